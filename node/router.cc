@@ -24,6 +24,11 @@ void Refuse(ReplyDone& done, api::Code code, const std::string& why) {
 constexpr char kUnknownField[] = "the request has a field that this server does not know";
 constexpr char kOlderVersion[] = "the cluster's command version does not know this yet";
 
+// The table that a DeleteTable or UpdateTable means, or 0. Older clients send it as `epoch`.
+uint64_t TableSpaceOf(const api::Request& request) {
+  return request.table_space() != 0 ? request.table_space() : request.epoch();
+}
+
 bool Knows(const Replica& meta, uint32_t version) {
   return meta.machine() != nullptr && meta.machine()->version() >= version;
 }
@@ -100,7 +105,7 @@ void Router::Serve(const api::Request& request, ReplyDone done) {
       return CreateOrDelete(request, std::move(done));
     case api::Request::kDeleteTable:
     case api::Request::kUpdateTable:
-      if (request.epoch() != 0) return ChangeThat(request, std::move(done));
+      if (TableSpaceOf(request) != 0) return ChangeThat(request, std::move(done));
       return ChangeNamed(request, std::move(done));
     case api::Request::kDescribeTable:
       return DescribeTable(request.describe_table(), std::move(done));
@@ -234,7 +239,7 @@ void Router::ChangeThat(const api::Request& request, ReplyDone done) {
     const bool deleting = request.has_delete_table();
     const std::string& name =
         deleting ? request.delete_table().name() : request.update_table().name();
-    const api::Table* table = FindSpace(meta->machine()->map(), request.epoch());
+    const api::Table* table = FindSpace(meta->machine()->map(), TableSpaceOf(request));
     if (table == nullptr || table->name() != name) {
       return Refuse(done, api::TABLE_NOT_FOUND, partition::TableNotFoundMessage(name));
     }

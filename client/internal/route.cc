@@ -121,7 +121,8 @@ bool Core::NameSpace(Op& op) {
     FinishLater(op, api::TABLE_NOT_FOUND, absl::StrCat("there is no table \"", *name, "\""));
     return false;
   }
-  op.request.set_epoch(table->space());
+  op.request.set_table_space(table->space());
+  op.request.set_epoch(table->space());  // Older nodes look for it there.
   return true;
 }
 

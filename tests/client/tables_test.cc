@@ -165,7 +165,10 @@ TEST_F(TablesTest, EveryTryMeansTheTableThatWasThere) {
   ASSERT_EQ(deleted->times, 1);
   EXPECT_EQ(deleted->answer->outcome, Outcome::kOk);
   ASSERT_EQ(world.seen.size(), 2u);
-  for (const auto& seen : world.seen) EXPECT_EQ(seen.request.epoch(), 5u);
+  for (const auto& seen : world.seen) {
+    EXPECT_EQ(seen.request.table_space(), 5u);
+    EXPECT_EQ(seen.request.epoch(), 5u) << "older nodes read this field";
+  }
 
   api::Request update;
   update.mutable_update_table()->set_name("new");
@@ -175,7 +178,7 @@ TEST_F(TablesTest, EveryTryMeansTheTableThatWasThere) {
   ASSERT_EQ(updated->times, 1);
   EXPECT_EQ(updated->answer->outcome, Outcome::kUnknown);
   ASSERT_EQ(world.seen.size(), 4u);
-  for (const size_t i : {2, 3}) EXPECT_EQ(world.seen[i].request.epoch(), 6u);
+  for (const size_t i : {2, 3}) EXPECT_EQ(world.seen[i].request.table_space(), 6u);
 }
 
 TEST_F(TablesTest, WhatMetasLeaderDoesNotKnowIsNotDeleted) {

@@ -444,8 +444,9 @@ TEST(Purge, LooksForNothingThatItSawWritten) {
 
 // What a client asks of a table "reused" is done, but it hears of nothing, and asks again once
 // another client has deleted the table, if it is still there, and filled a new one of that name.
+// `clear`: removes a field from each try on its way.
 template <class Ask>
-void AskAgainOfTheNext(const Ask& ask) {
+void AskAgainOfTheNext(const Ask& ask, void (api::Request::*clear)() = nullptr) {
   using Target = client::internal::Target;
   Simulation simulation(Calm(1));
   StartBusy(simulation);
@@ -460,6 +461,10 @@ void AskAgainOfTheNext(const Ask& ask) {
     api::Request request;
     if (from != deaf.host() || !request.ParseFromString(frame)) return;
     if (!request.has_delete_table() && !request.has_update_table()) return;
+    if (clear != nullptr) {
+      (request.*clear)();
+      frame = request.SerializeAsString();
+    }
     if (++tries > 1) return;
     for (size_t node = 0; node < simulation.cluster().size(); ++node) {
       simulation.fabric().Block(simulation.cluster().host(node), deaf.host());
@@ -492,9 +497,12 @@ void AskAgainOfTheNext(const Ask& ask) {
 }
 
 TEST(LostAnswers, OfADeletionDoNotCostTheNextTableOfThatName) {
-  AskAgainOfTheNext([](client::internal::Core& core, client::internal::Core::Done done) {
+  const auto ask = [](client::internal::Core& core, client::internal::Core::Done done) {
     client::internal::DeleteTable(core, "reused", 0, std::move(done));
-  });
+  };
+  // Either field is enough. Older clients send only the epoch.
+  AskAgainOfTheNext(ask, &api::Request::clear_epoch);
+  AskAgainOfTheNext(ask, &api::Request::clear_table_space);
 }
 
 TEST(LostAnswers, OfAChangeDoNotChangeTheNextTableOfThatName) {
