@@ -1,12 +1,11 @@
-// How a group forgets the rows that a source deleted (fence.h): a floor says up to where, and the
-// fences that it makes superfluous are removed as their leader finds them. Whether they are still
-// there changes no answer.
+// The floors in a table's row. A source's floor says up to which position the group forgets the
+// rows that the source deleted (fence.h).
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "partition/catalog.h"
 #include "partition/fence.h"
 #include "partition/limits.h"
-#include "partition/machine.h"
 #include "partition/model/project.h"
 #include "partition/write.h"
 
@@ -81,39 +80,6 @@ Catalog::TableChange Catalog::FencesDropped(const command::DropFences& drop,
     }
   }
   return Put(std::move(now), batch);
-}
-
-void Machine::LocateFences(Step& step) {
-  const command::DropFences& drop = step.command->drop_fences();
-  step.table = catalog_.FindSpace(drop.space());
-  if (step.table == nullptr) {
-    return;
-  }
-  for (const std::string& key : drop.keys()) {
-    if (!SourceOfFence(*step.table, key).empty() &&
-        catalog_.Owns(storage::BucketOf(storage::ParseDataKey(key)->hash))) {
-      step.named.push_back(work_->chunk.overlay.Touch(key));
-    }
-  }
-}
-
-absl::Status Machine::EvaluateFences(Step& step) {
-  for (Cell* cell : step.named) {
-    if (!cell->present()) {
-      continue;
-    }
-    const absl::StatusOr<Fence> fence = DecodeFence(cell->Encoded());
-    if (!fence.ok()) {
-      return fence.status();
-    }
-    if (Forgotten(*fence, FloorOf(*step.table, SourceOfFence(*step.table, cell->key())))) {
-      cell->Remove();
-    }
-  }
-  if (!step.command->drop_fences().through().empty()) {
-    ChangeCatalog(step);
-  }
-  return absl::OkStatus();
 }
 
 }  // namespace fastpath::partition

@@ -1,22 +1,19 @@
+#include "partition/group_state.h"
+
+#include <functional>
 #include <memory>
 #include <utility>
-
-#include "partition/limits.h"
-#include "partition/machine.h"
-#include "partition/require.h"
+#include <vector>
 
 namespace fastpath::partition {
 
 namespace {
 
-// Reads a group's rows, a page at a time, in the order of its members. Keeps
-// itself alive until it has answered.
+// Reads a group's rows a page at a time. It keeps itself alive until it has answered.
 class Loader : public std::enable_shared_from_this<Loader> {
  public:
-  using Done = absl::AnyInvocable<void(absl::StatusOr<std::unique_ptr<StateMachine>>)>;
-
-  Loader(raft::GroupId group, storage::Engine* engine, StateMachine::Listeners listeners, Done done)
-      : group_(group), engine_(engine), listeners_(std::move(listeners)), done_(std::move(done)) {
+  Loader(raft::GroupId group, storage::Engine* engine, GotGroupState done)
+      : group_(group), engine_(engine), done_(std::move(done)) {
     loaded_.catalog = Catalog(group);
   }
 
@@ -42,6 +39,8 @@ class Loader : public std::enable_shared_from_this<Loader> {
       return applied.status();
     }
     loaded_.applied = *std::move(applied);
+    loaded_.token_generation = GenerationOf(loaded_.applied.stamp);
+    loaded_.removals = Removals(loaded_.applied.stamp);
     if (!rows[1].has_value()) {
       return absl::DataLossError("a group without its descriptor row");
     }
@@ -80,13 +79,13 @@ class Loader : public std::enable_shared_from_this<Loader> {
     return {storage::GroupKey(group_, row), storage::GroupKey(group_, next)};
   }
 
-  // On an error, or past the last scan, answers; else goes on with a page.
+  // Reads the next page. After the last one, or an error, answers instead.
   void Continue(absl::Status status) {
     if (!status.ok()) {
       return done_(std::move(status));
     }
     if (next_scan_ == scans_.size()) {
-      return done_(std::make_unique<Machine>(std::move(loaded_), engine_, std::move(listeners_)));
+      return done_(std::move(loaded_));
     }
     engine_->Scan(scans_[next_scan_].range, {}, [self = shared_from_this()](auto page) {
       if (absl::IsResourceExhausted(page.status())) {
@@ -118,49 +117,16 @@ class Loader : public std::enable_shared_from_this<Loader> {
 
   const raft::GroupId group_;
   storage::Engine* const engine_;
-  StateMachine::Listeners listeners_;
-  Done done_;
-  Machine::Loaded loaded_;
+  GotGroupState done_;
+  GroupState loaded_;
   std::vector<ScanOf> scans_;
   size_t next_scan_ = 0;
 };
 
 }  // namespace
 
-void StateMachine::Load(
-    raft::GroupId group, storage::Engine* engine, Listeners listeners,
-    absl::AnyInvocable<void(absl::StatusOr<std::unique_ptr<StateMachine>>)> done) {
-  std::make_shared<Loader>(group, engine, std::move(listeners), std::move(done))->Start();
-}
-
-void BootstrapGroup(const api::GroupDescriptor& descriptor, Stamp stamp, storage::WriteBatch& batch,
-                    uint32_t version) {
-  Require(descriptor.epoch() > 0, "epochs start at 1");
-  Catalog(descriptor, version).PutDescriptor(batch);
-  storage::AppliedRow applied;
-  applied.index = 1;
-  applied.term = 1;
-  applied.stamp = stamp;
-  applied.configuration = ConfigurationOf(descriptor);
-  batch.Put(storage::AppliedKey(descriptor.group()), storage::EncodeAppliedRow(applied));
-}
-
-void BootstrapMeta(const api::Map& map, Stamp stamp, storage::WriteBatch& batch, uint32_t version) {
-  api::Map first = map;
-  first.set_version(1);
-  Meta(first).PutAll(batch);
-  for (const api::GroupDescriptor& group : map.groups()) {
-    if (group.group() == raft::kMetaGroup) {
-      BootstrapGroup(group, stamp, batch, version);
-      return;
-    }
-  }
-  Require(false, "the first map holds the meta group");
-}
-
-std::vector<storage::KeyRange> InstallRanges(raft::GroupId group, storage::BucketRange buckets,
-                                             const std::vector<storage::SpaceId>& spaces) {
-  return storage::Ranges(group, buckets, spaces);
+void LoadGroupState(raft::GroupId group, storage::Engine* engine, GotGroupState done) {
+  std::make_shared<Loader>(group, engine, std::move(done))->Start();
 }
 
 }  // namespace fastpath::partition

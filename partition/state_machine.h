@@ -1,14 +1,13 @@
 // One replica's state machine: applies a group's committed commands to the
 // engine, and answers reads from it.
 //
-// A batch of entries is evaluated through an overlay over one MultiGet and
-// written as one atomic batch with the applied row (DESIGN 3.5), so data,
-// sessions, TTL index, tables, descriptor and applied index move together.
-// Equal logs give equal states (DESIGN 3.4): nothing here reads a clock.
+// Entries are applied in chunks. Each chunk is one atomic write with the applied row, so items,
+// sessions, the TTL index, tables, the descriptor and the applied index change together. Equal logs
+// give equal states: nothing here reads a clock (partition/DESIGN.md, "Determinism").
 //
-// Threads: the executor of its engine and group. Ownership: engine and executor
-// outlive it. Where a snapshot took its place, reads under way are answered all
-// the same: pages as they were read, others with Unavailable. An Apply is not.
+// Threads: the executor of its engine and group. Ownership: engine and executor outlive it. If a
+// snapshot replaces it, reads under way still end: pages with their items, other reads with
+// Unavailable. An Apply under way never ends.
 #pragma once
 
 #include <functional>
@@ -32,18 +31,17 @@
 
 namespace fastpath::partition {
 
-inline constexpr size_t kHoldersLimit = 1000;  // Told at a time.
+inline constexpr size_t kHoldersLimit = 1000;  // In one answer.
 
 class StateMachine : public raft::StateMachine {
  public:
   struct Listeners {
     // For every command applied, in order, after its effects can be read.
     std::function<void(raft::Index, raft::Term, const command::Outcome&)> outcome;
-    // The group's own state that others follow changed: tables, descriptor
-    // range, or (meta) the map.
+    // The tables, the descriptor or (in the meta group) the map have changed.
     std::function<void()> catalog_changed;
     // An applied write moved the expiry of the item with this data key (seconds; 0: never, or
-    // there is no item). Once per item and batch; of what a Purge took out it may say nothing.
+    // there is no item). Once per item and chunk. Purged items may go unreported.
     std::function<void(std::string_view data_key, uint64_t from, uint64_t to)> expiry_moved;
     // A digest asked for by a Digest command is ready.
     std::function<void(raft::Index, uint64_t digest)> digest;
@@ -59,9 +57,9 @@ class StateMachine : public raft::StateMachine {
   // or field. Both stop the group.
   // void Apply(entries, done) override;
 
-  virtual const storage::AppliedRow& applied() const = 0;  // Readable state; with the stamp.
+  virtual const storage::AppliedRow& applied() const = 0;  // How far the state is that reads see.
 
-  // --- what a leader does before proposing
+  // --- checks before proposing
   // Checks limits, types and trees, resolves the table, and checks that the key
   // is this group's. On success `out` is ready to be stamped and proposed.
   virtual std::optional<Refusal> Admit(const api::WriteRequest& request, command::Write* out) = 0;
@@ -70,12 +68,12 @@ class StateMachine : public raft::StateMachine {
     std::string id;
     storage::Bucket place = 0;
     uint64_t fingerprint = 0;
-    std::vector<command::Write> writes;    // As the request's items,
-    std::vector<storage::Bucket> buckets;  // and where they lie.
+    std::vector<command::Write> writes;    // One for each item of the request,
+    std::vector<storage::Bucket> buckets;  // and the bucket of each.
   };
   virtual std::optional<Refusal> AdmitTransact(const api::TransactWriteRequest& request,
                                                AdmittedTransact* out) = 0;
-  // The command version to propose (DESIGN 3.4), finalised in this group's log.
+  // The command version to propose: the last that this group's log has set.
   virtual uint32_t version() const = 0;
 
   // --- reads, of the applied state
@@ -87,17 +85,17 @@ class StateMachine : public raft::StateMachine {
   struct GetAnswer {
     std::optional<Refusal> refusal;
     api::GetResult result;
-    // An item was hidden whose expiry lies after the last applied stamp: a
-    // strong read must commit a Time entry first and read again (DESIGN 5).
+    // An item was hidden that expired after the last applied stamp. A strong read must commit a
+    // Time entry and read again (partition/DESIGN.md, "Expiry").
     bool needs_time_entry = false;
   };
   virtual void Get(const api::GetRequest& request, ReadPoint at,
                    absl::AnyInvocable<void(absl::StatusOr<GetAnswer>)> done) = 0;
-  // Of one moment's state, which reads as of `stamp`.
+  // A page shows the state at one moment: `stamp`.
   struct PageAnswer {
     std::optional<Refusal> refusal;
     api::PageResult result;
-    bool needs_time_entry = false;  // As GetAnswer's; then the result is not whole.
+    bool needs_time_entry = false;  // As in GetAnswer. The result is then incomplete.
     Stamp stamp = 0;
   };
   using GotPage = absl::AnyInvocable<void(absl::StatusOr<PageAnswer>)>;
@@ -119,40 +117,39 @@ class StateMachine : public raft::StateMachine {
                          absl::AnyInvocable<void(absl::StatusOr<TableSizeAnswer>)> done) = 0;
 
   // --- transactions
-  // Who holds an item that is asked for.
+  // A transaction that has locked an item of a request.
   struct Holder {
     std::string id;
     storage::Bucket place = 0;  // Of its record.
-    // See Lock::OutlivedBy, and the like: the held item must not be shown as it is.
+    // The item may have expired since it was locked. A reader must wait for the decision.
     bool outlived = false;
   };
-  // Each once. A request that makes no sense: none.
+  // Each holder is listed once. An invalid request has none.
   virtual std::vector<Holder> HoldersOf(const command::Write& write) const = 0;
   virtual std::vector<Holder> HoldersOf(const api::GetRequest& request, Stamp now) const = 0;
   virtual std::vector<Holder> HoldersOf(const api::TransactGetRequest& request,
                                         Stamp now) const = 0;
-  // Of a page's range, at most kHoldersLimit. `from`: the row's key to look from, at first
-  // empty; then where to look on, empty if that was all.
+  // At most kHoldersLimit holders in a page's range. Pass an empty `from` at first. The call sets
+  // it to the key at which to continue, or clears it at the end of the range.
   virtual std::vector<Holder> HoldersOf(const api::QueryRequest& request, Stamp now,
                                         std::string* from) const = 0;
   virtual std::vector<Holder> HoldersOf(const api::ScanRequest& request, Stamp now,
                                         std::string* from) const = 0;
-  // Whoever holds an item since before `stamp`, by id, from after this one; at most
-  // kHoldersLimit.
+  // At most kHoldersLimit holders whose locks are older than `stamp`, in the order of their ids,
+  // beginning after the id `after`.
   virtual std::vector<Holder> HoldersSince(Stamp stamp, const std::string& after) const = 0;
   // Null: none, or forgotten. Valid until the next Apply.
   virtual const TransactRecord* FindTransact(const std::string& id) const = 0;
   virtual const absl::btree_map<std::string, TransactRecord>& transacts() const = 0;
-  // It was never seen here, and its time is not over.
+  // Whether the session has no record here and has not expired.
   virtual bool IsNew(const api::Session& session) const = 0;
-  // What a token of before command version 6 stands for. Null: nothing. Valid until the next Apply.
+  // Only finds tokens from before command version 6; otherwise null. Valid until the next Apply.
   virtual const TransactToken* FindToken(const std::string& token) const = 0;
 
-  // A transact-get's items, all of this group, with what must be the same when they are
-  // read again: then nothing happened in between.
+  // A transact-get reads its items twice. If this is the same both times, the item did not change.
   struct Seen {
-    Stamp version = 0;  // Of the row, expired or not; 0: there is none,
-    Stamp removed = 0;  // and nothing in its bucket was removed after this.
+    Stamp version = 0;  // Of the row, expired or not. 0: there is no row.
+    Stamp removed = 0;  // No item of its bucket was removed after this stamp.
     bool locked = false;
   };
   struct ObserveAnswer {
@@ -168,10 +165,10 @@ class StateMachine : public raft::StateMachine {
   virtual const api::Table* FindTable(std::string_view name) const = 0;
   virtual const std::vector<api::Table>& tables() const = 0;
   virtual storage::BucketRange buckets() const = 0;
-  virtual std::vector<storage::KeyRange> ranges() const = 0;  // Everything of this group.
-  // Of all tables, with those of their fences (fence.h); ascending.
+  virtual std::vector<storage::KeyRange> ranges() const = 0;  // All rows of this group.
+  // The spaces of all tables and of their fences (fence.h), ascending.
   virtual std::vector<storage::SpaceId> spaces() const = 0;
-  virtual storage::KeyRange DataRange(storage::SpaceId space) const = 0;  // A table's items in it.
+  virtual storage::KeyRange DataRange(storage::SpaceId space) const = 0;  // Within this group.
   // Descriptor as of the applied state: range, epoch, members. leader_node is 0.
   virtual api::GroupDescriptor descriptor() const = 0;
   // Only in the meta group: the map as of the applied state.
@@ -180,11 +177,11 @@ class StateMachine : public raft::StateMachine {
   virtual const api::TagList& tags(storage::SpaceId space) const = 0;
 
   // --- digests
-  // The last 16 are kept; of those ordered while two are being made there are none.
+  // The last 16 are kept. A digest that is ordered while two are running is skipped.
   virtual std::optional<uint64_t> digest_at(raft::Index index) const = 0;
 
   // --- snapshots
-  // The applied state now: a view, its ranges and what raft calls the point.
+  // The applied state now: its place in the log, a view of the engine, and the group's ranges.
   struct SnapshotPoint {
     raft::SnapshotMeta meta;
     storage::View view;
@@ -193,17 +190,16 @@ class StateMachine : public raft::StateMachine {
   virtual SnapshotPoint Pin() = 0;
 };
 
-// Rows that make an engine hold a new group: used once at bootstrap (with a
-// range) and never for replicas that are added later (they get a snapshot).
-//   index 1, term 1: the log then starts after them.
+// Writes the first rows of a new group, at index 1 and term 1; its log starts after that. Only a
+// new cluster does this. Replicas that are added later get a snapshot.
 void BootstrapGroup(const api::GroupDescriptor& descriptor, Stamp stamp, storage::WriteBatch& batch,
                     uint32_t version = kCommandVersion);
 // The same for meta, with the first map: cluster id, first node, groups.
 void BootstrapMeta(const api::Map& map, Stamp stamp, storage::WriteBatch& batch,
                    uint32_t version = kCommandVersion);
 
-// The ranges that a snapshot of `group` will replace on its receiver; known from
-// what the receiver has now and the sender's tables.
+// The ranges that a snapshot of `group` will replace on its receiver. `spaces` are those that
+// the receiver has now and those of the sender.
 std::vector<storage::KeyRange> InstallRanges(raft::GroupId group, storage::BucketRange buckets,
                                              const std::vector<storage::SpaceId>& spaces);
 

@@ -1,4 +1,5 @@
-// Queries, scans and exports: which keys each is about, and where it goes on.
+#include "partition/read/ranges.h"
+
 #include <algorithm>
 #include <memory>
 #include <utility>
@@ -7,23 +8,27 @@
 #include "partition/admission.h"
 #include "partition/expression/evaluate.h"
 #include "partition/known_fields.h"
-#include "partition/machine.h"
 #include "partition/model/capacity.h"
 #include "partition/model/key.h"
 #include "partition/model/key_range.h"
+#include "partition/page.h"
 
 namespace fastpath::partition {
 
 namespace {
 
+using PageAnswer = StateMachine::PageAnswer;
+using ExportAnswer = StateMachine::ExportAnswer;
+
 constexpr uint32_t kExportDefaultBytes = 1u << 20;
-constexpr uint32_t kExportLimitBytes = 2u << 20;  // With one item more, inside a client frame.
+constexpr uint32_t kExportLimitBytes = 2u << 20;  // One more item still fits a client frame.
 
-Refusal Invalid(absl::string_view why) { return {api::INVALID, ToStd(why)}; }
+Refusal InvalidRead(absl::string_view why) { return {api::INVALID, ToStd(why)}; }
 
-// What queries and scans have in common: table, filter, projection, limit.
+// Takes the fields that queries and scans share: table, filter, projection and limit.
 template <class Request>
-std::optional<Refusal> Begin(const Catalog& catalog, const Request& request, PageSpec& spec) {
+std::optional<Refusal> TakeSharedFields(const Catalog& catalog, const Request& request,
+                                        PageSpec& spec) {
   if (!FullyKnownTree(request)) {
     return Refusal{api::UNIMPLEMENTED, "the read has a field that this server does not know"};
   }
@@ -31,10 +36,10 @@ std::optional<Refusal> Begin(const Catalog& catalog, const Request& request, Pag
   if (auto refusal = FindActiveTable(catalog, request.table(), &table)) return refusal;
   spec.table = *table;
   if (absl::Status valid = expression::ValidateProjection(request.projection()); !valid.ok()) {
-    return Invalid(valid.message());
+    return InvalidRead(valid.message());
   }
   if (request.count_only() && request.projection_size() > 0) {
-    return Invalid("a projection, where only the count is asked for");
+    return InvalidRead("a projection, where only the count is asked for");
   }
   spec.projection = request.projection();
   spec.count_only = request.count_only();
@@ -47,7 +52,7 @@ std::optional<Refusal> Begin(const Catalog& catalog, const Request& request, Pag
 }
 
 template <class Request>
-void FillCapacity(const Request& request, api::PageResult& result) {
+void FillPageCapacity(const Request& request, api::PageResult& result) {
   if (!request.return_capacity()) return;
   result.mutable_capacity()->set_table(request.table());
   result.mutable_capacity()->set_read_half_units(
@@ -61,19 +66,18 @@ api::Key KeyOfRow(const api::Table& table, const std::string& row) {
   return key.ok() ? *std::move(key) : api::Key();
 }
 
-// ----------------------------------------------------------------------- queries
-
 // Moves the range to after the last page's end.
 std::optional<Refusal> StartAfter(const api::QueryRequest& request, PageSpec& spec) {
   if (!request.has_start_after()) return std::nullopt;
   absl::StatusOr<model::EncodedKey> key = model::EncodeKey(spec.table, request.start_after());
   if (!key.ok()) {
-    return Invalid(absl::StrCat("The provided starting key is invalid: ", key.status().message()));
+    return InvalidRead(
+        absl::StrCat("The provided starting key is invalid: ", key.status().message()));
   }
   const std::string row =
       storage::DataKey(spec.table.space(), key->hash, key->partition, key->sort);
   if (row < spec.range.begin || row >= spec.range.end) {
-    return Invalid(
+    return InvalidRead(
         "The provided starting key is outside query boundaries based on provided conditions");
   }
   if (spec.reverse) {
@@ -84,14 +88,15 @@ std::optional<Refusal> StartAfter(const api::QueryRequest& request, PageSpec& sp
   return std::nullopt;
 }
 
-std::optional<Refusal> Locate(const Catalog& catalog, const api::QueryRequest& request,
-                              PageSpec& spec) {
+std::optional<Refusal> LocateQuery(const Catalog& catalog, const api::QueryRequest& request,
+                                   PageSpec& spec) {
+  if (auto refusal = TakeSharedFields(catalog, request, spec)) return refusal;
   absl::StatusOr<model::KeyPartRange> keys = model::RangeOfQuery(
       spec.table, request.partition(), request.has_sort() ? &request.sort() : nullptr);
-  if (!keys.ok()) return Invalid(keys.status().message());
+  if (!keys.ok()) return InvalidRead(keys.status().message());
   if (request.has_filter()) {
     absl::Status valid = expression::ValidateQueryFilter(spec.table, request.filter());
-    if (!valid.ok()) return Invalid(valid.message());
+    if (!valid.ok()) return InvalidRead(valid.message());
   }
   if (!catalog.Owns(storage::BucketOf(keys->hash))) {
     return Refusal{api::WRONG_GROUP, absl::StrCat("the partition key is not in the range of group ",
@@ -103,24 +108,17 @@ std::optional<Refusal> Locate(const Catalog& catalog, const api::QueryRequest& r
   return StartAfter(request, spec);
 }
 
-// ------------------------------------------------------------------------- scans
-
-// What of the segment this group holds, and where it goes on elsewhere.
-struct ScanPlace {
-  storage::KeyRange range;
-  uint64_t next_hash = 0;
-};
-
 std::optional<Refusal> CheckStart(const api::ScanRequest& request, const PageSpec& spec,
                                   const model::HashRange& segment, uint64_t first,
                                   std::string* after) {
   if (!request.has_start_after()) return std::nullopt;
   absl::StatusOr<model::EncodedKey> key = model::EncodeKey(spec.table, request.start_after());
   if (!key.ok()) {
-    return Invalid(absl::StrCat("The provided starting key is invalid: ", key.status().message()));
+    return InvalidRead(
+        absl::StrCat("The provided starting key is invalid: ", key.status().message()));
   }
   if (first < segment.first || first > segment.last) {
-    return Invalid(
+    return InvalidRead(
         absl::StrCat("The provided starting key is invalid: Invalid ExclusiveStartKey. Please use "
                      "ExclusiveStartKey with correct Segment. TotalSegments: ",
                      std::max(request.total_segments(), 1u), " Segment: ", request.segment()));
@@ -129,18 +127,20 @@ std::optional<Refusal> CheckStart(const api::ScanRequest& request, const PageSpe
   return std::nullopt;
 }
 
-std::optional<Refusal> Locate(const Catalog& catalog, const api::ScanRequest& request,
-                              PageSpec& spec, uint64_t* next_hash) {
+// `next_hash`: where the segment continues in the next group, or 0 if it ends in this one.
+std::optional<Refusal> LocateScan(const Catalog& catalog, const api::ScanRequest& request,
+                                  PageSpec& spec, uint64_t* next_hash) {
+  if (auto refusal = TakeSharedFields(catalog, request, spec)) return refusal;
   const auto segment = model::HashesOfSegment(request.segment(), request.total_segments());
-  if (!segment.ok()) return Invalid(segment.status().message());
+  if (!segment.ok()) return InvalidRead(segment.status().message());
   if (request.has_filter()) {
     absl::Status valid = expression::ValidateCondition(request.filter());
-    if (!valid.ok()) return Invalid(valid.message());
+    if (!valid.ok()) return InvalidRead(valid.message());
   }
   const auto first = model::FirstHashOfScan(request);
-  if (!first.ok()) return Invalid(first.status().message());
+  if (!first.ok()) return InvalidRead(first.status().message());
   if (!request.has_start_after() && *first > segment->last) {
-    return Invalid("start_hash: past the segment");
+    return InvalidRead("start_hash: past the segment");
   }
   std::string after;
   if (auto refusal = CheckStart(request, spec, *segment, *first, &after)) return refusal;
@@ -148,7 +148,7 @@ std::optional<Refusal> Locate(const Catalog& catalog, const api::ScanRequest& re
     return Refusal{api::WRONG_GROUP,
                    absl::StrCat("the scan does not begin in group ", catalog.group())};
   }
-  // Of the segment, up to the end of the group.
+  // The range ends with the segment or with the group, whichever is first.
   const uint64_t group_last = (uint64_t{catalog.buckets().last} << 48) | (UINT64_MAX >> 16);
   const storage::SpaceId space = spec.table.space();
   spec.range = catalog.DataRange(space);
@@ -164,14 +164,16 @@ std::optional<Refusal> Locate(const Catalog& catalog, const api::ScanRequest& re
   return std::nullopt;
 }
 
-}  // namespace
+// Adds to a result the fields that depend on the kind of request, such as where it continues.
+using FinishPage = absl::AnyInvocable<void(const Page&, api::PageResult&)>;
 
-// The page is whole without the machine that began it: another may have its place by then.
-void Machine::StartPage(PageSpec spec, ReadPoint at, Finish finish, GotPage done) {
-  spec.now = at.now;
-  spec.applied = applied_.stamp;
-  const Stamp stamp = applied_.stamp;
-  ReadPage(engine_, engine_->Pin(), std::move(spec),
+// The read keeps no reference to `state`: a snapshot may replace that before the page is complete.
+void StartPage(const GroupState& state, storage::Engine* engine, PageSpec spec, Stamp now,
+               FinishPage finish, StateMachine::GotPage done) {
+  spec.now = now;
+  spec.applied = state.applied.stamp;
+  const Stamp stamp = state.applied.stamp;
+  ReadPage(engine, engine->Pin(), std::move(spec),
            [stamp, finish = std::move(finish),
             done = std::move(done)](absl::StatusOr<Page> page) mutable {
              if (!page.ok()) return done(page.status());
@@ -182,68 +184,47 @@ void Machine::StartPage(PageSpec spec, ReadPoint at, Finish finish, GotPage done
            });
 }
 
-std::vector<StateMachine::Holder> Machine::HoldersOf(const api::QueryRequest& request, Stamp now,
-                                                     std::string* from) const {
-  PageSpec spec;
-  if (locks_.empty() || Begin(catalog_, request, spec).has_value() ||
-      Locate(catalog_, request, spec).has_value()) {
-    from->clear();
-    return {};
-  }
-  return HoldersIn(std::move(spec.range), now, from);
-}
+}  // namespace
 
-std::vector<StateMachine::Holder> Machine::HoldersOf(const api::ScanRequest& request, Stamp now,
-                                                     std::string* from) const {
+void ReadQuery(const GroupState& state, storage::Engine* engine, const api::QueryRequest& request,
+               Stamp now, StateMachine::GotPage done) {
   PageSpec spec;
-  uint64_t next_hash = 0;
-  if (locks_.empty() || Begin(catalog_, request, spec).has_value() ||
-      Locate(catalog_, request, spec, &next_hash).has_value()) {
-    from->clear();
-    return {};
-  }
-  return HoldersIn(std::move(spec.range), now, from);
-}
-
-void Machine::Query(const api::QueryRequest& request, ReadPoint at, GotPage done) {
-  PageSpec spec;
-  std::optional<Refusal> refusal = Begin(catalog_, request, spec);
-  if (!refusal.has_value()) refusal = Locate(catalog_, request, spec);
+  std::optional<Refusal> refusal = LocateQuery(state.catalog, request, spec);
   if (refusal.has_value()) return done(PageAnswer{.refusal = std::move(refusal)});
   auto finish = [request, table = spec.table](const Page& page, api::PageResult& result) {
     if (page.more) *result.mutable_last_key() = KeyOfRow(table, page.last_row);
-    FillCapacity(request, result);
+    FillPageCapacity(request, result);
   };
-  StartPage(std::move(spec), at, std::move(finish), std::move(done));
+  StartPage(state, engine, std::move(spec), now, std::move(finish), std::move(done));
 }
 
-void Machine::Scan(const api::ScanRequest& request, ReadPoint at, GotPage done) {
+void ReadScan(const GroupState& state, storage::Engine* engine, const api::ScanRequest& request,
+              Stamp now, StateMachine::GotPage done) {
   PageSpec spec;
   uint64_t next_hash = 0;
-  std::optional<Refusal> refusal = Begin(catalog_, request, spec);
-  if (!refusal.has_value()) refusal = Locate(catalog_, request, spec, &next_hash);
+  std::optional<Refusal> refusal = LocateScan(state.catalog, request, spec, &next_hash);
   if (refusal.has_value()) return done(PageAnswer{.refusal = std::move(refusal)});
   auto finish = [request, next_hash, table = spec.table](const Page& page,
                                                          api::PageResult& result) {
     if (!page.last_row.empty()) *result.mutable_last_key() = KeyOfRow(table, page.last_row);
     result.set_more(page.more);
     if (!page.more) result.set_next_hash(next_hash);
-    FillCapacity(request, result);
+    FillPageCapacity(request, result);
   };
-  StartPage(std::move(spec), at, std::move(finish), std::move(done));
+  StartPage(state, engine, std::move(spec), now, std::move(finish), std::move(done));
 }
 
-// A scan of a whole group that keeps nothing back: its resume point is a row's key, its limit
-// is in bytes as they lie, and what it reads may be of any replica.
-void Machine::Export(const api::ExportRequest& request, ReadPoint at,
-                     absl::AnyInvocable<void(absl::StatusOr<ExportAnswer>)> done) {
+// An export scans the whole group without a filter, on any replica. Its resume point is a row's
+// key, and its limit counts encoded bytes.
+void ReadExport(const GroupState& state, storage::Engine* engine, const api::ExportRequest& request,
+                Stamp now, absl::AnyInvocable<void(absl::StatusOr<ExportAnswer>)> done) {
   const api::Table* table = nullptr;
-  if (auto refusal = FindActiveTable(catalog_, request.table(), &table)) {
+  if (auto refusal = FindActiveTable(state.catalog, request.table(), &table)) {
     return done(ExportAnswer{.refusal = std::move(refusal)});
   }
   PageSpec spec;
   spec.table = *table;
-  spec.range = catalog_.DataRange(table->space());
+  spec.range = state.catalog.DataRange(table->space());
   if (!request.after().empty()) {
     if (request.after() < spec.range.begin || request.after() >= spec.range.end) {
       return done(ExportAnswer{
@@ -258,7 +239,7 @@ void Machine::Export(const api::ExportRequest& request, ReadPoint at,
   auto finish = [after](const Page& page, api::PageResult&) {
     if (page.more) *after = page.last_row;
   };
-  StartPage(std::move(spec), at, std::move(finish),
+  StartPage(state, engine, std::move(spec), now, std::move(finish),
             [after, done = std::move(done)](absl::StatusOr<PageAnswer> page) mutable {
               if (!page.ok()) return done(page.status());
               ExportAnswer answer;
@@ -266,6 +247,19 @@ void Machine::Export(const api::ExportRequest& request, ReadPoint at,
               answer.result.set_after(std::move(*after));
               done(std::move(answer));
             });
+}
+
+std::optional<storage::KeyRange> RowsOf(const Catalog& catalog, const api::QueryRequest& request) {
+  PageSpec spec;
+  if (LocateQuery(catalog, request, spec).has_value()) return std::nullopt;
+  return std::move(spec.range);
+}
+
+std::optional<storage::KeyRange> RowsOf(const Catalog& catalog, const api::ScanRequest& request) {
+  PageSpec spec;
+  uint64_t next_hash = 0;
+  if (LocateScan(catalog, request, spec, &next_hash).has_value()) return std::nullopt;
+  return std::move(spec.range);
 }
 
 }  // namespace fastpath::partition

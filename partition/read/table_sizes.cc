@@ -1,13 +1,13 @@
-// How much of a table a group holds, estimated without counting it: rows lie by
-// their keys' hash, so the first ones are a sample of all. What the sample covers of
-// the hashes says how much is behind it. Where a few partition keys hold most rows
-// that says little, and the engine's estimate of the bytes is taken instead.
+#include "partition/read/table_sizes.h"
+
 #include <algorithm>
+#include <utility>
 
 #include "absl/numeric/int128.h"
 #include "partition/admission.h"
-#include "partition/machine.h"
 #include "partition/model/codec.h"
+#include "partition/read/items.h"
+#include "partition/ttl.h"
 
 namespace fastpath::partition {
 
@@ -19,13 +19,16 @@ constexpr size_t kSampleLimitBytes = 1u << 20;
 constexpr uint64_t kPartitionsToTrust = 32;
 constexpr Stamp kEstimateLife = 5 * kMicrosPerSecond;
 
+// Items are the rows that have not expired. Their bytes are counted as DynamoDB does.
 struct Sample {
-  uint64_t items = 0;  // Not expired; of the partition keys that are in it with all their rows,
-  uint64_t bytes = 0;  // and their size as DynamoDB counts it.
+  // Of the partition keys whose rows are all in the sample.
+  uint64_t items = 0;
+  uint64_t bytes = 0;
   uint64_t partitions = 0;
-  uint64_t row_bytes = 0;  // As stored, of all its rows,
+  // Of the whole sample.
   uint64_t rows = 0;
-  uint64_t all_items = 0;  // and what of them has not expired.
+  uint64_t row_bytes = 0;  // As stored.
+  uint64_t all_items = 0;
   uint64_t all_bytes = 0;
   uint64_t last_hash = 0;
 };
@@ -62,7 +65,7 @@ uint64_t Scaled(uint64_t value, absl::uint128 all, absl::uint128 part) {
   return scaled > UINT64_MAX ? UINT64_MAX : static_cast<uint64_t>(scaled);
 }
 
-// Of more rows than the sample has.
+// For a group that has more rows than the sample.
 void Extrapolate(const Sample& sample, const storage::BucketRange& buckets, uint64_t stored_bytes,
                  api::TableSizeResult& result) {
   constexpr int kBelowBucket = 48;
@@ -81,56 +84,57 @@ void Extrapolate(const Sample& sample, const storage::BucketRange& buckets, uint
 
 }  // namespace
 
-// The engine looks at all rows that it has in memory, tens of milliseconds on this thread, and
-// whoever describes tables does it often.
-uint64_t Machine::StoredBytes(storage::SpaceId space, const storage::KeyRange& range, Stamp now) {
-  if (stored_bytes_.size() >= 2 * catalog_.tables().size()) {
-    stored_bytes_.clear();  // Of dropped tables, half of them.
+// The engine's estimate is cached. It walks all rows in memory, which blocks this thread for tens
+// of milliseconds, and clients describe tables often.
+uint64_t TableSizes::StoredBytes(storage::SpaceId space, const storage::KeyRange& range,
+                                 Stamp now) {
+  if (stored_bytes_.size() >= 2 * state_.catalog.tables().size()) {
+    stored_bytes_.clear();  // At least half belong to dropped tables.
   }
-  Estimate& known = stored_bytes_[space];
+  Stored& known = stored_bytes_[space];
   if (known.at == 0 || now >= known.at + kEstimateLife) {
     known = {.at = now, .bytes = engine_->approximate_bytes(range)};
   }
   return known.bytes;
 }
 
-void Machine::TableSize(const api::TableSizeRequest& request, ReadPoint at,
-                        absl::AnyInvocable<void(absl::StatusOr<TableSizeAnswer>)> done) {
+void TableSizes::Estimate(const api::TableSizeRequest& request, Stamp now,
+                          absl::AnyInvocable<void(absl::StatusOr<Answer>)> done) {
   const api::Table* table = nullptr;
-  std::optional<Refusal> refusal = FindActiveTable(catalog_, request.table(), &table);
-  if (!refusal.has_value() && catalog_.buckets().empty) {
+  std::optional<Refusal> refusal = FindActiveTable(state_.catalog, request.table(), &table);
+  if (!refusal.has_value() && state_.catalog.buckets().empty) {
     refusal = Refusal{api::INVALID, "table_size.group: the group holds no items"};
   }
   if (refusal.has_value()) {
-    return done(TableSizeAnswer{.refusal = std::move(refusal)});
+    return done(Answer{.refusal = std::move(refusal)});
   }
   storage::ScanOptions options;
   options.limit_rows =
       request.sample_rows() == 0 ? kSampleRows : std::min(request.sample_rows(), kSampleRowsLimit);
   options.limit_bytes = kSampleLimitBytes;
-  storage::KeyRange range = catalog_.DataRange(table->space());
+  storage::KeyRange range = state_.catalog.DataRange(table->space());
   engine_->Scan(range, options,
-                [this, alive = std::weak_ptr<bool>(alive_), space = table->space(), range, at,
+                [this, alive = std::weak_ptr<bool>(alive_), space = table->space(), range, now,
                  rule = ExpiryRule(*table),
                  done = std::move(done)](absl::StatusOr<storage::ScanResult> page) mutable {
                   if (alive.expired()) {
-                    return done(Replaced());
+                    return done(StateReplacedError());
                   }
                   if (!page.ok()) {
                     return done(page.status());
                   }
-                  const Stamp now = std::max(at.now, applied_.stamp);
+                  now = std::max(now, state_.applied.stamp);
                   absl::StatusOr<Sample> sample = Look(*page, rule, now);
                   if (!sample.ok()) {
                     return done(sample.status());
                   }
-                  TableSizeAnswer answer;
+                  Answer answer;
                   answer.result.set_items(sample->all_items);
                   answer.result.set_bytes(sample->all_bytes);
                   answer.result.set_exact(!page->more);
                   if (page->more) {
                     const bool trusted = sample->partitions >= kPartitionsToTrust;
-                    Extrapolate(*sample, catalog_.buckets(),
+                    Extrapolate(*sample, state_.catalog.buckets(),
                                 trusted ? 0 : StoredBytes(space, range, now), answer.result);
                   }
                   done(std::move(answer));

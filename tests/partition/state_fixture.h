@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "partition/machine.h"
+#include "partition/apply/chunk.h"
 #include "partition/model/codec.h"
 #include "partition/model/key.h"
 #include "partition/model/value.h"

@@ -1,0 +1,256 @@
+#include "partition/apply/applier.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "partition/apply/chunk_builder.h"
+#include "partition/apply/evaluator.h"
+#include "partition/require.h"
+#include "raft/codec.h"
+
+namespace fastpath::partition {
+
+namespace {
+
+absl::Status AtEntry(raft::Index index, const absl::Status& why) {
+  return absl::Status(why.code(), absl::StrCat("entry ", index, ": ", why.message()));
+}
+
+// Lets reads see a chunk that is written.
+void Publish(Chunk& chunk, GroupState& state) {
+  state.applied.index = chunk.index;
+  state.applied.term = chunk.term;
+  state.applied.stamp = chunk.stamp;
+  if (chunk.configuration.has_value()) {
+    state.applied.configuration = *std::move(chunk.configuration);
+  }
+  if (chunk.catalog.has_value()) {
+    state.catalog = *std::move(chunk.catalog);
+  }
+  if (chunk.table.has_value()) {
+    state.catalog.Take(*std::move(chunk.table));
+  }
+  if (chunk.meta.has_value()) {
+    state.meta = *std::move(chunk.meta);
+  }
+  chunk.locks.CommitTo(state.locks);
+  for (const Cell& cell : chunk.overlay.cells()) {
+    if (cell.removed()) {
+      state.removals.Note(storage::BucketOf(storage::ParseDataKey(cell.key())->hash), chunk.stamp);
+    }
+  }
+}
+
+}  // namespace
+
+Applier::Applier(GroupState* state, storage::Engine* engine, Digests* digests,
+                 const StateMachine::Listeners* listeners)
+    : state_(*state),
+      engine_(engine),
+      digests_(*digests),
+      listeners_(*listeners),
+      configuration_(raft::EncodeConfiguration(state->applied.configuration)) {}
+
+void Applier::Apply(std::vector<raft::Entry> entries, absl::AnyInvocable<void(absl::Status)> done) {
+  if (phase_ == Phase::kFailed) {
+    return done(failure_);
+  }
+  Require(phase_ == Phase::kIdle, "one Apply at a time");
+  entries_ = std::move(entries);
+  applied_entries_ = 0;
+  done_ = std::move(done);
+  chunk_ = Chunk::Take();
+  chunk_->turn_bytes = 0;
+  phase_ = Phase::kBuild;
+  Advance();
+}
+
+// Runs phases until one has to wait. A completion that arrives inline only sets the next phase,
+// and this loop continues. So a long run of chunks does not grow the stack.
+void Applier::Advance() {
+  if (advancing_) {
+    return;
+  }
+  advancing_ = true;
+  const std::weak_ptr<bool> alive = alive_;
+  while (!alive.expired()) {
+    switch (phase_) {
+      case Phase::kBuild:
+        Build();
+        break;
+      case Phase::kRead:
+        Read();
+        break;
+      case Phase::kEvaluate:
+        Evaluate();
+        break;
+      case Phase::kWrite:
+        Write();
+        break;
+      case Phase::kCommit:
+        Commit();
+        break;
+      case Phase::kIdle:
+      case Phase::kWaiting:
+      case Phase::kFailed:
+        advancing_ = false;
+        return;
+    }
+  }
+}
+
+void Applier::ResumeLater(Phase phase) {
+  phase_ = Phase::kWaiting;
+  engine_->WhenWritable([this, phase, alive = std::weak_ptr<bool>(alive_)] {
+    if (!alive.expired()) {
+      phase_ = phase;
+      Advance();
+    }
+  });
+}
+
+void Applier::Finish(absl::Status status) {
+  phase_ = status.ok() ? Phase::kIdle : Phase::kFailed;
+  failure_ = status;
+  Chunk::Give(std::move(chunk_));
+  entries_ = std::vector<raft::Entry>();  // Freeing is cheapest now, while they are in the cache.
+  auto done = std::exchange(done_, nullptr);
+  done(std::move(status));
+}
+
+void Applier::Build() {
+  const auto entries = absl::MakeConstSpan(entries_).subspan(applied_entries_, entries_limit_);
+  if (entries.empty()) {
+    return Finish(absl::OkStatus());
+  }
+  if (absl::Status built = BuildChunk(state_, entries, *chunk_); !built.ok()) {
+    return Finish(AtEntry(entries.front().index, built));
+  }
+  phase_ = Phase::kRead;
+}
+
+void Applier::Read() {
+  std::vector<std::string> keys = chunk_->KeysToRead();
+  const size_t asked = keys.size();
+  if (asked == 0) {
+    entries_limit_ = kChunkEntriesLimit;
+    phase_ = Phase::kEvaluate;
+    return;
+  }
+  phase_ = Phase::kWaiting;
+  const size_t limit_bytes = chunk_->steps.size() == 1 ? SIZE_MAX : kChunkRowBytes;
+  engine_->MultiGetSome(std::move(keys), limit_bytes,
+                        [this, asked, alive = std::weak_ptr<bool>(alive_)](auto rows) {
+                          if (!alive.expired()) {
+                            TakeRead(asked, std::move(rows));
+                          }
+                        });
+}
+
+void Applier::TakeRead(size_t asked, absl::StatusOr<Rows> rows) {
+  if (absl::IsResourceExhausted(rows.status())) {
+    return ResumeLater(Phase::kRead);
+  }
+  if (!rows.ok()) {
+    return Finish(rows.status());
+  }
+  if (rows->size() < asked) {
+    // The rows are too large for one chunk. Build a smaller one, assuming that entries are alike.
+    entries_limit_ = std::max<size_t>(1, chunk_->steps.size() * rows->size() / asked);
+    phase_ = Phase::kBuild;
+    return Advance();
+  }
+  RaiseEntriesLimit(*rows);
+  if (absl::Status taken = chunk_->TakeRows(*std::move(rows)); !taken.ok()) {
+    return Finish(std::move(taken));
+  }
+  phase_ = Phase::kEvaluate;
+  Advance();
+}
+
+// Lets chunks grow again when their rows have become small.
+void Applier::RaiseEntriesLimit(const Rows& rows) {
+  if (entries_limit_ == kChunkEntriesLimit) {
+    return;
+  }
+  size_t bytes = 0;
+  for (const std::optional<std::string>& row : rows) {
+    bytes += row.has_value() ? row->size() : 0;
+  }
+  if (bytes < kChunkRowBytes / 2) {
+    entries_limit_ = std::min(2 * entries_limit_, kChunkEntriesLimit);
+  }
+}
+
+// A thousand updates of large items take seconds. Heartbeats and other groups run in between.
+void Applier::Evaluate() {
+  if (absl::Status evaluated = EvaluateChunk(state_, *chunk_); !evaluated.ok()) {
+    return Finish(AtEntry(chunk_->steps[chunk_->evaluated].index, evaluated));
+  }
+  if (chunk_->evaluated < chunk_->steps.size()) {
+    chunk_->turn_bytes = 0;
+    return ResumeLater(Phase::kEvaluate);
+  }
+  if (chunk_->configuration.has_value()) {
+    configuration_ = raft::EncodeConfiguration(*chunk_->configuration);
+  }
+  phase_ = Phase::kWrite;
+}
+
+void Applier::Write() {
+  phase_ = Phase::kWaiting;
+  engine_->Write(chunk_->Batch(state_.catalog.group(), configuration_),
+                 [this, alive = std::weak_ptr<bool>(alive_)](absl::Status status) {
+                   if (alive.expired()) {
+                     return;
+                   }
+                   if (status.ok()) {
+                     phase_ = Phase::kCommit;
+                     return Advance();
+                   }
+                   if (absl::IsUnavailable(status)) {
+                     return ResumeLater(Phase::kWrite);
+                   }
+                   Finish(std::move(status));
+                 });
+}
+
+void Applier::Commit() {
+  Chunk& chunk = *chunk_;
+  const bool catalog_changed =
+      chunk.catalog.has_value() || chunk.table.has_value() ||
+      (chunk.meta.has_value() && chunk.meta->map().version() != state_.meta.map().version());
+  Publish(chunk, state_);
+  if (chunk.digest) {
+    digests_.Start(chunk.index, state_.catalog.ranges());
+  }
+  applied_entries_ += chunk.steps.size();
+  phase_ = Phase::kBuild;
+  TellListeners(catalog_changed);
+}
+
+void Applier::TellListeners(bool catalog_changed) {
+  if (listeners_.expiry_moved) {
+    for (const Cell& cell : chunk_->overlay.cells()) {
+      const Cell::ExpiryMove expiry = cell.expiry_move();
+      if (expiry.from_seconds != expiry.to_seconds) {
+        listeners_.expiry_moved(cell.key(), expiry.from_seconds, expiry.to_seconds);
+      }
+    }
+  }
+  const std::weak_ptr<bool> alive = alive_;
+  for (const ChunkStep& step : chunk_->steps) {
+    if (step.outcome != nullptr && listeners_.outcome) {
+      listeners_.outcome(step.index, step.term, *step.outcome);
+      if (alive.expired()) {
+        return;
+      }
+    }
+  }
+  if (catalog_changed && listeners_.catalog_changed) {
+    listeners_.catalog_changed();
+  }
+}
+
+}  // namespace fastpath::partition

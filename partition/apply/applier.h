@@ -1,0 +1,68 @@
+// Takes committed entries through the phases of apply, one chunk at a time: build, read, evaluate,
+// write, commit. This is the only part of apply that calls the engine and waits for it.
+//
+// Threads: the executor of the group. Ownership: the arguments of the constructor outlive it. A
+// listener or `done` may destroy it; an Apply under way then never ends.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
+#include "partition/apply/chunk.h"
+#include "partition/digests.h"
+#include "partition/group_state.h"
+#include "partition/state_machine.h"
+
+namespace fastpath::partition {
+
+class Applier {
+ public:
+  Applier(GroupState* state, storage::Engine* engine, Digests* digests,
+          const StateMachine::Listeners* listeners);
+
+  // One call at a time. After an error, every later call fails in the same way.
+  void Apply(std::vector<raft::Entry> entries, absl::AnyInvocable<void(absl::Status)> done);
+
+ private:
+  enum class Phase { kIdle, kBuild, kRead, kEvaluate, kWrite, kCommit, kWaiting, kFailed };
+  using Rows = std::vector<std::optional<std::string>>;
+
+  void Advance();
+  // Continues with `phase` in a later task, when the engine takes writes.
+  void ResumeLater(Phase phase);
+  void Finish(absl::Status status);
+
+  void Build();
+  void Read();
+  void TakeRead(size_t asked, absl::StatusOr<Rows> rows);
+  void RaiseEntriesLimit(const Rows& rows);
+  void Evaluate();
+  void Write();
+  void Commit();
+  void TellListeners(bool catalog_changed);
+
+  GroupState& state_;
+  storage::Engine* const engine_;
+  Digests& digests_;
+  const StateMachine::Listeners& listeners_;
+  std::string configuration_;                  // Encoded, for the applied row.
+  size_t entries_limit_ = kChunkEntriesLimit;  // Of a chunk. Lower while items are large.
+
+  Phase phase_ = Phase::kIdle;
+  bool advancing_ = false;
+  absl::Status failure_;
+
+  // Of the Apply under way.
+  std::vector<raft::Entry> entries_;
+  size_t applied_entries_ = 0;
+  absl::AnyInvocable<void(absl::Status)> done_;
+  std::unique_ptr<Chunk> chunk_;
+
+  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // For late completions.
+};
+
+}  // namespace fastpath::partition

@@ -1,0 +1,172 @@
+// A chunk is a run of log entries that are applied together: their rows are read by one MultiGet,
+// changed in memory in log order, and written as one batch. Where chunks end has no effect on the
+// state (partition/DESIGN.md, "Apply").
+//
+// Threads: the executor of the group. Ownership: the entries and the group's state outlive the
+// chunk's contents, which point into both.
+#pragma once
+
+#include <array>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "google/protobuf/arena.h"
+#include "partition/group_state.h"
+#include "partition/model/key.h"
+#include "partition/overlay.h"
+#include "partition/plain_put.h"
+
+namespace fastpath::partition {
+
+// The last entry of a chunk may pass each of these limits but the first.
+inline constexpr size_t kChunkEntriesLimit = 1024;
+inline constexpr size_t kChunkLimitBytes = 4u << 20;    // Of the entries' payloads.
+inline constexpr size_t kChunkRowsLimit = 2048;         // Items, locks and tokens to read.
+inline constexpr size_t kChunkRowBytes = 8u << 20;      // Of rows read, and of items worked on.
+inline constexpr size_t kChunkDecodedBytes = 1u << 20;  // Encoded size of the items kept decoded.
+// After working on so many bytes of items, apply lets the thread's other tasks run.
+inline constexpr size_t kTurnLimitBytes = 1u << 20;
+
+// A row of the TTL index that a Purge names.
+struct TtlRow {
+  explicit TtlRow(std::string key) : key(std::move(key)) {}
+  const std::string key;
+  bool stored = false;  // After the steps evaluated so far.
+};
+
+// One item of a Purge.
+struct PurgeTarget {
+  enum class Kind : uint8_t {
+    kForeign,  // Not in this group's range, or malformed.
+    kOrphan,   // Its table was dropped.
+    kOwn,      // The fields below are set.
+  };
+  Kind kind = Kind::kForeign;
+  const api::Table* table = nullptr;
+  storage::Bucket bucket = 0;
+  TtlRow* row = nullptr;
+};
+
+// One write of a transaction's Begin or Prepare.
+struct TransactPart {
+  const command::Write* write = nullptr;
+  const api::Table* table = nullptr;      // Null: there is no such table.
+  std::optional<absl::Status> key_error;  // The key does not fit the table.
+  Cell* cell = nullptr;                   // Null: one of the above, or another group owns the key.
+  Cell* fence = nullptr;                  // Only for a Project.
+};
+
+// The rows as one such write would leave them.
+struct TriedPart {
+  explicit TriedPart(std::string key) : item(std::move(key)) {}
+  Cell item;
+  std::optional<Cell> fence;  // Only for a Project.
+  bool stale = false;         // The Project is STALE or TOO_OLD, and changes neither row.
+};
+
+// A transaction's writes, tried on copies of their items (transact_trial.h).
+struct Trial {
+  std::deque<TriedPart> after;  // One for each part. Empty once a part has failed.
+  size_t tried = 0;             // Parts.
+  size_t bytes = 0;             // Of the rows that they would leave.
+  bool possible = true;         // No part has failed.
+};
+
+// One entry of a chunk. Its messages are in the chunk's arena.
+struct ChunkStep {
+  raft::Term term = 0;
+  raft::Index index = 0;
+  raft::EntryKind kind = raft::EntryKind::kNoop;
+  raft::Configuration configuration;  // Only for kConfiguration.
+
+  // For kCommand. Either `put` or `command` is set.
+  Stamp stamp = 0;
+  std::optional<PlainPut> put;
+  const command::Command* command = nullptr;
+  command::Outcome* outcome = nullptr;
+
+  // For a write of one item, as in TransactPart. DropFences sets `table`, too.
+  const api::Table* table = nullptr;
+  std::optional<absl::Status> key_error;
+  storage::Bucket bucket = 0;
+  Cell* cell = nullptr;
+  Cell* fence = nullptr;
+
+  std::vector<PurgeTarget> purged;  // One for each item of a Purge.
+  std::vector<Cell*> named;         // The rows of a Retime or DropFences that this group owns.
+  std::vector<TransactPart> parts;  // The writes of a Begin or Prepare.
+};
+
+struct Chunk {
+  Chunk();
+  // The groups of a thread share a few chunks, so that their memory stays in the processor's cache.
+  static std::unique_ptr<Chunk> Take();
+  static void Give(std::unique_ptr<Chunk> chunk);
+
+  // Makes it an empty chunk that follows the applied state.
+  void Begin(const GroupState& state);
+  // The cell of an item. `ask`: see Cell::Ask.
+  Cell* TouchItem(const api::Table& table, std::string data_key, bool ask = true);
+  // The cell of a Project's fence. Null for other writes, and if the table takes no projections.
+  Cell* TouchFence(const api::Table& table, const command::Write& write,
+                   const model::EncodedKey& key);
+
+  std::vector<std::string> KeysToRead();
+  // Takes the values of KeysToRead(), in that order. DataLoss: a row is damaged or missing.
+  absl::Status TakeRows(std::vector<std::optional<std::string>> values);
+  // Counts work on an item of that size. `write`, if there is one, adds the cost of its condition.
+  void NoteWork(size_t bytes, const command::Write* write);
+  bool turn_is_over() const { return turn_bytes >= kTurnLimitBytes; }
+  // All changes of the evaluated steps, with the applied row. May be called again.
+  storage::WriteBatch Batch(raft::GroupId group, std::string_view encoded_configuration);
+
+  std::vector<ChunkStep> steps;
+  // The applied row after the last step.
+  raft::Index index = 0;
+  raft::Term term = 0;
+  Stamp stamp = 0;
+
+  // Rows that are read.
+  Overlay overlay;                                         // Items and fences.
+  std::vector<std::string> record_keys;                    // Answers recorded before this chunk,
+  absl::flat_hash_map<std::string, std::string> recorded;  // and their values.
+  std::deque<TtlRow> ttl_rows;
+  absl::flat_hash_map<std::string_view, TtlRow*> ttl_row_of;  // By key.
+  std::vector<std::string> lock_keys;  // Data keys of earlier locks that this chunk may release,
+  absl::flat_hash_map<std::string, std::string> lock_values;  // and the locks' values.
+  TokenRows tokens;
+
+  // Changes, besides those in `overlay`.
+  SessionChanges session_changes;
+  LockChanges locks{nullptr};
+  storage::WriteBatch rows;
+  std::deque<std::string> intended;  // Owns the bytes of the items that transactions commit.
+  // Only the last step may set these.
+  std::optional<raft::Configuration> configuration;
+  std::optional<Catalog> catalog;
+  std::optional<Catalog::TableChange> table;
+  std::optional<Meta> meta;
+  bool digest = false;
+
+  // How far evaluation is.
+  size_t evaluated = 0;        // Steps.
+  std::optional<Trial> trial;  // Set while the next step is paused in the middle.
+  size_t decoded_bytes = 0;    // See kChunkDecodedBytes.
+  size_t worked_bytes = 0;     // See kChunkRowBytes.
+  size_t turn_bytes = 0;       // See kTurnLimitBytes. It carries over to the next chunk.
+
+  std::string scratch;
+  alignas(8) std::array<char, 16u << 10> arena_block;
+  google::protobuf::Arena arena;
+
+ private:
+  void Clear();
+};
+
+}  // namespace fastpath::partition

@@ -1,0 +1,176 @@
+#include "partition/apply/evaluator.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "partition/apply/drop_fences.h"
+#include "partition/apply/once.h"
+#include "partition/apply/purge.h"
+#include "partition/apply/retime.h"
+#include "partition/apply/transact_steps.h"
+#include "partition/apply/transact_tokens.h"
+#include "partition/limits.h"
+#include "partition/require.h"
+#include "partition/write.h"
+
+namespace fastpath::partition {
+
+namespace {
+
+// A hot item is decoded once for all commands of a chunk. Many large items must not stay decoded.
+void BoundDecoded(Chunk& chunk, Cell& cell) {
+  chunk.decoded_bytes += cell.decoded_weight();
+  if (chunk.decoded_bytes > kChunkDecodedBytes) {
+    cell.Compact();
+  }
+}
+
+absl::Status WriteItem(GroupState& state, Chunk& chunk, ChunkStep& step) {
+  if (step.table == nullptr) {
+    Refuse(*step.outcome, api::TABLE_NOT_FOUND, "Requested resource not found");
+    return absl::OkStatus();
+  }
+  if (step.key_error.has_value()) {
+    Refuse(*step.outcome, api::INVALID, ToStd(step.key_error->message()));
+    return absl::OkStatus();
+  }
+  if (step.cell == nullptr) {
+    Refuse(*step.outcome, api::WRONG_GROUP,
+           absl::StrCat("the key is not in the range of group ", state.catalog.group()));
+    return absl::OkStatus();
+  }
+  if (chunk.locks.Find(step.cell->key()) != nullptr) {
+    Refuse(*step.outcome, api::CONFLICT, "a transaction holds the item");
+    return absl::OkStatus();
+  }
+  if (step.put.has_value()) {
+    ExecutePut(*step.table, step.put->item, step.stamp, *step.cell, *step.outcome);
+    RecordOutcome(state, chunk, step, step.put->session, step.bucket);
+    return absl::OkStatus();
+  }
+  const command::Write& write = step.command->write();
+  absl::Status executed =
+      ExecuteWrite(*step.table, write, *step.command, *step.cell, step.fence, *step.outcome);
+  BoundDecoded(chunk, *step.cell);
+  if (executed.ok()) {
+    RecordOutcome(state, chunk, step, write.session(), step.bucket);
+  }
+  return executed;
+}
+
+void Reconfigure(const GroupState& state, Chunk& chunk, const ChunkStep& step) {
+  chunk.configuration = step.configuration;
+  chunk.catalog = state.catalog;
+  chunk.catalog->Reconfigured(chunk.rows);
+  if (state.catalog.group() == raft::kMetaGroup) {
+    chunk.meta = state.meta;
+    chunk.meta->Reconfigured(chunk.catalog->Descriptor(step.configuration), step.index, chunk.rows);
+  }
+}
+
+void ChangeMeta(const GroupState& state, Chunk& chunk, ChunkStep& step) {
+  if (state.catalog.group() != raft::kMetaGroup) {
+    Refuse(*step.outcome, api::INVALID, "only the meta group executes this command");
+    return;
+  }
+  Require(Meta::Understands(*step.command), "every known command is executed");
+  chunk.meta = state.meta;
+  chunk.meta->Apply(*step.command, step.index, chunk.rows, *step.outcome);
+}
+
+absl::Status EvaluateCommand(GroupState& state, Chunk& chunk, ChunkStep& step) {
+  const command::Command& command = *step.command;
+  switch (command.op_case()) {
+    case command::Command::kWrite:
+      return Once(state, chunk, step, command.write().session(), WriteItem);
+    case command::Command::kTransact:
+      return EvaluateTransact(state, chunk, step);
+    case command::Command::kDropFences:
+      return EvaluateDropFences(state, chunk, step);
+    case command::Command::kTime:
+      break;
+    case command::Command::kPurge:
+      EvaluatePurge(state, chunk, step);
+      break;
+    case command::Command::kRetime:
+      EvaluateRetime(state, chunk, step);
+      break;
+    case command::Command::kDigest:
+      chunk.digest = true;
+      break;
+    case command::Command::kSetTable:
+      chunk.table = state.catalog.SetTable(command.set_table().table(), step.stamp, chunk.rows,
+                                           *step.outcome);
+      break;
+    case command::Command::kSetVersion:
+      chunk.catalog = state.catalog;
+      chunk.catalog->SetVersion(command.set_version().version(), chunk.rows);
+      break;
+    case command::Command::kRaiseFloor:
+      chunk.table = state.catalog.RaiseFloor(command.raise_floor(), chunk.rows, *step.outcome);
+      break;
+    default:
+      ChangeMeta(state, chunk, step);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status EvaluateStep(GroupState& state, Chunk& chunk, ChunkStep& step) {
+  switch (step.kind) {
+    case raft::EntryKind::kNoop:
+      return absl::OkStatus();
+    case raft::EntryKind::kConfiguration:
+      Reconfigure(state, chunk, step);
+      return absl::OkStatus();
+    case raft::EntryKind::kCommand:
+      if (!chunk.trial.has_value()) {  // A step that has paused did this before.
+        state.sessions.Sweep(step.stamp, chunk.session_changes);
+        state.transactions.Sweep(step.stamp, chunk.rows);
+        EndTokenGenerations(state, chunk, step.stamp);
+      }
+      return step.put.has_value() ? Once(state, chunk, step, step.put->session, WriteItem)
+                                  : EvaluateCommand(state, chunk, step);
+  }
+  return absl::UnimplementedError("an entry of an unknown kind");
+}
+
+// Leaves the steps that are not evaluated yet to the next chunk.
+void CutChunk(const GroupState& state, Chunk& chunk) {
+  while (chunk.steps.size() > chunk.evaluated) {
+    chunk.steps.pop_back();
+  }
+  chunk.index = chunk.steps.back().index;
+  chunk.term = chunk.steps.back().term;
+  chunk.stamp = state.applied.stamp;
+  for (const ChunkStep& step : chunk.steps) {
+    chunk.stamp = std::max(chunk.stamp, step.stamp);
+  }
+}
+
+// A put that does not read its item counts as no work.
+size_t WorkBytes(const Cell* cell) { return cell == nullptr || !cell->asked() ? 0 : cell->bytes(); }
+
+}  // namespace
+
+absl::Status EvaluateChunk(GroupState& state, Chunk& chunk) {
+  for (; chunk.evaluated < chunk.steps.size() && !chunk.turn_is_over(); ++chunk.evaluated) {
+    if (chunk.worked_bytes >= kChunkRowBytes && !chunk.trial.has_value()) {
+      CutChunk(state, chunk);
+      break;
+    }
+    ChunkStep& step = chunk.steps[chunk.evaluated];
+    const size_t before = WorkBytes(step.cell);
+    if (absl::Status evaluated = EvaluateStep(state, chunk, step); !evaluated.ok()) {
+      return evaluated;
+    }
+    if (chunk.trial.has_value()) {
+      break;
+    }
+    chunk.NoteWork(
+        std::max(before, WorkBytes(step.cell)),
+        step.command != nullptr && step.command->has_write() ? &step.command->write() : nullptr);
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace fastpath::partition

@@ -1,0 +1,31 @@
+// Makes a command with a session count once: its first try is executed and its outcome recorded,
+// and later tries get that outcome (partition/DESIGN.md, "Sessions").
+//
+// Thread-safe: no state.
+#pragma once
+
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "partition/apply/chunk.h"
+#include "partition/group_state.h"
+
+namespace fastpath::partition {
+
+// While building: has the session's record read, if there is one.
+void LocateRecorded(const GroupState& state, Chunk& chunk, const SessionParts& session);
+
+// Calls `execute` if the session is new. Otherwise gives the step its earlier outcome, or refuses
+// it. `execute` calls RecordOutcome, unless it refuses the step in a way that allows another try.
+using ExecuteStep = absl::Status (*)(GroupState&, Chunk&, ChunkStep&);
+absl::Status Once(GroupState& state, Chunk& chunk, ChunkStep& step, const SessionParts& session,
+                  ExecuteStep execute);
+void RecordOutcome(GroupState& state, Chunk& chunk, ChunkStep& step, const SessionParts& session,
+                   storage::Bucket bucket);
+
+// Both require that the session has a record, and that it was located.
+std::string_view RecordOf(const GroupState& state, const Chunk& chunk, const SessionParts& session);
+absl::Status AnswerRecorded(const GroupState& state, const Chunk& chunk, ChunkStep& step,
+                            const SessionParts& session);
+
+}  // namespace fastpath::partition

@@ -1,0 +1,16 @@
+// The command Purge: removes the items that the leader found in the TTL index, if they still have
+// that expiry and it has passed. The index has a row exactly while the item exists with that
+// expiry, so apply reads the index and not the items.
+//
+// Thread-safe: no state.
+#pragma once
+
+#include "partition/apply/chunk.h"
+#include "partition/group_state.h"
+
+namespace fastpath::partition {
+
+void LocatePurge(const GroupState& state, Chunk& chunk, ChunkStep& step);
+void EvaluatePurge(GroupState& state, Chunk& chunk, ChunkStep& step);
+
+}  // namespace fastpath::partition

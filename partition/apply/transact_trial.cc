@@ -1,0 +1,258 @@
+#include "partition/apply/transact_trial.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "partition/admission.h"
+#include "partition/limits.h"
+#include "partition/model/capacity.h"
+#include "partition/require.h"
+#include "partition/txn/reasons.h"
+#include "partition/write.h"
+
+namespace fastpath::partition {
+
+namespace {
+
+// The rows that a transaction may leave in one group. Part of command version 4.
+constexpr size_t kIntendedLimitBytes = 4u << 20;
+
+Intent IntentOf(const Cell& after) { return after.present() ? Intent::kPut : Intent::kDelete; }
+
+// Adds the result of a Project to that of its transaction, and returns whether it is stale. A stale
+// Project does not cancel the transaction.
+bool NoteProjected(int part, command::Outcome& outcome, api::TransactWriteResult& result) {
+  const bool stale = outcome.code() == api::STALE || outcome.code() == api::TOO_OLD;
+  if (outcome.code() != api::OK && !stale) {
+    return false;
+  }
+  api::ProjectResult& projected = *result.add_projected();
+  projected.set_item(static_cast<uint32_t>(part));
+  projected.set_code(outcome.code());
+  *projected.mutable_missing() = outcome.write().missing();
+  if (stale) {
+    outcome.Clear();
+  }
+  return stale;
+}
+
+absl::StatusOr<api::Code> TryPart(const Chunk& chunk, const ChunkStep& step,
+                                  const TransactPart& part, TriedPart& after,
+                                  api::TransactWriteResult& result) {
+  command::Outcome outcome;
+  const Lock* lock = part.cell == nullptr ? nullptr : chunk.locks.Find(part.cell->key());
+  if (part.table == nullptr) {
+    Refuse(outcome, api::TABLE_NOT_FOUND, "Requested resource not found");
+  } else if (part.key_error.has_value()) {
+    Refuse(outcome, api::INVALID, ToStd(part.key_error->message()));
+  } else if (lock != nullptr && lock->id != step.command->transact().id()) {
+    Refuse(outcome, api::CONFLICT, "Transaction is ongoing for the item");
+  } else {
+    after.item.Borrow(*part.cell);
+    if (part.fence != nullptr) {
+      after.fence.emplace(part.fence->key()).Borrow(*part.fence);
+    }
+    absl::Status tried = ExecuteWrite(*part.table, *part.write, *step.command, after.item,
+                                      after.fence.has_value() ? &*after.fence : nullptr, outcome);
+    if (!tried.ok()) {
+      return tried;
+    }
+    after.stale =
+        part.write->has_project() && NoteProjected(result.reasons_size(), outcome, result);
+  }
+  api::TransactReason& reason = *result.add_reasons();
+  reason.set_code(outcome.code());
+  reason.set_message(outcome.message());
+  if (outcome.code() == api::CONDITION_FAILED) {
+    reason.set_item(outcome.write().item());
+  }
+  if (outcome.write().has_capacity()) {
+    model::AddCapacity(outcome.write().capacity(), *result.mutable_capacity(),
+                       model::kTransactCost);
+  }
+  return outcome.code();
+}
+
+void ExecuteRow(Chunk& chunk, Cell& row, Cell& after) {
+  if (after.present()) {
+    row.Replace(chunk.intended.emplace_back(after.Encoded()), after.header());
+  } else if (row.present()) {
+    row.Remove();
+  }
+}
+
+// A lock that the transaction holds already stays: the row cannot have changed since.
+void LockRow(Chunk& chunk, const ChunkStep& step, Cell& row, Cell& after, Intent intent) {
+  if (chunk.locks.Find(row.key()) != nullptr) {
+    return;
+  }
+  const command::Transact& transact = step.command->transact();
+  Lock lock{.id = transact.id(),
+            .place = static_cast<storage::Bucket>(transact.place()),
+            .stamp = step.command->stamp(),
+            .expiry_seconds = row.present() ? row.header().expiry_seconds : 0,
+            .intent = intent};
+  chunk.locks.Put(row.key(), std::move(lock),
+                  intent == Intent::kPut ? after.Encoded() : std::string_view());
+}
+
+void CommitLock(const GroupState& state, Chunk& chunk, const std::string& data_key,
+                const Lock& lock, std::string_view item, Stamp stamp) {
+  const storage::SpaceId space = storage::ParseDataKey(data_key)->space;
+  const api::Table* table = state.catalog.FindSpace(space);
+  if ((table == nullptr && state.catalog.FindFenceSpace(space) == nullptr) ||
+      lock.intent == Intent::kCheck) {
+    return;  // The table was dropped meanwhile, or the item was only checked.
+  }
+  Cell* cell = chunk.overlay.Find(data_key);
+  Require(cell != nullptr, "a held item was touched");
+  if (lock.intent == Intent::kPut) {
+    const std::string& kept = chunk.intended.emplace_back(item);
+    // A fence never expires.
+    cell->Replace(kept, {stamp, table == nullptr ? 0 : ExpirySeconds(*table, kept, stamp)});
+  } else if (cell->present()) {
+    cell->Remove();
+  }
+}
+
+}  // namespace
+
+void LocateParts(const GroupState& state, Chunk& chunk, ChunkStep& step,
+                 const google::protobuf::RepeatedPtrField<command::Write>& writes) {
+  for (const command::Write& write : writes) {
+    TransactPart& part = step.parts.emplace_back();
+    part.write = &write;
+    part.table = state.catalog.FindSpace(write.space());
+    if (part.table == nullptr) {
+      continue;
+    }
+    absl::StatusOr<model::EncodedKey> key = KeyOfWrite(*part.table, write);
+    if (!key.ok()) {
+      part.key_error = key.status();
+      continue;
+    }
+    if (!state.catalog.Owns(storage::BucketOf(key->hash))) {
+      continue;
+    }
+    Cell* cell = chunk.TouchItem(
+        *part.table, storage::DataKey(write.space(), key->hash, key->partition, key->sort));
+    if (std::any_of(step.parts.begin(), step.parts.end(),
+                    [cell](const TransactPart& other) { return other.cell == cell; })) {
+      part.key_error = absl::InvalidArgumentError(kOneItemTwiceMessage);
+    } else {
+      part.cell = cell;
+      part.fence = chunk.TouchFence(*part.table, write, *key);
+    }
+  }
+}
+
+absl::StatusOr<bool> TryParts(Chunk& chunk, ChunkStep& step) {
+  std::optional<Trial>& trial = chunk.trial;
+  if (!trial.has_value()) {
+    trial.emplace();
+  }
+  api::TransactWriteResult& result = *step.outcome->mutable_transact();
+  for (; trial->tried < step.parts.size(); ++trial->tried) {
+    if (chunk.turn_is_over()) {
+      return false;
+    }
+    const TransactPart& part = step.parts[trial->tried];
+    TriedPart& after =
+        trial->after.emplace_back(part.cell == nullptr ? std::string() : part.cell->key());
+    absl::StatusOr<api::Code> code = TryPart(chunk, step, part, after, result);
+    if (!code.ok()) {
+      return code.status();
+    }
+    trial->possible = trial->possible && *code == api::OK;
+    Cell& cell = after.item;
+    trial->bytes += cell.present() ? cell.Encoded().size() : 0;
+    trial->bytes += after.fence.has_value() ? after.fence->bytes() : 0;
+    cell.Compact();
+    chunk.NoteWork(std::max(part.cell == nullptr ? 0 : part.cell->bytes(), cell.bytes()),
+                   part.write);
+    if (trial->bytes > kIntendedLimitBytes && trial->possible) {
+      trial->possible = false;
+      result.mutable_reasons()->rbegin()->set_code(api::TOO_LARGE);
+      result.mutable_reasons()->rbegin()->set_message(
+          "the items that the transaction leaves are over 4 MB");
+    }
+    if (!trial->possible) {
+      trial->after.clear();  // The remaining parts are tried only for their reasons.
+    }
+  }
+  if (trial->possible) {
+    result.clear_reasons();
+  }
+  BoundItems(*result.mutable_reasons());
+  return true;
+}
+
+void ExecuteParts(Chunk& chunk, ChunkStep& step, Trial& trial) {
+  for (size_t i = 0; i < step.parts.size(); ++i) {
+    const TransactPart& part = step.parts[i];
+    TriedPart& after = trial.after[i];
+    if (part.write->has_check() || after.stale) {
+      continue;
+    }
+    ExecuteRow(chunk, *part.cell, after.item);
+    if (part.fence != nullptr) {
+      ExecuteRow(chunk, *part.fence, *after.fence);
+    }
+  }
+}
+
+void LockParts(Chunk& chunk, ChunkStep& step, Trial& trial) {
+  for (size_t i = 0; i < step.parts.size(); ++i) {
+    const TransactPart& part = step.parts[i];
+    TriedPart& after = trial.after[i];
+    if (after.stale) {
+      continue;
+    }
+    LockRow(chunk, step, *part.cell, after.item,
+            part.write->has_check() ? Intent::kCheck : IntentOf(after.item));
+    if (part.fence != nullptr) {
+      LockRow(chunk, step, *part.fence, *after.fence, IntentOf(*after.fence));
+    }
+  }
+}
+
+void LocateLocks(const GroupState& state, Chunk& chunk, const std::string& id) {
+  const absl::btree_set<std::string>* keys = state.locks.KeysOf(id);
+  if (keys == nullptr) {
+    return;
+  }
+  for (const std::string& key : *keys) {
+    if (!chunk.lock_values.try_emplace(key).second) {
+      continue;
+    }
+    chunk.lock_keys.push_back(key);
+    const storage::SpaceId space = storage::ParseDataKey(key)->space;
+    if (const api::Table* table = state.catalog.FindSpace(space); table != nullptr) {
+      chunk.TouchItem(*table, key);
+    } else if (state.catalog.FindFenceSpace(space) != nullptr) {
+      chunk.overlay.Touch(key);
+    }
+  }
+}
+
+absl::Status ReleaseLocks(const GroupState& state, Chunk& chunk, const std::string& id, bool commit,
+                          Stamp stamp) {
+  for (const std::string& key : chunk.locks.KeysOf(id)) {
+    const std::string* value = chunk.locks.ValueOf(key);
+    if (value == nullptr) {
+      value = &chunk.lock_values.at(key);
+    }
+    std::string_view item = *value;
+    absl::StatusOr<Lock> lock = TakeLock(item);
+    if (!lock.ok()) {
+      return lock.status();
+    }
+    if (commit) {
+      CommitLock(state, chunk, key, *lock, item, stamp);
+    }
+    chunk.locks.Drop(key);
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace fastpath::partition

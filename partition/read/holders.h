@@ -1,0 +1,27 @@
+// Finds the transactions that hold locks on the items of a request. It uses only the lock table in
+// memory, so a request that meets no lock pays next to nothing.
+//
+// Thread-safe: no state.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "partition/group_state.h"
+#include "partition/state_machine.h"
+
+namespace fastpath::partition {
+
+using Holders = std::vector<StateMachine::Holder>;
+
+// As StateMachine's HoldersOf and HoldersSince.
+Holders FindHolders(const GroupState& state, const command::Write& write);
+Holders FindHolders(const GroupState& state, const api::GetRequest& request, Stamp now);
+Holders FindHolders(const GroupState& state, const api::TransactGetRequest& request, Stamp now);
+Holders FindHolders(const GroupState& state, const api::QueryRequest& request, Stamp now,
+                    std::string* from);
+Holders FindHolders(const GroupState& state, const api::ScanRequest& request, Stamp now,
+                    std::string* from);
+Holders FindHoldersSince(const GroupState& state, Stamp stamp, const std::string& after);
+
+}  // namespace fastpath::partition

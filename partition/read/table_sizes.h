@@ -1,0 +1,43 @@
+// Estimates how much of a table a group holds, without counting it. Rows are ordered by the hash of
+// their keys, so the first rows are a sample of all. The share of the hashes that the sample covers
+// gives the total. If a few partition keys hold most rows, that share says little, and the engine's
+// estimate of the bytes is used instead.
+//
+// Threads: the executor of the group. Ownership: state and engine outlive it. A read that is under
+// way when it is destroyed ends with Unavailable.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
+#include "partition/group_state.h"
+#include "partition/state_machine.h"
+
+namespace fastpath::partition {
+
+class TableSizes {
+ public:
+  using Answer = StateMachine::TableSizeAnswer;
+
+  TableSizes(const GroupState* state, storage::Engine* engine) : state_(*state), engine_(engine) {}
+
+  void Estimate(const api::TableSizeRequest& request, Stamp now,
+                absl::AnyInvocable<void(absl::StatusOr<Answer>)> done);
+
+ private:
+  struct Stored {
+    Stamp at = 0;
+    uint64_t bytes = 0;
+  };
+  uint64_t StoredBytes(storage::SpaceId space, const storage::KeyRange& range, Stamp now);
+
+  const GroupState& state_;
+  storage::Engine* const engine_;
+  absl::flat_hash_map<storage::SpaceId, Stored> stored_bytes_;
+  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // For late completions.
+};
+
+}  // namespace fastpath::partition
