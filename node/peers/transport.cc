@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "node/environment/apply_policy.h"
 #include "node/peers/peer_link.h"
 #include "raft/codec.h"
 
@@ -15,9 +16,6 @@ constexpr size_t kSessionLimit = 1024;
 constexpr Micros kGreetingTimeout_us = 5'000'000;
 // The year 10000: differences between clocks fit into their type.
 constexpr uint64_t kWallLimit_us = 253'402'300'800'000'000;
-// News of a commit is awaited by nobody: within this time the next append, or
-// the news of other groups, takes it along.
-constexpr Micros kCommitDelay_us = 2'000;
 
 // Answers that the other side does not read are bounded; it asks again.
 peer::Answer TooMuchWaits() {
@@ -25,10 +23,6 @@ peer::Answer TooMuchWaits() {
   busy.set_status(peer::BUSY);
   busy.set_message("too much waits to be read");
   return busy;
-}
-
-bool OnlyTellsOfCommit(const raft::Message& message) {
-  return message.type == raft::MessageType::kHeartbeat && message.round == 0;
 }
 
 }  // namespace
@@ -70,7 +64,7 @@ Transport::Link& Transport::LinkTo(raft::NodeId node) {
 
 void Transport::Send(raft::NodeId to, raft::Message message) {
   LinkTo(to).Send(message);
-  if (OnlyTellsOfCommit(message)) return FlushLater();
+  if (apply_policy::IsCommitNotice(message)) return FlushLater();
   if (flush_posted_) return;
   flush_posted_ = true;
   executor_->Post(lifetime_.Guard([this] {
@@ -82,7 +76,7 @@ void Transport::Send(raft::NodeId to, raft::Message message) {
 void Transport::FlushLater() {
   if (flush_later_) return;
   flush_later_ = true;
-  executor_->At(clock_->Monotonic() + kCommitDelay_us, lifetime_.Guard([this] {
+  executor_->At(clock_->Monotonic() + apply_policy::kNoticeDelay_us, lifetime_.Guard([this] {
     flush_later_ = false;
     FlushLinks();
   }));
@@ -248,7 +242,7 @@ void Transport::Meet(const Session& session, const peer::Hello& hello) {
   for (const auto& [id, other] : sessions_) {
     if (other->greeted && other->node == node && other.get() != &session) stale.push_back(id);
   }
-  for (const uint64_t id : stale) EndSession(id, "the node has started anew");
+  for (const uint64_t id : stale) EndSession(id, "the node was restarted");
   handlers_.lost(node);
 }
 

@@ -15,9 +15,6 @@ constexpr Micros kHandOverPause_us = 2'000'000;
 constexpr Micros kDamagePause_us = 10'000'000;  // The next leader's state may be damaged too.
 constexpr Micros kClockAge_us = 1'000'000;
 constexpr Micros kUnsureClockAge_us = 20'000;  // While some members' clocks are unknown.
-// A follower applies at a tick, or when so many entries wait. Within a batch a
-// session's answer is often recorded and dropped again, and then never written.
-constexpr size_t kGatherEntries = 256;
 
 raft::Options RaftOptions(const Environment& env, const Replica::Start& start) {
   raft::Options options = env.options->raft;
@@ -26,7 +23,7 @@ raft::Options RaftOptions(const Environment& env, const Replica::Start& start) {
   options.node = env.identity->node;
   options.seed = env.random->Next();
   options.fresh = start.fresh;
-  options.gather_entries = kGatherEntries;
+  options.gather_entries = apply_policy::kEntryLimit;
   return options;
 }
 

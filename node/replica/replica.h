@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "node/environment/apply_policy.h"
 #include "node/environment/environment.h"
 #include "node/environment/lifetime.h"
 #include "node/environment/metrics.h"
@@ -117,13 +118,8 @@ class Replica final : public raft::StateMachine {
     if (group_.gathered() == 0) return raft().next_deadline();
     return std::min(raft().next_deadline(), ApplyBy());
   }
-  // A follower applies at a tick: what comes after a pause at the next, and from then on after
-  // this time, or when so many entries wait: where there are many groups, one at a time would
-  // find its group's state in no cache.
-  static constexpr Micros kGatherTime_us = 100'000;
-  static constexpr size_t kWorthApplying = 16;
   // A read waits for this replica to learn of commits.
-  bool awaited() const { return !stamp_reads_.empty(); }
+  bool awaited() const { return !apply_policy::MayHold(stamp_reads_.size()); }
   static constexpr size_t kNoTickSlot = SIZE_MAX;
   size_t tick_slot = kNoTickSlot;  // For the owner.
   void Persisted(raft::Index index, const raft::CatchupLimits& limits) {
@@ -225,8 +221,7 @@ class Replica final : public raft::StateMachine {
   // --- replica.cc
   // Requires gathered entries.
   Micros ApplyBy() const {
-    const bool worth = awaited() || group_.gathered() >= kWorthApplying;
-    return worth ? 0 : gathered_applied_at_ + kGatherTime_us;
+    return awaited() ? 0 : apply_policy::DueAt(group_.gathered(), gathered_applied_at_);
   }
   void RoleChanged();
   void AfterApply();

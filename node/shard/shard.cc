@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/environment/apply_policy.h"
 #include "partition/map.h"
 #include "storage/keys.h"
 
@@ -35,10 +36,6 @@ uint64_t PayloadBytes(const raft::Message& message) {
   uint64_t bytes = 0;
   for (const raft::Entry& entry : message.entries) bytes += entry.payload->size();
   return bytes;
-}
-
-bool OnlyTellsOfCommit(const raft::Message& message) {
-  return message.type == raft::MessageType::kHeartbeat && message.round == 0;
 }
 
 bool HasMemberOn(const raft::Configuration& members, raft::NodeId node) {
@@ -135,7 +132,7 @@ void Shard::PumpAll() {
     if (replica == nullptr) continue;
     replica->Pump();
     Rouse(*replica);
-    if (replica->awaited()) HandNews(group);
+    if (replica->awaited()) HandNotice(group);
   }
 }
 
@@ -225,7 +222,7 @@ void Shard::Tick() {
     next_sweep_ = tick_at_ + kSweep_us;
     Sweep();
   }
-  GatherNews();
+  SelectDueNotices();
   next_slot_ = 0;
   GoOnTicking(ReadsCame() ? Slice{kFirstSlice_us, kFirstSliceReplicas}
                           : Slice{INT64_MAX, SIZE_MAX});
@@ -239,12 +236,12 @@ bool Shard::ReadsCame() {
 
 // Followers may take milliseconds to apply what they gathered, and reads of the groups led here
 // would wait for that. So a tick is cut into slices while clients read. Otherwise it is one slice:
-// what comes in meanwhile makes larger batches.
+// requests that arrive meanwhile make larger batches.
 void Shard::GoOnTicking(Slice slice) {
   const bool whole = slice.us == INT64_MAX;
   const Micros begin = env_.clock->Monotonic();
   for (size_t i = 0; i < slice.replicas; ++i) {
-    if (!HandNextNews() && !TickNext()) {
+    if (!HandNextNotice() && !TickNext()) {
       snapshots_in_.Tick();
       WatchLog(tick_at_);
       env_.executor->At(tick_at_ + kTick_us, lifetime_.Guard([this] { Tick(); }));
@@ -329,54 +326,53 @@ void Shard::Deliver(raft::NodeId from, raft::Message message) {
     if (Replica* replica = Find(group)) replica->Pump();  // So that the log counts them.
     return;
   }
-  if (OnlyTellsOfCommit(message)) {
+  if (apply_policy::IsCommitNotice(message)) {
     const Replica* replica = Find(message.group);
-    if (replica != nullptr && !replica->awaited()) return Keep(std::move(message));
+    if (replica != nullptr && !replica->awaited()) return HoldNotice(std::move(message));
   }
   Hand(std::move(message));
 }
 
-void Shard::Keep(raft::Message message) {
+void Shard::HoldNotice(raft::Message message) {
   const raft::GroupId group = message.group;
-  if (news_.size() <= group) news_.resize(group + 1);
-  News& news = news_[group];
-  if (news.told == 0 || message.term >= news.message.term) news.message = std::move(message);
-  ++news.told;
-  if (std::exchange(news.listed, true)) return;
+  if (notices_.size() <= group) notices_.resize(group + 1);
+  HeldNotice& notice = notices_[group];
+  if (notice.count == 0 || message.term >= notice.message.term) notice.message = std::move(message);
+  ++notice.count;
+  if (std::exchange(notice.listed, true)) return;
   listed_.push_back(group);
 }
 
-// Of the groups with news those whose turn it is. See Replica::kGatherTime_us.
-void Shard::GatherNews() {
+// Selects the groups whose commit notice is due.
+void Shard::SelectDueNotices() {
   const auto waits = [this](raft::GroupId group) {
-    const News& news = news_[group];
-    return news.told < Replica::kWorthApplying &&
-           tick_at_ < news.handed_at + Replica::kGatherTime_us;
+    const HeldNotice& notice = notices_[group];
+    return tick_at_ < apply_policy::DueAt(notice.count, notice.handed_at);
   };
   const auto first = std::partition(listed_.begin(), listed_.end(), waits);
   handing_.insert(handing_.end(), first, listed_.end());
   listed_.erase(first, listed_.end());
 }
 
-// False: there is none.
-bool Shard::HandNextNews() {
-  if (next_news_ == handing_.size()) {
+// False: no other notice is due in this tick.
+bool Shard::HandNextNotice() {
+  if (next_notice_ == handing_.size()) {
     handing_.clear();
-    next_news_ = 0;
+    next_notice_ = 0;
     return false;
   }
-  const raft::GroupId group = handing_[next_news_++];
-  news_[group].listed = false;
-  HandNews(group);
+  const raft::GroupId group = handing_[next_notice_++];
+  notices_[group].listed = false;
+  HandNotice(group);
   return true;
 }
 
-// What it commits is applied in the same go.
-void Shard::HandNews(raft::GroupId group) {
-  if (group >= news_.size() || std::exchange(news_[group].told, 0) == 0) return;
-  news_[group].handed_at = tick_at_;
+// Delivers the group's held notice, and applies the entries that it commits.
+void Shard::HandNotice(raft::GroupId group) {
+  if (group >= notices_.size() || std::exchange(notices_[group].count, 0) == 0) return;
+  notices_[group].handed_at = tick_at_;
   in_hand_ = group;
-  Hand(std::move(news_[group].message));
+  Hand(std::move(notices_[group].message));
   in_hand_dirty_ = false;
   if (Replica* replica = Find(group)) {
     replica->Pump();

@@ -91,10 +91,10 @@ class Shard {
   void Rouse(Replica& replica);
   void StopTicking(Replica& replica);
   void Hand(raft::Message message);
-  void Keep(raft::Message news);
-  void GatherNews();
-  bool HandNextNews();
-  void HandNews(raft::GroupId group);
+  void HoldNotice(raft::Message notice);
+  void SelectDueNotices();
+  bool HandNextNotice();
+  void HandNotice(raft::GroupId group);
   void WatchLog(Micros now);
   void FlushEngineIfLogIsLong();
   raft::CatchupLimits ForLaggards() const;
@@ -113,18 +113,17 @@ class Shard {
   std::map<raft::GroupId, raft::HardState> unborn_;
 
   std::vector<raft::GroupId> dirty_;
-  // The last message that only tells of commits, by group. It is kept until a tick, when what it
-  // commits is applied.
-  struct News {
+  // Each group's latest commit notice, held until it is due (node/environment/apply_policy.h).
+  struct HeldNotice {
     raft::Message message;
-    uint32_t told = 0;  // Messages since it was handed over; 0: there is none.
+    uint32_t count = 0;  // Notices since the last delivery; 0: none is held.
     bool listed = false;
     Micros handed_at = 0;
   };
-  std::vector<News> news_;
-  std::vector<raft::GroupId> listed_;   // Have news.
-  std::vector<raft::GroupId> handing_;  // Those whose turn is in this tick, from next_news_ on.
-  size_t next_news_ = 0;
+  std::vector<HeldNotice> notices_;
+  std::vector<raft::GroupId> listed_;   // Groups with a held notice.
+  std::vector<raft::GroupId> handing_;  // Groups that are due in this tick, from next_notice_ on.
+  size_t next_notice_ = 0;
   // The group that is being pumped outside PumpAll, and whether it is dirty since.
   std::optional<raft::GroupId> in_hand_;
   bool in_hand_dirty_ = false;
