@@ -8,7 +8,7 @@ namespace fastpath::node {
 namespace {
 
 size_t BytesOf(size_t key_bytes) {
-  constexpr size_t kAllocation = 16;  // What is lost to rounding and the tree.
+  constexpr size_t kAllocation = 16;  // Overhead of rounding and of the tree.
   return sizeof(ExpiryNames::Name) + key_bytes + kAllocation;
 }
 

@@ -1,5 +1,5 @@
-// Guards callbacks against the death of their owner: what Guard() wraps does
-// nothing once the Lifetime is gone. Member of the owner, last, so that it dies
+// Guards callbacks against the destruction of their owner: a callback wrapped by Guard() does
+// nothing once the Lifetime is gone. Make it the owner's last member, so that it is destroyed
 // first. One thread.
 #pragma once
 

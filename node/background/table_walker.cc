@@ -1,0 +1,122 @@
+#include "node/background/table_walker.h"
+
+#include <string>
+#include <utility>
+
+#include "node/replica/replica.h"
+
+namespace fastpath::node {
+
+struct TableWalker::Job {
+  raft::GroupId group = 0;
+  uint64_t id = 0;  // Distinguishes it from a later job of the group.
+  std::unique_ptr<Walk> walk;
+  storage::KeyRange rest;  // Rows not read yet.
+
+  bool busy = false;  // A read or a command is under way, or the walk has ended.
+  Micros not_before = 0;
+  std::string after;  // Where `rest` begins once the command is applied.
+  command::Command command;
+};
+
+TableWalker::TableWalker(const Environment& environment, Find find, Pace pace)
+    : env_(environment), find_(std::move(find)), pace_(pace) {}
+
+TableWalker::~TableWalker() {
+  if (waking_) env_.executor->Cancel(timer_);
+}
+
+TableWalker::Job* TableWalker::Living(raft::GroupId group, uint64_t id) {
+  const auto found = jobs_.find(group);
+  return found == jobs_.end() || found->second->id != id ? nullptr : found->second.get();
+}
+
+void TableWalker::Start(raft::GroupId group, storage::KeyRange range, std::unique_ptr<Walk> walk) {
+  jobs_[group] = std::make_unique<Job>(
+      Job{.group = group, .id = ++last_job_, .walk = std::move(walk), .rest = std::move(range)});
+  Wake();
+}
+
+void TableWalker::Stop(raft::GroupId group) { jobs_.erase(group); }
+
+TableWalker::Walk* TableWalker::WalkOf(raft::GroupId group) const {
+  const auto found = jobs_.find(group);
+  return found == jobs_.end() ? nullptr : found->second->walk.get();
+}
+
+void TableWalker::Wake() {
+  if (waking_ || jobs_.empty()) return;
+  waking_ = true;
+  timer_ = env_.executor->At(env_.clock->Monotonic() + kPass_us, lifetime_.Guard([this] {
+    waking_ = false;
+    Pass();
+  }));
+}
+
+void TableWalker::Pass() {
+  budget_ = users_.Busy(*env_.metrics) ? kBusyBudget : kIdleBudget;
+  const Micros now = env_.clock->Monotonic();
+  for (const raft::GroupId group : InTurn(jobs_, next_group_)) {
+    next_group_ = group;
+    if (budget_ == 0) break;
+    Job& job = *jobs_.at(group);
+    if (job.busy || now < job.not_before) continue;
+    PostRead(job);
+  }
+  Wake();
+}
+
+// Posted, so that other work runs before every page.
+void TableWalker::PostRead(Job& job) {
+  --budget_;
+  job.busy = true;
+  env_.executor->Post(lifetime_.Guard([this, group = job.group, id = job.id] {
+    if (Job* living = Living(group, id)) Read(*living);
+  }));
+}
+
+void TableWalker::Read(Job& job) {
+  storage::ScanOptions options;
+  options.limit_rows = kPageRows;
+  options.limit_bytes = kPageLimitBytes;
+  env_.engine->Scan(job.rest, options,
+                    lifetime_.Guard([this, group = job.group,
+                                     id = job.id](absl::StatusOr<storage::ScanResult> page) {
+                      Job* living = Living(group, id);
+                      if (living == nullptr) return;
+                      // If the engine is broken, its writes stop the node.
+                      if (!page.ok()) return Retry(*living);
+                      TakePage(*living, *page);
+                    }));
+}
+
+void TableWalker::TakePage(Job& job, const storage::ScanResult& page) {
+  job.command.Clear();
+  job.after = page.rows.empty() ? job.rest.begin : page.rows.back().first + '\0';
+  if (job.walk->MakeCommand(page, job.command)) return Propose(job);
+  job.rest.begin = job.after;
+  job.busy = false;
+  if (pace_ == Pace::kWhileBudgetLasts && budget_ > 0) PostRead(job);
+}
+
+void TableWalker::Propose(Job& job) {
+  Replica* replica = find_(job.group);
+  if (replica == nullptr) return Retry(job);
+  job.walk->Proposing();
+  replica->Propose(&job.command, lifetime_.Guard([this, group = job.group,
+                                                  id = job.id](const Proposed& proposed) {
+    Job* living = Living(group, id);
+    if (living == nullptr) return;
+    if (proposed.code != api::OK) return Retry(*living);
+    if (!living->walk->Applied(living->command)) return;
+    living->rest.begin = living->after;
+    living->busy = false;
+  }));
+}
+
+void TableWalker::Retry(Job& job) {
+  job.busy = false;
+  job.not_before = env_.clock->Monotonic() + kRetryPause_us;
+}
+
+}  // namespace fastpath::node
