@@ -11,6 +11,7 @@
 #include "client/internal/batch.h"
 #include "client/internal/floor.h"
 #include "client/internal/loop.h"
+#include "client/internal/micros.h"
 #include "client/internal/scan.h"
 #include "client/internal/tables.h"
 #include "client/internal/transact.h"
@@ -25,6 +26,7 @@ namespace fastpath::client {
 using internal::Answer;
 using internal::Core;
 using internal::Target;
+using internal::ToTimeout;
 
 namespace internal {
 
@@ -65,12 +67,12 @@ class Client::Impl {
     return Make<T>(
         std::move(impl),
         [request = std::move(request), target, deadline](Core& core, Core::Done done) mutable {
-          core.Call(std::move(request), target, ToMicros(deadline), std::move(done));
+          core.Call(std::move(request), target, ToTimeout(deadline), std::move(done));
         },
         std::move(typed));
   }
 
-  // What the program wrote is no request.
+  // Fails an operation whose arguments make no valid request.
   template <class T>
   static Operation<T> Invalid(std::shared_ptr<Impl> impl, const absl::Status& status) {
     return Operation<T>(
@@ -80,14 +82,6 @@ class Client::Impl {
             callback(Failure{Outcome::kRefused, api::INVALID, std::move(message), std::nullopt});
           });
         });
-  }
-
-  // No longer than may be; Milliseconds::max() says so, too. What has passed has passed, however
-  // long ago.
-  static internal::Micros ToMicros(Milliseconds duration) {
-    return std::chrono::microseconds(
-               std::clamp<Milliseconds>(duration, -kDeadlineLimit, kDeadlineLimit))
-        .count();
   }
 
  private:
@@ -237,8 +231,7 @@ Operation<BatchGetAnswer> Client::BatchGet(const std::vector<Key>& keys, GetOpti
   return Impl::Make<BatchGetAnswer>(
       impl_,
       [requests = std::move(requests), options](Core& core, internal::BatchDone done) mutable {
-        internal::RunBatch(core, std::move(requests), Impl::ToMicros(options.deadline),
-                           std::move(done));
+        internal::RunBatch(core, std::move(requests), ToTimeout(options.deadline), std::move(done));
       },
       internal::BatchGetAnswerOf);
 }
@@ -259,8 +252,7 @@ Operation<BatchWriteAnswer> Client::BatchWrite(const WriteBatch& batch, BatchWri
   return Impl::Make<BatchWriteAnswer>(
       impl_,
       [requests = std::move(requests), options](Core& core, internal::BatchDone done) mutable {
-        internal::RunBatch(core, std::move(requests), Impl::ToMicros(options.deadline),
-                           std::move(done));
+        internal::RunBatch(core, std::move(requests), ToTimeout(options.deadline), std::move(done));
       },
       internal::BatchWriteAnswerOf);
 }
@@ -276,7 +268,7 @@ Operation<TransactWriteAnswer> Client::TransactWrite(client::TransactWrite trans
       impl_,
       [request = std::move(request), options](Core& core, Core::Done done) mutable {
         internal::RunTransactWrite(core, std::move(request), options.retry_conflicts,
-                                   Impl::ToMicros(options.deadline), std::move(done));
+                                   ToTimeout(options.deadline), std::move(done));
       },
       internal::TransactWriteAnswerOf);
 }
@@ -292,7 +284,7 @@ Operation<TransactGetAnswer> Client::TransactGet(client::TransactGet transaction
   return Impl::Make<TransactGetAnswer>(
       impl_,
       [request = std::move(request), options](Core& core, Core::Done done) mutable {
-        internal::RunTransactGet(core, std::move(request), Impl::ToMicros(options.deadline),
+        internal::RunTransactGet(core, std::move(request), ToTimeout(options.deadline),
                                  std::move(done));
       },
       [asked](Answer answer) { return internal::TransactGetAnswerOf(std::move(answer), asked); });
@@ -332,7 +324,7 @@ Operation<model::Number> Client::Increment(const Key& key, const Path& attribute
 
 namespace {
 
-// What queries and scans have in common. Not OK: what the program wrote is no request.
+// Fills the fields that queries and scans share. Fails if the options are invalid.
 template <class Options, class Request>
 absl::Status Fill(std::string table, const Options& options, Request& request) {
   request.set_table(std::move(table));
@@ -379,7 +371,7 @@ Operation<Page> Client::Scan(std::string table, ScanOptions options) {
   return Impl::Make<Page>(
       impl_,
       [scan = std::move(scan), deadline = options.deadline](Core& core, Core::Done done) mutable {
-        internal::ScanPage(core, std::move(scan), Impl::ToMicros(deadline), std::move(done));
+        internal::ScanPage(core, std::move(scan), ToTimeout(deadline), std::move(done));
       },
       [table = std::move(table)](Answer answer) {
         return internal::PageOf(std::move(answer), table);
@@ -392,8 +384,7 @@ Operation<api::Table> Client::CreateTable(api::Table table, CallOptions options)
   return Impl::Make<api::Table>(
       impl_,
       [table = std::move(table), options](Core& core, Core::Done done) mutable {
-        internal::CreateTable(core, std::move(table), Impl::ToMicros(options.deadline),
-                              std::move(done));
+        internal::CreateTable(core, std::move(table), ToTimeout(options.deadline), std::move(done));
       },
       internal::TableOf);
 }
@@ -402,8 +393,7 @@ Operation<api::Table> Client::DeleteTable(std::string name, CallOptions options)
   return Impl::Make<api::Table>(
       impl_,
       [name = std::move(name), options](Core& core, Core::Done done) mutable {
-        internal::DeleteTable(core, std::move(name), Impl::ToMicros(options.deadline),
-                              std::move(done));
+        internal::DeleteTable(core, std::move(name), ToTimeout(options.deadline), std::move(done));
       },
       internal::TableOf);
 }
@@ -436,7 +426,7 @@ Operation<api::Table> Client::SetProjection(std::string table, std::vector<std::
   return Impl::Make<api::Table>(
       impl_,
       [change = std::move(change), options](Core& core, Core::Done done) mutable {
-        internal::ChangeTable(core, std::move(change), Impl::ToMicros(options.deadline),
+        internal::ChangeTable(core, std::move(change), ToTimeout(options.deadline),
                               std::move(done));
       },
       internal::TableOf);
@@ -454,8 +444,7 @@ Operation<Nothing> Client::RaiseFloor(std::string table, std::string source, std
   return Impl::Make<Nothing>(
       impl_,
       [raise = std::move(raise), options](Core& core, Core::Done done) mutable {
-        internal::RaiseFloor(core, std::move(raise), Impl::ToMicros(options.deadline),
-                             std::move(done));
+        internal::RaiseFloor(core, std::move(raise), ToTimeout(options.deadline), std::move(done));
       },
       [](Answer answer) -> Result<Nothing> {
         if (answer.outcome != Outcome::kOk) return internal::FailureOf(answer);
@@ -501,7 +490,7 @@ Operation<api::Table> Client::WaitUntilActive(std::string name, CallOptions opti
       impl_,
       [name = std::move(name), options](Core& core, Core::Done done) mutable {
         internal::WaitForTable(core, std::move(name), internal::Until::kActive,
-                               Impl::ToMicros(options.deadline), std::move(done));
+                               ToTimeout(options.deadline), std::move(done));
       },
       internal::TableOf);
 }
@@ -511,7 +500,7 @@ Operation<api::Table> Client::WaitUntilGone(std::string name, CallOptions option
       impl_,
       [name = std::move(name), options](Core& core, Core::Done done) mutable {
         internal::WaitForTable(core, std::move(name), internal::Until::kGone,
-                               Impl::ToMicros(options.deadline), std::move(done));
+                               ToTimeout(options.deadline), std::move(done));
       },
       internal::TableOf);
 }
@@ -520,8 +509,7 @@ Operation<api::TableSizeResult> Client::TableSize(std::string name, CallOptions 
   return Impl::Make<api::TableSizeResult>(
       impl_,
       [name = std::move(name), options](Core& core, Core::Done done) mutable {
-        internal::TableSize(core, std::move(name), Impl::ToMicros(options.deadline),
-                            std::move(done));
+        internal::TableSize(core, std::move(name), ToTimeout(options.deadline), std::move(done));
       },
       [](Answer answer) -> Result<api::TableSizeResult> {
         if (answer.outcome != Outcome::kOk) return internal::FailureOf(answer);

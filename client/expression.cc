@@ -12,13 +12,13 @@ namespace {
 
 absl::Status FirstOf(const absl::Status& a, const absl::Status& b) { return a.ok() ? b : a; }
 
-// Of an update: the servers' own (partition/expression/evaluate.h); past some 45 levels they could
-// not even read the frame. Deep conditions are sent flat (partition/expression/flat.h).
+// The servers' depth limit for updates (partition/expression/evaluate.h). Past some 45 levels they
+// could not even parse the frame. Deep conditions are sent flat (partition/expression/flat.h).
 constexpr int kDepthLimit = 32;
 
 absl::Status NotUtf8() { return absl::InvalidArgumentError("a name that is not UTF-8"); }
 
-// Of a tree, its root being 1.
+// The depth of a tree; the root counts as 1.
 int DepthOf(const api::SetValue& value) {
   const auto below = [](const api::SetValue::Binary& binary) {
     return std::max(DepthOf(binary.left()), DepthOf(binary.right()));

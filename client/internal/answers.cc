@@ -18,7 +18,7 @@ const Value* Follow(const Value* value, const api::Step& step) {
     return value->is(model::Type::kMap) ? value->map().Find(step.name()) : nullptr;
   }
   if (!value->is(model::Type::kList) || value->list().empty()) return nullptr;
-  // Of a list, the answer holds only the elements that changed.
+  // For a list, the answer holds only the elements that changed.
   const std::vector<Value>& list = value->list();
   return &list[std::min<size_t>(step.index(), list.size() - 1)];
 }

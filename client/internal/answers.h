@@ -14,7 +14,7 @@ Result<GetAnswer> GetAnswerOf(Answer answer);
 Result<ProjectAnswer> ProjectAnswerOf(Answer answer);
 Result<Page> PageOf(Answer answer, const std::string& table);
 Result<ExportPage> ExportPageOf(Answer answer);
-// What the number at `path` is since `delta` was added to it.
+// The number at `path` after `delta` was added to it.
 Result<model::Number> Incremented(Answer answer, const api::Path& path, const model::Number& delta);
 Result<api::Table> TableOf(Answer answer);
 Result<BatchGetAnswer> BatchGetAnswerOf(BatchEnd end);

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/batch.h"
+#include "client/internal/multi_call.h"
 #include "client/internal/tables.h"
 #include "partition/model/codec.h"
 #include "partition/model/key.h"
@@ -14,7 +15,6 @@
 namespace fastpath::client::internal {
 namespace {
 
-constexpr char kItemTooLarge[] = "Item size has exceeded the maximum allowed size";
 constexpr char kAnswerTooLarge[] = "the answer is over 16 MB";
 static_assert(kBatchWriteLimit * model::kItemLimitBytes <= kBatchLimitBytes,
               "no batch of writes is over DynamoDB's 16 MB");
@@ -22,23 +22,21 @@ constexpr char kDuplicates[] = "Provided list of item keys contains duplicates";
 
 Answer Invalid(std::string_view message) { return Refused(api::INVALID, message); }
 
-const std::string& TableOf(const api::Request& request) {
+const std::string& TableNameOf(const api::Request& request) {
   return request.has_get() ? request.get().table() : request.write().table();
 }
 
-absl::StatusOr<model::EncodedKey> KeyOf(const api::Table& table, const api::Request& request) {
+absl::StatusOr<model::EncodedKey> EncodedKeyOf(const api::Table& table,
+                                               const api::Request& request) {
   if (request.has_get()) return model::EncodeKey(table, request.get().key());
   if (request.write().has_put()) return model::KeyOfItem(table, request.write().put().item());
   return model::EncodeKey(table, request.write().delete_().key());
 }
 
-class Batch : public std::enable_shared_from_this<Batch> {
+class Batch : public MultiCall<Batch> {
  public:
   Batch(Core& core, std::vector<api::Request> requests, Micros timeout, BatchDone done)
-      : core_(core),
-        requests_(std::move(requests)),
-        done_(std::move(done)),
-        deadline_(core.DeadlineAfter(timeout)) {}
+      : MultiCall(core, timeout), requests_(std::move(requests)), done_(std::move(done)) {}
 
   // Never ends inside this call.
   void Begin() {
@@ -50,8 +48,6 @@ class Batch : public std::enable_shared_from_this<Batch> {
   }
 
  private:
-  Micros Left() const { return core_.TimeoutUntil(deadline_); }
-
   void RefuseLater(Answer refusal) {
     core_.ports().executor->Post(
         [self = shared_from_this(), refusal = std::move(refusal)]() mutable {
@@ -68,7 +64,7 @@ class Batch : public std::enable_shared_from_this<Batch> {
                                 "Item call: ", requests_.size(), ", at most ", limit));
   }
 
-  // What its server would refuse, while others are written.
+  // Checked here, because a server would refuse one item while the others are written.
   std::optional<Answer> CheckItems() const {
     for (const api::Request& request : requests_) {
       if (!request.write().has_put()) continue;
@@ -83,11 +79,11 @@ class Batch : public std::enable_shared_from_this<Batch> {
     return std::nullopt;
   }
 
-  // What speaks against it may be a schema of the past: tables come, and come anew with other keys.
+  // Our schema may be outdated: a table may be new, or created again with other keys.
   void AskForTables() {
     std::set<std::string> named;
-    for (const api::Request& request : requests_) named.insert(TableOf(request));
-    LearnTables(core_, std::move(named), Left(),
+    for (const api::Request& request : requests_) named.insert(TableNameOf(request));
+    LearnTables(core_, std::move(named), TimeLeft(),
                 [self = shared_from_this()](std::optional<Answer> refusal) {
                   if (!refusal) refusal = self->CheckKeys();
                   if (refusal) return self->done_({.refusal = *std::move(refusal)});
@@ -99,7 +95,7 @@ class Batch : public std::enable_shared_from_this<Batch> {
     end_.answers.resize(requests_.size());
     missing_answers_ = requests_.size();
     for (size_t i = 0; i < requests_.size(); ++i) {
-      core_.Call(std::move(requests_[i]), Target::Key(), Left(),
+      core_.Call(std::move(requests_[i]), Target::Key(), TimeLeft(),
                  [self = shared_from_this(), i](Answer answer) {
                    self->end_.answers[i] = self->Bounded(std::move(answer));
                    if (--self->missing_answers_ == 0) self->done_(std::move(self->end_));
@@ -107,7 +103,7 @@ class Batch : public std::enable_shared_from_this<Batch> {
     }
   }
 
-  // What comes after 16 MB is let go at once, not held until the last answer is here.
+  // Items beyond 16 MB are dropped at once, not held until the last answer arrives.
   Answer Bounded(Answer answer) {
     if (!answer.reply.get().found()) return answer;
     const size_t bytes = model::EncodedItemSizeBytes(answer.reply.get().item());
@@ -119,16 +115,15 @@ class Batch : public std::enable_shared_from_this<Batch> {
   std::optional<Answer> CheckKeys() const {
     std::set<std::string> seen;
     for (const api::Request& request : requests_) {
-      const api::Table* table = core_.FindTable(TableOf(request));
+      const api::Table* table = core_.FindTable(TableNameOf(request));
       if (table == nullptr) {
-        return Refused(
-            api::TABLE_NOT_FOUND,
-            absl::StrCat("Requested resource not found: Table: ", TableOf(request), " not found"));
+        return Refused(api::TABLE_NOT_FOUND, absl::StrCat("Requested resource not found: Table: ",
+                                                          TableNameOf(request), " not found"));
       }
-      const absl::StatusOr<model::EncodedKey> key = KeyOf(*table, request);
+      const absl::StatusOr<model::EncodedKey> key = EncodedKeyOf(*table, request);
       if (!key.ok()) return Invalid(std::string(key.status().message()));
       std::string name;
-      model::EncodeValue(name, Value::String(TableOf(request)));  // Ends where the key begins.
+      model::EncodeValue(name, Value::String(TableNameOf(request)));  // Ends where the key begins.
       if (!seen.insert(absl::StrCat(name, key->partition, key->sort)).second) {
         return Invalid(kDuplicates);
       }
@@ -136,10 +131,8 @@ class Batch : public std::enable_shared_from_this<Batch> {
     return std::nullopt;
   }
 
-  Core& core_;
   std::vector<api::Request> requests_;
   BatchDone done_;
-  const Micros deadline_;
   BatchEnd end_;
   size_t missing_answers_ = 0;
   size_t items_bytes_ = 0;  // Of the items in end_.

@@ -5,11 +5,11 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "client/internal/micros.h"
 
 namespace fastpath::client::internal {
 namespace {
 
-constexpr int64_t kSecond_us = 1'000'000;
 constexpr int64_t kLimitMax = 1'000'000'000'000'000;
 constexpr int64_t kStepsMax = 60;
 constexpr Milliseconds kNarrowest{50};
@@ -17,13 +17,11 @@ constexpr Milliseconds kWidest = std::chrono::hours(24 * 366);
 constexpr Milliseconds kSlackMax = std::chrono::seconds(10);
 
 int64_t Up(int64_t dividend, int64_t divisor) { return (dividend + divisor - 1) / divisor; }
-int64_t ToMicros(Milliseconds duration) { return int64_t{duration.count()} * 1'000; }
 
 }  // namespace
 
-// The item lasts until steps + 1 buckets, twice the slack and a rest of a second are over: so
-// much older may the counts be that a call finds. Those of calls that came late within
-// the slack are older by as much again.
+// The item lives for steps + 1 buckets, plus twice the slack, rounded up to a second. A call may
+// find counts of that age. Counts of calls that arrived late are older by up to the slack.
 Buckets::Buckets(const RateLimit& limit)
     : limit_(limit),
       width_us_(Up(ToMicros(limit.window), std::max<int64_t>(limit.steps, 1))),

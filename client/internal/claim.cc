@@ -4,19 +4,17 @@
 #include <memory>
 #include <utility>
 
+#include "client/internal/micros.h"
 #include "client/internal/operations.h"
 
 namespace fastpath::client::internal {
 namespace {
 
-constexpr int64_t kSecond_us = 1'000'000;
-// How much further log time is than the owner's clock says when both began together:
-// slew (5 %) and drift together are below a tenth, and a new leader starts at the
-// median wall clock, which log time is within 500 ms of unless wall clocks jumped.
+// How far log time can run ahead of the owner's clock. Slew (5 %) and drift together are below a
+// tenth. A new leader starts at the median wall clock, which is within 500 ms of log time unless
+// wall clocks jumped.
 constexpr int64_t kRunsFastDivisor = 10;
 constexpr int64_t kLift_us = kSecond_us;
-
-int64_t ToMicros(Milliseconds duration) { return int64_t{duration.count()} * 1'000; }
 
 int64_t LogTimeFor(int64_t owned_us) { return owned_us + owned_us / kRunsFastDivisor + kLift_us; }
 int64_t OwnedFor(int64_t log_us) {
@@ -44,9 +42,9 @@ void Attempt(std::unique_ptr<Claiming> claiming, int64_t replaced_s) {
   Write(std::move(claiming), expires_s, replaced_s);
 }
 
-// The owner's own record that was in the way expires later than ours would: our clock is behind
-// the one by which it was written, and either may be wrong. It is written with the expiry that it
-// has, which shortens nothing: the answer says whether it lasts too long.
+// The owner's existing record expires later than the new one would. So our clock is behind the
+// clock that wrote it, and either may be wrong. Writing it again with the same expiry shortens
+// nothing, and the answer shows whether it lasts too long.
 void OnRefusal(std::unique_ptr<Claiming> claiming, Failure refusal) {
   const bool in_the_way = refusal.code == api::CONDITION_FAILED && refusal.item;
   const int64_t expires_s = in_the_way ? claiming->own_expiry(*refusal.item) : 0;

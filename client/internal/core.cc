@@ -1,9 +1,9 @@
 #include "client/internal/core.h"
 
 #include <algorithm>
-#include <chrono>
 
 #include "absl/strings/str_cat.h"
+#include "client/internal/micros.h"
 #include "client/internal/op.h"
 #include "partition/frame.h"
 #include "partition/model/encoded.h"
@@ -11,12 +11,8 @@
 namespace fastpath::client::internal {
 namespace {
 
-// What the core adds to a request: id, route, session.
+// Room for the fields that the core adds to a request: id, route, session.
 constexpr size_t kEnvelopeBytes = 128;
-
-Micros ToMicros(std::chrono::milliseconds duration) {
-  return std::chrono::duration_cast<std::chrono::microseconds>(duration).count();
-}
 
 bool Mutates(const api::Request& request) {
   return request.has_write() || request.has_transact_write() || request.has_create_table() ||

@@ -43,6 +43,8 @@ struct Answer {
 
 // A refusal by the client itself.
 Answer Refused(api::Code code, std::string_view message);
+// DynamoDB's words, for batches and transactions.
+inline constexpr char kItemTooLarge[] = "Item size has exceeded the maximum allowed size";
 
 // Where a request goes.
 struct Target {

@@ -1,4 +1,4 @@
-// The core's half that hears: links that open and break, and what answers mean.
+// The part of Core that handles answers, and links that open or break.
 #include "absl/strings/str_cat.h"
 #include "client/internal/core.h"
 #include "client/internal/op.h"
@@ -37,18 +37,17 @@ void Core::OnFrame(Link& link, std::string_view frame) {
     return;
   }
   Op* op = Find(reply.id() >> 8);
-  if (op == nullptr || op->tries == 0) return;  // An answer to a try of the past.
-  link.failures = 0;  // Not so by a word to nobody, as of who has no room for the connection.
+  if (op == nullptr || op->tries == 0) return;  // The operation has ended.
+  link.failures = 0;  // Only here: a server that refuses the connection sends a frame too.
   bool current = reply.id() == op->frame_id() && op->state == Op::State::kSent;
   OnReply(*op, current, std::move(reply));
 }
 
 void Core::OnReply(Op& op, bool current, api::Reply reply) {
-  // An earlier try's answer counts if it settles the operation; what else it
-  // says is overtaken by the try that followed.
+  // An earlier try's answer counts only if it settles the operation.
   if (!current && (!ClassOf(reply.code()).settles || op.rerouted)) return;
   if (reply.has_map()) {
-    // Of another cluster not even the time counts.
+    // Nothing from another cluster is used, not even its time.
     if (absl::Status status = routing_.Install(reply.map()); !status.ok()) {
       RetryLater(op, Cause::kRoute, std::string(status.message()));
       return;

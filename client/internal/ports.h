@@ -2,8 +2,8 @@
 // as the servers' ports (raft/ports.h) so that a simulation of a whole cluster
 // implements these by forwarding, but separate: the client links no server code.
 //
-// Threads: everything happens on the one logical thread of the Executor, except
-// where a method says otherwise. Ownership: the ports outlive whoever uses them.
+// Threads: everything happens on the one logical thread of the Executor, except where a method says
+// otherwise. Ownership: the ports outlive their users.
 #pragma once
 
 #include <cstdint>

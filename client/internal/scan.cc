@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "client/internal/multi_call.h"
 #include "partition/model/capacity.h"
 
 namespace fastpath::client::internal {
@@ -10,19 +11,15 @@ namespace {
 
 constexpr uint32_t kPageBytes = 1u << 20;  // DynamoDB's, as the servers'.
 
-class Walk : public std::enable_shared_from_this<Walk> {
+class Walk : public MultiCall<Walk> {
  public:
   Walk(Core& core, api::ScanRequest request, Micros timeout, Core::Done done)
-      : core_(core),
-        request_(std::move(request)),
-        done_(std::move(done)),
-        deadline_(core.DeadlineAfter(timeout)) {}
+      : MultiCall(core, timeout), request_(std::move(request)), done_(std::move(done)) {}
 
   void Ask() {
     api::Request request;
     *request.mutable_scan() = request_;
-    core_.Call(std::move(request), Target::Key(), core_.TimeoutUntil(deadline_),
-               [self = shared_from_this()](Answer answer) { self->Answered(std::move(answer)); });
+    Call(std::move(request), Target::Key(), &Walk::Answered);
   }
 
  private:
@@ -60,7 +57,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
     if (page.has_last_key()) whole_.mutable_last_key()->Swap(page.mutable_last_key());
   }
 
-  // What the page cost is rounded once, not for each group.
+  // The page's capacity is rounded once, not for each group.
   void Finish() {
     Answer answer{.outcome = Outcome::kOk};
     if (request_.return_capacity()) {
@@ -72,10 +69,8 @@ class Walk : public std::enable_shared_from_this<Walk> {
     done_(std::move(answer));
   }
 
-  Core& core_;
   api::ScanRequest request_;  // The next one.
   Core::Done done_;
-  const Micros deadline_;
   api::PageResult whole_;
 };
 

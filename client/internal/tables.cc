@@ -6,6 +6,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "client/internal/each_group.h"
+#include "client/internal/multi_call.h"
 
 namespace fastpath::client::internal {
 namespace {
@@ -34,15 +36,14 @@ bool Usable(const api::Table& table) {
   return table.state() == api::ACTIVE || table.state() == api::UPDATING;
 }
 
-// One wish on its way: asked once, then watched on the map until it is fulfilled.
-class Wish : public std::enable_shared_from_this<Wish> {
+// Creates or deletes a table: sends the request once, then polls the map until the change is done.
+class CreateOrDelete : public MultiCall<CreateOrDelete> {
  public:
-  Wish(Core& core, api::Table table, bool present, Micros timeout, Core::Done done)
-      : core_(core),
+  CreateOrDelete(Core& core, api::Table table, bool present, Micros timeout, Core::Done done)
+      : MultiCall(core, timeout),
         table_(std::move(table)),
         present_(present),
-        done_(std::move(done)),
-        deadline_(core.DeadlineAfter(timeout)) {}
+        done_(std::move(done)) {}
 
   void Ask() {
     api::Request request;
@@ -51,13 +52,10 @@ class Wish : public std::enable_shared_from_this<Wish> {
     } else {
       request.mutable_delete_table()->set_name(table_.name());
     }
-    core_.Call(std::move(request), Target::Group(0), core_.TimeoutUntil(deadline_),
-               [self = shared_from_this()](Answer answer) { self->Asked(std::move(answer)); });
+    Call(std::move(request), Target::Group(0), &CreateOrDelete::Asked);
   }
 
  private:
-  Micros Now() const { return core_.ports().clock->Monotonic(); }
-
   void Asked(Answer answer) {
     api::Code done_already = present_ ? api::TABLE_EXISTS : api::TABLE_NOT_FOUND;
     bool maybe_ours =
@@ -79,7 +77,7 @@ class Wish : public std::enable_shared_from_this<Wish> {
   }
 
   void Look(Micros pause = 0) {
-    if (Now() >= deadline_) {
+    if (Overdue()) {
       Answer late{.outcome = Outcome::kUnknown};
       late.reply.set_code(api::DEADLINE);
       late.reply.set_message(absl::StrCat("table \"", table_.name(), "\" is still being ",
@@ -89,9 +87,7 @@ class Wish : public std::enable_shared_from_this<Wish> {
     }
     api::Request request;
     request.mutable_map()->set_of_leader(true);
-    core_.Call(
-        std::move(request), Target::Group(0), core_.TimeoutUntil(deadline_),
-        [self = shared_from_this()](Answer answer) { self->Looked(std::move(answer)); }, pause);
+    Call(std::move(request), Target::Group(0), &CreateOrDelete::Looked, pause);
   }
 
   void Looked(Answer answer) {
@@ -120,45 +116,37 @@ class Wish : public std::enable_shared_from_this<Wish> {
     Look(kPollPause);
   }
 
-  // Created since: spaces are never used again.
+  // Whether `found` is a newer table of the same name. Space ids are never reused.
   bool IsAnother(const api::Table& found) const {
     return last_.space() != 0 && found.space() != last_.space();
   }
 
   void Fulfilled() {
     if (present_) core_.LearnTable(last_);
-    last_.set_name(table_.name());  // Of a deleted one nothing may have been told.
+    last_.set_name(table_.name());  // The answer to a deletion may have no table.
     Answer answer{.outcome = Outcome::kOk};
     *answer.reply.mutable_table() = std::move(last_);
     done_(std::move(answer));
   }
 
-  Core& core_;
-  api::Table table_;  // As asked for; only its name to delete.
-  bool present_;      // What is wished: there, or gone.
+  api::Table table_;  // As requested; for a deletion only the name.
+  bool present_;      // True: create. False: delete.
   Core::Done done_;
-  Micros deadline_;
   api::Table last_;    // As last seen.
-  bool gone_ = false;  // Was told so: what is there under its name is another.
+  bool gone_ = false;  // The deletion is confirmed: a table of this name is a new one.
 };
 
-// Who waits for a table.
-class Waiting : public std::enable_shared_from_this<Waiting> {
+// Polls a table until it is active or gone.
+class TableWait : public MultiCall<TableWait> {
  public:
-  Waiting(Core& core, std::string name, Until until, Micros timeout, Core::Done done)
-      : core_(core),
-        name_(std::move(name)),
-        until_(until),
-        done_(std::move(done)),
-        deadline_(core.DeadlineAfter(timeout)) {}
+  TableWait(Core& core, std::string name, Until until, Micros timeout, Core::Done done)
+      : MultiCall(core, timeout), name_(std::move(name)), until_(until), done_(std::move(done)) {}
 
   void Look(Micros pause = 0) {
-    if (core_.ports().clock->Monotonic() >= deadline_) return Late();
+    if (Overdue()) return Late();
     api::Request request;
     request.mutable_describe_table()->set_name(name_);
-    core_.Call(
-        std::move(request), Target::Group(0), core_.TimeoutUntil(deadline_),
-        [self = shared_from_this()](Answer answer) { self->Looked(std::move(answer)); }, pause);
+    Call(std::move(request), Target::Group(0), &TableWait::Looked, pause);
   }
 
  private:
@@ -187,90 +175,42 @@ class Waiting : public std::enable_shared_from_this<Waiting> {
     done_(std::move(late));
   }
 
-  Core& core_;
   const std::string name_;
   const Until until_;
   Core::Done done_;
-  const Micros deadline_;
   api::Table last_;
   std::string seen_ = "not known yet";
 };
 
-// The sizes that the groups tell, on their way to be one.
-class Measuring : public std::enable_shared_from_this<Measuring> {
- public:
-  Measuring(Core& core, std::string name, Micros timeout, Core::Done done)
-      : core_(core),
-        name_(std::move(name)),
-        done_(std::move(done)),
-        deadline_(core.DeadlineAfter(timeout)) {}
-
-  void Begin() {
-    api::Request request;
-    request.mutable_map();
-    core_.Call(std::move(request), Target::Group(0), Left(),
-               [self = shared_from_this()](Answer answer) { self->Ask(std::move(answer)); });
+// The sum of the groups' sizes, or the first failure.
+Answer SumSizes(std::vector<Answer> answers) {
+  Answer sum{.outcome = Outcome::kOk};
+  api::TableSizeResult& all = *sum.reply.mutable_table_size();
+  all.set_exact(true);
+  for (Answer& answer : answers) {
+    if (answer.outcome != Outcome::kOk) return std::move(answer);
+    const api::TableSizeResult& part = answer.reply.table_size();
+    all.set_items(all.items() + part.items());
+    all.set_bytes(all.bytes() + part.bytes());
+    all.set_exact(all.exact() && part.exact());
   }
-
- private:
-  Micros Left() const { return core_.TimeoutUntil(deadline_); }
-
-  void Ask(Answer answer) {
-    if (answer.outcome != Outcome::kOk) return done_(std::move(answer));
-    std::vector<uint32_t> groups;
-    for (const api::GroupDescriptor& group : answer.reply.map().groups()) {
-      if (group.first_bucket() <= group.last_bucket()) groups.push_back(group.group());
-    }
-    result_.reply.mutable_table_size()->set_exact(true);
-    missing_ = groups.size();
-    const auto rows = static_cast<uint32_t>(
-        std::clamp<size_t>(kSampleRows / std::max<size_t>(groups.size(), 1), 64, 1024));
-    for (const uint32_t group : groups) {
-      api::Request request;
-      request.mutable_table_size()->set_table(name_);
-      request.mutable_table_size()->set_group(group);
-      request.mutable_table_size()->set_sample_rows(rows);
-      core_.Call(std::move(request), Target::Group(group), Left(),
-                 [self = shared_from_this()](Answer told) { self->Add(std::move(told)); });
-    }
-    if (missing_ == 0) done_(std::move(result_));
-  }
-
-  void Add(Answer answer) {
-    if (answer.outcome != Outcome::kOk) {
-      if (result_.outcome == Outcome::kOk) result_ = std::move(answer);
-    } else if (result_.outcome == Outcome::kOk) {
-      const api::TableSizeResult& part = answer.reply.table_size();
-      api::TableSizeResult& all = *result_.reply.mutable_table_size();
-      all.set_items(all.items() + part.items());
-      all.set_bytes(all.bytes() + part.bytes());
-      all.set_exact(all.exact() && part.exact());
-    }
-    if (--missing_ == 0) done_(std::move(result_));
-  }
-
-  Core& core_;
-  const std::string name_;
-  Core::Done done_;
-  const Micros deadline_;
-  size_t missing_ = 0;
-  Answer result_{.outcome = Outcome::kOk};
-};
+  return sum;
+}
 
 }  // namespace
 
 void CreateTable(Core& core, api::Table table, Micros timeout, Core::Done done) {
-  std::make_shared<Wish>(core, std::move(table), true, timeout, std::move(done))->Ask();
+  std::make_shared<CreateOrDelete>(core, std::move(table), true, timeout, std::move(done))->Ask();
 }
 
 void DeleteTable(Core& core, std::string name, Micros timeout, Core::Done done) {
   api::Table table;
   table.set_name(std::move(name));
-  std::make_shared<Wish>(core, std::move(table), false, timeout, std::move(done))->Ask();
+  std::make_shared<CreateOrDelete>(core, std::move(table), false, timeout, std::move(done))->Ask();
 }
 
 void WaitForTable(Core& core, std::string name, Until until, Micros timeout, Core::Done done) {
-  std::make_shared<Waiting>(core, std::move(name), until, timeout, std::move(done))->Look();
+  std::make_shared<TableWait>(core, std::move(name), until, timeout, std::move(done))->Look();
 }
 
 void ChangeTable(Core& core, api::UpdateTableRequest change, Micros timeout, Core::Done done) {
@@ -284,7 +224,7 @@ void ChangeTable(Core& core, api::UpdateTableRequest change, Micros timeout, Cor
         if (changed.outcome != Outcome::kOk) return done(std::move(changed));
         WaitForTable(core, std::move(name), Until::kActive, core.TimeoutUntil(deadline),
                      [done = std::move(done)](Answer answer) mutable {
-                       // The change was made, whatever comes of it.
+                       // The change was made, even if the wait fails.
                        if (answer.outcome != Outcome::kOk) answer.outcome = Outcome::kUnknown;
                        done(std::move(answer));
                      });
@@ -292,14 +232,22 @@ void ChangeTable(Core& core, api::UpdateTableRequest change, Micros timeout, Cor
 }
 
 void TableSize(Core& core, std::string name, Micros timeout, Core::Done done) {
-  std::make_shared<Measuring>(core, std::move(name), timeout, std::move(done))->Begin();
+  auto request_for = [name = std::move(name)](uint32_t group, size_t groups) {
+    api::Request request;
+    request.mutable_table_size()->set_table(name);
+    request.mutable_table_size()->set_group(group);
+    request.mutable_table_size()->set_sample_rows(
+        static_cast<uint32_t>(std::clamp<size_t>(kSampleRows / groups, 64, 1024)));
+    return request;
+  };
+  CallEachGroup(core, {std::move(request_for), SumSizes}, timeout, std::move(done));
 }
 
 void LearnTables(Core& core, std::set<std::string> names, Micros timeout,
                  absl::AnyInvocable<void(std::optional<Answer>)> done) {
   api::Request request;
   request.mutable_map()->set_of_leader(true);
-  // Who names a table that is not there does so again and again, and a map may take milliseconds.
+  // A caller may name a missing table many times, and a whole map may take milliseconds.
   request.mutable_map()->set_newer_than(core.map_version());
   core.Call(std::move(request), Target::Group(0), timeout,
             [&core, names = std::move(names), done = std::move(done)](Answer answer) mutable {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/internal/multi_call.h"
 #include "client/internal/tables.h"
 #include "client/transaction.h"
 #include "partition/model/codec.h"
@@ -14,7 +15,6 @@
 namespace fastpath::client::internal {
 namespace {
 
-constexpr char kItemTooLarge[] = "Item size has exceeded the maximum allowed size";
 constexpr char kTooLarge[] = "The aggregate size of the items in the transaction exceeds 4 MB";
 constexpr char kTwice[] = "Transaction request cannot include multiple operations on one item";
 
@@ -25,7 +25,7 @@ std::optional<Answer> CheckCount(int count, const char* call) {
                                             " call: ", count, ", at most ", kTransactLimit));
 }
 
-// Of what is known before the items are read: the puts.
+// Checks the puts: only their sizes are known before the items are read.
 std::optional<Answer> CheckSizes(const api::TransactWriteRequest& request) {
   size_t sum = 0;
   for (const api::TransactItem& item : request.items()) {
@@ -38,7 +38,7 @@ std::optional<Answer> CheckSizes(const api::TransactWriteRequest& request) {
   return std::nullopt;
 }
 
-// Values are encoded so that each tells its end: no two keys have one name.
+// Encoded values are self-delimiting, so different keys get different names.
 std::string NameOf(const std::string& table, std::string_view partition, std::string_view sort) {
   std::string name = model::EncodeValue(Value::String(table));
   return name.append(partition).append(sort);
@@ -48,7 +48,7 @@ std::string NameOf(const std::string& table, const api::Key& key) {
   return NameOf(table, key.partition(), key.sort());
 }
 
-// Empty: the item is put, and has no key that is known here.
+// Empty for a put whose key cannot be determined here.
 std::string NameOf(const api::TransactItem& item, const api::Table* table) {
   if (item.has_update()) return NameOf(item.table(), item.update().key());
   if (item.has_delete_()) return NameOf(item.table(), item.delete_().key());
@@ -66,12 +66,12 @@ bool Cancelled(const Answer& answer) {
   return answer.outcome == Outcome::kRefused && answer.reply.code() == api::TRANSACTION_CANCELLED;
 }
 
-// Without any reason: its coordinator was lost, and the next one ended it.
+// A cancellation without reasons: the coordinator was lost, and its successor aborted.
 bool CoordinatorLost(const Answer& answer) {
   return Cancelled(answer) && answer.reply.transact_write().reasons().empty();
 }
 
-// Held by others, all of what kept it from having an effect.
+// Whether conflicts with other transactions were the only reason for the cancellation.
 bool ConflictsAlone(const Answer& answer) {
   if (!Cancelled(answer)) return false;
   bool conflict = false;
@@ -82,14 +82,11 @@ bool ConflictsAlone(const Answer& answer) {
   return conflict;
 }
 
-class Write : public std::enable_shared_from_this<Write> {
+class TransactWriteCall : public MultiCall<TransactWriteCall> {
  public:
-  Write(Core& core, api::TransactWriteRequest request, bool retry_conflicts, Micros timeout,
-        Core::Done done)
-      : core_(core),
-        retry_conflicts_(retry_conflicts),
-        done_(std::move(done)),
-        deadline_(core.DeadlineAfter(timeout)) {
+  TransactWriteCall(Core& core, api::TransactWriteRequest request, bool retry_conflicts,
+                    Micros timeout, Core::Done done)
+      : MultiCall(core, timeout), retry_conflicts_(retry_conflicts), done_(std::move(done)) {
     *request_.mutable_transact_write() = std::move(request);
   }
 
@@ -104,9 +101,6 @@ class Write : public std::enable_shared_from_this<Write> {
   }
 
  private:
-  Micros Now() const { return core_.ports().clock->Monotonic(); }
-  Micros Left() const { return core_.TimeoutUntil(deadline_); }
-
   bool TablesOfPutsAreKnown() const {
     for (const api::TransactItem& item : request_.transact_write().items()) {
       if (item.has_put() && core_.FindTable(item.table()) == nullptr) return false;
@@ -123,12 +117,12 @@ class Write : public std::enable_shared_from_this<Write> {
     return false;
   }
 
-  // Also those that may have other keys now. A put into a table that even meta does not have
-  // is left to the servers, who say so.
+  // Fetches known tables too, since their keys may have changed. If meta lacks a table, the servers
+  // refuse the put.
   void AskForTables() {
     std::set<std::string> named;
     for (const auto& item : request_.transact_write().items()) named.insert(item.table());
-    LearnTables(core_, std::move(named), Left(),
+    LearnTables(core_, std::move(named), TimeLeft(),
                 [self = shared_from_this()](std::optional<Answer> refusal) {
                   if (refusal) return self->done_(*std::move(refusal));
                   if (self->NamesAnItemTwice()) return self->done_(Refused(api::INVALID, kTwice));
@@ -136,12 +130,10 @@ class Write : public std::enable_shared_from_this<Write> {
                 });
   }
 
-  // Each time a transaction of its own, with a new sequence: the core's, or the next of a
-  // session that the caller gave. So who repeats the whole call goes the same way.
+  // Each attempt is a transaction of its own, with a new sequence: the core's, or the next of the
+  // caller's session. So a caller that repeats the whole call uses the same sequences.
   void Send(Micros pause) {
-    core_.Call(
-        request_, Target::Key(), Left(),
-        [self = shared_from_this()](Answer answer) { self->Answered(std::move(answer)); }, pause);
+    Call(request_, Target::Key(), &TransactWriteCall::Answered, pause);
     api::TransactWriteRequest& next = *request_.mutable_transact_write();
     if (next.has_session()) next.mutable_session()->set_sequence(next.session().sequence() + 1);
   }
@@ -153,13 +145,13 @@ class Write : public std::enable_shared_from_this<Write> {
     const bool again = CoordinatorLost(answer) || (retry_conflicts_ && ConflictsAlone(answer));
     if (!again) return done_(std::move(answer));
     const Micros pause = BackoffMicros(*core_.ports().random, Cause::kBusy, conflicts_++);
-    if (Now() + pause >= deadline_) return EndCancelled(std::move(answer));
+    if (Overdue(pause)) return EndCancelled(std::move(answer));
     cancellation_ = std::move(answer);
     Send(pause);
   }
 
-  // No time is left for the next sequence. That of a session that the caller gave may have been
-  // executed for another core.
+  // No time is left for another attempt. If the caller gave the session, another core may have
+  // executed the next sequence.
   void EndCancelled(Answer answer) {
     if (request_.transact_write().has_session()) {
       answer = Refused(api::DEADLINE, "it was cancelled, and there was no time to try it again");
@@ -168,11 +160,9 @@ class Write : public std::enable_shared_from_this<Write> {
     done_(std::move(answer));
   }
 
-  Core& core_;
   api::Request request_;  // The next one, without what the core adds.
   const bool retry_conflicts_;
   Core::Done done_;
-  const Micros deadline_;
   int conflicts_ = 0;
   std::optional<Answer> cancellation_;  // The last one.
 };
@@ -181,7 +171,8 @@ class Write : public std::enable_shared_from_this<Write> {
 
 void RunTransactWrite(Core& core, api::TransactWriteRequest request, bool retry_conflicts,
                       Micros timeout, Core::Done done) {
-  std::make_shared<Write>(core, std::move(request), retry_conflicts, timeout, std::move(done))
+  std::make_shared<TransactWriteCall>(core, std::move(request), retry_conflicts, timeout,
+                                      std::move(done))
       ->Begin();
 }
 

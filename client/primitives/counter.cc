@@ -13,11 +13,11 @@ using model::Number;
 
 constexpr char kCount[] = "n";
 
-Failure Invalid(std::string why) {
+Failure InvalidCounter(std::string why) {
   return {Outcome::kRefused, api::INVALID, std::move(why), std::nullopt};
 }
 
-// Of an item that may not be there, or may lack the attribute.
+// The item may be missing, or may lack the attribute.
 Result<Number> NumberIn(const std::optional<Item>& item, const api::Path& path) {
   const Value* value = item ? item->Find(path.steps(0).name()) : nullptr;
   for (int i = 1; i < path.steps_size() && value != nullptr; ++i) {
@@ -32,7 +32,7 @@ Result<Number> NumberIn(const std::optional<Item>& item, const api::Path& path) 
     }
   }
   if (value == nullptr) return Number();
-  if (!value->is(model::Type::kNumber)) return Invalid("the counter is no number");
+  if (!value->is(model::Type::kNumber)) return InvalidCounter("the counter is no number");
   return value->number();
 }
 
@@ -44,7 +44,7 @@ Result<Number> Sum(const Result<BatchGetAnswer>& got) {
     const Result<Number> count = NumberIn(shard.item, internal::Named(kCount).proto());
     if (!count.ok()) return count;
     const absl::StatusOr<Number> more = Number::Add(sum, *count);
-    if (!more.ok()) return Invalid(std::string(more.status().message()));
+    if (!more.ok()) return InvalidCounter(std::string(more.status().message()));
     sum = *more;
   }
   return sum;
@@ -58,7 +58,7 @@ Operation<Number> Counter::Add(Literal delta, CallOptions options) {
 
 Operation<Number> Counter::Read(CallOptions options) {
   if (!attribute_.status().ok()) return internal::Refused<Number>(*client_, attribute_.status());
-  // All of the attribute: of a list, a projection would move the elements.
+  // Reads the whole attribute, because a projection would renumber a list's elements.
   const Path whole = internal::Named(attribute_.proto().steps(0).name());
   return internal::Then<Number>(
       client_->Get(key_, GetOptions().Projection({whole}).Deadline(options.deadline)),

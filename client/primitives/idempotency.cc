@@ -87,7 +87,7 @@ Operation<WriteAnswer> Idempotency::PutStarted(const std::string& key, const std
                           .Deadline(options_.deadline));
 }
 
-// The record that was in the way says how far it is.
+// The existing record tells the state of the work.
 Result<BeginAnswer> Idempotency::TheOther(const Failure& refusal, const std::string& hash) const {
   if (refusal.code != api::CONDITION_FAILED || !refusal.item) return refusal;
   const Item& record = *refusal.item;

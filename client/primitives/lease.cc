@@ -8,7 +8,7 @@
 namespace fastpath::client {
 namespace {
 
-constexpr char kToken[] = "token";
+constexpr char kLeaseToken[] = "token";
 constexpr char kHolder[] = "holder";
 
 }  // namespace
@@ -18,7 +18,7 @@ Leases::Leases(Client& client, PrimitiveTable table, LeaseOptions options, LogCl
       table_(std::move(table)),
       options_(options),
       clock_(std::move(clock)),
-      status_(table_.Check({kToken, kHolder})) {
+      status_(table_.Check({kLeaseToken, kHolder})) {
   if (status_.ok() && options.duration <= Milliseconds(0)) {
     status_ = absl::InvalidArgumentError("a lease lasts at least 1 ms");
   }
@@ -65,41 +65,41 @@ Operation<bool> Leases::Release(const LeaseGrant& grant) {
   if (!status_.ok()) return internal::Refused<bool>(*client_, status_);
   return internal::Then<bool>(
       client_->Delete(Key(table_.name, grant.name),
-                      DeleteOptions(Attr(kToken) == grant.token).Deadline(options_.deadline)),
+                      DeleteOptions(Attr(kLeaseToken) == grant.token).Deadline(options_.deadline)),
       internal::WhetherOurs);
 }
 
 std::function<int64_t(const Item&)> Leases::ExpiryOf(const LeaseGrant& grant) const {
   return [ttl = table_.ttl_attribute, token = grant.token](const Item& record) {
-    return internal::TextAt(record, kToken) == token ? internal::IntegerAt(record, ttl) : 0;
+    return internal::TextAt(record, kLeaseToken) == token ? internal::IntegerAt(record, ttl) : 0;
   };
 }
 
 Operation<WriteAnswer> Leases::Put(const LeaseGrant& grant, int64_t expires_s, int64_t replaced_s) {
   const Item record = MakeItem({{table_.partition_key, grant.name},
-                                {kToken, grant.token},
+                                {kLeaseToken, grant.token},
                                 {kHolder, grant.holder},
                                 {table_.ttl_attribute, expires_s}});
   const Condition free = AttrNotExists(internal::Named(table_.partition_key));
-  const Condition ours =
-      Attr(kToken) == grant.token && internal::Lasts(table_.ttl_attribute, expires_s, replaced_s);
+  const Condition ours = Attr(kLeaseToken) == grant.token &&
+                         internal::Lasts(table_.ttl_attribute, expires_s, replaced_s);
   return client_->Put(table_.name, record,
                       PutOptions(free || ours).ReturnItemOnFailure().Deadline(options_.deadline));
 }
 
 Operation<WriteAnswer> Leases::Extend(const LeaseGrant& grant, int64_t expires_s,
                                       int64_t replaced_s) {
-  const Condition ours =
-      Attr(kToken) == grant.token && internal::Lasts(table_.ttl_attribute, expires_s, replaced_s);
+  const Condition ours = Attr(kLeaseToken) == grant.token &&
+                         internal::Lasts(table_.ttl_attribute, expires_s, replaced_s);
   return client_->Update(Key(table_.name, grant.name),
                          Update().Set(internal::Named(table_.ttl_attribute), expires_s),
                          UpdateOptions(ours).ReturnItemOnFailure().Deadline(options_.deadline));
 }
 
-// Ours it is if only its expiry was in the way, which is later already.
+// The lease is still ours if the write failed only because the record already expires later.
 Result<LeaseAnswer> Leases::NotRenewed(const LeaseGrant& grant, const Failure& refusal) const {
   Result<LeaseAnswer> answer = OfAnother(refusal);
-  if (answer.ok() && refusal.item && internal::TextAt(*refusal.item, kToken) == grant.token) {
+  if (answer.ok() && refusal.item && internal::TextAt(*refusal.item, kLeaseToken) == grant.token) {
     answer->held = true;
     answer->grant = grant;
   }

@@ -63,7 +63,7 @@ Operation<WriteAnswer> RateLimiter::Write(const std::string& name, int64_t cost,
   client::Update count;
   for (int64_t at = bucket; at < buckets.End(bucket); ++at) {
     const Path path = internal::Named(Buckets::Name(at));
-    // Of a bucket without a count the comparison does not hold.
+    // The comparison is false for a bucket without a count.
     room = std::move(room) && !(Attr(path) > limit_.limit - cost);
     count.Add(path, cost);
   }

@@ -47,7 +47,7 @@ Operation<Nothing> EnsureTable(Client& client, PrimitiveTable table, CallOptions
                              options](Operation<Nothing>::Callback done) {
     client->CreateTable(table.Definition(), options)
         .Then([client, table, options, done = std::move(done)](Result<api::Table> made) mutable {
-          const bool busy = made.code() == api::TABLE_BUSY;  // Another is making it.
+          const bool busy = made.code() == api::TABLE_BUSY;  // Another client is creating it.
           if (made.code() != api::TABLE_EXISTS && !busy) return done(Judge(table, made));
           Operation<api::Table> look = busy ? client->WaitUntilActive(table.name, options)
                                             : client->DescribeTable(table.name, options);
