@@ -1,5 +1,5 @@
-// What the tests of transactions in the simulation share: their requests, and a client that
-// begins one and hears of its end.
+// Shared by the simulation's tests of transactions: their requests, and a client that runs one call
+// at a time.
 //
 // Threads: one.
 #pragma once
@@ -19,9 +19,9 @@ namespace fastpath::sim {
 // --- a transaction's items; the table is `things`, whose key is "k", value "v", count "n".
 api::TransactItem TransactPut(const std::string& key, const std::string& value);
 api::TransactItem TransactDelete(const std::string& key);
-// The item's value is this, or there is no item.
+// Checks that the item has this value. Without a value: that there is no item.
 api::TransactItem TransactCheck(const std::string& key, const std::optional<std::string>& value);
-// Adds to the counts; `least`: refused if "n" is under it.
+// Adds `delta` to "n" and `moved` to "moved". The condition fails if "n" is below `least`.
 api::TransactItem TransactMove(const std::string& key, int64_t delta, int64_t moved,
                                std::optional<int64_t> least);
 
@@ -30,7 +30,7 @@ api::Request TransactGet(const std::vector<std::string>& keys);
 
 int64_t CountOf(const std::string& item, const char* attribute);
 
-// By a map as InitialMap draws it, which no run changes.
+// The key's group in InitialMap. No run changes the groups' ranges.
 uint32_t GroupOfKey(uint32_t groups, const std::string& key);
 
 // A client of its own with one call at a time under way.

@@ -1,7 +1,7 @@
 // The client's ports on the simulated world: thin forwards to the same clock,
 // random numbers, executor and network that the servers' ports have.
 //
-// Threads: one. Ownership: what is forwarded to outlives these.
+// Threads: one. Ownership: the wrapped ports outlive these.
 #pragma once
 
 #include <memory>

@@ -1,4 +1,4 @@
-// A run is a function of its seed: whatever a run shows can be shown again.
+// A run is a function of its seed, so every failure can be reproduced.
 #include <gtest/gtest.h>
 
 #include <set>

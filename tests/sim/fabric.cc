@@ -196,7 +196,7 @@ void Fabric::Send(const WirePtr& wire, int side, std::string frame) {
   Travel(wire, side, Item{std::move(frame)}, delay, in_order);
 }
 
-// Out of order, it neither waits for what was sent before nor makes the next wait.
+// An item that is not `in_order` neither waits for earlier ones nor delays later ones.
 void Fabric::Travel(const WirePtr& wire, int side, Item item, Micros delay, bool in_order) {
   Way& way = wire->ways[side];
   Micros due = loop_->Now() + delay;
@@ -215,7 +215,7 @@ void Fabric::Arrive(const WirePtr& wire, int side, Item item) {
   way.travelling_bytes -= item.frame.size();
   End& end = wire->ends[to_side];
   if (item.end) return Lose(wire, to_side, Reset());
-  if (!end.alive) {  // Its kernel answers for it.
+  if (!end.alive) {  // The receiver's kernel answers with a reset.
     if (wire->ends[side].alive) {
       Travel(wire, to_side, Item{.end = true}, Latency(wire->host(to_side), wire->host(side)),
              true);
@@ -276,7 +276,7 @@ void Fabric::Lose(const WirePtr& wire, int side, absl::Status why) {
   end.doomed = true;
   end.process->executor->Post([this, wire, side, why = std::move(why)] {
     End& end = wire->ends[side];
-    if (!end.alive || end.handlers == nullptr) return;  // Start tells it again.
+    if (!end.alive || end.handlers == nullptr) return;  // Start reports the loss later.
     trace_->Event(loop_->Now(), "lost", wire->id * 2 + side);
     std::shared_ptr<Connection::Handlers> handlers = end.handlers;
     CloseEnd(wire, side, /*say=*/false);

@@ -2,10 +2,10 @@
 // these links that behave as TCP does. Implements the Network port for each
 // simulated process; every delay and fault comes from one seed.
 //
-// What a connection may meet:
+// A connection may meet:
 // - latency per frame, drawn from a range, more on a slowed host; order is kept;
-// - a blocked direction (a partition, one-way or both): what is sent waits, and
-//   comes through after the heal, unless the sender's side gave up first;
+// - a blocked direction (a partition, one-way or both): frames wait, and
+//   come through after the heal, unless the sender's side gave up first;
 // - loss: a frame comes late, as after a retransmission, or the connection
 //   breaks. Frames that carry Raft messages may also vanish, come twice or out
 //   of order, which the Transport port allows;
@@ -50,12 +50,12 @@ using HostId = uint32_t;
 
 enum class Death {
   kProcess,  // kill -9: the kernel ends its connections.
-  kPower,    // Nobody hears anything.
+  kPower,    // The other ends are not notified.
 };
 
-struct Process;  // Who uses a port, and whether it still lives.
-struct Wire;     // One connection: two ends and what travels between them.
-struct Item;     // One thing that travels.
+struct Process;  // The user of a Network port.
+struct Wire;     // One connection: its two ends and the frames in flight.
+struct Item;     // A frame or a close, in flight.
 using WirePtr = std::shared_ptr<Wire>;
 
 class Fabric {
@@ -83,7 +83,7 @@ class Fabric {
   void Slow(HostId host, Micros extra);
   // Breaks a connection drawn at random; false if there is none.
   bool BreakOne(bool half_open);
-  // Looks at every frame as it is sent and may change it; null ends it.
+  // The meddler sees every frame as it is sent, and may change it. Null removes the meddler.
   using Meddler = std::function<void(HostId from, HostId to, std::string& frame)>;
   void Meddle(Meddler meddler) { meddler_ = std::move(meddler); }
   // From now on frames are neither late, lost, doubled nor reordered.
@@ -126,9 +126,9 @@ class Fabric {
   void Release(const WirePtr& wire, int side);
   void ReleaseUncut();
   void Deliver(const WirePtr& wire, int to_side, std::string frame);
-  // The end's owner is told, and the end is gone.
+  // Closes this end and notifies its owner.
   void Lose(const WirePtr& wire, int side, absl::Status why);
-  // The end is gone without a word to its owner; the other end hears of it if `say`.
+  // Closes this end without notifying its owner. The other end is notified if `say`.
   void CloseEnd(const WirePtr& wire, int side, bool say);
 
   testing::SimLoop* loop_;

@@ -15,7 +15,7 @@ bool Removes(const Operation& op) {
   return op.kind == Kind::kDelete || (op.kind == Kind::kCas && !op.value);
 }
 
-// Returned before `moment`, whatever the outcome; unknown ones never have.
+// Whether the operation returned before `moment`. One with an unknown outcome never returns.
 bool OverBefore(const Operation& op, int64_t moment) {
   return op.outcome != Outcome::kInfo && op.return_ns < moment;
 }
@@ -129,7 +129,7 @@ void History::CheckLinearizable(std::vector<std::string>& wrong) const {
   }
 }
 
-// Told apart from the judge's verdict, since what is lost or doubled shows at a glance.
+// Linearizability covers counters too, but this message shows a lost or doubled increment at once.
 void History::CheckCounters(std::vector<std::string>& wrong) const {
   struct Count {
     int64_t sure = 0, unknown = 0, last_read = -1;
@@ -162,7 +162,7 @@ void History::CheckCounters(std::vector<std::string>& wrong) const {
   }
 }
 
-// One version of a key is one value, whoever tells of it.
+// All answers must agree on the value of each version of a key.
 void History::CheckVersions(std::vector<std::string>& wrong) const {
   std::map<std::pair<std::string, uint64_t>, std::string> values;
   auto note = [&](const std::string& key, uint64_t version, const std::string& value) {
@@ -209,7 +209,7 @@ std::optional<std::string> History::WhyImpossible(const Eventual& read) const {
 bool History::Written(const Eventual& read) const {
   for (const Operation& op : strong_) {
     if (op.key != read.key || op.outcome == Outcome::kFail || op.call_ns > read.return_ns) continue;
-    if (op.kind == Kind::kIncr) return true;  // Its numbers are judged by the versions.
+    if (op.kind == Kind::kIncr) return true;  // CheckVersions checks a counter's values.
     if ((op.kind == Kind::kPut || op.kind == Kind::kCas) && op.value == read.seen.value)
       return true;
   }

@@ -1,7 +1,6 @@
-// What the clients of one run asked for and were told, and whether it can be
-// explained: strong operations must be linearizable key by key; eventual reads
-// must be monotonic and see their own client's writes; items with a time to
-// live must go once and stay gone.
+// Records the requests and answers of one run, and checks them. Strong operations must be
+// linearizable key by key. Eventual reads must be monotonic and see their own client's writes.
+// Expired items must not come back.
 //
 // Threads: one. Pure: times are the caller's.
 #pragma once
@@ -44,7 +43,7 @@ class History {
   // --- eventual reads of one client, whose session they are part of
   Id CallEventual(Micros now, uint32_t client, const std::string& key);
   void ReturnEventual(Micros now, Id id, const Seen& seen);
-  // What this client knows by an answer: later eventual reads may not show less.
+  // Records that the client saw this version. Its later eventual reads must not show an older one.
   void Learn(uint32_t client, const std::string& key, const Seen& seen);
 
   // --- items with a time to live: each is put once, under a key of its own
@@ -60,11 +59,11 @@ class History {
   size_t expiring_items() const { return expiring_.size(); }
   const std::string& expiring_key(Id id) const { return expiring_[id].key; }
 
-  // Some wall clock was wrong: then log time may fall behind (a leader that knows of two clocks
-  // takes the earlier), so items may stay longer. They may still not go early, nor come back.
+  // Call it if a wall clock was wrong. Log time may then lag (node/DESIGN.md "Clocks"), so items
+  // may expire late. They still must not expire early or come back.
   void DistrustClocks() { clocks_right_ = false; }
 
-  // --- the verdict: empty, or what cannot be explained
+  // --- the verdict: one line for each violation
   std::vector<std::string> Check() const;
   // Keys that anything was written to, sorted.
   std::vector<std::string> Keys() const;
@@ -76,7 +75,7 @@ class History {
   struct Eventual {
     uint32_t client = 0;
     std::string key;
-    Seen floor;  // What the client knew at the call.
+    Seen floor;  // The newest version that the client had seen at the call.
     int64_t call_ns = 0;
     int64_t return_ns = 0;  // 0: no answer.
     Seen seen;
@@ -84,7 +83,7 @@ class History {
   struct Expiring {
     std::string key;
     Micros expires = 0;
-    Micros acknowledged = 0;  // 0: not.
+    Micros acknowledged = 0;  // 0: never.
   };
 
   int64_t Moment(Micros now);
@@ -107,8 +106,8 @@ class History {
   bool clocks_right_ = true;
 };
 
-// Log time follows the clocks of a majority, slewed at most 5 %: over a run's
-// length, with one wrong clock at a time, it stays this near to the world's.
+// How far log time may be from true time in a run with one wrong clock. Log time follows the
+// majority's clocks, slewed by at most 5 % (partition/DESIGN.md "Log time").
 inline constexpr Micros kLogTimeTolerance = 3'000'000;
 
 }  // namespace fastpath::sim

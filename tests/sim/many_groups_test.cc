@@ -1,5 +1,4 @@
-// FAILURE-CASES 12 with whole nodes: hundreds of groups, most of which nobody
-// uses at a time.
+// Hundreds of groups on whole nodes, most of them idle (case 12 of tests/DESIGN.md).
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -52,8 +51,8 @@ TEST(ManyGroups, Case12_OtherNodesLeadTheGroupsOfADeadOne) {
   ExpectAllIsWell(simulation);
 }
 
-// Two appends, two acknowledgements, two words of the commit, two of going to
-// sleep again: what wakes for one write costs no heartbeat.
+// Each of the two followers costs an append, an acknowledgement, a commit notice and a message to
+// go quiet again. A group that wakes for one write sends no heartbeat.
 TEST(ManyGroups, AWriteToAGroupAsleepCostsEightMessages) {
   constexpr int kWrites = 100;
   constexpr Micros kBetween = 150'000;
@@ -69,13 +68,13 @@ TEST(ManyGroups, AWriteToAGroupAsleepCostsEightMessages) {
   }
   const uint64_t sent = simulation.cluster().counts().raft_messages - before;
   EXPECT_GE(sent, 6u * kWrites);
-  // The rest: sleepers that say so again every ten seconds.
+  // In addition, quiet leaders repeat their last message every ten seconds.
   const uint64_t repeats = 2 * (kGroups + 1) * (kWrites * kBetween / (10 * kSecond) + 1);
   EXPECT_LE(sent, 8u * kWrites + repeats);
 }
 
-// What followers gathered of 200 groups is more than a reader may wait for: in a tick done in
-// one go 103 batches are applied before anybody else has a turn.
+// A read must not wait while the followers of 200 groups apply. Without slices, one tick here
+// applies 103 batches before any other task runs.
 TEST(ManyGroups, WhereSomebodyReadsNoTickIsDoneInOneGo) {
   Simulation simulation(Many(4));
   simulation.StartFirst();
@@ -94,7 +93,7 @@ TEST(ManyGroups, WhereSomebodyReadsNoTickIsDoneInOneGo) {
         std::move(done)({});
       },
       kSecond);
-  // Leaders apply what one sync made durable together, before they answer.
+  // Skip the leaders' applies: they come all at once after a sync, before the answers.
   while (*written < kGroups) ASSERT_TRUE(simulation.loop().RunOne());
   uint64_t most = 0, before = simulation.cluster().counts().apply_batches;
   for (const Micros end = simulation.loop().Now() + kSecond; simulation.loop().Now() < end;) {

@@ -72,7 +72,7 @@ Fault Nemesis::DrawFault() {
   return Fault::kCrash;
 }
 
-// Short ones more often than long ones.
+// Short durations are more likely than long ones.
 Micros Nemesis::DrawDuration() {
   const uint64_t longest = 1 + random_.Below(scenario_.fault_max);
   return static_cast<Micros>(random_.Below(longest));
@@ -208,9 +208,7 @@ Nemesis::Heal Nemesis::SlowDisk() {
   return [this, node] { cluster_->SlowDisk(node, 0); };
 }
 
-// Always the same node's: a majority tells the time (DESIGN 5 "Log time"), also to one who last
-// heard of a clock before it was set right.
-// A group with one voter has one clock, and no median tells that it is off.
+// No clock may jump before this: a group with one voter cannot notice that its clock is wrong.
 bool Nemesis::Placed() {
   size_t voters = 0;
   for (size_t node = 0; !placed_ && node < cluster_->size(); ++node) {
@@ -222,6 +220,8 @@ bool Nemesis::Placed() {
   return placed_;
 }
 
+// Always the same node's clock. Nodes remember the last time that a peer reported, so two clocks
+// that are wrong in turn could make a wrong majority (partition/DESIGN.md "Log time").
 Nemesis::Heal Nemesis::JumpClock() {
   const auto jump = static_cast<Micros>(random_.Below(2 * kLargestJump)) - kLargestJump;
   if (!Placed()) return nullptr;

@@ -1,5 +1,5 @@
-// Makes things go wrong: draws faults by the scenario's weights, begins them,
-// ends each after a drawn time, and counts what it did.
+// Injects faults. It draws them by the scenario's weights, ends each after a random time, and
+// counts them.
 //
 // Threads: one. Ownership: cluster and fabric outlive it.
 #pragma once
@@ -26,7 +26,7 @@ class Nemesis {
           std::vector<HostId> client_hosts, Trace* trace);
 
   void Begin();
-  // Begins nothing more and heals everything: all nodes run, all links are good.
+  // Stops injecting faults and heals everything: all nodes run, all links work.
   void HealAll();
   // One fault of this kind, ended after `duration`. False: not possible now.
   bool Inflict(Fault fault, Micros duration);
@@ -41,7 +41,7 @@ class Nemesis {
   void Next();
   Fault DrawFault();
   Micros DrawDuration();
-  // Begins it; null if it is not possible now.
+  // Starts the fault and returns the function that ends it. Null if it is not possible now.
   Heal Start(Fault fault, Micros duration);
   Heal Crash(size_t node, Death death);
   Heal PowerCutAll();
@@ -70,7 +70,7 @@ class Nemesis {
   const size_t wrong_clock_;  // The node whose wall clock may jump.
   FaultCounts counts_{};
   bool placed_ = false;
-  uint64_t era_ = 0;  // Moves on at HealAll: what was planned before is void.
+  uint64_t era_ = 0;  // HealAll increments it, which cancels all scheduled tasks.
 };
 
 }  // namespace fastpath::sim

@@ -1,6 +1,5 @@
-// Queries and scans while leaders die: pages go on from their last key on
-// whichever replica leads, before and after power cuts, and nothing that was
-// acknowledged is missing from a strong one.
+// Queries and scans while leaders die and nodes lose power. The next page continues from the last
+// key on the new leader. A strong page contains every acknowledged write.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -131,7 +130,7 @@ TEST_P(Pages, AScanGoesOnAfterLeadersDied) {
   }
   api::ScanRequest request;
   request.set_table(kRows);
-  request.set_limit(9);  // Of the page, whatever groups it is from.
+  request.set_limit(9);  // For the whole page, even if it spans groups.
   std::vector<std::string> got;
   for (int page = 0; page == 0 || request.has_start_after(); ++page) {
     const Answer answer = Scan(request);

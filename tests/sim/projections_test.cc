@@ -1,7 +1,7 @@
-// Rows of another store are projected into items while everything goes wrong (FAILURE-CASES 40).
-// Two projectors know nothing of each other. They overtake themselves, read rows for a backfill,
-// die, and begin again where they last saved how far they were. In the end each item is as if the
-// history had been applied once and in order.
+// Rows of another store are projected into items under all faults (case 40 of tests/DESIGN.md,
+// partition/DESIGN.md "Projections"). Two independent projectors reorder rows, backfill, die, and
+// restart from their last saved position. In the end each item must be as if the history had been
+// applied once and in order.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -86,7 +86,7 @@ api::RaiseFloorRequest FloorAt(std::string position) {
   return raise;
 }
 
-// The other store: its commits, and what its rows were after each.
+// The other store: its commits, and its rows after each.
 class Source {
  public:
   // Sent together: a commit as a transaction, or one of its changes.
@@ -108,7 +108,7 @@ class Source {
     const auto found = states_[commit].find(key);
     return found == states_[commit].end() ? none : found->second;
   }
-  // As a reader sends it that sees the commits up to this one.
+  // The row as a backfill sends it, from a snapshot taken after this commit.
   api::Project Read(const std::string& key, uint64_t commit) const {
     api::Project row = RowOf(key, At(commit + 1, 0));
     const model::Item& now = After(key, commit);
@@ -170,8 +170,8 @@ struct Counts {
 // Sends all of a source's history, a few units at once and in no order.
 class Projector {
  public:
-  // `reads_again`: reads a row again that is too old or of which the item lacks something. Else
-  // what lacks is still to come.
+  // `reads_again`: rereads a row if the item lacks some of its attributes. Otherwise an older
+  // change, which is still to be sent, must bring them. A row that is too old is always reread.
   Projector(Simulation& simulation, const Source& source, bool reads_again, const std::string& name,
             uint64_t seed, Counts& counts)
       : source_(source),
@@ -184,14 +184,14 @@ class Projector {
     }
   }
 
-  // Has been told to read a row again, and has not sent it yet.
+  // Whether a row that was reread has not been acknowledged yet.
   bool reads() const {
     return std::any_of(lanes_.begin(), lanes_.end(),
                        [&](const Lane& lane) { return lane.reads && lane.life == life_; });
   }
   bool done() const { return Unsent() == source_.units().size(); }
 
-  // `committed`: how much of the history there is.
+  // `committed`: the source's last commit so far.
   void Go(uint64_t committed) {
     committed_ = committed;
     if (random_.OneIn(30)) saved_ = Unsent();
@@ -203,7 +203,7 @@ class Projector {
     }
   }
 
-  // What it has sent is still on its way, and nobody waits for it.
+  // Requests in flight may still take effect, but their answers are ignored.
   void Die() {
     ++counts_.deaths;
     ++life_;
@@ -212,18 +212,18 @@ class Projector {
 
  private:
   static constexpr size_t kLanes = 5;
-  static constexpr size_t kWindow = 60;  // Units: so far may one overtake another.
+  static constexpr size_t kWindow = 60;  // A unit may overtake up to so many others.
 
   struct Lane {
     std::unique_ptr<Teller> teller;
     uint64_t life = 0;
     bool reads = false;             // `rows` were read again.
-    size_t unit = 0;                // The history's length: none of it, a backfill's.
+    size_t unit = 0;                // units().size() for a row of a backfill.
     std::vector<std::string> keys;  // Of `rows`; empty: nothing to do.
     std::vector<api::Project> rows;
   };
 
-  // The first that is not known to have arrived.
+  // The first unit that is not acknowledged.
   size_t Unsent() const {
     size_t unit = saved_;
     while (sent_.contains(unit)) ++unit;
@@ -234,7 +234,7 @@ class Projector {
     const std::vector<Source::Unit>& units = source_.units();
     lane.life = life_;
     lane.reads = false;
-    if (random_.OneIn(6)) {  // A reader that was slow.
+    if (random_.OneIn(6)) {  // A backfill from an old snapshot.
       lane.unit = units.size();
       lane.keys = {Source::Key(random_.Below(kKeys))};
       lane.rows = {source_.Read(lane.keys[0], committed_ - random_.Below(committed_ / 2 + 1))};
@@ -264,7 +264,7 @@ class Projector {
     lane.teller->Begin(TransactWrite(std::move(items)), Target::Key(), 3 * kSecond);
   }
 
-  // What had no certain end stays in the lane, and is sent again.
+  // Takes the lane's answer. Rows without a definite result stay in the lane and are sent again.
   void Take(Lane& lane) {
     if (lane.life != life_) lane.keys.clear();
     if (lane.keys.empty()) return;
@@ -305,11 +305,12 @@ class Projector {
   std::vector<Lane> lanes_;
   uint64_t committed_ = 0;
   uint64_t life_ = 1;
-  size_t saved_ = 0;       // Outlives it: all before have arrived.
-  std::set<size_t> sent_;  // From there on.
+  size_t saved_ = 0;       // Survives Die(). All earlier units are acknowledged.
+  std::set<size_t> sent_;  // Acknowledged units.
 };
 
-// Users count in the same items, and now and then old deletions are forgotten.
+// Runs the projectors while a user increments the same items. With `floors` it also raises the
+// floor now and then.
 class World {
  public:
   World(Simulation& simulation, uint64_t seed, bool floors)
@@ -349,7 +350,7 @@ class World {
     TakeCount();
   }
 
-  // Copies that were on their way all the time change nothing.
+  // Old rows that arrive very late must change nothing.
   void SendOldRows() {
     if (floors_) {
       Forget(At(kCommits, 9));
@@ -422,7 +423,7 @@ class World {
   const bool floors_;
   Counts counts_;
   Teller user_;
-  std::string counting_;  // What `user_` adds to.
+  std::string counting_;  // The key that `user_` is incrementing.
   std::map<std::string, int64_t> counted_, maybe_counted_;
   bool forgetting_ = false;
   ClientHost forgetter_;
@@ -431,7 +432,7 @@ class World {
 
 class ProjectionsTest : public ::testing::TestWithParam<uint64_t> {
  protected:
-  // No run may pass because nothing went wrong in any.
+  // The runs together must have met each kind of trouble.
   static void TearDownTestSuite() {
     EXPECT_GT(total_.deaths, 0);
     EXPECT_GT(total_.stale, 100);
@@ -488,7 +489,7 @@ TEST_P(ProjectionsTest, Case40_AlsoWhileOldDeletionsAreForgotten) {
 
 INSTANTIATE_TEST_SUITE_P(Seeds, ProjectionsTest, ::testing::Range<uint64_t>(First(), First() + 8));
 
-// Fences of deleted rows take room until these are forgotten.
+// Fences of deleted rows take space until the floor passes them.
 class ForgottenDeletions : public ::testing::Test {
  protected:
   ForgottenDeletions() : simulation_(Plain()) {
@@ -496,7 +497,7 @@ class ForgottenDeletions : public ::testing::Test {
     SwitchOn(simulation_);
   }
 
-  // Every tenth one is deleted, or all.
+  // Sends every tenth row as deleted, or `all` of them.
   void SendRows(uint64_t count, bool all) {
     for (uint64_t number = 0; number < count; ++number) {
       api::Project row = RowOf(Source::Key(number), At(1, number));
@@ -542,7 +543,7 @@ TEST_F(ForgottenDeletions, LeaveNothing) {
   ExpectAllIsWell(simulation_);
 }
 
-// The floor rises sooner than all fences are looked at, again and again.
+// The floor keeps rising before a sweep has read all fences.
 TEST_F(ForgottenDeletions, LeaveNothingWhileTheFloorRises) {
   ASSERT_NO_FATAL_FAILURE(SendRows(2000, /*all=*/false));
   EXPECT_EQ(Fences(0), 2000u);

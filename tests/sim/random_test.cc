@@ -41,7 +41,7 @@ struct Totals {
   uint64_t of(Fault fault) const { return faults[static_cast<size_t>(fault)]; }
 };
 
-// A run that ends the process leaves its seed behind.
+// If a run crashes the process, its seed is printed.
 volatile uint64_t running_seed = 0;
 extern "C" void SayTheSeed(int signal) {
   std::fprintf(stderr, "FASTPATH_SEED=%" PRIu64 " ended the process\n", running_seed);

@@ -1,6 +1,5 @@
-// What once went wrong, titled by what was seen, and some that must be met in
-// every build: drawn scenarios, narrowed to what brings it about, of enough
-// seeds that each test failed before its fix.
+// Regression tests, and cases that every build must meet. Most narrow a random scenario to the
+// faults that cause the bug, and run enough seeds to fail without the fix.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -20,7 +19,7 @@
 namespace fastpath::sim {
 namespace {
 
-// As drawn, but nothing goes wrong except what the test asks for.
+// The seed's scenario with three nodes, where the nemesis injects only these faults.
 Scenario Only(uint64_t seed, std::initializer_list<Fault> faults) {
   Scenario scenario = Draw(seed);
   scenario.nodes = 3;
@@ -86,7 +85,7 @@ TEST(Regressions, ANodeWithAnOldMapFindsMetasNewLeader) {
   }
 }
 
-// Nothing but a transaction makes them speak, and who moved has no reason to begin.
+// Such nodes talk only for transactions, so the moved node has no reason to connect first.
 TEST(Regressions, ANodeThatMovedIsFoundByThoseItSharesNoGroupWith) {
   constexpr Micros kPatience = 20 * kSecond;
   size_t pairs = 0;
@@ -118,7 +117,7 @@ TEST(Regressions, ANodeThatMovedIsFoundByThoseItSharesNoGroupWith) {
           },
           kPatience);
     };
-    // Led by the leader of the first one's group.
+    // The leader of group `first` coordinates it.
     const auto transact = [&](uint32_t first, uint32_t second, const std::string& name) {
       std::vector<api::TransactItem> items;
       for (const uint32_t group : {first, second}) {
@@ -136,12 +135,12 @@ TEST(Regressions, ANodeThatMovedIsFoundByThoseItSharesNoGroupWith) {
     if (stays == cluster.size() || moves == cluster.size()) continue;
     ++pairs;
     ASSERT_TRUE(lead(1, stays) && lead(2, moves));
-    EXPECT_TRUE(Ok(transact(2, 1, "before")));  // They have met.
+    EXPECT_TRUE(Ok(transact(2, 1, "before")));  // The nodes now know each other.
     cluster.Kill(moves, Death::kProcess);
     cluster.Move(moves);
     cluster.Start(moves);
     ASSERT_TRUE(lead(2, moves) && lead(1, stays));
-    simulation.RunFor(5 * kSecond);  // The map tells everybody.
+    simulation.RunFor(5 * kSecond);  // All nodes get the new map.
     const client::internal::Answer after = transact(1, 2, "after");
     EXPECT_TRUE(Ok(after)) << after.reply.ShortDebugString();
   }
@@ -152,7 +151,7 @@ TEST(Regressions, ANodeThatMovedIsFoundByThoseItSharesNoGroupWith) {
 // leader.
 TEST(Regressions, AReplicaBehindDoesNotSayThatATableIsMissing) {
   Scenario scenario = Calm(1);
-  scenario.groups = 16;  // Of each the first read may go there: later ones bring a stamp along.
+  scenario.groups = 16;  // Only a group's first read counts: later ones carry a stamp.
   Simulation simulation(scenario);
   StartBusy(simulation);
   SimCluster& cluster = simulation.cluster();
@@ -163,7 +162,7 @@ TEST(Regressions, AReplicaBehindDoesNotSayThatATableIsMissing) {
   }
   ASSERT_TRUE(simulation.WaitFor([&] { return LedByOthers(simulation, behind, scenario.groups); },
                                  20 * kSecond));
-  simulation.RunFor(2 * kSecond);  // Meta knows who leads.
+  simulation.RunFor(2 * kSecond);  // Meta learns the new leaders.
   const auto created =
       simulation.Ask(CreateTable("new", false), client::internal::Target::Group(0), 10 * kSecond);
   ASSERT_TRUE(Ok(created)) << created.reply.ShortDebugString();
@@ -175,7 +174,7 @@ TEST(Regressions, AReplicaBehindDoesNotSayThatATableIsMissing) {
   ExpectAllIsWell(simulation);
 }
 
-// FAILURE-CASES 33 and 34.
+// Cases 33 and 34 of tests/DESIGN.md.
 TEST(Regressions, LostRepliesAndLateOriginalsCountOnce) {
   for (uint64_t seed = 1; seed <= 60; ++seed) {
     Scenario scenario = Only(seed, {Fault::kCrashLeader, Fault::kIsolate, Fault::kReset});
@@ -185,8 +184,8 @@ TEST(Regressions, LostRepliesAndLateOriginalsCountOnce) {
   }
 }
 
-// Many groups, few keys: most sleep, and what happens to the nodes wakes them.
-// Nobody is answered stale, and all are led again in the end.
+// With many groups and few keys most groups are quiet, and node faults must wake them. No read is
+// stale, and every group has a leader at the end.
 TEST(Regressions, GroupsThatSleepAreWokenByWhatHappensToTheirNodes) {
   uint64_t fell_asleep = 0;
   for (uint64_t seed = 1; seed <= 40; ++seed) {
@@ -204,7 +203,7 @@ TEST(Regressions, GroupsThatSleepAreWokenByWhatHappensToTheirNodes) {
   EXPECT_GT(fell_asleep, 40u * 24u);
 }
 
-// FAILURE-CASES 14 and 20: the replicas are compared at the end of every run.
+// Cases 14 and 20 of tests/DESIGN.md. The replicas are compared at the end of every run.
 TEST(Regressions, PowerCutsOfOneAndOfAllLoseNothingAcknowledged) {
   uint64_t acknowledged = 0;
   for (uint64_t seed = 1; seed <= 60; ++seed) {
@@ -215,9 +214,8 @@ TEST(Regressions, PowerCutsOfOneAndOfAllLoseNothingAcknowledged) {
   EXPECT_GT(acknowledged, 0u);
 }
 
-// FAILURE-CASES 29 to 31. During the run nothing goes early or comes back, as the
-// history tells; at its end nothing that expired is left on any replica, and no
-// group is kept awake by that.
+// Cases 29 to 31 of tests/DESIGN.md. The history shows that no item expires early or comes back. At
+// the end no replica holds an expired item.
 TEST(Purge, TakesAllThatExpiredWhateverHappensToItsLeaders) {
   uint64_t purged = 0;
   for (uint64_t seed = 1; seed <= 40; ++seed) {
@@ -241,7 +239,7 @@ TEST(Purge, TakesAllThatExpiredWhateverHappensToItsLeaders) {
           return rows == 0;
         },
         60'000'000);
-    if (!gone) simulation.Problem("what expired is not all purged");
+    if (!gone) simulation.Problem("some expired items were not purged");
     simulation.Judge();
     const Report report = simulation.Finish();
     for (const std::string& problem : report.problems) ADD_FAILURE() << problem;
@@ -251,12 +249,12 @@ TEST(Purge, TakesAllThatExpiredWhateverHappensToItsLeaders) {
   EXPECT_GT(purged, 1000u);
 }
 
-// What many groups find due at once goes pass by pass, every 10 ms, and not all of it in the
-// first: every replica's shard would be busy with nothing else until it is applied.
+// Items that are due in many groups at once are spread over passes, 10 ms apart. One large pass
+// would block every node's shard until it is applied.
 TEST(Purge, KeepsToItsBudgetWhenAllGroupsAreDueAtOnce) {
   constexpr uint32_t kGroups = 200;
   constexpr uint64_t kItems = 20 * kGroups;
-  constexpr uint64_t kBudget = 1000;  // Of a pass while users ask for little.
+  constexpr uint64_t kBudget = 1000;  // Items a pass, while users are idle.
   Scenario scenario = Only(1, {});
   scenario.groups = kGroups;
   Simulation simulation(scenario);
@@ -276,8 +274,8 @@ TEST(Purge, KeepsToItsBudgetWhenAllGroupsAreDueAtOnce) {
   EXPECT_LE(most, 2 * kBudget) << "two passes can fall into 10 ms";
 }
 
-// The index is read once for the tables that are gone, slowly beside busy users: of a second one
-// that goes meanwhile, the part that was passed must be read again.
+// After a table is dropped, a sweep reads the TTL index once, slowly if users are busy. If a second
+// table is dropped meanwhile, the part that was already read must be read again.
 void DropWhileSweeping(Micros after) {
   using Target = client::internal::Target;
   constexpr size_t kLiving = 3'000, kDropped = 300;
@@ -311,7 +309,7 @@ void DropWhileSweeping(Micros after) {
   const auto rows = [&] { return simulation.cluster().ExpiringRows(0); };
   EXPECT_EQ(rows(), 2 * (kLiving + 2 * kDropped));  // Items, and the index's rows.
   simulation.BeginClients();
-  drop("one");  // Its items go at once, its rows one by one.
+  drop("one");  // Its items go at once, its index rows one by one.
   simulation.RunFor(after);
   drop("other");
   simulation.RunFor(2 * kSecond);
@@ -322,8 +320,8 @@ TEST(Purge, ATableDroppedWhileAnothersRowsAreSweptLeavesNone) {
   for (const Micros after : {36'000, 40'000, 68'000, 72'000}) DropWhileSweeping(after);
 }
 
-// Every drop has the whole index read once. Where tables come and go all the time that never ends,
-// and what expires meanwhile must not wait for it.
+// Every drop starts a sweep of the whole index. If tables are dropped all the time, sweeping never
+// ends. Expired items must not wait for it.
 TEST(Purge, GoesOnWhileTablesComeAndGo) {
   using Target = client::internal::Target;
   constexpr int kLiving = 6'000, kExpiring = 500;
@@ -349,7 +347,7 @@ TEST(Purge, GoesOnWhileTablesComeAndGo) {
   simulation.RunFor((due_s - now_s()) * kSecond);
   simulation.BeginClients();
   int tables = 0;
-  for (; now_s() < due_s + 8; ++tables) {  // Five of them are waited for company.
+  for (; now_s() < due_s + 8; ++tables) {  // Expired items first wait 5 s to be batched.
     const std::string name = absl::StrCat("passing", tables);
     ASSERT_TRUE(Ok(simulation.Ask(CreateTable(name, true), Target::Group(0), 10 * kSecond)));
     api::Request request;
@@ -384,7 +382,7 @@ class Crowd {
     EXPECT_TRUE(Ok(simulation_.Ask(std::move(request), Target::Key(), 5 * kSecond)));
   }
 
-  // What it took until so many were purged, and no more than they.
+  // Waits until exactly so many items are purged, and returns the cost.
   NodeCounts Await(uint64_t purged) {
     const auto done = [&] { return simulation_.cluster().counts().purged_items >= purged; };
     EXPECT_TRUE(simulation_.WaitFor(done, 400 * kSecond));
@@ -408,8 +406,8 @@ class Crowd {
   int64_t now_s_ = 0;
 };
 
-// Each of 20 partitions has an item that is due and 100 that expire much later. A look passes
-// over those, however many they are.
+// Each of 20 partitions has one item that is due and 100 that expire much later. A read of the
+// index skips the later ones.
 TEST(Purge, PassesOverWhatExpiresLater) {
   constexpr int kPartitions = 20;
   Crowd crowd;
@@ -425,7 +423,7 @@ TEST(Purge, LooksOnlyWhereSomethingIsDue) {
   Crowd crowd;
   for (int partition = 0; partition < 60; ++partition) crowd.Put(partition, 0, 90'000);
   for (const int partition : {7, 20, 50}) crowd.Put(partition, 1, 200);
-  // Those three, of each of their buckets the next, and where such a bucket was empty one more.
+  // For each due item: its row, the next row of its bucket, and at most one more.
   EXPECT_LE(crowd.Await(3).purge_rows, 9u);
 }
 
@@ -442,9 +440,9 @@ TEST(Purge, LooksForNothingThatItSawWritten) {
   EXPECT_EQ(crowd.Await(50).purge_pages, 0u);
 }
 
-// What a client asks of a table "reused" is done, but it hears of nothing, and asks again once
-// another client has deleted the table, if it is still there, and filled a new one of that name.
-// `clear`: removes a field from each try on its way.
+// A client's request on the table "reused" takes effect, but the answer is lost. Another client
+// deletes the table, if it still exists, and fills a new one of that name. Then the first client
+// retries. `clear` removes a field from each try on its way.
 template <class Ask>
 void AskAgainOfTheNext(const Ask& ask, void (api::Request::*clear)() = nullptr) {
   using Target = client::internal::Target;

@@ -26,7 +26,7 @@ api::Request Get(const std::string& table, const std::string& key, bool eventual
 // The same, asked as a strong query of the one item that the key can have.
 api::Request QueryOne(const std::string& table, const std::string& key);
 
-// What an encoded item says: its value, or its count as text.
+// An encoded item's value, or its count as text.
 std::string Content(const std::string& item);
 Seen SeenBy(const api::GetResult& result);
 Seen SeenBy(const api::PageResult& page);  // Without a version.

@@ -1,5 +1,5 @@
-// Everything that one simulated run is made of, drawn from its seed: sizes,
-// speeds, and how often what goes wrong. Plain values; printed when a run fails.
+// The parameters of one simulated run, drawn from its seed: sizes, speeds and fault rates. Plain
+// values; printed when a run fails.
 #pragma once
 
 #include <array>
@@ -12,19 +12,19 @@ namespace fastpath::sim {
 
 enum class Fault {
   kCrash,        // A process dies, and comes back.
-  kCrashLeader,  // The same, of a node that leads a group.
-  kPowerCut,     // A machine: nobody is told, unsynced writes are torn.
+  kCrashLeader,  // The same for a node that leads a group.
+  kPowerCut,     // A machine dies silently; unsynced writes are lost or torn.
   kPowerCutAll,
-  kIsolate,  // Cut off from everybody, both ways.
-  kOneWay,   // Hears but is not heard, or the reverse.
-  kBridge,   // Two nodes that only the third can reach.
+  kIsolate,  // A node is cut off in both directions.
+  kOneWay,   // A node is cut off in one direction.
+  kBridge,   // Two nodes lose their link, but both reach a third.
   kFlap,     // A cut that comes and goes.
   kSlowLinks,
   kSlowDisk,   // Up to seconds for a sync.
   kClockJump,  // Wall clock only, up to 10 minutes either way, one node at a time.
-  kPause,      // The process stands still, and goes on.
-  kReset,      // A connection breaks,
-  kHalfOpen,   // or one of its sides believes so.
+  kPause,      // A process is paused, then resumed.
+  kReset,      // A connection breaks.
+  kHalfOpen,   // A connection breaks, and only one side notices.
 };
 inline constexpr size_t kFaults = 14;
 const char* FaultName(Fault fault);
@@ -39,9 +39,9 @@ struct Scenario {
   uint32_t registers = 3;
   uint32_t counters = 2;
   Micros think_max = 100'000;
-  Micros deadline = 3'000'000;     // Of an operation; at its end it may be unknown.
-  uint32_t expiring_percent = 10;  // Of operations are on items that expire.
-  uint32_t cold_key_percent = 10;  // Of writes go to ever new keys: volume for snapshots.
+  Micros deadline = 3'000'000;     // For each operation.
+  uint32_t expiring_percent = 10;  // Share of operations on items that expire.
+  uint32_t cold_key_percent = 10;  // Share that writes new keys, to give snapshots volume.
 
   Micros faults_for = 15'000'000;
   Micros fault_every = 1'500'000;  // Mean.
@@ -61,7 +61,8 @@ struct Scenario {
   uint32_t late_read_one_in = 0;
   uint32_t stall_one_in = 0;
   uint64_t raft_memory_bytes = 16 << 10;
-  // Log kept for laggards, beyond which they get a snapshot: for one that is away, and in all.
+  // Log kept for lagging followers: for one that is away, and in total. Beyond it they get a
+  // snapshot.
   uint64_t catchup_bytes = 32 << 10;
   uint64_t catchup_total_bytes = 1 << 20;
   uint64_t append_bytes = 64 << 10;
@@ -71,7 +72,7 @@ struct Scenario {
 };
 
 Scenario Draw(uint64_t seed);
-// Voters that every group is to have in the end.
+// How many voters each group must have at the end.
 uint32_t ReplicationFactor(const Scenario& scenario);
 std::string Describe(const Scenario& scenario);
 

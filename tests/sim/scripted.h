@@ -1,5 +1,4 @@
-// What tests that script their own faults share: calm scenarios, the way into a
-// busy cluster, and the way out of it to the verdict.
+// Shared by the simulation's tests: seed loops, calm scenarios, and the start and end of a run.
 //
 // Threads: one.
 #pragma once
@@ -15,20 +14,20 @@ namespace fastpath::sim {
 
 inline constexpr Micros kSecond = 1'000'000;
 
-// As drawn, but nothing goes wrong by itself, and clients are busy.
+// The seed's scenario with three nodes, busy clients and no random faults.
 Scenario Calm(uint64_t seed);
 
-// All replicas placed, clients at work for a while.
+// StartCluster, and then the clients work for two seconds.
 void StartBusy(Simulation& simulation);
 // Heals, waits, compares digests, judges; a test failure for each problem.
 Report ExpectAllIsWell(Simulation& simulation);
 
-// A node that leads this group; none: no node says so.
+// The node that leads the group in the highest term, if any.
 std::optional<size_t> LeaderOf(Simulation& simulation, uint32_t group);
 // Whether every group is led, and by other nodes than this one.
 bool LedByOthers(Simulation& simulation, size_t node, uint32_t groups);
 
-// One strong write and one strong read by a client that meets no fault. The code is the reply's.
+// One write, or one strong read, by Simulation::Ask.
 client::internal::Answer PutOnce(Simulation& simulation, const std::string& key,
                                  Micros deadline = 5 * kSecond);
 client::internal::Answer GetOnce(Simulation& simulation, const std::string& key,

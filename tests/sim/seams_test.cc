@@ -1,6 +1,6 @@
-// What a replica's state goes through: tables that come, change their TTL attribute, take projected
-// rows and go, transactions on them, all faults, snapshots, and nodes that lose their disks and
-// come back as others. At the end replicas agree, and nobody keeps anything of a table that went.
+// All features at once, under all faults: tables are created, changed and dropped while they take
+// transactions and projected rows, and nodes lose their disks. At the end the replicas agree, and
+// none keeps a row of a dropped table.
 #include <gtest/gtest.h>
 
 #include <memory>
@@ -21,7 +21,7 @@ namespace {
 using client::internal::Answer;
 using client::internal::Target;
 
-// Clients that ask for anything, on a few tables that may be there or not.
+// Clients that send random requests to a few tables, which may not exist.
 class Crowd {
  public:
   Crowd(Simulation& simulation, uint64_t seed)
@@ -53,7 +53,7 @@ class Crowd {
     return model::Value::Num(now + static_cast<int64_t>(random_.Below(12)) - 1);
   }
 
-  // Of a row that changes and goes, in any order.
+  // A change or deletion of the row, at a random position.
   api::Project SomeRow(const std::string& key) {
     api::Project row;
     row.mutable_key()->set_partition(model::EncodeValue(model::Value::String(key)));
@@ -134,7 +134,7 @@ void ExpectNothingOfTablesThatWent(Simulation& simulation, size_t nodes) {
   }
 }
 
-// Else the next lost disk may take a group's majority with it.
+// Until this is true, another lost disk could cost a group its majority.
 bool LostDisksAreReplaced(Simulation& simulation, size_t nodes) {
   std::set<uint32_t> ids;
   for (size_t node = 0; node < nodes; ++node) {
@@ -180,7 +180,7 @@ TEST(Seams, ReplicasAgreeWhateverHappenedInBetween) {
     crowd.Work(6 * kSecond);
     simulation.Converge();
     EXPECT_TRUE(simulation.WaitFor([&] { return crowd.idle(); }, 20 * kSecond));
-    simulation.RunFor(10 * kSecond);  // Tables that are being deleted go.
+    simulation.RunFor(10 * kSecond);  // Deletions of tables finish.
     ExpectNothingOfTablesThatWent(simulation, scenario.nodes);
     snapshots += ExpectAllIsWell(simulation).nodes.snapshots_installed;
     if (HasFailure()) return;

@@ -10,7 +10,7 @@ namespace {
 
 constexpr Micros kSecond = 1'000'000;
 constexpr size_t kColdValueBytes = 700;
-// Processes of different clients never meet.
+// Each client has its own range of the history's process ids.
 constexpr int64_t kProcessesPerClient = 1'000'000;
 
 client::Options OptionsFor(std::vector<std::string> endpoints, Micros deadline) {
@@ -186,7 +186,7 @@ void SimClient::Written(size_t lane, History::Id id, const Answer& answer, const
   const Operation& op = history_->at(id);
   if (outcome == Outcome::kOk) fill(answer.reply, result);
   if (outcome == Outcome::kFail && answer.reply.code() == api::CONDITION_FAILED) {
-    outcome = Outcome::kOk;  // It was evaluated, and did nothing, as it should.
+    outcome = Outcome::kOk;  // A failed condition is a valid result.
   }
   const bool changed = answer.outcome == client::Outcome::kOk;
   const uint64_t version = changed ? answer.reply.write().version() : 0;
@@ -210,7 +210,7 @@ void SimClient::StrongGet(size_t lane, const std::string& key) {
   op.kind = Kind::kGet;
   op.key = key;
   const History::Id id = history_->Call(host_.Now(), lanes_[lane], std::move(op));
-  // A query of a partition with one item tells the same, by another way.
+  // A query of a partition with one item must give the same answer as a get.
   const bool as_query = ++strong_gets_ % 3 == 0;
   host_.core().Call(
       as_query ? QueryOne(kTable, key) : Get(kTable, key, /*eventual=*/false),
@@ -257,7 +257,7 @@ void SimClient::PutExpiring(size_t lane) {
                     });
 }
 
-// Of the last few, by whichever client.
+// Reads one of the last few expiring items that any client wrote.
 void SimClient::ReadExpiring(size_t lane) {
   constexpr size_t kRecent = 4;
   const size_t items = history_->expiring_items();

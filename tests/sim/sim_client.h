@@ -1,9 +1,7 @@
-// One client of a run: the real client core on simulated ports, and lanes that
-// keep asking it for something. What they ask is drawn from the seed; what they
-// are told goes into the history.
+// One client of a run: the real client core on simulated ports. Each of its lanes sends one random
+// request after another, and records the answers in the history.
 //
-// Threads: one. Ownership: world, fabric and history outlive it; what they are
-// told about is dropped with it.
+// Threads: one. Ownership: loop, fabric, history and trace outlive it.
 #pragma once
 
 #include <cstdint>
@@ -23,7 +21,7 @@
 
 namespace fastpath::sim {
 
-// A client core with everything that it stands on.
+// A client core with its simulated ports.
 class ClientHost {
  public:
   ClientHost(testing::SimLoop* loop, Fabric* fabric, const std::string& name, uint64_t seed,
@@ -56,7 +54,7 @@ class SimClient {
             std::vector<std::string> endpoints, History* history, Trace* trace);
 
   void Begin();
-  void Finish() { finishing_ = true; }  // Begins nothing more.
+  void Finish() { finishing_ = true; }  // Starts no further operation.
   bool idle() const { return busy_lanes_ == 0; }
   HostId host() const { return host_.host(); }
   uint64_t acknowledged() const { return acknowledged_; }
@@ -90,7 +88,7 @@ class SimClient {
   History* history_;
   Trace* trace_;
   ClientHost host_;
-  std::vector<int64_t> lanes_;  // Each one's process.
+  std::vector<int64_t> lanes_;  // The process id of each lane.
   int64_t next_process_;
   uint64_t next_value_ = 1;
   size_t busy_lanes_ = 0;
@@ -98,7 +96,7 @@ class SimClient {
   uint64_t acknowledged_ = 0;
   uint64_t strong_gets_ = 0;
   uint64_t unknown_ = 0;
-  std::map<std::string, std::string> last_values_;  // Lately seen in registers: what to expect.
+  std::map<std::string, std::string> last_values_;  // By register; expected by compare-and-set.
 };
 
 }  // namespace fastpath::sim

@@ -45,25 +45,25 @@ struct SimCluster::Machine {
 
   HostId host;
   testing::SimClock clock;
-  testing::SimRandom random;  // What the disk does.
+  testing::SimRandom random;  // For the disk and the engine.
   std::unique_ptr<storage::SimDisk> disk;
   std::unique_ptr<storage::SimStore> store;
   std::unique_ptr<storage::SimDisk> lost_disk;
   std::unique_ptr<storage::SimStore> lost_store;
   std::unique_ptr<Running> running;
-  bool joins = false;  // Even the first one, once its disk was lost.
+  bool joins = false;  // Set once its disk was lost, also for the first node.
   uint64_t starts = 0;
   uint64_t snapshots_installed = 0;  // By processes that are gone.
   uint64_t fell_asleep = 0;
   uint64_t purged_items = 0;
   uint32_t command_version = partition::kCommandVersion;
-  std::string moved_to;  // Its peer address, if it is not that of its name.
+  std::string moved_to;  // Its peer address after Move; otherwise empty.
 };
 
 SimCluster::SimCluster(const Scenario& scenario, testing::SimLoop* loop, Fabric* fabric,
                        Trace* trace)
     : scenario_(scenario), loop_(loop), fabric_(fabric), trace_(trace), executor_(loop) {
-  // Nodes log as ever; hundreds of runs of it help nobody.
+  // The logs of hundreds of runs would hide the test's output.
   if (std::getenv("FASTPATH_LOG") == nullptr) spdlog::set_level(spdlog::level::off);
   for (size_t i = 0; i < scenario.nodes; ++i) {
     machines_.push_back(std::make_unique<Machine>(loop, fabric->AddHost(NameOf(i)),
@@ -91,7 +91,7 @@ node::NodeOptions SimCluster::OptionsFor(size_t node) const {
   options.client_listen = ClientAddress(node);
   const std::string& moved_to = machines_[node]->moved_to;
   options.peer_listen = moved_to.empty() ? PeerAddress(node) : moved_to;
-  options.bootstrap = node == 0;  // For ever, as operators leave it.
+  options.bootstrap = node == 0;  // At every start: operators leave the flag set.
   if (machines_[node]->joins) {   // Its usual seed may have lost its disk, too.
     for (size_t other = 0; other < machines_.size(); ++other) {
       if (other != node) options.seeds.push_back(PeerAddress(other));
@@ -117,7 +117,7 @@ node::NodeOptions SimCluster::OptionsFor(size_t node) const {
 }
 
 void SimCluster::Move(size_t number) {
-  FASTPATH_CHECK(!up(number) && number != 0, "it is down, and nobody's seed");
+  FASTPATH_CHECK(!up(number) && number != 0, "the node is down and is not a seed");
   machines_[number]->moved_to = NameOf(number) + ":7501";
 }
 
@@ -152,7 +152,7 @@ void SimCluster::Start(size_t number) {
   running.node->Start();
 }
 
-// A node that cannot go on ends its process; the nemesis does nothing that allows it to.
+// A failed node ends its process. No fault of the nemesis justifies that, so it is recorded.
 void SimCluster::Failed(size_t number, const absl::Status& why) {
   failures_.push_back(absl::StrCat("node ", number + 1, " stopped: ", std::string(why.message())));
   executor_.Post([this, number] { Kill(number, Death::kProcess); });
@@ -173,7 +173,7 @@ void SimCluster::Kill(size_t number, Death death) {
   running.peer_network.reset();
   running.client_network.reset();
   machine.running.reset();
-  if (death == Death::kProcess) return;  // The kernel still has what it was given.
+  if (death == Death::kProcess) return;  // Unsynced writes survive in the page cache.
   machine.disk->PowerCut(machine.random.Below(100) < scenario_.torn_percent
                              ? storage::SimDisk::Unsynced::kTorn
                              : storage::SimDisk::Unsynced::kLost);

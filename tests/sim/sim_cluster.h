@@ -23,15 +23,15 @@
 
 namespace fastpath::sim {
 
-// What happened inside the nodes over the run, over all their lives.
+// The nodes' metrics, summed over the run and across restarts.
 struct NodeCounts {
   uint64_t starts = 0;
   uint64_t snapshots_installed = 0;
   uint64_t fell_asleep = 0;
   uint64_t purged_items = 0;
-  uint64_t purge_pages = 0;  // By the nodes that run.
+  uint64_t purge_pages = 0;  // From here on: only of running processes.
   uint64_t purge_rows = 0;
-  uint64_t raft_messages = 0;  // Sent by the nodes that run.
+  uint64_t raft_messages = 0;  // Sent.
   uint64_t apply_batches = 0;
 };
 
@@ -49,7 +49,7 @@ class SimCluster {
   void Start(size_t node);
   void Kill(size_t node, Death death);  // Does nothing to one that is down.
   bool up(size_t node) const;
-  bool healthy(size_t node) const;  // As it tells over HTTP. Requires that it is up.
+  bool healthy(size_t node) const;  // As /health reports it. The node must be up.
   void Pause(size_t node);
   void Resume(size_t node);
   // Added to every disk operation that syncs; 0 ends it.
@@ -65,34 +65,34 @@ class SimCluster {
   storage::SimStore& store(size_t node);
   // The machine gets an empty disk, and joins anew at its next start. Requires that it is down.
   void LoseDisk(size_t node);
-  // It gets back the one that it lost last. Requires that it is down.
+  // The machine gets back the disk that it lost last. Requires that it is down.
   void FindDisk(size_t node);
   // Other nodes find it at another address from its next start on. Requires that it is down.
   void Move(size_t node);
-  // What the node's next start runs: a program that knows commands up to this version.
+  // From its next start on, the node knows commands only up to this version.
   void UseProgram(size_t node, uint32_t command_version);
 
   // A node that leads a data group, or any if none does.
   size_t SomeLeader(testing::SimRandom& random) const;
 
-  // Why nodes or replicas stopped by themselves: nothing here is expected.
+  // Why nodes or replicas stopped by themselves. Each entry fails the run.
   const std::vector<std::string>& failures() const { return failures_; }
-  // For a test that brought them about: they are forgotten.
+  // Returns and clears them, for a test that expects them.
   std::vector<std::string> TakeFailures() { return std::exchange(failures_, {}); }
-  // Of a replica that stopped and whose node still runs, too.
+  // Adds the stopped replicas of a running node to failures().
   void NoteFailedReplicas(size_t node);
-  api::StatusResult StatusOf(size_t node) const;  // Empty of one that is down.
-  // Every replica's state, for whoever looks into a failed run.
+  api::StatusResult StatusOf(size_t node) const;  // Empty if the node is down.
+  // Every replica's state, for the report of a failed run.
   std::string Describe() const;
   NodeCounts counts() const;
-  // Items of a running node that will expire or have, and rows of the index to
-  // them. Requires a scenario without late reads.
+  // Counts a running node's items that have an expiry, plus its TTL index rows. Requires a scenario
+  // without late reads.
   size_t ExpiringRows(size_t node) const;
   // Items of a running node that are in none of these tables. Requires the same.
   size_t ItemsBeyond(size_t node, const std::set<uint32_t>& spaces) const;
-  // Of transactions: their records and tokens. Requires the same.
+  // Counts transaction records and tokens. Requires the same.
   size_t TransactionRows(size_t node) const;
-  // Of every machine's disk and persisted image.
+  // A hash of every machine's disk and persisted image.
   uint64_t Hash() const;
 
  private:

@@ -15,7 +15,7 @@ constexpr Micros kSecond = 1'000'000;
 constexpr Micros kStartLimit = 60 * kSecond;
 constexpr Micros kConvergeLimit = 120 * kSecond;
 constexpr Micros kPollEvery = 200'000;
-// So many events without time going on: something chases its own tail.
+// So many events at one instant mean a livelock.
 constexpr uint64_t kEventsAtOnceLimit = 2'000'000;
 constexpr int64_t kAdminProcess = 0;
 constexpr int kDigestAttempts = 5;
@@ -78,13 +78,13 @@ void Simulation::StartFirst() {
   }
 }
 
-// Its outcome is unknown where a try was lost: then asking again tells.
+// Retries, because a lost try leaves the outcome unknown.
 bool Simulation::Create(const std::string& name, bool expiring) {
   for (int attempt = 0; attempt < kCreateAttempts; ++attempt) {
     const Answer answer = Ask(CreateTable(name, expiring), Target::Group(0), kStartLimit);
     if (answer.outcome == client::Outcome::kOk) return true;
     if (answer.reply.code() == api::TABLE_EXISTS) return true;
-    // A try whose answer was lost is making it; it is not there yet.
+    // An earlier try, whose answer was lost, is still creating the table.
     if (answer.reply.code() == api::TABLE_BUSY) RunFor(kSecond);
   }
   return false;
@@ -237,7 +237,7 @@ void Simulation::ReadBack(const std::string& key) {
   history_.Return(loop_.Now(), id, Outcome::kOk, result, seen.version);
 }
 
-// A replica that came by a later state as a snapshot never was at the point: then another is taken.
+// A replica that skipped the digest's index by a snapshot has no digest. Then a new index is tried.
 void Simulation::CompareReplicas(uint32_t group) {
   std::string why;
   for (int attempt = 0; attempt < kDigestAttempts; ++attempt) {
@@ -252,7 +252,7 @@ void Simulation::CompareReplicas(uint32_t group) {
   Problem(why);
 }
 
-// Any node's map, which of a node that just started may be an old one for a moment.
+// Polls, because a node that just started may answer with an old map.
 std::vector<uint32_t> Simulation::VotersOf(uint32_t group) {
   std::vector<uint32_t> nodes;
   const auto all_known = [&] {

@@ -1,6 +1,5 @@
-// One run, from a seed to a verdict: a cluster comes up, clients use it while
-// things go wrong, everything is healed, and then all must come to rest, agree,
-// and be explainable.
+// One run, from a seed to a verdict. A cluster starts, and clients use it under faults. Then all
+// faults are healed, the replicas are compared, and the history is checked.
 //
 // The same scenario gives the same report, hash included. The parts can also be
 // driven one by one, for a scenario that a regression test scripts.
@@ -65,14 +64,14 @@ class Simulation {
   SimCluster& cluster() { return *cluster_; }
   Nemesis& nemesis() { return *nemesis_; }
   History& history() { return history_; }
-  // A call by a client of its own, which no fault meets on its side.
+  // Makes one call and waits for its answer. The nemesis never cuts off the client that is used.
   client::internal::Answer Ask(api::Request request, client::internal::Target target,
                                Micros deadline);
-  // The same, of what takes several calls.
+  // The same for an operation of several calls.
   client::internal::Answer Await(
       const std::function<void(client::internal::Core&, client::internal::Core::Done)>& begin,
       Micros deadline);
-  // False if it did not come to pass within the time.
+  // Runs until `done` is true. False on timeout.
   bool WaitFor(const std::function<bool()>& done, Micros at_most);
   void RunFor(Micros duration);
   void Problem(std::string what);
@@ -83,9 +82,9 @@ class Simulation {
   bool AllReplicated();
   void ReadBack(const std::string& key);
   void CompareReplicas(uint32_t group);
-  // The nodes that hold them; a problem if they are not as many as they are to be.
+  // The nodes of the group's voters. Records a problem if their number is wrong.
   std::vector<uint32_t> VotersOf(uint32_t group);
-  // False if some replica cannot say: then `why` does.
+  // False, with `why` set, if a replica has no digest at `index`. Records a problem if they differ.
   bool DigestsAgree(uint32_t group, uint64_t index, std::string& why);
 
   const Scenario scenario_;

@@ -1,6 +1,5 @@
-// FAILURE-CASES 10 and 14 to 20 with whole nodes: what disks do to a cluster
-// that is at work. Every run ends with equal digests and a history that can be
-// explained; each test runs over several seeds.
+// Disk faults in a busy cluster (cases 10 and 14 to 20 of tests/DESIGN.md). Most tests run several
+// seeds, and end by comparing the replicas and checking the history.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -30,7 +29,7 @@ bool Mentions(const std::vector<std::string>& lines, const std::string& what) {
                      [&](const std::string& line) { return line.find(what) != std::string::npos; });
 }
 
-// Of its machine's replicas, by group.
+// The ids of the node's replicas, by group.
 std::map<uint32_t, uint64_t> ReplicaIds(Simulation& simulation, size_t node) {
   std::map<uint32_t, uint64_t> ids;
   const api::StatusResult status = simulation.cluster().StatusOf(node);
@@ -40,8 +39,7 @@ std::map<uint32_t, uint64_t> ReplicaIds(Simulation& simulation, size_t node) {
   return ids;
 }
 
-// Whether meta's leader says that the node has a voter of every group, and that nothing is under
-// way.
+// Whether the map of meta's leader shows the node as a voter of every group, and no learners.
 bool VoterOfAll(Simulation& simulation, uint32_t node) {
   api::Request request;
   request.mutable_map()->set_of_leader(true);
@@ -95,7 +93,7 @@ TEST(StorageFaults, Case14_PowerCutOfOneThenOfAllLosesNothingAcknowledged) {
   }
 }
 
-// As the real disk reports EIO: the log, and with it the node, must stop whatever the code.
+// The real disk reports EIO as DataLoss. The log and the node must stop, whatever the error's code.
 TEST(StorageFaults, Case15_AFailedSyncStopsTheNodeAndTheClusterGoesOn) {
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     SCOPED_TRACE(seed);
@@ -120,8 +118,8 @@ TEST(StorageFaults, Case15_AFailedSyncStopsTheNodeAndTheClusterGoesOn) {
   }
 }
 
-// Bits flip at random places of a stopped node's log until it refuses to start; each flip before
-// did no harm, as the end of the run shows.
+// Flips random bits in a stopped node's log until the node refuses to start. The final checks show
+// that the earlier flips did no harm.
 TEST(StorageFaults, Case16_AFlippedBitInTheLogRefusesTheStoreWhichIsReplacedAsANewReplica) {
   uint64_t refused = 0;
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
@@ -175,7 +173,7 @@ TEST(StorageFaults, Case17_ANodeThatLostItsDiskRejoinsUnderANewIdentity) {
     simulation.cluster().Kill(victim, Death::kPower);
     simulation.RunFor(kSecond);
     ReplaceAndExpectNewIdentity(simulation, victim, old_id, old_replicas);
-    // The new replicas count: one more may go.
+    // The new replicas vote, so the cluster survives the loss of another node.
     simulation.cluster().Kill((victim + 1) % 3, Death::kPower);
     simulation.RunFor(5 * kSecond);
     EXPECT_TRUE(Ok(PutOnce(simulation, "after", 10 * kSecond)));
@@ -184,7 +182,7 @@ TEST(StorageFaults, Case17_ANodeThatLostItsDiskRejoinsUnderANewIdentity) {
   }
 }
 
-// Whoever does not answer may be in one.
+// A seed that does not answer may belong to a cluster.
 TEST(StorageFaults, Case17_AClusterIsFoundedOnceAllSeedsAreKnownToBeInNone) {
   Simulation simulation(Calm(1));
   SimCluster& cluster = simulation.cluster();
@@ -197,7 +195,8 @@ TEST(StorageFaults, Case17_AClusterIsFoundedOnceAllSeedsAreKnownToBeInNone) {
   for (size_t node = 0; node < 3; ++node) EXPECT_NE(cluster.StatusOf(node).node(), 0u);
 }
 
-// It was not mounted at one start. The node that took its place is gone then, with all replicas.
+// The disk was not mounted at one start, so the machine joined as a new node. When the disk
+// returns, that new node is lost with all its replicas.
 TEST(StorageFaults, Case17_ADiskThatWasOnlyAwayIsUsedAgain) {
   for (uint64_t seed = 1; seed <= 3; ++seed) {
     SCOPED_TRACE(seed);
@@ -214,7 +213,7 @@ TEST(StorageFaults, Case17_ADiskThatWasOnlyAwayIsUsedAgain) {
     EXPECT_TRUE(simulation.WaitFor([&] { return VoterOfAll(simulation, id); }, 150 * kSecond))
         << simulation.cluster().Describe();
     EXPECT_EQ(simulation.cluster().StatusOf(victim).node(), id);
-    // Its new replicas count: another may go.
+    // The new replicas vote, so the cluster survives the loss of another node.
     simulation.cluster().Kill((victim + 1) % 3, Death::kPower);
     simulation.RunFor(5 * kSecond);
     EXPECT_TRUE(Ok(PutOnce(simulation, "after", 10 * kSecond)));
@@ -235,7 +234,7 @@ bool IsLearner(Simulation& simulation, uint32_t node) {
   });
 }
 
-// Then groups have two members that are gone for good, and both must go.
+// Groups then have two lost members, and must remove both.
 TEST(StorageFaults, Case17_ADiskLostAgainBeforeItsReplicasAreCopied) {
   for (uint64_t seed = 1; seed <= 2; ++seed) {
     SCOPED_TRACE(seed);
@@ -250,7 +249,7 @@ TEST(StorageFaults, Case17_ADiskLostAgainBeforeItsReplicasAreCopied) {
       if (to != host || frame.empty() || frame[0] != char(node::PeerFrame::kCall)) return;
       peer::Call call;
       if (!call.ParseFromString(frame.substr(1)) || !call.has_snapshot_begin()) return;
-      call.mutable_snapshot_begin()->set_to(0);  // Nothing comes of it.
+      call.mutable_snapshot_begin()->set_to(0);  // The receiver refuses it.
       frame.resize(1);
       call.AppendToString(&frame);
     });
@@ -272,8 +271,7 @@ TEST(StorageFaults, Case17_ADiskLostAgainBeforeItsReplicasAreCopied) {
   }
 }
 
-// Chunks damaged on their way or at their sender: none is installed, and the laggard gets a whole
-// one later.
+// A snapshot with damaged chunks is not installed. The lagging follower gets an intact one later.
 TEST(StorageFaults, Case17_ACorruptSnapshotIsRefused) {
   uint64_t damaged = 0;
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
@@ -337,8 +335,8 @@ TEST(StorageFaults, Case18_FullDisksRefuseWritesWhileReadsAndElectionsGoOn) {
   }
 }
 
-// A row is damaged that only reads meet. Its replica stops and says so, a sound one leads and
-// answers.
+// Only reads touch the damaged row. The replica stops and reports it. An intact replica takes over
+// and answers.
 TEST(StorageFaults, Case17_ALeaderThatReadsDamageStopsAndASoundReplicaAnswers) {
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     SCOPED_TRACE(seed);
@@ -367,7 +365,7 @@ TEST(StorageFaults, Case17_ALeaderThatReadsDamageStopsAndASoundReplicaAnswers) {
   }
 }
 
-// What was damaged is sound again, and the replica with it if that stopped.
+// Repairs the damage and restarts the node, so that a stopped replica runs again.
 void HealDamaged(Simulation& simulation, size_t victim) {
   EXPECT_TRUE(simulation.cluster().up(victim));
   simulation.cluster().store(victim).set_damage(nullptr);
@@ -376,7 +374,7 @@ void HealDamaged(Simulation& simulation, size_t victim) {
   simulation.cluster().Start(victim);
 }
 
-// Its node lives and leads less than others, so the planner would have it lead again.
+// The replica's node is alive and leads fewer groups than others, so the planner would choose it.
 TEST(StorageFaults, Case17_LeadershipIsNotHandedToAReplicaThatStopped) {
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     SCOPED_TRACE(seed);
@@ -401,7 +399,7 @@ TEST(StorageFaults, Case17_LeadershipIsNotHandedToAReplicaThatStopped) {
   }
 }
 
-// A read that waits for a newer state than its replica has, when another finds the damage.
+// One read waits for a newer state of the replica while another read finds the damage.
 TEST(StorageFaults, Case17_AReadThatWaitsAtAReplicaWhichStopsIsAnsweredSoon) {
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     SCOPED_TRACE(seed);
@@ -461,7 +459,7 @@ TEST(StorageFaults, Case17_AQuietLeaderThatReadsDamageIsSucceededSoon) {
     simulation.cluster().store(victim).set_damage(
         [](const std::string& key) { return key.find("harmed") != std::string::npos; });
     bool stopped = false;
-    for (int read = 0; read < 50 && !stopped; ++read) {  // Each by any replica.
+    for (int read = 0; read < 50 && !stopped; ++read) {  // Each goes to a random replica.
       simulation.Ask(Get(kTable, "harmed", /*eventual=*/true), client::internal::Target::Key(),
                      kSecond);
       simulation.cluster().NoteFailedReplicas(victim);
@@ -472,8 +470,8 @@ TEST(StorageFaults, Case17_AQuietLeaderThatReadsDamageIsSucceededSoon) {
   }
 }
 
-// Writes that overwrite each other fill the log and never an engine: it is flushed for the log's
-// sake, or the log could never be cut.
+// Overwrites fill the log but never a memtable. The node must force a flush, or the log could never
+// be truncated.
 TEST(StorageFaults, Case13_AnEngineIsFlushedForALogThatCannotBeCut) {
   for (uint64_t seed = 1; seed <= 2; ++seed) {
     SCOPED_TRACE(seed);
@@ -517,8 +515,8 @@ TEST(StorageFaults, Case18_AnEngineIsFlushedForALogThatFindsNoSpace) {
   }
 }
 
-// And on disks that log and engine share: what the log takes the engine has not, and without any it
-// cannot write out what the log is kept for.
+// The same on a disk that log and engine share. If the log takes all space, the engine cannot
+// flush, and the log can never be truncated.
 TEST(StorageFaults, Case18_ALogLeavesItsEngineTheSpaceToWriteOut) {
   for (uint64_t seed = 1; seed <= 2; ++seed) {
     SCOPED_TRACE(seed);
@@ -556,7 +554,7 @@ TEST(StorageFaults, Case18_ALogLeavesItsEngineTheSpaceToWriteOut) {
   }
 }
 
-// A scenario whose engines have little to write out and notice soon that they cannot.
+// Engines flush often in this scenario, so they soon notice a full disk.
 Scenario BusyEngines(uint64_t seed) {
   Scenario scenario = Calm(seed);
   scenario.flush_after_batches = 20;
@@ -564,14 +562,14 @@ Scenario BusyEngines(uint64_t seed) {
   return scenario;
 }
 
-// Unknown is as good: a try was under way as the time was up.
+// An unknown outcome counts too: a try was in flight at the deadline.
 bool RefusedForSpace(Simulation& simulation) {
   const auto answer = PutOnce(simulation, "during", 2 * kSecond);
   return answer.outcome != client::Outcome::kOk &&
          answer.reply.message().find("disk is full") != std::string::npos;
 }
 
-// The disks hold what is written, and not what is kept for a node that is lost.
+// The disks have room for the data, but not for the log that is kept for a lost node.
 TEST(StorageFaults, Case18_TheLogKeptForALostNodeIsGivenUpForSpace) {
   for (uint64_t seed = 1; seed <= 2; ++seed) {
     SCOPED_TRACE(seed);
@@ -584,7 +582,7 @@ TEST(StorageFaults, Case18_TheLogKeptForALostNodeIsGivenUpForSpace) {
     const size_t lost = seed % 3;
     simulation.cluster().Kill(lost, Death::kPower);
     bool filled = false;
-    int written = 0;  // Since then.
+    int written = 0;  // Since a disk first filled.
     const uint64_t capacity_bytes = 50 * scenario.segment_bytes;
     for (int second = 0; second < 30; ++second) {
       simulation.RunFor(kSecond);
@@ -592,7 +590,7 @@ TEST(StorageFaults, Case18_TheLogKeptForALostNodeIsGivenUpForSpace) {
         storage::SimDisk& disk = simulation.cluster().disk(node);
         disk.set_capacity_bytes(capacity_bytes);
         const bool full = disk.used_bytes() + 8 * scenario.segment_bytes > capacity_bytes;
-        simulation.cluster().store(node).set_no_space(full);  // They share it.
+        simulation.cluster().store(node).set_no_space(full);  // Log and engine share the disk.
         filled = filled || full;
       }
       written += filled && Ok(PutOnce(simulation, "after", kSecond));
@@ -606,8 +604,8 @@ TEST(StorageFaults, Case18_TheLogKeptForALostNodeIsGivenUpForSpace) {
   }
 }
 
-// The log still has segments, the engine finds no space to write out: what is proposed would never
-// be applied.
+// The log still has segments, but the engine has no space to flush. A proposal would never be
+// applied.
 TEST(StorageFaults, Case18_FullEnginesRefuseWritesWhileReadsAndElectionsGoOn) {
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     SCOPED_TRACE(seed);
@@ -640,7 +638,7 @@ TEST(StorageFaults, Case18_FullEnginesRefuseWritesWhileReadsAndElectionsGoOn) {
   }
 }
 
-// Log and engine of one node: its groups are led by others, and writes go on.
+// Log and engine of one node are full. Other nodes take over its groups, and writes go on.
 TEST(StorageFaults, Case18_OneFullDiskHandsItsGroupsOver) {
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     SCOPED_TRACE(seed);
@@ -664,7 +662,7 @@ TEST(StorageFaults, Case18_OneFullDiskHandsItsGroupsOver) {
   }
 }
 
-// Groups that nobody used lately are not looked at for seconds.
+// A quiet leader does not check its disk for seconds.
 TEST(StorageFaults, Case18_AQuietGroupIsHandedOverFromAFullDiskOnceItIsWrittenTo) {
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     SCOPED_TRACE(seed);
@@ -678,7 +676,7 @@ TEST(StorageFaults, Case18_AQuietGroupIsHandedOverFromAFullDiskOnceItIsWrittenTo
     simulation.RunFor(3 * kSecond);
     const size_t victim = seed % 3;
     simulation.cluster().FillDisk(victim);
-    // One group's writes are enough to find out.
+    // Writes to one group make the node notice that its disk is full.
     for (int i = 0; i < 200; ++i) EXPECT_TRUE(Ok(PutOnce(simulation, "busy")));
     for (int i = 0; i < 20; ++i) {
       const auto answer = PutOnce(simulation, absl::StrCat("idle", i), 2 * kSecond);
@@ -688,8 +686,7 @@ TEST(StorageFaults, Case18_AQuietGroupIsHandedOverFromAFullDiskOnceItIsWrittenTo
   }
 }
 
-// A follower's log that has no space holds what it is given; its queue is bounded, and a queue that
-// overflows ends a node.
+// A full log keeps new entries in its queue. The queue is bounded, and an overflow ends the node.
 TEST(StorageFaults, Case18_AFollowerWhoseLogIsFullIsNotDrowned) {
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     SCOPED_TRACE(seed);
@@ -722,8 +719,8 @@ bool Settled(Simulation& simulation, uint32_t group) {
   });
 }
 
-// A full node takes what the others write as long as it has room, and must not take the room of its
-// own votes: without them nobody leads when another node dies, also where nothing was written.
+// A full node appends entries while it has room, but must keep room for its votes. Otherwise no
+// group could elect a leader after another node dies, not even an idle group.
 TEST(StorageFaults, Case18_AFullNodeThatTookWhatOthersWroteStillVotes) {
   for (uint64_t seed = 1; seed <= 3; ++seed) {
     SCOPED_TRACE(seed);
@@ -750,7 +747,7 @@ TEST(StorageFaults, Case18_AFullNodeThatTookWhatOthersWroteStillVotes) {
   }
 }
 
-// What a leader with space proposes would find no majority.
+// The leader has space, but no majority could store its proposals.
 TEST(StorageFaults, Case18_FullDisksOfBothFollowersRefuseWrites) {
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     SCOPED_TRACE(seed);
@@ -773,7 +770,7 @@ TEST(StorageFaults, Case18_FullDisksOfBothFollowersRefuseWrites) {
   }
 }
 
-// Found full at its begin, at its first rows, or at its end, by seed.
+// The disk fills at the snapshot's first chunk or at its last, depending on the seed.
 TEST(StorageFaults, Case18_ASnapshotOntoAFullDiskIsRefusedAndComesLater) {
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     SCOPED_TRACE(seed);
@@ -829,8 +826,8 @@ raft::Index Applied(Simulation& simulation, size_t node) {
   return 0;
 }
 
-// A damaged row that nobody asks for is in the way of every snapshot that its leader sends. With
-// several groups the planner would have it lead again at once.
+// No client reads the damaged row, but it makes every snapshot from this leader fail. With several
+// groups the planner would hand leadership straight back.
 TEST(StorageFaults, Case17_ALeaderWhoseDamagedStateCannotBeSentLetsASoundReplicaLead) {
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     SCOPED_TRACE(seed);
@@ -862,7 +859,7 @@ TEST(StorageFaults, Case17_ALeaderWhoseDamagedStateCannotBeSentLetsASoundReplica
   }
 }
 
-// Group 1 comes to be led by this node: whoever else leads it dies for a while.
+// Kills and restarts other leaders of group 1 until this node leads it.
 bool ComesToLead(Simulation& simulation, size_t node) {
   for (int tries = 0; tries < 30; ++tries) {
     const std::optional<size_t> leader = LeaderOf(simulation, 1);
@@ -891,7 +888,7 @@ TEST(StorageFaults, Case18_AReplicaWhoseInstallFoundNoSpaceCatchesUpByEntriesAnd
     SimCluster& cluster = simulation.cluster();
     const size_t leader = LeaderOf(simulation, 1).value_or(0);
     const size_t victim = (leader + 1) % 3, other = (leader + 2) % 3;
-    // What the other has not persisted stays in its log.
+    // Entries that `other` has not persisted stay in its log.
     const raft::Index persisted = Persisted(simulation, other);
     EXPECT_TRUE(
         simulation.WaitFor([&] { return Persisted(simulation, other) > persisted; }, 20 * kSecond));
@@ -932,7 +929,7 @@ TEST(StorageFaults, Case18_AReplicaWhoseInstallFoundNoSpaceCatchesUpByEntriesAnd
   EXPECT_GT(caught_up, 0u);
 }
 
-// Each start takes a segment; when there is none left it waits.
+// Each start uses up a log segment. When none is left, the node waits.
 TEST(StorageFaults, Case18_ANodeStartedOnAFullDiskWaitsForSpace) {
   uint64_t waited = 0;
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
@@ -974,8 +971,8 @@ TEST(StorageFaults, Case19_ALeaderWithASlowDiskStepsDown) {
   }
 }
 
-// What its followers' disks committed, its own has not: whenever it looks, more is committed than
-// it applied.
+// The followers commit entries before the leader has synced them. So the leader's commit index is
+// always ahead of its applied index.
 TEST(StorageFaults, Case19_ALeaderWhoseDiskIsSlowerThanItsFollowersAnswersStrongReads) {
   for (uint64_t seed = 1; seed <= 2; ++seed) {
     SCOPED_TRACE(seed);
@@ -1031,8 +1028,8 @@ TEST(StorageFaults, Case10_ALaggardPastTheLogLimitGetsASnapshotWhileWritesGoOn) 
   }
 }
 
-// Where its last chunk is read for longer than the receiver takes to start anew, a sender ends a
-// transfer that another process had begun. It must not end one that is under way there now.
+// If the receiver restarts while the sender reads the last chunk, that chunk reaches the new
+// process. It must not complete another transfer there.
 TEST(StorageFaults, Case10_AChunkForTheProcessBeforeEndsNoOtherTransfer) {
   uint64_t late = 0;
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
@@ -1046,7 +1043,7 @@ TEST(StorageFaults, Case10_AChunkForTheProcessBeforeEndsNoOtherTransfer) {
     StartBusy(simulation);
     const size_t victim = seed % 3;
     const HostId host = simulation.cluster().host(victim);
-    std::vector<peer::SnapshotChunk> ends;  // Of transfers to the victim's process before.
+    std::vector<peer::SnapshotChunk> ends;  // Last chunks sent to the victim's previous process.
     bool anew = false;
     simulation.fabric().Meddle([&](HostId, HostId to, std::string& frame) {
       if (to != host || frame.empty() || frame[0] != char(node::PeerFrame::kCall)) return;
@@ -1079,7 +1076,7 @@ TEST(StorageFaults, Case10_AChunkForTheProcessBeforeEndsNoOtherTransfer) {
   EXPECT_GE(late, kSeeds);
 }
 
-// More is written while it travels than is kept for who is away.
+// During the transfer, more log is written than is kept for an absent follower.
 TEST(StorageFaults, Case10_ASnapshotThatTravelsLongIsSentOnce) {
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     SCOPED_TRACE(seed);

@@ -1,5 +1,5 @@
-// FAILURE-CASES 7 and 29 to 34 with whole nodes: wall clocks that jump,
-// monotonic clocks that drift, nodes that stand still, answers that are lost.
+// Wall clocks jump, monotonic clocks drift, nodes pause and answers are lost (cases 7 and 29 to 34
+// of tests/DESIGN.md).
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -29,7 +29,7 @@ Scenario OneGroup(uint64_t seed) {
   return scenario;
 }
 
-// Wherever the group's leadership was, it is elsewhere afterwards.
+// Kills the group's leader, and restarts it after another node had time to take over.
 void FailOver(Simulation& simulation, uint32_t group) {
   const size_t leader = LeaderOf(simulation, group).value_or(0);
   simulation.cluster().Kill(leader, Death::kProcess);
@@ -38,7 +38,7 @@ void FailOver(Simulation& simulation, uint32_t group) {
   simulation.RunFor(2 * kSecond);
 }
 
-// A connection that says exactly what it is told to say, under a session of the test's making.
+// A connection without routing or retries. The test chooses the session of each request.
 class RawClient {
  public:
   RawClient(Simulation& simulation, const std::string& name)
@@ -69,7 +69,7 @@ class RawClient {
     request.set_epoch(epoch);
     connection_->Send(absl::Cord(request.SerializeAsString()));
   }
-  // The next one; an empty one with code INTERNAL if none comes.
+  // The next reply, or an empty one with code INTERNAL if none comes.
   api::Reply Hear() {
     api::Reply reply;
     reply.set_code(api::INTERNAL);
@@ -100,7 +100,7 @@ api::Request CountUnder(uint64_t sequence, uint64_t done_below, uint64_t not_aft
   return request;
 }
 
-// As a strong read says; 0 if there is none.
+// The counter's value by a strong read; "0" if there is no item.
 std::string Counted(Simulation& simulation) {
   const Answer answer = GetOnce(simulation, "counted", 10 * kSecond);
   EXPECT_TRUE(Ok(answer));
@@ -152,7 +152,7 @@ TEST(Time, Case29_StampsFollowTheMedianWhileAMinorityJumps) {
   }
 }
 
-// A node without a replica of meta knows no log time, and its own clock is nobody's measure.
+// A node without a replica of meta must not give clients its own clock as log time.
 TEST(Time, Case30_ANodeWhoseClockIsFarAheadLeadsNoWriterAstray) {
   Scenario scenario = OneGroup(1);
   scenario.nodes = 4;
@@ -174,8 +174,8 @@ TEST(Time, Case30_ANodeWhoseClockIsFarAheadLeadsNoWriterAstray) {
   }
 }
 
-// It knows that by any of its replicas. From there a gateway on it reckons how long a write is
-// remembered for an SDK's next try: by a clock that is slow it would be executed twice.
+// The node takes log time from any of its replicas. Its gateway computes from that how long a write
+// is remembered for an SDK's retry. With a slow clock the write would be executed twice.
 TEST(Time, Case30_ANodeWithoutAReplicaOfMetaTellsLogTime) {
   Scenario scenario = Calm(1);
   scenario.nodes = 5;
@@ -200,7 +200,7 @@ TEST(Time, Case30_ANodeWithoutAReplicaOfMetaTellsLogTime) {
   }
 }
 
-// Whose own clock is ahead hears what log time is, and that it may try again.
+// A client whose clock is ahead gets the log time with the refusal, so that it can retry.
 TEST(Time, Case30_ALastMomentTooFarAheadIsToldWithLogTime) {
   Simulation simulation(OneGroup(1));
   StartBusy(simulation);
@@ -243,7 +243,7 @@ TEST(Time, Case29_ARestartedReplicaOfAQuietGroupHidesWhatExpired) {
   EXPECT_FALSE(sees());
 }
 
-// The history knows when items expire by the world's time, and judges lateness, too.
+// The history knows each item's expiry in true time, and also checks that none expires late.
 TEST(Time, Case30_AMinoritysClockNeitherExpiresEarlyNorLateNorResurrectsAcrossFailover) {
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     SCOPED_TRACE(seed);
@@ -272,7 +272,7 @@ TEST(Time, Case30_ANodeWhoseClockIsOffDoesNotLead) {
     simulation.cluster().SetClock(wrong, seed % 2 == 0 ? kTenMinutes : -kTenMinutes);
     const auto others = [&] { return LedByOthers(simulation, wrong, scenario.groups); };
     EXPECT_TRUE(simulation.WaitFor(others, 10 * kSecond)) << "it hands over";
-    // One right clock is gone; what was known of it still tells who is off.
+    // A node with a right clock dies. Its last reported time still shows which clock is wrong.
     const size_t down = (wrong + 1) % 3;
     simulation.cluster().Kill(down, Death::kProcess);
     EXPECT_TRUE(simulation.WaitFor(others, 10 * kSecond));
@@ -291,8 +291,8 @@ TEST(Time, Case30_ANodeWhoseClockIsOffDoesNotLead) {
   }
 }
 
-// The clock jumps when the election is won and the new term's first entry is still on its way:
-// the stamp that the term starts from is not taken from it.
+// The new leader's clock jumps before the first entry of its term commits. The term's first stamp
+// must not come from that clock.
 TEST(Time, Case30_AJumpBetweenElectionAndServiceDoesNotEnterTheLog) {
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     SCOPED_TRACE(seed);
@@ -322,8 +322,8 @@ bool AppliesAll(Simulation& simulation, size_t node, uint32_t groups) {
          std::all_of(status.replicas().begin(), status.replicas().end(), applies);
 }
 
-// A new replica knows no other members at first, and may lead soon after: what its own clock
-// said before does not count then.
+// A new replica at first knows only its own clock, and may lead soon after. Its earlier readings of
+// that clock must not count then.
 TEST(Time, Case30_AJumpBeforeAReplicaKnowsItsGroupDoesNotEnterTheLog) {
   size_t led = 0;
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
@@ -353,8 +353,8 @@ TEST(Time, Case30_AJumpBeforeAReplicaKnowsItsGroupDoesNotEnterTheLog) {
   EXPECT_GT(led, 0u);
 }
 
-// A conditional put that may take the place of nothing: reads and conditions turn at one moment,
-// failover or not, and what is put then stays.
+// A put-if-absent races with the item's expiry. Reads and conditions see the expiry at the same
+// moment, also across a failover. The new item is not purged.
 TEST(Time, Case31_AConditionAtExpiryAgreesWithReadsAndANewPutStays) {
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     SCOPED_TRACE(seed);
@@ -388,7 +388,7 @@ TEST(Time, Case31_AConditionAtExpiryAgreesWithReadsAndANewPutStays) {
       break;
     }
     EXPECT_TRUE(gone);
-    // The expired one's row of the index may still wait for its purge.
+    // The expired item's index row may still wait for its purge.
     FailOver(simulation, 1);
     simulation.RunFor(5 * kSecond);
     const Answer read =
@@ -401,8 +401,8 @@ TEST(Time, Case31_AConditionAtExpiryAgreesWithReadsAndANewPutStays) {
 
 // ------------------------------------------------------------------------- leases
 
-// Clocks as far apart as the bound allows; leaders cut off from their peers, or standing still,
-// while clients reach them.
+// Clocks drift as far as the bound allows. Leaders are paused or cut off from their peers, while
+// clients still reach them.
 TEST(Time, Case32_LeasesHoldUnderDriftAndPauses) {
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     SCOPED_TRACE(seed);
@@ -418,7 +418,7 @@ TEST(Time, Case32_LeasesHoldUnderDriftAndPauses) {
     }
     StartBusy(simulation);
     for (int round = 0; round < 4; ++round) {
-      // The slow clock leads, if it can be brought to.
+      // Try to make the node with the slow clock the leader.
       for (int attempt = 0; attempt < 3 && LeaderOf(simulation, 1) != seed % 3; ++attempt) {
         FailOver(simulation, 1);
       }
@@ -445,8 +445,8 @@ TEST(Time, Case32_LeasesHoldUnderDriftAndPauses) {
   }
 }
 
-// Counts one key up through whoever leads, and asks one node what it is, all on connections of
-// their own: no answer may be behind what had been acknowledged when it was asked for.
+// Increments a key through the current leader and reads it from one fixed node, on separate
+// connections. A read must include every increment that was acknowledged before it was sent.
 class StaleReadWatch {
  public:
   StaleReadWatch(Simulation& simulation, size_t asked)
@@ -470,7 +470,7 @@ class StaleReadWatch {
       Step();
     }
   }
-  // False if that is not acknowledged in time.
+  // Increments until a value above `count` is acknowledged. False on timeout.
   bool CountBeyond(int64_t count) {
     for (int i = 0; i < 1'000 && acknowledged_ <= count; ++i) Step();
     return acknowledged_ > count;
@@ -487,7 +487,7 @@ class StaleReadWatch {
     HearWriters();
     Judge();
   }
-  // Every node is given one; only who leads takes it.
+  // Sends an increment to every node; only the leader accepts it.
   void Count() {
     ++sequence_;
     for (size_t node = 0; node < writers_.size(); ++node) {
@@ -530,7 +530,7 @@ class StaleReadWatch {
   uint64_t answered_ = 0;
 };
 
-// From the others, both ways; clients still reach it.
+// Cuts the node off from the others in both directions. Clients still reach it.
 void CutOff(Simulation& simulation, size_t node) {
   for (size_t other = 0; other < 3; ++other) {
     if (other == node) continue;
@@ -540,7 +540,7 @@ void CutOff(Simulation& simulation, size_t node) {
   }
 }
 
-// The slow clock leads, alone does not know that it was deposed, and is asked all the while.
+// The leader has a slow clock, does not know that it was deposed, and keeps getting reads.
 TEST(Time, Case32_ADeposedLeaderWithASlowClockServesNoStaleRead) {
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     SCOPED_TRACE(seed);
@@ -567,7 +567,7 @@ TEST(Time, Case32_ADeposedLeaderWithASlowClockServesNoStaleRead) {
   }
 }
 
-// It stood still while another was elected, and goes on before it hears of it.
+// The leader is paused while another is elected, and resumes before it learns of that.
 TEST(Time, Case07_APausedAndDeposedLeaderThatIsCutOffServesNoStaleRead) {
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     SCOPED_TRACE(seed);
@@ -593,7 +593,8 @@ TEST(Time, Case07_APausedAndDeposedLeaderThatIsCutOffServesNoStaleRead) {
   }
 }
 
-// What its state speaks against is final for who asked: it must be the group's, as what is read.
+// A refusal that depends on the state is final for the client. So the leader must confirm its
+// leadership first, as for a read (node/DESIGN.md "Answers").
 TEST(Time, Case07_ADeposedLeaderDoesNotSayThatATableIsMissing) {
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     SCOPED_TRACE(seed);
@@ -667,8 +668,8 @@ TEST(Time, Case33_ALostReplyRetriedOnANewLeaderCountsOnce) {
   }
 }
 
-// An original overtaken by its retry, which was answered: on arrival it gets the same answer, or,
-// once the client moved done_below on, a refusal; past its not_after a refusal, too.
+// The original request arrives after its retry was answered. It gets the same answer, or a refusal
+// if done_below or not_after has passed it (partition/DESIGN.md "Sessions").
 TEST(Time, Case34_ALateOriginalAfterItsRetryDoesNothing) {
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     SCOPED_TRACE(seed);
@@ -707,7 +708,7 @@ TEST(Time, Case34_ALateOriginalAfterItsRetryDoesNothing) {
   }
 }
 
-// Where the request may have arrived the outcome is unknown; where nothing was sent, refused.
+// A timeout is unknown if the request may have arrived, and refused if it was never sent.
 TEST(Time, Case34_TimeoutsAreUnknown) {
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     SCOPED_TRACE(seed);
@@ -744,7 +745,7 @@ TEST(Time, Case34_TimeoutsAreUnknown) {
   }
 }
 
-// A leader that stood still past its lease must not answer what waited for it from its own state.
+// A leader that was paused past its lease must not answer queued reads from its own state.
 TEST(Time, Case07_APausedLeaderResumesAndAnswersNoStaleRead) {
   uint64_t answered = 0;
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {

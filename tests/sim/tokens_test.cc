@@ -1,6 +1,6 @@
-// Transactions with tokens while nodes die and are cut off (FAILURE-CASES 24): whatever clients
-// send with one token, at most one of it takes effect, and that once; also while groups go from
-// the command version of before claims to that with them.
+// Transactions with tokens while nodes die and are cut off (case 24 of tests/DESIGN.md,
+// partition/DESIGN.md "Tokens"). Of all transactions with one token, at most one takes effect, and
+// only once. That also holds during the upgrade to the command version that introduced claims.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -58,10 +58,10 @@ uint32_t HomeOf(uint32_t groups, const std::string& token) {
   return 0;
 }
 
-// What may be sent with a token: it adds one to each of its keys, which nothing else touches.
+// A transaction to send with a token. It adds one to each of its keys, which nothing else touches.
 struct Body {
   std::vector<std::string> keys;
-  bool possible = true;  // Else a condition keeps it from having an effect.
+  bool possible = true;  // False: its condition always fails.
   int ok = 0;
   int unknown = 0;
 
@@ -85,7 +85,7 @@ class Tokens {
     doing_.resize(tellers_.size());
   }
 
-  // For so long, every teller sends the next of what is to be sent as soon as it is free.
+  // For `duration`, every teller sends the next transaction as soon as it is free.
   void Work(Micros duration) {
     const Micros end = simulation_.loop().Now() + duration;
     while (simulation_.loop().Now() < end) {
@@ -116,7 +116,7 @@ class Tokens {
         const int64_t count = Count(body.keys[0]);
         EXPECT_LE(count, 1);
         for (const std::string& key : body.keys) EXPECT_EQ(Count(key), count);
-        EXPECT_TRUE(body.ok == 0 || count == 1) << "told to have been done";
+        EXPECT_TRUE(body.ok == 0 || count == 1) << "acknowledged, but not applied";
         EXPECT_TRUE(body.ok + body.unknown > 0 || count == 0) << "refused, and yet done";
         done += count > 0 ? 1 : 0;
       }
@@ -136,7 +136,7 @@ class Tokens {
     }
   }
 
-  // Mostly of one group; now and then over two, or one that cannot be.
+  // Most transactions are in one group. Some span two, and some have a condition that fails.
   Body Draw() {
     Body body;
     const auto group = static_cast<uint32_t>(1 + random_.Below(groups_));
@@ -145,7 +145,7 @@ class Tokens {
     return body;
   }
 
-  // Each token is sent a few times, by whoever is free: as it was, or for something else.
+  // Each token is sent a few times by any free teller, with the same items or with others.
   void Give(size_t i) {
     if (queue_.empty()) {
       const std::string token = absl::StrCat("token", ++last_token_);
@@ -191,7 +191,7 @@ class Tokens {
 
 class TokensTest : public ::testing::TestWithParam<uint64_t> {
  protected:
-  // No run may pass because nothing went wrong in any.
+  // The runs together must have met mismatches and cancellations.
   static void TearDownTestSuite() {
     std::cout << committed_ << " tokens committed;";
     for (const auto& [code, count] : codes_) {
@@ -268,8 +268,8 @@ INSTANTIATE_TEST_SUITE_P(Seeds, TokensTest, ::testing::Range<uint64_t>(First(), 
 
 class TokenSteps : public ::testing::TestWithParam<std::tuple<bool, Death>> {};
 
-// The leader of the token's home, or of the items' group, dies `after` a client has sent a
-// transaction of that group. Another client sends the token for something else meanwhile.
+// A client sends a transaction whose items are in one group. After a delay, the leader of that
+// group or of the token's home dies. Meanwhile another client sends the token with other items.
 TEST_P(TokenSteps, WhoeverDiesOneOfTwoIsDone) {
   constexpr uint32_t kGroups = 3;
   const auto [home_dies, death] = GetParam();

@@ -1,6 +1,5 @@
-// What happened in a run, folded into one number: two runs of one seed must
-// agree on it, so anything that depends on addresses, threads, real clocks or
-// the order of a hash table shows up as a difference.
+// A hash of all events of a run. Two runs of one seed must give the same hash. Any dependence on
+// addresses, threads, real clocks or the order of a hash table shows up as a difference.
 //
 // With FASTPATH_TRACE=1 in the environment every event is also printed to
 // stderr: comparing two such outputs finds the first difference.

@@ -1,5 +1,5 @@
-// Transactions and what reads of them while one link is cut, or leadership is handed over, at
-// each moment of theirs: what no drawn fault meets often enough (FAILURE-CASES 21-25, 31).
+// Cuts one link, or hands leadership over, at each moment of a transaction or of a read of its
+// items. Random faults hit these moments too rarely (cases 21 to 25 and 31 of tests/DESIGN.md).
 #include <gtest/gtest.h>
 #include <malloc.h>
 
@@ -69,7 +69,7 @@ class TransactFaults : public ::testing::Test {
     simulation_->fabric().Block(cluster().host(from), cluster().host(to));
   }
   void Mend() { simulation_->fabric().UnblockAll(); }
-  // To the moment of its answer, but for a step.
+  // Runs until the teller has its answer, and at most kStep longer.
   void Await(Teller& teller) {
     const Micros end = simulation_->loop().Now() + kPatience;
     while (teller.busy() && simulation_->loop().Now() < end) simulation_->RunFor(kStep);
@@ -103,7 +103,7 @@ class TransactFaults : public ::testing::Test {
   uint64_t last_key_ = 0;
 };
 
-// Meanwhile the leader proposes nothing, and afterwards it leads on in the same term.
+// During the failing hand-over the leader proposes nothing. Afterwards it leads in the same term.
 TEST_F(TransactFaults, AHandOverToADeadNodeLeavesNothingHeld) {
   Start(2);
   cluster().Kill(2, Death::kPower);
@@ -124,8 +124,8 @@ TEST_F(TransactFaults, AHandOverToADeadNodeLeavesNothingHeld) {
   EXPECT_EQ(cluster().TransactionRows(0), 0u);
 }
 
-// A reader that meets a held item while another's question about it is under way, begins after
-// that was answered, maybe: it may have seen the transaction's other item.
+// A read finds a lock while another read's question to the home group is in flight. The answer may
+// be older than this read, whose client may already have seen the transaction's other item.
 TEST_F(TransactFaults, AReadThatJoinsAQuestionIsNotAnsweredByWhatWasSoBeforeIt) {
   Start(2);
   int answered_before = 0;
@@ -156,8 +156,8 @@ TEST_F(TransactFaults, AReadThatJoinsAQuestionIsNotAnsweredByWhatWasSoBeforeIt) 
   EXPECT_GT(answered_before, 0);
 }
 
-// What a transact-get read in another group than the one that answered, too: the replica that has
-// not heard of it may answer no eventual read of this client.
+// The client must learn the stamps of all groups that a transact-get read. A replica that is behind
+// them must not answer this client's eventual reads.
 TEST_F(TransactFaults, AnEventualReadAfterATransactGetDoesNotGoBack) {
   Start(2);
   const std::string x = KeyIn(1), y = KeyIn(2);
@@ -178,8 +178,8 @@ TEST_F(TransactFaults, AnEventualReadAfterATransactGetDoesNotGoBack) {
   }
 }
 
-// A token's transaction is committed, but a group of it has not heard so: who sends it again is
-// told when its own reads see all of it, also eventual ones.
+// A transaction is committed, but one of its groups does not know yet. A client that repeats the
+// token is answered only when its reads see all the writes, eventual reads too.
 TEST_F(TransactFaults, WhoIsAnsweredByATokenReadsWhatItStandsFor) {
   Start(2);
   cluster().Kill(2, Death::kPower);
@@ -196,7 +196,7 @@ TEST_F(TransactFaults, WhoIsAnsweredByATokenReadsWhatItStandsFor) {
     put.mutable_transact_write()->set_token(x);
     one_->Begin(put, Target::Key(), 8 * kSecond);
     simulation_->RunFor(Micros(4'000 + after / 400));
-    ASSERT_TRUE(Ok(HandOver(2, 2)));  // In vain, but meanwhile its leader proposes nothing.
+    ASSERT_TRUE(Ok(HandOver(2, 2)));  // Fails, but blocks the leader's proposals for a while.
     simulation_->RunFor(after);
     met += one_->busy() ? 1 : 0;
     two_->Begin(put, Target::Key(), 8 * kSecond);
@@ -210,8 +210,8 @@ TEST_F(TransactFaults, WhoIsAnsweredByATokenReadsWhatItStandsFor) {
   EXPECT_GT(met, 0);
 }
 
-// The other group's look is of before it expired, and of before what was written while it
-// could still be seen.
+// A transact-get reads one item, which is then overwritten. The second item expires after that
+// write and before it is read. The old value and the missing item never existed together.
 TEST_F(TransactFaults, Case31_AnItemThatExpiresBetweenATransactGetsLooksIsReadAgain) {
   Start(2);
   int met = 0;
@@ -230,7 +230,7 @@ TEST_F(TransactFaults, Case31_AnItemThatExpiresBetweenATransactGetsLooksIsReadAg
     both.mutable_transact_get()->mutable_items(1)->set_table(kExpiringTable);
     one_->Begin(std::move(both), Target::Key(), 8 * kSecond);
     simulation_->RunFor(after);
-    Cut(1, 0);  // Its question to the first group waits, its own group is asked.
+    Cut(1, 0);  // Delays the read of group 1; group 2 is read at once.
     simulation_->RunFor(5'000);
     met += one_->busy() ? 1 : 0;
     Write(other, "new");
@@ -247,8 +247,8 @@ TEST_F(TransactFaults, Case31_AnItemThatExpiresBetweenATransactGetsLooksIsReadAg
   EXPECT_GT(met, 0);
 }
 
-// The Prepare that sees the item alive is under way while a read comes after the item's last
-// moment: what the read says of it must hold if the transaction commits.
+// A Prepare that saw the item alive is in flight when a read arrives after the item's expiry. The
+// read's answer must still be right if the transaction commits.
 TEST_F(TransactFaults, Case31_AReadDoesNotCallExpiredWhatATransactionSawAndCommits) {
   Start(2);
   cluster().SlowDisk(1, 2'000);
@@ -277,21 +277,20 @@ TEST_F(TransactFaults, Case31_AReadDoesNotCallExpiredWhatATransactionSawAndCommi
     at(500);
     two_->Begin(Get(kExpiringTable, expiring, false), Target::Key(), 8 * kSecond);
     at(1'000);
-    Cut(0, 1);  // What was prepared stays undecided.
+    Cut(0, 1);  // The prepared transaction stays undecided.
     simulation_->RunFor(50'000);
     Mend();
     Await(*one_);
     Await(*two_);
     ASSERT_TRUE(Ok(two_->answer())) << two_->answer().reply.ShortDebugString();
-    if (!Ok(one_->answer())) continue;  // It was late itself.
+    if (!Ok(one_->answer())) continue;  // The transaction itself came after the expiry.
     ++committed;
     EXPECT_TRUE(two_->answer().reply.get().found());
   }
   EXPECT_GT(committed, 0);
 }
 
-// Too many bytes are too many, whatever a group that does not answer has: nobody keeps them
-// until it does.
+// Once the items are over the limit, the node does not keep them to wait for a silent group.
 TEST_F(TransactFaults, ATransactGetThatIsTooLargeIsRefusedAtOnce) {
   Start(3);
   std::vector<std::string> keys;
@@ -339,7 +338,8 @@ TEST_F(TransactFaults, WhatTransactGetsKeepForASilentGroupIsBounded) {
   simulation_->fabric().Meddle(nullptr);
 }
 
-// Its next leader finishes it, but cannot reach a group of it: who asks meanwhile asks again.
+// The next leader adopts the transaction, but cannot reach one of its groups. The client retries
+// until the transaction has ended.
 TEST_F(TransactFaults, WhoAsksForWhatIsBeingFinishedHearsOfItsEnd) {
   Start(2);
   int waited = 0;
@@ -363,14 +363,14 @@ TEST_F(TransactFaults, WhoAsksForWhatIsBeingFinishedHearsOfItsEnd) {
   EXPECT_GT(waited, 0);
 }
 
-// After all nodes died the new leaders have it in their logs, and not yet in their state.
+// After all nodes died, the new leaders have the table in their logs but not yet in their state.
 TEST_F(TransactFaults, ALeaderThatCatchesUpKnowsNotWhatTablesThereAre) {
   Start(3);
   std::vector<std::unique_ptr<Teller>> tellers;
   const Answer created = simulation_->Ask(CreateTable("late", false), Target::Group(0), kPatience);
   ASSERT_TRUE(Ok(created)) << created.reply.ShortDebugString();
   simulation_->RunFor(kSecond);  // Every node's map has it.
-  // Clients that know it: who comes anew would have to ask meta what its keys are.
+  // These clients learn the table now. A new client would first have to ask meta for its keys.
   for (uint32_t group = 1; group <= groups_; ++group) {
     for (int kind = 0; kind < 2; ++kind) {
       tellers.push_back(
@@ -379,7 +379,7 @@ TEST_F(TransactFaults, ALeaderThatCatchesUpKnowsNotWhatTablesThereAre) {
       Await(*tellers.back());
     }
   }
-  // What is applied is only in their engines' memory, and no later entry says that it was.
+  // The applied state is only in the engines' memory, and no later entry records the commit.
   for (size_t node = 0; node < cluster().size(); ++node) cluster().Kill(node, Death::kProcess);
   for (size_t node = 0; node < cluster().size(); ++node) {
     cluster().SlowDisk(node, 200'000);
@@ -400,8 +400,8 @@ TEST_F(TransactFaults, ALeaderThatCatchesUpKnowsNotWhatTablesThereAre) {
   }
 }
 
-// What one node asks another for may be a thousand times the question, and what it writes there
-// is sent again and again: neither piles up for who does not read.
+// An answer to another node may be a thousand times the size of the call, and writes are resent.
+// Neither may pile up for a node that does not read.
 TEST_F(TransactFaults, WhatWaitsForANodeThatDoesNotReadIsBounded) {
   Start(2);
   const std::string large(390'000, 'x');
@@ -440,8 +440,8 @@ TEST_F(TransactFaults, WhatWaitsForANodeThatDoesNotReadIsBounded) {
   }
 }
 
-// A transaction that waits for a third group holds the item of a write that was executed before:
-// who lost its answer and asks again is told it all the same.
+// A write was executed, and then a transaction locks its item and waits for a third group. A retry
+// of the write still gets its stored answer.
 TEST_F(TransactFaults, ARepeatOfAnEarlierWriteIsAnsweredWhileItsItemIsHeld) {
   Start(3);
   const std::string y = KeyIn(2);
@@ -464,10 +464,11 @@ TEST_F(TransactFaults, ARepeatOfAnEarlierWriteIsAnsweredWhileItsItemIsHeld) {
   Await(*one_);
 }
 
-// Its record stays until every group has resolved it; what it was to write need not.
+// A transaction's record stays until every group has resolved it. The coordinator need not keep its
+// items that long.
 TEST_F(TransactFaults, WhoWaitsForASilentGroupKeepsNoItems) {
   Start(2);
-  // No call arrives there, but what Raft says does.
+  // Calls to node 1 are lost, but Raft messages arrive.
   simulation_->fabric().Meddle([&](HostId from, HostId to, std::string& frame) {
     const bool call = !frame.empty() && frame[0] == static_cast<char>(node::PeerFrame::kCall);
     if (call && from == cluster().host(0) && to == cluster().host(1)) frame.resize(1);
@@ -488,7 +489,7 @@ TEST_F(TransactFaults, WhoWaitsForASilentGroupKeepsNoItems) {
   simulation_->fabric().Meddle(nullptr);
 }
 
-// It may have begun, whatever its client hears at its deadline.
+// The transaction may have begun, so the node must not refuse it at the deadline.
 TEST_F(TransactFaults, AnOverdueTransactionIsUnknown) {
   Start(2);
   for (const size_t other : {1, 2}) {

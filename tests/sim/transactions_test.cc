@@ -1,6 +1,6 @@
-// Transactions while nodes die (FAILURE-CASES 21-25): all or nothing wherever the coordinator
-// and the groups are when it happens, the bank's sums hold in every snapshot, no write skew,
-// and small histories are strictly serializable.
+// Transactions while nodes die (cases 21 to 25 of tests/DESIGN.md, partition/DESIGN.md
+// "Transactions"). They are atomic at whichever step a node dies. The bank's sums hold in every
+// snapshot, there is no write skew, and small histories are strictly serializable.
 #include "tests/linearizability/transactions.h"
 
 #include <gtest/gtest.h>
@@ -77,7 +77,7 @@ class EveryStep : public ::testing::TestWithParam<std::tuple<int, Death>> {
   std::map<client::Outcome, int> ends_;
 };
 
-// One of the leaders of its three groups dies `after` its client has sent it.
+// A transaction spans three groups. The leader of one dies, a millisecond later in each round.
 TEST_P(EveryStep, AllOrNothing) {
   const auto [victim_group, death] = GetParam();
   Simulation simulation(CalmWith(static_cast<uint64_t>(victim_group) + 7, kGroups));
@@ -145,7 +145,7 @@ class Bank {
     }
   }
 
-  // For so long, every teller goes on with something new as soon as it is told the end.
+  // For `duration`, every teller starts a new request as soon as it is free.
   void Work(Micros duration) {
     const Micros end = simulation_.loop().Now() + duration;
     while (simulation_.loop().Now() < end) {
@@ -163,7 +163,7 @@ class Bank {
     for (size_t i = 0; i < tellers_.size(); ++i) Take(i);
   }
 
-  // Every branch has what it had, and what was moved is what was told, once each.
+  // Every branch still has its opening sum, and each acknowledged write counted exactly once.
   void Balance() {
     int64_t moved = 0;
     int64_t touched = 0;
@@ -288,7 +288,7 @@ class Bank {
 
 class BankTest : public ::testing::TestWithParam<uint64_t> {
  protected:
-  // No run may pass because nothing went wrong in any.
+  // The runs together must have met restarts and snapshots.
   static void TearDownTestSuite() {
     EXPECT_GT(starts_, 3 * runs_);
     EXPECT_GT(snapshots_, 0u);
@@ -340,7 +340,7 @@ TEST(Transactions, NoWriteSkew) {
   for (int round = 0; round < 150; ++round) {
     const std::string x = absl::StrCat("x", round);
     const std::string y = absl::StrCat("y", round);
-    // Each puts its own if the other's is not there.
+    // Each transaction puts its item only if the other's item is absent.
     one.Begin(TransactWrite({TransactCheck(y, std::nullopt), TransactPut(x, "1")}), Target::Key(),
               5 * kSecond);
     simulation.RunFor(static_cast<Micros>(random.Below(6'000)));

@@ -1,6 +1,6 @@
-// A table full of items gets a TTL attribute, and loses it again, while leaders of
-// its groups and of meta die (FAILURE-CASES 29, 31): what is gone stays gone, what
-// lives stays, replicas agree, and the change ends by itself.
+// A full table gets a TTL attribute and loses it again while nodes die (cases 29 and 31 of
+// tests/DESIGN.md, partition/DESIGN.md "Expiry"). Expired items stay gone, other items stay, the
+// replicas agree, and the change finishes by itself.
 #include <gtest/gtest.h>
 
 #include <map>
@@ -89,7 +89,7 @@ class Table {
     EXPECT_TRUE(Ok(answer)) << answer.reply.ShortDebugString();
     return answer.reply.get().found();
   }
-  // One look at a few items; what was gone once is gone.
+  // Reads a few items. An item that was gone must not come back.
   void Glance(int from) {
     for (int i = from; i < from + 6; ++i) {
       const bool sees = Sees(i % kItems);
@@ -106,7 +106,7 @@ class Table {
   std::map<int, bool> gone_;
 };
 
-// Kills while the change is under way; true if it was.
+// Kills and restarts a node. True if the change was still under way.
 bool KillInTheMiddle(Simulation& simulation, Table& table, testing::SimRandom& random) {
   simulation.RunFor(static_cast<Micros>(random.Below(60'000)));
   const size_t victim = random.Below(3);
@@ -150,7 +150,7 @@ TEST(TtlChange, EnablingAndDisablingOnAFullTableWhileNodesDie) {
   EXPECT_GT(in_the_middle, 0) << "no node died while a change was under way";
 }
 
-// Its items lie under its groups, of which meta knows nothing but that they were told.
+// The groups hold the items. Meta only knows that it sent them the change.
 TEST(TtlChange, ATableWhoseAttributeChangedIsDroppedFromItsGroups) {
   Scenario scenario = Calm(1);
   scenario.groups = 3;
@@ -171,7 +171,7 @@ TEST(TtlChange, ATableWhoseAttributeChangedIsDroppedFromItsGroups) {
   ExpectAllIsWell(simulation);
 }
 
-// As DynamoDB's users do: the table's state says nothing of the change to them.
+// DynamoDB's users do this, because the table's state does not show them the change.
 TEST(TtlChange, ATableIsDeletedWhileItsAttributeChanges) {
   int in_the_middle = 0;
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
@@ -188,7 +188,7 @@ TEST(TtlChange, ATableIsDeletedWhileItsAttributeChanges) {
     simulation.RunFor(static_cast<Micros>(random.Below(60'000)));
     in_the_middle += table.State() == api::UPDATING;
     table.Delete();
-    table.Fill();  // The next of its name.
+    table.Fill();  // A new table of the same name.
     EXPECT_EQ(table.State(), api::ACTIVE);
     for (int i = 0; i < 9; ++i) EXPECT_TRUE(table.Sees(i)) << "it has the attribute of the first";
     ExpectAllIsWell(simulation);

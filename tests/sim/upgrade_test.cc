@@ -1,5 +1,6 @@
-// Nodes are replaced one by one by newer programs while clients write (DESIGN 3.4): nothing stops,
-// what is new works once the last node knows it, and who is too old is refused.
+// Nodes get newer programs one by one while clients write (node/DESIGN.md "Upgrades",
+// partition/DESIGN.md "Command versions"). Nothing stops, new features work once the last node
+// knows them, and a node that is too old is refused.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -29,7 +30,7 @@ using partition::kTransactVersion;
 constexpr uint64_t kSeeds = 6;
 constexpr uint32_t kOld = kTransactVersion - 1;
 
-// Of the replicas on the nodes that run, as many as there must be.
+// Whether every node has a replica of every group, all at this command version.
 bool AllHaveVersion(Simulation& simulation, uint32_t version, uint32_t groups) {
   size_t replicas = 0;
   for (size_t node = 0; node < simulation.cluster().size(); ++node) {
@@ -42,7 +43,7 @@ bool AllHaveVersion(Simulation& simulation, uint32_t version, uint32_t groups) {
   return replicas == simulation.cluster().size() * (groups + 1);
 }
 
-// Of items that lie in several groups.
+// Writes items of several groups.
 Answer TryTransaction(Simulation& simulation, Micros deadline) {
   std::vector<api::TransactItem> items;
   for (int i = 0; i < 6; ++i) items.push_back(TransactPut("upgraded" + std::to_string(i), "new"));
@@ -73,7 +74,7 @@ TEST(Upgrade, NodesAreReplacedOneByOneWhileClientsWrite) {
       cluster.UseProgram(node, kCommandVersion);
       cluster.Start(node);
     }
-    // Groups get there one after the other: transactions meet some that are not yet there.
+    // Groups upgrade one after the other, so transactions meet mixed versions.
     for (int i = 0; i < 400 && !AllHaveVersion(simulation, kCommandVersion, scenario.groups); ++i) {
       const Answer answer = TryTransaction(simulation, kSecond / 20);
       while_mixed += answer.reply.code() != api::UNIMPLEMENTED ? 1 : 0;
@@ -113,14 +114,14 @@ TEST(Upgrade, AnOlderProgramIsRefusedUntilItIsReplaced) {
   }
 }
 
-// As a program would say it whose messages have a field more.
+// Adds an unknown field, as a newer program would.
 void AddField(google::protobuf::Message* message) {
   message->GetReflection()->MutableUnknownFields(message)->AddVarint(1000, 1);
 }
 
 using Change = std::function<void(peer::Call&)>;
 
-// Makes a newer program of this node, by what it calls others with.
+// Makes the node look like a newer program by changing its calls to other nodes.
 void ChangeCalls(Simulation& simulation, size_t node, Change change) {
   simulation.fabric().Meddle(
       [&simulation, node, change = std::move(change)](HostId from, HostId, std::string& frame) {
@@ -143,7 +144,7 @@ uint64_t LastOfMeta(Simulation& simulation) {
   return 0;
 }
 
-// What it says of itself and its groups goes into meta's log, which every replica must know all of.
+// A node's reports go into meta's log, which must hold no field that a replica does not know.
 TEST(Upgrade, ANodeThatSaysMoreOfItselfIsLetIn) {
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     SCOPED_TRACE(seed);
@@ -164,7 +165,7 @@ TEST(Upgrade, ANodeThatSaysMoreOfItselfIsLetIn) {
   }
 }
 
-// The leader of a group is asked for what its program does not know: nothing of it is done.
+// A leader gets a command with a field that its program does not know, and executes none of it.
 TEST(Upgrade, WhatALeaderDoesNotKnowWaitsForItsProgram) {
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     SCOPED_TRACE(seed);
@@ -195,7 +196,7 @@ TEST(Upgrade, WhatALeaderDoesNotKnowWaitsForItsProgram) {
   }
 }
 
-// What came with version 6 is refused before the log, and taken once all nodes know it.
+// Throughput settings (version 6) are refused before the log until all nodes know them.
 TEST(Upgrade, ThroughputWaitsForTheLastNode) {
   Scenario scenario = Calm(1);
   Simulation simulation(scenario);
@@ -233,8 +234,8 @@ TEST(Upgrade, ThroughputWaitsForTheLastNode) {
   ExpectAllIsWell(simulation);
 }
 
-// Projected rows are refused before the log, too. A table that is to take them while groups still
-// get to the version that knows them has them everywhere once it is ACTIVE.
+// Projections are refused before the log, too. If they are switched on while some groups still
+// upgrade, the table becomes ACTIVE only when every group accepts projected rows.
 TEST(Upgrade, ProjectedRowsWaitForTheLastNode) {
   int early = 0;
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {

@@ -18,19 +18,19 @@ struct Process {
 
 struct End {
   std::shared_ptr<Process> process;
-  bool alive = true;    // The owner has it and has not been told of its end.
-  bool doomed = false;  // The owner is about to be told.
+  bool alive = true;    // Not closed yet.
+  bool doomed = false;  // The owner's on_close is posted.
   // Null until the owner calls Start; shared, since a handler may destroy its connection.
   std::shared_ptr<Connection::Handlers> handlers;
   std::deque<std::string> early;  // Frames that came before Start.
 };
 
-struct Item {  // A frame, or the news that the sender's end is gone.
+struct Item {  // A frame, or the notice that the sender closed its end.
   std::string frame;
   bool end = false;
 };
 
-// From one end to the other.
+// One direction of a connection.
 struct Way {
   Micros last_due = 0;
   std::deque<Item> held;  // Cannot get through now.
