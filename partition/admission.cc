@@ -86,12 +86,12 @@ std::optional<Refusal> Check(const api::Table& table, const api::Project& projec
   return valid.ok() ? std::nullopt : std::optional(Invalid(valid));
 }
 
-// Apply relies on names that ascend.
+// Apply relies on sorted names.
 void Sort(google::protobuf::RepeatedPtrField<std::string>& names) {
   std::sort(names.begin(), names.end());
 }
 
-// Fills the operation of `out` from the request's, checked.
+// Checks the request's operation and copies it to `out`.
 template <typename Request>
 std::optional<Refusal> AdmitOperation(const api::Table& table, const Request& request,
                                       command::Write* out) {
@@ -116,7 +116,7 @@ std::optional<Refusal> AdmitOperation(const api::Table& table, const Request& re
   return Invalid("write: neither put, update, delete nor project");
 }
 
-// A group that does not know projections yet, as some of its nodes run an older program.
+// The refusal while some of the group's nodes run a program without projections.
 Refusal NotYet() {
   return {api::NOT_READY, "the group's command version does not know projected rows yet"};
 }
@@ -149,7 +149,7 @@ std::optional<Refusal> AdmitTransactOperation(const api::Table& table,
   return std::nullopt;
 }
 
-// The place of the item, which is not in `keys` yet.
+// Checks one item and adds its write and bucket to `out`. Refuses a key that is already in `keys`.
 std::optional<Refusal> AdmitItem(const Catalog& catalog, const api::TransactItem& item,
                                  absl::flat_hash_set<std::string>& keys,
                                  StateMachine::AdmittedTransact* out) {
@@ -200,7 +200,7 @@ size_t SizeBytes(const api::TransactItem& item) {
   return item.has_put() ? model::EncodedItemSizeBytes(item.put().item()) : item.ByteSizeLong();
 }
 
-// Of what a token stands for.
+// A hash of the items that a token stands for.
 uint64_t FingerprintOf(const api::TransactWriteRequest& request) {
   std::string bytes;
   for (const api::TransactItem& item : request.items()) {

@@ -1,5 +1,5 @@
-// What a leader checks before a write may enter the log: everything that does
-// not depend on the item's state. Apply trusts what was admitted.
+// The leader's checks before it proposes a write: all that do not depend on the item's state. Apply
+// trusts admitted writes.
 //
 // Thread-safe: no state.
 #pragma once
@@ -21,19 +21,19 @@ namespace fastpath::partition {
 std::optional<Refusal> AdmitWrite(const Catalog& catalog, const api::WriteRequest& request,
                                   command::Write* out);
 
-// The same for a transaction: its place is this group's, its items may be anywhere.
+// The same for a transaction. This group must own its place; its items may be in any group.
 std::optional<Refusal> AdmitTransact(const Catalog& catalog,
                                      const api::TransactWriteRequest& request,
                                      StateMachine::AdmittedTransact* out);
 
-// A table that reads and writes may use. The pointer lives as long as the catalog.
+// Finds a table that reads and writes may use. The pointer lives as long as the catalog.
 std::optional<Refusal> FindActiveTable(const Catalog& catalog, std::string_view name,
                                        const api::Table** table);
-// A key of `table` that this group owns.
+// Encodes a key of `table`, and checks that this group owns it.
 std::optional<Refusal> LocateKey(const Catalog& catalog, const api::Table& table,
                                  const api::Key& key, model::EncodedKey* out);
 
-// The key of the item that a write is for: of its table, any group's.
+// The key of the write's item. Does not check which group owns it.
 absl::StatusOr<model::EncodedKey> KeyOfWrite(const api::Table& table, const command::Write& write);
 
 }  // namespace fastpath::partition

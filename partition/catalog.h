@@ -1,19 +1,16 @@
-// What a group knows about itself besides its items: its range and epoch, the
-// finalised command version, and its tables. Each lies in group-local rows that
-// move with the group:
+// A group's own metadata: its range, epoch, command version and tables. They are stored in
+// group-local rows, which move with the group:
 //
 //   descriptor row := u8(format = 1) varint(epoch) varint(version) u8(empty)
 //                     first:u16be last:u16be
 //   table row      := u8(format = 1) api.Table
 //
-// A dropped table leaves its row behind with nothing but space and DELETING, so
-// that a late command of its creation cannot bring it back. The newest
-// kDroppedTablesKept of them are kept. A table's row also says since when its TTL
-// attribute is what it is, and whether items of before are still to be rewritten; and
-// of the sources that project into it, up to where their deletions are forgotten.
+// A dropped table keeps a row with only its space and DELETING, so that a late SetTable cannot
+// bring it back. The newest kDroppedTablesKept such rows are kept. A live table's row also has the
+// time and progress of its last TTL change, and the floors of its sources.
 //
-// Value type: what commands change takes effect once its rows are in the engine, as a
-// copy or, of one table, by Take. Thread-safe as values are.
+// Value type, thread-safe like other values. A change takes effect once its rows are in the engine:
+// the owner then installs a changed copy, or calls Take for one table.
 #pragma once
 
 #include <optional>
@@ -33,13 +30,13 @@
 namespace fastpath::partition {
 
 inline constexpr size_t kDroppedTablesKept = 1024;
-inline constexpr int kFloorsLimit = 100;  // Of a table. Part of command version 7.
+inline constexpr int kFloorsLimit = 100;  // Per table. Part of command version 7.
 
 class Catalog {
  public:
   Catalog() = default;
   explicit Catalog(raft::GroupId group) : group_(group) {}
-  // A new group's, as its first descriptor says.
+  // The catalog of a new group, from its first descriptor.
   Catalog(const api::GroupDescriptor& descriptor, uint32_t version);
 
   raft::GroupId group() const { return group_; }
@@ -53,37 +50,37 @@ class Catalog {
   const std::vector<api::Table>& tables() const { return tables_; }  // By space.
   const api::Table* FindTable(std::string_view name) const;
   const api::Table* FindSpace(storage::SpaceId space) const;
-  // The table whose fences (fence.h) lie in this space.
+  // The table whose fences (fence.h) are in this space.
   const api::Table* FindFenceSpace(storage::SpaceId space) const;
-  // Of all tables, with those of their fences; ascending.
+  // The spaces of all tables and their fences, ascending.
   std::vector<storage::SpaceId> spaces() const;
   std::vector<storage::KeyRange> ranges() const;
   // The items, or the fences, of one table in this group.
   storage::KeyRange DataRange(storage::SpaceId space) const;
   api::GroupDescriptor Descriptor(const raft::Configuration& configuration) const;
 
-  // Commands: their rows into `batch`, and what they change here. Of tables that is taken once the
-  // rows are written: a copy of a thousand tables for each change would take a thousand groups
-  // half a second.
+  // A table command adds its rows to `batch` and returns a TableChange. Pass that to Take once the
+  // rows are written. Copying the catalog instead would take half a second for a thousand tables in
+  // a thousand groups.
   struct TableChange {
     std::optional<api::Table> put;
     std::optional<storage::SpaceId> dropped;
   };
   TableChange SetTable(const api::Table& table, Stamp stamp, storage::WriteBatch& batch,
                        command::Outcome& outcome) const;
-  // Every item of the table, if it is at this revision, has the expiry that holds.
+  // Ends the table's TTL change, if the table is at this revision.
   TableChange Retimed(storage::SpaceId space, uint64_t revision, storage::WriteBatch& batch) const;
   // The source's deletions up to `position` are forgotten.
   TableChange RaiseFloor(const command::RaiseFloor& raise, storage::WriteBatch& batch,
                          command::Outcome& outcome) const;
-  // Of the floors that are still as told: no fence is left that they made superfluous.
+  // Marks the sweep as finished for the floors in `drop` that have not moved since.
   TableChange FencesDropped(const command::DropFences& drop, storage::WriteBatch& batch) const;
   void Take(TableChange change);
   // Requires a version that this binary knows.
   void SetVersion(uint32_t version, storage::WriteBatch& batch);
-  void Reconfigured(storage::WriteBatch& batch);  // The group has other members.
+  void Reconfigured(storage::WriteBatch& batch);  // The group's members have changed.
 
-  // Rows of a loading group. DataLoss: not such a row.
+  // Restore one row while the group loads. DataLoss: the row is malformed.
   absl::Status RestoreDescriptor(std::string_view value);
   absl::Status RestoreTable(std::string_view value);
   void PutDescriptor(storage::WriteBatch& batch) const;
@@ -104,8 +101,8 @@ class Catalog {
   storage::BucketRange buckets_;
   std::vector<api::Table> tables_;
   std::set<storage::SpaceId> dropped_;
-  absl::flat_hash_map<std::string, size_t> by_name_;  // Places in tables_.
-  // From the space of a table's fences to the table's.
+  absl::flat_hash_map<std::string, size_t> by_name_;  // Indexes into tables_.
+  // Maps a fence space to its table's space.
   absl::flat_hash_map<storage::SpaceId, storage::SpaceId> fences_;
 };
 

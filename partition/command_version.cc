@@ -10,13 +10,13 @@ namespace {
 
 static_assert(kExpressionVersion == expression::kExpressionVersion);
 
-// Without what came with version 3.
+// True if the table uses no feature of version 3.
 bool IsFirstTable(const api::Table& table) {
   return !table.deletion_protection() && table.revision() == 0 && !table.has_ttl_change() &&
          table.tags().empty() && table.state() != api::UPDATING;
 }
 
-// Without what came with version 6.
+// Throughput needs version 6.
 bool HasNoThroughput(const command::Command& command) {
   switch (command.op_case()) {
     case command::Command::kSetTable:
@@ -35,7 +35,7 @@ bool HasFlatCondition(const command::Write& write) {
          write.delete_().condition().has_flat() || write.check().condition().has_flat();
 }
 
-// Without what came with version 6.
+// Flat conditions need version 6.
 bool HasNoFlatCondition(const command::Command& command) {
   const command::Transact& transact = command.transact();
   return !HasFlatCondition(command.write()) &&
@@ -45,7 +45,7 @@ bool HasNoFlatCondition(const command::Command& command) {
                       HasFlatCondition);
 }
 
-// Without what came with version 6.
+// Claims need version 6.
 bool HasNoClaims(const command::Transact& transact) {
   return !transact.has_claim() && !transact.has_revoke() && transact.begin().claim() == 0 &&
          transact.begin().replaces() == 0;
@@ -61,7 +61,7 @@ bool TellsProjections(const api::Table& table) {
          !table.floors().empty();
 }
 
-// Without what came with version 7.
+// Projections need version 7.
 bool HasNoProjections(const command::Command& command) {
   const command::Transact& transact = command.transact();
   switch (command.op_case()) {

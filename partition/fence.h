@@ -1,5 +1,5 @@
-// What an item remembers of one source that writes rows into it (api.proto Project): the position
-// of the newest row that came. A row of its own beside the item, that no other write touches.
+// A fence has the position of the newest row that an item received from one source (api.proto
+// Project). It is a separate row, which other writes do not touch.
 //
 //   key      := data key (storage/keys.h) in the table's fence space, with the item's hash and key
 //               parts, then the source's name
@@ -9,9 +9,9 @@
 //   left     := varint(length) name position      ascending by name, each once
 //   position := u8(length) bytes                  at most 32; in `left` it may be empty
 //
-// Never-change. `left` has the attributes that the newest row left out because their value had not
-// changed, each with the position of the value that the item has: rows that come late may still
-// bring a newer one, up to the newest row's position.
+// Never-change. `left` lists the attributes that the newest row left out as unchanged, each with
+// the position of the item's current value. A late row between that position and the fence's may
+// still bring a newer value.
 //
 // Thread-safe: values and functions without state.
 #pragma once
@@ -36,7 +36,7 @@ struct Fence {
   bool gone = false;
   std::vector<Left> left;  // Ascending by name.
 
-  const Left* Find(std::string_view name) const;  // Null: the newest row told it.
+  const Left* Find(std::string_view name) const;  // Null: the newest row did not leave it out.
   bool operator==(const Fence&) const = default;
 };
 
@@ -47,12 +47,12 @@ absl::StatusOr<Fence> DecodeFence(std::string_view bytes);
 // Requires a table that takes projected rows.
 std::string FenceKey(const api::Table& table, const model::EncodedKey& key,
                      std::string_view source);
-// The source whose fence has this key; empty: it is no fence's of the table.
+// The source in a fence's key; empty if the key is not that of a fence of this table.
 std::string_view SourceOfFence(const api::Table& table, std::string_view data_key);
 
-// Up to where the group forgot the rows that the source deleted; empty: nowhere.
+// The position up to which the source's deletions are forgotten; empty if there is no floor.
 std::string_view FloorOf(const api::Table& table, std::string_view source);
-// Whether the fence counts as none: it only says that a row was deleted, which is forgotten.
+// Whether the fence counts as absent, because it marks a deletion at or below the floor.
 bool Forgotten(const Fence& fence, std::string_view floor);
 
 }  // namespace fastpath::partition

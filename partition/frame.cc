@@ -8,7 +8,7 @@ namespace fastpath {
 namespace {
 
 constexpr size_t kHeaderBytes = 4;
-constexpr size_t kKeptBytes = 64u << 10;  // Of a buffer, whatever is in it.
+constexpr size_t kKeptBytes = 64u << 10;  // Trim leaves buffers up to this size alone.
 
 size_t ReadLength(std::string_view header) {
   size_t length = 0;
@@ -36,7 +36,7 @@ void FrameDecoder::Feed(std::string_view bytes) {
 
 void FrameDecoder::Trim() {
   if (memory_bytes() <= std::max(kKeptBytes, 2 * buffered_bytes())) return;
-  std::string(buffer_, begin_).swap(buffer_);  // Assigned, a short one would keep the memory.
+  std::string(buffer_, begin_).swap(buffer_);  // Assigning a short string would keep the memory.
   begin_ = 0;
 }
 

@@ -5,8 +5,8 @@
 //   preface := "FPCLI\x00\x00\x01"    (the last byte is the protocol version)
 //   frame  := length:u32le payload[length]
 //
-// A length over the limit, or another preface, is an error that ends the
-// connection: a stream cannot be found again.
+// A length over the limit or a wrong preface ends the connection, because the reader cannot find
+// the next frame.
 #pragma once
 
 #include <cstdint>
@@ -24,21 +24,21 @@ inline constexpr std::string_view kPeerPreface{"FPPEER\x00\x01", 8};
 inline constexpr size_t kClientFrameLimitBytes = 4u << 20;
 inline constexpr size_t kPeerFrameLimitBytes = 32u << 20;
 
-// Cuts a byte stream into frames. Not thread-safe. Pure: fed by whoever reads.
+// Cuts a byte stream into frames. Not thread-safe. Pure: the caller feeds it bytes.
 class FrameDecoder {
  public:
-  // `preface`: what must come first; empty for none.
+  // `preface`: the bytes that must come first; may be empty.
   FrameDecoder(std::string_view preface, size_t limit_bytes);
   // Appends received bytes.
   void Feed(std::string_view bytes);
   // The next whole frame, valid until the next Feed; nullopt: feed more.
   // InvalidArgument: a wrong preface or a length over the limit; final.
   absl::StatusOr<std::optional<std::string_view>> Next();
-  // Ends what Next gave, and gives back what a large buffer holds beside the rest.
+  // Invalidates the frames from Next, and frees the unused part of a large buffer.
   void Trim();
   // Fed and not yet taken as frames.
   size_t buffered_bytes() const { return buffer_.size() - begin_; }
-  // For them: after Trim at most twice as much, or 64 KiB.
+  // The buffer's capacity. After Trim: at most twice buffered_bytes(), or 64 KiB.
   size_t memory_bytes() const { return buffer_.capacity(); }
 
  private:

@@ -1,6 +1,6 @@
-// Whether this binary understands all of a message: a command with a field or
-// an enumerator that it does not know must stop the group, not lose its meaning
-// (DESIGN 3.4), and a request with one must not reach the log.
+// Checks that this binary understands all of a message. A command with an unknown field or
+// enumerator must stop the replica (partition/DESIGN.md "Command versions"). A request with one
+// must not reach the log.
 //
 // Thread-safe: no state.
 #pragma once
@@ -10,8 +10,7 @@
 
 namespace fastpath::partition {
 
-// What plain writes are made of is checked by hand; only trees and rare
-// commands walk their descriptors.
+// Explicit code checks ordinary writes. Only trees and rare commands need reflection.
 bool FullyKnown(const command::Command& command);
 bool FullyKnown(const api::WriteRequest& request);
 // Any message, by reflection.

@@ -1,5 +1,4 @@
-// DynamoDB's limits on items, and the words and codes of their refusals.
-// Thread-safe: no state.
+// DynamoDB's limits on items, and the messages and codes of their refusals. Thread-safe: no state.
 #pragma once
 
 #include <optional>
@@ -11,18 +10,18 @@
 
 namespace fastpath::partition {
 
-// Why a request is refused: a code that is not OK, and words for its sender.
+// Why a request is refused: a code that is not OK, and a message for the client.
 struct Refusal {
   api::Code code = api::OK;
   std::string message;
 };
 
-// Of a transaction.
+// Limits of one transaction.
 inline constexpr int kTransactItemLimit = 100;
 inline constexpr size_t kTransactLimitBytes = 4'000'000;
 inline constexpr size_t kTokenLimitBytes = 36;
-// Of the items that its reasons show; those past it are left out. So the answer fits a
-// client's frame, and the decision an entry.
+// Bounds the items in a cancellation's reasons; further items are left out. So the answer fits a
+// client frame, and the decision fits a log entry.
 inline constexpr size_t kReasonItemsLimitBytes = 2u << 20;
 
 inline constexpr char kOneItemTwiceMessage[] =
@@ -41,7 +40,7 @@ inline std::string ToStd(absl::string_view text) { return std::string(text.data(
 std::string TableNotFoundMessage(std::string_view table);
 std::string NoProjectionsMessage(std::string_view table);
 
-// An item given whole.
+// Checks a complete encoded item.
 std::optional<Refusal> CheckItem(std::string_view encoded);
 
 }  // namespace fastpath::partition

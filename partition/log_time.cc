@@ -31,13 +31,12 @@ LogClock::Reading LogClock::Advance(int64_t monotonic_us, int64_t median_wall_us
   const int64_t credit = reading_->slew_credit + elapsed;
   const int64_t slew_limit = credit / kSlewDivisor;
   const int64_t slew = std::clamp(median_wall_us - expected, -slew_limit, slew_limit);
-  // Only what was too short to spend is kept: slewing must not be saved up for
-  // a jump when the median moves.
+  // Keep only the remainder of the division. Saved credit would allow a jump when the median moves.
   return {static_cast<uint64_t>(expected + slew), monotonic_us, credit % kSlewDivisor};
 }
 
 void LogClock::Observe(uint64_t stamp, int64_t monotonic_us, int64_t median_wall_us) {
-  if (stamp <= last_) return;  // A leader's own stamps come back: its clock runs on.
+  if (stamp <= last_) return;  // A leader's own stamps do not reset its clock.
   const bool fresh = stamp + kLeaderSkewLimit_us >= Now(monotonic_us, median_wall_us);
   last_ = stamp;
   if (fresh) reading_ = Reading{stamp, monotonic_us, 0};

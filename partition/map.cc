@@ -148,8 +148,8 @@ bool RoutingTable::SetLeader(uint32_t group, uint32_t node) {
 }
 
 const api::GroupDescriptor* RoutingTable::ForBucket(uint32_t bucket) const {
-  // The last one that begins at or before it. While a split is half known,
-  // ranges may overlap or leave gaps: then this one or none is right.
+  // Find the last group that begins at or before the bucket. While a split is half known, ranges
+  // may overlap or leave gaps. Then the owner is this group or unknown.
   auto after = std::upper_bound(
       by_bucket_.begin(), by_bucket_.end(), bucket,
       [this](uint32_t key, int at) { return key < map_.groups(at).first_bucket(); });

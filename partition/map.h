@@ -1,8 +1,7 @@
-// Who serves what, as one version of api::Map says: hash -> group -> replicas.
-// An index, not an authority: a group's own descriptor is (DESIGN 3.7), so a
-// route may be stale, and the group that refuses it sends its descriptor, which
-// Update takes in. Pure; one owner at a time; pointers are valid until the next
-// change of the table.
+// Routing by one version of api::Map: hash -> group -> replicas. A group's own descriptor is the
+// authority (partition/DESIGN.md "Keys and groups"), so a route may be stale. The group then
+// refuses the request and sends its descriptor; pass that to Update. Pure; one owner at a time.
+// Pointers are valid until the table changes.
 #pragma once
 
 #include <cstdint>
@@ -27,27 +26,26 @@ inline uint32_t BucketOfHash(uint64_t hash) { return static_cast<uint32_t>(hash 
 // buckets split evenly, epoch 1, no members yet. Requires 1..kDataGroupLimit.
 api::Map InitialMap(uint32_t data_groups);
 
-// Data groups own every bucket exactly once, meta exists and owns none, and no
-// id or name occurs twice. InvalidArgument: what is wrong.
+// Checks that data groups own every bucket exactly once, that meta exists and owns none, and that
+// ids and names are unique. Otherwise returns InvalidArgument.
 absl::Status ValidateMap(const api::Map& map);
 
-// A group of a map whose groups are in order of id, as meta keeps them. Null:
-// not there.
+// Requires groups sorted by id, as meta keeps them. Null: not found.
 const api::GroupDescriptor* FindGroup(const api::Map& map, uint32_t group);
 
 class RoutingTable {
  public:
-  RoutingTable() = default;  // Knows nothing.
+  RoutingTable() = default;  // An empty table.
   // InvalidArgument: as ValidateMap.
   static absl::StatusOr<RoutingTable> Create(api::Map map);
 
   // Takes a whole map if its version is higher; descriptors already known with
   // a higher epoch stay. False: nothing changed. InvalidArgument: as ValidateMap.
   absl::StatusOr<bool> Update(api::Map map);
-  // Takes one descriptor if its epoch is higher, or equal with another leader
-  // hint. False: nothing changed, also when the descriptor makes no sense.
+  // Takes one descriptor if its epoch is higher, or equal with another leader hint. False: nothing
+  // changed, also when the descriptor is invalid.
   bool Update(const api::GroupDescriptor& descriptor);
-  // Remembers who leads; 0: unknown. False: no such group.
+  // Remembers the leader's node; 0: unknown. False: no such group.
   bool SetLeader(uint32_t group, uint32_t node);
 
   // The data group that owns a bucket. Null: not known; ask for a newer map.

@@ -23,7 +23,7 @@ std::string BusyMessage(const api::Table& table) {
 
 using Tags = google::protobuf::RepeatedPtrField<api::Tag>;
 
-// By key; of two with one key the later counts.
+// Merges tags, sorted by key. For equal keys the later tag wins.
 api::TagList TagsOf(const Tags& first, const Tags& then) {
   std::map<std::string, std::string> by_key;
   for (const Tags* tags : {&first, &then}) {
@@ -50,7 +50,7 @@ api::TagList Without(const Tags& tags,
   return list;
 }
 
-// Provisioned: both units from 1 on; billed per request: neither.
+// A provisioned table needs both units to be at least 1. Otherwise both must be 0.
 absl::Status ValidateThroughput(const api::Throughput& throughput) {
   const uint64_t read = throughput.read_units();
   const uint64_t write = throughput.write_units();
@@ -272,7 +272,7 @@ void Meta::Revise(api::Table now, api::Table& table, storage::WriteBatch& batch)
   PutTable(table, batch);
 }
 
-// Switched on once, with a space for the fences; from then on the protected attributes change.
+// The first call issues a space for the fences. Later calls change only the protected attributes.
 bool Meta::ChangeProjection(const api::UpdateTableRequest::Projection& projection,
                             api::Table& table, storage::WriteBatch& batch,
                             command::Outcome& outcome) {
@@ -380,7 +380,7 @@ bool Meta::TableSettled(const command::TableSettled& settled, storage::WriteBatc
       continue;
     }
     if (settled.revision() != table.revision()) {
-      break;  // Of before its latest change.
+      break;  // The table has changed again since.
     }
     if (settled.state() == api::ACTIVE &&
         (table.state() == api::CREATING || table.state() == api::UPDATING)) {

@@ -11,10 +11,9 @@
 //   issued    := 0x05 group:u32be node:u32be
 //                                 u8(format = 1) varint(replica) varint(epoch)
 //
-// Never-change. Ids are issued from counters and never again. An issued replica
-// id is repeated to who asks again for the same group and node while the map's
-// epoch of that group is the one it was issued at; the group's next descriptor
-// forgets it.
+// Never-change. Ids come from counters and are never reused. A repeated request for the same group
+// and node gets the same replica id while the group's epoch in the map is unchanged. The group's
+// next descriptor drops the `issued` row.
 //
 // Value type: commands work on a copy that takes effect once its rows are in
 // the engine. Thread-safe as values are.
@@ -48,18 +47,17 @@ class Meta {
   // last command that changed it.
   const api::Map& map() const { return map_; }
 
-  // Of a table; empty if it has none.
+  // Empty if the table has no tags.
   const api::TagList& tags(storage::SpaceId space) const;
 
   static bool Understands(const command::Command& command);
-  // Executes one of the commands that it understands at `index`; true if the
-  // map changed.
+  // Executes the command at `index`; true if the map changed. Requires Understands(command).
   bool Apply(const command::Command& command, raft::Index index, storage::WriteBatch& batch,
              command::Outcome& outcome);
-  // The meta group's own descriptor, as it stands after `index`.
+  // Stores the meta group's own descriptor after the entry at `index`.
   void Reconfigured(const api::GroupDescriptor& own, raft::Index index, storage::WriteBatch& batch);
 
-  // A row of a loading group, by its suffix. DataLoss: not such a row.
+  // Restores one row while the group loads. DataLoss: the row is malformed.
   absl::Status Restore(std::string_view suffix, std::string_view value);
   void PutAll(storage::WriteBatch& batch) const;
 
@@ -79,13 +77,13 @@ class Meta {
                  command::Outcome& outcome);
   bool ChangeProjection(const api::UpdateTableRequest::Projection& projection, api::Table& table,
                         storage::WriteBatch& batch, command::Outcome& outcome);
-  // Another revision, that every group has to learn.
+  // Starts a new revision, which every group must learn.
   void Revise(api::Table now, api::Table& table, storage::WriteBatch& batch);
   bool ChangeThroughput(const api::Throughput& throughput, Stamp stamp, api::Table& table,
                         storage::WriteBatch& batch, command::Outcome& outcome);
   void ChangeTags(const api::UpdateTableRequest& change, const api::Table& table,
                   storage::WriteBatch& batch, command::Outcome& outcome);
-  // `version`: the command's.
+  // `version`: the command version.
   bool DeleteTable(const std::string& name, uint32_t version, storage::WriteBatch& batch,
                    command::Outcome& outcome);
   bool TableSettled(const command::TableSettled& settled, storage::WriteBatch& batch);
@@ -115,7 +113,7 @@ class Meta {
   raft::ReplicaId next_replica_ = 1;
   storage::SpaceId next_space_ = 1;
   std::map<IssuedFor, Issued> issued_;
-  // Not on the map, which every client gets. Shared: this is copied for every command.
+  // Not in the map, which every client gets. Shared, because every command copies Meta.
   std::map<storage::SpaceId, std::shared_ptr<const api::TagList>> tags_;
 };
 

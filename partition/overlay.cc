@@ -114,7 +114,7 @@ void Cell::AppendTo(storage::WriteBatch& batch) {
   row.reserve(24 + encoded.size());
   AppendValueHeader(row, header_);
   row.append(encoded);
-  // What was put and is soon gone never reaches the disk.
+  // With PutNew, an item that is deleted soon never reaches the disk.
   const bool fresh = asked_ && !stored_;
   fresh ? batch.PutNew(key_, std::move(row)) : batch.Put(key_, std::move(row));
 }

@@ -1,6 +1,5 @@
-// The items that one batch of commands touches: read once, if any of them asks
-// what the item was, changed in memory in log order, and written once however
-// often they were changed. A hot item is decoded and encoded once per batch.
+// The items that one batch of commands touches. Each is read once if a command needs it, changed in
+// memory in log order, and written once. So a hot item is decoded and encoded once per batch.
 //
 // Threads: the owner's. Bytes given to Replace must live as long as the overlay.
 #pragma once
@@ -23,23 +22,23 @@
 
 namespace fastpath::partition {
 
-// One item: its row as the engine has it and as the batch has left it so far.
+// One item: its stored row, and its current state in the batch.
 class Cell {
  public:
   explicit Cell(std::string key) : key_(std::move(key)) {}
   Cell(const Cell&) = delete;
   Cell& operator=(const Cell&) = delete;
 
-  // What the engine has matters: it is to be loaded. Else only Replace may be called.
+  // Marks the stored row as needed, so that it is loaded. Otherwise only Replace may be called.
   void Ask() { asked_ = true; }
   bool asked() const { return asked_; }
-  // Whose expiry holds; before Load. Of a table without a change under way: none needed.
+  // Sets the expiry rule; call it before Load. Needed only while the TTL attribute changes.
   void JudgeBy(const ExpiryRule& rule) { rule_ = rule; }
-  // What the engine has. DataLoss: not an item's row.
+  // Takes the stored row. DataLoss: not an item's row.
   absl::Status Load(std::optional<std::string> row);
 
-  // Begins as `other` is now, to see what a write would make of it. `other` outlives it
-  // unchanged.
+  // Starts from the current state of `other`, to try a write. `other` must outlive this cell and
+  // stay unchanged.
   void Borrow(Cell& other);
 
   const std::string& key() const { return key_; }
@@ -50,7 +49,7 @@ class Cell {
   }
   bool present() const { return present_; }
   const ValueHeader& header() const { return header_; }
-  // From when to when the batch moved the item's expiry; 0: never, or there is no item.
+  // The item's expiry before and after the batch; 0: no expiry, or no item.
   struct ExpiryMove {
     uint64_t from_seconds = 0;
     uint64_t to_seconds = 0;
@@ -60,7 +59,7 @@ class Cell {
     return {from, !dirty_ ? from : present_ ? header_.expiry_seconds : 0};
   }
 
-  // The batch removed an item here, also if it put that one, or put another since.
+  // Whether the batch removed the item at any point, even if it also put it before or after.
   bool removed() const { return removed_; }
 
   // Both require that an item is present; they stay valid until it changes.
@@ -68,25 +67,24 @@ class Cell {
   absl::StatusOr<const model::Item*> Decoded();
   std::string_view Encoded();
   size_t SizeBytes() const;  // DynamoDB's item size; 0 if no item is present.
-  // As it was loaded or as it is now, whichever is more: what work on it costs.
+  // The larger of the loaded and the current size. It estimates the cost of work on the item.
   size_t bytes() const {
     return std::max(row_.size(), encoded_.has_value() ? encoded_->size() : decoded_bytes_);
   }
 
-  // Decoded, an item takes up to eighty times its bytes: what that may amount to. 0: it is not
-  // decoded.
+  // The encoded size if the item is kept decoded, else 0. Its memory is up to eighty times that.
   size_t decoded_weight() const { return decoded_.has_value() ? key_.size() + bytes() : 0; }
-  // Keeps what is there encoded only.
+  // Frees the decoded item and keeps the encoded one.
   void Compact();
 
   void Replace(std::string_view encoded, const ValueHeader& header);
   void Replace(model::Item item, const ValueHeader& header);
   void ReplaceOwned(std::string encoded, const ValueHeader& header);
   void Remove();
-  // Makes its header say the expiry that holds.
+  // Marks the row for rewriting if its stored expiry is out of date.
   void Retime() { dirty_ = dirty_ || (present_ && header_.expiry_seconds != stored_expiry_); }
 
-  // What the engine must be told; may be repeated.
+  // Appends the cell's changes to `batch`. May be called again.
   void AppendTo(storage::WriteBatch& batch);
 
  private:
@@ -94,17 +92,17 @@ class Cell {
   ExpiryRule rule_;
   bool asked_ = false;
   std::string row_;             // As loaded.
-  bool stored_ = false;         // The engine has a row,
-  uint64_t stored_expiry_ = 0;  // which expires then, as its header says.
+  bool stored_ = false;         // The engine has a row.
+  uint64_t stored_expiry_ = 0;  // The expiry in that row's header.
   bool present_ = false;
   bool dirty_ = false;
   bool removed_ = false;
   ValueHeader header_;
-  // At least one holds while present.
+  // At least one is set while the item is present.
   std::optional<std::string_view> encoded_;
   std::optional<model::Item> decoded_;
-  size_t decoded_bytes_ = 0;  // Of what it was replaced by, if that is not encoded yet.
-  std::string encoding_;      // What encoded_ shows if it was encoded here.
+  size_t decoded_bytes_ = 0;  // The size of a new item that is not encoded yet.
+  std::string encoding_;      // Backs encoded_ if the cell owns the bytes.
 };
 
 class Overlay {

@@ -12,8 +12,8 @@
 namespace fastpath::partition {
 namespace {
 
-// A piece's rows are looked at in one go: about a millisecond, so there are fewer of them the more
-// each of them costs. One operand of a filter, or step of a projection, is a unit of work.
+// A piece is processed in one go and should take about a millisecond, so costly rows make it
+// smaller. One operand of a filter, or one step of a projection, is a unit of work.
 constexpr size_t kPieceLimitRows = 1000;
 constexpr size_t kPieceLimitWork = 16'384;
 constexpr size_t kPieceLimitBytes = 128u << 10;
@@ -37,7 +37,7 @@ class PageReader : public std::enable_shared_from_this<PageReader> {
   void Next() {
     storage::ScanOptions options;
     options.reverse = spec_.reverse;
-    // As many rows as items are wanted; more each time, for those that have expired.
+    // Read as many rows as items are wanted. Double that each time, to get past expired rows.
     const uint64_t wanted = spec_.limit_items - page_.result.scanned_count();
     piece_rows_ =
         std::min<uint64_t>(std::max<uint64_t>(2 * piece_rows_, wanted), piece_limit_rows_);

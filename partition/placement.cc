@@ -9,7 +9,7 @@ namespace fastpath::partition {
 
 namespace {
 
-// Whether its address is that of a node which joined later, or of another that `is_there`.
+// Whether another node has the same address, and joined later or `is_there`.
 template <typename IsThere>
 bool HasSuccessor(const api::Map& map, const api::Node& node, IsThere is_there) {
   if (node.peer_address().empty()) return false;
@@ -109,8 +109,8 @@ class Planner {
     }
   }
 
-  // An addition replaces one member, and its successor may be lost before it is a voter. Or that
-  // member is back before: then its successor is one too many.
+  // Removes a surplus member. An addition replaces only one member, so a successor that is lost as
+  // a learner is left over. So is a learner whose predecessor has come back.
   void PlanRemoval(const api::GroupDescriptor& group) {
     uint32_t surplus = GoneOf(group);
     if (surplus == 0 && !group.learners().empty()) surplus = group.learners(0).node();
@@ -122,7 +122,7 @@ class Planner {
     }
   }
 
-  // What could be moved from one node to another; ascending, taken from the back.
+  // Lists the groups whose leader could move, per pair of nodes; ascending, taken from the back.
   void CollectMoves() {
     for (const auto& [id, group] : groups_) {
       const std::optional<uint32_t> leader = LeaderOf(*group);
@@ -136,8 +136,7 @@ class Planner {
     for (auto& [pair, groups] : movable_) std::reverse(groups.begin(), groups.end());
   }
 
-  // The move between the two nodes that differ most, if there is one that helps;
-  // of the lowest group.
+  // Plans a move between the two nodes that differ most, if one helps. Picks the lowest group.
   bool PlanMove() {
     std::optional<MoveLeader> best;
     size_t best_gap = 2;  // A gap of one cannot be lowered.

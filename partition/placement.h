@@ -1,7 +1,7 @@
-// The planner: from what meta knows and what leaders report, the next steps
-// toward "min(3, nodes) voters a group, on distinct nodes, leaders balanced".
-// Pure: the same input gives the same steps, and steps are safe to repeat.
-// The meta leader's node carries them out (node/), a few at a time.
+// The planner: from meta's map and the leaders' reports, it computes the next steps toward "min(3,
+// nodes) voters a group, on distinct nodes, leaders balanced". Pure: the same input gives the same
+// steps, and steps are safe to repeat. The meta leader's node carries them out (node/), a few at a
+// time.
 #pragma once
 
 #include <cstdint>
@@ -22,15 +22,13 @@ struct PlacementInput {
   size_t step_limit = 16;
 };
 
-// A replica id must be issued by meta first, then the group's leader is asked
-// to bring it in as learner and promote it by joint consensus. Where the node
-// already holds a learner of the group, that one is to be promoted; where it holds
-// a voter, there are enough, and only what is to be replaced goes.
+// Meta first issues a replica id. The group's leader then adds the replica as a learner and
+// promotes it by joint consensus. If the node already has a learner of the group, that one is
+// promoted. If it has a voter, the step only removes the replica on `replaces`.
 //
-// A node is gone for good if it is silent and a node that joined later has its
-// address: its store was lost, or was refused and put away, and its successor
-// came under a new identity. So is such a successor if it is silent and the node before it lives
-// there again: its store had only been away. Wrongly judged, it costs a copy and no safety.
+// A node is gone for good if it is silent and a node that joined later has its address. Its store
+// was lost or refused, and the successor has a new identity. A silent successor is also gone if its
+// predecessor is alive there again. A wrong guess costs a copy, but is safe.
 struct AddReplica {
   uint32_t group = 0;
   uint32_t node = 0;
@@ -44,14 +42,12 @@ struct MoveLeader {
 };
 using PlacementStep = std::variant<AddReplica, MoveLeader>;
 
-// Additions first, one a group; leaders are moved only in groups that are fully
-// replicated, and only to a node that leads at least two groups fewer, so moves
-// come to an end. Only live nodes are given anything.
+// Plans additions first, one per group. Moves leaders only in fully replicated groups, and only to
+// a node that leads at least two groups fewer, so the moves end. Only live nodes are targets.
 std::vector<PlacementStep> PlanPlacement(const PlacementInput& input);
 
-// A node that is gone for good and whose replicas were all replaced. Its row
-// stays on the map: its id is never another's. Its store, should it come back, is let in, and gets
-// new replicas.
+// Whether the node is gone for good and all its replicas were replaced. It stays in the map, and
+// its id is never reused. If its store comes back, it is admitted and gets new replicas.
 bool IsReplaced(const api::Map& map, const api::Node& node);
 
 }  // namespace fastpath::partition

@@ -1,5 +1,5 @@
-// The commonest command by far, a put that asks nothing, read from its bytes by hand: no message
-// is built and the item is not copied.
+// A fast parser for the most common command: a put without a condition, return values or capacity.
+// It builds no message and does not copy the item.
 //
 // Thread-safe: no state.
 #pragma once
@@ -17,11 +17,11 @@ struct PlainPut {
   Stamp stamp = 0;
   storage::SpaceId space = 0;
   SessionParts session;
-  std::string_view item;  // Of the command's bytes.
+  std::string_view item;  // Points into the command's bytes.
 };
 
-// Nullopt: it is another command, not of a known version, or not written as protobuf writes it,
-// each field once and in order. Then protobuf is to be asked, which may still find the same put.
+// Nullopt for another command, an unknown version, or fields that are repeated or out of order. The
+// caller then parses with protobuf, which may still find a plain put.
 std::optional<PlainPut> ReadPlainPut(std::string_view command);
 
 }  // namespace fastpath::partition

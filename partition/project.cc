@@ -41,7 +41,7 @@ std::string ItemOfKey(const api::Table& table, const api::Key& key) {
 
 size_t KeyAttributes(const api::Table& table) { return table.sort_key().name().empty() ? 1 : 2; }
 
-// One row on its item.
+// Applies one projected row to its item.
 class Projecting {
  public:
   Projecting(const api::Table& table, const api::Project& project, Stamp stamp, Cell& cell,
@@ -60,10 +60,10 @@ class Projecting {
  private:
   void TakeNewest(const Fence* known, std::string_view floor);
   void TakeOlder(Fence known);
-  // False, with the outcome said, if the item would be too large.
+  // Sets the outcome and returns false if the item would be too large.
   bool SetAttributes(const model::AttributeNames& names, bool may_go);
   void NoteVersion(const model::AttributeNames& may_miss);
-  // Names those that `item` lacks.
+  // Reports the `names` that `item` lacks.
   void NoteMissing(std::string_view item, const model::AttributeNames& names);
 
   const api::Table& table_;
@@ -128,8 +128,8 @@ void Projecting::TakeNewest(const Fence* known, std::string_view floor) {
   NoteVersion(left_out_);
 }
 
-// Nothing, but for what newer rows left out and this one tells. An item that has expired, or that
-// was deleted here, is not made again from a part of an old row.
+// An older row sets only the attributes that newer rows left out. It never recreates an item that
+// has expired or was deleted here.
 void Projecting::TakeOlder(Fence known) {
   model::AttributeNames told;
   for (Fence::Left& left : known.left) {
@@ -143,7 +143,7 @@ void Projecting::TakeOlder(Fence known) {
   if (told.empty() || !there) {
     Refuse(outcome_, api::STALE, "the item has what is newer, or the same");
     if (project_.position() == known.position) {
-      // Its sender may have died since it was first told so, before it read the row again.
+      // Report them again: the sender may have died before it could reread the row.
       NoteMissing(there ? cell_.Encoded() : std::string_view(), left_out_);
     }
     return;

@@ -1,5 +1,5 @@
-// What a Project does at apply: a row of another store goes into its item if it is newer than what
-// the item has from that source (fence.h). Deterministic: a change of behaviour needs a new command
+// Applies a Project: writes a row of another store into its item, if the row is newer than the
+// item's fence for that source (fence.h). Deterministic: a change of behaviour needs a new command
 // version.
 //
 // Thread-safe: no state.
@@ -13,8 +13,8 @@
 
 namespace fastpath::partition {
 
-// Works on the item's cell and on that of its source's fence, both read. STALE and TOO_OLD are
-// refusals; on any refusal both cells are unchanged. DataLoss: a stored row is corrupt.
+// The cells of the item and its fence must both be loaded. STALE and TOO_OLD are refusals; on any
+// refusal both cells are unchanged. DataLoss: a stored row is corrupt.
 absl::Status ExecuteProject(const api::Table& table, const api::Project& project, Stamp stamp,
                             Cell& cell, Cell& fence, command::Outcome& outcome);
 

@@ -12,8 +12,8 @@ namespace {
 
 constexpr char kFormat = 1;  // Never-change.
 
-// How far ahead records are put in the order of their expiry: the more, the more of them
-// for nothing; the less, the more often all are looked at.
+// Records that expire within this time are sorted by expiry. A larger value sorts more records in
+// vain; a smaller one scans all records more often.
 constexpr Stamp kLookAhead = 10 * kMicrosPerSecond;
 
 constexpr size_t kLargeOutcomeBytes = 512;
@@ -278,7 +278,7 @@ void SessionTable::LookAhead(Stamp stamp) {
 
 void SessionTable::Sweep(Stamp stamp, SessionChanges& changes) {
   if (stamp > soon_until_) {
-    LookAhead(std::max(stamp, stamp + kLookAhead));  // Time may be at its end.
+    LookAhead(std::max(stamp, stamp + kLookAhead));  // The sum may overflow.
   }
   for (int sweeps = 0; sweeps < kSessionSweepsPerCommand && !soon_.empty(); ++sweeps) {
     const auto [expires, id, sequence] = *soon_.begin();

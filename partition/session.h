@@ -1,4 +1,5 @@
-// Counts every write once: the answers a group remembers (DESIGN 5 "Sessions").
+// The answers that a group records so that every write counts once
+// (partition/DESIGN.md "Sessions").
 //
 // A record is the answer of one executed write, kept under its key's bucket:
 //
@@ -6,17 +7,16 @@
 //   value := u8(format = 1) varint(stamp) varint(expires) varint(low_water)
 //            command.Outcome
 //
-// Never-change. `stamp` is the command's. `low_water` is the client's highest
-// done_below, and `expires` its latest not_after, both as of that command. So a
-// client's newest record holds what must be known about the client, and cannot
-// leave before it stops to matter: its sequence is not below its own low water,
-// and past `expires` every write that the low water could refuse is refused by
-// its own not_after. No row of its own is needed for the low water, and the
-// table is a function of the records alone: a replica that loads them goes on
-// exactly like one that wrote them.
+// Never-change. `stamp` is the command's stamp. `low_water` is the client's highest done_below and
+// `expires` its latest not_after, both as of that command.
 //
-// Records leave only below the low water or past `expires`, a few per command,
-// in an order that follows from the records; nothing else evicts.
+// So the newest record has all of a client's state, and the low water needs no row of its own. That
+// record is not below its own low water, so it stays until `expires`. After that, every write below
+// the low water is refused by its own not_after. The table is a function of the records: a replica
+// that loads them continues exactly like one that wrote them.
+//
+// Records are dropped only below the low water or past `expires`. Each command drops a few, in a
+// deterministic order.
 //
 // Threads: the owner's. Memory: some 150 bytes a record; answers stay in the
 // engine.
@@ -41,54 +41,54 @@
 
 namespace fastpath::partition {
 
-// Part of command version 1: replicas must agree on them, so they are no
-// configuration, and another value needs another command version.
+// Part of command version 1. Replicas must agree on these limits, so changing one needs a new
+// command version.
 inline constexpr size_t kSessionRecordLimit = 100'000;
-inline constexpr size_t kSessionLimitBytes = 64u << 20;  // Of record values.
+inline constexpr size_t kSessionLimitBytes = 64u << 20;  // All record values together.
 inline constexpr Stamp kSessionHorizon = 600 * kMicrosPerSecond;
 inline constexpr int kSessionDropsPerCommand = 64;   // Below the low water.
 inline constexpr int kSessionSweepsPerCommand = 16;  // Past `expires`.
 
 inline constexpr size_t kClientIdBytes = std::tuple_size_v<storage::ClientId>;
 
-// What an api::Session says, out of whatever it was read from.
+// The fields of an api.Session, from a message or from a plain put.
 struct SessionParts {
   SessionParts() = default;
   SessionParts(const api::Session& session);  // NOLINT(google-explicit-constructor)
-  bool has_client = false;                    // False: the client's id is malformed, and not here.
+  bool has_client = false;                    // False: the client id is malformed.
   storage::ClientId client{};
   uint64_t sequence = 0;
   uint64_t done_below = 0;
   Stamp not_after = 0;
 };
 
-// What a record says besides its answer.
+// A record's fields before its answer.
 struct RecordHeader {
   Stamp stamp = 0;
   Stamp expires = 0;
   uint64_t low_water = 0;
 };
 
-// The rows that a batch of commands adds and drops; what is added and dropped
-// by one batch never reaches the engine, and no row is made of it.
+// The rows that a batch of commands adds and drops. A row that the same batch adds and drops never
+// reaches the engine.
 class SessionChanges {
  public:
   SessionChanges() = default;
   SessionChanges(const SessionChanges&) = delete;
   SessionChanges& operator=(const SessionChanges&) = delete;
 
-  // Where the value that a batch put for a record is found again. A record may keep it
-  // past its batch: of a later one's changes it tells the record's own from others'.
+  // The index of a record's change in a batch. A record may keep it after that batch: a stale index
+  // is recognised by comparing keys.
   using Place = uint32_t;
 
   // A new row.
   Place Put(const storage::RequestKeyParts& key, const RecordHeader& header,
             std::string_view outcome);
-  // One that is there, put at `place` if by this batch.
+  // Replaces an existing row. If this batch put it, `place` is its index.
   Place Replace(const storage::RequestKeyParts& key, Place place, const RecordHeader& header,
                 std::string_view outcome);
   void Drop(const storage::RequestKeyParts& key, Place place);
-  // The value put by this batch, if it still stands. Valid until the next change.
+  // The value put by this batch, unless it was dropped since. Valid until the next change.
   std::optional<std::string_view> Find(const storage::RequestKeyParts& key, Place place) const;
   size_t size() const { return changes_.size(); }
   void AppendTo(storage::WriteBatch& batch) const;
@@ -104,13 +104,13 @@ class SessionChanges {
   struct Change {
     storage::RequestKeyParts key;
     Kind kind;
-    uint32_t value_at = 0;  // In values_,
+    uint32_t value_at = 0;  // Offset in values_.
     uint32_t value_bytes = 0;
-    std::string large;  // or by itself, so that it goes with its change.
+    std::string large;  // A large value is kept here instead, so that it can be freed alone.
   };
   Place Add(const storage::RequestKeyParts& key, Kind kind);
   void SetValue(Change& change, const RecordHeader& header, std::string_view outcome);
-  // Whether the change at `place` is a standing put of this record.
+  // Whether the change at `place` is still a put of this record.
   bool PutAt(const storage::RequestKeyParts& key, Place place) const;
   std::string_view ValueOf(const Change& change) const {
     return !change.large.empty()
@@ -138,7 +138,7 @@ class SessionTable {
   explicit SessionTable(Limits limits) : limits_(limits) {}
   SessionTable() : SessionTable(Limits{}) {}
 
-  // What to do with a write of this session at `stamp`. Changes nothing.
+  // Decides how to handle a write of this session at `stamp`. Changes nothing.
   Verdict Judge(const SessionParts& session, Stamp stamp) const;
   // The key of the recorded answer, if there is one.
   std::optional<std::string> RecordKey(const SessionParts& session) const;
@@ -148,13 +148,13 @@ class SessionTable {
   // Remembers an executed write's answer. Requires that Judge says kExecute.
   void Record(const SessionParts& session, storage::Bucket bucket, Stamp stamp,
               std::string_view outcome, SessionChanges& changes);
-  // Gives a record, whose value is `before`, another answer. DataLoss: not a record's value.
+  // Replaces the answer of a record whose value is `before`. DataLoss: that value is malformed.
   absl::Status Amend(const SessionParts& session, std::string_view before, std::string_view outcome,
                      SessionChanges& changes);
   // Drops some of the records whose time has passed; once per command.
   void Sweep(Stamp stamp, SessionChanges& changes);
 
-  // A row read back from the engine. DataLoss: not a record.
+  // Restores a row from the engine. DataLoss: not a record.
   absl::Status Restore(std::string_view key, std::string_view value);
 
   size_t records() const { return records_; }
@@ -168,7 +168,7 @@ class SessionTable {
     storage::Bucket bucket = 0;
   };
   struct Client {
-    Stamp newest = 0;        // Stamp of the newest record; the next two are that record's.
+    Stamp newest = 0;        // The newest record's stamp. The next two come from that record.
     Stamp expires = 0;       // Latest not_after.
     uint64_t low_water = 0;  // Means nothing past `expires`.
     absl::btree_map<uint64_t, Info> records;  // By sequence; never empty.
@@ -190,15 +190,15 @@ class SessionTable {
                  SessionChanges& changes);
   void NoteDropped(const storage::ClientId& id, uint64_t sequence, const Info& info,
                    SessionChanges& changes);
-  // Has all that expires before `stamp` in soon_.
+  // Adds all records that expire before `stamp` to soon_.
   void LookAhead(Stamp stamp);
 
   Limits limits_;
   Clients clients_;
   size_t records_ = 0;
   size_t bytes_ = 0;
-  // Most records are dropped long before they expire: only those that do so before
-  // soon_until_ are in this order, which all of them have.
+  // The records that expire before soon_until_, in the order of the sweep. The others are not
+  // sorted, because most are dropped long before they expire.
   absl::btree_set<std::tuple<Stamp, storage::ClientId, uint64_t>> soon_;
   Stamp soon_until_ = 0;
 };

@@ -13,7 +13,7 @@ namespace fastpath::partition {
 
 namespace {
 
-constexpr char kFormat = 1;  // Never-change; of both rows.
+constexpr char kFormat = 1;  // Never-change; for both kinds of row.
 
 std::string SpaceSuffix(storage::SpaceId space) {
   std::string suffix;
@@ -21,7 +21,7 @@ std::string SpaceSuffix(storage::SpaceId space) {
   return suffix;
 }
 
-// What groups know of a table; the rest is meta's.
+// The table without the fields that only meta keeps.
 api::Table GroupsTable(const api::Table& table) {
   api::Table known = table;
   known.set_state(api::ACTIVE);
@@ -160,7 +160,7 @@ Catalog::TableChange Catalog::SetTable(const api::Table& table, Stamp stamp,
   return Put(GroupsTable(table), batch);
 }
 
-// Meta issues each space once. Fences come with a change of the table, so with a revision.
+// Meta issues each space once. Only a table update adds a fence space, so it implies a revision.
 bool Catalog::SpacesAreFree(const api::Table& table) const {
   const storage::SpaceId fences = table.fence_space();
   if (fences == 0) {
@@ -180,7 +180,7 @@ Catalog::TableChange Catalog::Put(api::Table table, storage::WriteBatch& batch) 
 Catalog::TableChange Catalog::Update(const api::Table& known, const api::Table& table, Stamp stamp,
                                      storage::WriteBatch& batch, command::Outcome& outcome) const {
   if (table.revision() <= known.revision()) {
-    return {};  // A repeat, or a late one.
+    return {};  // A repeated or late command.
   }
   if (known.ttl_change().under_way()) {
     Refuse(outcome, api::TABLE_BUSY, "its TTL attribute is changing");
@@ -233,7 +233,7 @@ void Catalog::Insert(api::Table table) {
     fences_[table.fence_space()] = table.space();
   }
   auto place = std::lower_bound(tables_.begin(), tables_.end(), table.space(), SpaceBefore);
-  if (place == tables_.end()) {  // As all are when they are new, or loaded.
+  if (place == tables_.end()) {  // The usual case for new and loaded tables.
     by_name_[table.name()] = tables_.size();
     tables_.push_back(std::move(table));
     return;

@@ -49,8 +49,8 @@ ExpiryRule::ExpiryRule(const api::Table& table) {
 }
 
 uint64_t ExpiryRule::ExpiryOf(const ValueHeader& header, std::string_view item) const {
-  // Written since, or gone by then: whether an earlier expiry is the old attribute's or the
-  // new one's makes no difference.
+  // The header is right if the item was written after the change. It also stays if the item had
+  // expired by then, under either attribute.
   if (!under_way() || header.version > change_at_ || header.ExpiredAt(change_at_)) {
     return header.expiry_seconds;
   }

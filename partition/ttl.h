@@ -1,15 +1,12 @@
 // When items expire, and the index that finds them again.
 //
-// A table's TTL attribute holds an N: seconds since the Unix epoch, as in
-// DynamoDB. Another type, a value that is no time, or one more than five years
-// before the write (likely no time either) mean that the item does not expire.
-// Whether an item counts as expired is judged by log time alone, so replicas
-// agree (DESIGN 3.11).
+// A table's TTL attribute is an N: seconds since the Unix epoch, as in DynamoDB. The item does not
+// expire if the value has another type, is out of range, or is more than five years before the
+// write. Expiry depends only on log time, so replicas agree (partition/DESIGN.md "Expiry").
 //
-// A table's TTL attribute may change. From the moment that a group's log says so,
-// every item there is judged by the new attribute, although the headers of those
-// written before it still hold the old expiry until they are rewritten (Retime):
-// ExpiryRule sees to that. What had expired by that moment stays gone.
+// A table's TTL attribute may change. From that entry in a group's log on, the new attribute counts
+// for all items. Older headers keep the old expiry until a Retime rewrites them; ExpiryRule
+// corrects for that. Items that had expired before the change stay gone.
 //
 // Thread-safe: values and functions without state.
 #pragma once
@@ -30,26 +27,25 @@ inline constexpr uint64_t kOldestExpirySeconds = 5ull * 365 * 24 * 3600;  // Bef
 
 // Seconds; 0: does not expire. `stamp` is the writing command's.
 uint64_t ExpirySeconds(const api::Table& table, const model::Item& item, Stamp stamp);
-// The same out of an encoded item, which is valid.
+// The same for a valid encoded item.
 uint64_t ExpirySeconds(const api::Table& table, std::string_view item, Stamp stamp);
 
-// Tells the expiry that holds for a row of one table in one group. Value type,
-// good for every row that is read after it was made, also if the change ends
-// meanwhile.
+// Computes the effective expiry of a table's rows in one group. Value type. It is valid for every
+// row read after its construction, even if the TTL change ends meanwhile.
 class ExpiryRule {
  public:
-  ExpiryRule() = default;  // The header says it.
+  ExpiryRule() = default;  // Uses the header's expiry.
   // `table` as the group has it.
   explicit ExpiryRule(const api::Table& table);
 
-  // Whether headers may say something else.
+  // Whether headers may be out of date.
   bool under_way() const { return change_at_ != 0; }
-  // What the header of `item` should say.
+  // The effective expiry of `item`.
   uint64_t ExpiryOf(const ValueHeader& header, std::string_view item) const;
-  // Consumes a row's header, and gives it with the expiry that holds. DataLoss: not
-  // a header of a known format.
+  // Consumes a row's header, and returns it with the effective expiry. DataLoss: not a header of a
+  // known format.
   absl::StatusOr<ValueHeader> TakeHeader(std::string_view& row) const;
-  // Up to when the TTL index may be trusted.
+  // The latest expiry for which the TTL index can be trusted.
   Stamp IndexTrustedUntil(Stamp now) const { return under_way() ? change_at_ : now; }
 
  private:

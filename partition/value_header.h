@@ -1,9 +1,8 @@
-// What stands before an item's bytes in its row. Never-change; a new layout
-// needs a new format byte.
+// The header before an item's bytes in its row. Never-change; a new layout needs a new format byte.
 //
 //   value  := u8(format = 1) version:u64be varint(expiry) u8(flags) item
 //   expiry := seconds since the Unix epoch; 0: the item does not expire
-//   flags  := bit 0: a transaction holds the item (its lock row tells more);
+//   flags  := bit 0: locked; reserved, no command sets it;
 //             the others are 0
 //
 // So one Get answers a read. The version is the stamp of the command that wrote

@@ -36,18 +36,18 @@ class Execution {
   // The item as conditions and updates see it.
   absl::StatusOr<const model::Item*> Before();
   absl::StatusOr<bool> Judge(const api::Condition& condition);
-  // False, with the outcome said, if the condition does not hold.
+  // Sets the outcome and returns false if the condition fails.
   absl::StatusOr<bool> ConditionHolds(const api::Condition& condition, bool return_item);
   absl::StatusOr<model::Item> NewItem(const api::Key& key) const;
-  // Whether the item may become `after`, which is empty if it goes. False, with the outcome said:
-  // only its source may change an attribute that differs.
+  // Sets the outcome and returns false if `after` differs from the item in a protected attribute.
+  // `after` is empty for a deletion.
   bool KeepsProtected(std::string_view after);
   void Remove();
   void ReturnOld(api::ReturnValues return_values);
   void ReturnItem(const model::Item& item);
 
   const api::Table& table_;
-  const uint32_t version_;  // The command's.
+  const uint32_t version_;  // The command version.
   const Stamp stamp_;
   Cell& cell_;
   command::Outcome& outcome_;
@@ -62,8 +62,7 @@ absl::StatusOr<const model::Item*> Execution::Before() {
   return cell_.Decoded();
 }
 
-// An update needs all of the item anyway; others only what the condition looks at, which may be
-// little of a large one.
+// An update decodes the whole item anyway. Other writes decode only the condition's attributes.
 absl::StatusOr<bool> Execution::Judge(const api::Condition& condition) {
   if (!updates_ && cell_.VisibleAt(stamp_)) {
     absl::StatusOr<bool> holds = expression::HoldsEncoded(condition, cell_.Encoded(), version_);
@@ -154,7 +153,7 @@ absl::Status Execution::Check(const api::ConditionCheck& check) {
   return ConditionHolds(check.condition(), check.return_item_on_failure()).status();
 }
 
-// Of no item there is nothing to take away, so none is made of its key.
+// Such an update has nothing to do on an absent item, so it does not create one.
 bool OnlyTakesAway(const api::UpdateTree& update) {
   return update.set().empty() && update.add().empty() &&
          !(update.remove().empty() && update.delete_().empty());
@@ -252,7 +251,7 @@ bool AsksForItem(const api::Table& table, const command::Write& write) {
          PutAsksForItem(table);
 }
 
-// It has, or had, a TTL attribute; or others than its sources may not change some attributes.
+// True if the table has or had a TTL attribute, or has protected attributes.
 bool PutAsksForItem(const api::Table& table) {
   return !table.ttl_attribute().empty() || table.ttl_change().at() != 0 ||
          !table.protected_attributes().empty();
@@ -308,7 +307,7 @@ absl::Status ExecuteWrite(const api::Table& table, const command::Write& write,
   if (outcome.code() == api::OK) {
     bytes = std::max(bytes, cell.SizeBytes());
   } else if (outcome.code() != api::CONDITION_FAILED) {
-    return executed;  // Refused for what it asked.
+    return executed;  // Other refusals report no capacity.
   }
   api::Capacity& capacity = *outcome.mutable_write()->mutable_capacity();
   capacity.set_table(table.name());

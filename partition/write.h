@@ -1,6 +1,6 @@
-// What put, update, delete and check do to one item at apply: conditions, return
-// values, versions, expiry and the limits that only the result can show. (A Project: project.h.)
-// Deterministic: a change of behaviour needs a new command version.
+// Applies a put, update, delete or check to one item: conditions, return values, versions, expiry
+// and the limits that only the result can show. (A Project: project.h.) Deterministic: a change of
+// behaviour needs a new command version.
 //
 // Thread-safe: no state.
 #pragma once
@@ -13,23 +13,21 @@
 
 namespace fastpath::partition {
 
-// Executes `write`, which `command` holds, on its item's cell; a check changes nothing. What comes
-// out, refusals included, goes to `outcome`; on a refusal the cell is unchanged. DataLoss: the
-// stored item is corrupt, which stops the group. `fence`: a Project's; null if the table takes
-// none.
+// Executes `write`, a part of `command`, on its item's cell; a check changes nothing. The result or
+// refusal goes to `outcome`. After a refusal the cell is unchanged. `fence` is for a Project, and
+// null if the table accepts none. DataLoss: the stored item is corrupt, which stops the group.
 absl::Status ExecuteWrite(const api::Table& table, const command::Write& write,
                           const command::Command& command, Cell& cell, Cell* fence,
                           command::Outcome& outcome);
 
-// The same for a put that asks nothing. `item` outlives the cell.
+// The same for a plain put. `item` outlives the cell.
 void ExecutePut(const api::Table& table, std::string_view item, Stamp stamp, Cell& cell,
                 command::Outcome& outcome);
 
-// Whether what becomes of the item, or the answer, depends on what it was. A put that asks nothing
-// does not, but for the TTL index: in a table that never had a TTL attribute no item has a row
-// there. Nor does it in a table without protected attributes.
+// Whether the write needs the old item. A plain put needs it only to maintain the TTL index or to
+// check protected attributes.
 bool AsksForItem(const api::Table& table, const command::Write& write);
-// The same for a put that asks nothing itself.
+// The same for a plain put.
 bool PutAsksForItem(const api::Table& table);
 
 void Refuse(command::Outcome& outcome, api::Code code, std::string_view message);

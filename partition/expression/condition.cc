@@ -17,18 +17,18 @@
 namespace fastpath::expression {
 namespace {
 
-// A value inside a constant is only compared, by contains(): this many cost what an operand does.
+// Values inside a constant are only compared, so this many of them cost as much as one operand.
 constexpr size_t kValuesPerOperand = 16;
 
 using model::Item;
 using model::Type;
 using model::Value;
 
-// What a condition is judged on.
+// The context in which a condition is evaluated.
 struct Scope {
   const Item& item;
   uint32_t version;                      // See kExpressionVersion.
-  const Constants* constants = nullptr;  // Those of the condition; null: they are decoded as met.
+  const Constants* constants = nullptr;  // Null: constants are decoded on use.
 };
 
 const Value* FindConstant(const Constants& constants, const api::Operand& operand) {
@@ -36,7 +36,7 @@ const Value* FindConstant(const Constants& constants, const api::Operand& operan
   return found == constants.end() ? nullptr : &found->second;
 }
 
-// An operand's value: in the item, among the constants, or its own.
+// An operand's value: borrowed from the item or the constants, or owned.
 class Resolved {
  public:
   Resolved(const api::Operand& operand, const Scope& scope) {
@@ -93,7 +93,7 @@ std::optional<std::strong_ordering> Order(const Value* left, const Value* right)
 
 bool Compare(api::Comparator op, const Value* left, const Value* right) {
   if (op == api::EQ) return Equal(left, right);
-  if (op == api::NE) return !Equal(left, right);  // True of absent ones.
+  if (op == api::NE) return !Equal(left, right);  // True for absent values.
   const std::optional<std::strong_ordering> order = Order(left, right);
   if (!order.has_value()) return false;
   switch (op) {
@@ -117,7 +117,7 @@ bool IsBetween(const api::Between& between, const Scope& scope) {
   return Compare(api::GE, operand.get(), low.get()) && Compare(api::LE, operand.get(), high.get());
 }
 
-// What paths lead to may be large, and be named a hundred times: it is compared once.
+// The list may name one large attribute a hundred times, so each value is compared only once.
 bool IsIn(const api::In& in, const Scope& scope) {
   const Resolved operand(in.operand(), scope);
   absl::flat_hash_set<const Value*> compared;
@@ -148,8 +148,8 @@ bool Contains(const Value* value, const Value* element) {
   switch (value->type()) {
     case Type::kString:
     case Type::kBinary:
-      // memmem is linear in the worst case; std::string::find is quadratic, and
-      // both strings may be a client's.
+      // memmem is linear in the worst case; std::string::find is quadratic, and both strings may
+      // come from a client.
       return element->type() == value->type() &&
              memmem(value->text().data(), value->text().size(), element->text().data(),
                     element->text().size()) != nullptr;
@@ -172,7 +172,7 @@ bool Contains(const Value* value, const Value* element) {
 
 bool Judge(const api::Condition& condition, const Scope& scope);
 
-// Its tests are looked at one and all: which of them decide is not known before the operators come.
+// Evaluates every test. Operators follow their operands, so there is no short circuit.
 bool JudgeFlat(const api::FlatCondition& flat, const Scope& scope) {
   std::vector<bool> results;
   const auto join = [&results](uint32_t count, bool all) {

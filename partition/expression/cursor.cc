@@ -15,13 +15,13 @@ namespace {
 
 // Bounds the parser's own recursion. SDKs open a parenthesis for each operator in a row.
 constexpr int kNestingLimit = kOperatorLimit;
-// Those of DynamoDB itself; trees may have more.
+// DynamoDB's own limits; trees may exceed them.
 constexpr uint32_t kDynamoDbIndexLimit = 4'294'967'294;
 constexpr int kDynamoDbPathStepLimit = 32;
 
 bool IsControl(char c) { return static_cast<unsigned char>(c) < 0x20 || c == 0x7f; }
 
-// As it is, if messages can show that: they are printable UTF-8.
+// Escapes the text for a message, unless it is printable UTF-8.
 std::string Shown(std::string_view text) {
   const bool shows = model::IsUtf8(text) && std::none_of(text.begin(), text.end(), IsControl);
   return shows ? std::string(text) : absl::CHexEscape(ToAbsl(text));
@@ -195,7 +195,7 @@ bool Cursor::Value(std::string& out) {
 
 // --------------------------------------------------------------------- limits
 
-// Before it is copied once more.
+// Checks the limit before the placeholder's name or value is copied again.
 bool Cursor::CheckUsed(const Token& placeholder) {
   if (!placeholders_.used_too_much()) return true;
   return Fail(placeholder,

@@ -1,6 +1,6 @@
-// What the parsers of all expressions share: a place in the tokens, the first
-// error, paths, values and the limits. Parsing functions answer false once there
-// is an error. Internal to partition/expression; lives for one parse.
+// The common part of all expression parsers: the position in the tokens, the first error, paths,
+// values and limits. Parsing functions return false once there is an error. Internal to
+// partition/expression; lives for one parse.
 #pragma once
 
 #include <string>
@@ -18,10 +18,9 @@ namespace fastpath::expression {
 
 class Cursor {
  public:
-  // `parameter`: the expression as DynamoDB calls it, "UpdateExpression"; also
-  // how errors begin. `keywords`, upper case: words of its grammar, no names.
-  // The arguments outlive the cursor. Check status() before parsing: an empty
-  // text, or one over 4 KB, is an error already.
+  // `parameter` is DynamoDB's name for the expression, such as "UpdateExpression"; errors begin
+  // with it. `keywords` are in upper case and cannot be attribute names. The arguments outlive the
+  // cursor. Check status() before parsing: an empty text, or one over 4 KB, is already an error.
   Cursor(std::string_view parameter, std::vector<std::string_view> keywords, std::string_view text,
          Placeholders& placeholders);
 
@@ -29,33 +28,33 @@ class Cursor {
 
   // --- tokens
   const Token& Peek(size_t ahead = 0) const;
-  Token Take();                                    // The end is not passed.
+  Token Take();                                    // Never moves past the end.
   bool Skip(std::string_view symbol);              // Takes it if it is next.
   bool SkipKeyword(std::string_view keyword);      // Likewise.
   bool IsKeyword(std::string_view keyword) const;  // Whether it is next.
-  bool Expect(std::string_view symbol);            // Takes it, or is an error.
+  bool Expect(std::string_view symbol);            // Takes it, or fails.
   bool ExpectKeyword(std::string_view keyword);
   bool ExpectEnd();
 
   // Whether DynamoDB's own limits hold (Dialect).
   bool as_dynamodb() const { return placeholders_.dialect() == Dialect::kDynamoDb; }
 
-  // --- errors: always false. Each ends with the token and its offset, if the dialect has that.
+  // --- errors: all return false. If the dialect allows, messages end with token and offset.
   bool Fail(const Token& token, absl::string_view words);  // "Invalid ...Expression: words".
   bool FailPlainly(const Token& token, absl::string_view words);
   bool SyntaxError();  // At the next token.
 
   // --- operands
   bool Path(api::Path& out);
-  bool Value(std::string& out);  // A placeholder's, encoded.
+  bool Value(std::string& out);  // A placeholder's encoded value.
   // No path may begin with a key attribute of `table`, which outlives the cursor.
   void ForbidKeysOf(const api::Table* table) { forbidden_ = table; }
 
   // --- limits
   bool CountOperator(const Token& token);
-  bool CountValues(const Token& token, const std::string& constant);  // Encoded; of a condition.
-  bool CheckHeight(const Token& token, int height);  // Of a SET's tree that begins or joins there.
-  // Parentheses and NOTs that are open; every Enter that was true has its Leave.
+  bool CountValues(const Token& token, const std::string& constant);  // For conditions; encoded.
+  bool CheckHeight(const Token& token, int height);  // For the SET subtree at `token`.
+  // Counts open parentheses and NOTs. Every successful Enter needs a Leave.
   bool Enter(const Token& token);
   void Leave() { --nesting_; }
 

@@ -1,4 +1,4 @@
-// The paths of a query's filter, which may not lead to its key.
+// Checks that a query's filter names no key attribute.
 #include "absl/strings/str_cat.h"
 #include "partition/expression/evaluate.h"
 #include "partition/expression/rules.h"
@@ -7,7 +7,7 @@
 namespace fastpath::expression {
 namespace {
 
-// A key attribute of `table` that `filter`, which is valid, looks at; empty if there is none.
+// A key attribute of `table` that `filter` names; empty if there is none. Requires a valid filter.
 std::string KeyIn(const api::Table& table, const api::Condition& filter) {
   std::string found;
   const auto look = [&](const api::Path& path) {

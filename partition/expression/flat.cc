@@ -8,7 +8,7 @@
 namespace fastpath::expression {
 namespace {
 
-// Of a tree, its root being 1. A flat condition may only be a root.
+// The root counts as 1. A flat condition counts as the limit, because it may only be a root.
 int HeightOf(const api::Condition& condition) {
   if (condition.has_flat()) return kExpressionDepthLimit;
   if (condition.has_not_()) return 1 + HeightOf(condition.not_());

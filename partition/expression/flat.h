@@ -1,14 +1,13 @@
-// Conditions that are nested deeper than kExpressionDepthLimit, as one list of parts
-// (api.FlatCondition). Messages inside messages would reach the limits that every program has that
-// parses them, older ones included. Thread-safe: no state.
+// Turns conditions deeper than kExpressionDepthLimit into one list (api.FlatCondition). Nested
+// messages would exceed protobuf's recursion limit in every program that parses them, older ones
+// included. Thread-safe: no state.
 #pragma once
 
 #include "partition/api.pb.h"
 
 namespace fastpath::expression {
 
-// The same condition in the form that requests carry: as it is, or flat if it is too deep, or holds
-// a flat one.
+// The form for a request: flat if the condition is too deep or contains a flat one, else unchanged.
 api::Condition Sendable(api::Condition condition);
 
 }  // namespace fastpath::expression

@@ -36,7 +36,7 @@ std::optional<Sort> ComparisonOf(const Token& token) {
   return std::nullopt;
 }
 
-// What the key is to the value, if the value is so to the key.
+// The same comparison with its operands swapped.
 Sort Turned(Sort sort) {
   switch (sort) {
     case Sort::kLess:
@@ -59,14 +59,14 @@ class KeyParser {
   bool Whole(KeyCondition& out);
 
  private:
-  // `parenthesised`: whether all of it is.
+  // `parenthesised`: whether parentheses enclose the whole parsed part.
   bool Key(KeyCondition& out, bool& parenthesised);
   bool Part(KeyCondition& out, bool& parenthesised);
   bool Test(KeyCondition& out);
   bool TurnedTest(KeyCondition& out);  // The value first.
   bool Comparison(Sort& out);
   bool BeginsWith(KeyCondition& out);
-  // Which key the attribute is; its type.
+  // Parses an attribute name and finds the key that it names.
   bool Attribute(const api::KeyAttribute*& out);
   bool NoKey(const Token& attribute);
   bool Bound(const api::KeyAttribute& key, std::vector<std::string>& bounds);

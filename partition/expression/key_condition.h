@@ -1,8 +1,8 @@
-// Which keys a query is about, from text:
+// Parses a query's key condition:
 //
 //   id = :id AND (ts BETWEEN :from AND :to)
 //
-// Pure; thread-safe but for `placeholders`.
+// Pure; thread-safe except for `placeholders`.
 #pragma once
 
 #include <optional>
@@ -29,18 +29,17 @@ struct KeyCondition {
     kBeginsWith
   };
 
-  std::string partition;  // Equal to this.
+  std::string partition;  // The partition key's value.
   Sort sort = Sort::kAny;
-  std::vector<std::string> bounds;  // None of kAny, low and high of kBetween, else one.
+  std::vector<std::string> bounds;  // None for kAny, low and high for kBetween, else one.
 };
 
-// Equality of `table`'s partition key, and at most one condition on its sort key,
-// in either order. Values are of the keys' types; their lengths are not looked
-// at. Errors as parse.h's.
+// Accepts an equality on `table`'s partition key and at most one condition on its sort key, in
+// either order. Checks the values' types, but not their lengths. Errors are as in parse.h.
 absl::StatusOr<KeyCondition> ParseKeyCondition(std::string_view text, Placeholders& placeholders,
                                                const api::Table& table);
 
-// What it asks of the sort key, for a request; nothing of kAny.
+// The condition on the sort key, for a request; nullopt for kAny.
 std::optional<api::SortCondition> SortConditionOf(const KeyCondition& key);
 
 }  // namespace fastpath::expression

@@ -24,12 +24,12 @@ size_t SymbolLength(std::string_view text) {
   return std::string_view("=<>+-()[].,").find(text[0]) == std::string_view::npos ? 0 : 1;
 }
 
-// With the continuation bytes of a UTF-8 character.
+// The bytes of the first UTF-8 character.
 size_t CharacterLength(std::string_view text) {
   return LengthWhile(text, 1, [](char c) { return (c & 0xc0) == 0x80; });
 }
 
-// What `rest` begins with; it is not empty.
+// The first token of `rest`, which is not empty.
 Token Next(std::string_view rest) {
   using Kind = Token::Kind;
   const char first = rest[0];

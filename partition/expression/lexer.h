@@ -23,16 +23,14 @@ struct Token {
   bool is(std::string_view symbol) const { return kind == Kind::kSymbol && text == symbol; }
 
   Kind kind = Kind::kEnd;
-  std::string_view text;  // Into the expression's.
+  std::string_view text;  // Points into the expression's text.
   size_t at = 0;          // The first byte's offset.
 };
 
-// The last token is kEnd. What begins no token is kUnknown: one byte, or a whole
-// character of UTF-8.
+// The last token is kEnd. A byte or UTF-8 character that begins no token becomes kUnknown.
 std::vector<Token> Tokenize(std::string_view text);
 
-// Whether an attribute's name may stand in the text as it is: a word that is not
-// reserved.
+// Whether an attribute name needs no placeholder: it is a word, and not reserved.
 bool IsPlainName(std::string_view name);
 
 }  // namespace fastpath::expression

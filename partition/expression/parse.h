@@ -1,15 +1,14 @@
-// Expressions from text, as DynamoDB's, into the trees of api.proto. Each is also
-// what its validator of evaluate.h accepts.
+// Parses DynamoDB's expressions into the trees of api.proto. The validators of evaluate.h accept
+// every parsed tree.
 //
 //   stock >= :q AND (attribute_exists(#t) OR NOT size(a.b[3]) IN (:x, :y))
 //   SET stock = stock - :q, seen = if_not_exists(seen, :zero) + :one REMOVE draft
 //   a.b[3].c, #t
 //
-// Errors are InvalidArgument in DynamoDB's words. For people at a command line or in a debugger
-// they name, at their end, the token they are about and its first byte's offset in the text; as
-// DynamoDB says them (Dialect, of the placeholders), they do not:
+// Errors are InvalidArgument in DynamoDB's words. Unless the placeholders have Dialect::kDynamoDb,
+// they end with the token and its byte offset in the text:
 //   Invalid UpdateExpression: Syntax error; token: "=", near: "= = :v", at: 8
-// The grammars stand in parse_*.cc. Pure; thread-safe but for `placeholders`.
+// The grammars are in parse_*.cc. Pure; thread-safe except for `placeholders`.
 #pragma once
 
 #include <string_view>
@@ -24,13 +23,12 @@ inline constexpr size_t kTextLimitBytes = 4096;
 
 absl::StatusOr<api::Condition> ParseCondition(std::string_view text, Placeholders& placeholders);
 
-// A condition on what a query or scan found. With `queried`, the table of a
-// query, its key attributes are refused: they belong in the key condition.
+// Parses the filter of a query or scan. For a query, pass its table as `queried`. Key attributes
+// are then refused, because they belong in the key condition.
 absl::StatusOr<api::Condition> ParseFilter(std::string_view text, Placeholders& placeholders,
                                            const api::Table* queried = nullptr);
 
-// With `table`, its key attributes are refused as what is changed; without, that
-// is left to who knows the table.
+// With `table`, changes of its key attributes are refused. Without it, admission checks that.
 absl::StatusOr<api::UpdateTree> ParseUpdate(std::string_view text, Placeholders& placeholders,
                                             const api::Table* table = nullptr);
 

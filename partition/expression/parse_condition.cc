@@ -14,10 +14,9 @@
 //   path      := attribute ("." attribute | "[" number "]")*
 //   attribute := word | name                   a word that is not reserved
 //
-// Keywords in any case, functions as they stand. Operators of one kind in a row
-// are one list, also where parentheses hold the first of them: SDKs write a OR b OR c
-// as ((a OR b) OR c). Other parentheses make it another's member. What a function says of a value
-// is known here, so a tree has only its functions of paths.
+// Keywords are case-insensitive; function names are not. A run of the same operator becomes one
+// list, also in the form that SDKs write: ((a OR b) OR c). Other parentheses make a nested list.
+// The parser computes size and attribute_type of a constant, so in trees they take only paths.
 #include <algorithm>
 #include <array>
 #include <string>
@@ -60,7 +59,7 @@ class ConditionParser {
 
   struct Parsed {
     api::Condition tree;
-    bool parenthesised = false;  // All of it.
+    bool parenthesised = false;  // Parentheses enclose all of it.
   };
   bool Condition(Parsed& out) { return Chain("OR", out); }
 
@@ -85,9 +84,9 @@ class ConditionParser {
   bool WrongFunction(const Token& function);
   bool Arguments(const Token& function, size_t count, std::vector<Term>& out);
   bool TakePath(const Term& argument, const Token& function, api::Path& out);
-  // Of paths: one compared with itself says nothing of the item. `op`: as it is written.
+  // Refuses a path that is compared with itself. `op`: the operator in the text.
   bool CheckDistinct(const Token& op, const Term& first, const Term& other);
-  // Of a constant; of anything else only the item shows it.
+  // Checks constants only. Other operands' types depend on the item.
   bool CheckType(const Term& term, TypePredicate fits, absl::string_view function);
 
   Cursor& cursor_;
@@ -298,7 +297,7 @@ bool ConditionParser::Size(Term& out) {
   return true;
 }
 
-// Keywords before a parenthesis are no functions, but out of place.
+// A keyword before a parenthesis is a syntax error, not an unknown function.
 bool ConditionParser::WrongFunction(const Token& function) {
   for (const std::string_view keyword : kKeywords) {
     if (cursor_.IsKeyword(keyword)) return cursor_.SyntaxError();

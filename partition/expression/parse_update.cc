@@ -8,7 +8,7 @@
 //            | "if_not_exists" "(" path "," value ")"
 //            | "list_append" "(" value "," value ")"
 //
-// Keywords in any case, functions as they stand. DynamoDB takes no sum inside a function.
+// Keywords are case-insensitive; function names are not. DynamoDB refuses a sum inside a function.
 #include <algorithm>
 #include <array>
 #include <string>
@@ -50,7 +50,7 @@ class SetParser {
   bool CheckType(const Parsed& side, TypePredicate fits, absl::string_view function);
 
   Cursor& cursor_;
-  int functions_ = 0;  // That are open.
+  int functions_ = 0;  // Open function calls.
 };
 
 bool SetParser::Value(Parsed& out) {
@@ -151,7 +151,7 @@ bool SetParser::Join(const Token& op, Parsed left, Parsed right, api::SetValue::
 }
 
 bool SetParser::CheckType(const Parsed& side, TypePredicate fits, absl::string_view function) {
-  const std::string& value = side.tree.operand().value();  // Empty if it is no constant.
+  const std::string& value = side.tree.operand().value();  // Empty unless it is a constant.
   if (value.empty() || fits(TypeOf(value))) return true;
   return cursor_.Fail(side.begin, WrongOperandType(function, value));
 }
@@ -167,7 +167,7 @@ class UpdateParser {
   bool Action(std::string_view keyword, api::UpdateTree& out);
   bool Set(api::SetAction& out);
   bool Change(api::ValueAction& out, TypePredicate fits, absl::string_view action);
-  // `out` is where the path stays.
+  // `targets_` points into `out`, so `out` must not move.
   bool Target(api::Path& out);
 
   Cursor& cursor_;

@@ -75,7 +75,7 @@ const api::Path* PathTree::AnyPathUnder(const Node& node) const {
 
 absl::Status PathTree::Insert(const api::Path& path, int leaf) {
   FASTPATH_MODEL_CHECK(leaf >= 0 && !path.steps().empty());
-  // First down what is there already, so that a refused path leaves no trace.
+  // Follow the existing nodes first, so that a refused path leaves the tree unchanged.
   Node* at = &top_;
   int depth = 0;
   for (; depth < path.steps_size() && !at->children.empty(); ++depth) {

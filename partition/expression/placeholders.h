@@ -1,5 +1,5 @@
-// What the #names and :values of a request's expressions stand for. All
-// expressions of one request share them: each must be used by one of them.
+// The #names and :values that all expressions of one request share. Each must be used by at least
+// one expression.
 //
 //   Placeholders placeholders;
 //   placeholders.AddName("#t", "title") ... AddValue(":q", Value::Num(3)) ...
@@ -20,18 +20,18 @@
 
 namespace fastpath::expression {
 
-// As DynamoDB's quotas. Of a placeholder, its "#" or ":" included:
+// DynamoDB's quota for one placeholder, with its "#" or ":".
 inline constexpr size_t kPlaceholderLimitBytes = 255;
-// Of all placeholders of a request, what they stand for included:
+// DynamoDB's quota for all placeholders of a request, with their names and values.
 inline constexpr size_t kSubstitutionLimitBytes = 2u << 20;
-// Ours. Of what all of a request's expressions put in place of placeholders, each as often as it is
-// used: a text of 4 KB can use one value 1,300 times. More than a client's frame would not be sent.
+// Our limit on the substituted names and values of a request, counting every use. A text of 4 KB
+// can use one value 1,300 times, and a request must fit a client frame.
 inline constexpr size_t kUsedLimitBytes = 4u << 20;
 
-// What the texts of a request may say, and how their errors end.
+// Selects which texts are accepted, and how error messages end.
 enum class Dialect {
-  kFastpath,  // All that replicas can evaluate. Errors name the token and its offset in the text.
-  kDynamoDb,  // No more than DynamoDB takes; errors end where DynamoDB's do.
+  kFastpath,  // Accepts all that replicas can evaluate. Errors name the token and its offset.
+  kDynamoDb,  // Accepts no more than DynamoDB. Errors end as DynamoDB's do.
 };
 
 class Placeholders {
@@ -39,20 +39,18 @@ class Placeholders {
   explicit Placeholders(Dialect dialect = Dialect::kFastpath) : dialect_(dialect) {}
   Dialect dialect() const { return dialect_; }
 
-  // InvalidArgument, in DynamoDB's words: no "#" and letters, digits or "_", or
-  // no ":" and those; too long; given before; no name of an attribute; no value
-  // that an item could hold.
+  // A placeholder is "#" or ":" followed by letters, digits or "_". InvalidArgument, in DynamoDB's
+  // words: it is malformed, too long or a duplicate, or its name or value is invalid.
   absl::Status AddName(std::string_view placeholder, std::string_view name);
   absl::Status AddValue(std::string_view placeholder, const model::Value& value);
 
-  // What it stands for, which counts as used then; null: not defined. A value is
-  // encoded.
+  // Returns the name or the encoded value, and marks the placeholder as used. Null: not defined.
   const std::string* UseName(std::string_view placeholder);
   const std::string* UseValue(std::string_view placeholder);
-  // Whether what was used, each time that it was, is over kUsedLimitBytes.
+  // Whether all uses together exceed kUsedLimitBytes.
   bool used_too_much() const { return used_bytes_ > kUsedLimitBytes; }
 
-  // InvalidArgument: names those that no expression used.
+  // InvalidArgument: names the placeholders that no expression used.
   absl::Status CheckAllUsed() const;
 
  private:

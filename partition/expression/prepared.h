@@ -1,6 +1,6 @@
-// A condition and a projection made ready for many items: what does not depend on the item is
-// done once. They answer as Holds and Project (evaluate.h) do. The trees, which are valid, outlive
-// them. Thread-safe: constant once made.
+// A condition and a projection prepared for many items: work that does not depend on the item is
+// done once. The results equal those of Holds and Project (evaluate.h). The trees must be valid and
+// outlive these objects. Thread-safe: immutable.
 #pragma once
 
 #include <cstddef>
@@ -15,7 +15,7 @@
 
 namespace fastpath::expression {
 
-// The constants of a tree, decoded, by the operands that have them; never iterated.
+// A tree's decoded constants, by operand. Never iterated.
 using Constants = absl::flat_hash_map<const api::Operand*, model::Value>;
 
 class PreparedCondition {
@@ -23,7 +23,7 @@ class PreparedCondition {
   PreparedCondition(const api::Condition& condition, uint32_t version);
 
   bool Holds(const model::Item& item) const;
-  // What an item costs, at most, in operands that are looked at.
+  // The highest cost of one item, in operands.
   size_t weight() const { return weight_; }
 
  private:
@@ -38,9 +38,9 @@ class PreparedProjection {
   explicit PreparedProjection(const google::protobuf::RepeatedPtrField<api::Path>& paths);
 
   model::Item Of(const model::Item& item) const { return ProjectTree(tree_, item); }
-  // Of an encoded item, which is valid, encoded. Steps over what is not wanted.
+  // The same from encoded item to encoded item, skipping unwanted values. Requires a valid item.
   std::string OfEncoded(std::string_view item) const;
-  size_t weight() const { return weight_; }  // Likewise, in steps.
+  size_t weight() const { return weight_; }  // The cost of one item, in path steps.
 
  private:
   PathTree tree_;

@@ -188,7 +188,7 @@ std::string Printer::Sum(const api::SetValue::Binary& sum, std::string_view op, 
   return inside_right ? Parenthesised(text) : text;
 }
 
-// `inside_right`: of + or -, where a sum would otherwise belong to the left one.
+// `inside_right`: the value is the right operand of + or -, so a sum needs parentheses.
 std::string Printer::Right(const api::SetValue& value, bool inside_right) {
   switch (value.kind_case()) {
     case api::SetValue::kOperand:

@@ -1,7 +1,7 @@
-// Trees as text that parses to them again, with placeholders for every value and
-// for the names that cannot stand in a text. Of trees that their validator
-// accepts, and that compare no path with itself; a list of one condition is printed as
-// that condition, and a list that begins with one of its own kind is read as one list.
+// Prints a tree as text that parses back to the same tree. All values, and names that are not plain
+// words, become placeholders. The tree must be valid and compare no path with itself. Two forms do
+// not come back unchanged: a list of one condition becomes that condition, and a list that begins
+// with a list of the same kind becomes one list.
 //
 //   Printer printer;
 //   std::string text = printer.Condition(tree);
@@ -28,11 +28,11 @@ class Printer {
   std::string Projection(const Paths& paths);
   std::string Key(const KeyCondition& condition, const api::Table& table);
 
-  // Of everything printed so far.
+  // The placeholders of everything printed so far.
   Placeholders placeholders() const;
 
  private:
-  // What a condition stands in decides whether it needs parentheses.
+  // The enclosing operator decides whether a condition needs parentheses.
   enum class Inside { kNothing, kAny, kAllOrNot };
   std::string Part(const api::Condition& condition, Inside inside);
   std::string List(const api::Conditions& conditions, std::string_view op, Inside inside);

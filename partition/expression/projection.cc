@@ -14,8 +14,7 @@ using model::Type;
 using model::Value;
 using Node = PathTree::Node;
 
-// What of `value` the tree names; nullopt if nothing is there. A list's chosen
-// elements close up.
+// The parts of `value` that `node` names, without gaps in lists; nullopt if all are absent.
 std::optional<Value> ProjectValue(const Node& node, const Value& value) {
   if (node.leaf >= 0) return value;
   AttributeMap map;
@@ -41,10 +40,10 @@ std::optional<Value> ProjectValue(const Node& node, const Value& value) {
   return std::nullopt;
 }
 
-// The same from bytes to bytes: a large item is not built for the little that is wanted of it.
+// The same on encoded values, so that a large item is not decoded for a small part of it.
 class EncodedProjector {
  public:
-  // Map entries of `in`, as far as `children` name them.
+  // Appends the map entries of `in` that `children` name.
   void Entries(const std::vector<Node>& children, std::string_view in, std::string& out) {
     auto child = children.begin();
     std::string_view name;
@@ -60,7 +59,7 @@ class EncodedProjector {
   }
 
  private:
-  // The next value.
+  // Consumes the next value.
   bool Take(std::string_view& in) {
     const std::string_view whole = in;
     const bool taken = model::TakeValue(in, type_, body_);
@@ -68,7 +67,7 @@ class EncodedProjector {
     return taken;
   }
 
-  // What of the value just taken the node names. False: nothing.
+  // Appends the parts of the last consumed value that `node` names. False: there are none.
   bool Append(const Node& node, std::string& out) {
     if (node.leaf >= 0) {
       out.append(value_);
@@ -99,7 +98,7 @@ class EncodedProjector {
   std::string_view value_;  // With its type and length.
 };
 
-// Validated paths do not clash; of others the first counts.
+// Validated paths do not clash. If others do, the first one wins.
 void InsertPath(const api::Path& path, int leaf, PathTree& tree) {
   if (!path.steps().empty()) tree.Insert(path, leaf).IgnoreError();
 }

@@ -14,7 +14,7 @@ using model::Type;
 
 namespace {
 
-// What a message shows of a client's text: DynamoDB's shows all, which may be megabytes.
+// Shortens a client's text for a message. DynamoDB shows all of it, which may be megabytes.
 std::string Shortened(std::string_view text) {
   constexpr size_t kShownBytes = 1024;
   if (text.size() <= kShownBytes) return std::string(text);

@@ -1,5 +1,5 @@
-// What the text's parser and the trees' validators both demand, in DynamoDB's
-// words; each adds where. Internal to partition/expression. Thread-safe: no state.
+// The checks that parsers and validators share, with DynamoDB's messages. The caller adds the
+// error's location. Internal to partition/expression. Thread-safe: no state.
 #pragma once
 
 #include <cstdint>
@@ -15,15 +15,15 @@
 
 namespace fastpath::expression {
 
-// DynamoDB's quotas, which it has for updates only where operators are concerned.
+// DynamoDB's quotas. It documents the limit on operators only for updates.
 inline constexpr int kOperatorLimit = 300;
 inline constexpr int kInOperandLimit = 100;
-// Ours. Of what the constants of one condition hold, which are kept decoded while a page is read:
-// one byte of a request may stand for a value of 50.
+// Our limit on the values in one condition's constants. They stay decoded while a page is read, and
+// one byte of a request can then take 50.
 inline constexpr size_t kConstantValueLimit = 131'072;
-// A tree's, its root being 1.
+// The root has depth 1.
 inline constexpr int kExpressionDepthLimit = 32;
-inline constexpr int kPathStepLimit = model::kDepthLimit + 1;  // The attribute, then into levels.
+inline constexpr int kPathStepLimit = model::kDepthLimit + 1;  // The attribute and its levels.
 
 inline absl::string_view ToAbsl(std::string_view text) { return {text.data(), text.size()}; }
 
@@ -38,14 +38,14 @@ bool IsList(model::Type type);
 bool IsSet(model::Type type);
 bool IsAddable(model::Type type);  // N or a set.
 
-// size(): of a text its length, of others how many bytes, members, elements or entries; nothing
-// for types without size. `version`: see kExpressionVersion.
+// size(): a string's length, or the number of bytes, members, elements or entries. Nullopt for
+// types without a size. `version`: see kExpressionVersion.
 std::optional<model::Value> SizeOf(const model::Value& value, uint32_t version);
 
 absl::string_view ComparatorText(api::Comparator op);  // Empty if unknown.
 
 std::string WrongOperandType(absl::string_view function, std::string_view encoded_value);
-// Of "ADD" and "DELETE", for which DynamoDB has words of their own.
+// For "ADD" and "DELETE", which have their own message in DynamoDB.
 std::string WrongActionOperand(absl::string_view action, std::string_view encoded_value);
 std::string WrongOperandCount(absl::string_view function, size_t count);
 std::string NeedsPath(absl::string_view function);
@@ -60,13 +60,13 @@ bool IsTypeName(std::string_view name);
 std::string WrongTypeName(std::string_view name);
 bool SamePath(const api::Path& one, const api::Path& other);
 
-// Why two constants, which have an order, are no bounds of BETWEEN; empty if they are.
+// The error if two constants of ordered types are not valid bounds of BETWEEN; else empty.
 std::string BoundsError(std::string_view encoded_low, std::string_view encoded_high);
 
 bool IsKeyAttribute(const api::Table& table, std::string_view name);
 std::string UpdatesKey(absl::string_view name);
 
-// InvalidArgument: empty, over 65,535 bytes, no UTF-8.
+// InvalidArgument: empty, over 65,535 bytes, or not UTF-8.
 absl::Status CheckAttributeName(std::string_view name);
 
 }  // namespace fastpath::expression

@@ -1,6 +1,6 @@
-// An update in three steps, so that an error leaves the item as it was and every
-// right side sees it as it was: evaluate the right sides, compute each named
-// top-level attribute's new value from a copy, then put them all into place.
+// An update has three steps: evaluate the right sides, compute the new top-level attributes from
+// copies, then store them all. So every right side sees the old item, and an error leaves the item
+// unchanged.
 #include <algorithm>
 #include <optional>
 
@@ -92,7 +92,7 @@ absl::StatusOr<Value> EvaluateListAppend(const api::SetValue::Binary& append, co
   absl::StatusOr<Value> right = Evaluate(append.right(), item);
   if (!right.ok()) return right;
   if (!left->is(Type::kList) || !right->is(Type::kList)) return WrongType();
-  // All of it will be in the item: refused here, doubling cannot exhaust memory.
+  // The result will be in the item. Checking now keeps repeated doubling from exhausting memory.
   if (ValueSizeBytes(*left) + ValueSizeBytes(*right) > model::kItemLimitBytes) return TooLarge();
   std::vector<Value>& list = left->list();
   for (Value& element : right->list()) list.push_back(std::move(element));
@@ -132,7 +132,7 @@ std::vector<Member> Union(std::vector<Member> left, const std::vector<Member>& r
   const auto middle = static_cast<std::ptrdiff_t>(left.size());
   left.insert(left.end(), right.begin(), right.end());
   std::inplace_merge(left.begin(), left.begin() + middle, left.end());
-  return left;  // What is there twice goes in the value's constructor.
+  return left;  // The value's constructor removes duplicates.
 }
 
 template <typename Member>
@@ -192,15 +192,15 @@ class Updater {
   // The new value of a top-level attribute.
   absl::StatusOr<Slot> NewValue(Node& root);
   std::vector<Node>& roots() { return tree_.roots(); }
-  // Its indexes are those of the changed lists once the new values are known.
+  // Once the new values are computed, the tree's indexes refer to the changed lists.
   const PathTree& tree() const { return tree_; }
 
  private:
   absl::Status Insert(const api::Path& path, Action::Kind kind, absl::StatusOr<Value> value);
-  // `depth`: maps and lists around the place.
+  // `depth`: the number of enclosing maps and lists.
   absl::StatusOr<Slot> Act(const Node& leaf, const Value* old, int depth);
-  // Of a node whose place is not there. Before kExpressionVersion, to remove something below was
-  // nothing.
+  // Handles a node whose map or list is absent. Before kExpressionVersion, a REMOVE below it was
+  // not an error.
   absl::Status Missing(const Node& node) const;
   bool OnlyRemoves(const Node& node) const;
   absl::Status Descend(Node& node, Value& value, int depth);
@@ -211,7 +211,7 @@ class Updater {
   const uint32_t version_;
   PathTree tree_;
   std::vector<Action> actions_;  // By leaf.
-  size_t set_size_bytes_ = 0;    // Of the right sides: all of them will be in the item.
+  size_t set_size_bytes_ = 0;    // Sum of the right sides, which will all be in the item.
 };
 
 absl::Status Updater::Insert(const api::Path& path, Action::Kind kind,
@@ -325,9 +325,8 @@ void CloseUp(const std::vector<size_t>& removed, std::vector<Value>& list) {
   list.resize(kept);
 }
 
-// Indexes are those of the list as it was: what is removed closes up, and what
-// is set past the end follows, in order of index, after all else. Each child
-// then gets the index that its element has now.
+// Indexes refer to the old list. Removed elements leave no gap. Elements set past the end are
+// appended in order of index. Each child then gets the new index of its element.
 absl::Status Updater::DescendList(Node& node, std::vector<Value>& list, int depth) {
   std::vector<std::pair<Node*, Value>> appended;
   std::vector<size_t> removed;

@@ -10,8 +10,7 @@
 namespace fastpath::expression {
 namespace {
 
-// The text of an expression is at most 4 KB; a tree has none. Each operand may
-// cost reading a whole attribute.
+// Bounds a tree as 4 KB bounds a text. Each operand may cost reading a whole attribute.
 constexpr int kOperandLimit = 2048;
 
 absl::Status Wrong(absl::string_view place, absl::string_view what) {
@@ -45,14 +44,14 @@ absl::Status CheckValue(absl::string_view place, const std::string& value) {
   return status.ok() ? status : Wrong(place, status.message());
 }
 
-// Of a constant operand; what a path leads to is known only at evaluation.
+// Checks a constant operand. The type at a path is known only at evaluation.
 absl::Status CheckType(absl::string_view place, const std::string& value, TypePredicate fits,
                        absl::string_view function) {
   if (fits(TypeOf(value))) return absl::OkStatus();
   return Wrong(place, WrongOperandType(function, value));
 }
 
-// Counts over a whole tree what single nodes cannot bound.
+// Enforces the limits that apply to a whole tree.
 class Budget {
  public:
   absl::Status TakeOperator(absl::string_view place) {
@@ -82,7 +81,7 @@ class ConditionValidator {
   absl::Status Check(const std::string& place, const api::Condition& condition, int depth);
 
  private:
-  // `fits`: what a constant must be; null for anything.
+  // `fits`: the allowed types of a constant; null allows all.
   absl::Status Operand(const std::string& place, const api::Operand& operand, TypePredicate fits,
                        absl::string_view function);
   absl::Status Comparison(const std::string& place, const api::Comparison& comparison);
@@ -93,7 +92,7 @@ class ConditionValidator {
   absl::Status Contains(const std::string& place, const api::Contains& contains);
   absl::Status List(const std::string& place, const api::Conditions& conditions, int depth);
   absl::Status Flat(const std::string& place, const api::FlatCondition& flat);
-  // The operator of a part that is no test, on as many results; what it leaves goes to `results`.
+  // Checks an operator of a flat condition, and updates `results`, the size of the stack.
   absl::Status FlatOperator(const std::string& place, const api::FlatCondition::Part& part,
                             size_t& results);
 
@@ -103,7 +102,7 @@ class ConditionValidator {
 absl::Status ConditionValidator::Check(const std::string& place, const api::Condition& condition,
                                        int depth) {
   if (depth > kExpressionDepthLimit) {
-    // The place is as deep as the tree: its beginning says enough.
+    // The full location would be as long as the tree is deep, so name only its start.
     return Wrong("condition", absl::StrCat("nested over ", kExpressionDepthLimit, " deep"));
   }
   if (condition.has_flat()) {
@@ -359,7 +358,7 @@ class UpdateValidator {
   }
 
  private:
-  // What an action changes: not the key, and nothing that another one changes.
+  // Checks that an action's path is not a key attribute and does not clash with another action's.
   absl::Status Target(const std::string& place, const api::Path& path) {
     if (target_count_ == kPathLimit) {
       return Wrong(place, absl::StrCat("too many paths; limit: ", kPathLimit));

@@ -6,7 +6,7 @@
 namespace fastpath::model {
 namespace {
 
-// Walks an item beside ascending names.
+// Looks up names in an item, in ascending order.
 class Walk {
  public:
   explicit Walk(std::string_view item) : rest_(item) { Next(); }
@@ -17,7 +17,7 @@ class Walk {
     done_ = rest_.empty();
     if (!done_) now_ = TakeAttribute(rest_);
   }
-  // The value of `name`, empty if it has none. What comes before it is passed.
+  // The value of `name`, or empty if it is absent. Skips all earlier attributes.
   std::string_view Find(std::string_view name) {
     while (!done_ && now_.name < name) Next();
     return !done_ && now_.name == name ? now_.value : std::string_view();

@@ -1,5 +1,5 @@
-// Encoded items, attribute by attribute: to replace some of an item's attributes, or to compare
-// them, it need not be decoded. All that is called an item is valid (codec.h).
+// Replaces and compares the attributes of encoded items without decoding them. All items must be
+// valid (codec.h).
 //
 // Thread-safe: no state.
 #pragma once
@@ -18,14 +18,14 @@ struct EncodedAttribute {
   std::string_view name;
   std::string_view value;  // With its type byte.
 };
-// Consumes the first one. Requires an item that is not empty.
+// Consumes the first attribute. Requires an item that is not empty.
 EncodedAttribute TakeAttribute(std::string_view& item);
 void AppendAttribute(std::string& out, std::string_view name, std::string_view value);
 
 size_t CountAttributes(std::string_view item);
 
-// `item`, but the attributes of `names` are as in `values`: replaced, added or removed. What else
-// `values` has does not matter.
+// Returns `item` with the attributes in `names` replaced, added or removed to match `values`.
+// Ignores other attributes of `values`.
 std::string WithValues(std::string_view item, std::string_view values, const AttributeNames& names);
 
 // The first of `names` whose attribute is not the same in both items; empty: there is none.

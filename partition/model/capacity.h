@@ -1,5 +1,5 @@
-// What reads and writes cost, in DynamoDB's units; sizes are its item sizes
-// (codec.h). Nothing costs one unit. Thread-safe: no state.
+// The cost of reads and writes in DynamoDB's units. Sizes are its item sizes (codec.h). Zero bytes
+// still cost one unit. Thread-safe: no state.
 #pragma once
 
 #include <algorithm>
@@ -25,7 +25,7 @@ inline uint64_t WriteUnits(uint64_t bytes) {
 // A transaction costs twice what its items would by themselves.
 inline constexpr uint64_t kTransactCost = 2;
 
-// Adds `times` one table's share to a list that is in order of name.
+// Adds `times` * `item` to its table's entry in `sum`, which is sorted by table name.
 inline void AddCapacity(const api::Capacity& item,
                         google::protobuf::RepeatedPtrField<api::Capacity>& sum,
                         uint64_t times = 1) {

@@ -1,5 +1,4 @@
-// Broken invariants stop the process with a message (STYLE 10). For the pure
-// half of partition/ only.
+// Broken invariants stop the process with a message. For the pure half of partition/ only.
 #pragma once
 
 namespace fastpath::model {

@@ -14,8 +14,8 @@
 //       NS := length number+             strictly ascending
 //   length := base-128 varint            encoded.h; shortest form, below 2^32
 //
-// Maps and lists nest at most kDepthLimit deep, counted without the item itself.
-// There are no counts: nothing is ever allocated for what the bytes only claim.
+// Maps and lists nest at most kDepthLimit deep, counted without the item itself. The format has no
+// element counts, so a false count cannot cause an allocation.
 #include "partition/model/codec.h"
 
 #include "absl/strings/str_cat.h"
@@ -27,7 +27,7 @@ namespace {
 
 // ------------------------------------------------------------------ encoding
 
-// Writes what `body` appends after its length, which is known only then.
+// Calls `body`, then inserts the length before the bytes that it appended.
 template <typename Body>
 void AppendDelimited(std::string& out, Body body) {
   const size_t begin = out.size();
@@ -51,8 +51,8 @@ void AppendEntries(std::string& out, const AttributeMap& map) {
 
 // ---------------------------------------------------------------- validation
 
-// Where a value stands, for messages: linked on the stack, so that checking
-// allocates nothing while all is well.
+// A value's location, for error messages. Linked on the stack, so checking valid input allocates
+// nothing.
 struct Place {
   const Place* parent = nullptr;
   std::string_view name;  // A map's entry; in a list empty.
@@ -184,7 +184,7 @@ class Validator {
 
 // ------------------------------------------------------------------ building
 
-// What the validator has passed needs no more checks here, only invariants.
+// The input is validated, so these functions only assert.
 
 Value BuildValue(Type type, std::string_view body);
 
@@ -199,8 +199,8 @@ AttributeMap BuildMap(std::string_view in) {
   return map;
 }
 
-// A value is far larger than its bytes may be: moved again and again while the list grew, they took
-// most of the time.
+// For reserving a list. Decoded values are large, and moving them as the list grows would take most
+// of the time.
 size_t CountElements(std::string_view in) {
   size_t count = 0;
   std::string_view body;

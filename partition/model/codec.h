@@ -1,7 +1,7 @@
-// The bytes of values and items: on the wire, in the log and on disk the same.
-// Canonical: equal values have equal bytes, and decoding refuses anything else
-// (unsorted, duplicate, non-minimal), so bytes can be compared and hashed.
-// Never-change; the grammar stands in codec.cc. Thread-safe: no state.
+// The bytes of values and items: on the wire, in the log and on disk the same. Canonical: equal
+// values have equal bytes, and decoding refuses anything else (unsorted, duplicate, non-minimal),
+// so bytes can be compared and hashed. Never-change; the grammar is in codec.cc. Thread-safe: no
+// state.
 #pragma once
 
 #include <string>
@@ -38,8 +38,7 @@ absl::Status ValidateValue(std::string_view bytes);
 // rest; an empty view if absent. Requires a valid item.
 std::string_view FindEncoded(std::string_view item, std::string_view name);
 
-// Of a value and all that are inside it, members of sets included: what decoding it builds.
-// Requires a valid value.
+// Counts a value and all values inside it, members of sets included. Requires a valid value.
 size_t CountValues(std::string_view bytes);
 
 // DynamoDB's item size: names and values as its documentation counts them.

@@ -1,6 +1,6 @@
-// Reading encoded values piece by piece, for those who need not decode them:
-// the codec itself, keys, conditions, projections. Internal to the pure half of partition. Every
-// function is safe on any input. Thread-safe: no state.
+// Reads encoded values piece by piece without decoding them, for the codec, keys, conditions and
+// projections. Internal to the pure half of partition. Every function is safe on any input.
+// Thread-safe: no state.
 #pragma once
 
 #include <cstdint>
@@ -20,11 +20,11 @@ bool TakeLength(std::string_view& in, size_t& length);
 // A length and that many bytes.
 bool TakeBytes(std::string_view& in, std::string_view& bytes);
 
-// Whether a type stands alone or how its body is delimited.
+// Whether the byte is a valid Type.
 bool IsType(uint8_t byte);
 
-// One value of known type without its type byte: `body` is the content of S, B,
-// M, L and sets without its length, and all bytes of N and BOOL. Checks lengths only.
+// Consumes a value whose type byte was already read. For S, B, M, L and sets, `body` is the content
+// without its length; for N and BOOL it is all bytes. Checks only lengths.
 bool TakeBody(std::string_view& in, Type type, std::string_view& body);
 // One value, type byte included.
 bool TakeValue(std::string_view& in, Type& type, std::string_view& body);

@@ -52,7 +52,7 @@ class JsonWriter {
   bool after_name_ = false;
 };
 
-// The name of a first attribute that plain JSON cannot give back; empty if none.
+// The name of the first attribute that plain JSON cannot represent exactly; empty if none.
 std::string Lossy(const AttributeMap& item);
 
 }  // namespace fastpath::model

@@ -95,9 +95,9 @@ absl::Status CheckContent(const api::KeyAttribute& attribute, Role role, Type ty
   }
   return absl::OkStatus();
 }
-static_assert(kPartitionKeyLimitBytes == 2048 && kSortKeyLimitBytes == 1024);  // The words.
+static_assert(kPartitionKeyLimitBytes == 2048 && kSortKeyLimitBytes == 1024);  // In messages.
 
-// From a whole encoded value out of a request's key.
+// `value` is an encoded value from a request's key.
 absl::Status AppendRequestPart(const api::KeyAttribute& attribute, Role role,
                                std::string_view value, std::string& out) {
   if (absl::Status status = ValidateValue(value); !status.ok()) return status;

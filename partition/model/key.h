@@ -24,7 +24,7 @@ absl::StatusOr<Value> TakeKeyPart(std::string_view& in);
 // on short keys, well mixed in its top bits (which choose the group), and
 // specified with test vectors. 1 and 1.0 are one key part, so one hash.
 uint64_t KeyHash(std::string_view partition_key_part);
-// The place of a transaction's token, likewise: XXH64, seed 0, over its bytes.
+// The hash that gives a token its bucket: XXH64, seed 0, over its bytes.
 uint64_t TokenHash(std::string_view token);
 uint64_t XxHash64(std::string_view bytes, uint64_t seed);
 
@@ -39,15 +39,15 @@ struct EncodedKey {
 // missing or extra key, wrong type, empty S or B, over 2,048 or 1,024 bytes.
 absl::StatusOr<EncodedKey> EncodeKey(const api::Table& table, const api::Key& key);
 absl::StatusOr<EncodedKey> KeyOfItem(const api::Table& table, std::string_view item);
-// The parts one by one, from encoded values of requests; errors as EncodeKey's.
+// Encode one key part from a request's encoded value. Errors are as for EncodeKey.
 absl::StatusOr<std::string> EncodePartitionPart(const api::Table& table, std::string_view value);
 absl::StatusOr<std::string> EncodeSortPart(const api::Table& table, std::string_view value);
-// What the parts of all sort keys that begin with `value` begin with, and no others. S or B.
+// The prefix of the key parts of exactly those sort keys that begin with `value`. S or B.
 absl::StatusOr<std::string> EncodeSortPrefix(const api::Table& table, std::string_view value);
 // The typed key of an item, for requests.
 absl::StatusOr<api::Key> RequestKeyOfItem(const api::Table& table, const Item& item);
 
-// A table name, key names and types, TTL attribute as DynamoDB allows them.
+// Checks the table's name, key names and types, and TTL attribute by DynamoDB's rules.
 absl::Status ValidateTable(const api::Table& table);
 // A table's tags: at most 50, keys of 1 to 128 characters, each once, values of at most
 // 256, neither beginning with "aws:".

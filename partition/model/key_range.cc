@@ -12,12 +12,12 @@ namespace {
 
 absl::Status Invalid(absl::string_view what) { return absl::InvalidArgumentError(what); }
 
-// After every key part: those begin with a type.
+// Sorts after every key part, because a key part begins with its type.
 constexpr char kPastParts = '\xff';
 
 std::string After(std::string key) { return std::move(key) + '\0'; }
 
-// Past every string that begins with `prefix`, which has a byte below 0xff.
+// An upper bound for all strings that begin with `prefix`. Requires a byte below 0xff in it.
 std::string PastPrefix(std::string prefix) {
   while (prefix.back() == '\xff') prefix.pop_back();
   ++prefix.back();
@@ -44,7 +44,7 @@ absl::Status CheckType(const api::KeyAttribute& attribute, std::string_view valu
   return absl::OkStatus();
 }
 
-// What a condition on the sort key leaves of the keys of one partition.
+// Narrows the key range of one partition by a condition on the sort key.
 class SortRange {
  public:
   SortRange(const api::Table& table, KeyPartRange& range) : table_(table), range_(range) {}

@@ -33,7 +33,7 @@ namespace {
 using Digits = unsigned __int128;
 
 constexpr int kDigitsLimit = 38;
-constexpr int kPowerMax = 125;  // Of the first digit.
+constexpr int kPowerMax = 125;  // The first digit's power of ten.
 constexpr int kPowerMin = -130;
 static_assert(kPowerMax - kPowerMin == 255);  // One byte holds every power.
 
@@ -78,7 +78,7 @@ absl::Status BadForm(std::string_view what) {
 }
 
 int CountDigits(Digits digits) {
-  // Numbers are mostly short: from the small end.
+  // Most numbers are short, so count upward.
   int count = 0;
   while (count < kDigitsLimit && digits >= kTenTo[count]) ++count;
   return digits >= kTenTo[kDigitsLimit] ? kDigitsLimit + 1 : count;
@@ -256,9 +256,9 @@ absl::StatusOr<Number> Number::Add(const Number& a, const Number& b) {
   const Number& high = a.exponent_ >= b.exponent_ ? a : b;
   const Number& low = a.exponent_ >= b.exponent_ ? b : a;
   const int shift = high.exponent_ - low.exponent_;
-  // Both as multiples of 10^low.exponent. With a shift the last digit of the
-  // result is low's, not 0: then all digits of the result count, and where
-  // `high` alone reaches 2 * 10^38, subtracting less than 10^38 leaves too many.
+  // Align both to 10^low.exponent. After a shift the result ends in low's last digit, which is not
+  // 0, so all its digits are significant. If `high` alone reaches 2 * 10^38, subtracting less than
+  // 10^38 still leaves too many digits.
   constexpr Digits kAlignedLimit = 2 * kTenTo[kDigitsLimit];
   static_assert(kAlignedLimit < std::numeric_limits<Digits>::max() - kTenTo[kDigitsLimit]);
   if (shift > kDigitsLimit || high.digits_ > (kAlignedLimit - 1) / kTenTo[shift]) {

@@ -26,7 +26,7 @@ bool Has(const AttributeNames& names, std::string_view name) {
   return std::binary_search(names.begin(), names.end(), name);
 }
 
-// Sorted into `sorted`, each a good name and there once.
+// Checks that the names are valid and unique, and sorts them into `sorted`.
 absl::Status Check(absl::string_view field, const Names& names, AttributeNames& sorted) {
   size_t bytes = 0;
   if (names.size() > kOwnedLimit) {

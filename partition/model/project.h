@@ -1,6 +1,6 @@
-// What a projected row, and a table that takes some, may say: the rules that the client and
-// admission share. InvalidArgument names the field and what is wrong with it; ResourceExhausted:
-// an item over 400 KB.
+// Validation of projected rows and their tables, shared by the client and admission.
+// InvalidArgument names the field and what is wrong with it; ResourceExhausted: an item over 400
+// KB.
 //
 // Thread-safe: no state.
 #pragma once
@@ -18,17 +18,17 @@ namespace fastpath::model {
 inline constexpr size_t kSourceLimitBytes = 64;
 inline constexpr size_t kPositionLimitBytes = 32;
 inline constexpr int kOwnedLimit = 1000;
-inline constexpr size_t kOwnedLimitBytes = 64u << 10;  // Of all their names.
+inline constexpr size_t kOwnedLimitBytes = 64u << 10;  // All owned names together.
 
 absl::Status ValidateSource(std::string_view source);
 absl::Status ValidatePosition(std::string_view position);
-// But for its key, which only its table can judge.
+// Checks everything except the key, which needs the table.
 absl::Status ValidateProject(const api::Project& project);
 absl::Status CheckOwned(const api::Table& table, const api::Project& project);
-// The attributes that a table protects.
+// Checks the table's protected attributes.
 absl::Status ValidateProtected(const api::Table& table);
 
-// Ascending, as given.
+// Requires sorted names.
 AttributeNames NamesOf(const google::protobuf::RepeatedPtrField<std::string>& ascending);
 
 }  // namespace fastpath::model

@@ -93,7 +93,7 @@ size_t CountMembers(std::string_view in, Type member_type) {
   return count;
 }
 
-// What is inside one value.
+// Counts the values nested in one value.
 size_t CountInside(Type type, std::string_view body) {
   if (type == Type::kStringSet) return CountMembers(body, Type::kString);
   if (type == Type::kNumberSet) return CountMembers(body, Type::kNumber);

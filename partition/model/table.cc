@@ -50,8 +50,8 @@ absl::Status CheckKeyAttribute(absl::string_view what, const api::KeyAttribute& 
   return absl::OkStatus();
 }
 
-// In characters; "aws:" is reserved in every case. Which letters of other alphabets
-// DynamoDB takes is not told apart: all are taken.
+// Lengths are in characters. The prefix "aws:" is reserved, ignoring case. All non-ASCII characters
+// are accepted, although DynamoDB may refuse some.
 absl::Status CheckTagText(absl::string_view what, const std::string& text, size_t least,
                           size_t most) {
   if (!IsUtf8(text)) return Invalid(absl::StrCat(what, " is not UTF-8"));

@@ -10,7 +10,7 @@ namespace {
 
 template <typename Member>
 std::vector<Member> SortedUnique(std::vector<Member> members) {
-  // Stored ones are sorted, and two thirds of a large set's time were sorting them again.
+  // Stored sets are sorted already. Sorting a large one again would triple its cost.
   if (!std::is_sorted(members.begin(), members.end())) std::sort(members.begin(), members.end());
   members.erase(std::unique(members.begin(), members.end()), members.end());
   return members;
@@ -55,7 +55,7 @@ AttributeMap::AttributeMap(std::vector<Entry> entries) : entries_(std::move(entr
   const auto by_name = [](const Entry& a, const Entry& b) { return a.first < b.first; };
   const auto same_name = [](const Entry& a, const Entry& b) { return a.first == b.first; };
   std::stable_sort(entries_.begin(), entries_.end(), by_name);
-  // From behind, the first of equals is the last that was given.
+  // Go backward, so that the last entry of each name is kept.
   const auto kept = std::unique(entries_.rbegin(), entries_.rend(), same_name);
   entries_.erase(entries_.begin(), kept.base());
 }

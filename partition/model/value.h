@@ -36,15 +36,15 @@ class AttributeMap {
  public:
   using Entry = std::pair<std::string, Value>;
   AttributeMap() = default;
-  // Sorted here, in one go; of equal names the last counts.
+  // Sorts the entries. For equal names the last entry wins.
   explicit AttributeMap(std::vector<Entry> entries);
   const Value* Find(std::string_view name) const;
   Value* Find(std::string_view name);
-  // Inserts or replaces. Cheap past the last name; before it, all after it move.
+  // Inserts or replaces. Appending is cheap; inserting moves all later entries.
   void Set(std::string name, Value value);
-  // A name's new value; none: it goes. The name is copied where it is new.
+  // An attribute's new value; nullopt removes it. A new name is copied.
   using Change = std::pair<std::string_view, std::optional<Value>>;
-  // All of them, with names of which none is twice, in one go over the attributes.
+  // Applies all changes in one pass. Their names must be unique.
   void Apply(std::vector<Change> changes);
   size_t size() const;
   bool empty() const;

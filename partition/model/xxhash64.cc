@@ -8,7 +8,7 @@
 namespace fastpath::model {
 namespace {
 
-static_assert(std::endian::native == std::endian::little);  // Lanes are read as they lie.
+static_assert(std::endian::native == std::endian::little);  // Lanes are read in native order.
 
 constexpr uint64_t kPrime1 = 0x9E3779B185EBCA87u;
 constexpr uint64_t kPrime2 = 0xC2B2AE3D27D4EB4Fu;

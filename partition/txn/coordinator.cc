@@ -56,12 +56,12 @@ TransactCoordinator::Actions TransactCoordinator::Begun(const command::Outcome& 
   return actions;
 }
 
-// Decided at its Begin, or before it.
+// Ends a transaction that needs no Prepare after its Begin.
 TransactCoordinator::Actions TransactCoordinator::End(const command::Outcome& outcome) {
   code_ = outcome.code();
   message_ = outcome.message();
-  // What is recorded is of the whole transaction, but of one that a conflict ended at its
-  // Begin: that has its place's items only, which were taken.
+  // A recorded answer usually covers the whole transaction. After a conflict at the Begin it covers
+  // only the home group's items, and Take has already copied those.
   const int recorded = outcome.transact().reasons_size();
   if (outcome.repeated() && (recorded == 0 || recorded == result_.reasons_size())) {
     result_ = outcome.transact();
@@ -75,7 +75,7 @@ TransactCoordinator::Actions TransactCoordinator::End(const command::Outcome& ou
   if (code_ != api::TRANSACTION_CANCELLED) {
     result_.clear_reasons();
   }
-  // An earlier try committed it. Whether its writes can be read everywhere is asked again.
+  // An earlier attempt committed it. Resolve again, so that all its writes can be read.
   if (code_ == api::OK && !parts_.empty()) {
     return Finish(command::COMMITTED);
   }
@@ -120,7 +120,7 @@ TransactCoordinator::Actions TransactCoordinator::Decided(command::TransactState
   if (stage_ != Stage::kDeciding) {
     return {};
   }
-  // Somebody else ended it.
+  // Another request ended the transaction.
   if (commit_ && state != command::COMMITTED) {
     commit_ = false;
     command::Outcome ended;
@@ -133,7 +133,7 @@ TransactCoordinator::Actions TransactCoordinator::Decided(command::TransactState
     SetCode();
   }
   if (state == command::NO_TRANSACTION && !adopted_) {
-    // Ended and forgotten, by who may have found it committed.
+    // The record is already forgotten, and it may have been committed.
     code_ = api::UNKNOWN;
     message_ = "the transaction was ended by others, it is not known how";
     result_.clear_reasons();
@@ -178,7 +178,7 @@ TransactCoordinator::Actions TransactCoordinator::Resolved(size_t part,
   return actions;
 }
 
-// What a group said of its items: reasons, if it refused them, and what they cost.
+// Merges one group's outcome into the result: the reasons of a refusal, and the capacity.
 void TransactCoordinator::Take(const std::vector<int>& items, const command::Outcome& outcome) {
   size_t total = own_.size();
   for (const std::vector<int>& part : parts_) {

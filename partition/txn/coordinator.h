@@ -1,14 +1,14 @@
-// Takes one transaction over several groups through its steps (DESIGN 5 "Transactions"):
+// Coordinates one transaction over several groups (partition/DESIGN.md "Transactions"):
 //
 //   Begin at its place (the record is PENDING, that group's items are held)
 //     -> Prepare in every other group, in parallel
 //     -> Decide at the place: COMMITTED if all are prepared, else ABORTED
 //     -> Resolve in every other group -> the client's answer -> Forget at the place
 //
-// A pure state machine: events in, what to do next out. Whoever drives it proposes steps
-// where they belong, repeats a Prepare or Resolve whose answer is lost (they may be applied
-// twice), and gives up with the leadership of the place: the next leader adopts the record.
-// No clock, thread or message in it. Value type.
+// A pure state machine: events in, actions out. The driver proposes each step in its group. It
+// repeats a Prepare or Resolve whose answer is lost; applying them twice is safe. It gives up when
+// it no longer leads the home group, and the next leader adopts the record. Value type, without
+// clocks, threads or messages.
 #pragma once
 
 #include <cstddef>
@@ -25,38 +25,38 @@ class TransactCoordinator {
   enum class Do { kBegin, kPrepare, kDecide, kResolve, kAnswer, kForget };
   struct Action {
     Do what = Do::kBegin;
-    size_t part = 0;  // kPrepare, kResolve: the group's.
+    size_t part = 0;  // For kPrepare and kResolve: which group.
     bool operator==(const Action&) const = default;
   };
   using Actions = std::vector<Action>;
 
-  // `own`: places in the request of the items at the record's group; `parts`: of each other
-  // group's, at least one.
+  // `own`: the request's indexes of the items in the home group. `parts`: the same for each other
+  // group; there is at least one.
   TransactCoordinator(std::vector<int> own, std::vector<std::vector<int>> parts);
-  // One whose driver is gone, from its record: to be ended, or to be finished.
+  // Takes over a transaction whose driver is gone, to abort or finish it.
   static TransactCoordinator Adopt(command::TransactState state, size_t parts);
 
   Actions Start();
-  // `outcome` of its Begin, which was applied.
+  // The Begin was applied with this outcome.
   Actions Begun(const command::Outcome& outcome);
-  // Of a part's Prepare, or OVERLOADED for a group that cannot be reached in time.
+  // The outcome of a part's Prepare, or OVERLOADED if its group cannot be reached in time.
   Actions Prepared(size_t part, const command::Outcome& outcome);
-  // Its time is over: what is not decided is aborted, as soon as it has begun.
+  // The deadline has passed. An undecided transaction is aborted as soon as it has begun.
   Actions Expired();
-  // The state that the record says after Decide.
+  // `state`: the record's state after the Decide.
   Actions Decided(command::TransactState state);
   // The part's group has applied its Resolve.
   Actions Resolved(size_t part, const api::GroupStamp& stamp);
 
-  // Of kDecide and kResolve.
+  // For kDecide and kResolve.
   bool commit() const { return commit_; }
-  // Of kDecide and kAnswer: what the client is told. The code is the answer's.
+  // For kDecide and kAnswer: the answer for the client.
   api::Code code() const { return code_; }
   const std::string& message() const { return message_; }
   const api::TransactWriteResult& result() const { return result_; }
-  // The client has heard it; of what it was told, which may be large, nothing is kept.
+  // Frees the result, which may be large, once the client has been answered.
   void Told() { result_ = {}; }
-  // The client may be told OK, though not everywhere can it be read yet without asking.
+  // The client may be answered OK, although some groups have not resolved their locks yet.
   bool committed() const { return stage_ == Stage::kResolving && commit_; }
   bool done() const { return stage_ == Stage::kDone; }
 
@@ -73,13 +73,13 @@ class TransactCoordinator {
   std::vector<std::vector<int>> parts_;
   Stage stage_ = Stage::kNew;
   bool adopted_ = false;
-  bool recorded_ = false;  // There is a record, to be forgotten.
+  bool recorded_ = false;  // A record exists and needs a Forget.
   bool expired_ = false;
   bool commit_ = true;
   api::Code code_ = api::OK;
   std::string message_;
   api::TransactWriteResult result_;
-  std::vector<bool> waiting_;  // For the part's answer of this stage.
+  std::vector<bool> waiting_;  // Per part: its answer in this stage is still due.
   size_t missing_ = 0;
 };
 

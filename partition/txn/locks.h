@@ -1,16 +1,14 @@
-// The items that transactions hold in one group: what a Prepare leaves until its
-// Resolve (DESIGN 5 "Transactions").
+// The locks that transactions hold in one group, from Prepare until Resolve
+// (partition/DESIGN.md "Transactions").
 //
 //   key   := lock key (storage/keys.h): bucket, data key
 //   value := u8(format = 1) id:24 place:u16be varint(stamp) varint(expiry) u8(intent) item
 //
-// Never-change. `stamp` is the Prepare's, `expiry` (seconds; 0: none) that of the item as
-// the Prepare saw it, `item` what a put will leave. The rows are the state; the table in
-// memory says who holds what without reading them, so that a held item costs others no
-// read, absent items included. It is a function of the rows.
+// Never-change. `stamp` is the Prepare's stamp. `expiry` is the item's expiry at the Prepare
+// (seconds; 0: none). `item` is the new item of a put. The table in memory is a function of the
+// rows. It finds the holder of any item, present or absent, without reading the engine.
 //
-// Threads: the owner's. Memory: some 250 bytes a lock; what is to be written stays in the
-// engine.
+// Threads: the owner's. Memory: some 250 bytes a lock; the new items stay in the engine.
 #pragma once
 
 #include <cstdint>
@@ -31,19 +29,19 @@ namespace fastpath::partition {
 
 inline constexpr size_t kTransactIdBytes = 24;
 // Part of command version 4: replicas must agree on it.
-inline constexpr size_t kLockLimit = 100'000;  // In a group.
+inline constexpr size_t kLockLimit = 100'000;  // Per group.
 
-// What becomes of the item if the transaction commits.
+// The effect on the item if the transaction commits.
 enum class Intent : uint8_t { kCheck = 0, kPut = 1, kDelete = 2 };
 
 struct Lock {
-  std::string id;             // The transaction's.
-  storage::Bucket place = 0;  // Where its record lies.
+  std::string id;             // The transaction's id.
+  storage::Bucket place = 0;  // The bucket of its record.
   Stamp stamp = 0;
   uint64_t expiry_seconds = 0;
   Intent intent = Intent::kCheck;
 
-  // Time went over what the Prepare saw: an item that it saw is no longer visible at `now`.
+  // Whether the item was visible at the Prepare but has expired by `now`.
   bool OutlivedBy(Stamp now) const {
     const Stamp expiry = expiry_seconds * kMicrosPerSecond;
     return expiry_seconds != 0 && stamp < expiry && expiry <= now;
@@ -59,7 +57,7 @@ class LockTable {
  public:
   bool empty() const { return by_key_.empty(); }
   size_t size() const { return by_key_.size(); }
-  const Lock* Find(std::string_view data_key) const;  // Null: nobody holds it.
+  const Lock* Find(std::string_view data_key) const;  // Null: not locked.
   const absl::btree_map<std::string, Lock>& by_key() const { return by_key_; }
   // The data keys that a transaction holds, ascending. Null: none.
   const absl::btree_set<std::string>* KeysOf(const std::string& id) const;
@@ -67,7 +65,7 @@ class LockTable {
 
   void Insert(const std::string& data_key, Lock lock);
   void Erase(const std::string& data_key);
-  // A row read back from the engine. DataLoss: not a lock's row.
+  // Restores a row from the engine. DataLoss: not a lock's row.
   absl::Status Restore(std::string_view row_key, std::string_view value);
 
  private:
@@ -75,18 +73,17 @@ class LockTable {
   absl::btree_map<std::string, absl::btree_set<std::string>> by_id_;
 };
 
-// The locks as a batch of commands has left them so far: over those of a table, which
-// change when the batch is written, so that reads never miss a lock whose item they see
-// as it was before.
+// A batch's changes to the locks, on top of a LockTable. The table changes only when the batch is
+// written. So a read that sees the old item also sees its lock.
 class LockChanges {
  public:
   explicit LockChanges(const LockTable* base) : base_(base) {}
 
   const Lock* Find(const std::string& data_key) const;
   std::vector<std::string> KeysOf(const std::string& id) const;  // Ascending.
-  // What this batch put for the key, if it still stands.
+  // The lock row that this batch put for the key, unless it was dropped since.
   const std::string* ValueOf(const std::string& data_key) const;
-  // Of all locks, the table's and these.
+  // The number of locks after these changes.
   size_t size() const { return base_->size() + static_cast<size_t>(growth_); }
 
   void Put(const std::string& data_key, Lock lock, std::string_view item);

@@ -1,5 +1,5 @@
-// How much a cancelled transaction's answer shows of the items that failed their
-// conditions. Thread-safe: no state.
+// Bounds the items that a cancelled transaction returns for failed conditions. Thread-safe: no
+// state.
 #pragma once
 
 #include "google/protobuf/repeated_field.h"
@@ -8,7 +8,7 @@
 
 namespace fastpath::partition {
 
-// Leaves out, from the first that would pass the limit on, items but no reasons.
+// Clears the first item that exceeds the limit and all later ones. The reasons stay.
 inline void BoundItems(google::protobuf::RepeatedPtrField<api::TransactReason>& reasons) {
   size_t bytes = 0;
   for (api::TransactReason& reason : reasons) {

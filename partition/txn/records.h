@@ -1,21 +1,19 @@
-// What a group remembers of the transactions whose place is in it, and of their
-// tokens (DESIGN 5 "Transactions").
+// A home group's transaction records and their tokens (partition/DESIGN.md "Transactions").
 //
 //   key     := transaction key (storage/keys.h): bucket, then 'R' id:24, 'T' token or 'V' token
 //   record  := u8(format = 1) u8(state) varint(stamp) varint(size) token elsewhere:u16be*
 //   token   := u8(format = 1) u8(state) varint(expires) id:24 fingerprint:u64be
 //   revoked := u8(format = 1) varint(claim)
 //
-// Never-change. A record is there from Begin until Forget, which comes when every group of
-// `elsewhere` has resolved it: so a lock without a record is what a late Prepare left, and
-// may go. A token is there, PENDING or COMMITTED, until `expires`: ten minutes after its
-// Begin; that of an aborted transaction goes at once, because nothing happened. Only Begins of
-// before command version 6 leave such tokens: see txn/tokens.h.
+// Never-change. A record exists from Begin until Forget, which follows the Resolve in every group
+// of `elsewhere`. So a lock without a record comes from a late Prepare and may be dropped. A
+// PENDING or COMMITTED token stays until `expires`, ten minutes after its Begin. An abort drops it
+// at once. Only Begins before command version 6 write such tokens; see txn/tokens.h.
 //
 // A revoked claim is remembered while a Begin could still come with it.
 //
-// The table in memory is a function of the rows. It may be ahead of the engine by the batch
-// under way: what it says is committed in the log.
+// The table in memory is a function of the rows. It may be ahead of the engine by the batch under
+// way, which is already committed in the log.
 //
 // Threads: the owner's.
 #pragma once
@@ -38,18 +36,18 @@
 namespace fastpath::partition {
 
 // Part of command version 4: replicas must agree on them.
-inline constexpr size_t kTransactRecordLimit = 10'000;  // In a group: under way at a time.
-inline constexpr size_t kTokenLimit = 100'000;          // In a group.
+inline constexpr size_t kTransactRecordLimit = 10'000;  // Per group.
+inline constexpr size_t kTokenLimit = 100'000;          // Per group.
 inline constexpr Stamp kTokenLife = 600 * kMicrosPerSecond;
 inline constexpr int kTokenSweepsPerCommand = 16;
-inline constexpr size_t kRevokedLimit = 100'000;  // In a group; of version 6.
+inline constexpr size_t kRevokedLimit = 100'000;  // Per group; since version 6.
 
 struct TransactRecord {
   storage::Bucket place = 0;
   command::TransactState state = command::PENDING;
-  Stamp stamp = 0;  // Its Begin's.
+  Stamp stamp = 0;  // The stamp of the Begin.
   std::string token;
-  std::vector<storage::Bucket> elsewhere;  // Of the other groups' items; ascending.
+  std::vector<storage::Bucket> elsewhere;  // The buckets of items in other groups, ascending.
 };
 
 struct TransactToken {
@@ -68,8 +66,8 @@ class TransactTable {
   const TransactToken* FindToken(const std::string& token, Stamp stamp) const;
   size_t tokens() const { return tokens_.size(); }
 
-  // Each changes the table, and the rows in `batch`. Put: of a transaction that never was
-  // there; PutToken replaces one that is.
+  // These change the table and add the rows to `batch`. Put requires a new transaction; PutToken
+  // may replace a token.
   void Put(const std::string& id, TransactRecord record, storage::WriteBatch& batch);
   void SetState(const std::string& id, command::TransactState state, storage::WriteBatch& batch);
   void Forget(const std::string& id, storage::WriteBatch& batch);
@@ -77,13 +75,13 @@ class TransactTable {
   void DropToken(const std::string& token, storage::WriteBatch& batch);
   // Whether a Begin at `place` that relies on this claim comes too late, at `stamp`.
   bool Revoked(storage::Bucket place, const std::string& token, Stamp claim, Stamp stamp) const;
-  // Makes it so, for this claim and all before it. False: the limit is reached.
+  // Revokes this claim and all earlier ones on the token. False: the limit is reached.
   bool Revoke(storage::Bucket place, const std::string& token, Stamp claim, Stamp stamp,
               storage::WriteBatch& batch);
   // Drops some of the tokens and revoked claims whose time has passed; once per command.
   void Sweep(Stamp stamp, storage::WriteBatch& batch);
 
-  // A row read back from the engine. DataLoss: neither record nor token.
+  // Restores a row from the engine. DataLoss: neither record nor token.
   absl::Status Restore(std::string_view row_key, std::string_view value);
 
  private:

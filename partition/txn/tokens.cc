@@ -89,7 +89,7 @@ TokenRows::Row* TokenRows::Asked(std::string_view key) const {
   return found == by_key_.end() ? nullptr : found->second;
 }
 
-// The newer generation first: what it says has taken the place of what stands in the other.
+// Looks in the newer generation first, because a row there replaces the older one.
 absl::StatusOr<std::optional<TokenRow>> TokenRows::Find(storage::Bucket bucket,
                                                         std::string_view token, Stamp stamp) const {
   for (const Stamp at : {stamp, stamp - std::min(stamp, kTokenGeneration)}) {

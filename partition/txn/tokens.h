@@ -1,4 +1,4 @@
-// The rows of transactions' tokens, since command version 6 (DESIGN 5 "Transactions").
+// The rows of transactions' tokens, since command version 6 (partition/DESIGN.md "Tokens").
 //
 //   key   := token key (storage/keys.h): generation, bucket, token
 //   token := u8(format = 1) u8(kind) varint(expires) fingerprint:u64be rest
@@ -7,13 +7,13 @@
 //          |                             kind 3, done: committed here, in one entry
 //   count := u8(format = 1) varint(generation) varint(now) varint(before)
 //
-// Never-change. The first two lie at the token's home, the group of its hash; the third there,
-// or where its claimed transaction committed. What is begun is committed unless its record
-// (txn/records.h) says otherwise: an abort takes the row along.
+// Never-change. Kinds 1 and 2 are stored in the token's home group. Kind 3 is stored there, or in
+// the group where the claimed transaction committed. A begun transaction counts as committed unless
+// its record (txn/records.h) says otherwise, because an abort drops the token's row.
 //
-// Tokens are many and none is dropped by itself: those written within twelve minutes are a
-// generation, and go together as the one after the next begins. None lasts longer than that, so
-// a token is in this generation or in the one before. They are counted by a sample.
+// Tokens are too many to drop one by one. Those written within twelve minutes form a generation,
+// which is dropped when the one after the next begins. No token lasts longer than twelve minutes,
+// so it is in the current generation or the previous one. Tokens are counted by a sample.
 //
 // Threads: the owner's.
 #pragma once
@@ -34,17 +34,17 @@
 
 namespace fastpath::partition {
 
-// Part of command version 6: replicas must agree on them.
-// A claim is good for a Begin so long, by the stamps of both groups.
+// Part of command version 6: replicas must agree on these constants.
+// A Begin can use a claim for this long, measured between the stamps of the two groups.
 inline constexpr Stamp kClaimLife = 60 * kMicrosPerSecond;
-// Its row outlasts the ten minutes of what it commits, also where the groups' log times differ.
+// A claim's row outlasts its transaction's ten minutes, even if the groups' log times differ.
 inline constexpr Stamp kClaimKept = kTokenLife + 2 * kClaimLife;
 inline constexpr Stamp kTokenGeneration = kClaimKept;
-// Tokens of a group, in two generations: three times what three nodes on two processors commit in
-// 24 minutes, if all of it were in one group.
+// Per group, over two generations. This is three times as many as three nodes on two processors
+// commit in 24 minutes.
 inline constexpr uint64_t kTokenRowsLimit = 100'000'000;
 inline constexpr uint64_t kTokensPerCounted = 1024;
-inline constexpr int kClaimsLimit = 1024;  // Of one command.
+inline constexpr int kClaimsLimit = 1024;  // Per command.
 
 static_assert(kTokenLife <= kTokenGeneration && kClaimKept <= kTokenGeneration);
 
@@ -55,7 +55,7 @@ struct TokenRow {
   Kind kind = Kind::kDone;
   Stamp expires = 0;
   uint64_t fingerprint = 0;
-  storage::Bucket place = 0;  // kClaimed, as the next.
+  storage::Bucket place = 0;  // For kClaimed, as is `claim`.
   Stamp claim = 0;
   std::string id;  // kBegun.
 };
@@ -63,27 +63,27 @@ std::string EncodeTokenRow(const TokenRow& row);
 // DataLoss: not a token's row.
 absl::StatusOr<TokenRow> DecodeTokenRow(std::string_view value);
 
-// The tokens that a chunk of commands asks for, and what it makes of them.
+// The token rows that a chunk of commands reads, with its changes to them.
 class TokenRows {
  public:
   struct Row {
     explicit Row(std::string key) : key(std::move(key)) {}
     const std::string key;
-    std::optional<std::string> value;  // As of now, once it was read.
+    std::optional<std::string> value;  // The current value, once the row was read.
   };
 
-  // It is looked for by a command of this stamp.
+  // Requests the rows that Find will need for a command with this stamp.
   void Ask(storage::Bucket bucket, std::string_view token, Stamp stamp);
   // Only in the generation of this stamp.
   void AskOne(storage::Bucket bucket, std::string_view token, Stamp stamp);
   std::deque<Row>& asked() { return asked_; }
 
-  // Requires that it was asked for. Nothing: there is none, or its time is over.
+  // Requires an earlier Ask. Nullopt: the token is absent or has expired.
   absl::StatusOr<std::optional<TokenRow>> Find(storage::Bucket bucket, std::string_view token,
                                                Stamp stamp) const;
   void Put(storage::Bucket bucket, std::string_view token, Stamp stamp, const TokenRow& row,
            storage::WriteBatch& batch);
-  // If what was written at `stamp` is still this transaction's. Requires that it was asked for.
+  // Drops the row written at `stamp` if it still belongs to `id`. The row must have been requested.
   absl::Status DropBegun(storage::Bucket bucket, std::string_view token, Stamp stamp,
                          std::string_view id, storage::WriteBatch& batch);
   void Clear();
@@ -95,11 +95,11 @@ class TokenRows {
   absl::flat_hash_map<std::string_view, Row*> by_key_;
 };
 
-// How many tokens a group remembers, about: every 1,024th is counted, chosen by its hash.
+// Estimates the number of a group's tokens. One in 1,024 is counted, chosen by its hash.
 class TokenCount {
  public:
   bool Full(Stamp stamp) const;
-  // One was put.
+  // Call this for every token that is put.
   void Note(raft::GroupId group, std::string_view token, Stamp stamp, storage::WriteBatch& batch);
   absl::Status Restore(std::string_view value);
 
