@@ -3,7 +3,7 @@
 
 #include <set>
 
-#include "tests/sim/simulation.h"
+#include "tests/sim/scripted.h"
 
 namespace fastpath::sim {
 namespace {
@@ -11,13 +11,13 @@ namespace {
 Report RunSeed(uint64_t seed) { return Simulation(Draw(seed)).Run(); }
 
 TEST(Determinism, TheSameSeedGivesTheSameTrace) {
-  for (uint64_t seed = 1; seed <= 6; ++seed) {
+  ForEachSeed(6, [&](uint64_t seed) {
     const Report first = RunSeed(seed);
     const Report second = RunSeed(seed);
     EXPECT_EQ(first.hash, second.hash) << Describe(Draw(seed));
     EXPECT_EQ(first.events, second.events) << Describe(Draw(seed));
     EXPECT_EQ(first.problems, second.problems) << Describe(Draw(seed));
-  }
+  });
 }
 
 TEST(Determinism, AnotherSeedGivesAnotherTrace) {

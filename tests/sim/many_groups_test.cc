@@ -13,17 +13,17 @@
 namespace fastpath::sim {
 namespace {
 
-constexpr uint32_t kGroups = 200;
+constexpr uint32_t kManyGroups = 200;
 
 Scenario Many(uint64_t seed) {
   Scenario scenario = Calm(seed);
-  scenario.groups = kGroups;
+  scenario.groups = kManyGroups;
   scenario.quiet_after = 2 * kSecond;
   return scenario;
 }
 
 bool AllLed(Simulation& simulation) {
-  for (uint32_t group = 0; group <= kGroups; ++group) {
+  for (uint32_t group = 0; group <= kManyGroups; ++group) {
     if (!LeaderOf(simulation, group)) return false;
   }
   return true;
@@ -45,7 +45,8 @@ TEST(ManyGroups, Case12_OtherNodesLeadTheGroupsOfADeadOne) {
   StartBusy(simulation);
   simulation.RunFor(5 * kSecond);  // Most groups are quiet by now.
   simulation.cluster().Kill(1, Death::kProcess);
-  EXPECT_TRUE(simulation.WaitFor([&] { return LedByOthers(simulation, 1, kGroups); }, 4 * kSecond))
+  EXPECT_TRUE(
+      simulation.WaitFor([&] { return LedByOthers(simulation, 1, kManyGroups); }, 4 * kSecond))
       << simulation.cluster().Describe();
   simulation.cluster().Start(1);
   ExpectAllIsWell(simulation);
@@ -57,9 +58,7 @@ TEST(ManyGroups, AWriteToAGroupAsleepCostsEightMessages) {
   constexpr int kWrites = 100;
   constexpr Micros kBetween = 150'000;
   Simulation simulation(Many(3));
-  simulation.StartFirst();
-  simulation.StartOthers();
-  simulation.AwaitReplication();
+  StartCluster(simulation);
   simulation.RunFor(10 * kSecond);
   const uint64_t before = simulation.cluster().counts().raft_messages;
   for (int i = 0; i < kWrites; ++i) {
@@ -69,7 +68,7 @@ TEST(ManyGroups, AWriteToAGroupAsleepCostsEightMessages) {
   const uint64_t sent = simulation.cluster().counts().raft_messages - before;
   EXPECT_GE(sent, 6u * kWrites);
   // In addition, quiet leaders repeat their last message every ten seconds.
-  const uint64_t repeats = 2 * (kGroups + 1) * (kWrites * kBetween / (10 * kSecond) + 1);
+  const uint64_t repeats = 2 * (kManyGroups + 1) * (kWrites * kBetween / (10 * kSecond) + 1);
   EXPECT_LE(sent, 8u * kWrites + repeats);
 }
 
@@ -77,13 +76,11 @@ TEST(ManyGroups, AWriteToAGroupAsleepCostsEightMessages) {
 // applies 103 batches before any other task runs.
 TEST(ManyGroups, WhereSomebodyReadsNoTickIsDoneInOneGo) {
   Simulation simulation(Many(4));
-  simulation.StartFirst();
-  simulation.StartOthers();
-  simulation.AwaitReplication();
+  StartCluster(simulation);
   const auto written = std::make_shared<uint32_t>(0);
   simulation.Await(
       [&](client::internal::Core& core, client::internal::Core::Done done) {
-        for (uint32_t i = 0; i < kGroups; ++i) {
+        for (uint32_t i = 0; i < kManyGroups; ++i) {
           const std::string key = absl::StrCat("key", i);
           core.Call(Get(kTable, key, /*eventual=*/false), client::internal::Target::Key(),
                     5 * kSecond, [](client::internal::Answer) {});
@@ -94,7 +91,7 @@ TEST(ManyGroups, WhereSomebodyReadsNoTickIsDoneInOneGo) {
       },
       kSecond);
   // Skip the leaders' applies: they come all at once after a sync, before the answers.
-  while (*written < kGroups) ASSERT_TRUE(simulation.loop().RunOne());
+  while (*written < kManyGroups) ASSERT_TRUE(simulation.loop().RunOne());
   uint64_t most = 0, before = simulation.cluster().counts().apply_batches;
   for (const Micros end = simulation.loop().Now() + kSecond; simulation.loop().Now() < end;) {
     ASSERT_TRUE(simulation.loop().RunOne());

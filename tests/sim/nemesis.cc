@@ -6,7 +6,6 @@
 namespace fastpath::sim {
 namespace {
 
-constexpr Micros kSecond = 1'000'000;
 constexpr Micros kLargestJump = 600 * kSecond;
 
 }  // namespace

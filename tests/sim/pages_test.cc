@@ -20,8 +20,7 @@ using client::internal::Answer;
 using client::internal::Target;
 
 constexpr char kRows[] = "rows";
-constexpr Micros kPatience = 20 * kSecond;
-constexpr uint64_t kSeeds = 4;
+constexpr uint64_t kPageSeeds = 4;
 
 Scenario ThreeGroups(uint64_t seed) {
   Scenario scenario = Calm(seed);
@@ -169,7 +168,7 @@ TEST_P(Pages, AStrongQueryHoldsEveryAcknowledgedPut) {
   ExpectAllIsWell(simulation_);
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, Pages, ::testing::Range<uint64_t>(1, 1 + kSeeds));
+INSTANTIATE_TEST_SUITE_P(Seeds, Pages, ::testing::Range<uint64_t>(1, 1 + kPageSeeds));
 
 }  // namespace
 }  // namespace fastpath::sim

@@ -5,7 +5,6 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <iostream>
 #include <map>
 #include <memory>
@@ -33,15 +32,9 @@ constexpr char kSmall[] = "small", kMaybe[] = "maybe", kLarge[] = "large";
 constexpr uint64_t kKeys = 12;
 constexpr uint64_t kCommits = 300;
 constexpr uint64_t kBurst = 50;  // Commits that come at once.
-constexpr Micros kPatience = 60 * kSecond;
+constexpr Micros kProjectionPatience = 60 * kSecond;
 
-// FASTPATH_SEED begins elsewhere than at 1.
-uint64_t First() {
-  const char* seed = std::getenv("FASTPATH_SEED");
-  return seed == nullptr ? 1 : std::strtoull(seed, nullptr, 10);
-}
-
-std::string At(uint64_t commit, uint64_t ordinal) {
+std::string PositionAt(uint64_t commit, uint64_t ordinal) {
   std::string position;
   storage::PutBig64(position, commit);
   storage::PutBig64(position, ordinal);
@@ -65,13 +58,13 @@ void SwitchOn(Simulation& simulation) {
   }
   const Answer answer = simulation.Await(
       [&](client::internal::Core& core, client::internal::Core::Done done) {
-        client::internal::ChangeTable(core, change, kPatience, std::move(done));
+        client::internal::ChangeTable(core, change, kProjectionPatience, std::move(done));
       },
-      kPatience);
+      kProjectionPatience);
   ASSERT_TRUE(Ok(answer)) << answer.reply.ShortDebugString();
 }
 
-api::Request Send(const api::Project& row) {
+api::Request ProjectRequest(const api::Project& row) {
   api::Request request;
   request.mutable_write()->set_table(kTable);
   *request.mutable_write()->mutable_project() = row;
@@ -110,7 +103,7 @@ class Source {
   }
   // The row as a backfill sends it, from a snapshot taken after this commit.
   api::Project Read(const std::string& key, uint64_t commit) const {
-    api::Project row = RowOf(key, At(commit + 1, 0));
+    api::Project row = RowOf(key, PositionAt(commit + 1, 0));
     const model::Item& now = After(key, commit);
     row.set_gone(now.empty());
     row.set_values(model::EncodeItem(now));
@@ -134,7 +127,7 @@ class Source {
 
   // A large value that did not change is left out, as PostgreSQL does.
   api::Project Change(const std::string& key, uint64_t commit, uint64_t ordinal) {
-    api::Project told = RowOf(key, At(commit, ordinal));
+    api::Project told = RowOf(key, PositionAt(commit, ordinal));
     model::Item& row = states_.back()[key];
     if (!row.empty() && random_.OneIn(5)) {
       row = {};
@@ -254,7 +247,7 @@ class Projector {
 
   void SendRows(Lane& lane) {
     if (lane.rows.size() == 1) {
-      return lane.teller->Begin(Send(lane.rows[0]), Target::Key(), 3 * kSecond);
+      return lane.teller->Begin(ProjectRequest(lane.rows[0]), Target::Key(), 3 * kSecond);
     }
     std::vector<api::TransactItem> items(lane.rows.size());
     for (size_t i = 0; i < items.size(); ++i) {
@@ -340,27 +333,29 @@ class World {
   }
 
   void Close() {
-    const Micros end = simulation_.loop().Now() + kPatience;
+    const Micros end = simulation_.loop().Now() + kProjectionPatience;
     const auto done = [](const auto& projector) { return projector->done(); };
     while (!std::all_of(projectors_.begin(), projectors_.end(), done)) {
       ASSERT_LT(simulation_.loop().Now(), end) << "the projectors do not arrive";
       Go(kCommits);
     }
-    ASSERT_TRUE(simulation_.WaitFor([&] { return !user_.busy() && !forgetting_; }, kPatience));
+    ASSERT_TRUE(
+        simulation_.WaitFor([&] { return !user_.busy() && !forgetting_; }, kProjectionPatience));
     TakeCount();
   }
 
   // Old rows that arrive very late must change nothing.
   void SendOldRows() {
     if (floors_) {
-      Forget(At(kCommits, 9));
-      ASSERT_TRUE(simulation_.WaitFor([&] { return !forgetting_; }, kPatience));
+      Forget(PositionAt(kCommits, 9));
+      ASSERT_TRUE(simulation_.WaitFor([&] { return !forgetting_; }, kProjectionPatience));
       simulation_.RunFor(2 * kSecond);
     }
     for (int i = 0; i < 60; ++i) {
       const api::Project row =
           source_.Read(Source::Key(random_.Below(kKeys)), random_.Below(kCommits));
-      const Answer answer = simulation_.Ask(Send(row), Target::Key(), kPatience);
+      const Answer answer =
+          simulation_.Ask(ProjectRequest(row), Target::Key(), kProjectionPatience);
       EXPECT_TRUE(Ok(answer) || answer.outcome == client::Outcome::kRefused);
     }
   }
@@ -370,7 +365,7 @@ class World {
       const std::string key = Source::Key(number);
       SCOPED_TRACE(key);
       const Answer answer =
-          simulation_.Ask(Get(kTable, key, /*eventual=*/false), Target::Key(), kPatience);
+          simulation_.Ask(Get(kTable, key, /*eventual=*/false), Target::Key(), kProjectionPatience);
       ASSERT_TRUE(Ok(answer)) << answer.reply.ShortDebugString();
       const std::string& encoded = answer.reply.get().item();
       const auto item = model::DecodeItem(encoded);
@@ -397,7 +392,8 @@ class World {
       counting_ = Source::Key(random_.Below(kKeys));
       user_.Begin(Increment(counting_, 1), Target::Key(), 3 * kSecond);
     }
-    if (floors_ && !forgetting_ && random_.OneIn(40)) Forget(At(random_.Below(committed + 1), 9));
+    if (floors_ && !forgetting_ && random_.OneIn(40))
+      Forget(PositionAt(random_.Below(committed + 1), 9));
     simulation_.RunFor(static_cast<Micros>(1 + random_.Below(20'000)));
   }
 
@@ -450,9 +446,7 @@ class ProjectionsTest : public ::testing::TestWithParam<uint64_t> {
     scenario.groups = 4;
     scenario.faults_for = 20 * kSecond;
     Simulation simulation(scenario);
-    simulation.StartFirst();
-    simulation.StartOthers();
-    simulation.AwaitReplication();
+    StartCluster(simulation);
     World world(simulation, seed, floors);
     ASSERT_NO_FATAL_FAILURE(SwitchOn(simulation));
     simulation.BeginClients();
@@ -487,7 +481,7 @@ TEST_P(ProjectionsTest, Case40_AlsoWhileOldDeletionsAreForgotten) {
   Run(GetParam(), /*floors=*/true);
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, ProjectionsTest, ::testing::Range<uint64_t>(First(), First() + 8));
+INSTANTIATE_TEST_SUITE_P(Seeds, ProjectionsTest, ::testing::ValuesIn(SuiteSeeds(8)));
 
 // Fences of deleted rows take space until the floor passes them.
 class ForgottenDeletions : public ::testing::Test {
@@ -500,23 +494,24 @@ class ForgottenDeletions : public ::testing::Test {
   // Sends every tenth row as deleted, or `all` of them.
   void SendRows(uint64_t count, bool all) {
     for (uint64_t number = 0; number < count; ++number) {
-      api::Project row = RowOf(Source::Key(number), At(1, number));
+      api::Project row = RowOf(Source::Key(number), PositionAt(1, number));
       row.set_gone(all || number % 10 == 0);
-      ASSERT_TRUE(Ok(simulation_.Ask(Send(row), Target::Key(), kPatience)));
+      ASSERT_TRUE(Ok(simulation_.Ask(ProjectRequest(row), Target::Key(), kProjectionPatience)));
     }
   }
   void RaiseFloor(uint64_t commit) {
     const Answer raised = simulation_.Await(
         [&](client::internal::Core& core, client::internal::Core::Done done) {
-          client::internal::RaiseFloor(core, FloorAt(At(commit, 0)), kPatience, std::move(done));
+          client::internal::RaiseFloor(core, FloorAt(PositionAt(commit, 0)), kProjectionPatience,
+                                       std::move(done));
         },
-        kPatience);
+        kProjectionPatience);
     ASSERT_TRUE(Ok(raised)) << raised.reply.ShortDebugString();
   }
   size_t Fences(size_t node) {
     api::Request request;
     request.mutable_map();
-    const Answer map = simulation_.Ask(std::move(request), Target::Group(0), kPatience);
+    const Answer map = simulation_.Ask(std::move(request), Target::Group(0), kProjectionPatience);
     std::set<uint32_t> items;
     for (const api::Table& table : map.reply.map().tables()) items.insert(table.space());
     return simulation_.cluster().ItemsBeyond(node, items);
@@ -538,7 +533,8 @@ TEST_F(ForgottenDeletions, LeaveNothing) {
   EXPECT_EQ(Fences(0), 200u);
   ASSERT_NO_FATAL_FAILURE(RaiseFloor(2));
   for (size_t node = 0; node < simulation_.cluster().size(); ++node) {
-    EXPECT_TRUE(simulation_.WaitFor([&] { return Fences(node) == 0; }, kPatience)) << node;
+    EXPECT_TRUE(simulation_.WaitFor([&] { return Fences(node) == 0; }, kProjectionPatience))
+        << node;
   }
   ExpectAllIsWell(simulation_);
 }

@@ -9,7 +9,7 @@
 #include <cstdlib>
 #include <iostream>
 
-#include "tests/sim/simulation.h"
+#include "tests/sim/scripted.h"
 
 namespace fastpath::sim {
 namespace {
@@ -51,17 +51,11 @@ extern "C" void SayTheSeed(int signal) {
 
 // True if the run showed nothing wrong.
 bool RunOne(uint64_t seed, Totals& totals) {
-  const Scenario scenario = Draw(seed);
   running_seed = seed;
-  const Report report = Simulation(scenario).Run();
+  const Report report = ExpectGoodRun(Draw(seed));
   totals.Add(report);
-  for (const std::string& problem : report.problems) ADD_FAILURE() << problem;
-  if (report.ok()) return true;
-  ADD_FAILURE() << "FASTPATH_SEED=" << seed << " shows it again\n"
-                << Describe(scenario) << "\n"
-                << Summary(report) << "\n"
-                << report.replicas;
-  return false;
+  EXPECT_TRUE(report.ok()) << "FASTPATH_SEED=" << seed << " shows it again";
+  return report.ok();
 }
 
 TEST(Random, FreshSeedsForAMinute) {

@@ -28,77 +28,66 @@ Scenario Only(uint64_t seed, std::initializer_list<Fault> faults) {
   return scenario;
 }
 
-uint64_t ExpectAllIsWell(const Scenario& scenario) {
-  const Report report = Simulation(scenario).Run();
-  for (const std::string& problem : report.problems) ADD_FAILURE() << problem;
-  if (!report.ok()) ADD_FAILURE() << Describe(scenario) << "\n" << report.replicas;
-  return report.acknowledged;
-}
-
 TEST(Regressions, NodesStartOnEnginesThatStall) {
-  for (uint64_t seed = 1; seed <= 60; ++seed) {
+  ForEachSeed(60, [&](uint64_t seed) {
     Scenario scenario = Only(seed, {Fault::kCrash});
     scenario.stall_one_in = 2;
-    ExpectAllIsWell(scenario);
-  }
+    ExpectGoodRun(scenario);
+  });
 }
 
 TEST(Regressions, APeerThatNeverShakesHandsIsDialledAgain) {
-  for (uint64_t seed = 1; seed <= 60; ++seed) {
-    ExpectAllIsWell(Only(seed, {Fault::kOneWay, Fault::kPowerCut, Fault::kFlap}));
-  }
+  ForEachSeed(60, [&](uint64_t seed) {
+    ExpectGoodRun(Only(seed, {Fault::kOneWay, Fault::kPowerCut, Fault::kFlap}));
+  });
 }
 
 TEST(Regressions, AJumpOfTheOwnWallClockDoesNotMoveLogTime) {
-  for (uint64_t seed = 1; seed <= 60; ++seed) {
-    ExpectAllIsWell(Only(seed, {Fault::kClockJump, Fault::kCrashLeader, Fault::kSlowLinks}));
-  }
+  ForEachSeed(60, [&](uint64_t seed) {
+    ExpectGoodRun(Only(seed, {Fault::kClockJump, Fault::kCrashLeader, Fault::kSlowLinks}));
+  });
 }
 
 TEST(Regressions, APromotedReplicaThatNeedsASnapshotGetsIt) {
-  for (uint64_t seed = 1; seed <= 119; seed += 2) {  // Odd: faults while replicas are placed.
+  ForEachOddSeed(119, [&](uint64_t seed) {
     Scenario scenario = Only(seed, {Fault::kPowerCutAll, Fault::kCrash});
     scenario.catchup_bytes = 2 << 10;
     scenario.cold_key_percent = 30;
-    ExpectAllIsWell(scenario);
-  }
+    ExpectGoodRun(scenario);
+  });
 }
 
 TEST(Regressions, LeadersOfMetaInARowAddOneReplicaTogether) {
-  for (uint64_t seed = 1; seed <= 119; seed += 2) {  // Odd: faults while replicas are placed.
+  ForEachOddSeed(119, [&](uint64_t seed) {
     Scenario scenario = Only(seed, {Fault::kCrashLeader, Fault::kPause, Fault::kOneWay});
     scenario.nodes = 5;
     scenario.groups = 4;
     scenario.fault_every = 300'000;
     scenario.fault_max = 2'000'000;
     scenario.faults_for = 8'000'000;
-    ExpectAllIsWell(scenario);
-  }
+    ExpectGoodRun(scenario);
+  });
 }
 
 TEST(Regressions, ANodeWithAnOldMapFindsMetasNewLeader) {
   Scenario first = Draw(1795236993786681);
   first.nodes = 3;
-  ExpectAllIsWell(first);
-  for (uint64_t seed = 1; seed <= 119; seed += 2) {
-    ExpectAllIsWell(Only(seed, {Fault::kPowerCutAll, Fault::kSlowLinks, Fault::kPause}));
-  }
+  ExpectGoodRun(first);
+  ForEachOddSeed(119, [&](uint64_t seed) {
+    ExpectGoodRun(Only(seed, {Fault::kPowerCutAll, Fault::kSlowLinks, Fault::kPause}));
+  });
 }
 
 // Such nodes talk only for transactions, so the moved node has no reason to connect first.
 TEST(Regressions, ANodeThatMovedIsFoundByThoseItSharesNoGroupWith) {
-  constexpr Micros kPatience = 20 * kSecond;
   size_t pairs = 0;
-  for (uint64_t seed = 1; seed <= 4; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(4, [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.nodes = 7;
     scenario.groups = 2;
     Simulation simulation(scenario);
     SimCluster& cluster = simulation.cluster();
-    simulation.StartFirst();
-    simulation.StartOthers();
-    simulation.AwaitReplication();
+    StartCluster(simulation);
 
     // The only group that the node has a replica of; 0 if there are several, or meta.
     const auto only_group = [&](size_t node) {
@@ -132,7 +121,7 @@ TEST(Regressions, ANodeThatMovedIsFoundByThoseItSharesNoGroupWith) {
     while (stays < cluster.size() && only_group(stays) != 1) ++stays;
     size_t moves = 1;
     while (moves < cluster.size() && only_group(moves) != 2) ++moves;
-    if (stays == cluster.size() || moves == cluster.size()) continue;
+    if (stays == cluster.size() || moves == cluster.size()) return;
     ++pairs;
     ASSERT_TRUE(lead(1, stays) && lead(2, moves));
     EXPECT_TRUE(Ok(transact(2, 1, "before")));  // The nodes now know each other.
@@ -143,7 +132,7 @@ TEST(Regressions, ANodeThatMovedIsFoundByThoseItSharesNoGroupWith) {
     simulation.RunFor(5 * kSecond);  // All nodes get the new map.
     const client::internal::Answer after = transact(1, 2, "after");
     EXPECT_TRUE(Ok(after)) << after.reply.ShortDebugString();
-  }
+  });
   EXPECT_GT(pairs, 0u);
 }
 
@@ -176,41 +165,38 @@ TEST(Regressions, AReplicaBehindDoesNotSayThatATableIsMissing) {
 
 // Cases 33 and 34 of tests/DESIGN.md.
 TEST(Regressions, LostRepliesAndLateOriginalsCountOnce) {
-  for (uint64_t seed = 1; seed <= 60; ++seed) {
+  ForEachSeed(60, [&](uint64_t seed) {
     Scenario scenario = Only(seed, {Fault::kCrashLeader, Fault::kIsolate, Fault::kReset});
     scenario.counters = 1;
     scenario.fabric.break_ppm = 5'000;
-    ExpectAllIsWell(scenario);
-  }
+    ExpectGoodRun(scenario);
+  });
 }
 
 // With many groups and few keys most groups are quiet, and node faults must wake them. No read is
 // stale, and every group has a leader at the end.
 TEST(Regressions, GroupsThatSleepAreWokenByWhatHappensToTheirNodes) {
   uint64_t fell_asleep = 0;
-  for (uint64_t seed = 1; seed <= 40; ++seed) {
+  ForEachSeed(40, [&](uint64_t seed) {
     Scenario scenario =
         Only(seed, {Fault::kCrashLeader, Fault::kPause, Fault::kOneWay, Fault::kIsolate,
                     Fault::kBridge, Fault::kPowerCut, Fault::kReset, Fault::kHalfOpen});
     scenario.groups = 24;
     scenario.think_max = 1'500'000;
     scenario.quiet_after = 100'000;
-    const Report report = Simulation(scenario).Run();
-    for (const std::string& problem : report.problems) ADD_FAILURE() << problem;
-    if (!report.ok()) ADD_FAILURE() << Describe(scenario) << "\n" << report.replicas;
-    fell_asleep += report.nodes.fell_asleep;
-  }
+    fell_asleep += ExpectGoodRun(scenario).nodes.fell_asleep;
+  });
   EXPECT_GT(fell_asleep, 40u * 24u);
 }
 
 // Cases 14 and 20 of tests/DESIGN.md. The replicas are compared at the end of every run.
 TEST(Regressions, PowerCutsOfOneAndOfAllLoseNothingAcknowledged) {
   uint64_t acknowledged = 0;
-  for (uint64_t seed = 1; seed <= 60; ++seed) {
+  ForEachSeed(60, [&](uint64_t seed) {
     Scenario scenario = Only(seed, {Fault::kPowerCut, Fault::kPowerCutAll});
     scenario.torn_percent = 100;
-    acknowledged += ExpectAllIsWell(scenario);
-  }
+    acknowledged += ExpectGoodRun(scenario).acknowledged;
+  });
   EXPECT_GT(acknowledged, 0u);
 }
 
@@ -218,15 +204,13 @@ TEST(Regressions, PowerCutsOfOneAndOfAllLoseNothingAcknowledged) {
 // the end no replica holds an expired item.
 TEST(Purge, TakesAllThatExpiredWhateverHappensToItsLeaders) {
   uint64_t purged = 0;
-  for (uint64_t seed = 1; seed <= 40; ++seed) {
+  ForEachSeed(40, [&](uint64_t seed) {
     Scenario scenario = Only(seed, {Fault::kCrashLeader, Fault::kCrash, Fault::kPowerCut,
                                     Fault::kIsolate, Fault::kClockJump, Fault::kPause});
     scenario.late_read_one_in = 0;
     scenario.expiring_percent = 40;
     Simulation simulation(scenario);
-    simulation.StartFirst();
-    simulation.StartOthers();
-    simulation.AwaitReplication();
+    StartCluster(simulation);
     simulation.BeginClients();
     simulation.RunFaults();
     simulation.Converge();
@@ -241,11 +225,8 @@ TEST(Purge, TakesAllThatExpiredWhateverHappensToItsLeaders) {
         60'000'000);
     if (!gone) simulation.Problem("some expired items were not purged");
     simulation.Judge();
-    const Report report = simulation.Finish();
-    for (const std::string& problem : report.problems) ADD_FAILURE() << problem;
-    if (!report.ok()) ADD_FAILURE() << Describe(scenario) << "\n" << report.replicas;
-    purged += report.nodes.purged_items;
-  }
+    purged += ExpectNoProblems(simulation).nodes.purged_items;
+  });
   EXPECT_GT(purged, 1000u);
 }
 
@@ -359,9 +340,9 @@ TEST(Purge, GoesOnWhileTablesComeAndGo) {
 }
 
 // A table whose partitions, and so buckets, hold many items; in the only group of one node.
-class Crowd {
+class CrowdedTable {
  public:
-  Crowd() : simulation_(OneGroup()) {
+  CrowdedTable() : simulation_(OneGroup()) {
     simulation_.StartFirst();
     api::Request request = CreateTable("crowded", true);
     request.mutable_create_table()->mutable_table()->mutable_sort_key()->set_name("s");
@@ -410,7 +391,7 @@ class Crowd {
 // index skips the later ones.
 TEST(Purge, PassesOverWhatExpiresLater) {
   constexpr int kPartitions = 20;
-  Crowd crowd;
+  CrowdedTable crowd;
   for (int item = 0; item < kPartitions * 101; ++item) {
     const int sort = item / kPartitions;
     crowd.Put(item % kPartitions, sort, sort == 50 ? 200 : 90'200);
@@ -420,7 +401,7 @@ TEST(Purge, PassesOverWhatExpiresLater) {
 
 // Each of 60 partitions has an item that expires much later, and three have one that is due.
 TEST(Purge, LooksOnlyWhereSomethingIsDue) {
-  Crowd crowd;
+  CrowdedTable crowd;
   for (int partition = 0; partition < 60; ++partition) crowd.Put(partition, 0, 90'000);
   for (const int partition : {7, 20, 50}) crowd.Put(partition, 1, 200);
   // For each due item: its row, the next row of its bucket, and at most one more.
@@ -429,13 +410,13 @@ TEST(Purge, LooksOnlyWhereSomethingIsDue) {
 
 // In each of 10 partitions an item expires every 8 s.
 TEST(Purge, ALookTakesNoteOfWhatExpiresWithinAMinute) {
-  Crowd crowd;
+  CrowdedTable crowd;
   for (int item = 0; item < 50; ++item) crowd.Put(item % 10, item / 10, 200 + item / 10 * 8);
   EXPECT_LE(crowd.Await(50).purge_pages, 2u);
 }
 
 TEST(Purge, LooksForNothingThatItSawWritten) {
-  Crowd crowd;
+  CrowdedTable crowd;
   for (int item = 0; item < 50; ++item) crowd.Put(item % 10, item / 10, 15 + item / 10 * 8);
   EXPECT_EQ(crowd.Await(50).purge_pages, 0u);
 }

@@ -16,7 +16,7 @@ void SetKey(api::Key* to, const std::string& key) {
   to->set_partition(model::EncodeValue(model::Value::String(key)));
 }
 
-std::string Item(const std::string& key, const char* attribute, model::Value value) {
+std::string EncodedItem(const std::string& key, const char* attribute, model::Value value) {
   model::Item item;
   item.Set(kKey, model::Value::String(key));
   item.Set(attribute, std::move(value));
@@ -55,7 +55,9 @@ api::Request CreateTable(const std::string& name, bool expiring) {
 
 api::Request Put(const std::string& key, const std::string& value) {
   api::Request request;
-  WriteTo(request, kTable)->mutable_put()->set_item(Item(key, kValue, model::Value::String(value)));
+  WriteTo(request, kTable)
+      ->mutable_put()
+      ->set_item(EncodedItem(key, kValue, model::Value::String(value)));
   return request;
 }
 
@@ -63,7 +65,7 @@ api::Request PutExpiring(const std::string& key, int64_t expires_s) {
   api::Request request;
   WriteTo(request, kExpiringTable)
       ->mutable_put()
-      ->set_item(Item(key, kExpiry, model::Value::Num(expires_s)));
+      ->set_item(EncodedItem(key, kExpiry, model::Value::Num(expires_s)));
   return request;
 }
 

@@ -10,6 +10,8 @@
 
 namespace fastpath::sim {
 
+inline constexpr Micros kSecond = 1'000'000;
+
 enum class Fault {
   kCrash,        // A process dies, and comes back.
   kCrashLeader,  // The same for a node that leads a group.

@@ -3,6 +3,8 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <cstdlib>
+#include <numeric>
 
 #include "tests/sim/requests.h"
 
@@ -10,6 +12,39 @@ namespace fastpath::sim {
 
 using client::internal::Answer;
 using client::internal::Target;
+
+namespace {
+
+Report FailOnProblems(const Scenario& scenario, Report report) {
+  for (const std::string& problem : report.problems) ADD_FAILURE() << problem;
+  if (!report.ok()) {
+    ADD_FAILURE() << Describe(scenario) << "\n" << Summary(report) << "\n" << report.replicas;
+  }
+  return report;
+}
+
+}  // namespace
+
+void ForEachSeed(uint64_t last, const std::function<void(uint64_t seed)>& run) {
+  for (uint64_t seed = 1; seed <= last; ++seed) {
+    SCOPED_TRACE("seed " + std::to_string(seed));
+    run(seed);
+    if (::testing::Test::HasFailure()) return;
+  }
+}
+
+void ForEachOddSeed(uint64_t last, const std::function<void(uint64_t seed)>& run) {
+  ForEachSeed(last, [&](uint64_t seed) {
+    if (seed % 2 == 1) run(seed);
+  });
+}
+
+std::vector<uint64_t> SuiteSeeds(size_t count) {
+  const char* first = std::getenv("FASTPATH_SEED");
+  std::vector<uint64_t> seeds(count);
+  std::iota(seeds.begin(), seeds.end(), first == nullptr ? 1 : std::strtoull(first, nullptr, 10));
+  return seeds;
+}
 
 Scenario Calm(uint64_t seed) {
   Scenario scenario = Draw(seed);
@@ -22,22 +57,36 @@ Scenario Calm(uint64_t seed) {
   return scenario;
 }
 
-void StartBusy(Simulation& simulation) {
+void StartCluster(Simulation& simulation) {
   simulation.StartFirst();
   simulation.StartOthers();
   simulation.AwaitReplication();
+}
+
+void StartBusy(Simulation& simulation) {
+  StartCluster(simulation);
   simulation.BeginClients();
   simulation.RunFor(2 * kSecond);
 }
 
-Report ExpectAllIsWell(Simulation& simulation) {
+Report ExpectNoProblems(Simulation& simulation) {
+  return FailOnProblems(simulation.scenario(), simulation.Finish());
+}
+
+Report ExpectConsistent(Simulation& simulation) {
   simulation.Converge();
   simulation.Judge();
-  const Report report = simulation.Finish();
-  for (const std::string& problem : report.problems) ADD_FAILURE() << problem;
-  if (!report.ok()) ADD_FAILURE() << report.replicas;
+  return ExpectNoProblems(simulation);
+}
+
+Report ExpectAllIsWell(Simulation& simulation) {
+  const Report report = ExpectConsistent(simulation);
   EXPECT_GT(report.acknowledged, 0u);
   return report;
+}
+
+Report ExpectGoodRun(const Scenario& scenario) {
+  return FailOnProblems(scenario, Simulation(scenario).Run());
 }
 
 std::optional<size_t> LeaderOf(Simulation& simulation, uint32_t group) {

@@ -5,22 +5,41 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "tests/sim/simulation.h"
 
 namespace fastpath::sim {
 
-inline constexpr Micros kSecond = 1'000'000;
+inline constexpr uint64_t kSeeds = 6;              // The usual number for a scripted test.
+inline constexpr Micros kPatience = 20 * kSecond;  // For a call that must outlast a failover.
+
+// Calls `run` with the seeds 1 to `last`. Stops after the first seed that fails, and names it.
+void ForEachSeed(uint64_t last, const std::function<void(uint64_t seed)>& run);
+// The same for odd seeds. With those, Simulation::Run injects faults while replicas are placed.
+void ForEachOddSeed(uint64_t last, const std::function<void(uint64_t seed)>& run);
+// For a parameterized suite: `count` seeds from FASTPATH_SEED on, or from 1.
+std::vector<uint64_t> SuiteSeeds(size_t count);
 
 // The seed's scenario with three nodes, busy clients and no random faults.
 Scenario Calm(uint64_t seed);
 
+// Starts all nodes and waits until all replicas are placed.
+void StartCluster(Simulation& simulation);
 // StartCluster, and then the clients work for two seconds.
 void StartBusy(Simulation& simulation);
-// Heals, waits, compares digests, judges; a test failure for each problem.
+
+// Finishes the run, and fails the test for each problem that it recorded.
+Report ExpectNoProblems(Simulation& simulation);
+// Heals all faults, compares the replicas and checks the history; then ExpectNoProblems.
+Report ExpectConsistent(Simulation& simulation);
+// ExpectConsistent for a run with busy clients: some of their writes must have succeeded.
 Report ExpectAllIsWell(Simulation& simulation);
+// Does a whole Simulation::Run, and fails the test for each problem.
+Report ExpectGoodRun(const Scenario& scenario);
 
 // The node that leads the group in the highest term, if any.
 std::optional<size_t> LeaderOf(Simulation& simulation, uint32_t group);

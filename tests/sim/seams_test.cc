@@ -154,14 +154,11 @@ bool LostDisksAreReplaced(Simulation& simulation, size_t nodes) {
 
 TEST(Seams, ReplicasAgreeWhateverHappenedInBetween) {
   uint64_t snapshots = 0;
-  for (uint64_t seed = 1; seed <= 24; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(24, [&](uint64_t seed) {
     Scenario scenario = Draw(seed);
     scenario.late_read_one_in = 0;
     Simulation simulation(scenario);
-    simulation.StartFirst();
-    simulation.StartOthers();
-    simulation.AwaitReplication();
+    StartCluster(simulation);
     Crowd crowd(simulation, seed);
     simulation.BeginClients();
     for (size_t lost = 0; lost < 2; ++lost) {
@@ -183,8 +180,7 @@ TEST(Seams, ReplicasAgreeWhateverHappenedInBetween) {
     simulation.RunFor(10 * kSecond);  // Deletions of tables finish.
     ExpectNothingOfTablesThatWent(simulation, scenario.nodes);
     snapshots += ExpectAllIsWell(simulation).nodes.snapshots_installed;
-    if (HasFailure()) return;
-  }
+  });
   EXPECT_GT(snapshots, 0u);
 }
 

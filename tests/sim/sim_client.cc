@@ -8,7 +8,6 @@
 namespace fastpath::sim {
 namespace {
 
-constexpr Micros kSecond = 1'000'000;
 constexpr size_t kColdValueBytes = 700;
 // Each client has its own range of the history's process ids.
 constexpr int64_t kProcessesPerClient = 1'000'000;

@@ -11,7 +11,6 @@ namespace {
 using client::internal::Answer;
 using client::internal::Target;
 
-constexpr Micros kSecond = 1'000'000;
 constexpr Micros kStartLimit = 60 * kSecond;
 constexpr Micros kConvergeLimit = 120 * kSecond;
 constexpr Micros kPollEvery = 200'000;

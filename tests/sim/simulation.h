@@ -59,6 +59,7 @@ class Simulation {
   void Judge();
   Report Finish();
 
+  const Scenario& scenario() const { return scenario_; }
   testing::SimLoop& loop() { return loop_; }
   Fabric& fabric() { return fabric_; }
   SimCluster& cluster() { return *cluster_; }

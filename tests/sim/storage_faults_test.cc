@@ -16,8 +16,6 @@
 namespace fastpath::sim {
 namespace {
 
-constexpr uint64_t kSeeds = 6;
-
 std::map<std::string, std::string> Files(storage::SimDisk& disk) {
   std::map<std::string, std::string> files;
   for (const std::string& name : disk.names()) files[name] = disk.contents(name);
@@ -74,8 +72,7 @@ void ReplaceAndExpectNewIdentity(Simulation& simulation, size_t node, uint64_t o
 }
 
 TEST(StorageFaults, Case14_PowerCutOfOneThenOfAllLosesNothingAcknowledged) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.torn_percent = seed % 2 == 0 ? 100 : 0;  // Torn in any order, or lost altogether.
     Simulation simulation(scenario);
@@ -89,14 +86,12 @@ TEST(StorageFaults, Case14_PowerCutOfOneThenOfAllLosesNothingAcknowledged) {
     for (size_t node = 0; node < 3; ++node) simulation.cluster().Start(node);
     simulation.RunFor(2 * kSecond);
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // The real disk reports EIO as DataLoss. The log and the node must stop, whatever the error's code.
 TEST(StorageFaults, Case15_AFailedSyncStopsTheNodeAndTheClusterGoesOn) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     const Scenario scenario = Calm(seed);
     Simulation simulation(scenario);
     StartBusy(simulation);
@@ -114,16 +109,14 @@ TEST(StorageFaults, Case15_AFailedSyncStopsTheNodeAndTheClusterGoesOn) {
     simulation.RunFor(3 * kSecond);
     EXPECT_TRUE(simulation.cluster().up(victim)) << "a restart must work";
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // Flips random bits in a stopped node's log until the node refuses to start. The final checks show
 // that the earlier flips did no harm.
 TEST(StorageFaults, Case16_AFlippedBitInTheLogRefusesTheStoreWhichIsReplacedAsANewReplica) {
   uint64_t refused = 0;
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     const Scenario scenario = Calm(seed);
     Simulation simulation(scenario);
     StartBusy(simulation);
@@ -156,14 +149,12 @@ TEST(StorageFaults, Case16_AFlippedBitInTheLogRefusesTheStoreWhichIsReplacedAsAN
       ReplaceAndExpectNewIdentity(simulation, victim, old_id, old_replicas);
     }
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
   EXPECT_GT(refused, kSeeds / 2);
 }
 
 TEST(StorageFaults, Case17_ANodeThatLostItsDiskRejoinsUnderANewIdentity) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     const Scenario scenario = Calm(seed);
     Simulation simulation(scenario);
     StartBusy(simulation);
@@ -178,8 +169,7 @@ TEST(StorageFaults, Case17_ANodeThatLostItsDiskRejoinsUnderANewIdentity) {
     simulation.RunFor(5 * kSecond);
     EXPECT_TRUE(Ok(PutOnce(simulation, "after", 10 * kSecond)));
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // A seed that does not answer may belong to a cluster.
@@ -198,8 +188,7 @@ TEST(StorageFaults, Case17_AClusterIsFoundedOnceAllSeedsAreKnownToBeInNone) {
 // The disk was not mounted at one start, so the machine joined as a new node. When the disk
 // returns, that new node is lost with all its replicas.
 TEST(StorageFaults, Case17_ADiskThatWasOnlyAwayIsUsedAgain) {
-  for (uint64_t seed = 1; seed <= 3; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(3, [&](uint64_t seed) {
     Simulation simulation(Calm(seed));
     StartBusy(simulation);
     const size_t victim = seed % 3;
@@ -218,8 +207,7 @@ TEST(StorageFaults, Case17_ADiskThatWasOnlyAwayIsUsedAgain) {
     simulation.RunFor(5 * kSecond);
     EXPECT_TRUE(Ok(PutOnce(simulation, "after", 10 * kSecond)));
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // Whether the map says that the node is being brought into a group.
@@ -236,8 +224,7 @@ bool IsLearner(Simulation& simulation, uint32_t node) {
 
 // Groups then have two lost members, and must remove both.
 TEST(StorageFaults, Case17_ADiskLostAgainBeforeItsReplicasAreCopied) {
-  for (uint64_t seed = 1; seed <= 2; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(2, [&](uint64_t seed) {
     Simulation simulation(Calm(seed));
     StartBusy(simulation);
     const size_t victim = seed % 3;
@@ -267,15 +254,13 @@ TEST(StorageFaults, Case17_ADiskLostAgainBeforeItsReplicasAreCopied) {
     // Leaders wait for the first successor for a minute.
     ReplaceAndExpectNewIdentity(simulation, victim, successor, old_replicas, 150 * kSecond);
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // A snapshot with damaged chunks is not installed. The lagging follower gets an intact one later.
 TEST(StorageFaults, Case17_ACorruptSnapshotIsRefused) {
   uint64_t damaged = 0;
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.catchup_bytes = 2 << 10;
     scenario.raft_memory_bytes = 2 << 10;
@@ -302,14 +287,12 @@ TEST(StorageFaults, Case17_ACorruptSnapshotIsRefused) {
     EXPECT_EQ(simulation.cluster().counts().snapshots_installed, before);
     simulation.fabric().Meddle(nullptr);
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
   EXPECT_GT(damaged, kSeeds);
 }
 
 TEST(StorageFaults, Case18_FullDisksRefuseWritesWhileReadsAndElectionsGoOn) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     const Scenario scenario = Calm(seed);
     Simulation simulation(scenario);
     StartBusy(simulation);
@@ -331,15 +314,13 @@ TEST(StorageFaults, Case18_FullDisksRefuseWritesWhileReadsAndElectionsGoOn) {
     for (size_t node = 0; node < 3; ++node) simulation.cluster().FreeDisk(node);
     EXPECT_TRUE(simulation.WaitFor([&] { return Ok(PutOnce(simulation, "back")); }, 10 * kSecond));
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // Only reads touch the damaged row. The replica stops and reports it. An intact replica takes over
 // and answers.
 TEST(StorageFaults, Case17_ALeaderThatReadsDamageStopsAndASoundReplicaAnswers) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.groups = 1;
     Simulation simulation(scenario);
@@ -361,8 +342,7 @@ TEST(StorageFaults, Case17_ALeaderThatReadsDamageStopsAndASoundReplicaAnswers) {
     simulation.cluster().TakeFailures();
     ReplaceAndExpectNewIdentity(simulation, victim, old_id, old_replicas);
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // Repairs the damage and restarts the node, so that a stopped replica runs again.
@@ -376,8 +356,7 @@ void HealDamaged(Simulation& simulation, size_t victim) {
 
 // The replica's node is alive and leads fewer groups than others, so the planner would choose it.
 TEST(StorageFaults, Case17_LeadershipIsNotHandedToAReplicaThatStopped) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.groups = 2;
     Simulation simulation(scenario);
@@ -395,20 +374,16 @@ TEST(StorageFaults, Case17_LeadershipIsNotHandedToAReplicaThatStopped) {
     }
     HealDamaged(simulation, victim);
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // One read waits for a newer state of the replica while another read finds the damage.
 TEST(StorageFaults, Case17_AReadThatWaitsAtAReplicaWhichStopsIsAnsweredSoon) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.groups = 1;
     Simulation simulation(scenario);
-    simulation.StartFirst();
-    simulation.StartOthers();
-    simulation.AwaitReplication();
+    StartCluster(simulation);
     for (const char* key : {"harmed", "awaited"}) EXPECT_TRUE(Ok(PutOnce(simulation, key)));
     bool waits = false;
     simulation.fabric().Meddle([&](HostId, HostId to, std::string& frame) {
@@ -438,21 +413,17 @@ TEST(StorageFaults, Case17_AReadThatWaitsAtAReplicaWhichStopsIsAnsweredSoon) {
     EXPECT_TRUE(waits);
     for (size_t node = 0; node < 3; ++node) simulation.cluster().NoteFailedReplicas(node);
     EXPECT_EQ(simulation.cluster().TakeFailures().size(), 1u);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // Followers of a quiet group keep no timers and watch the leader's node, which lives on.
 TEST(StorageFaults, Case17_AQuietLeaderThatReadsDamageIsSucceededSoon) {
-  for (uint64_t seed = 1; seed <= 2; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(2, [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.groups = 1;
     scenario.quiet_after = kSecond / 2;
     Simulation simulation(scenario);
-    simulation.StartFirst();
-    simulation.StartOthers();
-    simulation.AwaitReplication();
+    StartCluster(simulation);
     EXPECT_TRUE(Ok(PutOnce(simulation, "harmed")));
     simulation.RunFor(3 * kSecond);
     const size_t victim = LeaderOf(simulation, 1).value_or(0);
@@ -467,14 +438,13 @@ TEST(StorageFaults, Case17_AQuietLeaderThatReadsDamageIsSucceededSoon) {
     }
     EXPECT_TRUE(stopped);
     EXPECT_TRUE(Ok(PutOnce(simulation, "after")));
-  }
+  });
 }
 
 // Overwrites fill the log but never a memtable. The node must force a flush, or the log could never
 // be truncated.
 TEST(StorageFaults, Case13_AnEngineIsFlushedForALogThatCannotBeCut) {
-  for (uint64_t seed = 1; seed <= 2; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(2, [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.flush_after_batches = 0;
     scenario.flush_log_bytes = 64 << 10;
@@ -488,14 +458,12 @@ TEST(StorageFaults, Case13_AnEngineIsFlushedForALogThatCannotBeCut) {
     simulation.RunFor(25 * kSecond);
     EXPECT_LT(simulation.cluster().disk(0).used_bytes(), 2 * soon);
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // The same on disks that have no room for so long a log.
 TEST(StorageFaults, Case18_AnEngineIsFlushedForALogThatFindsNoSpace) {
-  for (uint64_t seed = 1; seed <= 2; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(2, [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.flush_after_batches = 0;
     scenario.flush_log_bytes = 1 << 30;
@@ -511,15 +479,13 @@ TEST(StorageFaults, Case18_AnEngineIsFlushedForALogThatFindsNoSpace) {
     EXPECT_TRUE(simulation.WaitFor([&] { return Ok(PutOnce(simulation, "after")); }, 10 * kSecond));
     for (size_t node = 0; node < 3; ++node) simulation.cluster().FreeDisk(node);
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // The same on a disk that log and engine share. If the log takes all space, the engine cannot
 // flush, and the log can never be truncated.
 TEST(StorageFaults, Case18_ALogLeavesItsEngineTheSpaceToWriteOut) {
-  for (uint64_t seed = 1; seed <= 2; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(2, [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.flush_after_batches = 0;
     scenario.flush_log_bytes = 1 << 30;
@@ -550,8 +516,7 @@ TEST(StorageFaults, Case18_ALogLeavesItsEngineTheSpaceToWriteOut) {
     EXPECT_GT(written, 5);
     for (size_t node = 0; node < 3; ++node) simulation.cluster().FreeDisk(node);
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // Engines flush often in this scenario, so they soon notice a full disk.
@@ -571,8 +536,7 @@ bool RefusedForSpace(Simulation& simulation) {
 
 // The disks have room for the data, but not for the log that is kept for a lost node.
 TEST(StorageFaults, Case18_TheLogKeptForALostNodeIsGivenUpForSpace) {
-  for (uint64_t seed = 1; seed <= 2; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(2, [&](uint64_t seed) {
     Scenario scenario = BusyEngines(seed);
     scenario.groups = 1;
     scenario.segment_bytes = 16 << 10;
@@ -600,15 +564,13 @@ TEST(StorageFaults, Case18_TheLogKeptForALostNodeIsGivenUpForSpace) {
     for (size_t node = 0; node < 3; ++node) simulation.cluster().FreeDisk(node);
     simulation.cluster().Start(lost);
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // The log still has segments, but the engine has no space to flush. A proposal would never be
 // applied.
 TEST(StorageFaults, Case18_FullEnginesRefuseWritesWhileReadsAndElectionsGoOn) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     const Scenario scenario = BusyEngines(seed);
     Simulation simulation(scenario);
     StartBusy(simulation);
@@ -634,14 +596,12 @@ TEST(StorageFaults, Case18_FullEnginesRefuseWritesWhileReadsAndElectionsGoOn) {
     }
     EXPECT_TRUE(simulation.WaitFor([&] { return Ok(PutOnce(simulation, "back")); }, 10 * kSecond));
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // Log and engine of one node are full. Other nodes take over its groups, and writes go on.
 TEST(StorageFaults, Case18_OneFullDiskHandsItsGroupsOver) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     const Scenario scenario = BusyEngines(seed);
     Simulation simulation(scenario);
     StartBusy(simulation);
@@ -658,21 +618,17 @@ TEST(StorageFaults, Case18_OneFullDiskHandsItsGroupsOver) {
     simulation.cluster().FreeDisk(victim);
     simulation.RunFor(2 * kSecond);
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // A quiet leader does not check its disk for seconds.
 TEST(StorageFaults, Case18_AQuietGroupIsHandedOverFromAFullDiskOnceItIsWrittenTo) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Scenario scenario = BusyEngines(seed);
     scenario.groups = 8;
     scenario.quiet_after = kSecond / 2;
     Simulation simulation(scenario);
-    simulation.StartFirst();
-    simulation.StartOthers();
-    simulation.AwaitReplication();
+    StartCluster(simulation);
     simulation.RunFor(3 * kSecond);
     const size_t victim = seed % 3;
     simulation.cluster().FillDisk(victim);
@@ -682,14 +638,12 @@ TEST(StorageFaults, Case18_AQuietGroupIsHandedOverFromAFullDiskOnceItIsWrittenTo
       const auto answer = PutOnce(simulation, absl::StrCat("idle", i), 2 * kSecond);
       EXPECT_TRUE(Ok(answer)) << answer.reply.message();
     }
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // A full log keeps new entries in its queue. The queue is bounded, and an overflow ends the node.
 TEST(StorageFaults, Case18_AFollowerWhoseLogIsFullIsNotDrowned) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Scenario scenario = BusyEngines(seed);
     scenario.groups = 1;
     scenario.segment_bytes = 16 << 10;
@@ -705,8 +659,7 @@ TEST(StorageFaults, Case18_AFollowerWhoseLogIsFullIsNotDrowned) {
     simulation.cluster().FreeDisk(victim);
     simulation.RunFor(2 * kSecond);
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // Whether a node leads the group and everything in its log is applied.
@@ -722,8 +675,7 @@ bool Settled(Simulation& simulation, uint32_t group) {
 // A full node appends entries while it has room, but must keep room for its votes. Otherwise no
 // group could elect a leader after another node dies, not even an idle group.
 TEST(StorageFaults, Case18_AFullNodeThatTookWhatOthersWroteStillVotes) {
-  for (uint64_t seed = 1; seed <= 3; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(3, [&](uint64_t seed) {
     Scenario scenario = BusyEngines(seed);
     scenario.groups = 2;
     scenario.segment_bytes = 32 << 10;
@@ -743,14 +695,12 @@ TEST(StorageFaults, Case18_AFullNodeThatTookWhatOthersWroteStillVotes) {
     simulation.cluster().Start(leader);
     simulation.cluster().FreeDisk(full);
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // The leader has space, but no majority could store its proposals.
 TEST(StorageFaults, Case18_FullDisksOfBothFollowersRefuseWrites) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Scenario scenario = BusyEngines(seed);
     scenario.groups = 1;
     Simulation simulation(scenario);
@@ -766,14 +716,12 @@ TEST(StorageFaults, Case18_FullDisksOfBothFollowersRefuseWrites) {
     for (size_t node = 0; node < 3; ++node) simulation.cluster().FreeDisk(node);
     EXPECT_TRUE(simulation.WaitFor([&] { return Ok(PutOnce(simulation, "back")); }, 10 * kSecond));
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // The disk fills at the snapshot's first chunk or at its last, depending on the seed.
 TEST(StorageFaults, Case18_ASnapshotOntoAFullDiskIsRefusedAndComesLater) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.catchup_bytes = 2 << 10;
     scenario.raft_memory_bytes = 2 << 10;
@@ -807,8 +755,7 @@ TEST(StorageFaults, Case18_ASnapshotOntoAFullDiskIsRefusedAndComesLater) {
         [&] { return simulation.cluster().counts().snapshots_installed > during; }, 20 * kSecond))
         << begun << " begun, " << during - before << " installed before";
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // The index up to which the node's engine would restart with group 1.
@@ -829,8 +776,7 @@ raft::Index Applied(Simulation& simulation, size_t node) {
 // No client reads the damaged row, but it makes every snapshot from this leader fail. With several
 // groups the planner would hand leadership straight back.
 TEST(StorageFaults, Case17_ALeaderWhoseDamagedStateCannotBeSentLetsASoundReplicaLead) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.groups = seed % 2 == 0 ? 4 : 1;
     scenario.catchup_bytes = 2 << 10;
@@ -855,8 +801,7 @@ TEST(StorageFaults, Case17_ALeaderWhoseDamagedStateCannotBeSentLetsASoundReplica
     EXPECT_TRUE(Ok(PutOnce(simulation, "after")));
     HealDamaged(simulation, victim);
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // Kills and restarts other leaders of group 1 until this node leads it.
@@ -876,8 +821,7 @@ bool ComesToLead(Simulation& simulation, size_t node) {
 // needed any more.
 TEST(StorageFaults, Case18_AReplicaWhoseInstallFoundNoSpaceCatchesUpByEntriesAndLeads) {
   uint64_t caught_up = 0;
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Scenario scenario = BusyEngines(seed);
     scenario.groups = 1;
     scenario.flush_after_batches = 100;
@@ -924,16 +868,14 @@ TEST(StorageFaults, Case18_AReplicaWhoseInstallFoundNoSpaceCatchesUpByEntriesAnd
     EXPECT_TRUE(ComesToLead(simulation, victim));
     EXPECT_TRUE(Ok(PutOnce(simulation, "led"))) << PutOnce(simulation, "why").reply.message();
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
   EXPECT_GT(caught_up, 0u);
 }
 
 // Each start uses up a log segment. When none is left, the node waits.
 TEST(StorageFaults, Case18_ANodeStartedOnAFullDiskWaitsForSpace) {
   uint64_t waited = 0;
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Simulation simulation(BusyEngines(seed));
     StartBusy(simulation);
     const size_t victim = seed % 3;
@@ -949,14 +891,12 @@ TEST(StorageFaults, Case18_ANodeStartedOnAFullDiskWaitsForSpace) {
     EXPECT_TRUE(Ok(PutOnce(simulation, "during")));
     simulation.cluster().FreeDisk(victim);
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
   EXPECT_GT(waited, kSeeds);
 }
 
 TEST(StorageFaults, Case19_ALeaderWithASlowDiskStepsDown) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     const Scenario scenario = Calm(seed);
     Simulation simulation(scenario);
     StartBusy(simulation);
@@ -967,15 +907,13 @@ TEST(StorageFaults, Case19_ALeaderWithASlowDiskStepsDown) {
     EXPECT_TRUE(Ok(PutOnce(simulation, "after")));
     simulation.RunFor(5 * kSecond);
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // The followers commit entries before the leader has synced them. So the leader's commit index is
 // always ahead of its applied index.
 TEST(StorageFaults, Case19_ALeaderWhoseDiskIsSlowerThanItsFollowersAnswersStrongReads) {
-  for (uint64_t seed = 1; seed <= 2; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(2, [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.groups = 1;
     scenario.clients = 6;
@@ -1002,12 +940,11 @@ TEST(StorageFaults, Case19_ALeaderWhoseDiskIsSlowerThanItsFollowersAnswersStrong
     EXPECT_GT(strong_reads, 100);
     EXPECT_EQ(unsettled, 0);
     ExpectAllIsWell(simulation);
-  }
+  });
 }
 
 TEST(StorageFaults, Case10_ALaggardPastTheLogLimitGetsASnapshotWhileWritesGoOn) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.catchup_bytes = 2 << 10;
     scenario.raft_memory_bytes = 2 << 10;
@@ -1024,16 +961,14 @@ TEST(StorageFaults, Case10_ALaggardPastTheLogLimitGetsASnapshotWhileWritesGoOn) 
     simulation.RunFor(kSecond);
     EXPECT_GT(simulation.history().size(), asked);
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // If the receiver restarts while the sender reads the last chunk, that chunk reaches the new
 // process. It must not complete another transfer there.
 TEST(StorageFaults, Case10_AChunkForTheProcessBeforeEndsNoOtherTransfer) {
   uint64_t late = 0;
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.catchup_bytes = 2 << 10;
     scenario.raft_memory_bytes = 2 << 10;
@@ -1071,15 +1006,13 @@ TEST(StorageFaults, Case10_AChunkForTheProcessBeforeEndsNoOtherTransfer) {
     }
     simulation.fabric().Meddle(nullptr);
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
   EXPECT_GE(late, kSeeds);
 }
 
 // During the transfer, more log is written than is kept for an absent follower.
 TEST(StorageFaults, Case10_ASnapshotThatTravelsLongIsSentOnce) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.groups = 1;
     scenario.catchup_bytes = 2 << 10;
@@ -1101,8 +1034,7 @@ TEST(StorageFaults, Case10_ASnapshotThatTravelsLongIsSentOnce) {
         << "meta's and its own";
     EXPECT_LT(Applied(simulation, (victim + 1) % 3), Applied(simulation, victim) + 100);
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 }  // namespace

@@ -20,7 +20,6 @@ using client::internal::Answer;
 using client::internal::Target;
 using testing::SimClock;
 
-constexpr uint64_t kSeeds = 6;
 constexpr Micros kTenMinutes = 600 * kSecond;
 
 Scenario OneGroup(uint64_t seed) {
@@ -129,8 +128,7 @@ int64_t TrueTime(Simulation& simulation) { return SimClock::kEpoch + simulation.
 // ------------------------------------------------------------------------- clocks
 
 TEST(Time, Case29_StampsFollowTheMedianWhileAMinorityJumps) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Scenario scenario = OneGroup(seed);
     scenario.clients = scenario.lanes = 1;
     Simulation simulation(scenario);
@@ -148,8 +146,7 @@ TEST(Time, Case29_StampsFollowTheMedianWhileAMinorityJumps) {
       last = stamp;
     }
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // A node without a replica of meta must not give clients its own clock as log time.
@@ -157,9 +154,7 @@ TEST(Time, Case30_ANodeWhoseClockIsFarAheadLeadsNoWriterAstray) {
   Scenario scenario = OneGroup(1);
   scenario.nodes = 4;
   Simulation simulation(scenario);
-  simulation.StartFirst();
-  simulation.StartOthers();
-  simulation.AwaitReplication();
+  StartCluster(simulation);
   for (size_t node = 0; node < simulation.cluster().size(); ++node) {
     const api::StatusResult status = simulation.cluster().StatusOf(node);
     const bool has_meta = std::any_of(status.replicas().begin(), status.replicas().end(),
@@ -181,9 +176,7 @@ TEST(Time, Case30_ANodeWithoutAReplicaOfMetaTellsLogTime) {
   scenario.nodes = 5;
   scenario.groups = 8;
   Simulation simulation(scenario);
-  simulation.StartFirst();
-  simulation.StartOthers();
-  simulation.AwaitReplication();
+  StartCluster(simulation);
   for (size_t node = 0; node < simulation.cluster().size(); ++node) {
     SCOPED_TRACE(node);
     if (simulation.cluster().StatusOf(node).replicas().empty()) continue;
@@ -245,8 +238,7 @@ TEST(Time, Case29_ARestartedReplicaOfAQuietGroupHidesWhatExpired) {
 
 // The history knows each item's expiry in true time, and also checks that none expires late.
 TEST(Time, Case30_AMinoritysClockNeitherExpiresEarlyNorLateNorResurrectsAcrossFailover) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.lanes = 4;
     Simulation simulation(scenario);
@@ -257,13 +249,11 @@ TEST(Time, Case30_AMinoritysClockNeitherExpiresEarlyNorLateNorResurrectsAcrossFa
       FailOver(simulation, 1 + static_cast<uint32_t>(round) % scenario.groups);
     }
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 TEST(Time, Case30_ANodeWhoseClockIsOffDoesNotLead) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.clients = scenario.lanes = 1;
     Simulation simulation(scenario);
@@ -287,15 +277,13 @@ TEST(Time, Case30_ANodeWhoseClockIsOffDoesNotLead) {
     simulation.cluster().Start(down);
     simulation.RunFor(2 * kSecond);
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // The new leader's clock jumps before the first entry of its term commits. The term's first stamp
 // must not come from that clock.
 TEST(Time, Case30_AJumpBetweenElectionAndServiceDoesNotEnterTheLog) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Simulation simulation(OneGroup(seed));
     StartBusy(simulation);
     const size_t old = LeaderOf(simulation, 1).value_or(0);
@@ -310,8 +298,7 @@ TEST(Time, Case30_AJumpBetweenElectionAndServiceDoesNotEnterTheLog) {
     EXPECT_NEAR(Stamp(simulation), TrueTime(simulation), 500'000);
     simulation.cluster().Start(old);
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // Whether the node has all replicas it can get, and each has applied something.
@@ -326,8 +313,7 @@ bool AppliesAll(Simulation& simulation, size_t node, uint32_t groups) {
 // that clock must not count then.
 TEST(Time, Case30_AJumpBeforeAReplicaKnowsItsGroupDoesNotEnterTheLog) {
   size_t led = 0;
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.groups = 8;
     Simulation simulation(scenario);
@@ -348,16 +334,14 @@ TEST(Time, Case30_AJumpBeforeAReplicaKnowsItsGroupDoesNotEnterTheLog) {
           << "group " << replica.group();
     }
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
   EXPECT_GT(led, 0u);
 }
 
 // A put-if-absent races with the item's expiry. Reads and conditions see the expiry at the same
 // moment, also across a failover. The new item is not purged.
 TEST(Time, Case31_AConditionAtExpiryAgreesWithReadsAndANewPutStays) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Simulation simulation(OneGroup(seed));
     StartBusy(simulation);
     const int64_t expires_s = TrueTime(simulation) / kSecond + 5;
@@ -395,8 +379,7 @@ TEST(Time, Case31_AConditionAtExpiryAgreesWithReadsAndANewPutStays) {
         simulation.Ask(Get(kExpiringTable, "passes", false), Target::Key(), 5 * kSecond);
     EXPECT_TRUE(Ok(read) && read.reply.get().found()) << "the new item went with the old";
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // ------------------------------------------------------------------------- leases
@@ -404,8 +387,7 @@ TEST(Time, Case31_AConditionAtExpiryAgreesWithReadsAndANewPutStays) {
 // Clocks drift as far as the bound allows. Leaders are paused or cut off from their peers, while
 // clients still reach them.
 TEST(Time, Case32_LeasesHoldUnderDriftAndPauses) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Scenario scenario = OneGroup(seed);
     scenario.think_max = 20'000;
     scenario.registers = 3;
@@ -441,8 +423,7 @@ TEST(Time, Case32_LeasesHoldUnderDriftAndPauses) {
       simulation.RunFor(kSecond);
     }
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // Increments a key through the current leader and reads it from one fixed node, on separate
@@ -542,8 +523,7 @@ void CutOff(Simulation& simulation, size_t node) {
 
 // The leader has a slow clock, does not know that it was deposed, and keeps getting reads.
 TEST(Time, Case32_ADeposedLeaderWithASlowClockServesNoStaleRead) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Simulation simulation(OneGroup(seed));
     StartBusy(simulation);
     for (int round = 0; round < 4; ++round) {
@@ -563,14 +543,12 @@ TEST(Time, Case32_ADeposedLeaderWithASlowClockServesNoStaleRead) {
     }
     for (size_t node = 0; node < 3; ++node) simulation.cluster().SetDrift(node, 0);
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // The leader is paused while another is elected, and resumes before it learns of that.
 TEST(Time, Case07_APausedAndDeposedLeaderThatIsCutOffServesNoStaleRead) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Simulation simulation(OneGroup(seed));
     StartBusy(simulation);
     for (int round = 0; round < 4; ++round) {
@@ -589,15 +567,13 @@ TEST(Time, Case07_APausedAndDeposedLeaderThatIsCutOffServesNoStaleRead) {
       simulation.fabric().UnblockAll();
     }
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // A refusal that depends on the state is final for the client. So the leader must confirm its
 // leadership first, as for a read (node/DESIGN.md "Answers").
 TEST(Time, Case07_ADeposedLeaderDoesNotSayThatATableIsMissing) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Simulation simulation(OneGroup(seed));
     StartBusy(simulation);
     const uint64_t epoch = EpochOf(simulation);
@@ -630,15 +606,13 @@ TEST(Time, Case07_ADeposedLeaderDoesNotSayThatATableIsMissing) {
     }
     simulation.fabric().UnblockAll();
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // ------------------------------------------------------------------------ retries
 
 TEST(Time, Case33_ALostReplyRetriedOnANewLeaderCountsOnce) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Simulation simulation(OneGroup(seed));
     StartBusy(simulation);
     const uint64_t epoch = EpochOf(simulation);
@@ -664,15 +638,13 @@ TEST(Time, Case33_ALostReplyRetriedOnANewLeaderCountsOnce) {
     simulation.cluster().Start(leader);
     simulation.fabric().UnblockAll();
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // The original request arrives after its retry was answered. It gets the same answer, or a refusal
 // if done_below or not_after has passed it (partition/DESIGN.md "Sessions").
 TEST(Time, Case34_ALateOriginalAfterItsRetryDoesNothing) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Simulation simulation(OneGroup(seed));
     StartBusy(simulation);
     const uint64_t epoch = EpochOf(simulation);
@@ -704,14 +676,12 @@ TEST(Time, Case34_ALateOriginalAfterItsRetryDoesNothing) {
     FailOver(simulation, 1);
     EXPECT_EQ(Counted(simulation), std::to_string(done_below));
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // A timeout is unknown if the request may have arrived, and refused if it was never sent.
 TEST(Time, Case34_TimeoutsAreUnknown) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Simulation simulation(OneGroup(seed));
     StartBusy(simulation);
     ASSERT_EQ(Counted(simulation), "0");
@@ -741,15 +711,13 @@ TEST(Time, Case34_TimeoutsAreUnknown) {
     EXPECT_EQ(Counted(simulation), "2") << "it had arrived";
     simulation.fabric().UnblockAll();
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
 }
 
 // A leader that was paused past its lease must not answer queued reads from its own state.
 TEST(Time, Case07_APausedLeaderResumesAndAnswersNoStaleRead) {
   uint64_t answered = 0;
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Simulation simulation(OneGroup(seed));
     StartBusy(simulation);
     ASSERT_TRUE(Ok(simulation.Ask(Put("paused", "old"), Target::Key(), 5 * kSecond)));
@@ -772,8 +740,7 @@ TEST(Time, Case07_APausedLeaderResumesAndAnswersNoStaleRead) {
     }
     ++answered;
     ExpectAllIsWell(simulation);
-    if (HasFailure()) return;
-  }
+  });
   EXPECT_EQ(answered, kSeeds);
 }
 

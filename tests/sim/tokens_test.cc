@@ -4,7 +4,6 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <iostream>
 #include <map>
 #include <memory>
@@ -26,28 +25,6 @@ namespace {
 using client::Outcome;
 using client::internal::Answer;
 using client::internal::Target;
-
-constexpr Micros kPatience = 20 * kSecond;
-
-uint64_t First() {
-  const char* seed = std::getenv("FASTPATH_SEED");
-  return seed == nullptr ? 1 : std::strtoull(seed, nullptr, 10);
-}
-
-void Start(Simulation& simulation) {
-  simulation.StartFirst();
-  simulation.StartOthers();
-  simulation.AwaitReplication();
-}
-
-Report ExpectWhole(Simulation& simulation) {
-  simulation.Converge();
-  simulation.Judge();
-  const Report report = simulation.Finish();
-  for (const std::string& problem : report.problems) ADD_FAILURE() << problem;
-  if (!report.ok()) ADD_FAILURE() << report.replicas;
-  return report;
-}
 
 uint32_t HomeOf(uint32_t groups, const std::string& token) {
   const uint32_t bucket = BucketOfHash(model::TokenHash(token));
@@ -216,7 +193,7 @@ TEST_P(TokensTest, AtMostOneThingIsDoneAndOnce) {
   scenario.groups = GetParam() % 3 == 0 ? 16 : 4;
   scenario.faults_for = 20 * kSecond;
   Simulation simulation(scenario);
-  Start(simulation);
+  StartCluster(simulation);
   Tokens tokens(simulation, scenario.groups, GetParam());
   simulation.nemesis().Begin();
   tokens.Work(scenario.faults_for);
@@ -225,7 +202,7 @@ TEST_P(TokensTest, AtMostOneThingIsDoneAndOnce) {
   tokens.Close();
   tokens.Judge();
   Take(tokens);
-  ExpectWhole(simulation);
+  ExpectConsistent(simulation);
 }
 
 // Nodes are replaced one by one by programs that know claims.
@@ -237,7 +214,7 @@ TEST_P(TokensTest, AlsoWhileNodesAreReplacedByNewerPrograms) {
   for (size_t node = 0; node < cluster.size(); ++node) {
     cluster.UseProgram(node, partition::kTokenVersion - 1);
   }
-  Start(simulation);
+  StartCluster(simulation);
   Tokens tokens(simulation, scenario.groups, GetParam());
   tokens.Work(2 * kSecond);
   testing::SimRandom random(GetParam());
@@ -259,10 +236,10 @@ TEST_P(TokensTest, AlsoWhileNodesAreReplacedByNewerPrograms) {
   tokens.Close();
   tokens.Judge();
   Take(tokens);
-  ExpectWhole(simulation);
+  ExpectConsistent(simulation);
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, TokensTest, ::testing::Range<uint64_t>(First(), First() + 8));
+INSTANTIATE_TEST_SUITE_P(Seeds, TokensTest, ::testing::ValuesIn(SuiteSeeds(8)));
 
 // ------------------------------------------------------------------ every step
 
@@ -276,7 +253,7 @@ TEST_P(TokenSteps, WhoeverDiesOneOfTwoIsDone) {
   Scenario scenario = Calm(11);
   scenario.groups = kGroups;
   Simulation simulation(scenario);
-  Start(simulation);
+  StartCluster(simulation);
   Teller one(simulation, "one", 1), two(simulation, "two", 2);
   uint64_t last = 0;
   const auto key_in = [&](uint32_t group) {
@@ -314,7 +291,7 @@ TEST_P(TokenSteps, WhoeverDiesOneOfTwoIsDone) {
     ++ends[one.answer().outcome];
   }
   EXPECT_GT(ends[Outcome::kOk], 0);
-  ExpectWhole(simulation);
+  ExpectConsistent(simulation);
 }
 
 INSTANTIATE_TEST_SUITE_P(Deaths, TokenSteps,

@@ -23,7 +23,6 @@ namespace {
 using client::internal::Answer;
 using client::internal::Target;
 
-constexpr Micros kPatience = 20 * kSecond;
 constexpr Micros kStep = 250;
 
 // Node i leads group i + 1, the last node also meta.
@@ -37,9 +36,7 @@ class TransactFaults : public ::testing::Test {
     scenario.flush_after_batches = UINT32_MAX;
     scenario.flush_log_bytes = UINT64_MAX;
     simulation_.emplace(scenario);
-    simulation_->StartFirst();
-    simulation_->StartOthers();
-    simulation_->AwaitReplication();
+    StartCluster(*simulation_);
     for (uint32_t group = 1; group <= groups; ++group) Lead(group, group - 1);
     Lead(0, 2);
     one_.emplace(*simulation_, "one", 1);

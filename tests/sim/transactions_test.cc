@@ -6,7 +6,6 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <iostream>
 #include <map>
 #include <memory>
@@ -23,34 +22,10 @@ namespace {
 using client::internal::Answer;
 using client::internal::Target;
 
-constexpr Micros kPatience = 20 * kSecond;
-
-// FASTPATH_SEED begins elsewhere than at 1.
-uint64_t First() {
-  const char* seed = std::getenv("FASTPATH_SEED");
-  return seed == nullptr ? 1 : std::strtoull(seed, nullptr, 10);
-}
-
 Scenario CalmWith(uint64_t seed, uint32_t groups) {
   Scenario scenario = Calm(seed);
   scenario.groups = groups;
   return scenario;
-}
-
-void Start(Simulation& simulation) {
-  simulation.StartFirst();
-  simulation.StartOthers();
-  simulation.AwaitReplication();
-}
-
-// Heals, compares the replicas, judges.
-Report ExpectWhole(Simulation& simulation) {
-  simulation.Converge();
-  simulation.Judge();
-  const Report report = simulation.Finish();
-  for (const std::string& problem : report.problems) ADD_FAILURE() << problem;
-  if (!report.ok()) ADD_FAILURE() << report.replicas;
-  return report;
 }
 
 // ------------------------------------------------------------------ every step
@@ -81,7 +56,7 @@ class EveryStep : public ::testing::TestWithParam<std::tuple<int, Death>> {
 TEST_P(EveryStep, AllOrNothing) {
   const auto [victim_group, death] = GetParam();
   Simulation simulation(CalmWith(static_cast<uint64_t>(victim_group) + 7, kGroups));
-  Start(simulation);
+  StartCluster(simulation);
   Teller teller(simulation, "teller", 1);
   for (Micros after = 0; after < 30'000; after += 1'000) {
     std::vector<std::string> keys;
@@ -110,7 +85,7 @@ TEST_P(EveryStep, AllOrNothing) {
     for (const std::string& key : keys) EXPECT_TRUE(Ok(PutOnce(simulation, key)));
   }
   EXPECT_GT(ends_[client::Outcome::kOk], 0);
-  ExpectWhole(simulation);
+  ExpectConsistent(simulation);
 }
 
 INSTANTIATE_TEST_SUITE_P(Deaths, EveryStep,
@@ -306,7 +281,7 @@ TEST_P(BankTest, EverySnapshotHasTheSum) {
   scenario.groups = GetParam() % 3 == 0 ? 16 : 5;
   scenario.faults_for = 20 * kSecond;
   Simulation simulation(scenario);
-  Start(simulation);
+  StartCluster(simulation);
   Bank bank(simulation, GetParam());
   ASSERT_NO_FATAL_FAILURE(bank.Open());
   simulation.nemesis().Begin();
@@ -317,7 +292,7 @@ TEST_P(BankTest, EverySnapshotHasTheSum) {
   ASSERT_NO_FATAL_FAILURE(bank.Balance());
   EXPECT_GT(bank.transfers(), 10);
   EXPECT_GT(bank.audits(), 0);
-  const Report report = ExpectWhole(simulation);
+  const Report report = ExpectConsistent(simulation);
   ++runs_;
   starts_ += report.nodes.starts;
   snapshots_ += report.nodes.snapshots_installed;
@@ -326,13 +301,13 @@ TEST_P(BankTest, EverySnapshotHasTheSum) {
   conflicts_ += bank.conflicts();
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, BankTest, ::testing::Range<uint64_t>(First(), First() + 8));
+INSTANTIATE_TEST_SUITE_P(Seeds, BankTest, ::testing::ValuesIn(SuiteSeeds(8)));
 
 // ---------------------------------------------------------------- serializable
 
 TEST(Transactions, NoWriteSkew) {
   Simulation simulation(CalmWith(3, 3));
-  Start(simulation);
+  StartCluster(simulation);
   Teller one(simulation, "one", 1);
   Teller two(simulation, "two", 2);
   testing::SimRandom random(5);
@@ -353,7 +328,7 @@ TEST(Transactions, NoWriteSkew) {
     committed += both;
   }
   EXPECT_GT(committed, 50);
-  ExpectWhole(simulation);
+  ExpectConsistent(simulation);
 }
 
 class SmallHistories : public ::testing::TestWithParam<uint64_t> {
@@ -423,7 +398,7 @@ TEST_P(SmallHistories, AreStrictlySerializable) {
   scenario.groups = 3;
   scenario.faults_for = 10 * kSecond;
   Simulation& simulation = simulation_.emplace(scenario);
-  Start(simulation);
+  StartCluster(simulation);
   for (size_t i = 0; i < 3; ++i) {
     tellers_.push_back(std::make_unique<Teller>(simulation, absl::StrCat("teller", i), i));
     doing_.emplace_back();
@@ -449,10 +424,10 @@ TEST_P(SmallHistories, AreStrictlySerializable) {
   for (size_t i = 0; i < tellers_.size(); ++i) Take(i);
   EXPECT_GT(history_.size(), 5u);
   EXPECT_TRUE(linearizability::StrictlySerializable(history_));
-  ExpectWhole(simulation);
+  ExpectConsistent(simulation);
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, SmallHistories, ::testing::Range<uint64_t>(First(), First() + 12));
+INSTANTIATE_TEST_SUITE_P(Seeds, SmallHistories, ::testing::ValuesIn(SuiteSeeds(12)));
 
 }  // namespace
 }  // namespace fastpath::sim

@@ -19,7 +19,6 @@ using testing::SimClock;
 
 constexpr char kFull[] = "full";
 constexpr int kItems = 400;
-constexpr uint64_t kSeeds = 6;
 
 int64_t NowSeconds(Simulation& simulation) {
   return (SimClock::kEpoch + simulation.loop().Now()) / kSecond;
@@ -120,8 +119,7 @@ bool KillInTheMiddle(Simulation& simulation, Table& table, testing::SimRandom& r
 
 TEST(TtlChange, EnablingAndDisablingOnAFullTableWhileNodesDie) {
   int in_the_middle = 0;
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.groups = 3;
     Simulation simulation(scenario);
@@ -145,8 +143,7 @@ TEST(TtlChange, EnablingAndDisablingOnAFullTableWhileNodesDie) {
     simulation.RunFor((table.soon() - NowSeconds(simulation) + 5) * kSecond);
     for (int i = 0; i < kItems; ++i) EXPECT_EQ(table.Sees(i), i % 3 != 0) << Table::Key(i);
     ExpectAllIsWell(simulation);
-    if (::testing::Test::HasFailure()) return;
-  }
+  });
   EXPECT_GT(in_the_middle, 0) << "no node died while a change was under way";
 }
 
@@ -174,8 +171,7 @@ TEST(TtlChange, ATableWhoseAttributeChangedIsDroppedFromItsGroups) {
 // DynamoDB's users do this, because the table's state does not show them the change.
 TEST(TtlChange, ATableIsDeletedWhileItsAttributeChanges) {
   int in_the_middle = 0;
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.groups = 3;
     Simulation simulation(scenario);
@@ -192,8 +188,7 @@ TEST(TtlChange, ATableIsDeletedWhileItsAttributeChanges) {
     EXPECT_EQ(table.State(), api::ACTIVE);
     for (int i = 0; i < 9; ++i) EXPECT_TRUE(table.Sees(i)) << "it has the attribute of the first";
     ExpectAllIsWell(simulation);
-    if (::testing::Test::HasFailure()) return;
-  }
+  });
   EXPECT_GT(in_the_middle, 0) << "no table was deleted while its attribute changed";
 }
 

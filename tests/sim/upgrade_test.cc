@@ -27,7 +27,6 @@ using client::internal::Target;
 using partition::kCommandVersion;
 using partition::kTransactVersion;
 
-constexpr uint64_t kSeeds = 6;
 constexpr uint32_t kOld = kTransactVersion - 1;
 
 // Whether every node has a replica of every group, all at this command version.
@@ -52,8 +51,7 @@ Answer TryTransaction(Simulation& simulation, Micros deadline) {
 
 TEST(Upgrade, NodesAreReplacedOneByOneWhileClientsWrite) {
   int while_mixed = 0;
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.groups = 4;
     Simulation simulation(scenario);
@@ -84,14 +82,12 @@ TEST(Upgrade, NodesAreReplacedOneByOneWhileClientsWrite) {
     const Answer now = TryTransaction(simulation, 10 * kSecond);
     EXPECT_TRUE(Ok(now)) << now.reply.ShortDebugString();
     ExpectAllIsWell(simulation);
-    if (::testing::Test::HasFailure()) return;
-  }
+  });
   EXPECT_GT(while_mixed, 0) << "no transaction met groups of different versions";
 }
 
 TEST(Upgrade, AnOlderProgramIsRefusedUntilItIsReplaced) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     Simulation simulation(scenario);
     SimCluster& cluster = simulation.cluster();
@@ -110,8 +106,7 @@ TEST(Upgrade, AnOlderProgramIsRefusedUntilItIsReplaced) {
         [&] { return AllHaveVersion(simulation, kCommandVersion, scenario.groups); },
         60 * kSecond));
     ExpectAllIsWell(simulation);
-    if (::testing::Test::HasFailure()) return;
-  }
+  });
 }
 
 // Adds an unknown field, as a newer program would.
@@ -146,8 +141,7 @@ uint64_t LastOfMeta(Simulation& simulation) {
 
 // A node's reports go into meta's log, which must hold no field that a replica does not know.
 TEST(Upgrade, ANodeThatSaysMoreOfItselfIsLetIn) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Simulation simulation(Calm(seed));
     ChangeCalls(simulation, 2, [](peer::Call& call) {
       if (call.has_join()) AddField(call.mutable_join()->mutable_node());
@@ -161,14 +155,12 @@ TEST(Upgrade, ANodeThatSaysMoreOfItselfIsLetIn) {
     simulation.RunFor(5 * kSecond);
     EXPECT_LT(LastOfMeta(simulation), last + 3) << "it is registered again and again";
     ExpectAllIsWell(simulation);
-    if (::testing::Test::HasFailure()) return;
-  }
+  });
 }
 
 // A leader gets a command with a field that its program does not know, and executes none of it.
 TEST(Upgrade, WhatALeaderDoesNotKnowWaitsForItsProgram) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.groups = 4;
     Simulation simulation(scenario);
@@ -192,8 +184,7 @@ TEST(Upgrade, WhatALeaderDoesNotKnowWaitsForItsProgram) {
     simulation.RunFor(2 * kSecond);
     EXPECT_EQ(create(kSecond).reply.code(), api::TABLE_EXISTS) << "it did not go on";
     ExpectAllIsWell(simulation);
-    if (::testing::Test::HasFailure()) return;
-  }
+  });
 }
 
 // Throughput settings (version 6) are refused before the log until all nodes know them.
@@ -238,8 +229,7 @@ TEST(Upgrade, ThroughputWaitsForTheLastNode) {
 // upgrade, the table becomes ACTIVE only when every group accepts projected rows.
 TEST(Upgrade, ProjectedRowsWaitForTheLastNode) {
   int early = 0;
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    SCOPED_TRACE(seed);
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.groups = 4;
     Simulation simulation(scenario);
@@ -281,8 +271,7 @@ TEST(Upgrade, ProjectedRowsWaitForTheLastNode) {
       EXPECT_TRUE(Ok(simulation.Ask(row, Target::Key(), 10 * kSecond)));
     }
     ExpectAllIsWell(simulation);
-    if (::testing::Test::HasFailure()) return;
-  }
+  });
   EXPECT_GT(early, 0) << "no group was behind meta";
 }
 
