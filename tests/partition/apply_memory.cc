@@ -1,5 +1,5 @@
-// What one command may make of a few large items: decoded, each takes up to eighty times its
-// bytes (DESIGN 3.10). Counts what operator new gives out, so it is a program of its own.
+// Apply needs bounded memory, although a decoded item takes up to eighty times its bytes
+// (partition/DESIGN.md "Limits"). This is a separate program because it replaces operator new.
 #include <malloc.h>
 
 #include <algorithm>
@@ -22,7 +22,7 @@ void* operator new(size_t bytes) {
   most = std::max(most, living);
   return memory;
 }
-// AddressSanitizer has one of its own, which what follows here could not give back.
+// AddressSanitizer has its own version, whose memory the operator delete below could not free.
 void* operator new(size_t bytes, const std::nothrow_t&) noexcept { return operator new(bytes); }
 void operator delete(void* memory) noexcept {
   if (memory != nullptr) living -= malloc_usable_size(memory);
@@ -45,7 +45,7 @@ class ApplyMemory : public TransactTest {
       a_.Run(PutOf(I({{"pk", S(key)}, {"nulls", model::Value::List(std::move(nulls))}})));
     }
   }
-  // Beyond what lives already.
+  // The peak memory of `work`, beyond the memory already in use.
   template <class Work>
   size_t MostMegabytes(const Work& work) {
     const size_t before = living;
@@ -78,7 +78,7 @@ TEST_F(ApplyMemory, OfUpdatesOfManyLargeItemsAtOnceIsBounded) {
   for (const std::string& key : keys_) EXPECT_EQ(a_.Number(key), 1);
 }
 
-// What was read is no measure of what is made of it.
+// The size of the rows read does not bound the size of the results.
 TEST_F(ApplyMemory, OfUpdatesThatMakeSmallItemsLargeIsBounded) {
   constexpr int kCopies = 98;
   const std::vector<std::string> keys = KeysIn(0, kHalf - 1, kItems, "small");

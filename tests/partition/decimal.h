@@ -1,5 +1,4 @@
-// Decimal text by hand, digit for digit: the slow reference that numbers are
-// tested against. It shares nothing with them.
+// Decimal arithmetic on text, digit by digit: a slow reference that shares no code with Number.
 #pragma once
 
 #include <algorithm>
@@ -8,8 +7,8 @@
 
 namespace fastpath::model {
 
-// What [+-]digits[.digits][(e|E)[+-]digits] says, by DynamoDB's rules (Developer
-// Guide, "Data types", "Number"): 38 digits, 1E-130 to 9.99...E+125, trimmed zeros.
+// Parses [+-]digits[.digits][(e|E)[+-]digits] by DynamoDB's rules (Developer Guide, "Data types",
+// "Number"): 38 digits, 1E-130 to 9.99...E+125, trimmed zeros.
 struct NumberText {
   enum class Verdict { kNumber, kTooManyDigits, kOverflow, kUnderflow };
 
@@ -43,8 +42,8 @@ struct NumberText {
   }
 
   bool negative = false;
-  std::string digits;  // Significant ones; none of zero.
-  int power = 0;       // Of the first digit.
+  std::string digits;  // The significant digits; empty for zero.
+  int power = 0;       // The first digit's power of ten.
 };
 
 // School arithmetic on plain digits as Number::ToString writes them.

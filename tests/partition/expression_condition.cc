@@ -1,6 +1,6 @@
-// Conditions. Expectations come from Amazon DynamoDB's documentation alone; each
-// family names its section: DG is the Developer Guide, API the API Reference.
-// What is marked "our choice" it leaves open: partition/README.md says what we chose.
+// Conditions. Expectations come from Amazon DynamoDB's documentation alone; each family names its
+// section: DG is the Developer Guide, API the API Reference. "Our choice" marks cases that the
+// documentation leaves open; see partition/expression/README.md.
 #include <gtest/gtest.h>
 
 #include <tuple>
@@ -49,9 +49,9 @@ void Check(const std::vector<Case>& cases) {
   }
 }
 
-// DG "Making comparisons"; API "Condition", EQ and NE: every type, and values of
-// unlike types do not match. DG "Data types": zeros of a number are trimmed, a set
-// has no order. A path that leads nowhere: as in the next test.
+// DG "Making comparisons"; API "Condition", EQ and NE: every type, and values of unlike types do
+// not match. DG "Data types": zeros of a number are trimmed, a set has no order. The next test
+// covers absent paths.
 TEST(Condition, Equality) {
   Check({
       {"n = 5", Is(At("n"), api::EQ, Of(N("5"))), true},
@@ -78,7 +78,7 @@ TEST(Condition, Equality) {
   });
 }
 
-// Our choice: nothing equals what is absent, and <> is the opposite of =.
+// Our choice: an absent value equals nothing, and <> is the opposite of =.
 TEST(Condition, AbsentPathsEqualNothing) {
   Check({
       {"q = 1", Is(At("q"), api::EQ, Of(N("1"))), false},
@@ -92,9 +92,8 @@ TEST(Condition, AbsentPathsEqualNothing) {
   });
 }
 
-// DG "Making comparisons"; API "Condition", LT to GE: strings, numbers, binaries
-// of one type. DG "Data types": by UTF-8 bytes, by unsigned bytes. False for other
-// types that only the item shows: our choice.
+// DG "Making comparisons"; API "Condition", LT to GE: strings, numbers, binaries of one type. DG
+// "Data types": by UTF-8 bytes, by unsigned bytes. Our choice: false for attributes of other types.
 TEST(Condition, Order) {
   Check({
       {"n < 6", Is(At("n"), api::LT, Of(N("6"))), true},
@@ -141,7 +140,7 @@ TEST(Condition, In) {
 }
 
 TEST(Condition, InComparesWhatAPathLeadsToOnce) {
-  // Compared as often as it is named, this would take minutes.
+  // Comparing the attribute each time it is named would take minutes.
   std::vector<Value> nulls(1'000'000);
   nulls.push_back(N("1"));
   Item item = I({{"a", L(nulls)}});
@@ -275,7 +274,7 @@ TEST(Condition, SizesOfTextsInManyAlphabets) {
     EXPECT_TRUE(Holds(is("s", units), item)) << text;
     EXPECT_TRUE(Holds(is("b", bytes), item)) << text;
     EXPECT_TRUE(Holds(is("ss", 1), item)) << text;
-    // By commands of before, replicas agreed on bytes.
+    // Earlier command versions count bytes.
     constexpr uint32_t kBefore = kExpressionVersion - 1;
     EXPECT_TRUE(Holds(is("s", bytes), item, kBefore)) << text;
     EXPECT_TRUE(*HoldsEncoded(is("s", bytes), model::EncodeItem(item), kBefore)) << text;
@@ -313,7 +312,7 @@ std::string Error(const api::Condition& condition) {
   return std::string(ValidateCondition(condition).message());
 }
 
-// Trees are ours, and so are the words for malformed ones.
+// DynamoDB has no trees, so these messages are ours.
 TEST(ConditionValidation, NamesThePlace) {
   api::Condition broken = All({Exists("a"), Is(At("a"), api::EQ, Of(N("1")))});
   broken.mutable_all()->mutable_list(1)->mutable_comparison()->mutable_right()->set_value("\x7f");
@@ -354,9 +353,8 @@ TEST(ConditionValidation, ContainsTakesTwoPaths) {
   EXPECT_EQ(Error(Has(At("a"), Of(S("a")))), "");
 }
 
-// API "Condition": LT to GE and BETWEEN take strings, numbers and binaries, BETWEEN
-// two of one type; begins_with, strings and binaries. That turned bounds are
-// refused, and the words: our choice.
+// API "Condition": LT to GE and BETWEEN take strings, numbers and binaries, BETWEEN two of one
+// type; begins_with, strings and binaries. Our choice: the messages, and refusing reversed bounds.
 TEST(ConditionValidation, ConstantsOfTheWrongType) {
   const std::string words =
       "Incorrect operand type for operator or function; operator or function: ";
@@ -380,9 +378,9 @@ TEST(ConditionValidation, ConstantsOfTheWrongType) {
   EXPECT_EQ(Error(Is(At("a"), api::EQ, Of(L({})))), "");
 }
 
-// DG "Making comparisons": 100 values of IN. DG "Quotas", "Expression parameters": 300
-// operators or functions, said of updates; of conditions too, the operands and the
-// depth: our choice. "Nested attribute depth": 32 levels below an attribute.
+// DG "Making comparisons": 100 values of IN. DG "Quotas", "Expression parameters": 300 operators or
+// functions in updates. Our choice: the same for conditions, and the limits on operands and depth.
+// "Nested attribute depth": 32 levels below an attribute.
 TEST(ConditionValidation, Limits) {
   EXPECT_EQ(Error(IsIn(At("a"), std::vector<api::Operand>(100, Of(N("1"))))), "");
   EXPECT_EQ(Error(IsIn(At("a"), std::vector<api::Operand>(101, Of(N("1"))))),
@@ -395,7 +393,7 @@ TEST(ConditionValidation, Limits) {
   EXPECT_EQ(Error(All(std::vector<api::Condition>(20, wide))), "");
   EXPECT_EQ(Error(All(std::vector<api::Condition>(21, wide))),
             "condition.all[20].in.list[27]: too many operands; limit: 2048");
-  // 65,535 and the lists that hold them, twice.
+  // Two lists of 65,535 values; each list counts as a value too.
   const api::Condition many = Is(At("a"), api::EQ, Of(L(std::vector<Value>(65'535))));
   EXPECT_EQ(Error(All({many, many})), "");
   EXPECT_EQ(Error(All({many, many, Is(At("a"), api::EQ, Of(M({{"b", SS({"c", "d"})}})))})),
@@ -415,7 +413,7 @@ TEST(ConditionValidation, Limits) {
   EXPECT_EQ(Error(Exists(path + "[0]")), "condition.exists: a path of over 33 steps");
 }
 
-// Part by part: tests by their names, operators with how many results they take.
+// Builds a flat condition. A test is given by its name, an operator with its number of operands.
 api::Condition Flat(const std::vector<std::pair<std::string, int>>& parts) {
   api::Condition condition;
   condition.mutable_flat();
@@ -468,7 +466,7 @@ TEST(FlatCondition, MustLeaveOneResult) {
             "condition.all[0]: a flat condition inside another");
 }
 
-// A tree of any depth, and what Sendable makes of it, hold for the same items.
+// A tree of any depth and its Sendable form hold for the same items.
 TEST(FlatConditionProperty, SendableMeansTheSame) {
   int flat = 0;
   model::Property([&flat] {
@@ -490,7 +488,7 @@ TEST(FlatConditionProperty, SendableMeansTheSame) {
           tree = All({tree});
           break;
         default:
-          tree = Any({Sendable(tree), other});  // As the client joins what was parsed.
+          tree = Any({Sendable(tree), other});  // As the client joins parsed conditions.
       }
     }
     const api::Condition sendable = Sendable(tree);

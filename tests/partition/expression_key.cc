@@ -1,5 +1,5 @@
-// Key conditions as text. DG "Key condition expressions for the Query operation"
-// and API "Query", "KeyConditionExpression"; the words are ours where they have none.
+// Key conditions as text. DG "Key condition expressions for the Query operation" and API "Query",
+// "KeyConditionExpression"; messages not given there are ours.
 #include <gtest/gtest.h>
 
 #include "partition/expression/key_condition.h"

@@ -1,5 +1,4 @@
-// Trees and texts are each other's: what is printed parses to the same tree, and
-// what is parsed prints to a text that stays.
+// Round trips: a printed tree parses to the same tree, and a parsed text prints to a stable text.
 #include <gtest/gtest.h>
 
 #include "partition/expression/evaluate.h"
@@ -13,7 +12,7 @@ std::string Bytes(const google::protobuf::MessageLite& message) {
   return message.SerializeAsString();
 }
 
-// One placeholder for a name or value, wherever it stands.
+// All uses of a name or value share one placeholder.
 TEST(Print, Texts) {
   Printer printer;
   EXPECT_EQ(printer.Condition(All({Any({Exists("a"), Exists("name")}),

@@ -1,7 +1,7 @@
-// Projections. Expectations come from Amazon DynamoDB's Developer Guide, "Projection
-// expressions": the attributes named, nested ones in their place. Our choice, as
-// partition/README.md says: elements chosen from a list close up, what is absent
-// leaves no empty map or list, and paths may not overlap.
+// Projections. Expectations come from Amazon DynamoDB's Developer Guide, "Projection expressions":
+// the attributes named, nested ones in their place. Our choice (partition/expression/README.md):
+// selected list elements have no gaps, an absent path leaves no empty map or list, and paths may
+// not overlap.
 #include <gtest/gtest.h>
 
 #include "partition/expression/evaluate.h"
@@ -97,7 +97,7 @@ TEST(Projection, ErrorsNameThePlace) {
             "one of these paths; path one: [a, b], path two: [a, [0]]");
 }
 
-// A limit of our own, for DynamoDB's on an expression's text (4 KB).
+// Our limit, in place of DynamoDB's 4 KB limit on the text.
 TEST(Projection, HasALimit) {
   std::vector<std::string> paths;
   for (int i = 0; i < 2048; ++i) paths.push_back("a" + std::to_string(i));

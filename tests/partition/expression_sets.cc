@@ -1,5 +1,5 @@
-// Sets in expressions. DG "Data types", "Sets": values are unique, their order is
-// not kept, and there are no empty sets. API "Condition", EQ and NE: also of sets.
+// Sets in expressions. DG "Data types", "Sets": values are unique, their order is not kept, and
+// there are no empty sets. API "Condition", EQ and NE: also for sets.
 #include <gtest/gtest.h>
 
 #include "partition/expression/evaluate.h"
@@ -54,7 +54,7 @@ TEST(Sets, CompareAsSetsInsideOthers) {
   EXPECT_TRUE(Holds("size(ns) = :v", N("3")));
 }
 
-// A tree's values come from outside: bytes that are no set.
+// A tree's values come from the client, so they may be malformed sets.
 TEST(Sets, EmptyOnesAndMembersGivenTwiceAreRefusedInTrees) {
   const std::vector<std::pair<std::string, std::string>> cases = {
       {std::string("\x08\x00", 2), "empty set"},
@@ -84,7 +84,7 @@ TEST(Sets, EmptyOnesAndMembersGivenTwiceAreRefusedInTrees) {
   EXPECT_FALSE(placeholders.AddValue(":v", L({NS({})})).ok());
 }
 
-// DG "Update expressions", ADD and DELETE: as sets do.
+// DG "Update expressions", ADD and DELETE: union and difference.
 TEST(Sets, AddAndDeleteKeepThemSets) {
   Item item = Sample();
   ASSERT_TRUE(

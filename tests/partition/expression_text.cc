@@ -1,6 +1,6 @@
-// Expressions as text. Expectations come from Amazon DynamoDB's documentation
-// alone; each family names its section: DG is the Developer Guide, API the API
-// Reference. What is marked "our choice" it leaves open: partition/README.md.
+// Expressions as text. Expectations come from Amazon DynamoDB's documentation alone; each family
+// names its section: DG is the Developer Guide, API the API Reference. "Our choice" marks cases
+// that the documentation leaves open; see partition/expression/README.md.
 #include <gtest/gtest.h>
 
 #include <map>
@@ -28,7 +28,7 @@ Placeholders Of(const Given& given) {
   return placeholders;
 }
 
-// What most texts here use.
+// The placeholders of most texts here.
 Given Usual() {
   return {{{"#n", "name"}, {"#d", "a.b"}},
           {{":s", S("x")},
@@ -111,7 +111,7 @@ TEST(ConditionText, Functions) {
   ExpectCondition("contains = begins_with", Is(At("contains"), api::EQ, At("begins_with")));
 }
 
-// What the service takes too, though it says nothing of the item.
+// DynamoDB accepts these too, although they do not depend on the item.
 TEST(ConditionText, FunctionsOfValues) {
   const api::Operand five = expression::Of(N("5"));
   ExpectCondition("size(:s) < :n", Is(expression::Of(N("1")), api::LT, five));
@@ -146,7 +146,7 @@ TEST(ConditionText, Precedence) {
   ExpectCondition("(NOT (a = :n))", Not(x("a")));
 }
 
-// What boto3 makes of Attr("a").eq(1) | Attr("a").eq(2) | ..., as the quota of operators allows.
+// boto3's text for Attr("a").eq(1) | Attr("a").eq(2) | ..., up to the quota of operators.
 TEST(ConditionText, LongConditionsOfSdks) {
   for (const std::string op : {" OR ", " AND "}) {
     constexpr int kConditions = 150;
@@ -308,7 +308,7 @@ TEST(ConditionText, OperandsAreChecked) {
   }
 }
 
-// The words and the operators that they are of: as the service says it.
+// The messages, and the operators that they apply to, are DynamoDB's.
 TEST(ConditionText, NothingIsComparedWithItself) {
   const std::string distinct =
       "Invalid ConditionExpression: The first operand must be distinct from the remaining operands "
@@ -574,7 +574,7 @@ TEST(ProjectionText, Errors) {
                 "these paths; path one: [a, b], path two: [a]; token: \"a\", at: 8");
 }
 
-// DG "Filter expressions for the Query operation": no key attributes; those of Scan may.
+// DG "Filter expressions for the Query operation": no key attributes; a scan may name them.
 TEST(FilterText, ErrorsNameTheFilter) {
   api::Table table;
   table.mutable_partition_key()->set_name("pk");
@@ -671,7 +671,7 @@ TEST(TextLimits, PlaceholdersCountAsOftenAsTheyAreUsed) {
             refused + "\"#n\", at: 24");
 }
 
-// As deep as 300 operators go. What would be too deep for messages is flat.
+// Only the 300 operators limit the depth. A tree that is too deep for messages becomes flat.
 TEST(TextLimits, DepthOfConditions) {
   const auto nots = [](int count) { return Repeated(count, "NOT ", "") + "a=b"; };
   EXPECT_EQ(ConditionError(nots(31)).substr(0, 3), "not");
@@ -714,7 +714,7 @@ TEST(TextLimits, DepthOfUpdates) {
 
 // ---------------------------------------------------------------------- DynamoDB
 
-// What a gateway answers: the words end where the service's do.
+// The gateway's messages end as DynamoDB's do, without an offset.
 TEST(DynamoDbText, ErrorsEndWithoutAPlace) {
   const auto error = [](auto parse, std::string_view text) {
     Placeholders placeholders(Dialect::kDynamoDb);
@@ -750,7 +750,7 @@ TEST(DynamoDbText, ErrorsEndWithoutAPlace) {
             "or rewrite one of these paths; path one: [a], path two: [a, b]");
 }
 
-// What only DynamoDB refuses; the trees can say it, and other texts may.
+// Only the DynamoDB dialect refuses these. Trees and the native dialect allow them.
 TEST(DynamoDbText, HasLimitsOfItsOwn) {
   const std::string deep = "a" + Repeated(32, "[0]", "");
   const std::vector<std::pair<std::string, std::string>> cases = {

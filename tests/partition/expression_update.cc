@@ -1,7 +1,7 @@
-// Updates. Expectations come from Amazon DynamoDB's documentation alone; each
-// family names its section: DG is the Developer Guide ("Update expressions" where
-// nothing else is said), API the API Reference. What is marked "our choice" it
-// leaves open: partition/README.md says what we chose. Messages are ours.
+// Updates. Expectations come from Amazon DynamoDB's documentation alone; each family names its
+// section: DG is the Developer Guide ("Update expressions" where nothing else is said), API the API
+// Reference. "Our choice" marks cases that the documentation leaves open; see
+// partition/expression/README.md. Messages are ours.
 #include <gtest/gtest.h>
 
 #include <set>
@@ -69,9 +69,9 @@ const char kInvalidPath[] =
 const char kNoAttribute[] =
     "The provided expression refers to an attribute that does not exist in the item";
 
-// "SET", "Adding elements to a list": what is there is overwritten; past the end
-// is appended, several in order of element number; "Adding nested map attributes".
-// DG "Quotas", "Attribute values": an empty string may stand where no key does.
+// "SET", "Adding elements to a list": existing elements are overwritten; those past the end are
+// appended in order of index. Also "Adding nested map attributes". DG "Quotas", "Attribute values":
+// a string may be empty unless it is a key.
 TEST(Update, Set) {
   Check({
       {"creates", I({}), Update().Set("a", To(N("1"))), I({{"a", N("1")}})},
@@ -97,7 +97,7 @@ TEST(Update, Set) {
   });
 }
 
-// "Using multiple update expressions": attributes mean what they were before.
+// "Using multiple update expressions": right sides see the old values.
 TEST(Update, RightSidesSeeTheItemAsItWas) {
   Check({
       {"the section's example", I({{"a", N("1")}, {"b", N("2")}, {"c", N("3")}}),
@@ -172,8 +172,8 @@ TEST(Update, ListAppendAndIfNotExists) {
   });
 }
 
-// "REMOVE": what does not exist is no error; "Removing elements from a list": the
-// rest is shifted, all indexes are those before.
+// "REMOVE": an absent attribute is not an error. "Removing elements from a list": the rest is
+// shifted, and all indexes refer to the old list.
 TEST(Update, Remove) {
   const Item item = I({{"a", N("1")},
                        {"m", M({{"x", N("1")}, {"y", N("2")}})},
@@ -202,7 +202,7 @@ TEST(Update, Remove) {
   });
 }
 
-// What is set, removed, added or deleted lies in a map or list that is there.
+// For every action, the enclosing map or list must exist.
 TEST(Update, PathsMustLeadSomewhere) {
   const Item item = I({{"n", N("1")}, {"m", M({})}, {"l", L({})}});
   CheckRefused({
@@ -258,8 +258,8 @@ TEST(Update, Add) {
   });
 }
 
-// "DELETE"; there are no empty sets (DG "Quotas", "Attribute values"), so the last
-// member takes the attribute along. Of what is absent, and below the top level: our choice.
+// "DELETE"; there are no empty sets (DG "Quotas", "Attribute values"), so deleting the last member
+// removes the attribute. Our choice: absent and nested sets.
 TEST(Update, Delete) {
   Check({
       {"SS", I({{"s", SS({"a", "b", "c"})}}), Update().Delete("s", SS({"b", "z"})),
@@ -278,7 +278,7 @@ TEST(Update, Delete) {
   });
 }
 
-// Replicas agree on commands of before by what they did then.
+// Commands of earlier versions keep their old behaviour, so that replicas agree.
 TEST(Update, BeforeVersion6RemovingUnderNothingIsNothing) {
   const Item item = I({{"n", N("1")}, {"m", M({{"x", N("1")}})}, {"l", L({S("0")})}});
   for (const Update& update :
@@ -291,8 +291,8 @@ TEST(Update, BeforeVersion6RemovingUnderNothingIsNothing) {
   }
 }
 
-// UPDATED_NEW: "only the updated attributes, as they appear after" (API "UpdateItem"). Of lists as
-// the service was seen to answer: what now is where the update wrote.
+// UPDATED_NEW: "only the updated attributes, as they appear after" (API "UpdateItem"). For lists,
+// DynamoDB was seen to return the element that is now at the updated index.
 TEST(Update, UpdatedIsWhatIsAtThePathsAfterwards) {
   const Item item = I({{"n", N("1")},
                        {"m", M({{"x", N("1")}, {"y", N("2")}})},
@@ -393,7 +393,7 @@ TEST(UpdateValidation, KeysDoNotChange) {
   EXPECT_EQ(Error(Update().Set("a", To(At("pk"))).Set("m.pk", To(N("1")))), "");
 }
 
-// Our choice: two actions never meet, so their order does not matter.
+// Our choice: two actions never overlap, so their order does not matter.
 TEST(UpdateValidation, PathsOverlapOrConflict) {
   const std::string ending = " with each other; must remove or rewrite one of these paths; ";
   EXPECT_EQ(
@@ -428,7 +428,7 @@ TEST(UpdateValidation, ConstantsOfTheWrongType) {
             "update.set[0].value.list_append.left: " + words + "list_append, operand type: N");
 }
 
-// size is of conditions only (DG "Functions"); the rest is of our trees.
+// size is allowed only in conditions (DG "Functions"). The other cases concern our trees.
 TEST(UpdateValidation, MalformedTrees) {
   EXPECT_EQ(Error(Update()), "");
   EXPECT_EQ(Error(Update().Set("a", api::SetValue())), "update.set[0].value: an empty value");
@@ -468,8 +468,7 @@ TEST(UpdateValidation, Limits) {
 
 // ---------------------------------------------------------------- properties
 
-// Any number of SETs and REMOVEs at once, at the top and within a map, are what they are one by
-// one.
+// Many SETs and REMOVEs in one update have the same result as one by one, also inside a map.
 TEST(UpdateProperty, ChangesAtOnceAreAsOneByOne) {
   model::Property([] {
     const auto names = *rc::gen::container<std::set<std::string>>(

@@ -12,7 +12,7 @@ namespace {
 
 std::string Frame(const std::string& payload) { return FrameHeader(payload.size()) + payload; }
 
-// Everything that comes out until it wants more or fails.
+// Takes frames until the decoder needs more bytes or fails.
 std::vector<std::string> Drain(FrameDecoder& decoder, absl::Status* failure = nullptr) {
   std::vector<std::string> frames;
   for (;;) {
@@ -73,7 +73,7 @@ TEST(Frame, LimitIsInclusive) {
   EXPECT_FALSE(decoder.Next().ok());
 }
 
-// Who ends there holds next to nothing by the count of those who bound it.
+// A peer that stops here has few buffered bytes, so it must not keep a large buffer alive.
 TEST(Frame, ALargeFrameIsForgottenThoughTheNextHasBegun) {
   constexpr size_t kLarge = 4 << 20;
   FrameDecoder decoder("", kLarge);

@@ -10,7 +10,7 @@ namespace fastpath {
 namespace {
 
 constexpr int64_t kSecond = 1'000'000;
-constexpr int64_t kStart = 1'700'000'000 * kSecond;  // A wall clock's now.
+constexpr int64_t kStart = 1'700'000'000 * kSecond;  // A wall clock reading.
 
 // A leader at monotonic time 0 whose stamps begin at the median.
 LogClock Leader(int64_t median = kStart) {
@@ -35,7 +35,7 @@ TEST(MayLead, WithinHalfASecondOfTheMedian) {
   EXPECT_FALSE(MayLead(kStart - 500'001, kStart));
 }
 
-// Case 30: a minority's clocks are off; someone always may lead, never they.
+// Case 30 of tests/DESIGN.md: a minority with wrong clocks may not lead, but some other node may.
 TEST(MayLead, AMinorityTenMinutesOffDoesNotLead) {
   for (const int64_t off : {600 * kSecond, -600 * kSecond}) {
     const int64_t median = MedianWall({kStart, kStart + 100'000, kStart + off});
@@ -130,7 +130,7 @@ TEST(LogClock, BeforeAnyFreshStampNowIsWhatANewLeaderWouldStartAt) {
   EXPECT_EQ(clock.Now(5, kStart - kSecond), static_cast<uint64_t>(kStart)) << "never below last";
   clock.Observe(kStart + kSecond, 10, wall);  // It catches up.
   EXPECT_EQ(clock.Now(10, wall), static_cast<uint64_t>(wall));
-  clock.Observe(wall - kSecond / 5, 20, wall);  // Its leader says what time it is.
+  clock.Observe(wall - kSecond / 5, 20, wall);  // A recent stamp sets the clock.
   EXPECT_EQ(clock.Now(20, wall), static_cast<uint64_t>(wall - kSecond / 5));
 }
 

@@ -307,7 +307,7 @@ TEST(CodecProperty, MutatedItemsAreCanonicalOrRefused) {
     accepted += DecodeItem(bytes).ok() ? 1 : 0;
     ExpectCanonicalOrRefused(bytes);
   });
-  EXPECT_GT(accepted, 0);  // Else the property says nothing.
+  EXPECT_GT(accepted, 0);  // Guards against a vacuous test.
 }
 
 TEST(CodecProperty, RandomBytesAreCanonicalOrRefused) {

@@ -197,7 +197,7 @@ rc::Gen<std::string> NumberTextGen() {
     if (text.find_first_of("0123456789") == std::string::npos) text += '7';
     if (*rc::gen::arbitrary<bool>()) text += "." + digits(39) + "0";
     if (*rc::gen::arbitrary<bool>()) return text;
-    // Its first digit at the wanted power, or a zero's anywhere.
+    // Choose the exponent that puts the first digit at this power. Zero gets any exponent.
     const int power = *rc::gen::element(-132, -131, -130, -129, -38, 0, 37, 38, 124, 125, 126, 127);
     const int exponent = power - NumberText(text).power;
     return text + *rc::gen::element<std::string>("e", "E") +
@@ -226,7 +226,7 @@ TEST(NumberProperty, TextIsReadAsItsDigitsSay) {
     RC_ASSERT(number.status().message() == words.at(expected.verdict()));
     if (number.ok()) RC_ASSERT(number->ToString() == expected.Canonical());
   });
-  EXPECT_EQ(met.size(), 4u);  // Else the property says less than it seems.
+  EXPECT_EQ(met.size(), 4u);  // Guards against a vacuous test.
 }
 
 // Numbers that are equal are one key and one stored value, however they are written.

@@ -1,4 +1,4 @@
-// The planner, followed until it has nothing more to say.
+// Runs the planner's steps until it plans no more.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -48,7 +48,7 @@ class Placement : public ::testing::Test {
       leaders_[move.group] = move.to_node;
     }
   }
-  // False if it does not come to rest.
+  // False if the plans do not end.
   bool Settle() {
     for (int round = 0; round < 100; ++round) {
       std::vector<PlacementStep> steps = Plan();
@@ -135,7 +135,7 @@ TEST_F(Placement, ADeadNodeIsGivenNothing) {
   EXPECT_EQ(map_.groups(1).voters_size(), 2);  // The third waits for its node.
 }
 
-// FAILURE-CASES 17: a lost disk comes back as another node, at the same address.
+// Case 17 of tests/DESIGN.md: a lost disk comes back as another node, at the same address.
 TEST_F(Placement, ASilentNodeWithASuccessorAtItsAddressIsReplaced) {
   AddNodes(3);
   AddGroups(4);
@@ -152,7 +152,7 @@ TEST_F(Placement, ASilentNodeWithASuccessorAtItsAddressIsReplaced) {
   }
 }
 
-// Its successor was lost, too, before it was a voter, and another has come.
+// The first successor was also lost before it became a voter, and a second one has joined.
 TEST_F(Placement, WhatIsGoneLeavesAlsoIfNothingIsMissing) {
   AddNodes(5);
   AddGroups(0);
@@ -184,7 +184,7 @@ TEST_F(Placement, ANodeThatComesBackSucceedsItsSuccessor) {
   EXPECT_FALSE(IsReplaced(map_, map_.nodes(2)));
 }
 
-// It was only away, and is back before its successor was a voter.
+// The node comes back before its successor has become a voter.
 TEST_F(Placement, ASuccessorThatIsNotNeededLeaves) {
   AddNodes(4);
   AddGroups(0);
@@ -209,7 +209,7 @@ TEST_F(Placement, ASilentNodeIsNotReplacedWithoutASuccessor) {
   for (const PlacementStep& step : Plan()) EXPECT_FALSE(std::holds_alternative<AddReplica>(step));
 }
 
-// Its row stays on the map; whoever counts nodes leaves it out.
+// A replaced node stays in the map, but does not count as a node.
 TEST_F(Placement, ANodeIsReplacedOnceItsSuccessorHasAllItsReplicas) {
   AddNodes(3);
   AddGroups(2);

@@ -1,5 +1,4 @@
-// Short ways to ask for pages, and the tables that the tests of queries and
-// scans use.
+// Helpers and tables for the tests of queries and scans.
 #pragma once
 
 #include <algorithm>

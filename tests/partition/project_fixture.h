@@ -1,4 +1,4 @@
-// Short words for projected rows in the logs of groups.
+// Helpers that put projected rows in the logs of groups.
 #pragma once
 
 #include <algorithm>
@@ -13,7 +13,7 @@ namespace fastpath::partition::testing {
 
 inline constexpr uint32_t kFenceSpace = 50;
 
-// Table "items", that takes projected rows.
+// Table "items", with projections enabled.
 inline api::Table ProjectedTable(const std::vector<std::string>& protect = {},
                                  uint64_t revision = 1) {
   api::Table table = TableOf(kTable, kSpace);

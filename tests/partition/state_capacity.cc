@@ -1,12 +1,12 @@
-// What reads and writes of one item cost. Expectations: DynamoDB Developer Guide,
-// "DynamoDB read and write operations" ("Read operations", "Write operations",
-// "Capacity unit consumption for read operations / write operations").
+// The capacity of reads and writes of one item. Expectations: DynamoDB Developer Guide, "DynamoDB
+// read and write operations" ("Read operations", "Write operations", "Capacity unit consumption for
+// read operations / write operations").
 #include "tests/partition/state_fixture.h"
 
 namespace fastpath::partition::testing {
 namespace {
 
-// An item of exactly so many bytes by DynamoDB's count.
+// An item of exactly this many bytes by DynamoDB's count.
 model::Item Sized(size_t bytes) {
   const model::Item bare = I({{"pk", S("a")}, {"v", S("")}});
   return I({{"pk", S("a")}, {"v", S(std::string(bytes - model::ItemSizeBytes(bare), 'x'))}});
@@ -48,7 +48,7 @@ TEST_F(StateCapacity, AReadOfNothingCostsTheLeast) {
 TEST_F(StateCapacity, AWriteCostsAUnitPer1KBOfTheLargerOfBeforeAndAfter) {
   EXPECT_EQ(Units(PutOf(Sized(1024))), 1u);
   EXPECT_EQ(Units(PutOf(Sized(3000))), 3u);
-  EXPECT_EQ(Units(PutOf(Sized(100))), 3u);  // What it replaced was larger.
+  EXPECT_EQ(Units(PutOf(Sized(100))), 3u);  // The old item was larger.
   EXPECT_EQ(Units(UpdateOf(S("a"), Set("w", S(std::string(2000, 'y'))))), 3u);
   EXPECT_EQ(Units(UpdateOf(S("a"), Set("w", S("")))), 3u);
   EXPECT_EQ(Units(DeleteOf(S("a"))), 1u);

@@ -1,5 +1,5 @@
-// Equal log, equal state: whatever the batches, the engine, stalls, late reads,
-// crashes and snapshots (FAILURE-CASES 13, 20, 29, 33).
+// Equal log, equal state: whatever the batches, the engine, stalls, late reads, crashes and
+// snapshots (cases 13, 20, 29 and 33 of tests/DESIGN.md).
 #include "tests/partition/project_fixture.h"
 #include "tests/support/passing_engine.h"
 
@@ -79,7 +79,7 @@ class RandomLog {
     log.Append(write);
   }
 
-  // A step of a transaction: a new one, or any of the last ones, whatever came of it so far.
+  // Appends a step of a new or recent transaction, regardless of its state.
   void Transact() {
     if (transactions_.empty() || random_.OneIn(4)) {
       Transaction transaction;
@@ -118,7 +118,7 @@ class RandomLog {
   }
   using Buckets = std::vector<uint32_t>;
 
-  // Of its token, one of the last claims or a new one, and what it is good for.
+  // Appends a Claim on the token, or a step that uses a recent claim.
   void Claimed(const Transaction& transaction, std::vector<command::Write> writes) {
     const Stamp claim = random_.OneIn(4) ? 0 : last_claim_ - random_.Below(2);
     switch (random_.Below(3)) {
@@ -134,7 +134,7 @@ class RandomLog {
     }
   }
 
-  // Of what may have expired lately, by every expiry that it may have.
+  // Purges items that may have expired recently, with every expiry that they may have.
   void Purge() {
     std::vector<std::pair<std::string, uint64_t>> items;
     const uint64_t now = log.stamp / kMicrosPerSecond;
@@ -148,8 +148,7 @@ class RandomLog {
     log.Purge(items);
   }
 
-  // Another attribute, or a step of the way there: some items are given its expiry, or all are and
-  // the group is through.
+  // Changes the TTL attribute, retimes some items, or retimes all and ends the change.
   void ChangeTtl() {
     if (!ttl_changes_) return;
     const storage::SpaceId space = random_.OneIn(3) ? side_ : kSpace;
@@ -196,7 +195,7 @@ class RandomLog {
     return row.Write();
   }
 
-  // A floor of one of the sources, or a look for what it makes superfluous.
+  // Raises a source's floor, or drops obsolete fences.
   void Forget() {
     command::Command command;
     const std::string source = random_.OneIn(2) ? "first" : "second";
@@ -334,7 +333,7 @@ void ExpectSame(Replica& a, Replica& b, const RandomLog& random_log) {
   for (const auto& [index, outcome] : a.outcomes) {
     ASSERT_EQ(outcome.SerializeAsString(), b.outcomes[index].SerializeAsString()) << index;
   }
-  size_t compared = 0;  // Either may have skipped some: few are made at once.
+  size_t compared = 0;  // Either replica may have skipped digests: only a few run at once.
   for (raft::Index index : random_log.digests) {
     if (!a.digests.contains(index) || !b.digests.contains(index)) continue;
     EXPECT_EQ(a.digests[index], b.digests[index]) << index;
@@ -392,7 +391,7 @@ TEST(StateOverload, AReadThatTheEngineRefusesIsAskedAgain) {
   EXPECT_EQ(machine->applied().index, log.last());
 }
 
-// Its Gets are answered when the test says so, as those are that miss memory.
+// Delays its Gets until the test releases them, like reads that miss the cache.
 class LateEngine : public BusyEngine {
  public:
   using BusyEngine::BusyEngine;
@@ -412,8 +411,8 @@ class LateEngine : public BusyEngine {
   std::vector<Task> held_;
 };
 
-// An item whose expiry is moved in time is there at every moment, also to a read
-// whose row is older than the move and answered after the old expiry.
+// An item whose expiry is extended in time is always visible. This also holds for a read that
+// fetched the old row and completes after the old expiry.
 TEST(StateLateRead, AMovedExpiryHidesNothingFromAReadThatBeganBefore) {
   SimLoop loop;
   SimExecutor executor(&loop);
@@ -484,8 +483,8 @@ TEST_P(StateDeterminism, BatchingStallsAndLateReadsDoNotMatter) {
   ExpectSame(*one_by_one, *at_once, log);
 }
 
-// In a table without a TTL attribute plain puts do not ask what the item was; in one with an
-// attribute that no item has they do.
+// Plain puts do not read the old item in a table without a TTL attribute. They do in a table with
+// one, even if no item has it. The resulting rows must be equal.
 TEST_P(StateDeterminism, NothingComesOfWhatAPutDoesNotAsk) {
   const auto rows_of = [](Replica& replica) {
     return replica.Rows(replica.machine().DataRange(kSpace));
@@ -653,7 +652,7 @@ class Late {
       storage::OpenSimEngine(&store_, {.random = &random_, .late_read_one_in = 1}, &executor_);
 };
 
-// Whoever may ask for digests may ask for many, and each holds a view and reads everything.
+// A client may ask for many digests, and each one pins a view and reads the whole group.
 TEST(StateDigest, FewAreMadeAtOnce) {
   Late group;
   std::vector<raft::Index> made;
@@ -682,7 +681,7 @@ TEST(StateLifetime, AMachineMayDieWhileItsApplyWaits) {
   EXPECT_FALSE(done);
 }
 
-// A snapshot takes the machine's place, not the client's who reads from it.
+// A read in flight still gets an answer when a snapshot replaces the state machine.
 TEST(StateLifetime, WhoReadsIsAnsweredThoughTheMachineIsReplaced) {
   Late group;
   auto machine = *group.Load();

@@ -1,5 +1,5 @@
-// Expressions are judged by a version: a write by its command's, a query by its group's. So
-// replicas of different programs agree while a cluster is upgraded.
+// A write's expressions follow its command's version, and a query's follow its group's. So replicas
+// of different programs agree while a cluster is upgraded.
 #include "partition/expression/flat.h"
 #include "tests/partition/pages.h"
 
@@ -16,7 +16,7 @@ api::Condition SizeIs(const std::string& name, int64_t size) {
   return condition;
 }
 
-// As deep as 300 operators go, on whether `name` is there.
+// Tests whether `name` exists, nested as deep as 300 operators allow.
 api::Condition Deep(const std::string& name) {
   api::Condition condition = Exists(name);
   for (int i = 0; i < 298; ++i) {
@@ -29,7 +29,7 @@ api::Condition Deep(const std::string& name) {
 
 class StateExpressions : public ::testing::Test {
  protected:
-  // Of a group at `version`, with one item.
+  // A group at `version`, with one item.
   explicit StateExpressions(uint32_t version = kCommandVersion)
       : replica_(Replica::Bootstrapped(DescriptorOf(1), std::make_unique<SimHost>(), version)) {
     log_.SetTable(PairsOf(api::N));

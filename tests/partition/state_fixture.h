@@ -1,5 +1,5 @@
-// What the state machine's tests share: engines to run it on, a log to feed it
-// from, and short words for items, conditions and updates.
+// Fixtures for the state machine's tests: engines, a log, and helpers that build items, conditions
+// and updates.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -32,7 +32,7 @@ using fastpath::testing::SimExecutor;
 using fastpath::testing::SimLoop;
 using fastpath::testing::SimRandom;
 
-// ---------------------------------------------------------------------- words
+// -------------------------------------------------------------------- helpers
 
 inline model::Value S(std::string text) { return model::Value::String(std::move(text)); }
 inline model::Value N(int64_t number) { return model::Value::Num(number); }
@@ -148,11 +148,11 @@ inline std::string ClientOf(int number) {
 // A group's log as its leaders would have written it.
 class Log {
  public:
-  Stamp stamp = kStart;  // Of the last command.
+  Stamp stamp = kStart;  // The last command's stamp.
   raft::Term term = 1;
-  uint32_t version = kCommandVersion;  // Of what is appended.
+  uint32_t version = kCommandVersion;  // For appended commands.
 
-  std::vector<raft::Entry> entries;  // From index 2 on: bootstrap stands at 1.
+  std::vector<raft::Entry> entries;  // From index 2 on: bootstrap is at 1.
 
   raft::Index last() const { return entries.size() + 1; }
   // Entries after `index`.
@@ -212,7 +212,7 @@ class Log {
     command.mutable_digest();
     return Append(std::move(command));
   }
-  // Of (data key, expiry in seconds).
+  // `items`: pairs of data key and expiry in seconds.
   raft::Index Purge(const std::vector<std::pair<std::string, uint64_t>>& items) {
     command::Command command;
     command.mutable_purge();
@@ -251,13 +251,13 @@ inline command::Write DeleteOf(const model::Value& key) {
 
 // ------------------------------------------------------------------- replicas
 
-// An engine to run on, with what turns its wheels.
+// An engine, with the executor that drives it.
 class Host {
  public:
   virtual ~Host() = default;
   virtual storage::Engine* engine() = 0;
   virtual void Wait(const std::function<bool()>& done) = 0;
-  virtual void Crash() = 0;  // What was not flushed is lost.
+  virtual void Crash() = 0;  // Loses unflushed writes.
 };
 
 class SimHost : public Host {
@@ -336,7 +336,7 @@ class Replica {
     return replica;
   }
 
-  // Straight into the engine, past the state machine.
+  // Writes directly to the engine, bypassing the state machine.
   void Write(storage::WriteBatch batch) {
     while (true) {
       std::optional<absl::Status> written;
@@ -391,13 +391,13 @@ class Replica {
     host_->Wait([&] { return applied.has_value(); });
     return *applied;
   }
-  // Everything of the log that is not applied yet; the outcome of its last entry.
+  // Applies the rest of the log, and returns the outcome of its last entry.
   command::Outcome Apply(const Log& log) {
     absl::Status applied = Apply(log.After(machine_->applied().index));
     EXPECT_TRUE(applied.ok()) << applied;
     return outcomes[log.last()];
   }
-  // Likewise; how often whatever else was due on the thread could run meanwhile.
+  // The same, but returns how often other work on the thread could run meanwhile.
   int TurnsOf(const Log& log) {
     bool applied = false;
     int turns = 0;
@@ -497,7 +497,7 @@ class Replica {
   std::map<raft::Index, command::Outcome> outcomes;
   std::map<raft::Index, uint64_t> digests;
   int catalog_changes = 0;
-  std::vector<std::pair<uint64_t, uint64_t>> expiries;  // From when to when, as told, in order.
+  std::vector<std::pair<uint64_t, uint64_t>> expiries;  // Reported (from, to) moves, in order.
 
  private:
   void Begin(storage::WriteBatch batch) {

@@ -1,7 +1,7 @@
-// Golden (command, state -> state) files (DESIGN 3.4): what each command version
-// does, byte for byte, for ever. Each file is a log, as the bytes of its entries, and says
-// for every entry the outcome and the rows that it changed. Commands are read
-// back from the files, so they hold also when this source changes.
+// Golden (command, state -> state) files fix the behaviour of each command version for ever
+// (partition/DESIGN.md "Command versions"). Each file has the bytes of a log's entries, with the
+// outcome and changed rows of each. Commands are read back from the files, so changes to this
+// source do not affect them.
 //
 // FASTPATH_UPDATE_GOLDEN=1 writes the files anew: for new ones, never to make a
 // changed outcome pass.
@@ -177,12 +177,12 @@ void TtlChange(Log& log) {
   *conditional.mutable_put()->mutable_condition() = Exists("pk");
   log.Append(conditional);
   log.stamp = (kStartSeconds + 35) * kMicrosPerSecond;
-  log.Purge({{DataKeyOf(kSpace, S("b")), kStartSeconds + 30}});  // It lives by now.
+  log.Purge({{DataKeyOf(kSpace, S("b")), kStartSeconds + 30}});  // No longer expires then.
   command::Command retime;
   retime.mutable_retime()->set_space(kSpace);
   retime.mutable_retime()->set_revision(2);
   retime.mutable_retime()->set_through(true);
-  log.Append(retime);  // Not of this revision.
+  log.Append(retime);  // Wrong revision.
   retime.mutable_retime()->set_revision(1);
   retime.mutable_retime()->set_through(false);
   for (const char* key : {"a", "b", "c"}) {
@@ -264,7 +264,7 @@ void MetaThroughput(Log& log) {
   log.Append(command);
 }
 
-// What writes cost, recorded with their answers.
+// The capacity of writes, recorded with their answers.
 void Capacity(Log& log) {
   log.SetTable(TableOf(kTable, kSpace));
   const auto costs = [&log](command::Write write) {
@@ -313,7 +313,7 @@ void Transact(Log& log) {
   log.Append(mismatch.Begin(writes));
   log.Append(fresh(true).Begin(
       {writes[0], Showing(If(Eq("n", N(6)), DeleteOf(S(keys[1])))), DeleteOf(S(keys[0]))}));
-  // Over several groups, where its record lies.
+  // A transaction over several groups, in its home group.
   Transaction placed = fresh(true);
   placed.token = "second";
   const command::Command begin = placed.Begin(writes, {elsewhere, 65535});
@@ -322,7 +322,7 @@ void Transact(Log& log) {
   Transaction waits = fresh(true);
   waits.token = "second";
   log.Append(waits.Begin(writes));
-  log.Append(UpdateOf(S(keys[0]), Add("n", 1)));  // Held.
+  log.Append(UpdateOf(S(keys[0]), Add("n", 1)));  // Locked.
   log.Append(fresh(true).Begin({DeleteOf(S(keys[2])), DeleteOf(S(keys[1]))}, {elsewhere}));
   api::TransactWriteResult result;
   result.add_capacity()->set_table(kTable);
@@ -334,7 +334,7 @@ void Transact(Log& log) {
   log.Append(doomed.Begin({CheckOf(S(keys[2]), Exists("pk"))}, {elsewhere}));
   log.Append(doomed.Decide(false));
   log.Append(doomed.Forget());
-  // Over several groups, elsewhere.
+  // A transaction over several groups, in a participant.
   Transaction part = fresh(false);
   const command::Command prepare =
       part.Prepare({UpdateOf(S(keys[1]), Add("n", 1)), DeleteOf(S(keys[0])),
@@ -347,12 +347,12 @@ void Transact(Log& log) {
   Transaction given_up = fresh(false);
   log.Append(given_up.Prepare({UpdateOf(S(keys[3]), Add("n", 1))}));
   log.Append(given_up.Resolve(false));
-  log.Append(fresh(true).Prepare({UpdateOf(S(keys[3]), Add("n", 1))}));  // Not at its place.
+  log.Append(fresh(true).Prepare({UpdateOf(S(keys[3]), Add("n", 1))}));  // Refused at home.
   log.stamp += kTokenLife + kMicrosPerSecond;
   log.Time();
 }
 
-// Of an item that is there, of one that has expired, and of none.
+// Updates that only remove, on a present, an expired and an absent item.
 void Removals(Log& log) {
   log.SetTable(TableOf(kTable, kSpace));
   log.Append(PutOf(I({{"pk", S("a")}, {"n", N(1)}})));
@@ -364,7 +364,7 @@ void Removals(Log& log) {
   log.Append(UpdateOf(S("c"), api::UpdateTree()));
 }
 
-// What version 6 judges otherwise than those before it, and flat conditions.
+// The expression rules that changed in version 6, and flat conditions.
 void Expressions(Log& log) {
   log.SetTable(TableOf(kTable, kSpace));
   log.Append(PutOf(I({{"pk", S("a")},
@@ -402,7 +402,7 @@ void Expressions(Log& log) {
   log.Append(deep);
 }
 
-// Claims, what they allow, and their end; tokens begun here; the turns of two generations.
+// Claims that are granted, used and revoked; tokens begun here; two changes of generation.
 void Tokens(Log& log) {
   log.SetTable(TableOf(kTable, kSpace));
   log.stamp = (GenerationOf(kStart) + 1) * kTokenGeneration;
@@ -451,7 +451,7 @@ void Tokens(Log& log) {
   }
 }
 
-// Rows in every order, what they leave out, transactions with them, a floor and its sweep.
+// Rows in every order, left-out attributes, transactions with them, a floor and its sweep.
 void Projections(Log& log) {
   log.SetTable(TableOf(kTable, kSpace));
   log.SetTable(ProjectedTable({"n"}));
@@ -583,7 +583,7 @@ void DescribeChanges(const std::map<std::string, std::string>& before,
   }
 }
 
-// Applies the entries one by one and tells what each did.
+// Applies the entries one by one and describes their effects.
 std::string Tell(const std::string& name, const std::vector<raft::Entry>& entries) {
   const uint32_t version = static_cast<uint32_t>(name[1] - '0');
   std::unique_ptr<Replica> replica =

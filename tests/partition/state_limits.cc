@@ -1,7 +1,7 @@
-// Limits and wrong requests, each with its code and words. The limits come from Amazon
-// DynamoDB's Developer Guide, "Quotas": "Item size", "Partition keys and sort keys"
-// (1 to 2,048 and 1 to 1,024 bytes), "Nested attribute depth"; which return values
-// an operation takes, from the API Reference. Codes and words are Fastpath's own.
+// Limits and wrong requests, each with its code and messages. The limits come from Amazon
+// DynamoDB's Developer Guide, "Quotas": "Item size", "Partition keys and sort keys" (1 to 2,048 and
+// 1 to 1,024 bytes), "Nested attribute depth"; which return values an operation takes, from the API
+// Reference. Codes and messages are Fastpath's own.
 #include <cstring>
 
 #include "partition/session.h"
@@ -46,7 +46,7 @@ class StateLimits : public StateTest {
     EXPECT_EQ(refusal.code, code) << refusal.message;
     EXPECT_NE(refusal.message.find(words), std::string::npos) << refusal.message;
   }
-  // An item of exactly so many bytes as DynamoDB counts.
+  // An item of exactly this many bytes as DynamoDB counts.
   static model::Item ItemOfBytes(size_t bytes) {
     const size_t rest = model::ItemSizeBytes(I({{"pk", S("a")}, {"v", S("")}}));
     return I({{"pk", S("a")}, {"v", S(std::string(bytes - rest, 'x'))}});
@@ -219,7 +219,7 @@ TEST_F(StateLimits, WhatIsAdmittedIsTheWholeRequest) {
   EXPECT_EQ(Run(admitted).code(), api::OK);
 }
 
-// Whatever else is due on the thread, heartbeats above all, does not wait for all of them.
+// Other work on the thread, above all heartbeats, must not wait for all the updates.
 TEST_F(StateLimits, UpdatesOfLargeItemsLeaveOthersTheirTurn) {
   constexpr int kItems = 20;
   for (int i = 0; i < kItems; ++i) {
@@ -233,7 +233,7 @@ TEST_F(StateLimits, UpdatesOfLargeItemsLeaveOthersTheirTurn) {
   }
 }
 
-// Each takes as long as many updates.
+// One long condition costs as much as many updates.
 TEST_F(StateLimits, LongConditionsOnLargeItemsLeaveOthersTheirTurn) {
   constexpr int kChecks = 10;
   constexpr int kComparisons = 100;
@@ -252,7 +252,7 @@ TEST_F(StateLimits, LongConditionsOnLargeItemsLeaveOthersTheirTurn) {
   EXPECT_EQ(*ItemOf(replica_->Get(S("a")).result.item()).Find("n"), N(kChecks));
 }
 
-// Notes how many bytes were read or written at once at most.
+// Records the largest read and write, in bytes.
 class MeasuringEngine : public fastpath::testing::PassingEngine {
  public:
   explicit MeasuringEngine(storage::Engine* engine) : PassingEngine(engine), engine_(engine) {}
@@ -285,7 +285,7 @@ class MeasuringHost : public SimHost {
   MeasuringEngine measuring{SimHost::engine()};
 };
 
-// Commands are small, and what they read and leave is not. Where chunks end changes nothing.
+// Small commands can read and write large items. Chunk boundaries must not affect the result.
 TEST_F(StateLimits, AChunkReadsAndWritesABoundedNumberOfBytes) {
   constexpr int kItems = 60;
   constexpr int kCopies = 9;

@@ -100,7 +100,7 @@ TEST_F(StateMeta, ATableLivesFromCreatingToGone) {
   EXPECT_EQ(Map().version(), log_.last());
   EXPECT_EQ(CreateTable("orders").code(), api::TABLE_BUSY);
   EXPECT_EQ(DeleteTable("orders").code(), api::TABLE_BUSY);
-  EXPECT_EQ(Map().version(), log_.last() - 2);  // Refusals leave the map.
+  EXPECT_EQ(Map().version(), log_.last() - 2);  // Refusals do not change the map.
   Settle(1, api::ACTIVE);
   EXPECT_EQ(Map().tables(0).state(), api::ACTIVE);
   EXPECT_EQ(CreateTable("orders").code(), api::TABLE_EXISTS);
@@ -193,7 +193,7 @@ TEST_F(StateMeta, OnlyANewerDescriptorIsTaken) {
   Report(descriptor);
   EXPECT_EQ(Map().groups(1).epoch(), 5u);
   EXPECT_EQ(Map().groups(1).voters_size(), 2);
-  EXPECT_EQ(Map().groups(1).leader_node(), 0u);  // A hint is no state.
+  EXPECT_EQ(Map().groups(1).leader_node(), 0u);  // The hint is not replicated.
   const uint64_t version = Map().version();
   EXPECT_EQ(version, log_.last());
   descriptor.set_epoch(4);
@@ -307,7 +307,7 @@ TEST_F(StateMetaUpdates, AnotherTtlAttributeIsUpdatingUntilItsOwnRevisionIsSettl
   EXPECT_EQ(Ttl("until").code(), api::OK) << "a repeat";
   EXPECT_EQ(Ttl("other").code(), api::TABLE_BUSY);
   EXPECT_EQ(CreateTable("orders").code(), api::TABLE_EXISTS);
-  Settle(space_, api::ACTIVE);  // Late, of its creation.
+  Settle(space_, api::ACTIVE);  // A late command from its creation.
   EXPECT_EQ(Table().state(), api::UPDATING);
   EXPECT_EQ(Protect(true).code(), api::OK) << "what groups need not know goes on";
   SettleRevision(1);
@@ -343,7 +343,7 @@ TEST_F(StateMetaUpdates, ThroughputIsKeptWithTheTimeOfItsChange) {
       change.mutable_throughput()->set_provisioned(provisioned);
       change.mutable_throughput()->set_read_units(read);
       change.mutable_throughput()->set_write_units(write);
-      change.mutable_throughput()->set_changed(7);  // The server's to say.
+      change.mutable_throughput()->set_changed(7);  // The server overwrites this.
     });
   };
   EXPECT_FALSE(Table().has_throughput());

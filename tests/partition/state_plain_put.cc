@@ -1,4 +1,4 @@
-// A plain put read by hand is what protobuf makes of the same bytes.
+// ReadPlainPut agrees with protobuf on the same bytes.
 #include "google/protobuf/unknown_field_set.h"
 #include "partition/known_fields.h"
 #include "partition/plain_put.h"
@@ -22,7 +22,7 @@ command::Command PlainCommand(SimRandom& random) {
   return command;
 }
 
-// Where it reads a put, protobuf reads the same and knows all of it.
+// If ReadPlainPut finds a put, protobuf must find the same put, without unknown fields.
 void ExpectAgreement(const std::string& bytes) {
   const std::optional<PlainPut> put = ReadPlainPut(bytes);
   if (!put.has_value()) {

@@ -1,4 +1,4 @@
-// Projected rows on their items (partition/project.h): what is newer counts, whenever it comes.
+// Projected rows (partition/project.h): the newest row wins, in any order of arrival.
 #include "tests/partition/project_fixture.h"
 
 namespace fastpath::partition::testing {
@@ -76,7 +76,7 @@ TEST_F(StateProject, WhatIsLeftOutKeepsItsValue) {
   EXPECT_EQ(Item(), I({{"pk", S("a")}, {"n", N(2)}, {"text", S("large")}}));
 }
 
-// Its sender died before it read the row again, and sends the same once more.
+// The sender died before it could reread the row, and sends the same row again.
 TEST_F(StateProject, WhatIsMissingIsToldAgain) {
   const Row row{.position = 9, .values = I({{"n", N(9)}}), .left_out = {"text"}};
   Run(row);
@@ -89,8 +89,7 @@ TEST_F(StateProject, WhatIsMissingIsToldAgain) {
   EXPECT_EQ(MissingOf(Run(row)), Names({"text"}));
 }
 
-// A live change of another column comes before the row that was read for a backfill, and that is
-// the only one to bring the large value.
+// A live change of another column overtakes the backfill. Only the backfill has the large value.
 TEST_F(StateProject, AnOlderRowBringsWhatNewerOnesLeftOut) {
   const command::Outcome first =
       Run({.position = 9, .values = I({{"n", N(9)}}), .left_out = {"text"}});
@@ -310,7 +309,7 @@ TEST_F(StateProject, SuperfluousFencesAreDroppedWithoutAnyAnswerChanging) {
   EXPECT_EQ(Run({.position = 4, .values = I({{"n", N(4)}}), .key = "b"}).code(), api::TOO_OLD);
 }
 
-// A row that lives may still be deleted by what is below the floor: nothing is kept of it.
+// A deletion below the floor still deletes an older live row, and leaves no fence.
 TEST_F(StateProject, ADeletionBelowTheFloorLeavesNoFence) {
   Run({.position = 2, .values = I({{"n", N(2)}})});
   RaiseFloor(5);

@@ -1,4 +1,4 @@
-// What a leader refuses of projected rows before the log, and in which words.
+// The leader's refusals of projected rows at admission, with their messages.
 #include "tests/partition/project_fixture.h"
 
 namespace fastpath::partition::testing {

@@ -1,5 +1,5 @@
-// Random histories of rows, told in any order, more than once, with writes of others, restarts and
-// purges in between: the items end as if each change had come once and in turn.
+// Random histories of rows arrive in any order and more than once, between other writes, restarts
+// and purges. The items must end as if each change had arrived once and in order.
 #include <numeric>
 
 #include "tests/partition/project_fixture.h"
@@ -7,11 +7,11 @@
 namespace fastpath::partition::testing {
 namespace {
 
-constexpr int kChanges = 12;  // Of each source.
+constexpr int kChanges = 12;  // Per source.
 constexpr uint64_t kSeeds = 300;
 
-// What a source tells of one row, change by change. Without large values each change tells all of
-// the row; with them the large one is told only when it changes, and the row may expire never.
+// A source's changes of one row. Without large values, each change has the whole row. With them,
+// the large value is sent only when it changes, and the row never expires.
 class Source {
  public:
   Source(std::string name, std::string prefix, bool large, SimRandom& random)
@@ -98,7 +98,7 @@ class Telling {
   size_t filled() const { return filled_; }
 
  private:
-  // Others write what is theirs, and the replica starts anew.
+  // Writes attributes that no source owns, and restarts the replica.
   void Disturb() {
     if (random_.OneIn(3)) {
       Apply();
@@ -135,7 +135,7 @@ class Telling {
   int64_t mine_ = 0;
   std::map<std::string, std::string> newest_;
   size_t stale_ = 0;
-  size_t filled_ = 0;  // Older rows that brought what newer ones had left out.
+  size_t filled_ = 0;  // Older rows that supplied left-out attributes.
 };
 
 TEST(StateProjectModel, RowsInAnyOrderEndAsIfTheyHadComeInTurn) {
@@ -153,7 +153,7 @@ TEST(StateProjectModel, RowsInAnyOrderEndAsIfTheyHadComeInTurn) {
   EXPECT_GT(filled, kSeeds / 10) << "no older row was ever needed";
 }
 
-// Rows that expire, while purges take them out: what is gone stays gone, unless a newer row lives.
+// Rows expire and are purged. An expired item stays gone, unless a newer row is still live.
 TEST(StateProjectModel, RowsThatExpireEndAsTheNewestSays) {
   size_t expired = 0, purged = 0;
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {

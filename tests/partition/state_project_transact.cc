@@ -1,4 +1,4 @@
-// Projected rows in transactions: a stale one does nothing, and keeps no other from taking effect.
+// Projected rows in transactions: a stale row does nothing, and the other items still take effect.
 #include "tests/partition/project_fixture.h"
 
 namespace fastpath::partition::testing {

@@ -1,5 +1,5 @@
-// Purge removes exactly what is still expired, by log time alone (FAILURE-CASES
-// 29, 31; DESIGN 3.4, 3.11).
+// Purge removes exactly the items that are still expired by log time (cases 29 and 31 of
+// tests/DESIGN.md; partition/DESIGN.md "Expiry").
 #include "partition/overlay.h"
 #include "tests/partition/state_fixture.h"
 
@@ -147,7 +147,7 @@ TEST_F(StatePurge, TellsOfEveryExpiryThatMoves) {
                                                    {kExpiry, 0}}));
 }
 
-// So an item that is gone again before the engine writes it out leaves nothing on the disk.
+// With PutNew, an item that is removed before the next flush leaves nothing on disk.
 TEST_F(StatePurge, WhatWasNotThereIsPutAsNew) {
   using Op = storage::WriteBatch::Op;
   const std::string item = model::EncodeItem(I({{"pk", S("a")}}));

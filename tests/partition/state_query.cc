@@ -1,7 +1,7 @@
-// Queries page by page: limits, filters, expiry, one moment's state, and what is
-// refused. Expectations: DynamoDB Developer Guide, "Querying tables in DynamoDB"
-// ("Key condition expressions", "Filter expressions", "Paginating", "Limiting",
-// "Counting the items"), "Read capacity unit consumption"; API Reference, "Query".
+// Queries page by page: limits, filters, expiry, one moment's state, and refusals. Expectations:
+// DynamoDB Developer Guide, "Querying tables in DynamoDB" ("Key condition expressions", "Filter
+// expressions", "Paginating", "Limiting", "Counting the items"), "Read capacity unit consumption";
+// API Reference, "Query".
 #include "partition/page.h"
 #include "tests/partition/pages.h"
 #include "tests/support/passing_engine.h"
@@ -218,7 +218,7 @@ TEST_F(StateQuery, ExpiredItemsAreNeitherCountedNorReturned) {
   replica_->Apply(log_);
   api::QueryRequest request = QueryOf(S("a"));
   EXPECT_EQ(Page(request, kExpiryStamp - 1).scanned_count(), 6u);
-  // Hidden by the reader's time alone: a time entry must be committed first.
+  // The item expired after the last applied stamp, so a time entry must be committed first.
   EXPECT_TRUE(replica_->Query(request, kExpiryStamp).needs_time_entry);
   request.set_eventual(true);
   EXPECT_EQ(SortsOf(Page(request, kExpiryStamp)), (std::vector<int64_t>{1, 3, 5}));
@@ -255,7 +255,7 @@ TEST_F(StateQuery, APageOfNothingButExpiredItemsEndsWithAKey) {
 TEST_F(StateQuery, CapacityIsTheSumOfThePageRoundedUp) {
   api::QueryRequest request = QueryOf(S("a"));
   request.set_return_capacity(true);
-  EXPECT_EQ(Page(request).capacity().read_half_units(), 2u);  // Nothing costs one unit.
+  EXPECT_EQ(Page(request).capacity().read_half_units(), 2u);  // An empty page costs one unit.
   for (int i = 0; i < 10; ++i) PutPadded(i, 1000);
   replica_->Apply(log_);
   const api::PageResult page = Page(request);
@@ -295,7 +295,7 @@ class StateQueryPieces : public StateQuery {
   StateQueryPieces() : StateQueryPieces(new PiecesHost) {}
   explicit StateQueryPieces(PiecesHost* host)
       : StateQuery(std::unique_ptr<Host>(host)), host_(host) {}
-  // The largest piece of a page over 1,500 items that all are looked at.
+  // The largest piece of a page that examines 1,500 items.
   uint64_t LargestPiece(const api::QueryRequest& request) {
     host_->Take();
     EXPECT_EQ(Page(request).scanned_count(), 1500u);
@@ -306,7 +306,7 @@ class StateQueryPieces : public StateQuery {
   PiecesHost* host_;
 };
 
-// What is judged in one go is bounded by work, not by rows: others wait for it.
+// A piece is bounded by its cost, not only by its rows, because other work waits for it.
 TEST_F(StateQueryPieces, ShrinkWithWhatARowCosts) {
   PutMany(1500);
   api::QueryRequest request = QueryOf(S("a"));

@@ -141,7 +141,7 @@ class StateQueryModel : public ::testing::TestWithParam<Case> {
     *asked.request.mutable_sort() = sort;
   }
 
-  // What all pages together must hold; `scanned`: of them all.
+  // The expected items of all pages together. `scanned` gets their total scanned count.
   std::vector<model::Item> Expected(const std::string& pk, const Asked& asked, uint32_t* scanned) {
     std::vector<model::Item> items;
     *scanned = 0;
@@ -156,7 +156,7 @@ class StateQueryModel : public ::testing::TestWithParam<Case> {
     return items;
   }
 
-  // Reads to the end; a page may also be cut where an earlier one's key says nothing new.
+  // Reads all pages and compares them with the oracle.
   void Check(const std::string& pk, Asked asked) {
     uint32_t scanned = 0, got_scanned = 0;
     const std::vector<model::Item> expected = Expected(pk, asked, &scanned);

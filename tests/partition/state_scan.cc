@@ -1,7 +1,7 @@
-// Scans over several groups and segments, and what writes and reads cost.
-// Expectations: DynamoDB Developer Guide, "Scanning tables in DynamoDB" ("Filter
-// expressions for scan", "Limiting the number of items", "Paginating", "Counting",
-// "Parallel scan"), "Read/write capacity consumption"; API Reference, "Scan".
+// Scans over several groups and segments, and their capacity. Expectations: DynamoDB Developer
+// Guide, "Scanning tables in DynamoDB" ("Filter expressions for scan", "Limiting the number of
+// items", "Paginating", "Counting", "Parallel scan"), "Read/write capacity consumption"; API
+// Reference, "Scan".
 #include <set>
 
 #include "partition/model/key_range.h"
@@ -56,7 +56,7 @@ class StateScan : public ::testing::Test {
     }
     Apply();
   }
-  // To the end, as a client goes: by keys within groups and by hashes between them.
+  // Scans to the end like a client: continues by key within a group, and by hash between groups.
   std::vector<std::string> ScanAll(api::ScanRequest request, int* requests = nullptr) {
     std::vector<std::string> names;
     while (true) {
@@ -171,7 +171,7 @@ TEST_F(StateScan, AScanThatBeginsInAnotherGroupIsRefused) {
   EXPECT_FALSE(groups_[1].replica->Scan(request).refusal.has_value());
 }
 
-// Unlike a query's.
+// A query's filter may not.
 TEST_F(StateScan, AFilterMayNameKeyAttributes) {
   PutMany(50);
   api::ScanRequest request = ScanOf();

@@ -1,4 +1,4 @@
-// Every write counts once (FAILURE-CASES 33, 34), in bounded memory.
+// Every write counts once (cases 33 and 34 of tests/DESIGN.md), in bounded memory.
 #include "partition/session.h"
 #include "tests/partition/state_fixture.h"
 
@@ -9,7 +9,7 @@ constexpr Stamp kMinute = 60 * kMicrosPerSecond;
 
 class StateSessions : public StateTest {
  protected:
-  // One more on the counter "a", under this session.
+  // Increments the counter "a" with this session.
   command::Outcome Count(const api::Session& session) {
     command::Write write = UpdateOf(S("a"), Add("n", 1));
     write.mutable_update()->set_return_values(api::UPDATED_NEW);
@@ -153,7 +153,7 @@ TEST_F(StateSessions, TheLowWaterOutlivesItsRecordUntilTheLatestLastMoment) {
   log_.Time();
   replica_->Apply(log_);
   EXPECT_EQ(Records(), 0u);
-  EXPECT_EQ(Count(long_lived).code(), api::SESSION_EXPIRED);  // By its own last moment now.
+  EXPECT_EQ(Count(long_lived).code(), api::SESSION_EXPIRED);  // Now by its own not_after.
 }
 
 TEST_F(StateSessions, RecordsLeaveAfterTheirTimeAFewPerCommand) {
@@ -250,7 +250,7 @@ TEST_F(SessionTableTest, RecordsExpireAtTheEndOfTimeToo) {
 
 TEST_F(SessionTableTest, AnswersAreBoundedInBytes) {
   Record(Of(1, 1, 1), std::string(600, 'x'));
-  Record(Of(2, 1, 1), std::string(600, 'x'));  // The last may reach over.
+  Record(Of(2, 1, 1), std::string(600, 'x'));  // The last may exceed the limit.
   EXPECT_EQ(table_.Judge(Of(3, 1, 1), kStart), SessionTable::Verdict::kFull);
   EXPECT_EQ(table_.Judge(Of(1, 2, 2), kStart), SessionTable::Verdict::kExecute);
 }
@@ -274,7 +274,7 @@ TEST_F(SessionTableTest, ALoadedTableGoesOnLikeTheOneThatWroteIt) {
     session.set_not_after(stamp - kMinute + random.Below(5 * kMinute));
     return session;
   };
-  SessionChanges changes;  // Of one batch after the other.
+  SessionChanges changes;  // Reused for each batch.
   for (int batch = 0; batch < 5000; ++batch) {
     SessionTable loaded;
     for (const auto& [key, value] : rows) {

@@ -1,5 +1,5 @@
-// What stops a group: commands that this binary does not fully understand, and
-// logs or rows that cannot be right (DESIGN 3.4).
+// A group stops at commands that this binary does not fully understand, and at corrupt logs or rows
+// (partition/DESIGN.md "Command versions").
 #include "google/protobuf/descriptor.h"
 #include "partition/known_fields.h"
 #include "tests/partition/state_fixture.h"
@@ -71,7 +71,7 @@ TEST_F(StateStops, AnUnknownEnumerator) {
   ExpectStops(command, absl::StatusCode::kUnimplemented);
 }
 
-// What came with version 3, in a command of version 2.
+// Features of version 3, in a command of version 2.
 TEST_F(StateStops, ACommandOrFieldThatItsVersionDoesNotKnow) {
   std::vector<command::Command> commands(4);
   commands[0].mutable_retime()->set_space(kSpace);
@@ -90,7 +90,7 @@ TEST_F(StateStops, ACommandOrFieldThatItsVersionDoesNotKnow) {
   }
 }
 
-// What came with version 6, in a command of version 5.
+// Features of version 6, in a command of version 5.
 TEST_F(StateStops, AThroughputBeforeItsVersion) {
   std::vector<command::Command> commands(3);
   commands[0].mutable_set_table()->mutable_table()->mutable_throughput();
@@ -108,7 +108,7 @@ TEST_F(StateStops, AThroughputBeforeItsVersion) {
   }
 }
 
-// What came with version 4, in a command of version 3.
+// Features of version 4, in a command of version 3.
 TEST_F(StateStops, ATransactionBeforeItsVersion) {
   command::Command command;
   command.set_version(kTransactVersion - 1);
@@ -117,7 +117,7 @@ TEST_F(StateStops, ATransactionBeforeItsVersion) {
   ExpectStops(command, absl::StatusCode::kUnimplemented);
 }
 
-// What came with version 6, in a command of version 5.
+// Features of version 6, in a command of version 5.
 TEST_F(StateStops, AFlatConditionBeforeItsVersion) {
   std::vector<command::Command> commands(4);
   const auto flatten = [](api::Condition& condition) { condition.mutable_flat()->add_parts(); };
@@ -145,7 +145,7 @@ TEST_F(StateStops, AFlatConditionBeforeItsVersion) {
   ExpectStops(commands[0], absl::StatusCode::kUnimplemented);
 }
 
-// What came with version 7, in a command of version 6.
+// Features of version 7, in a command of version 6.
 TEST_F(StateStops, AProjectionBeforeItsVersion) {
   std::vector<command::Command> commands(10);
   commands[0].mutable_write()->mutable_project();
@@ -190,7 +190,7 @@ TEST_F(StateStops, AConfigurationThatDoesNotParse) {
 }
 
 TEST_F(StateStops, AStampThatDoesNotGrow) {
-  // The good write before it has the next stamp: equal is not above.
+  // The good write before it gets the same stamp, and stamps must strictly increase.
   ExpectStops(PutCommand(1, log_.stamp + 1), absl::StatusCode::kDataLoss);
 }
 
@@ -209,8 +209,8 @@ TEST_F(StateStops, AnItemRowThatIsNone) {
   EXPECT_TRUE(absl::IsDataLoss(replica_->Apply(log_.After(replica_->machine().applied().index))));
 }
 
-// Every message type that a command can hold, each by one way to it out of each operation and
-// each step of a transaction: those look after their own.
+// Visits every message type that a command can contain, once per operation and transaction step,
+// because each of those has its own checks.
 void ForEveryMessage(const std::function<void(command::Command&, Message*)>& check) {
   std::set<std::pair<std::string, const google::protobuf::Descriptor*>> seen;
   using Way = std::vector<const FieldDescriptor*>;
@@ -218,7 +218,7 @@ void ForEveryMessage(const std::function<void(command::Command&, Message*)>& che
       [&](const google::protobuf::Descriptor* type, Way way) {
         std::string from;
         for (size_t i = 0; i < std::min<size_t>(way.size(), 2); ++i) from += way[i]->name() + ".";
-        // Refused wherever it stands: no way to it matters.
+        // A check outside a transaction is always refused, so skip its contents.
         if (from == "write.check." || !seen.emplace(from, type).second) {
           return;
         }

@@ -80,7 +80,7 @@ TEST_F(StateTables, ADroppedTableTakesItsItems) {
   EXPECT_EQ(replica_->Apply(log_).code(), api::TABLE_NOT_FOUND);
   EXPECT_TRUE(
       replica_->Rows({storage::DataKey(8, 0, {}, {}), storage::DataKey(9, 0, {}, {})}).empty());
-  // What the index still names is purged when it expires.
+  // The remaining index rows are left to the purge.
   EXPECT_EQ(RowsOfKind(storage::KeyKind::kTtl), 40u);
 }
 
@@ -89,7 +89,7 @@ TEST_F(StateTables, WhatWasWrittenJustBeforeTheDropGoesToo) {
   replica_->Apply(log_);
   command::Write write = PutOf(I({{"pk", S("late")}}));
   write.set_space(8);
-  log_.Append(write);  // Applied at once with what drops its table.
+  log_.Append(write);  // Applied in the same batch as the drop of its table.
   log_.DropTable(8);
   EXPECT_EQ(replica_->Apply(log_).code(), api::OK);
   EXPECT_TRUE(
@@ -224,9 +224,9 @@ class EstimatingHost : public SimHost {
   EstimatingEngine estimating{SimHost::engine()};
 };
 
-// It takes a look at all rows in memory.
+// The estimate is cached, because it examines all rows in memory.
 TEST(StateTableSizes, TheEnginesEstimateIsGoodForAWhile) {
-  constexpr int kRows = 200;  // Of one partition key: the sample says little.
+  constexpr int kRows = 200;  // All with one partition key, so the sample is poor.
   constexpr uint32_t kSample = 100;
   auto host = std::make_unique<EstimatingHost>();
   const EstimatingEngine& engine = host->estimating;

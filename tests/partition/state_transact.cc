@@ -1,5 +1,5 @@
-// A transaction's steps at apply: all of it or nothing, whatever is repeated, late or in
-// another order (FAILURE-CASES 21-25; DESIGN 5 "Transactions").
+// A transaction is atomic, even if its steps are repeated, late or reordered (cases 21 to 25 of
+// tests/DESIGN.md; partition/DESIGN.md "Transactions").
 #include "partition/limits.h"
 #include "tests/partition/transact_fixture.h"
 
@@ -58,7 +58,7 @@ TEST_F(StateTransact, AnItemTooLargeIsAReason) {
   EXPECT_FALSE(a_.Found(a1_));
 }
 
-// Small requests may grow large items: what a transaction leaves is at most 4 MB.
+// Small requests can produce large items. A transaction's resulting items are limited to 4 MB.
 TEST_F(StateTransact, WhatItLeavesIsBounded) {
   const std::vector<std::string> keys = KeysIn(0, kHalf - 1, 12, "big");
   std::vector<command::Write> writes;
@@ -75,7 +75,7 @@ TEST_F(StateTransact, WhatItLeavesIsBounded) {
   EXPECT_EQ(a_.Run(New().Begin(writes)).code(), api::OK);
 }
 
-// So that the answer fits a frame and the decision an entry.
+// The answer must fit a frame, and the decision a log entry.
 TEST_F(StateTransact, ItemsThatReasonsShowAreBounded) {
   const std::vector<std::string> keys = KeysIn(0, kHalf - 1, 12, "big");
   std::vector<command::Write> writes;
@@ -118,7 +118,7 @@ TEST_F(StateTransact, ItsCapacityIsTwiceThatOfItsItemsByTable) {
   EXPECT_EQ(outcome.transact().capacity(0).write_units(), 2u);
   EXPECT_EQ(outcome.transact().capacity(1).table(), kTable);
   EXPECT_EQ(outcome.transact().capacity(1).write_units(), 6u);
-  // Of what had no effect, nothing.
+  // A cancelled transaction reports no capacity.
   command::Write failing = CheckOf(S(a2_), NotExists("pk"));
   failing.set_return_capacity(true);
   EXPECT_EQ(a_.Run(New().Begin({failing})).transact().capacity_size(), 0);
@@ -194,7 +194,7 @@ TEST_F(StateTransact, OnlyWhatIsDecidedIsForgotten) {
   EXPECT_EQ(a_.Number(a1_), 1);
 }
 
-// The client is told all that fails, so the others are asked too; of a conflict, at once.
+// The client gets all reasons, so the other groups are asked too. Only a conflict ends it at once.
 TEST_F(StateTransact, AFailedConditionAtThePlaceWaitsForTheOthersReasons) {
   Transaction transaction = New();
   command::Outcome begun =
@@ -319,7 +319,7 @@ TEST_F(StateTransact, EveryStepMayBeRepeated) {
   EXPECT_EQ(b_.Number(b1_), 1);
 }
 
-// Also while the record still says COMMITTED, so that who meets a lock commits it.
+// The record still says COMMITTED, so a request that found a new lock would commit it again.
 TEST_F(StateTransact, ALatePrepareOfACommittedTransactionDoesNothing) {
   Transaction transaction = New();
   a_.Run(transaction.Begin({Inc(a1_)}, {BucketOfKey(b1_)}));
@@ -346,7 +346,7 @@ TEST_F(StateTransact, APrepareAfterItsAbortLeavesALockThatGoesWithoutEffect) {
   Transaction transaction = New();
   a_.Run(transaction.Begin({Inc(a1_)}, {BucketOfKey(b1_)}));
   a_.Run(transaction.Decide(false));
-  b_.Run(transaction.Resolve(false));  // It came first.
+  b_.Run(transaction.Resolve(false));  // Overtakes the Prepare.
   a_.Run(transaction.Forget());
   EXPECT_EQ(b_.Run(transaction.Prepare({Inc(b1_)})).state(), command::PENDING);
   EXPECT_EQ(b_.Run(Inc(b1_)).code(), api::CONFLICT);
@@ -374,7 +374,7 @@ TEST_F(StateTransact, ALateBeginDoesNotRevive) {
   EXPECT_EQ(a_.Rows(storage::KeyKind::kTransaction), 0u);
 }
 
-// A client that uses a sequence again, past its first last moment.
+// A client reuses a sequence after the not_after of its first use.
 TEST_F(StateTransact, ABeginWhoseFirstIsNotForgottenIsRefused) {
   Transaction transaction = Pending();
   a_.log.stamp += 120 * kMicrosPerSecond;
@@ -574,7 +574,7 @@ TEST_F(StateTransactToken, Case24_EndsTenMinutesAfterItsBeginByLogTime) {
   EXPECT_EQ(a_.Rows(storage::KeyKind::kTransaction) + a_.Tokens(), 0u);
 }
 
-// A repeat in a session that found its token known executes nothing when that has gone.
+// A session was answered from its token. Its retry executes nothing, even after the token expired.
 TEST_F(StateTransactToken, ASessionAnsweredByATokenKeepsItsAnswer) {
   a_.Run(WithToken(2).Begin({Inc(a1_)}));
   a_.log.stamp += kTokenLife - 10 * kMicrosPerSecond;
@@ -586,7 +586,7 @@ TEST_F(StateTransactToken, ASessionAnsweredByATokenKeepsItsAnswer) {
   EXPECT_EQ(a_.Number(a1_), 1);
 }
 
-// Pending for longer than a token's ten minutes: a new one may take it, and keeps it.
+// After ten minutes a new transaction may take the token of a pending one, and keeps it.
 TEST_F(StateTransactToken, APendingTransactionLosesItsTokenWithTime) {
   Transaction first = WithToken(2);
   a_.Run(first.Begin({Inc(a1_)}, {BucketOfKey(b1_)}));

@@ -1,4 +1,4 @@
-// What is admitted as a transaction, and what a group holds of them at most (DESIGN 3.10).
+// Admission of transactions, and a group's limits on them (partition/DESIGN.md "Limits").
 #include "partition/limits.h"
 #include "partition/txn/records.h"
 #include "tests/partition/transact_fixture.h"
@@ -61,7 +61,7 @@ TEST_F(StateTransactLimits, AnAdmittedOneKnowsWhereItsItemsLie) {
   EXPECT_TRUE(admitted_.writes[2].has_check());
   EXPECT_FALSE(admitted_.writes[0].return_capacity());
   const uint64_t fingerprint = admitted_.fingerprint;
-  // Of the items alone, in their order.
+  // The fingerprint depends only on the items and their order.
   *request.mutable_session() = New(5).session;
   request.set_return_capacity(true);
   ASSERT_FALSE(Admit(request).has_value());
@@ -99,7 +99,7 @@ TEST_F(StateTransactLimits, WhatMakesNoSenseIsNotAdmitted) {
   for (const std::string& key : KeysIn(0, 65535, 101)) items.push_back(PutItem(key));
   ExpectRefused(RequestOf(items), api::INVALID, "1 to 100 items");
   items.pop_back();
-  // The first decides the place.
+  // The first item decides the place.
   const std::string first = KeysIn(0, kHalf - 1, 1, "first")[0];
   items[0] = PutItem(first);
   EXPECT_FALSE(Admit(RequestOf(items)).has_value());
@@ -171,7 +171,7 @@ TEST_F(StateTransactLimits, LocksAreBounded) {
   // Not recorded: it may be tried again.
   b_.Run(transactions.back().Resolve(false));
   EXPECT_EQ(b_.Run(prepare).state(), command::PENDING);
-  // A transaction of one group holds nothing.
+  // A transaction in one group takes no locks.
   Transaction alone = New();
   alone.place = static_cast<storage::Bucket>(BucketOfKey(b2_));
   EXPECT_EQ(b_.Run(alone.Begin({Inc(b2_)})).state(), command::COMMITTED);
@@ -216,7 +216,7 @@ TEST_F(StateTransactLimits, TokensWereBounded) {
   EXPECT_EQ(a_.Run(fresh.Begin({Inc(a1_)})).state(), command::COMMITTED);
 }
 
-// A hundred large items in one step: whatever else is due on the thread does not wait for all.
+// Other work on the thread must not wait for a whole step with many large items.
 TEST_F(StateTransactLimits, AStepOverLargeItemsLeavesOthersTheirTurn) {
   constexpr size_t kItems = 20;
   const std::vector<std::string> keys = KeysIn(0, kHalf - 1, kItems, "large");
@@ -243,7 +243,7 @@ TEST_F(StateTransactLimits, AStepOverLargeItemsLeavesOthersTheirTurn) {
   for (const std::string& key : keys) EXPECT_EQ(a_.Item(key), I({{"n", N(1)}, {"pk", S(key)}}));
 }
 
-// Notes how many rows one read asked for at most.
+// Records the largest read, in rows.
 class CountingEngine : public fastpath::testing::PassingEngine {
  public:
   using PassingEngine::PassingEngine;
@@ -255,7 +255,7 @@ class CountingEngine : public fastpath::testing::PassingEngine {
   size_t most = 0;
 };
 
-// A Resolve is small, and what it reads is not.
+// A Resolve is small, but may read many rows.
 TEST_F(StateTransactLimits, AChunkReadsABoundedNumberOfRows) {
   const std::vector<std::string> keys = KeysIn(kHalf, 65535, 10'000, "lock");
   std::vector<Transaction> transactions;

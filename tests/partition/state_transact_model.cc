@@ -1,7 +1,7 @@
-// Many transactions over three groups at once: coordinators that die and are adopted, steps
-// that are lost, repeated and late, plain writes between them, restarts. What is committed
-// took effect exactly once and everywhere, the rest nowhere, in one order for all
-// (FAILURE-CASES 21-23, 25, 28, 33, 34).
+// Many transactions over three groups at once: coordinators that die and are adopted, steps that
+// are lost, repeated and late, plain writes between them, restarts. Committed transactions take
+// effect exactly once in all groups, in one serial order. The others have no effect (cases 21 to
+// 23, 25, 28, 33 and 34 of tests/DESIGN.md).
 #include <deque>
 
 #include "partition/txn/coordinator.h"
@@ -14,8 +14,8 @@ using Do = TransactCoordinator::Do;
 
 constexpr size_t kGroups = 3;
 constexpr size_t kAccounts = 4;  // In each group.
-constexpr size_t kMessages = 8;  // On their way at a time, when another transaction begins.
-constexpr size_t kPages = 2;     // Likewise: items that hold the number of who wrote them last.
+constexpr size_t kMessages = 8;  // A new transaction begins while fewer are in flight.
+constexpr size_t kPages = 2;     // Per group: items that store their last writer's number.
 
 class World {
  public:
@@ -83,8 +83,8 @@ class World {
   std::vector<std::vector<std::string>> pages_;
   std::vector<Run> runs_;
   std::vector<Message> messages_;
-  std::map<std::string, int64_t> plain_;                 // What plain writes added.
-  std::map<std::string, std::vector<int64_t>> written_;  // Pages: by whom, in order.
+  std::map<std::string, int64_t> plain_;                 // Sums of plain writes.
+  std::map<std::string, std::vector<int64_t>> written_;  // Each page's writers, in order.
 };
 
 void World::Step() {
@@ -240,7 +240,7 @@ TransactCoordinator::Actions World::Execute(const Message& message, bool deliver
   }
 }
 
-// It is decided once.
+// Checks that a transaction is decided only once.
 void World::Note(Run& run, command::TransactState state) {
   if (state != command::COMMITTED && state != command::ABORTED) return;
   EXPECT_TRUE(run.state == command::NO_TRANSACTION || run.state == state);
@@ -271,7 +271,7 @@ void World::Plain() {
   conflicts += outcome.code() == api::CONFLICT ? 1 : 0;
 }
 
-// The place has another leader: the driver is gone, what it sent is still on its way.
+// The home group gets a new leader. The old driver is gone, but its messages are still in flight.
 void World::Adopt(size_t at) {
   Run& run = runs_[at];
   const TransactRecord* record =
@@ -298,7 +298,7 @@ size_t World::RunOf(const std::string& id) const {
   return static_cast<size_t>(run - runs_.begin());
 }
 
-// Somebody meets the locks of a group and asks how their transactions are.
+// Settles a group's locks, like a request that finds them.
 void World::Meet(size_t group) {
   const auto holders = groups_[group].replica->machine().HoldersSince(UINT64_MAX, {});
   for (const StateMachine::Holder& holder : holders) {
@@ -348,7 +348,7 @@ void World::Check() {
       }
     }
   }
-  // One order for all: who has nobody before it goes first, again and again.
+  // Check for a serial order: repeatedly remove a transaction that has no predecessor.
   for (bool found = true; found && !before.empty();) {
     found = false;
     for (auto it = before.begin(); it != before.end();) {
@@ -363,7 +363,7 @@ void World::Check() {
     }
   }
   EXPECT_TRUE(before.empty());
-  // However the logs are cut, and from a snapshot of rows, the same.
+  // The state is the same with other batch sizes, and after loading it from the rows.
   for (Group& group : groups_) {
     auto at_once = Replica::Bootstrapped(group.descriptor);
     at_once->Apply(group.log);

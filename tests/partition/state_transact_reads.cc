@@ -1,5 +1,5 @@
-// What transactions mean for reads, expiry and tables: who holds an item, what a
-// transact-get compares, items that expire on the way (FAILURE-CASES 22, 25, 29, 31).
+// Transactions with reads, expiry and tables: lock holders, transact-gets, and items that expire
+// while locked (cases 22, 25, 29 and 31 of tests/DESIGN.md).
 #include <algorithm>
 #include <set>
 
@@ -42,7 +42,7 @@ class StateTransactReads : public TransactTest {
     for (const auto& holder : holders) ids.push_back(holder.id);
     return ids;
   }
-  // All of them, whether told at once or not.
+  // Collects all holders, in as many calls as needed.
   template <class PageRequest>
   static Holders PageHolders(StateMachine& machine, const PageRequest& request, Stamp now = 0) {
     Holders all;
@@ -64,7 +64,7 @@ class StateTransactReads : public TransactTest {
     group.log.Purge({{DataKeyOf(kSpace, S(key)), expiry}});
     EXPECT_EQ(group.replica->Apply(group.log).purged(), 1u);
   }
-  // The group takes another TTL attribute.
+  // Changes the group's TTL attribute.
   void Change(Group& group, const std::string& attribute) {
     api::Table table = TableOf(kTable, kSpace);
     table.set_ttl_attribute(attribute);
@@ -98,7 +98,7 @@ TEST_F(StateTransactReads, EveryRequestFindsWhoHoldsItsItems) {
     query.set_table(kTable);
     query.set_partition(model::EncodeValue(S(a2_)));
     EXPECT_EQ(Ids(PageHolders(A(), query)), std::vector<std::string>{two.id()});
-    // What makes no sense is held by nobody.
+    // An invalid request finds no holders.
     api::GetRequest unknown = Get(a1_);
     unknown.set_table("unknown");
     EXPECT_TRUE(A().HoldersOf(unknown, 0).empty());
@@ -113,8 +113,7 @@ TEST_F(StateTransactReads, EveryRequestFindsWhoHoldsItsItems) {
   }
 }
 
-// Each of more transactions than are told at a time holds an item, and one holds the first and
-// the last.
+// More than kHoldersLimit transactions hold one item each. One holds the first and the last item.
 TEST_F(StateTransactReads, WhoeverHoldsAnItemOfAPageIsFoundInTheEnd) {
   std::vector<std::pair<std::string, std::string>> rows;  // Data keys, and keys.
   for (const std::string& key : KeysIn(0, kHalf - 1, kHoldersLimit + 50)) {
@@ -132,7 +131,7 @@ TEST_F(StateTransactReads, WhoeverHoldsAnItemOfAPageIsFoundInTheEnd) {
   a_.replica->Apply(a_.log);
   std::vector<std::string> found = Ids(PageHolders(A(), ScanAll()));
   EXPECT_EQ(std::set<std::string>(found.begin(), found.end()), held);
-  EXPECT_EQ(found.size(), held.size() + 1);  // Who holds the last is found again.
+  EXPECT_EQ(found.size(), held.size() + 1);  // The last item's holder is found twice.
 
   found.clear();
   std::string after;
@@ -160,7 +159,7 @@ TEST_F(StateTransactReads, Case31_AnItemExpiredAtPrepareIsAbsent) {
   EXPECT_EQ(b_.Item(b1_), I({{"pk", S(b1_)}, {"n", N(5)}}));
 }
 
-// A reader that no longer sees the item may not come before a transaction that saw it.
+// A reader that no longer sees the item must not be ordered before a transaction that saw it.
 TEST_F(StateTransactReads, Case31_AnItemThatExpiresWhileHeldMustNotBeShownAsItIs) {
   b_.Run(Expiring(b1_, kExpiry));
   Transaction transaction = New();
@@ -175,7 +174,7 @@ TEST_F(StateTransactReads, Case31_AnItemThatExpiresWhileHeldMustNotBeShownAsItIs
     EXPECT_TRUE(B().HoldersOf(GetOf({b2_, b1_}), kExpiryStamp)[0].outlived);
     EXPECT_FALSE(B().HoldersOf(GetOf({b2_, b1_}), kExpiryStamp - 1)[0].outlived);
   }
-  // It is what it was at the Prepare that counts, and what it leaves has the expiry of then.
+  // The write is based on the item at the Prepare, so the result keeps that item's expiry.
   b_.NextStamp(kExpiryStamp + 7);
   b_.Run(transaction.Resolve(true));
   EXPECT_FALSE(b_.Found(b1_));  // Its own ttl is still the old one.
@@ -200,7 +199,7 @@ TEST_F(StateTransactReads, APurgeBetweenPrepareAndResolveLosesNothing) {
   EXPECT_EQ(b_.replica->expiries.back().second, kExpiry + 1000);
 }
 
-// "More than five years ago is no expiry" is judged when the item is written.
+// The five-year rule counts from the time when the item is written.
 TEST_F(StateTransactReads, ExpiryOfWhatIsCommittedIsJudgedAtTheResolve) {
   const uint64_t old = kStartSeconds - kOldestExpirySeconds;
   Transaction transaction = New();
@@ -217,7 +216,7 @@ TEST_F(StateTransactReads, AnotherTtlAttributeMeanwhileHolds) {
   b_.Run(transaction.Prepare({Inc(b1_)}));
   EXPECT_FALSE(B().HoldersOf(Get(b1_), kExpiryStamp)[0].outlived);
   Change(b_, "until");
-  // What the Prepare saw may expire by the new attribute.
+  // The item that the Prepare saw may expire under the new attribute.
   EXPECT_TRUE(B().HoldersOf(Get(b1_), kExpiryStamp)[0].outlived);
   b_.Run(transaction.Resolve(true));
   EXPECT_EQ(b_.Number(b1_), 2);
@@ -226,7 +225,7 @@ TEST_F(StateTransactReads, AnotherTtlAttributeMeanwhileHolds) {
   b_.log.Time();
   b_.replica->Apply(b_.log);
   EXPECT_FALSE(b_.Found(b1_));
-  // Rows of before the change are judged by it, too.
+  // The new attribute also counts for rows written before the change.
   Transaction second = New();
   EXPECT_EQ(b_.Run(second.Prepare({CheckOf(S(b1_), Exists("pk"))})).state(), command::ABORTED);
 }
@@ -312,14 +311,14 @@ TEST_F(StateTransactReads, AnObservationThatHidesByItsOwnTimeNeedsATimeEntry) {
   StateMachine::ObserveAnswer answer = a_.replica->Observe(GetOf({a1_}), kExpiryStamp);
   EXPECT_TRUE(answer.needs_time_entry);
   EXPECT_FALSE(answer.items[0].found());
-  EXPECT_EQ(answer.seen[0].version, version);  // Of the row, expired or not.
+  EXPECT_EQ(answer.seen[0].version, version);  // The row's version, even if it has expired.
   a_.NextStamp(kExpiryStamp);
   a_.log.Time();
   a_.replica->Apply(a_.log);
   EXPECT_FALSE(a_.replica->Observe(GetOf({a1_}), kExpiryStamp).needs_time_entry);
 }
 
-// Absent before and after says nothing if the item was there in between.
+// An item that is absent in both reads may have existed in between.
 TEST_F(StateTransactReads, ARemovalBetweenTwoLooksShows) {
   const auto removed = [&] {
     return a_.replica->Observe(GetOf({a1_}), a_.log.stamp).seen[0].removed;
@@ -343,8 +342,8 @@ TEST_F(StateTransactReads, ARemovalBetweenTwoLooksShows) {
     a_.Run(transaction.Begin({DeleteOf(S(a1_))}, {BucketOfKey(b1_)}));
     a_.Run(transaction.Decide(true));
   });
-  // What a transaction wrote goes in the same batch: it was there since the decision, which may
-  // be long ago and known elsewhere.
+  // A transaction's item is written and removed in one batch. Logically it existed since the
+  // decision, which may be old and visible in other groups.
   ways.push_back([&] {
     Transaction transaction = New();
     a_.Run(transaction.Begin({Put(a1_, 1)}, {BucketOfKey(b1_)}));
@@ -352,7 +351,7 @@ TEST_F(StateTransactReads, ARemovalBetweenTwoLooksShows) {
     a_.log.Append(DeleteOf(S(a1_)));
     a_.replica->Apply(a_.log);
   });
-  ways.push_back([&] {  // All of an item's life in one batch, by a purge.
+  ways.push_back([&] {  // Put and purged in one batch.
     const uint64_t expiry = a_.log.stamp / kMicrosPerSecond;
     a_.log.Append(Expiring(a1_, expiry));
     a_.log.Purge({{DataKeyOf(kSpace, S(a1_)), expiry}});
@@ -368,7 +367,7 @@ TEST_F(StateTransactReads, ARemovalBetweenTwoLooksShows) {
     EXPECT_EQ(versions(), 0u);
     EXPECT_NE(removed(), before);
   }
-  // A machine that was not there knows nothing, and says so.
+  // A restarted state machine must assume that a removal happened before it was loaded.
   const Stamp before = removed();
   a_.Run(Put(a1_, 1));
   a_.Run(DeleteOf(S(a1_)));

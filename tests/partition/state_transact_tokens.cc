@@ -1,5 +1,5 @@
-// Tokens since command version 6: a transaction whose items share a group is one entry there, and
-// its token's home judges who may begin with it; tokens go by generations.
+// Tokens since command version 6. A transaction whose items share a group is one entry there. The
+// token's home group decides which request may begin. Tokens are dropped by generation.
 #include "partition/model/key.h"
 #include "partition/txn/tokens.h"
 #include "tests/partition/transact_fixture.h"
@@ -7,7 +7,7 @@
 namespace fastpath::partition::testing {
 namespace {
 
-// The home of all tokens is a; what is claimed is one entry in b.
+// Group a is the home of all tokens. Claimed transactions run in group b.
 class StateTokens : public TransactTest {
  protected:
   StateTokens() : item_(BucketOfKey(b1_)) {
@@ -53,7 +53,7 @@ TEST_F(StateTokens, AClaimedTransactionIsOneEntryWhereItsItemsLie) {
   EXPECT_EQ(b_.Locks() + b_.Rows(storage::KeyKind::kTransaction), 0u);
   EXPECT_TRUE(b_.Run(begin).repeated());
   EXPECT_EQ(b_.Number(b1_), 1);
-  // Anybody else finds the claim, and asks there.
+  // Another request finds the claim, and asks the items' group.
   for (const uint64_t fingerprint : {7, 8}) {
     const Transaction other = With(3, fingerprint);
     const command::Outcome known = a_.Run(other.Claim(item_));
@@ -81,7 +81,7 @@ TEST_F(StateTokens, ARevokedClaimBeginsNothingAnyMore) {
   ExpectRevoked(b_.Run(begin), claim);
   EXPECT_FALSE(b_.Found(b1_));
   EXPECT_EQ(b_.Number(b2_), 1);
-  // It goes, with its row, when no Begin can come with the claim.
+  // The revoked claim and its row are dropped once no Begin can use the claim.
   EXPECT_EQ(b_.Rows(storage::KeyKind::kTransaction), 1u);
   b_.log.stamp = claim + kClaimLife + 1;
   b_.log.Time();
@@ -97,12 +97,12 @@ TEST_F(StateTokens, AClaimIsGoodForAMinute) {
   b_.NextStamp(claim + kClaimLife + 1);
   ExpectRevoked(b_.Run(begin), claim);
   EXPECT_FALSE(b_.Found(b1_));
-  // Then there is nothing to remember of its end.
+  // Revoking such an old claim needs no row.
   ExpectRevokes(With(3), claim, command::NO_TRANSACTION);
   EXPECT_EQ(b_.Rows(storage::KeyKind::kTransaction), 0u);
 }
 
-// A claim can be taken over only as it was when its transaction was asked about.
+// A request can replace only the claim that it has revoked.
 TEST_F(StateTokens, OnlyTheRevokedClaimIsReplaced) {
   const Stamp first = Claim(With(2, 7));
   const Stamp second = Claim(With(3, 8), first);
@@ -153,7 +153,7 @@ TEST_F(StateTokens, OneOverSeveralGroupsMeetsAClaim) {
   EXPECT_EQ(a_.Number(a1_), 1);
 }
 
-// Of a batch, each command sees what those before it did with a token.
+// Each command in a batch sees the token changes of the earlier ones.
 TEST_F(StateTokens, AllInOneBatch) {
   const Transaction first = With(2), second = With(3, 8);
   a_.log.Append(first.Claim(item_));
@@ -183,7 +183,7 @@ TEST_F(StateTokens, OnlyItsHomeIsAsked) {
   EXPECT_EQ(a_.Run(transaction.Revoke(item_, 1)).code(), api::WRONG_GROUP);
 }
 
-// Of two generations, twelve minutes each; what is older goes at once.
+// Two generations of twelve minutes are kept. An older one is dropped as a whole.
 TEST_F(StateTokens, GoByGenerations) {
   const Stamp start = (GenerationOf(kStart) + 1) * kTokenGeneration;
   constexpr size_t kTokens = 100;
@@ -210,7 +210,7 @@ TEST_F(StateTokens, GoByGenerations) {
   EXPECT_EQ(a_.Tokens(), 0u);
 }
 
-// Those of before are a table in memory; they count where the group goes to the new version.
+// Tokens from before version 6 are in memory. They still count after the group's upgrade.
 TEST_F(StateTokens, TokensOfBeforeCount) {
   a_ = Group(1, 0, kHalf - 1, kTokenVersion - 1);
   const Transaction before = With(2);
@@ -244,7 +244,7 @@ TEST_F(StateTokens, TokensOfBeforeCount) {
   EXPECT_EQ(a_.Rows(storage::KeyKind::kTransaction), 0u);
 }
 
-// By the sample that is counted.
+// The limit applies to the sampled count.
 TEST_F(StateTokens, AreBounded) {
   constexpr uint64_t kCounted = kTokenRowsLimit / kTokensPerCounted;
   std::vector<std::string> counted;
@@ -261,7 +261,7 @@ TEST_F(StateTokens, AreBounded) {
     return transaction;
   };
   a_.Run(with(counted[0]).Begin({Inc(a1_)}));
-  // As if so many had come before.
+  // Pretend that the group is just below the limit.
   std::string count(1, 1);
   raft::PutVarint(count, GenerationOf(kStart));
   raft::PutVarint(count, kCounted - 1);
@@ -281,7 +281,7 @@ TEST_F(StateTokens, AreBounded) {
     const command::Outcome full = a_.Run(claiming.Claim(item_));
     ASSERT_EQ(full.known_size(), 1);
     EXPECT_EQ(full.known(0).code(), api::SESSION_LIMIT);
-    // What is known is answered, and who has none is not concerned.
+    // Known tokens are still answered, and transactions without a token are not affected.
     EXPECT_EQ(a_.Run(with(counted[0]).Begin({Inc(a1_)})).state(), command::COMMITTED);
     a_.Restart();
   }

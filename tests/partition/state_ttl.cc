@@ -1,4 +1,4 @@
-// Expired means gone, by log time alone (FAILURE-CASES 29, 31).
+// Expired means gone, by log time alone (cases 29 and 31 of tests/DESIGN.md).
 #include "partition/ttl.h"
 #include "tests/partition/state_fixture.h"
 
@@ -95,7 +95,7 @@ TEST_F(StateTtl, ADeleteOfAnExpiredItemReturnsNothingAndTakesItsRows) {
   EXPECT_TRUE(IndexedExpiries().empty());
 }
 
-// The last microsecond of an item, and its expiry: what each write gives back.
+// Checks each write's return values in the item's last microsecond and at its expiry.
 TEST_F(StateTtl, ReturnValuesSeeTheItemUntilExactlyItsExpiry) {
   auto put = [] {
     command::Write write = PutOf(I({{"pk", S("a")}}));
@@ -119,8 +119,8 @@ TEST_F(StateTtl, ReturnValuesSeeTheItemUntilExactlyItsExpiry) {
   struct Case {
     const char* name;
     command::Write write;
-    model::Item before;  // What it gives back in the last microsecond,
-    model::Item at;      // and from the expiry on.
+    model::Item before;  // Returned in the last microsecond.
+    model::Item at;      // Returned from the expiry on.
   };
   for (const Case& c : {Case{"put", put(), old, {}}, Case{"delete", removal(), old, {}},
                         Case{"all old", update(api::ALL_OLD), old, {}},
@@ -195,7 +195,7 @@ TEST_F(StateTtl, WhatIsNoTimeDoesNotExpire) {
   }
   PutExpiring(N(kMaxExpirySeconds));
   EXPECT_EQ(IndexedExpiries().size(), 1u);
-  PutExpiring(N(kStartSeconds - 1));  // Just missed it.
+  PutExpiring(N(kStartSeconds - 1));  // Has just expired.
   EXPECT_FALSE(replica_->Get(S("a"), 0).result.found());
 }
 

@@ -1,6 +1,6 @@
-// A table whose TTL attribute changes while it is full of items: from its moment in
-// the group's log on the new attribute counts, however late the rows are rewritten,
-// and what had expired by then stays gone (FAILURE-CASES 29, 31; DESIGN 3.11).
+// The TTL attribute of a table with items changes. The new attribute counts from its log entry on,
+// however late the rows are rewritten. Items that had expired by then stay gone (cases 29 and 31 of
+// tests/DESIGN.md; partition/DESIGN.md "Expiry").
 #include "partition/ttl.h"
 #include "tests/partition/state_fixture.h"
 
@@ -13,7 +13,7 @@ class StateTtlChange : public StateTest {
 
   void NextStamp(Stamp stamp) { log_.stamp = stamp - 1; }
   void NextSecond(uint64_t second) { NextStamp(second * kMicrosPerSecond); }
-  // The group takes another TTL attribute; empty: none.
+  // Changes the group's TTL attribute; empty: none.
   command::Outcome Change(const std::string& attribute, uint64_t revision) {
     api::Table table = TableOf(kTable, kSpace);
     table.set_ttl_attribute(attribute);
@@ -39,7 +39,7 @@ class StateTtlChange : public StateTest {
   bool Sees(const std::string& key, uint64_t second, uint64_t micros = 0) {
     return replica_->Get(S(key), second * kMicrosPerSecond + micros).result.found();
   }
-  // What the rows say: header's expiry by key; and the index, which must agree.
+  // Returns the expiry in each row's header, by key. Checks that the index agrees.
   std::map<std::string, uint64_t> Headers() {
     std::map<std::string, uint64_t> headers;
     std::map<std::string, uint64_t> index;
@@ -61,8 +61,8 @@ class StateTtlChange : public StateTest {
   bool UnderWay() { return replica_->machine().FindTable(kTable)->ttl_change().under_way(); }
 };
 
-// Each of the tests below looks at reads, conditions and return values in every phase: before a
-// row is rewritten, after, and once the group is through.
+// Each of the tests below looks at reads, conditions and return values in every phase: before a row
+// is rewritten, after, and once the group has finished.
 enum class Phase { kBefore, kRewritten, kThrough };
 
 TEST_F(StateTtlChange, EnablingOnAFullTableJudgesEveryItemAtOnce) {
@@ -123,7 +123,7 @@ TEST_F(StateTtlChange, DisablingKeepsWhatLivesAndNotWhatHadExpired) {
     EXPECT_TRUE(Sees("lives", kExpiry + 1000));
     EXPECT_EQ(HeaderOf("lives"), phase == Phase::kBefore ? kExpiry + 1 : 0);
     EXPECT_EQ(HeaderOf("gone"), kExpiry);  // For the Purge.
-    // A purge that names the old expiry of what lives now takes nothing.
+    // A purge that names the old expiry of a live item does not remove it.
     NextSecond(kExpiry + 50);
     log_.Purge(
         {{DataKeyOf(kSpace, S("gone")), kExpiry}, {DataKeyOf(kSpace, S("lives")), kExpiry + 1}});
@@ -196,12 +196,12 @@ TEST_F(StateTtlChange, LateAndRepeatedCommandsChangeNothing) {
   EXPECT_EQ(Change("until", 1).code(), api::OK);
   const auto change = replica_->machine().FindTable(kTable)->ttl_change();
   EXPECT_EQ(Change("until", 1).code(), api::OK);
-  log_.SetTable(TableOf(kTable, kSpace));  // Of its creation.
+  log_.SetTable(TableOf(kTable, kSpace));  // A late command from its creation.
   replica_->Apply(log_);
   EXPECT_EQ(replica_->machine().FindTable(kTable)->ttl_attribute(), "until");
   EXPECT_EQ(replica_->machine().FindTable(kTable)->ttl_change().at(), change.at());
   EXPECT_EQ(Change("third", 2).code(), api::TABLE_BUSY) << "the first is under way";
-  Retime({"a"}, 9, true);  // Of another revision.
+  Retime({"a"}, 9, true);  // Wrong revision.
   EXPECT_TRUE(UnderWay());
   EXPECT_EQ(HeaderOf("a"), 0u);
   Retime({"a"}, 1, true);
@@ -255,8 +255,8 @@ TEST_F(StateTtlChange, ChunksDoNotMatter) {
   Headers();
 }
 
-// The item had this expiry when it was looked for; it is the new attribute's by chance, and not in
-// the index yet. What else is in the Purge's chunk must not decide whether it takes the item.
+// The leader found the item with this expiry. By chance the new attribute gives the same one, which
+// is not in the index yet. The Purge's result must not depend on the other commands in its chunk.
 TEST_F(StateTtlChange, APurgeOfBeforeTakesWhatTheIndexHasWhoeverElseAsksForTheItem) {
   Run(PutOf(I({{"pk", S("a")}, {"ttl", N(kExpiry + 50)}, {"until", N(kExpiry)}})));
   NextSecond(kExpiry + 1);

@@ -1,8 +1,7 @@
-// Put, update and delete: conditions, return values, versions. What is returned comes
-// from Amazon DynamoDB's API Reference, "ReturnValues" and
-// "ReturnValuesOnConditionCheckFailure" of PutItem, UpdateItem and DeleteItem; that
-// an update makes an item of its key, and that a delete may find nothing, from
-// "UpdateItem" and "DeleteItem". Versions, stamps and export are Fastpath's own.
+// Put, update and delete: conditions, return values, versions. Expectations come from Amazon
+// DynamoDB's API Reference: "ReturnValues" and "ReturnValuesOnConditionCheckFailure" of PutItem,
+// UpdateItem and DeleteItem, and "UpdateItem" and "DeleteItem" for absent items. Versions, stamps
+// and export are Fastpath's own.
 #include "tests/partition/state_fixture.h"
 #include "tests/support/passing_engine.h"
 
@@ -37,7 +36,7 @@ TEST_F(StateWrites, WritesOfOneBatchSeeEachOther) {
   *conditional.mutable_put()->mutable_condition() = Eq("v", N(1));
   log_.Append(conditional);
   log_.Append(UpdateOf(S("a"), Add("v", 5)));
-  log_.Append(conditional);  // A write of its own: the session is another.
+  log_.Append(conditional);  // A new write, because it gets a new session.
   command::Write removal = DeleteOf(S("a"));
   *removal.mutable_delete_()->mutable_condition() = Eq("v", N(7));
   log_.Append(removal);
@@ -75,7 +74,7 @@ class NotingHost : public SimHost {
 
 constexpr uint32_t kPlain = 8;
 
-// An item may lie on the disk, and each replica would have to fetch it.
+// An item may be on disk, and each replica would have to fetch it.
 TEST(StateReads, APutThatAsksNothingReadsNothing) {
   auto host = std::make_unique<NotingHost>();
   NotingHost& noting = *host;
@@ -112,8 +111,7 @@ TEST(StateReads, APutThatAsksNothingReadsNothing) {
   EXPECT_EQ(reads({priced}), 1u);
   EXPECT_EQ(reads({put}, kSpace), 1u) << "its row of the TTL index may have to go";
 
-  // The table gets an attribute and loses it again: what had expired by then keeps its row of the
-  // index.
+  // TTL is switched on and off again. Items that had expired by then keep their index rows.
   for (const char* attribute : {"ttl", ""}) {
     plain.set_ttl_attribute(attribute);
     plain.set_revision(plain.revision() + 1);
@@ -144,7 +142,7 @@ TEST_F(StateWrites, AnUpdateOfNothingMakesAnItemOfItsKey) {
   EXPECT_EQ(ItemOf(replica_->Get(S("a")).result.item()), I({{"pk", S("a")}}));
 }
 
-// API Reference, "AttributeValueUpdate": of no item, "DELETE - Nothing happens; there is no
+// API Reference, "AttributeValueUpdate": for an absent item, "DELETE - Nothing happens; there is no
 // attribute to delete".
 TEST_F(StateWrites, AnUpdateThatOnlyTakesAwayMakesNoItem) {
   api::UpdateTree both = Without("v");
@@ -247,7 +245,7 @@ TEST_F(StateWrites, ExportPagesThroughEverything) {
   EXPECT_EQ(replica_->Export(request).refusal->code, api::INVALID);
 }
 
-// Every operation x return value x condition's outcome x what was there.
+// Every operation x return value x condition's outcome x previous item.
 struct Case {
   command::Write::OpCase op;
   api::ReturnValues returns;

@@ -1,5 +1,6 @@
-// The coordinator as a pure machine: every order of events, repeats, time running out at
-// every stage, adoption from every state (FAILURE-CASES 21, 23; DESIGN 5 "Transactions").
+// The coordinator as a pure machine: every order of events, repeats, time running out at every
+// stage, adoption from every state (cases 21 and 23 of tests/DESIGN.md;
+// partition/DESIGN.md "Transactions").
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -122,7 +123,7 @@ TEST(TransactCoordinatorTest, RepeatedAndLateAnswersDoNothing) {
 TEST(TransactCoordinatorTest, ReasonsStandInTheRequestsOrder) {
   TransactCoordinator coordinator = Three();
   coordinator.Start();
-  // Doomed at its place, not by a conflict: the others are asked too.
+  // A condition fails in the home group. Without a conflict, the other groups are asked too.
   command::Outcome begun = Cancelled({api::OK, api::CONDITION_FAILED});
   begun.set_code(api::OK);
   begun.set_state(command::PENDING);
@@ -173,7 +174,7 @@ TEST(TransactCoordinatorTest, ARepeatedBeginIsAnsweredAsItsFirst) {
   EXPECT_EQ(refused.code(), api::TRANSACTION_CANCELLED);
   EXPECT_EQ(Reasons(refused), (Codes{api::OK, api::OK, api::CONFLICT, api::OK, api::OK}));
 
-  // One that a conflict ended at its place recorded what that group said of its own items.
+  // After a conflict in the home group, the recorded answer covers only that group's items.
   command::Outcome conflict = Cancelled({api::OK, api::CONFLICT});
   conflict.set_repeated(true);
   TransactCoordinator ended = Three();
@@ -189,10 +190,10 @@ TEST(TransactCoordinatorTest, ARepeatedBeginIsAnsweredAsItsFirst) {
   EXPECT_EQ(waits.code(), api::NOT_READY);
   EXPECT_EQ(waits.result().ByteSizeLong(), 0u);
 
-  // Committed: its writes may be asked for anywhere, so every group is asked first.
+  // Committed: the client may read from any group next, so all groups are resolved first.
   command::Outcome committed = Costing(Committed(), "t", 4);
   committed.set_repeated(true);
-  for (const bool repeated : {true, false}) {  // Not repeated: its token's has committed.
+  for (const bool repeated : {true, false}) {  // False: committed earlier with the same token.
     TransactCoordinator done = Three();
     done.Start();
     EXPECT_EQ(done.Begun(repeated ? committed : Committed()), kResolves);
@@ -224,7 +225,7 @@ TEST(TransactCoordinatorTest, TimeRunsOutAtEveryStage) {
     }
     early.Start();
     EXPECT_EQ(early.Expired(), Actions{});
-    EXPECT_EQ(early.Begun(Pending()), kDecides);  // Nobody else is asked.
+    EXPECT_EQ(early.Begun(Pending()), kDecides);  // No Prepare is sent.
     EXPECT_FALSE(early.commit());
     EXPECT_EQ(Reasons(early),
               (Codes{api::OK, api::OVERLOADED, api::OVERLOADED, api::OK, api::OVERLOADED}));
@@ -259,7 +260,7 @@ TEST(TransactCoordinatorTest, SomebodyElseMayHaveEndedIt) {
   EXPECT_EQ(coordinator.Resolved(1, {}), (Actions{{Do::kForget}}));
 }
 
-// Also forgotten since: who ended it may have found it committed.
+// The record is already forgotten, and it may have been committed.
 TEST(TransactCoordinatorTest, WhatIsForgottenIsUnknown) {
   TransactCoordinator coordinator = Deciding();
   EXPECT_EQ(coordinator.Decided(command::NO_TRANSACTION).front(), (Action{Do::kAnswer}));
@@ -278,7 +279,7 @@ TEST(TransactCoordinatorTest, AnAdoptedOneIsAbortedIfPending) {
   EXPECT_EQ(coordinator.Resolved(1, {}), (Actions{{Do::kForget}}));
 }
 
-// FAILURE-CASES 23: the living coordinator's decision came before.
+// Case 23 of tests/DESIGN.md: the living coordinator decided first.
 TEST(TransactCoordinatorTest, Case23_AnAdoptedOneTakesTheDecisionThatStands) {
   TransactCoordinator coordinator = TransactCoordinator::Adopt(command::PENDING, 2);
   coordinator.Start();
@@ -329,9 +330,8 @@ TEST(TransactCoordinatorTest, ItemsThatReasonsShowAreBoundedInAll) {
   EXPECT_EQ(coordinator.result().reasons(2).code(), api::CONDITION_FAILED);
 }
 
-// Whatever answers come, in whatever order and number, and whenever time runs out: it decides
-// at most once, commits only if all prepared, answers once, resolves each group once, and
-// forgets after all of that.
+// For any order and number of answers, and any deadline, the coordinator decides at most once and
+// commits only if all groups prepared. It answers once, resolves each group once, and forgets last.
 TEST(TransactCoordinatorTest, EveryRunEndsOnceAndCommitsOnlyWhatAllPrepared) {
   constexpr int kEvents = 9;
   int commits = 0;

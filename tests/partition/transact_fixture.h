@@ -1,4 +1,4 @@
-// Short words for a transaction's steps in the logs of groups.
+// Helpers that put transaction steps in the logs of groups.
 #pragma once
 
 #include <algorithm>
@@ -23,7 +23,7 @@ inline command::Write CheckOf(const model::Value& key, const api::Condition& con
   *write.mutable_check()->mutable_condition() = condition;
   return write;
 }
-// The write, if the condition holds.
+// Adds a condition to the write.
 inline command::Write If(const api::Condition& condition, command::Write write) {
   switch (write.op_case()) {
     case command::Write::kPut:
@@ -37,7 +37,7 @@ inline command::Write If(const api::Condition& condition, command::Write write) 
   }
   return write;
 }
-// The write, which shows the item that fails its condition.
+// Makes the write return the item if its condition fails.
 inline command::Write Showing(command::Write write) {
   switch (write.op_case()) {
     case command::Write::kPut:
@@ -92,7 +92,7 @@ struct Transaction {
     command.mutable_transact()->mutable_resolve()->set_commit(commit);
     return command;
   }
-  // Of its token, for one entry where `item` lies.
+  // Claims the token for a transaction in the group of bucket `item`.
   command::Command Claim(uint32_t item, Stamp replaces = 0) const {
     command::Command command;
     command::Transact::Claim::Token& claimed =
@@ -103,14 +103,14 @@ struct Transaction {
     claimed.set_replaces(replaces);
     return command;
   }
-  // That entry.
+  // The Begin that uses that claim.
   command::Command BeginClaimed(uint32_t item, Stamp claim, Writes writes) const {
     command::Command command = Begin(std::move(writes));
     command.mutable_transact()->set_place(item);
     command.mutable_transact()->mutable_begin()->set_claim(claim);
     return command;
   }
-  // By this one, of another's claim.
+  // Revokes another transaction's claim on behalf of this one.
   command::Command Revoke(uint32_t item, Stamp claim) const {
     command::Command command;
     command.mutable_transact()->set_place(item);
@@ -182,7 +182,7 @@ struct Group {
     const model::Value* value = item.Find("n");
     return value != nullptr && value->number().ToInt64(number) ? number : 0;
   }
-  // What is held, with `restart` from the rows alone.
+  // Crashes the replica, then applies the log again.
   void Restart() {
     replica->Crash();
     replica->Apply(log);
@@ -196,7 +196,7 @@ struct Group {
 inline uint32_t BucketOfKey(const std::string& key) {
   return storage::BucketOf(storage::ParseDataKey(DataKeyOf(kSpace, S(key)))->hash);
 }
-// Keys "PREFIX0".. whose buckets lie in [first, last].
+// Keys "PREFIX0".. whose buckets are in [first, last].
 inline std::vector<std::string> KeysIn(uint32_t first, uint32_t last, size_t count,
                                        const std::string& prefix = "k") {
   std::vector<std::string> keys;

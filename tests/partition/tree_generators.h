@@ -1,4 +1,4 @@
-// Random expression trees, such as their validators accept and texts can say.
+// Random expression trees that are valid and can be written as text.
 #pragma once
 
 #include <rapidcheck.h>
@@ -49,7 +49,7 @@ inline api::Operand AnyOperand(TypePredicate fits = nullptr) {
   return operand;
 }
 
-// Which is not the path that it is compared with.
+// An operand that is not the same path as `first`.
 inline api::Operand AnyOther(const api::Operand& first, TypePredicate fits = nullptr) {
   api::Operand other = AnyOperand(fits);
   if (first.has_path() && other.has_path() && SamePath(first.path(), other.path())) {
@@ -113,7 +113,7 @@ inline api::Condition AnyCondition(int depth) {
   const int count = *rc::gen::inRange(2, 4);
   for (int i = 0; i < count; ++i) list.push_back(AnyCondition(depth - 1));
   const bool all = kind == 3;
-  // Read from a text, the first would be no list of the same kind.
+  // The parser never produces a list that begins with a list of the same kind.
   while (all ? list[0].has_all() : list[0].has_any()) {
     list[0] = api::Condition((all ? list[0].all() : list[0].any()).list(0));
   }
