@@ -3,11 +3,11 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "partition/apply/write.h"
 #include "partition/catalog.h"
 #include "partition/fence.h"
 #include "partition/limits.h"
 #include "partition/model/project.h"
-#include "partition/write.h"
 
 namespace fastpath::partition {
 

@@ -3,12 +3,12 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "partition/apply/write.h"
 #include "partition/catalog.h"
 #include "partition/command_version.h"
 #include "partition/limits.h"
 #include "partition/model/key.h"
 #include "partition/model/project.h"
-#include "partition/write.h"
 
 namespace fastpath::partition {
 

@@ -17,10 +17,10 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "google/protobuf/arena.h"
+#include "partition/apply/overlay.h"
+#include "partition/apply/plain_put.h"
 #include "partition/group_state.h"
 #include "partition/model/key.h"
-#include "partition/overlay.h"
-#include "partition/plain_put.h"
 
 namespace fastpath::partition {
 

@@ -9,10 +9,10 @@
 #include "partition/apply/purge.h"
 #include "partition/apply/retime.h"
 #include "partition/apply/transact_steps.h"
+#include "partition/apply/write.h"
 #include "partition/command_version.h"
 #include "partition/known_fields.h"
 #include "partition/require.h"
-#include "partition/write.h"
 #include "raft/codec.h"
 
 namespace fastpath::partition {

@@ -9,9 +9,9 @@
 #include "partition/apply/retime.h"
 #include "partition/apply/transact_steps.h"
 #include "partition/apply/transact_tokens.h"
+#include "partition/apply/write.h"
 #include "partition/limits.h"
 #include "partition/require.h"
-#include "partition/write.h"
 
 namespace fastpath::partition {
 

@@ -2,8 +2,8 @@
 
 #include <utility>
 
+#include "partition/apply/write.h"
 #include "partition/require.h"
-#include "partition/write.h"
 
 namespace fastpath::partition {
 

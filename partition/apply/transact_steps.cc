@@ -7,9 +7,9 @@
 #include "partition/apply/once.h"
 #include "partition/apply/transact_tokens.h"
 #include "partition/apply/transact_trial.h"
+#include "partition/apply/write.h"
 #include "partition/limits.h"
 #include "partition/txn/reasons.h"
-#include "partition/write.h"
 
 namespace fastpath::partition {
 

@@ -3,10 +3,10 @@
 #include <utility>
 
 #include "partition/apply/once.h"
+#include "partition/apply/write.h"
 #include "partition/command_version.h"
 #include "partition/limits.h"
 #include "partition/model/key.h"
-#include "partition/write.h"
 
 namespace fastpath::partition {
 

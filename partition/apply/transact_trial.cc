@@ -4,11 +4,11 @@
 #include <utility>
 
 #include "partition/admission.h"
+#include "partition/apply/write.h"
 #include "partition/limits.h"
 #include "partition/model/capacity.h"
 #include "partition/require.h"
 #include "partition/txn/reasons.h"
-#include "partition/write.h"
 
 namespace fastpath::partition {
 

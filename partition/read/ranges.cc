@@ -11,7 +11,7 @@
 #include "partition/model/capacity.h"
 #include "partition/model/key.h"
 #include "partition/model/key_range.h"
-#include "partition/page.h"
+#include "partition/read/page.h"
 
 namespace fastpath::partition {
 

@@ -1,4 +1,4 @@
-// Projected rows (partition/project.h): the newest row wins, in any order of arrival.
+// Projected rows (partition/apply/project.h): the newest row wins, in any order of arrival.
 #include "tests/partition/project_fixture.h"
 
 namespace fastpath::partition::testing {

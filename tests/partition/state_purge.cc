@@ -1,6 +1,6 @@
 // Purge removes exactly the items that are still expired by log time (cases 29 and 31 of
 // tests/DESIGN.md; partition/DESIGN.md "Expiry").
-#include "partition/overlay.h"
+#include "partition/apply/overlay.h"
 #include "tests/partition/state_fixture.h"
 
 namespace fastpath::partition::testing {

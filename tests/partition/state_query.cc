@@ -2,7 +2,7 @@
 // DynamoDB Developer Guide, "Querying tables in DynamoDB" ("Key condition expressions", "Filter
 // expressions", "Paginating", "Limiting", "Counting the items"), "Read capacity unit consumption";
 // API Reference, "Query".
-#include "partition/page.h"
+#include "partition/read/page.h"
 #include "tests/partition/pages.h"
 #include "tests/support/passing_engine.h"
 

@@ -1,4 +1,4 @@
-#include "partition/overlay.h"
+#include "partition/apply/overlay.h"
 
 #include "partition/model/codec.h"
 #include "partition/require.h"

@@ -1,17 +1,17 @@
-#include "partition/write.h"
+#include "partition/apply/write.h"
 
 #include <algorithm>
 #include <string>
 #include <string_view>
 
 #include "absl/strings/str_cat.h"
+#include "partition/apply/project.h"
 #include "partition/command_version.h"
 #include "partition/expression/evaluate.h"
 #include "partition/limits.h"
 #include "partition/model/capacity.h"
 #include "partition/model/codec.h"
 #include "partition/model/project.h"
-#include "partition/project.h"
 #include "partition/require.h"
 #include "partition/ttl.h"
 

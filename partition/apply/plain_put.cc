@@ -1,4 +1,4 @@
-#include "partition/plain_put.h"
+#include "partition/apply/plain_put.h"
 
 #include <cstring>
 

@@ -7,8 +7,8 @@
 
 #include "absl/status/status.h"
 #include "partition/api.pb.h"
+#include "partition/apply/overlay.h"
 #include "partition/command.pb.h"
-#include "partition/overlay.h"
 #include "partition/value_header.h"
 
 namespace fastpath::partition {

@@ -1,12 +1,13 @@
+#include "partition/catalog.h"
+
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "partition/catalog.h"
+#include "partition/apply/write.h"
 #include "partition/command_version.h"
 #include "partition/limits.h"
 #include "partition/model/key.h"
 #include "partition/require.h"
-#include "partition/write.h"
 #include "raft/codec.h"
 
 namespace fastpath::partition {

@@ -1,4 +1,4 @@
-#include "partition/page.h"
+#include "partition/read/page.h"
 
 #include <algorithm>
 #include <memory>

@@ -1,4 +1,4 @@
-#include "partition/project.h"
+#include "partition/apply/project.h"
 
 #include <algorithm>
 #include <iterator>
@@ -8,13 +8,13 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "partition/apply/write.h"
 #include "partition/fence.h"
 #include "partition/limits.h"
 #include "partition/model/attributes.h"
 #include "partition/model/codec.h"
 #include "partition/model/project.h"
 #include "partition/ttl.h"
-#include "partition/write.h"
 
 namespace fastpath::partition {
 
