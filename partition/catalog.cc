@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "partition/apply/write.h"
 #include "partition/command_version.h"
 #include "partition/limits.h"
 #include "partition/model/key.h"

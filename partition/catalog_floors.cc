@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "partition/apply/write.h"
 #include "partition/catalog.h"
 #include "partition/fence.h"
 #include "partition/limits.h"

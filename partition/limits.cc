@@ -23,4 +23,9 @@ std::optional<Refusal> CheckItem(std::string_view encoded) {
   return std::nullopt;
 }
 
+void Refuse(command::Outcome& outcome, api::Code code, std::string_view message) {
+  outcome.set_code(code);
+  outcome.set_message(message.data(), message.size());
+}
+
 }  // namespace fastpath::partition

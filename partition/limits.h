@@ -7,6 +7,7 @@
 
 #include "absl/status/status.h"
 #include "partition/api.pb.h"
+#include "partition/command.pb.h"
 
 namespace fastpath::partition {
 
@@ -15,6 +16,9 @@ struct Refusal {
   api::Code code = api::OK;
   std::string message;
 };
+
+// Refuses a command at apply.
+void Refuse(command::Outcome& outcome, api::Code code, std::string_view message);
 
 // Limits of one transaction.
 inline constexpr int kTransactItemLimit = 100;

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "partition/apply/write.h"
+#include "partition/limits.h"
 #include "partition/require.h"
 
 namespace fastpath::partition {

@@ -7,7 +7,6 @@
 #include "partition/apply/once.h"
 #include "partition/apply/transact_tokens.h"
 #include "partition/apply/transact_trial.h"
-#include "partition/apply/write.h"
 #include "partition/limits.h"
 #include "partition/txn/reasons.h"
 

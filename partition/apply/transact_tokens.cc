@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "partition/apply/once.h"
-#include "partition/apply/write.h"
 #include "partition/command_version.h"
 #include "partition/limits.h"
 #include "partition/model/key.h"

@@ -257,11 +257,6 @@ bool PutAsksForItem(const api::Table& table) {
          !table.protected_attributes().empty();
 }
 
-void Refuse(command::Outcome& outcome, api::Code code, std::string_view message) {
-  outcome.set_code(code);
-  outcome.set_message(message.data(), message.size());
-}
-
 namespace {
 
 absl::Status Execute(const api::Table& table, const command::Write& write,

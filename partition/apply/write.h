@@ -30,6 +30,4 @@ bool AsksForItem(const api::Table& table, const command::Write& write);
 // The same for a plain put.
 bool PutAsksForItem(const api::Table& table);
 
-void Refuse(command::Outcome& outcome, api::Code code, std::string_view message);
-
 }  // namespace fastpath::partition
