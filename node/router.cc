@@ -52,7 +52,7 @@ api::Table Definition(const api::Table& asked) {
   return table;
 }
 
-const api::Table* FindSpace(const api::Map& map, uint64_t space) {
+const api::Table* FindInMap(const api::Map& map, uint64_t space) {
   for (const api::Table& table : map.tables()) {
     if (table.space() == space) return &table;
   }
@@ -239,7 +239,7 @@ void Router::ChangeThat(const api::Request& request, ReplyDone done) {
     const bool deleting = request.has_delete_table();
     const std::string& name =
         deleting ? request.delete_table().name() : request.update_table().name();
-    const api::Table* table = FindSpace(meta->machine()->map(), TableSpaceOf(request));
+    const api::Table* table = FindInMap(meta->machine()->map(), TableSpaceOf(request));
     if (table == nullptr || table->name() != name) {
       return Refuse(done, api::TABLE_NOT_FOUND, partition::TableNotFoundMessage(name));
     }
@@ -326,7 +326,7 @@ void Router::MetaChanged() {
   const Replica* meta = shard_->Find(raft::kMetaGroup);
   const bool leads = meta != nullptr && meta->leader();
   for (TableWaiter& waiter : std::exchange(table_waiters_, {})) {
-    const api::Table* table = FindSpace(directory_->Base(), waiter.table.space());
+    const api::Table* table = FindInMap(directory_->Base(), waiter.table.space());
     const bool usable =
         table != nullptr && (table->state() == api::ACTIVE || table->state() == api::UPDATING);
     const bool settled = table == nullptr || (!waiter.deleting && usable);

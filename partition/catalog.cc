@@ -13,7 +13,7 @@ namespace fastpath::partition {
 
 namespace {
 
-constexpr char kFormat = 1;  // Never-change; for both kinds of row.
+constexpr char kCatalogFormat = 1;  // Never-change; for both kinds of row.
 
 std::string SpaceSuffix(storage::SpaceId space) {
   std::string suffix;
@@ -288,7 +288,7 @@ void Catalog::Reconfigured(storage::WriteBatch& batch) {
 }
 
 void Catalog::PutDescriptor(storage::WriteBatch& batch) const {
-  std::string value(1, kFormat);
+  std::string value(1, kCatalogFormat);
   raft::PutVarint(value, epoch_);
   raft::PutVarint(value, version_);
   value.push_back(buckets_.empty ? 1 : 0);
@@ -300,7 +300,7 @@ void Catalog::PutDescriptor(storage::WriteBatch& batch) const {
 absl::Status Catalog::RestoreDescriptor(std::string_view value) {
   constexpr size_t kRangeBytes = 5;
   uint64_t version = 0;
-  if (value.empty() || value[0] != kFormat) {
+  if (value.empty() || value[0] != kCatalogFormat) {
     return absl::DataLossError("descriptor row of an unknown format");
   }
   value.remove_prefix(1);
@@ -321,7 +321,7 @@ absl::Status Catalog::RestoreDescriptor(std::string_view value) {
 }
 
 void Catalog::PutTable(const api::Table& table, storage::WriteBatch& batch) const {
-  std::string value(1, kFormat);
+  std::string value(1, kCatalogFormat);
   value += table.SerializeAsString();
   batch.Put(storage::GroupKey(group_, storage::GroupRow::kTable, SpaceSuffix(table.space())),
             std::move(value));
@@ -329,7 +329,7 @@ void Catalog::PutTable(const api::Table& table, storage::WriteBatch& batch) cons
 
 absl::Status Catalog::RestoreTable(std::string_view value) {
   api::Table table;
-  if (value.empty() || value[0] != kFormat ||
+  if (value.empty() || value[0] != kCatalogFormat ||
       !table.ParseFromArray(value.data() + 1, static_cast<int>(value.size() - 1))) {
     return absl::DataLossError("table row does not parse");
   }

@@ -12,7 +12,7 @@ namespace fastpath::partition {
 
 namespace {
 
-constexpr char kFormat = 1;  // Never-change, as is the flag.
+constexpr char kFenceFormat = 1;  // Never-change, as is the flag.
 constexpr uint8_t kGoneFlag = 1;
 static_assert(model::kPositionLimitBytes <= UINT8_MAX);
 
@@ -52,7 +52,7 @@ const Fence::Left* Fence::Find(std::string_view name) const {
 }
 
 std::string EncodeFence(const Fence& fence) {
-  std::string out(1, kFormat);
+  std::string out(1, kFenceFormat);
   out.push_back(fence.gone ? kGoneFlag : 0);
   AppendPosition(out, fence.position);
   for (const Fence::Left& left : fence.left) {
@@ -65,7 +65,7 @@ std::string EncodeFence(const Fence& fence) {
 
 absl::StatusOr<Fence> DecodeFence(std::string_view bytes) {
   constexpr size_t kHeadBytes = 2;
-  if (bytes.size() < kHeadBytes || bytes[0] != kFormat ||
+  if (bytes.size() < kHeadBytes || bytes[0] != kFenceFormat ||
       (static_cast<uint8_t>(bytes[1]) & ~kGoneFlag) != 0) {
     return absl::DataLossError("a fence of an unknown format");
   }

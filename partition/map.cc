@@ -18,7 +18,7 @@ bool MakesSense(const api::GroupDescriptor& descriptor) {
   return OwnsNothing(descriptor) || descriptor.last_bucket() < kBuckets;
 }
 
-absl::Status Invalid(absl::string_view what) {
+absl::Status InvalidMap(absl::string_view what) {
   return absl::InvalidArgumentError(absl::StrCat("invalid map: ", what));
 }
 
@@ -27,27 +27,27 @@ absl::Status ValidateGroups(const api::Map& map) {
   std::vector<const api::GroupDescriptor*> owners;
   for (const api::GroupDescriptor& group : map.groups()) {
     if (!ids.insert(group.group()).second) {
-      return Invalid(absl::StrCat("group ", group.group(), " occurs twice"));
+      return InvalidMap(absl::StrCat("group ", group.group(), " occurs twice"));
     }
     if (!MakesSense(group)) {
-      return Invalid(absl::StrCat("group ", group.group(), " has buckets ", group.first_bucket(),
-                                  " to ", group.last_bucket()));
+      return InvalidMap(absl::StrCat("group ", group.group(), " has buckets ", group.first_bucket(),
+                                     " to ", group.last_bucket()));
     }
     if (!OwnsNothing(group)) owners.push_back(&group);
   }
-  if (ids.count(kMetaGroup) == 0) return Invalid("no meta group");
+  if (ids.count(kMetaGroup) == 0) return InvalidMap("no meta group");
   std::sort(owners.begin(), owners.end(),
             [](const auto* a, const auto* b) { return a->first_bucket() < b->first_bucket(); });
   uint32_t next = 0;
   for (const api::GroupDescriptor* group : owners) {
     if (group->first_bucket() != next) {
-      return Invalid(absl::StrCat(
+      return InvalidMap(absl::StrCat(
           group->first_bucket() > next ? "no group owns bucket " : "two groups own bucket ",
           std::min(next, group->first_bucket())));
     }
     next = group->last_bucket() + 1;
   }
-  if (next != kBuckets) return Invalid(absl::StrCat("no group owns bucket ", next));
+  if (next != kBuckets) return InvalidMap(absl::StrCat("no group owns bucket ", next));
   return absl::OkStatus();
 }
 
@@ -82,14 +82,14 @@ absl::Status ValidateMap(const api::Map& map) {
   std::set<uint32_t> nodes;
   for (const api::Node& node : map.nodes()) {
     if (node.id() == 0 || !nodes.insert(node.id()).second) {
-      return Invalid(absl::StrCat("node ", node.id(), " occurs twice or is 0"));
+      return InvalidMap(absl::StrCat("node ", node.id(), " occurs twice or is 0"));
     }
   }
   std::set<std::string> names;
   std::set<uint32_t> spaces;
   for (const api::Table& table : map.tables()) {
     if (!names.insert(table.name()).second || !spaces.insert(table.space()).second) {
-      return Invalid(
+      return InvalidMap(
           absl::StrCat("table ", table.name(), " or its space ", table.space(), " occurs twice"));
     }
   }

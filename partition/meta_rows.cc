@@ -16,7 +16,7 @@ enum class Row : uint8_t {
   kIssued = 5,
   kTags = 6
 };
-constexpr char kFormat = 1;
+constexpr char kMetaFormat = 1;
 constexpr size_t kIdBytes = 4;
 
 std::string RowKey(Row row, std::initializer_list<uint32_t> ids) {
@@ -28,7 +28,7 @@ std::string RowKey(Row row, std::initializer_list<uint32_t> ids) {
 }
 
 std::string RowValue(const google::protobuf::MessageLite& message) {
-  return std::string(1, kFormat) + message.SerializeAsString();
+  return std::string(1, kMetaFormat) + message.SerializeAsString();
 }
 
 absl::Status Malformed() { return absl::DataLossError("meta row does not parse"); }
@@ -41,7 +41,7 @@ absl::Status Parse(std::string_view bytes, google::protobuf::MessageLite* messag
 }  // namespace
 
 void Meta::PutCounters(storage::WriteBatch& batch) const {
-  std::string value(1, kFormat);
+  std::string value(1, kMetaFormat);
   raft::PutVarint(value, next_node_);
   raft::PutVarint(value, next_replica_);
   raft::PutVarint(value, next_space_);
@@ -63,7 +63,7 @@ void Meta::PutTable(const api::Table& table, storage::WriteBatch& batch) const {
 }
 
 void Meta::PutIssued(const IssuedFor& who, const Issued& issued, storage::WriteBatch& batch) const {
-  std::string value(1, kFormat);
+  std::string value(1, kMetaFormat);
   raft::PutVarint(value, issued.replica);
   raft::PutVarint(value, issued.epoch);
   batch.Put(RowKey(Row::kIssued, {who.first, who.second}), std::move(value));
@@ -117,7 +117,7 @@ void Meta::PutAll(storage::WriteBatch& batch) const {
 }
 
 absl::Status Meta::Restore(std::string_view suffix, std::string_view value) {
-  if (suffix.empty() || value.empty() || value[0] != kFormat) {
+  if (suffix.empty() || value.empty() || value[0] != kMetaFormat) {
     return Malformed();
   }
   value.remove_prefix(1);

@@ -10,7 +10,7 @@ namespace fastpath::partition {
 
 namespace {
 
-constexpr char kFormat = 1;  // Never-change.
+constexpr char kSessionFormat = 1;  // Never-change.
 
 // Records that expire within this time are sorted by expiry. A larger value sorts more records in
 // vain; a smaller one scans all records more often.
@@ -19,7 +19,7 @@ constexpr Stamp kLookAhead = 10 * kMicrosPerSecond;
 constexpr size_t kLargeOutcomeBytes = 512;
 
 void AppendRecord(const RecordHeader& header, std::string_view outcome, std::string& out) {
-  out.push_back(kFormat);
+  out.push_back(kSessionFormat);
   raft::PutVarint(out, header.stamp);
   raft::PutVarint(out, header.expires);
   raft::PutVarint(out, header.low_water);
@@ -28,7 +28,7 @@ void AppendRecord(const RecordHeader& header, std::string_view outcome, std::str
 
 absl::StatusOr<RecordHeader> TakeRecordHeader(std::string_view& value) {
   RecordHeader header;
-  if (value.empty() || value[0] != kFormat) {
+  if (value.empty() || value[0] != kSessionFormat) {
     return absl::DataLossError("request record of an unknown format");
   }
   value.remove_prefix(1);

@@ -9,7 +9,7 @@ namespace fastpath::partition {
 namespace {
 
 // Never-change: they are stored.
-constexpr char kFormat = 1;
+constexpr char kHeaderFormat = 1;
 constexpr uint8_t kLockedFlag = 1;
 constexpr size_t kVersionBytes = 8;
 
@@ -17,14 +17,14 @@ constexpr size_t kVersionBytes = 8;
 
 void AppendValueHeader(std::string& out, const ValueHeader& header) {
   Require(header.expiry_seconds <= kMaxExpirySeconds, "expiry within its limit");
-  out.push_back(kFormat);
+  out.push_back(kHeaderFormat);
   storage::PutBig64(out, header.version);
   raft::PutVarint(out, header.expiry_seconds);
   out.push_back(header.locked ? kLockedFlag : 0);
 }
 
 absl::StatusOr<ValueHeader> TakeValueHeader(std::string_view& value) {
-  if (value.empty() || value[0] != kFormat) {
+  if (value.empty() || value[0] != kHeaderFormat) {
     return absl::DataLossError("item row of an unknown format");
   }
   value.remove_prefix(1);

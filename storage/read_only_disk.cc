@@ -13,7 +13,7 @@
 namespace fastpath::storage {
 namespace {
 
-absl::Status Refused() { return absl::FailedPreconditionError("disk opened read-only"); }
+absl::Status DiskIsReadOnly() { return absl::FailedPreconditionError("disk opened read-only"); }
 
 class ReadOnlyFile : public DiskFile {
  public:
@@ -22,7 +22,7 @@ class ReadOnlyFile : public DiskFile {
   ~ReadOnlyFile() override { ::close(fd_); }
 
   void Write(uint64_t, std::vector<std::string>, bool, Done done) override {
-    executor_->Post([done = std::move(done)]() mutable { done(Refused()); });
+    executor_->Post([done = std::move(done)]() mutable { done(DiskIsReadOnly()); });
   }
   void Read(uint64_t offset, size_t bytes,
             absl::AnyInvocable<void(absl::StatusOr<std::string>)> done) override {
@@ -69,7 +69,7 @@ class ReadOnlyDisk : public Disk {
 
  private:
   void Refuse(Done done) {
-    executor_->Post([done = std::move(done)]() mutable { done(Refused()); });
+    executor_->Post([done = std::move(done)]() mutable { done(DiskIsReadOnly()); });
   }
 
   const std::string directory_;

@@ -15,12 +15,12 @@
 namespace fastpath::storage {
 namespace {
 
-absl::Status Refused() { return absl::FailedPreconditionError("engine opened read-only"); }
+absl::Status EngineIsReadOnly() { return absl::FailedPreconditionError("engine opened read-only"); }
 
 class RefusingInstaller : public Installer {
  public:
-  void Add(std::vector<KeyValue>, Done done) override { done(Refused()); }
-  void Commit(Done done) override { done(Refused()); }
+  void Add(std::vector<KeyValue>, Done done) override { done(EngineIsReadOnly()); }
+  void Commit(Done done) override { done(EngineIsReadOnly()); }
 };
 
 // Every call is answered before it returns, so every view is the whole.

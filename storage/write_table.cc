@@ -18,7 +18,7 @@ namespace {
 // allocator rounds up.
 constexpr size_t kEntryBytes = 168;
 constexpr size_t kVersionBytes = 80;
-constexpr size_t kPageBytes = 4096;  // The kernel's unit of memory.
+constexpr size_t kMemoryPageBytes = 4096;  // The kernel's unit of memory.
 // An absl set finds a key's place by its hash without these lowest bits.
 constexpr int kControlBits = 7;
 // A lane drops its erased entries once there are this many, and more than half are erased.
@@ -112,7 +112,7 @@ WriteTable::WriteTable(size_t bytes) { entries_.reserve(bytes / kEntryBytes); }
 // neighbours, so the set is as new afterwards.
 void WriteTable::Touch() {
   FASTPATH_CHECK(empty(), "a table is touched before it is used");
-  constexpr size_t kApart = kPageBytes / sizeof(Slot);
+  constexpr size_t kApart = kMemoryPageBytes / sizeof(Slot);
   for (size_t place = 0; place < entries_.capacity(); place += kApart) {
     entries_.insert(Slot{place << kControlBits, nullptr});
   }

@@ -71,7 +71,7 @@ Exit BatchGet(Context& context, const BatchArguments& arguments) {
   return got->unprocessed.empty() ? kOk : kRefused;
 }
 
-bool AddWrite(Context& context, const std::string& line, WriteBatch& batch, Exit& exit) {
+bool AddBatchWrite(Context& context, const std::string& line, WriteBatch& batch, Exit& exit) {
   std::string_view rest = line;
   const std::string what = TakeWord(rest);
   const std::string table = TakeWord(rest);
@@ -102,7 +102,7 @@ Exit BatchWrite(Context& context, const BatchArguments& arguments) {
   WriteBatch batch;
   Exit exit = kOk;
   for (const std::string& line : *lines) {
-    if (!AddWrite(context, line, batch, exit)) return exit;
+    if (!AddBatchWrite(context, line, batch, exit)) return exit;
   }
   const Result<BatchWriteAnswer> written =
       context.client()

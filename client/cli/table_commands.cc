@@ -133,7 +133,7 @@ struct UpdateArguments {
 };
 
 // One change after the other; ends at the first that is refused.
-Exit Change(Context& context, const UpdateArguments& arguments) {
+Exit ChangeTable(Context& context, const UpdateArguments& arguments) {
   Client& client = context.client();
   Exit exit = kOk;
   if (!arguments.protection.empty()) {
@@ -194,7 +194,7 @@ void AddChangeCommands(CLI::App& table, Context& context, Exit& exit) {
       exit = kUsage;
       return;
     }
-    exit = Change(context, *update);
+    exit = ChangeTable(context, *update);
   });
 
   sub = table.add_subcommand("tag", "Add tags to a table, or change their values");

@@ -178,8 +178,9 @@ bool AddGet(Context& context, const Part& part, TransactGet& transaction,
 }
 
 // Every item of the file through `add`. False: printed which one is wrong, and `exit` set.
-template <class Add>
-bool ReadParts(const TransactArguments& arguments, const Kinds& kinds, Exit& exit, Add add) {
+template <class AddTransactCommand>
+bool ReadParts(const TransactArguments& arguments, const Kinds& kinds, Exit& exit,
+               AddTransactCommand add) {
   exit = kRefused;
   const std::string source = arguments.file == "-" ? "-" : absl::StrCat("@", arguments.file);
   const std::optional<std::string> text = ReadArgument(source);
@@ -200,7 +201,8 @@ bool ReadParts(const TransactArguments& arguments, const Kinds& kinds, Exit& exi
   return true;
 }
 
-void AddCapacity(const std::vector<api::Capacity>& capacity, const char* unit, JsonWriter& json) {
+void WriteCapacities(const std::vector<api::Capacity>& capacity, const char* unit,
+                     JsonWriter& json) {
   if (capacity.empty()) return;
   json.Name("capacity").BeginArray();
   for (const api::Capacity& table : capacity) {
@@ -233,7 +235,7 @@ Exit Write(Context& context, const TransactArguments& arguments) {
   }
   JsonWriter json;
   json.BeginObject().Name("outcome").String("ok");
-  AddCapacity(written->capacity, "write", json);
+  WriteCapacities(written->capacity, "write", json);
   PrintLine(json.EndObject().text());
   return kOk;
 }
@@ -251,12 +253,12 @@ void PrintReads(const Context& context, const std::vector<std::string>& tables,
     json.EndObject();
   }
   json.EndArray();
-  AddCapacity(got.capacity, "read", json);
+  WriteCapacities(got.capacity, "read", json);
   PrintLine(json.EndObject().text());
 }
 
 // A line an item, also of those that are not there: as they were asked for.
-Exit Get(Context& context, const TransactArguments& arguments) {
+Exit GetTogether(Context& context, const TransactArguments& arguments) {
   TransactGet transaction;
   std::vector<std::string> tables;
   Exit exit = kOk;
@@ -315,9 +317,9 @@ Example:
   {"Get":{"table":"orders","key":"o17"}}
   END)help";
 
-CLI::App* Add(CLI::App* transact, Context& context, Exit& exit, const char* name, const char* help,
-              std::shared_ptr<TransactArguments> arguments,
-              Exit (*run)(Context&, const TransactArguments&)) {
+CLI::App* AddTransactCommand(CLI::App* transact, Context& context, Exit& exit, const char* name,
+                             const char* help, std::shared_ptr<TransactArguments> arguments,
+                             Exit (*run)(Context&, const TransactArguments&)) {
   CLI::App* command = transact->add_subcommand(name, help);
   command
       ->add_option("--file", arguments->file,
@@ -337,9 +339,9 @@ void AddTransactCommands(CLI::App& app, Context& context, Exit& exit) {
   transact->fallthrough();
 
   auto write = std::make_shared<TransactArguments>();
-  CLI::App* command =
-      Add(transact, context, exit, "write",
-          "Put, update, delete and check up to 100 items, all or none", write, Write);
+  CLI::App* command = AddTransactCommand(
+      transact, context, exit, "write",
+      "Put, update, delete and check up to 100 items, all or none", write, Write);
   command->add_option("--token", write->token,
                       "1 to 36 bytes: with it, again within ten minutes still counts once");
   command->add_flag("--retry-conflicts", write->retry_conflicts,
@@ -347,7 +349,8 @@ void AddTransactCommands(CLI::App& app, Context& context, Exit& exit) {
   command->footer(kWriteFooter);
 
   auto get = std::make_shared<TransactArguments>();
-  command = Add(transact, context, exit, "get", "Read up to 100 items as of one moment", get, Get);
+  command = AddTransactCommand(transact, context, exit, "get",
+                               "Read up to 100 items as of one moment", get, GetTogether);
   command->footer(kGetFooter);
 }
 

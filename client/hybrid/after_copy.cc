@@ -6,14 +6,14 @@
 #include <optional>
 #include <utility>
 
+#include "client/hybrid/times.h"
 #include "client/hybrid/verify.h"
 
 namespace fastpath::hybrid {
 namespace {
 
-constexpr std::chrono::milliseconds kSlice{100};
-constexpr std::chrono::seconds kPause{30};   // After a failure.
-constexpr uint64_t kRowsPerSecond = 10'000;  // Low, so that programs hardly notice it.
+constexpr std::chrono::seconds kVerifyAgainPause{30};  // After a failure.
+constexpr uint64_t kRowsPerSecond = 10'000;            // Low, so that programs hardly notice it.
 
 }  // namespace
 
@@ -39,7 +39,7 @@ void AfterCopy::Run() {
     if (status.ok()) {
       done_.insert(copied->run);
     } else if (!stop_) {
-      next = std::chrono::steady_clock::now() + kPause;
+      next = std::chrono::steady_clock::now() + kVerifyAgainPause;
       spdlog::warn("not_verified mapping={} reason=\"{}\"", copied->mapping.name,
                    std::string(status.message()));
     }

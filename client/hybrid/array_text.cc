@@ -20,9 +20,9 @@ using ReadElement = absl::FunctionRef<absl::StatusOr<Value>(std::string_view)>;
 
 constexpr int kDimensionsLimit = 6;  // PostgreSQL's.
 
-class Parser {
+class ArrayParser {
  public:
-  Parser(std::string_view text, char delimiter, ReadElement read)
+  ArrayParser(std::string_view text, char delimiter, ReadElement read)
       : text_(text), delimiter_(delimiter), read_(read) {}
 
   absl::StatusOr<Value> Parse() {
@@ -95,7 +95,7 @@ class Parser {
 }  // namespace
 
 absl::StatusOr<Value> ParseArray(std::string_view text, char delimiter, ReadElement read) {
-  return Parser(text, delimiter, read).Parse();
+  return ArrayParser(text, delimiter, read).Parse();
 }
 
 }  // namespace fastpath::hybrid

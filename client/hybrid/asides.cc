@@ -10,7 +10,7 @@
 namespace fastpath::hybrid {
 namespace {
 
-constexpr size_t kLimit = 100'000;
+constexpr size_t kAsidesLimit = 100'000;
 
 }  // namespace
 
@@ -28,14 +28,14 @@ void Asides::Put(Aside aside, Then then) {
   bool room = false;
   {
     std::lock_guard lock(mutex_);
-    room = entries_.size() < kLimit || entries_.contains(name);
+    room = entries_.size() < kAsidesLimit || entries_.contains(name);
     if (room) entries_[name].writing = true;
     counters_.held = entries_.size();
   }
   if (room) return Write(std::move(aside), std::move(then));
   // Losing a row would be worse than being late: the stream waits until a person has made room.
   const client::Failure full{client::Outcome::kRefused, api::TOO_LARGE,
-                             absl::StrCat(kLimit, " rows are set aside already; the next is ",
+                             absl::StrCat(kAsidesLimit, " rows are set aside already; the next is ",
                                           aside.mapping, " ", aside.row, ": ", aside.reason)};
   retries_.Later(full, [this, aside = std::move(aside), then = std::move(then)]() mutable {
     Put(std::move(aside), std::move(then));

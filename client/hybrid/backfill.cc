@@ -12,18 +12,17 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/join/source.h"
 #include "client/hybrid/sweep.h"
+#include "client/hybrid/texts.h"
+#include "client/hybrid/times.h"
 
 namespace fastpath::hybrid {
 namespace {
 
 constexpr std::chrono::minutes kSessionLimit{10};
-constexpr int kPageRows = 2000;
-constexpr std::chrono::milliseconds kSlice{100};  // How late an end may be noticed.
-constexpr std::chrono::seconds kPauseLimit{30};   // After failures.
-constexpr std::chrono::seconds kSayEvery{10};
+constexpr int kCopyPageRows = 2000;
+constexpr std::chrono::seconds kCopyPauseLimit{30};  // After failures.
+constexpr std::chrono::seconds kLogCopyEvery{10};
 constexpr std::chrono::minutes kRaiseEvery{60};  // Each time Fastpath reads all its fences.
-
-std::string Words(const absl::Status& status) { return std::string(status.message()); }
 
 // ("id", "line") > ('7', '2'): PostgreSQL reads the texts as the columns' types.
 std::string After(const Postgres& postgres, const SourceTable& table,
@@ -37,7 +36,7 @@ std::string After(const Postgres& postgres, const SourceTable& table,
   }
   const std::string where =
       last.empty() ? "" : absl::StrCat(" WHERE (", names, ") > (", values, ")");
-  return absl::StrCat(where, " ORDER BY ", names, " LIMIT ", kPageRows);
+  return absl::StrCat(where, " ORDER BY ", names, " LIMIT ", kCopyPageRows);
 }
 
 }  // namespace
@@ -94,7 +93,8 @@ void Backfill::Run() {
     }
     if (stop_) return;
     spdlog::error("backfill_waits mapping={} reason=\"{}\"", name, Words(status));
-    pause = std::min<std::chrono::milliseconds>(pause * 2 + std::chrono::seconds(1), kPauseLimit);
+    pause =
+        std::min<std::chrono::milliseconds>(pause * 2 + std::chrono::seconds(1), kCopyPauseLimit);
     for (auto left = pause; left.count() > 0 && !stop_; left -= kSlice) {
       std::this_thread::sleep_for(kSlice);
     }
@@ -215,7 +215,7 @@ absl::Status Backfill::CopyPage(Session& session, Page& page) {
     status = SubmitRow(session, std::move(values), page);
   }
   page.mark = projector_.Mark();
-  session.finished = table.key.empty() || page.rows < kPageRows;
+  session.finished = table.key.empty() || page.rows < kCopyPageRows;
   if (!page.last.empty()) session.last = page.last;
   return status;
 }
@@ -275,7 +275,7 @@ void Backfill::Throttle(const Session& session) const {
 
 void Backfill::Say(const Mappings::Job& job, const Session& session) {
   const auto now = Clock::now();
-  if (now - said_ < kSayEvery) return;
+  if (now - said_ < kLogCopyEvery) return;
   said_ = now;
   const MappingRecord& record = job.record;
   const double seconds = std::chrono::duration<double>(now - session.begun).count();

@@ -1,19 +1,12 @@
 #include "client/hybrid/catalog.h"
 
-#include <charconv>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/texts.h"
 
 namespace fastpath::hybrid {
 namespace {
-
-template <class Integer>
-Integer NumberOf(std::string_view text) {
-  Integer number = 0;
-  std::from_chars(text.data(), text.data() + text.size(), number);
-  return number;
-}
 
 // Selects the table itself and all its partitions, however deep.
 std::string Family(const std::string& oid) {

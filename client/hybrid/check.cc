@@ -1,7 +1,6 @@
 #include "client/hybrid/check.h"
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <string_view>
 #include <utility>
@@ -10,6 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "client/hybrid/table_pattern.h"
+#include "client/hybrid/texts.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -55,12 +55,6 @@ SELECT current_setting('server_version_num'), current_setting('server_version'),
   EXISTS (SELECT FROM pg_publication WHERE pubname = $publication$)
 FROM pg_roles r WHERE r.rolname = current_user)";
 
-int Number(std::string_view text) {
-  int value = 0;
-  std::from_chars(text.data(), text.data() + text.size(), value);
-  return value;
-}
-
 Service ServiceOf(std::string_view name) {
   return name == "rds"        ? Service::kRds
          : name == "cloudsql" ? Service::kCloudSql
@@ -75,7 +69,7 @@ absl::StatusOr<Facts> ReadFacts(Postgres& postgres, const std::string& publicati
   if (!rows.ok()) return rows.status();
   if (rows->size() != 1) return absl::InternalError("the connection's role is not in pg_roles");
   const auto text = [&](int column) { return std::string(rows->text(0, column)); };
-  const auto number = [&](int column) { return Number(rows->text(0, column)); };
+  const auto number = [&](int column) { return NumberOf<int>(rows->text(0, column)); };
   return Facts{.version = number(0),
                .version_text = text(1),
                .wal_level = text(2),

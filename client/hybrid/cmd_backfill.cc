@@ -18,7 +18,7 @@
 namespace fastpath::hybrid {
 namespace {
 
-constexpr std::chrono::milliseconds kLookEvery{500};
+constexpr std::chrono::milliseconds kProgressEvery{500};
 
 struct BackfillCommand {
   std::string config;
@@ -52,7 +52,7 @@ class Progress {
   uint64_t first_ = 0;
 };
 
-absl::Status Watch(Records& records, const std::string& name, const std::string& run) {
+absl::Status WatchBackfill(Records& records, const std::string& name, const std::string& run) {
   Progress progress;
   uint64_t shown = 0;
   while (true) {
@@ -64,7 +64,7 @@ absl::Status Watch(Records& records, const std::string& name, const std::string&
     if ((*record)->state == MappingRecord::State::kLive) return absl::OkStatus();
     if ((*record)->rows != shown) progress.Show(**record);
     shown = (*record)->rows;
-    std::this_thread::sleep_for(kLookEvery);
+    std::this_thread::sleep_for(kProgressEvery);
   }
 }
 
@@ -87,7 +87,8 @@ absl::Status Request(client::Client& client, const PairConfig& config,
     std::fputs("no `fastpath-pair run` follows the pair now: rows are copied once it does\n",
                stderr);
   }
-  return command.no_wait ? absl::OkStatus() : Watch(records, command.mapping, (*record)->run);
+  return command.no_wait ? absl::OkStatus()
+                         : WatchBackfill(records, command.mapping, (*record)->run);
 }
 
 // Every row with its item, and every item with its row.
@@ -106,7 +107,7 @@ Exit Verify(client::Client& client, const PairConfig& config, const std::string&
   return totals.differences == 0 ? kOk : kRefused;
 }
 
-Exit Run(const BackfillCommand& command) {
+Exit RunBackfill(const BackfillCommand& command) {
   Exit exit = kOk;
   const std::optional<PairConfig> config = ReadConfig(command.config, exit);
   if (!config) return exit;
@@ -129,7 +130,7 @@ void AddBackfill(CLI::App& app, Exit& exit) {
   AddConfigOption(*added, command->config);
   added->add_option("mapping", command->mapping, "The mapping's name")->required();
   added->add_flag("--no-wait", command->no_wait, "Ask for it and end");
-  added->callback([command, &exit] { exit = Run(*command); });
+  added->callback([command, &exit] { exit = RunBackfill(*command); });
 }
 
 }  // namespace fastpath::hybrid

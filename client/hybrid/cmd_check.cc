@@ -16,7 +16,7 @@ struct CheckCommand {
   bool script = false;
 };
 
-Exit Run(const CheckCommand& command) {
+Exit RunCheck(const CheckCommand& command) {
   absl::StatusOr<Postgres> postgres = command.server.Connect();
   if (!postgres.ok()) return Refused(postgres.status());
   const absl::StatusOr<Readiness> readiness = CheckServer(*postgres, command.options);
@@ -47,7 +47,7 @@ void AddCheck(CLI::App& app, Exit& exit) {
   added->add_option("--publication", command->options.publication, "The publication's name")
       ->capture_default_str();
   added->add_flag("--script", command->script, "Print the SQL that mends it all, for psql");
-  added->callback([command, &exit] { exit = Run(*command); });
+  added->callback([command, &exit] { exit = RunCheck(*command); });
 }
 
 }  // namespace fastpath::hybrid

@@ -18,7 +18,7 @@ struct InitCommand {
   std::vector<std::string> tables;
 };
 
-Exit Run(const InitCommand& command) {
+Exit RunInit(const InitCommand& command) {
   absl::StatusOr<Postgres> postgres = command.server.Connect();
   if (!postgres.ok()) return Refused(postgres.status());
   const absl::StatusOr<std::vector<TableInfo>> tables = ReadTableInfos(*postgres, command.tables);
@@ -43,7 +43,7 @@ void AddInit(CLI::App& app, Exit& exit) {
       ->add_option("--tables", command->tables,
                    "Only these: orders, public.*, shop.order_? (default: all)")
       ->delimiter(',');
-  added->callback([command, &exit] { exit = Run(*command); });
+  added->callback([command, &exit] { exit = RunInit(*command); });
 }
 
 }  // namespace fastpath::hybrid

@@ -33,7 +33,7 @@ void Tell(const std::string& name, const Loaded& loaded) {
              stderr);
 }
 
-Exit Run(const LoadCommand& command) {
+Exit RunLoad(const LoadCommand& command) {
   Exit exit = kOk;
   const std::optional<PairConfig> config = ReadConfig(command.config, exit);
   if (!config) return exit;
@@ -69,7 +69,7 @@ void AddLoad(CLI::App& app, Exit& exit) {
       app.add_subcommand("load", "Copy all rows once, from a server that cannot be followed yet");
   AddConfigOption(*added, command->config);
   added->add_option("mapping", command->mappings, "Only these (default: all of the file)");
-  added->callback([command, &exit] { exit = Run(*command); });
+  added->callback([command, &exit] { exit = RunLoad(*command); });
 }
 
 }  // namespace fastpath::hybrid

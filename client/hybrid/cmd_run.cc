@@ -1,8 +1,6 @@
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
-#include <unistd.h>
 
-#include <atomic>
 #include <csignal>
 #include <cstdint>
 #include <memory>
@@ -15,21 +13,13 @@
 namespace fastpath::hybrid {
 namespace {
 
-std::atomic<bool> stop{false};
-static_assert(std::atomic<bool>::is_always_lock_free);
-
-// The second one does not wait for an orderly end.
-void OnSignal(int) {
-  if (stop.exchange(true)) _exit(130);
-}
-
 struct RunOptions {
   std::string config;
   std::string log_level = "info";
   uint64_t rows_per_second = 0;
 };
 
-Exit Run(const RunOptions& options) {
+Exit RunDaemon(const RunOptions& options) {
   Exit exit = kOk;
   std::optional<PairConfig> config = ReadConfig(options.config, exit);
   if (!config) return exit;
@@ -37,8 +27,7 @@ Exit Run(const RunOptions& options) {
   spdlog::set_pattern("%Y-%m-%dT%H:%M:%S.%e%z level=%l %v");
   spdlog::set_level(spdlog::level::from_str(options.log_level));
   spdlog::flush_on(spdlog::level::info);
-  std::signal(SIGTERM, OnSignal);
-  std::signal(SIGINT, OnSignal);
+  StopOnSignals();
   std::signal(SIGPIPE, SIG_IGN);
 
   client::Options to_fastpath;
@@ -49,7 +38,7 @@ Exit Run(const RunOptions& options) {
                ": [fastpath] endpoints: " + std::string(client.status().message()));
     return kUsage;
   }
-  Daemon daemon({*std::move(config), options.rows_per_second}, *std::move(client), stop);
+  Daemon daemon({*std::move(config), options.rows_per_second}, *std::move(client), stop_requested);
   const absl::Status status = daemon.Run();
   if (status.ok()) return kOk;
   PrintError(std::string(status.message()));
@@ -70,7 +59,7 @@ void AddRun(CLI::App& app, Exit& exit) {
       ->add_option("--backfill-rows-per-second", options->rows_per_second,
                    "Copy existing rows no faster; 0: as fast as goes beside the stream")
       ->capture_default_str();
-  command->callback([options, &exit] { exit = Run(*options); });
+  command->callback([options, &exit] { exit = RunDaemon(*options); });
 }
 
 }  // namespace fastpath::hybrid

@@ -1,10 +1,6 @@
-#include <unistd.h>
-
 #include <algorithm>
-#include <atomic>
 #include <charconv>
 #include <chrono>
-#include <csignal>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -15,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/commands.h"
+#include "client/hybrid/times.h"
 #include "client/hybrid/verify.h"
 
 namespace fastpath::hybrid {
@@ -22,14 +19,6 @@ namespace {
 
 constexpr uint64_t kWatchRowsPerSecond = 1000;
 constexpr std::chrono::seconds kBetweenRounds{10};  // Of --watch.
-constexpr std::chrono::milliseconds kSlice{100};
-
-std::atomic<bool> stop{false};
-
-// The second one does not wait for an orderly end.
-void OnSignal(int) {
-  if (stop.exchange(true)) _exit(130);
-}
 
 struct VerifyCommand {
   std::string config;
@@ -57,7 +46,7 @@ void VerifyAll(Verifier& verifier, const std::vector<Mapping>& mappings, bool js
   VerifyReport report(json);
   for (const Mapping& mapping : mappings) {
     const absl::Status status = verifier.Run(mapping, report, totals);
-    if (stop) return;
+    if (stop_requested) return;
     if (status.ok()) continue;
     PrintError(std::string(status.message()));
     ++totals.failed;
@@ -69,7 +58,7 @@ VerifyOptions OptionsOf(const PairConfig& config, const VerifyCommand& command) 
   VerifyOptions options;
   options.postgres.url = config.postgres.url;
   options.postgres.password_file = config.postgres.password_file;
-  options.postgres.stop = &stop;
+  options.postgres.stop = &stop_requested;
   static_cast<void>(ReadPercent(command.sample, options.sample.part));  // It was checked.
   options.sample.seed = static_cast<uint64_t>(std::chrono::system_clock::now().time_since_epoch() /
                                               std::chrono::seconds(1));
@@ -80,13 +69,13 @@ VerifyOptions OptionsOf(const PairConfig& config, const VerifyCommand& command) 
 }
 
 void PauseBetweenRounds() {
-  for (auto left = std::chrono::milliseconds(kBetweenRounds); left.count() > 0 && !stop;
+  for (auto left = std::chrono::milliseconds(kBetweenRounds); left.count() > 0 && !stop_requested;
        left -= kSlice) {
     std::this_thread::sleep_for(kSlice);
   }
 }
 
-Exit Run(const VerifyCommand& command) {
+Exit RunVerify(const VerifyCommand& command) {
   Exit exit = kOk;
   const std::optional<PairConfig> config = ReadConfig(command.config, exit);
   if (!config) return exit;
@@ -99,8 +88,7 @@ Exit Run(const VerifyCommand& command) {
     PrintError(absl::StrCat(command.config, ": [fastpath] endpoints: ", client.status().message()));
     return kUsage;
   }
-  std::signal(SIGINT, OnSignal);
-  std::signal(SIGTERM, OnSignal);
+  StopOnSignals();
   Records records(*client, config->postgres.slot);
   VerifyOptions options = OptionsOf(*config, command);
   bool equal = true;
@@ -109,10 +97,10 @@ Exit Run(const VerifyCommand& command) {
     VerifyTotals totals;
     VerifyAll(verifier, *mappings, command.json, totals);
     equal &= totals.failed == 0 && totals.differences == totals.repaired;
-    if (!command.watch) return equal && !stop ? kOk : kRefused;
+    if (!command.watch) return equal && !stop_requested ? kOk : kRefused;
     ++options.sample.seed;
     PauseBetweenRounds();
-  } while (!stop);
+  } while (!stop_requested);
   return equal ? kOk : kRefused;
 }
 
@@ -139,7 +127,7 @@ void AddVerify(CLI::App& app, Exit& exit) {
       ->capture_default_str();
   added->add_flag("--json", command->json, "A JSON object for each line");
   added->footer("Exit codes: 0 equal, or all repaired; 1 differences, or refused; 2 usage");
-  added->callback([command, &exit] { exit = Run(*command); });
+  added->callback([command, &exit] { exit = RunVerify(*command); });
 }
 
 }  // namespace fastpath::hybrid

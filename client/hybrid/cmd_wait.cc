@@ -39,7 +39,7 @@ Exit Fail(const absl::Status& status) {
   return absl::IsInvalidArgument(status) ? kUsage : kRefused;
 }
 
-Exit Run(const WaitCommand& command) {
+Exit RunWait(const WaitCommand& command) {
   Exit exit = kOk;
   const std::optional<PairConfig> config = ReadConfig(command.config, exit);
   if (!config) return exit;
@@ -81,7 +81,7 @@ void AddWait(CLI::App& app, Exit& exit) {
       ->add_option("--ask", command->ask,
                    "Where daemons of the pair listen for HTTP; default: [http] of the file")
       ->type_name("HOST:PORT");
-  added->callback([command, &exit] { exit = Run(*command); });
+  added->callback([command, &exit] { exit = RunWait(*command); });
 }
 
 }  // namespace fastpath::hybrid

@@ -21,18 +21,17 @@
 #include "client/hybrid/publication.h"
 #include "client/hybrid/slot.h"
 #include "client/hybrid/status_page.h"
+#include "client/hybrid/texts.h"
+#include "client/hybrid/times.h"
 #include "client/hybrid/wait_flush.h"
 
 namespace fastpath::hybrid {
 namespace {
 
-constexpr std::chrono::milliseconds kSlice{100};
 constexpr std::chrono::milliseconds kFirstPause{200};
 constexpr std::chrono::seconds kPauseLimit{5};
 constexpr std::chrono::seconds kSayEvery{60};
 constexpr char kUndefinedObject[] = "42704";
-
-std::string Words(const absl::Status& status) { return std::string(status.message()); }
 
 std::vector<std::string> NamesOf(const std::vector<Mapping>& mappings) {
   std::vector<std::string> names;

@@ -12,12 +12,12 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/pgoutput.h"
 #include "client/hybrid/progress.h"
+#include "client/hybrid/times.h"
 #include "partition/model/codec.h"
 
 namespace fastpath::hybrid {
 namespace {
 
-constexpr std::chrono::milliseconds kSlice{100};
 constexpr std::chrono::milliseconds kSaveEvery{500};
 constexpr std::chrono::seconds kTellEvery{1};
 // PostgreSQL cannot shut down while the stream is open and nothing is confirmed.

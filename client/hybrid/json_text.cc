@@ -33,9 +33,9 @@ void AppendUtf8(std::string& out, uint32_t code) {
 }
 
 // Every function returns false, and notes the failure, where the text does not go on as it must.
-class Parser {
+class JsonParser {
  public:
-  explicit Parser(std::string_view text) : text_(text) {}
+  explicit JsonParser(std::string_view text) : text_(text) {}
 
   absl::StatusOr<Value> Parse() {
     Value value;
@@ -192,6 +192,6 @@ class Parser {
 
 }  // namespace
 
-absl::StatusOr<Value> ParseJson(std::string_view text) { return Parser(text).Parse(); }
+absl::StatusOr<Value> ParseJson(std::string_view text) { return JsonParser(text).Parse(); }
 
 }  // namespace fastpath::hybrid

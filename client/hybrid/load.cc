@@ -15,7 +15,7 @@
 namespace fastpath::hybrid {
 namespace {
 
-constexpr std::chrono::seconds kTellEvery{1};
+constexpr std::chrono::seconds kLoadProgressEvery{1};
 
 }  // namespace
 
@@ -111,7 +111,7 @@ absl::Status Loader::Copy(Source& source, const std::function<void(const Loaded&
     if (!*row) return absl::OkStatus();
     ++source.loaded.rows;
     status = Submit(source, RowOf(**row, 0));
-    if (std::chrono::steady_clock::now() - told < kTellEvery) continue;
+    if (std::chrono::steady_clock::now() - told < kLoadProgressEvery) continue;
     told = std::chrono::steady_clock::now();
     tell(source.loaded);
   }

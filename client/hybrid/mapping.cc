@@ -15,7 +15,7 @@ using model::Value;
 
 constexpr size_t kRowNameBytes = 200;  // Past it a hash stands for the rest.
 
-bool SameItem(const client::Key& a, const client::Key& b) {
+bool SameKeyValues(const client::Key& a, const client::Key& b) {
   return a.partition == b.partition && a.sort == b.sort;
 }
 
@@ -174,7 +174,7 @@ absl::StatusOr<std::vector<Projection>> BoundMapping::Departures(const RowChange
   if (!before.ok()) return departures;  // Such a row never had an item.
   if (!change.now.empty()) {
     const absl::StatusOr<client::Key> now = KeyOf(RowView(change.now, &*change.old));
-    if (now.ok() && SameItem(*before, *now)) return departures;
+    if (now.ok() && SameKeyValues(*before, *now)) return departures;
   }
   departures.push_back(Start(*std::move(before), position));
   departures.back().gone = true;

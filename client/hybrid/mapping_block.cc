@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/join/query.h"
+#include "client/hybrid/pair_config.h"
 #include "client/hybrid/suggest.h"
 #include "partition/model/codec.h"
 
@@ -13,7 +14,6 @@ namespace {
 
 using Taker = TomlFile::Taker;
 
-constexpr size_t kNameBytes = 64;
 constexpr size_t kTableNameMinBytes = 3;  // Fastpath's, as DynamoDB's.
 constexpr size_t kTableNameMaxBytes = 255;
 constexpr char kNameCharacters[] =
@@ -243,7 +243,7 @@ absl::StatusOr<Mapping> ReadMappingBlock(const TomlFile& file, const toml::table
   mapping.place = file.Place(block.source());
   const absl::Status taken =
       file.Take(block, "[[mapping]]",
-                {{"name", Name(file, 1, kNameBytes, mapping.name), "name = \"orders\""},
+                {{"name", Name(file, 1, kMappingNameBytes, mapping.name), "name = \"orders\""},
                  {"from", Source(file, mapping)},
                  {"query", QueryText(file, mapping.query)},
                  {"into", Name(file, kTableNameMinBytes, kTableNameMaxBytes, mapping.into)},

@@ -13,6 +13,7 @@
 #include "client/hybrid/join/source.h"
 #include "client/hybrid/owners.h"
 #include "client/hybrid/targets.h"
+#include "client/hybrid/texts.h"
 
 namespace fastpath::hybrid {
 
@@ -24,8 +25,6 @@ constexpr std::chrono::seconds kRefreshEvery{1};
 
 // Columns of types that are younger than what we know of them cannot be bound.
 bool MayBeNewType(const absl::Status& status) { return absl::IsFailedPrecondition(status); }
-
-std::string Words(const absl::Status& status) { return std::string(status.message()); }
 
 std::vector<Column> KeyOf(const Relation& relation) {
   std::vector<Column> key = relation.columns;

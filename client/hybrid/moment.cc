@@ -75,7 +75,7 @@ bool TakeTime(std::string_view& in, Moment& moment) {
   return true;
 }
 
-absl::Status Refuse(std::string_view text, const char* why) {
+absl::Status RefuseMoment(std::string_view text, const char* why) {
   return absl::InvalidArgumentError(
       absl::StrCat("\"", std::string(text.substr(0, 40)), "\" ", why));
 }
@@ -83,7 +83,7 @@ absl::Status Refuse(std::string_view text, const char* why) {
 }  // namespace
 
 absl::StatusOr<std::string> Moment::ToIso(int digits) const {
-  if (date.size() > 10) return Refuse(date, "has a year of more than four digits");
+  if (date.size() > 10) return RefuseMoment(date, "has a year of more than four digits");
   if (time.empty()) return date;
   std::string shown = fraction;
   shown.resize(std::max(shown.size(), static_cast<size_t>(digits)), '0');
@@ -93,9 +93,9 @@ absl::StatusOr<std::string> Moment::ToIso(int digits) const {
 absl::StatusOr<Moment> ParseMoment(std::string_view text) {
   Moment moment;
   std::string_view rest = text;
-  if (text == "infinity" || text == "-infinity") return Refuse(text, "is no point in time");
+  if (text == "infinity" || text == "-infinity") return RefuseMoment(text, "is no point in time");
   if (text.size() > 3 && text.substr(text.size() - 3) == " BC") {
-    return Refuse(text, "is before the year 1");
+    return RefuseMoment(text, "is before the year 1");
   }
   bool good = TakeDate(rest, moment);
   if (good && !rest.empty()) {
@@ -104,9 +104,9 @@ absl::StatusOr<Moment> ParseMoment(std::string_view text) {
     good = good && (rest.empty() || rest == "+00");
   }
   if (!good) {
-    return Refuse(text,
-                  "is no date or time as PostgreSQL prints it with datestyle ISO and "
-                  "timezone UTC");
+    return RefuseMoment(text,
+                        "is no date or time as PostgreSQL prints it with datestyle ISO and "
+                        "timezone UTC");
   }
   return moment;
 }

@@ -4,12 +4,12 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <chrono>
 #include <string_view>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/texts.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -18,12 +18,6 @@ constexpr std::chrono::seconds kEvery{10};
 // As the metric numbers them.
 constexpr std::array<std::string_view, 4> kWalStatuses = {"reserved", "extended", "unreserved",
                                                           "lost"};
-
-uint64_t NumberOf(std::string_view text) {
-  uint64_t number = 0;  // Negative numbers become 0, too.
-  std::from_chars(text.data(), text.data() + text.size(), number);
-  return number;
-}
 
 // An SQL query for the OIDs of the mapped tables.
 std::string Tables(const Postgres& postgres, const PairConfig& config) {
@@ -120,9 +114,9 @@ absl::Status Monitor::LookAtSlot(Postgres& postgres) {
       "look at the replication slot");
   if (!rows.ok()) return rows.status();
   if (rows->size() == 0) return absl::OkStatus();  // The stream reports a missing slot.
-  counters_.wal_left = NumberOf(rows->text(0, 1));
-  counters_.wal_retained = NumberOf(rows->text(0, 2));
-  counters_.wal_behind = NumberOf(rows->text(0, 3));
+  counters_.wal_left = NumberOf<uint64_t>(rows->text(0, 1));
+  counters_.wal_retained = NumberOf<uint64_t>(rows->text(0, 2));
+  counters_.wal_behind = NumberOf<uint64_t>(rows->text(0, 3));
   if (const absl::StatusOr<Lsn> end = ParseLsn(rows->text(0, 4)); end.ok()) NoteEnd(*end);
   const std::string status(rows->text(0, 0));
   if (status != wal_status_ && status == "unreserved") {

@@ -15,6 +15,8 @@
 
 namespace fastpath::hybrid {
 
+inline constexpr size_t kMappingNameBytes = 64;
+
 // A `place` is "pair.toml:12:8", for later errors.
 
 struct KeyRule {

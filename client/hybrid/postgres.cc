@@ -14,12 +14,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "client/hybrid/postgres_advice.h"
+#include "client/hybrid/times.h"
 
 namespace fastpath::hybrid {
 namespace {
 
 constexpr char kSqlState[] = "fastpath.dev/sqlstate";
-constexpr std::chrono::milliseconds kSlice{100};  // How late `stop` may be noticed.
 
 // The text of values depends on these settings. They override `options` of the url.
 constexpr char kSettings[] =
@@ -98,8 +98,8 @@ std::string OneLine(const std::string& message) {
   return line;
 }
 
-std::string Words(const std::string& trying, const std::string& where, const std::string& state,
-                  const std::string& message) {
+std::string ErrorText(const std::string& trying, const std::string& where, const std::string& state,
+                      const std::string& message) {
   const std::string advice = Advice(state, message);
   return absl::StrCat("cannot ", trying, " (PostgreSQL at ", where, "): ", OneLine(message),
                       advice.empty() ? "" : ". What to do: ", advice);
@@ -159,7 +159,7 @@ absl::StatusOr<Postgres> Postgres::Connect(const PostgresOptions& options, Link 
 absl::Status Postgres::Broken(const std::string& trying) const {
   const char* const message = PQerrorMessage(raw());
   return absl::UnavailableError(
-      Words(trying, where_, "", *message == '\0' ? "the connection was closed" : message));
+      ErrorText(trying, where_, "", *message == '\0' ? "the connection was closed" : message));
 }
 
 absl::Status Postgres::Refused(const pg_result* result, const std::string& trying) const {
@@ -170,7 +170,7 @@ absl::Status Postgres::Refused(const pg_result* result, const std::string& tryin
   for (const int more : {PG_DIAG_MESSAGE_DETAIL, PG_DIAG_MESSAGE_HINT}) {
     if (*Field(result, more) != '\0') absl::StrAppend(&message, ". ", Field(result, more));
   }
-  absl::Status status = absl::FailedPreconditionError(Words(trying, where_, state, message));
+  absl::Status status = absl::FailedPreconditionError(ErrorText(trying, where_, state, message));
   status.SetPayload(kSqlState, absl::Cord(state));
   return status;
 }
@@ -197,7 +197,7 @@ absl::StatusOr<pg_result*> Postgres::NextResult(const std::string& trying,
       Cancel();
       if (stop) return absl::CancelledError("the program ends");
       return absl::DeadlineExceededError(
-          Words(trying, where_, "", "it took longer than its time limit"));
+          ErrorText(trying, where_, "", "it took longer than its time limit"));
     }
     pollfd readable{PQsocket(raw()), POLLIN, 0};
     if (poll(&readable, 1, static_cast<int>(kSlice.count())) < 0 && errno != EINTR) {

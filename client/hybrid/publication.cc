@@ -9,7 +9,9 @@
 namespace fastpath::hybrid {
 namespace {
 
-std::string List(const std::vector<std::string>& tables) { return absl::StrJoin(tables, ", "); }
+std::string TableList(const std::vector<std::string>& tables) {
+  return absl::StrJoin(tables, ", ");
+}
 
 // Runs a statement. If the role lacks the right, the error names the roles that have it.
 absl::Status Change(Postgres& postgres, const std::string& sql, const std::string& trying) {
@@ -72,10 +74,10 @@ absl::Status AddTables(Postgres& postgres, const std::string& name,
     if (!published->tables.contains(quoted)) missing.push_back(quoted);
   }
   if (missing.empty()) return absl::OkStatus();
-  return Change(
-      postgres,
-      absl::StrCat("ALTER PUBLICATION ", Postgres::QuoteName(name), " ADD TABLE ", List(missing)),
-      absl::StrCat("add ", List(missing), " to the publication ", name));
+  return Change(postgres,
+                absl::StrCat("ALTER PUBLICATION ", Postgres::QuoteName(name), " ADD TABLE ",
+                             TableList(missing)),
+                absl::StrCat("add ", TableList(missing), " to the publication ", name));
 }
 
 }  // namespace
@@ -93,7 +95,7 @@ absl::Status EnsurePublication(Postgres& postgres, const std::string& name,
     std::vector<std::string> names;
     for (const SourceTable& table : tables) names.push_back(table.QuotedName());
     return Change(postgres,
-                  absl::StrCat("CREATE PUBLICATION ", quoted, " FOR TABLE ", List(names),
+                  absl::StrCat("CREATE PUBLICATION ", quoted, " FOR TABLE ", TableList(names),
                                " WITH (publish_via_partition_root = true)"),
                   absl::StrCat("make the publication ", name));
   }

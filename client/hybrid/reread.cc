@@ -12,7 +12,7 @@
 namespace fastpath::hybrid {
 namespace {
 
-constexpr std::chrono::milliseconds kPause{50};
+constexpr std::chrono::milliseconds kRereadPause{50};
 constexpr std::chrono::seconds kStatementLimit{5};  // For one row by its key.
 
 uint64_t TakeNumber(std::string_view& text) {
@@ -95,7 +95,7 @@ void Rereader::Run() {
     lock.lock();
     if (answered) continue;
     requests_.push_back(std::move(request));
-    changed_.wait_for(lock, kPause, [&] { return stop_; });
+    changed_.wait_for(lock, kRereadPause, [&] { return stop_; });
   }
 }
 

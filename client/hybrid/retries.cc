@@ -7,8 +7,8 @@
 namespace fastpath::hybrid {
 namespace {
 
-constexpr std::chrono::milliseconds kPause{200};
-constexpr std::chrono::seconds kSayEvery{10};
+constexpr std::chrono::milliseconds kRetryPause{200};
+constexpr std::chrono::seconds kLogRetriesEvery{10};
 
 }  // namespace
 
@@ -17,12 +17,12 @@ void Retries::Later(const client::Failure& failure, Timer::Work again) {
   std::lock_guard lock(mutex_);
   if (closed_) return;
   const auto now = std::chrono::steady_clock::now();
-  if (now - said_ >= kSayEvery) {
+  if (now - said_ >= kLogRetriesEvery) {
     said_ = now;
     spdlog::warn("waits_for_fastpath code={} reason=\"{}\"", api::Code_Name(failure.code),
                  failure.message);
   }
-  timer_->After(kPause, std::move(again));
+  timer_->After(kRetryPause, std::move(again));
 }
 
 void Retries::Close() {

@@ -3,24 +3,17 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
-#include <charconv>
 #include <thread>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/texts.h"
 
 namespace fastpath::hybrid {
 namespace {
 
 constexpr int kFreeTries = 50;
 constexpr std::chrono::milliseconds kFreePause{100};
-
-template <class Integer>
-Integer NumberOf(std::string_view text) {
-  Integer number = 0;
-  std::from_chars(text.data(), text.data() + text.size(), number);
-  return number;
-}
 
 // What PostgreSQL waits for before a new slot can begin: every transaction that wrote something.
 std::string Blockers(const PostgresOptions& options) {

@@ -13,6 +13,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/times.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -53,12 +54,6 @@ std::string Answer(int status, const char* words, const std::string& body) {
   return absl::StrCat("HTTP/1.1 ", status, " ", words,
                       "\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\n",
                       "Connection: close\r\nContent-Length: ", body.size(), "\r\n\r\n", body);
-}
-
-int64_t NowUs() {
-  return std::chrono::duration_cast<std::chrono::microseconds>(
-             std::chrono::system_clock::now().time_since_epoch())
-      .count();
 }
 
 // How late Fastpath is: by the oldest commit that came and is not wholly written, or by log that

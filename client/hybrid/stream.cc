@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "client/hybrid/times.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -17,7 +18,7 @@ constexpr int64_t kPostgresEpochUs = 946'684'800'000'000;  // 2000-01-01, since 
 constexpr size_t kDataHeaderBytes = 25;
 constexpr size_t kKeepaliveBytes = 18;
 
-uint64_t NumberAt(std::string_view bytes, size_t offset) {
+uint64_t BigEndianAt(std::string_view bytes, size_t offset) {
   uint64_t number = 0;
   for (size_t i = 0; i < 8; ++i) number = number << 8 | static_cast<uint8_t>(bytes[offset + i]);
   return number;
@@ -27,12 +28,6 @@ void AppendNumber(std::string& out, uint64_t number) {
   for (int shift = 56; shift >= 0; shift -= 8) out.push_back(static_cast<char>(number >> shift));
 }
 
-int64_t NowUs() {
-  return std::chrono::duration_cast<std::chrono::microseconds>(
-             std::chrono::system_clock::now().time_since_epoch())
-      .count();
-}
-
 }  // namespace
 
 absl::StatusOr<Arrival> ParseArrival(std::string_view bytes) {
@@ -40,7 +35,7 @@ absl::StatusOr<Arrival> ParseArrival(std::string_view bytes) {
     return Data{std::string(bytes.substr(kDataHeaderBytes))};
   }
   if (bytes.size() == kKeepaliveBytes && bytes[0] == 'k') {
-    return Keepalive{NumberAt(bytes, 1), bytes[17] != 0};
+    return Keepalive{BigEndianAt(bytes, 1), bytes[17] != 0};
   }
   return absl::DataLossError(
       absl::StrCat("the replication stream brought a message of ", bytes.size(),

@@ -6,12 +6,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/records.h"
+#include "client/hybrid/times.h"
 #include "client/pages.h"
 
 namespace fastpath::hybrid {
 namespace {
-
-constexpr std::chrono::milliseconds kSlice{100};  // How late an end may be noticed.
 
 absl::StatusOr<client::Projection> Gone(const BoundMapping& mapping, const client::Item& item,
                                         const Position& position) {

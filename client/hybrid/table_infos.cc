@@ -1,9 +1,8 @@
 #include "client/hybrid/table_infos.h"
 
-#include <charconv>
-
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/table_pattern.h"
+#include "client/hybrid/texts.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -19,22 +18,15 @@ WHERE c.relkind IN ('r', 'p') AND NOT c.relispartition
   AND n.nspname NOT IN ('pg_catalog', 'information_schema') AND n.nspname NOT LIKE 'pg\_t%'
   AND ()";
 
-template <typename Integer>
-Integer Number(std::string_view text) {
-  Integer value = 0;
-  std::from_chars(text.data(), text.data() + text.size(), value);
-  return value;
-}
-
 void AddColumn(const Rows& rows, int row, TableInfo& table) {
   TableInfo::Column& column = table.columns.emplace_back();
   column.name = rows.text(row, 2);
-  column.type = Number<uint32_t>(rows.text(row, 3));
-  column.modifier = Number<int32_t>(rows.text(row, 4));
+  column.type = NumberOf<uint32_t>(rows.text(row, 3));
+  column.modifier = NumberOf<int32_t>(rows.text(row, 4));
   column.nullable = rows.truth(row, 5);
   column.generated = rows.truth(row, 6);
   if (rows.null(row, 7)) return;
-  const size_t place = Number<size_t>(rows.text(row, 7));
+  const size_t place = NumberOf<size_t>(rows.text(row, 7));
   if (table.primary_key.size() < place) table.primary_key.resize(place);
   table.primary_key[place - 1] = column.name;
 }

@@ -13,7 +13,8 @@
 namespace fastpath::hybrid {
 namespace {
 
-constexpr std::chrono::milliseconds kLimit = std::chrono::seconds(60);  // Until every group knows.
+constexpr std::chrono::milliseconds kTableChangeLimit =
+    std::chrono::seconds(60);  // Until every group knows.
 
 std::string KeyWords(const api::Table& table) {
   std::string words = absl::StrCat(table.partition_key().name(), ":",
@@ -40,19 +41,19 @@ absl::Status Fit(client::Client& client, const Binding& mapping, const api::Tabl
         absl::StrCat(place, "expires by `", there.ttl_attribute(), "`: the mapping ",
                      mapping.name(), " cannot use `", wanted.ttl_attribute(), "` for that"));
   }
-  const auto set = client.SetTtl(there.name(), wanted.ttl_attribute(), kLimit).Wait();
+  const auto set = client.SetTtl(there.name(), wanted.ttl_attribute(), kTableChangeLimit).Wait();
   if (!set.ok()) return ToStatus(set.failure(), absl::StrCat("set the TTL of ", there.name()));
   return absl::OkStatus();
 }
 
 absl::Status MakeOrFit(client::Client& client, const Binding& mapping) {
   const api::Table wanted = mapping.mapping.Definition();
-  const auto made = client.CreateTable(wanted, kLimit).Wait();
+  const auto made = client.CreateTable(wanted, kTableChangeLimit).Wait();
   if (made.ok()) return absl::OkStatus();
   if (made.code() != api::TABLE_EXISTS) {
     return ToStatus(made.failure(), absl::StrCat("make the table ", wanted.name()));
   }
-  const auto there = client.DescribeTable(wanted.name(), kLimit).Wait();
+  const auto there = client.DescribeTable(wanted.name(), kTableChangeLimit).Wait();
   if (!there.ok()) {
     return ToStatus(there.failure(), absl::StrCat("look at the table ", wanted.name()));
   }
@@ -87,9 +88,10 @@ absl::Status PrepareTarget(client::Client& client, const std::vector<BindingPtr>
   for (const BindingPtr& mapping : mappings) {
     if (absl::Status status = MakeOrFit(client, *mapping); !status.ok()) return status;
   }
-  const auto ready = client.WaitUntilActive(table, kLimit).Wait();
+  const auto ready = client.WaitUntilActive(table, kTableChangeLimit).Wait();
   if (!ready.ok()) return ToStatus(ready.failure(), absl::StrCat("wait for the table ", table));
-  const auto set = client.SetProjection(table, {protect.begin(), protect.end()}, kLimit).Wait();
+  const auto set =
+      client.SetProjection(table, {protect.begin(), protect.end()}, kTableChangeLimit).Wait();
   if (set.ok()) return absl::OkStatus();
   return ToStatus(set.failure(), absl::StrCat("let the table ", table, " take projected rows"));
 }

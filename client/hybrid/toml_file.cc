@@ -22,7 +22,7 @@ std::vector<Entry> InOrder(const toml::table& table) {
   return entries;
 }
 
-std::vector<std::string> Names(const std::vector<TomlFile::Field>& fields) {
+std::vector<std::string> FieldNames(const std::vector<TomlFile::Field>& fields) {
   std::vector<std::string> names;
   for (const TomlFile::Field& field : fields) names.emplace_back(field.name);
   return names;
@@ -84,8 +84,9 @@ absl::Status TomlFile::Take(const toml::table& table, std::string_view section,
     const auto field = std::find_if(fields.begin(), fields.end(),
                                     [&name](const Field& known) { return known.name == name; });
     if (field == fields.end()) {
-      return Error(key->source(), absl::StrCat("unknown key \"", name, "\" in ",
-                                               std::string(section), Suggest(name, Names(fields))));
+      return Error(key->source(),
+                   absl::StrCat("unknown key \"", name, "\" in ", std::string(section),
+                                Suggest(name, FieldNames(fields))));
     }
     if (absl::Status taken = field->take(*node); !taken.ok()) return taken;
   }

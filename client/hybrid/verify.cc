@@ -12,20 +12,14 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/catalog.h"
 #include "client/hybrid/join/source.h"
+#include "client/hybrid/times.h"
 #include "client/pages.h"
 
 namespace fastpath::hybrid {
 namespace {
 
 constexpr size_t kManySuspects = 1000;
-constexpr std::chrono::milliseconds kSlice{100};
 constexpr double kSegmentLimit = 1'000'000;  // Of a scan.
-
-int64_t NowS() {
-  return std::chrono::duration_cast<std::chrono::seconds>(
-             std::chrono::system_clock::now().time_since_epoch())
-      .count();
-}
 
 absl::StatusOr<BindingPtr> BindTable(Postgres& postgres, const Mapping& mapping,
                                      const SourceTable& table) {

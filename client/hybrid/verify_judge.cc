@@ -12,6 +12,7 @@
 #include "absl/container/flat_hash_set.h"
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/slot.h"
+#include "client/hybrid/times.h"
 #include "client/hybrid/verify_items.h"
 #include "client/hybrid/wait_request.h"
 
@@ -22,17 +23,11 @@ using Clock = std::chrono::steady_clock;
 using std::chrono::milliseconds;
 
 constexpr int kQuickLooks = 5;
-constexpr milliseconds kFirstPause{10};  // Doubled with each look.
+constexpr milliseconds kFirstLookPause{10};  // Doubled with each look.
 constexpr int kSnapshots = 4;
 constexpr std::chrono::seconds kSnapshotLimit{60};  // Transactions that are open must end first.
 constexpr milliseconds kAskEvery{100};
-constexpr std::chrono::seconds kStallLimit{30};
-
-int64_t NowS() {
-  return std::chrono::duration_cast<std::chrono::seconds>(
-             std::chrono::system_clock::now().time_since_epoch())
-      .count();
-}
+constexpr std::chrono::seconds kJudgeStallLimit{30};
 
 // Calls `look` with a hundred after the other.
 template <class T, class Look>
@@ -92,7 +87,7 @@ absl::Status VerifyJudge::CheckCopy() {
 absl::Status VerifyJudge::Settle(Postgres& postgres, std::vector<RowKey> keys) {
   absl::flat_hash_set<std::string> seen;  // Rows and items may both have led here.
   std::erase_if(keys, [&](const RowKey& key) { return !seen.insert(KeyBytes(key.item)).second; });
-  milliseconds pause = kFirstPause;
+  milliseconds pause = kFirstLookPause;
   for (int i = 0; i < kQuickLooks && !keys.empty(); ++i, pause *= 2) {
     if (absl::Status status = Pause(pause); !status.ok()) return status;
     if (absl::Status status = LookAgain(postgres, keys); !status.ok()) return status;
@@ -177,7 +172,7 @@ absl::Status VerifyJudge::WaitUntilServed(Lsn position) {
     const auto now = Clock::now();
     if (served != last) moved_at = now;
     last = served;
-    if (now - moved_at > kStallLimit) {
+    if (now - moved_at > kJudgeStallLimit) {
       return absl::UnavailableError(absl::StrCat(
           "cannot judge what differs: the pair has served ", LsnText(served), " for 30 s, and ",
           LsnText(position), " is needed. What to do: look whether `fastpath-pair run` runs"));

@@ -14,7 +14,7 @@ namespace {
 using Clock = std::chrono::steady_clock;
 using std::chrono::milliseconds;
 
-constexpr milliseconds kPause{50};      // Before the addresses are asked again.
+constexpr milliseconds kAskAgainPause{50};  // Before the addresses are asked again.
 constexpr milliseconds kOnTheWay{500};  // What an answer may take besides the time that it waited.
 
 // The text of a member of the answer's object, which has texts only.
@@ -85,7 +85,7 @@ absl::StatusOr<Lsn> PairWaiter::Wait(std::string_view text, milliseconds limit,
       if (std::optional<absl::StatusOr<Lsn>> end = Read(*answer, *position)) return *std::move(end);
       problem = absl::StrCat(address, ": ", Member(answer->body, "error"));
     }
-    std::this_thread::sleep_for(std::min<Clock::duration>(kPause, until - Clock::now()));
+    std::this_thread::sleep_for(std::min<Clock::duration>(kAskAgainPause, until - Clock::now()));
   } while (Clock::now() < until);
   return absl::UnavailableError(absl::StrCat("no daemon could tell in time; ", problem));
 }

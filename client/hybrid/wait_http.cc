@@ -22,7 +22,7 @@ using Clock = std::chrono::steady_clock;
 constexpr size_t kAnswerLimitBytes = 64u << 10;
 constexpr std::chrono::seconds kConnectLimit{1};  // Short, because the next address may answer.
 
-absl::Status Fail(const std::string& address, std::string_view what) {
+absl::Status Unreachable(const std::string& address, std::string_view what) {
   return absl::UnavailableError(absl::StrCat(address, ": ", std::string(what)));
 }
 
@@ -84,7 +84,7 @@ absl::StatusOr<HttpAnswer> Parse(const std::string& address, std::string_view te
   if (end == std::string_view::npos || !text.starts_with(kBegin) ||
       std::from_chars(text.data() + kBegin.size(), text.data() + end, answer.status).ec !=
           std::errc()) {
-    return Fail(address, "what answers there does not speak HTTP/1.1");
+    return Unreachable(address, "what answers there does not speak HTTP/1.1");
   }
   answer.body = text.substr(end + 4);
   return answer;
@@ -102,7 +102,7 @@ absl::StatusOr<HttpAnswer> HttpGet(const std::string& address, const std::string
   addrinfo* found = nullptr;
   if (colon == std::string::npos ||
       getaddrinfo(host.c_str(), address.c_str() + colon + 1, &hints, &found) != 0) {
-    return Fail(address, "there is no such host and port: write host:port");
+    return Unreachable(address, "there is no such host and port: write host:port");
   }
   const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> addresses(found, freeaddrinfo);
   std::string problem;
@@ -116,9 +116,9 @@ absl::StatusOr<HttpAnswer> HttpGet(const std::string& address, const std::string
                        absl::StrCat("GET ", target, " HTTP/1.1\r\nHost: ", address,
                                     "\r\nConnection: close\r\n\r\n"),
                        until, answer);
-    return problem.empty() ? Parse(address, answer) : Fail(address, problem);
+    return problem.empty() ? Parse(address, answer) : Unreachable(address, problem);
   }
-  return Fail(address, problem);
+  return Unreachable(address, problem);
 }
 
 }  // namespace fastpath::hybrid

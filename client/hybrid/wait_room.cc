@@ -13,7 +13,7 @@ namespace fastpath::hybrid {
 namespace {
 
 // How late the end of a request's time, of a hold or of the lease may be noticed.
-constexpr std::chrono::milliseconds kSlice{20};
+constexpr std::chrono::milliseconds kRoomSlice{20};
 
 // An answer is shorter than any socket's buffer.
 void Send(int connection, const std::string& answer) {
@@ -115,7 +115,7 @@ void WaitRoom::Run() {
     if (waiting_.empty()) {
       changed_.wait(lock);
     } else {
-      changed_.wait_for(lock, kSlice);
+      changed_.wait_for(lock, kRoomSlice);
     }
   }
 }

@@ -5,17 +5,16 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "client/hybrid/pair_config.h"
 #include "client/hybrid/values.h"
 
 namespace fastpath::hybrid {
 namespace {
 
-constexpr size_t kNameBytes = 64;
-
 bool FitsTemplate(const std::string& name) { return name.find_first_of("{}") == name.npos; }
 
 // The text for `from`. A name with a dot or a quote is quoted.
-std::string Source(const TableInfo& table) {
+std::string SourceText(const TableInfo& table) {
   const auto part = [](const std::string& name) {
     if (name.find_first_of(".\"") == std::string::npos) return name;
     std::string quoted = "\"";
@@ -32,12 +31,12 @@ class Writer {
   void Add(const TableInfo& table) {
     const std::string why = WhyNot(table);
     if (!why.empty()) {
-      absl::StrAppend(&left_out_, "#   ", TomlText(Source(table)), ": ", why, "\n");
+      absl::StrAppend(&left_out_, "#   ", TomlText(SourceText(table)), ": ", why, "\n");
       return;
     }
     const std::string name = FreshName(table);
     absl::StrAppend(&text_, "\n[[mapping]]\nname = ", TomlText(name),
-                    "\nfrom = ", TomlText(Source(table)), "\n");
+                    "\nfrom = ", TomlText(SourceText(table)), "\n");
     AddKey(table);
     AddForms(table);
     AddComments(table);
@@ -90,7 +89,7 @@ class Writer {
                         (c >= '0' && c <= '9') || c == '_' || c == '.' || c == '-';
       if (!good) c = '_';
     }
-    name.resize(std::min(name.size(), kNameBytes - 8));  // With room for a number.
+    name.resize(std::min(name.size(), kMappingNameBytes - 8));  // With room for a number.
     std::string fresh = name;
     for (int i = 2; !names_.insert(fresh).second; ++i) fresh = absl::StrCat(name, "_", i);
     return fresh;

@@ -8,7 +8,7 @@
 namespace fastpath::node {
 namespace {
 
-constexpr Micros kTimeout_us = 3'000'000;
+constexpr Micros kJoinTimeout_us = 3'000'000;
 constexpr Micros kPause_us = 200'000;
 
 }  // namespace
@@ -23,7 +23,7 @@ void Joiner::Ask() {
   if (address.empty()) address = seeds[turn_++ % seeds.size()];
   peer::Call call;
   *call.mutable_join()->mutable_node() = self_;
-  env_.transport->CallAddress(address, std::move(call), kTimeout_us,
+  env_.transport->CallAddress(address, std::move(call), kJoinTimeout_us,
                               lifetime_.Guard([this, address](absl::StatusOr<peer::Answer> answer) {
                                 Answered(address, std::move(answer));
                               }));

@@ -11,7 +11,7 @@ constexpr Micros kDebounce_us = 10'000;
 // A report describes every group led here, so each one adds this to the delay.
 constexpr Micros kDebouncePerGroup_us = 30;
 constexpr Micros kRetry_us = 100'000;
-constexpr Micros kTimeout_us = 1'000'000;
+constexpr Micros kReportTimeout_us = 1'000'000;
 
 }  // namespace
 
@@ -62,12 +62,12 @@ void Reporter::Report() {
   const auto& seeds = env_.options->seeds;
   if (target != 0 && directory_->FindNode(target) == nullptr && !address.empty()) {
     // The leader joined after this node last received the map.
-    env_.transport->CallAddress(address, std::move(call), kTimeout_us, std::move(done));
+    env_.transport->CallAddress(address, std::move(call), kReportTimeout_us, std::move(done));
   } else if (target != 0) {
-    env_.transport->Call(target, std::move(call), kTimeout_us, std::move(done));
+    env_.transport->Call(target, std::move(call), kReportTimeout_us, std::move(done));
   } else if (!seeds.empty()) {
-    env_.transport->CallAddress(seeds[rotation_++ % seeds.size()], std::move(call), kTimeout_us,
-                                std::move(done));
+    env_.transport->CallAddress(seeds[rotation_++ % seeds.size()], std::move(call),
+                                kReportTimeout_us, std::move(done));
   } else {
     Answered(absl::UnavailableError("nobody to report to"));
   }

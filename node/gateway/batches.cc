@@ -23,7 +23,7 @@ constexpr int64_t kWriteLimit = client::kBatchWriteLimit;
 
 // The part of the request that an answer belongs to: its table, and its JSON, which is returned
 // if it was not processed.
-struct Place {
+struct BatchPlace {
   std::string table;
   std::string json;
 };
@@ -85,7 +85,7 @@ absl::StatusOr<ReadOptions> ReadOptionsOf(const dom::object& asked) {
 
 struct Reads {
   std::vector<api::Request> requests;
-  std::vector<Place> places;
+  std::vector<BatchPlace> places;
   std::map<std::string, std::string> options;  // By table, as JSON.
   WantsCapacity wants = WantsCapacity::kNone;
   GrowingRequest growing{client::kBatchLimitBytes};
@@ -122,7 +122,7 @@ absl::Status AddReads(Call& call, std::string_view name, const dom::object& aske
 
 // {"table": {"Keys": [...], ...}}
 void WriteUnread(model::JsonWriter& json, const std::vector<BatchLeft>& left,
-                 const std::vector<Place>& places,
+                 const std::vector<BatchPlace>& places,
                  const std::map<std::string, std::string>& options) {
   std::map<std::string, std::string> keys;
   for (const BatchLeft& one : left) {
@@ -136,7 +136,7 @@ void WriteUnread(model::JsonWriter& json, const std::vector<BatchLeft>& left,
   json.EndObject();
 }
 
-HttpResponse BatchRead(BatchEnd end, const std::vector<Place>& places,
+HttpResponse BatchRead(BatchEnd end, const std::vector<BatchPlace>& places,
                        const std::map<std::string, std::string>& options, WantsCapacity wants) {
   // Decoded one by one below: all together, 16 MB of items could take a gigabyte.
   std::vector<std::string> encoded(end.answers.size());
@@ -172,7 +172,7 @@ HttpResponse BatchRead(BatchEnd end, const std::vector<Place>& places,
 
 struct Writes {
   std::vector<api::Request> requests;
-  std::vector<Place> places;
+  std::vector<BatchPlace> places;
   WantsCapacity wants = WantsCapacity::kNone;
 };
 
@@ -223,7 +223,8 @@ absl::Status AddWrite(Call& call, std::string_view name, const dom::element& jso
   return absl::OkStatus();
 }
 
-HttpResponse BatchWritten(BatchEnd end, const std::vector<Place>& places, WantsCapacity wants) {
+HttpResponse BatchWritten(BatchEnd end, const std::vector<BatchPlace>& places,
+                          WantsCapacity wants) {
   auto result = client::internal::BatchWriteAnswerOf(std::move(end));
   if (!result.ok()) return Failed(result.failure());
   const client::BatchWriteAnswer& answer = *result;

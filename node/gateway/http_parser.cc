@@ -10,6 +10,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_split.h"
+#include "node/gateway/views.h"
 
 namespace fastpath::node::gateway {
 namespace {
@@ -28,7 +29,6 @@ constexpr size_t kReserveBytes = 64u << 10;
 constexpr size_t kSpareBytes = 512;  // Of a header's value; larger memory is given back.
 
 std::string_view View(string_view text) { return {text.data(), text.size()}; }
-absl::string_view Absl(std::string_view text) { return {text.data(), text.size()}; }
 
 bool IsHostCharacter(char c) {
   return absl::ascii_isalnum(c) || std::string_view(".:-_[]%").find(c) != std::string_view::npos;

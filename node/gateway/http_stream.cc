@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "node/gateway/own_answers.h"
+#include "node/gateway/views.h"
 #include "raft/check.h"
 
 namespace fastpath::node::gateway {
@@ -17,8 +18,6 @@ namespace {
 // Smaller bodies are copied behind their head; larger ones are sent where they lie.
 constexpr size_t kGatherBytes = 16u << 10;
 constexpr size_t kRequestIdLetters = 52;
-
-absl::string_view Absl(std::string_view text) { return {text.data(), text.size()}; }
 
 // As DynamoDB's: 52 letters and digits.
 void AppendRequestId(client::internal::Random& random, std::string& out) {

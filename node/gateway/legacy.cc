@@ -7,8 +7,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/gateway/values.h"
+#include "node/gateway/views.h"
 #include "partition/expression/evaluate.h"
 #include "partition/model/codec.h"
+#include "partition/model/invalid.h"
 
 namespace fastpath::node::gateway {
 namespace {
@@ -16,13 +18,6 @@ namespace {
 using model::Type;
 using model::Value;
 using KeySort = expression::KeyCondition::Sort;
-
-absl::Status Wrong(absl::string_view what) {
-  return absl::InvalidArgumentError(
-      absl::StrCat("One or more parameter values were invalid: ", what));
-}
-
-absl::string_view ToAbsl(std::string_view text) { return {text.data(), text.size()}; }
 
 // --------------------------------------------------------------------- comparisons
 
@@ -63,11 +58,11 @@ struct Comparison {
   bool is(std::string_view name) const { return rule->name == name; }
 };
 
-absl::StatusOr<std::vector<Value>> ReadList(const std::optional<dom::element>& list) {
+absl::StatusOr<std::vector<Value>> ReadValueList(const std::optional<dom::element>& list) {
   std::vector<Value> values;
   if (!list) return values;
   for (const dom::element member : ArrayOf(*list)) {
-    if (member.is_null()) return Wrong("a value of AttributeValueList is null");
+    if (member.is_null()) return model::InvalidParameter("a value of AttributeValueList is null");
     auto value = ReadValue(member);
     if (!value.ok()) return value.status();
     values.push_back(*std::move(value));
@@ -78,14 +73,16 @@ absl::StatusOr<std::vector<Value>> ReadList(const std::optional<dom::element>& l
 absl::Status CheckIn(const std::vector<Value>& members) {
   for (const Value& member : members) {
     if (member.type() == members[0].type()) continue;
-    return Wrong("AttributeValues inside AttributeValueList must all be of the same type");
+    return model::InvalidParameter(
+        "AttributeValues inside AttributeValueList must all be of the same type");
   }
   return absl::OkStatus();
 }
 
 absl::Status CheckBetween(const std::vector<Value>& bounds) {
   if (bounds[0].type() != bounds[1].type()) {
-    return Wrong("AttributeValues inside AttributeValueList must be of same type");
+    return model::InvalidParameter(
+        "AttributeValues inside AttributeValueList must be of same type");
   }
   const bool ordered = bounds[0].is(Type::kNumber) ? bounds[0].number() <= bounds[1].number()
                                                    : bounds[0].text() <= bounds[1].text();
@@ -103,13 +100,14 @@ absl::StatusOr<Comparison> Compare(std::string_view name, std::vector<Value> arg
   const OperatorRule& rule = *comparison.rule;  // The shape allows no other names.
   const size_t count = comparison.arguments.size();
   if (count < rule.least || count > rule.most) {
-    return Wrong(absl::StrCat("Invalid number of argument(s) for the ", ToAbsl(name),
-                              " ComparisonOperator"));
+    return model::InvalidParameter(
+        absl::StrCat("Invalid number of argument(s) for the ", Absl(name), " ComparisonOperator"));
   }
   for (const Value& value : comparison.arguments) {
     if (rule.takes(value.type())) continue;
-    return Wrong(absl::StrCat("ComparisonOperator ", ToAbsl(name), " is not valid for ",
-                              ToAbsl(model::TypeName(value.type())), " AttributeValue type"));
+    return model::InvalidParameter(
+        absl::StrCat("ComparisonOperator ", Absl(name), " is not valid for ",
+                     Absl(model::TypeName(value.type())), " AttributeValue type"));
   }
   absl::Status bad;
   if (comparison.is("BETWEEN")) bad = CheckBetween(comparison.arguments);
@@ -120,7 +118,7 @@ absl::StatusOr<Comparison> Compare(std::string_view name, std::vector<Value> arg
 
 // --------------------------------------------------------------------- as trees
 
-api::Path PathOf(std::string_view attribute) {
+api::Path AttributePath(std::string_view attribute) {
   api::Path path;
   path.add_steps()->set_name(attribute.data(), attribute.size());
   return path;
@@ -134,7 +132,7 @@ api::Operand OperandOf(const Value& value) {
 
 api::Operand OperandOf(std::string_view attribute) {
   api::Operand operand;
-  *operand.mutable_path() = PathOf(attribute);
+  *operand.mutable_path() = AttributePath(attribute);
   return operand;
 }
 
@@ -155,7 +153,7 @@ api::Condition Contains(std::string_view attribute, const Value& value) {
 
 api::Condition Exists(std::string_view attribute, bool exists) {
   api::Condition tree;
-  (exists ? *tree.mutable_exists() : *tree.mutable_not_exists()) = PathOf(attribute);
+  (exists ? *tree.mutable_exists() : *tree.mutable_not_exists()) = AttributePath(attribute);
   return tree;
 }
 
@@ -192,7 +190,7 @@ api::Condition TreeOf(std::string_view attribute, const Comparison& comparison) 
 api::SetValue Appended(std::string_view attribute, const Value& value) {
   api::SetValue tree;
   api::SetValue& left = *tree.mutable_list_append()->mutable_left();
-  *left.mutable_if_not_exists()->mutable_path() = PathOf(attribute);
+  *left.mutable_if_not_exists()->mutable_path() = AttributePath(attribute);
   *left.mutable_if_not_exists()->mutable_otherwise()->mutable_operand() =
       OperandOf(Value::List({}));
   *tree.mutable_list_append()->mutable_right()->mutable_operand() = OperandOf(value);
@@ -226,7 +224,7 @@ absl::StatusOr<api::Condition> ExpectedByValue(std::string_view attribute,
   const bool asked = Find(expected, "Exists").has_value();
   const bool exists = FlagOf(expected, "Exists", true);
   const auto about = [&](absl::string_view what) {
-    return Wrong(absl::StrCat(what, " for Attribute: ", ToAbsl(attribute)));
+    return model::InvalidParameter(absl::StrCat(what, " for Attribute: ", Absl(attribute)));
   };
   if (Find(expected, "AttributeValueList")) {
     return about("AttributeValueList can only be used with a ComparisonOperator");
@@ -249,7 +247,7 @@ absl::StatusOr<api::Condition> ExpectedByOperator(std::string_view attribute,
   const auto value = Find(expected, "Value");
   const auto list = Find(expected, "AttributeValueList");
   const auto about = [&](absl::string_view what) {
-    return Wrong(absl::StrCat(what, " for Attribute: ", ToAbsl(attribute)));
+    return model::InvalidParameter(absl::StrCat(what, " for Attribute: ", Absl(attribute)));
   };
   if (Find(expected, "Exists")) {
     return about("Exists and ComparisonOperator cannot be used together");
@@ -257,9 +255,9 @@ absl::StatusOr<api::Condition> ExpectedByOperator(std::string_view attribute,
   if (value) return about("Value cannot be used together with ComparisonOperator");
   if (!list && name != "NULL" && name != "NOT_NULL") {
     return about(
-        absl::StrCat("AttributeValueList must be used with ComparisonOperator: ", ToAbsl(name)));
+        absl::StrCat("AttributeValueList must be used with ComparisonOperator: ", Absl(name)));
   }
-  auto arguments = ReadList(list);
+  auto arguments = ReadValueList(list);
   if (!arguments.ok()) return arguments.status();
   auto comparison = Compare(name, *std::move(arguments));
   if (!comparison.ok()) return comparison.status();
@@ -268,7 +266,7 @@ absl::StatusOr<api::Condition> ExpectedByOperator(std::string_view attribute,
 
 absl::StatusOr<Comparison> ReadComparison(const dom::element& json) {
   const dom::object condition = ObjectOf(json);
-  auto arguments = ReadList(Find(condition, "AttributeValueList"));
+  auto arguments = ReadValueList(Find(condition, "AttributeValueList"));
   if (!arguments.ok()) return arguments.status();
   return Compare(TextOf(condition, "ComparisonOperator"), *std::move(arguments));
 }
@@ -335,7 +333,7 @@ absl::StatusOr<std::optional<api::Condition>> ReadFilter(const dom::object& para
         return absl::InvalidArgumentError(
             absl::StrCat("QueryFilter can only contain non-primary key attributes: Primary key "
                          "attribute: ",
-                         ToAbsl(field.key)));
+                         Absl(field.key)));
       }
       trees.push_back(TreeOf(field.key, *comparison));
     }
@@ -397,30 +395,33 @@ absl::StatusOr<api::UpdateTree> ReadAttributeUpdates(const dom::element& updates
         Find(update, "Action") ? TextOf(update, "Action") : std::string_view("PUT");
     const auto json = Find(update, "Value");
     if (!json && action == "DELETE") {
-      *tree.add_remove() = PathOf(field.key);
+      *tree.add_remove() = AttributePath(field.key);
       continue;
     }
-    if (!json) return Wrong("Only DELETE action is allowed when no attribute value is specified");
+    if (!json)
+      return model::InvalidParameter(
+          "Only DELETE action is allowed when no attribute value is specified");
     auto value = ReadValue(*json);
     if (!value.ok()) return value.status();
     const bool set =
         value->is(Type::kStringSet) || value->is(Type::kNumberSet) || value->is(Type::kBinarySet);
     if (action == "PUT") {
       api::SetAction& put = *tree.add_set();
-      *put.mutable_path() = PathOf(field.key);
+      *put.mutable_path() = AttributePath(field.key);
       *put.mutable_value()->mutable_operand() = OperandOf(*value);
     } else if (action == "ADD" && value->is(Type::kList)) {
       api::SetAction& append = *tree.add_set();
-      *append.mutable_path() = PathOf(field.key);
+      *append.mutable_path() = AttributePath(field.key);
       *append.mutable_value() = Appended(field.key, *value);
     } else if ((action == "DELETE" && set) ||
                (action == "ADD" && (set || value->is(Type::kNumber)))) {
       api::ValueAction& change = action == "ADD" ? *tree.add_add() : *tree.add_delete_();
-      *change.mutable_path() = PathOf(field.key);
+      *change.mutable_path() = AttributePath(field.key);
       model::EncodeValue(*change.mutable_value(), *value);
     } else {
-      return Wrong(absl::StrCat(ToAbsl(action), " action is not supported for the type ",
-                                ToAbsl(model::TypeName(value->type()))));
+      return model::InvalidParameter(absl::StrCat(Absl(action),
+                                                  " action is not supported for the type ",
+                                                  Absl(model::TypeName(value->type()))));
     }
   }
   return tree;
@@ -434,9 +435,10 @@ absl::Status ReadAttributesToGet(const dom::object& parameters, expression::Path
   for (const dom::element name : ArrayOf(*names)) {
     const std::string_view text = ViewOf(name);
     if (!seen.insert(text).second) {
-      return Wrong(absl::StrCat("Duplicate value in attribute name: ", ToAbsl(text)));
+      return model::InvalidParameter(
+          absl::StrCat("Duplicate value in attribute name: ", Absl(text)));
     }
-    *paths.Add() = PathOf(text);
+    *paths.Add() = AttributePath(text);
   }
   return absl::OkStatus();
 }

@@ -3,13 +3,12 @@
 #include "absl/strings/str_cat.h"
 #include "node/gateway/error.h"
 #include "node/gateway/other_services.h"
+#include "node/gateway/views.h"
 
 namespace fastpath::node::gateway {
 namespace {
 
 constexpr char kPreflightAge[] = "172800";  // Seconds; DynamoDB's.
-
-absl::string_view Absl(std::string_view text) { return {text.data(), text.size()}; }
 
 std::string_view ExceptionOf(int status) {
   switch (status) {

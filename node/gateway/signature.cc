@@ -13,18 +13,16 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "node/gateway/sigv4.h"
+#include "node/gateway/views.h"
 
 namespace fastpath::node::gateway {
 namespace {
 
-constexpr std::string_view kAlgorithm = "AWS4-HMAC-SHA256";
-constexpr char kTerminator[] = "aws4_request";
 constexpr int64_t kSkewSeconds = 15 * 60;
 constexpr int64_t kMostExpirySeconds = 7 * 24 * 3600;
 constexpr size_t kCachedKeys = 1024;  // Past it the cache is emptied.
 constexpr size_t kCredentialParts = 5;
 
-absl::string_view Absl(std::string_view text) { return {text.data(), text.size()}; }
 std::string_view Std(absl::string_view text) { return {text.data(), text.size()}; }
 
 const std::string* Find(const Parameters& query, std::string_view name) {

@@ -10,18 +10,15 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
+#include "node/gateway/views.h"
 #include "raft/check.h"
 
 namespace fastpath::node::gateway {
 namespace {
 
-constexpr char kAlgorithm[] = "AWS4-HMAC-SHA256";
-constexpr char kTerminator[] = "aws4_request";
 constexpr std::string_view kMonths[] = {"Jan", "Feb", "Mar", "Apr", "May", "Jun",
                                         "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
 constexpr std::string_view kDays[] = {"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
-
-absl::string_view Absl(std::string_view text) { return {text.data(), text.size()}; }
 
 void Must(int result) { FASTPATH_CHECK(result == 1, "OpenSSL"); }
 

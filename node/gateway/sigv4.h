@@ -19,6 +19,9 @@
 
 namespace fastpath::node::gateway {
 
+inline constexpr char kAlgorithm[] = "AWS4-HMAC-SHA256";
+inline constexpr char kTerminator[] = "aws4_request";
+
 using Digest = std::array<unsigned char, 32>;
 
 // A signing key, ready to be used often.

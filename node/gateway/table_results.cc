@@ -22,7 +22,7 @@ std::string TableId(const api::Table& table) {
   return id;
 }
 
-std::string Seconds(uint64_t micros) {
+std::string SecondsText(uint64_t micros) {
   const uint64_t millis = micros % kMicrosPerSecond / 1000;
   return absl::StrCat(micros / kMicrosPerSecond, ".", millis / 100, millis / 10 % 10, millis % 10);
 }
@@ -41,7 +41,7 @@ void WriteThroughput(model::JsonWriter& json, const api::Table& table) {
   }
   json.Name("BillingMode").String("PAY_PER_REQUEST");
   const uint64_t since = table.has_throughput() ? throughput.changed() : table.created();
-  json.Name("LastUpdateToPayPerRequestDateTime").Raw(Seconds(since)).EndObject();
+  json.Name("LastUpdateToPayPerRequestDateTime").Raw(SecondsText(since)).EndObject();
 }
 
 void WriteKeyAttribute(model::JsonWriter& json, const api::KeyAttribute& attribute) {
@@ -92,7 +92,7 @@ void WriteTable(model::JsonWriter& json, const api::Table& table, const std::str
     return;
   }
   WriteKeys(json, table);
-  json.Name("CreationDateTime").Raw(Seconds(table.created()));
+  json.Name("CreationDateTime").Raw(SecondsText(table.created()));
   WriteThroughput(json, table);
   json.Name("TableSizeBytes").Number(size == nullptr ? 0 : size->bytes());
   json.Name("ItemCount").Number(size == nullptr ? 0 : size->items());

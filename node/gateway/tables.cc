@@ -11,16 +11,12 @@
 #include "absl/strings/str_join.h"
 #include "node/gateway/operations.h"
 #include "node/gateway/table_results.h"
+#include "partition/model/invalid.h"
 
 namespace fastpath::node::gateway {
 namespace {
 
 constexpr int64_t kListLimit = 100;
-
-absl::Status Wrong(absl::string_view what) {
-  return absl::InvalidArgumentError(
-      absl::StrCat("One or more parameter values were invalid: ", what));
-}
 
 Shape ThroughputShape() {
   return Structure({{"ReadCapacityUnits", Integer().Required().AtLeast(1)},
@@ -64,19 +60,19 @@ absl::Status RefuseUnbuilt(const Call& call) {
       {"OnDemandThroughput", "limits of on-demand throughput are not supported"},
       {"WarmThroughput", "warm throughput is not supported"}};
   for (const auto& [name, why] : kUnbuilt) {
-    if (Find(call.parameters, name)) return Wrong(why);
+    if (Find(call.parameters, name)) return model::InvalidParameter(why);
   }
   const auto stream = Find(call.parameters, "StreamSpecification");
   if (stream && FlagOf(ObjectOf(*stream), "StreamEnabled")) {
-    return Wrong("streams are not supported");
+    return model::InvalidParameter("streams are not supported");
   }
   const auto encryption = Find(call.parameters, "SSESpecification");
   if (encryption && (FlagOf(ObjectOf(*encryption), "Enabled") ||
                      Find(ObjectOf(*encryption), "KMSMasterKeyId").has_value())) {
-    return Wrong("encryption under keys of KMS is not supported");
+    return model::InvalidParameter("encryption under keys of KMS is not supported");
   }
   if (call.Text("TableClass") == "STANDARD_INFREQUENT_ACCESS") {
-    return Wrong("the table class STANDARD_INFREQUENT_ACCESS is not supported");
+    return model::InvalidParameter("the table class STANDARD_INFREQUENT_ACCESS is not supported");
   }
   return absl::OkStatus();
 }
@@ -85,12 +81,12 @@ absl::Status CheckThroughput(const Call& call) {
   const bool given = Find(call.parameters, "ProvisionedThroughput").has_value();
   const bool on_demand = call.Text("BillingMode") == "PAY_PER_REQUEST";
   if (given && on_demand) {
-    return Wrong(
+    return model::InvalidParameter(
         "Neither ReadCapacityUnits nor WriteCapacityUnits can be specified when BillingMode is "
         "PAY_PER_REQUEST");
   }
   if (given || on_demand) return absl::OkStatus();
-  return Wrong(
+  return model::InvalidParameter(
       "ReadCapacityUnits and WriteCapacityUnits must both be specified when BillingMode is "
       "PROVISIONED");
 }
@@ -145,7 +141,7 @@ absl::Status AddKeyAttribute(const std::vector<api::KeyAttribute>& defined, cons
   if (!names.sort.empty()) keys.push_back(names.sort);
   std::vector<std::string> known;
   for (const api::KeyAttribute& attribute : defined) known.push_back(attribute.name());
-  return Wrong(absl::StrCat(
+  return model::InvalidParameter(absl::StrCat(
       "Some index key attributes are not defined in AttributeDefinitions. Keys: [",
       absl::StrJoin(keys, ", "), "], AttributeDefinitions: [", absl::StrJoin(known, ", "), "]"));
 }
@@ -162,7 +158,7 @@ absl::Status ReadKeys(const Call& call, api::Table& table) {
     api::KeyType_Parse(std::string(TextOf(definition, "AttributeType")), &type);
     attribute.set_type(type);
     if (!seen.insert(attribute.name()).second) {
-      return Wrong(
+      return model::InvalidParameter(
           absl::StrCat("Duplicate AttributeName in AttributeDefinitions: ", attribute.name()));
     }
   }
@@ -175,7 +171,7 @@ absl::Status ReadKeys(const Call& call, api::Table& table) {
   }
   if (!bad.ok()) return bad;
   if (defined.size() == (names->sort.empty() ? 1 : 2)) return absl::OkStatus();
-  return Wrong(
+  return model::InvalidParameter(
       "Number of attributes in KeySchema does not exactly match number of attributes defined in "
       "AttributeDefinitions");
 }

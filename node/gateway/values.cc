@@ -7,8 +7,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "node/gateway/call.h"
+#include "node/gateway/views.h"
 #include "partition/model/check.h"
 #include "partition/model/codec.h"
+#include "partition/model/invalid.h"
 #include "partition/model/key.h"
 
 namespace fastpath::node::gateway {
@@ -30,11 +32,6 @@ constexpr char kNullIsTrue[] =
     "true";
 
 absl::Status Invalid(absl::string_view what) { return absl::InvalidArgumentError(what); }
-absl::Status Wrong(absl::string_view what) {
-  return Invalid(absl::StrCat("One or more parameter values were invalid: ", what));
-}
-
-absl::string_view ToAbsl(std::string_view text) { return {text.data(), text.size()}; }
 
 absl::StatusOr<std::string> ReadBinary(const dom::element& json) {
   std::string bytes;
@@ -42,7 +39,7 @@ absl::StatusOr<std::string> ReadBinary(const dom::element& json) {
   // Padding is required and blanks are not allowed; the library is less strict.
   const bool strict =
       text.size() % 4 == 0 && text.find_first_of(" \t\r\n") == std::string_view::npos;
-  if (!strict || !absl::Base64Unescape(ToAbsl(text), &bytes)) {
+  if (!strict || !absl::Base64Unescape(Absl(text), &bytes)) {
     return absl::OutOfRangeError("Invalid base64 encoding of a binary value");
   }
   return bytes;
@@ -52,12 +49,12 @@ absl::StatusOr<std::string> ReadBinary(const dom::element& json) {
 absl::Status Duplicates(const dom::array& members) {
   std::vector<std::string> shown;
   for (const dom::element member : members) shown.emplace_back(ViewOf(member));
-  return Wrong(
+  return model::InvalidParameter(
       absl::StrCat("Input collection [", absl::StrJoin(shown, ", "), "] contains duplicates."));
 }
 
 absl::StatusOr<Value> ReadNumbers(const dom::array& members) {
-  if (members.size() == 0) return Wrong("An number set  may not be empty");
+  if (members.size() == 0) return model::InvalidParameter("An number set  may not be empty");
   std::vector<model::Number> numbers;
   for (const dom::element member : members) {
     if (member.is_null()) return Invalid(kEmptyValue);
@@ -73,7 +70,8 @@ absl::StatusOr<Value> ReadNumbers(const dom::array& members) {
 
 absl::StatusOr<Value> ReadStrings(const dom::array& members, bool binary) {
   if (members.size() == 0) {
-    return Wrong(binary ? "Binary sets should not be empty" : "An string set  may not be empty");
+    return model::InvalidParameter(binary ? "Binary sets should not be empty"
+                                          : "An string set  may not be empty");
   }
   std::vector<std::string> strings;
   for (const dom::element member : members) {

@@ -29,10 +29,10 @@ using gateway::HttpRequest;
 using gateway::HttpResponse;
 using gateway::HttpStream;
 
-constexpr int kBacklog = 1024;
-constexpr auto kAcceptRetry = std::chrono::milliseconds(100);
+constexpr int kGatewayBacklog = 1024;
+constexpr auto kGatewayAcceptRetry = std::chrono::milliseconds(100);
 constexpr size_t kReceiveBytes = 64u << 10;
-constexpr int kReadsPerWake = 4;           // Then others get their turn.
+constexpr int kGatewayReadsPerWake = 4;    // Then others get their turn.
 constexpr size_t kToBeRefused = 16;        // Connections over the limit that are being told so.
 constexpr size_t kUnsentBytes = 2u << 20;  // Of one connection: past it no request is served.
 // A connection that holds less is not cut off when all of them together hold too much.
@@ -204,7 +204,7 @@ void GatewayServer::Core::Connection::WaitReadable() {
 
 void GatewayServer::Core::Connection::Readable() {
   core_->now = core_->clock.Monotonic();
-  for (int i = 0; i < kReadsPerWake && wants_bytes(); ++i) {
+  for (int i = 0; i < kGatewayReadsPerWake && wants_bytes(); ++i) {
     asio::error_code error;
     const size_t got = socket_.read_some(asio::buffer(core_->receive), error);
     if (error == asio::error::would_block) break;
@@ -357,7 +357,7 @@ void GatewayServer::Core::Accept() {
       Accepted(std::move(socket));
       return Accept();
     }
-    retry.expires_after(kAcceptRetry);  // Out of descriptors: others will close some.
+    retry.expires_after(kGatewayAcceptRetry);  // Out of descriptors: others will close some.
     retry.async_wait([this](const asio::error_code& stopped) {
       if (!stopped && acceptor.is_open()) Accept();
     });
@@ -514,7 +514,7 @@ absl::StatusOr<std::string> GatewayServer::Listen(const std::string& address) {
   if (!error) acceptor.open(endpoint.protocol(), error);
   if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
   if (!error) acceptor.bind(endpoint, error);
-  if (!error) acceptor.listen(kBacklog, error);
+  if (!error) acceptor.listen(kGatewayBacklog, error);
   if (error) {
     return absl::UnavailableError(
         absl::StrCat("cannot listen on ", address, ": ", error.message()));

@@ -21,7 +21,7 @@ namespace http = boost::beast::http;
 constexpr size_t kConnections = 64;
 constexpr uint32_t kHeaderBytes = 8 << 10;
 constexpr auto kTimeout = std::chrono::seconds(5);
-constexpr auto kAcceptRetry = std::chrono::milliseconds(200);
+constexpr auto kHttpAcceptRetry = std::chrono::milliseconds(200);
 
 std::string Render(const HttpAnswer& answer, bool head) {
   const auto reason = http::obsolete_reason(static_cast<http::status>(answer.status));
@@ -130,7 +130,7 @@ void HttpServer::Core::Accept() {
       [self = shared_from_this()](const asio::error_code& error, tcp::socket socket) {
         if (self->closed || error == asio::error::operation_aborted) return;
         if (error) {  // Out of descriptors: later.
-          self->retry.expires_after(kAcceptRetry);
+          self->retry.expires_after(kHttpAcceptRetry);
           self->retry.async_wait([self](const asio::error_code& stopped) {
             if (!stopped && !self->closed) self->Accept();
           });

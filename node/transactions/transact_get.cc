@@ -14,10 +14,10 @@
 namespace fastpath::node {
 namespace {
 
-constexpr size_t kJobLimit = 4096;
+constexpr size_t kGetJobLimit = 4096;
 constexpr size_t kHeldLimitBytes = 64u << 20;  // Of items that wait for other groups' answers.
-constexpr Micros kPause_us = 1'000;
-constexpr Micros kPauseLimit_us = 50'000;
+constexpr Micros kGetPause_us = 1'000;
+constexpr Micros kGetPauseLimit_us = 50'000;
 
 bool Same(const peer::TransactReadResult& a, const peer::TransactReadResult& b) {
   if (a.seen_size() != b.seen_size() || a.items_size() != b.items_size()) return false;
@@ -59,7 +59,7 @@ struct TransactGets::Job {
   size_t bytes = 0;  // Of the items in `now`.
   bool failed = false;
   Micros deadline = 0;
-  Micros pause = kPause_us;
+  Micros pause = kGetPause_us;
   ReplyDone done;
 };
 
@@ -75,7 +75,7 @@ void TransactGets::Get(Replica& replica, const api::TransactGetRequest& request,
                                        " items, not ", request.items_size()),
                           done);
   }
-  if (under_way_ >= kJobLimit) {
+  if (under_way_ >= kGetJobLimit) {
     return replica.Refuse(api::OVERLOADED, "too many transact-gets are under way", done);
   }
   auto job = std::make_shared<Job>();
@@ -183,7 +183,7 @@ void TransactGets::Judge(const JobPtr& job) {
   }
   held_bytes_ -= std::exchange(job->bytes, 0);
   // The first read found no lock: the second follows at once.
-  if (!locked && job->pause == kPause_us) {
+  if (!locked && job->pause == kGetPause_us) {
     job->pause *= 2;
     return Round(job);
   }
@@ -193,7 +193,7 @@ void TransactGets::Judge(const JobPtr& job) {
   }
   if (locked) {
     env_.executor->At(next, lifetime_.Guard([this, job] { Round(job); }));
-    job->pause = std::min(2 * job->pause, kPauseLimit_us);
+    job->pause = std::min(2 * job->pause, kGetPauseLimit_us);
     return;
   }
   Round(job);

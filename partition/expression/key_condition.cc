@@ -21,7 +21,8 @@ namespace {
 
 using Sort = KeyCondition::Sort;
 
-constexpr std::array<std::string_view, 5> kKeywords = {"AND", "OR", "NOT", "BETWEEN", "IN"};
+constexpr std::array<std::string_view, 5> kKeyConditionKeywords = {"AND", "OR", "NOT", "BETWEEN",
+                                                                   "IN"};
 
 std::optional<Sort> ComparisonOf(const Token& token) {
   constexpr std::array<std::pair<std::string_view, Sort>, 5> kComparisons = {
@@ -245,7 +246,8 @@ static_assert(static_cast<int>(model::Type::kBinary) == api::B);
 
 absl::StatusOr<KeyCondition> ParseKeyCondition(std::string_view text, Placeholders& placeholders,
                                                const api::Table& table) {
-  Cursor cursor("KeyConditionExpression", {kKeywords.begin(), kKeywords.end()}, text, placeholders);
+  Cursor cursor("KeyConditionExpression",
+                {kKeyConditionKeywords.begin(), kKeyConditionKeywords.end()}, text, placeholders);
   KeyCondition condition;
   const bool ok = cursor.status().ok() && KeyParser(cursor, table).Whole(condition);
   if (!ok) return cursor.status();

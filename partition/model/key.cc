@@ -4,6 +4,7 @@
 #include "partition/model/check.h"
 #include "partition/model/codec.h"
 #include "partition/model/encoded.h"
+#include "partition/model/invalid.h"
 
 namespace fastpath::model {
 namespace {
@@ -46,11 +47,6 @@ bool TakeText(std::string_view& in, std::string& text) {
   }
 }
 
-absl::Status Invalid(absl::string_view what) {
-  return absl::InvalidArgumentError(
-      absl::StrCat("One or more parameter values were invalid: ", what));
-}
-
 absl::Status SchemaMismatch() {
   return absl::InvalidArgumentError("The provided key element does not match the schema");
 }
@@ -88,10 +84,11 @@ absl::Status CheckContent(const api::KeyAttribute& attribute, Role role, Type ty
         type == Type::kString ? "string" : "binary", " value. Key: ", attribute.name()));
   }
   if (role == Role::kPartition && body.size() > kPartitionKeyLimitBytes) {
-    return Invalid("Size of hashkey has exceeded the maximum size limit of 2048 bytes");
+    return InvalidParameter("Size of hashkey has exceeded the maximum size limit of 2048 bytes");
   }
   if (role == Role::kSort && body.size() > kSortKeyLimitBytes) {
-    return Invalid("Aggregated size of all range keys has exceeded the size limit of 1024 bytes");
+    return InvalidParameter(
+        "Aggregated size of all range keys has exceeded the size limit of 1024 bytes");
   }
   return absl::OkStatus();
 }
@@ -114,14 +111,14 @@ absl::Status AppendRequestPart(const api::KeyAttribute& attribute, Role role,
 absl::Status AppendItemPart(const api::KeyAttribute& attribute, Role role, std::string_view value,
                             std::string& out) {
   if (value.empty())
-    return Invalid(absl::StrCat("Missing the key ", attribute.name(), " in the item"));
+    return InvalidParameter(absl::StrCat("Missing the key ", attribute.name(), " in the item"));
   Type type;
   std::string_view body;
   if (!TakeValue(value, type, body)) return absl::InvalidArgumentError("malformed item");
   const Type expected = KeyModelType(attribute.type());
   if (type != expected) {
-    return Invalid(absl::StrCat("Type mismatch for key ", attribute.name(),
-                                " expected: ", NameOf(expected), " actual: ", NameOf(type)));
+    return InvalidParameter(absl::StrCat("Type mismatch for key ", attribute.name(), " expected: ",
+                                         NameOf(expected), " actual: ", NameOf(type)));
   }
   if (absl::Status status = CheckContent(attribute, role, type, body); !status.ok()) return status;
   AppendPart(out, type, body);

@@ -5,6 +5,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "partition/model/encoded.h"
+#include "partition/model/invalid.h"
 #include "partition/model/key.h"
 
 namespace fastpath::model {
@@ -16,11 +17,6 @@ constexpr size_t kKeyNameMaxBytes = 255;
 constexpr int kTagsLimit = 50;
 constexpr size_t kTagKeyLimit = 128;
 constexpr size_t kTagValueLimit = 256;
-
-absl::Status Invalid(absl::string_view what) {
-  return absl::InvalidArgumentError(
-      absl::StrCat("One or more parameter values were invalid: ", what));
-}
 
 bool IsTableNameCharacter(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' ||
@@ -34,10 +30,10 @@ bool IsTagCharacter(char c) {
 
 absl::Status CheckAttributeName(absl::string_view what, const std::string& name) {
   if (name.empty() || name.size() > kKeyNameMaxBytes) {
-    return Invalid(absl::StrCat(what, " must be between 1 and ", kKeyNameMaxBytes,
-                                " bytes long, and is ", name.size()));
+    return InvalidParameter(absl::StrCat(what, " must be between 1 and ", kKeyNameMaxBytes,
+                                         " bytes long, and is ", name.size()));
   }
-  if (!IsUtf8(name)) return Invalid(absl::StrCat(what, " is not UTF-8"));
+  if (!IsUtf8(name)) return InvalidParameter(absl::StrCat(what, " is not UTF-8"));
   return absl::OkStatus();
 }
 
@@ -45,7 +41,8 @@ absl::Status CheckKeyAttribute(absl::string_view what, const api::KeyAttribute& 
   absl::Status status = CheckAttributeName(absl::StrCat(what, "'s name"), attribute.name());
   if (!status.ok()) return status;
   if (attribute.type() != api::S && attribute.type() != api::N && attribute.type() != api::B) {
-    return Invalid(absl::StrCat(what, " ", attribute.name(), " must be of type S, N or B"));
+    return InvalidParameter(
+        absl::StrCat(what, " ", attribute.name(), " must be of type S, N or B"));
   }
   return absl::OkStatus();
 }
@@ -54,18 +51,19 @@ absl::Status CheckKeyAttribute(absl::string_view what, const api::KeyAttribute& 
 // are accepted, although DynamoDB may refuse some.
 absl::Status CheckTagText(absl::string_view what, const std::string& text, size_t least,
                           size_t most) {
-  if (!IsUtf8(text)) return Invalid(absl::StrCat(what, " is not UTF-8"));
+  if (!IsUtf8(text)) return InvalidParameter(absl::StrCat(what, " is not UTF-8"));
   const size_t characters = static_cast<size_t>(
       std::count_if(text.begin(), text.end(), [](char c) { return (c & 0xc0) != 0x80; }));
   if (characters < least || characters > most) {
-    return Invalid(absl::StrCat(what, " must have between ", least, " and ", most,
-                                " characters, and has ", characters));
+    return InvalidParameter(absl::StrCat(what, " must have between ", least, " and ", most,
+                                         " characters, and has ", characters));
   }
   if (!std::all_of(text.begin(), text.end(), IsTagCharacter)) {
-    return Invalid(absl::StrCat(what, " may hold letters, digits, spaces and + - = . _ : / @"));
+    return InvalidParameter(
+        absl::StrCat(what, " may hold letters, digits, spaces and + - = . _ : / @"));
   }
   if (absl::StartsWithIgnoreCase(text, "aws:")) {
-    return Invalid(absl::StrCat(what, " may not begin with aws:"));
+    return InvalidParameter(absl::StrCat(what, " may not begin with aws:"));
   }
   return absl::OkStatus();
 }
@@ -74,12 +72,12 @@ absl::Status CheckTagText(absl::string_view what, const std::string& text, size_
 
 absl::Status ValidateTags(const google::protobuf::RepeatedPtrField<api::Tag>& tags) {
   if (tags.size() > kTagsLimit) {
-    return Invalid(absl::StrCat("a table has at most ", kTagsLimit, " tags"));
+    return InvalidParameter(absl::StrCat("a table has at most ", kTagsLimit, " tags"));
   }
   std::set<std::string_view> keys;
   for (const api::Tag& tag : tags) {
     if (!keys.insert(tag.key()).second) {
-      return Invalid(absl::StrCat("the tag key ", tag.key(), " is given twice"));
+      return InvalidParameter(absl::StrCat("the tag key ", tag.key(), " is given twice"));
     }
     if (absl::Status status = CheckTagText("a tag's key", tag.key(), 1, kTagKeyLimit);
         !status.ok()) {
@@ -105,12 +103,12 @@ absl::Status ValidateTable(const api::Table& table) {
   if (!status.ok()) return status;
   const api::KeyAttribute& sort = table.sort_key();
   if (sort.name().empty() && sort.type() != api::KEY_TYPE_UNSPECIFIED) {
-    return Invalid("the sort key has a type but no name");
+    return InvalidParameter("the sort key has a type but no name");
   }
   if (!sort.name().empty()) {
     if (status = CheckKeyAttribute("the sort key", sort); !status.ok()) return status;
     if (sort.name() == table.partition_key().name()) {
-      return Invalid("the partition key and the sort key have the same name");
+      return InvalidParameter("the partition key and the sort key have the same name");
     }
   }
   if (table.ttl_attribute().empty()) return absl::OkStatus();

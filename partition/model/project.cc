@@ -11,7 +11,7 @@ namespace {
 
 using Names = google::protobuf::RepeatedPtrField<std::string>;
 
-absl::Status Invalid(absl::string_view field, absl::string_view what) {
+absl::Status InvalidField(absl::string_view field, absl::string_view what) {
   return absl::InvalidArgumentError(absl::StrCat(field, ": ", what));
 }
 
@@ -30,33 +30,34 @@ bool Has(const AttributeNames& names, std::string_view name) {
 absl::Status Check(absl::string_view field, const Names& names, AttributeNames& sorted) {
   size_t bytes = 0;
   if (names.size() > kOwnedLimit) {
-    return Invalid(field, absl::StrCat(names.size(), " attributes, at most ", kOwnedLimit));
+    return InvalidField(field, absl::StrCat(names.size(), " attributes, at most ", kOwnedLimit));
   }
   for (const std::string& name : names) {
-    if (name.empty()) return Invalid(field, "an empty attribute name");
-    if (!IsUtf8(name)) return Invalid(field, "an attribute name that is not UTF-8");
+    if (name.empty()) return InvalidField(field, "an empty attribute name");
+    if (!IsUtf8(name)) return InvalidField(field, "an attribute name that is not UTF-8");
     bytes += name.size();
   }
   if (bytes > kOwnedLimitBytes) {
-    return Invalid(field, absl::StrCat("names of ", bytes, " bytes, at most ", kOwnedLimitBytes));
+    return InvalidField(field,
+                        absl::StrCat("names of ", bytes, " bytes, at most ", kOwnedLimitBytes));
   }
   sorted = {names.begin(), names.end()};
   std::sort(sorted.begin(), sorted.end());
   const auto twice = std::adjacent_find(sorted.begin(), sorted.end());
-  if (twice != sorted.end()) return Invalid(field, Quoted(*twice) + " is there twice");
+  if (twice != sorted.end()) return InvalidField(field, Quoted(*twice) + " is there twice");
   return absl::OkStatus();
 }
 
 absl::Status CheckValues(std::string_view values, const AttributeNames& owned) {
   if (absl::Status valid = ValidateItem(values); !valid.ok()) {
-    return Invalid("values", valid.message());
+    return InvalidField("values", valid.message());
   }
   if (EncodedItemSizeBytes(values) > kItemLimitBytes) {
     return absl::ResourceExhaustedError("values: over 400 KB");
   }
   while (!values.empty()) {
     const std::string_view name = TakeAttribute(values).name;
-    if (!Has(owned, name)) return Invalid("values", Quoted(name) + " is not in owned");
+    if (!Has(owned, name)) return InvalidField("values", Quoted(name) + " is not in owned");
   }
   return absl::OkStatus();
 }
@@ -64,7 +65,7 @@ absl::Status CheckValues(std::string_view values, const AttributeNames& owned) {
 absl::Status CheckNoKeys(const api::Table& table, absl::string_view field, const Names& names) {
   for (const std::string& name : names) {
     if (name == table.partition_key().name() || name == table.sort_key().name()) {
-      return Invalid(field, Quoted(name) + " is an attribute of the key");
+      return InvalidField(field, Quoted(name) + " is an attribute of the key");
     }
   }
   return absl::OkStatus();
@@ -75,16 +76,16 @@ absl::Status CheckNoKeys(const api::Table& table, absl::string_view field, const
 absl::Status ValidateSource(std::string_view source) {
   if (source.empty() || source.size() > kSourceLimitBytes ||
       !std::all_of(source.begin(), source.end(), IsSourceCharacter)) {
-    return Invalid("source", absl::StrCat("a name of 1 to ", kSourceLimitBytes,
-                                          " characters: a-z, A-Z, 0-9, '_', '-' and '.'"));
+    return InvalidField("source", absl::StrCat("a name of 1 to ", kSourceLimitBytes,
+                                               " characters: a-z, A-Z, 0-9, '_', '-' and '.'"));
   }
   return absl::OkStatus();
 }
 
 absl::Status ValidatePosition(std::string_view position) {
   if (position.empty() || position.size() > kPositionLimitBytes) {
-    return Invalid("position", absl::StrCat("1 to ", kPositionLimitBytes, " bytes, and it has ",
-                                            position.size()));
+    return InvalidField("position", absl::StrCat("1 to ", kPositionLimitBytes,
+                                                 " bytes, and it has ", position.size()));
   }
   return absl::OkStatus();
 }
@@ -98,12 +99,12 @@ absl::Status ValidateProject(const api::Project& project) {
   if (status.ok()) status = CheckValues(project.values(), owned);
   if (!status.ok()) return status;
   if (project.gone() && !(project.values().empty() && left_out.empty())) {
-    return Invalid("gone", "a deleted row has neither values nor left_out");
+    return InvalidField("gone", "a deleted row has neither values nor left_out");
   }
   for (const std::string_view name : left_out) {
-    if (!Has(owned, name)) return Invalid("left_out", Quoted(name) + " is not in owned");
+    if (!Has(owned, name)) return InvalidField("left_out", Quoted(name) + " is not in owned");
     if (!FindEncoded(project.values(), name).empty()) {
-      return Invalid("left_out", Quoted(name) + " has a value");
+      return InvalidField("left_out", Quoted(name) + " has a value");
     }
   }
   return absl::OkStatus();

@@ -9,7 +9,7 @@ namespace fastpath::partition {
 
 namespace {
 
-constexpr char kFormat = 1;  // Never-change.
+constexpr char kLockFormat = 1;  // Never-change.
 constexpr size_t kPlaceBytes = 2;
 
 }  // namespace
@@ -20,7 +20,7 @@ std::string LockRowKey(const std::string& data_key) {
 
 std::string EncodeLock(const Lock& lock, std::string_view item) {
   Require(lock.id.size() == kTransactIdBytes, "a transaction's id has its length");
-  std::string value(1, kFormat);
+  std::string value(1, kLockFormat);
   value.reserve(1 + kTransactIdBytes + kPlaceBytes + 20 + item.size());
   value += lock.id;
   storage::PutBig16(value, lock.place);
@@ -32,7 +32,7 @@ std::string EncodeLock(const Lock& lock, std::string_view item) {
 }
 
 absl::StatusOr<Lock> TakeLock(std::string_view& value) {
-  if (value.empty() || value[0] != kFormat) {
+  if (value.empty() || value[0] != kLockFormat) {
     return absl::DataLossError("lock of an unknown format");
   }
   value.remove_prefix(1);

@@ -12,7 +12,7 @@ namespace fastpath::partition {
 
 namespace {
 
-constexpr char kFormat = 1;  // Never-change.
+constexpr char kRecordFormat = 1;  // Never-change.
 constexpr char kRecord = 'R';
 constexpr char kToken = 'T';
 constexpr char kRevoked = 'V';
@@ -26,13 +26,13 @@ std::string RowKey(storage::Bucket place, char kind, std::string_view name) {
 }
 
 std::string Head(command::TransactState state) {
-  std::string value(1, kFormat);
+  std::string value(1, kRecordFormat);
   value.push_back(static_cast<char>(state));
   return value;
 }
 
 absl::StatusOr<command::TransactState> TakeHead(std::string_view& value) {
-  if (value.size() < 2 || value[0] != kFormat || value[1] <= command::NO_TRANSACTION ||
+  if (value.size() < 2 || value[0] != kRecordFormat || value[1] <= command::NO_TRANSACTION ||
       value[1] > command::ABORTED) {
     return absl::DataLossError("transaction row of an unknown format or state");
   }
@@ -175,7 +175,7 @@ bool TransactTable::Revoke(storage::Bucket place, const std::string& token, Stam
   }
   revoked_[key] = claim;
   revoked_by_claim_.emplace(claim, key);
-  std::string value(1, kFormat);
+  std::string value(1, kRecordFormat);
   raft::PutVarint(value, claim);
   batch.Put(key, std::move(value));
   return true;
@@ -221,7 +221,7 @@ absl::Status TransactTable::Restore(std::string_view row_key, std::string_view v
   }
   if (row_key[kPrefix] == kRevoked) {
     Stamp claim = 0;
-    if (value.empty() || value[0] != kFormat) {
+    if (value.empty() || value[0] != kRecordFormat) {
       return absl::DataLossError("revoked claim in an unknown format");
     }
     value.remove_prefix(1);

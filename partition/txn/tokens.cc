@@ -12,7 +12,7 @@ namespace fastpath::partition {
 
 namespace {
 
-constexpr char kFormat = 1;  // Never-change.
+constexpr char kTokenFormat = 1;  // Never-change.
 
 absl::Status BadToken() {
   return absl::DataLossError("token row cut short, or of an unknown kind");
@@ -21,7 +21,7 @@ absl::Status BadToken() {
 }  // namespace
 
 std::string EncodeTokenRow(const TokenRow& row) {
-  std::string value(1, kFormat);
+  std::string value(1, kTokenFormat);
   value.reserve(1 + 1 + 9 + 8 + kTransactIdBytes);
   value.push_back(static_cast<char>(row.kind));
   raft::PutVarint(value, row.expires);
@@ -37,7 +37,7 @@ std::string EncodeTokenRow(const TokenRow& row) {
 absl::StatusOr<TokenRow> DecodeTokenRow(std::string_view value) {
   constexpr size_t kFingerprintBytes = 8;
   constexpr size_t kPlaceBytes = 2;
-  if (value.size() < 2 || value[0] != kFormat) {
+  if (value.size() < 2 || value[0] != kTokenFormat) {
     return BadToken();
   }
   TokenRow row;
@@ -160,7 +160,7 @@ void TokenCount::Note(raft::GroupId group, std::string_view token, Stamp stamp,
   }
   MoveTo(GenerationOf(stamp));
   ++now_;
-  std::string value(1, kFormat);
+  std::string value(1, kTokenFormat);
   raft::PutVarint(value, generation_);
   raft::PutVarint(value, now_);
   raft::PutVarint(value, before_);
@@ -168,7 +168,7 @@ void TokenCount::Note(raft::GroupId group, std::string_view token, Stamp stamp,
 }
 
 absl::Status TokenCount::Restore(std::string_view value) {
-  if (value.empty() || value[0] != kFormat) {
+  if (value.empty() || value[0] != kTokenFormat) {
     return absl::DataLossError("count of tokens in an unknown format");
   }
   value.remove_prefix(1);

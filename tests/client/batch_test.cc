@@ -12,8 +12,6 @@
 namespace fastpath::client::internal {
 namespace {
 
-constexpr Micros kSecond = 1'000'000;
-
 class BatchTest : public ::testing::Test {
  protected:
   BatchTest() : core(std::make_unique<Core>(Options{.endpoints = {"node1:1"}}, world.ports())) {

@@ -16,22 +16,6 @@ namespace {
 
 using ::testing::HasSubstr;
 
-constexpr Micros kSecond = 1'000'000;
-
-uint32_t GroupOfId(const std::string& id) {
-  std::string part;
-  model::AppendKeyPart(part, Value::String(id));
-  return model::KeyHash(part) >> 63 == 0 ? 1 : 2;
-}
-
-// A key of group 1, and one of group 2.
-std::string KeyIn(uint32_t group, int skip = 0) {
-  for (int i = 0;; ++i) {
-    std::string id = "k" + std::to_string(i);
-    if (GroupOfId(id) == group && skip-- == 0) return id;
-  }
-}
-
 class CoreTest : public ::testing::Test {
  protected:
   CoreTest() { Start({.endpoints = {"node1:1", "node2:1", "node3:1"}}); }

@@ -23,7 +23,7 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
 // With the partition key "id", of type S.
-api::Table Books() {
+api::Table ImportedBooks() {
   api::Table table;
   table.set_name("books");
   table.mutable_partition_key()->set_name("id");
@@ -73,7 +73,7 @@ Files InAnyPieces(const std::string& text, const std::string& encoding, Make mak
   return *first;
 }
 
-Files Json(const std::string& text, const api::Table& table = Books(),
+Files Json(const std::string& text, const api::Table& table = ImportedBooks(),
            std::optional<Dialect> dialect = std::nullopt, bool as_it_stands = false) {
   return InAnyPieces(text, "", [&](Input& input) {
     return std::make_unique<JsonReader>(input, table, dialect, as_it_stands);
@@ -82,7 +82,7 @@ Files Json(const std::string& text, const api::Table& table = Books(),
 
 Files Csv(const std::string& text, const std::vector<std::string>& types = {},
           Decimal decimal = Decimal::kUnknown, const std::string& encoding = "",
-          const api::Table& table = Books()) {
+          const api::Table& table = ImportedBooks()) {
   return InAnyPieces(text, encoding, [&](Input& input) {
     return std::make_unique<CsvReader>(input, table, ParseTypes(types).value(), decimal);
   });
@@ -165,7 +165,7 @@ TEST(ImportJson, WhatOnlyLooksLikeDynamoDbJsonIsAnItem) {
   // Of a file that began with plain items, a later one is no other by its looks.
   EXPECT_THAT(Json("{\"id\":\"a\"}\n{\"id\":{\"S\":\"b\"}}").items[1],
               R"({"id":{"M":{"S":{"S":"b"}}}})");
-  api::Table table = Books();
+  api::Table table = ImportedBooks();
   table.mutable_partition_key()->set_name("Item");
   EXPECT_THAT(Json(R"({"Item":{"S":"x"}})", table).items, ElementsAre(R"({"Item":{"S":"x"}})"));
   EXPECT_THAT(Json(R"({"Item":{"Item":{"S":"x"}}})", table).items,
@@ -178,7 +178,7 @@ TEST(ImportJson, APartOfAnItemIsNoItem) {
 }
 
 TEST(ImportJson, KeysAreFoundHoweverTheirNamesAreEscaped) {
-  api::Table table = Books();
+  api::Table table = ImportedBooks();
   table.mutable_partition_key()->set_name(
       "gr\xc3\xb6\xc3\x9f"
       "e");
@@ -188,9 +188,9 @@ TEST(ImportJson, KeysAreFoundHoweverTheirNamesAreEscaped) {
 }
 
 TEST(ImportJson, TheFormCanBeTold) {
-  EXPECT_THAT(Json(R"({"id":"o","Item":{"id":"a"}})", Books(), std::nullopt, true).items,
+  EXPECT_THAT(Json(R"({"id":"o","Item":{"id":"a"}})", ImportedBooks(), std::nullopt, true).items,
               ElementsAre(R"({"Item":{"M":{"id":{"S":"a"}}},"id":{"S":"o"}})"));
-  EXPECT_THAT(Json(R"({"id":"a"})", Books(), Dialect::kTyped).items,
+  EXPECT_THAT(Json(R"({"id":"a"})", ImportedBooks(), Dialect::kTyped).items,
               ElementsAre(HasSubstr("a typed value is like {\"S\": \"text\"}")));
 }
 
@@ -273,7 +273,7 @@ TEST(ImportInput, WhatIsNoTextIsNamed) {
   EXPECT_THAT(Json(damaged).items, ElementsAre(HasSubstr("compressed data is damaged")));
   EXPECT_THAT(Json("PK\x03\x04 and so on").items, ElementsAre(HasSubstr("save the sheet as CSV")));
   Input fails([](char*, size_t) { return errno = EIO, ssize_t{-1}; }, "");
-  const api::Table table = Books();
+  const api::Table table = ImportedBooks();
   JsonReader reader(fails, table, std::nullopt, false);
   EXPECT_THAT(ReadAll(reader).items, ElementsAre(HasSubstr("reading failed: ")));
 }
@@ -295,7 +295,7 @@ TEST(ImportInput, MemoryIsBounded) {
         return static_cast<ssize_t>(piece.size());
       },
       "");
-  const api::Table table = Books();
+  const api::Table table = ImportedBooks();
   JsonReader reader(input, table, std::nullopt, false);
   size_t items = 0, largest = 0;
   while (const std::optional<Record> record = reader.Next()) {
@@ -359,7 +359,7 @@ TEST(ImportCsv, AnOddCellAmongNumbersIsNamed) {
 }
 
 TEST(ImportCsv, KeysHaveTheTablesTypes) {
-  api::Table table = Books();
+  api::Table table = ImportedBooks();
   table.mutable_sort_key()->set_name("at");
   table.mutable_sort_key()->set_type(api::N);
   EXPECT_THAT(Csv("at,id\n1,5\n", {}, Decimal::kUnknown, "", table).items,
@@ -423,7 +423,7 @@ TEST(ImportCsv, ACellThatContradictsTheGuessIsAnError) {
   std::string text = "id,zip\n";
   while (text.size() < (5u << 20)) text += "a,94105\n";
   Input input(InPieces(text + "b,02134\nc,x\n", 1 << 20), "");
-  const api::Table table = Books();
+  const api::Table table = ImportedBooks();
   CsvReader reader(input, table, {}, Decimal::kUnknown);
   std::vector<std::string> wrong;
   while (const std::optional<Record> record = reader.Next()) {

@@ -14,7 +14,6 @@
 namespace fastpath::client::internal {
 namespace {
 
-constexpr Micros kSecond = 1'000'000;
 constexpr uint64_t kSecondGroup = uint64_t{1} << 63;  // Where group 2 begins.
 
 class ScanTest : public ::testing::Test {

@@ -13,6 +13,7 @@
 #include "client/internal/core.h"
 #include "client/internal/ports.h"
 #include "partition/api.pb.h"
+#include "partition/model/key.h"
 
 namespace fastpath::client::internal {
 
@@ -115,5 +116,22 @@ struct Ended {
 };
 std::shared_ptr<Ended> CallCore(SimWorld& world, Core& core, api::Request request,
                                 Target target = Target::Key(), Micros timeout = 0);
+
+inline constexpr Micros kSecond = 1'000'000;
+
+// The group, 1 or 2, that owns a partition key.
+inline uint32_t GroupOfId(const std::string& id) {
+  std::string part;
+  model::AppendKeyPart(part, model::Value::String(id));
+  return model::KeyHash(part) >> 63 == 0 ? 1 : 2;
+}
+
+// A key of that group. Each `skip` gives another one.
+inline std::string KeyIn(uint32_t group, int skip = 0) {
+  for (int i = 0;; ++i) {
+    std::string id = "k" + std::to_string(i);
+    if (GroupOfId(id) == group && skip-- == 0) return id;
+  }
+}
 
 }  // namespace fastpath::client::internal

@@ -9,8 +9,6 @@
 namespace fastpath::client::internal {
 namespace {
 
-constexpr Micros kSecond = 1'000'000;
-
 class TablesTest : public ::testing::Test {
  protected:
   TablesTest() : core(std::make_unique<Core>(Options{.endpoints = {"node1:1"}}, world.ports())) {

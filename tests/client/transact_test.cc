@@ -20,23 +20,8 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
-constexpr Micros kSecond = 1'000'000;
-
 uint32_t GroupOfHash(uint64_t hash) { return hash >> 63 == 0 ? 1 : 2; }
 
-uint32_t GroupOfId(const std::string& id) {
-  std::string part;
-  model::AppendKeyPart(part, Value::String(id));
-  return GroupOfHash(model::KeyHash(part));
-}
-
-// A key in the group, and a token whose hash is there.
-std::string KeyIn(uint32_t group) {
-  for (int i = 0;; ++i) {
-    std::string id = "k" + std::to_string(i);
-    if (GroupOfId(id) == group) return id;
-  }
-}
 std::string TokenIn(uint32_t group) {
   for (int i = 0;; ++i) {
     std::string token = "token" + std::to_string(i);

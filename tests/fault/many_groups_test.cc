@@ -17,15 +17,15 @@ namespace {
 using std::chrono::seconds;
 
 constexpr int kGroups = 500;
-constexpr seconds kPatience{60};  // Of an operation: nothing here is about time.
-constexpr char kTable[] = "many";
+constexpr seconds kManyPatience{60};  // Of an operation: nothing here is about time.
+constexpr char kManyTable[] = "many";
 
 // One key in each data group.
 std::vector<std::string> KeyOfEachGroup(const api::Map& map) {
   std::map<uint32_t, std::string> keys;
   for (int i = 0; keys.size() < kGroups && i < 1000 * kGroups; ++i) {
     const std::string key = absl::StrCat("k", i);
-    if (const auto* group = client::GroupOf(map, client::Key(kTable, key))) {
+    if (const auto* group = client::GroupOf(map, client::Key(kManyTable, key))) {
       keys.emplace(group->group(), key);
     }
   }
@@ -51,10 +51,10 @@ class ManyGroups : public ::testing::Test {
     if (HasFatalFailure()) return;
     client::Client client = Client();
     api::Table table;
-    table.set_name(kTable);
+    table.set_name(kManyTable);
     table.mutable_partition_key()->set_name("id");
     table.mutable_partition_key()->set_type(api::S);
-    const auto made = client.CreateTable(table, client::CallOptions(kPatience)).Wait();
+    const auto made = client.CreateTable(table, client::CallOptions(kManyPatience)).Wait();
     ASSERT_TRUE(made.ok()) << made.message();
     keys_ = KeyOfEachGroup(*client.ClusterMap().Wait());
     ASSERT_EQ(keys_.size(), static_cast<size_t>(kGroups));
@@ -66,7 +66,7 @@ class ManyGroups : public ::testing::Test {
     std::vector<std::promise<client::Result<client::WriteAnswer>>> answers(keys_.size());
     for (size_t i = 0; i < keys_.size(); ++i) {
       const client::Item item = client::MakeItem({{"id", keys_[i]}, {"value", value}});
-      client.Put(kTable, item, client::PutOptions().Deadline(kPatience))
+      client.Put(kManyTable, item, client::PutOptions().Deadline(kManyPatience))
           .Then([&answer = answers[i]](auto result) { answer.set_value(std::move(result)); });
     }
     for (size_t i = 0; i < keys_.size(); ++i) {
@@ -79,7 +79,8 @@ class ManyGroups : public ::testing::Test {
     client::Client client = Client();
     for (const std::string& key : keys_) {
       const auto got =
-          client.Get(client::Key(kTable, key), client::GetOptions().Deadline(kPatience)).Wait();
+          client.Get(client::Key(kManyTable, key), client::GetOptions().Deadline(kManyPatience))
+              .Wait();
       ASSERT_TRUE(got.ok()) << key << ": " << got.message();
       ASSERT_TRUE(got->item) << key << " was acknowledged and is gone";
       EXPECT_EQ(*got->item, client::MakeItem({{"id", key}, {"value", value}})) << key;

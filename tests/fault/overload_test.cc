@@ -23,7 +23,7 @@ using client::Key;
 using client::MakeItem;
 using std::chrono::seconds;
 
-constexpr seconds kPatience{20};
+constexpr seconds kOverloadPatience{20};
 constexpr uint64_t kMemoryBytes = 512u << 20;
 constexpr size_t kLargeBytes = 390 * 1024;
 constexpr char kTable[] = "things";
@@ -124,7 +124,7 @@ TEST_F(Overload, WithFewDescriptorsConnectionsAreRefusedAndPeersAreNot) {
   for (int node = 0; node < 3; ++node) floods.push_back(Flood(cluster.client_port(node), 500));
   size_t told = 0;
   for (auto& flood : floods) {
-    const auto reply = flood.back()->ReadReply(kPatience);
+    const auto reply = flood.back()->ReadReply(kOverloadPatience);
     if (reply && reply->code() == api::OVERLOADED && reply->id() == 0) ++told;
   }
   EXPECT_EQ(told, 3u) << "who is refused is told why";
@@ -160,7 +160,7 @@ TEST_F(Overload, FiveThousandConnectionsAreAllServed) {
   const std::string request = FrameOf(GetOf("a", 7));
   for (auto& connection : flood) ASSERT_TRUE(connection->Send(request));
   for (auto& connection : flood) {
-    const auto reply = connection->ReadReply(kPatience);
+    const auto reply = connection->ReadReply(kOverloadPatience);
     ASSERT_TRUE(reply.has_value());
     ASSERT_EQ(reply->code(), api::OK) << reply->message();
     ASSERT_TRUE(reply->get().found());
@@ -290,7 +290,7 @@ TEST_F(Overload, EveryRequestOfAFloodIsAnsweredOnceAndNothingAcknowledgedIsLost)
   for (int c = 0; c < kConnections; ++c) {
     std::map<uint64_t, int> answered;
     for (uint64_t n = 0; n < kEach; ++n) {
-      const auto reply = flood[c]->ReadReply(kPatience);
+      const auto reply = flood[c]->ReadReply(kOverloadPatience);
       ASSERT_TRUE(reply.has_value()) << "answers are missing: " << kEach - n;
       ++answered[reply->id()];
       ++codes[reply->code()];

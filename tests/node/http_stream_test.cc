@@ -104,7 +104,7 @@ class HttpStreamTest : public ::testing::Test {
   HttpEnvironment environment_;
 };
 
-std::string Post(const std::string& headers, const std::string& body = "") {
+std::string RawPost(const std::string& headers, const std::string& body = "") {
   return "POST / HTTP/1.1\r\nHost: h\r\n" + headers + "\r\n" + body;
 }
 
@@ -130,18 +130,18 @@ TEST_F(HttpStreamTest, ARequestWithALength) {
 }
 
 TEST_F(HttpStreamTest, TheRequestIdHas52LettersAndTheChecksumIsOfTheBody) {
-  const Heard heard = Hear({Post("Content-Length: 9\r\n", "123456789")});
+  const Heard heard = Hear({RawPost("Content-Length: 9\r\n", "123456789")});
   EXPECT_THAT(heard.sent, ::testing::ContainsRegex("x-amzn-RequestId: [0-9A-Z]{52}\r\n"));
   EXPECT_THAT(heard.sent, HasSubstr("x-amz-crc32: " + std::to_string(Crc32("echo:123456789"))));
   EXPECT_EQ(Crc32("123456789"), 0xcbf43926u);  // The check value of CRC-32.
 }
 
 TEST_F(HttpStreamTest, ChunkedBodies) {
-  const Heard heard = HearCut(Post("Transfer-Encoding: Chunked\r\n",
-                                   "5\r\nhello\r\n1;a=b;c=\"d e\"\r\n \r\n00A\r\n0123456789\r\n"
-                                   "0\r\nTrailer: gone\r\n\r\n") +
-                              Post("Transfer-Encoding: chunked\r\n", "0\r\n\r\n") +
-                              Post("Content-Length: 1\r\n", "x"));
+  const Heard heard = HearCut(RawPost("Transfer-Encoding: Chunked\r\n",
+                                      "5\r\nhello\r\n1;a=b;c=\"d e\"\r\n \r\n00A\r\n0123456789\r\n"
+                                      "0\r\nTrailer: gone\r\n\r\n") +
+                              RawPost("Transfer-Encoding: chunked\r\n", "0\r\n\r\n") +
+                              RawPost("Content-Length: 1\r\n", "x"));
   ASSERT_EQ(heard.requests.size(), 3u);
   EXPECT_EQ(heard.requests[0].body, "hello 0123456789");
   EXPECT_EQ(heard.requests[0].headers.size(), 2u);  // Without the trailer.
@@ -151,7 +151,7 @@ TEST_F(HttpStreamTest, ChunkedBodies) {
 
 TEST_F(HttpStreamTest, PipelinedRequestsAreAnsweredInTheirOrder) {
   HttpStream stream(&environment_);
-  stream.Feed(Post("") + Post("") + Post(""));
+  stream.Feed(RawPost("") + RawPost("") + RawPost(""));
   std::vector<uint64_t> numbers;
   while (const auto incoming = stream.Next()) numbers.push_back(incoming->number);
   ASSERT_EQ(numbers.size(), 3u);
@@ -168,7 +168,7 @@ TEST_F(HttpStreamTest, PipelinedRequestsAreAnsweredInTheirOrder) {
 TEST_F(HttpStreamTest, PipeliningIsBounded) {
   environment_.limits.pipelined = 2;
   HttpStream stream(&environment_);
-  stream.Feed(Post("") + Post("") + Post(""));
+  stream.Feed(RawPost("") + RawPost("") + RawPost(""));
   const auto first = stream.Next();
   ASSERT_TRUE(first);
   ASSERT_TRUE(stream.Next());
@@ -180,8 +180,8 @@ TEST_F(HttpStreamTest, PipeliningIsBounded) {
 }
 
 TEST_F(HttpStreamTest, ConnectionsAreKeptOrClosedAsTheClientSays) {
-  EXPECT_FALSE(HearCut(Post("")).finished);
-  const Heard closed = HearCut(Post("Connection: Close\r\n") + Post(""));
+  EXPECT_FALSE(HearCut(RawPost("")).finished);
+  const Heard closed = HearCut(RawPost("Connection: Close\r\n") + RawPost(""));
   EXPECT_EQ(closed.requests.size(), 1u);  // What follows is not read.
   EXPECT_THAT(closed.sent, HasSubstr("\r\nConnection: close\r\n"));
   EXPECT_TRUE(closed.finished);
@@ -194,13 +194,13 @@ TEST_F(HttpStreamTest, ConnectionsAreKeptOrClosedAsTheClientSays) {
 }
 
 TEST_F(HttpStreamTest, AnEmptyLineBeforeARequestIsForgivenOnce) {
-  EXPECT_EQ(HearCut("\r\n" + Post("") + "\r\n" + Post("")).requests.size(), 2u);
-  ExpectRefused("\r\n\r\n" + Post(""), 400);
+  EXPECT_EQ(HearCut("\r\n" + RawPost("") + "\r\n" + RawPost("")).requests.size(), 2u);
+  ExpectRefused("\r\n\r\n" + RawPost(""), 400);
 }
 
 TEST_F(HttpStreamTest, WhoWaitsIsToldToContinue) {
   HttpStream stream(&environment_);
-  stream.Feed(Post("Expect: 100-Continue\r\nContent-Length: 2\r\n"));
+  stream.Feed(RawPost("Expect: 100-Continue\r\nContent-Length: 2\r\n"));
   EXPECT_FALSE(stream.Next());
   EXPECT_EQ(TakeSent(stream), "HTTP/1.1 100 Continue\r\n\r\n");
   EXPECT_FALSE(stream.Next());
@@ -213,7 +213,7 @@ TEST_F(HttpStreamTest, WhoWaitsIsToldToContinue) {
 
 TEST_F(HttpStreamTest, ContinueComesAfterTheAnswersBeforeIt) {
   HttpStream stream(&environment_);
-  stream.Feed(Post("") + Post("Expect: 100-continue\r\nContent-Length: 2\r\n"));
+  stream.Feed(RawPost("") + RawPost("Expect: 100-continue\r\nContent-Length: 2\r\n"));
   const auto first = stream.Next();
   ASSERT_TRUE(first);
   EXPECT_FALSE(stream.Next());
@@ -223,9 +223,9 @@ TEST_F(HttpStreamTest, ContinueComesAfterTheAnswersBeforeIt) {
 }
 
 TEST_F(HttpStreamTest, WhoDoesNotWaitIsNotTold) {
-  const Heard heard = Hear({Post("Expect: 100-continue\r\nContent-Length: 2\r\n", "ab")});
+  const Heard heard = Hear({RawPost("Expect: 100-continue\r\nContent-Length: 2\r\n", "ab")});
   EXPECT_THAT(heard.sent, Not(HasSubstr("100 Continue")));
-  ExpectRefused(Post("Expect: miracles\r\nContent-Length: 2\r\n"), 417);
+  ExpectRefused(RawPost("Expect: miracles\r\nContent-Length: 2\r\n"), 417);
 }
 
 TEST_F(HttpStreamTest, CompressedBodies) {
@@ -233,30 +233,30 @@ TEST_F(HttpStreamTest, CompressedBodies) {
   const std::string zipped = compression.Gzip("{\"a\":1}");
   const std::string length = std::to_string(zipped.size());
   const Heard heard =
-      HearCut(Post("Content-Encoding: GZIP\r\nContent-Length: " + length + "\r\n", zipped));
+      HearCut(RawPost("Content-Encoding: GZIP\r\nContent-Length: " + length + "\r\n", zipped));
   ASSERT_EQ(heard.requests.size(), 1u);
   EXPECT_EQ(heard.requests[0].body, zipped);  // As signed.
   EXPECT_EQ(heard.requests[0].content(), "{\"a\":1}");
   EXPECT_EQ(
-      Hear({Post("Content-Encoding: identity\r\nContent-Length: 1\r\n", "x")}).sent.substr(9, 3),
+      Hear({RawPost("Content-Encoding: identity\r\nContent-Length: 1\r\n", "x")}).sent.substr(9, 3),
       "200");
-  ExpectRefused(Post("Content-Encoding: br\r\nContent-Length: 1\r\n", "x"), 415);
-  ExpectRefused(Post("Content-Encoding: gzip, gzip\r\nContent-Length: " + length + "\r\n", zipped),
-                415);
+  ExpectRefused(RawPost("Content-Encoding: br\r\nContent-Length: 1\r\n", "x"), 415);
   ExpectRefused(
-      Post("Content-Encoding: gzip\r\nContent-Encoding: gzip\r\nContent-Length: " + length + "\r\n",
-           zipped),
-      415);
-  ExpectRefused(Post("Content-Encoding: gzip\r\nContent-Length: 7\r\n", "rubbish"), 400);
+      RawPost("Content-Encoding: gzip, gzip\r\nContent-Length: " + length + "\r\n", zipped), 415);
+  ExpectRefused(RawPost("Content-Encoding: gzip\r\nContent-Encoding: gzip\r\nContent-Length: " +
+                            length + "\r\n",
+                        zipped),
+                415);
+  ExpectRefused(RawPost("Content-Encoding: gzip\r\nContent-Length: 7\r\n", "rubbish"), 400);
   const std::string torn = zipped.substr(0, zipped.size() - 1);
   ExpectRefused(
-      Post("Content-Encoding: gzip\r\nContent-Length: " + std::to_string(torn.size()) + "\r\n",
-           torn),
+      RawPost("Content-Encoding: gzip\r\nContent-Length: " + std::to_string(torn.size()) + "\r\n",
+              torn),
       400);
   const std::string more = zipped + "more";
   ExpectRefused(
-      Post("Content-Encoding: gzip\r\nContent-Length: " + std::to_string(more.size()) + "\r\n",
-           more),
+      RawPost("Content-Encoding: gzip\r\nContent-Length: " + std::to_string(more.size()) + "\r\n",
+              more),
       400);
 }
 
@@ -281,7 +281,7 @@ TEST_F(HttpStreamTest, AZipBombIsRefusedBeforeItIsLarge) {
   environment_.limits.inflated_bytes = 100'000;
   const std::string bomb = environment_.compression.Gzip(std::string(50'000'000, '0'));
   ASSERT_LT(bomb.size(), 300'000u);
-  const Heard heard = Hear({Post(
+  const Heard heard = Hear({RawPost(
       "Content-Encoding: gzip\r\nContent-Length: " + std::to_string(bomb.size()) + "\r\n", bomb)});
   EXPECT_EQ(heard.refused, 413);
   std::string out;
@@ -297,7 +297,7 @@ TEST_F(HttpStreamTest, LargeAnswersAreCompressedForWhoAcceptsIt) {
   const std::string large(5000, 'a');
   auto answer = [&](const std::string& accepted, const std::string& body) {
     HttpStream stream(&environment_);
-    stream.Feed(Post(accepted));
+    stream.Feed(RawPost(accepted));
     stream.Answer(stream.Next()->number, {.body = body});
     return TakeSent(stream);
   };
@@ -318,7 +318,7 @@ TEST_F(HttpStreamTest, LargeAnswersAreCompressedForWhoAcceptsIt) {
 
 TEST_F(HttpStreamTest, LargeAnswersLeaveWholeInPieces) {
   HttpStream stream(&environment_);
-  stream.Feed(Post("") + Post(""));
+  stream.Feed(RawPost("") + RawPost(""));
   const auto first = stream.Next()->number;
   const auto second = stream.Next()->number;
   const std::string large(100'000, 'b');
@@ -343,14 +343,14 @@ TEST_F(HttpStreamTest, HeadHasNoBody) {
 }
 
 TEST_F(HttpStreamTest, PagesFromElsewhereSeeTheirAnswers) {
-  EXPECT_THAT(Hear({Post("Origin: https://a.example\r\n")}).sent,
+  EXPECT_THAT(Hear({RawPost("Origin: https://a.example\r\n")}).sent,
               HasSubstr("\r\nAccess-Control-Allow-Origin: *\r\nAccess-Control-Expose-Headers: "));
-  EXPECT_THAT(Hear({Post("")}).sent, Not(HasSubstr("Access-Control")));
+  EXPECT_THAT(Hear({RawPost("")}).sent, Not(HasSubstr("Access-Control")));
 }
 
 TEST_F(HttpStreamTest, DrainEndsWithTheLastRequestUnderWay) {
   HttpStream stream(&environment_);
-  stream.Feed(Post("") + "POST / HT");
+  stream.Feed(RawPost("") + "POST / HT");
   const auto number = stream.Next()->number;
   EXPECT_FALSE(stream.Next());
   EXPECT_TRUE(stream.partial());
@@ -364,7 +364,7 @@ TEST_F(HttpStreamTest, DrainEndsWithTheLastRequestUnderWay) {
 
 TEST_F(HttpStreamTest, ARefusalComesAfterWhatIsUnderWay) {
   HttpStream stream(&environment_);
-  stream.Feed(Post("") + "rubbish\r\n\r\n");
+  stream.Feed(RawPost("") + "rubbish\r\n\r\n");
   const auto number = stream.Next()->number;
   EXPECT_FALSE(stream.Next());
   EXPECT_EQ(stream.refused(), 400);
@@ -384,7 +384,7 @@ TEST_F(HttpStreamTest, ItKnowsWhetherARequestIsUnfinished) {
   EXPECT_FALSE(stream.Next());
   EXPECT_TRUE(stream.partial());
   EXPECT_EQ(stream.begun(), 1u);
-  stream.Feed(Post("").substr(1));
+  stream.Feed(RawPost("").substr(1));
   ASSERT_TRUE(stream.Next());
   EXPECT_FALSE(stream.Next());
   EXPECT_FALSE(stream.partial());
@@ -396,17 +396,17 @@ TEST_F(HttpStreamTest, ItKnowsWhetherARequestIsUnfinished) {
 // ------------------------------------------------------------------- smuggling
 
 TEST_F(HttpStreamTest, MoreThanOneLengthIsRefused) {
-  ExpectRefused(Post("Content-Length: 1\r\nContent-Length: 2\r\n", "xx"), 400);
-  ExpectRefused(Post("Content-Length: 1\r\nContent-Length: 1\r\n", "x"), 400);
-  ExpectRefused(Post("Content-Length: 1, 1\r\n", "x"), 400);
-  ExpectRefused(Post("Content-Length: 1\r\nTransfer-Encoding: chunked\r\n", "0\r\n\r\n"), 400);
-  ExpectRefused(Post("Transfer-Encoding: chunked\r\nContent-Length: 1\r\n", "0\r\n\r\n"), 400);
+  ExpectRefused(RawPost("Content-Length: 1\r\nContent-Length: 2\r\n", "xx"), 400);
+  ExpectRefused(RawPost("Content-Length: 1\r\nContent-Length: 1\r\n", "x"), 400);
+  ExpectRefused(RawPost("Content-Length: 1, 1\r\n", "x"), 400);
+  ExpectRefused(RawPost("Content-Length: 1\r\nTransfer-Encoding: chunked\r\n", "0\r\n\r\n"), 400);
+  ExpectRefused(RawPost("Transfer-Encoding: chunked\r\nContent-Length: 1\r\n", "0\r\n\r\n"), 400);
 }
 
 TEST_F(HttpStreamTest, LengthsAreDigits) {
   for (const char* length : {"+1", "-1", "0x1", "1a", "", " ", "1 1", "1;", "\"1\"", "1.0",
                              "18446744073709551616", "99999999999999999999999"}) {
-    ExpectRefused(Post(std::string("Content-Length: ") + length + "\r\n", "x"), 400);
+    ExpectRefused(RawPost(std::string("Content-Length: ") + length + "\r\n", "x"), 400);
   }
 }
 
@@ -415,13 +415,13 @@ TEST_F(HttpStreamTest, TransferCodingsOtherThanChunkedAreRefused) {
                              "chunked, chunked", "chunked,", ",chunked", "", "chunked\x0b",
                              "\x0b"
                              "chunked"}) {
-    ExpectRefused(Post(std::string("Transfer-Encoding: ") + coding + "\r\n", "0\r\n\r\n"), 400);
+    ExpectRefused(RawPost(std::string("Transfer-Encoding: ") + coding + "\r\n", "0\r\n\r\n"), 400);
   }
   for (const char* coding : {"gzip", "gzip, chunked", "xchunked", "\"chunked\"", "chunked;q=1"}) {
-    ExpectRefused(Post(std::string("Transfer-Encoding: ") + coding + "\r\n", "0\r\n\r\n"), 501);
+    ExpectRefused(RawPost(std::string("Transfer-Encoding: ") + coding + "\r\n", "0\r\n\r\n"), 501);
   }
-  ExpectRefused(Post("Transfer-Encoding: chunked\r\nTransfer-Encoding: chunked\r\n"), 400);
-  ExpectRefused(Post("Transfer-Encoding: chunked\r\nTransfer-Encoding: identity\r\n"), 400);
+  ExpectRefused(RawPost("Transfer-Encoding: chunked\r\nTransfer-Encoding: chunked\r\n"), 400);
+  ExpectRefused(RawPost("Transfer-Encoding: chunked\r\nTransfer-Encoding: identity\r\n"), 400);
   ExpectRefused("POST / HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", 400);
 }
 
@@ -434,16 +434,16 @@ TEST_F(HttpStreamTest, BadChunksAreRefused) {
         "5\r\nhello!\r\n0\r\n\r\n", "10000000000000000\r\nhello\r\n0\r\n\r\n",
         "5;\r\nhello\r\n0\r\n\r\n", "5;a=\"\n\"\r\nhello\r\n0\r\n\r\n",
         "5;=b\r\nhello\r\n0\r\n\r\n", "0\r\nbad trailer\r\n\r\n", "0\r\nA: b\n\r\n\r\n"}) {
-    ExpectRefused(Post(chunked, body), 400);
+    ExpectRefused(RawPost(chunked, body), 400);
   }
-  ExpectRefused(Post(chunked, "5;a=" + std::string(300, 'b') + "\r\nhello\r\n0\r\n\r\n"), 400);
-  ExpectRefused(Post(chunked, std::string(5000, '0') + "5\r\nhello\r\n0\r\n\r\n"), 400);
-  ExpectRefused(Post(chunked, "0\r\nA: " + std::string(5000, 'b') + "\r\n\r\n"), 400);
+  ExpectRefused(RawPost(chunked, "5;a=" + std::string(300, 'b') + "\r\nhello\r\n0\r\n\r\n"), 400);
+  ExpectRefused(RawPost(chunked, std::string(5000, '0') + "5\r\nhello\r\n0\r\n\r\n"), 400);
+  ExpectRefused(RawPost(chunked, "0\r\nA: " + std::string(5000, 'b') + "\r\n\r\n"), 400);
 }
 
 TEST_F(HttpStreamTest, TrailersChangeNothing) {
   const Heard heard = HearCut(
-      Post("Transfer-Encoding: chunked\r\n", "1\r\nx\r\n0\r\nHost: other\r\nX-A: b\r\n\r\n"));
+      RawPost("Transfer-Encoding: chunked\r\n", "1\r\nx\r\n0\r\nHost: other\r\nX-A: b\r\n\r\n"));
   ASSERT_EQ(heard.requests.size(), 1u);
   EXPECT_EQ(heard.requests[0].headers.size(), 2u);
 }
@@ -501,18 +501,18 @@ TEST_F(HttpStreamTest, RequestLinesAreStrict) {
 
 TEST_F(HttpStreamTest, HeadersAreBounded) {
   environment_.limits.header_bytes = 200;
-  ExpectRefused(Post("A: " + std::string(300, 'x') + "\r\n"), 431);
+  ExpectRefused(RawPost("A: " + std::string(300, 'x') + "\r\n"), 431);
   ExpectRefused(std::string(300, 'x'), 431);
-  const std::string most = Post("A: " + std::string(167, 'x') + "\r\n");
+  const std::string most = RawPost("A: " + std::string(167, 'x') + "\r\n");
   ASSERT_EQ(most.size(), 200u);
   EXPECT_EQ(HearCut(most).requests.size(), 1u);
-  ExpectRefused(Post("A: " + std::string(168, 'x') + "\r\n"), 431);
+  ExpectRefused(RawPost("A: " + std::string(168, 'x') + "\r\n"), 431);
 }
 
 TEST_F(HttpStreamTest, TheNumberOfHeadersIsBounded) {
   environment_.limits.headers = 3;
-  EXPECT_EQ(Hear({Post("A: b\r\nA: b\r\n")}).requests.size(), 1u);
-  ExpectRefused(Post("A: b\r\nA: b\r\nA: b\r\n"), 431);
+  EXPECT_EQ(Hear({RawPost("A: b\r\nA: b\r\n")}).requests.size(), 1u);
+  ExpectRefused(RawPost("A: b\r\nA: b\r\nA: b\r\n"), 431);
 }
 
 TEST_F(HttpStreamTest, TargetsAreBounded) {
@@ -523,18 +523,18 @@ TEST_F(HttpStreamTest, TargetsAreBounded) {
 
 TEST_F(HttpStreamTest, BodiesAreBounded) {
   environment_.limits.body_bytes = 10;
-  EXPECT_EQ(HearCut(Post("Content-Length: 10\r\n", "0123456789")).requests.size(), 1u);
-  ExpectRefused(Post("Content-Length: 11\r\n"), 413);  // Before it comes.
-  ExpectRefused(Post("Expect: 100-continue\r\nContent-Length: 11\r\n"), 413);
+  EXPECT_EQ(HearCut(RawPost("Content-Length: 10\r\n", "0123456789")).requests.size(), 1u);
+  ExpectRefused(RawPost("Content-Length: 11\r\n"), 413);  // Before it comes.
+  ExpectRefused(RawPost("Expect: 100-continue\r\nContent-Length: 11\r\n"), 413);
   const std::string chunked = "Transfer-Encoding: chunked\r\n";
-  EXPECT_EQ(HearCut(Post(chunked, "5\r\n01234\r\n5\r\n56789\r\n0\r\n\r\n")).requests.size(), 1u);
-  ExpectRefused(Post(chunked, "5\r\n01234\r\n6\r\n567890\r\n0\r\n\r\n"), 413);
-  ExpectRefused(Post(chunked, "ffffffffffffffff\r\n01234"), 413);
+  EXPECT_EQ(HearCut(RawPost(chunked, "5\r\n01234\r\n5\r\n56789\r\n0\r\n\r\n")).requests.size(), 1u);
+  ExpectRefused(RawPost(chunked, "5\r\n01234\r\n6\r\n567890\r\n0\r\n\r\n"), 413);
+  ExpectRefused(RawPost(chunked, "ffffffffffffffff\r\n01234"), 413);
 }
 
 TEST_F(HttpStreamTest, AnUnansweredFloodHoldsNoMoreThanItSent) {
   HttpStream stream(&environment_);
-  stream.Feed(Post("Content-Length: 16000000\r\n"));  // Claimed only.
+  stream.Feed(RawPost("Content-Length: 16000000\r\n"));  // Claimed only.
   EXPECT_FALSE(stream.Next());
   EXPECT_LT(stream.held_bytes(), 1000u);
 }

@@ -19,7 +19,7 @@ api::Table Thread(api::KeyType sort_type = api::S) {
   return table;
 }
 
-Placeholders Usual() {
+Placeholders KeyPlaceholders() {
   Placeholders placeholders;
   EXPECT_TRUE(placeholders.AddName("#f", "ForumName").ok());
   EXPECT_TRUE(placeholders.AddValue(":name", S("DynamoDB")).ok());
@@ -30,7 +30,7 @@ Placeholders Usual() {
 }
 
 void Expect(std::string_view text, Sort sort, std::vector<std::string> bounds) {
-  Placeholders placeholders = Usual();
+  Placeholders placeholders = KeyPlaceholders();
   const auto key = ParseKeyCondition(text, placeholders, Thread());
   ASSERT_TRUE(key.ok()) << text << ": " << key.status();
   EXPECT_EQ(key->partition, model::EncodeValue(S("DynamoDB"))) << text;
@@ -38,8 +38,8 @@ void Expect(std::string_view text, Sort sort, std::vector<std::string> bounds) {
   EXPECT_EQ(key->bounds, bounds) << text;
 }
 
-std::string Error(std::string_view text, const api::Table& table = Thread()) {
-  Placeholders placeholders = Usual();
+std::string KeyError(std::string_view text, const api::Table& table = Thread()) {
+  Placeholders placeholders = KeyPlaceholders();
   return std::string(ParseKeyCondition(text, placeholders, table).status().message());
 }
 
@@ -134,18 +134,18 @@ TEST(KeyText, Errors) {
        begin + "The expression has redundant parentheses; token: \"(\", at: 22"},
       {"(ForumName = :name", begin + R"~(Syntax error; token: "<EOF>", near: ":name", at: 18)~"},
   };
-  for (const auto& [text, expected] : cases) EXPECT_EQ(Error(text), expected) << text;
+  for (const auto& [text, expected] : cases) EXPECT_EQ(KeyError(text), expected) << text;
 }
 
 TEST(KeyText, TypesOfTheKeys) {
-  EXPECT_EQ(Error("ForumName = :name AND Subject > :n", Thread(api::N)), "");
-  EXPECT_EQ(Error("ForumName = :name AND begins_with(Subject, :n)", Thread(api::N)),
+  EXPECT_EQ(KeyError("ForumName = :name AND Subject > :n", Thread(api::N)), "");
+  EXPECT_EQ(KeyError("ForumName = :name AND begins_with(Subject, :n)", Thread(api::N)),
             "Invalid KeyConditionExpression: Incorrect operand type for operator or function; "
             "operator or function: begins_with, operand type: N; token: \":n\", at: 43");
   api::Table no_sort_key = Thread();
   no_sort_key.clear_sort_key();
-  EXPECT_EQ(Error("ForumName = :name", no_sort_key), "");
-  EXPECT_EQ(Error("ForumName = :name AND Subject = :sub", no_sort_key),
+  EXPECT_EQ(KeyError("ForumName = :name", no_sort_key), "");
+  EXPECT_EQ(KeyError("ForumName = :name AND Subject = :sub", no_sort_key),
             "Query key condition not supported; token: \"Subject\", at: 22");
 }
 

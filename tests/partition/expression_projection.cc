@@ -18,7 +18,7 @@ google::protobuf::RepeatedPtrField<api::Path> Paths(const std::vector<std::strin
   return paths;
 }
 
-Item Sample() {
+Item NestedSample() {
   return I({{"a", N("1")},
             {"m", M({{"x", N("1")}, {"y", M({{"z", S("deep")}})}})},
             {"l", L({S("0"), S("1"), M({{"k", N("2")}, {"j", N("3")}})})}});
@@ -43,7 +43,8 @@ TEST(Projection, KeepsWhatIsNamed) {
            {{"m[0]", "l.x"}, I({})},
        }) {
     EXPECT_TRUE(ValidateProjection(Paths(c.paths)).ok());
-    EXPECT_EQ(Project(Paths(c.paths), Sample()), c.expected) << testing::PrintToString(c.paths);
+    EXPECT_EQ(Project(Paths(c.paths), NestedSample()), c.expected)
+        << testing::PrintToString(c.paths);
   }
 }
 
@@ -111,7 +112,7 @@ TEST(Projection, HasALimit) {
 TEST(Touched, NamesEveryActionsPath) {
   const Update update =
       Update().Set("m.x", To(N("9"))).Remove("l[0]").Add("a", N("1")).Delete("q", SS({"x"}));
-  EXPECT_EQ(Touched(update.tree(), Sample()),
+  EXPECT_EQ(Touched(update.tree(), NestedSample()),
             I({{"a", N("1")}, {"l", L({S("0")})}, {"m", M({{"x", N("1")}})}}));
 }
 

@@ -9,7 +9,7 @@
 namespace fastpath::expression {
 namespace {
 
-Item Sample() {
+Item SetsSample() {
   return I({{"ss", SS({"a", "b", "c"})},
             {"same", SS({"c", "b", "a"})},
             {"ns", NS({"1", "2.50", "-3"})},
@@ -24,7 +24,7 @@ bool Holds(std::string_view text, const Value& value) {
   EXPECT_TRUE(placeholders.AddValue(":v", value).ok());
   const auto tree = ParseCondition(text, placeholders);
   EXPECT_TRUE(tree.ok()) << text << ": " << tree.status();
-  return tree.ok() && expression::Holds(*tree, Sample());
+  return tree.ok() && expression::Holds(*tree, SetsSample());
 }
 
 TEST(Sets, CompareAsSets) {
@@ -86,7 +86,7 @@ TEST(Sets, EmptyOnesAndMembersGivenTwiceAreRefusedInTrees) {
 
 // DG "Update expressions", ADD and DELETE: union and difference.
 TEST(Sets, AddAndDeleteKeepThemSets) {
-  Item item = Sample();
+  Item item = SetsSample();
   ASSERT_TRUE(
       Apply(Update().Add("ss", SS({"a", "d"})).Delete("ns", NS({"1.0", "9"})).tree(), item).ok());
   EXPECT_EQ(*item.Find("ss"), SS({"a", "b", "c", "d"}));

@@ -14,7 +14,7 @@
 namespace fastpath::expression {
 namespace {
 
-api::Table MakeTable() {
+api::Table UpdatedTable() {
   api::Table table;
   table.set_name("table");
   table.mutable_partition_key()->set_name("pk");
@@ -27,17 +27,17 @@ api::Table MakeTable() {
 // Shows differing items.
 std::string Shown(const Item& item) { return absl::CHexEscape(model::EncodeItem(item)); }
 
-struct Case {
+struct UpdateCase {
   const char* name;
   Item before;
   Update update;
   Item after;
 };
 
-void Check(const std::vector<Case>& cases) {
-  for (const Case& c : cases) {
-    EXPECT_TRUE(ValidateUpdate(MakeTable(), c.update.tree()).ok())
-        << c.name << ": " << ValidateUpdate(MakeTable(), c.update.tree());
+void CheckUpdates(const std::vector<UpdateCase>& cases) {
+  for (const UpdateCase& c : cases) {
+    EXPECT_TRUE(ValidateUpdate(UpdatedTable(), c.update.tree()).ok())
+        << c.name << ": " << ValidateUpdate(UpdatedTable(), c.update.tree());
     Item item = c.before;
     const absl::Status status = Apply(c.update.tree(), item);
     EXPECT_TRUE(status.ok()) << c.name << ": " << status;
@@ -73,7 +73,7 @@ const char kNoAttribute[] =
 // appended in order of index. Also "Adding nested map attributes". DG "Quotas", "Attribute values":
 // a string may be empty unless it is a key.
 TEST(Update, Set) {
-  Check({
+  CheckUpdates({
       {"creates", I({}), Update().Set("a", To(N("1"))), I({{"a", N("1")}})},
       {"replaces", I({{"a", S("x")}}), Update().Set("a", To(N("1"))), I({{"a", N("1")}})},
       {"copies", I({{"a", L({N("1")})}}), Update().Set("b", To(At("a[0]"))),
@@ -99,7 +99,7 @@ TEST(Update, Set) {
 
 // "Using multiple update expressions": right sides see the old values.
 TEST(Update, RightSidesSeeTheItemAsItWas) {
-  Check({
+  CheckUpdates({
       {"the section's example", I({{"a", N("1")}, {"b", N("2")}, {"c", N("3")}}),
        Update().Remove("a").Set("b", To(At("a"))).Set("c", To(At("b"))),
        I({{"b", N("1")}, {"c", N("2")}})},
@@ -122,7 +122,7 @@ TEST(Update, RightSidesSeeTheItemAsItWas) {
 // 38 digits, up to 9.99E+125. Parentheses: our choice.
 TEST(Update, Arithmetic) {
   const Item five = I({{"n", N("5")}});
-  Check({
+  CheckUpdates({
       {"plus", five, Update().Set("n", Plus(To(At("n")), To(N("0.5")))), I({{"n", N("5.5")}})},
       {"minus", five, Update().Set("n", Minus(To(At("n")), To(N("7")))), I({{"n", N("-2")}})},
       {"into another", five, Update().Set("m", Minus(To(N("1")), To(At("n")))),
@@ -148,7 +148,7 @@ TEST(Update, Arithmetic) {
 // "Appending elements to a list", "Preventing overwrites of an existing attribute".
 TEST(Update, ListAppendAndIfNotExists) {
   const Item list = I({{"l", L({N("1")})}});
-  Check({
+  CheckUpdates({
       {"append", list, Update().Set("l", Append(To(At("l")), To(L({N("2"), N("3")})))),
        I({{"l", L({N("1"), N("2"), N("3")})}})},
       {"prepend", list, Update().Set("l", Append(To(L({N("0")})), To(At("l")))),
@@ -183,7 +183,7 @@ TEST(Update, Remove) {
     changed.Set("l", L(std::move(list)));
     return changed;
   };
-  Check({
+  CheckUpdates({
       {"attribute", I({{"a", N("1")}, {"b", N("2")}}), Update().Remove("a"), I({{"b", N("2")}})},
       {"absent", item, Update().Remove("q"), item},
       {"absent in a map", item, Update().Remove("m.q"), item},
@@ -233,7 +233,7 @@ TEST(Update, PathsMustLeadSomewhere) {
 // "ADD": numbers are added, from 0, sets joined; API "UpdateItem": both sets of one
 // type. Below the top level, which "ADD" allows and API "UpdateItem" does not: our choice.
 TEST(Update, Add) {
-  Check({
+  CheckUpdates({
       {"number", I({{"n", N("5")}}), Update().Add("n", N("-7")), I({{"n", N("-2")}})},
       {"creates a number", I({}), Update().Add("n", N("3")), I({{"n", N("3")}})},
       {"SS", I({{"s", SS({"a", "c"})}}), Update().Add("s", SS({"b", "c"})),
@@ -261,7 +261,7 @@ TEST(Update, Add) {
 // "DELETE"; there are no empty sets (DG "Quotas", "Attribute values"), so deleting the last member
 // removes the attribute. Our choice: absent and nested sets.
 TEST(Update, Delete) {
-  Check({
+  CheckUpdates({
       {"SS", I({{"s", SS({"a", "b", "c"})}}), Update().Delete("s", SS({"b", "z"})),
        I({{"s", SS({"a", "c"})}})},
       {"NS", I({{"s", NS({"1", "2"})}}), Update().Delete("s", NS({"1.0"})), I({{"s", NS({"2"})}})},
@@ -341,8 +341,8 @@ TEST(Update, BeforeVersion6UpdatedFollowsWhatMoved) {
 TEST(Update, ResultsStayReadable) {
   Value deep = N("1");
   for (int i = 0; i < 31; ++i) deep = L({deep});
-  Check({{"32 levels", I({{"m", M({})}}), Update().Set("m.x", To(deep)),
-          I({{"m", M({{"x", deep}})}})}});
+  CheckUpdates({{"32 levels", I({{"m", M({})}}), Update().Set("m.x", To(deep)),
+                 I({{"m", M({{"x", deep}})}})}});
   CheckRefused({{"33 levels", I({{"m", M({{"y", M({})}})}}), Update().Set("m.y.x", To(deep)),
                  "Nesting Levels have exceeded supported limits"}});
 }
@@ -352,9 +352,9 @@ TEST(Update, SizeIsBoundedAsItGrows) {
   const char kTooLarge[] = "Item size to update has exceeded the maximum allowed size";
   const auto code = absl::StatusCode::kResourceExhausted;
   const size_t limit = model::kItemLimitBytes;
-  Check({{"exactly the limit", I({{"a", N("1")}}),
-          Update().Set("b", To(S(std::string(limit - 4, 'x')))),
-          I({{"a", N("1")}, {"b", S(std::string(limit - 4, 'x'))}})}});
+  CheckUpdates({{"exactly the limit", I({{"a", N("1")}}),
+                 Update().Set("b", To(S(std::string(limit - 4, 'x')))),
+                 I({{"a", N("1")}, {"b", S(std::string(limit - 4, 'x'))}})}});
   const Item big = I({{"l", L({S(std::string(300'000, 'x'))})}});
   CheckRefused({
       {"one byte over", I({{"a", N("1")}}), Update().Set("b", To(S(std::string(limit - 3, 'x')))),
@@ -376,8 +376,8 @@ TEST(Update, DoublingListsCannotExhaustMemory) {
 
 // ---------------------------------------------------------------- validation
 
-std::string Error(const Update& update) {
-  return std::string(ValidateUpdate(MakeTable(), update.tree()).message());
+std::string UpdateError(const Update& update) {
+  return std::string(ValidateUpdate(UpdatedTable(), update.tree()).message());
 }
 
 // API "UpdateItem", "Key": key attributes cannot be updated.
@@ -386,84 +386,86 @@ TEST(UpdateValidation, KeysDoNotChange) {
     return "One or more parameter values were invalid: Cannot update attribute " + name +
            ". This attribute is part of the key";
   };
-  EXPECT_EQ(Error(Update().Set("pk", To(S("x")))), words("pk"));
-  EXPECT_EQ(Error(Update().Remove("sk")), words("sk"));
-  EXPECT_EQ(Error(Update().Add("sk", N("1"))), words("sk"));
-  EXPECT_EQ(Error(Update().Delete("pk.x", SS({"a"}))), words("pk"));
-  EXPECT_EQ(Error(Update().Set("a", To(At("pk"))).Set("m.pk", To(N("1")))), "");
+  EXPECT_EQ(UpdateError(Update().Set("pk", To(S("x")))), words("pk"));
+  EXPECT_EQ(UpdateError(Update().Remove("sk")), words("sk"));
+  EXPECT_EQ(UpdateError(Update().Add("sk", N("1"))), words("sk"));
+  EXPECT_EQ(UpdateError(Update().Delete("pk.x", SS({"a"}))), words("pk"));
+  EXPECT_EQ(UpdateError(Update().Set("a", To(At("pk"))).Set("m.pk", To(N("1")))), "");
 }
 
 // Our choice: two actions never overlap, so their order does not matter.
 TEST(UpdateValidation, PathsOverlapOrConflict) {
   const std::string ending = " with each other; must remove or rewrite one of these paths; ";
   EXPECT_EQ(
-      Error(Update().Set("a", To(N("1"))).Remove("a")),
+      UpdateError(Update().Set("a", To(N("1"))).Remove("a")),
       "update.remove[0]: Two document paths overlap" + ending + "path one: [a], path two: [a]");
-  EXPECT_EQ(Error(Update().Set("a.b", To(N("1"))).Set("a", To(N("1")))),
+  EXPECT_EQ(UpdateError(Update().Set("a.b", To(N("1"))).Set("a", To(N("1")))),
             "update.set[1].path: Two document paths overlap" + ending +
                 "path one: [a, b], path two: [a]");
-  EXPECT_EQ(Error(Update().Set("a", To(N("1"))).Add("a.b[1]", N("1"))),
+  EXPECT_EQ(UpdateError(Update().Set("a", To(N("1"))).Add("a.b[1]", N("1"))),
             "update.add[0].path: Two document paths overlap" + ending +
                 "path one: [a], path two: [a, b, [1]]");
-  EXPECT_EQ(Error(Update().Set("a.b", To(N("1"))).Delete("a[1]", SS({"x"}))),
+  EXPECT_EQ(UpdateError(Update().Set("a.b", To(N("1"))).Delete("a[1]", SS({"x"}))),
             "update.delete[0].path: Two document paths conflict" + ending +
                 "path one: [a, b], path two: [a, [1]]");
-  EXPECT_EQ(Error(Update().Set("a.b", To(N("1"))).Set("a.c", To(N("1"))).Remove("ab")), "");
-  EXPECT_EQ(Error(Update().Set("a[1]", To(N("1"))).Remove("a[0]").Set("a[2].x", To(N("1")))), "");
+  EXPECT_EQ(UpdateError(Update().Set("a.b", To(N("1"))).Set("a.c", To(N("1"))).Remove("ab")), "");
+  EXPECT_EQ(UpdateError(Update().Set("a[1]", To(N("1"))).Remove("a[0]").Set("a[2].x", To(N("1")))),
+            "");
 }
 
 // "ADD": numbers and sets; "DELETE": sets; + and - numbers; list_append lists.
 TEST(UpdateValidation, ConstantsOfTheWrongType) {
   const std::string words =
       "Incorrect operand type for operator or function; operator or function: ";
-  EXPECT_EQ(Error(Update().Add("a", S("x"))),
+  EXPECT_EQ(UpdateError(Update().Add("a", S("x"))),
             "update.add[0].value: " + words + "ADD, operand type: S");
-  EXPECT_EQ(Error(Update().Add("a", L({}))),
+  EXPECT_EQ(UpdateError(Update().Add("a", L({}))),
             "update.add[0].value: " + words + "ADD, operand type: L");
-  EXPECT_EQ(Error(Update().Delete("a", N("1"))),
+  EXPECT_EQ(UpdateError(Update().Delete("a", N("1"))),
             "update.delete[0].value: " + words + "DELETE, operand type: N");
-  EXPECT_EQ(Error(Update().Set("a", Plus(To(At("a")), To(S("1"))))),
+  EXPECT_EQ(UpdateError(Update().Set("a", Plus(To(At("a")), To(S("1"))))),
             "update.set[0].value.plus.right: " + words + "+, operand type: S");
-  EXPECT_EQ(Error(Update().Set("a", Append(To(N("1")), To(At("a"))))),
+  EXPECT_EQ(UpdateError(Update().Set("a", Append(To(N("1")), To(At("a"))))),
             "update.set[0].value.list_append.left: " + words + "list_append, operand type: N");
 }
 
 // size is allowed only in conditions (DG "Functions"). The other cases concern our trees.
 TEST(UpdateValidation, MalformedTrees) {
-  EXPECT_EQ(Error(Update()), "");
-  EXPECT_EQ(Error(Update().Set("a", api::SetValue())), "update.set[0].value: an empty value");
-  EXPECT_EQ(Error(Update().Set("a", To(SizeAt("b")))),
+  EXPECT_EQ(UpdateError(Update()), "");
+  EXPECT_EQ(UpdateError(Update().Set("a", api::SetValue())), "update.set[0].value: an empty value");
+  EXPECT_EQ(UpdateError(Update().Set("a", To(SizeAt("b")))),
             "update.set[0].value: The function is not allowed in an update expression; function: "
             "size");
-  EXPECT_EQ(Error(Update().Set("a", To(api::Operand()))), "update.set[0].value: an empty operand");
-  EXPECT_EQ(Error(Update().Set("a", IfAbsent("", To(N("1"))))),
+  EXPECT_EQ(UpdateError(Update().Set("a", To(api::Operand()))),
+            "update.set[0].value: an empty operand");
+  EXPECT_EQ(UpdateError(Update().Set("a", IfAbsent("", To(N("1"))))),
             "update.set[0].value.if_not_exists.path: an empty path");
-  EXPECT_EQ(Error(Update().Remove("")), "update.remove[0]: an empty path");
-  EXPECT_EQ(Error(Update().Remove("[0]")), "update.remove[0]: a path must begin with a name");
+  EXPECT_EQ(UpdateError(Update().Remove("")), "update.remove[0]: an empty path");
+  EXPECT_EQ(UpdateError(Update().Remove("[0]")), "update.remove[0]: a path must begin with a name");
   api::Operand rubbish;
   rubbish.set_value("rubbish");
-  EXPECT_NE(Error(Update().Set("a", To(rubbish))), "");
-  EXPECT_NE(Error(Update().Set("a", To(api::Operand(rubbish)))), "");
+  EXPECT_NE(UpdateError(Update().Set("a", To(rubbish))), "");
+  EXPECT_NE(UpdateError(Update().Set("a", To(api::Operand(rubbish)))), "");
 }
 
 // DG "Quotas", "Expression parameters": 300 operators or functions. Depth: our choice.
 TEST(UpdateValidation, Limits) {
   api::SetValue deep = To(N("1"));
   for (int i = 1; i < 32; ++i) deep = Plus(deep, To(N("1")));
-  EXPECT_EQ(Error(Update().Set("a", deep)), "");
-  EXPECT_EQ(Error(Update().Set("a", Plus(deep, To(N("1"))))), "update: nested over 32 deep");
+  EXPECT_EQ(UpdateError(Update().Set("a", deep)), "");
+  EXPECT_EQ(UpdateError(Update().Set("a", Plus(deep, To(N("1"))))), "update: nested over 32 deep");
   Update wide;
   for (int i = 0; i < 300; ++i) wide.Set("a" + std::to_string(i), Plus(To(N("1")), To(N("1"))));
-  EXPECT_EQ(Error(wide), "");
+  EXPECT_EQ(UpdateError(wide), "");
   wide.Set("b", Plus(To(N("1")), To(N("1"))));
   EXPECT_EQ(
-      Error(wide),
+      UpdateError(wide),
       "update.set[300].value: The expression contains too many operators; operator count: 301");
   Update many;
   for (int i = 0; i < 2048; ++i) many.Remove("a" + std::to_string(i));
-  EXPECT_EQ(Error(many), "");
+  EXPECT_EQ(UpdateError(many), "");
   many.Add("n", N("1"));
-  EXPECT_EQ(Error(many), "update.add[0].path: too many paths; limit: 2048");
+  EXPECT_EQ(UpdateError(many), "update.add[0].path: too many paths; limit: 2048");
 }
 
 // ---------------------------------------------------------------- properties

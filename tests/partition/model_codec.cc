@@ -6,14 +6,12 @@
 #include "absl/strings/escaping.h"
 #include "partition/model/codec.h"
 #include "tests/partition/generators.h"
+#include "tests/support/hex.h"
 
 namespace fastpath::model {
 namespace {
 
-std::string Hex(std::string_view bytes) {
-  return absl::BytesToHexString(absl::string_view(bytes.data(), bytes.size()));
-}
-std::string Bytes(std::string_view hex) {
+std::string FromHex(std::string_view hex) {
   return absl::HexStringToBytes(absl::string_view(hex.data(), hex.size()));
 }
 
@@ -169,16 +167,16 @@ TEST(Codec, RefusesWhatIsNotCanonical) {
        "out of order or twice"},
   };
   for (const auto& [hex, what] : cases) {
-    const absl::Status status = ValidateValue(Bytes(hex));
+    const absl::Status status = ValidateValue(FromHex(hex));
     EXPECT_EQ(status.code(), absl::StatusCode::kInvalidArgument) << hex;
     EXPECT_NE(status.message().find(what), absl::string_view::npos) << hex << ": " << status;
-    EXPECT_EQ(DecodeValue(Bytes(hex)).status(), status);
+    EXPECT_EQ(DecodeValue(FromHex(hex)).status(), status);
   }
 }
 
 TEST(Codec, ErrorsSayWhere) {
   // {m: {k: [null, S of bad UTF-8]}}
-  const std::string bytes = Bytes(
+  const std::string bytes = FromHex(
       "016d"
       "06"
       "08"

@@ -9,6 +9,7 @@
 #include "partition/model/codec.h"
 #include "partition/model/key.h"
 #include "tests/partition/generators.h"
+#include "tests/support/hex.h"
 
 namespace fastpath::model {
 namespace {
@@ -18,7 +19,6 @@ std::string Part(const Value& value) {
   AppendKeyPart(out, value);
   return out;
 }
-std::string Hex(const std::string& bytes) { return absl::BytesToHexString(bytes); }
 
 api::Table MakeTable(api::KeyType partition, api::KeyType sort = api::KEY_TYPE_UNSPECIFIED) {
   api::Table table;

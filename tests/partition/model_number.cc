@@ -10,13 +10,10 @@
 #include "partition/model/number.h"
 #include "tests/partition/decimal.h"
 #include "tests/partition/generators.h"
+#include "tests/support/hex.h"
 
 namespace fastpath::model {
 namespace {
-
-std::string Hex(std::string_view bytes) {
-  return absl::BytesToHexString(absl::string_view(bytes.data(), bytes.size()));
-}
 
 Number N(std::string_view text) {
   absl::StatusOr<Number> number = Number::Parse(text);

@@ -7,12 +7,12 @@
 namespace fastpath::partition::testing {
 namespace {
 
-struct Case {
+struct QueryCase {
   std::string name;
   api::KeyType type;
   bool rocks;
 };
-void PrintTo(const Case& what, std::ostream* out) { *out << what.name; }
+void PrintTo(const QueryCase& what, std::ostream* out) { *out << what.name; }
 
 // A query, and which items the oracle gives for it.
 struct Asked {
@@ -21,7 +21,7 @@ struct Asked {
   int64_t filter_below = INT64_MAX;
 };
 
-class StateQueryModel : public ::testing::TestWithParam<Case> {
+class StateQueryModel : public ::testing::TestWithParam<QueryCase> {
  protected:
   StateQueryModel() : random_(kSeed + static_cast<uint64_t>(GetParam().type)) {
     late_ = std::make_unique<SimRandom>(7);
@@ -204,9 +204,11 @@ TEST_P(StateQueryModel, PagesHoldWhatAnOrderedListHolds) {
 }
 
 INSTANTIATE_TEST_SUITE_P(SortKeys, StateQueryModel,
-                         ::testing::Values(Case{"S", api::S, false}, Case{"N", api::N, false},
-                                           Case{"B", api::B, false}, Case{"SOnRocks", api::S, true},
-                                           Case{"BOnRocks", api::B, true}),
+                         ::testing::Values(QueryCase{"S", api::S, false},
+                                           QueryCase{"N", api::N, false},
+                                           QueryCase{"B", api::B, false},
+                                           QueryCase{"SOnRocks", api::S, true},
+                                           QueryCase{"BOnRocks", api::B, true}),
                          [](const auto& info) { return info.param.name; });
 
 }  // namespace

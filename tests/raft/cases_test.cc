@@ -10,12 +10,6 @@
 namespace fastpath::raft {
 namespace {
 
-std::vector<Member> Members(std::initializer_list<ReplicaId> ids) {
-  std::vector<Member> members;
-  for (ReplicaId id : ids) members.push_back({id, static_cast<NodeId>(id)});
-  return members;
-}
-
 class Cases : public testing::Test {
  protected:
   void Make(size_t nodes, std::initializer_list<ReplicaId> voters,

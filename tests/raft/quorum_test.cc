@@ -3,15 +3,10 @@
 #include <map>
 
 #include "gtest/gtest.h"
+#include "tests/raft/sim_cluster.h"
 
 namespace fastpath::raft {
 namespace {
-
-std::vector<Member> Members(std::initializer_list<ReplicaId> ids) {
-  std::vector<Member> members;
-  for (ReplicaId id : ids) members.push_back({id, static_cast<NodeId>(id)});
-  return members;
-}
 
 struct ValueCase {
   const char* name;

@@ -189,4 +189,11 @@ std::string Describe(const Message& message);
 std::string Describe(const Configuration& configuration);
 const char* RoleName(Role role);
 
+// Each replica is on the node of the same number.
+inline std::vector<Member> Members(std::initializer_list<ReplicaId> ids) {
+  std::vector<Member> members;
+  for (ReplicaId id : ids) members.push_back({id, static_cast<NodeId>(id)});
+  return members;
+}
+
 }  // namespace fastpath::raft

@@ -26,7 +26,7 @@ namespace {
 using Map = std::map<std::string, std::string>;
 using Values = std::vector<std::optional<std::string>>;
 
-constexpr raft::GroupId kGroup = 1;
+constexpr raft::GroupId kModelGroup = 1;
 constexpr size_t kHistory = 400;  // States kept; more than are ever unpersisted here.
 
 ScanResult Expected(const Map& rows, const KeyRange& range, const ScanOptions& options) {
@@ -93,7 +93,7 @@ class ModelRun {
     ASSERT_TRUE(engine.ok()) << engine.status();
     engine_ = *std::move(engine);
     engine_->SetPersistedListener([this](raft::GroupId group, raft::Index index) {
-      EXPECT_EQ(group, kGroup);
+      EXPECT_EQ(group, kModelGroup);
       EXPECT_GE(index, told_);
       EXPECT_LE(index, this->index());
       told_ = index;
@@ -106,7 +106,7 @@ class ModelRun {
     executor_.RunPosted();
     under_way_ = 0;
     Open();
-    const auto row = Get(AppliedKey(kGroup));
+    const auto row = Get(AppliedKey(kModelGroup));
     const raft::Index found = row ? DecodeAppliedRow(*row)->index : 0;
     ASSERT_GE(found, told_) << "told as persisted, and lost";
     told_ = found;  // A node reads it at its start, too.
@@ -159,7 +159,7 @@ class ModelRun {
     WriteBatch batch;
     for (uint64_t i = random_.Below(5); i <= 5; ++i) Add(batch, next);
     const raft::Index to = index() + 1;
-    batch.Put(AppliedKey(kGroup), EncodeAppliedRow({.index = to, .term = 1}));
+    batch.Put(AppliedKey(kModelGroup), EncodeAppliedRow({.index = to, .term = 1}));
     while (true) {
       const absl::Status status =
           Await<absl::Status>([&](auto done) { engine_->Write(batch, std::move(done)); });

@@ -5,13 +5,10 @@
 #include <string>
 
 #include "absl/strings/escaping.h"
+#include "tests/support/hex.h"
 
 namespace fastpath::storage {
 namespace {
-
-std::string Hex(std::string_view bytes) {
-  return absl::BytesToHexString(absl::string_view(bytes.data(), bytes.size()));
-}
 
 ClientId Client() {
   ClientId client;

@@ -7,13 +7,10 @@
 #include "storage/log_replay.h"
 #include "storage/log_scan.h"
 #include "tests/storage/log_harness.h"
+#include "tests/support/hex.h"
 
 namespace fastpath::storage {
 namespace {
-
-std::string Hex(std::string_view bytes) {
-  return absl::BytesToHexString(absl::string_view(bytes.data(), bytes.size()));
-}
 
 std::string Batch(LogPosition at, LogPosition through, uint64_t first_live,
                   const std::vector<std::string>& payloads) {

@@ -50,7 +50,7 @@ constexpr std::array kChangingFunctions = {
     "transaction_timestamp", "age"};  // age: only of one time, as it counts from today.
 
 template <class List>
-bool Holds(const List& list, std::string_view word) {
+bool HasWord(const List& list, std::string_view word) {
   return std::find(list.begin(), list.end(), word) != list.end();
 }
 
@@ -147,9 +147,9 @@ class Parser {
                                     " changes without a change of a row: let the reader of the "
                                     "item compare with it"));
     };
-    if (Holds(kChangingWords, name) && Is(i, name)) return changes();
+    if (HasWord(kChangingWords, name) && Is(i, name)) return changes();
     if (!tokens_[i].name() || !Sign(i + 1, "(")) return absl::OkStatus();
-    if (Holds(kChangingFunctions, name) && (name != "age" || Arguments(i + 1) == 1)) {
+    if (HasWord(kChangingFunctions, name) && (name != "age" || Arguments(i + 1) == 1)) {
       return changes();
     }
     const bool qualified = i >= 2 && Sign(i - 1, ".");
@@ -316,7 +316,7 @@ class Parser {
                                                "inner", "join",  "left",  "natural",
                                                "on",    "right", "using", "where"};
     const bool alias = tokens_[at].name() && (tokens_[at].kind == Token::Kind::kName ||
-                                              !Holds(kNotAliases, tokens_[at].text));
+                                              !HasWord(kNotAliases, tokens_[at].text));
     if (as && !alias) return Unexpected(at, "a name for the table");
     if (alias) table.alias = tokens_[at++].text;
     if (Sign(at, "(")) return Refuse(at, "name the columns in the list after SELECT");

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/join/sql.h"
 #include "client/hybrid/reread.h"
+#include "client/hybrid/times.h"
 #include "partition/model/key.h"
 
 namespace fastpath::hybrid {
@@ -18,7 +19,6 @@ constexpr size_t kChangesLimit = 10'000;  // Waiting.
 constexpr size_t kTogether = 1000;        // Changes that are read together.
 constexpr size_t kLinksAtOnce = 200;      // In one statement.
 constexpr size_t kKeysAtOnce = 500;
-constexpr std::chrono::milliseconds kSlice{100};
 // The stream brings a commit a moment before queries see it; long before, if PostgreSQL waits for a
 // synchronous standby.
 constexpr std::chrono::milliseconds kFirstPause{1};

@@ -21,7 +21,7 @@ using testing::ElementsAre;
 using testing::IsEmpty;
 using Kind = Difference::Kind;
 
-BindingPtr BindTo(const std::string& rules, std::vector<Column> columns) {
+BindingPtr BindColumns(const std::string& rules, std::vector<Column> columns) {
   const absl::StatusOr<PairConfig> config = ParsePairConfig(
       "[postgres]\nurl = \"\"\n[[mapping]]\nname = \"orders\"\nfrom = \"orders\"\n" + rules, "f");
   EXPECT_TRUE(config.ok()) << config.status();
@@ -36,8 +36,8 @@ BindingPtr BindTo(const std::string& rules, std::vector<Column> columns) {
 class CompareTest : public testing::Test {
  protected:
   const BindingPtr binding_ =
-      BindTo("key = { id = \"{id}\" }\nttl = { attribute = \"until\", column = \"until\" }\n",
-             {{"id", 23, -1, true}, {"n", 23}, {"note", 25}, {"until", 20}});
+      BindColumns("key = { id = \"{id}\" }\nttl = { attribute = \"until\", column = \"until\" }\n",
+                  {{"id", 23, -1, true}, {"n", 23}, {"note", 25}, {"until", 20}});
 
   std::vector<std::pair<Kind, std::string>> Kinds(const Item* row, const Item* item,
                                                   int64_t now_s = 0) const {
@@ -84,7 +84,7 @@ TEST_F(CompareTest, WhatIsLeftOfAnItemWithoutItsRowIsNotExtra) {
 // --------------------------------------------------------------------------- keys
 
 TEST(KeyReader, ReadsTheColumnsBackFromTheKey) {
-  const KeyReader reader(BindTo(
+  const KeyReader reader(BindColumns(
       "key = { pk = \"USER#{name}\", sk = \"{day}/{id}!\" }\n",
       {{"note", 25}, {"id", 23, -1, true}, {"name", 25, -1, true}, {"day", 1082, -1, true}}));
   EXPECT_THAT(reader.columns(), ElementsAre(1, 2, 3));
@@ -95,8 +95,8 @@ TEST(KeyReader, ReadsTheColumnsBackFromTheKey) {
 }
 
 TEST(KeyReader, ReadsBytesAndTimesAsPostgresWritesThem) {
-  const KeyReader reader(BindTo("key = { at = \"{at}\", hash = \"{hash}\" }\n",
-                                {{"at", 1184, -1, true}, {"hash", 17, -1, true}}));
+  const KeyReader reader(BindColumns("key = { at = \"{at}\", hash = \"{hash}\" }\n",
+                                     {{"at", 1184, -1, true}, {"hash", 17, -1, true}}));
   const auto key = reader.Read(MakeItem(
       {{"at", "2024-01-02T03:04:05.678000Z"}, {"hash", client::Binary(std::string("\0\xFF", 2))}}));
   ASSERT_TRUE(key);
@@ -104,7 +104,7 @@ TEST(KeyReader, ReadsBytesAndTimesAsPostgresWritesThem) {
 }
 
 TEST(KeyReader, KnowsKeysThatNoRowHas) {
-  const KeyReader reader(BindTo("key = { pk = \"USER#{id}\" }\n", {{"id", 23, -1, true}}));
+  const KeyReader reader(BindColumns("key = { pk = \"USER#{id}\" }\n", {{"id", 23, -1, true}}));
   EXPECT_TRUE(reader.Read(MakeItem({{"pk", "USER#7"}})));
   EXPECT_FALSE(reader.Read(MakeItem({{"pk", "ORDER#7"}})));
   EXPECT_FALSE(reader.Read(MakeItem({{"pk", "USER#x"}})));
@@ -114,7 +114,8 @@ TEST(KeyReader, KnowsKeysThatNoRowHas) {
 // ------------------------------------------------------------------------- report
 
 TEST(VerifyReport, LinesForPeopleAndForPrograms) {
-  const BindingPtr binding = BindTo("key = { id = \"{id}\" }\n", {{"id", 23, -1, true}, {"n", 23}});
+  const BindingPtr binding =
+      BindColumns("key = { id = \"{id}\" }\n", {{"id", 23, -1, true}, {"n", 23}});
   const Mapping& mapping = binding->mapping.mapping();
   Finding finding{client::Key("orders", 7), {}, false, ""};
   const Difference stale{Kind::kStale, "n", Decimal("12.5").value(), Value::Num(11)};

@@ -7,6 +7,7 @@
 #include "client/hybrid/join/seeks.h"
 #include "client/hybrid/join/sql.h"
 #include "client/hybrid/mapping.h"
+#include "tests/client/hybrid/text_row.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -20,8 +21,9 @@ using ::testing::StartsWith;
 constexpr uint32_t kBigint = 20, kText = 25;
 
 // A table whose replica identity has the columns of `told`.
-QuerySource Table(uint32_t id, const std::string& name, const std::vector<std::string>& columns,
-                  const std::vector<std::string>& key, const std::vector<std::string>& told) {
+QuerySource SourceTable(uint32_t id, const std::string& name,
+                        const std::vector<std::string>& columns,
+                        const std::vector<std::string>& key, const std::vector<std::string>& told) {
   QuerySource source;
   source.relation = {id, "public", name, told == columns ? 'f' : 'd', {}, ""};
   for (const std::string& column : columns) {
@@ -34,12 +36,16 @@ QuerySource Table(uint32_t id, const std::string& name, const std::vector<std::s
   source.unique = {key};
   return source;
 }
-QuerySource Orders() { return Table(1, "orders", {"id", "account_id", "total"}, {"id"}, {"id"}); }
-QuerySource Accounts() { return Table(2, "accounts", {"id", "name", "region_id"}, {"id"}, {"id"}); }
-QuerySource Lines() {
-  return Table(3, "lines", {"id", "order_id", "sku"}, {"id"}, {"id", "order_id", "sku"});
+QuerySource OrdersSource() {
+  return SourceTable(1, "orders", {"id", "account_id", "total"}, {"id"}, {"id"});
 }
-QuerySource Regions() { return Table(4, "regions", {"id", "name"}, {"id"}, {"id"}); }
+QuerySource Accounts() {
+  return SourceTable(2, "accounts", {"id", "name", "region_id"}, {"id"}, {"id"});
+}
+QuerySource Lines() {
+  return SourceTable(3, "lines", {"id", "order_id", "sku"}, {"id"}, {"id", "order_id", "sku"});
+}
+QuerySource Regions() { return SourceTable(4, "regions", {"id", "name"}, {"id"}, {"id"}); }
 
 std::vector<Column> Results(const std::vector<std::string>& names) {
   std::vector<Column> columns;
@@ -63,9 +69,9 @@ JoinPlan Plan(const std::string& query, const std::vector<QuerySource>& sources,
   return plan.ok() ? *std::move(plan) : JoinPlan{{{}, {}, {}, {}}, {}, {}, {}};
 }
 
-std::string ErrorOf(const std::string& query, const std::vector<QuerySource>& sources,
-                    const std::vector<std::string>& results,
-                    const std::string& key = "{ id = \"{id}\" }") {
+std::string PlanError(const std::string& query, const std::vector<QuerySource>& sources,
+                      const std::vector<std::string>& results,
+                      const std::string& key = "{ id = \"{id}\" }") {
   const absl::Status status = MakePlan(MappingOf(query, key), sources, Results(results)).status();
   EXPECT_EQ(status.code(), absl::StatusCode::kFailedPrecondition) << query;
   return std::string(status.message());
@@ -78,7 +84,7 @@ constexpr char kCards[] =
 
 TEST(JoinPlan, TablesHangOnTheFirstByTheirEqualColumns) {
   const JoinPlan plan =
-      Plan(kCards, {Orders(), Accounts(), Regions(), Lines()}, {"id", "name", "count"});
+      Plan(kCards, {OrdersSource(), Accounts(), Regions(), Lines()}, {"id", "name", "count"});
   ASSERT_THAT(plan.tables, SizeIs(4));
   EXPECT_THAT(plan.tables[0].links, SizeIs(0));
   EXPECT_EQ(plan.tables[1].links.at(0).column, "id");
@@ -94,7 +100,7 @@ TEST(JoinPlan, TablesHangOnTheFirstByTheirEqualColumns) {
 
 TEST(JoinPlan, TheRowsThatAreReadAgain) {
   const JoinPlan plan =
-      Plan(kCards, {Orders(), Accounts(), Regions(), Lines()}, {"id", "name", "count"});
+      Plan(kCards, {OrdersSource(), Accounts(), Regions(), Lines()}, {"id", "name", "count"});
   EXPECT_EQ(SqlOfRoots(plan, 3, {{"7"}, {"8"}}),
             "SELECT DISTINCT t0.\"id\" FROM \"public\".\"orders\" t0 "
             "WHERE t0.\"id\" IN ('7'::text, '8'::text)");
@@ -109,9 +115,9 @@ TEST(JoinPlan, TheRowsThatAreReadAgain) {
 
 TEST(JoinPlan, KeysOfSeveralColumns) {
   const QuerySource orders =
-      Table(1, "orders", {"shop", "id", "x"}, {"shop", "id"}, {"shop", "id"});
-  const QuerySource lines = Table(2, "lines", {"shop", "order_id", "n"}, {"shop", "order_id", "n"},
-                                  {"shop", "order_id", "n"});
+      SourceTable(1, "orders", {"shop", "id", "x"}, {"shop", "id"}, {"shop", "id"});
+  const QuerySource lines = SourceTable(2, "lines", {"shop", "order_id", "n"},
+                                        {"shop", "order_id", "n"}, {"shop", "order_id", "n"});
   const std::string query =
       "SELECT shop, o.id, max(n) FROM orders o JOIN lines l ON l.shop = o.shop AND l.order_id = "
       "o.id "
@@ -129,7 +135,7 @@ TEST(JoinPlan, KeysOfSeveralColumns) {
 }
 
 TEST(JoinPlan, ATableMayBeThereTwice) {
-  const QuerySource people = Table(1, "people", {"id", "name", "boss"}, {"id"}, {"id"});
+  const QuerySource people = SourceTable(1, "people", {"id", "name", "boss"}, {"id"}, {"id"});
   const JoinPlan plan =
       Plan("SELECT b.id AS b, p.id, b.name FROM people p LEFT JOIN people b ON b.id = p.boss",
            {people, people}, {"b", "id", "name"});
@@ -138,19 +144,19 @@ TEST(JoinPlan, ATableMayBeThereTwice) {
 }
 
 TEST(JoinPlan, StarsAndUsing) {
-  const QuerySource details = Table(2, "details", {"id", "note"}, {"id"}, {"id"});
+  const QuerySource details = SourceTable(2, "details", {"id", "note"}, {"id"}, {"id"});
   const JoinPlan plan = Plan("SELECT d.note, o.* FROM orders o LEFT JOIN details d USING (id)",
-                             {Orders(), details}, {"note", "id", "account_id", "total"});
+                             {OrdersSource(), details}, {"note", "id", "account_id", "total"});
   EXPECT_THAT(plan.key_places, ElementsAre(1u));
-  EXPECT_THAT(ErrorOf("SELECT * FROM orders o LEFT JOIN details d USING (id)", {Orders(), details},
-                      {"id", "account_id", "total", "note"}),
+  EXPECT_THAT(PlanError("SELECT * FROM orders o LEFT JOIN details d USING (id)",
+                        {OrdersSource(), details}, {"id", "account_id", "total", "note"}),
               HasSubstr("list the columns instead of *"));
 }
 
 TEST(JoinPlan, AnItemIsBoundLikeThatOfATable) {
   const JoinPlan plan =
       Plan("SELECT o.id, a.name FROM orders o JOIN accounts a ON a.id = o.account_id",
-           {Orders(), Accounts()}, {"id", "name"});
+           {OrdersSource(), Accounts()}, {"id", "name"});
   const absl::StatusOr<BoundMapping> bound =
       Bind(MappingOf("SELECT o.id, a.name FROM orders o JOIN accounts a ON a.id = o.account_id"),
            plan.result, TypeTable());
@@ -159,30 +165,31 @@ TEST(JoinPlan, AnItemIsBoundLikeThatOfATable) {
 }
 
 TEST(JoinPlan, WhatTheStreamDoesNotTellIsRefusedWithTheSql) {
-  QuerySource lines = Table(3, "lines", {"id", "order_id", "sku"}, {"id"}, {"id"});
+  QuerySource lines = SourceTable(3, "lines", {"id", "order_id", "sku"}, {"id"}, {"id"});
   EXPECT_THAT(
-      ErrorOf(kCards, {Orders(), Accounts(), Regions(), lines}, {"id", "name", "count"}),
+      PlanError(kCards, {OrdersSource(), Accounts(), Regions(), lines}, {"id", "name", "count"}),
       AllOf(StartsWith("f:6:145: mapping \"cards\": changes of public.lines cannot be followed"),
             HasSubstr("joined by order_id"),
             HasSubstr("Run: ALTER TABLE \"public\".\"lines\" REPLICA IDENTITY FULL")));
   lines.relation.columns.erase(lines.relation.columns.begin() + 1);
   lines.types.pop_back();
-  EXPECT_THAT(ErrorOf(kCards, {Orders(), Accounts(), Regions(), lines}, {"id", "name", "count"}),
-              HasSubstr("no generated columns"));
-  EXPECT_THAT(ErrorOf("SELECT o.id FROM orders o JOIN accounts a ON a.id > o.account_id",
-                      {Orders(), Accounts()}, {"id"}),
+  EXPECT_THAT(
+      PlanError(kCards, {OrdersSource(), Accounts(), Regions(), lines}, {"id", "name", "count"}),
+      HasSubstr("no generated columns"));
+  EXPECT_THAT(PlanError("SELECT o.id FROM orders o JOIN accounts a ON a.id > o.account_id",
+                        {OrdersSource(), Accounts()}, {"id"}),
               HasSubstr("such as ON a.... = o...."));
-  QuerySource orders = Orders();
+  QuerySource orders = OrdersSource();
   orders.relation.columns[0].key = false;
-  EXPECT_THAT(ErrorOf("SELECT id FROM orders", {orders}, {"id"}),
+  EXPECT_THAT(PlanError("SELECT id FROM orders", {orders}, {"id"}),
               HasSubstr("REPLICA IDENTITY DEFAULT"));
   orders.key.clear();
-  EXPECT_THAT(ErrorOf("SELECT id FROM orders", {orders}, {"id"}), HasSubstr("no primary key"));
+  EXPECT_THAT(PlanError("SELECT id FROM orders", {orders}, {"id"}), HasSubstr("no primary key"));
 }
 
 TEST(JoinPlan, AlteredTables) {
-  const JoinPlan plan = Plan("SELECT id FROM orders", {Orders()}, {"id"});
-  Relation table = Orders().relation;
+  const JoinPlan plan = Plan("SELECT id FROM orders", {OrdersSource()}, {"id"});
+  Relation table = OrdersSource().relation;
   EXPECT_TRUE(plan.Knows(table));
   table.columns.push_back({"more", kText});
   EXPECT_FALSE(plan.Knows(table));
@@ -194,64 +201,55 @@ TEST(JoinPlan, AlteredTables) {
 // The table is joined to two others. It is enough if the stream has the columns of one join.
 TEST(JoinPlan, OneWayUpIsEnough) {
   const QuerySource notes =
-      Table(3, "notes", {"id", "order_id", "account_id"}, {"id"}, {"id", "account_id"});
+      SourceTable(3, "notes", {"id", "order_id", "account_id"}, {"id"}, {"id", "account_id"});
   const JoinPlan plan = Plan(
       "SELECT o.id, count(*) FROM orders o JOIN accounts a ON a.id = o.account_id "
       "JOIN notes n ON n.order_id = o.id AND n.account_id = a.id GROUP BY o.id",
-      {Orders(), Accounts(), notes}, {"id", "count"});
+      {OrdersSource(), Accounts(), notes}, {"id", "count"});
   EXPECT_EQ(plan.tables[2].parent, 1u);
 }
 
 TEST(JoinPlan, ARowOfTheFirstTableGivesOneItem) {
   const std::string join = " FROM orders o LEFT JOIN lines l ON l.order_id = o.id";
-  const std::vector<QuerySource> sources = {Orders(), Lines()};
+  const std::vector<QuerySource> sources = {OrdersSource(), Lines()};
   const auto several = HasSubstr("may join several of public.lines");
-  EXPECT_THAT(ErrorOf("SELECT o.id, l.sku" + join, sources, {"id", "sku"}), several);
+  EXPECT_THAT(PlanError("SELECT o.id, l.sku" + join, sources, {"id", "sku"}), several);
   EXPECT_THAT(
-      ErrorOf("SELECT o.id, l.sku" + join + " GROUP BY o.id, l.sku", sources, {"id", "sku"}),
+      PlanError("SELECT o.id, l.sku" + join + " GROUP BY o.id, l.sku", sources, {"id", "sku"}),
       several);
-  EXPECT_THAT(ErrorOf("SELECT o.id, l.sku" + join + " GROUP BY 1, 2", sources, {"id", "sku"}),
+  EXPECT_THAT(PlanError("SELECT o.id, l.sku" + join + " GROUP BY 1, 2", sources, {"id", "sku"}),
               several);
-  EXPECT_THAT(ErrorOf("SELECT o.id, lower(l.sku) AS low" + join + " GROUP BY o.id, low", sources,
-                      {"id", "low"}),
+  EXPECT_THAT(PlanError("SELECT o.id, lower(l.sku) AS low" + join + " GROUP BY o.id, low", sources,
+                        {"id", "low"}),
               several);
   EXPECT_THAT(
-      ErrorOf("SELECT o.id, l.*::text x" + join + " GROUP BY o.id, l", sources, {"id", "x"}),
+      PlanError("SELECT o.id, l.*::text x" + join + " GROUP BY o.id, l", sources, {"id", "x"}),
       several);
   Plan("SELECT o.id, count(l.sku) AS lines" + join + " GROUP BY o.id", sources, {"id", "lines"});
 
   // A constant completes the unique index.
-  QuerySource texts =
-      Table(3, "texts", {"order_id", "lang", "text"}, {"order_id", "lang"}, {"order_id", "lang"});
+  QuerySource texts = SourceTable(3, "texts", {"order_id", "lang", "text"}, {"order_id", "lang"},
+                                  {"order_id", "lang"});
   const std::string query = "SELECT o.id, t.text FROM orders o JOIN texts t ON t.order_id = o.id";
-  Plan(query + " AND t.lang = 'en'", {Orders(), texts}, {"id", "text"});
-  EXPECT_THAT(ErrorOf(query, {Orders(), texts}, {"id", "text"}),
+  Plan(query + " AND t.lang = 'en'", {OrdersSource(), texts}, {"id", "text"});
+  EXPECT_THAT(PlanError(query, {OrdersSource(), texts}, {"id", "text"}),
               HasSubstr("several of public.texts"));
 }
 
 TEST(JoinPlan, TheKeyNamesTheRow) {
   const std::string join = " FROM orders o JOIN accounts a ON a.id = o.account_id";
-  const std::vector<QuerySource> sources = {Orders(), Accounts()};
-  EXPECT_THAT(ErrorOf("SELECT a.id" + join, sources, {"id"}), HasSubstr("select o.id, too"));
-  EXPECT_THAT(ErrorOf("SELECT o.id, a.name" + join, sources, {"id", "name"}, "{ id = \"{name}\" }"),
-              HasSubstr("column \"name\" can be no part of the key"));
-  EXPECT_THAT(ErrorOf("SELECT o.id, a.name" + join, sources, {"id", "name"}, "{ id = \"{ID}\" }"),
+  const std::vector<QuerySource> sources = {OrdersSource(), Accounts()};
+  EXPECT_THAT(PlanError("SELECT a.id" + join, sources, {"id"}), HasSubstr("select o.id, too"));
+  EXPECT_THAT(
+      PlanError("SELECT o.id, a.name" + join, sources, {"id", "name"}, "{ id = \"{name}\" }"),
+      HasSubstr("column \"name\" can be no part of the key"));
+  EXPECT_THAT(PlanError("SELECT o.id, a.name" + join, sources, {"id", "name"}, "{ id = \"{ID}\" }"),
               HasSubstr("gives no column \"ID\"; there is id, name"));
-  EXPECT_THAT(ErrorOf("SELECT o.id, a.id" + join, sources, {"id", "id"}),
+  EXPECT_THAT(PlanError("SELECT o.id, a.id" + join, sources, {"id", "id"}),
               HasSubstr("called \"id\""));
 }
 
 // ------------------------------------------------------------------ from a change to its items
-
-Row TextRow(const std::vector<const char*>& texts) {  // Null: NULL. "?": unchanged.
-  Row row;
-  for (const char* text : texts) {
-    row.push_back(text == nullptr            ? Datum()
-                  : std::string("?") == text ? Datum::Unchanged()
-                                             : Datum::Of(text));
-  }
-  return row;
-}
 
 std::vector<std::string> SeekTexts(const JoinPlan& plan, const Relation& relation,
                                    const RowChange& change) {
@@ -266,7 +264,7 @@ std::vector<std::string> SeekTexts(const JoinPlan& plan, const Relation& relatio
 
 TEST(JoinSeeks, WhereARowIsAndWhereItWas) {
   const JoinPlan plan =
-      Plan(kCards, {Orders(), Accounts(), Regions(), Lines()}, {"id", "name", "count"});
+      Plan(kCards, {OrdersSource(), Accounts(), Regions(), Lines()}, {"id", "name", "count"});
   const Relation lines = Lines().relation;
   using Kind = RowChange::Kind;
   const Row one = TextRow({"1", "7", "a"});
@@ -279,7 +277,7 @@ TEST(JoinSeeks, WhereARowIsAndWhereItWas) {
   EXPECT_THAT(SeekTexts(plan, lines, {Kind::kDelete, 3, TextRow({"1", nullptr, "a"}), false, {}}),
               SizeIs(0));
   // For the root it is the row's own key.
-  EXPECT_THAT(SeekTexts(plan, Orders().relation,
+  EXPECT_THAT(SeekTexts(plan, OrdersSource().relation,
                         {Kind::kUpdate, 1, TextRow({"5", nullptr, nullptr}), true,
                          TextRow({"6", "1", "2"})}),
               ElementsAre("0:5", "0:6"));
@@ -287,7 +285,7 @@ TEST(JoinSeeks, WhereARowIsAndWhereItWas) {
 }
 
 TEST(JoinSeeks, ATableThatIsThereTwiceIsSoughtTwice) {
-  const QuerySource people = Table(1, "people", {"id", "name", "boss"}, {"id"}, {"id"});
+  const QuerySource people = SourceTable(1, "people", {"id", "name", "boss"}, {"id"}, {"id"});
   const JoinPlan plan =
       Plan("SELECT p.id, b.name FROM people p LEFT JOIN people b ON b.id = p.boss",
            {people, people}, {"id", "name"});
@@ -299,7 +297,7 @@ TEST(JoinSeeks, ATableThatIsThereTwiceIsSoughtTwice) {
 
 TEST(JoinSeeks, RowsOfAnOlderTable) {
   const JoinPlan plan =
-      Plan(kCards, {Orders(), Accounts(), Regions(), Lines()}, {"id", "name", "count"});
+      Plan(kCards, {OrdersSource(), Accounts(), Regions(), Lines()}, {"id", "name", "count"});
   Relation lines = Lines().relation;
   std::swap(lines.columns[0], lines.columns[1]);
   EXPECT_TRUE(TellsLinks(plan, lines));

@@ -18,13 +18,13 @@ using ::testing::StartsWith;
 
 std::string PlaceOfByte(size_t offset) { return absl::StrCat("f:", offset); }
 
-Query Parse(const std::string& text) {
+Query ParsedQuery(const std::string& text) {
   absl::StatusOr<Query> query = ParseQuery(text, PlaceOfByte);
   EXPECT_TRUE(query.ok()) << query.status() << "\n" << text;
   return query.ok() ? *std::move(query) : Query{"", {{}, {}, {}}, {{}, {}, {}}};
 }
 
-std::string ErrorOf(const std::string& text) {
+std::string QueryError(const std::string& text) {
   const absl::StatusOr<Query> query = ParseQuery(text, PlaceOfByte);
   EXPECT_EQ(query.status().code(), absl::StatusCode::kInvalidArgument) << text;
   return std::string(query.status().message());
@@ -48,7 +48,7 @@ std::vector<std::string> Columns(const Expression& expression) {
 }
 
 TEST(JoinQuery, TablesAndWhatTheyAreJoinedBy) {
-  const Query query = Parse(R"(
+  const Query query = ParsedQuery(R"(
       SELECT o.id, o.total, a.name AS account, count(l.id) AS lines, json_agg(l.sku) AS skus
       FROM orders o JOIN sales."Accounts" AS a ON a.id = o.account_id
         LEFT OUTER JOIN lines l ON (l.order_id = o.id AND NOT l.gone) /* all of them */
@@ -67,7 +67,7 @@ TEST(JoinQuery, TablesAndWhatTheyAreJoinedBy) {
 }
 
 TEST(JoinQuery, Outputs) {
-  const Query query = Parse(
+  const Query query = ParsedQuery(
       "SELECT o.id, (o.total), o.a b, o.a AS \"c d\", *, o.*, lower(o.x) y, not done, "
       "a.b::text, o.a IS DISTINCT FROM o.b, coalesce(l.x, z), public.o.k FROM o");
   std::vector<std::string> kinds;
@@ -85,7 +85,7 @@ TEST(JoinQuery, Outputs) {
 // Only what holds for every row of the join tells where a row belongs.
 TEST(JoinQuery, EqualitiesOfConditions) {
   const auto equalities = [](const std::string& condition) {
-    const Query query = Parse("SELECT 1 FROM a JOIN b ON " + condition + " WHERE a.q = b.q");
+    const Query query = ParsedQuery("SELECT 1 FROM a JOIN b ON " + condition + " WHERE a.q = b.q");
     return Equalities(query.tables[1]);
   };
   EXPECT_THAT(equalities("a.x = b.x AND (b.y = a.y AND (a.z) = b.z)"),
@@ -101,14 +101,14 @@ TEST(JoinQuery, EqualitiesOfConditions) {
   EXPECT_THAT(equalities("left(a.x, 2) = b.x AND a.y = b.y"), ElementsAre("a.y=b.y"));
 
   const Query query =
-      Parse("SELECT 1 FROM a JOIN b USING (x, \"Y\") JOIN c ON c.k = 'it''s' AND 2 = c.n");
+      ParsedQuery("SELECT 1 FROM a JOIN b USING (x, \"Y\") JOIN c ON c.k = 'it''s' AND 2 = c.n");
   EXPECT_THAT(query.tables[1].same, ElementsAre("x", "Y"));
   ASSERT_THAT(query.tables[2].constant, SizeIs(2));
   EXPECT_EQ(Text(query.tables[2].constant[1]), "c.n");
 }
 
 TEST(JoinQuery, Grouping) {
-  const Query query = Parse(
+  const Query query = ParsedQuery(
       "SELECT o.id, percentile_cont(0.5) WITHIN GROUP (ORDER BY l.x) FROM o JOIN l ON l.o = o.id "
       "GROUP BY 1, o.a, date_trunc('day', o.b) HAVING count(*) > 1");
   ASSERT_THAT(query.grouping, SizeIs(3));
@@ -118,11 +118,11 @@ TEST(JoinQuery, Grouping) {
   std::vector<std::string> functions;
   for (const FunctionCall& call : query.functions) functions.push_back(call.name);
   EXPECT_THAT(functions, testing::IsSupersetOf({"percentile_cont", "date_trunc", "count"}));
-  EXPECT_THAT(Parse("SELECT a FROM b").grouping, IsEmpty());
+  EXPECT_THAT(ParsedQuery("SELECT a FROM b").grouping, IsEmpty());
 }
 
 TEST(JoinQuery, QuotesAndCommentsHideWords) {
-  const Query query = Parse(
+  const Query query = ParsedQuery(
       "SELECT o.id, 'UNION', E'it\\'s now()', $$ LIMIT $$, $a$ $$ ; $a$, \"select\", o.order, "
       "b'1' /* /* ( */ SELECT */ -- )\nFROM \"a\"\"b\" o");
   EXPECT_EQ(query.tables[0].name, "a\"b");
@@ -131,9 +131,9 @@ TEST(JoinQuery, QuotesAndCommentsHideWords) {
 
 TEST(JoinQuery, WhatCannotBeFollowedIsRefusedByName) {
   const auto refused = [](const std::string& text, const std::string& what) {
-    EXPECT_THAT(ErrorOf(text), HasSubstr(what)) << text;
+    EXPECT_THAT(QueryError(text), HasSubstr(what)) << text;
   };
-  EXPECT_THAT(ErrorOf("SELECT o.id FROM orders o RIGHT JOIN lines l ON l.o = o.id"),
+  EXPECT_THAT(QueryError("SELECT o.id FROM orders o RIGHT JOIN lines l ON l.o = o.id"),
               AllOf(StartsWith("f:26: "), HasSubstr("RIGHT JOIN cannot be followed")));
   refused("SELECT a, (SELECT max(x) FROM b) FROM a", "subquery");
   refused("SELECT a FROM (SELECT 1) b", "subquery");
@@ -168,24 +168,26 @@ TEST(JoinQuery, WhatCannotBeFollowedIsRefusedByName) {
 }
 
 TEST(JoinQuery, TypingErrorsHaveTheirPlace) {
-  EXPECT_EQ(ErrorOf(""), "f:0: the query ends, where SELECT is due");
-  EXPECT_EQ(ErrorOf("SELECT a"), "f:8: the query ends, where FROM and a table is due");
-  EXPECT_EQ(ErrorOf("SELECT FROM a"), "f:7: a list of columns is due before \"FROM\"");
-  EXPECT_EQ(ErrorOf("SELECT a, FROM a"), "f:10: a column is due before \"FROM\"");
-  EXPECT_EQ(ErrorOf("SELECT a FROM"), "f:13: the query ends, where a table is due");
-  EXPECT_EQ(ErrorOf("SELECT a FROM a.1"), "f:15: JOIN, WHERE or GROUP BY is due before \".1\"");
-  EXPECT_EQ(ErrorOf("SELECT a FROM a JOIN b WHERE x"),
+  EXPECT_EQ(QueryError(""), "f:0: the query ends, where SELECT is due");
+  EXPECT_EQ(QueryError("SELECT a"), "f:8: the query ends, where FROM and a table is due");
+  EXPECT_EQ(QueryError("SELECT FROM a"), "f:7: a list of columns is due before \"FROM\"");
+  EXPECT_EQ(QueryError("SELECT a, FROM a"), "f:10: a column is due before \"FROM\"");
+  EXPECT_EQ(QueryError("SELECT a FROM"), "f:13: the query ends, where a table is due");
+  EXPECT_EQ(QueryError("SELECT a FROM a.1"), "f:15: JOIN, WHERE or GROUP BY is due before \".1\"");
+  EXPECT_EQ(QueryError("SELECT a FROM a JOIN b WHERE x"),
             "f:23: ON and a condition is due before \"WHERE\"");
-  EXPECT_EQ(ErrorOf("SELECT a FROM a JOIN b ON"), "f:25: the query ends, where a condition is due");
-  EXPECT_EQ(ErrorOf("SELECT f(a FROM a"), "f:8: this bracket is not closed");
-  EXPECT_EQ(ErrorOf("SELECT a) FROM a"), "f:8: this bracket was never opened");
-  EXPECT_EQ(ErrorOf("SELECT 'a FROM a"), "f:7: this text is not closed by a '");
-  EXPECT_EQ(ErrorOf("SELECT \"a FROM a"), "f:7: this name is not closed by a \"");
-  EXPECT_EQ(ErrorOf("SELECT /* a FROM a"), "f:7: this comment is not closed");
-  EXPECT_EQ(ErrorOf("SELECT a FROM a LEFT b"), "f:21: JOIN, WHERE or GROUP BY is due before \"b\"");
+  EXPECT_EQ(QueryError("SELECT a FROM a JOIN b ON"),
+            "f:25: the query ends, where a condition is due");
+  EXPECT_EQ(QueryError("SELECT f(a FROM a"), "f:8: this bracket is not closed");
+  EXPECT_EQ(QueryError("SELECT a) FROM a"), "f:8: this bracket was never opened");
+  EXPECT_EQ(QueryError("SELECT 'a FROM a"), "f:7: this text is not closed by a '");
+  EXPECT_EQ(QueryError("SELECT \"a FROM a"), "f:7: this name is not closed by a \"");
+  EXPECT_EQ(QueryError("SELECT /* a FROM a"), "f:7: this comment is not closed");
+  EXPECT_EQ(QueryError("SELECT a FROM a LEFT b"),
+            "f:21: JOIN, WHERE or GROUP BY is due before \"b\"");
   const std::string deep =
       "SELECT " + std::string(200, '(') + "a" + std::string(200, ')') + " FROM a";
-  EXPECT_THAT(ErrorOf(deep), HasSubstr("brackets"));
+  EXPECT_THAT(QueryError(deep), HasSubstr("brackets"));
 }
 
 // ------------------------------------------------------------------ in the mapping file

@@ -7,6 +7,7 @@
 #include "client/hybrid/owners.h"
 #include "client/hybrid/pgoutput.h"
 #include "client/item.h"
+#include "tests/client/hybrid/text_row.h"
 #include "tests/client/hybrid/wire.h"
 
 namespace fastpath::hybrid {
@@ -54,16 +55,6 @@ std::string BindError(const std::string& rules, const Relation& relation = Order
   const absl::Status status = TryBind(rules, relation).status();
   EXPECT_EQ(status.code(), absl::StatusCode::kFailedPrecondition) << status;
   return std::string(status.message());
-}
-
-Row TextRow(std::vector<const char*> texts) {  // Null: NULL. "?": unchanged.
-  Row row;
-  for (const char* text : texts) {
-    row.push_back(text == nullptr            ? Datum()
-                  : std::string("?") == text ? Datum::Unchanged()
-                                             : Datum::Of(text));
-  }
-  return row;
 }
 
 RowChange Insert(Row now) {

@@ -19,7 +19,7 @@ PairConfig Parse(const std::string& text) {
   return config.ok() ? *std::move(config) : PairConfig();
 }
 
-std::string ErrorOf(const std::string& text) {
+std::string ConfigError(const std::string& text) {
   const absl::StatusOr<PairConfig> config = ParsePairConfig(text, "pair.toml");
   EXPECT_EQ(config.status().code(), absl::StatusCode::kInvalidArgument) << text;
   return std::string(config.status().message());
@@ -27,8 +27,9 @@ std::string ErrorOf(const std::string& text) {
 
 // With a mapping that is right, from line 3 on, and `line` as its line 7.
 std::string ErrorOfLine(const std::string& line) {
-  return ErrorOf(std::string(kHead) + "[[mapping]]\nname = \"orders\"\nfrom = \"orders\"\n" +
-                 (line.rfind("key", 0) == 0 ? "\n" : "key = { id = \"{id}\" }\n") + line + "\n");
+  return ConfigError(std::string(kHead) + "[[mapping]]\nname = \"orders\"\nfrom = \"orders\"\n" +
+                     (line.rfind("key", 0) == 0 ? "\n" : "key = { id = \"{id}\" }\n") + line +
+                     "\n");
 }
 
 constexpr char kWhole[] = R"([postgres]
@@ -118,49 +119,49 @@ TEST(PairConfig, DefaultsAndFilesOfOtherSystems) {
   EXPECT_THAT(config.fastpath.endpoints, ElementsAre("127.0.0.1:7400"));
   EXPECT_EQ(config.http.listen, "127.0.0.1:7490");
   EXPECT_TRUE(config.mappings.empty());
-  EXPECT_EQ(ErrorOf(std::string("\xff\xfe[\0", 4)),
+  EXPECT_EQ(ConfigError(std::string("\xff\xfe[\0", 4)),
             "pair.toml:1:1: the file is UTF-16: save it as UTF-8");
-  EXPECT_THAT(ErrorOf("[postgres]\nurl = \"\xff\"\n"), StartsWith("pair.toml:2:"));
+  EXPECT_THAT(ConfigError("[postgres]\nurl = \"\xff\"\n"), StartsWith("pair.toml:2:"));
 }
 
 TEST(PairConfig, AnUnknownKeyIsNamedWithItsPlaceAndTheNearest) {
-  EXPECT_EQ(ErrorOf("[postgers]\n"),
+  EXPECT_EQ(ConfigError("[postgers]\n"),
             "pair.toml:1:2: unknown key \"postgers\" in the file: did you mean \"postgres\"?");
-  EXPECT_EQ(ErrorOf("[postgres]\n  ulr = \"\"\n"),
+  EXPECT_EQ(ConfigError("[postgres]\n  ulr = \"\"\n"),
             "pair.toml:2:3: unknown key \"ulr\" in [postgres]: did you mean \"url\"?");
-  EXPECT_EQ(ErrorOf("[fastpath]\nxyzxyz = 1\n"),
+  EXPECT_EQ(ConfigError("[fastpath]\nxyzxyz = 1\n"),
             "pair.toml:2:1: unknown key \"xyzxyz\" in [fastpath]; there is endpoints");
   EXPECT_EQ(ErrorOfLine("protected = true"),
             "pair.toml:7:1: unknown key \"protected\" in [[mapping]]: did you mean \"protect\"?");
 }
 
 TEST(PairConfig, WhatIsMissingIsShown) {
-  EXPECT_EQ(ErrorOf(""), "pair.toml:1:1: the file needs a section [postgres]");
-  EXPECT_EQ(ErrorOf("\n[postgres]\n"),
+  EXPECT_EQ(ConfigError(""), "pair.toml:1:1: the file needs a section [postgres]");
+  EXPECT_EQ(ConfigError("\n[postgres]\n"),
             "pair.toml:2:1: [postgres] needs url = \"host=127.0.0.1 dbname=shop user=fastpath\"");
-  EXPECT_EQ(ErrorOf(std::string(kHead) + "[[mapping]]\nname = \"a\"\nfrom = \"b\"\n"),
+  EXPECT_EQ(ConfigError(std::string(kHead) + "[[mapping]]\nname = \"a\"\nfrom = \"b\"\n"),
             "pair.toml:3:1: [[mapping]] needs key = { id = \"{id}\" }");
 }
 
 TEST(PairConfig, WrongValuesSayWhatIsRight) {
-  EXPECT_THAT(ErrorOf("[postgres]\nurl = \n"), StartsWith("pair.toml:2:"));
-  EXPECT_EQ(ErrorOf("[postgres]\nurl = 3\n"), "pair.toml:2:7: a text in quotes is due");
-  EXPECT_EQ(ErrorOf("postgres = 3\n"),
+  EXPECT_THAT(ConfigError("[postgres]\nurl = \n"), StartsWith("pair.toml:2:"));
+  EXPECT_EQ(ConfigError("[postgres]\nurl = 3\n"), "pair.toml:2:7: a text in quotes is due");
+  EXPECT_EQ(ConfigError("postgres = 3\n"),
             "pair.toml:1:12: a section is due, which begins with [postgres]");
-  EXPECT_THAT(ErrorOf("[postgres]\nslot = \"A\"\n"), HasSubstr("a to z, 0 to 9 and _"));
-  EXPECT_THAT(ErrorOf("[fastpath]\nendpoints = [\"a\"]\n"),
+  EXPECT_THAT(ConfigError("[postgres]\nslot = \"A\"\n"), HasSubstr("a to z, 0 to 9 and _"));
+  EXPECT_THAT(ConfigError("[fastpath]\nendpoints = [\"a\"]\n"),
               StartsWith("pair.toml:2:13: \"a\" is no address such as"));
-  EXPECT_THAT(ErrorOf("[fastpath]\nendpoints = \"a:1\"\n"), HasSubstr("a list is due"));
-  EXPECT_THAT(ErrorOf("[fastpath]\nendpoints = []\n"), HasSubstr("an address of the cluster"));
-  EXPECT_THAT(ErrorOf("[http]\nlisten = \"h:70000\"\n"), HasSubstr("no address"));
+  EXPECT_THAT(ConfigError("[fastpath]\nendpoints = \"a:1\"\n"), HasSubstr("a list is due"));
+  EXPECT_THAT(ConfigError("[fastpath]\nendpoints = []\n"), HasSubstr("an address of the cluster"));
+  EXPECT_THAT(ConfigError("[http]\nlisten = \"h:70000\"\n"), HasSubstr("no address"));
   EXPECT_EQ(ErrorOfLine("protect = 1"), "pair.toml:7:11: true or false is due");
   EXPECT_THAT(ErrorOfLine("into = \"a\""), HasSubstr("3 to 255 of the characters"));
   EXPECT_EQ(ErrorOfLine("as = { a = \"sting\" }"),
             "pair.toml:7:12: there is no form \"sting\": did you mean \"string\"?");
   EXPECT_THAT(ErrorOfLine("ttl = \"expires\""), HasSubstr("such as ttl = { attribute = "));
   EXPECT_THAT(ErrorOfLine("ttl = { column = \"expires\" }"), HasSubstr("ttl needs ttl = {"));
-  EXPECT_THAT(ErrorOf("mapping = 1"), HasSubstr("blocks that begin with [[mapping]]"));
-  EXPECT_THAT(ErrorOf("[mapping]"), HasSubstr("blocks that begin with [[mapping]]"));
+  EXPECT_THAT(ConfigError("mapping = 1"), HasSubstr("blocks that begin with [[mapping]]"));
+  EXPECT_THAT(ConfigError("[mapping]"), HasSubstr("blocks that begin with [[mapping]]"));
 }
 
 TEST(PairConfig, KeysOfWhichTwoRowsCouldShareOneAreRefused) {
@@ -194,21 +195,21 @@ TEST(PairConfig, AttributesDoNotMeet) {
 TEST(PairConfig, APasswordIsRefusedAndNotRepeated) {
   for (const char* url : {"dbname=a password=s3cret", "postgresql://u:s3cret@h/a",
                           "dbname=a sslpassword=s3cret", "postgresql://h/a?password=s3cret"}) {
-    const std::string error = ErrorOf("[postgres]\nurl = \"" + std::string(url) + "\"\n");
+    const std::string error = ConfigError("[postgres]\nurl = \"" + std::string(url) + "\"\n");
     EXPECT_THAT(error, StartsWith("pair.toml:2:7: the url holds a password"));
     EXPECT_THAT(error, Not(HasSubstr("s3cret")));
   }
-  const std::string error = ErrorOf("[postgres]\nurl = \"password=a s3cret\"\n");
+  const std::string error = ConfigError("[postgres]\nurl = \"password=a s3cret\"\n");
   EXPECT_THAT(error, StartsWith("pair.toml:2:7: libpq cannot read this url"));
   EXPECT_THAT(error, Not(HasSubstr("s3cret")));
 }
 
 TEST(PairConfig, MappingsDoNotContradictEachOther) {
   const auto two = [](const std::string& second) {
-    return ErrorOf(std::string(kHead) +
-                   "[[mapping]]\nname = \"one\"\nfrom = \"a\"\nkey = { id = \"{id}\" }\n"
-                   "ttl = { attribute = \"t\", column = \"t\" }\n[[mapping]]\nfrom = \"b\"\n" +
-                   second);
+    return ConfigError(std::string(kHead) +
+                       "[[mapping]]\nname = \"one\"\nfrom = \"a\"\nkey = { id = \"{id}\" }\n"
+                       "ttl = { attribute = \"t\", column = \"t\" }\n[[mapping]]\nfrom = \"b\"\n" +
+                       second);
   };
   EXPECT_EQ(two("name = \"one\"\nkey = { id = \"{id}\" }\n"),
             "pair.toml:8:1: mapping \"one\" has the same name as mapping \"one\" at pair.toml:3:1");

@@ -21,7 +21,7 @@ T Decode(const Wire& wire) {
   return std::get<T>(*std::move(message));
 }
 
-std::string ErrorOf(std::string_view bytes) {
+std::string DecodeError(std::string_view bytes) {
   const absl::StatusOr<Message> message = DecodeMessage(bytes);
   EXPECT_EQ(message.status().code(), absl::StatusCode::kDataLoss);
   return std::string(message.status().message());
@@ -127,29 +127,29 @@ TEST(PgOutput, NothingMayBeMissingOrFollow) {
   for (const Wire& whole : OneOfEach()) {
     ASSERT_TRUE(DecodeMessage(whole.bytes()).ok()) << whole.bytes()[0];
     for (size_t size = 1; size < whole.bytes().size(); ++size) {
-      EXPECT_THAT(ErrorOf(whole.bytes().substr(0, size)), HasSubstr(", byte "));
+      EXPECT_THAT(DecodeError(whole.bytes().substr(0, size)), HasSubstr(", byte "));
     }
-    EXPECT_THAT(ErrorOf(whole.bytes() + "x"), HasSubstr(": 1 bytes follow its end"));
+    EXPECT_THAT(DecodeError(whole.bytes() + "x"), HasSubstr(": 1 bytes follow its end"));
   }
 }
 
 TEST(PgOutput, AnErrorNamesTheMessageAndTheByte) {
-  EXPECT_EQ(ErrorOf(""), "an empty replication message");
-  EXPECT_EQ(ErrorOf("S"),
+  EXPECT_EQ(DecodeError(""), "an empty replication message");
+  EXPECT_EQ(DecodeError("S"),
             "a replication message of the unknown kind 83; only protocol version 1 is understood");
-  EXPECT_EQ(ErrorOf(Wire('I').Int(1).Byte('N').Short(1).Byte('t').Int(500).Raw("abc").bytes()),
+  EXPECT_EQ(DecodeError(Wire('I').Int(1).Byte('N').Short(1).Byte('t').Int(500).Raw("abc").bytes()),
             "replication message Insert, byte 13: a column's text takes 500 bytes, and 3 are left");
-  EXPECT_EQ(ErrorOf(Wire('I').Int(1).Byte('N').Short(1).Byte('b').Int(1).Raw("a").bytes()),
+  EXPECT_EQ(DecodeError(Wire('I').Int(1).Byte('N').Short(1).Byte('b').Int(1).Raw("a").bytes()),
             "replication message Insert, byte 9: a column of the unknown kind 98");
-  EXPECT_EQ(ErrorOf(Wire('I').Int(1).Byte('K').Short(1).Value("7").bytes()),
+  EXPECT_EQ(DecodeError(Wire('I').Int(1).Byte('K').Short(1).Value("7").bytes()),
             "replication message Insert, byte 6: another kind of row is due");
-  EXPECT_EQ(ErrorOf(Wire('D').Int(1).Byte('N').Short(1).Value("7").bytes()),
+  EXPECT_EQ(DecodeError(Wire('D').Int(1).Byte('N').Short(1).Value("7").bytes()),
             "replication message Delete, byte 6: another kind of row is due");
-  EXPECT_EQ(ErrorOf(Wire('I').Int(1).Byte('N').Short(9).bytes()),
+  EXPECT_EQ(DecodeError(Wire('I').Int(1).Byte('N').Short(9).bytes()),
             "replication message Insert, byte 8: 9 columns do not fit");
-  EXPECT_EQ(ErrorOf(Wire('R').Int(1).Text("s").Text("t").Byte('x').Short(0).bytes()),
+  EXPECT_EQ(DecodeError(Wire('R').Int(1).Text("s").Text("t").Byte('x').Short(0).bytes()),
             "replication message Relation, byte 10: an unknown replica identity");
-  EXPECT_EQ(ErrorOf(Wire('B').Long(1).Long(INT64_MAX).Int(1).bytes()),
+  EXPECT_EQ(DecodeError(Wire('B').Long(1).Long(INT64_MAX).Int(1).bytes()),
             "replication message Begin, byte 17: the time is out of range");
 }
 

@@ -50,7 +50,7 @@ void ExpectRead(uint32_t type, std::string_view text, const client::Literal& val
   EXPECT_EQ(*read, value.value()) << text;
 }
 
-std::string ErrorOf(uint32_t type, std::string_view text, Form form = Form::kNatural) {
+std::string ValueError(uint32_t type, std::string_view text, Form form = Form::kNatural) {
   return std::string(Read(type, text, form).status().message());
 }
 
@@ -69,11 +69,11 @@ TEST(Values, BooleansAndNumbersAreExact) {
 }
 
 TEST(Values, ANumberThatFastpathCannotHoldIsRefused) {
-  EXPECT_THAT(ErrorOf(oid::kNumeric, std::string(39, '7')), HasSubstr("38 significant digits"));
-  EXPECT_THAT(ErrorOf(oid::kNumeric, "1" + std::string(126, '0')), HasSubstr("overflow"));
-  EXPECT_THAT(ErrorOf(oid::kFloat8, "1.7976931348623157e+308"), HasSubstr("overflow"));
+  EXPECT_THAT(ValueError(oid::kNumeric, std::string(39, '7')), HasSubstr("38 significant digits"));
+  EXPECT_THAT(ValueError(oid::kNumeric, "1" + std::string(126, '0')), HasSubstr("overflow"));
+  EXPECT_THAT(ValueError(oid::kFloat8, "1.7976931348623157e+308"), HasSubstr("overflow"));
   for (const char* text : {"NaN", "Infinity", "-Infinity"}) {
-    EXPECT_THAT(ErrorOf(oid::kNumeric, text), HasSubstr(text));
+    EXPECT_THAT(ValueError(oid::kNumeric, text), HasSubstr(text));
     ExpectRead(oid::kNumeric, text, text, Form::kString);
   }
 }
@@ -91,7 +91,7 @@ TEST(Values, TextIsKeptAsItIs) {
   ExpectRead(3614, "'a':1 'b':2", "'a':1 'b':2");
   ExpectRead(kMood, "happy", "happy");
   ExpectRead(kCitext, "Ann@x", "Ann@x");
-  EXPECT_EQ(ErrorOf(25, "\xff"), "the text is not UTF-8");
+  EXPECT_EQ(ValueError(25, "\xff"), "the text is not UTF-8");
 }
 
 // So that a sort key made of a column sorts by time.
@@ -119,14 +119,14 @@ TEST(Values, TimesAsEpochs) {
 }
 
 TEST(Values, TimesThatHaveNoFormAreRefused) {
-  EXPECT_EQ(ErrorOf(oid::kTimestamptz, "infinity"), "\"infinity\" is no point in time");
-  EXPECT_EQ(ErrorOf(oid::kDate, "-infinity", Form::kEpoch), "\"-infinity\" is no point in time");
-  EXPECT_EQ(ErrorOf(oid::kDate, "0044-03-15 BC"), "\"0044-03-15 BC\" is before the year 1");
-  EXPECT_EQ(ErrorOf(oid::kDate, "12024-01-01"),
+  EXPECT_EQ(ValueError(oid::kTimestamptz, "infinity"), "\"infinity\" is no point in time");
+  EXPECT_EQ(ValueError(oid::kDate, "-infinity", Form::kEpoch), "\"-infinity\" is no point in time");
+  EXPECT_EQ(ValueError(oid::kDate, "0044-03-15 BC"), "\"0044-03-15 BC\" is before the year 1");
+  EXPECT_EQ(ValueError(oid::kDate, "12024-01-01"),
             "\"12024-01-01\" has a year of more than four digits");
   for (const char* text : {"02/01/2024", "2024-01-02 03:04:05+02", "2024-13-01", "2024-01-02 03:04",
                            "2024-01-02 24:00:00", "2024-01-02 03:04:05.", "", "2024-01-02x"}) {
-    EXPECT_THAT(ErrorOf(oid::kTimestamptz, text), HasSubstr("datestyle ISO")) << text;
+    EXPECT_THAT(ValueError(oid::kTimestamptz, text), HasSubstr("datestyle ISO")) << text;
   }
 }
 
@@ -135,7 +135,7 @@ TEST(Values, BytesAreBinary) {
   ExpectRead(oid::kBytea, "\\x00ff41", Binary(std::string("\0\xff\x41", 3)));
   ExpectRead(oid::kBytea, "\\x00", "\\x00", Form::kString);
   for (const char* text : {"", "abc", "\\x0", "\\x0g", "\\x0G"}) {
-    EXPECT_THAT(ErrorOf(oid::kBytea, text), HasSubstr("bytea_output hex")) << text;
+    EXPECT_THAT(ValueError(oid::kBytea, text), HasSubstr("bytea_output hex")) << text;
   }
 }
 
@@ -152,17 +152,17 @@ TEST(Values, JsonBecomesMapsAndLists) {
 }
 
 TEST(Values, JsonThatNoItemHoldsIsRefused) {
-  EXPECT_THAT(ErrorOf(oid::kJsonb, "[1" + std::string(200, '0') + "]"), HasSubstr("overflow"));
+  EXPECT_THAT(ValueError(oid::kJsonb, "[1" + std::string(200, '0') + "]"), HasSubstr("overflow"));
   const auto nested = [](size_t levels) {
     return std::string(levels, '[') + std::string(levels, ']');
   };
   EXPECT_TRUE(Read(oid::kJsonb, nested(32)).ok());
-  EXPECT_THAT(ErrorOf(oid::kJsonb, nested(33)), HasSubstr("nests deeper"));
-  EXPECT_THAT(ErrorOf(oid::kJsonb, nested(100'000)), HasSubstr("nests deeper"));
-  EXPECT_EQ(ErrorOf(oid::kJson, R"("\ud83d")"), "JSON, byte 8: half a character");
+  EXPECT_THAT(ValueError(oid::kJsonb, nested(33)), HasSubstr("nests deeper"));
+  EXPECT_THAT(ValueError(oid::kJsonb, nested(100'000)), HasSubstr("nests deeper"));
+  EXPECT_EQ(ValueError(oid::kJson, R"("\ud83d")"), "JSON, byte 8: half a character");
   for (const char* text : {"", "{", "[1", "[1 2]", "{\"a\"}", "{\"a\":}", "{a:1}", "\"x", "\"\\q\"",
                            "\"\\u12\"", "nul", "1 2", "[1,]", "}"}) {
-    EXPECT_THAT(ErrorOf(oid::kJson, text), HasSubstr("JSON, byte ")) << text;
+    EXPECT_THAT(ValueError(oid::kJson, text), HasSubstr("JSON, byte ")) << text;
   }
 }
 
@@ -182,9 +182,9 @@ TEST(Values, ArraysAreLists) {
   ExpectRead(oid::kInt2Vector, "1 2", "1 2");
   for (const char* text :
        {"", "1", "{", "{1", "{1,}", "{,1}", "{1}2", "{\"1}", "[0:1]", "{1}{", "{{{{{{{1}}}}}}}"}) {
-    EXPECT_THAT(ErrorOf(1007, text), HasSubstr("no array")) << text;
+    EXPECT_THAT(ValueError(1007, text), HasSubstr("no array")) << text;
   }
-  EXPECT_THAT(ErrorOf(1007, "{1,NaN}"), HasSubstr("NaN"));
+  EXPECT_THAT(ValueError(1007, "{1,NaN}"), HasSubstr("NaN"));
 }
 
 TEST(Values, TypesOfTheCatalogue) {
@@ -197,15 +197,17 @@ TEST(Values, TypesOfTheCatalogue) {
 }
 
 TEST(Values, TypesWithoutAFormSayWhy) {
-  EXPECT_THAT(ErrorOf(oid::kMoney, "$1.00"), HasSubstr("type money is printed with the currency"));
-  EXPECT_THAT(ErrorOf(791, "{$1.00}"), HasSubstr("type money"));
-  EXPECT_THAT(ErrorOf(kAddress, "(a,b)"), HasSubstr("type address is composite"));
-  EXPECT_THAT(ErrorOf(12345, "x"), HasSubstr("type number 12345 is not in PostgreSQL's catalogue"));
+  EXPECT_THAT(ValueError(oid::kMoney, "$1.00"),
+              HasSubstr("type money is printed with the currency"));
+  EXPECT_THAT(ValueError(791, "{$1.00}"), HasSubstr("type money"));
+  EXPECT_THAT(ValueError(kAddress, "(a,b)"), HasSubstr("type address is composite"));
+  EXPECT_THAT(ValueError(12345, "x"),
+              HasSubstr("type number 12345 is not in PostgreSQL's catalogue"));
   EXPECT_FALSE(Read(kCircle, "1").ok());  // Stands for itself.
   ExpectRead(oid::kMoney, "$1.00", "$1.00", Form::kString);
   ExpectRead(kAddress, "(a,b)", "(a,b)", Form::kString);
-  EXPECT_THAT(ErrorOf(25, "x", Form::kEpoch), HasSubstr("type text is no date or timestamp"));
-  EXPECT_THAT(ErrorOf(oid::kDate, "x", Form::kNumber), HasSubstr("type date holds no numbers"));
+  EXPECT_THAT(ValueError(25, "x", Form::kEpoch), HasSubstr("type text is no date or timestamp"));
+  EXPECT_THAT(ValueError(oid::kDate, "x", Form::kNumber), HasSubstr("type date holds no numbers"));
   ExpectRead(25, "12.50", Decimal("12.5"), Form::kNumber);
 }
 

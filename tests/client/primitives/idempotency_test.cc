@@ -17,7 +17,6 @@ namespace fastpath::client {
 namespace {
 
 using sim::kSecond;
-constexpr Micros kHour = 3'600 * kSecond;
 
 Idempotency OnceOf(Program& program, int64_t in_progress_s, int64_t keep_s = 3'600) {
   return Idempotency(*program.client, kItems,

@@ -16,7 +16,6 @@ namespace fastpath::client {
 namespace {
 
 using sim::kSecond;
-constexpr Micros kHour = 3'600 * kSecond;
 
 LeaseOptions For(int64_t seconds) { return LeaseOptions().Duration(std::chrono::seconds(seconds)); }
 

@@ -18,7 +18,6 @@ namespace fastpath::client {
 namespace {
 
 using sim::kSecond;
-constexpr Micros kHour = 3'600 * kSecond;
 
 RateLimiter LimiterOf(Program& program, RateLimit limit) {
   return RateLimiter(*program.client, kItems, limit, program.clock);

@@ -118,4 +118,6 @@ void Finish(SimulatedCluster& cluster, Actors& actors) {
 inline constexpr char kItems[] = "items";
 inline constexpr char kCounters[] = "counters";
 
+inline constexpr Micros kHour = 3'600 * kSecond;
+
 }  // namespace fastpath::client
