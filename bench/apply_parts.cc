@@ -1,7 +1,7 @@
-// Measures what one committed write costs a replica's state machine: 256 incompressible bytes with
-// a session, applied to the real engine, spread over 64 groups and 100,000 keys. It is a plain put,
-// a conditional one, or a projected row. The argument is how many entries of a group come at a
-// time, which is what latency and load decide.
+// Measures the time that one replica's state machine takes to apply a write: a plain put, a
+// conditional put, or a projected row. Writes have 256 incompressible bytes and a session. They go
+// to the real engine, spread over 64 groups and 100,000 keys. The argument is the number of a
+// group's entries in one batch; in a cluster it depends on latency and load.
 #include <benchmark/benchmark.h>
 
 #include <cstdio>
@@ -31,7 +31,7 @@ constexpr uint32_t kSpace = 7;
 constexpr uint32_t kFenceSpace = 8;
 constexpr size_t kKeys = 100'000;
 constexpr size_t kValueBytes = 256;
-constexpr uint64_t kInFlight = 64;  // Of the one client.
+constexpr uint64_t kInFlight = 64;  // Writes in flight of the single client.
 constexpr Stamp kStart = 1'700'000'000'000'000;
 
 api::Table TheTable() {
@@ -54,7 +54,7 @@ void Require(const absl::Status& status) {
   std::abort();
 }
 
-// One node's groups, each with its log's end.
+// The groups of one node, each with the end of its log.
 class Node {
  public:
   Node() {
@@ -71,7 +71,7 @@ class Node {
     }
   }
 
-  // The next `count` entries of random groups, `together` of a group one after the other.
+  // Returns the next `count` entries of random groups, in runs of `together` per group.
   std::vector<std::pair<uint32_t, std::vector<raft::Entry>>> Batches(size_t count, size_t together,
                                                                      Kind kind) {
     std::vector<std::vector<raft::Entry>> gathered(groups_.size());
@@ -163,7 +163,7 @@ class Node {
     return EntryOf(group, std::move(command));
   }
 
-  // Newer than all before it.
+  // Each row is newer than all earlier ones.
   void Project(const model::Value& key, const model::Item& values, api::Project& row) const {
     row.mutable_key()->set_partition(model::EncodeValue(key));
     row.set_source("bench");

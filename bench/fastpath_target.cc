@@ -70,7 +70,8 @@ class FastpathTarget : public Target {
     return client::MakeItem(
         {{kKeyName, key}, {kValueName, client::Binary(std::string(operation.value))}});
   }
-  // Newer than those of earlier runs, too. Of two rows of a key at once, one may end as stale.
+  // Positions also exceed those of earlier runs. If two rows of a key are in flight, one may be
+  // refused as stale.
   client::Projection RowOf(const std::string& key, const Operation& operation) {
     const uint64_t number = last_position_.fetch_add(1, std::memory_order_relaxed);
     return {
@@ -80,7 +81,7 @@ class FastpathTarget : public Target {
         .owned = {kValueName},
         .values = client::MakeItem({{kValueName, client::Binary(std::string(operation.value))}})};
   }
-  // The operation's key and one far from it, which another group owns; or both tables' item.
+  // Writes the operation's key and a distant key of another group, or the same key in both tables.
   client::TransactWrite Two(const Operation& operation) const {
     const std::string key = KeyName(operation.key);
     client::TransactWrite two;
@@ -96,7 +97,7 @@ class FastpathTarget : public Target {
     return two.Put(kTable, ItemOf(other, operation));
   }
 
-  // A UUID as SDKs draw them.
+  // A UUID like those that SDKs generate.
   std::string NewToken() {
     const auto mixed = [](uint64_t n) {  // The finaliser of splitmix64.
       n = (n ^ (n >> 30)) * 0xbf58476d1ce4e5b9;
@@ -125,7 +126,7 @@ class FastpathTarget : public Target {
   std::atomic<uint64_t> last_token_ = uint64_t{std::random_device()()} << 32;
   std::atomic<uint64_t> last_position_ = static_cast<uint64_t>(
       std::chrono::system_clock::now().time_since_epoch() / std::chrono::nanoseconds(1));
-  const api::Map map_;  // As of the start.
+  const api::Map map_;  // The map at the start of the run.
   Listener* listener_ = nullptr;
   std::vector<client::Client> clients_;
 };

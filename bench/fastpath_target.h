@@ -10,11 +10,11 @@
 
 namespace fastpath::bench {
 
-// What a write is.
+// The kind of write.
 enum class Work {
-  kPut,             // Of a whole item.
+  kPut,             // Puts a whole item.
   kConditionalPut,  // The same, on a condition that holds.
-  kProject,         // A row of another store, newer than those before.
+  kProject,         // Projects a row of another store, newer than all earlier ones.
   kCount,           // Adds 1 to a number.
   kTransact,        // Puts two items of two groups, both or none.
   kTransactGroup,   // Puts two items of one group, both or none: one key of two tables.
@@ -25,10 +25,10 @@ struct FastpathOptions {
   size_t connections = 1;
   bool eventual = false;  // Reads that any replica may answer.
   Work work = Work::kPut;
-  bool tokens = false;  // Transactions have each a token of their own, as an AWS SDK makes it.
+  bool tokens = false;  // Each transaction has its own token, as with an AWS SDK.
 };
 
-// The table's name is "bench"; kTransactGroup's other one is "bench2".
+// Uses the table "bench". kTransactGroup also uses "bench2".
 absl::StatusOr<std::unique_ptr<Target>> MakeFastpath(const FastpathOptions& options, size_t lanes,
                                                      bool create);
 

@@ -1,7 +1,7 @@
-"""flame.py OUT.svg: a flame graph of what `perf script` prints, which is read from stdin.
+"""flame.py OUT.svg: draws a flame graph from the output of `perf script` on stdin.
 
-Every box is a function, on the ones that called it; its width is its share of the
-samples. Threads stand side by side at the bottom. Hover over a box to read it whole.
+Every box is a function, drawn above its caller. Its width is its share of the samples.
+Threads are side by side at the bottom. Hover over a box to see its full name.
 The form is Brendan Gregg's ("The Flame Graph", CACM 59(6), 2016).
 """
 
@@ -12,7 +12,7 @@ import sys
 import zlib
 
 WIDTH, ROW, CHARACTER = 1200, 15, 6.2
-NARROWEST = 1.0  # Of a box, in pixels; what is narrower is left out.
+NARROWEST = 1.0  # Pixels. Narrower boxes are left out.
 
 
 def stacks(lines):
@@ -36,7 +36,7 @@ def named(line):
     symbol = line.strip().partition(" ")[2].rpartition(" (")[0]
     symbol = re.sub(r"\+0x[0-9a-f]+$", "", symbol).replace("(anonymous namespace)::", "")
     previous = None
-    while previous != symbol:  # Arguments and templates, from the innermost out.
+    while previous != symbol:  # Removes arguments and templates, innermost first.
         previous, symbol = symbol, re.sub(r"<[^<>]*>|\([^()]*\)", "", symbol)
     return symbol.replace("fastpath::", "").strip() or "[unknown]"
 
@@ -54,7 +54,7 @@ def tree(samples):
 
 
 def boxes(node, left, depth, scale):
-    """(left, depth, samples, name) of all below `node`."""
+    """Yields (left, depth, samples, name) for every descendant of `node`."""
     for name, child in sorted(node[1].items()):
         if child[0] * scale >= NARROWEST:
             yield left, depth, child[0], name

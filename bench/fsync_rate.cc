@@ -1,6 +1,6 @@
-// fastpath-fsync-rate FOLDER: how many 4 KiB appends with fdatasync a second the
-// folder's filesystem gives, into a preallocated file as Fastpath's log uses
-// them. Refuses tmpfs, whose answer means nothing. Prints the number alone.
+// fastpath-fsync-rate FOLDER: prints how many 4 KiB appends with fdatasync the folder's filesystem
+// does a second. The file is preallocated, like Fastpath's log. Refuses tmpfs, where the number
+// would mean nothing.
 #include <fcntl.h>
 #include <linux/magic.h>
 #include <sys/vfs.h>

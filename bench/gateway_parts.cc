@@ -1,5 +1,5 @@
-// What one request of DynamoDB's JSON API costs the gateway, part by part: HTTP, signature,
-// JSON in, JSON out. A PutItem and a GetItem of 256 B, as an SDK sends them.
+// Measures the gateway's time for each part of a request: HTTP, signature, reading JSON, writing
+// JSON. The requests are a PutItem and a GetItem of 256 B, as an SDK sends them.
 #include <benchmark/benchmark.h>
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Signed requests of DynamoDB's JSON API, as they travel, for bench/gateway.
+"""Writes complete, signed HTTP requests of DynamoDB's JSON API for bench/gateway.
 
-Writes each with its length in eight digits before it. With --create, makes the table instead.
+Each is preceded by its length in eight digits. With --create, creates the table instead.
 The keys are those of cluster/up's aws.env.
 """
 

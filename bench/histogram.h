@@ -1,6 +1,6 @@
-// Counts latencies with a bounded relative error and no allocation on the way,
-// in the manner of HdrHistogram: buckets grow by powers of two, each cut into
-// 64, so a value is known within 1/64. One thread; Merge joins threads' counts.
+// Counts latencies with a bounded relative error and without allocating, like HdrHistogram. Each
+// power of two is split into 64 buckets, so the error is at most 1/64. One thread; Merge adds up
+// the counts of several threads.
 #pragma once
 
 #include <array>
@@ -17,8 +17,8 @@ class Histogram {
   uint64_t count() const { return count_; }
   uint64_t max() const { return max_; }  // Exact.
   double mean() const;                   // 0 if empty.
-  // The smallest recorded value, rounded up to its bucket's end (and never over
-  // max), that at least `fraction` of all values do not exceed. 0 if empty.
+  // Returns the quantile: at least `fraction` of all values do not exceed it. It is rounded up to
+  // the end of its bucket, but never above max(). 0 if empty.
   uint64_t Quantile(double fraction) const;
 
  private:

@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::chrono::microseconds kPeriod{500};
 constexpr std::chrono::microseconds kLate{300};
-constexpr int kPriority = 50;  // Of 1 to 99: before everything that shares its time.
+constexpr int kPriority = 50;  // From 1 to 99. Runs before all time-shared threads.
 
 Nanos Of(Clock::time_point time) { return time.time_since_epoch() / std::chrono::nanoseconds(1); }
 

@@ -1,8 +1,7 @@
-// Whether the machine itself stands still. A virtual machine's processors are taken
-// away for milliseconds, about which the system under test can do nothing. A thread
-// on each processor, before all others (SCHED_FIFO), asks to wake every half
-// millisecond; when it is late, the processor was not there. Kernel work that
-// nothing may interrupt looks the same, which is why little lateness is no stall.
+// Detects stalls of the machine. The host takes a virtual machine's processors away for
+// milliseconds, and the system under test cannot prevent that. A real-time thread (SCHED_FIFO) on
+// each processor asks to wake every half millisecond. If it wakes late, the processor was away.
+// Uninterruptible kernel work looks the same, so short delays are ignored.
 #pragma once
 
 #include <atomic>
@@ -21,7 +20,7 @@ class HostWatch {
   static absl::StatusOr<std::unique_ptr<HostWatch>> Start();
   ~HostWatch();
 
-  std::vector<Stall> Stop();  // Those of each processor since the start.
+  std::vector<Stall> Stop();  // Returns the stalls of all processors since Start.
 
  private:
   struct Processor;

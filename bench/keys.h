@@ -1,4 +1,4 @@
-// Which keys a load touches and what it writes there. Cheap, seeded, one thread.
+// Generates the keys and values of a load. Cheap, seeded, one thread.
 #pragma once
 
 #include <cstddef>
@@ -22,7 +22,7 @@ class FastRandom {
 enum class Distribution {
   kUniform,
   kZipfian,
-  kOwn,  // Each lane has a key of its own, as far as there are as many.
+  kOwn,  // Each lane has its own key, if there are enough keys.
 };
 
 // Zipfian as YCSB's (Gray et al., "Quickly generating billion-record synthetic

@@ -14,8 +14,8 @@ using std::chrono::nanoseconds;
 
 Nanos Now() { return Clock::now().time_since_epoch() / nanoseconds(1); }
 
-// Until nothing is outstanding. Targets with threads of their own sleep in Poll,
-// so it is asked often.
+// Polls until no operation is in flight. Targets with their own threads sleep in Poll, so each call
+// is short.
 template <class Outstanding>
 void Drain(Target& target, const Outstanding& outstanding) {
   while (outstanding() > 0) target.Poll(Clock::now() + std::chrono::milliseconds(1));
@@ -70,7 +70,7 @@ class Filler : public Listener {
 
 enum class Phase { kWarmup, kMeasure, kStop };
 
-// Each lane goes on by itself, on its own thread, until the phase says stop.
+// Each lane starts its next operation on its own thread, until the phase says stop.
 class ClosedLoop : public Listener {
  public:
   ClosedLoop(const LoadOptions& options, Target& target)
@@ -104,7 +104,7 @@ class ClosedLoop : public Listener {
     const Lane& lane = lanes_[index];
     if (lane.measured) {
       LoadResult& result = results_[index % results_.size()];
-      if (ending != Ending::kOk) {  // However late: it fails the run.
+      if (ending != Ending::kOk) {  // A failure fails the run, however late it is.
         result.CountFailure(ending, why);
       } else if (phase_.load(std::memory_order_relaxed) == Phase::kMeasure) {
         const auto took = static_cast<uint64_t>((Clock::now() - lane.begun) / nanoseconds(1));
@@ -148,8 +148,8 @@ class ClosedLoop : public Listener {
   std::atomic<size_t> running_{0};
 };
 
-// Arrivals are begun by the polling thread when their time has come, and by an
-// ending lane when others wait already.
+// The polling thread starts arrivals when they are due. If arrivals are waiting, a lane that ends
+// starts the next one.
 class OpenRun : public Listener {
  public:
   OpenRun(const LoadOptions& options, Target& target)
@@ -201,11 +201,11 @@ class OpenRun : public Listener {
             options.watch_host};
   }
 
-  // When no lane is free, one may be soon, which a target with threads of its own
-  // does not tell the polling thread.
+  // If no lane is free, poll again soon: a target with its own threads does not wake the polling
+  // thread when a lane ends.
   static constexpr Nanos kFullPause = 100'000;
 
-  // Begins what is due; returns when the next arrival is.
+  // Starts the operations that are due. Returns the time of the next arrival.
   Nanos BeginDue() {
     std::lock_guard lock(mutex_);
     while (const auto start = loop_.StartDue(Now())) {

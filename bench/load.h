@@ -20,8 +20,8 @@ struct LoadOptions {
   size_t in_flight = 64;  // Lanes used; an open loop never has more outstanding.
   double read_share = 0;
   double rate = 0;          // Arrivals a second of an open loop; 0 means a closed one.
-  bool poisson = true;      // Arrivals at random, or else at equal distances.
-  bool watch_host = false;  // Of an open loop: tell what met no stall of the machine.
+  bool poisson = true;      // Random arrivals; false: fixed intervals.
+  bool watch_host = false;  // Open loop: also report the operations that met no stall.
   std::chrono::milliseconds warmup{2000};
   std::chrono::milliseconds measure{10'000};
   uint64_t seed = 1;
@@ -29,26 +29,27 @@ struct LoadOptions {
 
 struct LoadResult {
   double seconds = 0;
-  // Closed loop: operations begun and ended within the measured time, and failures of what was
-  // begun in it, however late. Open loop: every operation that should have begun in it, from when
-  // it should have begun; what was not begun by its end counts with its age then.
+  // A closed loop counts operations that began and ended within the measured time. It also counts
+  // later failures of operations begun in it. An open loop counts every operation scheduled in that
+  // time, from its scheduled start. Operations that have not begun by the end count with their age.
   Histogram writes, reads;
   Histogram undisturbed_writes, undisturbed_reads;  // With watch_host: no stall was met.
-  uint64_t writes_done = 0, reads_done = 0;         // Ended well within the measured time.
+  uint64_t writes_done = 0, reads_done = 0;         // Succeeded within the measured time.
   uint64_t unsent = 0;   // Open loop: not begun by the end of the measured time.
   uint64_t missing = 0;  // Reads that found nothing.
   uint64_t refused = 0;  // Certainly without effect; not in the histograms.
   uint64_t unknown = 0;
   std::string first_failure;
 
-  void Merge(const LoadResult& other);  // All but `seconds`.
+  void Merge(const LoadResult& other);  // Merges all fields except `seconds`.
   // Counts an ending that is not kOk.
   void CountFailure(Ending ending, std::string_view why);
   double writes_per_second() const { return static_cast<double>(writes_done) / seconds; }
   double reads_per_second() const { return static_cast<double>(reads_done) / seconds; }
 };
 
-// Writes every key from `first` on once over `lanes` lanes. Unavailable: the first failure.
+// Writes each key from `first` on once, over `lanes` lanes. Returns the first failure as
+// Unavailable.
 absl::Status Fill(const LoadOptions& options, Target& target, uint64_t first, size_t lanes);
 
 // The target has at least options.in_flight lanes.

@@ -14,7 +14,7 @@ Puts a load on a Fastpath cluster: writes of whole items, counters, transactions
   --endpoints A,B,...  nodes to begin with (default 127.0.0.1:7400)
   --connections N      clients, each with a thread and one connection per node (default 1)
   --eventual yes       reads that any replica may answer (default: strong)
-  --work W             what a write is (default put):
+  --work W             kind of write (default put):
                          put             a whole item
                          put-if          the same, on a condition that holds
                          project         a row of another store, newer than those before

@@ -1,12 +1,10 @@
-// The logic of an open loop: operations arrive by a schedule that knows nothing of
-// how the store does, as users do, and an operation's latency runs from when it
-// should have begun. So a stall counts for everybody who would have met it, and
-// not once per lane ("coordinated omission" is the opposite: a generator that
-// politely stops asking while the store stalls).
+// The logic of an open loop. Operations arrive by a schedule, regardless of the store's speed, as
+// users do. Latency counts from an operation's scheduled start. So a stall counts for every
+// operation scheduled during it, not once per lane. This avoids "coordinated omission", where a
+// generator stops sending while the store stalls.
 //
-// Pure: time is an argument, on any one thread at a time. Arrivals that find no
-// lane free wait in order; they need no memory, because the schedule is only drawn
-// further when the next one begins.
+// Pure: time is an argument. One thread at a time. Arrivals that find no free lane wait in order.
+// They need no memory, because the next arrival is drawn only when the previous one begins.
 #pragma once
 
 #include <algorithm>
@@ -25,13 +23,13 @@ namespace fastpath::bench {
 class OpenLoop {
  public:
   struct Plan {
-    double rate = 0;  // Arrivals a second, over 0.
+    double rate = 0;  // Arrivals a second; must be positive.
     bool poisson = true;
-    Nanos begin = 0, measure_from = 0, end = 0;  // What arrives in the last two is measured.
+    Nanos begin = 0, measure_from = 0, end = 0;  // Arrivals from measure_from to end are measured.
     double read_share = 0;
     size_t lanes = 1;
     uint64_t seed = 1;
-    bool keep = false;  // Every measured operation, for LeaveOut: 24 bytes each.
+    bool keep = false;  // Keep every measured operation for LeaveOut: 24 bytes each.
   };
   struct Start {
     size_t lane = 0;
@@ -40,17 +38,17 @@ class OpenLoop {
 
   explicit OpenLoop(const Plan& plan);
 
-  // The next arrival, if it is due and a lane is free: begin it there now.
+  // Returns the next arrival if it is due and a lane is free. The caller must begin it now.
   std::optional<Start> StartDue(Nanos now);
   // When the next operation arrives; plan().end if none will.
   Nanos next_due() const { return std::min(due_, plan_.end); }
   bool full() const { return free_.empty(); }  // Nothing begins until a lane ends.
   void Ended(size_t lane, Nanos now, Ending ending, std::string_view why);
-  // Call once at plan().end: what was due and did not begin is counted as unsent,
-  // with its age. What is in flight may still end.
+  // Call once at plan().end. Operations that were due but did not begin count as unsent, with their
+  // age. Operations in flight may still end.
   void Close();
-  // Once all has ended, with plan().keep: counts what did not meet any of these in the
-  // result's undisturbed ones.
+  // Adds the operations that met none of these stalls to the result's undisturbed histograms.
+  // Requires plan().keep, and that all operations have ended.
   void LeaveOut(const std::vector<Stall>& disturbed);
 
   const Plan& plan() const { return plan_; }
@@ -73,7 +71,7 @@ class OpenLoop {
   Nanos due_;
   bool due_read_ = false;
   std::vector<Lane> lanes_;
-  std::vector<size_t> free_;  // The last to end is used first: fewer warm connections.
+  std::vector<size_t> free_;  // A stack, so that a light load uses few, warm connections.
   struct Kept {
     Nanos intended = 0, latency = 0;
     bool read = false;

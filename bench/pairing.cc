@@ -1,8 +1,8 @@
-// fastpath-bench-pairing: how fast what PostgreSQL commits can be read from Fastpath, beside a
-// double write, which is what applications do without the pair.
+// fastpath-bench-pairing: measures how fast PostgreSQL's commits become readable in Fastpath. It
+// also measures a double write, which applications use without the pair.
 //
-// Each lane is a thread with a PostgreSQL connection and rows of its own, whose `value` it counts
-// up; so a row is readable once Fastpath's value is no smaller than the one that was committed.
+// Each lane is a thread with a PostgreSQL connection and its own rows, whose `value` it increments.
+// A change is readable once Fastpath's value is at least the committed one.
 #include <libpq-fe.h>
 
 #include <CLI/CLI.hpp>
@@ -42,7 +42,7 @@ struct Options {
   double seconds = 10;
   uint64_t rate = 1'000;  // Row changes a second, over all lanes.
   uint64_t per_transaction = 1;
-  uint64_t watch = 10;  // One change in so many is waited for.
+  uint64_t watch = 10;  // Wait for every n-th change.
 };
 
 [[noreturn]] void Fail(const std::string& why) {
@@ -116,7 +116,7 @@ struct Lane {
   Lane(const Options& options, uint64_t number)
       : options(options), number(number), random(number + 1), database(options.postgres) {}
 
-  // The first of `count` rows in a row that no other lane changes.
+  // Returns the first of `count` consecutive rows that no other lane changes.
   uint64_t ChooseRows(uint64_t count) {
     const uint64_t own = options.rows / options.lanes;
     return number * own + random.Below(std::max<uint64_t>(own / count, 1)) * count;
@@ -162,7 +162,7 @@ void AtRate(const Options& options, Lane& lane, const std::function<void()>& cha
   }
 }
 
-// `committing`: for how long; all was readable after `until_readable` seconds.
+// The commits took `committing` seconds. All were readable after `until_readable` seconds.
 void Print(const Lanes& lanes, double committing, double until_readable) {
   Histogram latency;
   uint64_t changed = 0;
@@ -190,7 +190,7 @@ void Prepare(const Options& options) {
   database.Ask(absl::StrCat("ANALYZE ", options.table));
 }
 
-// From the answer to the commit until a strong read gives the row.
+// Measures the time from the commit's answer until a strong read returns the row.
 void Latency(const Options& options) {
   client::Client client = Connect(options);
   const Lanes lanes = RunLanes(options, [&](Lane& lane) {
@@ -207,7 +207,7 @@ void Latency(const Options& options) {
   Print(lanes, options.seconds, options.seconds);
 }
 
-// As many as PostgreSQL commits, counted until the last one is readable.
+// Commits changes as fast as PostgreSQL can. The time runs until the last one is readable.
 void Rate(const Options& options) {
   client::Client client = Connect(options);
   const auto begun = Clock::now();
@@ -243,7 +243,7 @@ void Double(const Options& options) {
   Print(lanes, options.seconds, options.seconds);
 }
 
-// Rows whose value is another one in Fastpath.
+// Counts the rows that have a different value in Fastpath.
 void Differences(const Options& options) {
   constexpr size_t kBatch = 100;
   Database database(options.postgres);

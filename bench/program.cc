@@ -13,27 +13,27 @@ namespace fastpath::bench {
 namespace {
 
 constexpr char kCommonUsage[] = R"(
-  --keys N             items that the load touches (default 100000); made first
+  --keys N             number of items; they are loaded first (default 100000)
   --distribution D     uniform, zipfian, or own: each lane has its own key (default uniform)
   --value-bytes N      size of each item's value, incompressible (default 256)
   --in-flight N        lanes: logical connections with at most one operation
                        outstanding each (default 64)
   --read-share F       share of reads, 0 to 1 (default 0)
-  --rate R             open loop: R operations arrive a second, whatever the store
-                       does, and latencies run from when each should have begun;
+  --rate R             open loop: R operations arrive a second, regardless of the
+                       store's speed; latency counts from the scheduled start;
                        at most --in-flight are outstanding, the others wait
                        (default 0: closed loop, every lane always busy)
-  --arrivals A         of the open loop: poisson or fixed distances (default poisson)
-  --watch-host yes     open loop: also tell of the operations that met no stall of
+  --arrivals A         open loop: poisson, or fixed intervals (default poisson)
+  --watch-host yes     open loop: also report the operations that met no stall of
                        the machine itself, seen by real-time threads (default no)
   --seconds N          measured time of a run (default 10)
-  --warmup N           seconds before it (default 2)
-  --seed N             of keys, values and arrivals (default 1)
+  --warmup N           seconds of warm-up before a run (default 2)
+  --seed N             seed for keys, values and arrivals (default 1)
   --runs N             runs; the median by rate is reported (default 1)
-  --prepare no         do not make the table and the items first (default yes)
-  --prepare only       make them, and no load
+  --prepare no         do not create the table and load the items (default yes)
+  --prepare only       create the table, load the items, and exit
   --prepare-from N     the first N items are there already (default 0)
-  --prepare-lanes N    lanes that make them (default 256)
+  --prepare-lanes N    lanes that load the items (default 256)
   --output FORM        text, json, or row (of a markdown table) (default text)
 )";
 

@@ -1,5 +1,5 @@
-// What the load generators have in common: options, runs, output. Each adds its own
-// options and says how its target is reached.
+// The common part of the load generators: options, runs, output. Each generator adds its own
+// options and creates its target.
 #pragma once
 
 #include <functional>
@@ -11,23 +11,23 @@
 
 namespace fastpath::bench {
 
-// Ends the process with 2 and a message that points to --help.
+// Exits with code 2 and a message that points to --help.
 [[noreturn]] void Refuse(const std::string& why);
-// Ends the process with 1: nothing can be measured any more.
+// Exits with code 1, for errors that end the measurement.
 [[noreturn]] void Die(const std::string& why);
 
-// A number from `low` to `high`, or Refuse.
+// Parses a number from `low` to `high`. Calls Refuse for any other text.
 uint64_t Number(const std::string& name, const std::string& text, uint64_t low, uint64_t high);
-// One of these, or Refuse.
+// Calls Refuse unless the value is one of the choices.
 std::string OneOf(const std::string& name, const std::string& text,
                   const std::vector<std::string>& allowed);
 bool YesOrNo(const std::string& name, const std::string& text);
 
 struct Program {
-  std::string usage;  // All but the common options, which are printed after it.
+  std::string usage;  // The help text. The common options are printed after it.
   // The program's own options by name ("--endpoints"), each taking a value.
   std::map<std::string, std::function<void(const std::string& value)>> options;
-  std::string reads = "strong reads";  // In tables; an option may change it.
+  std::string reads = "strong reads";  // The label in tables; an option may change it.
   MakeTarget make;                     // Called after all options were set.
 };
 

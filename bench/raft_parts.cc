@@ -1,7 +1,7 @@
-// What agreeing on one write costs the three replicas of a group together, without network, disk
-// and state machine: propose, append, acknowledge, commit, tell of the commit, each message
-// encoded and decoded as between nodes. The arguments: how many groups take turns, and how many
-// writes a group gets at a time.
+// Measures the time that three replicas together take to agree on a write, without network, disk
+// and state machine: propose, append, acknowledge, commit, commit notice. Each message is encoded
+// and decoded, as between nodes. The arguments are the number of groups that take turns, and the
+// number of writes that a group gets at a time.
 #include <benchmark/benchmark.h>
 
 #include <cstdio>
@@ -26,7 +26,7 @@ struct Time : Clock {
   Micros Wall() override { return now; }
 };
 
-// Durable at the end of the turn, as a log that syncs once a batch.
+// Writes become durable at the end of the turn, as in a log that syncs once per batch.
 struct Log : LogStore {
   std::vector<absl::AnyInvocable<void(absl::Status)>> waiting;
   void Write(LogWrite write, absl::AnyInvocable<void(absl::Status)> durable) override {
@@ -74,7 +74,7 @@ class Cluster {
 
   Group& Leader(GroupId group) { return *nodes_[1 + group % kNodes].groups[group]; }
 
-  // Every node takes in what came, syncs, and sends.
+  // Every node handles its incoming messages, syncs, and sends.
   bool Turn() {
     time_.now += 100;
     bool busy = false;

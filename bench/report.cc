@@ -26,7 +26,7 @@ std::string Text(const char* what, const Histogram& histogram, double rate) {
                          Millis(histogram.max()));
 }
 
-// What met no stall, where the host was watched.
+// Reports the operations that met no stall, if the host was watched.
 std::string UndisturbedText(const char* what, const Histogram& undisturbed, const Histogram& all) {
   if (all.count() == 0) return "";
   return absl::StrFormat(

@@ -1,4 +1,4 @@
-// A result in words, as JSON, or as rows of a markdown table.
+// Formats a result as text, as JSON, or as rows of a markdown table.
 #pragma once
 
 #include <string>
@@ -9,7 +9,7 @@ namespace fastpath::bench {
 
 std::string AsText(const LoadOptions& load, const LoadResult& result);
 std::string AsJson(const LoadOptions& load, const LoadResult& result);  // One line.
-// One row for writes, one for reads (as they are called there), whichever there were.
+// One row for writes and one for reads, under the given label. Omits a row without operations.
 std::string AsRows(const LoadOptions& load, const LoadResult& result, const char* reads);
 
 }  // namespace fastpath::bench

@@ -4,19 +4,19 @@ import json
 import statistics
 import sys
 
-# Of the rate with the fewest items, at the most: what was set as the goal.
+# The goals: the rate with the most items, divided by the rate with the fewest.
 GOALS = {"writes": 0.9, "reads": 0.5}
 
 
 def median(results, operation, figure, **where):
-    """Over the results of an operation that have these values."""
+    """The median over an operation's results that have these values."""
     chosen = [each for each in results if each["operation"] == operation
               and all(each[name] == value for name, value in where.items())]
     return statistics.median(each["result"][operation][figure] for each in chosen)
 
 
 def ratio(results, operation, items):
-    """Of the rate with so many items to that with the fewest, measured in the same rounds."""
+    """The rate with `items` items divided by the rate with the fewest, in the same rounds."""
     fewest = min(each["items"] for each in results)
     return (median(results, operation, "per_second", at=items, items=items) /
             median(results, operation, "per_second", at=items, items=fewest))

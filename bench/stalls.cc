@@ -20,7 +20,7 @@ std::vector<Stall> Disturbed(std::vector<Stall> stalls) {
 }
 
 bool Met(const std::vector<Stall>& disturbed, Nanos from, Nanos to) {
-  // Disjoint: the first that ends at `from` or later is the only one to look at.
+  // The intervals are disjoint, so only the first that ends at `from` or later matters.
   const auto first =
       std::lower_bound(disturbed.begin(), disturbed.end(), from,
                        [](const Stall& stall, Nanos time) { return stall.to < time; });

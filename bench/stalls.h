@@ -1,4 +1,4 @@
-// When the machine stood still (host_watch.h), and which operations met that. Pure.
+// Stalls of the machine (host_watch.h), and the operations that overlap them. Pure.
 #pragma once
 
 #include <cstdint>
@@ -6,17 +6,17 @@
 
 namespace fastpath::bench {
 
-using Nanos = int64_t;  // Of bench::Clock.
+using Nanos = int64_t;  // A time of bench::Clock.
 
 struct Stall {
   Nanos from = 0, to = 0;
 };
 
-// The stalls of all processors and, after each, as much time again in which what it
-// held up may still be caught up with. In order; what overlaps or touches is one.
+// Extends each stall by its own length, to let the system catch up. Returns the intervals of all
+// processors in order. Intervals that overlap or touch are merged.
 std::vector<Stall> Disturbed(std::vector<Stall> stalls);
 
-// Whether anything from `from` to `to` lies in one of them, which are as Disturbed() makes them.
+// Whether the time from `from` to `to` overlaps one of the intervals, which come from Disturbed().
 bool Met(const std::vector<Stall>& disturbed, Nanos from, Nanos to);
 
 }  // namespace fastpath::bench

@@ -8,9 +8,8 @@ import argparse
 import json
 import statistics
 
-# (operation, in flight, figure, peer, at least): ratios that are told, of Fastpath's
-# figure over the peer's. Those against the peer that promises as much, a write on two of three
-# disks, are the goals; the others are information.
+# The printed ratios of Fastpath's figure to a peer's: (operation, in flight, figure, peer, goal).
+# Goals are set only against replicated Redis, which also has each write on two of three disks.
 RATIOS = [
     ("writes", 64, "per_second", "redis-replicated", 1.8),
     ("writes", 512, "per_second", "redis-replicated", 2.2),
@@ -50,7 +49,7 @@ def figure_table(middle):
 
 
 def ratios(middle):
-    """Every ratio that was measured; of a goal, whether it is met."""
+    """Every ratio that was measured, and whether it meets its goal if it has one."""
     for operation, in_flight, figure, peer, goal in RATIOS:
         ours = middle.get((operation, in_flight, "fastpath"))
         theirs = middle.get((operation, in_flight, peer))

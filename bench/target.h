@@ -1,7 +1,6 @@
-// What a load is put on: a store, reached over lanes. A lane is a logical
-// connection with at most one operation outstanding. A store whose client
-// multiplexes runs all lanes over its few connections; for one whose connection
-// serves one operation at a time, a lane is a connection.
+// The interface to a store under load. A lane is a logical connection with at most one operation in
+// flight. If the store's client multiplexes, all lanes share its few connections. Otherwise each
+// lane is a connection.
 #pragma once
 
 #include <chrono>
@@ -20,7 +19,7 @@ using Clock = std::chrono::steady_clock;
 struct Operation {
   bool read = false;
   uint64_t key = 0;        // Its name is KeyName(key).
-  std::string_view value;  // A write's; need not outlive Begin.
+  std::string_view value;  // Writes only. Need not outlive Begin.
 };
 
 enum class Ending {
@@ -37,19 +36,19 @@ class Listener {
   virtual void Ended(size_t lane, Ending ending, std::string_view why) = 0;
 };
 
-// Threads: lane L ends its operations on thread L % threads() of the target, of
-// which there is at least one; with one, that may be the thread in Poll. A target
-// whose server is lost ends the process with a message: there is nothing to measure.
+// Threads: a target has at least one. Operations of lane L end on thread L % threads(). A single
+// thread may be the one that calls Poll. If its server is lost, a target ends the process with a
+// message.
 class Target {
  public:
   virtual ~Target() = default;
   virtual size_t threads() const { return 1; }
-  // Who hears endings; outlives every operation begun. Before the first Begin.
+  // Call before the first Begin. The listener must outlive all operations.
   virtual void Listen(Listener* listener) = 0;
   // Requires that nothing is outstanding on the lane. Called on the lane's thread
   // or on the one that polls. Never calls the listener itself.
   virtual void Begin(size_t lane, const Operation& operation) = 0;
-  // Lets operations proceed until the time has come; may return earlier.
+  // Lets operations proceed until the given time; may return earlier.
   virtual void Poll(Clock::time_point until) = 0;
 };
 

@@ -1,8 +1,7 @@
-// fastpath-touch: the first strong read of each group after all went quiet.
+// fastpath-touch: measures the first strong read of each quiet group.
 //
-// Puts an item into every group, waits until nobody has asked them for anything
-// for a while, then reads one item of each, one after the other, and prints the
-// latencies; then reads them all once more, awake, for comparison.
+// Puts an item into every group and waits for the groups to go quiet. Then reads one item of each
+// group in turn and prints the latencies. For comparison, it reads them again while they are awake.
 #include <cstdio>
 #include <cstdlib>
 #include <map>

@@ -17,7 +17,7 @@ FloorFollower::FloorFollower(asio::io_context& io, uint16_t port, FloorLog& log,
     if (error) return;
     leader_ = std::make_unique<FloorSocket>(std::move(socket));
     leader_->Start([this](std::string_view bytes) { return Hear(bytes); },
-                   [] { std::exit(0); });  // Without its leader it has no use.
+                   [] { std::exit(0); });  // A follower exits with its leader.
   });
 }
 

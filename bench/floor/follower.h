@@ -1,4 +1,4 @@
-// Syncs the batches that have come with one fdatasync, acknowledges, then applies.
+// A follower syncs all received batches with one fdatasync, acknowledges them, then applies them.
 #pragma once
 
 #include <cstdint>

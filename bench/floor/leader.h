@@ -1,5 +1,5 @@
-// Gathers what clients ask in a turn of the loop into a batch, sends it to both
-// followers, syncs it, and applies and answers it when one follower has it too.
+// The leader gathers the requests of one turn of the loop into a batch. It sends the batch to both
+// followers and syncs it. Once one follower has synced it too, the leader applies and answers it.
 #pragma once
 
 #include <cstdint>
@@ -42,7 +42,7 @@ class FloorLeader {
   ClientId next_client_ = 0;
   Batch gathering_;
   bool posted_ = false;
-  std::deque<Batch> waiting_;  // On this disk, for a follower's.
+  std::deque<Batch> waiting_;  // Synced here; waiting for a follower's acknowledgement.
   uint64_t last_ = 0, synced_ = 0, acknowledged_ = 0;
 };
 

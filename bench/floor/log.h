@@ -1,5 +1,5 @@
-// The floor's log: bytes appended to a preallocated file that is used in a circle.
-// Never read back: the floor measures, it does not recover.
+// The floor's log: a preallocated file that is used as a ring. It is never read, because the floor
+// has no recovery.
 #pragma once
 
 #include <string>

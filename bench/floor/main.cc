@@ -14,13 +14,13 @@ namespace {
 constexpr char kUsage[] =
     R"(usage: fastpath-floor --data FOLDER --port N [--follower PORT]... [--state none|hash|rocks]
 
-What no replicated store on this machine can beat: batch, sync on two of three,
-replicate, apply, answer; no terms, elections, sessions, recovery, or anything else
-that makes it a store. With --follower (twice) it leads, on 127.0.0.1:N for
-fastpath-bench-peers --system floor; without, it follows whoever connects.
+Does the least work that a replicated store must do: batch, replicate, sync on two of
+three, apply, answer. It has no terms, elections, sessions or recovery. With --follower
+(twice) it leads, and serves fastpath-bench-peers --system floor on 127.0.0.1:N. Otherwise
+it follows the first process that connects.
 
-  --data FOLDER    for its log, and RocksDB's files
-  --state S        what is applied: nothing, a hash table in memory, or RocksDB with
+  --data FOLDER    folder for the log and RocksDB's files
+  --state S        apply writes to nothing, a hash table in memory, or RocksDB with
                    a Get and a Put per write (default hash)
 )";
 

@@ -1,11 +1,11 @@
-// A TCP connection on asio: hands over all bytes that have come, and writes what
-// has gathered at once, without waiting for the loop. One thread.
+// A TCP connection on asio. It passes all received bytes to a callback. It writes its buffered
+// output at once, without waiting for the loop. One thread.
 #pragma once
 
 #ifndef ASIO_STANDALONE
 #define ASIO_STANDALONE 1
 #endif
-// As node/ and client/ say: asio 1.22 otherwise mismatches its allocation.
+// As in node/ and client/: without this, asio 1.22 mismatches allocation and deallocation.
 #ifndef ASIO_DISABLE_STD_ALIGNED_ALLOC
 #define ASIO_DISABLE_STD_ALIGNED_ALLOC 1
 #endif
@@ -18,7 +18,7 @@ namespace fastpath::bench {
 
 class FloorSocket {
  public:
-  // Bytes not yet taken; returns how many it took.
+  // Gets the unconsumed bytes and returns how many it consumed.
   using Take = std::function<size_t(std::string_view bytes)>;
 
   explicit FloorSocket(asio::ip::tcp::socket socket);
@@ -35,8 +35,8 @@ class FloorSocket {
   Take take_;
   std::function<void()> lost_;
   std::string in_, out_;
-  size_t have_ = 0;       // Of in_, which only grows.
-  bool waiting_ = false;  // For room to write.
+  size_t have_ = 0;       // Bytes used in in_, which only grows.
+  bool waiting_ = false;  // Waiting for the socket to become writable.
 };
 
 }  // namespace fastpath::bench

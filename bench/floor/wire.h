@@ -1,4 +1,4 @@
-// The floor's bytes: little-endian, as the machine has them; no versions, no checks.
+// The floor's wire format: native little-endian, without versions or checks.
 //
 //   request = u32 bytes after this, u32 id, u8 read, key (14 bytes), value (the rest; none if read)
 //   answer  = u32 bytes after this, u32 id, u8 found, value (none for a write)
@@ -29,8 +29,8 @@ Integer ReadInteger(std::string_view from) {
   return value;
 }
 
-// Cuts the first whole frame ("u32 bytes after this", and they) off `bytes`, with
-// its length; empty if it is not all there.
+// Removes the first frame from `bytes` and returns it with its length prefix. Returns an empty view
+// if the frame is incomplete.
 inline std::string_view CutFrame(std::string_view& bytes) {
   if (bytes.size() < sizeof(uint32_t)) return {};
   const size_t size = sizeof(uint32_t) + ReadInteger<uint32_t>(bytes);

@@ -21,10 +21,10 @@ class Epoll {
   Epoll(const Epoll&) = delete;
   Epoll& operator=(const Epoll&) = delete;
 
-  // `handler` outlives the loop, or the descriptor's being open.
+  // `handler` must live until the loop is destroyed or the descriptor is closed.
   void Add(int fd, uint32_t events, Handler* handler);
   void Change(int fd, uint32_t events, Handler* handler);
-  // Waits for events, at most until then, and handles what there is.
+  // Waits for events, at most until the given time, and handles them.
   void Poll(Clock::time_point until);
 
  private:

@@ -21,7 +21,7 @@ gpr_timespec In(int64_t nanoseconds) {
                       gpr_time_from_nanos(std::max<int64_t>(0, nanoseconds), GPR_TIMESPAN));
 }
 
-// Each with a connection of its own, which gRPC would otherwise share.
+// Each channel gets its own connection. By default gRPC would share one.
 std::shared_ptr<grpc::Channel> Connect(const std::string& endpoint, size_t number) {
   grpc::ChannelArguments arguments;
   arguments.SetInt("fastpath.channel", static_cast<int>(number));
@@ -29,7 +29,7 @@ std::shared_ptr<grpc::Channel> Connect(const std::string& endpoint, size_t numbe
   return grpc::CreateCustomChannel(endpoint, grpc::InsecureChannelCredentials(), arguments);
 }
 
-// Where the leader answers, as a client that asked for it would go.
+// Finds the leader, so that no request has to be forwarded.
 absl::StatusOr<std::string> FindLeader(const std::vector<std::string>& endpoints) {
   for (const std::string& endpoint : endpoints) {
     grpc::ClientContext context;

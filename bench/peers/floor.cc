@@ -72,7 +72,7 @@ class FloorTarget : public Target, public Epoll::Handler {
   Epoll epoll_;
   Listener* listener_ = nullptr;
   std::vector<char> in_ = std::vector<char>(kInBytes);
-  size_t have_ = 0;  // Of in_.
+  size_t have_ = 0;  // Bytes used in in_.
   std::string out_;
   bool awaits_room_ = false;
 };

@@ -12,11 +12,11 @@ constexpr char kUsage[] =
 Puts the load of fastpath-bench on another store on this machine.
 
   --system S           redis, postgres, etcd or floor
-  --port N             of redis and floor on 127.0.0.1
-  --wait N             of redis: each write waits until N replicas have it (default 0)
-  --conninfo TEXT      of postgres, as libpq takes it
-  --endpoints A,B,...  of etcd
-  --channels N         of etcd: HTTP/2 connections shared by the lanes (default 4)
+  --port N             redis, floor: the port on 127.0.0.1
+  --wait N             redis: each write waits until N replicas have it (default 0)
+  --conninfo TEXT      postgres: libpq's connection string
+  --endpoints A,B,...  etcd: the nodes' addresses
+  --channels N         etcd: HTTP/2 connections shared by the lanes (default 4)
 )";
 
 struct Peer {

@@ -1,4 +1,4 @@
-// The other stores, each through the best client that a program would sanely use.
+// Targets for the other stores. Each uses the fastest client that a real program would use.
 #pragma once
 
 #include <cstdint>
@@ -10,7 +10,7 @@
 namespace fastpath::bench {
 
 // hiredis, asynchronous; a TCP connection per lane, all in one epoll loop. SET and GET.
-// With `replicas`, a SET is followed by WAIT for so many of them, in the same write to the socket.
+// With `replicas`, each SET is followed by a WAIT for that many, in the same write to the socket.
 absl::StatusOr<std::unique_ptr<Target>> MakeRedis(uint16_t port, int replicas, size_t lanes);
 
 // libpq, non-blocking; a TCP connection (and so a server process) per lane, all in one

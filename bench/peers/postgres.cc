@@ -91,7 +91,7 @@ class Connection : public Epoll::Handler {
     }
   }
 
-  // What the socket has no room for goes when epoll says so.
+  // If the socket is full, the rest is sent when epoll reports room.
   void Flush() {
     const int left = PQflush(connection_);
     if (left < 0) Lost();

@@ -17,9 +17,9 @@ namespace {
 
 class RedisTarget;
 
-// One lane. A write may be two commands, sent together: SET, and WAIT for replicas, whose answer
-// ends the operation. hiredis says when it wants to write; what it wants is written at once at the
-// end of the loop's turn, and epoll asked only if the socket is full.
+// One lane. A write may be two commands, sent together: SET, and WAIT for replicas. The answer to
+// WAIT then ends the operation. The output of hiredis is written at the end of the loop's turn. The
+// lane waits for epoll only if the socket is full.
 class Connection : public Epoll::Handler {
  public:
   Connection(RedisTarget& target, size_t lane, redisAsyncContext* context);
@@ -41,7 +41,7 @@ class Connection : public Epoll::Handler {
   const size_t lane_;
   redisAsyncContext* const context_;
   bool wants_write_ = false, listed_ = false, awaits_room_ = false, read_ = false;
-  std::string refusal_;  // Of a SET whose WAIT is under way.
+  std::string refusal_;  // The error of a SET whose WAIT is still in flight.
 };
 
 class RedisTarget : public Target {
@@ -120,7 +120,7 @@ void Connection::WantWrite(void* self) {
 void Connection::Flush() {
   listed_ = false;
   if (!awaits_room_) redisAsyncHandleWrite(context_);
-  listed_ = false;  // A write that did not finish wants another: for that there is epoll.
+  listed_ = false;  // An unfinished write continues through epoll.
   if (wants_write_ == awaits_room_) return;
   awaits_room_ = wants_write_;
   target_.epoll().Change(context_->c.fd, EPOLLIN | (awaits_room_ ? EPOLLOUT : 0u), this);
@@ -135,7 +135,7 @@ void Connection::Ready(uint32_t events) {
   if (events & (EPOLLIN | EPOLLERR | EPOLLHUP)) redisAsyncHandleRead(context_);
 }
 
-// Its answer counts only together with that to WAIT.
+// The answer to SET counts only together with the answer to WAIT.
 void Connection::Stored(redisAsyncContext* /*context*/, void* answer, void* self) {
   const auto* reply = static_cast<redisReply*>(answer);
   if (reply != nullptr && reply->type == REDIS_REPLY_ERROR) {

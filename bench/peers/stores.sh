@@ -29,7 +29,7 @@ prepare_data() {
   [[ ! -e $data ]] || die "$data is already there; name a new folder"
   mkdir -p "$data" || die "cannot make $data"
   data=$(cd "$data" && pwd -P)
-  # shellcheck disable=SC2034 # Who sources this prints it.
+  # shellcheck disable=SC2034 # The calling script prints it.
   syncs=$("$bin/fastpath-fsync-rate" "$data") || { rmdir "$data"; exit 1; }
   trap stop_all EXIT
   trap 'exit 130' INT TERM
@@ -43,7 +43,7 @@ free_port() {
   next_port=$((next_port + 1))
 }
 
-# launch STORE LOG COMMAND...: in the background, as one of the store's processes.
+# launch STORE LOG COMMAND...: runs the command in the background, as a process of the store.
 launch() {
   local store=$1 log=$2
   shift 2
@@ -51,7 +51,7 @@ launch() {
   roots[$store]+=" $!"
 }
 
-# wait_for STORE SECONDS COMMAND...: until it succeeds; dies if the store does.
+# wait_for STORE SECONDS COMMAND...: repeats the command until it succeeds. Exits if the store dies.
 wait_for() {
   local store=$1 deadline=$((SECONDS + $2)) pid
   shift 2
@@ -110,7 +110,7 @@ start_etcd() {
   done
   wait_for etcd 60 serves_etcd
 }
-# Its health is a linearizable read.
+# etcd's health check is a linearizable read.
 serves_etcd() {
   local each answer
   for each in "${etcd_ports[@]}"; do
@@ -148,7 +148,7 @@ serves_redis() { [[ $(redis-cli -p "$redis_port" ping) == PONG ]]; }
 load_redis() { "$bin/fastpath-bench-peers" --system redis --port "$redis_port" "$@"; }
 version_redis() { say "Redis $(version_of_redis), one node, appendfsync always"; }
 
-# With two replicas. A replica syncs what it has before it acknowledges it, so WAIT 1 says: on two
+# Redis with two replicas. A replica syncs before it acknowledges, so after WAIT 1 a write is on two
 # of three disks.
 start_redis-replicated() {
   local i
@@ -175,7 +175,7 @@ version_redis-replicated() {
 
 # ----------------------------------------------------------------- PostgreSQL
 
-# as_pg COMMAND...: it refuses to run as root.
+# as_pg COMMAND...: runs the command as PostgreSQL's user, since PostgreSQL refuses to run as root.
 as_pg() {
   if [[ $(id -u) == 0 ]]; then
     setpriv --reuid="$pg_user" --regid="$pg_user" --clear-groups --inh-caps=-all "$@"
@@ -189,7 +189,7 @@ query_postgres() {
 launch_postgres() {
   launch postgres "$data/postgres/$1.log" as_pg_exec "$pg_bin/postgres" -D "$data/postgres/$1"
 }
-# as_pg_exec: as as_pg, in place of this shell, so that the pid is the server's.
+# as_pg_exec: like as_pg, but replaces this shell, so that the pid is the server's.
 as_pg_exec() {
   if [[ $(id -u) == 0 ]]; then
     exec setpriv --reuid="$pg_user" --regid="$pg_user" --clear-groups --inh-caps=-all "$@"
@@ -260,7 +260,7 @@ start_floor_as() {
     --follower "${ports[1]}" --follower "${ports[2]}"
   wait_for "$1" 60 port_in_use "${ports[3]}"
 }
-# A follower takes the first who connects for its leader: look without connecting.
+# A follower treats the first connection as its leader, so check the port without connecting.
 port_in_use_by_listener() {
   grep -qi ":$(printf %04X "$1") 00000000:0000 0A" /proc/net/tcp
 }
@@ -295,7 +295,7 @@ check_stores() {
   done
 }
 
-# start_store STORE: and loads all keys.
+# start_store STORE: starts the store and loads all keys.
 start_store() {
   say "starting $1"
   started[$1]=yes
@@ -303,7 +303,7 @@ start_store() {
   "load_$1" --keys "${keys:?}" --prepare only || die "$1 could not be loaded"
 }
 
-# processes STORE: its processes and theirs, parents first.
+# processes STORE: prints the store's processes and their descendants, parents first.
 processes() {
   local pid
   if [[ $1 == fastpath ]]; then processes_fastpath; return; fi
@@ -317,13 +317,13 @@ family() {
   for child in "${children[@]}"; do family "$child"; done
 }
 
-# freeze STORE: it costs nothing and does nothing while others are measured.
+# freeze STORE: pauses the store while others are measured.
 freeze() {
   local pid
   for pid in $(processes "$1"); do kill -STOP "$pid" 2>/dev/null || true; done
   frozen[$1]=yes
 }
-# thaw STORE: and waits until it serves.
+# thaw STORE: resumes the store and waits until it serves.
 thaw() {
   local pid
   [[ ${frozen[$1]:-} == yes ]] || return 0
@@ -332,7 +332,7 @@ thaw() {
   wait_for "$1" 90 "serves_$1"
 }
 
-# stop_all: ends what was started here and removes the data. Nothing of it is wanted.
+# stop_all: kills all processes that were started here and removes their data.
 stop_all() {
   local store pid deadline
   trap - EXIT
@@ -343,7 +343,7 @@ stop_all() {
       continue
     fi
     for pid in ${roots[$store]:-}; do
-      # QUIT is PostgreSQL's "at once".
+      # QUIT is PostgreSQL's immediate shutdown.
       kill "-$([[ $store == postgres ]] && say QUIT || say TERM)" "$pid" 2>/dev/null || true
     done
     deadline=$((SECONDS + 15))

@@ -1,4 +1,4 @@
-// The load generator's parts: a benchmark that measures wrongly is worse than none.
+// Tests of the load generator's parts.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -133,7 +133,7 @@ TEST(RandomValue, HasItsLengthAndNoPattern) {
   for (int count : bytes) EXPECT_NEAR(count, 1000, 200);
 }
 
-// Of one lane, the first operation of which ends well, and the second long after all is measured.
+// A target with one lane. Its first operation succeeds; the second ends long after the measurement.
 class Stalling : public Target {
  public:
   void Listen(Listener* listener) override { listener_ = listener; }

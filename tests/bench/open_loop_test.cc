@@ -1,5 +1,5 @@
-// The open loop must not omit what a stalled store makes others wait: time is
-// simulated, the store is a fake that stalls.
+// The open loop must count the waiting that a stalled store causes. Time is simulated, and the
+// store is a fake that stalls.
 #include "bench/open_loop.h"
 
 #include <gtest/gtest.h>
@@ -18,7 +18,7 @@ constexpr Nanos kSecond = 1000 * kMs;
 struct FakeStore {
   Nanos service = kMs / 10;
   Nanos stall_from = 0, stall_to = 0;
-  Histogram from_begin;  // What a generator would see that counts from the real beginning.
+  Histogram from_begin;  // Latencies from the actual start, as a naive generator counts them.
   size_t most_in_flight = 0;
 
   Nanos EndOf(Nanos begun) const {
@@ -67,9 +67,9 @@ OpenLoop::Plan TenSeconds(double rate, size_t lanes) {
 }
 
 TEST(OpenLoop, AStallCountsForAllWhoWouldHaveMetIt) {
-  // 1,000/s for 10 s, all answered in 0.1 ms, but for one second of silence: a
-  // tenth of all operations should have begun in it, and waited half a second on
-  // average, though one lane was ever stuck.
+  // 1,000/s for 10 s, each answered in 0.1 ms, except during a stall of one second. A tenth of all
+  // operations are scheduled in that second. They wait half a second on average, although only one
+  // lane is stuck.
   const OpenLoop::Plan plan = TenSeconds(1000, 1);
   FakeStore store;
   store.stall_from = plan.begin + 5 * kSecond;
@@ -82,7 +82,7 @@ TEST(OpenLoop, AStallCountsForAllWhoWouldHaveMetIt) {
   EXPECT_NEAR(static_cast<double>(result.writes.Quantile(0.95)) / kMs, 550, 60);
   EXPECT_NEAR(static_cast<double>(result.writes.Quantile(0.99)) / kMs, 910, 60);
   EXPECT_NEAR(static_cast<double>(result.writes.max()) / kMs, 1000, 2);
-  // What coordinated omission would have reported of the same second.
+  // With coordinated omission, the same second would look like this.
   EXPECT_LT(store.from_begin.Quantile(0.999), static_cast<uint64_t>(kMs));
 }
 
@@ -103,7 +103,7 @@ TEST(OpenLoop, PastSaturationWhatWasNotBegunIsCountedWithItsAge) {
   store.service = 10 * kMs;
   const LoadResult result = store.Run(plan);
   EXPECT_NEAR(static_cast<double>(result.writes_done), 1000, 2);
-  EXPECT_NEAR(static_cast<double>(result.writes.count()), 10'000, 1);  // Nobody is left out.
+  EXPECT_NEAR(static_cast<double>(result.writes.count()), 10'000, 1);  // No operation is left out.
   EXPECT_NEAR(static_cast<double>(result.unsent), 9900, 110);
   EXPECT_GT(result.writes.Quantile(0.5), static_cast<uint64_t>(4 * kSecond));
 }
@@ -130,7 +130,7 @@ TEST(OpenLoop, PoissonArrivalsHaveTheirRateAndSpread) {
     loop.Ended(start->lane, at, Ending::kOk, "");
   }
   EXPECT_NEAR(static_cast<double>(gaps.count()), 110'000, 1500);
-  // Exponential: the median is ln 2 of the mean, the 99th ln 100 of it.
+  // Exponential distribution: the median is ln 2 times the mean, and p99 is ln 100 times the mean.
   EXPECT_NEAR(static_cast<double>(gaps.Quantile(0.5)), 69'300, 3000);
   EXPECT_NEAR(static_cast<double>(gaps.Quantile(0.99)), 460'500, 20'000);
 }

@@ -38,7 +38,7 @@ TEST(Stalls, AnOpenLoopTellsWhatMetNoneBesideAll) {
   plan.read_share = 1;
   plan.keep = true;
   OpenLoop loop(plan);
-  // Each takes 0.1 ms, but 5 ms those that should begin from 50 to 60 ms on.
+  // Operations take 0.1 ms. Those scheduled from 50 to 60 ms take 5 ms.
   for (Nanos now = 0; now < plan.end; now = loop.next_due()) {
     while (const auto start = loop.StartDue(now)) {
       const bool slow = now >= 50 * kMs && now < 60 * kMs;

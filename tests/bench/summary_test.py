@@ -1,4 +1,4 @@
-"""What bench/compare and bench/size print: medians, ratios, goals, shares of the floor."""
+"""Tests the output of bench/compare and bench/size: medians, ratios, goals, shares of the floor."""
 
 import os
 import sys
