@@ -48,7 +48,7 @@ struct StoredRun {
 };
 inline constexpr size_t kStoredRunBytes = 64u << 10;
 
-// What must survive a restart besides the entries. `commit` is a hint: it may be
+// The durable state besides the entries. `commit` is a hint: it may be
 // older than the known commit index, never newer.
 struct HardState {
   Term term = 0;

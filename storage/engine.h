@@ -8,7 +8,7 @@
 // prefix of the writes in call order.
 //
 // Threads: calls and completions on the executor the engine was opened with.
-// Completions may run inline when the answer is in memory; what needs the disk
+// Completions may run inline when the answer is in memory; a call that needs the disk
 // runs on the engine's own threads and is posted back.
 #pragma once
 

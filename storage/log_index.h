@@ -65,7 +65,7 @@ class LogIndex {
 
   bool has_live(uint64_t generation) const { return live_.contains(generation); }
   uint64_t live_bytes() const { return live_bytes_; }  // Of entries' records.
-  // What copies of a generation's live entries take at most.
+  // The most space that copies of a generation's live entries can take.
   uint64_t copy_bytes(uint64_t generation) const;
   struct LiveEntry {
     raft::GroupId group = 0;

@@ -5,7 +5,7 @@
 namespace fastpath::storage {
 namespace {
 
-// What is there from `index` on is replaced.
+// Replaces the entries from `index` on.
 void CutFrom(LogReplay::Group& group, raft::Index index) {
   group.places.erase(group.places.lower_bound(index), group.places.end());
   group.entries.erase(group.entries.lower_bound(index), group.entries.end());

@@ -88,7 +88,7 @@ class RaftLog : public raft::LogStore {
   virtual bool full() const = 0;
   virtual uint64_t syncs() const = 0;         // Group commits so far.
   virtual uint64_t queued_bytes() const = 0;  // Accepted, not yet durable.
-  // What may still be written while full(). The rest of the segment is for votes, terms and the
+  // The room for writes while full(). The rest of the segment is for votes, terms and the
   // first entry of a new leader, since a held write blocks all later ones.
   virtual uint64_t room_bytes() const = 0;
 };

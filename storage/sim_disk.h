@@ -6,7 +6,7 @@
 //   auto disk = device.Attach(&executor, &clock);   // A process starts.
 //   ...
 //   disk.reset();          // kill -9: what was written stays in the page cache.
-//   device.PowerCut({});   // What was not synced is gone, wholly or in part.
+//   device.PowerCut({});   // Unsynced data is lost, wholly or in part.
 //
 // Written bytes stay in the cache until a sync, and names until a directory sync.
 // A failed sync behaves as in the kernel: the bytes can still be read but count as

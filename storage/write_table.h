@@ -38,7 +38,7 @@ class WriteTable {
   using Sequence = uint64_t;  // Of batches, ascending over all generations.
   static constexpr Sequence kNewest = UINT64_MAX;
 
-  // What this layer says of a key.
+  // The result of looking a key up in this layer.
   struct Verdict {
     bool decided = false;
     const std::string* value = nullptr;  // Null where decided: deleted.

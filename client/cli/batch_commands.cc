@@ -39,7 +39,7 @@ void PrintWhy(const char* what, const std::string& line, const Failure& why) {
                           why.message, ": ", line));
 }
 
-// "TABLE KEY" a line. Prints what was found, and the lines that were not read to stderr.
+// Each line is "TABLE KEY". Prints the items found. Lines that were not read go to stderr.
 Exit BatchGet(Context& context, const BatchArguments& arguments) {
   const auto lines = ReadLines(arguments);
   if (!lines) return kRefused;
@@ -95,7 +95,7 @@ bool AddBatchWrite(Context& context, const std::string& line, WriteBatch& batch,
   return true;
 }
 
-// Prints the lines that were not done, to be given again, and to stderr why.
+// Prints the unprocessed lines, so that they can be retried. The reason goes to stderr.
 Exit BatchWrite(Context& context, const BatchArguments& arguments) {
   const auto lines = ReadLines(arguments);
   if (!lines) return kRefused;
@@ -109,7 +109,7 @@ Exit BatchWrite(Context& context, const BatchArguments& arguments) {
           .BatchWrite(batch, BatchWriteOptions().ReturnCapacity(arguments.capacity))
           .Wait();
   if (!written.ok()) {
-    // Of none of them anything was done; --json has said so already.
+    // No line was processed. With --json, that has been printed already.
     if (written.refused() && !context.json) {
       for (const std::string& line : *lines) PrintLine(line);
     }

@@ -12,7 +12,7 @@
 namespace fastpath::client::cli {
 namespace {
 
-// For a node's answer about itself; a dead one must not hold up the picture.
+// Timeout for a node's status, so that a dead node does not delay the output.
 std::chrono::milliseconds Patience(const Context& context) {
   return std::min(context.timeout(), std::chrono::milliseconds(2000));
 }
@@ -267,7 +267,7 @@ Exit WaitUntilReady(Context& context, size_t nodes) {
   return kUnreachable;
 }
 
-// The servers say that they began; that the node leads is seen, not assumed.
+// The answer only says that the transfer began. Check that the node really leads.
 Exit Transfer(Context& context, uint32_t group, uint32_t node) {
   auto deadline = std::chrono::steady_clock::now() + context.timeout();
   Result<Nothing> result = context.client().TransferLeader(group, node).Wait();

@@ -1,5 +1,4 @@
-// What every subcommand of `fastpath` shares: the cluster it talks to, how it
-// prints, and what its exit code means.
+// The common part of all subcommands of `fastpath`: the client, the output, and the exit codes.
 #pragma once
 
 #include <chrono>
@@ -16,10 +15,10 @@ namespace fastpath::client::cli {
 enum Exit : int {
   kOk = 0,
   kRefused = 1,      // Certainly no effect: condition failed, not found, invalid input.
-  kUsage = 2,        // The command line itself.
+  kUsage = 2,        // The command line is wrong.
   kUnknown = 3,      // The write may have taken effect.
   kUnreachable = 4,  // No answer in time.
-  kUnwritten = 5,    // Done, but what it printed could not be written.
+  kUnwritten = 5,    // Done, but the output could not be written.
 };
 
 struct Context {
@@ -39,16 +38,17 @@ struct Context {
   std::optional<Client> client_;
 };
 
-// --- output. Colour only where it is seen, and not where NO_COLOR is set.
+// --- output. Colour is used only on a terminal, and only without NO_COLOR.
 bool IsTerminal(int fd);
 std::string Bold(std::string_view text);   // For stdout.
 std::string Red(std::string_view text);    // For stderr.
 std::string Green(std::string_view text);  // For stdout.
 void PrintLine(std::string_view text);     // To stdout.
 void PrintError(std::string_view text);    // "error: ..." to stderr.
-// `exit`; of kOk, kUnwritten with a word if what was printed to stdout could not be written.
+// Returns `exit`. If that is kOk but stdout could not be written, prints an error and returns
+// kUnwritten.
 Exit Written(Exit exit);
-// Rows in columns, the first one being the head.
+// Prints aligned columns. The first row is the header.
 void PrintColumns(const std::vector<std::vector<std::string>>& rows);
 
 Exit ExitOf(const Failure& failure);
@@ -58,14 +58,14 @@ Exit Report(const Context& context, const Failure& failure);
 inline constexpr char kCapacityHelp[] = "Also tell the capacity units that it took, by table";
 // To stderr, a line for each table; `unit`: "read" or "write".
 void PrintCapacity(const std::vector<api::Capacity>& capacity, const char* unit);
-std::string ReadUnits(const api::Capacity& capacity);  // "0.5": in units, of halves.
+std::string ReadUnits(const api::Capacity& capacity);  // Formats half units as units: "0.5".
 
 // --- arguments
-// The text itself, "@file" or "-" for standard input, as UTF-8 however it was saved (encoding.h).
-// Prints and gives nothing if it cannot be read.
+// The argument is the text itself, "@file", or "-" for standard input. Returns the text as UTF-8
+// (encoding.h). If it cannot be read, prints an error and returns nothing.
 std::optional<std::string> ReadArgument(const std::string& argument);
 // {"id":"a","n":1}; or in plain JSON "a" or ["a",1] for partition and sort key.
-// Prints and gives nothing if it is no key of the table.
+// If it is not a key of the table, prints an error and returns nothing.
 std::optional<Key> ParseKey(Context& context, const std::string& table, const std::string& text,
                             Exit& exit);
 // "PATH=JSON", cut at the first "=".
@@ -73,10 +73,10 @@ struct Assignment {
   std::string path;
   Value value;
 };
-// Prints and gives nothing if it is none.
+// If the text is invalid, prints an error and returns nothing.
 std::optional<Assignment> ParseAssignment(const Context& context, std::string_view option,
                                           const std::string& text);
-// Asks the cluster; prints and gives nothing if it does not answer with one.
+// Asks the cluster. On failure, prints an error and returns nothing.
 std::optional<api::Table> Describe(Context& context, const std::string& table, Exit& exit);
 
 }  // namespace fastpath::client::cli

@@ -34,8 +34,8 @@ bool Decoder::Known(const std::string& encoding) {
   return true;
 }
 
-// By the mark that `held_` begins with. Without one, UTF-16 still shows: texts begin with ASCII,
-// and every other byte of that is zero.
+// Detects the encoding by the byte order mark in `held_`. UTF-16 is recognised without a mark too:
+// texts begin with ASCII, so every other byte is zero.
 void Decoder::Recognise() {
   using namespace std::string_view_literals;
   static constexpr std::pair<std::string_view, const char*> kMarks[] = {
@@ -90,7 +90,7 @@ absl::Status Decoder::Convert(bool last, std::string& out) {
     const int why = errno;
     out.append(piece, sizeof piece - room);
     if (done != static_cast<size_t>(-1) || why == E2BIG) continue;
-    if (why == EINVAL && !last) break;  // Half a character: the rest comes.
+    if (why == EINVAL && !last) break;  // The rest of the character is still to come.
     return absl::InvalidArgumentError(
         absl::StrCat("the text is not ", encoding_, " all through",
                      why == EINVAL ? ": it ends in the middle of a character" : ""));

@@ -9,7 +9,7 @@
 namespace fastpath::client::cli {
 namespace {
 
-constexpr int kDepthLimit = 1000;  // Of the parser; items have a lower one of their own.
+constexpr int kDepthLimit = 1000;  // The parser's limit; items have a lower one.
 constexpr size_t kQuotedProblemBytes = 40;
 
 bool IsSpace(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; }
@@ -34,14 +34,14 @@ class Checker {
   }
 
  private:
-  // At the end the place is the last thing that was there, not the empty lines after it.
+  // At the end of the text, point to the last character, not to empty lines after it.
   bool Fail(std::string what) {
     const size_t last = Ended() ? text_.find_last_not_of(" \t\r\n") + 1 : at_;
     problem_ = JsonProblem{std::move(what), last};
     return false;
   }
   JsonProblem NotUtf8() {
-    size_t low = 0;  // The longest beginning that is, but for a character that is cut there.
+    size_t low = 0;  // The longest valid prefix, ignoring a character that is cut at its end.
     for (size_t high = text_.size(); low + 1 < high;) {
       const size_t middle = low + (high - low) / 2;
       size_t cut = middle;
@@ -65,7 +65,7 @@ class Checker {
     while (end < text_.size() && IsWordCharacter(text_[end])) ++end;
     return text_.substr(at_, end - at_);
   }
-  // What stands here, for a message.
+  // Describes the text at this position, for a message.
   std::string Here() const {
     if (Ended()) return "the end";
     const std::string_view word = Word();
@@ -75,13 +75,13 @@ class Checker {
     while (end < text_.size() && (static_cast<unsigned char>(text_[end]) & 0xc0) == 0x80) ++end;
     return std::string(text_.substr(at_, end - at_));
   }
-  // A name for messages, as far as it is short.
+  // Formats a name for a message, unless it is long.
   static std::string Quoted(std::string_view name) {
     return name.size() <= kQuotedProblemBytes ? absl::StrCat("\"", std::string(name), "\"")
                                               : "a long name";
   }
 
-  // Where a value or a name in quotes is due and none stands. False.
+  // Reports a missing value or quoted name. Returns false.
   bool NoQuotes() {
     if (Next() == '\'') return Fail("texts stand in double quotes, not in single ones");
     if (text_.substr(at_).starts_with("\xe2\x80\x9c") ||
@@ -175,7 +175,7 @@ class Checker {
     return true;
   }
 
-  // At the backslash; leaves at the escape's last byte.
+  // Starts at the backslash and stops at the escape's last byte.
   bool Escape() {
     const char c = at_ + 1 < text_.size() ? text_[at_ + 1] : '\0';
     if (std::string_view("\"\\/bfnrt").find(c) != std::string_view::npos && c != '\0') {

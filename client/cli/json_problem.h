@@ -1,5 +1,5 @@
-// What is wrong with a JSON text, in words for the person who wrote it, and where. For texts that
-// the parser refused: it is strict, and slower. Thread-safe: no state.
+// Finds the error in a JSON text and explains it to the text's author. It is strict and slow, so
+// use it only for texts that the parser refused. Thread-safe: no state.
 #pragma once
 
 #include <cstddef>
@@ -14,7 +14,7 @@ struct JsonProblem {
   size_t at = 0;  // Byte of the text, from 0.
 };
 
-// Nothing: the text is one JSON value.
+// Returns nothing if the text is one valid JSON value.
 std::optional<JsonProblem> FindJsonProblem(std::string_view text);
 
 }  // namespace fastpath::client::cli

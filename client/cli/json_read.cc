@@ -50,13 +50,13 @@ struct JsonParser::Impl {
   simdjson::padded_string padded;
   size_t wrapped = 0;  // Bytes that we put in front of the text, and as many behind it.
   od::document document;
-  JsonProblem problem;  // Of the last failure.
+  JsonProblem problem;  // The last failure.
 
   std::string_view Given() const {
     return std::string_view(padded).substr(wrapped, padded.size() - 2 * wrapped);
   }
 
-  // Tells the place as a person looks for it: by line where there are several.
+  // Describes the position, with a line number if the text has several lines.
   absl::Status Fail(JsonProblem found) {
     problem = std::move(found);
     const std::string_view text = Given();
@@ -81,7 +81,7 @@ struct JsonParser::Impl {
     if (error == simdjson::INCORRECT_TYPE) return Fail("a value of another type is expected");
     return Malformed();
   }
-  // The library names a kind of error; what is wrong here is looked for anew.
+  // The library gives only the kind of error, so parse again to explain it.
   absl::Status Malformed() {
     std::optional<JsonProblem> found = FindJsonProblem(Given());
     return Fail(found ? *std::move(found) : JsonProblem{"it is malformed", 0});
@@ -160,7 +160,7 @@ struct JsonParser::Impl {
       token.remove_suffix(1);
     }
     if (!IsJsonNumber(token)) return Malformed();
-    return NumberOf(token);  // The token is passed over as an unread value is.
+    return NumberOf(token);  // The token is skipped like an unread value.
   }
 
   absl::StatusOr<Value> Plain(od::value& value, int depth) {
@@ -280,7 +280,7 @@ struct JsonParser::Impl {
     return result;
   }
 
-  // The value's own text; it is passed over.
+  // Returns the value's raw text and skips the value.
   absl::StatusOr<std::string> Raw(od::value& value) {
     od::json_type type;
     if (error_code error = value.type().get(type)) return Fail(error);

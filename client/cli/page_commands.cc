@@ -70,7 +70,8 @@ std::optional<SortCondition> BuildSort(const Context& context, const PageArgumen
   return SortCondition();
 }
 
-// What queries and scans share. False: printed, and `exit` set.
+// Handles the options common to queries and scans. On failure, prints an error, sets `exit` and
+// returns false.
 template <class Options>
 bool FillOptions(Context& context, const PageArguments& arguments, Expressions expressions,
                  Options& options, Exit& exit) {
@@ -85,7 +86,7 @@ bool FillOptions(Context& context, const PageArguments& arguments, Expressions e
   return true;
 }
 
-// What pages amount to, on the way to the terminal.
+// Prints pages and keeps their totals.
 class Printer {
  public:
   Printer(Context& context, const PageArguments& arguments, api::Table table)
@@ -123,7 +124,7 @@ class Printer {
     return item;
   }
 
-  // To be pasted: whatever the key holds, the shell takes it for one word, and we for this key.
+  // Quotes the key so that it can be pasted into a shell as one argument.
   void PrintMore(const Item& key) const {
     const bool typed = context_.typed || !Lossy(key).empty();
     const std::string text =
@@ -209,7 +210,7 @@ class Reader {
     return first;
   }
 
-  // A limit is one page's: there is no other.
+  // With a limit, only one page is read.
   bool Full() { return cut_ = arguments_.limit > 0; }
 
   Context& context_;
@@ -286,7 +287,7 @@ void AddShared(CLI::App* command, PageArguments& arguments) {
   command->add_flag("--capacity", arguments.capacity, "Also tell the read units that it took");
 }
 
-// Both at once would leave a key to go on from for each segment.
+// Both options together would need a continuation key for each segment.
 void AddCuts(CLI::App* command, PageArguments& arguments, CLI::Option* segments) {
   auto* limit = command->add_option("--limit", arguments.limit,
                                     "Examine at most so many items, before the filter; tells "

@@ -76,7 +76,7 @@ Exit PrintTable(const Context& context, const Result<api::Table>& table, std::st
   return kOk;
 }
 
-// With its size, unless a group does not answer.
+// Includes the table's size, unless a group does not answer.
 Exit DescribeAll(Context& context, const std::string& name) {
   Result<api::Table> table = context.client().DescribeTable(name).Wait();
   if (!table.ok()) return Report(context, table.failure());
@@ -132,7 +132,7 @@ struct UpdateArguments {
   std::vector<std::string> words;  // Tags, or their keys.
 };
 
-// One change after the other; ends at the first that is refused.
+// Makes the changes in order, and stops at the first refusal.
 Exit ChangeTable(Context& context, const UpdateArguments& arguments) {
   Client& client = context.client();
   Exit exit = kOk;

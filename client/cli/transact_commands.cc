@@ -18,13 +18,13 @@ struct TransactArguments {
   bool capacity = false;
 };
 
-// One item of the file: what is asked of it, and the JSON texts that say so.
+// One item of the file: its operation, and the JSON texts of its members.
 struct Part {
   std::string kind;
   std::map<std::string, std::string> members;
 };
 
-// What each kind of item says besides its table, and must say.
+// The allowed and required members of each kind of item, besides its table.
 struct Kind {
   std::set<std::string> members;
   std::set<std::string> required;
@@ -107,7 +107,7 @@ std::string RawOf(const Part& part, const std::string& name) {
   return found == part.members.end() ? "" : found->second;
 }
 
-// The texts of a part. Prints what is wrong, and gives nothing.
+// The parsed expressions of a part. On failure, the parser prints an error and returns nothing.
 struct Understood {
   std::string table;
   Expressions expressions;
@@ -177,10 +177,10 @@ bool AddGet(Context& context, const Part& part, TransactGet& transaction,
   return true;
 }
 
-// Every item of the file through `add`. False: printed which one is wrong, and `exit` set.
-template <class AddTransactCommand>
-bool ReadParts(const TransactArguments& arguments, const Kinds& kinds, Exit& exit,
-               AddTransactCommand add) {
+// Passes every item of the file to `add`. On failure, prints which item is wrong, sets `exit` and
+// returns false.
+template <class Add>
+bool ReadParts(const TransactArguments& arguments, const Kinds& kinds, Exit& exit, Add add) {
   exit = kRefused;
   const std::string source = arguments.file == "-" ? "-" : absl::StrCat("@", arguments.file);
   const std::optional<std::string> text = ReadArgument(source);
@@ -257,7 +257,7 @@ void PrintReads(const Context& context, const std::vector<std::string>& tables,
   PrintLine(json.EndObject().text());
 }
 
-// A line an item, also of those that are not there: as they were asked for.
+// Prints one line per item in the order of the request, also for missing items.
 Exit GetTogether(Context& context, const TransactArguments& arguments) {
   TransactGet transaction;
   std::vector<std::string> tables;

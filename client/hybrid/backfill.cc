@@ -20,9 +20,10 @@ namespace {
 
 constexpr std::chrono::minutes kSessionLimit{10};
 constexpr int kCopyPageRows = 2000;
-constexpr std::chrono::seconds kCopyPauseLimit{30};  // After failures.
+constexpr std::chrono::seconds kCopyPauseLimit{30};  // Longest pause after failures.
 constexpr std::chrono::seconds kLogCopyEvery{10};
-constexpr std::chrono::minutes kRaiseEvery{60};  // Each time Fastpath reads all its fences.
+// Rare, because each raise makes Fastpath read all its fences.
+constexpr std::chrono::minutes kRaiseEvery{60};
 
 // ("id", "line") > ('7', '2'): PostgreSQL reads the texts as the columns' types.
 std::string After(const Postgres& postgres, const SourceTable& table,
@@ -55,8 +56,8 @@ struct Backfill::Session {
 struct Backfill::Page {
   int rows = 0;
   std::vector<std::string> last;
-  uint64_t mark = 0;  // The projector's, once all rows were submitted.
-  // Fastpath has forgotten too much to take rows of this snapshot.
+  uint64_t mark = 0;  // Projector::Mark after all rows were submitted.
+  // Set if Fastpath refuses rows of this snapshot as too old.
   std::shared_ptr<std::atomic<bool>> too_old = std::make_shared<std::atomic<bool>>(false);
 };
 
@@ -166,7 +167,7 @@ absl::Status Backfill::Copy(Mappings::Job& job, bool& finished) {
   Session session;
   if (absl::Status status = Open(job, session); !status.ok()) return status;
   session.last = job.record.last;
-  std::optional<Page> sent;  // Its rows are on their way while the next ones are read.
+  std::optional<Page> sent;  // Its rows are in flight while the next page is read.
   while (true) {
     std::optional<Page> next;
     if (!session.finished && Clock::now() - session.begun < kSessionLimit) {

@@ -1,18 +1,18 @@
-// Copies the rows that were in a table before the stream began to tell of it, while the stream goes
-// on; and removes items whose rows are gone without a word of the stream's.
+// Copies the rows that a table had before the stream began to cover it, while the stream continues.
+// Also removes items whose rows disappeared without an event in the stream.
 //
-// A session reads in the snapshot of a temporary replication slot, whose position its rows take:
-// the snapshot has exactly the commits before that position. A change in the stream is newer, or in
-// the snapshot, so neither can undo the other. Rows come by the table's key, and the last key is
-// saved when all up to it are in Fastpath. A session ends after ten minutes, so that the server can
-// clean up behind it; the next one goes on after that key.
+// A session reads in the snapshot of a temporary replication slot. Its rows get the slot's
+// position, since the snapshot has exactly the commits before that position. A change in the stream
+// is either newer or in the snapshot, so neither can undo the other. Rows are read in key order.
+// The last key is saved once all rows up to it are in Fastpath. A session ends after ten minutes,
+// so that the server can vacuum; the next one continues after that key.
 //
-// After a copy that is not a mapping's first, and after a TRUNCATE, every item of the table is told
-// that its row is gone as of the first snapshot, or of the TRUNCATE. Items that have newer rows
-// stay, and so do those that the mapping never wrote.
+// A sweep follows every copy except a mapping's first, and every TRUNCATE. It projects a deletion
+// onto every item of the table, at the position of the first snapshot or of the TRUNCATE. Items
+// with newer rows stay, and so do items that the mapping never wrote.
 //
-// When there is nothing to copy, it lets Fastpath forget deleted rows of which nothing can come any
-// more.
+// When there is nothing to copy, it lets Fastpath forget deleted rows for which no older change can
+// arrive any more.
 //
 // Threads: one of its own.
 #pragma once
@@ -44,7 +44,7 @@ class Backfill {
  public:
   Backfill(BackfillOptions options, client::Client& client, Mappings& mappings,
            Projector& projector, Counters& counters);
-  ~Backfill();  // Ends it, soon.
+  ~Backfill();  // Stops the thread promptly.
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -53,11 +53,11 @@ class Backfill {
 
   void Run();
   absl::Status Do(Mappings::Job job);
-  // Until the end of the table, or of its time.
+  // Copies until the end of the table or of the session's time.
   absl::Status Copy(Mappings::Job& job, bool& finished);
   absl::Status Open(Mappings::Job& job, Session& session);
   absl::Status CopyPage(Session& session, Page& page);
-  // Once its rows are in Fastpath.
+  // Saves the progress once the page's rows are in Fastpath.
   absl::Status SavePage(Mappings::Job& job, Page& page);
   absl::Status SubmitRow(const Session& session, Row row, Page& page);
   void RaiseFloors();
@@ -74,7 +74,7 @@ class Backfill {
   SlotPatience patience_;
   Clock::time_point said_{};
   Clock::time_point raised_ = Clock::now();
-  std::thread thread_;  // The last: it uses the others.
+  std::thread thread_;  // Declared last, because it uses the other members.
 };
 
 }  // namespace fastpath::hybrid

@@ -1,4 +1,4 @@
-// Bind: judges once for a table what would else be wrong with each of its rows.
+// Bind checks a mapping against its table once, to find errors that would affect every row.
 #include <algorithm>
 #include <utility>
 
@@ -9,7 +9,7 @@
 namespace fastpath::hybrid {
 namespace {
 
-constexpr size_t kOwnedLimit = 1000;  // Of a projection.
+constexpr size_t kOwnedLimit = 1000;  // Attributes that one projection may own.
 
 }  // namespace
 
@@ -57,7 +57,7 @@ class BoundMapping::Binder {
                                       query ? "" : " (generated columns are never sent)"));
   }
 
-  // `remedy` ends the error about a type without that form.
+  // If the type does not have that form, `remedy` is appended to the error.
   absl::StatusOr<Source> Read(size_t index, Form form, const std::string& place,
                               const char* remedy) const {
     const Column& column = relation_.columns[index];
@@ -100,8 +100,8 @@ class BoundMapping::Binder {
     return false;
   }
 
-  // PostgreSQL tells the identity's columns of a row that is deleted or gets another key, and no
-  // others: the item's key must be made of them, and of all of them.
+  // For a row that is deleted or gets another key, PostgreSQL sends only the columns of the replica
+  // identity. So the item's key must consist of exactly these columns.
   absl::Status CheckIdentity() const {
     const std::vector<Column>& columns = relation_.columns;
     const auto is_key = [](const Column& column) { return column.key; };
@@ -141,7 +141,7 @@ class BoundMapping::Binder {
     return absl::OkStatus();
   }
 
-  // Out of a date or time, or a number of seconds.
+  // The expiry comes from a date, a timestamp or a number of seconds.
   absl::Status BindTtl() {
     if (!mapping().ttl) return absl::OkStatus();
     AttributeRule rule = *mapping().ttl;

@@ -18,7 +18,7 @@ namespace fastpath::hybrid {
 namespace {
 
 constexpr uint64_t kWatchRowsPerSecond = 1000;
-constexpr std::chrono::seconds kBetweenRounds{10};  // Of --watch.
+constexpr std::chrono::seconds kBetweenRounds{10};  // For --watch.
 
 struct VerifyCommand {
   std::string config;
@@ -30,7 +30,7 @@ struct VerifyCommand {
   bool json = false;
 };
 
-// "1%" or "0.5". Empty: it is good.
+// Parses "1%" or "0.5". Returns an error text, or an empty one on success.
 std::string ReadPercent(const std::string& text, double& part) {
   const char* const end = text.data() + text.size() - (text.ends_with('%') ? 1 : 0);
   double percent = 0;
@@ -40,7 +40,7 @@ std::string ReadPercent(const std::string& text, double& part) {
   return good ? "" : "write a part of the rows above 0 and up to 100%, such as 1%";
 }
 
-// All mappings once.
+// Verifies all mappings once.
 void VerifyAll(Verifier& verifier, const std::vector<Mapping>& mappings, bool json,
                VerifyTotals& totals) {
   VerifyReport report(json);

@@ -14,7 +14,7 @@ namespace {
 
 using Taker = TomlFile::Taker;
 
-constexpr size_t kTableNameMinBytes = 3;  // Fastpath's, as DynamoDB's.
+constexpr size_t kTableNameMinBytes = 3;  // The same limit as in DynamoDB.
 constexpr size_t kTableNameMaxBytes = 255;
 constexpr char kNameCharacters[] =
     "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-";
@@ -35,7 +35,7 @@ Taker Name(const TomlFile& file, size_t least, size_t most, std::string& out) {
 // source := name | name '.' name
 // name   := characters without '.' | '"' (character | '""')* '"'
 //
-// False: no such text. The names are as in PostgreSQL's catalogue: nothing is folded.
+// Returns false for any other text. Names are as in PostgreSQL's catalogue, without case folding.
 bool TakeSqlName(std::string_view& in, std::string& name) {
   if (in.empty() || in[0] != '"') {
     const size_t end = std::min(in.find('.'), in.size());
@@ -208,7 +208,7 @@ Taker Ttl(const TomlFile& file, std::optional<AttributeRule>& out) {
   };
 }
 
-// What only the whole block shows.
+// Checks that need the whole block.
 absl::Status CheckBlock(const Mapping& mapping) {
   const auto refuse = [](const std::string& place, const std::string& what) {
     return absl::InvalidArgumentError(absl::StrCat(place, ": ", what));

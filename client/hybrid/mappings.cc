@@ -23,7 +23,7 @@ namespace {
 
 constexpr std::chrono::seconds kRefreshEvery{1};
 
-// Columns of types that are younger than what we know of them cannot be bound.
+// A column cannot be bound if its type was created after the types were last read.
 bool MayBeNewType(const absl::Status& status) { return absl::IsFailedPrecondition(status); }
 
 std::vector<Column> KeyOf(const Relation& relation) {
@@ -218,8 +218,8 @@ absl::Status Mappings::KeepLocked(Entry& entry) {
   return records_.SaveStep(entry.mapping.name, entry.record);
 }
 
-// Changes of a mapping that the file no longer has are passed over. Should it come back, its rows
-// must be copied again.
+// Changes are skipped for a mapping that is no longer in the file. If it comes back, its rows must
+// be copied again.
 absl::Status Mappings::StopForgotten() {
   const absl::StatusOr<std::vector<std::string>> names = records_.ListFollowed();
   if (!names.ok()) return names.status();
@@ -236,7 +236,7 @@ absl::Status Mappings::StopForgotten() {
   return absl::OkStatus();
 }
 
-// `sweep`: rows that the mapping wrote before may be there no more.
+// `sweep`: rows that the mapping wrote earlier may have been deleted.
 absl::Status Mappings::BeginLocked(Entry& entry, std::string shape, Lsn at, bool sweep) {
   entry.record.generation = generation_;
   entry.record.shape = std::move(shape);
@@ -275,8 +275,8 @@ void Mappings::TellWaiting(const Entry& entry) {
 
 // ------------------------------------------------------------------- the stream
 
-// Attributes that the mapping led by older rules go with its next rows, unless another mapping has
-// taken them over.
+// Attributes that the mapping owned under older rules are removed with its next rows, unless
+// another mapping owns them now.
 BindingPtr Mappings::WithRetired(const Entry& entry, BoundMapping rules,
                                  const Relation& relation) const {
   std::vector<std::string> retired;
@@ -359,26 +359,27 @@ absl::StatusOr<std::vector<BindingPtr>> Mappings::OnRelation(const Relation& rel
   return bindings;
 }
 
-// The table is another one, or fits again: rows that do not come with the stream are copied.
+// The table has changed, or fits again. Copy the rows, since the stream does not bring them all.
 absl::Status Mappings::OnRulesLocked(Entry& entry, const BoundMapping& rules,
                                      const BindingPtr& binding, Lsn at) {
   const bool stopped = entry.record.state == State::kStopped;
-  if (!stopped && at < entry.record.shape_at) return absl::OkStatus();  // As it once was.
+  // An earlier shape of the table.
+  if (!stopped && at < entry.record.shape_at) return absl::OkStatus();
   std::string shape = Shape(entry.mapping, binding->relation);
   if (!stopped && shape == entry.record.shape) return absl::OkStatus();
-  // Only other columns changed: the items are those of before, and the stream goes on.
+  // Only unmapped columns changed. The items stay valid, and the stream continues.
   entry.record.whole &=
       entry.bound != nullptr && KeyOf(entry.bound->relation) == KeyOf(binding->relation);
   entry.rules = rules;
   entry.bound = binding;
-  // What is protected, or expires by, may be another attribute now.
+  // The protected attributes or the TTL attribute may have changed.
   absl::Status status = PrepareTargets();
   if (entry.bound == nullptr) return StopLocked(entry, entry.problem);
   if (!status.ok() && !absl::IsFailedPrecondition(status)) return status;
   return BeginLocked(entry, std::move(shape), at, /*sweep=*/true);
 }
 
-// Its items are made of rows as they are now, and so must its plan be.
+// A query's items are made from current rows, so its plan must be current too.
 absl::Status Mappings::PlanAgain(Entry& entry) {
   absl::StatusOr<Postgres> postgres = Postgres::Connect(postgres_);
   if (!postgres.ok()) return postgres.status();
@@ -411,8 +412,8 @@ absl::Status Mappings::OnTableOfQuery(Entry& entry, const Relation& relation, Ls
   if (entry.bound == nullptr) {
     return record.state == State::kStopped ? absl::OkStatus() : StopLocked(entry, entry.problem);
   }
-  // Rows from before a column that joins them got another name do not tell it, and ALTER TABLE
-  // changes values without a word in the stream.
+  // Changes from before a join column was renamed lack that column. ALTER TABLE also changes values
+  // without an event in the stream.
   const bool tells = TellsLinks(*entry.plan, relation);
   const bool altered =
       !entry.plan->HasValuesOf(relation) || (before != nullptr && !before->HasValuesOf(relation));

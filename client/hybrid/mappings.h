@@ -1,9 +1,9 @@
 // The mappings of a pair while it runs: how each is bound to its table, and what is still to be
 // copied into Fastpath or removed from it. The stream and the backfill share it.
 //
-// A mapping is copied anew when nothing is known of it, when PostgreSQL's history began anew, when
-// its table or its rules changed, and when changes of it had to be passed over. What must be done
-// is saved in Fastpath before the stream goes on, so that no crash forgets it.
+// A mapping is copied again if it has no record, if PostgreSQL's history restarted, if its table or
+// rules changed, or if some of its changes were skipped. Pending work is saved in Fastpath before
+// the stream continues, so it survives a crash.
 //
 // Threads: any; calls block on Fastpath and PostgreSQL.
 #pragma once
@@ -30,48 +30,48 @@
 
 namespace fastpath::hybrid {
 
-// Whether a copy is needed of what `record` says, if the mapping now has this shape.
+// Whether a mapping with this record needs a copy, given its current shape.
 bool NeedsCopy(const std::optional<MappingRecord>& record, uint32_t generation,
                const std::string& shape);
-// Whether rows came or went with partitions, which the stream does not tell: one that had rows was
-// detached, dropped, emptied or written anew, or one with rows was attached.
+// Whether changes of partitions added or removed rows, which the stream does not report. That is so
+// if a partition with rows was attached, detached, dropped, truncated or rewritten.
 bool MissedRows(const std::vector<std::string>& before, const std::vector<Partition>& now);
 std::vector<std::string> FilesOf(const std::vector<Partition>& partitions);
-// Whether a label of an enum has another name: rows that have it changed without an event.
+// Whether an enum label was renamed. That changes rows without an event.
 bool Renamed(const std::vector<std::string>& before, const std::vector<std::string>& now);
 // Whether rows as of `at` will be, or have been, copied by a later snapshot.
 bool CopiedAfter(const MappingRecord& record, Lsn at);
 
 class Mappings {
  public:
-  // What the backfill is to do.
+  // A job for the backfill.
   struct Job {
     BindingPtr binding;
     MappingRecord record;  // Filling, or live with something to sweep.
     const std::string& name() const { return binding->name(); }
   };
 
-  // `waiting` is told of which mappings committed rows are missing.
+  // Tells `waiting` which mappings lack committed rows.
   Mappings(const PairConfig& config, const PostgresOptions& postgres, client::Client& client,
            Records& records, WaitRoom& waiting);
 
-  // Reads the tables. Mappings that do not fit them are stopped with a word in the log.
-  // FailedPrecondition: not one fits.
+  // Reads the tables. Stops and logs the mappings that do not fit them. FailedPrecondition: no
+  // mapping fits.
   absl::StatusOr<std::vector<SourceTable>> ReadTables(Postgres& postgres);
   // Prepares Fastpath's tables and notes what must be copied. `now`: the end of the server's log
   // before ReadTables.
   absl::Status Begin(uint32_t generation, Lsn now);
 
   // --- for the stream
-  // Those whose rows follow under this relation, which came with the transaction at `at`.
+  // Returns the mappings for the rows of this relation, which came with the transaction at `at`.
   absl::StatusOr<std::vector<BindingPtr>> OnRelation(const Relation& relation, Lsn at);
   absl::Status OnTruncate(const std::string& name, const Position& position);
 
   // --- for the backfill
   std::optional<Job> NextJob(std::chrono::milliseconds limit);
   absl::StatusOr<BindingPtr> Bind(const std::string& name, const Relation& relation);
-  std::vector<BindingPtr> Live();  // Of which nothing is to be copied.
-  // As the functions of Records; Aborted: the job is no longer what is to be done.
+  std::vector<BindingPtr> Live();  // The mappings with nothing left to copy.
+  // Like the functions of Records. Aborted: the job is out of date.
   absl::Status Begin(const std::string& name, MappingRecord record);
   absl::Status Save(const std::string& name, MappingRecord& record);
   absl::Status Finish(const std::string& name, const MappingRecord& record);
@@ -81,7 +81,7 @@ class Mappings {
     Mapping mapping;
     std::string run;  // MappingRecord's.
   };
-  // A live mapping that was not verified since it was copied; not one of these runs.
+  // Finds a live mapping that was not verified since its copy, excluding the given runs.
   std::optional<Copied> Unverified(const std::set<std::string>& but);
 
   // --- for the metrics
@@ -90,19 +90,19 @@ class Mappings {
  private:
   struct Entry {
     Mapping mapping;
-    BindingPtr bound;  // To the table as the catalogue had it; null: it does not fit.
+    BindingPtr bound;  // Bound to the table in the catalogue; null if it does not fit.
     std::string problem;
     std::vector<Partition> partitions;
     std::vector<std::string> labels;
     uint32_t space = 0;                    // As MappingRecord's.
-    std::shared_ptr<const JoinPlan> plan;  // Of a query, as the tables were when it was last read.
-    // As `bound`, but without attributes that only older rules led.
+    std::shared_ptr<const JoinPlan> plan;  // A query's plan, for the tables as last read.
+    // Like `bound`, but without attributes that only older rules owned.
     std::optional<BoundMapping> rules;
     MappingRecord record;
   };
 
   Entry& Find(const std::string& name);
-  // The tables that it reads. None: it does not fit, as the entry says.
+  // Returns the tables that the mapping reads. None if it does not fit; the entry has the reason.
   absl::StatusOr<std::vector<SourceTable>> ReadSourceLocked(Postgres& postgres, Entry& entry);
   static void Unbind(Entry& entry, const absl::Status& problem);
   absl::StatusOr<BoundMapping> ReadRules(const Mapping& mapping, const Relation& relation);

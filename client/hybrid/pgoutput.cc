@@ -29,7 +29,7 @@ namespace {
 
 constexpr int64_t kEpochMicros = 946'684'800'000'000;  // 2000-01-01 after 1970-01-01.
 
-// Reads one message from front to back. The first failure stays; what is taken after it is zero or
+// Reads one message from front to back. The first failure stays; later values are zero or
 // empty, so that a decoder asks only once, in the end.
 class Reader {
  public:

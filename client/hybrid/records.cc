@@ -23,7 +23,7 @@ namespace {
 constexpr char kKey[] = "key";
 constexpr std::array<const char*, 3> kStates = {"filling", "live", "stopped"};
 
-// What is not there, or of another type, reads as empty or 0.
+// An attribute that is missing or has another type reads as empty or 0.
 std::string TextAt(const Item& item, const char* name) {
   const Value* const value = item.Find(name);
   const bool text =
@@ -100,7 +100,7 @@ absl::StatusOr<std::optional<PairRecord>> PairOf(const Item& item) {
                     static_cast<uint32_t>(NumberAt(item, "generation")), *confirmed};
 }
 
-// Of a write on condition that something is still as it was.
+// The status of a write whose condition is that the record has not changed.
 absl::Status Outcome(const client::Result<client::WriteAnswer>& result, const std::string& trying) {
   if (result.ok()) return absl::OkStatus();
   if (result.code() == api::CONDITION_FAILED) {
@@ -148,7 +148,7 @@ absl::StatusOr<std::string> Records::ReadActive() {
 absl::Status Records::Forget() {
   absl::StatusOr<std::vector<std::string>> names = List(pair_ + "/", client::Condition());
   if (!names.ok()) return names.status();
-  names->push_back(pair_);  // The last, so that it can be done again.
+  names->push_back(pair_);  // Last, so that an interrupted call can be repeated.
   for (const std::string& name : *names) {
     const auto gone = client_->Delete(KeyOf(name)).Wait();
     if (!gone.ok()) return ToStatus(gone.failure(), "forget what the pair remembers");

@@ -1,5 +1,5 @@
-// What a pair remembers, in Fastpath itself, so that any machine can go on with it: a table
-// `fastpath_pair` with an item for the pair, one for each mapping and one for each row that was set
+// The persistent state of a pair. It is stored in Fastpath, so any machine can take over. The table
+// `fastpath_pair` has an item for the pair, one for each mapping, and one for each row that was set
 // aside.
 //
 //   PAIR                   {system: S, timeline: N, generation: N, confirmed: S, owner: S}
@@ -13,8 +13,8 @@
 // PAIR is the replication slot's name, NAME the mapping's, ROW the row's as BoundMapping::RowNames
 // gives it.
 //
-// Errors are statuses in words for people; Unavailable may help itself, if the call is repeated.
-// Aborted: somebody else changed the record, as the comments say.
+// Error messages are written for users. After Unavailable, a retry may succeed. Aborted means that
+// another writer changed the record.
 //
 // Threads: any. Ownership: the client outlives it.
 #pragma once
@@ -33,45 +33,45 @@ namespace fastpath::hybrid {
 
 inline constexpr char kPairTable[] = "fastpath_pair";
 
-// A failed call of the client's, as a status: "cannot TRYING (Fastpath): ...".
+// Converts a failed client call to a status: "cannot TRYING (Fastpath): ...".
 absl::Status ToStatus(const client::Failure& failure, const std::string& trying);
 
 struct PairRecord {
-  std::string system;  // PostgreSQL's own name for its history, with `timeline`.
+  std::string system;  // With `timeline`, it identifies PostgreSQL's history.
   uint32_t timeline = 0;
-  uint32_t generation = 0;  // Of the positions that rows have now.
+  uint32_t generation = 0;  // The generation in current row positions.
   Lsn confirmed = 0;        // Nothing beyond was acknowledged to PostgreSQL.
 };
 
-// Where a mapping is with the rows that were in the table before the stream began.
+// A mapping's progress in copying the rows that existed before the stream began.
 struct MappingRecord {
   enum class State : uint8_t {
     kFilling,  // Rows are being copied.
-    kLive,     // All are there; the stream keeps them so.
-    kStopped,  // Changes are passed over until a person has acted; then it is filled again.
+    kLive,     // All rows are copied; the stream keeps them current.
+    kStopped,  // Changes are skipped until an operator acts; then rows are copied again.
   };
   State state = State::kFilling;
-  std::string run;  // Names one copy from its beginning; drawn by Begin.
+  std::string run;  // Identifies one copy; Begin generates it.
   uint32_t generation = 0;
-  std::string shape;   // Of the mapping and its table; another one needs another copy.
-  Lsn shape_at = 0;    // Relations that the stream brings from before are older than that shape.
-  uint32_t space = 0;  // Of the table in Fastpath, whose next one of that name has another.
+  std::string shape;   // Describes the mapping and its table. A change needs a new copy.
+  Lsn shape_at = 0;    // Relations in the stream before this position are older than `shape`.
+  uint32_t space = 0;  // The id of Fastpath's table. A recreated table has another.
   Lsn begun = 0;       // The first snapshot's position; 0: there was none yet.
   std::vector<std::string> last;  // The key after which the copy goes on; empty: at the start.
-  uint64_t rows = 0;              // Copied so far,
-  uint64_t expected = 0;          // of about so many.
-  // Once copied, or at once if live: what the mapping wrote before this position, and has not
-  // written since, is to be removed from Fastpath.
+  uint64_t rows = 0;              // Rows copied so far.
+  uint64_t expected = 0;          // Estimated total.
+  // Items that the mapping last wrote before this position must be removed: after the copy, or at
+  // once if the mapping is live.
   std::optional<Position> sweep;
   std::vector<std::string>
       partitions;                   // Partition::file of those that were copied or are followed.
   std::vector<std::string> labels;  // SourceTable::labels as they were then.
-  std::vector<std::string> led;     // Attributes that items may have from it, also by older rules.
+  std::vector<std::string> led;     // Attributes that it may have written, also under older rules.
   std::string reason;               // Why it is stopped.
-  // Fastpath has, or had when a copy that goes on now began, every row that the stream has passed:
-  // old rows may lack only what an ALTER TABLE gave them.
+  // Fastpath has every row up to the stream's position, or had when the current copy began. Old
+  // rows may lack only values that an ALTER TABLE gave them.
   bool whole = false;
-  // Of the latest verification since it was copied: seconds since 1970, and what it left.
+  // The latest verification since the copy: its Unix time, and the differences that remained.
   uint64_t verified_s = 0;
   uint64_t differences = 0;
 };
@@ -92,42 +92,43 @@ class Records {
   absl::Status Open();
 
   absl::StatusOr<std::optional<PairRecord>> ReadPair();
-  // The daemon that follows the pair now, in words for people; empty: none.
+  // Describes the daemon that follows the pair now. Empty if there is none.
   absl::StatusOr<std::string> ReadActive();
-  // All that this pair remembers.
+  // Deletes all records of this pair.
   absl::Status Forget();
-  // From now on `owner` alone may save what is confirmed. Nothing: the pair is new.
+  // From now on only `owner` may save the confirmed position. Returns nothing for a new pair.
   absl::StatusOr<std::optional<PairRecord>> TakePair(const std::string& owner);
   absl::Status SavePair(const PairRecord& record, const std::string& owner);
   // Refused with CONDITION_FAILED: another daemon owns the pair.
   client::Operation<client::WriteAnswer> SaveConfirmed(Lsn confirmed, const std::string& owner);
 
   absl::StatusOr<std::optional<MappingRecord>> ReadMapping(const std::string& name);
-  // Of each name in turn; nothing: it has none.
+  // Returns the record of each name, in order; nothing for a name without one.
   absl::StatusOr<std::vector<std::optional<MappingRecord>>> ReadMappings(
       const std::vector<std::string>& names);
-  // The names of those that are not stopped.
+  // Returns the names of the mappings that are not stopped.
   absl::StatusOr<std::vector<std::string>> ListFollowed();
-  // Begins a copy, in place of what there was.
+  // Begins a copy and replaces the old record.
   absl::Status Begin(const std::string& name, MappingRecord& record);
-  // Aborted, of these three: another copy has begun.
+  // These three return Aborted if another copy has begun.
   absl::Status SaveStep(const std::string& name, const MappingRecord& record);
-  // Copied, and swept as far as `record` says. Aborted also: there is more to sweep.
+  // Marks the mapping as copied, and swept as far as `record` says. Also returns Aborted if there
+  // is more to sweep.
   absl::Status Finish(const std::string& name, const MappingRecord& record);
   absl::Status Stop(const std::string& name, const MappingRecord& record,
                     const std::string& reason);
   // Aborted: the mapping was copied anew since `run` was read, or has no record.
   absl::Status SaveVerified(const std::string& name, const std::string& run, uint64_t verified_s,
                             uint64_t differences);
-  // What the mapping wrote before `position` is to be removed; an earlier wish is part of it.
+  // Requests the removal of items written before `position`. This covers earlier requests.
   absl::Status WantSweep(const std::string& name, const Position& position);
 
   // Refused with CONDITION_FAILED: a newer change of the row was set aside already.
   client::Operation<client::WriteAnswer> SetAside(const Aside& aside);
-  // What was set aside before `position`. Refused with CONDITION_FAILED: there is no such thing.
+  // Applies to a row that was set aside before `position`. CONDITION_FAILED if there is none.
   client::Operation<client::WriteAnswer> Clear(const std::string& name, const Position& position);
   std::string AsideName(const std::string& mapping, const std::string& row) const;
-  // The names of all.
+  // Returns the names of all rows that are set aside.
   absl::StatusOr<std::vector<std::string>> ListAside();
 
   const std::string& pair() const { return pair_; }

@@ -15,7 +15,7 @@ namespace {
 constexpr int kFreeTries = 50;
 constexpr std::chrono::milliseconds kFreePause{100};
 
-// What PostgreSQL waits for before a new slot can begin: every transaction that wrote something.
+// A new slot can begin only after all open transactions that wrote something have ended.
 std::string Blockers(const PostgresOptions& options) {
   absl::StatusOr<Postgres> postgres = Postgres::Connect(options);
   if (!postgres.ok()) return "";
@@ -34,8 +34,7 @@ std::string Blockers(const PostgresOptions& options) {
   return words;
 }
 
-// A slot of a pair that is down, or cannot keep up, must not fill the disk of the server that
-// people work with.
+// If the pair is down or too slow, its slot must not fill the production server's disk.
 absl::Status CheckLogIsLimited(Postgres& postgres) {
   const absl::StatusOr<Rows> limit =
       postgres.Query("SELECT pg_catalog.current_setting('max_slot_wal_keep_size')",
@@ -59,7 +58,7 @@ absl::Status CheckIsOurs(const SlotState& slot, const std::string& name) {
       ". What to do: name another `slot` in [postgres]"));
 }
 
-// In place of the one that is there, if any.
+// Replaces the existing slot, if any.
 absl::StatusOr<Lsn> Replace(const PostgresOptions& options, Postgres& postgres,
                             Postgres& replication, const PairConfig::Postgres& config,
                             std::chrono::milliseconds limit) {
@@ -130,7 +129,7 @@ absl::StatusOr<std::optional<SlotState>> ReadSlot(Postgres& postgres, const std:
   if (!rows.ok()) return rows.status();
   if (rows->size() == 0) return std::nullopt;
   SlotState slot{std::string(rows->text(0, 0)), std::string(rows->text(0, 1))};
-  // A lost one may have no position any more.
+  // A lost slot may have no position.
   slot.confirmed = ParseLsn(rows->text(0, 2)).value_or(0);
   slot.lost = rows->text(0, 3) == "lost" || slot.confirmed == 0;
   slot.process = NumberOf<int>(rows->text(0, 4));
@@ -186,7 +185,7 @@ absl::StatusOr<Start> PrepareSlot(const PostgresOptions& options, Postgres& post
   }
   absl::StatusOr<Postgres> replication = Postgres::Connect(options, Link::kReplication);
   if (!replication.ok()) return replication.status();
-  // After the slot, so that the log does not end below it.
+  // Read after the slot, so that the log's end is not before the slot's position.
   const absl::StatusOr<ServerState> server = ReadServer(*replication);
   if (!server.ok()) return server.status();
   const Verdict verdict = Judge(record, *server, *slot);

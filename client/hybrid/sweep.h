@@ -1,5 +1,5 @@
-// Removes items whose rows are gone without a word of the stream's: every item of the table is told
-// that its row is gone as of a position. Items that have newer rows stay, and so do those that the
+// Removes items whose rows disappeared without an event in the stream. It projects a deletion at a
+// given position onto every item of the table. Items with newer rows stay, and so do items that the
 // mapping never wrote.
 //
 // Threads: blocks; any.
@@ -17,14 +17,14 @@
 
 namespace fastpath::hybrid {
 
-// Returns once all have ended. Cancelled: `stop` was set.
+// Returns once all deletions have ended. Cancelled: `stop` was set.
 absl::Status Sweep(client::Client& client, Projector& projector, const BoundMapping& mapping,
                    const Position& position, Counters& counters, const std::atomic<bool>& stop);
 
 // Waits until the projector takes another change, or has ended all. Cancelled: `stop` was set.
 absl::Status WaitForRoom(Projector& projector, const std::atomic<bool>& stop);
 absl::Status WaitForAll(Projector& projector, const std::atomic<bool>& stop);
-// What was submitted before `mark`, which Projector::Mark gave.
+// Waits for the changes submitted before `mark`, which comes from Projector::Mark.
 absl::Status WaitForAll(Projector& projector, uint64_t mark, const std::atomic<bool>& stop);
 
 }  // namespace fastpath::hybrid

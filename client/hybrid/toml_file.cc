@@ -31,7 +31,7 @@ std::vector<std::string> FieldNames(const std::vector<TomlFile::Field>& fields) 
 }  // namespace
 
 std::string TomlFile::Place(const toml::source_region& where) const {
-  // What has no place of its own, such as an empty file, is at its beginning.
+  // An error without a position, as in an empty file, is reported at the start of the file.
   const auto line = std::max<toml::source_index>(where.begin.line, 1);
   const auto column = std::max<toml::source_index>(where.begin.column, 1);
   return absl::StrCat(name_, ":", line, ":", column);
@@ -53,7 +53,7 @@ std::string TomlFile::PlaceIn(const toml::source_region& where, std::string_view
   if (height == 0) quotes = (where.end.column - where.begin.column - width(text)) / 2;
   // A line break right after the opening quotes is not in the text.
   const toml::source_index dropped = height - std::min(height, lines(text));
-  // With escapes in it, the text alone does not tell the place.
+  // If the text has escapes, an offset in it does not give the position in the file.
   if (height < lines(text) || dropped > 1 || (quotes != 1 && quotes != 3)) return Place(where);
   toml::source_region place = where;
   place.begin.line += dropped + lines(before);

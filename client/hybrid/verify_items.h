@@ -15,17 +15,18 @@
 
 namespace fastpath::hybrid {
 
-// At most client::kBatchGetLimit different keys; the items in their order.
+// Takes at most client::kBatchGetLimit different keys. Returns the items in the same order.
 absl::StatusOr<std::vector<client::BatchItem>> ReadItems(client::Client& client,
                                                          const std::vector<RowKey>& keys);
 
-// Tells items that a mapping has written from Fastpath's own of the same form.
+// Distinguishes items that a mapping wrote from similar items written directly to Fastpath.
 class ItemOrigin {
  public:
   ItemOrigin(client::Client& client, BindingPtr binding)
       : client_(client), binding_(std::move(binding)) {}
 
-  // Of at most client::kBatchGetLimit keys those whose items the mapping has written at some time.
+  // Returns the keys whose items the mapping has ever written. Takes at most
+  // client::kBatchGetLimit.
   absl::StatusOr<std::vector<RowKey>> Written(std::vector<RowKey> keys);
 
  private:

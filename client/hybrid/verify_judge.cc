@@ -29,7 +29,7 @@ constexpr std::chrono::seconds kSnapshotLimit{60};  // Transactions that are ope
 constexpr milliseconds kAskEvery{100};
 constexpr std::chrono::seconds kJudgeStallLimit{30};
 
-// Calls `look` with a hundred after the other.
+// Calls `look` with batches of a hundred.
 template <class T, class Look>
 absl::Status InPieces(std::vector<T>& all, Look look) {
   for (size_t begin = 0; begin < all.size(); begin += client::kBatchGetLimit) {
@@ -85,7 +85,7 @@ absl::Status VerifyJudge::CheckCopy() {
 }
 
 absl::Status VerifyJudge::Settle(Postgres& postgres, std::vector<RowKey> keys) {
-  absl::flat_hash_set<std::string> seen;  // Rows and items may both have led here.
+  absl::flat_hash_set<std::string> seen;  // A key may be found through its row and its item.
   std::erase_if(keys, [&](const RowKey& key) { return !seen.insert(KeyBytes(key.item)).second; });
   milliseconds pause = kFirstLookPause;
   for (int i = 0; i < kQuickLooks && !keys.empty(); ++i, pause *= 2) {

@@ -1,4 +1,4 @@
-// What this node knows about the cluster: the last map from the meta group,
+// This node's view of the cluster: the last map from the meta group,
 // updated by local replicas and by hints about leaders. The map is only an
 // index: each group's own state decides which keys it owns (node/DESIGN.md
 // "Cluster map").

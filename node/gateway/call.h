@@ -38,7 +38,7 @@ using client::internal::Core;
 using client::internal::Micros;
 using client::internal::Target;
 
-// Who sent the request, and as which call of an SDK.
+// Identifies the sender of a request and the SDK call that it belongs to.
 struct Sender {
   Caller caller;
   std::string host;      // As the caller knows this gateway.

@@ -57,7 +57,7 @@ std::string OperationName(const HttpRequest& request) {
   return operation == nullptr ? "unknown" : std::string(operation->name);
 }
 
-// What is kept of a call in case it must start again.
+// The parts of a call that are kept in case it must start again.
 struct Begun {
   std::string content;
   const Operation* operation = nullptr;

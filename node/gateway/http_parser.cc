@@ -43,7 +43,7 @@ bool NamesAVersion(std::string_view head) {
          word[6] == '.' && absl::ascii_isdigit(word[7]);
 }
 
-// What is known of a request so far.
+// The parts of a request that are parsed so far.
 struct Reading {
   explicit Reading(const HttpLimits* limits_in) : limits(limits_in) {}
 

@@ -1,4 +1,4 @@
-// Who sent a request, proved by AWS Signature Version 4: in the Authorization header
+// Authenticates a request by AWS Signature Version 4: in the Authorization header
 // or, presigned, in the query. Follows "AWS Signature Version 4 for API requests" (IAM User
 // Guide, "Create a signed AWS API request").
 //

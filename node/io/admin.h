@@ -1,4 +1,4 @@
-// What operators see over HTTP: /metrics in Prometheus' text format, /health,
+// HTTP pages for operators: /metrics in Prometheus' text format, /health,
 // /status as JSON. Threads: the node's executor; the node outlives it.
 #pragma once
 

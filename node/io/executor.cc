@@ -45,7 +45,7 @@ void AsioExecutor::Post(Task task) {
   asio::post(context_, [this] { RunTasks(); });
 }
 
-// What tasks post runs at once, without asking the kernel for events in between:
+// Tasks posted by a task run at once, without asking the kernel for events in between:
 // a batch goes through its stages (pump, log, frames, sockets) in one go. Bounded,
 // so that sockets and timers get their turn.
 void AsioExecutor::RunTasks() {

@@ -72,7 +72,7 @@ class GatewayServer {
   absl::StatusOr<std::string> Listen(const std::string& address);
   // Once: `make` runs on the thread, and its service lives there.
   void Serve(MakeService make);
-  // No new connections; what is under way is answered, with Connection: close. Then
+  // No new connections; requests in flight are answered, with Connection: close. Then
   // `done`, on the server's thread.
   void Shutdown(std::function<void()> done);
 

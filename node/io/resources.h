@@ -1,4 +1,4 @@
-// What this process may use. For main only.
+// Finds the resources that this process may use. For main only.
 #pragma once
 
 #include <cstdint>

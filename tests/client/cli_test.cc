@@ -170,7 +170,7 @@ TEST_F(CliTest, ABatchPrintsTheLinesThatWereNotDone) {
   EXPECT_THAT(run.out, AllOf(HasSubstr("error: unprocessed: DEADLINE"), HasSubstr("OVERLOADED")));
 }
 
-// Else who keeps what is printed, to give it again, would lose them all.
+// Otherwise a script that retries the printed lines would lose them all.
 TEST_F(CliTest, ABatchOfWhichNothingWasDonePrintsAllItsLines) {
   CreateTable();
   server.Intercept([](const api::Request& request, api::Reply& reply) {
@@ -514,7 +514,7 @@ TEST_F(CliTest, AnExportThatFailsLeavesTheLastOne) {
   std::filesystem::remove_all(folder);
 }
 
-// A folder stands for a disk or a network that fails: to std::cin both are an end like any other.
+// Reading a folder stands in for a failing disk or network. std::cin reports both as end of file.
 TEST_F(CliTest, InputThatCannotBeReadIsNoEmptyInput) {
   CreateTable();
   Ran run = Fastpath("import books </tmp");
@@ -525,7 +525,7 @@ TEST_F(CliTest, InputThatCannotBeReadIsNoEmptyInput) {
   EXPECT_THAT(run.out, HasSubstr("cannot read standard input"));
 }
 
-// More of them than a client takes at once, of the largest.
+// More items of the largest size than a client accepts at once.
 TEST_F(CliTest, LargeItemsAreImportedHoweverManyMayBeOnTheirWay) {
   CreateTable();
   server.Intercept([first = true](const api::Request& request, api::Reply& reply) mutable {
@@ -557,7 +557,7 @@ TEST_F(CliTest, ImportStopsAtABadLineOrGoesOn) {
   EXPECT_THAT(goes_on.out, HasSubstr("2 failed"));
 }
 
-// A file as a program of somebody else saved it.
+// A file as another program saved it.
 std::string SavedAs(const std::string& name, const std::string& bytes) {
   const std::filesystem::path path = std::filesystem::path(testing::TempDir()) / name;
   std::filesystem::create_directories(path.parent_path());
@@ -589,7 +589,7 @@ TEST_F(CliTest, ImportReadsWhatPeopleHave) {
   EXPECT_EQ(Fastpath("import books --encoding nonsense " + csv).code, 2);
 }
 
-// Of an export to S3 the manifest says what belongs to it.
+// The manifest lists the files of an export to S3.
 TEST_F(CliTest, ImportReadsAnExportsFolder) {
   CreateTable();
   const std::string folder = "fastpath_import/export/AWSDynamoDB/0123-ab/";
@@ -606,7 +606,7 @@ TEST_F(CliTest, ImportReadsAnExportsFolder) {
   EXPECT_EQ(run.code, 0) << run.out;
   EXPECT_THAT(run.out, HasSubstr("imported 2 items"));
   EXPECT_EQ(Fastpath(R"(item get books --key '"c"')").code, 1);
-  // Not all of the items that it had.
+  // Some of the export's items are missing.
   SavedAs(folder + "data/a.json", "{\"Item\":{\"id\":{\"S\":\"a\"}}}\n");
   run = Fastpath("import books " + top);
   EXPECT_EQ(run.code, 1);

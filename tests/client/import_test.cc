@@ -1,5 +1,5 @@
-// Files as people have them, read into items: every format, however it was saved and however its
-// bytes arrive; and what is said where one is wrong.
+// Reads realistic files into items: every format and encoding, however the bytes are split. Also
+// checks the error messages.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <zlib.h>
@@ -102,7 +102,7 @@ std::string Gzip(const std::string& text) {
   return out;
 }
 
-// Of ASCII.
+// The input must be ASCII.
 std::string Utf16(const std::string& text, bool big_endian, bool mark) {
   std::string out = !mark ? "" : big_endian ? "\xfe\xff" : "\xff\xfe";
   for (const char c : text) out += big_endian ? std::string{'\0', c} : std::string{c, '\0'};
@@ -162,7 +162,7 @@ TEST(ImportJson, WhatOnlyLooksLikeDynamoDbJsonIsAnItem) {
               ElementsAre(R"({"Items":{"L":[{"M":{"id":{"S":"a"}}}]},"id":{"S":"o"}})"));
   EXPECT_THAT(Json(R"({"Item":{"id":"a"},"id":"o"})").items,
               ElementsAre(R"({"Item":{"M":{"id":{"S":"a"}}},"id":{"S":"o"}})"));
-  // Of a file that began with plain items, a later one is no other by its looks.
+  // If a file begins with plain items, later items are plain too, whatever they look like.
   EXPECT_THAT(Json("{\"id\":\"a\"}\n{\"id\":{\"S\":\"b\"}}").items[1],
               R"({"id":{"M":{"S":{"S":"b"}}}})");
   api::Table table = ImportedBooks();
@@ -346,7 +346,7 @@ TEST(ImportCsv, TypesAreOfWholeColumns) {
               ElementsAre(HasSubstr(R"({"N":"12345678901234567890123456789012345678"})")));
 }
 
-// Where one cell would make texts of a column of numbers, a person decides.
+// If one cell would turn a column of numbers into text, the user must decide.
 TEST(ImportCsv, AnOddCellAmongNumbersIsNamed) {
   for (const char* odd : {"n/a", "NaN", "$5", "#DIV/0!", "5 EUR"}) {
     const std::string text = absl::StrCat("id,n\na,1\nb,2\n\nc,", odd, "\n");
@@ -418,7 +418,7 @@ TEST(ImportCsv, WhatIsWrongIsNamedWithItsLine) {
               ElementsAre(HasSubstr("there is no column \"y\"")));
 }
 
-// Types are guessed from the first 4 MB; what does not fit later is no other type silently.
+// Types are guessed from the first 4 MB. A later misfit does not silently get another type.
 TEST(ImportCsv, ACellThatContradictsTheGuessIsAnError) {
   std::string text = "id,zip\n";
   while (text.size() < (5u << 20)) text += "a,94105\n";

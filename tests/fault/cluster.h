@@ -14,12 +14,12 @@
 namespace fastpath::fault {
 
 struct ClusterOptions {
-  std::string name;  // Of its folder.
+  std::string name;  // Names the cluster's folder.
   int nodes = 3;
   int groups = 8;
   std::vector<std::string> folders;  // Each node's data; empty: below the cluster's own.
-  std::string config;                // Of every node, as a TOML file holds it.
-  std::vector<std::string> prefix;   // Before every server's command: limits it lives in.
+  std::string config;                // TOML configuration of every node.
+  std::vector<std::string> prefix;   // Put before every server's command, to set limits.
   bool shim = false;                 // Each node's syncs obey SetShim.
 };
 
@@ -31,13 +31,13 @@ class Cluster {
   void StartAll();  // Node 0 bootstraps at its first start.
   void Start(int node);
   void Kill(int node) { nodes_[node]->process.Kill(); }
-  // What disk_shim.cc says; "" ends it. Requires options.shim.
+  // Sets a fault as described in disk_shim.cc; "" ends it. Requires options.shim.
   void SetShim(int node, const std::string& orders) const;
   void KillAll();  // Signals all before it waits for any.
   Process& process(int node) { return nodes_[node]->process; }
 
-  // Until every group has a leader and all its replicas; a test failure with the
-  // nodes' last log lines if that does not come.
+  // Waits until every group has a leader and all its replicas. On timeout, fails the test with the
+  // nodes' last log lines.
   void WaitUntilServing(std::chrono::seconds limit = std::chrono::seconds(60));
 
   int client_port(int node) const { return nodes_[node]->client_port; }
@@ -46,7 +46,7 @@ class Cluster {
   int gateway_port(int node) const { return nodes_[node]->gateway_port; }
   std::string peer_address(int node) const;
   std::vector<std::string> endpoints() const;  // "127.0.0.1:port"
-  std::string log(int node) const;             // What the node printed so far.
+  std::string log(int node) const;             // The node's output so far.
   std::string folder(int node) const;
   const std::string& path() const { return folder_.path(); }
 
@@ -54,7 +54,7 @@ class Cluster {
   CommandResult Fastpath(std::vector<std::string> arguments) const;
   std::vector<std::string> ServerCommand(int node) const;
 
-  // From the nodes themselves. -1 if for a second no node says it leads the group.
+  // Asks the nodes. Returns -1 if none claims to lead the group within a second.
   int LeaderOf(uint32_t group) const;
   int LeaderSeen(uint32_t group) const;  // The same, each node asked once.
   api::Map Map() const;                  // Empty if no node answers.
@@ -74,7 +74,7 @@ class Cluster {
   std::vector<std::unique_ptr<Node>> nodes_;
 };
 
-// Asks again and again; false: not within the limit.
+// Polls the condition. Returns false if it does not hold within the limit.
 bool WaitFor(const std::function<bool()>& done, std::chrono::seconds limit);
 
 std::string ServerProgram();   // fastpathd

@@ -354,7 +354,7 @@ int Damage(const std::string& folder, const std::function<bool(const std::string
     if (!entry.is_regular_file() || !wanted(entry.path().filename().string())) continue;
     std::fstream file(entry.path(), std::ios::in | std::ios::out | std::ios::binary);
     const std::string bytes = ReadFile(entry.path().string());
-    const size_t written = bytes.find_last_not_of('\0');  // What follows is preallocated.
+    const size_t written = bytes.find_last_not_of('\0');  // The rest is preallocated.
     if (written == std::string::npos) continue;
     const auto at = static_cast<std::streamoff>(bytes.find_first_not_of('\0', written / 3));
     file.seekg(at);

@@ -26,8 +26,8 @@ class Process {
   void Kill();              // SIGKILL, and waits.
   bool running();
   pid_t pid() const { return pid_; }
-  // Waits for its end by itself; -1 if it still runs after `limit`, 128 + the
-  // signal if one ended it, else its exit code.
+  // Waits for the process to end. Returns its exit code, 128 + the signal that ended it, or -1 if
+  // it still runs after `limit`.
   int WaitForEnd(std::chrono::milliseconds limit);
 
  private:

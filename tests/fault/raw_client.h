@@ -22,7 +22,7 @@ class RawConnection {
   // False if the other side has gone; a slow reader is waited for.
   bool Send(std::string_view bytes);
   void FinishSending();
-  // What comes until the other side ends the connection or `limit` passes.
+  // The bytes received until the other side closes the connection or `limit` passes.
   struct Answer {
     std::string bytes;
     bool ended = false;

@@ -26,7 +26,7 @@ struct WorkloadOptions {
   uint64_t seed = 1;
 };
 
-// What is known of a counter from the answers.
+// The bounds on a counter that follow from the answers.
 struct CounterBounds {
   int64_t acknowledged = 0;
   int64_t unknown = 0;  // May be there as well.

@@ -100,7 +100,7 @@ bool Run::Write(const api::WriteRequest& request) {
   if (one_->machine().Admit(request, command.mutable_write())) return true;
   log_.Append(std::move(command));
   const bool applied = ApplyToOne();
-  FUZZ_CHECK(applied);  // What was admitted never stops a group.
+  FUZZ_CHECK(applied);  // An admitted command never stops a group.
   const std::string& item = one_->outcomes[log_.last()].write().item();
   FUZZ_CHECK(item.empty() || model::ValidateItem(item).ok());
   return true;

@@ -1,6 +1,5 @@
-// Expressions as text: what parses is what its validator accepts, can be
-// evaluated, and prints to a text that parses to the same. What does not, says
-// where.
+// Expressions as text. A text that parses must pass the validator and be evaluable. Printed and
+// parsed again, it must give the same tree. A parse error must name its position.
 //
 //   input := u8('f' filter, 'u' update, 'p' projection, 'k' key condition, else
 //            condition) text

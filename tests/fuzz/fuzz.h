@@ -1,8 +1,7 @@
-// What fuzz targets share. A target is one file that defines
-// LLVMFuzzerTestOneInput; libFuzzer drives it (preset `fuzz`), and replay.cc
-// feeds it its kept inputs in every other build.
+// Helpers for fuzz targets. A target is one file that defines LLVMFuzzerTestOneInput. libFuzzer
+// drives it in the preset `fuzz`. In all other builds, replay.cc feeds it the saved inputs.
 //
-// A target returns 0 for every input; what must not be aborts.
+// A target returns 0 for every input, and aborts if a property is violated.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,5 @@
-// DynamoDB's JSON into requests: every body of every operation is answered once, by a JSON
-// object; what is put is what was written.
+// Translation of DynamoDB's JSON into requests. Every body of every operation gets exactly one
+// answer, a JSON object. An item that is put equals the item in the body.
 //
 //   input := u8(which operation) body
 #include "node/gateway/gateway.h"

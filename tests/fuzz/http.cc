@@ -1,6 +1,6 @@
-// A connection's HTTP: whole, byte by byte and cut in two, any bytes give the same
-// requests and answers; what is held is bounded by what was sent and the limits; a
-// refused connection takes nothing more.
+// HTTP on one connection. Any input gives the same requests and answers, whether it arrives whole,
+// byte by byte or in two pieces. Buffered data is bounded by the input and the limits. A refused
+// connection accepts no more input.
 //
 //   input := cut(2 bytes) bytes
 #include <string>

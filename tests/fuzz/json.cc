@@ -1,4 +1,4 @@
-// The command line's JSON: what is read can be written, and reads as the same; also part by part.
+// The command line's JSON. A parsed value can be written and parsed again unchanged, also in parts.
 //
 //   input := u8(bit 0 typed, bit 1 value instead of item) text
 #include "client/cli/json.h"
@@ -23,7 +23,7 @@ void Item(std::string_view text, Dialect dialect) {
   const std::string plain = JsonWriter(2).Item(*item, Dialect::kPlain).text();
   const auto again = parser.ParseItem(plain, Dialect::kPlain);
   FUZZ_CHECK(again.ok());
-  // What no server takes, such as an empty name, Lossy need not name.
+  // Lossy need not report items that servers refuse, such as one with an empty name.
   const bool valid = model::ValidateItem(model::EncodeItem(*item)).ok();
   FUZZ_CHECK(!valid || !client::cli::Lossy(*item).empty() || *again == *item);
   const auto parts = parser.SplitObject(text);  // The same in parts.
@@ -34,7 +34,7 @@ void Item(std::string_view text, Dialect dialect) {
   }
 }
 
-// Cut or refused, also where the parts are none.
+// The text is split or refused, even if its parts are invalid.
 void Split(std::string_view text) {
   JsonParser parser;
   (void)parser.SplitArray(text);

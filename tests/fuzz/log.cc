@@ -1,6 +1,5 @@
-// Opening a log on any files: it opens, or says that it is corrupt or newer, and
-// changes nothing then. What it found is found again after a kill and a power
-// cut, together with what was written since.
+// Opens a log on arbitrary files. It either opens, or reports corruption or a newer format and
+// changes nothing. The recovered entries and all later writes survive a kill and a power cut.
 //
 //   input   := u8(choice) segment*
 //   choice  := bit 0: make the checksums right, bit 1: the power cut tears
@@ -21,7 +20,7 @@ using storage::LogHarness;
 using storage::RaftLog;
 using storage::SimDisk;
 
-constexpr uint64_t kEntryLimit = 100;  // Of one group; above it the log was not made by a test.
+constexpr uint64_t kEntryLimit = 100;  // Per group. No test makes a longer log.
 
 void Store(std::string& bytes, size_t at, uint64_t value, size_t width) {
   for (size_t i = 0; i < width; ++i) bytes[at + i] = static_cast<char>(value >> (8 * i));

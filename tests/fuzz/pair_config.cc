@@ -1,5 +1,5 @@
-// The mapping file: any text gives a configuration or an error that names file, line and column;
-// what can be bound to a table makes items that can be stored.
+// The mapping file. Any text gives a configuration, or an error with file, line and column. A
+// mapping that can be bound to a table produces valid items.
 #include "client/hybrid/pair_config.h"
 
 #include "absl/strings/match.h"

@@ -1,5 +1,5 @@
-// Entries, configurations and messages. What decodes encodes again to a text of at most the same
-// length, and that decodes to the same.
+// Entries, configurations and messages. A decoded value encodes to at most as many bytes as its
+// input, and these decode to the same value.
 //
 //   input := u8(0 entries, 1 configuration, 2 messages) bytes
 #include "raft/codec.h"

@@ -1,6 +1,5 @@
-// Signatures: any Authorization header, target and dates are refused with an error
-// that tells no secret, never accepted; what is signed right is accepted, and its
-// canonical form is that of the same request.
+// Signatures. Arbitrary Authorization headers, targets and dates are refused, and the error reveals
+// no secret. The same request with a correct signature is accepted and has the same canonical form.
 //
 //   input := lines "target", "authorization", "x-amz-date", "date", then the body
 #include "node/gateway/signature.h"

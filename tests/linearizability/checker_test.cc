@@ -211,7 +211,7 @@ TEST(Validate, RefusesWhatIsNoHistory) {
   EXPECT_TRUE(Validate({Unknown(Put(1, "a", 1, 2)), Put(2, "b", 1, 8)}).ok());
 }
 
-// ----- against a judge too simple to be wrong: every subset and order.
+// ----- compared with a brute-force checker that tries every subset and order.
 
 // The state as a text, "~" for absent; false if `op` cannot happen there.
 bool Happens(const Operation& op, std::string& state) {
@@ -377,7 +377,7 @@ TEST(Checker, JudgesOneHotKeyWithManyUnknownOutcomes) {
 
 TEST(Checker, FindsOneStaleReadInALongHistory) {
   auto history = HistoryOfACorrectStore(100'000, 200, 32, 10);
-  // The last read that saw a value answers one written long before instead.
+  // Make the last read that saw a value return a much older one.
   auto read = std::find_if(history.rbegin(), history.rend(), [](const Operation& op) {
     return op.kind == Kind::kGet && op.outcome == Outcome::kOk && op.read;
   });

@@ -87,7 +87,7 @@ void Search::SetBounds(Op& op) {
       int64_t base = 0;
       if (op.unknown) break;
       op.makes = op.result;
-      // From 0 it may also have been absent.
+      // An increment from 0 may also have found no item.
       if (!__builtin_sub_overflow(source.new_value, source.delta, &base) && base != 0) {
         op.sees = interner_.Of(std::to_string(base));
       }
@@ -108,8 +108,8 @@ void Search::Count(const Op& op, int by) {
   if (op.makes != kNothing) makers_left_[op.makes] += by;
 }
 
-// Whether going from the present state to `after` leaves an operation behind
-// that can only happen in the present one, with nothing to bring that back.
+// Whether moving to `after` strands an operation: it needs the present state, and no remaining
+// operation can restore that state.
 bool Search::StrandsAnObserver(const Op& op, int after) const {
   if (after == state_ || static_cast<size_t>(state_) >= observers_left_.size()) return false;
   if (any_sum_ && state_ != Interner::kAbsent) return false;
@@ -204,7 +204,7 @@ int Search::FirstReturn() const {
 // Places the next operation that can follow, trying those after the given
 // event and group (-1: none was tried yet); false if there is none.
 bool Search::Advance(int from_event, int from_group) {
-  const int deadline = FirstReturn();  // What was called after it cannot come before it.
+  const int deadline = FirstReturn();  // Operations called after this return cannot precede it.
   if (from_group < 0) {
     int event = from_event < 0 ? events_[0].next : events_[from_event].next;
     for (; event >= 0 && event < deadline; event = events_[event].next) {

@@ -17,7 +17,7 @@ class Interner {
  public:
   static constexpr int kAbsent = 0;
   int Of(const MaybeText& text);
-  // The state after adding `delta`; -1 where the text is no number that the sum fits.
+  // Returns the state after adding `delta`; -1 if the text is not a number or the sum overflows.
   int Sum(int state, int64_t delta);
   std::string Name(int state) const;
 
@@ -26,14 +26,14 @@ class Interner {
   std::vector<std::string> texts_{""};
 };
 
-// Depth-first over the orders of one key's operations. Three things keep it
-// from exploding, above all with unknown outcomes, which stay concurrent with
-// all that follows:
-// - a state is not left while a certain operation still has to see it and
-//   nothing is left that could bring it back;
-// - equal unknown ones are interchangeable, so only the earliest called is tried;
-// - an unknown one is used only where the next operation could not have gone the
-//   same way without it: an order with a superfluous one stays an order without.
+// Searches the orders of one key's operations depth-first. An operation is "certain" if its outcome
+// is known. Unknown operations stay concurrent with all later ones, so three rules prune the
+// search:
+// - Do not leave a state that a certain operation still has to see, unless a remaining operation
+//   can restore it.
+// - Among equal unknown operations, try only the earliest. They are interchangeable.
+// - Place an unknown operation only if the next operation needs it. An order stays valid when a
+//   superfluous one is removed.
 class Search {
  public:
   // `history` outlives the search; `indices` are the key's operations.
@@ -52,8 +52,8 @@ class Search {
     int expect = 0;  // cas
     int result = 0;  // get's text, incr's new value.
     bool unknown = false;
-    int sees = kNothing;   // The one state it can happen in, where that is known beforehand.
-    int makes = kNothing;  // The one state it leads to, likewise, where it changes the state.
+    int sees = kNothing;   // The only state in which it can happen, if known in advance.
+    int makes = kNothing;  // The only new state that it can lead to, if known in advance.
     uint64_t mark_low = 0, mark_high = 0;  // Its share of a configuration's hash.
   };
   // A call or a return of a certain operation, in a list in order of time.
@@ -68,10 +68,10 @@ class Search {
     std::vector<std::pair<int, int>> members;  // (position of the call, op), ascending.
     size_t used = 0;
   };
-  // One operation given its place; what to return to when it is taken back.
+  // A placed operation, with the data needed to backtrack.
   struct Placed {
-    int event = -1;  // A certain one's call event, or
-    int group = -1;  // an unknown one's group.
+    int event = -1;  // The call event, for a certain operation.
+    int group = -1;  // The group, for an unknown operation.
     int state_before = 0;
     int prior_before = -1;
   };
@@ -100,12 +100,12 @@ class Search {
   std::vector<Placed> stack_;
   absl::flat_hash_set<std::pair<uint64_t, uint64_t>> seen_;
 
-  std::vector<int> observers_left_;  // By state: operations to place that see it, and
-  std::vector<int> makers_left_;     // that make it.
+  std::vector<int> observers_left_;  // For each state, the unplaced operations that see it.
+  std::vector<int> makers_left_;     // For each state, the unplaced operations that produce it.
   bool any_sum_ = false;             // An unknown increment may make any number.
 
   int state_ = Interner::kAbsent;
-  int prior_ = -1;  // The state before the last operation where that is an unknown one, else -1.
+  int prior_ = -1;  // The state before the last operation if that is unknown; otherwise -1.
   uint64_t hash_low_ = 0, hash_high_ = 0;
   size_t certain_left_ = 0, certain_total_ = 0;
   uint64_t steps_ = 0;

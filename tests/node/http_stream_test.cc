@@ -1,5 +1,5 @@
-// HTTP of one connection, without sockets: what is read must not depend on how the bytes
-// were cut, and what two readers could read differently is refused.
+// HTTP on one connection, without sockets. The parsed requests must not depend on how the bytes
+// were split. Ambiguous requests are refused.
 #include "node/gateway/http_stream.h"
 
 #include <gmock/gmock.h>
@@ -24,7 +24,7 @@ class CountingRandom : public client::internal::Random {
   uint64_t next_ = 0;
 };
 
-// What a connection took in and gave out.
+// The requests and the output of a connection.
 struct Heard {
   std::vector<HttpRequest> requests;
   std::string sent;
@@ -75,7 +75,7 @@ class HttpStreamTest : public ::testing::Test {
     return heard;
   }
 
-  // The same whole, byte by byte, and in two pieces cut at every place.
+  // Expects the same result for the input whole, byte by byte, and split in two at every position.
   Heard HearCut(const std::string& bytes) {
     const Heard whole = Hear({bytes});
     std::vector<std::string_view> each;
@@ -182,7 +182,7 @@ TEST_F(HttpStreamTest, PipeliningIsBounded) {
 TEST_F(HttpStreamTest, ConnectionsAreKeptOrClosedAsTheClientSays) {
   EXPECT_FALSE(HearCut(RawPost("")).finished);
   const Heard closed = HearCut(RawPost("Connection: Close\r\n") + RawPost(""));
-  EXPECT_EQ(closed.requests.size(), 1u);  // What follows is not read.
+  EXPECT_EQ(closed.requests.size(), 1u);  // Later bytes are not read.
   EXPECT_THAT(closed.sent, HasSubstr("\r\nConnection: close\r\n"));
   EXPECT_TRUE(closed.finished);
   const Heard old = HearCut("GET / HTTP/1.0\r\n\r\nGET / HTTP/1.0\r\n\r\n");

@@ -1,5 +1,5 @@
-// Real sockets in one thread: an executor that is run until something holds, and
-// raw clients that say whatever they like.
+// Real sockets in one thread: an executor that runs until a condition holds, and raw clients that
+// can send any bytes.
 #pragma once
 
 #include <arpa/inet.h>
@@ -15,7 +15,7 @@
 
 namespace fastpath::testing {
 
-// False if it does not hold within a minute: a hang, not a measurement.
+// Returns false if the condition does not hold within a minute. The limit only detects hangs.
 inline bool RunUntil(node::AsioExecutor& executor, const std::function<bool()>& holds) {
   node::SystemClock clock;
   const Micros limit = clock.Monotonic() + 60'000'000;
@@ -27,7 +27,7 @@ inline bool RunUntil(node::AsioExecutor& executor, const std::function<bool()>& 
   return true;
 }
 
-// A blocking-free TCP client without any protocol.
+// A non-blocking TCP client without any protocol.
 class RawClient {
  public:
   enum When { kNow, kLater };  // Later: at Connect.

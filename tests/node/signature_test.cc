@@ -420,7 +420,7 @@ TEST_F(SignatureTest, HostAndAmazonsHeadersMustBeSigned) {
             "Authorization.");
 }
 
-// Hashed as often as it is named, 16 KB of headers would be 32 MB, whoever sent them.
+// If a header were hashed each time it is named, any sender could turn 16 KB into 32 MB of hashing.
 TEST_F(SignatureTest, AHeaderIsSignedOnce) {
   HttpRequest request{.method = "POST", .target = "/"};
   request.headers = {{"host", "h"}, {"x-amz-date", kTime}, {"a", std::string(8000, 'v')}};

@@ -614,7 +614,7 @@ TEST_F(Cases, Case09_EntriesOfEarlierTermsAreNotCommittedByCounting) {
     SettleOnly(IsElection);
   }
   ASSERT_TRUE(raft(1).is_leader());
-  SettleOnly([&](const Message& m) {  // What follows x arrives only where it is rejected.
+  SettleOnly([&](const Message& m) {  // Entries after x arrive only where they are rejected.
     const bool up_to_x = m.entries.empty() || m.entries.back().index <= x;
     return m.from != 2 && m.to != 2 && (up_to_x || !raft(m.to).term_at(x));
   });

@@ -21,7 +21,7 @@
 
 namespace fastpath::raft {
 
-// What the properties are checked against: everything that ever happened.
+// The whole history of the run, against which the properties are checked.
 class Checker {
  public:
   // Every violation ends up here; the test fails and prints the seed.
@@ -31,7 +31,7 @@ class Checker {
     Term term = 0;
     uint64_t hash = 0;
     Term committed_in = 0;  // The term of the leader that first committed it.
-    uint64_t digest = 0;    // Of the state after it.
+    uint64_t digest = 0;    // Digest of the state after this entry.
   };
 
   void Fail(std::string what);
@@ -68,7 +68,7 @@ struct SimSnapshot {
 
 struct SimNode {
   ReplicaId id = 0;
-  double rate = 1.0;  // Of its clock.
+  double rate = 1.0;  // The speed of its clock.
   Micros offset = 0;
   bool initial_member = false;
   bool paused = false;  // No ticks and no deliveries: a stopped process.
@@ -98,8 +98,8 @@ struct SimNode {
   bool was_quiet = false;
   Term leader_checked = 0;
   std::deque<Fetch> fetches;
-  std::deque<ReplicaId> snapshots;      // Offers to these.
-  std::map<uint64_t, Index> reads;      // Asked, with the commit index of then.
+  std::deque<ReplicaId> snapshots;      // Replicas that are offered a snapshot.
+  std::map<uint64_t, Index> reads;      // Pending reads, with the commit index at their start.
   std::optional<SimSnapshot> incoming;  // Received, waiting to be installed.
   ReplicaId incoming_from = 0;
 
@@ -164,7 +164,7 @@ class SimCluster {
   bool ServeFetch(ReplicaId id);
   bool SendSnapshot(ReplicaId id, bool arrives);
   bool InstallSnapshot(ReplicaId id, bool crash_before_log_reset);
-  // Everything that can happen without time passing, until nothing can.
+  // Runs every step that needs no time to pass, until none is left.
   void Settle(const std::function<bool(const Message&)>& deliverable);
   void CheckLeases();
 

@@ -52,12 +52,12 @@ class SimLoop {
   bool RunUntilIdle(uint64_t limit = 10'000'000);
   // Runs everything that is due within `duration`; time then stands exactly there.
   void RunFor(Micros duration);
-  // Until `done`; false if the world fell idle or `limit` events ran before.
+  // Runs until `done`. Returns false if no event is left, or `limit` events ran first.
   bool RunUntil(const std::function<bool()>& done, uint64_t limit = 10'000'000);
 
  private:
   friend class SimExecutor;
-  struct Owner {  // An executor's life and pause, shared with its events.
+  struct Owner {  // Whether an executor is alive or paused; shared with its events.
     bool alive = true;
     bool paused = false;
     std::vector<Task> held;  // Due while paused.
@@ -76,17 +76,17 @@ class SimLoop {
   uint64_t events_run_ = 0;
 };
 
-// A node's clocks: the world's time plus what is wrong with this node's.
+// A node's clocks: the simulated time plus this node's offset and drift.
 class SimClock : public Clock {
  public:
   explicit SimClock(const SimLoop* loop) : loop_(loop) {}
-  // The time line that Executor::At of an executor with this clock is told.
+  // The time base of Executor::At for an executor with this clock.
   Micros Monotonic() override {
     return base_ + Scaled(loop_->Now() - since_, kMillion + drift_ppm_, kMillion);
   }
   Micros Wall() override { return kEpoch + loop_->Now() + wall_offset_; }
   void set_wall_offset(Micros offset) { wall_offset_ = offset; }
-  // From now on the monotonic clock runs fast (or slow) by so much; it never jumps.
+  // Sets the monotonic clock's drift from now on. The clock never jumps.
   void set_drift_ppm(int64_t ppm) {
     base_ = Monotonic();
     since_ = loop_->Now();
@@ -125,7 +125,7 @@ class SimExecutor : public Executor {
   TimerId At(Micros monotonic, Task task) override;
   void Cancel(TimerId timer) override;
 
-  // A stopped process: what falls due waits, in order, until Resume.
+  // Simulates a stopped process: due tasks wait in order until Resume.
   void Pause() { owner_->paused = true; }
   void Resume();
   bool paused() const { return owner_->paused; }

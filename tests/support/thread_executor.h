@@ -38,7 +38,7 @@ class ThreadExecutor : public Executor {
   void RunUntil(const std::function<bool()>& done) {
     while (!done()) RunSome();
   }
-  // Runs what is posted now, without waiting.
+  // Runs the tasks posted so far, without waiting.
   void RunPosted() {
     for (Task& task : TakePosted(/*wait=*/false)) task();
   }

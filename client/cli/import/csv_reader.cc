@@ -13,9 +13,9 @@
 namespace fastpath::client::cli {
 namespace {
 
-constexpr size_t kSampleBytes = 4u << 20;  // From these rows types are guessed.
+constexpr size_t kSampleBytes = 4u << 20;  // Types are guessed from this much input.
 constexpr size_t kRowBytes = 32u << 20;
-constexpr int kTitleRows = 10;  // So many may stand above the header.
+constexpr int kTitleRows = 10;  // Rows that may come before the header.
 constexpr char kSeparators[] = {',', ';', '\t', '|'};
 
 bool IsEmpty(const std::vector<std::string>& cells) {
@@ -199,7 +199,7 @@ absl::Status CsvReader::NameColumns(const std::vector<std::string>& names) {
 
 std::vector<ColumnGuess> CsvReader::LookAtRows() const {
   std::vector<ColumnGuess> guesses(columns_.size());
-  // Always of the same rows, however much was read at once.
+  // Always sample the same rows, however much was read at once.
   const bool whole = input_.rest().size() < kSampleBytes;
   std::string_view rest = input_.rest().substr(0, kSampleBytes);
   uint64_t line = input_.line();
@@ -247,7 +247,7 @@ absl::Status CsvReader::ChooseTypes() {
   return ChooseDecimal(guesses);
 }
 
-// The columns whose numbers can only be read in one way tell for the others.
+// Columns with unambiguous numbers decide the format for the others.
 absl::Status CsvReader::ChooseDecimal(const std::vector<ColumnGuess>& guesses) {
   std::set<Decimal> shown;
   for (size_t i = 0; i < columns_.size(); ++i) {

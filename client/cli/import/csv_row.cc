@@ -25,7 +25,7 @@ class Cutter {
     row_.goes_on = true;
     return false;
   }
-  // Goes on behind the line.
+  // Continues after this line.
   bool Fail(std::string what) {
     row_.problem = std::move(what);
     at_ = std::min(text_.find('\n', at_), text_.size() - 1) + 1;
@@ -40,7 +40,7 @@ class Cutter {
     while (at_ < text_.size() && IsPadding(text_[at_])) ++at_;
   }
 
-  // At a separator: false. Past the end of the row, where there is one: true.
+  // Returns false at a separator. Otherwise skips the row's end, if any, and returns true.
   bool EndOfRow() {
     if (at_ >= text_.size()) return true;
     if (text_[at_] == style_.separator) return false;
@@ -49,7 +49,7 @@ class Cutter {
     return true;
   }
 
-  // Leaves at what ends the cell. False: the row is done with.
+  // Stops at the character that ends the cell. Returns false if the row is finished.
   bool Cell() {
     SkipPadding();
     if (at_ < text_.size() && text_[at_] == '"') return QuotedCell();
@@ -62,7 +62,7 @@ class Cutter {
     return true;
   }
 
-  // A carriage return ends a line with what follows it, which must be there.
+  // The byte after a carriage return may belong to the line's end, so it must have been read.
   bool EndIsSeen() const {
     return last_ || at_ + 1 < text_.size() || (at_ < text_.size() && text_[at_] != '\r');
   }

@@ -29,8 +29,7 @@ struct ImportArguments {
 
 constexpr int kFirstLines = 10;
 
-// Whether the text is JSON or a table. JSON begins with a bracket, if perhaps after a line that
-// does not belong there.
+// Decides between JSON and CSV. JSON begins with a bracket, possibly after one stray line.
 bool IsJson(Input& input, const std::string& path) {
   while (CountSpace(input.rest()) == input.rest().size() && input.More()) {
   }
@@ -70,7 +69,7 @@ class Import {
   }
 
  private:
-  // 0: not known of all.
+  // Returns 0 unless the sizes of all files are known.
   static uint64_t TotalBytes(const ImportFiles& files) {
     uint64_t total = 0;
     for (const ImportFile& file : files.list) {
@@ -127,8 +126,8 @@ class Import {
   const api::Table& table_;
   const ImportFiles files_;
   Importer importer_;
-  std::string about_;   // What was recognised last.
-  uint64_t bytes_ = 0;  // Of the files that are done with.
+  std::string about_;   // Describes the format that was recognised last.
+  uint64_t bytes_ = 0;  // Total size of the finished files.
 };
 
 Exit Run(Context& context, const ImportArguments& arguments) {

@@ -12,9 +12,9 @@
 namespace fastpath::client::cli {
 namespace {
 
-// Errors waiting to be printed; past it the reader waits for them.
+// Limit of errors waiting to be printed. Beyond it, the reader waits.
 constexpr size_t kErrorLimit = 100;
-// Of items on their way: well below what a client takes before it refuses more.
+// Limit for items in flight, well below the point where the client refuses more.
 constexpr size_t kInFlightBytes = 16u << 20;
 // An item that expired longer ago counts as one that never does, as in DynamoDB.
 constexpr int64_t kOldestExpirySeconds = int64_t{5} * 365 * 24 * 3600;
@@ -33,7 +33,7 @@ bool IsOfType(const Value& value, api::KeyType type) {
 
 }  // namespace
 
-// What the client's thread reports and the reading thread acts on.
+// Shared state: the client's thread writes results here, and the reading thread acts on them.
 struct Importer::Board {
   struct Error {
     std::string file;
@@ -44,9 +44,9 @@ struct Importer::Board {
   std::condition_variable changed;
   size_t in_flight = 0;
   size_t in_flight_bytes = 0;
-  std::set<std::string> keys;  // Of what is in flight.
+  std::set<std::string> keys;  // Keys of the writes in flight.
   uint64_t imported = 0;
-  uint64_t expired = 0;  // Of these: before they came.
+  uint64_t expired = 0;  // Items that had expired before they were imported.
   std::deque<Error> errors;
 };
 
@@ -93,8 +93,8 @@ void Importer::Import(Record record) {
       });
 }
 
-// Of two records for one item the later one counts: it is not sent while the first may be tried
-// again. Empty: the item has no key of the table.
+// If two records have the same key, the later one wins. So it is not sent while the first may still
+// be retried. Empty if the item lacks the table's key.
 std::string Importer::KeyOf(const Item& item) const {
   const auto key = model::KeyOfItem(table_, model::EncodeItem(item));
   return key.ok() ? absl::StrCat(key->partition, key->sort) : "";
@@ -124,7 +124,7 @@ std::string Importer::WhatLacks(const Item& item) const {
   return std::string(model::KeyOfItem(table_, model::EncodeItem(item)).status().message());
 }
 
-// By this machine's clock; the cluster's own decides.
+// An estimate by this machine's clock. The cluster's time decides.
 bool Importer::HadExpired(const Item& item) const {
   const Value* value = table_.ttl_attribute().empty() ? nullptr : item.Find(table_.ttl_attribute());
   int64_t expiry = 0;
@@ -174,9 +174,9 @@ void Importer::Fail(uint64_t line, const std::string& what) {
 
 void Importer::Failed(const std::string& where, const std::string& what, Exit exit) {
   ++failed_;
-  // The most alarming one counts.
+  // The most serious outcome counts.
   if (exit == kUnknown || worst_ == kOk) worst_ = exit;
-  // Once one failed, what was on its way with it mostly fails alike.
+  // After one failure, the other writes in flight usually fail in the same way.
   if (stopping_) return;
   if (!options_.continue_on_error) stopping_ = true;
   progress_.Clear();

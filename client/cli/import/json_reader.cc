@@ -11,10 +11,10 @@ namespace {
 
 using State = JsonCut::State;
 
-// Of one object's text. An item has at most 400 KB, whose text is longer by escapes and
-// indentation; a batch of requests 16 MB.
+// Limit for one object's text. An item has at most 400 KB and a batch of requests 16 MB, but
+// escapes and indentation make their text longer.
 constexpr size_t kObjectBytes = 32u << 20;
-constexpr size_t kLookBytes = 4u << 20;  // For the end of an item that looks broken.
+constexpr size_t kLookBytes = 4u << 20;  // How far to search for the end of a broken item.
 constexpr size_t kQuotedBytes = 40;
 
 constexpr char kDelete[] =
@@ -84,7 +84,7 @@ std::optional<Record> JsonReader::AtTop() {
   if (std::optional<Record> line = TakeLine()) return line;
   JsonCut cut = Cut(/*item=*/true);
   if (cut.state == State::kNewLine) cut = LookBeyond(cut);
-  // A file of items as they stand has no lists to look for.
+  // A file of bare items has no lists to look for.
   const bool items = as_it_stands_ || (item_form_ && !list_form_);
   std::optional<Record> wrong;
   if (!items && cut.state != State::kNewLine && cut.state != State::kOpenText &&
@@ -99,8 +99,8 @@ std::optional<Record> JsonReader::AtTop() {
   return follows;
 }
 
-// The usual case, in one pass: a line that is an item as it stands. Nothing: it is none, or not all
-// of it was read.
+// The common case, in one pass: a line with one bare item. Returns nothing if the line is something
+// else, or is not completely read yet.
 std::optional<Record> JsonReader::TakeLine() {
   if (!item_form_ || list_form_ || !item_form_->wrapper.empty()) return std::nullopt;
   std::string_view line = input_.rest();
@@ -131,7 +131,7 @@ std::optional<Record> JsonReader::InList() {
   if (!item_due_) return Last(absl::StrCat("a comma is missing before ", Quoted(RestOfLine(0))));
   const JsonCut cut = Cut(/*item=*/false);
   if (cut.state == State::kOpenText) {
-    // Which quotes open texts and which close them is not known after it.
+    // After this error, opening and closing quotes cannot be told apart.
     ended_ = true;
     Record wrong = Parse(input_.rest().substr(0, cut.end));
     wrong.item = absl::InvalidArgumentError(
@@ -146,7 +146,7 @@ std::optional<Record> JsonReader::InList() {
   return wrong;
 }
 
-// Down to the list, past everything else.
+// Descends to the list and skips everything else.
 std::optional<Record> JsonReader::InMembers() {
   const char c = input_.rest()[0];
   if (c == '}' || c == ',') {
@@ -185,7 +185,7 @@ std::optional<Record> JsonReader::InMembers() {
   return std::nullopt;
 }
 
-// Of an answer: whether it is all that there was.
+// Checks whether a saved response is complete.
 void JsonReader::NoteMember(const std::string& name, std::string_view value) {
   if (value.find('"') == std::string_view::npos) return;  // null or {}.
   if (name == "LastEvaluatedKey" || name == "NextToken") {
@@ -205,7 +205,8 @@ void JsonReader::EnterList(Place back) {
   item_due_ = true;
 }
 
-// Whether the object holds a list, whose reading then begins; or `wrong` says why it does not.
+// If the object holds a list, starts to read it and returns true. Otherwise `wrong` may say why
+// not.
 bool JsonReader::BeginList(std::string_view object, bool whole, std::optional<Record>& wrong) {
   std::optional<ListForm> form = RecogniseList(object, whole, table_);
   if (!form) return false;
@@ -223,7 +224,8 @@ bool JsonReader::BeginList(std::string_view object, bool whole, std::optional<Re
 
 // -------------------------------------------------------------------- objects
 
-// The value that begins here, read as far as it goes or may. `item`: in a file of objects.
+// Reads the value that begins here, to its end or to the limit. `item`: the file consists of
+// objects.
 JsonCut JsonReader::Cut(bool item) {
   while (true) {
     const JsonCut cut = item ? CutItem(input_.rest(), /*last=*/false) : CutJson(input_.rest());
@@ -232,8 +234,8 @@ JsonCut JsonReader::Cut(bool item) {
   }
 }
 
-// Where a line within an object looks like the next item: that it is only if the object around it
-// is broken. Else a part of an item would become an item.
+// A line inside an object may look like the next item. Treat it so only if the enclosing object is
+// broken. Otherwise a part of an item would be imported as an item.
 JsonCut JsonReader::LookBeyond(JsonCut new_line) {
   while (true) {
     const std::string_view text = input_.rest().substr(0, kLookBytes);
@@ -253,7 +255,7 @@ bool JsonReader::SkipSpace() {
   return !input_.rest().empty();
 }
 
-// What follows on the line besides spaces; its end, or the file's, is '\n'.
+// Returns the next character of the line that is not a space; '\n' at the end of the line or file.
 char JsonReader::NextOnLine(size_t from) {
   while (true) {
     const size_t at = input_.rest().find_first_not_of(" \t\r", from);

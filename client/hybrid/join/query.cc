@@ -14,13 +14,13 @@ namespace fastpath::hybrid {
 namespace {
 
 constexpr size_t kTablesLimit = 16;
-constexpr size_t kBracketsLimit = 100;  // In each other.
+constexpr size_t kBracketsLimit = 100;  // Nesting depth.
 
-// Words that end a query's use here. With `next` only before that word.
+// Keywords that a mapping's query may not use. With `next`, only if that word follows.
 struct Refusal {
   const char* word;
   const char* next;
-  bool outside;  // Of brackets only.
+  bool outside;  // Refused only outside brackets.
   const char* what;
 };
 constexpr Refusal kRefusals[] = {
@@ -40,7 +40,7 @@ constexpr Refusal kRefusals[] = {
     {"grouping", "sets", false, "GROUPING SETS cannot be followed: write one mapping for each"},
 };
 
-// What they give changes without a change of any row.
+// Functions whose results change although no row changes.
 constexpr std::array kChangingWords = {"current_catalog",   "current_date", "current_role",
                                        "current_schema",    "current_time", "current_user",
                                        "current_timestamp", "localtime",    "localtimestamp",
@@ -90,7 +90,7 @@ class Parser {
                                   "\""));
   }
 
-  // Not where it can only be a name.
+  // Does not match where the word can only be a name.
   bool Is(size_t token, std::string_view word) const {
     if (tokens_[token].kind != Token::Kind::kWord || tokens_[token].text != word) return false;
     if (token == 0) return true;
@@ -267,7 +267,7 @@ class Parser {
     return output;
   }
 
-  // An output without the name that it is given: a.x AS y, a.x y, f(a) y.
+  // Strips the alias from an output: a.x AS y, a.x y, f(a) y.
   Span WithoutName(Span span) const {
     if (span.size() < 2 || !tokens_[span.end - 1].name()) return span;
     const Token& before = tokens_[span.end - 2];
@@ -433,7 +433,7 @@ class Parser {
         return Refuse(span.begin, absl::StrCat(absl::AsciiStrToUpper(word),
                                                " cannot be followed: write one mapping for each"));
       }
-      size_t number = 0;  // Of an output.
+      size_t number = 0;  // The position of an output.
       const bool numbered = span.size() == 1 && absl::SimpleAtoi(tokens_[span.begin].text, &number);
       query_.grouping.push_back(numbered && number > 0 && number <= query_.outputs.size()
                                     ? query_.outputs[number - 1]

@@ -1,4 +1,4 @@
-"""What the gateway's tests share: a three-node cluster, clients of every node, tables, values.
+"""Helpers for the gateway's tests: a three-node cluster, clients of every node, tables, values.
 
 A test process has one cluster, started at the first use and ended with the process, however
 it ends. FASTPATH_BIN names the folder of the built fastpathd and fastpath; data
@@ -33,13 +33,13 @@ from botocore.exceptions import ClientError
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 NODES = 3
-PORTS = 4  # Of each node: clients, peers, HTTP, gateway.
+PORTS = 4  # Per node: clients, peers, HTTP, gateway.
 
 
 # --------------------------------------------------------------------- the cluster
 
 def _free_base_port():
-    """Of a row of ports that nobody listens on, as cluster/up counts them."""
+    """The first of a range of free ports, laid out as cluster/up needs them."""
     chosen = random.Random(os.getpid() ^ time.time_ns())
     while True:
         base = chosen.randrange(11000, 31000, 100)
@@ -54,7 +54,7 @@ def _free_base_port():
 
 
 class Cluster:
-    """Three nodes of cluster/up. Threads: start and stop by one, the rest by any."""
+    """Three nodes of cluster/up. One thread starts and stops them; any may call the rest."""
 
     def __init__(self, bin_folder, below):
         self.bin = bin_folder
@@ -105,11 +105,11 @@ class Cluster:
             time.sleep(0.01)
 
     def group_leaders(self):
-        """What `fastpath cluster status` says, line by line."""
+        """The lines that `fastpath cluster status` prints."""
         return self.fastpath("cluster", "status").split("\n")
 
     def fastpath(self, *arguments):
-        """What the command line says."""
+        """The output of the command line."""
         return subprocess.run([pathlib.Path(self.bin) / "fastpath", "--endpoints",
                                f"127.0.0.1:{self.base_port}", *arguments],
                               capture_output=True, text=True, check=True).stdout
@@ -152,7 +152,7 @@ _making = threading.Lock()
 
 
 def settings(node=0, **config):
-    """What boto3.client and boto3.resource need to speak to a node."""
+    """The arguments that connect boto3.client and boto3.resource to a node."""
     with_defaults = dict(parameter_validation=False, retries={"max_attempts": 2},
                          connect_timeout=5, read_timeout=30)
     return dict(endpoint_url=cluster().endpoint(node), region_name=cluster().region,
@@ -172,7 +172,7 @@ def client(node=0, endpoint=None, strong=True, **config):
 
 
 def resource(node=0):
-    """Of boto3's object interface; it checks parameters itself."""
+    """Uses boto3's object interface, which checks parameters itself."""
     return _session.resource("dynamodb", **settings(node, parameter_validation=True))
 
 
@@ -198,7 +198,7 @@ def any_node():
 
 
 class Answer:
-    """Of a raw request: status, headers by lower-case name, body."""
+    """The answer to a raw request: status, headers by lower-case name, body."""
 
     def __init__(self, response):
         self.status = response.status
@@ -241,7 +241,7 @@ def sign(operation, body, node=0, access_key=None, secret=None, region=None, ser
 
 
 def call(operation, body, node=0):
-    """A signed request with any body: text, bytes, or what becomes JSON."""
+    """A signed request with any body: text, bytes, or a value to encode as JSON."""
     if isinstance(body, str):
         body = body.encode()
     elif not isinstance(body, bytes):
@@ -265,7 +265,7 @@ def item(plain=None, **attributes):
 
 
 def plain(attributes):
-    """The opposite of `item`; None of None."""
+    """The inverse of `item`. Returns None for None."""
     if attributes is None:
         return None
     return {name: _deserialize(each) for name, each in attributes.items()}
@@ -305,7 +305,7 @@ def shared_table(*keys):
 # --------------------------------------------------------------------- tests
 
 def cases(**table_of_cases):
-    """One test for each: the method gets its arguments and is named METHOD_CASE."""
+    """Makes one test per case, named METHOD_CASE. The method gets the case's arguments."""
     def mark(method):
         method.cases = table_of_cases
         return method
@@ -347,7 +347,7 @@ class GatewayTest(unittest.TestCase):
 
     @contextlib.contextmanager
     def refused(self, code, message=None, status=400):
-        """`message`: all of it, or a pattern that it has."""
+        """`message` is the whole message, or a pattern to find in it."""
         with self.assertRaises(ClientError) as caught:
             yield caught
         answer = caught.exception.response
@@ -360,7 +360,7 @@ class GatewayTest(unittest.TestCase):
         return self.refused("ValidationException", message)
 
     def check_refused(self, answer, code, message=None, status=400):
-        """Of a raw `call`."""
+        """Checks the answer to a raw `call`."""
         self.assertEqual((answer.code, answer.status), (code, status), answer.body)
         self._check_message(answer.message, message)
 

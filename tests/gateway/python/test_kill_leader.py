@@ -1,4 +1,4 @@
-"""Nodes are killed while clients of every gateway write and read: what was acknowledged is there, every call counts once."""
+"""Kills nodes while clients use every gateway. No acknowledged write is lost, and every call counts once."""
 
 import itertools
 import threading
@@ -69,7 +69,7 @@ class KillLeader(GatewayTest):
                 self.added[counter][0] += 1
 
     def look(self, db):
-        """What was acknowledged before the read began is there."""
+        """A read sees every write that was acknowledged before it began."""
         with self.lock:
             if not self.acknowledged:
                 return

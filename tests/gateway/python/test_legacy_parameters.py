@@ -15,7 +15,7 @@ def condition(operator, *values):
     return made
 
 
-# What holds of ITEM, and what does not, in the words that Expected, QueryFilter and ScanFilter share.
+# True and false conditions on ITEM, in the form that Expected, QueryFilter and ScanFilter share.
 CONDITIONS = dict(
     eq=("n", condition("EQ", 5), True), eq_not=("n", condition("EQ", 6), False),
     eq_type=("n", condition("EQ", "5"), False),

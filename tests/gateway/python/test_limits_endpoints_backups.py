@@ -1,4 +1,4 @@
-"""DescribeLimits, DescribeEndpoints, DescribeContinuousBackups; what is not there at all."""
+"""DescribeLimits, DescribeEndpoints, DescribeContinuousBackups; unsupported operations."""
 
 import re
 import unittest

@@ -10,7 +10,7 @@ from botocore.exceptions import ConnectionClosedError
 from harness import GatewayTest, call, cases, client, cluster, item, plain, send, sign, unique
 from proxy import DroppingProxy
 
-# Of tries: the node of the first, of the second, ...
+# The node of the first try, of the second try, and so on.
 ROUTES = dict(same_node=(0,), another_node=((0, 1),), all_nodes=((2, 0, 1),))
 
 
@@ -30,7 +30,7 @@ class Retries(GatewayTest):
                               ExpressionAttributeValues=item({":n": n}), **more)
 
     def tried(self, proxy, times):
-        """That the SDK did what the test is about: the same call again, under one id."""
+        """Checks that the SDK really repeated the call under the same id."""
         self.assertEqual(len(proxy.requests), times)
         ids = {re.search(rb"(?i)\r\namz-sdk-invocation-id: *([^\r]+)",
                          request).group(1) for request in proxy.requests}
@@ -82,7 +82,7 @@ class Retries(GatewayTest):
 
     @cases(**ROUTES)
     def test_refusal_is_repeated(self, nodes):
-        """Refused at first, it is refused again, though the condition would hold by now."""
+        """A refused call is refused again on retry, although its condition holds by then."""
         self.put(self.hash_table, p=self.p)
         proxy, db = self.lossy(nodes,
                                meanwhile=lambda: self.db.delete_item(TableName=self.hash_table, Key=item(p=self.p)))
@@ -145,7 +145,7 @@ class Retries(GatewayTest):
 
 
 class Identity(GatewayTest):
-    """What makes two requests one call."""
+    """When two requests count as one call."""
 
     def add(self, invocation, node, n=1, attempt=1):
         body = json.dumps({"TableName": self.hash_table, "Key": {"p": {"S": self.p}}, "UpdateExpression": "ADD n :n",
@@ -176,7 +176,7 @@ class Identity(GatewayTest):
         self.assertEqual([self.add(invocation, node) for node in (0, 1)], ["1", "1"])
 
     def test_a_transaction_without_token(self):
-        """By the id alone: other than SDKs, this request names no ClientRequestToken."""
+        """Only the id identifies the call: unlike an SDK's, this request has no ClientRequestToken."""
         body = json.dumps({"TransactItems": [{"Update": {
             "TableName": self.hash_table, "Key": {"p": {"S": self.p}}, "UpdateExpression": "ADD n :n",
             "ExpressionAttributeValues": {":n": {"N": "1"}}}}]}).encode()

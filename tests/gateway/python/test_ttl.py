@@ -113,7 +113,7 @@ class Settings(GatewayTest):
 
 
 class Expiry(GatewayTest):
-    """What has expired is gone at its second, earlier than DynamoDB's "within a few days"."""
+    """An item is gone in the second of its expiry, earlier than DynamoDB's "within a few days"."""
 
     @classmethod
     def setUpClass(cls):
