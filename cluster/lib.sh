@@ -30,7 +30,7 @@ as_root() {
   elif command -v sudo >/dev/null; then
     sudo "$@"
   else
-    die "packages are missing and neither root nor sudo is at hand; as root, run: $*"
+    die "packages are missing and neither root nor sudo is available; as root, run: $*"
   fi
 }
 

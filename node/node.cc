@@ -301,7 +301,7 @@ void Node::OnCall(raft::NodeId from, const peer::Call& call, Answerer answer) {
   }
   if (call.op_case() == peer::Call::kJoin) return meta_->Join(call.join(), std::move(answer));
   if (from == 0) {
-    refusal.set_message("a stranger may only join");
+    refusal.set_message("a node outside the cluster may only ask to join");
     return std::move(answer)(std::move(refusal));
   }
   switch (call.op_case()) {
@@ -372,7 +372,8 @@ void Node::MoveLeader(const peer::MoveLeader& move, Answerer answer) {
   for (const raft::Raft::Progress& progress : replica->raft().progress()) {
     const bool target = progress.member.node == move.to_node();
     if (progress.active ? progress.needs_snapshot : target) {
-      return AnswerCall(answer, peer::REFUSED, "a replica does not answer, or is sent the state");
+      return AnswerCall(answer, peer::REFUSED,
+                        "a replica does not answer, or is receiving a snapshot");
     }
   }
   const absl::Status begun = replica->TransferTo(move.to_node());

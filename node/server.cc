@@ -66,7 +66,7 @@ void Server::RefuseConnection(std::unique_ptr<Connection> connection) {
   ++env_.metrics->connections_refused;
   api::Reply reply;
   reply.set_code(api::OVERLOADED);
-  reply.set_message("this node has as many connections as it takes");
+  reply.set_message("this node has reached its connection limit");
   connection->Send(absl::Cord(reply.SerializeAsString()));
 }
 
@@ -103,7 +103,7 @@ const char* Server::WritesAreLate(const InFlight& request) {
   if (writes_.empty() || writes_in_flight_ < limits.writes_at_least) return nullptr;
   const Micros age = request.arrived - requests_.at(writes_.front()).arrived;
   if (age <= limits.write_age_us && age < request.deadline - request.arrived) return nullptr;
-  return "writes wait too long already";
+  return "earlier writes have been waiting too long";
 }
 
 void Server::OnFrame(uint64_t session_id, std::string_view frame) {

@@ -134,7 +134,8 @@ void AddBatchCommands(CLI::App& item, Context& context, Exit& exit) {
   CLI::App* command = item.add_subcommand("batch-get", "Read up to 100 items in one call");
   command->add_option("lines", get->lines, "Lines \"TABLE KEY\"; @FILE, or - for standard input")
       ->capture_default_str();
-  command->add_flag("--eventual", get->eventual, "From any replica, perhaps a moment old");
+  command->add_flag("--eventual", get->eventual,
+                    "Read from any replica; the data may be slightly old");
   command->add_flag("--capacity", get->capacity, kCapacityHelp);
   command->callback([&, get] { exit = BatchGet(context, *get); });
 

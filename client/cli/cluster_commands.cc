@@ -289,7 +289,7 @@ Exit Transfer(Context& context, uint32_t group, uint32_t node) {
 }  // namespace
 
 void AddClusterCommands(CLI::App& app, Context& context, Exit& exit) {
-  CLI::App* cluster = app.add_subcommand("cluster", "Look at the cluster, and lead it");
+  CLI::App* cluster = app.add_subcommand("cluster", "Inspect the cluster and move leaders");
   cluster->require_subcommand(1);
   cluster->fallthrough();
   cluster->add_subcommand("status", "Nodes, groups, leaders, applied indexes")->callback([&] {
@@ -309,8 +309,8 @@ void AddClusterCommands(CLI::App& app, Context& context, Exit& exit) {
 
   auto nodes = std::make_shared<size_t>(0);
   command = cluster->add_subcommand(
-      "wait", "Until every group has a leader that its replicas follow; at most --timeout");
-  command->add_option("--nodes", *nodes, "That so many nodes are there (default: the map's)");
+      "wait", "Wait until every group has a leader that its replicas follow; at most --timeout");
+  command->add_option("--nodes", *nodes, "Number of nodes to wait for (default: all on the map)");
   command->callback([&, nodes] { exit = WaitUntilReady(context, *nodes); });
 
   auto group = std::make_shared<uint32_t>(0);

@@ -55,7 +55,7 @@ Exit ExitOf(const Failure& failure);
 // Prints what went wrong, with the item that failed a condition.
 Exit Report(const Context& context, const Failure& failure);
 
-inline constexpr char kCapacityHelp[] = "Also tell the capacity units that it took, by table";
+inline constexpr char kCapacityHelp[] = "Also print the consumed capacity units, by table";
 // To stderr, a line for each table; `unit`: "read" or "write".
 void PrintCapacity(const std::vector<api::Capacity>& capacity, const char* unit);
 std::string ReadUnits(const api::Capacity& capacity);  // Formats half units as units: "0.5".

@@ -125,7 +125,7 @@ void AddExport(CLI::App& app, Context& context, Exit& exit) {
   auto arguments = std::make_shared<ExportArguments>();
   CLI::App* command = app.add_subcommand("export", "Write a table's items as JSON lines");
   command->add_option("table", arguments->table, "The table")->required();
-  command->add_option("file", arguments->file, "Where to; - for standard output")
+  command->add_option("file", arguments->file, "Output file; - for standard output")
       ->capture_default_str();
   command->add_flag("--quiet", arguments->quiet, "No progress, no summary");
   command->callback([&, arguments] { exit = Export(context, *arguments); });

@@ -112,20 +112,20 @@ void AddList(CLI::App* command, const char* name, std::vector<std::string>& list
 void AddNamesOption(CLI::App* command, ExpressionArguments& arguments) {
   if (command->get_option_no_throw("--names") != nullptr) return;
   command->add_option("--names", arguments.names,
-                      "{\"#n\":\"name\"}: attribute names for #n in texts");
+                      "{\"#n\":\"name\"}: attribute names for #n in expressions");
 }
 void AddPlaceholderOptions(CLI::App* command, ExpressionArguments& arguments) {
   AddNamesOption(command, arguments);
   if (command->get_option_no_throw("--values") != nullptr) return;
   command->add_option("--values", arguments.values,
-                      "{\":v\":JSON}: values for :v in texts; with --typed typed");
+                      "{\":v\":JSON}: values for :v in expressions; typed JSON with --typed");
 }
 
 }  // namespace
 
 void AddConditionOptions(CLI::App* command, ExpressionArguments& arguments) {
   auto* exists = command->add_flag("--if-exists", arguments.if_exists, "Only if the item exists");
-  command->add_flag("--if-not-exists", arguments.if_not_exists, "Only if it does not")
+  command->add_flag("--if-not-exists", arguments.if_not_exists, "Only if the item does not exist")
       ->excludes(exists);
   AddList(command, "--if", arguments.conditions,
           "PATH=JSON: only if it has this value; repeatable");
@@ -135,12 +135,13 @@ void AddConditionOptions(CLI::App* command, ExpressionArguments& arguments) {
 }
 
 void AddUpdateOptions(CLI::App* command, ExpressionArguments& arguments) {
-  AddList(command, "--set", arguments.sets, "PATH=JSON; repeatable, as all of these");
+  AddList(command, "--set", arguments.sets, "PATH=JSON; these options are repeatable");
   AddList(command, "--add", arguments.adds, "PATH=NUMBER adds; with --typed also to sets");
   AddList(command, "--remove", arguments.removes, "PATH");
-  AddList(command, "--delete", arguments.deletes, "PATH=SET (--typed): takes members away");
-  auto* text = command->add_option("--update", arguments.update,
-                                   "All of it as text: \"SET stock = stock - :q REMOVE draft\"");
+  AddList(command, "--delete", arguments.deletes, "PATH=SET (--typed): removes members from a set");
+  auto* text = command->add_option(
+      "--update", arguments.update,
+      "The whole update as an expression: \"SET stock = stock - :q REMOVE draft\"");
   for (const char* option : {"--set", "--add", "--remove", "--delete"}) {
     text->excludes(command->get_option(option));
   }
@@ -151,14 +152,16 @@ void AddProjectionOptions(CLI::App* command, ExpressionArguments& arguments) {
   auto* fields = command->add_option("--fields", arguments.fields, "Only these paths: a,b.c,d[0]")
                      ->delimiter(',')
                      ->allow_extra_args(false);
-  command->add_option("--projection", arguments.projection, "The same as text: \"id, #t, d[0]\"")
+  command
+      ->add_option("--projection", arguments.projection,
+                   "The paths as an expression: \"id, #t, d[0]\"")
       ->excludes(fields);
   AddNamesOption(command, arguments);
 }
 
 void AddFilterOptions(CLI::App* command, ExpressionArguments& arguments) {
   AddList(command, "--filter", arguments.conditions,
-          "PATH=JSON: only items with this value; repeatable, as all of these");
+          "PATH=JSON: only items with this value; these options are repeatable");
   command->add_option("--filter-expression", arguments.condition,
                       "Only items for which this holds: \"stock >= :q AND attribute_exists(#t)\"");
   AddProjectionOptions(command, arguments);

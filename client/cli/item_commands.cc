@@ -187,7 +187,7 @@ void AddKey(CLI::App* command, ItemArguments& arguments) {
 }
 
 void AddCapacity(CLI::App* command, ItemArguments& arguments) {
-  command->add_flag("--capacity", arguments.capacity, "Also tell the capacity units that it took");
+  command->add_flag("--capacity", arguments.capacity, "Also print the consumed capacity units");
 }
 
 void AddReturns(CLI::App* command, ItemArguments& arguments, std::vector<std::string> choices) {
@@ -216,7 +216,8 @@ void AddItemCommands(CLI::App& app, Context& context, Exit& exit) {
   auto get = std::make_shared<ItemArguments>();
   command = Add(item, context, exit, "get", "Read an item; exit code 1 if there is none", get, Get);
   AddKey(command, *get);
-  command->add_flag("--eventual", get->eventual, "From any replica, perhaps a moment old");
+  command->add_flag("--eventual", get->eventual,
+                    "Read from any replica; the data may be slightly old");
   AddProjectionOptions(command, *get);
   AddCapacity(command, *get);
 
@@ -229,7 +230,7 @@ void AddItemCommands(CLI::App& app, Context& context, Exit& exit) {
 
   auto update = std::make_shared<ItemArguments>();
   command =
-      Add(item, context, exit, "update", "Change parts of an item, or begin one", update, Change);
+      Add(item, context, exit, "update", "Change parts of an item, or create it", update, Change);
   AddKey(command, *update);
   AddUpdateOptions(command, *update);
   AddConditionOptions(command, *update);
@@ -242,7 +243,10 @@ void AddItemCommands(CLI::App& app, Context& context, Exit& exit) {
   AddKey(command, *increment);
   command->add_option("attribute", increment->attribute, "The number's path")->required();
   auto* delta = command->add_option("delta", increment->delta, "How much")->capture_default_str();
-  command->add_option("--by", increment->delta, "The same, for --by=-1")->excludes(delta);
+  command
+      ->add_option("--by", increment->delta,
+                   "The amount as an option, for negative numbers: --by=-1")
+      ->excludes(delta);
 
   AddBatchCommands(*item, context, exit);
   AddPageCommands(item, context, exit);

@@ -83,11 +83,11 @@ class Checker {
 
   // Reports a missing value or quoted name. Returns false.
   bool NoQuotes() {
-    if (Next() == '\'') return Fail("texts stand in double quotes, not in single ones");
+    if (Next() == '\'') return Fail("strings need double quotes, not single ones");
     if (text_.substr(at_).starts_with("\xe2\x80\x9c") ||
         text_.substr(at_).starts_with("\xe2\x80\x9d") ||
         text_.substr(at_).starts_with("\xe2\x80\x9e")) {
-      return Fail("a typographic quote: texts stand in plain ones (\")");
+      return Fail("a typographic quote: strings need plain quotes (\")");
     }
     if (Next() == '/' || Next() == '#') return Fail("JSON has no comments");
     return true;
@@ -95,7 +95,7 @@ class Checker {
 
   bool Value(int depth) {
     SkipSpace();
-    if (Ended()) return Fail("it ends where a value is due");
+    if (Ended()) return Fail("it ends where a value is expected");
     if (depth > kDepthLimit) return Fail("nested too deeply");
     const char c = Next();
     if (c == '{') return Object(depth);
@@ -113,7 +113,7 @@ class Checker {
 
   bool NoValue(std::string_view word) {
     if (word == "NaN" || word == "Infinity") {
-      return Fail(absl::StrCat(std::string(word), " is no number that an item can hold"));
+      return Fail(absl::StrCat(std::string(word), " is not a number that an item can hold"));
     }
     if (word == "True" || word == "False" || word == "TRUE" || word == "FALSE") {
       return Fail(absl::StrCat(std::string(word), " is written ", word[0] == 'T' ? "true" : "false",
@@ -136,21 +136,21 @@ class Checker {
       while (i < word.size() && IsDigit(word[i])) ++i;
       return i - begin;
     };
-    if (word[0] == '+') return wrong("it has no plus sign");
+    if (word[0] == '+') return wrong("a plus sign is not allowed");
     const bool zero = i < word.size() && word[i] == '0';
     const size_t whole = digits();
-    if (whole == 0) return wrong("a digit comes first");
-    if (zero && whole > 1) return wrong("it has no leading zeros; a text stands in quotes");
+    if (whole == 0) return wrong("it must begin with a digit");
+    if (zero && whole > 1) return wrong("leading zeros are not allowed; a string needs quotes");
     if (i < word.size() && word[i] == '.') {
       ++i;
-      if (digits() == 0) return wrong("a digit follows the point");
+      if (digits() == 0) return wrong("a digit must follow the point");
     }
     if (i < word.size() && (word[i] == 'e' || word[i] == 'E')) {
       ++i;
       if (i < word.size() && (word[i] == '+' || word[i] == '-')) ++i;
       if (digits() == 0) return wrong("the exponent is missing");
     }
-    if (i < word.size()) return wrong("a text stands in quotes");
+    if (i < word.size()) return wrong("a string needs quotes");
     at_ += word.size();
     return true;
   }
@@ -196,11 +196,11 @@ class Checker {
       return value;
     };
     const int unit = hex(at_ + 2);
-    if (unit < 0) return Fail("\\u is followed by four hexadecimal digits");
+    if (unit < 0) return Fail("\\u must be followed by four hexadecimal digits");
     const bool high = unit >= 0xd800 && unit < 0xdc00;
     const int second = high && text_.substr(at_ + 6).starts_with("\\u") ? hex(at_ + 8) : -1;
     if ((unit >= 0xdc00 && unit < 0xe000) || (high && (second < 0xdc00 || second >= 0xe000))) {
-      return Fail("half a character: such \\u stand in pairs");
+      return Fail("an unpaired \\u surrogate");
     }
     at_ += high ? 11 : 5;
     return true;
@@ -215,9 +215,9 @@ class Checker {
       if (Ended()) return Fail("it ends in the middle of an object");
       if (Next() != '"') {
         if (!NoQuotes()) return false;
-        if (Next() == '}') return Fail("a comma stands before }");
+        if (Next() == '}') return Fail("a trailing comma before }");
         if (Next() == ',') return Fail("a comma too many");
-        return Fail(absl::StrCat("a name in quotes is due, and here is ", Here()));
+        return Fail(absl::StrCat("a name in quotes is expected, and here is ", Here()));
       }
       const size_t begin = at_ + 1;
       if (!Text()) return false;
@@ -234,7 +234,7 @@ class Checker {
       if (Next() == '}') return ++at_, true;
       if (Ended()) return Fail("it ends in the middle of an object");
       if (Next() != ',') {
-        return Fail(absl::StrCat("a comma or } is due after the value of ", Quoted(name),
+        return Fail(absl::StrCat("a comma or } is expected after the value of ", Quoted(name),
                                  ", and here is ", Here()));
       }
       ++at_;
@@ -247,13 +247,13 @@ class Checker {
     if (Next() == ']') return ++at_, true;
     while (true) {
       SkipSpace();
-      if (Next() == ']') return Fail("a comma stands before ]");
+      if (Next() == ']') return Fail("a trailing comma before ]");
       if (!Value(depth + 1)) return false;
       SkipSpace();
       if (Next() == ']') return ++at_, true;
       if (Ended()) return Fail("it ends in the middle of a list");
       if (Next() != ',') {
-        return Fail(absl::StrCat("a comma or ] is due, and here is ", Here()));
+        return Fail(absl::StrCat("a comma or ] is expected, and here is ", Here()));
       }
       ++at_;
     }

@@ -219,7 +219,7 @@ struct JsonParser::Impl {
     set_type = type.substr(0, 1);
     absl::StatusOr<std::vector<Value>> list = Elements(value, &Impl::SetElement, 0);
     if (!list.ok()) return list.status();
-    if (list->empty()) return Fail("a set has at least one member");
+    if (list->empty()) return Fail("a set must have at least one member");
     std::vector<model::Number> numbers;
     std::vector<std::string> texts;
     for (const Value& member : *list) {
@@ -253,7 +253,7 @@ struct JsonParser::Impl {
       if (!list.ok()) return list.status();
       return Value::List(*std::move(list));
     }
-    return Fail(absl::StrCat("\"", std::string(type), "\" is no type"));
+    return Fail(absl::StrCat("\"", std::string(type), "\" is not a type"));
   }
 
   absl::StatusOr<Value> Typed(od::value& value, int depth) {
@@ -271,12 +271,12 @@ struct JsonParser::Impl {
       std::string_view key;
       if (error_code error = field.unescaped_key().get(key)) return Fail(error);
       std::string type(key);
-      if (++members > 1) return Fail("a typed value has one member");
+      if (++members > 1) return Fail("a typed value must have exactly one member");
       od::value inner = field.value();
       result = Content(inner, type, depth);
       if (!result.ok()) return result;
     }
-    if (members == 0) return Fail("a typed value has one member");
+    if (members == 0) return Fail("a typed value must have exactly one member");
     return result;
   }
 

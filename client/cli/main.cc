@@ -31,7 +31,7 @@ int main(int argc, char** argv) {
       ->delimiter(',')
       ->allow_extra_args(false)
       ->capture_default_str();
-  app.add_option("--timeout", context.timeout_s, "Seconds for an operation")
+  app.add_option("--timeout", context.timeout_s, "Timeout of an operation, in seconds")
       ->check(CLI::Range(0.001, 540.0))
       ->take_last()
       ->capture_default_str();

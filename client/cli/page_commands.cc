@@ -280,21 +280,22 @@ Exit Scan(Context& context, const PageArguments& arguments) {
 
 void AddShared(CLI::App* command, PageArguments& arguments) {
   AddFilterOptions(command, arguments);
-  command->add_flag("--count", arguments.count, "Only how many there are")
+  command->add_flag("--count", arguments.count, "Print only the number of items")
       ->excludes(command->get_option("--fields"))
       ->excludes(command->get_option("--projection"));
-  command->add_flag("--eventual", arguments.eventual, "From any replica, perhaps a moment old");
-  command->add_flag("--capacity", arguments.capacity, "Also tell the read units that it took");
+  command->add_flag("--eventual", arguments.eventual,
+                    "Read from any replica; the data may be slightly old");
+  command->add_flag("--capacity", arguments.capacity, "Also print the consumed read units");
 }
 
 // Both options together would need a continuation key for each segment.
 void AddCuts(CLI::App* command, PageArguments& arguments, CLI::Option* segments) {
   auto* limit = command->add_option("--limit", arguments.limit,
-                                    "Examine at most so many items, before the filter; tells "
-                                    "what to go on with");
+                                    "Examine at most this many items, before the filter; prints "
+                                    "the key to continue from");
   limit->check(CLI::Range(1u, UINT32_MAX));
   auto* start = command->add_option("--start-after", arguments.start_after,
-                                    "Go on after this key, given as in item get --key");
+                                    "Continue after this key, given as in item get --key");
   if (segments == nullptr) return;
   limit->excludes(segments);
   start->excludes(segments);
@@ -313,7 +314,7 @@ void AddSort(CLI::App* command, PageArguments& arguments, CLI::Option* partition
           ->expected(2),
       command
           ->add_option("--key-condition", arguments.key_condition,
-                       "All of the keys as text: \"id = :id AND begins_with(ts, :day)\"")
+                       "The key condition as an expression: \"id = :id AND begins_with(ts, :day)\"")
           ->excludes(partition)};
   for (CLI::Option* one : all) {
     for (CLI::Option* other : all) {
@@ -348,7 +349,7 @@ void AddPageCommands(CLI::App* item, Context& context, Exit& exit) {
   command = item->add_subcommand("scan", "The items of a whole table, in no useful order");
   command->add_option("table", scan->table, "The table")->required();
   auto* segments =
-      command->add_option("--segments", scan->segments, "Scan so many parts of it in parallel");
+      command->add_option("--segments", scan->segments, "Scan this many segments in parallel");
   segments->check(CLI::Range(1u, kSegmentsLimit))->capture_default_str();
   AddCuts(command, *scan, segments);
   AddShared(command, *scan);

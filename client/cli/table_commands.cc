@@ -184,7 +184,7 @@ void AddChangeCommands(CLI::App& table, Context& context, Exit& exit) {
   CLI::Option* ttl = sub->add_option("--ttl", update->ttl, "Items expire by this attribute");
   sub->add_flag("--no-ttl", update->no_ttl, "Items do not expire any more")->excludes(ttl);
   CLI::Option* project =
-      sub->add_flag("--project", update->project, "It takes rows that another store projects");
+      sub->add_flag("--project", update->project, "Accept rows projected from another store");
   sub->add_option("--protect", update->protect,
                   "NAME,NAME: attributes that only projected rows may change; without it none")
       ->needs(project);
@@ -205,7 +205,7 @@ void AddChangeCommands(CLI::App& table, Context& context, Exit& exit) {
         context, context.client().TagTable(update->name, TagsOf(update->words)).Wait(), "tagged");
   });
 
-  sub = table.add_subcommand("untag", "Take tags from a table");
+  sub = table.add_subcommand("untag", "Remove tags from a table");
   sub->add_option("name", update->name, "The table")->required();
   sub->add_option("keys", update->words, "Their keys")->required();
   sub->callback([&, update] {
@@ -214,9 +214,9 @@ void AddChangeCommands(CLI::App& table, Context& context, Exit& exit) {
   });
 
   auto gone = std::make_shared<bool>(false);
-  sub = table.add_subcommand("wait", "Wait until a table is active, under --timeout");
+  sub = table.add_subcommand("wait", "Wait until a table is active; at most --timeout");
   sub->add_option("name", update->name, "The table")->required();
-  sub->add_flag("--gone", *gone, "Until there is no such table");
+  sub->add_flag("--gone", *gone, "Wait until the table is deleted");
   sub->callback([&, update, gone] {
     Client& client = context.client();
     exit = *gone ? PrintTable(context, client.WaitUntilGone(update->name).Wait(), "gone")
@@ -236,10 +236,11 @@ void AddTableCommands(CLI::App& app, Context& context, Exit& exit) {
   CLI::App* sub = table->add_subcommand("create", "Create a table, and wait until it is active");
   sub->add_option("name", create->name, "Its name")->required();
   sub->add_option("--partition-key", create->partition_key, "NAME:S, NAME:N or NAME:B")->required();
-  sub->add_option("--sort-key", create->sort_key, "As the partition key; orders items under one");
+  sub->add_option("--sort-key", create->sort_key,
+                  "Same form as --partition-key; orders a partition's items");
   sub->add_option("--ttl", create->ttl,
                   "The attribute with the second (Unix time) at which an item expires");
-  sub->add_flag("--protect", create->protect, "It cannot be deleted until that is switched off");
+  sub->add_flag("--protect", create->protect, "Turn deletion protection on");
   sub->add_option("--tag", create->tags, "KEY=VALUE; may be repeated");
   sub->callback([&, create] { exit = Create(context, *create); });
 

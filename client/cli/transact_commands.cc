@@ -99,7 +99,7 @@ absl::StatusOr<std::string> TextOf(const Part& part, const std::string& name) {
   if (value.ok() && value->is(model::Type::kString) && !value->text().empty()) {
     return value->text();
   }
-  return Wrong(absl::StrCat(part.kind, ": \"", name, "\" is a text that is not empty"));
+  return Wrong(absl::StrCat(part.kind, ": \"", name, "\" must be a non-empty string"));
 }
 
 std::string RawOf(const Part& part, const std::string& name) {
@@ -306,7 +306,7 @@ Example: sell two of p1, if there are two, and take the order, or do neither:
     "condition":"attribute_not_exists(id)"}}]
   END
 
-Exit code 1 and TRANSACTION_CANCELLED: without effect; the reasons are told, item by item.)help";
+Exit code 1 and TRANSACTION_CANCELLED: no effect; a reason is printed for each item.)help";
 
 constexpr char kGetFooter[] = R"help(Each item is {"Get": {"table":T, "key":KEY}}, and may have
 "projection":TEXT with "names":{..}. An item that is not there is null.
@@ -323,7 +323,7 @@ CLI::App* AddTransactCommand(CLI::App* transact, Context& context, Exit& exit, c
   CLI::App* command = transact->add_subcommand(name, help);
   command
       ->add_option("--file", arguments->file,
-                   "The items: a JSON list, or objects, as one a line; - for standard input")
+                   "The items: a JSON list, or one object per line; - for standard input")
       ->capture_default_str();
   command->add_flag("--capacity", arguments->capacity, kCapacityHelp);
   command->callback([&context, &exit, arguments, run] { exit = run(context, *arguments); });
@@ -343,9 +343,9 @@ void AddTransactCommands(CLI::App& app, Context& context, Exit& exit) {
       transact, context, exit, "write",
       "Put, update, delete and check up to 100 items, all or none", write, Write);
   command->add_option("--token", write->token,
-                      "1 to 36 bytes: with it, again within ten minutes still counts once");
+                      "1 to 36 bytes: retries with this token within ten minutes count once");
   command->add_flag("--retry-conflicts", write->retry_conflicts,
-                    "Try again, to the timeout, while others hold the items");
+                    "Retry after conflicts with other transactions, until the timeout");
   command->footer(kWriteFooter);
 
   auto get = std::make_shared<TransactArguments>();

@@ -38,7 +38,7 @@ class ArrayParser {
  private:
   absl::Status Malformed() const {
     return absl::InvalidArgumentError(
-        absl::StrCat("no array as PostgreSQL prints it, at byte ", at_ + 1));
+        absl::StrCat("not an array as PostgreSQL prints it, at byte ", at_ + 1));
   }
 
   bool Next(char wanted) {

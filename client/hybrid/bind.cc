@@ -83,7 +83,7 @@ class BoundMapping::Binder {
         }
         if (why_not != nullptr) {
           return Refuse(rule.place,
-                        absl::StrCat("column \"", name, "\" can be no part of a key: ", why_not));
+                        absl::StrCat("column \"", name, "\" cannot be part of a key: ", why_not));
         }
         sources.push_back(*std::move(source));
       }
@@ -117,7 +117,7 @@ class BoundMapping::Binder {
             mapping().key[0].place,
             absl::StrCat("column \"", columns[i].name, "\" is not in the replica identity of ",
                          Table(), ", which is the primary key unless it was set, so that ",
-                         "a DELETE would not tell which item goes: leave it out of the ",
+                         "a DELETE would not identify the item: leave it out of the ",
                          "key, or ALTER TABLE ... REPLICA IDENTITY FULL"));
       }
       if (!InKey(i) && columns[i].key && relation_.identity != 'f') {
@@ -134,7 +134,7 @@ class BoundMapping::Binder {
     if (!index.ok()) return index.status();
     const char* remedy = mapping().attributes
                              ? "; as = \"string\" takes its text"
-                             : "; as = \"string\" takes its text, and leave leaves it out";
+                             : "; as = \"string\" takes its text, and `leave` omits it";
     absl::StatusOr<Source> source = Read(*index, rule.form, rule.place, remedy);
     if (!source.ok()) return source.status();
     bound_.attributes_.push_back({rule.attribute, *std::move(source), false});
@@ -153,7 +153,7 @@ class BoundMapping::Binder {
           ValueReader::Of(types_, column.type, column.modifier, Form::kNatural);
       if (!number.ok() || number->KeyType() != model::Type::kNumber) {
         return Refuse(rule.place, absl::StrCat("column \"", rule.column,
-                                               "\" is no time when a row expires: neither a date "
+                                               "\" cannot be an expiry time: neither a date "
                                                "or timestamp nor a number of seconds"));
       }
       rule.form = Form::kNatural;

@@ -129,7 +129,7 @@ void AddBackfill(CLI::App& app, Exit& exit) {
       "Copy all rows of a mapping again, remove items whose rows are gone, and verify the result");
   AddConfigOption(*added, command->config);
   added->add_option("mapping", command->mapping, "The mapping's name")->required();
-  added->add_flag("--no-wait", command->no_wait, "Ask for it and end");
+  added->add_flag("--no-wait", command->no_wait, "Request the copy and exit without waiting");
   added->callback([command, &exit] { exit = RunBackfill(*command); });
 }
 

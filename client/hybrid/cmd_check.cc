@@ -38,7 +38,7 @@ Exit RunCheck(const CheckCommand& command) {
 void AddCheck(CLI::App& app, Exit& exit) {
   const auto command = std::make_shared<CheckCommand>();
   CLI::App* const added = app.add_subcommand(
-      "check", "Whether a PostgreSQL server can be followed, and what it lacks; changes nothing");
+      "check", "Check whether a PostgreSQL server can be followed; changes nothing");
   command->server.AddTo(*added);
   added
       ->add_option("--tables", command->options.tables,
@@ -46,7 +46,7 @@ void AddCheck(CLI::App& app, Exit& exit) {
       ->delimiter(',');
   added->add_option("--publication", command->options.publication, "The publication's name")
       ->capture_default_str();
-  added->add_flag("--script", command->script, "Print the SQL that mends it all, for psql");
+  added->add_flag("--script", command->script, "Print the SQL that fixes the problems, for psql");
   added->callback([command, &exit] { exit = RunCheck(*command); });
 }
 

@@ -63,7 +63,7 @@ absl::Status Drop(const PairConfig& config, bool forget) {
   if (status.ok()) status = DropPublication(*postgres, config.postgres.publication);
   if (!status.ok() || !forget) return status;
   status = records.Forget();
-  if (status.ok()) Say("forgot what the pair remembered in Fastpath");
+  if (status.ok()) Say("deleted the pair's state in Fastpath");
   return status;
 }
 
@@ -79,7 +79,7 @@ void AddDrop(CLI::App& app, Exit& exit) {
       "drop", "Leave PostgreSQL: drop the pair's replication slot and publication");
   AddConfigOption(*added, command->config);
   added->add_flag("--forget", command->forget,
-                  "Also forget positions, mappings and rows set aside, but no item");
+                  "Also delete saved positions, mappings and rows set aside; items stay");
   added->callback([command, &exit] {
     const std::optional<PairConfig> config = ReadConfig(command->config, exit);
     if (!config) return;

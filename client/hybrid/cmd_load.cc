@@ -68,7 +68,7 @@ void AddLoad(CLI::App& app, Exit& exit) {
   CLI::App* const added =
       app.add_subcommand("load", "Copy all rows once, from a server that cannot be followed yet");
   AddConfigOption(*added, command->config);
-  added->add_option("mapping", command->mappings, "Only these (default: all of the file)");
+  added->add_option("mapping", command->mappings, "Mappings to load (default: all)");
   added->callback([command, &exit] { exit = RunLoad(*command); });
 }
 

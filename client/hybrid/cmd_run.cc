@@ -57,7 +57,7 @@ void AddRun(CLI::App& app, Exit& exit) {
       ->capture_default_str();
   command
       ->add_option("--backfill-rows-per-second", options->rows_per_second,
-                   "Copy existing rows no faster; 0: as fast as goes beside the stream")
+                   "Rate limit for copying existing rows; 0: no limit")
       ->capture_default_str();
   command->callback([options, &exit] { exit = RunDaemon(*options); });
 }

@@ -112,20 +112,22 @@ void AddVerify(CLI::App& app, Exit& exit) {
       "verify", "Compare PostgreSQL's rows with Fastpath's items, while both change");
   AddConfigOption(*added, command->config);
   added->add_option("mappings", command->mappings, "Names of mappings; default: all");
-  added->add_option("--sample", command->sample, "Only so many keys, others each time")
+  added
+      ->add_option("--sample", command->sample,
+                   "Check this percentage of the keys, chosen anew each time")
       ->type_name("PERCENT")
       ->check([](const std::string& text) {
         double part = 0;
         return ReadPercent(text, part);
       })
       ->capture_default_str();
-  added->add_flag("--repair", command->repair, "Write what differs as PostgreSQL has it");
-  added->add_flag("--watch", command->watch, "Begin again and again, until it is told to end");
+  added->add_flag("--repair", command->repair, "Rewrite differing items from PostgreSQL's rows");
+  added->add_flag("--watch", command->watch, "Repeat until interrupted");
   added
       ->add_option("--rows-per-second", command->rows_per_second,
-                   "Compare no faster; 0: no limit, but 1000 with --watch")
+                   "Rate limit for comparing; 0: no limit, but 1000 with --watch")
       ->capture_default_str();
-  added->add_flag("--json", command->json, "A JSON object for each line");
+  added->add_flag("--json", command->json, "Print one JSON object per line");
   added->footer("Exit codes: 0 equal, or all repaired; 1 differences, or refused; 2 usage");
   added->callback([command, &exit] { exit = RunVerify(*command); });
 }

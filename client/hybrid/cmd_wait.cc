@@ -47,7 +47,7 @@ Exit RunWait(const WaitCommand& command) {
   if (addresses.empty() && !config->http.listen.empty()) addresses.push_back(config->http.listen);
   if (addresses.empty()) {
     PrintError(command.config +
-               ": [http] listen is empty, so nobody tells what is served: set it to "
+               ": [http] listen is empty, so the daemon cannot be asked: set it to "
                "\"127.0.0.1:7490\", or name another machine's with --ask");
     return kUsage;
   }
@@ -67,16 +67,18 @@ Exit RunWait(const WaitCommand& command) {
 void AddWait(CLI::App& app, Exit& exit) {
   const auto command = std::make_shared<WaitCommand>();
   CLI::App* const added = app.add_subcommand(
-      "wait", "Wait until Fastpath has all that was committed up to a position; prints how far");
+      "wait", "Wait until Fastpath has all commits up to a position; print the position reached");
   AddConfigOption(*added, command->config);
   added
-      ->add_option("--position", command->position,
-                   "What SELECT pg_current_wal_insert_lsn() gave after the commit; default: now")
+      ->add_option(
+          "--position", command->position,
+          "The result of SELECT pg_current_wal_insert_lsn() after the commit; default: now")
       ->type_name("LSN");
   added->add_option("--timeout", command->timeout_s, "Seconds")
       ->check(CLI::Range(0.0, static_cast<double>(std::chrono::seconds(kWaitLimit).count())))
       ->capture_default_str();
-  added->add_option("--mapping", command->mapping, "Only its rows; default: all mappings");
+  added->add_option("--mapping", command->mapping,
+                    "Wait only for this mapping; default: all mappings");
   added
       ->add_option("--ask", command->ask,
                    "Where daemons of the pair listen for HTTP; default: [http] of the file")

@@ -103,7 +103,7 @@ absl::Status Follower::Follow(Stream& stream) {
     if (absl::Status status = On(*arrival); !status.ok()) return status;
     if (absl::Status status = Tick(); !status.ok()) return status;
   }
-  return absl::CancelledError("the program ends");
+  return absl::CancelledError("the program is shutting down");
 }
 
 // ------------------------------------------------------------------ acknowledging
@@ -178,7 +178,7 @@ Projector::Done Follower::Sent() {
 
 absl::Status Follower::WaitForRoom() {
   while (!projector_.WaitForRoom(kSlice)) {
-    if (*options_.stop) return absl::CancelledError("the program ends");
+    if (*options_.stop) return absl::CancelledError("the program is shutting down");
     if (absl::Status status = Tick(); !status.ok()) return status;
   }
   return absl::OkStatus();
@@ -268,7 +268,7 @@ absl::Status Follower::ReadItems(const BindingPtr& binding, const RowChange& cha
   if (!seeks.ok()) return seeks.status();
   if (seeks->empty()) return absl::OkStatus();
   while (!joins_.WaitForRoom(kSlice)) {
-    if (*options_.stop) return absl::CancelledError("the program ends");
+    if (*options_.stop) return absl::CancelledError("the program is shutting down");
     if (absl::Status status = Tick(); !status.ok()) return status;
   }
   joins_.Add({binding, *std::move(seeks), position_, begin_.transaction, Sent()});

@@ -87,13 +87,13 @@ class JsonParser {
     if (!Next('}')) {
       do {
         AttributeMap::Entry entry;
-        if (!Next('"')) return Fail("a name is due");
+        if (!Next('"')) return Fail("a name is expected");
         if (!TakeText(entry.first)) return false;
-        if (!Next(':')) return Fail("a colon is due");
+        if (!Next(':')) return Fail("a colon is expected");
         if (!TakeValue(entry.second, depth + 1)) return false;
         entries.push_back(std::move(entry));
       } while (Next(','));
-      if (!Next('}')) return Fail("a comma or } is due");
+      if (!Next('}')) return Fail("a comma or } is expected");
     }
     value = Value::Map(AttributeMap(std::move(entries)));
     return true;
@@ -106,7 +106,7 @@ class JsonParser {
       do {
         if (!TakeValue(elements.emplace_back(), depth + 1)) return false;
       } while (Next(','));
-      if (!Next(']')) return Fail("a comma or ] is due");
+      if (!Next(']')) return Fail("a comma or ] is expected");
     }
     value = Value::List(std::move(elements));
     return true;
@@ -121,7 +121,7 @@ class JsonParser {
     } else if (word == "null") {
       value = Value::Null();
     } else {
-      if (word.empty()) return Fail("a value is due");
+      if (word.empty()) return Fail("a value is expected");
       const absl::StatusOr<model::Number> number = model::Number::Parse(word);
       if (!number.ok()) return Fail(std::string(number.status().message()));
       value = Value::Num(*number);
@@ -162,10 +162,10 @@ class JsonParser {
       at_ += 2;
       uint32_t low = 0;
       if (!TakeHex(low)) return false;
-      if (low < 0xdc00 || low > 0xdfff) return Fail("half a character");
+      if (low < 0xdc00 || low > 0xdfff) return Fail("an unpaired surrogate");
       code = 0x10000 + ((code - 0xd800) << 10 | (low - 0xdc00));
     }
-    if (code >= 0xd800 && code < 0xe000) return Fail("half a character");
+    if (code >= 0xd800 && code < 0xe000) return Fail("an unpaired surrogate");
     AppendUtf8(text, code);
     return true;
   }

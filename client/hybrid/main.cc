@@ -14,7 +14,7 @@ constexpr char kFooter[] = R"(Exit codes:
 
 int main(int argc, char** argv) {
   using namespace fastpath::hybrid;
-  CLI::App app("Pairs PostgreSQL with Fastpath: what is committed there appears here.",
+  CLI::App app("Pairs PostgreSQL with Fastpath: committed rows become items in Fastpath.",
                "fastpath-pair");
   Exit exit = kOk;
   app.set_version_flag("--version", std::string("fastpath-pair ") + FASTPATH_VERSION);

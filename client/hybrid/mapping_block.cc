@@ -66,9 +66,10 @@ Taker Source(const TomlFile& file, Mapping& mapping) {
       good = TakeSqlName(rest, mapping.table);
     }
     if (good && rest.empty()) return absl::OkStatus();
-    return file.Error(node.source(), absl::StrCat("\"", text,
-                                                  "\" is no table such as \"public.orders\"; a "
-                                                  "name that holds a dot stands in quotes"));
+    return file.Error(node.source(),
+                      absl::StrCat("\"", text,
+                                   "\" is not a table name such as \"public.orders\"; a "
+                                   "name with a dot needs quotes"));
   };
 }
 
@@ -196,13 +197,13 @@ Taker Ttl(const TomlFile& file, std::optional<AttributeRule>& out) {
     rule.place = file.Place(node.source());
     constexpr char kExample[] = "ttl = { attribute = \"expires\", column = \"expires_at\" }";
     if (!node.is_table()) {
-      return file.Error(node.source(), absl::StrCat("a table is due, such as ", kExample));
+      return file.Error(node.source(), absl::StrCat("a table is expected, such as ", kExample));
     }
     absl::Status taken = file.Take(*node.as_table(), "ttl",
                                    {{"attribute", file.Text(rule.attribute), kExample},
                                     {"column", file.Text(rule.column), kExample}});
     if (taken.ok() && rule.attribute.empty()) {
-      return file.Error(node.source(), "an attribute's name is not empty");
+      return file.Error(node.source(), "an attribute's name must not be empty");
     }
     return taken;
   };

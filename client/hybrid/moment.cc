@@ -93,7 +93,8 @@ absl::StatusOr<std::string> Moment::ToIso(int digits) const {
 absl::StatusOr<Moment> ParseMoment(std::string_view text) {
   Moment moment;
   std::string_view rest = text;
-  if (text == "infinity" || text == "-infinity") return RefuseMoment(text, "is no point in time");
+  if (text == "infinity" || text == "-infinity")
+    return RefuseMoment(text, "is not a point in time");
   if (text.size() > 3 && text.substr(text.size() - 3) == " BC") {
     return RefuseMoment(text, "is before the year 1");
   }
@@ -105,7 +106,7 @@ absl::StatusOr<Moment> ParseMoment(std::string_view text) {
   }
   if (!good) {
     return RefuseMoment(text,
-                        "is no date or time as PostgreSQL prints it with datestyle ISO and "
+                        "is not a date or time as PostgreSQL prints it with datestyle ISO and "
                         "timezone UTC");
   }
   return moment;

@@ -33,7 +33,7 @@ absl::Status CheckOwners(const std::vector<const BoundMapping*>& mappings) {
                             std::back_inserter(both));
       if (both.empty()) continue;
       return absl::FailedPreconditionError(absl::StrCat(
-          b.mapping().place, ": mapping \"", b.mapping().name, "\" leads the attribute \"", both[0],
+          b.mapping().place, ": mapping \"", b.mapping().name, "\" owns the attribute \"", both[0],
           "\" of items that mapping \"", a.mapping().name, "\" can make, too (", a.mapping().place,
           "): give it another name or leave it, or begin their keys differently"));
     }

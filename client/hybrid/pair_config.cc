@@ -23,13 +23,13 @@ absl::Status CheckAddress(const TomlFile& file, const toml::node& node,
     return absl::OkStatus();
   }
   return file.Error(node.source(),
-                    absl::StrCat("\"", address, "\" is no address such as \"127.0.0.1:7400\""));
+                    absl::StrCat("\"", address, "\" is not an address such as \"127.0.0.1:7400\""));
 }
 
 TomlFile::Taker Addresses(const TomlFile& file, std::vector<std::string>& out) {
   return [&file, &out](const toml::node& node) {
     if (absl::Status taken = file.Texts(out)(node); !taken.ok()) return taken;
-    if (out.empty()) return file.Error(node.source(), "an address of the cluster is due");
+    if (out.empty()) return file.Error(node.source(), "an address of the cluster is expected");
     for (const std::string& address : out) {
       if (absl::Status bad = CheckAddress(file, node, address); !bad.ok()) return bad;
     }
@@ -87,7 +87,8 @@ TomlFile::Taker Section(const TomlFile& file, const char* name,
                         std::vector<TomlFile::Field> fields) {
   return [&file, name, fields = std::move(fields)](const toml::node& node) {
     if (node.is_table()) return file.Take(*node.as_table(), name, fields);
-    return file.Error(node.source(), absl::StrCat("a section is due, which begins with ", name));
+    return file.Error(node.source(),
+                      absl::StrCat("a section is expected, which begins with ", name));
   };
 }
 

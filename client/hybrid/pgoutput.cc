@@ -188,7 +188,7 @@ absl::StatusOr<Message> DecodeRowChange(RowChange::Kind kind, Reader in) {
     if (kind == RowChange::Kind::kDelete) return in.Finish(std::move(change));
     part = in.Take<char>("the kind of row");
   }
-  if (part != 'N' || kind == RowChange::Kind::kDelete) in.Fail("another kind of row is due");
+  if (part != 'N' || kind == RowChange::Kind::kDelete) in.Fail("another kind of row is expected");
   change.now = TakeRow(in);
   return in.Finish(std::move(change));
 }

@@ -38,7 +38,8 @@ absl::StatusOr<Settings> ParseUrl(const std::string& url) {
     // libpq's message repeats a part of the url, which may be a password. So it is not shown.
     PQfreemem(error);
     return absl::InvalidArgumentError(
-        "[postgres] url is not what libpq reads: write \"host=... dbname=... user=...\" or "
+        "[postgres] url is not a libpq connection string: write \"host=... dbname=... user=...\" "
+        "or "
         "\"postgresql://user@host/dbname\"");
   }
   Settings settings;
@@ -195,7 +196,7 @@ absl::StatusOr<pg_result*> Postgres::NextResult(const std::string& trying,
     const bool stop = stop_ != nullptr && *stop_;
     if (stop || Clock::now() >= until) {
       Cancel();
-      if (stop) return absl::CancelledError("the program ends");
+      if (stop) return absl::CancelledError("the program is shutting down");
       return absl::DeadlineExceededError(
           ErrorText(trying, where_, "", "it took longer than its time limit"));
     }

@@ -23,7 +23,7 @@ constexpr Known kKnown[] = {
     {"", "timeout expired", "check `host` and `port` in [postgres] url, and firewalls between"},
     {"", "unsupported startup parameter",
      "this looks like a connection pooler: give [postgres] url the address of PostgreSQL itself"},
-    {"", "server does not support SSL", "set `sslmode` in [postgres] url as the server is"},
+    {"", "server does not support SSL", "set `sslmode` in [postgres] url to match the server"},
     {"", "wal_level",
      "set wal_level = logical in postgresql.conf and restart PostgreSQL: ALTER SYSTEM SET "
      "wal_level = logical"},

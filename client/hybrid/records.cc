@@ -134,14 +134,14 @@ absl::Status Records::Open() {
 
 absl::StatusOr<std::optional<PairRecord>> Records::ReadPair() {
   const auto got = client_->Get(KeyOf(pair_)).Wait();
-  if (!got.ok()) return ToStatus(got.failure(), "read what the pair remembers");
+  if (!got.ok()) return ToStatus(got.failure(), "read the pair's state");
   if (!got->item) return std::nullopt;
   return PairOf(*got->item);
 }
 
 absl::StatusOr<std::string> Records::ReadActive() {
   const auto got = client_->Get(KeyOf(LeaseName())).Wait();
-  if (!got.ok()) return ToStatus(got.failure(), "look whether a daemon follows the pair");
+  if (!got.ok()) return ToStatus(got.failure(), "check whether a daemon follows the pair");
   return got->item ? TextAt(*got->item, "holder") : std::string();
 }
 
@@ -151,7 +151,7 @@ absl::Status Records::Forget() {
   names->push_back(pair_);  // Last, so that an interrupted call can be repeated.
   for (const std::string& name : *names) {
     const auto gone = client_->Delete(KeyOf(name)).Wait();
-    if (!gone.ok()) return ToStatus(gone.failure(), "forget what the pair remembers");
+    if (!gone.ok()) return ToStatus(gone.failure(), "delete the pair's state");
   }
   return absl::OkStatus();
 }
@@ -174,7 +174,7 @@ absl::Status Records::SavePair(const PairRecord& record, const std::string& owne
                                       {"generation", record.generation},
                                       {"confirmed", LsnText(record.confirmed)},
                                       {"owner", owner}});
-  return Outcome(client_->Put(kPairTable, item).Wait(), "save what the pair remembers");
+  return Outcome(client_->Put(kPairTable, item).Wait(), "save the pair's state");
 }
 
 client::Operation<client::WriteAnswer> Records::SaveConfirmed(Lsn confirmed,
@@ -229,7 +229,7 @@ absl::StatusOr<std::vector<std::string>> Records::List(const std::string& prefix
                           .Projection({client::Path(kKey)}));
   while (!pages.done()) {
     const auto page = pages.Next().Wait();
-    if (!page.ok()) return ToStatus(page.failure(), "read what the pair remembers");
+    if (!page.ok()) return ToStatus(page.failure(), "read the pair's state");
     for (const Item& item : page->items) names.push_back(TextAt(item, kKey));
   }
   return names;

@@ -90,8 +90,8 @@ Verdict Judge(const std::optional<PairRecord>& record, const ServerState& server
                      record->timeline, ", after a failover or a restored backup");
   } else if (record->confirmed > server.now) {
     verdict.new_start = absl::StrCat("PostgreSQL's log ends at ", LsnText(server.now),
-                                     ", before what was acknowledged, ", LsnText(record->confirmed),
-                                     ": it was set back");
+                                     ", before the acknowledged position, ",
+                                     LsnText(record->confirmed), ": it was set back");
     verdict.make = true;
   } else if (!slot) {
     verdict.new_start = "the replication slot is gone";
@@ -100,9 +100,10 @@ Verdict Judge(const std::optional<PairRecord>& record, const ServerState& server
         "the replication slot was lost: the server had to remove log that it still needed "
         "(max_slot_wal_keep_size)";
   } else if (slot->confirmed > record->confirmed) {
-    verdict.new_start = absl::StrCat("the replication slot stands at ", LsnText(slot->confirmed),
-                                     ", past what was acknowledged, ", LsnText(record->confirmed),
-                                     ": somebody else read it, or made it anew");
+    verdict.new_start =
+        absl::StrCat("the replication slot stands at ", LsnText(slot->confirmed),
+                     ", past the acknowledged position, ", LsnText(record->confirmed),
+                     ": another program read it or recreated it");
   }
   return verdict;
 }

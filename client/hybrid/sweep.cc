@@ -36,7 +36,7 @@ absl::Status WaitForRoom(Projector& projector, const std::atomic<bool>& stop) {
   while (!projector.WaitForRoom(kSlice)) {
     if (stop) break;
   }
-  return stop ? absl::CancelledError("the program ends") : absl::OkStatus();
+  return stop ? absl::CancelledError("the program is shutting down") : absl::OkStatus();
 }
 
 absl::Status WaitForAll(Projector& projector, const std::atomic<bool>& stop) {
@@ -45,7 +45,7 @@ absl::Status WaitForAll(Projector& projector, const std::atomic<bool>& stop) {
 
 absl::Status WaitForAll(Projector& projector, uint64_t mark, const std::atomic<bool>& stop) {
   while (!projector.WaitForAll(mark, kSlice)) {
-    if (stop) return absl::CancelledError("the program ends");
+    if (stop) return absl::CancelledError("the program is shutting down");
   }
   return absl::OkStatus();
 }

@@ -100,7 +100,7 @@ absl::Status TomlFile::Take(const toml::table& table, std::string_view section,
 TomlFile::Taker TomlFile::Text(std::string& out) const {
   return [this, &out](const toml::node& node) {
     const auto value = node.value_exact<std::string>();
-    if (!value) return Error(node.source(), "a text in quotes is due");
+    if (!value) return Error(node.source(), "a text in quotes is expected");
     out = *value;
     return absl::OkStatus();
   };
@@ -109,7 +109,7 @@ TomlFile::Taker TomlFile::Text(std::string& out) const {
 TomlFile::Taker TomlFile::Flag(bool& out) const {
   return [this, &out](const toml::node& node) {
     const auto value = node.value_exact<bool>();
-    if (!value) return Error(node.source(), "true or false is due");
+    if (!value) return Error(node.source(), "true or false is expected");
     out = *value;
     return absl::OkStatus();
   };
@@ -119,7 +119,7 @@ TomlFile::Taker TomlFile::Texts(std::vector<std::string>& out) const {
   return [this, &out](const toml::node& node) {
     out.clear();
     const toml::array* list = node.as_array();
-    if (list == nullptr) return Error(node.source(), "a list is due, such as [\"a\", \"b\"]");
+    if (list == nullptr) return Error(node.source(), "a list is expected, such as [\"a\", \"b\"]");
     for (const toml::node& element : *list) {
       if (absl::Status taken = Text(out.emplace_back())(element); !taken.ok()) return taken;
     }
@@ -130,7 +130,7 @@ TomlFile::Taker TomlFile::Texts(std::vector<std::string>& out) const {
 TomlFile::Taker TomlFile::Entries(
     std::function<absl::Status(const toml::key&, const toml::node&)> take) const {
   return [this, take = std::move(take)](const toml::node& node) {
-    if (!node.is_table()) return Error(node.source(), "a table is due, such as { a = \"b\" }");
+    if (!node.is_table()) return Error(node.source(), "a table is expected, such as { a = \"b\" }");
     for (const auto& [key, inner] : InOrder(*node.as_table())) {
       if (absl::Status taken = take(*key, *inner); !taken.ok()) return taken;
     }

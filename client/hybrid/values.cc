@@ -138,7 +138,7 @@ absl::StatusOr<ValueReader> ValueReader::Of(const TypeTable& types, uint32_t typ
     reader->kind_ = Kind::kNumber;
     return reader;
   }
-  if (reader->kind_ != Kind::kMoment) return Refuse(*base, "is no date or timestamp");
+  if (reader->kind_ != Kind::kMoment) return Refuse(*base, "is not a date or timestamp");
   reader->form_ = form;
   return reader;
 }

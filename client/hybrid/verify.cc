@@ -100,7 +100,7 @@ absl::Status Verifier::Throttle(const Work& work) const {
   while (!stopped() && Clock::now() < due) {
     std::this_thread::sleep_for(std::min<Clock::duration>(kSlice, due - Clock::now()));
   }
-  return stopped() ? absl::CancelledError("the program ends") : absl::OkStatus();
+  return stopped() ? absl::CancelledError("the program is shutting down") : absl::OkStatus();
 }
 
 // ------------------------------------------------------------- from rows to items

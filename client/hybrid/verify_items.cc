@@ -73,7 +73,7 @@ absl::StatusOr<std::vector<RowKey>> ItemOrigin::Written(std::vector<RowKey> keys
   for (size_t i = 0; i < keys.size(); ++i) {
     const Result<ProjectAnswer>& answer = *answers[i];
     if (answer.code() == api::TOO_OLD) continue;
-    if (!answer.ok()) return ToStatus(answer.failure(), "ask whose an item is");
+    if (!answer.ok()) return ToStatus(answer.failure(), "find the source of an item");
     written.push_back(std::move(keys[i]));
   }
   return written;

@@ -173,9 +173,10 @@ absl::Status VerifyJudge::WaitUntilServed(Lsn position) {
     if (served != last) moved_at = now;
     last = served;
     if (now - moved_at > kJudgeStallLimit) {
-      return absl::UnavailableError(absl::StrCat(
-          "cannot judge what differs: the pair has served ", LsnText(served), " for 30 s, and ",
-          LsnText(position), " is needed. What to do: look whether `fastpath-pair run` runs"));
+      return absl::UnavailableError(
+          absl::StrCat("cannot confirm the differences: the pair has served ", LsnText(served),
+                       " for 30 s, and ", LsnText(position),
+                       " is needed. What to do: check whether `fastpath-pair run` runs"));
     }
     if (absl::Status status = Pause(kAskEvery); !status.ok()) return status;
   }
@@ -254,7 +255,8 @@ absl::StatusOr<bool> VerifyJudge::Repair(const FoundRow* row, const Position& po
 absl::Status VerifyJudge::Pause(milliseconds pause) const {
   std::this_thread::sleep_for(pause);
   const std::atomic<bool>* const stop = options_.postgres.stop;
-  return stop != nullptr && *stop ? absl::CancelledError("the program ends") : absl::OkStatus();
+  return stop != nullptr && *stop ? absl::CancelledError("the program is shutting down")
+                                  : absl::OkStatus();
 }
 
 }  // namespace fastpath::hybrid

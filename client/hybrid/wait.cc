@@ -87,7 +87,7 @@ absl::StatusOr<Lsn> PairWaiter::Wait(std::string_view text, milliseconds limit,
     }
     std::this_thread::sleep_for(std::min<Clock::duration>(kAskAgainPause, until - Clock::now()));
   } while (Clock::now() < until);
-  return absl::UnavailableError(absl::StrCat("no daemon could tell in time; ", problem));
+  return absl::UnavailableError(absl::StrCat("no daemon answered in time; ", problem));
 }
 
 }  // namespace fastpath::hybrid

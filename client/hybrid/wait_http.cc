@@ -84,7 +84,7 @@ absl::StatusOr<HttpAnswer> Parse(const std::string& address, std::string_view te
   if (end == std::string_view::npos || !text.starts_with(kBegin) ||
       std::from_chars(text.data() + kBegin.size(), text.data() + end, answer.status).ec !=
           std::errc()) {
-    return Unreachable(address, "what answers there does not speak HTTP/1.1");
+    return Unreachable(address, "the server there does not speak HTTP/1.1");
   }
   answer.body = text.substr(end + 4);
   return answer;

@@ -94,8 +94,8 @@ absl::StatusOr<WaitRequest> ParseWaitRequest(std::string_view target) {
     const size_t equals = std::min(parameter.find('='), parameter.size());
     std::string value;
     if (!Decode(parameter.substr(std::min(equals + 1, parameter.size())), value)) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("\"", std::string(parameter), "\": after % come two hexadecimal digits"));
+      return absl::InvalidArgumentError(absl::StrCat(
+          "\"", std::string(parameter), "\": % must be followed by two hexadecimal digits"));
     }
     absl::Status status = Set(parameter.substr(0, equals), value, request);
     if (!status.ok()) return status;

@@ -39,7 +39,7 @@ WaitRoom::~WaitRoom() {
   changed_.notify_one();
   thread_.join();
   for (const auto& [position, waiter] : waiting_) {
-    Send(waiter.connection, WaitAnswer(503, std::nullopt, "this daemon ends"));
+    Send(waiter.connection, WaitAnswer(503, std::nullopt, "this daemon is shutting down"));
   }
 }
 
@@ -153,7 +153,7 @@ std::string WaitRoom::JudgeLocked(Lsn position, const Waiter& waiter, Clock::tim
   if (!served) {
     return WaitAnswer(504, served, "the stream of PostgreSQL is broken: look at the log");
   }
-  return WaitAnswer(504, served, reached ? why : "the time is over");
+  return WaitAnswer(504, served, reached ? why : "timed out");
 }
 
 WaitRoom::HoldUps::const_iterator WaitRoom::FindHoldUpLocked(const std::string& mapping) const {

@@ -63,14 +63,14 @@ class Writer {
       const auto column = std::find_if(
           table.columns.begin(), table.columns.end(),
           [&name](const TableInfo::Column& candidate) { return candidate.name == name; });
-      if (column == table.columns.end()) return absl::StrCat(TomlText(name), " is no column");
+      if (column == table.columns.end()) return absl::StrCat(TomlText(name), " is not a column");
       const std::string of_key = absl::StrCat("column ", TomlText(name), " of its key ");
       if (column->generated) return of_key + "is generated, and so is not sent";
       if (!FitsTemplate(name)) return of_key + "has a brace in its name";
       const absl::StatusOr<ValueReader> reader = Read(*column);
       if (!reader.ok()) return absl::StrCat(of_key, "has no form: ", reader.status().message());
       if (const char* why = reader->WhyNoKey(); why != nullptr) {
-        return absl::StrCat(of_key, "can be no key: ", why);
+        return absl::StrCat(of_key, "cannot be a key: ", why);
       }
       if (table.primary_key.size() > 2 && reader->KeyType() == model::Type::kBinary) {
         return of_key + "holds bytes, which do not go into a text";

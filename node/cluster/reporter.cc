@@ -69,7 +69,7 @@ void Reporter::Report() {
     env_.transport->CallAddress(seeds[rotation_++ % seeds.size()], std::move(call),
                                 kReportTimeout_us, std::move(done));
   } else {
-    Answered(absl::UnavailableError("nobody to report to"));
+    Answered(absl::UnavailableError("no node to report to"));
   }
 }
 

@@ -112,13 +112,13 @@ int RunDebug(int argc, const char* const* argv) {
   app.add_option("--config", file, "the node's TOML file, which says where its data is")
       ->excludes(data);
   auto* group = app.add_option("--group", options.group, "one group only; log: with its entries");
-  auto* replay =
-      app.add_flag("--replay", options.replay, "state, digest: with what only the log holds");
+  auto* replay = app.add_flag("--replay", options.replay,
+                              "state, digest: include entries that only the log holds");
   app.add_option("--until", options.until, "replay the group's log up to this index")
       ->needs(replay)
       ->needs(group);
-  app.add_flag("--json", options.json, "JSON, an object a line");
-  auto* log = app.add_subcommand("log", "what the shared log holds of each group");
+  app.add_flag("--json", options.json, "JSON, one object per line");
+  auto* log = app.add_subcommand("log", "each group's part of the shared log");
   auto* state = app.add_subcommand("state", "each group's applied state, or one item");
   app.add_subcommand("digest", "digests as `fastpath cluster digest` compares them");
   auto* table = state->add_option("--table", options.table, "the table of --key");

@@ -56,7 +56,7 @@ absl::StatusOr<model::Value> Part(const Value& value) {
 absl::StatusOr<std::string> ItemKey(const api::Table& table, const std::string& json) {
   Struct object;
   if (!google::protobuf::util::JsonStringToMessage(json, &object).ok()) {
-    return absl::InvalidArgumentError(absl::StrCat("--key is no JSON object: ", json));
+    return absl::InvalidArgumentError(absl::StrCat("--key is not a JSON object: ", json));
   }
   const int wanted = table.sort_key().name().empty() ? 1 : 2;
   model::Item item;

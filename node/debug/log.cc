@@ -109,7 +109,7 @@ void PrintFindings(const LogInspection& log, bool json) {
   }
   if (log.damage.ok()) return;
   PrintDamage(damage);
-  PrintDamage("a start would refuse this log; what is shown is what can be read, parts may lack");
+  PrintDamage("a start would refuse this log; only its readable parts are shown");
 }
 
 }  // namespace

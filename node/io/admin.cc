@@ -100,7 +100,7 @@ void AddReplicas(const Node& node, Families& out) {
   MetricFamily& roles = out.Add("replicas", "Replicas on this node by role.", MetricType::Gauge);
   Families::Put(roles, {{"role", "leader"}}, leaders);
   Families::Put(roles, {{"role", "follower"}}, node.shard().replicas().size() - leaders);
-  out.Gauge("command_version", "Of the groups here, the lowest: behind while nodes are upgraded.",
+  out.Gauge("command_version", "Lowest command version of the groups here; lags during upgrades.",
             version);
   out.Gauge("replicas_stopped", "Replicas that failed or are corrupt.", stopped);
   out.Gauge("proposals_pending", "Writes proposed and not yet applied.", pending);
@@ -112,7 +112,8 @@ void AddRaft(const Node& node, Families& out) {
   out.Counter("apply_batches_total", "Batches they were applied in.", metrics.apply_batches);
   out.Counter("elections_won_total", "Times a replica here became leader.", metrics.elections_won);
   out.Counter("read_index_total", "Strong reads without a lease.", metrics.read_index_reads);
-  out.Gauge("pages_under_way", "Of queries, scans and exports.", *metrics.pages_under_way);
+  out.Gauge("pages_under_way", "Pages being read for queries, scans and exports.",
+            *metrics.pages_under_way);
   out.Counter("fell_asleep_total", "Replicas whose group went quiet.", metrics.fell_asleep);
   out.Counter("snapshots_installed_total", "Snapshots installed.", metrics.snapshots_installed);
   out.Counter("snapshots_sent_total", "Snapshots sent.", node.shard().snapshots_out().sent());
@@ -122,9 +123,10 @@ void AddRaft(const Node& node, Families& out) {
   out.Counter("purge_commands_total", "Commands that did so.", metrics.purge_commands);
   out.Counter("purge_pages_total", "Of the TTL index, read.", metrics.purge_pages);
   out.Counter("purge_rows_total", "Of the TTL index, read.", metrics.purge_rows);
-  out.Counter("transactions_adopted_total", "Of a leader before this one, ended or finished here.",
+  out.Counter("transactions_adopted_total", "Transactions taken over from an earlier leader.",
               metrics.transactions_adopted);
-  out.Counter("transactions_settled_total", "Applied here because a request met what they held.",
+  out.Counter("transactions_settled_total",
+              "Transactions applied here because a request met their locks.",
               metrics.transactions_settled);
   out.Counter("retimed_items_total", "Given the expiry of a new TTL attribute.",
               metrics.retimed_items);
@@ -148,7 +150,7 @@ void AddNetwork(const Node& node, Families& out) {
   out.Counter("client_out_bytes_total", "Sent to clients.", metrics.client_bytes_out);
   out.Counter("client_connections_total", "Clients accepted.", metrics.connections_accepted);
   out.Counter("client_connections_refused_total", "Over the limit.", metrics.connections_refused);
-  out.Counter("client_malformed_total", "Frames refused, or connections ended, for rubbish.",
+  out.Counter("client_malformed_total", "Frames refused, or connections ended, as malformed.",
               metrics.malformed_frames);
   out.Counter("requests_overloaded_total", "Refused because a limit was reached.",
               metrics.overloaded);
@@ -175,7 +177,7 @@ void AddGateway(const GatewayCounters& gateway, Families& out) {
   out.Counter("gateway_connections_refused_total", "Over the limit.", gateway.refused);
   out.Counter("gateway_cut_off_total", "HTTP clients that were slow or held too much.",
               gateway.cut_off);
-  out.Counter("gateway_malformed_total", "Connections ended for what is no HTTP.",
+  out.Counter("gateway_malformed_total", "Connections ended for malformed HTTP.",
               gateway.malformed);
   out.Counter("gateway_requests_total", "HTTP requests.", gateway.requests);
   out.Counter("gateway_in_bytes_total", "Received from HTTP clients.", gateway.bytes_in);

@@ -228,7 +228,7 @@ void GatewayServer::Core::Connection::Take(size_t bytes) {
   Serve();
   if (core_->over_held() && stream_.partial() && stream_.held_bytes() > kAllowedBytes) {
     Add(core_->counters.cut_off, 1);
-    Refuse(503, "too much is held of unfinished requests");
+    Refuse(503, "unfinished requests use too much memory");
   }
 }
 

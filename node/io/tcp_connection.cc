@@ -71,7 +71,7 @@ struct TcpConnection::Core : std::enable_shared_from_this<Core> {
       Account();
       if (partial_counted > kPartialAllowedBytes &&
           shared->partial_bytes > shared->partial_limit_bytes) {
-        return Fail(absl::ResourceExhaustedError("too much is held of unfinished frames"));
+        return Fail(absl::ResourceExhaustedError("unfinished frames use too much memory"));
       }
       if (got < shared->receive.size()) break;
     }

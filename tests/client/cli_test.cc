@@ -386,7 +386,7 @@ TEST_F(CliTest, WhatIsWrongWithATransactionIsNamedAndNothingIsSent) {
       {R"({"Put":{"table":"books","item":{"id":"a"},"conditon":"a = :a"}})", "no \"conditon\""},
       {R"({"Update":{"table":"books","key":"a"}})", "Update lacks \"update\""},
       {R"({"ConditionCheck":{"table":"books","key":"a"}})", "lacks \"condition\""},
-      {R"({"Delete":{"table":"books","key":"a","condition":""}})", "a text that is not empty"},
+      {R"({"Delete":{"table":"books","key":"a","condition":""}})", "must be a non-empty string"},
       {R"({"Get":{"table":"books","key":"a"}})", "of: ConditionCheck, Delete, Put, Update"},
       {R"({"Delete":{"table":"books","key":"a","condition":"b = :b"}})", "token: \":b\", at: 4"},
       {R"({"Delete":{"table":"books","key":"a","names":{"#n":"x"}}})", "unused"},
@@ -582,7 +582,7 @@ TEST_F(CliTest, ImportReadsWhatPeopleHave) {
   EXPECT_THAT(run.out, HasSubstr("DynamoDB JSON"));
   EXPECT_EQ(Fastpath(R"(item get books --key '"x"')").code, 0);
   run = Fastpath("import books --types id:S", R"(echo '{"id":"y"}' |)");
-  EXPECT_THAT(run.out, HasSubstr("--types does not count here"));
+  EXPECT_THAT(run.out, HasSubstr("--types is ignored"));
   run = Fastpath("import books --types stock:X " + csv);
   EXPECT_EQ(run.code, 2);
   EXPECT_THAT(run.out, HasSubstr("\"stock:X\" is not COLUMN:TYPE"));

@@ -214,14 +214,15 @@ TEST(ImportJson, WhatIsWrongIsNamedWithItsLine) {
   for (const Case& bad : std::initializer_list<Case>{
            {"{\"id\":\n" + good, {"1: \"id\" has no value", "\"b\""}},
            {"{\"id\":\"a\" \"n\":1}\n" + good,
-            {"1: a comma or } is due after the value of \"id\"", "\"b\""}},
+            {"1: a comma or } is expected after the value of \"id\"", "\"b\""}},
            {"{\"id\":\"a}\n" + good,
             {"1: the text that begins here has no closing quote", "\"b\""}},
-           {"{\"id\":\"a\",\"l\":[1}\n" + good, {"1: a comma or ] is due, and here is }", "\"b\""}},
+           {"{\"id\":\"a\",\"l\":[1}\n" + good,
+            {"1: a comma or ] is expected, and here is }", "\"b\""}},
            {"{\"id\":\"a\",\n \"n\": 01\n}\n" + good, {"2: 01 is not a number in JSON", "\"b\""}},
-           {"{\"id\":\"a\",\"n\":NaN}", {"1: NaN is no number that an item can hold"}},
+           {"{\"id\":\"a\",\"n\":NaN}", {"1: NaN is not a number that an item can hold"}},
            {"{\"id\":\"a\",\"t\":True}", {"1: True is written true in JSON"}},
-           {"{'id':'a'}", {"1: texts stand in double quotes, not in single ones"}},
+           {"{'id':'a'}", {"1: strings need double quotes, not single ones"}},
            {"{\"id\":\"a\"},\n" + good, {"1: after the item follows ,", "\"b\""}},
            {"{\"id\":\"a\"} x\n" + good, {"1: after the item follows x", "\"b\""}},
            {good + "\nx\n" + good, {"\"b\"", "2: an item begins with {, and here is x", "\"b\""}},
@@ -401,13 +402,13 @@ TEST(ImportCsv, OtherEncodingsAreNamedOrRead) {
 TEST(ImportCsv, WhatIsWrongIsNamedWithItsLine) {
   for (const auto& [text, what] : std::initializer_list<std::pair<const char*, const char*>>{
            {"id,x\na,1\nb\n", "3: the row has 1 cells, and the header 2"},
-           {"id,x\na,1,2\n", "2: \"2\" stands in column 3, which has no name"},
+           {"id,x\na,1,2\n", "2: \"2\" is in column 3, which has no name"},
            {"id,x,x\na,1,2\n", "1: two columns are named \"x\""},
            {"key,x\na,1\n",
             "1: no header names the table's key, \"id\"; the file begins with key, x"},
            {"id,x\na,\"1\"2\n", "2: after a cell's closing quote follows 2"},
            {"id,x\na,1\nb,\"2\n", "3: a quote that opens a cell here is never closed"},
-           {"\x01\x02\xff\xfa\x03", "neither JSON nor a table"}}) {
+           {"\x01\x02\xff\xfa\x03", "neither JSON nor CSV"}}) {
     EXPECT_THAT(Csv(text).items.back(), HasSubstr(what)) << text;
   }
   // Separators at the end of every row are no columns, and empty rows no items.

@@ -152,7 +152,7 @@ absl::StatusOr<model::Number> ReadNumber(const Column& column, std::string_view 
   if (column.guessed && !IsPlainNumber(*digits)) return wrong("written like an id, not a number");
   const absl::StatusOr<model::Number> number = model::Number::Parse(*digits);
   if (number.ok()) return number;
-  return wrong("no number that an item can hold: at most 38 digits, below 1E126");
+  return wrong("not a number that an item can hold: at most 38 digits, below 1E126");
 }
 
 absl::StatusOr<Value> ReadCell(const Column& column, std::string cell, JsonParser& parser) {

@@ -113,7 +113,7 @@ absl::StatusOr<model::Item> CsvReader::ItemOf(std::vector<std::string> cells) {
     if (cells[i].empty()) continue;
     if (i >= columns_.size() || columns_[i].name.empty()) {
       return absl::InvalidArgumentError(
-          absl::StrCat("\"", cells[i], "\" stands in column ", i + 1, ", which has no name"));
+          absl::StrCat("\"", cells[i], "\" is in column ", i + 1, ", which has no name"));
     }
     absl::StatusOr<model::Value> value = ReadCell(columns_[i], std::move(cells[i]), parser_);
     if (!value.ok()) return value.status();
@@ -168,7 +168,7 @@ absl::Status CsvReader::FindHeader() {
   wrong_line_ = 1;
   const std::string seen = absl::StrJoin(first, ", ");
   if (std::any_of(seen.begin(), seen.end(), absl::ascii_iscntrl)) {
-    return absl::InvalidArgumentError("the file is neither JSON nor a table of texts");
+    return absl::InvalidArgumentError("the file is neither JSON nor CSV");
   }
   if (!model::IsUtf8(seen)) return absl::InvalidArgumentError(NotUtf8());
   return absl::InvalidArgumentError(
@@ -240,8 +240,8 @@ absl::Status CsvReader::ChooseTypes() {
       wrong_line_ = odd->line;
       return absl::InvalidArgumentError(absl::StrCat(
           "\"", odd->cell, "\" in column \"", column.name,
-          "\" is no number, and most others there are: correct it or leave the cell empty; or say ",
-          "--types ", column.name, ":S to make texts of them all"));
+          "\" is not a number, unlike most of the column: correct it, leave it empty, or use ",
+          "--types ", column.name, ":S to import the column as strings"));
     }
   }
   return ChooseDecimal(guesses);

@@ -87,7 +87,7 @@ class Import {
           {"", Decimal::kUnknown}, {"point", Decimal::kPoint}, {"comma", Decimal::kComma}};
       return std::make_unique<CsvReader>(input, table_, types_, kDecimals.at(arguments_.decimal));
     }
-    if (!types_.empty()) importer_.Remark("--types does not count here: JSON tells its own types");
+    if (!types_.empty()) importer_.Remark("--types is ignored: JSON has its own types");
     return std::make_unique<JsonReader>(
         input, table_, context_.typed ? std::optional(Dialect::kTyped) : std::nullopt,
         arguments_.format == "json");
@@ -151,13 +151,13 @@ Exit Run(Context& context, const ImportArguments& arguments) {
   return Import(context, arguments, *std::move(types), *table, *std::move(files)).Run();
 }
 
-constexpr char kFooter[] = R"help(Reads, and recognises by itself:
-  JSON       an object a line, objects over several lines, or a list of them
+constexpr char kFooter[] = R"help(These formats are recognised automatically:
+  JSON       one object per line, objects over several lines, or a list of them
   DynamoDB   its JSON ({"id":{"S":"a"}}), an export to S3 (its folder), the output of
              `aws dynamodb scan`, a file for `aws dynamodb batch-write-item`
   tables     CSV or TSV whose header names the table's key; also with semicolons.
              An empty cell is an attribute that the item does not have.
-each also compressed by gzip, with a byte order mark, or in UTF-16.
+Files may be compressed by gzip, have a byte order mark, or be in UTF-16.
 
 Columns in which all cells are numbers, or true and false, are read as such, unless
 --types says otherwise. Cells with leading zeros are texts.
@@ -183,17 +183,17 @@ void AddImport(CLI::App& app, Context& context, Exit& exit) {
       ->capture_default_str();
   command
       ->add_option("--types", arguments->types,
-                   "Of a table's columns: COLUMN:TYPE,..., each S, N, B, BOOL or JSON")
+                   "Types of CSV columns: COLUMN:TYPE,..., each S, N, B, BOOL or JSON")
       ->delimiter(',')
       ->allow_extra_args(false);
-  command->add_option("--decimal", arguments->decimal, "Of a table's numbers: point or comma")
+  command->add_option("--decimal", arguments->decimal, "Decimal separator in CSV: point or comma")
       ->check(CLI::IsMember({"point", "comma"}));
   command->add_option("--encoding", arguments->encoding,
-                      "Of the text, as windows-1252 (default: UTF-8, or UTF-16 if it is)");
+                      "Text encoding, such as windows-1252 (default: detect UTF-8 or UTF-16)");
   command->add_flag("--continue-on-error", arguments->options.continue_on_error,
                     "Report an item that fails, and go on");
   command->add_flag("--quiet", arguments->options.quiet, "No progress, no summary");
-  command->add_option("--in-flight", arguments->options.in_flight, "Writes on their way at once")
+  command->add_option("--in-flight", arguments->options.in_flight, "Number of concurrent writes")
       ->check(CLI::Range(1, 4096))
       ->capture_default_str();
   command->footer(kFooter);

@@ -157,7 +157,7 @@ std::optional<Record> JsonReader::InMembers() {
     return std::nullopt;
   }
   const JsonCut quoted = Cut(/*item=*/false);
-  if (c != '"' || quoted.state != State::kWhole) return Last("a name in quotes is due here");
+  if (c != '"' || quoted.state != State::kWhole) return Last("a name in quotes is expected here");
   const std::string name(input_.rest().substr(1, quoted.end - 2));
   input_.Take(quoted.end);
   SkipSpace();

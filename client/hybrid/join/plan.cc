@@ -147,7 +147,7 @@ class Planner {
     return Refuse(
         query_.tables[i].place,
         absl::StrCat("changes of ", Table(i), " cannot be followed: it is joined by ",
-                     absl::StrJoin(names, ", "), ", which PostgreSQL does not tell of rows that ",
+                     absl::StrJoin(names, ", "), ", which PostgreSQL does not send for rows that ",
                      "are deleted or moved. Run: ALTER TABLE ", SqlTable(sources_[i].relation),
                      " REPLICA IDENTITY FULL; or USING INDEX, with a unique index that has ",
                      names.size() == 1 ? "this column" : "these columns"));
@@ -173,9 +173,10 @@ class Planner {
   absl::Status CheckKey() {
     const QuerySource& root = sources_[0];
     if (root.key.empty()) {
-      return Refuse(query_.tables[0].place,
-                    absl::StrCat(Table(0), " has no primary key, so that its rows have no names: ",
-                                 "give it one"));
+      return Refuse(
+          query_.tables[0].place,
+          absl::StrCat(Table(0),
+                       " has no primary key, so its rows cannot be identified: ", "give it one"));
     }
     for (const std::string& column : root.key) {
       if (IsTold(root.relation, column)) continue;
@@ -302,7 +303,7 @@ class Planner {
         }
         return Refuse(
             rule.place,
-            absl::StrCat("column \"", column, "\" can be no part of the key, which has to ",
+            absl::StrCat("column \"", column, "\" cannot be part of the key, which has to ",
                          "name a row of ", Table(0), ": {", absl::StrJoin(keys, "}, {"), "}"));
       }
     }

@@ -84,8 +84,8 @@ class Parser {
     const Token& found = tokens_[token];
     return Refuse(
         token, found.kind == Token::Kind::kEnd
-                   ? absl::StrCat("the query ends, where ", due, " is due")
-                   : absl::StrCat(due, " is due before \"",
+                   ? absl::StrCat("the query ends, where ", due, " is expected")
+                   : absl::StrCat(due, " is expected before \"",
                                   std::string(text_.substr(found.offset, found.end - found.offset)),
                                   "\""));
   }
@@ -110,8 +110,7 @@ class Parser {
       depth_.push_back(open.size());
       if (Sign(i, "(") || Sign(i, "[")) open.push_back(i);
       if (open.size() > kBracketsLimit) {
-        return Refuse(i,
-                      absl::StrCat("a query may have ", kBracketsLimit, " brackets in brackets"));
+        return Refuse(i, absl::StrCat("a query may have ", kBracketsLimit, " levels of brackets"));
       }
     }
     if (!open.empty()) return Refuse(open.back(), "this bracket is not closed");

@@ -323,9 +323,9 @@ absl::Status JoinReader::SetAside(const Batch& batch, const RowChange& row,
 
 absl::Status JoinReader::WaitForProjector() {
   while (!projector_.WaitForRoom(kSlice)) {
-    if (stop_) return absl::CancelledError("the program ends");
+    if (stop_) return absl::CancelledError("the program is shutting down");
   }
-  return stop_ ? absl::CancelledError("the program ends") : absl::OkStatus();
+  return stop_ ? absl::CancelledError("the program is shutting down") : absl::OkStatus();
 }
 
 }  // namespace fastpath::hybrid

@@ -242,7 +242,7 @@ TEST(JoinPlan, TheKeyNamesTheRow) {
   EXPECT_THAT(PlanError("SELECT a.id" + join, sources, {"id"}), HasSubstr("select o.id, too"));
   EXPECT_THAT(
       PlanError("SELECT o.id, a.name" + join, sources, {"id", "name"}, "{ id = \"{name}\" }"),
-      HasSubstr("column \"name\" can be no part of the key"));
+      HasSubstr("column \"name\" cannot be part of the key"));
   EXPECT_THAT(PlanError("SELECT o.id, a.name" + join, sources, {"id", "name"}, "{ id = \"{ID}\" }"),
               HasSubstr("gives no column \"ID\"; there is id, name"));
   EXPECT_THAT(PlanError("SELECT o.id, a.id" + join, sources, {"id", "id"}),

@@ -163,28 +163,29 @@ TEST(JoinQuery, WhatCannotBeFollowedIsRefusedByName) {
   refused("SELECT a FROM a GROUP BY GROUPING SETS ((a), ())", "GROUPING SETS");
   refused("SELECT a FROM a JOIN b ON a.x = b.x JOIN a ON a.x = b.y", "two tables are called \"a\"");
   refused("SELECT a FROM a; DROP TABLE a", "a mapping has one query");
-  refused("UPDATE a SET b = 1", "SELECT is due before \"UPDATE\"");
+  refused("UPDATE a SET b = 1", "SELECT is expected before \"UPDATE\"");
   refused("SELECT a FROM a WHERE x = $1", "parameter");
 }
 
 TEST(JoinQuery, TypingErrorsHaveTheirPlace) {
-  EXPECT_EQ(QueryError(""), "f:0: the query ends, where SELECT is due");
-  EXPECT_EQ(QueryError("SELECT a"), "f:8: the query ends, where FROM and a table is due");
-  EXPECT_EQ(QueryError("SELECT FROM a"), "f:7: a list of columns is due before \"FROM\"");
-  EXPECT_EQ(QueryError("SELECT a, FROM a"), "f:10: a column is due before \"FROM\"");
-  EXPECT_EQ(QueryError("SELECT a FROM"), "f:13: the query ends, where a table is due");
-  EXPECT_EQ(QueryError("SELECT a FROM a.1"), "f:15: JOIN, WHERE or GROUP BY is due before \".1\"");
+  EXPECT_EQ(QueryError(""), "f:0: the query ends, where SELECT is expected");
+  EXPECT_EQ(QueryError("SELECT a"), "f:8: the query ends, where FROM and a table is expected");
+  EXPECT_EQ(QueryError("SELECT FROM a"), "f:7: a list of columns is expected before \"FROM\"");
+  EXPECT_EQ(QueryError("SELECT a, FROM a"), "f:10: a column is expected before \"FROM\"");
+  EXPECT_EQ(QueryError("SELECT a FROM"), "f:13: the query ends, where a table is expected");
+  EXPECT_EQ(QueryError("SELECT a FROM a.1"),
+            "f:15: JOIN, WHERE or GROUP BY is expected before \".1\"");
   EXPECT_EQ(QueryError("SELECT a FROM a JOIN b WHERE x"),
-            "f:23: ON and a condition is due before \"WHERE\"");
+            "f:23: ON and a condition is expected before \"WHERE\"");
   EXPECT_EQ(QueryError("SELECT a FROM a JOIN b ON"),
-            "f:25: the query ends, where a condition is due");
+            "f:25: the query ends, where a condition is expected");
   EXPECT_EQ(QueryError("SELECT f(a FROM a"), "f:8: this bracket is not closed");
   EXPECT_EQ(QueryError("SELECT a) FROM a"), "f:8: this bracket was never opened");
   EXPECT_EQ(QueryError("SELECT 'a FROM a"), "f:7: this text is not closed by a '");
   EXPECT_EQ(QueryError("SELECT \"a FROM a"), "f:7: this name is not closed by a \"");
   EXPECT_EQ(QueryError("SELECT /* a FROM a"), "f:7: this comment is not closed");
   EXPECT_EQ(QueryError("SELECT a FROM a LEFT b"),
-            "f:21: JOIN, WHERE or GROUP BY is due before \"b\"");
+            "f:21: JOIN, WHERE or GROUP BY is expected before \"b\"");
   const std::string deep =
       "SELECT " + std::string(200, '(') + "a" + std::string(200, ')') + " FROM a";
   EXPECT_THAT(QueryError(deep), HasSubstr("brackets"));

@@ -304,7 +304,7 @@ TEST(Bind, ErrorsHaveTheFilesPlace) {
               HasSubstr("did you mean \"note\"?"));
   EXPECT_THAT(
       BindError("key = { id = \"{id}\" }\nttl = { attribute = \"t\", column = \"note\" }\n"),
-      HasSubstr("no time when a row expires"));
+      HasSubstr("cannot be an expiry time"));
 }
 
 TEST(Bind, TheKeyIsTheReplicaIdentity) {
@@ -326,10 +326,10 @@ TEST(Bind, TypesWithoutAFormNeedOne) {
   relation.columns[2].type = oid::kMoney;
   EXPECT_EQ(BindError(kPlain, relation),
             "f:3:1: mapping \"orders\": column \"total\": type money is printed with the currency "
-            "that the server is set to; as = \"string\" takes its text, and leave leaves it out");
+            "that the server is set to; as = \"string\" takes its text, and `leave` omits it");
   EXPECT_TRUE(TryBind("key = { id = \"{id}\" }\nas = { total = \"string\" }\n", relation).ok());
   relation.columns[0].type = oid::kBool;
-  EXPECT_THAT(BindError(kPlain, relation), HasSubstr("column \"id\" can be no part of a key"));
+  EXPECT_THAT(BindError(kPlain, relation), HasSubstr("column \"id\" cannot be part of a key"));
   relation.columns[0].type = oid::kBytea;
   EXPECT_THAT(BindError("key = { id = \"A{id}\" }\n", relation), HasSubstr("only by themselves"));
 }
@@ -358,7 +358,7 @@ TEST(Owners, OneAttributeOfAnItemHasOne) {
   const absl::Status met = CheckOwners({&sum, &orders, &plain});
   EXPECT_EQ(met.code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_THAT(std::string(met.message()),
-              StartsWith("f:3:1: mapping \"orders\" leads the attribute \"expires_at\" of items"));
+              StartsWith("f:3:1: mapping \"orders\" owns the attribute \"expires_at\" of items"));
 }
 
 TEST(Mapping, FromTheWireToTheItem) {

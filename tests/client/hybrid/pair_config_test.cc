@@ -145,16 +145,16 @@ TEST(PairConfig, WhatIsMissingIsShown) {
 
 TEST(PairConfig, WrongValuesSayWhatIsRight) {
   EXPECT_THAT(ConfigError("[postgres]\nurl = \n"), StartsWith("pair.toml:2:"));
-  EXPECT_EQ(ConfigError("[postgres]\nurl = 3\n"), "pair.toml:2:7: a text in quotes is due");
+  EXPECT_EQ(ConfigError("[postgres]\nurl = 3\n"), "pair.toml:2:7: a text in quotes is expected");
   EXPECT_EQ(ConfigError("postgres = 3\n"),
-            "pair.toml:1:12: a section is due, which begins with [postgres]");
+            "pair.toml:1:12: a section is expected, which begins with [postgres]");
   EXPECT_THAT(ConfigError("[postgres]\nslot = \"A\"\n"), HasSubstr("a to z, 0 to 9 and _"));
   EXPECT_THAT(ConfigError("[fastpath]\nendpoints = [\"a\"]\n"),
-              StartsWith("pair.toml:2:13: \"a\" is no address such as"));
-  EXPECT_THAT(ConfigError("[fastpath]\nendpoints = \"a:1\"\n"), HasSubstr("a list is due"));
+              StartsWith("pair.toml:2:13: \"a\" is not an address such as"));
+  EXPECT_THAT(ConfigError("[fastpath]\nendpoints = \"a:1\"\n"), HasSubstr("a list is expected"));
   EXPECT_THAT(ConfigError("[fastpath]\nendpoints = []\n"), HasSubstr("an address of the cluster"));
-  EXPECT_THAT(ConfigError("[http]\nlisten = \"h:70000\"\n"), HasSubstr("no address"));
-  EXPECT_EQ(ErrorOfLine("protect = 1"), "pair.toml:7:11: true or false is due");
+  EXPECT_THAT(ConfigError("[http]\nlisten = \"h:70000\"\n"), HasSubstr("not an address"));
+  EXPECT_EQ(ErrorOfLine("protect = 1"), "pair.toml:7:11: true or false is expected");
   EXPECT_THAT(ErrorOfLine("into = \"a\""), HasSubstr("3 to 255 of the characters"));
   EXPECT_EQ(ErrorOfLine("as = { a = \"sting\" }"),
             "pair.toml:7:12: there is no form \"sting\": did you mean \"string\"?");

@@ -15,7 +15,7 @@ T Decode(const Wire& wire) {
   absl::StatusOr<Message> message = DecodeMessage(wire.bytes());
   EXPECT_TRUE(message.ok()) << message.status();
   if (!message.ok() || !std::holds_alternative<T>(*message)) {
-    ADD_FAILURE() << "another message is due";
+    ADD_FAILURE() << "another message is expected";
     return {};
   }
   return std::get<T>(*std::move(message));
@@ -142,9 +142,9 @@ TEST(PgOutput, AnErrorNamesTheMessageAndTheByte) {
   EXPECT_EQ(DecodeError(Wire('I').Int(1).Byte('N').Short(1).Byte('b').Int(1).Raw("a").bytes()),
             "replication message Insert, byte 9: a column of the unknown kind 98");
   EXPECT_EQ(DecodeError(Wire('I').Int(1).Byte('K').Short(1).Value("7").bytes()),
-            "replication message Insert, byte 6: another kind of row is due");
+            "replication message Insert, byte 6: another kind of row is expected");
   EXPECT_EQ(DecodeError(Wire('D').Int(1).Byte('N').Short(1).Value("7").bytes()),
-            "replication message Delete, byte 6: another kind of row is due");
+            "replication message Delete, byte 6: another kind of row is expected");
   EXPECT_EQ(DecodeError(Wire('I').Int(1).Byte('N').Short(9).bytes()),
             "replication message Insert, byte 8: 9 columns do not fit");
   EXPECT_EQ(DecodeError(Wire('R').Int(1).Text("s").Text("t").Byte('x').Short(0).bytes()),

@@ -34,7 +34,7 @@ TEST(Judge, WhatMayHaveBeenMissedIsCopiedAgain) {
 
   SlotState moved = kSlot;
   moved.confirmed = 501;
-  EXPECT_THAT(Judge(kRecord, kServer, moved).new_start, HasSubstr("somebody else"));
+  EXPECT_THAT(Judge(kRecord, kServer, moved).new_start, HasSubstr("another program read it"));
   EXPECT_FALSE(Judge(kRecord, kServer, moved).make);
 
   SlotState lost = kSlot;

@@ -119,8 +119,9 @@ TEST(Values, TimesAsEpochs) {
 }
 
 TEST(Values, TimesThatHaveNoFormAreRefused) {
-  EXPECT_EQ(ValueError(oid::kTimestamptz, "infinity"), "\"infinity\" is no point in time");
-  EXPECT_EQ(ValueError(oid::kDate, "-infinity", Form::kEpoch), "\"-infinity\" is no point in time");
+  EXPECT_EQ(ValueError(oid::kTimestamptz, "infinity"), "\"infinity\" is not a point in time");
+  EXPECT_EQ(ValueError(oid::kDate, "-infinity", Form::kEpoch),
+            "\"-infinity\" is not a point in time");
   EXPECT_EQ(ValueError(oid::kDate, "0044-03-15 BC"), "\"0044-03-15 BC\" is before the year 1");
   EXPECT_EQ(ValueError(oid::kDate, "12024-01-01"),
             "\"12024-01-01\" has a year of more than four digits");
@@ -159,7 +160,7 @@ TEST(Values, JsonThatNoItemHoldsIsRefused) {
   EXPECT_TRUE(Read(oid::kJsonb, nested(32)).ok());
   EXPECT_THAT(ValueError(oid::kJsonb, nested(33)), HasSubstr("nests deeper"));
   EXPECT_THAT(ValueError(oid::kJsonb, nested(100'000)), HasSubstr("nests deeper"));
-  EXPECT_EQ(ValueError(oid::kJson, R"("\ud83d")"), "JSON, byte 8: half a character");
+  EXPECT_EQ(ValueError(oid::kJson, R"("\ud83d")"), "JSON, byte 8: an unpaired surrogate");
   for (const char* text : {"", "{", "[1", "[1 2]", "{\"a\"}", "{\"a\":}", "{a:1}", "\"x", "\"\\q\"",
                            "\"\\u12\"", "nul", "1 2", "[1,]", "}"}) {
     EXPECT_THAT(ValueError(oid::kJson, text), HasSubstr("JSON, byte ")) << text;
@@ -182,7 +183,7 @@ TEST(Values, ArraysAreLists) {
   ExpectRead(oid::kInt2Vector, "1 2", "1 2");
   for (const char* text :
        {"", "1", "{", "{1", "{1,}", "{,1}", "{1}2", "{\"1}", "[0:1]", "{1}{", "{{{{{{{1}}}}}}}"}) {
-    EXPECT_THAT(ValueError(1007, text), HasSubstr("no array")) << text;
+    EXPECT_THAT(ValueError(1007, text), HasSubstr("not an array")) << text;
   }
   EXPECT_THAT(ValueError(1007, "{1,NaN}"), HasSubstr("NaN"));
 }
@@ -206,7 +207,7 @@ TEST(Values, TypesWithoutAFormSayWhy) {
   EXPECT_FALSE(Read(kCircle, "1").ok());  // Stands for itself.
   ExpectRead(oid::kMoney, "$1.00", "$1.00", Form::kString);
   ExpectRead(kAddress, "(a,b)", "(a,b)", Form::kString);
-  EXPECT_THAT(ValueError(25, "x", Form::kEpoch), HasSubstr("type text is no date or timestamp"));
+  EXPECT_THAT(ValueError(25, "x", Form::kEpoch), HasSubstr("type text is not a date or timestamp"));
   EXPECT_THAT(ValueError(oid::kDate, "x", Form::kNumber), HasSubstr("type date holds no numbers"));
   ExpectRead(25, "12.50", Decimal("12.5"), Form::kNumber);
 }

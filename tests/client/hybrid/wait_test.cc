@@ -179,7 +179,7 @@ TEST_F(WaitRoomTest, RoomIsForSoManyAndThoseWhoLeftMakeSome) {
   const int waits = Ask(std::string(kLong) + "0/200");
   EXPECT_TRUE(Waits(waits));
   room_.reset();
-  EXPECT_THAT(Answer(waits), HasSubstr("this daemon ends"));
+  EXPECT_THAT(Answer(waits), HasSubstr("this daemon is shutting down"));
 }
 
 }  // namespace

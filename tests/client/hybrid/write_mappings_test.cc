@@ -72,7 +72,8 @@ TEST(WriteMappings, WhatIsWrittenCanBeReadAndBound) {
 TEST(WriteMappings, TablesThatCannotBeMappedAreListed) {
   const std::string text = WriteMappings(Shop());
   EXPECT_THAT(text, HasSubstr("# Left out:\n#   \"public.log\": it has no primary key\n"));
-  EXPECT_THAT(text, HasSubstr("#   \"public.flags\": column \"flag\" of its key can be no key: "));
+  EXPECT_THAT(text,
+              HasSubstr("#   \"public.flags\": column \"flag\" of its key cannot be a key: "));
 }
 
 }  // namespace
