@@ -58,7 +58,7 @@ struct PutOptions {
   client::Condition condition;
   bool return_old = false;              // The item that was replaced.
   bool return_item_on_failure = false;  // The item that failed the condition.
-  bool return_capacity = false;         // What the write cost.
+  bool return_capacity = false;         // Report the consumed capacity.
   Milliseconds deadline{0};             // 0: the client's default. Below 0: nothing is sent.
 };
 using DeleteOptions = PutOptions;

@@ -27,7 +27,7 @@ inline std::string_view OutcomeName(Outcome outcome) {
   return "unknown";
 }
 
-// What a cancelled transaction reports about one of its items.
+// A cancelled transaction's report on one of its items.
 struct CancellationReason {
   api::Code code = api::OK;  // OK: this item did not cause the cancellation.
   std::string message;

@@ -115,7 +115,7 @@ class LogStore {
   virtual void Truncate(GroupId group, Index index) = 0;
 };
 
-// What one replica's committed entries do. The owner's executor only.
+// Applies one replica's committed entries. The owner's executor only.
 class StateMachine {
  public:
   virtual ~StateMachine() = default;

@@ -25,7 +25,7 @@ uint64_t MajorityValue(uint64_t* values, size_t size);
 
 enum class Tally : uint8_t { kPending, kWon, kLost };
 
-// What the votes amount to: `granted` and `refused` of `size` voters.
+// The result of a vote: `granted` and `refused` of `size` voters.
 Tally CountVotes(size_t size, size_t granted, size_t refused);
 // Both halves of a joint configuration must be won; one lost half loses.
 Tally Combine(Tally incoming, Tally outgoing);

@@ -42,7 +42,7 @@ struct Options {
   size_t append_limit_bytes = 1u << 20;  // Entries in one append message.
   size_t inflight_limit = 64;            // Unanswered appends per follower.
   size_t inflight_limit_bytes = 8u << 20;
-  // Of entries not yet applied here. Past it a leader refuses proposals with
+  // Limit for entries not yet applied here. Past it a leader refuses proposals with
   // ResourceExhausted, and a follower ignores appends until it has applied some.
   size_t uncommitted_limit_bytes = 64u << 20;
   // Durable and applied entries kept in memory for followers that lack them; small, since
@@ -70,7 +70,7 @@ struct CatchupLimits {
   size_t present_bytes = 0;
 };
 
-// What a replica finds on disk at its start.
+// The state that a replica finds on disk at its start.
 struct InitialState {
   HardState hard_state;
   // The log starts after it. The configuration is as of `snapshot.index`, or of

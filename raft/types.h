@@ -19,7 +19,7 @@ using Micros = int64_t;  // Monotonic (CLOCK_BOOTTIME) microseconds of one node.
 
 inline constexpr GroupId kMetaGroup = 0;
 
-// Of one log entry's payload.
+// Limit for one log entry's payload.
 inline constexpr size_t kMaxEntryBytes = 8u << 20;
 
 // Immutable and shared: serialised once by its proposer, then referenced by the

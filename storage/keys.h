@@ -90,7 +90,7 @@ struct RequestKeyParts {
 };
 std::optional<RequestKeyParts> ParseRequestKey(std::string_view key);
 
-// What a group owns of the key space: buckets [first, last], inclusive.
+// A group's part of the key space: buckets [first, last], inclusive.
 struct BucketRange {
   Bucket first = 0;
   Bucket last = 0;

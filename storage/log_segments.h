@@ -43,7 +43,7 @@ class LogSegments {
  public:
   LogSegments(Disk* disk, uint64_t segment_bytes, size_t spare_limit);
 
-  // What recovery found: live segments, oldest first, and files free to use.
+  // The result of recovery: live segments, oldest first, and files free to use.
   void Restore(std::vector<Segment> live, std::vector<LogFile> free, uint64_t next_number);
 
   // The first active segment of this run.

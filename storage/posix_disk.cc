@@ -27,7 +27,7 @@ namespace {
 
 constexpr size_t kZeroFillBytes = 1u << 20;
 constexpr size_t kMaxPiecesPerCall = 512;  // Below IOV_MAX (1024).
-constexpr size_t kSectorBytes = 512;       // What direct I/O must be aligned to, where it works.
+constexpr size_t kSectorBytes = 512;       // The alignment for direct I/O, where it works.
 constexpr size_t kDirectBufferBytes = 1u << 20;
 constexpr size_t kPageBytes = 4096;
 

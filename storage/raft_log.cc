@@ -19,7 +19,7 @@
 namespace fastpath::storage {
 namespace {
 
-// Of copies in one batch, unless a single one is larger. Fits into the reserve below.
+// Limit for copies in one batch, unless a single one is larger. Fits into the reserve below.
 constexpr uint64_t kRewritePieceBytes = 256u << 10;
 // At most this many bytes are copied for each byte that groups write.
 constexpr uint64_t kRewriteShare = 2;
@@ -104,7 +104,7 @@ class RaftLogImpl : public RaftLog {
     absl::AnyInvocable<void(BatchBuilder&)> form;
     Task durable;
   };
-  // What queued writes of a group will change, so that reads wait for it.
+  // The part of a group's log that queued writes will change. Reads of it must wait.
   struct Queued {
     size_t writes = 0;
     raft::Index lowest = std::numeric_limits<raft::Index>::max();

@@ -31,7 +31,7 @@ class RaftLog : public raft::LogStore {
     uint64_t segment_bytes = 64u << 20;  // Tests use small ones.
     // One group commit; at least one write whatever its size.
     uint64_t batch_limit_bytes = 16u << 20;
-    // Of writes accepted and not yet durable. A write beyond it fails with
+    // Limit for writes accepted and not yet durable. A write beyond it fails with
     // ResourceExhausted and is certainly not in the log. Later writes of the same
     // group fail too, since they would follow a hole; other groups go on. Owners
     // should keep below it by queued_bytes().
@@ -51,7 +51,7 @@ class RaftLog : public raft::LogStore {
     Clock* clock = nullptr;
   };
 
-  // What a group's log held at the open: its last hard state and its live entries.
+  // A group's log when it was opened: its last hard state and its live entries.
   struct Recovered {
     raft::HardState hard_state;
     raft::LogWrite::Position start;       // The log begins after it.

@@ -9,7 +9,7 @@
 namespace fastpath::storage {
 namespace {
 
-// Of the layers, in one step: bounds the copying on the executor. A few more
+// Limit for one step through the layers: bounds the copying on the executor. A few more
 // than a small scan wants, for those that turn out to be deleted.
 constexpr size_t kStepRows = 4096;
 constexpr size_t kSpareRows = 32;

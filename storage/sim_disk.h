@@ -5,7 +5,7 @@
 //   SimDisk device(&random);
 //   auto disk = device.Attach(&executor, &clock);   // A process starts.
 //   ...
-//   disk.reset();          // kill -9: what was written stays in the page cache.
+//   disk.reset();          // kill -9: written data stays in the page cache.
 //   device.PowerCut({});   // Unsynced data is lost, wholly or in part.
 //
 // Written bytes stay in the cache until a sync, and names until a directory sync.
@@ -50,7 +50,7 @@ class SimDisk {
   // --- Faults. Counted from now, in the order of execution; 0 is the next. ---
   void FailWrite(uint64_t nth, absl::Status status) { write_faults_[writes_ + nth] = status; }
   void FailSync(uint64_t nth, absl::Status status) { sync_faults_[syncs_ + nth] = status; }
-  // Of all files together; writes and allocations beyond fail with ResourceExhausted.
+  // Limit for all files together; writes and allocations beyond fail with ResourceExhausted.
   void set_capacity_bytes(uint64_t bytes) { capacity_bytes_ = bytes; }
   // Each operation takes a time in [low, high].
   void set_latency(Micros low, Micros high) { latency_ = {low, high}; }
@@ -74,8 +74,8 @@ class SimDisk {
   friend class SimDiskFile;
   friend class AttachedDisk;
   struct File {
-    std::string cached;   // What a read sees.
-    std::string durable;  // What a power cut leaves.
+    std::string cached;   // The bytes that a read sees.
+    std::string durable;  // The bytes that survive a power cut.
     struct Write {
       uint64_t offset;
       std::string bytes;

@@ -17,7 +17,7 @@
 
 namespace fastpath::storage {
 
-// What the owner does while WriteOut waits; called on WriteOut's thread.
+// The owner's work while WriteOut waits; called on WriteOut's thread.
 struct WriteOutWaits {
   const std::atomic<bool>& closing;  // True: wait no more.
   const std::atomic<bool>& hurry;    // See Pacer.

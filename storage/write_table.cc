@@ -14,7 +14,7 @@
 namespace fastpath::storage {
 namespace {
 
-// Of an entry besides its bytes: the object, its place in the hash set, what the
+// An entry's overhead: the object, its place in the hash set, what the
 // allocator rounds up.
 constexpr size_t kEntryBytes = 168;
 constexpr size_t kVersionBytes = 80;

@@ -87,7 +87,7 @@ class WriteTable {
   std::vector<Row> Sorted(Pacer pacer = {}) const;
   // Frees the rows in pieces, before the destructor would at once. Only Sorted() may follow.
   void Destroy(Pacer pacer);
-  // Of what is deleted as of `at`: all, or what reaches into `within`.
+  // The ranges deleted as of `at`: all, or those that overlap `within`.
   std::vector<KeyRange> DeletedRanges(Sequence at) const;
   std::vector<KeyRange> DeletedRanges(Sequence at, const KeyRange& within) const;
   // The applied index that each group would restart with, once this generation

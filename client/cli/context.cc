@@ -95,7 +95,7 @@ void AddReasons(const Context& context, const std::vector<CancellationReason>& r
   json.EndArray();
 }
 
-// Of the items that kept their transaction from having an effect.
+// Reports the items that cancelled their transaction.
 void PrintReasons(const Context& context, const std::vector<CancellationReason>& reasons) {
   for (size_t i = 0; i < reasons.size(); ++i) {
     const CancellationReason& reason = reasons[i];

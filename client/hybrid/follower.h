@@ -86,7 +86,7 @@ class Follower {
   Records& records_;
   Counters& counters_;
 
-  // Of one stream:
+  // The state of one stream:
   Stream* stream_ = nullptr;
   std::shared_ptr<Acknowledged> acknowledged_;
   absl::flat_hash_map<uint32_t, std::vector<BindingPtr>> bindings_;

@@ -92,7 +92,7 @@ TomlFile::Taker Section(const TomlFile& file, const char* name,
   };
 }
 
-// What two mappings may not both say.
+// Finds conflicts between two mappings.
 absl::Status CheckTogether(const Mapping& one, const Mapping& other) {
   const auto refuse = [&](const std::string& what) {
     return absl::InvalidArgumentError(absl::StrCat(other.place, ": mapping \"", other.name,

@@ -123,7 +123,7 @@ absl::Status Verifier::CompareRows(Work& work, VerifyTotals& totals) {
 }
 
 absl::Status Verifier::ComparePiece(Work& work, std::vector<FoundRow> rows) {
-  // Of a table without a unique key several rows may share an item, which is read once.
+  // In a table without a unique key, several rows may share an item, which is read once.
   absl::flat_hash_set<std::string> seen;
   std::erase_if(rows,
                 [&](const FoundRow& row) { return !seen.insert(KeyBytes(row.item.key)).second; });

@@ -15,7 +15,7 @@ using Clock = std::chrono::steady_clock;
 using std::chrono::milliseconds;
 
 constexpr milliseconds kAskAgainPause{50};  // Before the addresses are asked again.
-constexpr milliseconds kOnTheWay{500};  // What an answer may take besides the time that it waited.
+constexpr milliseconds kOnTheWay{500};      // Extra time for the answer to arrive.
 
 // The text of a member of the answer's object, which has texts only.
 std::string Member(const std::string& body, std::string_view name) {

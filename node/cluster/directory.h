@@ -25,12 +25,12 @@ class Directory {
   // Does the same with the local meta replica's map; within a second if its nodes are the same.
   void Remember();
   void LoadStored(std::function<void()> done);
-  // What a node, or meta, says about the node. It overrides the map until the map has a newer
+  // News about a node, from itself or from meta. It overrides the map until the map has a newer
   // entry.
   void Learn(const api::Node& node) { learned_[node.id()] = node; }
   void SetLeader(raft::GroupId group, raft::NodeId node);
 
-  // Of the map in use: the local meta replica's if there is one.
+  // Refers to the map in use: the local meta replica's if there is one.
   uint64_t version() const { return Base().version(); }
   const api::Node* FindNode(raft::NodeId node) const;
   raft::NodeId LeaderOf(raft::GroupId group) const;  // 0 if unknown.

@@ -57,7 +57,7 @@ google::protobuf::RepeatedPtrField<api::Capacity> Repeated(
 
 // ------------------------------------------------------------------------ reads
 
-// What the request says of one table besides keys. `json` is returned with keys not read.
+// One table's parameters besides its keys. `json` is returned with keys not read.
 struct ReadOptions {
   expression::Paths projection;
   bool eventual = true;

@@ -108,9 +108,9 @@ const Operation* FindOperation(std::string_view name);
 // Marks an error that depends on a table's schema, since the schema known here may be old.
 absl::Status Suspect(const absl::Status& status);
 
-// What a handler's status means.
+// The error for a handler's status.
 Error ErrorOf(const absl::Status& status);
-// What an answer that is not ok means.
+// The error for an answer that is not ok.
 Error ErrorOf(const Answer& answer);
 
 HttpResponse Json(std::string body);

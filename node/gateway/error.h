@@ -1,4 +1,4 @@
-// What the gateway answers instead of a result, in DynamoDB's terms: HTTP status,
+// The gateway's errors, in DynamoDB's terms: HTTP status,
 // exception and message, as its API reference lists them. Value type.
 #pragma once
 

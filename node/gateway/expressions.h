@@ -35,7 +35,7 @@ class Expressions {
     if (tree.ok()) owner.mutable_condition()->Swap(&*tree);
     return tree.status();
   }
-  // Of a query (its table, whose keys a filter may not name) or a scan (null).
+  // For a query (its table, whose keys a filter may not name) or a scan (null).
   absl::Status Filter(std::string_view text, const api::Table* queried, api::Condition& tree);
   absl::Status Update(std::string_view text, api::UpdateTree& tree);
   absl::Status Projection(expression::Paths& paths);

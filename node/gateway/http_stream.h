@@ -23,7 +23,7 @@
 
 namespace fastpath::node::gateway {
 
-// What all streams of a thread share.
+// State shared by all streams of a thread.
 struct HttpEnvironment {
   HttpLimits limits;
   client::internal::Random* random = nullptr;  // Of request ids.

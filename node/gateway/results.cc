@@ -5,7 +5,7 @@
 namespace fastpath::node::gateway {
 namespace {
 
-// Of half units: "0.5", "12.0".
+// Formats half units: "0.5", "12.0".
 std::string Units(uint64_t half_units) {
   return absl::StrCat(half_units / 2, half_units % 2 == 0 ? ".0" : ".5");
 }

@@ -326,7 +326,7 @@ class Constraints {
     }
   }
 
-  // Of lists that are a map's values: reported for the map.
+  // Errors in lists that are a map's values are reported for the map.
   void CheckLengths(const dom::element& value, const dom::object& map, const Shape& list,
                     const Place& place) {
     for (const dom::key_value_pair field : map) {

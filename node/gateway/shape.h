@@ -95,7 +95,7 @@ inline bool TruthOf(const dom::element& value) { return value.get_bool().value_u
 // A parameter; nothing if it is absent or null. If it is given more than once, the last one that is
 // not null counts, as in Check.
 std::optional<dom::element> Find(const dom::object& parameters, std::string_view name);
-// Of parameters that were checked. Absent: empty, false, or `otherwise`.
+// These read parameters that were checked. Absent: empty, false, or `otherwise`.
 std::string_view TextOf(const dom::object& parameters, std::string_view name);
 bool FlagOf(const dom::object& parameters, std::string_view name, bool otherwise = false);
 int64_t IntegerOf(const dom::object& parameters, std::string_view name, int64_t otherwise = 0);

@@ -32,7 +32,7 @@ const std::string* Find(const Parameters& query, std::string_view name) {
   return nullptr;
 }
 
-// What a request says of its signature; views into the request or its query.
+// The signature fields of a request; views into the request or its query.
 struct Claim {
   std::string_view credential;
   std::string_view signed_headers;

@@ -91,7 +91,7 @@ absl::Status CheckThroughput(const Call& call) {
       "PROVISIONED");
 }
 
-// Of parameters that CheckThroughput allows; nothing: they have none.
+// Returns the throughput, if any. The parameters must have passed CheckThroughput.
 std::optional<api::Throughput> ThroughputOf(const Call& call) {
   const auto units = Find(call.parameters, "ProvisionedThroughput");
   if (!units && !Find(call.parameters, "BillingMode")) return std::nullopt;

@@ -12,7 +12,7 @@
 
 namespace fastpath::node {
 
-// What the process has beside its node; null where it has none.
+// The parts of the process besides its node; null if absent.
 struct ProcessView {
   const GatewayCounters* server = nullptr;  // Of DynamoDB's API.
   const OperationCounters* operations = nullptr;

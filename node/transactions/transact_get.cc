@@ -33,7 +33,7 @@ bool Same(const peer::TransactReadResult& a, const peer::TransactReadResult& b) 
   return true;
 }
 
-// What the next read is compared with. It reads the items again.
+// The baseline for the next read, which reads the items again.
 peer::TransactReadResult WithoutItems(peer::TransactReadResult look) {
   peer::TransactReadResult bare;
   bare.mutable_seen()->Swap(look.mutable_seen());

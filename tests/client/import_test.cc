@@ -208,7 +208,7 @@ TEST(ImportJson, AScanThatWasNotFinishedIsSaid) {
 TEST(ImportJson, WhatIsWrongIsNamedWithItsLine) {
   struct Case {
     std::string text;
-    std::vector<std::string> items;  // What each holds.
+    std::vector<std::string> items;  // A substring of each.
   };
   const std::string good = R"({"id":"b"})";
   for (const Case& bad : std::initializer_list<Case>{

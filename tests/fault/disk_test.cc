@@ -235,7 +235,7 @@ TEST_F(FilledDisk, OfAllNodesRefusesWritesUntilThereIsSpaceAgain) {
     return true;
   };
   EXPECT_TRUE(WaitFor(refused, seconds(120)));
-  std::this_thread::sleep_for(seconds(4));  // What began before has ended.
+  std::this_thread::sleep_for(seconds(4));  // Earlier operations have ended.
   const uint64_t unknown = workload.unknown();
   std::this_thread::sleep_for(seconds(5));
   EXPECT_EQ(workload.unknown(), unknown) << "refused, not left waiting";
@@ -427,7 +427,7 @@ TEST(Corruption, OfLogManifestOrTablesRefusesTheStoreWhichIsReplaced) {
   ExpectRefusedAndReplaced(cluster, 2, "engine",
                            [](const std::string& name) { return name.rfind("MANIFEST", 0) == 0; });
   if (testing::Test::HasFailure()) return;
-  // What of these is read while the clients go on is found out then.
+  // Damage in these is found only when it is read, while the clients go on.
   cluster.process(0).Signal(SIGTERM);
   EXPECT_EQ(cluster.process(0).WaitForEnd(seconds(30)), 0);
   ExpectRefusedAndReplaced(cluster, 0, "engine", [](const std::string& name) {

@@ -22,7 +22,7 @@ class LoopDisk {
 
   // Nothing that was not synced reaches the device; every later operation fails with EIO.
   void PowerCut();
-  void Remount();  // What the device kept. Nobody may use it.
+  void Remount();  // Mounts the data that the device kept. The disk must not be in use.
 
   // Takes all the space that is left, by a file beside those of the node; again, what was freed
   // since. Free gives it back.

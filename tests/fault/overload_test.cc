@@ -44,7 +44,7 @@ void MakeTable(client::Client& client) {
   ASSERT_TRUE(made.ok()) << made.message();
 }
 
-// Of a cluster of one group.
+// For a cluster of one group.
 api::Request GetOf(const std::string& key, uint64_t id) {
   api::Request request;
   request.set_id(id);

@@ -179,7 +179,7 @@ void Workload::Swap(Writer& writer, const std::string& key) {
   writer.last_seen.erase(key);
   if (result.ok()) writer.last_seen[key] = *op.value;
   if (result.code() == api::CONDITION_FAILED) {
-    // What it was instead, to aim better next time.
+    // Remember the actual value for the next try.
     if (const MaybeText is = TextOf(result.failure().item, kText)) writer.last_seen[key] = *is;
   }
 }

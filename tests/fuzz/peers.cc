@@ -1,4 +1,4 @@
-// What other servers say: a Transport that is fed frames as they come from a
+// Input from other servers: a Transport that is fed frames as they come from a
 // socket. Frames are taken or end their connection, and nothing else.
 //
 //   input := frame*     frame := u16le(length) bytes, the first byte is its kind

@@ -14,7 +14,7 @@
 #include "tests/support/thread_executor.h"
 
 namespace {
-std::atomic<int> stat_error = 0;  // What asking for a file's size fails with; 0: nothing.
+std::atomic<int> stat_error = 0;  // The error when a file's size is asked for; 0: none.
 }  // namespace
 
 // Replaces the C library's function.

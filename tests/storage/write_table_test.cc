@@ -22,10 +22,10 @@ namespace fastpath::storage {
 namespace {
 
 using Sequence = WriteTable::Sequence;
-// What a layer says: no entry, a value, or nullopt for deleted.
+// A layer's answer: no entry, a value, or nullopt for deleted.
 using Said = std::map<std::string, std::optional<std::string>>;
 
-// Of two kinds, one of them with two spaces, at the first and last lanes of each.
+// Keys of two kinds, one of them with two spaces, at the first and last lanes of each.
 std::string KeyOf(uint64_t n) {
   const std::string kind =
       n < 16 ? std::string("\x10\0\0\0", 4) + static_cast<char>(n / 8) : "\x13";

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# What the tests written in shell share. Sourced, also inside the Debian of tests/package.
+# Helpers for the tests written in shell. Sourced, also inside the Debian of tests/package.
 
 step() { printf -- '--- %s\n' "$*"; }
 fail() {

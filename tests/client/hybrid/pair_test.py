@@ -271,7 +271,7 @@ class PairTest(unittest.TestCase):
         self.equal()
 
     def test_partitions(self):
-        """What the stream does not tell of partitions is copied."""
+        """Changes of partitions that the stream does not report are copied."""
         self.sql(f"""CREATE TABLE {self.name} (id int, part int, note text, PRIMARY KEY (id, part)) PARTITION BY LIST (part);
             CREATE TABLE {self.name}_1 PARTITION OF {self.name} FOR VALUES IN (1);
             CREATE TABLE {self.name}_2 (note text, part int NOT NULL, id int NOT NULL, PRIMARY KEY (id, part));

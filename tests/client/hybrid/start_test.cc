@@ -1,4 +1,4 @@
-// What a start decides: whether the slot can go on, and which mappings must be copied.
+// Decisions at the start: whether the slot can go on, and which mappings must be copied.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

@@ -19,7 +19,7 @@ def dashboards():
 
 
 def as_prometheus_gets_it(question):
-    """What Grafana makes of a dashboard's question before it asks."""
+    """Expands a dashboard's query as Grafana does."""
     question = question.replace("$__rate_interval", "1m")
     return re.sub(r"\$\w+", "fastpath", question)
 

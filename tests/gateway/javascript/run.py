@@ -17,7 +17,7 @@ import harness  # noqa: E402
 
 
 def install(folder):
-    """What package-lock.json says, by `npm ci`; the source tree stays as it is."""
+    """Installs the packages of package-lock.json with `npm ci`; the source tree stays as it is."""
     installed = folder / "node_modules" / "package-lock.json"
     wanted = HERE / "package-lock.json"
     if installed.exists() and filecmp.cmp(installed, wanted, shallow=False):

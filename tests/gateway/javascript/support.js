@@ -1,4 +1,4 @@
-// What the tests share: clients of every node, tables, a proxy that loses answers. The
+// Helpers for the tests: clients of every node, tables, a proxy that loses answers. The
 // cluster is run.py's, which says where it is in the environment.
 'use strict';
 
@@ -16,7 +16,7 @@ const NODES = PORTS.length;
 
 const clients = [];
 
-// Of a node's gateway, or of any endpoint. All are closed by `closeClients`.
+// A client of a node's gateway, or of any endpoint. All are closed by `closeClients`.
 function client(node = 0, more = {}) {
   const made = new DynamoDBClient({
     endpoint: `http://127.0.0.1:${PORTS[node]}`,

@@ -45,7 +45,7 @@ for region in (None, "eu-west-1", "us-gov-west-1"):
 print(json.dumps({"sent": sent, "answers": answers}, default=str))
 """
 
-# What another login leaves, and what a company's machine has.
+# Settings left by another login, and those of a company's machine.
 LEFTOVERS = {
     "AWS_PROFILE": "work", "AWS_DEFAULT_PROFILE": "work", "AWS_SESSION_TOKEN": "old", "AWS_SECURITY_TOKEN": "old",
     "AWS_CREDENTIAL_EXPIRATION": "2020-01-01T00:00:00Z", "AWS_ROLE_ARN": "arn:aws:iam::1:role/work",

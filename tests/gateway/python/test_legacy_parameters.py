@@ -273,7 +273,7 @@ class Query(GatewayTest):
             self.query(QueryFilter={"s": condition("EQ", 1)})
 
     def test_beside_a_filter_and_a_projection(self):
-        """Of the expressions only that of the keys excludes KeyConditions."""
+        """KeyConditionExpression is the only expression that excludes KeyConditions."""
         self.assertEqual(self.query(condition("GE", 1), FilterExpression="v < :v", ProjectionExpression="s",
                                     ExpressionAttributeValues=item({":v": 30})), [1, 2])
 
