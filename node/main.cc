@@ -1,7 +1,8 @@
-// fastpathd: real ports under a Node, signals, exit codes.
-//   0 after a clean shutdown, 1 when the node could not go on, 2 for a wrong
-//   command line or configuration, 130 at a second signal.
-// `fastpathd debug` runs no node (debug.h).
+// The fastpathd process: runs a Node on the real clock, network and disk, and handles signals.
+// `fastpathd debug` runs no node (debug/debug.h).
+//
+// Exit codes: 0 after a clean shutdown, 1 if the node could not go on, 2 for a wrong command line
+// or configuration, 130 at a second signal.
 #include <fcntl.h>
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
@@ -40,10 +41,10 @@
 namespace fastpath::node {
 namespace {
 
-// Connections over the limit that are being refused with a message.
+// Extra connections that are accepted only to tell their clients that the limit is reached.
 constexpr size_t kToBeRefused = 16;
 
-// Held for the process's life, so that no two processes share a store.
+// Locks the data folder until the process ends, so that no two processes share it.
 absl::Status LockData(const std::string& data) {
   std::error_code error;
   std::filesystem::create_directories(data, error);
@@ -73,7 +74,7 @@ class DynamoDb final : public HttpService {
   gateway::Gateway gateway_;
 };
 
-// Everything of a process, in the order of construction; destroyed backwards.
+// Owns all parts of the process. Each part is declared after the parts that it uses.
 class Process {
  public:
   explicit Process(Config config) : config_(std::move(config)) {}
@@ -183,7 +184,7 @@ class Process {
     spdlog::info("shutting_down signal={}", signal);
     const auto shut_down = [this] { node_->Shutdown([this] { executor_.Stop(); }); };
     if (gateway_ == nullptr) return shut_down();
-    // The gateway goes first: it sends its requests to this node.
+    // The gateway stops first, because it sends its requests to this node.
     gateway_->Shutdown([this, shut_down] { executor_.Post(shut_down); });
   }
 

@@ -20,7 +20,7 @@ absl::Status AddAccessKey(const std::string& id, const std::string& secret, Acce
 // `file` names the text in errors.
 absl::Status ParseAccessKeys(std::string_view text, const std::string& file, AccessKeys& keys);
 
-// The same of a file, which only its owner may read.
+// Reads and parses a key file. Refuses a file that is open to anyone but its owner.
 absl::Status ReadAccessKeys(const std::string& file, AccessKeys& keys);
 
 }  // namespace fastpath::node

@@ -8,11 +8,11 @@
 namespace fastpath::node {
 
 struct HostPort {
-  std::string host;  // Of "[v6]:port" without the brackets.
+  std::string host;  // An IPv6 address has no brackets here.
   std::string port;
 };
 
-// "host:port", "[v6]:port"; nullopt if it is neither.
+// Splits "host:port" or "[v6]:port". Returns nullopt for anything else.
 std::optional<HostPort> SplitHostPort(std::string_view address);
 
 }  // namespace fastpath::node

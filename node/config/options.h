@@ -12,11 +12,11 @@
 namespace fastpath::node {
 
 struct Limits {
-  size_t requests_per_connection = 4096;  // Beyond: OVERLOADED at once.
+  size_t requests_per_connection = 4096;  // Further requests get OVERLOADED at once.
   size_t requests = 32768;                // In flight on this node.
-  size_t request_bytes = 256u << 20;      // Of those requests' frames.
-  size_t pages = 256;                     // Of queries, scans and exports, being read.
-  // Of all connections: replies that clients do not read, and unfinished frames. Past `reply_bytes`
+  size_t request_bytes = 256u << 20;      // Total size of the requests in flight.
+  size_t pages = 256;                     // Query, scan and export pages being read.
+  // Totals over all connections: unread replies, and unfinished frames. Past `reply_bytes`
   // requests are refused, and connections with waiting replies are not read. Past twice as much
   // answers are replaced by OVERLOADED, or by UNKNOWN if the request may have taken effect. Past
   // `partial_bytes` a client that sends more of an unfinished frame is disconnected.
@@ -27,21 +27,21 @@ struct Limits {
   // Writes are refused while the oldest one in flight is older than this: more
   // of them would only wait longer.
   Micros write_age_us = 1'000'000;
-  size_t writes_at_least = 256;  // So many may be in flight at any age.
+  size_t writes_at_least = 256;  // This many writes are admitted regardless of age.
   // Unsent replies of one connection. Past the soft limit requests are refused.
-  // Past the hard one answers are, too, and the connection ends if it stays so.
+  // Past the hard limit answers are refused too. A connection that stays past it is closed.
   size_t reply_soft_bytes = 8u << 20;
   size_t reply_hard_bytes = 32u << 20;
   size_t peer_buffer_bytes = 64u << 20;  // Raft messages to one node beyond it are dropped.
   size_t snapshots_out = 16;
   size_t snapshots_in = 16;
   size_t snapshot_chunk_bytes = 256u << 10;
-  size_t snapshot_window = 4;  // Chunks unanswered.
+  size_t snapshot_window = 4;  // Chunks sent and not yet acknowledged.
   // The engine is flushed when this much was logged since it last persisted.
   uint64_t flush_log_bytes = 256u << 20;
-  // Log that is kept for members that lack it: of one group, for a member that does not answer; and
-  // of all groups. Past the total each group keeps an equal share. A member that needs more gets a
-  // snapshot.
+  // Log that is kept for members that are behind. The first limit is per group, for a member that
+  // does not answer. The second is for all groups; past it each group keeps an equal share. A
+  // member that needs more gets a snapshot.
   size_t catchup_limit_bytes = 64u << 20;
   size_t catchup_total_bytes = size_t{4} << 30;
 };
@@ -57,7 +57,7 @@ struct NodeOptions {
   bool bootstrap = false;          // Create a cluster if no seed is in one. Implied without seeds.
   uint32_t groups = 16;            // Data groups of a new cluster.
   uint32_t replication_factor = 3;
-  // The highest that this program applies; less in tests of upgrades.
+  // The highest command version that this program applies. Tests of upgrades lower it.
   uint32_t command_version = partition::kCommandVersion;
   Limits limits;
   // Timeouts and limits; ids and seed are filled in per replica.

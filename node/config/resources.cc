@@ -14,7 +14,7 @@ void AtMost(T& limit, uint64_t bound) {
 
 constexpr uint64_t kLeastTableBytes = 4u << 20;
 constexpr uint64_t kUsualTableBytes = 64u << 20;
-// Each memtable becomes one file, and a start applies again what the newest ones held.
+// Each memtable becomes one file, and a restart replays the writes of the newest memtables.
 constexpr uint64_t kMostTableBytes = 256u << 20;
 constexpr uint64_t kUsualCacheBytes = 64u << 20;
 constexpr uint64_t kForAllElseBytes = 1u << 30;
@@ -23,7 +23,7 @@ constexpr uint64_t kLeastUncommittedBytes = 16u << 20;
 constexpr uint64_t kLeastCacheBytes = 1u << 20;
 constexpr uint64_t kLeastCatchupBytes = 16u << 20;
 constexpr uint64_t kLeastDescriptors = 16;
-// For hundreds of gigabytes: the engine may keep all files open.
+// With this many descriptors the engine can keep all files open, for hundreds of gigabytes.
 constexpr uint64_t kEnoughFiles = 4096;
 
 uint64_t ShareOf(const Resources& resources, const Config& config) {

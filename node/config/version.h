@@ -1,4 +1,4 @@
-// This build's version, as --version and status say it.
+// This build's version, as --version and status report it.
 #pragma once
 
 namespace fastpath::node {
