@@ -16,11 +16,11 @@
 namespace fastpath::node {
 namespace {
 
-constexpr size_t kIdBytes = 128;  // As AWS's.
+constexpr size_t kIdBytes = 128;  // The same limit as in AWS.
 constexpr size_t kSecretBytes = 256;
 constexpr size_t kFileBytes = 4u << 20;
 
-// The cells of a CSV line, which hold no separators.
+// Splits a CSV line. Cells cannot contain commas.
 std::vector<std::string> CellsOf(absl::string_view line) {
   std::vector<std::string> cells;
   for (absl::string_view cell : absl::StrSplit(line, ',')) {
@@ -54,7 +54,8 @@ std::optional<Columns> FindColumns(const std::vector<std::string>& header) {
 absl::Status AddAccessKey(const std::string& id, const std::string& secret, AccessKeys& keys) {
   const auto word = [](unsigned char c) { return absl::ascii_isalnum(c) || c == '_'; };
   if (id.empty() || id.size() > kIdBytes || !std::all_of(id.begin(), id.end(), word)) {
-    return absl::InvalidArgumentError("an access key's id has 1 to 128 letters, digits and _");
+    return absl::InvalidArgumentError(
+        "an access key's id must have 1 to 128 letters, digits and _");
   }
   if (secret.empty() || secret.size() > kSecretBytes ||
       !std::all_of(secret.begin(), secret.end(), absl::ascii_isgraph)) {
@@ -62,14 +63,14 @@ absl::Status AddAccessKey(const std::string& id, const std::string& secret, Acce
         absl::StrCat("the secret of access key ", id, " must have 1 to 256 visible characters"));
   }
   if (keys.emplace(id, secret).second) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat("access key ", id, " is there twice"));
+  return absl::InvalidArgumentError(absl::StrCat("access key ", id, " is given twice"));
 }
 
 absl::Status ParseAccessKeys(std::string_view given, const std::string& file, AccessKeys& keys) {
   absl::string_view text(given.data(), given.size());
   absl::ConsumePrefix(&text, "\xef\xbb\xbf");  // A byte order mark.
   if (text.find('\0') != absl::string_view::npos) {
-    return absl::InvalidArgumentError(absl::StrCat(file, " is no plain text: save it as UTF-8"));
+    return absl::InvalidArgumentError(absl::StrCat(file, " is not plain text: save it as UTF-8"));
   }
   std::optional<Columns> columns;  // Set by a table's header; lines before that are "ID SECRET".
   int number = 0;
@@ -82,7 +83,7 @@ absl::Status ParseAccessKeys(std::string_view given, const std::string& file, Ac
       columns = header;
       continue;
     }
-    const char* form = "a line is \"ID SECRET\"";
+    const char* form = "a line must be \"ID SECRET\"";
     if (columns) {
       form = "the line has fewer cells than the header";
       const bool whole = words.size() > std::max(columns->id, columns->secret);

@@ -1,4 +1,5 @@
 fastpath_test(node_config config_test.cc LIBS fastpath_node_core)
+target_compile_definitions(node_config PRIVATE SOURCE_ROOT="${CMAKE_SOURCE_DIR}")
 fastpath_test(node_expiry_schedule expiry_schedule_test.cc expiry_names_test.cc
               LIBS fastpath_node_core)
 fastpath_test(node_network network_test.cc http_test.cc transport_test.cc resources_test.cc

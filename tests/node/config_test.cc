@@ -5,8 +5,15 @@
 #include <sys/stat.h>
 
 #include <cstdio>
+#include <cstdlib>
 #include <fstream>
+#include <set>
+#include <sstream>
 
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "node/config/keys.h"
+#include "node/config/text_file.h"
 #include "tests/support/temp_directory.h"
 
 namespace fastpath::node {
@@ -153,7 +160,7 @@ TEST(Config, OthersAreNotToldToConnectToThemselves) {
   }
   const CommandLine line = Parse({"--data", "/d", "--seed", "10.0.0.2:7401"});
   EXPECT_EQ(line.exit_code, 2);
-  EXPECT_THAT(line.output, HasSubstr("127.0.0.1:7400, which leads each to his own machine"));
+  EXPECT_THAT(line.output, HasSubstr("127.0.0.1:7400, which other machines cannot reach"));
   EXPECT_FALSE(Parse({"--data", "/d", "--seed", "10.0.0.2:7401", "--peer-listen", "10.0.0.1:7401",
                       "--client-listen", "10.0.0.1:7400"})
                    .exit_code);
@@ -219,7 +226,7 @@ TEST(Config, AccessKeysAreReadAsAwsSavesThem) {
   EXPECT_EQ(ParseAccessKeys("Access key ID,Secret access key\nID1\n", "keys", keys).message(),
             "keys:2: the line has fewer cells than the header");
   EXPECT_EQ(ParseAccessKeys(std::string("\xff\xfeI\0D\0", 6), "keys", keys).message(),
-            "keys is no plain text: save it as UTF-8");
+            "keys is not plain text: save it as UTF-8");
 }
 
 TEST(Config, SeedsMayHaveSpaces) {
@@ -240,10 +247,10 @@ TEST(Config, MalformedAccessKeysAreNamedWithoutTheirSecrets) {
     AccessKeys keys;
     return std::string(ParseAccessKeys(text, "keys", keys).message());
   };
-  EXPECT_EQ(error_of("A s\nA hidden\n"), "keys:2: access key A is there twice");
-  EXPECT_EQ(error_of("hidden\n"), "keys:1: a line is \"ID SECRET\"");
-  EXPECT_EQ(error_of("A hidden more\n"), "keys:1: a line is \"ID SECRET\"");
-  EXPECT_THAT(error_of("A-1 hidden\n"), HasSubstr("keys:1: an access key's id has"));
+  EXPECT_EQ(error_of("A s\nA hidden\n"), "keys:2: access key A is given twice");
+  EXPECT_EQ(error_of("hidden\n"), "keys:1: a line must be \"ID SECRET\"");
+  EXPECT_EQ(error_of("A hidden more\n"), "keys:1: a line must be \"ID SECRET\"");
+  EXPECT_THAT(error_of("A-1 hidden\n"), HasSubstr("keys:1: an access key's id must have"));
   EXPECT_EQ(error_of("A hid\x01"
                      "den\n"),
             "keys:1: the secret of access key A must have 1 to 256 visible characters");
@@ -285,6 +292,113 @@ TEST(Config, AShareOfTheMemoryIsAPartOfOne) {
     EXPECT_THAT(Parse({"--data", "/d", "--memory-share", wrong}).output, HasSubstr("memory_share"))
         << wrong;
   }
+}
+
+TEST(Config, TheEnvironmentOverridesTheFileButNotAFlag) {
+  const testing::TempDirectory directory;
+  const std::string path = directory.path() + "/node.toml";
+  std::ofstream(path) << "data = \"/d\"\nmemory_share = \"1/2\"\n";
+  setenv("FASTPATH_MEMORY_SHARE", "1/3", 1);
+  EXPECT_EQ(Parse({"--config", path.c_str()}).config.memory_share, "1/3");
+  EXPECT_EQ(Parse({"--config", path.c_str(), "--memory-share", "1/4"}).config.memory_share, "1/4");
+  unsetenv("FASTPATH_MEMORY_SHARE");
+}
+
+class ConfigKeys : public ::testing::Test {
+ protected:
+  // Compares the part of a source file between two marks with `expected`. With
+  // FASTPATH_UPDATE_GOLDEN=1 it rewrites that part.
+  static void ExpectBetween(const std::string& file, const std::string& open,
+                            const std::string& close, const std::string& expected) {
+    const std::string path = SOURCE_ROOT "/" + file;
+    std::string text = ReadTextFile(path).value();
+    ASSERT_THAT(text, ::testing::AllOf(HasSubstr(open), HasSubstr(close)));
+    const size_t begin = text.find(open) + open.size();
+    const size_t length = text.find(close) - begin;
+    if (std::getenv("FASTPATH_UPDATE_GOLDEN") != nullptr) {
+      std::ofstream(path) << text.replace(begin, length, expected);
+      return;
+    }
+    EXPECT_EQ(text.substr(begin, length), expected) << "FASTPATH_UPDATE_GOLDEN=1 rewrites " << file;
+  }
+
+  Config defaults_;
+  const std::vector<ConfigKey> keys_ = KeysOf(defaults_);
+};
+
+TEST_F(ConfigKeys, NoTwoShareANameOrAField) {
+  std::set<std::string> names;
+  std::set<ConfigKey::Field> fields;
+  for (const ConfigKey& key : keys_) {
+    EXPECT_TRUE(names.insert(key.name).second) << key.name;
+    EXPECT_TRUE(fields.insert(key.field).second) << key.name;
+  }
+}
+
+TEST_F(ConfigKeys, HelpShowsEveryFlagWithItsDefault) {
+  const std::string help = Parse({"--help"}).output;
+  for (const ConfigKey& key : keys_) {
+    if (key.flag.empty()) continue;
+    const std::string value = ValueInWords(key);
+    EXPECT_THAT(help, HasSubstr("  " + key.flag + " "));
+    EXPECT_THAT(help, HasSubstr(key.help + (value.empty() ? "\n" : " (default " + value + ")")));
+  }
+}
+
+TEST_F(ConfigKeys, TheReadmeListsThem) {
+  std::string table = "| key | flag | default | meaning |\n|---|---|---|---|\n";
+  for (const ConfigKey& key : keys_) {
+    absl::StrAppend(&table, "| `", key.name, "` | ", key.flag.empty() ? "" : "`" + key.flag + "`",
+                    key.variable.empty() ? "" : ", or `$" + key.variable + "`", " | ",
+                    ValueInWords(key), " | ", key.help, " |\n");
+  }
+  ExpectBetween("node/README.md", "<!-- keys -->\n", "<!-- /keys -->", table);
+}
+
+TEST_F(ConfigKeys, TheManPageListsThem) {
+  std::string list;
+  for (const ConfigKey& key : keys_) {
+    const std::string value = ValueInWords(key);
+    absl::StrAppend(&list, ".TP\n\\fB", key.name, "\\fR",
+                    key.flag.empty() ? "" : ", \\fB" + key.flag + "\\fR",
+                    key.variable.empty() ? "" : ", $" + key.variable,
+                    value.empty() ? "" : " (default: " + value + ")", "\n", key.help, "\n");
+  }
+  ExpectBetween("cluster/package/fastpathd.8", ".\\\" keys\n", ".\\\" /keys",
+                absl::StrReplaceAll(list, {{"-", "\\-"}}));
+}
+
+// The packaged configuration, with the # removed from every "#key = value" and "#[section]".
+struct PackagedExample {
+  PackagedExample() {
+    std::istringstream lines(ReadTextFile(SOURCE_ROOT "/cluster/package/fastpathd.toml").value());
+    std::string section;
+    for (std::string line; std::getline(lines, line); text += line + "\n") {
+      if (line.starts_with("#") && !line.starts_with("# ")) line.erase(0, 1);
+      if (line.starts_with("[")) {
+        section = line.substr(1, line.find(']') - 1) + ".";
+      } else if (!line.empty() && !line.starts_with("#")) {
+        names.insert(section + line.substr(0, line.find(' ')));
+      }
+    }
+  }
+
+  std::string text;
+  std::set<std::string> names;
+};
+
+TEST_F(ConfigKeys, ThePackagedFileShowsThemWithTheirDefaults) {
+  const PackagedExample example;
+  Config config;
+  ASSERT_EQ(ApplyToml(example.text, "fastpathd.toml", config), absl::OkStatus());
+  const std::vector<ConfigKey> shown = KeysOf(config);
+  for (size_t i = 0; i < keys_.size(); ++i) {
+    const ConfigKey& key = keys_[i];
+    EXPECT_TRUE(example.names.contains(key.name)) << "fastpathd.toml lacks " << key.name;
+    if (ValueInWords(key) == key.if_unset) continue;  // No fixed default: any example will do.
+    EXPECT_EQ(ValueInWords(shown[i]), ValueInWords(key)) << key.name;
+  }
+  EXPECT_EQ(Parse({"--config", SOURCE_ROOT "/cluster/package/fastpathd.toml"}).output, "");
 }
 
 }  // namespace

@@ -1,0 +1,237 @@
+#include "node/config/keys.h"
+
+#include <concepts>
+
+#include "absl/strings/str_cat.h"
+#include "partition/map.h"
+
+namespace fastpath::node {
+namespace {
+
+constexpr int64_t kKeyMiB = 1 << 20;
+constexpr int64_t kKeyGiB = 1 << 30;
+constexpr int64_t kKeyMaximum = int64_t{1} << 40;  // For numbers without a natural limit.
+constexpr int64_t kKeyMicrosPerMs = 1000;
+
+std::vector<ConfigKey> TopLevelKeys(Config& config) {
+  return {
+      {.name = "data",
+       .flag = "--data",
+       .field = &config.data,
+       .help = "folder of this node's data"},
+      {.name = "seeds",
+       .flag = "--seed",
+       .field = &config.node.seeds,
+       .help = "peer addresses of nodes of the cluster to join; repeat the flag, or use commas"},
+      {.name = "bootstrap",
+       .flag = "--bootstrap",
+       .field = &config.node.bootstrap,
+       .help = "create a cluster if the data folder is empty, once all seeds say that they are in "
+               "none; implied without seeds"},
+      {.name = "groups",
+       .flag = "--groups",
+       .field = &config.node.groups,
+       .range = {1, kDataGroupLimit},
+       .help = "number of data groups of a new cluster"},
+      {.name = "replication_factor",
+       .flag = "--replication-factor",
+       .field = &config.node.replication_factor,
+       .range = {1, 7},
+       .help = "replicas of each group, if there are enough nodes"},
+      {.name = "memory_share",
+       .flag = "--memory-share",
+       .variable = "FASTPATH_MEMORY_SHARE",
+       .field = &config.memory_share,
+       .help = "this node's part of the memory of the machine or control group, such as 1/3"},
+      {.name = "log_level",
+       .flag = "--log-level",
+       .field = &config.log_level,
+       .help = "trace, debug, info, warn, error or critical"},
+  };
+}
+
+std::vector<ConfigKey> AddressKeys(Config& config) {
+  return {
+      {.name = "listen.client",
+       .flag = "--client-listen",
+       .field = &config.node.client_listen,
+       .help = "where clients connect"},
+      {.name = "listen.peer",
+       .flag = "--peer-listen",
+       .field = &config.node.peer_listen,
+       .help = "where other nodes connect"},
+      {.name = "listen.http",
+       .flag = "--http-listen",
+       .field = &config.http_listen,
+       .help = "metrics, health and status"},
+      {.name = "listen.gateway",
+       .flag = "--gateway-listen",
+       .field = &config.gateway.listen,
+       .help = "DynamoDB's API over HTTP; \"\" turns it off"},
+      {.name = "advertise.client",
+       .flag = "--client-advertise",
+       .field = &config.node.client_advertise,
+       .if_unset = "listen.client",
+       .help = "the address that clients are told to use"},
+      {.name = "advertise.peer",
+       .flag = "--peer-advertise",
+       .field = &config.node.peer_advertise,
+       .if_unset = "listen.peer",
+       .help = "the address that other nodes are told to use"},
+      {.name = "advertise.http",
+       .flag = "--http-advertise",
+       .field = &config.node.http_advertise,
+       .if_unset = "listen.http",
+       .help = "the address that operators' tools are told to use"},
+  };
+}
+
+std::vector<ConfigKey> GatewaySectionKeys(GatewayConfig& gateway) {
+  return {
+      {.name = "gateway.keys_file",
+       .flag = "--gateway-keys",
+       .field = &gateway.keys_file,
+       .help =
+           "file of access keys: lines \"ID SECRET\", or AWS's .csv; readable by its owner only"},
+      {.name = "gateway.access_keys",
+       .field = &gateway.access_keys,
+       .help = "a table of more access keys: ID = \"SECRET\" for each"},
+      {.name = "gateway.insecure_no_auth",
+       .flag = "--insecure-no-auth",
+       .field = &gateway.insecure_no_auth,
+       .help = "serve DynamoDB's API to everybody on this machine, without access keys"},
+      {.name = "gateway.connections",
+       .field = &gateway.connections,
+       .range = {1, kKeyMaximum},
+       .help = "limit of HTTP connections; further clients get status 503"},
+      {.name = "gateway.held_bytes",
+       .field = &gateway.held_bytes,
+       .range = {kKeyMiB, kKeyMaximum},
+       .help = "memory for the requests and answers of all HTTP clients"},
+      {.name = "gateway.request_ms",
+       .field = &gateway.request_us,
+       .range = {1, 3'600'000},
+       .scale = kKeyMicrosPerMs,
+       .help = "time for an HTTP client to send a whole request"},
+      {.name = "gateway.idle_ms",
+       .field = &gateway.idle_us,
+       .range = {1, 3'600'000},
+       .scale = kKeyMicrosPerMs,
+       .help = "time until an idle HTTP connection is closed"},
+  };
+}
+
+std::vector<ConfigKey> LimitsSectionKeys(Limits& limits) {
+  return {
+      {.name = "limits.requests",
+       .field = &limits.requests,
+       .range = {1, kKeyMaximum},
+       .help = "client requests in flight on this node"},
+      {.name = "limits.requests_per_connection",
+       .field = &limits.requests_per_connection,
+       .range = {1, kKeyMaximum},
+       .help = "requests in flight on one connection"},
+      {.name = "limits.connections",
+       .field = &limits.connections,
+       .range = {1, kKeyMaximum},
+       .help = "client connections"},
+      {.name = "limits.request_bytes",
+       .field = &limits.request_bytes,
+       .range = {1, kKeyMaximum},
+       .help = "total size of the requests in flight"},
+  };
+}
+
+std::vector<ConfigKey> EngineAndLogKeys(Config& config) {
+  return {
+      {.name = "engine.memtable_bytes",
+       .field = &config.memtable_bytes,
+       .range = {kKeyMiB, kKeyMaximum},
+       .if_unset = "by the node's memory",
+       .help = "writes that the engine collects in memory for one file"},
+      {.name = "engine.block_cache_bytes",
+       .field = &config.block_cache_bytes,
+       .range = {0, kKeyMaximum},
+       .if_unset = "by the node's memory",
+       .help = "size of the engine's cache of its files"},
+      {.name = "log.segment_bytes",
+       .field = &config.node.log.segment_bytes,
+       .range = {kKeyMiB, kKeyGiB},
+       .help = "size of the log's files, 1 MiB to 1 GiB"},
+  };
+}
+
+std::vector<ConfigKey> RaftSectionKeys(NodeOptions& node) {
+  return {
+      {.name = "raft.heartbeat_ms",
+       .field = &node.raft.heartbeat_interval,
+       .range = {1, 10'000},
+       .scale = kKeyMicrosPerMs,
+       .help = "time between a leader's heartbeats; the same on all nodes"},
+      {.name = "raft.election_min_ms",
+       .field = &node.raft.election_timeout_min,
+       .range = {10, 60'000},
+       .scale = kKeyMicrosPerMs,
+       .help = "shortest election timeout; at least 600, and 3 heartbeats; the same on all nodes"},
+      {.name = "raft.election_max_ms",
+       .field = &node.raft.election_timeout_max,
+       .range = {20, 120'000},
+       .scale = kKeyMicrosPerMs,
+       .help = "longest election timeout; above the shortest; the same on all nodes"},
+      {.name = "raft.quiet_ms",
+       .field = &node.raft.quiet_after,
+       .range = {0, 3'600'000},
+       .scale = kKeyMicrosPerMs,
+       .help = "time until a group that nobody reads stops its heartbeats; 0: never"},
+      {.name = "raft.catchup_limit_bytes",
+       .field = &node.limits.catchup_limit_bytes,
+       .range = {kKeyMiB, kKeyMaximum},
+       .help =
+           "log that a group keeps for a member that is away; past it the member gets a snapshot"},
+      {.name = "raft.catchup_total_bytes",
+       .field = &node.limits.catchup_total_bytes,
+       .range = {kKeyMiB, kKeyMaximum},
+       .help =
+           "log that all groups keep for members that lack it; past it each keeps an equal share"},
+  };
+}
+
+struct KeyFieldPrinter {
+  const ConfigKey& key;
+
+  std::string operator()(const std::string* text) const {
+    return text->empty() ? key.if_unset : *text;
+  }
+  std::string operator()(const bool* on) const { return *on ? "true" : ""; }
+  std::string operator()(const std::vector<std::string>*) const { return ""; }
+  std::string operator()(const AccessKeys*) const { return ""; }
+  std::string operator()(const std::optional<uint64_t>* number) const {
+    return *number ? (*this)(&**number) : key.if_unset;
+  }
+  template <std::integral T>
+  std::string operator()(const T* field) const {
+    const int64_t number = static_cast<int64_t>(*field) / key.scale;
+    if (!key.name.ends_with("_bytes") || number % kKeyMiB != 0) return absl::StrCat(number);
+    if (number % kKeyGiB != 0) return absl::StrCat(number / kKeyMiB, " MiB");
+    return absl::StrCat(number / kKeyGiB, " GiB");
+  }
+};
+
+}  // namespace
+
+std::vector<ConfigKey> KeysOf(Config& config) {
+  std::vector<ConfigKey> keys;
+  for (const auto& part :
+       {TopLevelKeys(config), AddressKeys(config), GatewaySectionKeys(config.gateway),
+        LimitsSectionKeys(config.node.limits), EngineAndLogKeys(config),
+        RaftSectionKeys(config.node)}) {
+    keys.insert(keys.end(), part.begin(), part.end());
+  }
+  return keys;
+}
+
+std::string ValueInWords(const ConfigKey& key) {
+  return std::visit(KeyFieldPrinter{key}, key.field);
+}
+
+}  // namespace fastpath::node
