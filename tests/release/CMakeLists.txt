@@ -1,10 +1,23 @@
-# What was released keeps working.
+# Data, programs and requests of released versions keep working: README.md.
 if(NOT TARGET fastpathd OR NOT TARGET fastpath)
   return()
 endif()
 
-foreach(suite data)
-  add_test(NAME release_${suite} COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/${suite}_test.py
-                                         $<TARGET_FILE_DIR:fastpathd>)
-  set_tests_properties(release_${suite} PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb")
+# No precompiled header: the program must compile with its own includes, as a user's program does.
+foreach(source 2026-12-22/program.cc)
+  get_filename_component(day ${source} DIRECTORY)
+  add_executable(release_program_${day} ${source})
+  target_link_libraries(release_program_${day} PRIVATE fastpath_client)
+  target_compile_options(release_program_${day} PRIVATE -O0)
 endforeach()
+
+function(release_suite name)
+  add_test(NAME release_${name} COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py
+                                        $<TARGET_FILE_DIR:fastpathd> ${ARGN})
+  set_tests_properties(release_${name} PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb")
+endfunction()
+
+release_suite(data)
+release_suite(client ${PROJECT_BINARY_DIR}/cluster/package/cmake_install.cmake)
+release_suite(protocol $<TARGET_FILE:protobuf::protoc>)
+release_suite(names)

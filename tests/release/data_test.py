@@ -3,7 +3,7 @@
 
 usage: data_test.py BIN
 
-Of each release there are two archives of one node's folder: stopped.tar.xz after a clean stop, killed.tar.xz after
+Each release has two archives of one node's folder: stopped.tar.xz after a clean stop, killed.tar.xz after
 kill -9. A node of today starts on each and finds exactly the tables of tables.json and the items of items/, takes
 writes, and finds all of it again after another kill. Then it gets two more nodes, which copy what it has, and leaves.
 """
@@ -24,7 +24,7 @@ class Expected:
                       for path in (release / "items").iterdir()}
 
     def check(self, node):
-        """All of it, as this node reads it. What `table describe` says more is new."""
+        """Compares all tables and items. `table describe` may have gained fields since the release."""
         for name, table in self.tables.items():
             now = node.tables()[name]
             assert table == {key: now.get(key) for key in table}, f"table {name}: {now}"
@@ -55,7 +55,7 @@ def check(programs, release, archive, below):
 
 
 def check_replacement(programs, node, expected, below):
-    """Nodes that join get all of it."""
+    """Nodes that join receive all the data."""
     others = [Node(programs, below / f"node{number}", f"--seed=127.0.0.1:{node.port + 1}") for number in (2, 3)]
     node.wait_for_cluster(3)
     node.end()

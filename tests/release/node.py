@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import random
+import re
 import shutil
 import signal
 import socket
@@ -19,12 +20,18 @@ PATIENCE_S = 60
 
 
 def releases():
-    """The folders of what was released, each named after its day."""
+    """The folders of the releases, each named after its day."""
     return sorted(path for path in HERE.glob("20*") if path.is_dir())
 
 
+def lines_of(path):
+    """The entries of a list. Skips comments and empty lines; an indented line continues the one before."""
+    lines = re.sub(r"\n +", " ", path.read_text(encoding="utf-8")).splitlines()
+    return [line for line in lines if line and not line.startswith("#")]
+
+
 def free_ports(count):
-    """The first of so many ports in a row that nobody listens on."""
+    """Finds `count` consecutive free ports and returns the first."""
     chosen = random.Random(os.getpid() ^ time.time_ns())
     while True:
         base = chosen.randrange(11000, 31000, 10)
@@ -39,7 +46,7 @@ def free_ports(count):
 
 @contextlib.contextmanager
 def folder():
-    """A new one below the working directory, kept if the test fails."""
+    """A new folder below the working directory, kept if the test fails."""
     path = pathlib.Path(tempfile.mkdtemp(prefix="release_", dir=os.getcwd()))
     try:
         yield path
@@ -60,7 +67,7 @@ def eventually(what, holds):
 
 
 class Node:
-    """`data`: its folder. `port`: of clients; peers, HTTP and the gateway have the next three."""
+    """`data` is its folder. `port` is for clients; peers, HTTP and the gateway have the next three."""
 
     def __init__(self, programs, data, *arguments):
         self.programs, self.data, self.arguments = pathlib.Path(programs), pathlib.Path(data), arguments
@@ -86,11 +93,11 @@ class Node:
             return self.ask("/health")[0] == 200
         return False
 
-    def ask(self, path, place=2):
-        """Status and text of a page of HTTP; `place` 3: of the gateway."""
+    def ask(self, path, place=2, method="GET", body=None, headers=None):
+        """Sends an HTTP request and returns status and body. With `place` 3 it goes to the gateway."""
         connection = http.client.HTTPConnection("127.0.0.1", self.port + place, timeout=30)
         try:
-            connection.request("GET", path)
+            connection.request(method, path, body, headers or {})
             answer = connection.getresponse()
             return answer.status, answer.read().decode()
         finally:
@@ -101,7 +108,7 @@ class Node:
         self.process.wait()
 
     def fastpath(self, *arguments):
-        """What the command line says."""
+        """Runs `fastpath` against this node and returns its output."""
         done = subprocess.run([self.programs / "fastpath", "--endpoints", self.endpoint, *arguments],
                               capture_output=True, text=True, check=False)
         if done.returncode != 0:
@@ -109,7 +116,7 @@ class Node:
         return done.stdout
 
     def wait_for_cluster(self, nodes):
-        """Until each group has a voter on each node, and they follow its leader."""
+        """Waits until each group has a voter on each node, and they follow its leader."""
         self.fastpath("--timeout", str(PATIENCE_S), "cluster", "wait", "--nodes", str(nodes))
 
     def tables(self):
@@ -118,5 +125,5 @@ class Node:
         return {table["name"]: json.loads(self.fastpath("--json", "table", "describe", table["name"])) for table in told}
 
     def items(self, table):
-        """Of a table, as lines of DynamoDB's JSON, sorted."""
+        """A table's items, as lines of DynamoDB's JSON, sorted."""
         return sorted(self.fastpath("--typed", "export", "--quiet", table, "-").splitlines())

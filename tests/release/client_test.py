@@ -1,0 +1,33 @@
+#!/usr/bin/env python3
+"""A program written for a released C++ client works with today's client and node.
+
+usage: client_test.py BIN INSTALL_SCRIPT
+
+The build compiles each release's program.cc. This test runs it, and checks that CMake's install script still names
+each header that it includes.
+"""
+
+import pathlib
+import re
+import signal
+import subprocess
+import sys
+
+from node import Node, folder, releases
+
+
+def main():
+    programs = pathlib.Path(sys.argv[1])
+    installed = pathlib.Path(sys.argv[2]).read_text(encoding="utf-8")
+    for release in releases():
+        for header in re.findall(r'#include "(.*)"', (release / "program.cc").read_text(encoding="utf-8")):
+            assert f'/{header}"' in installed, f"{header} is no longer installed"
+        with folder() as below:
+            node = Node(programs, below / "node", "--groups=2")
+            subprocess.run([programs / f"release_program_{release.name}", node.endpoint], check=True)
+            node.end(signal.SIGKILL)
+        print(f"{release.name}: program.cc")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,148 @@
+#!/usr/bin/env python3
+"""Commands, flags, configuration keys, environment variables, routes, operations and metrics of a release still exist.
+
+usage: names_test.py BIN
+
+Each list in the release's folder explains its own format.
+"""
+
+import json
+import os
+import pathlib
+import pty
+import re
+import signal
+import subprocess
+import sys
+
+from node import PATIENCE_S, ROOT, Node, eventually, folder, lines_of, releases
+
+
+def run(node, command, **variables):
+    """Runs a built program or a script of cluster/. Returns all that it prints."""
+    program, *arguments = command
+    path = (ROOT if "/" in program else node.programs) / program
+    return subprocess.run([path, *arguments], env={**os.environ, **variables}, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, text=True, timeout=PATIENCE_S, check=False).stdout
+
+
+def check_script(node, script, words):
+    """A script reads its arguments in order, so it reaches --help only if it accepts all before it."""
+    assert os.access(ROOT / script, os.X_OK), f"{script} is gone"
+    if words:
+        arguments = " ".join(words).replace("=", " 1").split()
+        said = run(node, [script, *arguments, "--help"])
+        assert said.startswith(f"usage: {script}"), said
+
+
+def check_command(node, line):
+    command, words = (part.split() for part in line.split(":"))
+    if "/" in command[0]:
+        check_script(node, command[0], words)
+        return
+    # The parser writes this help itself, so the help shows what the parser accepts.
+    text = run(node, [*command, "--help"])
+    usage = re.search(rf"^Usage: .*\b{command[-1]} \[OPTIONS\](.*)", text, re.M)
+    assert usage, f"{' '.join(command)} is gone:\n{text}"
+    flags = {name + ("=" if value else "")
+             for names, value in re.findall(r"^  (-\S+)( [A-Z]{3})?", text, re.M) for name in names.split(",")}
+    lost = {word for word in words if word.startswith("-")} - flags
+    assert not lost, f"{' '.join(command)} lacks {lost}"
+    then = [word for word in words if not word.startswith("-")]
+    now = usage[1].split()
+    required_now, required_then = (sum(not word.startswith("[") for word in each) for each in (now, then))
+    assert len(now) >= len(then) and required_now <= required_then, f"{' '.join(command)} took {then}, and takes {now}"
+
+
+def check_variable(node, line):
+    missing = node.data.parent / "missing"
+    setting, command, expected = (part.strip() for part in line.split("|"))
+    name, value = setting.split("=")
+
+    def fill(text):
+        return text.format(endpoint=node.endpoint, missing=missing)
+
+    if name == "NO_COLOR":
+        assert "\033[" in errors_on_terminal(node, command, {}), "no colour on a terminal"
+        said = errors_on_terminal(node, command, {name: value})
+    else:
+        said = run(node, [fill(word) for word in command.split()], **{name: fill(value)})
+    assert fill(expected) in said and "\033[" not in said, f"{command} ignores {name}: {said!r}"
+
+
+def errors_on_terminal(node, command, variables):
+    program, *arguments = command.split()
+    ours, theirs = pty.openpty()
+    subprocess.run([node.programs / program, "--endpoints", node.endpoint, *arguments], env=variables, stderr=theirs, check=False)
+    os.close(theirs)
+    with open(ours, encoding="utf-8") as terminal:
+        return terminal.readline()
+
+
+def check_route(node, line):
+    listener, method, path, *words = line.split()
+    status, text = node.ask(path, {"http": 2, "gateway": 3}[listener], method)
+    assert status == 200 and all(word in text for word in words), f"{line}: {status} {text}"
+
+
+def contains(got, expected):
+    """Whether two JSON values are equal, apart from additional members of objects in `got`."""
+    if isinstance(expected, dict):
+        return all(name in got and contains(got[name], value) for name, value in expected.items())
+    return got == expected
+
+
+def check_operation(node, line):
+    def call(operation, body):
+        headers = {"X-Amz-Target": f"DynamoDB_20120810.{operation}", "Content-Type": "application/x-amz-json-1.0"}
+        status, text = node.ask("/", 3, "POST", body, headers)
+        assert status == 200, f"{operation}: {status} {text}"
+        return json.loads(text)
+
+    operation, request, expected = line.split()
+    if "ARN" in request:
+        request = request.replace("ARN", call("DescribeTable", '{"TableName":"books"}')["Table"]["TableArn"])
+    answer = call(operation, request)
+    assert contains(answer, json.loads(expected)), f"{operation}: {answer}"
+    if operation in ("CreateTable", "UpdateTimeToLive"):
+        node.fastpath("--timeout", str(PATIENCE_S), "table", "wait", "books")
+
+
+def check_metric(node, line):
+    name, kind, *labels = line.split()
+    text = node.ask("/metrics")[1]
+    assert f"# TYPE {name} {kind}\n" in text, f"there is no {kind} {name}"
+    for label in labels:
+        assert re.search(rf"^{name}(_count)?{{(.*,)?{label}", text, re.M), f"{name} lacks the label {label}"
+
+
+def start_configured(programs, release, below):
+    """Starts a node on the release's configuration. The node refuses to start if it does not know a key."""
+    config = below / "config.toml"
+    config.write_bytes((release / "config.toml").read_bytes())
+    config.chmod(0o600)
+    node = Node(programs, below / "configured", "--config", config)
+    eventually("the node has the configured groups", lambda: len(json.loads(node.ask("/status")[1])["replicas"]) == 3)
+    return node
+
+
+def main():
+    programs = pathlib.Path(sys.argv[1])
+    for release in releases():
+        with folder() as below:
+            configured = start_configured(programs, release, below)
+            unsigned = Node(programs, below / "unsigned", "--groups=2", "--insecure-no-auth")
+            # Metrics come last, because some appear only after requests.
+            for name, check, node in (("commands", check_command, configured), ("variables", check_variable, configured),
+                                      ("routes", check_route, configured), ("operations", check_operation, unsigned),
+                                      ("metrics", check_metric, unsigned)):
+                lines = lines_of(release / f"{name}.txt")
+                for line in lines:
+                    check(node, line)
+                print(f"{release.name}: {len(lines)} lines of {name}.txt")
+            configured.end(signal.SIGKILL)
+            unsigned.end(signal.SIGKILL)
+
+
+if __name__ == "__main__":
+    main()
