@@ -16,11 +16,12 @@ if(PROJECT_IS_TOP_LEVEL)
   set(others OFF)
 else()
   set(others ON)
-  set(CMAKE_FIND_PACKAGE_TARGETS_GLOBAL ON) # It links what the client is made of, too.
+  set(CMAKE_FIND_PACKAGE_TARGETS_GLOBAL ON) # That project links the client's dependencies, too.
 endif()
 option(FASTPATH_CLIENT_ONLY "Build the C++ client and nothing else" ${others})
 option(FASTPATH_TESTS "Build the tests" ON)
 option(FASTPATH_BENCH "Build the benchmarks" ON)
+option(FASTPATH_UNITS "Compile sources in groups: faster from nothing, slower after an edit" ON)
 set(FASTPATH_SANITIZE "" CACHE STRING "Sanitizers to build with: address,undefined or thread")
 option(FASTPATH_FUZZ "Build the fuzz targets with libFuzzer: needs clang" OFF)
 
@@ -28,6 +29,8 @@ option(FASTPATH_FUZZ "Build the fuzz targets with libFuzzer: needs clang" OFF)
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1")
 add_compile_options(-Wall -Wextra -Wno-unused-parameter -Wno-missing-field-initializers
                     -Wimplicit-fallthrough -Wnon-virtual-dtor)
+# In a unit of several sources GCC takes each for a header, and warns of their local types.
+add_compile_options($<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
 if(FASTPATH_SANITIZE)
   add_compile_options(-fsanitize=${FASTPATH_SANITIZE} -fno-omit-frame-pointer)
   add_link_options(-fsanitize=${FASTPATH_SANITIZE})
@@ -41,7 +44,7 @@ find_program(CCACHE ccache)
 if(CCACHE)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE})
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-    add_compile_options(-fpch-preprocess) # ccache needs it to cache what uses a precompiled header.
+    add_compile_options(-fpch-preprocess) # ccache needs it for precompiled headers.
   endif()
 endif()
 
@@ -74,14 +77,33 @@ function(fastpath_protos target)
   target_link_libraries(${target} PUBLIC protobuf::libprotobuf)
 endfunction()
 
-# fastpath_precompile(TARGET headers...): compiles once what nearly every source of the target
-# includes: these, the standard library's, absl's and protobuf's. Never a header that people edit.
+# fastpath_precompile(TARGET headers...): precompiles these headers with those of the standard library,
+# absl and protobuf. It pays from about five units on. Never name a header that people edit.
 function(fastpath_precompile target)
   target_precompile_headers(${target} PRIVATE <algorithm> <array> <chrono> <cstdint> <deque>
     <functional> <map> <memory> <optional> <set> <string> <string_view> <tuple> <utility>
     <variant> <vector> <absl/container/btree_map.h> <absl/container/flat_hash_map.h>
     <absl/functional/any_invocable.h> <absl/status/statusor.h> <absl/strings/cord.h>
     <absl/strings/str_cat.h> <absl/types/span.h> <google/protobuf/message.h> ${ARGN})
+endfunction()
+
+# fastpath_units(targets...): compiles the sources of each folder together, in units of at most 12.
+# Most of a source's time goes into the same headers and templates, which a unit compiles once. So
+# the sources of a folder must not share local names; the test style_together checks that.
+function(fastpath_units)
+  foreach(target ${ARGN})
+    set_target_properties(${target} PROPERTIES UNITY_BUILD ${FASTPATH_UNITS} UNITY_BUILD_MODE GROUP)
+    get_target_property(sources ${target} SOURCES)
+    list(FILTER sources EXCLUDE REGEX "\\.pb\\.")
+    foreach(source ${sources})
+      cmake_path(ABSOLUTE_PATH source)
+      cmake_path(GET source PARENT_PATH folder)
+      cmake_path(GET folder FILENAME folder)
+      math(EXPR unit "(${count_${target}_${folder}} + 0) / 12")
+      math(EXPR count_${target}_${folder} "${count_${target}_${folder}} + 1")
+      set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${folder}_${unit})
+    endforeach()
+  endforeach()
 endfunction()
 
 if(FASTPATH_CLIENT_ONLY)
@@ -98,7 +120,7 @@ if(NOT FASTPATH_SANITIZE)
   add_subdirectory(cluster/package)
 endif()
 if(FASTPATH_TESTS)
-  # Who only runs a cluster need not have these, all or some; tests/run installs them.
+  # Only the tests need these packages; tests/run installs them.
   set(missing "")
   foreach(package GTest rapidcheck Python3)
     find_package(${package} QUIET)
@@ -106,7 +128,7 @@ if(FASTPATH_TESTS)
       list(APPEND missing ${package})
     endif()
   endforeach()
-  # Debian's own, which python3-boto3 is for, whatever else is first on the path.
+  # python3-boto3 works only with Debian's own Python, which may not be first on the path.
   find_program(FASTPATH_DEBIAN_PYTHON NAMES python3 PATHS /usr/bin NO_DEFAULT_PATH)
   if(NOT FASTPATH_DEBIAN_PYTHON)
     list(APPEND missing /usr/bin/python3)

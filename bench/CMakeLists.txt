@@ -2,6 +2,7 @@
 add_library(fastpath_bench_parts STATIC histogram.cc host_watch.cc keys.cc load.cc open_loop.cc program.cc
             report.cc stalls.cc)
 target_link_libraries(fastpath_bench_parts PUBLIC absl::statusor absl::str_format)
+fastpath_units(fastpath_bench_parts)
 
 add_executable(fastpath-fsync-rate fsync_rate.cc)
 

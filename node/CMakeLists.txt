@@ -13,7 +13,7 @@ file(GLOB logic CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cc ${lo
 list(REMOVE_ITEM logic main.cc)
 file(GLOB io CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/io/*.cc)
 
-# The logic alone: what the simulation runs.
+# The logic alone. The simulation runs this.
 add_library(fastpath_node_core STATIC ${logic})
 fastpath_protos(fastpath_node_core peers/peer.proto)
 target_link_libraries(fastpath_node_core PUBLIC fastpath_partition fastpath_storage fastpath_raft
@@ -28,9 +28,9 @@ file(GLOB gateway CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/gateway/*.cc)
 add_library(fastpath_gateway STATIC ${gateway})
 target_link_libraries(fastpath_gateway PUBLIC fastpath_client simdjson::simdjson
                       PRIVATE OpenSSL::Crypto ZLIB::ZLIB)
-fastpath_precompile(fastpath_gateway <simdjson.h> [["partition/api.pb.h"]])
+fastpath_units(fastpath_gateway)
 
-# With sockets, threads and files: what the server runs.
+# The logic with sockets, threads and files. The server runs this.
 add_library(fastpath_node STATIC ${io})
 target_link_libraries(fastpath_node PUBLIC fastpath_node_core fastpath_gateway prometheus-cpp::core
                       Threads::Threads)
@@ -43,6 +43,8 @@ target_compile_definitions(fastpath_node PUBLIC ASIO_STANDALONE ASIO_NO_DEPRECAT
 file(GLOB debug CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/debug/*.cc)
 add_library(fastpath_debug STATIC ${debug})
 target_link_libraries(fastpath_debug PUBLIC fastpath_node_core)
+
+fastpath_units(fastpath_node_core fastpath_node fastpath_debug)
 
 add_executable(fastpathd main.cc)
 target_link_libraries(fastpathd PRIVATE fastpath_node fastpath_debug)

@@ -13,7 +13,7 @@ target_compile_features(fastpath_model PUBLIC cxx_std_20)
 target_include_directories(fastpath_model PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>)
 target_link_libraries(fastpath_model PUBLIC absl::status absl::statusor absl::strings
                       absl::flat_hash_map absl::int128)
-fastpath_precompile(fastpath_model [["partition/api.pb.h"]])
+fastpath_units(fastpath_model)
 
 if(FASTPATH_CLIENT_ONLY)
   return()
@@ -28,5 +28,5 @@ if(stateful)
   add_library(fastpath_partition STATIC ${stateful})
   target_link_libraries(fastpath_partition PUBLIC fastpath_model fastpath_raft fastpath_storage
                         absl::btree)
-  fastpath_precompile(fastpath_partition [["partition/command.pb.h"]])
+  fastpath_units(fastpath_partition)
 endif()

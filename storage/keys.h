@@ -15,7 +15,7 @@
 //
 // `bucket` is the top 16 bits of `hash`; splits happen on bucket boundaries
 // only. `pk` and `sk` are order-preserving and self-delimiting
-// (partition/model/key_codec.h); `sk` is empty in tables without a sort key.
+// (partition/model/key.h); `sk` is empty in tables without a sort key.
 // Tokens of even generations are under 0x17, of odd ones under 0x18 (partition/txn/tokens.h).
 #pragma once
 

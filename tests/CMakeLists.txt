@@ -1,29 +1,53 @@
 # Tests mirror the sources: tests/ROOM/ holds a CMakeLists.txt of its own.
-include(GoogleTest)
 
-# What nearly every test includes is compiled once; and tests, which run but once,
-# are compiled quickly.
-file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/headers.cc CONTENT "int main() {}\n")
-add_executable(test_headers ${CMAKE_CURRENT_BINARY_DIR}/headers.cc)
-target_link_libraries(test_headers PRIVATE GTest::gmock fastpath_model)
-fastpath_precompile(test_headers <gmock/gmock.h> <gtest/gtest.h> [["partition/command.pb.h"]])
-set(FASTPATH_TEST_OPTIONS $<$<CONFIG:Release>:-O1>)
-target_compile_options(test_headers PRIVATE ${FASTPATH_TEST_OPTIONS})
+# Tests run once, so their compile time counts most. Level 0 has no optimisation. Level 1 is for
+# suites that compute much, or that load a cluster. Each level has its precompiled headers.
+file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/headers.cc CONTENT "")
+foreach(level 0 1)
+  add_library(test_headers_${level} OBJECT ${CMAKE_CURRENT_BINARY_DIR}/headers.cc)
+  target_link_libraries(test_headers_${level} PRIVATE GTest::gmock fastpath_model)
+  target_compile_options(test_headers_${level} PRIVATE $<$<CONFIG:Release>:-O${level} -g0>)
+  fastpath_precompile(test_headers_${level} <gmock/gmock.h> <gtest/gtest.h> [["partition/command.pb.h"]])
+endforeach()
+# The same flags for libraries and programs, or they could not share those headers.
+set(CMAKE_CXX_COMPILE_OPTIONS_PIE ${CMAKE_CXX_COMPILE_OPTIONS_PIC})
 
-# Time, tasks and threads that a test turns by hand.
+function(fastpath_test_level target level)
+  target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O${level} -g0>)
+  target_link_libraries(${target} PRIVATE GTest::gtest) # For its definitions.
+  target_precompile_headers(${target} REUSE_FROM test_headers_${level})
+endfunction()
+
+add_library(test_main STATIC support/main.cc)
+target_link_libraries(test_main PUBLIC GTest::gtest GTest::gmock absl::strings)
+fastpath_test_level(test_main 0)
+
+# Time, tasks and threads that a test advances by hand.
 add_library(test_executor STATIC support/sim_executor.cc)
 
-# fastpath_test(NAME sources... LIBS libraries... [TIMEOUT seconds] [LABELS labels...]):
-# one ctest suite, one process. Label rocksdb: not under ThreadSanitizer; slow:
-# under no sanitizer, where everything else gets five times the time. Processes
-# start in tests/data, where golden files live.
+# fastpath_test_program(NAME LEVEL libraries...): the program for the suites that follow it.
+function(fastpath_test_program name level)
+  add_executable(${name})
+  target_link_libraries(${name} PRIVATE ${ARGN} test_main)
+  fastpath_test_level(${name} ${level})
+  cmake_language(EVAL CODE "cmake_language(DEFER CALL fastpath_units ${name})")
+  set(FASTPATH_TEST_PROGRAM ${name} PARENT_SCOPE)
+endfunction()
+
+# fastpath_test(NAME sources... [TIMEOUT seconds] [LABELS labels...]): a suite of ctest, a target,
+# and a script bin/NAME that runs the tests of these sources in one process. The label rocksdb skips
+# it under ThreadSanitizer, and slow under any sanitizer. Sanitizers get five times the time.
 function(fastpath_test name)
-  cmake_parse_arguments(ARG "" "TIMEOUT" "LIBS;SOURCES;LABELS" ${ARGN})
-  add_executable(${name} ${ARG_SOURCES} ${ARG_UNPARSED_ARGUMENTS})
-  target_link_libraries(${name} PRIVATE ${ARG_LIBS} GTest::gtest GTest::gmock GTest::gtest_main)
-  target_compile_options(${name} PRIVATE ${FASTPATH_TEST_OPTIONS})
-  target_precompile_headers(${name} REUSE_FROM test_headers)
-  add_test(NAME ${name} COMMAND ${name})
+  cmake_parse_arguments(ARG "" "TIMEOUT" "LABELS" ${ARGN})
+  target_sources(${FASTPATH_TEST_PROGRAM} PRIVATE ${ARG_UNPARSED_ARGUMENTS})
+  add_custom_target(${name})
+  add_dependencies(${name} ${FASTPATH_TEST_PROGRAM})
+  list(TRANSFORM ARG_UNPARSED_ARGUMENTS REPLACE ".*/" "" OUTPUT_VARIABLE sources)
+  list(JOIN sources "," sources)
+  set(script ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/${name})
+  file(WRITE ${script} "#!/bin/sh\nexec \"\${0%/*}/${FASTPATH_TEST_PROGRAM}\" --sources=${sources} \"$@\"\n")
+  file(CHMOD ${script} PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE)
+  add_test(NAME ${name} COMMAND ${script})
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 300)
   endif()
@@ -33,8 +57,8 @@ function(fastpath_test name)
   set_tests_properties(${name} PROPERTIES TIMEOUT ${ARG_TIMEOUT} LABELS "${ARG_LABELS}")
 endfunction()
 
-# fastpath_cluster_suite(suites...): whole clusters, which load the machine: one after another,
-# beside suites of one process. They begin first, for they last longest.
+# fastpath_cluster_suite(suites...): these start whole clusters, which load the machine. They run one
+# after another, beside suites of one process. They begin first, because they take longest.
 function(fastpath_cluster_suite)
   set_tests_properties(${ARGN} PROPERTIES RESOURCE_LOCK clusters COST 1000)
 endfunction()

@@ -26,7 +26,7 @@ struct BackfillCommand {
   bool no_wait = false;
 };
 
-class Progress {
+class BackfillProgress {
  public:
   void Show(const MappingRecord& record) {
     const double seconds =
@@ -42,7 +42,7 @@ class Progress {
                  terminal_ ? "" : "\n");
   }
   void Begin(const MappingRecord& record) { first_ = record.rows; }
-  ~Progress() {
+  ~BackfillProgress() {
     if (terminal_) std::fputs("\r\033[K", stderr);
   }
 
@@ -53,7 +53,7 @@ class Progress {
 };
 
 absl::Status WatchBackfill(Records& records, const std::string& name, const std::string& run) {
-  Progress progress;
+  BackfillProgress progress;
   uint64_t shown = 0;
   while (true) {
     const absl::StatusOr<std::optional<MappingRecord>> record = records.ReadMapping(name);

@@ -113,7 +113,7 @@ absl::Status CheckTogether(const Mapping& one, const Mapping& other) {
   return absl::OkStatus();
 }
 
-TomlFile::Taker Mappings(const TomlFile& file, std::vector<Mapping>& out) {
+TomlFile::Taker TakeMappings(const TomlFile& file, std::vector<Mapping>& out) {
   return [&file, &out](const toml::node& node) {
     const toml::array* blocks = node.as_array();
     const absl::Status no_list =
@@ -153,7 +153,7 @@ absl::StatusOr<PairConfig> ParsePairConfig(std::string_view text, const std::str
                 {{"postgres", Section(file, "[postgres]", postgres), "a section [postgres]"},
                  {"fastpath", Section(file, "[fastpath]", fastpath)},
                  {"http", Section(file, "[http]", http)},
-                 {"mapping", Mappings(file, config.mappings)}});
+                 {"mapping", TakeMappings(file, config.mappings)}});
   if (!taken.ok()) return taken;
   return config;
 }

@@ -14,7 +14,8 @@ std::string TableList(const std::vector<std::string>& tables) {
 }
 
 // Runs a statement. If the role lacks the right, the error names the roles that have it.
-absl::Status Change(Postgres& postgres, const std::string& sql, const std::string& trying) {
+absl::Status ChangePublication(Postgres& postgres, const std::string& sql,
+                               const std::string& trying) {
   const absl::StatusOr<Rows> done = postgres.Query(sql, trying);
   if (done.ok()) return absl::OkStatus();
   if (SqlState(done.status()) != "42501") return done.status();
@@ -74,10 +75,10 @@ absl::Status AddTables(Postgres& postgres, const std::string& name,
     if (!published->tables.contains(quoted)) missing.push_back(quoted);
   }
   if (missing.empty()) return absl::OkStatus();
-  return Change(postgres,
-                absl::StrCat("ALTER PUBLICATION ", Postgres::QuoteName(name), " ADD TABLE ",
-                             TableList(missing)),
-                absl::StrCat("add ", TableList(missing), " to the publication ", name));
+  return ChangePublication(postgres,
+                           absl::StrCat("ALTER PUBLICATION ", Postgres::QuoteName(name),
+                                        " ADD TABLE ", TableList(missing)),
+                           absl::StrCat("add ", TableList(missing), " to the publication ", name));
 }
 
 }  // namespace
@@ -94,13 +95,14 @@ absl::Status EnsurePublication(Postgres& postgres, const std::string& name,
   if (found->size() == 0) {
     std::vector<std::string> names;
     for (const SourceTable& table : tables) names.push_back(table.QuotedName());
-    return Change(postgres,
-                  absl::StrCat("CREATE PUBLICATION ", quoted, " FOR TABLE ", TableList(names),
-                               " WITH (publish_via_partition_root = true)"),
-                  absl::StrCat("make the publication ", name));
+    return ChangePublication(
+        postgres,
+        absl::StrCat("CREATE PUBLICATION ", quoted, " FOR TABLE ", TableList(names),
+                     " WITH (publish_via_partition_root = true)"),
+        absl::StrCat("make the publication ", name));
   }
   if (!found->truth(0, 0) || !found->truth(0, 1)) {
-    absl::Status status = Change(
+    absl::Status status = ChangePublication(
         postgres,
         absl::StrCat("ALTER PUBLICATION ", quoted, " SET (publish = 'insert, update, delete, ",
                      "truncate', publish_via_partition_root = true)"),

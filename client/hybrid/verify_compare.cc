@@ -18,7 +18,7 @@ bool MayHaveExpired(const Mapping& mapping, const client::Projection& row, int64
          expiry->number().ToInt64(expiry_s) && expiry_s <= now_s + kClockErrorS;
 }
 
-std::optional<Kind> Compare(const Value* row, const Value* item) {
+std::optional<Kind> CompareValues(const Value* row, const Value* item) {
   if (row == nullptr && item == nullptr) return std::nullopt;
   if (item == nullptr) return Kind::kLostAttribute;
   if (row == nullptr) return Kind::kExtraAttribute;
@@ -68,7 +68,7 @@ std::vector<Difference> Compare(const Mapping& mapping, const std::vector<std::s
   for (const std::string& name : owned) {
     const Value* const wanted = row->values.Find(name);
     const Value* const found = item->Find(name);
-    if (const std::optional<Kind> kind = Compare(wanted, found)) {
+    if (const std::optional<Kind> kind = CompareValues(wanted, found)) {
       differences.push_back({*kind, name, Copy(wanted), Copy(found)});
     }
   }

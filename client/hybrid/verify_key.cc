@@ -50,7 +50,7 @@ std::string MomentText(std::string text, uint32_t type) {
   return text;
 }
 
-std::string TextOf(const Value& value) {
+std::string KeyValueText(const Value& value) {
   if (value.is(model::Type::kNumber)) return value.number().ToString();
   const bool bytes = value.is(model::Type::kBinary);
   return bytes ? absl::StrCat("\\x", absl::BytesToHexString(value.text())) : value.text();
@@ -98,7 +98,7 @@ std::optional<RowKey> KeyReader::Read(const client::Item& item) const {
   for (size_t i = 0; i < parts_.size(); ++i) {
     const Value* const value = item.Find(mapping.key[i].attribute);
     std::vector<std::string> texts;
-    if (value == nullptr || !Cut(TextOf(*value), parts_[i].literals, texts)) {
+    if (value == nullptr || !Cut(KeyValueText(*value), parts_[i].literals, texts)) {
       return std::nullopt;
     }
     values.push_back(*value);

@@ -25,7 +25,7 @@ constexpr size_t kCredentialParts = 5;
 
 std::string_view Std(absl::string_view text) { return {text.data(), text.size()}; }
 
-const std::string* Find(const Parameters& query, std::string_view name) {
+const std::string* FindParameter(const Parameters& query, std::string_view name) {
   for (const auto& [known, value] : query) {
     if (known == name) return &value;
   }
@@ -112,7 +112,7 @@ Claimed ReadQuery(const Parameters& query, const std::string& algorithm) {
       {"X-Amz-SignedHeaders", &claim.signed_headers},
       {"X-Amz-Date", &claim.time}};
   for (const auto& [name, part] : parts) {
-    const std::string* value = Find(query, name);
+    const std::string* value = FindParameter(query, name);
     if (value != nullptr && !value->empty()) {
       *part = *value;
     } else {
@@ -122,7 +122,7 @@ Claimed ReadQuery(const Parameters& query, const std::string& algorithm) {
   if (!missing.empty()) {
     return IncompleteSignature(missing + "Re-examine the query-string parameters.");
   }
-  const std::string* expires = Find(query, "X-Amz-Expires");
+  const std::string* expires = FindParameter(query, "X-Amz-Expires");
   if (expires == nullptr) return claim;
   if (!absl::SimpleAtoi(*expires, &claim.valid_seconds) || claim.valid_seconds < 1 ||
       claim.valid_seconds > kMostExpirySeconds) {
@@ -240,7 +240,7 @@ SignatureVerifier::~SignatureVerifier() = default;
 std::variant<Caller, Error> SignatureVerifier::Verify(const HttpRequest& request, int64_t now) {
   if (!impl_->keys) return impl_->Believe(request);
   const Parameters query = ParseQuery(request.target);
-  const std::string* algorithm = Find(query, "X-Amz-Algorithm");
+  const std::string* algorithm = FindParameter(query, "X-Amz-Algorithm");
   const std::string* authorization = FindHeader(request.headers, "authorization");
   if (authorization == nullptr && algorithm == nullptr) return MissingAuthenticationToken();
   if (authorization != nullptr && algorithm != nullptr) {
@@ -259,7 +259,7 @@ Caller SignatureVerifier::Impl::Believe(const HttpRequest& request) {
   if (const std::string* authorization = FindHeader(request.headers, "authorization")) {
     const size_t blank = std::min(authorization->find(' '), authorization->size());
     ReadPairs(std::string_view(*authorization).substr(blank), claim);
-  } else if (const std::string* credential = Find(query, "X-Amz-Credential")) {
+  } else if (const std::string* credential = FindParameter(query, "X-Amz-Credential")) {
     claim.credential = *credential;
   }
   const auto credential = Split(claim.credential);

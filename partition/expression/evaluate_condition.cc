@@ -134,12 +134,12 @@ bool HasType(const api::TypeTest& test, const Scope& scope) {
   return value != nullptr && TypeName(value->type()) == test.type();
 }
 
-bool IsText(const Value* value) {
+bool IsTextValue(const Value* value) {
   return value != nullptr && (value->is(Type::kString) || value->is(Type::kBinary));
 }
 
 bool BeginsWith(const Value* value, const Value* prefix) {
-  return IsText(value) && IsText(prefix) && value->type() == prefix->type() &&
+  return IsTextValue(value) && IsTextValue(prefix) && value->type() == prefix->type() &&
          value->text().compare(0, prefix->text().size(), prefix->text()) == 0;
 }
 

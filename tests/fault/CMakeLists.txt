@@ -6,23 +6,25 @@ endif()
 add_library(fastpath_disk_shim MODULE disk_shim.cc)
 target_link_libraries(fastpath_disk_shim PRIVATE ${CMAKE_DL_LIBS})
 
-add_library(fastpath_fault STATIC cluster.cc loop_disk.cc process.cc prober.cc raw_client.cc workload.cc)
+add_library(fastpath_fault STATIC cluster.cc loop_disk.cc memory_group.cc
+            process.cc prober.cc raw_client.cc workload.cc)
 target_compile_definitions(fastpath_fault
   PRIVATE FASTPATH_BUILD_DIR="${CMAKE_BINARY_DIR}" FASTPATH_BIN_DIR="$<TARGET_FILE_DIR:fastpathd>"
           FASTPATH_DISK_SHIM="$<TARGET_FILE:fastpath_disk_shim>")
 target_link_libraries(fastpath_fault PUBLIC fastpath_client fastpath_model
                       fastpath_linearizability GTest::gtest GTest::gmock)
-target_compile_options(fastpath_fault PRIVATE ${FASTPATH_TEST_OPTIONS})
-target_precompile_headers(fastpath_fault REUSE_FROM test_headers)
+fastpath_test_level(fastpath_fault 1)
+fastpath_units(fastpath_fault)
 
-fastpath_test(fault_kill kill_test.cc LIBS fastpath_fault TIMEOUT 400)
-fastpath_test(fault_disk disk_test.cc LIBS fastpath_fault TIMEOUT 400)
-fastpath_test(fault_many_groups many_groups_test.cc LIBS fastpath_fault TIMEOUT 400)
-fastpath_test(fault_overload overload_test.cc memory_group.cc LIBS fastpath_fault TIMEOUT 400)
-fastpath_test(fault_debug debug_test.cc LIBS fastpath_fault TIMEOUT 300)
-fastpath_test(fault_pages pages_test.cc LIBS fastpath_fault TIMEOUT 300)
-fastpath_test(fault_bad_input bad_input_test.cc LIBS fastpath_fault TIMEOUT 300)
-# What the README shows in C++, as it stands there.
+fastpath_test_program(fault_tests 1 fastpath_fault)
+fastpath_test(fault_kill kill_test.cc TIMEOUT 400)
+fastpath_test(fault_disk disk_test.cc TIMEOUT 400)
+fastpath_test(fault_many_groups many_groups_test.cc TIMEOUT 400)
+fastpath_test(fault_overload overload_test.cc TIMEOUT 400)
+fastpath_test(fault_debug debug_test.cc TIMEOUT 300)
+fastpath_test(fault_pages pages_test.cc TIMEOUT 300)
+fastpath_test(fault_bad_input bad_input_test.cc TIMEOUT 300)
+# The README's C++ example, exactly as it stands there.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/README.md)
 file(READ ${CMAKE_SOURCE_DIR}/README.md readme)
 string(FIND "${readme}" "```cpp\n" begin)
@@ -34,12 +36,12 @@ file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/readme/readme_example.h.new "${example}")
 file(COPY_FILE ${CMAKE_CURRENT_BINARY_DIR}/readme/readme_example.h.new
      ${CMAKE_CURRENT_BINARY_DIR}/readme/readme_example.h ONLY_IF_DIFFERENT)
 
-fastpath_test(fault_transact_client transact_client_test.cc LIBS fastpath_fault TIMEOUT 300)
-fastpath_test(fault_transactions transactions_test.cc LIBS fastpath_fault TIMEOUT 300)
-target_include_directories(fault_transactions PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/readme)
+fastpath_test(fault_transact_client transact_client_test.cc TIMEOUT 300)
+fastpath_test(fault_transactions transactions_test.cc TIMEOUT 300)
+target_include_directories(fault_tests PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/readme)
+add_dependencies(fault_tests fastpathd fastpath fastpath_disk_shim)
 foreach(suite fault_kill fault_disk fault_many_groups fault_overload fault_debug fault_bad_input
         fault_pages fault_transact_client fault_transactions)
-  add_dependencies(${suite} fastpathd fastpath fastpath_disk_shim)
   fastpath_cluster_suite(${suite})
   set_tests_properties(${suite} PROPERTIES LABELS "slow;rocksdb")
 endforeach()

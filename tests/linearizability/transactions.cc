@@ -9,9 +9,9 @@ namespace {
 
 using State = std::map<std::string, std::string>;
 
-class Search {
+class OrderSearch {
  public:
-  explicit Search(const std::vector<Transaction>& history)
+  explicit OrderSearch(const std::vector<Transaction>& history)
       : history_(history), done_(history.size(), false) {}
 
   bool Run() {
@@ -64,6 +64,8 @@ class Search {
 
 }  // namespace
 
-bool StrictlySerializable(const std::vector<Transaction>& history) { return Search(history).Run(); }
+bool StrictlySerializable(const std::vector<Transaction>& history) {
+  return OrderSearch(history).Run();
+}
 
 }  // namespace fastpath::linearizability

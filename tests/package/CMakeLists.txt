@@ -12,8 +12,9 @@ add_test(NAME package_configure
          ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:fastpathd> ${CMAKE_COMMAND})
 set_tests_properties(package_configure PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb")
 
-fastpath_test(package_pair_toml pair_toml_test.cc LIBS fastpath_hybrid)
-target_compile_definitions(package_pair_toml PRIVATE
+fastpath_test_program(package_tests 0 fastpath_hybrid)
+fastpath_test(package_pair_toml pair_toml_test.cc)
+target_compile_definitions(package_tests PRIVATE
                            PAIR_TOML="${CMAKE_SOURCE_DIR}/cluster/package/pair.toml")
 add_test(NAME package_manuals COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/manuals_test.sh
          ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:fastpathd>)

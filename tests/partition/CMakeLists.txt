@@ -1,24 +1,15 @@
-# The pure half: it needs nothing but the model library.
-file(GLOB partition_model_tests CONFIGURE_DEPENDS
-     ${CMAKE_CURRENT_SOURCE_DIR}/model_*.cc ${CMAKE_CURRENT_SOURCE_DIR}/expression_*.cc
-     ${CMAKE_CURRENT_SOURCE_DIR}/frame.cc ${CMAKE_CURRENT_SOURCE_DIR}/map.cc
-     ${CMAKE_CURRENT_SOURCE_DIR}/log_time.cc)
-if(partition_model_tests)
-  fastpath_test(partition_model ${partition_model_tests} LIBS fastpath_model rapidcheck)
-endif()
+# The pure half needs only the model library.
+fastpath_test_program(model_tests 0 fastpath_model rapidcheck)
+file(GLOB sources CONFIGURE_DEPENDS model_*.cc expression_*.cc)
+fastpath_test(partition_model ${sources} frame.cc map.cc log_time.cc)
 
-# The stateful half, on an engine.
-file(GLOB partition_state_tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/state_*.cc)
-fastpath_test(partition_state ${partition_state_tests}
-              LIBS fastpath_partition test_executor LABELS rocksdb)
-# Compiled together they need a third of the time: most of it goes into the same templates.
-set_target_properties(partition_state PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 7)
-set_source_files_properties(state_golden.cc PROPERTIES COMPILE_DEFINITIONS
-                            FASTPATH_TEST_DIR="${CMAKE_CURRENT_SOURCE_DIR}")
+# The stateful half.
+fastpath_test_program(partition_tests 1 fastpath_partition test_executor)
+target_compile_definitions(partition_tests PRIVATE FASTPATH_TEST_DIR="${CMAKE_CURRENT_SOURCE_DIR}")
+file(GLOB sources CONFIGURE_DEPENDS state_*.cc)
+fastpath_test(partition_state ${sources} LABELS rocksdb)
+fastpath_test(partition_transact transact_coordinator.cc LABELS rocksdb)
 
-# The coordinator of transactions, pure.
-fastpath_test(partition_transact transact_coordinator.cc LIBS fastpath_partition LABELS rocksdb)
-
-# Counts the memory of all it does.
-fastpath_test(partition_apply_memory apply_memory.cc
-              LIBS fastpath_partition test_executor LABELS rocksdb)
+# It replaces operator new, so it is a program of its own.
+fastpath_test_program(apply_memory_tests 1 fastpath_partition test_executor)
+fastpath_test(partition_apply_memory apply_memory.cc LABELS rocksdb)

@@ -19,7 +19,7 @@ Item SetsSample() {
             {"m", M({{"s", SS({"p", "q"})}})}});
 }
 
-bool Holds(std::string_view text, const Value& value) {
+bool HoldsWith(std::string_view text, const Value& value) {
   Placeholders placeholders;
   EXPECT_TRUE(placeholders.AddValue(":v", value).ok());
   const auto tree = ParseCondition(text, placeholders);
@@ -28,30 +28,30 @@ bool Holds(std::string_view text, const Value& value) {
 }
 
 TEST(Sets, CompareAsSets) {
-  EXPECT_TRUE(Holds("ss = :v", SS({"c", "a", "b"})));
-  EXPECT_TRUE(Holds("ss = same AND ss = :v", SS({"b", "c", "a"})));
-  EXPECT_FALSE(Holds("ss <> :v", SS({"c", "a", "b"})));
-  EXPECT_FALSE(Holds("ss = :v", SS({"a", "b"})));
-  EXPECT_FALSE(Holds("ss = :v", SS({"a", "b", "c", "d"})));
-  EXPECT_TRUE(Holds("ss <> :v", SS({"a", "b", "d"})));
-  EXPECT_TRUE(Holds("ns = :v", NS({"2.5", "-3.0", "1E0"})));
-  EXPECT_TRUE(Holds("bs = :v", BS({"y", std::string("\0", 1)})));
-  EXPECT_FALSE(Holds("ss = :v", L({S("a"), S("b"), S("c")})));
-  EXPECT_FALSE(Holds("bs = :v", SS({"y"})));
-  EXPECT_FALSE(Holds("one = :v", SS({"a"})));
+  EXPECT_TRUE(HoldsWith("ss = :v", SS({"c", "a", "b"})));
+  EXPECT_TRUE(HoldsWith("ss = same AND ss = :v", SS({"b", "c", "a"})));
+  EXPECT_FALSE(HoldsWith("ss <> :v", SS({"c", "a", "b"})));
+  EXPECT_FALSE(HoldsWith("ss = :v", SS({"a", "b"})));
+  EXPECT_FALSE(HoldsWith("ss = :v", SS({"a", "b", "c", "d"})));
+  EXPECT_TRUE(HoldsWith("ss <> :v", SS({"a", "b", "d"})));
+  EXPECT_TRUE(HoldsWith("ns = :v", NS({"2.5", "-3.0", "1E0"})));
+  EXPECT_TRUE(HoldsWith("bs = :v", BS({"y", std::string("\0", 1)})));
+  EXPECT_FALSE(HoldsWith("ss = :v", L({S("a"), S("b"), S("c")})));
+  EXPECT_FALSE(HoldsWith("bs = :v", SS({"y"})));
+  EXPECT_FALSE(HoldsWith("one = :v", SS({"a"})));
 }
 
 TEST(Sets, CompareAsSetsInsideOthers) {
-  EXPECT_TRUE(Holds("l = :v", L({SS({"y", "x"}), NS({"1.0"})})));
-  EXPECT_FALSE(Holds("l = :v", L({NS({"1.0"}), SS({"y", "x"})})));
-  EXPECT_TRUE(Holds("m = :v", M({{"s", SS({"q", "p"})}})));
-  EXPECT_TRUE(Holds("m.s = :v", SS({"q", "p"})));
-  EXPECT_TRUE(Holds("contains(l, :v)", SS({"y", "x"})));
-  EXPECT_FALSE(Holds("contains(l, :v)", SS({"y"})));
-  EXPECT_TRUE(Holds("ss IN (one, :v)", SS({"b", "a", "c"})));
-  EXPECT_TRUE(Holds("contains(ss, :v)", S("b")));
-  EXPECT_TRUE(Holds("contains(ns, :v)", N("2.500")));
-  EXPECT_TRUE(Holds("size(ns) = :v", N("3")));
+  EXPECT_TRUE(HoldsWith("l = :v", L({SS({"y", "x"}), NS({"1.0"})})));
+  EXPECT_FALSE(HoldsWith("l = :v", L({NS({"1.0"}), SS({"y", "x"})})));
+  EXPECT_TRUE(HoldsWith("m = :v", M({{"s", SS({"q", "p"})}})));
+  EXPECT_TRUE(HoldsWith("m.s = :v", SS({"q", "p"})));
+  EXPECT_TRUE(HoldsWith("contains(l, :v)", SS({"y", "x"})));
+  EXPECT_FALSE(HoldsWith("contains(l, :v)", SS({"y"})));
+  EXPECT_TRUE(HoldsWith("ss IN (one, :v)", SS({"b", "a", "c"})));
+  EXPECT_TRUE(HoldsWith("contains(ss, :v)", S("b")));
+  EXPECT_TRUE(HoldsWith("contains(ns, :v)", N("2.500")));
+  EXPECT_TRUE(HoldsWith("size(ns) = :v", N("3")));
 }
 
 // A tree's values come from the client, so they may be malformed sets.

@@ -19,7 +19,7 @@ struct Given {
   std::map<std::string, Value> values;
 };
 
-Placeholders Of(const Given& given) {
+Placeholders PlaceholdersOf(const Given& given) {
   Placeholders placeholders;
   for (const auto& [key, name] : given.names) EXPECT_TRUE(placeholders.AddName(key, name).ok());
   for (const auto& [key, value] : given.values) {
@@ -47,28 +47,28 @@ std::string Debug(const absl::StatusOr<Tree>& tree) {
 }
 
 void ExpectCondition(std::string_view text, const api::Condition& expected) {
-  Placeholders placeholders = Of(Usual());
+  Placeholders placeholders = PlaceholdersOf(Usual());
   const auto tree = ParseCondition(text, placeholders);
   EXPECT_EQ(Debug(tree), expected.ShortDebugString()) << text;
   EXPECT_TRUE(ValidateCondition(expected).ok()) << text;
 }
 
 void ExpectUpdate(std::string_view text, const Update& expected) {
-  Placeholders placeholders = Of(Usual());
+  Placeholders placeholders = PlaceholdersOf(Usual());
   const auto tree = ParseUpdate(text, placeholders);
   EXPECT_EQ(Debug(tree), expected.tree().ShortDebugString()) << text;
 }
 
 std::string ConditionError(std::string_view text, const Given& given = Usual()) {
-  Placeholders placeholders = Of(given);
+  Placeholders placeholders = PlaceholdersOf(given);
   return Debug(ParseCondition(text, placeholders));
 }
 std::string UpdateError(std::string_view text, const Given& given = Usual()) {
-  Placeholders placeholders = Of(given);
+  Placeholders placeholders = PlaceholdersOf(given);
   return Debug(ParseUpdate(text, placeholders));
 }
 std::string ProjectionError(std::string_view text, const Given& given = Usual()) {
-  Placeholders placeholders = Of(given);
+  Placeholders placeholders = PlaceholdersOf(given);
   const auto paths = ParseProjection(text, placeholders);
   return std::string(paths.status().message());
 }
@@ -118,7 +118,7 @@ TEST(ConditionText, FunctionsOfValues) {
   ExpectCondition("a = size(:ss)", Is(At("a"), api::EQ, expression::Of(N("1"))));
   ExpectCondition("a IN (size(:l), size(:map))",
                   IsIn(At("a"), {expression::Of(N("0")), expression::Of(N("0"))}));
-  Placeholders wide = Of({{}, {{":v", S("\xc3\xa9\xf0\x9f\x98\x80")}}});
+  Placeholders wide = PlaceholdersOf({{}, {{":v", S("\xc3\xa9\xf0\x9f\x98\x80")}}});
   EXPECT_EQ(Debug(ParseCondition("size(:v) = a", wide)),
             Is(expression::Of(N("3")), api::EQ, At("a")).ShortDebugString());
   const api::Operand type = expression::Of(S("N"));
@@ -353,7 +353,7 @@ TEST(PlaceholderText, MustBeDefined) {
 // API "ExpressionAttributeNames" and "ExpressionAttributeValues".
 TEST(PlaceholderText, MustBeUsedByAnyOfTheExpressions) {
   Placeholders placeholders =
-      Of({{{"#a", "x"}, {"#b", "y"}, {"#c", "z"}}, {{":a", N("1")}, {":b", N("2")}}});
+      PlaceholdersOf({{{"#a", "x"}, {"#b", "y"}, {"#c", "z"}}, {{":a", N("1")}, {":b", N("2")}}});
   EXPECT_TRUE(ParseUpdate("SET #a = :a", placeholders).ok());
   EXPECT_EQ(placeholders.CheckAllUsed().message(),
             "Value provided in ExpressionAttributeNames unused in expressions: keys: {#b, #c}");
@@ -533,7 +533,7 @@ TEST(UpdateText, KeysDoNotChange) {
   api::Table table;
   table.mutable_partition_key()->set_name("pk");
   table.mutable_sort_key()->set_name("name");
-  Placeholders placeholders = Of(Usual());
+  Placeholders placeholders = PlaceholdersOf(Usual());
   EXPECT_EQ(Debug(ParseUpdate("SET a = pk, pk = :n", placeholders, &table)),
             "One or more parameter values were invalid: Cannot update attribute pk. This attribute "
             "is part of the key; token: \"pk\", at: 12");
@@ -548,7 +548,7 @@ TEST(UpdateText, KeysDoNotChange) {
 
 // DG "Projection expressions".
 TEST(ProjectionText, Paths) {
-  Placeholders placeholders = Of(Usual());
+  Placeholders placeholders = PlaceholdersOf(Usual());
   const auto paths = ParseProjection("Description, RelatedItems[0], #n.FiveStar", placeholders);
   ASSERT_TRUE(paths.ok()) << paths.status();
   ASSERT_EQ(paths->size(), 3);
@@ -578,7 +578,7 @@ TEST(ProjectionText, Errors) {
 TEST(FilterText, ErrorsNameTheFilter) {
   api::Table table;
   table.mutable_partition_key()->set_name("pk");
-  Placeholders placeholders = Of(Usual());
+  Placeholders placeholders = PlaceholdersOf(Usual());
   EXPECT_EQ(Debug(ParseFilter("a = list_append(b, c)", placeholders)),
             "Invalid FilterExpression: The function is not allowed in a filter expression; "
             "function: list_append; token: \"list_append\", at: 4");
@@ -660,11 +660,11 @@ TEST(TextLimits, PlaceholdersCountAsOftenAsTheyAreUsed) {
   const std::string refused =
       "Invalid UpdateExpression: the expressions of the request use names and values of over "
       "4194304 bytes in all; token: ";
-  Placeholders values = Of({{}, {{":v", S(std::string(1'000'000, 'x'))}}});
+  Placeholders values = PlaceholdersOf({{}, {{":v", S(std::string(1'000'000, 'x'))}}});
   EXPECT_TRUE(ParseUpdate("SET a = :v, b = :v, c = :v", values).ok());
   EXPECT_TRUE(ParseCondition("a = :v", values).ok());
   EXPECT_EQ(ParseUpdate("SET d = :v", values).status().message(), refused + "\":v\", at: 8");
-  Placeholders names = Of({{{"#n", std::string(60'000, 'n')}}, {}});
+  Placeholders names = PlaceholdersOf({{{"#n", std::string(60'000, 'n')}}, {}});
   EXPECT_TRUE(ParseProjection("a" + Repeated(32, ".#n", ""), names).ok());
   EXPECT_TRUE(ParseProjection("b" + Repeated(32, ".#n", ""), names).ok());
   EXPECT_EQ(ParseUpdate("REMOVE c" + Repeated(6, ".#n", ""), names).status().message(),
@@ -685,7 +685,7 @@ TEST(TextLimits, DepthOfConditions) {
     tower = (i % 3 == 0 ? "b=:n" : "a=:n") + std::string(any ? " OR (" : " AND (") + tower + ")";
     holds = any ? i % 3 != 0 || holds : i % 3 != 0 && holds;
   }
-  Placeholders placeholders = Of(Usual());
+  Placeholders placeholders = PlaceholdersOf(Usual());
   const auto tree = ParseCondition(tower, placeholders);
   ASSERT_TRUE(tree.ok()) << tree.status();
   EXPECT_TRUE(tree->has_flat());

@@ -376,7 +376,7 @@ TEST(Update, DoublingListsCannotExhaustMemory) {
 
 // ---------------------------------------------------------------- validation
 
-std::string UpdateError(const Update& update) {
+std::string ValidationError(const Update& update) {
   return std::string(ValidateUpdate(UpdatedTable(), update.tree()).message());
 }
 
@@ -386,86 +386,91 @@ TEST(UpdateValidation, KeysDoNotChange) {
     return "One or more parameter values were invalid: Cannot update attribute " + name +
            ". This attribute is part of the key";
   };
-  EXPECT_EQ(UpdateError(Update().Set("pk", To(S("x")))), words("pk"));
-  EXPECT_EQ(UpdateError(Update().Remove("sk")), words("sk"));
-  EXPECT_EQ(UpdateError(Update().Add("sk", N("1"))), words("sk"));
-  EXPECT_EQ(UpdateError(Update().Delete("pk.x", SS({"a"}))), words("pk"));
-  EXPECT_EQ(UpdateError(Update().Set("a", To(At("pk"))).Set("m.pk", To(N("1")))), "");
+  EXPECT_EQ(ValidationError(Update().Set("pk", To(S("x")))), words("pk"));
+  EXPECT_EQ(ValidationError(Update().Remove("sk")), words("sk"));
+  EXPECT_EQ(ValidationError(Update().Add("sk", N("1"))), words("sk"));
+  EXPECT_EQ(ValidationError(Update().Delete("pk.x", SS({"a"}))), words("pk"));
+  EXPECT_EQ(ValidationError(Update().Set("a", To(At("pk"))).Set("m.pk", To(N("1")))), "");
 }
 
 // Our choice: two actions never overlap, so their order does not matter.
 TEST(UpdateValidation, PathsOverlapOrConflict) {
   const std::string ending = " with each other; must remove or rewrite one of these paths; ";
   EXPECT_EQ(
-      UpdateError(Update().Set("a", To(N("1"))).Remove("a")),
+      ValidationError(Update().Set("a", To(N("1"))).Remove("a")),
       "update.remove[0]: Two document paths overlap" + ending + "path one: [a], path two: [a]");
-  EXPECT_EQ(UpdateError(Update().Set("a.b", To(N("1"))).Set("a", To(N("1")))),
+  EXPECT_EQ(ValidationError(Update().Set("a.b", To(N("1"))).Set("a", To(N("1")))),
             "update.set[1].path: Two document paths overlap" + ending +
                 "path one: [a, b], path two: [a]");
-  EXPECT_EQ(UpdateError(Update().Set("a", To(N("1"))).Add("a.b[1]", N("1"))),
+  EXPECT_EQ(ValidationError(Update().Set("a", To(N("1"))).Add("a.b[1]", N("1"))),
             "update.add[0].path: Two document paths overlap" + ending +
                 "path one: [a], path two: [a, b, [1]]");
-  EXPECT_EQ(UpdateError(Update().Set("a.b", To(N("1"))).Delete("a[1]", SS({"x"}))),
+  EXPECT_EQ(ValidationError(Update().Set("a.b", To(N("1"))).Delete("a[1]", SS({"x"}))),
             "update.delete[0].path: Two document paths conflict" + ending +
                 "path one: [a, b], path two: [a, [1]]");
-  EXPECT_EQ(UpdateError(Update().Set("a.b", To(N("1"))).Set("a.c", To(N("1"))).Remove("ab")), "");
-  EXPECT_EQ(UpdateError(Update().Set("a[1]", To(N("1"))).Remove("a[0]").Set("a[2].x", To(N("1")))),
+  EXPECT_EQ(ValidationError(Update().Set("a.b", To(N("1"))).Set("a.c", To(N("1"))).Remove("ab")),
             "");
+  EXPECT_EQ(
+      ValidationError(Update().Set("a[1]", To(N("1"))).Remove("a[0]").Set("a[2].x", To(N("1")))),
+      "");
 }
 
 // "ADD": numbers and sets; "DELETE": sets; + and - numbers; list_append lists.
 TEST(UpdateValidation, ConstantsOfTheWrongType) {
   const std::string words =
       "Incorrect operand type for operator or function; operator or function: ";
-  EXPECT_EQ(UpdateError(Update().Add("a", S("x"))),
+  EXPECT_EQ(ValidationError(Update().Add("a", S("x"))),
             "update.add[0].value: " + words + "ADD, operand type: S");
-  EXPECT_EQ(UpdateError(Update().Add("a", L({}))),
+  EXPECT_EQ(ValidationError(Update().Add("a", L({}))),
             "update.add[0].value: " + words + "ADD, operand type: L");
-  EXPECT_EQ(UpdateError(Update().Delete("a", N("1"))),
+  EXPECT_EQ(ValidationError(Update().Delete("a", N("1"))),
             "update.delete[0].value: " + words + "DELETE, operand type: N");
-  EXPECT_EQ(UpdateError(Update().Set("a", Plus(To(At("a")), To(S("1"))))),
+  EXPECT_EQ(ValidationError(Update().Set("a", Plus(To(At("a")), To(S("1"))))),
             "update.set[0].value.plus.right: " + words + "+, operand type: S");
-  EXPECT_EQ(UpdateError(Update().Set("a", Append(To(N("1")), To(At("a"))))),
+  EXPECT_EQ(ValidationError(Update().Set("a", Append(To(N("1")), To(At("a"))))),
             "update.set[0].value.list_append.left: " + words + "list_append, operand type: N");
 }
 
 // size is allowed only in conditions (DG "Functions"). The other cases concern our trees.
 TEST(UpdateValidation, MalformedTrees) {
-  EXPECT_EQ(UpdateError(Update()), "");
-  EXPECT_EQ(UpdateError(Update().Set("a", api::SetValue())), "update.set[0].value: an empty value");
-  EXPECT_EQ(UpdateError(Update().Set("a", To(SizeAt("b")))),
+  EXPECT_EQ(ValidationError(Update()), "");
+  EXPECT_EQ(ValidationError(Update().Set("a", api::SetValue())),
+            "update.set[0].value: an empty value");
+  EXPECT_EQ(ValidationError(Update().Set("a", To(SizeAt("b")))),
             "update.set[0].value: The function is not allowed in an update expression; function: "
             "size");
-  EXPECT_EQ(UpdateError(Update().Set("a", To(api::Operand()))),
+  EXPECT_EQ(ValidationError(Update().Set("a", To(api::Operand()))),
             "update.set[0].value: an empty operand");
-  EXPECT_EQ(UpdateError(Update().Set("a", IfAbsent("", To(N("1"))))),
+  EXPECT_EQ(ValidationError(Update().Set("a", IfAbsent("", To(N("1"))))),
             "update.set[0].value.if_not_exists.path: an empty path");
-  EXPECT_EQ(UpdateError(Update().Remove("")), "update.remove[0]: an empty path");
-  EXPECT_EQ(UpdateError(Update().Remove("[0]")), "update.remove[0]: a path must begin with a name");
+  EXPECT_EQ(ValidationError(Update().Remove("")), "update.remove[0]: an empty path");
+  EXPECT_EQ(ValidationError(Update().Remove("[0]")),
+            "update.remove[0]: a path must begin with a name");
   api::Operand rubbish;
   rubbish.set_value("rubbish");
-  EXPECT_NE(UpdateError(Update().Set("a", To(rubbish))), "");
-  EXPECT_NE(UpdateError(Update().Set("a", To(api::Operand(rubbish)))), "");
+  EXPECT_NE(ValidationError(Update().Set("a", To(rubbish))), "");
+  EXPECT_NE(ValidationError(Update().Set("a", To(api::Operand(rubbish)))), "");
 }
 
 // DG "Quotas", "Expression parameters": 300 operators or functions. Depth: our choice.
 TEST(UpdateValidation, Limits) {
   api::SetValue deep = To(N("1"));
   for (int i = 1; i < 32; ++i) deep = Plus(deep, To(N("1")));
-  EXPECT_EQ(UpdateError(Update().Set("a", deep)), "");
-  EXPECT_EQ(UpdateError(Update().Set("a", Plus(deep, To(N("1"))))), "update: nested over 32 deep");
+  EXPECT_EQ(ValidationError(Update().Set("a", deep)), "");
+  EXPECT_EQ(ValidationError(Update().Set("a", Plus(deep, To(N("1"))))),
+            "update: nested over 32 deep");
   Update wide;
   for (int i = 0; i < 300; ++i) wide.Set("a" + std::to_string(i), Plus(To(N("1")), To(N("1"))));
-  EXPECT_EQ(UpdateError(wide), "");
+  EXPECT_EQ(ValidationError(wide), "");
   wide.Set("b", Plus(To(N("1")), To(N("1"))));
   EXPECT_EQ(
-      UpdateError(wide),
+      ValidationError(wide),
       "update.set[300].value: The expression contains too many operators; operator count: 301");
   Update many;
   for (int i = 0; i < 2048; ++i) many.Remove("a" + std::to_string(i));
-  EXPECT_EQ(UpdateError(many), "");
+  EXPECT_EQ(ValidationError(many), "");
   many.Add("n", N("1"));
-  EXPECT_EQ(UpdateError(many), "update.add[0].path: too many paths; limit: 2048");
+  EXPECT_EQ(ValidationError(many), "update.add[0].path: too many paths; limit: 2048");
 }
 
 // ---------------------------------------------------------------- properties

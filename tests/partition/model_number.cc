@@ -15,7 +15,7 @@
 namespace fastpath::model {
 namespace {
 
-Number N(std::string_view text) {
+Number NumberFrom(std::string_view text) {
   absl::StatusOr<Number> number = Number::Parse(text);
   EXPECT_TRUE(number.ok()) << text << ": " << number.status();
   return number.ok() ? *number : Number();
@@ -59,7 +59,8 @@ TEST(Number, ParsesAndPrintsCanonically) {
       {"0." + std::string(1000, '0') + "1E1000", "0.1"},
       {"1" + std::string(1000, '0') + "E-1000", "1"},
   };
-  for (const auto& [text, expected] : cases) EXPECT_EQ(N(text).ToString(), expected) << text;
+  for (const auto& [text, expected] : cases)
+    EXPECT_EQ(NumberFrom(text).ToString(), expected) << text;
 }
 
 TEST(Number, RefusesInDynamoDbsWords) {
@@ -94,22 +95,22 @@ TEST(Number, FromAndToInt64) {
   for (int64_t value : {int64_t{0}, int64_t{1}, int64_t{-1}, int64_t{1000}, kMin, kMax, kMin + 1}) {
     const Number number = Number::FromInt(value);
     EXPECT_EQ(number.ToString(), std::to_string(value));
-    EXPECT_EQ(number, N(std::to_string(value)));
+    EXPECT_EQ(number, NumberFrom(std::to_string(value)));
     int64_t back = 7;
     EXPECT_TRUE(number.ToInt64(back));
     EXPECT_EQ(back, value);
   }
   int64_t out = 0;
-  EXPECT_TRUE(N("12.99").ToInt64(out));
+  EXPECT_TRUE(NumberFrom("12.99").ToInt64(out));
   EXPECT_EQ(out, 12);
-  EXPECT_TRUE(N("-12.99").ToInt64(out));
+  EXPECT_TRUE(NumberFrom("-12.99").ToInt64(out));
   EXPECT_EQ(out, -12);
-  EXPECT_TRUE(N("1E-130").ToInt64(out));
+  EXPECT_TRUE(NumberFrom("1E-130").ToInt64(out));
   EXPECT_EQ(out, 0);
-  EXPECT_FALSE(N("9223372036854775808").ToInt64(out));
-  EXPECT_FALSE(N("-9223372036854775809").ToInt64(out));
-  EXPECT_FALSE(N("1E125").ToInt64(out));
-  EXPECT_FALSE(N("1E19").ToInt64(out));
+  EXPECT_FALSE(NumberFrom("9223372036854775808").ToInt64(out));
+  EXPECT_FALSE(NumberFrom("-9223372036854775809").ToInt64(out));
+  EXPECT_FALSE(NumberFrom("1E125").ToInt64(out));
+  EXPECT_FALSE(NumberFrom("1E19").ToInt64(out));
 }
 
 // Never-change: these bytes are keys and stored values.
@@ -125,7 +126,7 @@ TEST(Number, OrderedGoldenBytes) {
   };
   std::string last;
   for (const auto& [text, hex] : ascending) {
-    const std::string bytes = Ordered(N(text));
+    const std::string bytes = Ordered(NumberFrom(text));
     EXPECT_EQ(Hex(bytes), hex) << text;
     EXPECT_LT(last, bytes) << text;
     last = bytes;
@@ -160,7 +161,7 @@ TEST(Number, RefusesBytesThatAreNotCanonical) {
 
 TEST(Number, AddsAtTheEdges) {
   const auto sum = [](std::string_view a, std::string_view b) {
-    absl::StatusOr<Number> result = Number::Add(N(a), N(b));
+    absl::StatusOr<Number> result = Number::Add(NumberFrom(a), NumberFrom(b));
     return result.ok() ? result->ToString() : std::string(result.status().message().substr(0, 16));
   };
   EXPECT_EQ(sum("0.1", "0.2"), "0.3");
@@ -175,9 +176,10 @@ TEST(Number, AddsAtTheEdges) {
   EXPECT_EQ(sum("9E125", "1E125"), "Number overflow.");
   EXPECT_EQ(sum("-9E125", "-1E125"), "Number overflow.");
   EXPECT_EQ(sum("1.1E-130", "-1E-130"), "Number underflow");
-  EXPECT_EQ(Number::Add(N("9E125"), N("9E125")).status().code(), absl::StatusCode::kOutOfRange);
-  EXPECT_EQ(Number::Subtract(N("0"), N("5"))->ToString(), "-5");
-  EXPECT_EQ(Number::Subtract(N("5"), N("0"))->ToString(), "5");
+  EXPECT_EQ(Number::Add(NumberFrom("9E125"), NumberFrom("9E125")).status().code(),
+            absl::StatusCode::kOutOfRange);
+  EXPECT_EQ(Number::Subtract(NumberFrom("0"), NumberFrom("5"))->ToString(), "-5");
+  EXPECT_EQ(Number::Subtract(NumberFrom("5"), NumberFrom("0"))->ToString(), "5");
 }
 
 // Many ways to write a number, many of them close to a limit.

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/types/span.h"
+#include "tests/storage/log_harness.h"
 #include "tests/support/temp_directory.h"
 #include "tests/support/thread_executor.h"
 
@@ -16,11 +17,6 @@ namespace {
 
 using raft::Entry;
 using raft::LogWrite;
-
-Entry MakeEntry(raft::Term term, raft::Index index, std::string payload) {
-  return {term, index, raft::EntryKind::kCommand,
-          std::make_shared<const std::string>(std::move(payload))};
-}
 
 class RaftLogOnDisk : public ::testing::Test {
  protected:

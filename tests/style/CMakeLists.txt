@@ -1,15 +1,14 @@
-# What a compiler does not check. The checks themselves: style.py; what they
-# demand: rules.py; that they can fail: self_test.py.
+# Checks that a compiler does not make. style.py has the checks and rules.py their rules;
+# self_test.py shows that each can fail.
 
 add_test(NAME style_self_test COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/self_test.py)
-foreach(check edges banned orphans headers format tree links shell python cases)
+set_tests_properties(style_self_test PROPERTIES LABELS style TIMEOUT 300)
+foreach(check edges banned orphans headers together format tree links shell python cases)
   add_test(NAME style_${check}
            COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/style.py ${check}
                    --root ${CMAKE_SOURCE_DIR} --build ${CMAKE_BINARY_DIR})
+  set_tests_properties(style_${check} PROPERTIES LABELS style TIMEOUT 300)
 endforeach()
-set_tests_properties(style_self_test style_edges style_banned style_orphans style_headers
-                     style_format style_tree style_links style_shell
-                     style_python style_cases PROPERTIES LABELS style TIMEOUT 120)
 
 # Headers without a source of their own (whose first include proves as much; see
 # `headers`) are each compiled alone.

@@ -3,8 +3,8 @@
 Two mistakes pass the compiler, because it reads precompiled headers and several sources as one
 unit (fastpath_units in CMakeLists.txt):
 - A file names something without including its header: something before it did.
-- Two sources of a unit each have a function of the same name in an anonymous namespace: they become
-  overloads, and a call may reach the wrong one.
+- Two sources of a unit mean different functions by one name, which one of them declares in an
+  anonymous namespace. The functions become overloads, and a call may reach the wrong one.
 """
 
 import os
@@ -24,11 +24,13 @@ DECLARATION = re.compile(
     r"|^ *(?:inline |static )*(?:constexpr|const) [\w:<>, ]+? (k[A-Z]\w*)\b", re.M)
 USE = re.compile(r"(?<![\w.>])([A-Z][a-z0-9]+[A-Z]\w+)\b(?! *\()|(?<![\w.>:])(k[A-Z][a-z0-9]+[A-Z]\w*)\b")
 
-# What a source declares for itself alone, each at the beginning of a line.
+# A declaration at the beginning of a line. Aliases may repeat, as the compiler refuses two that differ.
+# GoogleTest's PrintTo is meant to be overloaded.
 LOCAL = re.compile(r"(?:struct|class|enum class|enum|union) (\w+)"
-                   r"|using (\w+) ="
-                   r"|(?!TEST|INSTANTIATE|BENCHMARK|RC_|template|static_assert|using|return)"
+                   r"|(?!TEST|INSTANTIATE|BENCHMARK|RC_|template|static_assert|using|return|namespace|void PrintTo)"
                    r"(?=\w)[\w:<>,&* \[\]]*?[ *&](\w+)(?:\(| = |\{|\[|;)")
+NAMESPACE = re.compile(r"^namespace ([\w:]+) \{", re.M)
+UNQUALIFIED = re.compile(r"(?<![\w.>:])\w+")
 
 
 def code_of(text):
@@ -99,12 +101,39 @@ def members(unit):
         return [os.path.realpath(path) for path in includes_of(file.read())]
 
 
+def folder_of_unit(unit: str) -> str:
+    """A name that all units of one target and folder share."""
+    return re.sub(r"_\d+_cxx\.cxx$", "", unit)
+
+
+def public_names(code: str) -> set[tuple[str, str]]:
+    """The functions, types and constants that a header declares outside classes, each with its namespace."""
+    found = filter(None, map(LOCAL.match, code.split("\n")))
+    return {(namespace, "".join(filter(None, each.groups()))) for each in found for namespace in NAMESPACE.findall(code)}
+
+
 def shared_names(tree, built):
-    """Findings: sources of one unit that declare the same name, each for itself."""
+    """Findings: a source's local name also means something else to a source of its target and folder.
+
+    The two need not be in one unit today: a new source can move the border between units.
+    """
+    folders = {}
     for unit in sorted(path for path in built if "/Unity/" in path):
-        owners = {}
-        for path in (os.path.relpath(member, tree.root) for member in members(unit)):
+        folders.setdefault(folder_of_unit(unit), []).extend(os.path.relpath(each, tree.root) for each in members(unit))
+    includes = {path: includes_of(tree.text(path)) for path in tree.sources()}
+    codes = {path: code_of(tree.text(path)) for path in tree.sources()}
+    public = {path: public_names(codes[path]) for path in tree.sources(".h")}
+    for paths in folders.values():
+        users = {}  # Of names from headers.
+        for path in paths:
+            own = "".join(NAMESPACE.findall(codes[path])[:1])
+            visible = {name for header in reach(path, includes) for namespace, name in public.get(header, ())
+                       if own.startswith(namespace)}
+            for name in visible.intersection(UNQUALIFIED.findall(codes[path])):
+                users.setdefault(name, set()).add(path)
+        for path in paths:
             for name, line in local_names(tree.text(path)).items():
-                owner = owners.setdefault(name, path)
-                if owner != path:
-                    yield f"{path}:{line}: {owner} is compiled with it and has a {name}, too: rename one"
+                others = users.setdefault(name, set()) - {path}
+                if others:
+                    yield f"{path}:{line}: {min(others)} is compiled with it and has another {name}: rename one"
+                users[name].add(path)

@@ -1,10 +1,13 @@
 # The pair with PostgreSQL while it runs: its pure pieces, and the whole with real servers.
-foreach(suite pieces progress start compare wait)
-  fastpath_test(hybrid_${suite} ${suite}_test.cc LIBS fastpath_hybrid)
+fastpath_test_program(hybrid_tests 0 fastpath_hybrid)
+foreach(suite pieces progress start compare wait position pgoutput values pair_config mapping
+              write_mappings join_query join_plan)
+  fastpath_test(hybrid_${suite} ${suite}_test.cc)
 endforeach()
 
 add_executable(hybrid_own_writes own_writes.cc)
 target_link_libraries(hybrid_own_writes PRIVATE fastpath_hybrid)
+fastpath_test_level(hybrid_own_writes 0)
 
 if(TARGET fastpathd AND TARGET fastpath)
   foreach(suite pair failures first_day verify joins)

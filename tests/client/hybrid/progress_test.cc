@@ -123,7 +123,9 @@ TEST(Progress, NeverPassesAnUnwrittenRow) {
     Lsn oldest = now + 1;
     for (const Sent& each : unwritten) oldest = std::min(oldest, each.end);
     ASSERT_LT(progress.confirmed(), oldest);
-    if (unwritten.empty()) ASSERT_EQ(progress.confirmed(), now);
+    if (unwritten.empty()) {
+      ASSERT_EQ(progress.confirmed(), now);
+    }
   }
 }
 

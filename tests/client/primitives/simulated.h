@@ -118,6 +118,6 @@ void Finish(SimulatedCluster& cluster, Actors& actors) {
 inline constexpr char kItems[] = "items";
 inline constexpr char kCounters[] = "counters";
 
-inline constexpr Micros kHour = 3'600 * kSecond;
+inline constexpr Micros kHour = 3'600 * sim::kSecond;
 
 }  // namespace fastpath::client
