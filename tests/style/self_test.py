@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import subprocess
+import sys
 import tempfile
 import unittest
 
@@ -135,6 +136,7 @@ class StyleTest(unittest.TestCase):
 
     def test_together(self):
         build = self.root / ".build"
+        self.write("raft/c.h", "namespace raft {\nint Same(long x);\n")
         first = "namespace {\nint Same(int x) {\n  return x;\n}\n}  // namespace\n"
         self.write("raft/a.cc", first)
         self.write(".build/Unity/unity_a.cxx", "".join(f'#include "{self.root}/raft/{n}.cc"\n' for n in "ab"))
@@ -143,6 +145,8 @@ class StyleTest(unittest.TestCase):
         for second, found in [
                 (first.replace("(int x)", "(long x)"), True),
                 (first.replace("Same", "Other"), False),
+                ('#include "raft/c.h"\nnamespace raft {\nint x = Same(1);\n', True),
+                ('#include "raft/c.h"\nnamespace raft {\nint x = y.Same(1);\n', False),
                 ("int Same(long x) {\n", False),  # No name of its own: the linker would find two.
                 ("namespace {\nstruct A {\n  int Same(long x);\n};\nint A::Same(long) {\n", False),
         ]:
@@ -200,6 +204,39 @@ class StyleTest(unittest.TestCase):
         self.write(".clang-format", "BasedOnStyle: Google\n")
         self.expect("raft/a.cc", "int x;\n", style.check_format, False)
         self.expect("raft/a.cc", "int   x ;\n", style.check_format, True)
+
+    def test_tidy(self):
+        def git(*arguments):
+            return subprocess.check_output(["git", "-C", self.root, "-c", "user.name=t", "-c", "user.email=t@localhost",
+                                            *arguments], text=True)
+
+        def tidy(*arguments):
+            return subprocess.run([sys.executable, "-B", here / "tidy.py", "--root", self.root, *arguments],
+                                  capture_output=True, check=False).returncode
+
+        here, since = pathlib.Path(__file__).resolve().parent, "tests/style/tidy_since.txt"
+        bad = "inline bool Same(int a) { return a == a; }\n"
+        self.write(".clang-tidy", (here.parent.parent / ".clang-tidy").read_text())
+        self.write(".build/release/compile_commands.json", json.dumps(
+            [{"directory": str(self.root), "file": f"raft/{name}.cc", "command": f"c++ -I{self.root}"}
+             for name in ("old", "user")]))
+        self.write("raft/old.cc", bad)
+        self.write("raft/user.cc", '#include "raft/a.h"\n')
+        self.write("raft/a.h", "")
+        git("init", "-q")
+        git("add", ".")
+        git("commit", "-qm", "first")
+        self.write(since, git("rev-parse", "HEAD"))
+        self.assertEqual((tidy(), tidy("--all")), (0, 1))
+        self.write("raft/a.h", bad)
+        self.assertEqual(tidy(), 1)
+        self.write(since, "0" * 40)
+        self.assertEqual(tidy(), 77)
+        self.write("raft/a.h", "")
+        self.write("raft/old.cc", "")
+        git("commit", "-qam", "clean")
+        self.assertEqual(tidy("--all"), 0)
+        self.assertEqual((self.root / since).read_text(), git("rev-parse", "HEAD"))
 
     def test_tree(self):
         self.assertIn("README.md: missing", self.findings(style.check_tree))

@@ -1,0 +1,122 @@
+#!/usr/bin/env python3
+"""Runs clang-tidy on the C++ files that changed since the commit in tidy_since.txt.
+
+A pass over all files takes too long for every test run. After a clean pass with --all on a committed
+tree, this script writes that commit into tidy_since.txt; commit the file then.
+
+Ends with 0 if nothing was found, 1 if something was, and 77 if git does not have that commit.
+"""
+
+import argparse
+import concurrent.futures
+import json
+import os
+import re
+import shlex
+import subprocess
+import sys
+import tempfile
+from dataclasses import dataclass, field
+from pathlib import Path
+
+import names
+import style
+
+TIDY = "clang-tidy-16"
+SINCE = "tests/style/tidy_since.txt"
+SKIPPED = 77
+
+
+@dataclass
+class Job:
+    """Sources that share their flags and can be parsed as one unit."""
+    flags: list[str]
+    sources: list[str] = field(default_factory=list)
+
+
+def git(tree: style.Tree, *arguments: str) -> list[str]:
+    return subprocess.run(["git", "-C", tree.root, *arguments], capture_output=True, text=True,
+                          check=True).stdout.splitlines()
+
+
+def changed_since(tree: style.Tree, commit: str) -> set[str]:
+    return {*git(tree, "diff", "--name-only", commit, "--"), *git(tree, "ls-files", "-o", "--exclude-standard")}
+
+
+def flags_of(command: str) -> list[str]:
+    """The flags that decide what the code means. clang cannot use GCC's precompiled headers."""
+    words = shlex.split(command.replace(" -isystem ", " -isystem"))
+    return [word for word in words if word.startswith(("-D", "-I", "-isystem", "-std"))]
+
+
+def all_jobs(tree: style.Tree, build: Path) -> list[Job]:
+    jobs: dict[str, Job] = {}
+    own = set(tree.sources(".cc"))
+    for entry in json.loads((build / "compile_commands.json").read_text(encoding="utf-8")):
+        file = os.path.realpath(os.path.join(entry["directory"], entry["file"]))
+        job = jobs.setdefault(names.folder_of_unit(file), Job(flags_of(entry["command"])))
+        paths = [os.path.relpath(path, tree.root) for path in (names.members(file) if "/Unity/" in file else [file])]
+        job.sources += [path for path in paths if path in own]
+    return list(jobs.values())
+
+
+def sources_for(tree: style.Tree, changed: set[str], built: set[str]) -> set[str]:
+    """The changed sources, and for each changed header one source that includes it."""
+    includes = {path: names.includes_of(tree.text(path)) for path in tree.sources()}
+    reached = {path: names.reach(path, includes) for path in built}
+    chosen = changed & built
+    for header in sorted(changed.intersection(tree.sources(".h"))):
+        users = sorted(path for path in built if header in reached[path])
+        if chosen.isdisjoint(users):
+            chosen.update(users[:1])
+    return chosen
+
+
+def run(tree: style.Tree, job: Job) -> str:
+    """The findings, or an empty text."""
+    with tempfile.NamedTemporaryFile("w", suffix=".cc") as unit:
+        unit.write("".join(f'#include "{tree.root / path}"\n' for path in job.sources))
+        unit.flush()
+        done = subprocess.run([TIDY, "--quiet", f"--config-file={tree.root}/.clang-tidy", unit.name, "--", *job.flags],
+                              capture_output=True, text=True, check=False)
+    return "" if done.returncode == 0 else done.stdout or f"{TIDY} ended with {done.returncode}: {done.stderr}"
+
+
+def check(tree: style.Tree, build: Path, changed: set[str]) -> bool:
+    jobs = all_jobs(tree, build)
+    chosen = sources_for(tree, changed, {path for job in jobs for path in job.sources})
+    jobs = [Job(job.flags, sources) for job in jobs if (sources := [path for path in job.sources if path in chosen])]
+    failed = 0
+    with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
+        for number, (job, findings) in enumerate(zip(jobs, pool.map(lambda job: run(tree, job), jobs)), 1):
+            print(f"[{number}/{len(jobs)}] {os.path.commonpath(job.sources)}\n{findings}", end="", flush=True)
+            failed += bool(findings)
+    print(f"tidy: {len(chosen)} sources in {len(jobs)} units, {failed} units with findings")
+    return failed == 0
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument("--root", default=Path(__file__).resolve().parents[2], help="the checkout")
+    parser.add_argument("--build", type=Path, help="a finished build of it (default: .build/release)")
+    parser.add_argument("--all", action="store_true", help="check every file that the build compiles")
+    arguments = parser.parse_args()
+    tree = style.Tree(arguments.root)
+    build = arguments.build or tree.root / ".build/release"
+    commit = "HEAD" if arguments.all else tree.text(SINCE).strip()
+    try:
+        changed = changed_since(tree, commit)
+        head = git(tree, "rev-parse", "HEAD")[0]
+    except (OSError, subprocess.CalledProcessError):
+        print(f"tidy: skipped, because this checkout has no commit {commit}; is it a full git clone?")
+        return SKIPPED
+    if not check(tree, build, set(tree.paths) if arguments.all or ".clang-tidy" in changed else changed):
+        return 1
+    if arguments.all and not any(re.search(r"\.(h|cc|clang-tidy)$", path) for path in changed):
+        (tree.root / SINCE).write_text(head + "\n", encoding="utf-8")
+        print(f"tidy: {SINCE} now names {head}")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
