@@ -7,6 +7,7 @@
 
 #include "google/protobuf/stubs/logging.h"
 #include "partition/model/project.h"
+#include "partition/read/page.h"
 #include "partition/txn/locks.h"
 #include "tests/fuzz/commands.pb.h"
 #include "tests/fuzz/fuzz.h"
