@@ -20,7 +20,7 @@ endfunction()
 
 add_library(test_main STATIC support/main.cc)
 target_link_libraries(test_main PUBLIC GTest::gtest GTest::gmock absl::strings)
-fastpath_test_level(test_main 0)
+fastpath_test_level(test_main 1)
 
 # Time, tasks and threads that a test advances by hand.
 add_library(test_executor STATIC support/sim_executor.cc)

@@ -1,5 +1,5 @@
 # The pure half needs only the model library.
-fastpath_test_program(model_tests 0 fastpath_model rapidcheck)
+fastpath_test_program(model_tests 1 fastpath_model rapidcheck)
 file(GLOB sources CONFIGURE_DEPENDS model_*.cc expression_*.cc)
 fastpath_test(partition_model ${sources} frame.cc map.cc log_time.cc)
 
