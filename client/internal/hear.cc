@@ -144,7 +144,10 @@ void Core::RetryLater(Op& op, Cause cause, std::string why) {
   op.link = nullptr;
   op.redirects = 0;
   Micros pause = BackoffMicros(*ports_.random, cause, op.backoffs++);
-  SetWake(op, ports_.clock->Monotonic() + pause);
+  const Micros next_try = ports_.clock->Monotonic() + pause;
+  // A try whose answer comes after the deadline would turn a certain refusal into "unknown".
+  const bool certain = cause == Cause::kBusy && op.mutates && !op.maybe_executed;
+  SetWake(op, certain && next_try + pause > op.deadline ? op.deadline : next_try);
 }
 
 }  // namespace fastpath::client::internal

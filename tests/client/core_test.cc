@@ -227,6 +227,17 @@ TEST_F(CoreTest, OverloadBacksOffExponentially) {
   EXPECT_EQ(world.seen[0].node, world.seen[9].node) << "overload is no reason to go elsewhere";
 }
 
+TEST_F(CoreTest, ALastTryDoesNotMakeARefusedWriteUnknown) {
+  world.script = [&](uint32_t, const api::Request&) { return ReplyOf(api::OVERLOADED); };
+  for (Micros timeout = 2'000; timeout < 30'000; timeout += SimWorld::kWire) {
+    std::optional<Outcome> outcome;
+    core->Call(PutOf(key), Target::Key(), timeout,
+               [&](Answer answer) { outcome = answer.outcome; });
+    world.RunFor(kSecond);
+    ASSERT_EQ(outcome, Outcome::kRefused) << "with a timeout of " << timeout;
+  }
+}
+
 // --- once
 
 TEST_F(CoreTest, LostReplyIsRetriedUnderTheSameSession) {
