@@ -155,6 +155,17 @@ class Engine {
   virtual void MultiGetSome(std::vector<std::string> keys, size_t /*limit_bytes*/, GotMany done) {
     MultiGet(std::move(keys), std::move(done));
   }
+  // As MultiGetSome, but reads a pinned view. Requires at least one key.
+  virtual void MultiGetAt(View view, std::vector<std::string> keys, size_t /*limit_bytes*/,
+                          GotMany done) {
+    Scan({keys[0], keys[0] + '\0'}, {.view = std::move(view)},
+         [done = std::move(done)](absl::StatusOr<ScanResult> found) mutable {
+           if (!found.ok()) return done(found.status());
+           std::vector<std::optional<std::string>> values(1);
+           if (!found->rows.empty()) values[0] = std::move(found->rows[0].second);
+           done(std::move(values));
+         });
+  }
 };
 
 struct RocksOptions {

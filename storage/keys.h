@@ -6,6 +6,7 @@
 //   group     := 0x02 group:u32 row:u8 rest                 rows of one group
 //   data      := 0x10 space:u32 hash:u64 pk sk              items
 //                0x10 space:u32 hash:u64 pk sk source       their fences (partition/fence.h)
+//                0x10 space:u32 hash:u64 ipk isk pk sk      index rows (partition/index_row.h)
 //   lock      := 0x11 bucket:u16 data                       transaction locks
 //   request   := 0x12 bucket:u16 client:u128 sequence:u64   sessions' answers
 //   ttl       := 0x13 bucket:u16 expiry:u64 data            expiry index, seconds
@@ -32,7 +33,7 @@
 
 namespace fastpath::storage {
 
-using SpaceId = uint32_t;  // Of a table's items, or its fences; issued by meta, never reused.
+using SpaceId = uint32_t;  // Of a table's items, its fences or an index. Meta never reuses one.
 using Bucket = uint16_t;
 using ClientId = std::array<char, 16>;
 
@@ -103,7 +104,7 @@ KeyRange BucketedRange(KeyKind kind, const BucketRange& buckets);
 
 // Everything that belongs to a group, sorted and disjoint: the only source for
 // snapshot, destroy, digest, size and split. `spaces` are those of all the group's
-// tables and their fences, sorted; tables that are being deleted included.
+// tables, their fences and indexes, sorted; tables that are being deleted included.
 std::vector<KeyRange> Ranges(raft::GroupId group, const BucketRange& buckets,
                              const std::vector<SpaceId>& spaces);
 

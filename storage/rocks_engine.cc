@@ -121,6 +121,8 @@ class RocksEngine : public Engine {
     MultiGetSome(std::move(keys), SIZE_MAX, std::move(done));
   }
   void MultiGetSome(std::vector<std::string> keys, size_t limit_bytes, GotMany done) override;
+  void MultiGetAt(View view, std::vector<std::string> keys, size_t limit_bytes,
+                  GotMany done) override;
   void Get(std::string key, Got done) override;
   void Write(WriteBatch batch, Done done) override;
   void WhenWritable(Task task) override;
@@ -291,6 +293,36 @@ void RocksEngine::MultiGetSome(std::vector<std::string> keys, size_t limit_bytes
                 status = GetMissing(keys, missing, options, room, *values)] {
           if (!status.ok()) return (*shared)(status);
           (*shared)(std::move(*values));
+        });
+      },
+      shared);
+}
+
+// Like a scan, it reads the layers here and RocksDB on a reader thread.
+void RocksEngine::MultiGetAt(View view, std::vector<std::string> keys, size_t limit_bytes,
+                             GotMany done) {
+  const auto& pinned = static_cast<const RocksView&>(*view);
+  Values values;
+  std::vector<size_t> missing;
+  size_t room = limit_bytes;
+  for (const std::string& key : keys) {
+    const WriteTable::Verdict verdict = pinned.layers.Find(key);
+    if (!verdict.decided) missing.push_back(values.size());
+    values.push_back(verdict.value != nullptr ? std::optional(*verdict.value) : std::nullopt);
+    if (!Fits(values.back(), room)) break;
+  }
+  rocksdb::ReadOptions read;
+  read.snapshot = pinned.snapshot;
+  auto shared = std::make_shared<GotMany>(std::move(done));
+  RunOn(
+      readers_,
+      [this, view = std::move(view), keys = std::move(keys), missing = std::move(missing), read,
+       limit_bytes, values = std::move(values), shared]() mutable {
+        const absl::Status status = GetMissing(keys, missing, read, limit_bytes, values);
+        Answer([view = std::move(view), shared = std::move(shared), values = std::move(values),
+                status]() mutable {
+          if (!status.ok()) return (*shared)(status);
+          (*shared)(std::move(values));
         });
       },
       shared);

@@ -160,6 +160,25 @@ class SimEngine : public Engine {
     });
   }
 
+  void MultiGetAt(View view, std::vector<std::string> keys, size_t limit_bytes,
+                  GotMany done) override {
+    AnswerRead([this, view = std::move(view), keys = std::move(keys), limit_bytes,
+                done = std::move(done)]() mutable {
+      const Rows& rows = *static_cast<const SimView&>(*view).rows;
+      std::vector<std::optional<std::string>> values;
+      size_t bytes = 0;
+      for (const std::string& key : keys) {
+        if (Damaged(key)) return done(absl::DataLossError("a damaged row"));
+        values.emplace_back();
+        if (const auto found = rows.find(key); found != rows.end()) {
+          bytes += values.back().emplace(found->second).size();
+        }
+        if (bytes >= limit_bytes) break;
+      }
+      done(std::move(values));
+    });
+  }
+
   View Pin() override { return std::make_shared<SimView>(rows_); }
 
   std::unique_ptr<Installer> NewInstall(std::vector<KeyRange> ranges) override;

@@ -48,6 +48,14 @@ bool CoveredAbove(const LayerView& view, size_t layer, std::string_view key) {
 
 }  // namespace
 
+WriteTable::Verdict LayerView::Find(std::string_view key) const {
+  const WriteTable::Probe probe(key);
+  for (const Generation& layer : layers) {
+    if (const WriteTable::Verdict verdict = layer->Find(probe, at); verdict.decided) return verdict;
+  }
+  return {};
+}
+
 LayerRows ReadLayers(const LayerView& view, const KeyRange& range, bool reverse, size_t limit_rows,
                      size_t limit_bytes) {
   LayerRows out;

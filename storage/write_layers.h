@@ -25,6 +25,8 @@ using Generation = std::shared_ptr<WriteTable>;
 
 // Layers as of a moment, newest first.
 struct LayerView {
+  WriteTable::Verdict Find(std::string_view key) const;  // `decided` false: ask RocksDB.
+
   std::vector<Generation> layers;
   WriteTable::Sequence at = WriteTable::kNewest;
 };

@@ -118,6 +118,29 @@ TEST_P(Contract, PinnedViewDoesNotMove) {
   EXPECT_EQ(Get("a"), "2");
 }
 
+TEST_P(Contract, MultiGetAtReadsThePinnedView) {
+  for (const char* key : {"flushed", "deleted", "in range"}) Put(key, "1");
+  ASSERT_TRUE(Flush().ok());
+  WriteBatch batch;
+  batch.Put("fresh", "1");
+  batch.Delete("deleted");
+  batch.DeleteRange({"i", "j"});
+  Write(batch);
+  const View view = engine_->Pin();
+  const std::vector<std::string> keys = {"flushed", "deleted", "fresh", "in range", "later"};
+  const auto read = [&](size_t limit_bytes) {
+    return Await<absl::StatusOr<std::vector<std::optional<std::string>>>>(
+               [&](auto done) { engine_->MultiGetAt(view, keys, limit_bytes, std::move(done)); })
+        .value();
+  };
+  for (const std::string& key : keys) Put(key, "2");
+  for (int round = 0; round < 2; ++round) {
+    EXPECT_THAT(read(100), ElementsAre("1", std::nullopt, "1", std::nullopt, std::nullopt));
+    EXPECT_THAT(read(1), ElementsAre("1"));
+    ASSERT_TRUE(Flush().ok());
+  }
+}
+
 TEST_P(Contract, CrashReturnsToWhatWasFlushed) {
   PutApplied(1, 10, "a", "10");
   ASSERT_TRUE(Flush().ok());
