@@ -30,7 +30,20 @@ api::Table GroupsTable(const api::Table& table) {
   known.clear_tags();
   known.clear_throughput();
   known.clear_floors();
+  known.clear_only_indexes_change();
   return known;
+}
+
+// The spaces that a table has besides that of its items.
+std::vector<storage::SpaceId> OtherSpaces(const api::Table& table) {
+  std::vector<storage::SpaceId> spaces;
+  if (table.fence_space() != 0) {
+    spaces.push_back(table.fence_space());
+  }
+  for (const api::Index& index : table.indexes()) {
+    spaces.push_back(index.space());
+  }
+  return spaces;
 }
 
 bool SpaceBefore(const api::Table& table, storage::SpaceId space) { return table.space() < space; }
@@ -88,8 +101,9 @@ const api::Table* Catalog::FindSpace(storage::SpaceId space) const {
 }
 
 const api::Table* Catalog::FindFenceSpace(storage::SpaceId space) const {
-  auto found = fences_.find(space);
-  return found == fences_.end() ? nullptr : FindSpace(found->second);
+  auto found = owners_.find(space);
+  const api::Table* table = found == owners_.end() ? nullptr : FindSpace(found->second);
+  return table != nullptr && table->fence_space() == space ? table : nullptr;
 }
 
 std::vector<storage::SpaceId> Catalog::spaces() const {
@@ -97,9 +111,9 @@ std::vector<storage::SpaceId> Catalog::spaces() const {
   for (const api::Table& table : tables_) {
     spaces.push_back(table.space());
   }
-  if (!fences_.empty()) {
-    for (const auto& [fences, space] : fences_) {
-      spaces.push_back(fences);
+  if (!owners_.empty()) {
+    for (const auto& [space, owner] : owners_) {
+      spaces.push_back(space);
     }
     std::sort(spaces.begin(), spaces.end());
   }
@@ -153,23 +167,42 @@ Catalog::TableChange Catalog::SetTable(const api::Table& table, Stamp stamp,
     Refuse(outcome, api::INVALID, "another table has a space that is this one's");
     return {};
   }
-  if (const api::Table* known = FindSpace(table.space());
-      known != nullptr && (known->revision() > 0 || table.revision() > 0)) {
+  const api::Table* known = FindSpace(table.space());
+  if (known != nullptr && (known->revision() > 0 || table.revision() > 0 ||
+                           !known->indexes().empty() || !table.indexes().empty())) {
     return Update(*known, table, stamp, batch, outcome);
   }
-  return Put(GroupsTable(table), batch);
+  api::Table now = GroupsTable(table);
+  TakeIndexes(nullptr, now, batch);
+  return Put(std::move(now), batch);
 }
 
 // Meta issues each space once. Only a table update adds a fence space, so it implies a revision.
 bool Catalog::SpacesAreFree(const api::Table& table) const {
-  const storage::SpaceId fences = table.fence_space();
-  if (fences == 0) {
-    return !fences_.contains(table.space());
+  if (owners_.contains(table.space()) || (table.fence_space() != 0 && table.revision() == 0)) {
+    return false;
   }
-  const api::Table* holder = FindFenceSpace(fences);
-  return table.revision() > 0 && fences != UINT32_MAX && fences != table.space() &&
-         FindSpace(fences) == nullptr && !fences_.contains(table.space()) &&
-         (holder == nullptr || holder->space() == table.space());
+  std::set<storage::SpaceId> used = {0, UINT32_MAX, table.space()};
+  for (const storage::SpaceId space : OtherSpaces(table)) {
+    const auto owner = owners_.find(space);
+    if (!used.insert(space).second || FindSpace(space) != nullptr ||
+        (owner != owners_.end() && owner->second != table.space())) {
+      return false;
+    }
+  }
+  return std::none_of(
+      table.indexes().begin(), table.indexes().end(),
+      [this](const api::Index& index) { return FindFenceSpace(index.space()) != nullptr; });
+}
+
+void Catalog::NoteSpaces(const api::Table& table, bool taken) {
+  for (const storage::SpaceId space : OtherSpaces(table)) {
+    if (taken) {
+      owners_[space] = table.space();
+    } else {
+      owners_.erase(space);
+    }
+  }
 }
 
 Catalog::TableChange Catalog::Put(api::Table table, storage::WriteBatch& batch) const {
@@ -196,6 +229,7 @@ Catalog::TableChange Catalog::Update(const api::Table& known, const api::Table& 
     now.mutable_ttl_change()->set_at(stamp);
     now.mutable_ttl_change()->set_under_way(true);
   }
+  TakeIndexes(&known, now, batch);
   return Put(std::move(now), batch);
 }
 
@@ -218,7 +252,7 @@ void Catalog::Take(TableChange change) {
     return;
   }
   if (const api::Table* known = FindSpace(*change.dropped); known != nullptr) {
-    fences_.erase(known->fence_space());
+    NoteSpaces(*known, /*taken=*/false);
     tables_.erase(std::lower_bound(tables_.begin(), tables_.end(), *change.dropped, SpaceBefore));
     Reindex();
   }
@@ -229,9 +263,10 @@ void Catalog::Take(TableChange change) {
 }
 
 void Catalog::Insert(api::Table table) {
-  if (table.fence_space() != 0) {
-    fences_[table.fence_space()] = table.space();
+  if (const api::Table* known = FindSpace(table.space()); known != nullptr) {
+    NoteSpaces(*known, /*taken=*/false);
   }
+  NoteSpaces(table, /*taken=*/true);
   auto place = std::lower_bound(tables_.begin(), tables_.end(), table.space(), SpaceBefore);
   if (place == tables_.end()) {  // The usual case for new and loaded tables.
     by_name_[table.name()] = tables_.size();
@@ -253,8 +288,8 @@ void Catalog::Insert(api::Table table) {
 Catalog::TableChange Catalog::Drop(storage::SpaceId space, storage::WriteBatch& batch) const {
   if (const api::Table* known = FindSpace(space); known != nullptr) {
     batch.DeleteRange(DataRange(space));
-    if (known->fence_space() != 0) {
-      batch.DeleteRange(DataRange(known->fence_space()));
+    for (const storage::SpaceId other : OtherSpaces(*known)) {
+      batch.DeleteRange(DataRange(other));
     }
   }
   api::Table left;

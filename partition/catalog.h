@@ -52,7 +52,7 @@ class Catalog {
   const api::Table* FindSpace(storage::SpaceId space) const;
   // The table whose fences (fence.h) are in this space.
   const api::Table* FindFenceSpace(storage::SpaceId space) const;
-  // The spaces of all tables and their fences, ascending.
+  // The spaces of all tables, their fences and their indexes, ascending.
   std::vector<storage::SpaceId> spaces() const;
   std::vector<storage::KeyRange> ranges() const;
   // The items, or the fences, of one table in this group.
@@ -75,6 +75,10 @@ class Catalog {
                          command::Outcome& outcome) const;
   // Marks the sweep as finished for the floors in `drop` that have not moved since.
   TableChange FencesDropped(const command::DropFences& drop, storage::WriteBatch& batch) const;
+  // The command's index, if it is still being filled; otherwise null.
+  const api::Index* IndexToFill(const command::FillIndex& fill) const;
+  // Records the command's progress. Requires IndexToFill.
+  TableChange IndexFilled(const command::FillIndex& fill, storage::WriteBatch& batch) const;
   void Take(TableChange change);
   // Requires a version that this binary knows.
   void SetVersion(uint32_t version, storage::WriteBatch& batch);
@@ -88,6 +92,10 @@ class Catalog {
  private:
   TableChange Update(const api::Table& known, const api::Table& table, Stamp stamp,
                      storage::WriteBatch& batch, command::Outcome& outcome) const;
+  // Gives `now` the indexes that the group has after a change from `known`, which is null for a new
+  // table. Deletes the rows of removed indexes.
+  void TakeIndexes(const api::Table* known, api::Table& now, storage::WriteBatch& batch) const;
+  void NoteSpaces(const api::Table& table, bool taken);
   bool SpacesAreFree(const api::Table& table) const;
   TableChange Put(api::Table table, storage::WriteBatch& batch) const;
   TableChange Drop(storage::SpaceId space, storage::WriteBatch& batch) const;
@@ -102,13 +110,16 @@ class Catalog {
   std::vector<api::Table> tables_;
   std::set<storage::SpaceId> dropped_;
   absl::flat_hash_map<std::string, size_t> by_name_;  // Indexes into tables_.
-  // Maps a fence space to its table's space.
-  absl::flat_hash_map<storage::SpaceId, storage::SpaceId> fences_;
+  // From the space of a table's fences, or of one of its indexes, to the table's.
+  absl::flat_hash_map<storage::SpaceId, storage::SpaceId> owners_;
 };
 
 // Conversions between the descriptor's fields and the storage room's range.
 storage::BucketRange BucketsOf(const api::GroupDescriptor& descriptor);
 void SetMembers(const raft::Configuration& configuration, api::GroupDescriptor& descriptor);
 raft::Configuration ConfigurationOf(const api::GroupDescriptor& descriptor);
+
+// Null: the table's indexes have all its items.
+const api::Index* FirstUnfilledIndex(const api::Table& table);
 
 }  // namespace fastpath::partition

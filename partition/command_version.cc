@@ -84,9 +84,30 @@ bool HasNoProjections(const command::Command& command) {
   }
 }
 
+bool HasIndexFields(const api::Table& table) {
+  return !table.indexes().empty() || table.only_indexes_change();
+}
+
+// Indexes need version 8.
+bool HasNoIndexes(const command::Command& command) {
+  const auto& costs = command.transact().decide().result().capacity();
+  return !command.has_fill_index() && !HasIndexFields(command.set_table().table()) &&
+         !HasIndexFields(command.create_table().table()) &&
+         !ChangesIndexes(command.update_table().change()) &&
+         std::all_of(costs.begin(), costs.end(),
+                     [](const api::Capacity& cost) { return cost.indexes().empty(); });
+}
+
 }  // namespace
 
+bool ChangesIndexes(const api::UpdateTableRequest& change) {
+  return change.has_add_index() || change.has_remove_index() || change.has_index_throughput();
+}
+
 bool OfItsVersion(const command::Command& command) {
+  if (command.version() < kIndexVersion && !HasNoIndexes(command)) {
+    return false;
+  }
   if (command.version() < kProjectVersion && !HasNoProjections(command)) {
     return false;
   }

@@ -11,7 +11,7 @@
 namespace fastpath::partition {
 
 // The highest command version this binary can apply and propose.
-inline constexpr uint32_t kCommandVersion = 7;
+inline constexpr uint32_t kCommandVersion = 8;
 // Adds Purge.
 inline constexpr uint32_t kPurgeVersion = 2;
 // Writes report their capacity on request.
@@ -33,6 +33,11 @@ inline constexpr uint32_t kTokenVersion = 6;
 
 // Adds projections: Project and its fields in api.Table.
 inline constexpr uint32_t kProjectVersion = 7;
+// Adds secondary indexes: FillIndex and their fields in api.Table and api.Capacity.
+inline constexpr uint32_t kIndexVersion = 8;
+
+// Whether the change is about an index.
+bool ChangesIndexes(const api::UpdateTableRequest& change);
 
 // Whether the command uses only features of its own version. Thread-safe.
 bool OfItsVersion(const command::Command& command);

@@ -124,6 +124,15 @@ bool Known(const command::Transact& transact) {
   return FullyKnownTree(transact);
 }
 
+template <class Request>
+bool KnownRead(const Request& request) {
+  const auto& paths = request.projection();
+  return Flat(request) && Flat(request.start_after()) && Flat(request.index()) &&
+         Flat(request.index().start_after()) &&
+         (!request.has_filter() || FullyKnownTree(request.filter())) &&
+         std::all_of(paths.begin(), paths.end(), FullyKnownTree);
+}
+
 bool Known(const command::Purge& purge) {
   return Flat(purge) && std::all_of(purge.items().begin(), purge.items().end(),
                                     [](const auto& item) { return Flat(item); });
@@ -145,5 +154,11 @@ bool FullyKnown(const command::Command& command) {
 }
 
 bool FullyKnown(const api::WriteRequest& request) { return KnownWrite(request); }
+
+bool FullyKnown(const api::QueryRequest& request) {
+  return KnownRead(request) && Flat(request.sort()) && Flat(request.sort().between());
+}
+
+bool FullyKnown(const api::ScanRequest& request) { return KnownRead(request); }
 
 }  // namespace fastpath::partition

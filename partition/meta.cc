@@ -49,22 +49,19 @@ api::TagList Without(const Tags& tags,
   return list;
 }
 
-// A provisioned table needs both units to be at least 1. Otherwise both must be 0.
-absl::Status ValidateThroughput(const api::Throughput& throughput) {
-  const uint64_t read = throughput.read_units();
-  const uint64_t write = throughput.write_units();
-  if (throughput.provisioned() && (read == 0 || write == 0)) {
-    return absl::InvalidArgumentError(
-        "provisioned throughput has at least one unit of reads and one of writes");
-  }
-  if (!throughput.provisioned() && (read != 0 || write != 0)) {
-    return absl::InvalidArgumentError(
-        "a table that is billed per request has no units of throughput");
-  }
-  return absl::OkStatus();
-}
-
 }  // namespace
+
+api::Table DefinitionOf(const api::Table& asked) {
+  api::Table table = asked;
+  table.clear_revision();
+  table.clear_ttl_change();
+  table.clear_fence_space();
+  table.clear_protected_attributes();
+  table.clear_floors();
+  table.clear_only_indexes_change();
+  if (table.state() == api::UPDATING) table.clear_state();
+  return table;
+}
 
 Meta::Meta(const api::Map& map) : map_(map) {
   for (const api::Node& node : map.nodes()) {
@@ -72,6 +69,9 @@ Meta::Meta(const api::Map& map) : map_(map) {
   }
   for (const api::Table& table : map.tables()) {
     next_space_ = std::max({next_space_, table.space() + 1, table.fence_space() + 1});
+    for (const api::Index& index : table.indexes()) {
+      next_space_ = std::max(next_space_, index.space() + 1);
+    }
   }
   for (api::GroupDescriptor& group : *map_.mutable_groups()) {
     group.clear_leader_node();
@@ -194,17 +194,17 @@ bool Meta::CreateTable(const api::Table& asked, Stamp stamp, storage::WriteBatch
            absl::StrCat("the cluster holds its limit of ", kTablesLimit, " tables"));
     return false;
   }
+  api::Table defined = DefinitionOf(asked);
+  if (valid = BeginIndexes(defined, 0, stamp); !valid.ok()) {
+    Refuse(outcome, api::INVALID, ToStd(valid.message()));
+    return false;
+  }
   api::Table* table = map_.add_tables();
-  *table = asked;
+  *table = std::move(defined);
   table->set_space(next_space_++);
   table->set_state(api::CREATING);
   table->set_created(stamp);
-  table->clear_revision();
-  table->clear_ttl_change();
   table->clear_tags();
-  table->clear_fence_space();
-  table->clear_protected_attributes();
-  table->clear_floors();
   if (table->has_throughput()) {
     table->mutable_throughput()->set_changed(stamp);
   }
@@ -235,6 +235,8 @@ bool Meta::UpdateTable(const api::UpdateTableRequest& change, Stamp stamp,
     changed = ChangeTtl(change.ttl().attribute(), *table, batch, outcome);
   } else if (change.has_projection()) {
     changed = ChangeProjection(change.projection(), *table, batch, outcome);
+  } else if (ChangesIndexes(change)) {
+    changed = ChangeIndexes(change, stamp, *table, batch, outcome);
   } else if (change.has_throughput()) {
     changed = ChangeThroughput(change.throughput(), stamp, *table, batch, outcome);
   } else {
@@ -250,12 +252,13 @@ bool Meta::ChangeTtl(const std::string& attribute, api::Table& table, storage::W
   if (attribute == table.ttl_attribute()) {
     return false;
   }
-  if (table.state() != api::ACTIVE) {
+  if (table.state() != api::ACTIVE && !table.only_indexes_change()) {
     Refuse(outcome, api::TABLE_BUSY, BusyMessage(table));
     return false;
   }
   api::Table now = table;
   now.set_ttl_attribute(attribute);
+  now.clear_only_indexes_change();
   if (absl::Status valid = model::ValidateTable(now); !valid.ok()) {
     Refuse(outcome, api::INVALID, ToStd(valid.message()));
     return false;
@@ -301,6 +304,20 @@ bool Meta::ChangeProjection(const api::UpdateTableRequest::Projection& projectio
   }
   Revise(std::move(now), table, batch);
   return true;
+}
+
+absl::Status Meta::ValidateThroughput(const api::Throughput& throughput) {
+  const uint64_t read = throughput.read_units();
+  const uint64_t write = throughput.write_units();
+  if (throughput.provisioned() && (read == 0 || write == 0)) {
+    return absl::InvalidArgumentError(
+        "provisioned throughput has at least one unit of reads and one of writes");
+  }
+  if (!throughput.provisioned() && (read != 0 || write != 0)) {
+    return absl::InvalidArgumentError(
+        "a table that is billed per request has no units of throughput");
+  }
+  return absl::OkStatus();
 }
 
 bool Meta::ChangeThroughput(const api::Throughput& throughput, Stamp stamp, api::Table& table,
@@ -367,6 +384,7 @@ bool Meta::DeleteTable(const std::string& name, uint32_t version, storage::Write
                         name));
   } else if (changes) {
     table->set_state(api::DELETING);
+    table->clear_only_indexes_change();
     PutTable(*table, batch);
   }
   *outcome.mutable_table() = *table;
@@ -384,6 +402,7 @@ bool Meta::TableSettled(const command::TableSettled& settled, storage::WriteBatc
     if (settled.state() == api::ACTIVE &&
         (table.state() == api::CREATING || table.state() == api::UPDATING)) {
       table.set_state(api::ACTIVE);
+      SettleIndexes(table);
       PutTable(table, batch);
       return true;
     }

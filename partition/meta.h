@@ -36,6 +36,12 @@ namespace fastpath::partition {
 
 inline constexpr int kTablesLimit = 1000;
 inline constexpr int kNodesLimit = 1000;
+// The definitions of all indexes, some 15,000 usual ones. Every client gets them in one frame, with
+// the map. Part of command version 8.
+inline constexpr size_t kIndexDefinitionsLimitBytes = 1u << 20;
+
+// The definition without the fields that only servers set.
+api::Table DefinitionOf(const api::Table& asked);
 
 class Meta {
  public:
@@ -92,6 +98,21 @@ class Meta {
                     command::Outcome& outcome);
   bool SetDescriptor(const api::GroupDescriptor& descriptor, storage::WriteBatch& batch,
                      command::Outcome& outcome);
+
+  // A provisioned table or index needs both units to be at least 1. Otherwise both must be 0.
+  static absl::Status ValidateThroughput(const api::Throughput& throughput);
+
+  // --- meta_indexes.cc
+  // Checks the table's indexes from `first` on, which are new, and issues their spaces.
+  absl::Status BeginIndexes(api::Table& table, int first, Stamp stamp);
+  bool ChangeIndexes(const api::UpdateTableRequest& change, Stamp stamp, api::Table& table,
+                     storage::WriteBatch& batch, command::Outcome& outcome);
+  // These change `now`, and return whether they did.
+  bool AddIndex(const api::Index& index, Stamp stamp, api::Table& now, command::Outcome& outcome);
+  static bool SetIndexThroughput(const api::Index& asked, Stamp stamp, api::Table& now,
+                                 command::Outcome& outcome);
+  // Every group has filled the table's new indexes, and dropped the removed ones.
+  static void SettleIndexes(api::Table& table);
 
   void ForgetIssued(raft::GroupId group, storage::WriteBatch& batch);
   api::Table* FindTable(const std::string& name);

@@ -10,6 +10,7 @@
 #include "partition/read/items.h"
 #include "partition/read/ranges.h"
 #include "partition/read/table_sizes.h"
+#include "partition/read/verify_index.h"
 #include "partition/require.h"
 
 namespace fastpath::partition {
@@ -58,6 +59,9 @@ class Machine final : public StateMachine {
   void TableSize(const api::TableSizeRequest& request, ReadPoint at,
                  absl::AnyInvocable<void(absl::StatusOr<TableSizeAnswer>)> done) override {
     sizes_.Estimate(request, at.now, std::move(done));
+  }
+  void VerifyIndex(const api::VerifyIndexRequest& request, GotVerified done) override {
+    VerifyIndexPage(state_.catalog, engine_, request, std::move(done));
   }
 
   Holders HoldersOf(const command::Write& write) const override {

@@ -116,6 +116,13 @@ class StateMachine : public raft::StateMachine {
   virtual void TableSize(const api::TableSizeRequest& request, ReadPoint at,
                          absl::AnyInvocable<void(absl::StatusOr<TableSizeAnswer>)> done) = 0;
 
+  struct VerifyAnswer {
+    std::optional<Refusal> refusal;
+    api::VerifyIndexResult result;
+  };
+  using GotVerified = absl::AnyInvocable<void(absl::StatusOr<VerifyAnswer>)>;
+  virtual void VerifyIndex(const api::VerifyIndexRequest& request, GotVerified done) = 0;
+
   // --- transactions
   // A transaction that has locked an item of a request.
   struct Holder {
@@ -166,7 +173,7 @@ class StateMachine : public raft::StateMachine {
   virtual const std::vector<api::Table>& tables() const = 0;
   virtual storage::BucketRange buckets() const = 0;
   virtual std::vector<storage::KeyRange> ranges() const = 0;  // All rows of this group.
-  // The spaces of all tables and of their fences (fence.h), ascending.
+  // The spaces of all tables, their fences and their indexes, ascending.
   virtual std::vector<storage::SpaceId> spaces() const = 0;
   virtual storage::KeyRange DataRange(storage::SpaceId space) const = 0;  // Within this group.
   // Descriptor as of the applied state: range, epoch, members. leader_node is 0.

@@ -200,7 +200,7 @@ void Applier::Evaluate() {
 
 void Applier::Write() {
   phase_ = Phase::kWaiting;
-  engine_->Write(chunk_->Batch(state_.catalog.group(), configuration_),
+  engine_->Write(chunk_->Batch(state_.catalog, configuration_),
                  [this, alive = std::weak_ptr<bool>(alive_)](absl::Status status) {
                    if (alive.expired()) {
                      return;

@@ -1,5 +1,6 @@
 #include "partition/apply/chunk.h"
 
+#include "partition/apply/index_changes.h"
 #include "partition/fence.h"
 
 namespace fastpath::partition {
@@ -66,6 +67,7 @@ void Chunk::Clear() {
   lock_keys.clear();
   lock_values.clear();
   intended.clear();
+  filled.clear();
   tokens.Clear();
   locks.Clear();
   rows = {};
@@ -93,10 +95,26 @@ void Chunk::Begin(const GroupState& state) {
 
 Cell* Chunk::TouchItem(const api::Table& table, std::string data_key, bool ask) {
   Cell* cell = overlay.Touch(std::move(data_key), ask);
+  if (!table.indexes().empty()) {
+    cell->SetIndexed(&table);
+  }
   if (table.ttl_change().under_way()) {
     cell->JudgeBy(ExpiryRule(table));
   }
   return cell;
+}
+
+std::vector<Cell*> Chunk::TouchItems(const Catalog& group, const api::Table& table,
+                                     const google::protobuf::RepeatedPtrField<std::string>& keys) {
+  std::vector<Cell*> cells;
+  for (const std::string& key : keys) {
+    const std::optional<storage::DataKeyParts> parts = storage::ParseDataKey(key);
+    if (parts.has_value() && parts->space == table.space() &&
+        group.Owns(storage::BucketOf(parts->hash))) {
+      cells.push_back(TouchItem(table, key));
+    }
+  }
+  return cells;
 }
 
 Cell* Chunk::TouchFence(const api::Table& table, const command::Write& write,
@@ -169,11 +187,24 @@ void Chunk::NoteWork(size_t bytes, const command::Write* write) {
   }
 }
 
-storage::WriteBatch Chunk::Batch(raft::GroupId group, std::string_view encoded_configuration) {
+void Chunk::NoteIndexWork(const Cell& cell) {
+  if (cell.indexed() != nullptr) {
+    NoteWork(cell.bytes() * static_cast<size_t>(cell.indexed()->indexes_size()), nullptr);
+  }
+}
+
+storage::WriteBatch Chunk::Batch(const Catalog& before, std::string_view encoded_configuration) {
   storage::WriteBatch batch;
   batch.Reserve(rows.items().size() + 2 * overlay.cells().size() + session_changes.size() + 1);
-  // Items come first: if the last step drops their table, its range tombstone must cover them.
+  // Items and index rows come first: the last step may drop their space by a range tombstone.
   overlay.AppendTo(batch);
+  for (Cell& cell : overlay.cells()) {
+    if (cell.indexed() != nullptr && cell.changed())
+      AppendIndexChanges(cell, before.buckets(), batch);
+  }
+  for (const auto& [cell, into] : filled) {
+    if (!cell->changed()) AppendFilledRow(*cell, *into, before.buckets(), batch);
+  }
   for (const storage::WriteBatch::Item& row : rows.items()) {
     switch (row.op) {
       case storage::WriteBatch::Op::kPut:
@@ -192,7 +223,7 @@ storage::WriteBatch Chunk::Batch(raft::GroupId group, std::string_view encoded_c
   }
   session_changes.AppendTo(batch);
   locks.AppendTo(batch);
-  batch.Put(storage::AppliedKey(group),
+  batch.Put(storage::AppliedKey(before.group()),
             storage::EncodeAppliedRow(index, term, stamp, encoded_configuration));
   return batch;
 }

@@ -50,7 +50,7 @@ struct PurgeTarget {
   Kind kind = Kind::kForeign;
   const api::Table* table = nullptr;
   storage::Bucket bucket = 0;
-  TtlRow* row = nullptr;
+  TtlRow* row = nullptr;  // Null if the item itself is read.
 };
 
 // One write of a transaction's Begin or Prepare.
@@ -99,7 +99,7 @@ struct ChunkStep {
   Cell* fence = nullptr;
 
   std::vector<PurgeTarget> purged;  // One for each item of a Purge.
-  std::vector<Cell*> named;         // The rows of a Retime or DropFences that this group owns.
+  std::vector<Cell*> named;         // This group's rows of a Retime, DropFences or FillIndex.
   std::vector<TransactPart> parts;  // The writes of a Begin or Prepare.
 };
 
@@ -113,6 +113,9 @@ struct Chunk {
   void Begin(const GroupState& state);
   // The cell of an item. `ask`: see Cell::Ask.
   Cell* TouchItem(const api::Table& table, std::string data_key, bool ask = true);
+  // The cells of those data keys that belong to the table and to this group.
+  std::vector<Cell*> TouchItems(const Catalog& group, const api::Table& table,
+                                const google::protobuf::RepeatedPtrField<std::string>& keys);
   // The cell of a Project's fence. Null for other writes, and if the table takes no projections.
   Cell* TouchFence(const api::Table& table, const command::Write& write,
                    const model::EncodedKey& key);
@@ -122,9 +125,12 @@ struct Chunk {
   absl::Status TakeRows(std::vector<std::optional<std::string>> values);
   // Counts work on an item of that size. `write`, if there is one, adds the cost of its condition.
   void NoteWork(size_t bytes, const command::Write* write);
+  // Counts the rows that a change of the cell may write into indexes.
+  void NoteIndexWork(const Cell& cell);
   bool turn_is_over() const { return turn_bytes >= kTurnLimitBytes; }
-  // All changes of the evaluated steps, with the applied row. May be called again.
-  storage::WriteBatch Batch(raft::GroupId group, std::string_view encoded_configuration);
+  // All changes of the evaluated steps, with the applied row. `before` is the catalog that they
+  // were evaluated with. May be called again.
+  storage::WriteBatch Batch(const Catalog& before, std::string_view encoded_configuration);
 
   std::vector<ChunkStep> steps;
   // The applied row after the last step.
@@ -147,6 +153,7 @@ struct Chunk {
   LockChanges locks{nullptr};
   storage::WriteBatch rows;
   std::deque<std::string> intended;  // Owns the bytes of the items that transactions commit.
+  std::vector<std::pair<Cell*, const api::Index*>> filled;  // Items that a FillIndex named.
   // Only the last step may set these.
   std::optional<raft::Configuration> configuration;
   std::optional<Catalog> catalog;

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "partition/admission.h"
 #include "partition/apply/drop_fences.h"
+#include "partition/apply/fill_index.h"
 #include "partition/apply/once.h"
 #include "partition/apply/purge.h"
 #include "partition/apply/retime.h"
@@ -107,6 +108,9 @@ absl::Status AddCommand(const GroupState& state, Chunk& chunk, const raft::Entry
   } else if (step.command->has_retime()) {
     LocateRetime(state, chunk, step);
     *last_of_chunk = step.command->retime().through();
+  } else if (step.command->has_fill_index()) {
+    LocateFillIndex(state, chunk, step);
+    *last_of_chunk = RecordsProgress(step.command->fill_index());
   } else if (step.command->has_drop_fences()) {
     LocateDropFences(state, chunk, step);
     *last_of_chunk = !step.command->drop_fences().through().empty();

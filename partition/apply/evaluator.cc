@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "partition/apply/drop_fences.h"
+#include "partition/apply/fill_index.h"
 #include "partition/apply/once.h"
 #include "partition/apply/purge.h"
 #include "partition/apply/retime.h"
@@ -95,6 +96,9 @@ absl::Status EvaluateCommand(GroupState& state, Chunk& chunk, ChunkStep& step) {
     case command::Command::kRetime:
       EvaluateRetime(state, chunk, step);
       break;
+    case command::Command::kFillIndex:
+      EvaluateFillIndex(state, chunk, step);
+      break;
     case command::Command::kDigest:
       chunk.digest = true;
       break;
@@ -165,6 +169,9 @@ absl::Status EvaluateChunk(GroupState& state, Chunk& chunk) {
     }
     if (chunk.trial.has_value()) {
       break;
+    }
+    if (step.cell != nullptr) {
+      chunk.NoteIndexWork(*step.cell);
     }
     chunk.NoteWork(
         std::max(before, WorkBytes(step.cell)),

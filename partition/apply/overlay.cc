@@ -20,7 +20,7 @@ absl::Status Cell::Load(std::optional<std::string> row) {
   header_ = *header;
   stored_expiry_ = header_.expiry_seconds;
   header_.expiry_seconds = rule_.ExpiryOf(header_, rest);
-  encoded_ = rest;
+  encoded_ = stored_item_ = rest;
   return absl::OkStatus();
 }
 

@@ -41,6 +41,13 @@ class Cell {
   // stay unchanged.
   void Borrow(Cell& other);
 
+  // The item's table, if that has indexes; otherwise null. It outlives the cell.
+  const api::Table* indexed() const { return indexed_; }
+  void SetIndexed(const api::Table* table) { indexed_ = table; }
+  // The item as the engine has it. Empty: there is none.
+  std::string_view stored_item() const { return stored_item_; }
+  bool changed() const { return dirty_; }
+
   const std::string& key() const { return key_; }
   // Whether conditions, updates and return values see an item at `stamp`.
   bool VisibleAt(Stamp stamp) const {
@@ -66,6 +73,10 @@ class Cell {
   // DataLoss: the stored bytes do not decode.
   absl::StatusOr<const model::Item*> Decoded();
   std::string_view Encoded();
+  // The item as a command of that stamp sees it. Empty: absent or expired.
+  std::string_view EncodedAt(Stamp stamp) {
+    return VisibleAt(stamp) ? Encoded() : std::string_view();
+  }
   size_t SizeBytes() const;  // DynamoDB's item size; 0 if no item is present.
   // The larger of the loaded and the current size. It estimates the cost of work on the item.
   size_t bytes() const {
@@ -90,6 +101,8 @@ class Cell {
  private:
   std::string key_;
   ExpiryRule rule_;
+  const api::Table* indexed_ = nullptr;
+  std::string_view stored_item_;  // In row_.
   bool asked_ = false;
   std::string row_;             // As loaded.
   bool stored_ = false;         // The engine has a row.

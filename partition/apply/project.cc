@@ -60,7 +60,7 @@ class Projecting {
  private:
   void TakeNewest(const Fence* known, std::string_view floor);
   void TakeOlder(Fence known);
-  // Sets the outcome and returns false if the item would be too large.
+  // Sets the outcome and returns false if the item would be too large, or unfit for an index.
   bool SetAttributes(const model::AttributeNames& names, bool may_go);
   void NoteVersion(const model::AttributeNames& may_miss);
   // Reports the `names` that `item` lacks.
@@ -172,6 +172,9 @@ bool Projecting::SetAttributes(const model::AttributeNames& names, bool may_go) 
   }
   if (model::EncodedItemSizeBytes(item) > model::kItemLimitBytes) {
     Refuse(outcome_, api::TOO_LARGE, kItemTooLargeMessage);
+    return false;
+  }
+  if (!FitsIndexes(table_, item, cell_.EncodedAt(stamp_), outcome_)) {
     return false;
   }
   const uint64_t expiry = ExpirySeconds(table_, item, stamp_);

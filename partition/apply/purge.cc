@@ -17,7 +17,7 @@ bool PurgeOne(GroupState& state, Chunk& chunk, const command::Purge::Item& item,
   if (!ValueHeader{.expiry_seconds = item.expiry()}.ExpiredAt(trusted)) {
     return false;
   }
-  // If another step of this chunk touches the item, its cell knows the item's index row. The cell's
+  // If this chunk touches the item, its cell knows the item's row in the TTL index. The cell's
   // header does not help: during a change of the attribute it can be ahead of the index.
   if (Cell* cell = chunk.overlay.Find(item.key()); cell != nullptr) {
     if (cell->expiry_move().to_seconds != item.expiry()) {
@@ -53,6 +53,10 @@ void LocatePurge(const GroupState& state, Chunk& chunk, ChunkStep& step) {
     target.table = state.catalog.FindSpace(parts->space);
     target.kind = target.table == nullptr ? PurgeTarget::Kind::kOrphan : PurgeTarget::Kind::kOwn;
     if (target.kind == PurgeTarget::Kind::kOrphan) {
+      continue;
+    }
+    if (!target.table->indexes().empty()) {
+      chunk.TouchItem(*target.table, item.key());  // Only the item says where its index rows are.
       continue;
     }
     std::string key = storage::TtlKey(target.bucket, item.expiry(), item.key());

@@ -1,6 +1,6 @@
 // The command Purge: removes the items that the leader found in the TTL index, if they still have
 // that expiry and it has passed. The index has a row exactly while the item exists with that
-// expiry, so apply reads the index and not the items.
+// expiry, so apply reads items only in tables with secondary indexes.
 //
 // Thread-safe: no state.
 #pragma once

@@ -1,7 +1,5 @@
 #include "partition/apply/retime.h"
 
-#include "storage/keys.h"
-
 namespace fastpath::partition {
 
 void LocateRetime(const GroupState& state, Chunk& chunk, ChunkStep& step) {
@@ -11,23 +9,14 @@ void LocateRetime(const GroupState& state, Chunk& chunk, ChunkStep& step) {
       !table->ttl_change().under_way()) {
     return;
   }
-  const ExpiryRule rule(*table);
-  for (const std::string& key : retime.keys()) {
-    std::optional<storage::DataKeyParts> parts = storage::ParseDataKey(key);
-    if (!parts.has_value() || parts->space != retime.space() ||
-        !state.catalog.Owns(storage::BucketOf(parts->hash))) {
-      continue;
-    }
-    Cell* cell = chunk.overlay.Touch(key);
-    cell->JudgeBy(rule);
-    step.named.push_back(cell);
-  }
+  step.named = chunk.TouchItems(state.catalog, *table, retime.keys());
 }
 
 void EvaluateRetime(const GroupState& state, Chunk& chunk, ChunkStep& step) {
   for (Cell* cell : step.named) {
     cell->Retime();
     chunk.NoteWork(cell->bytes(), nullptr);
+    chunk.NoteIndexWork(*cell);
   }
   const command::Retime& retime = step.command->retime();
   if (retime.through()) {

@@ -76,6 +76,7 @@ absl::StatusOr<api::Code> TryPart(const Chunk& chunk, const ChunkStep& step,
 void ExecuteRow(Chunk& chunk, Cell& row, Cell& after) {
   if (after.present()) {
     row.Replace(chunk.intended.emplace_back(after.Encoded()), after.header());
+    chunk.NoteIndexWork(row);
   } else if (row.present()) {
     row.Remove();
   }
@@ -110,6 +111,7 @@ void CommitLock(const GroupState& state, Chunk& chunk, const std::string& data_k
     const std::string& kept = chunk.intended.emplace_back(item);
     // A fence never expires.
     cell->Replace(kept, {stamp, table == nullptr ? 0 : ExpirySeconds(*table, kept, stamp)});
+    chunk.NoteIndexWork(*cell);
   } else if (cell->present()) {
     cell->Remove();
   }

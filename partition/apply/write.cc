@@ -5,12 +5,14 @@
 #include <string_view>
 
 #include "absl/strings/str_cat.h"
+#include "partition/apply/index_changes.h"
 #include "partition/apply/project.h"
 #include "partition/command_version.h"
 #include "partition/expression/evaluate.h"
 #include "partition/limits.h"
 #include "partition/model/capacity.h"
 #include "partition/model/codec.h"
+#include "partition/model/index.h"
 #include "partition/model/project.h"
 #include "partition/require.h"
 #include "partition/ttl.h"
@@ -42,6 +44,8 @@ class Execution {
   // Sets the outcome and returns false if `after` differs from the item in a protected attribute.
   // `after` is empty for a deletion.
   bool KeepsProtected(std::string_view after);
+  // The same for the result of an update, whose index keys must be valid too.
+  bool AllowsUpdate(const model::Item& after);
   void Remove();
   void ReturnOld(api::ReturnValues return_values);
   void ReturnItem(const model::Item& item);
@@ -104,7 +108,7 @@ void Execution::Put(std::string_view item, api::ReturnValues return_values) {
   if (model::EncodedItemSizeBytes(item) > model::kItemLimitBytes) {
     return Refuse(outcome_, api::TOO_LARGE, kItemTooLargeMessage);
   }
-  if (!KeepsProtected(item)) {
+  if (!KeepsProtected(item) || !FitsIndexes(table_, item, {}, outcome_)) {
     return;
   }
   ReturnOld(return_values);
@@ -131,7 +135,7 @@ bool Execution::KeepsProtected(std::string_view after) {
   if (table_.protected_attributes().empty()) {
     return true;
   }
-  const std::string_view before = cell_.VisibleAt(stamp_) ? cell_.Encoded() : std::string_view();
+  const std::string_view before = cell_.EncodedAt(stamp_);
   const std::string_view changed =
       model::FirstDifference(before, after, model::NamesOf(table_.protected_attributes()));
   if (!changed.empty()) {
@@ -140,6 +144,14 @@ bool Execution::KeepsProtected(std::string_view after) {
                         " is protected: only the source that it is projected from changes it"));
   }
   return changed.empty();
+}
+
+bool Execution::AllowsUpdate(const model::Item& after) {
+  if (table_.protected_attributes().empty() && table_.indexes().empty()) {
+    return true;
+  }
+  const std::string encoded = model::EncodeItem(after);
+  return KeepsProtected(encoded) && FitsIndexes(table_, encoded, cell_.EncodedAt(stamp_), outcome_);
 }
 
 void Execution::Remove() {
@@ -190,7 +202,7 @@ absl::Status Execution::Update(const api::Update& update) {
     Remove();
     return absl::OkStatus();
   }
-  if (!table_.protected_attributes().empty() && !KeepsProtected(model::EncodeItem(*after))) {
+  if (!AllowsUpdate(*after)) {
     return absl::OkStatus();
   }
   switch (update.return_values()) {
@@ -245,16 +257,28 @@ void Execution::ReturnItem(const model::Item& item) {
 
 }  // namespace
 
+bool FitsIndexes(const api::Table& table, std::string_view item, std::string_view before,
+                 command::Outcome& outcome) {
+  if (table.indexes().empty()) {
+    return true;
+  }
+  const absl::Status valid = model::CheckIndexKeys(table, item, before);
+  if (!valid.ok()) {
+    Refuse(outcome, api::INVALID, ToStd(valid.message()));
+  }
+  return valid.ok();
+}
+
 bool AsksForItem(const api::Table& table, const command::Write& write) {
   return !write.has_put() || write.put().has_condition() ||
          write.put().return_values() != api::NONE || write.return_capacity() ||
          PutAsksForItem(table);
 }
 
-// True if the table has or had a TTL attribute, or has protected attributes.
+// True if the table has or had a TTL attribute, or has protected attributes or indexes.
 bool PutAsksForItem(const api::Table& table) {
   return !table.ttl_attribute().empty() || table.ttl_change().at() != 0 ||
-         !table.protected_attributes().empty();
+         !table.protected_attributes().empty() || !table.indexes().empty();
 }
 
 namespace {
@@ -298,6 +322,8 @@ absl::Status ExecuteWrite(const api::Table& table, const command::Write& write,
     return Execute(table, write, command, cell, fence, outcome);
   }
   size_t bytes = cell.VisibleAt(command.stamp()) ? cell.SizeBytes() : 0;
+  const bool indexed = !table.indexes().empty() && !write.has_check();
+  const std::string before(indexed ? cell.EncodedAt(command.stamp()) : std::string_view());
   absl::Status executed = Execute(table, write, command, cell, fence, outcome);
   if (outcome.code() == api::OK) {
     bytes = std::max(bytes, cell.SizeBytes());
@@ -307,6 +333,9 @@ absl::Status ExecuteWrite(const api::Table& table, const command::Write& write,
   api::Capacity& capacity = *outcome.mutable_write()->mutable_capacity();
   capacity.set_table(table.name());
   capacity.set_write_units(model::WriteUnits(bytes));
+  if (indexed && outcome.code() == api::OK) {
+    AddIndexCapacity(table, before, cell.present() ? cell.Encoded() : std::string_view(), capacity);
+  }
   return executed;
 }
 

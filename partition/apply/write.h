@@ -24,10 +24,15 @@ absl::Status ExecuteWrite(const api::Table& table, const command::Write& write,
 void ExecutePut(const api::Table& table, std::string_view item, Stamp stamp, Cell& cell,
                 command::Outcome& outcome);
 
-// Whether the write needs the old item. A plain put needs it only to maintain the TTL index or to
-// check protected attributes.
+// Whether the write needs the old item. A plain put needs it only to maintain indexes, also that of
+// expiries, or to check protected attributes.
 bool AsksForItem(const api::Table& table, const command::Write& write);
 // The same for a plain put.
 bool PutAsksForItem(const api::Table& table);
+
+// Refuses the write and returns false if model::CheckIndexKeys fails. Admission does not check
+// this: it would refuse the retry of a write that took effect just before an index was added.
+bool FitsIndexes(const api::Table& table, std::string_view item, std::string_view before,
+                 command::Outcome& outcome);
 
 }  // namespace fastpath::partition

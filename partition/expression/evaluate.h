@@ -65,4 +65,8 @@ model::Item Touched(const api::UpdateTree& update, const model::Item& item);
 model::Item Project(const google::protobuf::RepeatedPtrField<api::Path>& paths,
                     const model::Item& item);
 
+// The top-level attributes that a valid condition names, in order and with repeats. The views point
+// into the condition.
+std::vector<std::string_view> AttributesOf(const api::Condition& condition);
+
 }  // namespace fastpath::expression

@@ -1,30 +1,27 @@
-// Checks that a query's filter names no key attribute.
+// The attributes that a filter names. That of a query must name no key.
 #include "absl/strings/str_cat.h"
 #include "partition/expression/evaluate.h"
 #include "partition/expression/rules.h"
 #include "partition/expression/walk.h"
 
 namespace fastpath::expression {
-namespace {
 
-// A key attribute of `table` that `filter` names; empty if there is none. Requires a valid filter.
-std::string KeyIn(const api::Table& table, const api::Condition& filter) {
-  std::string found;
-  const auto look = [&](const api::Path& path) {
-    if (IsKeyAttribute(table, path.steps(0).name())) found = path.steps(0).name();
-  };
-  Walk(filter, look, [&](const api::Operand& operand) {
+std::vector<std::string_view> AttributesOf(const api::Condition& condition) {
+  std::vector<std::string_view> names;
+  const auto look = [&](const api::Path& path) { names.push_back(path.steps(0).name()); };
+  Walk(condition, look, [&](const api::Operand& operand) {
     if (operand.has_path()) look(operand.path());
     if (operand.has_size()) look(operand.size());
   });
-  return found;
+  return names;
 }
-
-}  // namespace
 
 absl::Status ValidateQueryFilter(const api::Table& table, const api::Condition& filter) {
   if (absl::Status status = ValidateCondition(filter); !status.ok()) return status;
-  const std::string key = KeyIn(table, filter);
+  std::string key;
+  for (const std::string_view name : AttributesOf(filter)) {
+    if (IsKeyAttribute(table, std::string(name))) key = name;
+  }
   if (key.empty()) return absl::OkStatus();
   return absl::InvalidArgumentError(
       absl::StrCat("Filter Expression can only contain non-primary key attributes: Primary key "

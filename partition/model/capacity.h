@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <string>
 
 #include "google/protobuf/repeated_field.h"
 #include "partition/api.pb.h"
@@ -26,22 +27,12 @@ inline uint64_t WriteUnits(uint64_t bytes) {
 inline constexpr uint64_t kTransactCost = 2;
 
 // Adds `times` * `item` to its table's entry in `sum`, which is sorted by table name.
-inline void AddCapacity(const api::Capacity& item,
-                        google::protobuf::RepeatedPtrField<api::Capacity>& sum,
-                        uint64_t times = 1) {
-  int at = 0;
-  while (at < sum.size() && sum.Get(at).table() < item.table()) {
-    ++at;
-  }
-  if (at == sum.size() || sum.Get(at).table() != item.table()) {
-    sum.Add()->set_table(item.table());
-    for (int i = sum.size() - 1; i > at; --i) {
-      sum.SwapElements(i, i - 1);
-    }
-  }
-  api::Capacity& share = *sum.Mutable(at);
-  share.set_read_half_units(share.read_half_units() + times * item.read_half_units());
-  share.set_write_units(share.write_units() + times * item.write_units());
-}
+void AddCapacity(const api::Capacity& item, google::protobuf::RepeatedPtrField<api::Capacity>& sum,
+                 uint64_t times = 1);
+// Adds units to an index's share, and to the total.
+void AddIndexWriteUnits(const api::Index& index, uint64_t units, api::Capacity& capacity);
+// Sets the cost of a page from its other fields. `index`: the one that was read, or null.
+void SetPageCapacity(const std::string& table, const api::Index* index, bool eventual,
+                     api::PageResult& page);
 
 }  // namespace fastpath::model

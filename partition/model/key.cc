@@ -51,19 +51,6 @@ absl::Status SchemaMismatch() {
   return absl::InvalidArgumentError("The provided key element does not match the schema");
 }
 
-Type KeyModelType(api::KeyType type) {
-  switch (type) {
-    case api::S:
-      return Type::kString;
-    case api::N:
-      return Type::kNumber;
-    case api::B:
-      return Type::kBinary;
-    default:
-      FASTPATH_MODEL_CHECK(false && "a table without valid key types");
-  }
-}
-
 absl::string_view NameOf(Type type) {
   const std::string_view name = TypeName(type);
   return {name.data(), name.size()};
@@ -127,6 +114,19 @@ absl::Status AppendItemPart(const api::KeyAttribute& attribute, Role role, std::
 
 }  // namespace
 
+Type KeyModelType(api::KeyType type) {
+  switch (type) {
+    case api::S:
+      return Type::kString;
+    case api::N:
+      return Type::kNumber;
+    case api::B:
+      return Type::kBinary;
+    default:
+      FASTPATH_MODEL_CHECK(false && "a table without valid key types");
+  }
+}
+
 void AppendKeyPart(std::string& out, const Value& value) {
   if (value.is(Type::kNumber)) {
     out.push_back(static_cast<char>(Type::kNumber));
@@ -185,6 +185,20 @@ absl::StatusOr<EncodedKey> KeyOfItem(const api::Table& table, std::string_view i
     status = AppendItemPart(sort, Role::kSort, FindEncoded(item, sort.name()), encoded.sort);
   }
   if (!status.ok()) return status;
+  encoded.hash = KeyHash(encoded.partition);
+  return encoded;
+}
+
+std::optional<EncodedKey> IndexKeyOfItem(const api::Index& index, std::string_view item) {
+  const auto append = [item](const api::KeyAttribute& attribute, Role role, std::string& out) {
+    const std::string_view value = FindEncoded(item, attribute.name());
+    return !value.empty() && AppendItemPart(attribute, role, value, out).ok();
+  };
+  EncodedKey encoded;
+  if (!append(index.partition_key(), Role::kPartition, encoded.partition) ||
+      (!index.sort_key().name().empty() && !append(index.sort_key(), Role::kSort, encoded.sort))) {
+    return std::nullopt;
+  }
   encoded.hash = KeyHash(encoded.partition);
   return encoded;
 }

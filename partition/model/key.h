@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -16,6 +17,8 @@
 #include "partition/model/value.h"
 
 namespace fastpath::model {
+
+Type KeyModelType(api::KeyType type);  // Requires S, N or B.
 
 void AppendKeyPart(std::string& out, const Value& value);  // S, N or B.
 absl::StatusOr<Value> TakeKeyPart(std::string_view& in);
@@ -39,6 +42,9 @@ struct EncodedKey {
 // missing or extra key, wrong type, empty S or B, over 2,048 or 1,024 bytes.
 absl::StatusOr<EncodedKey> EncodeKey(const api::Table& table, const api::Key& key);
 absl::StatusOr<EncodedKey> KeyOfItem(const api::Table& table, std::string_view item);
+// The item's key in an index. Nullopt: it lacks one of the keys, or has a value that no key can
+// have.
+std::optional<EncodedKey> IndexKeyOfItem(const api::Index& index, std::string_view item);
 // Encode one key part from a request's encoded value. Errors are as for EncodeKey.
 absl::StatusOr<std::string> EncodePartitionPart(const api::Table& table, std::string_view value);
 absl::StatusOr<std::string> EncodeSortPart(const api::Table& table, std::string_view value);
@@ -47,7 +53,7 @@ absl::StatusOr<std::string> EncodeSortPrefix(const api::Table& table, std::strin
 // The typed key of an item, for requests.
 absl::StatusOr<api::Key> RequestKeyOfItem(const api::Table& table, const Item& item);
 
-// Checks the table's name, key names and types, and TTL attribute by DynamoDB's rules.
+// Checks the table's name, key names and types, TTL attribute and indexes by DynamoDB's rules.
 absl::Status ValidateTable(const api::Table& table);
 // A table's tags: at most 50, keys of 1 to 128 characters, each once, values of at most
 // 256, neither beginning with "aws:".

@@ -15,7 +15,8 @@ absl::Status Invalid(absl::string_view what) { return absl::InvalidArgumentError
 // Sorts after every key part, because a key part begins with its type.
 constexpr char kPastParts = '\xff';
 
-std::string After(std::string key) { return std::move(key) + '\0'; }
+// Sorts after `key`, also where more parts follow it, as in the rows of an index.
+std::string After(std::string key) { return std::move(key) + kPastParts; }
 
 // An upper bound for all strings that begin with `prefix`. Requires a byte below 0xff in it.
 std::string PastPrefix(std::string prefix) {
@@ -24,19 +25,8 @@ std::string PastPrefix(std::string prefix) {
   return prefix;
 }
 
-char TypeOf(api::KeyType type) {
-  switch (type) {
-    case api::S:
-      return static_cast<char>(Type::kString);
-    case api::N:
-      return static_cast<char>(Type::kNumber);
-    default:
-      return static_cast<char>(Type::kBinary);
-  }
-}
-
 absl::Status CheckType(const api::KeyAttribute& attribute, std::string_view value) {
-  if (value.empty() || value[0] != TypeOf(attribute.type())) {
+  if (value.empty() || value[0] != static_cast<char>(KeyModelType(attribute.type()))) {
     return Invalid(
         "One or more parameter values were invalid: Condition parameter type does not match "
         "schema type");

@@ -5,6 +5,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "partition/model/encoded.h"
+#include "partition/model/index.h"
 #include "partition/model/invalid.h"
 #include "partition/model/key.h"
 
@@ -111,6 +112,7 @@ absl::Status ValidateTable(const api::Table& table) {
       return InvalidParameter("the partition key and the sort key have the same name");
     }
   }
+  if (status = ValidateIndexes(table); !status.ok()) return status;
   if (table.ttl_attribute().empty()) return absl::OkStatus();
   return CheckAttributeName("the TTL attribute's name", table.ttl_attribute());
 }

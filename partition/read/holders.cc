@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "partition/admission.h"
-#include "partition/read/ranges.h"
+#include "partition/read/range_plan.h"
 
 namespace fastpath::partition {
 

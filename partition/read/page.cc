@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "partition/expression/prepared.h"
+#include "partition/index_row.h"
+#include "partition/model/capacity.h"
 #include "partition/model/codec.h"
 #include "partition/ttl.h"
 
@@ -16,6 +18,7 @@ namespace {
 // smaller. One operand of a filter, or one step of a projection, is a unit of work.
 constexpr size_t kPieceLimitRows = 1000;
 constexpr size_t kPieceLimitWork = 16'384;
+constexpr size_t kFetchLimitItems = 64;
 constexpr size_t kPieceLimitBytes = 128u << 10;
 
 class PageReader : public std::enable_shared_from_this<PageReader> {
@@ -23,11 +26,7 @@ class PageReader : public std::enable_shared_from_this<PageReader> {
   using Done = absl::AnyInvocable<void(absl::StatusOr<Page>)>;
 
   PageReader(storage::Engine* engine, storage::View view, PageSpec spec, Done done)
-      : engine_(engine),
-        view_(std::move(view)),
-        spec_(std::move(spec)),
-        rule_(spec_.table),
-        done_(std::move(done)) {
+      : engine_(engine), view_(std::move(view)), spec_(std::move(spec)), done_(std::move(done)) {
     size_t row_work = 1;
     if (spec_.filtered) row_work += filter_.emplace(spec_.filter, spec_.version).weight();
     if (!spec_.projection.empty()) row_work += projection_.emplace(spec_.projection).weight();
@@ -52,46 +51,106 @@ class PageReader : public std::enable_shared_from_this<PageReader> {
 
  private:
   enum class Verdict { kGoOn, kFull };
+  using Items = std::vector<std::optional<std::string>>;
 
   void TakePiece(absl::StatusOr<storage::ScanResult> rows) {
     if (!rows.ok()) return done_(rows.status());
-    for (const storage::KeyValue& row : rows->rows) {
-      absl::StatusOr<Verdict> verdict = TakeRow(row);
-      if (!verdict.ok()) return done_(verdict.status());
-      if (*verdict == Verdict::kFull) return Finish(true);
+    piece_ = *std::move(rows);
+    taken_ = 0;
+    while (spec_.fetch == nullptr && taken_ < piece_.rows.size()) {
+      if (!TakeNext(nullptr)) return;
     }
-    if (!rows->more || rows->rows.empty()) return Finish(false);
+    Continue();
+  }
+
+  void Continue() {
+    const bool in_piece = taken_ < piece_.rows.size();
+    if (!in_piece && (!piece_.more || piece_.rows.empty())) return Finish(false);
     if (rows_ >= kPageRowsLimit || rows_bytes_ >= kPageRowsLimitBytes) return Finish(true);
-    const std::string& last = rows->rows.back().first;
+    if (in_piece) return Fetch();
+    const std::string& last = piece_.rows.back().first;
     (spec_.reverse ? spec_.range.end : spec_.range.begin) = spec_.reverse ? last : last + '\0';
     Next();
   }
 
-  absl::StatusOr<Verdict> TakeRow(const storage::KeyValue& row) {
-    std::string_view item = row.second;
-    absl::StatusOr<ValueHeader> header = rule_.TakeHeader(item);
+  void Fetch() {
+    std::vector<std::string> keys;
+    for (size_t i = taken_; i < piece_.rows.size() && keys.size() < kFetchLimitItems; ++i) {
+      auto key = ItemKeyOfIndexRow(spec_.fetch->table, spec_.fetch->index, piece_.rows[i].first);
+      if (!key.has_value()) return done_(absl::DataLossError("an index row's key is malformed"));
+      keys.push_back(*std::move(key));
+    }
+    engine_->MultiGetAt(
+        view_, std::move(keys), kPieceLimitBytes,
+        [self = shared_from_this()](absl::StatusOr<Items> items) { self->TakeFetched(items); });
+  }
+
+  void TakeFetched(const absl::StatusOr<Items>& items) {
+    if (!items.ok()) return done_(items.status());
+    for (const std::optional<std::string>& item : *items) {
+      // Not DataLoss, which would stop a replica whose items are sound.
+      if (!item.has_value()) return done_(absl::InternalError("an index row has no item"));
+      if (!TakeNext(&*item)) return;
+    }
+    Continue();
+  }
+
+  // `fetched`: the item's own row, if it was read. False: the page has ended.
+  bool TakeNext(const std::string* fetched) {
+    const absl::StatusOr<Verdict> verdict = TakeRow(piece_.rows[taken_++], fetched);
+    if (verdict.ok() && *verdict == Verdict::kGoOn) return true;
+    verdict.ok() ? Finish(true) : done_(verdict.status());
+    return false;
+  }
+
+  absl::StatusOr<Verdict> TakeRow(const storage::KeyValue& row, const std::string* fetched) {
+    std::string_view item = fetched != nullptr ? *fetched : row.second;
+    absl::StatusOr<ValueHeader> header = spec_.rule.TakeHeader(item);
     if (!header.ok()) return header.status();
+    std::string_view listed = item;  // The attributes in `row`.
+    if (fetched != nullptr) {
+      listed = row.second;
+      if (auto own = TakeValueHeader(listed); !own.ok()) return own.status();
+    }
     ++rows_;
-    rows_bytes_ += row.first.size() + row.second.size();
+    rows_bytes_ += row.first.size() + (fetched != nullptr ? *fetched : row.second).size();
     if (header->ExpiredAt(std::max(spec_.now, spec_.applied))) {
       page_.needs_time_entry |= !header->ExpiredAt(spec_.applied);
       page_.last_row = row.first;
       return page_.needs_time_entry && spec_.strong ? Verdict::kFull : Verdict::kGoOn;
     }
     api::PageResult& result = page_.result;
-    const uint64_t bytes = model::EncodedItemSizeBytes(item);
+    const uint64_t bytes = model::EncodedItemSizeBytes(listed);
     const bool first = result.scanned_count() == 0 && spec_.one_at_least;
     if (!first && result.scanned_bytes() + bytes > spec_.limit_bytes) return Verdict::kFull;
-    result.set_scanned_count(result.scanned_count() + 1);
-    result.set_scanned_bytes(result.scanned_bytes() + bytes);
     page_.last_row = row.first;
-    if (absl::Status taken = TakeItem(item); !taken.ok()) return taken;
+    api::PagePart::Row* part = Count(row.first, bytes, item);
+    if (absl::Status taken = TakeItem(item, listed, part); !taken.ok()) return taken;
     const bool full =
         result.scanned_count() >= spec_.limit_items || result_bytes_ >= spec_.limit_result_bytes;
     return full ? Verdict::kFull : Verdict::kGoOn;
   }
 
-  absl::Status TakeItem(std::string_view encoded) {
+  // Counts an examined item. If the page is a part, returns the item's new row there.
+  api::PagePart::Row* Count(const std::string& key, uint64_t bytes, std::string_view item) {
+    const bool charged = spec_.fetch != nullptr && spec_.fetch->charged;
+    const uint64_t units =
+        charged ? model::ReadHalfUnits(model::EncodedItemSizeBytes(item), !spec_.strong) : 0;
+    api::PageResult& result = page_.result;
+    result.set_scanned_count(result.scanned_count() + 1);
+    result.set_scanned_bytes(result.scanned_bytes() + bytes);
+    result.set_fetched_half_units(result.fetched_half_units() + units);
+    if (!spec_.as_part) return nullptr;
+    api::PagePart::Row* part = result.mutable_part()->add_rows();
+    part->set_order(std::string(storage::ParseDataKey(key)->keys));
+    part->set_size_bytes(static_cast<uint32_t>(bytes));
+    part->set_fetched_half_units(static_cast<uint32_t>(units));
+    result_bytes_ += part->order().size();
+    return part;
+  }
+
+  absl::Status TakeItem(std::string_view encoded, std::string_view listed,
+                        api::PagePart::Row* part) {
     api::PageResult& result = page_.result;
     if (filter_) {
       absl::StatusOr<model::Item> item = model::DecodeItem(encoded);
@@ -99,13 +158,15 @@ class PageReader : public std::enable_shared_from_this<PageReader> {
       if (!filter_->Holds(*item)) return absl::OkStatus();
     }
     result.set_count(result.count() + 1);
+    if (part != nullptr) part->set_passed(true);
     if (spec_.count_only) return absl::OkStatus();
+    std::string& out = part != nullptr ? *part->mutable_item() : *result.add_items();
     if (projection_) {
-      result.add_items(projection_->OfEncoded(encoded));
+      out = projection_->OfEncoded(encoded);
     } else {
-      result.add_items(encoded.data(), encoded.size());
+      out = spec_.fetch != nullptr && spec_.fetch->whole_items ? encoded : listed;
     }
-    result_bytes_ += result.items().rbegin()->size();
+    result_bytes_ += out.size();
     return absl::OkStatus();
   }
 
@@ -118,7 +179,8 @@ class PageReader : public std::enable_shared_from_this<PageReader> {
   storage::Engine* const engine_;
   storage::View view_;
   PageSpec spec_;
-  const ExpiryRule rule_;
+  storage::ScanResult piece_;
+  size_t taken_ = 0;  // Rows of the piece.
   std::optional<expression::PreparedCondition> filter_;
   std::optional<expression::PreparedProjection> projection_;
   Done done_;

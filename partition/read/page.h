@@ -9,26 +9,36 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "partition/api.pb.h"
+#include "partition/model/page_parts.h"
+#include "partition/ttl.h"
 #include "partition/value_header.h"
 #include "storage/engine.h"
 
 namespace fastpath::partition {
 
-// DynamoDB's page limit: the item size of the items examined, before the filter.
-inline constexpr uint64_t kPageLimitBytes = 1u << 20;
-// Bounds the encoded items returned. With one more item they still fit a client frame.
-inline constexpr size_t kPageResultLimitBytes = 2u << 20;
-// Bound the rows examined, expired ones included.
-inline constexpr size_t kPageRowsLimit = 20'000;
-inline constexpr size_t kPageRowsLimitBytes = 4u << 20;
+using model::kPageLimitBytes;
+using model::kPageResultLimitBytes;
+using model::kPageRowsLimit;
+using model::kPageRowsLimitBytes;
+
+// For a page of an index whose rows do not say enough: each row's item is read too.
+struct ItemFetch {
+  api::Table table;
+  api::Index index;
+  bool whole_items = false;  // Without a projection, return the item instead of the index's row.
+  bool charged = false;      // The request needs the items, not only a change of TTL attribute.
+};
 
 struct PageSpec {
-  api::Table table;         // As the group had it when `view` was pinned.
+  ExpiryRule rule;  // Of the table, as the group had it when `view` was pinned.
+  std::unique_ptr<ItemFetch> fetch;
+  bool as_part = false;  // Put the rows into the result's `part`, to be merged with other groups'.
   storage::KeyRange range;  // The rows still to be read.
   bool reverse = false;
   uint64_t limit_items = UINT64_MAX;  // Examined.

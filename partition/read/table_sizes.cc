@@ -6,6 +6,8 @@
 #include "absl/numeric/int128.h"
 #include "partition/admission.h"
 #include "partition/model/codec.h"
+#include "partition/model/index.h"
+#include "partition/model/key_range.h"
 #include "partition/read/items.h"
 #include "partition/ttl.h"
 
@@ -82,13 +84,22 @@ void Extrapolate(const Sample& sample, const storage::BucketRange& buckets, uint
   result.set_bytes(Scaled(sample.all_bytes, stored, sample.row_bytes));
 }
 
+// The group's buckets whose items the index has.
+uint32_t FilledBuckets(const api::Index& index, const storage::BucketRange& buckets) {
+  if (index.state() == api::ACTIVE) {
+    return buckets.last - buckets.first + 1u;
+  }
+  const std::optional<storage::DataKeyParts> from = storage::ParseDataKey(index.fill_from());
+  return from.has_value() ? storage::BucketOf(from->hash) - buckets.first : 0;
+}
+
 }  // namespace
 
 // The engine's estimate is cached. It walks all rows in memory, which blocks this thread for tens
 // of milliseconds, and clients describe tables often.
 uint64_t TableSizes::StoredBytes(storage::SpaceId space, const storage::KeyRange& range,
                                  Stamp now) {
-  if (stored_bytes_.size() >= 2 * state_.catalog.tables().size()) {
+  if (stored_bytes_.size() >= 2 * state_.catalog.spaces().size()) {
     stored_bytes_.clear();  // At least half belong to dropped tables.
   }
   Stored& known = stored_bytes_[space];
@@ -96,6 +107,27 @@ uint64_t TableSizes::StoredBytes(storage::SpaceId space, const storage::KeyRange
     known = {.at = now, .bytes = engine_->approximate_bytes(range)};
   }
   return known.bytes;
+}
+
+TableSizes::Answer TableSizes::OfPartition(const api::Table& table, const std::string& partition) {
+  const absl::StatusOr<model::KeyPartRange> keys = model::RangeOfQuery(table, partition, nullptr);
+  if (!keys.ok()) {
+    return {.refusal = Refusal{api::INVALID, ToStd(keys.status().message())}};
+  }
+  if (!state_.catalog.Owns(storage::BucketOf(keys->hash))) {
+    return {.refusal = Refusal{api::WRONG_GROUP, "another group owns the partition key"}};
+  }
+  const auto bytes_in = [&](storage::SpaceId space) {
+    return engine_->approximate_bytes({storage::DataKey(space, keys->hash, keys->begin, {}),
+                                       storage::DataKey(space, keys->hash, keys->end, {})});
+  };
+  uint64_t bytes = bytes_in(table.space());
+  for (const api::Index& index : table.indexes()) {
+    bytes += index.local() ? bytes_in(index.space()) : 0;
+  }
+  Answer answer;
+  answer.result.set_bytes(bytes);
+  return answer;
 }
 
 void TableSizes::Estimate(const api::TableSizeRequest& request, Stamp now,
@@ -108,14 +140,32 @@ void TableSizes::Estimate(const api::TableSizeRequest& request, Stamp now,
   if (refusal.has_value()) {
     return done(Answer{.refusal = std::move(refusal)});
   }
+  if (!request.partition().empty()) {
+    return done(OfPartition(*table, request.partition()));
+  }
+  if (request.index().empty()) {
+    return FromSample(request, table->space(), ExpiryRule(*table), now, {}, std::move(done));
+  }
+  const api::Index* index = model::FindIndex(*table, request.index());
+  Answer answer;
+  if (index == nullptr) {  // The group has not learned of it yet, or has dropped it already.
+    return done(std::move(answer));
+  }
+  answer.result.set_filled_buckets(FilledBuckets(*index, state_.catalog.buckets()));
+  FromSample(request, index->space(), ExpiryRule(), now, std::move(answer), std::move(done));
+}
+
+void TableSizes::FromSample(const api::TableSizeRequest& request, storage::SpaceId space,
+                            const ExpiryRule& rule, Stamp now, Answer answer,
+                            absl::AnyInvocable<void(absl::StatusOr<Answer>)> done) {
   storage::ScanOptions options;
   options.limit_rows =
       request.sample_rows() == 0 ? kSampleRows : std::min(request.sample_rows(), kSampleRowsLimit);
   options.limit_bytes = kSampleLimitBytes;
-  storage::KeyRange range = state_.catalog.DataRange(table->space());
+  storage::KeyRange range = state_.catalog.DataRange(space);
   engine_->Scan(range, options,
-                [this, alive = std::weak_ptr<bool>(alive_), space = table->space(), range, now,
-                 rule = ExpiryRule(*table),
+                [this, alive = std::weak_ptr<bool>(alive_), space, range, now, rule,
+                 answer = std::move(answer),
                  done = std::move(done)](absl::StatusOr<storage::ScanResult> page) mutable {
                   if (alive.expired()) {
                     return done(StateReplacedError());
@@ -128,7 +178,6 @@ void TableSizes::Estimate(const api::TableSizeRequest& request, Stamp now,
                   if (!sample.ok()) {
                     return done(sample.status());
                   }
-                  Answer answer;
                   answer.result.set_items(sample->all_items);
                   answer.result.set_bytes(sample->all_bytes);
                   answer.result.set_exact(!page->more);

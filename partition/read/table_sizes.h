@@ -1,7 +1,7 @@
-// Estimates how much of a table a group holds, without counting it. Rows are ordered by the hash of
-// their keys, so the first rows are a sample of all. The share of the hashes that the sample covers
-// gives the total. If a few partition keys hold most rows, that share says little, and the engine's
-// estimate of the bytes is used instead.
+// Estimates how much of a table or index a group holds, without counting it. Rows are ordered by
+// the hash of their keys, so the first rows are a sample of all. The share of the hashes that the
+// sample covers gives the total. If a few partition keys hold most rows, that share says little,
+// and the engine's estimate of the bytes is used instead.
 //
 // Threads: the executor of the group. Ownership: state and engine outlive it. A read that is under
 // way when it is destroyed ends with Unavailable.
@@ -15,6 +15,7 @@
 #include "absl/status/statusor.h"
 #include "partition/group_state.h"
 #include "partition/state_machine.h"
+#include "partition/ttl.h"
 
 namespace fastpath::partition {
 
@@ -32,6 +33,11 @@ class TableSizes {
     Stamp at = 0;
     uint64_t bytes = 0;
   };
+  Answer OfPartition(const api::Table& table, const std::string& partition);
+  // Adds the estimate for the rows of `space` to `answer`.
+  void FromSample(const api::TableSizeRequest& request, storage::SpaceId space,
+                  const ExpiryRule& rule, Stamp now, Answer answer,
+                  absl::AnyInvocable<void(absl::StatusOr<Answer>)> done);
   uint64_t StoredBytes(storage::SpaceId space, const storage::KeyRange& range, Stamp now);
 
   const GroupState& state_;

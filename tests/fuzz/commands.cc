@@ -11,7 +11,7 @@
 #include "partition/txn/locks.h"
 #include "tests/fuzz/commands.pb.h"
 #include "tests/fuzz/fuzz.h"
-#include "tests/partition/state_fixture.h"
+#include "tests/partition/index_fixture.h"
 
 namespace fastpath::fuzz {
 namespace {
@@ -67,6 +67,8 @@ class Run {
     api::Table pairs = partition::testing::TableOf("pairs", 8);
     pairs.mutable_sort_key()->set_name("sk");
     pairs.mutable_sort_key()->set_type(api::N);
+    *pairs.add_indexes() = partition::testing::IndexOn(20, "sk", "pk");
+    *pairs.add_indexes() = partition::testing::IndexOn(21, "pk", "text", api::Index::KEYS_ONLY);
     log_.SetTable(partition::testing::TableOf(partition::testing::kTable, 7));
     log_.SetTable(pairs);
     FUZZ_CHECK(ApplyToOne());
@@ -208,6 +210,14 @@ void Run::Compare() {
     const auto mine = one_->outcomes.find(index);
     FUZZ_CHECK(mine != one_->outcomes.end());
     FUZZ_CHECK(mine->second.SerializeAsString() == outcome.SerializeAsString());
+  }
+  if (const api::Table* pairs = one_->machine().FindTable("pairs")) {
+    for (const api::Index& index : pairs->indexes()) {
+      // A story may call a later index filled without filling it.
+      if (pairs->revision() > 0) break;
+      FUZZ_CHECK(partition::testing::DifferencesIn(VerifyWholly(*one_, "pairs", index.name())) ==
+                 0);
+    }
   }
   other_->Flush();
   other_->Crash();  // Loads what was written.

@@ -14,7 +14,7 @@
 #include "google/protobuf/text_format.h"
 #include "partition/model/key.h"
 #include "partition/txn/tokens.h"
-#include "tests/partition/project_fixture.h"
+#include "tests/partition/index_fixture.h"
 
 namespace fastpath::partition::testing {
 namespace {
@@ -522,6 +522,71 @@ void MetaProjections(Log& log) {
   log.Append(command);
 }
 
+void IndexStory(Log& log) {
+  api::Table table =
+      IndexedTable({IndexOn(20, "g", "n"), IndexOn(21, "pk", "n", api::Index::KEYS_ONLY)});
+  *table.mutable_sort_key() = KeyNamed("sk");
+  log.SetTable(table);
+  model::Item item =
+      I({{"pk", S("a")}, {"sk", N(1)}, {"g", S("x")}, {"n", N(5)}, {"text", S("t")}});
+  const auto put = [&](const std::string& name, const model::Value& value) {
+    item.Set(name, value);
+    command::Write write = PutOf(item);
+    write.set_return_capacity(true);
+    log.Append(write);
+  };
+  put("b", model::Value::Binary("\xff"));
+  put("g", N(1));  // Invalid.
+  put("g", S("y"));
+  put("ttl", N(kStartSeconds + 1));
+  const model::EncodedKey key = *model::KeyOfItem(table, model::EncodeItem(item));
+  const std::string row = storage::DataKey(kSpace, key.hash, key.partition, key.sort);
+  *table.add_indexes() = IndexOn(22, "b", "", api::Index::INCLUDE);
+  table.mutable_indexes(0)->set_state(api::DELETING);
+  table.set_revision(1);
+  log.SetTable(table);
+  log.Append(FillOf(22, {row}, false));
+  log.Append(FillOf(22, {}, true));
+  log.stamp += 2 * kMicrosPerSecond;
+  log.Purge({{row, kStartSeconds + 1}});
+}
+
+void MetaIndexStory(Log& log) {
+  command::Command command;
+  *command.mutable_create_table()->mutable_table() = IndexedTable({IndexOn(0, "g")});
+  log.Append(command);
+  const auto settled = [&](uint64_t revision) {
+    command.mutable_table_settled()->set_space(2);
+    command.mutable_table_settled()->set_state(api::ACTIVE);
+    command.mutable_table_settled()->set_revision(revision);
+    log.Append(command);
+  };
+  using Change = api::UpdateTableRequest;
+  const auto change = [&](api::Index* (Change::*kind)(), const api::Index& index) {
+    Change& request = *command.mutable_update_table()->mutable_change();
+    request.set_name(kTable);
+    *(request.*kind)() = index;
+    log.Append(command);
+  };
+  settled(0);
+  change(&Change::mutable_add_index, IndexOn(0, "n"));
+  change(&Change::mutable_add_index, IndexOn(0, "n"));                             // A retry.
+  change(&Change::mutable_add_index, IndexOn(0, "n", "", api::Index::KEYS_ONLY));  // Invalid.
+  change(&Change::mutable_remove_index, IndexOn(99, "g"));                         // Another space.
+  change(&Change::mutable_remove_index, IndexOn(1, "g"));
+  change(&Change::mutable_add_index, IndexOn(0, "g"));  // Busy.
+  settled(1);                                           // Late.
+  command.mutable_update_table()->mutable_change()->set_name(kTable);
+  command.mutable_update_table()->mutable_change()->mutable_ttl()->set_attribute("until");
+  log.Append(command);
+  settled(3);
+  api::Index provisioned = IndexOn(0, "n");
+  provisioned.mutable_throughput()->set_provisioned(true);
+  provisioned.mutable_throughput()->set_read_units(3);
+  provisioned.mutable_throughput()->set_write_units(4);
+  change(&Change::mutable_index_throughput, provisioned);
+}
+
 api::Map FirstMap() {
   api::Map map;
   map.set_cluster_id("golden");
@@ -541,7 +606,8 @@ const std::vector<Story>& Stories() {
                              {"v3_meta", MetaUpdates},    {"v4_transact", Transact},
                              {"v5_removals", Removals},   {"v6_expressions", Expressions},
                              {"v6_meta", MetaThroughput}, {"v6_tokens", Tokens},
-                             {"v7_project", Projections}, {"v7_meta", MetaProjections}};
+                             {"v7_project", Projections}, {"v7_meta", MetaProjections},
+                             {"v8_indexes", IndexStory},  {"v8_meta", MetaIndexStory}};
   return *stories;
 }
 

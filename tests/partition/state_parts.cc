@@ -4,7 +4,7 @@
 #include "partition/apply/chunk_builder.h"
 #include "partition/apply/evaluator.h"
 #include "partition/read/holders.h"
-#include "partition/read/ranges.h"
+#include "partition/read/range_plan.h"
 #include "tests/partition/transact_fixture.h"
 
 namespace fastpath::partition::testing {

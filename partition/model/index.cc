@@ -1,0 +1,219 @@
+#include "partition/model/index.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "absl/strings/str_cat.h"
+#include "partition/model/attributes.h"
+#include "partition/model/codec.h"
+#include "partition/model/encoded.h"
+#include "partition/model/invalid.h"
+#include "partition/model/key.h"
+#include "partition/model/key_range.h"
+
+namespace fastpath::model {
+namespace {
+
+constexpr size_t kIncludedNameLimitBytes = 255;
+
+bool SameKeyAttribute(const api::KeyAttribute& a, const api::KeyAttribute& b) {
+  return a.name() == b.name() && a.type() == b.type();
+}
+
+absl::Status ValidateLocal(const api::Table& table, const api::Index& index) {
+  if (table.sort_key().name().empty()) {
+    return InvalidParameter(
+        "Table KeySchema does not have a range key, which is required when specifying a "
+        "LocalSecondaryIndex");
+  }
+  if (index.sort_key().name().empty()) {
+    return InvalidParameter(
+        absl::StrCat("Index KeySchema does not have a range key for index: ", index.name()));
+  }
+  if (index.partition_key().name() != table.partition_key().name()) {
+    return InvalidParameter(absl::StrCat(
+        "Index KeySchema does not have the same leading hash key as table KeySchema for index: ",
+        index.name(), ". index hash key: ", index.partition_key().name(),
+        ", table hash key: ", table.partition_key().name()));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status ValidateIncluded(const api::Index& index) {
+  if (!api::Index::Projection_IsValid(index.projection())) {
+    return InvalidParameter(absl::StrCat("Unknown ProjectionType of index ", index.name()));
+  }
+  if ((index.projection() == api::Index::INCLUDE) == index.included().empty()) {
+    return InvalidParameter(absl::StrCat(
+        "ProjectionType is ", api::Index::Projection_Name(index.projection()),
+        ", but NonKeyAttributes is ", index.included().empty() ? "not specified" : "specified"));
+  }
+  std::set<std::string_view> names;
+  for (const std::string& name : index.included()) {
+    if (name.empty() || name.size() > kIncludedNameLimitBytes || !IsUtf8(name)) {
+      return InvalidParameter(absl::StrCat("the attributes of index ", index.name(),
+                                           " need names of 1 to 255 bytes of UTF-8"));
+    }
+    if (!names.insert(name).second) {
+      return InvalidParameter(absl::StrCat("Duplicate element in NonKeyAttributes of index ",
+                                           index.name(), ": ", name));
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status ValidateIndex(const api::Table& table, const api::Index& index) {
+  api::Table keys = KeySchemaOf(index);
+  keys.set_name(index.name());
+  absl::Status valid = ValidateTable(keys);
+  if (valid.ok() && index.local()) valid = ValidateLocal(table, index);
+  return valid.ok() ? ValidateIncluded(index) : valid;
+}
+
+// `value` is encoded, and not empty.
+absl::Status CheckIndexKey(const api::Index& index, const api::KeyAttribute& key,
+                           size_t limit_bytes, std::string_view value) {
+  Type type;
+  std::string_view body;
+  if (!TakeValue(value, type, body)) return absl::InvalidArgumentError("malformed item");
+  if (type != KeyModelType(key.type())) {
+    return InvalidParameter(absl::StrCat(
+        "Type mismatch for Index Key ", key.name(), " Expected: ", api::KeyType_Name(key.type()),
+        " Actual: ", std::string(TypeName(type)), " IndexName: ", index.name()));
+  }
+  if (body.empty()) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "One or more parameter values are not valid. A value specified for a secondary index key "
+        "is not supported. The AttributeValue for a key attribute cannot contain an empty ",
+        type == Type::kString ? "string" : "binary", " value. IndexName: ", index.name(),
+        ", IndexKey: ", key.name()));
+  }
+  if (body.size() > limit_bytes) {
+    return InvalidParameter(absl::StrCat(
+        "Size limit exceeded for Index Key ", key.name(), " Actual Size: ", body.size(),
+        " bytes Max Size: ", limit_bytes, " bytes IndexName: ", index.name()));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status ValidateIndexes(const api::Table& table) {
+  if (table.indexes_size() > kIndexesLimit) {
+    return InvalidParameter(absl::StrCat("a table has at most ", kIndexesLimit, " indexes"));
+  }
+  std::set<std::string_view> names;
+  std::map<std::string_view, api::KeyType> types = {
+      {table.partition_key().name(), table.partition_key().type()},
+      {table.sort_key().name(), table.sort_key().type()}};
+  int included = 0;
+  for (const api::Index& index : table.indexes()) {
+    if (absl::Status valid = ValidateIndex(table, index); !valid.ok()) return valid;
+    if (!names.insert(index.name()).second) {
+      return InvalidParameter(absl::StrCat("Duplicate index name: ", index.name()));
+    }
+    for (const api::KeyAttribute* key : {&index.partition_key(), &index.sort_key()}) {
+      const api::KeyType known = types.emplace(key->name(), key->type()).first->second;
+      if (known != key->type()) {
+        return InvalidParameter(
+            absl::StrCat("index ", index.name(), " gives attribute ", key->name(), " the type ",
+                         api::KeyType_Name(key->type()), ", but it is a key of type ",
+                         api::KeyType_Name(known), " already"));
+      }
+    }
+    included += index.included_size();
+  }
+  if (included > kIncludedAttributesLimit) {
+    return InvalidParameter(
+        absl::StrCat("Number of projected attributes in all indexes exceeds limit of ",
+                     kIncludedAttributesLimit, ", number of projected attributes: ", included));
+  }
+  return absl::OkStatus();
+}
+
+const api::Index* FindIndex(const api::Table& table, std::string_view name) {
+  for (const api::Index& index : table.indexes()) {
+    if (index.name() == name) return &index;
+  }
+  return nullptr;
+}
+
+std::string NoSuchIndexMessage(std::string_view name) {
+  return std::string("The table does not have the specified index: ").append(name);
+}
+
+bool SameIndex(const api::Index& a, const api::Index& b) {
+  return a.name() == b.name() && a.local() == b.local() &&
+         SameKeyAttribute(a.partition_key(), b.partition_key()) &&
+         SameKeyAttribute(a.sort_key(), b.sort_key()) && a.projection() == b.projection() &&
+         std::is_permutation(a.included().begin(), a.included().end(), b.included().begin(),
+                             b.included().end());
+}
+
+api::Table KeySchemaOf(const api::Index& index) {
+  api::Table keys;
+  *keys.mutable_partition_key() = index.partition_key();
+  if (index.has_sort_key()) *keys.mutable_sort_key() = index.sort_key();
+  return keys;
+}
+
+bool IndexHolds(const api::Table& table, const api::Index& index, std::string_view attribute) {
+  if (index.projection() == api::Index::ALL) return true;
+  if (attribute.empty()) return false;  // It would equal the name of an absent sort key.
+  const auto& included = index.included();
+  return attribute == table.partition_key().name() || attribute == table.sort_key().name() ||
+         attribute == index.partition_key().name() || attribute == index.sort_key().name() ||
+         std::find(included.begin(), included.end(), attribute) != included.end();
+}
+
+void AppendIndexed(const api::Table& table, const api::Index& index, std::string_view item,
+                   std::string& out) {
+  if (index.projection() == api::Index::ALL) {
+    out.append(item);
+    return;
+  }
+  while (!item.empty()) {
+    const EncodedAttribute attribute = TakeAttribute(item);
+    if (IndexHolds(table, index, attribute.name))
+      AppendAttribute(out, attribute.name, attribute.value);
+  }
+}
+
+absl::Status CheckIndexKeys(const api::Table& table, std::string_view item,
+                            std::string_view before) {
+  for (const api::Index& index : table.indexes()) {
+    for (const auto& [key, limit_bytes] :
+         {std::pair(&index.partition_key(), kPartitionKeyLimitBytes),
+          std::pair(&index.sort_key(), kSortKeyLimitBytes)}) {
+      if (key->name().empty()) continue;
+      const std::string_view value = FindEncoded(item, key->name());
+      if (value.empty() || value == FindEncoded(before, key->name())) continue;
+      if (absl::Status valid = CheckIndexKey(index, *key, limit_bytes, value); !valid.ok()) {
+        return valid;
+      }
+    }
+  }
+  return absl::OkStatus();
+}
+
+std::optional<size_t> IndexPartsBytes(const api::Index& index, std::string_view order) {
+  std::string_view rest = order;
+  if (!TakeKeyPart(rest).ok()) return std::nullopt;
+  if (!index.sort_key().name().empty() && !TakeKeyPart(rest).ok()) return std::nullopt;
+  return order.size() - rest.size();
+}
+
+absl::Status SetLastKeys(const api::Table& table, const api::Index& index, std::string_view order,
+                         api::PageResult& page) {
+  const size_t split = IndexPartsBytes(index, order).value_or(0);
+  absl::StatusOr<api::Key> in_index = RequestKeyOfParts(KeySchemaOf(index), order.substr(0, split));
+  if (!in_index.ok()) return in_index.status();
+  absl::StatusOr<api::Key> in_table = RequestKeyOfParts(table, order.substr(split));
+  if (!in_table.ok()) return in_table.status();
+  *page.mutable_last_index_key() = *std::move(in_index);
+  *page.mutable_last_key() = *std::move(in_table);
+  return absl::OkStatus();
+}
+
+}  // namespace fastpath::model

@@ -1,0 +1,49 @@
+// The definitions of secondary indexes, and what an index holds of an item. Deterministic: apply
+// uses it, so a change of behaviour needs a new command version.
+//
+// Thread-safe: no state.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "partition/api.pb.h"
+
+namespace fastpath::model {
+
+// Of one table. A write costs up to one more row for each index.
+inline constexpr int kIndexesLimit = 32;
+inline constexpr int kIncludedAttributesLimit = 100;  // Summed over the indexes.
+
+// Checks the indexes of a table whose own keys are valid. InvalidArgument, in DynamoDB's words.
+absl::Status ValidateIndexes(const api::Table& table);
+
+const api::Index* FindIndex(const api::Table& table, std::string_view name);  // Null: none.
+std::string NoSuchIndexMessage(std::string_view name);
+// Whether both have the same name, kind, keys and projection.
+bool SameIndex(const api::Index& a, const api::Index& b);
+// A table that has nothing but the index's keys, for the functions that parse and encode keys.
+api::Table KeySchemaOf(const api::Index& index);
+
+// Whether the index's rows hold this top-level attribute.
+bool IndexHolds(const api::Table& table, const api::Index& index, std::string_view attribute);
+// Appends the attributes that the index holds of a valid encoded item.
+void AppendIndexed(const api::Table& table, const api::Index& index, std::string_view item,
+                   std::string& out);
+
+// InvalidArgument, in DynamoDB's words: an attribute of `item` is the key of an index, and has the
+// wrong type, is empty or is too long. A value that `before` has too is not checked, so that an
+// item from before the index can still be updated. Both are valid encoded items.
+absl::Status CheckIndexKeys(const api::Table& table, std::string_view item,
+                            std::string_view before = {});
+
+// The order of an index's rows is that of these bytes: the key parts of the index's keys, and then
+// those of the table's. Returns the length of the former, or nullopt if they are malformed.
+std::optional<size_t> IndexPartsBytes(const api::Index& index, std::string_view order);
+// Makes a page continue after the row with that order. InvalidArgument: it is malformed.
+absl::Status SetLastKeys(const api::Table& table, const api::Index& index, std::string_view order,
+                         api::PageResult& page);
+
+}  // namespace fastpath::model

@@ -1,0 +1,252 @@
+#include "partition/read/range_plan.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "partition/admission.h"
+#include "partition/expression/evaluate.h"
+#include "partition/index_row.h"
+#include "partition/known_fields.h"
+#include "partition/model/index.h"
+#include "partition/model/key.h"
+#include "partition/model/key_range.h"
+
+namespace fastpath::partition {
+namespace {
+
+// A group that shares a page with others reads twice its share, and this much more. Items are
+// spread over the groups by hash, so that is nearly always enough.
+constexpr uint64_t kShareSpareItems = 8;
+constexpr uint64_t kShareSpareBytes = 16u << 10;
+
+Refusal InvalidRead(absl::string_view why) { return {api::INVALID, ToStd(why)}; }
+
+// Takes the fields that queries and scans share: table, index, filter, projection and limit.
+template <class Request>
+std::optional<Refusal> TakeSharedFields(const Catalog& catalog, const Request& request,
+                                        RangePlan& plan) {
+  if (!FullyKnown(request)) {
+    return Refusal{api::UNIMPLEMENTED, "the read has a field that this server does not know"};
+  }
+  if (auto refusal = FindActiveTable(catalog, request.table(), &plan.table)) return refusal;
+  if (const api::IndexRead& read = request.index(); request.has_index()) {
+    if (auto refusal = FindReadableIndex(*plan.table, read.name(), read.space(), &plan.index)) {
+      return refusal;
+    }
+  }
+  if (absl::Status valid = expression::ValidateProjection(request.projection()); !valid.ok()) {
+    return InvalidRead(valid.message());
+  }
+  if (request.count_only() && request.projection_size() > 0) {
+    return InvalidRead("a projection, where only the count is asked for");
+  }
+  PageSpec& spec = plan.spec;
+  spec.rule = ExpiryRule(*plan.table);
+  spec.projection = request.projection();
+  spec.count_only = request.count_only();
+  spec.filtered = request.has_filter();
+  spec.filter = request.filter();
+  spec.version = catalog.version();
+  if (request.limit() > 0) spec.limit_items = request.limit();
+  spec.strong = !request.eventual();
+  return std::nullopt;
+}
+
+// Has the items read if the index lacks an attribute that the request needs. While the table's TTL
+// attribute changes, only the items say when they expire. Requires a valid filter.
+void PlanFetch(const api::IndexRead& read, RangePlan& plan) {
+  if (plan.index == nullptr) return;
+  PageSpec& spec = plan.spec;
+  std::vector<std::string_view> names;
+  if (spec.filtered) names = expression::AttributesOf(spec.filter);
+  for (const api::Path& path : spec.projection) names.push_back(path.steps(0).name());
+  const bool whole = read.whole_items() && !spec.count_only && spec.projection.empty() &&
+                     plan.index->projection() != api::Index::ALL;
+  const bool lacks = whole || std::any_of(names.begin(), names.end(), [&](std::string_view name) {
+                       return !model::IndexHolds(*plan.table, *plan.index, name);
+                     });
+  if (lacks || spec.rule.under_way()) {
+    spec.fetch = std::make_unique<ItemFetch>(ItemFetch{*plan.table, *plan.index, whole, lacks});
+  }
+}
+
+// Finds the row after which the page starts. Requires that the request has a starting key.
+template <class Request>
+std::optional<Refusal> FindStartRow(const Catalog& catalog, const Request& request,
+                                    const RangePlan& plan, std::string* row) {
+  const auto invalid = [](const absl::Status& why) {
+    return InvalidRead(absl::StrCat("The provided starting key is invalid: ", why.message()));
+  };
+  const absl::StatusOr<model::EncodedKey> key =
+      model::EncodeKey(*plan.table, request.start_after());
+  if (!key.ok()) return invalid(key.status());
+  if (plan.index == nullptr) {
+    *row = storage::DataKey(plan.table->space(), key->hash, key->partition, key->sort);
+    return std::nullopt;
+  }
+  const auto own = model::EncodeKey(model::KeySchemaOf(*plan.index), request.index().start_after());
+  if (!own.ok()) return invalid(own.status());
+  if (plan.index->local() && own->partition != key->partition) {
+    return invalid(absl::InvalidArgumentError("it has two different partition keys"));
+  }
+  *row =
+      storage::DataKey(plan.index->space(), IndexRowHash(*plan.index, catalog.buckets(), own->hash),
+                       own->partition + own->sort, key->partition + key->sort);
+  return std::nullopt;
+}
+
+// Moves a query's range to after the last page's end.
+std::optional<Refusal> StartAfter(const Catalog& catalog, const api::QueryRequest& request,
+                                  RangePlan& plan) {
+  if (!request.has_start_after()) return std::nullopt;
+  std::string row;
+  if (auto refusal = FindStartRow(catalog, request, plan, &row)) return refusal;
+  storage::KeyRange& range = plan.spec.range;
+  if (row < range.begin || row >= range.end) {
+    return InvalidRead(
+        "The provided starting key is outside query boundaries based on provided conditions");
+  }
+  if (request.reverse()) {
+    range.end = row;
+  } else {
+    range.begin = row + '\0';
+  }
+  return std::nullopt;
+}
+
+std::optional<Refusal> StartAfter(const Catalog& catalog, const api::ScanRequest& request,
+                                  const RangePlan& plan, const model::HashRange& segment,
+                                  std::string* begin) {
+  if (!request.has_start_after()) return std::nullopt;
+  if (auto refusal = FindStartRow(catalog, request, plan, begin)) return refusal;
+  const uint64_t hash = storage::ParseDataKey(*begin)->hash;
+  if (hash < segment.first || hash > segment.last) {
+    return InvalidRead(
+        absl::StrCat("The provided starting key is invalid: Invalid ExclusiveStartKey. Please use "
+                     "ExclusiveStartKey with correct Segment. TotalSegments: ",
+                     std::max(request.total_segments(), 1u), " Segment: ", request.segment()));
+  }
+  begin->push_back('\0');
+  return std::nullopt;
+}
+
+void LimitToShare(uint64_t groups, PageSpec& spec) {
+  const auto share = [groups](uint64_t all, uint64_t spare) {
+    return std::min(all, 2 * all / groups + spare);
+  };
+  spec.as_part = true;
+  spec.limit_items = share(std::min<uint64_t>(spec.limit_items, kPageRowsLimit), kShareSpareItems);
+  spec.limit_bytes = share(spec.limit_bytes, kShareSpareBytes);
+  spec.limit_result_bytes = share(spec.limit_result_bytes, kShareSpareBytes);
+}
+
+storage::SpaceId SpaceOf(const RangePlan& plan) {
+  return plan.index != nullptr ? plan.index->space() : plan.table->space();
+}
+
+}  // namespace
+
+std::optional<Refusal> FindReadableIndex(const api::Table& table, const std::string& name,
+                                         storage::SpaceId space, const api::Index** index) {
+  *index = model::FindIndex(table, name);
+  if (*index == nullptr || (space != 0 && space != (*index)->space())) {
+    return InvalidRead(model::NoSuchIndexMessage(name));
+  }
+  if ((*index)->state() != api::ACTIVE) {
+    return InvalidRead(absl::StrCat("Cannot read from backfilling ",
+                                    (*index)->local() ? "local" : "global",
+                                    " secondary index: ", name));
+  }
+  return std::nullopt;
+}
+
+std::optional<Refusal> PlanRange(const Catalog& catalog, const api::QueryRequest& request,
+                                 RangePlan& plan) {
+  if (auto refusal = TakeSharedFields(catalog, request, plan)) return refusal;
+  const bool global = plan.index != nullptr && !plan.index->local();
+  if (global != (request.index().shared_by() != 0)) {
+    return InvalidRead("index.shared_by: needed for a global index, and only there");
+  }
+  const api::Table index_keys =
+      plan.index != nullptr ? model::KeySchemaOf(*plan.index) : api::Table();
+  const api::Table& schema = plan.index != nullptr ? index_keys : *plan.table;
+  absl::StatusOr<model::KeyPartRange> keys = model::RangeOfQuery(
+      schema, request.partition(), request.has_sort() ? &request.sort() : nullptr);
+  if (!keys.ok()) return InvalidRead(keys.status().message());
+  if (request.has_filter()) {
+    absl::Status valid = expression::ValidateQueryFilter(schema, request.filter());
+    if (!valid.ok()) return InvalidRead(valid.message());
+  }
+  plan.hash = global ? IndexRowHash(*plan.index, catalog.buckets(), keys->hash) : keys->hash;
+  if (!catalog.Owns(storage::BucketOf(plan.hash))) {
+    return Refusal{api::WRONG_GROUP, absl::StrCat("the partition key is not in the range of group ",
+                                                  catalog.group())};
+  }
+  plan.spec.reverse = request.reverse();
+  plan.spec.range = {storage::DataKey(SpaceOf(plan), plan.hash, keys->begin, {}),
+                     storage::DataKey(SpaceOf(plan), plan.hash, keys->end, {})};
+  PlanFetch(request.index(), plan);
+  if (global) LimitToShare(request.index().shared_by(), plan.spec);
+  return StartAfter(catalog, request, plan);
+}
+
+std::optional<Refusal> PlanRange(const Catalog& catalog, const api::ScanRequest& request,
+                                 RangePlan& plan) {
+  if (auto refusal = TakeSharedFields(catalog, request, plan)) return refusal;
+  const auto segment = model::HashesOfSegment(request.segment(), request.total_segments());
+  if (!segment.ok()) return InvalidRead(segment.status().message());
+  if (request.has_filter()) {
+    absl::Status valid = expression::ValidateCondition(request.filter());
+    if (!valid.ok()) return InvalidRead(valid.message());
+  }
+  const auto first = model::FirstHashOfScan(request);
+  if (!first.ok()) return InvalidRead(first.status().message());
+  if (!request.has_start_after() && *first > segment->last) {
+    return InvalidRead("start_hash: past the segment");
+  }
+  const bool here = catalog.Owns(storage::BucketOf(*first));
+  std::string begin = storage::DataKey(SpaceOf(plan), *first, {}, {});
+  if (here || plan.index == nullptr) {  // Only its own group knows the hash of an index row.
+    if (auto refusal = StartAfter(catalog, request, plan, *segment, &begin)) return refusal;
+  }
+  if (!here) {
+    return Refusal{api::WRONG_GROUP,
+                   absl::StrCat("the scan does not begin in group ", catalog.group())};
+  }
+  // The range ends with the segment or with the group, whichever is first.
+  const uint64_t group_last = (uint64_t{catalog.buckets().last} << 48) | (UINT64_MAX >> 16);
+  PageSpec& spec = plan.spec;
+  spec.range = {std::move(begin), catalog.DataRange(SpaceOf(plan)).end};
+  if (segment->last <= group_last && segment->last != UINT64_MAX) {
+    spec.range.end = storage::DataKey(SpaceOf(plan), segment->last + 1, {}, {});
+  }
+  plan.next_hash = segment->last > group_last ? group_last + 1 : 0;
+  if (request.limit_bytes() > 0) {
+    spec.limit_bytes = std::min<uint64_t>(request.limit_bytes(), kPageLimitBytes);
+    spec.one_at_least = false;
+  }
+  PlanFetch(request.index(), plan);
+  return std::nullopt;
+}
+
+// A write can move any item into a range of a global index, but only the items of one partition key
+// into that of a local one.
+std::optional<storage::KeyRange> RowsOf(const Catalog& catalog, const api::QueryRequest& request) {
+  RangePlan plan;
+  if (PlanRange(catalog, request, plan).has_value()) return std::nullopt;
+  if (plan.index == nullptr) return std::move(plan.spec.range);
+  const storage::SpaceId items = plan.table->space();
+  if (!plan.index->local()) return catalog.DataRange(items);
+  return storage::KeyRange{storage::DataKey(items, plan.hash, {}, {}),
+                           storage::DataKey(items, plan.hash, "\xff", {})};
+}
+
+std::optional<storage::KeyRange> RowsOf(const Catalog& catalog, const api::ScanRequest& request) {
+  RangePlan plan;
+  if (PlanRange(catalog, request, plan).has_value()) return std::nullopt;
+  return plan.index == nullptr ? plan.spec.range : catalog.DataRange(plan.table->space());
+}
+
+}  // namespace fastpath::partition

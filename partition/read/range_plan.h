@@ -1,0 +1,37 @@
+// Checks a query or scan, of a table or of an index, and finds the rows that its page reads.
+//
+// Thread-safe: no state.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "partition/catalog.h"
+#include "partition/limits.h"
+#include "partition/read/page.h"
+
+namespace fastpath::partition {
+
+struct RangePlan {
+  // Both point into the catalog. `index` is null if the table itself is read.
+  const api::Table* table = nullptr;
+  const api::Index* index = nullptr;
+  PageSpec spec;
+  uint64_t hash = 0;       // For a query: the hash of its rows.
+  uint64_t next_hash = 0;  // For a scan: where the segment continues in the next group, or 0.
+};
+
+std::optional<Refusal> PlanRange(const Catalog& catalog, const api::QueryRequest& request,
+                                 RangePlan& plan);
+std::optional<Refusal> PlanRange(const Catalog& catalog, const api::ScanRequest& request,
+                                 RangePlan& plan);
+
+// An index that has all items of the group. `space`: see api::IndexRead.
+std::optional<Refusal> FindReadableIndex(const api::Table& table, const std::string& name,
+                                         storage::SpaceId space, const api::Index** index);
+
+// The items whose change could change the request's page. Nullopt: the request will be refused.
+std::optional<storage::KeyRange> RowsOf(const Catalog& catalog, const api::QueryRequest& request);
+std::optional<storage::KeyRange> RowsOf(const Catalog& catalog, const api::ScanRequest& request);
+
+}  // namespace fastpath::partition

@@ -1,0 +1,140 @@
+#include "partition/read/verify_index.h"
+
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "partition/admission.h"
+#include "partition/index_row.h"
+#include "partition/model/key_range.h"
+#include "partition/read/range_plan.h"
+
+namespace fastpath::partition {
+namespace {
+
+constexpr size_t kVerifyPageRows = 512;  // Their keys fit a client frame, even if all differ.
+constexpr size_t kVerifyPageBytes = 256u << 10;
+
+class IndexVerifier : public std::enable_shared_from_this<IndexVerifier> {
+ public:
+  IndexVerifier(const Catalog& catalog, const api::Table& table, const api::Index& index,
+                storage::Engine* engine, StateMachine::GotVerified done)
+      : table_(table),
+        index_(index),
+        buckets_(catalog.buckets()),
+        items_(catalog.DataRange(table.space())),
+        rows_(catalog.DataRange(index.space())),
+        engine_(engine),
+        view_(engine->Pin()),
+        done_(std::move(done)) {}
+
+  // `from` is a key in the table's range or in the index's.
+  void Start(const std::string& from) {
+    of_items_ = from < rows_.begin || from >= rows_.end;
+    storage::KeyRange range = of_items_ ? items_ : rows_;
+    if (!from.empty() && (from < range.begin || from >= range.end)) {
+      return done_(StateMachine::VerifyAnswer{
+          .refusal = Refusal{api::INVALID,
+                             "verify_index.after: not a resume point of this index and group"}});
+    }
+    if (!from.empty()) range.begin = from;
+    engine_->Scan(std::move(range),
+                  {.limit_rows = kVerifyPageRows, .limit_bytes = kVerifyPageBytes, .view = view_},
+                  [self = shared_from_this()](auto page) { self->TakePage(std::move(page)); });
+  }
+
+ private:
+  using Values = std::vector<std::optional<std::string>>;
+
+  // The index row that an item's row calls for. Its key is empty if there should be none.
+  absl::StatusOr<storage::KeyValue> RowOf(const std::string& key, std::string_view item) const {
+    const absl::StatusOr<ValueHeader> header = TakeValueHeader(item);
+    if (!header.ok()) return header.status();
+    return storage::KeyValue(IndexRowKey(index_, buckets_, key, item),
+                             IndexRowValue(table_, index_, item, header->expiry_seconds));
+  }
+
+  void TakePage(absl::StatusOr<storage::ScanResult> page) {
+    if (!page.ok()) return done_(page.status());
+    of_items_ ? result_.set_items(page->rows.size()) : result_.set_rows(page->rows.size());
+    if (page->more) {
+      result_.set_after(page->rows.back().first + '\0');
+    } else if (of_items_) {
+      result_.set_after(rows_.begin);
+    }
+    for (storage::KeyValue& row : page->rows) {
+      if (of_items_) {
+        absl::StatusOr<storage::KeyValue> wanted = RowOf(row.first, row.second);
+        if (!wanted.ok()) return done_(wanted.status());
+        if (!wanted->first.empty()) pairs_.push_back({std::move(row.first), *std::move(wanted)});
+      } else if (std::optional<std::string> key = ItemKeyOfIndexRow(table_, index_, row.first)) {
+        pairs_.push_back({*std::move(key), std::move(row)});
+      } else {
+        return done_(absl::DataLossError("an index row's key is malformed"));
+      }
+    }
+    ReadOtherSide();
+  }
+
+  void ReadOtherSide() {
+    std::vector<std::string> keys;
+    for (size_t i = compared_; i < pairs_.size(); ++i) {
+      keys.push_back(of_items_ ? pairs_[i].row.first : pairs_[i].item_key);
+    }
+    if (keys.empty()) return done_(StateMachine::VerifyAnswer{.result = std::move(result_)});
+    engine_->MultiGetAt(view_, std::move(keys), kVerifyPageBytes,
+                        [self = shared_from_this()](auto values) { self->Compare(values); });
+  }
+
+  void Compare(const absl::StatusOr<Values>& values) {
+    if (!values.ok()) return done_(values.status());
+    for (const std::optional<std::string>& found : *values) {
+      const Pair& pair = pairs_[compared_++];
+      api::Key* differs = nullptr;
+      if (of_items_) {
+        if (found != pair.row.second) differs = found ? result_.add_wrong() : result_.add_missing();
+      } else {
+        const auto wanted = found ? RowOf(pair.item_key, *found) : storage::KeyValue();
+        if (!wanted.ok()) return done_(wanted.status());
+        if (wanted->first != pair.row.first) differs = result_.add_stray();
+      }
+      if (differs == nullptr) continue;
+      *differs = model::RequestKeyOfParts(table_, storage::ParseDataKey(pair.item_key)->keys)
+                     .value_or(api::Key());
+    }
+    ReadOtherSide();
+  }
+
+  struct Pair {
+    std::string item_key;
+    storage::KeyValue row;  // As it should be if `of_items_`; otherwise as it is.
+  };
+
+  const api::Table table_;
+  const api::Index index_;
+  const storage::BucketRange buckets_;
+  const storage::KeyRange items_;
+  const storage::KeyRange rows_;
+  storage::Engine* const engine_;
+  const storage::View view_;
+  StateMachine::GotVerified done_;
+  bool of_items_ = true;  // The page is one of items, not of index rows.
+  std::vector<Pair> pairs_;
+  size_t compared_ = 0;
+  api::VerifyIndexResult result_;
+};
+
+}  // namespace
+
+void VerifyIndexPage(const Catalog& catalog, storage::Engine* engine,
+                     const api::VerifyIndexRequest& request, StateMachine::GotVerified done) {
+  const api::Table* table = nullptr;
+  const api::Index* index = nullptr;
+  std::optional<Refusal> refusal = FindActiveTable(catalog, request.table(), &table);
+  if (!refusal.has_value()) refusal = FindReadableIndex(*table, request.index(), 0, &index);
+  if (refusal.has_value()) return done(StateMachine::VerifyAnswer{.refusal = std::move(refusal)});
+  std::make_shared<IndexVerifier>(catalog, *table, *index, engine, std::move(done))
+      ->Start(request.after());
+}
+
+}  // namespace fastpath::partition

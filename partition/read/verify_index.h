@@ -1,0 +1,16 @@
+// Compares an index with its table in one group, a page at a time. First each item must have its
+// row, then each row its item. Both sides of a page are read from one view, so writes that go on
+// meanwhile cause no false alarm.
+//
+// Threads: the executor of the group. Ownership: the engine outlives a read; the catalog need not.
+#pragma once
+
+#include "partition/catalog.h"
+#include "partition/state_machine.h"
+
+namespace fastpath::partition {
+
+void VerifyIndexPage(const Catalog& catalog, storage::Engine* engine,
+                     const api::VerifyIndexRequest& request, StateMachine::GotVerified done);
+
+}  // namespace fastpath::partition
