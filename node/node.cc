@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "partition/catalog.h"
 #include "partition/map.h"
 #include "partition/state_machine.h"
 #include "storage/applied_rows.h"
@@ -287,7 +288,7 @@ void Node::GroupChanged(raft::GroupId group) {
   }
   if (!draining_) reporter_->Changed();
   transactions_->Changed(group);
-  AnswerRetimed(group);
+  AnswerWalked(group);
 }
 
 // ---------------------------------------------------------------------- calls
@@ -395,7 +396,7 @@ void Node::ProposeTable(const peer::ProposeTable& propose, Answerer answer) {
   // A table is deleted at the revision it had.
   const bool deleted = propose.table().state() == api::DELETING;
   if (!deleted && known != nullptr && known->revision() >= revision) {
-    return AwaitRetimed(awaited, std::move(answer));
+    return AwaitWalks(awaited, std::move(answer));
   }
   command::Command command;
   *command.mutable_set_table()->mutable_table() = propose.table();
@@ -403,31 +404,32 @@ void Node::ProposeTable(const peer::ProposeTable& propose, Answerer answer) {
                                                  const Proposed& proposed) mutable {
     if (proposed.code != api::OK) return AnswerCall(answer, peer::UNAVAILABLE, proposed.message);
     const bool ok = proposed.outcome->code() == api::OK;
-    if (ok && revision > 0) return AwaitRetimed(awaited, std::move(answer));
+    if (ok && revision > 0) return AwaitWalks(awaited, std::move(answer));
     AnswerCall(answer, ok ? peer::OK : peer::REFUSED, proposed.outcome->message());
   }));
 }
 
-void Node::AwaitRetimed(const Awaited& awaited, Answerer answer) {
-  const auto before = retimed_.find(awaited);
-  if (before != retimed_.end()) AnswerCall(before->second, peer::BUSY, "asked for again");
-  retimed_.insert_or_assign(awaited, std::move(answer));
+void Node::AwaitWalks(const Awaited& awaited, Answerer answer) {
+  const auto before = awaited_walks_.find(awaited);
+  if (before != awaited_walks_.end()) AnswerCall(before->second, peer::BUSY, "asked for again");
+  awaited_walks_.insert_or_assign(awaited, std::move(answer));
   // A command's outcome may be reported before readers see its effect.
-  ports_.executor->Post(lifetime_.Guard([this, group = awaited.first] { AnswerRetimed(group); }));
+  ports_.executor->Post(lifetime_.Guard([this, group = awaited.first] { AnswerWalked(group); }));
 }
 
-void Node::AnswerRetimed(raft::GroupId group) {
-  for (auto it = retimed_.lower_bound({group, 0});
-       it != retimed_.end() && it->first.first == group;) {
+void Node::AnswerWalked(raft::GroupId group) {
+  for (auto it = awaited_walks_.lower_bound({group, 0});
+       it != awaited_walks_.end() && it->first.first == group;) {
     const Replica* replica = shard_->Find(group);
     const bool leads = replica != nullptr && replica->serving();
     const api::Table* table = leads ? FindSpace(*replica, it->first.second) : nullptr;
-    if (table != nullptr && table->ttl_change().under_way()) {
+    if (table != nullptr &&
+        (table->ttl_change().under_way() || partition::FirstUnfilledIndex(*table) != nullptr)) {
       ++it;
       continue;
     }
     Answerer answer = std::move(it->second);
-    it = retimed_.erase(it);
+    it = awaited_walks_.erase(it);
     AnswerCall(answer, leads ? peer::OK : peer::NOT_LEADER, "");
   }
 }

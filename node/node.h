@@ -95,10 +95,10 @@ class Node {
   void AddReplica(const peer::AddReplica& add, Answerer answer);
   void MoveLeader(const peer::MoveLeader& move, Answerer answer);
   void ProposeTable(const peer::ProposeTable& propose, Answerer answer);
-  // Answers once the group's items have the expiry of the table's new TTL attribute, or once this
-  // node no longer leads the group.
-  void AwaitRetimed(const Awaited& awaited, Answerer answer);
-  void AnswerRetimed(raft::GroupId group);
+  // Answers once the group's items have the expiry of a new TTL attribute and their rows in new
+  // indexes, or once this node no longer leads the group.
+  void AwaitWalks(const Awaited& awaited, Answerer answer);
+  void AnswerWalked(raft::GroupId group);
 
   void Drain(Micros give_up);
   void WaitForAnswers(Micros give_up);
@@ -116,7 +116,7 @@ class Node {
   bool draining_ = false;
   Micros next_slow_tick_ = 0;
   std::function<void()> drained_;
-  std::map<Awaited, Answerer> retimed_;  // The latest caller of each.
+  std::map<Awaited, Answerer> awaited_walks_;  // The latest caller of each.
 
   std::unique_ptr<Transport> transport_;
   std::unique_ptr<storage::RaftLog> log_;

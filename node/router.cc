@@ -1,11 +1,13 @@
 #include "node/router.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "node/config/version.h"
 #include "partition/known_fields.h"
+#include "partition/meta.h"
 
 namespace fastpath::node {
 namespace {
@@ -35,21 +37,16 @@ bool Knows(const Replica& meta, uint32_t version) {
 
 // The lowest command version that knows every field that the request sets.
 uint32_t VersionOf(const api::Table& asked) {
+  if (!asked.indexes().empty()) return partition::kIndexVersion;
   if (asked.has_throughput()) return partition::kThroughputVersion;
   const bool changes = asked.deletion_protection() || !asked.tags().empty();
   return changes ? partition::kTableUpdateVersion : 1;
 }
 
-// The definition without the fields that only servers set.
-api::Table Definition(const api::Table& asked) {
-  api::Table table = asked;
-  table.clear_revision();
-  table.clear_ttl_change();
-  table.clear_fence_space();
-  table.clear_protected_attributes();
-  table.clear_floors();
-  if (table.state() == api::UPDATING) table.clear_state();
-  return table;
+uint32_t VersionOf(const api::UpdateTableRequest& update) {
+  if (partition::ChangesIndexes(update)) return partition::kIndexVersion;
+  if (update.has_projection()) return partition::kProjectVersion;
+  return update.has_throughput() ? partition::kThroughputVersion : partition::kTableUpdateVersion;
 }
 
 const api::Table* FindInMap(const api::Map& map, uint64_t space) {
@@ -68,6 +65,7 @@ Router::Router(const Environment& environment, Shard* shard, Directory* director
       directory_(directory),
       transactions_(transactions),
       transact_gets_(transact_gets),
+      group_queries_(environment, std::bind_front(&Router::Query, this)),
       started_(environment.clock->Monotonic()) {}
 
 void Router::Serve(const api::Request& request, ReplyDone done) {
@@ -80,10 +78,9 @@ void Router::Serve(const api::Request& request, ReplyDone done) {
       }
       return;
     case api::Request::kQuery:
-      if (Replica* replica = Require(request.group(), done)) {
-        replica->Query(request.query(), std::move(done));
-      }
-      return;
+      return Query(request.group(), request.query(), std::move(done));
+    case api::Request::kQueryGroups:
+      return group_queries_.Serve(request.query_groups(), DeadlineOf(request), std::move(done));
     case api::Request::kScan:
       if (Replica* replica = Require(request.group(), done)) {
         replica->Scan(request.scan(), std::move(done));
@@ -110,8 +107,10 @@ void Router::Serve(const api::Request& request, ReplyDone done) {
     case api::Request::kDescribeTable:
       return DescribeTable(request.describe_table(), std::move(done));
     case api::Request::kTableSize:
-      if (Replica* replica = Require(request.table_size().group(), done)) {
-        replica->TableSize(request.table_size(), std::move(done));
+      return TableSize(request, std::move(done));
+    case api::Request::kVerifyIndex:
+      if (Replica* replica = Require(request.verify_index().group(), done)) {
+        replica->VerifyIndex(request.verify_index(), std::move(done));
       }
       return;
     case api::Request::kRaiseFloor:
@@ -180,6 +179,16 @@ void Router::Write(const api::Request& request, ReplyDone done) {
   if (request.GetArena() == nullptr) delete command;
 }
 
+void Router::Query(raft::GroupId group, const api::QueryRequest& query, ReplyDone done) {
+  if (Replica* replica = Require(group, done)) replica->Query(query, std::move(done));
+}
+
+void Router::TableSize(const api::Request& request, ReplyDone done) {
+  const api::TableSizeRequest& size = request.table_size();
+  const raft::GroupId group = size.partition().empty() ? size.group() : request.group();
+  if (Replica* replica = Require(group, done)) replica->TableSize(size, std::move(done));
+}
+
 void Router::TransactWrite(const api::Request& request, ReplyDone done) {
   if (draining_) return Refuse(done, api::SHUTTING_DOWN, "this node is shutting down");
   if (Replica* replica = Require(request.group(), done)) {
@@ -207,7 +216,7 @@ void Router::CreateOrDelete(const api::Request& request, ReplyDone done) {
   if (deleting) {
     command.mutable_delete_table()->set_name(request.delete_table().name());
   } else {
-    *command.mutable_create_table()->mutable_table() = Definition(asked);
+    *command.mutable_create_table()->mutable_table() = partition::DefinitionOf(asked);
   }
   meta->Propose(
       &command,
@@ -255,10 +264,7 @@ void Router::UpdateTable(const api::UpdateTableRequest& update, ReplyDone done) 
   Replica* meta = RequireMeta(done);
   if (meta == nullptr) return;
   if (!partition::FullyKnownTree(update)) return Refuse(done, api::UNIMPLEMENTED, kUnknownField);
-  const uint32_t needed = update.has_projection()   ? partition::kProjectVersion
-                          : update.has_throughput() ? partition::kThroughputVersion
-                                                    : partition::kTableUpdateVersion;
-  if (!Knows(*meta, needed)) return Refuse(done, api::UNIMPLEMENTED, kOlderVersion);
+  if (!Knows(*meta, VersionOf(update))) return Refuse(done, api::UNIMPLEMENTED, kOlderVersion);
   command::Command command;
   *command.mutable_update_table()->mutable_change() = update;
   meta->Propose(&command,

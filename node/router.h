@@ -12,6 +12,7 @@
 #include "node/cluster/directory.h"
 #include "node/environment/environment.h"
 #include "node/environment/lifetime.h"
+#include "node/group_queries.h"
 #include "node/shard/shard.h"
 #include "node/transactions/transact_get.h"
 #include "node/transactions/transactions.h"
@@ -41,6 +42,8 @@ class Router {
   };
 
   void Write(const api::Request& request, ReplyDone done);
+  void Query(raft::GroupId group, const api::QueryRequest& query, ReplyDone done);
+  void TableSize(const api::Request& request, ReplyDone done);
   void TransactWrite(const api::Request& request, ReplyDone done);
   Micros DeadlineOf(const api::Request& request) const;
   void CreateOrDelete(const api::Request& request, ReplyDone done);
@@ -71,6 +74,7 @@ class Router {
   Directory* directory_;
   Transactions* transactions_;
   TransactGets* transact_gets_;
+  GroupQueries group_queries_;
   bool draining_ = false;
   Micros started_ = 0;
   std::vector<TableWaiter> table_waiters_;

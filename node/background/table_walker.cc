@@ -19,8 +19,12 @@ struct TableWalker::Job {
   command::Command command;
 };
 
-TableWalker::TableWalker(const Environment& environment, Find find, Pace pace)
-    : env_(environment), find_(std::move(find)), pace_(pace) {}
+TableWalker::TableWalker(const Environment& environment, Find find, Pace pace, Budget pages)
+    : env_(environment),
+      find_(std::move(find)),
+      pace_(pace),
+      pages_(pages),
+      users_(pages.busy_above) {}
 
 TableWalker::~TableWalker() {
   if (waking_) env_.executor->Cancel(timer_);
@@ -54,7 +58,7 @@ void TableWalker::Wake() {
 }
 
 void TableWalker::Pass() {
-  budget_ = users_.Busy(*env_.metrics) ? kBusyBudget : kIdleBudget;
+  budget_ = users_.Busy(*env_.metrics) ? pages_.busy : pages_.idle;
   const Micros now = env_.clock->Monotonic();
   for (const raft::GroupId group : InTurn(jobs_, next_group_)) {
     next_group_ = group;

@@ -3,8 +3,8 @@
 // proposes that command. After a failed read or proposal it reads the same page again.
 //
 // A group has one walk at a time, with one command under way. All walks share a budget of pages,
-// which is small while users send many requests. The position is not replicated: a new leader
-// starts at the first row.
+// which is small while users send many requests. A new leader starts at the first row, unless
+// the commands record how far the walk is.
 //
 // Threads: the shard's executor. The environment outlives it.
 #pragma once
@@ -41,7 +41,15 @@ class TableWalker {
   // When a walk continues after a page that needed no command.
   enum class Pace { kNextPass, kWhileBudgetLasts };
 
-  TableWalker(const Environment& environment, Find find, Pace pace);
+  // Pages in each pass. One page a pass is 6,400 rows a second.
+  struct Budget {
+    size_t busy;
+    size_t idle;
+    uint64_t busy_above;  // Users' requests in the last pass.
+  };
+  static constexpr Budget kUsualBudget = {.busy = 2, .idle = 64, .busy_above = 10};
+
+  TableWalker(const Environment& environment, Find find, Pace pace, Budget pages = kUsualBudget);
   ~TableWalker();
 
   // Replaces the group's walk, if it has one.
@@ -55,9 +63,6 @@ class TableWalker {
   static constexpr Micros kPass_us = 10'000;
   static constexpr size_t kPageRows = 64;  // Read inline, between users' requests.
   static constexpr size_t kPageLimitBytes = 256u << 10;
-  // Pages a pass: 12,800 rows a second beside users, up to 400,000 without.
-  static constexpr size_t kBusyBudget = 2;
-  static constexpr size_t kIdleBudget = 64;
   static constexpr Micros kRetryPause_us = 200'000;
 
   Job* Living(raft::GroupId group, uint64_t id);
@@ -72,6 +77,7 @@ class TableWalker {
   const Environment env_;
   const Find find_;
   const Pace pace_;
+  const Budget pages_;
   std::map<raft::GroupId, std::unique_ptr<Job>> jobs_;
   uint64_t last_job_ = 0;
   raft::GroupId next_group_ = 0;  // The next pass starts here.

@@ -29,6 +29,7 @@ Op OpOf(const api::Request& request) {
     case api::Request::kGet:
       return request.get().eventual() ? Op::kEventualGet : Op::kGet;
     case api::Request::kQuery:
+    case api::Request::kQueryGroups:
       return Op::kQuery;
     case api::Request::kScan:
       return Op::kScan;
@@ -49,6 +50,7 @@ Op OpOf(const api::Request& request) {
       return Op::kMap;
     case api::Request::kStatus:
     case api::Request::kDigest:
+    case api::Request::kVerifyIndex:
     case api::Request::kTransfer:
       return Op::kAdmin;
     case api::Request::OP_NOT_SET:

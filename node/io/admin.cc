@@ -131,6 +131,8 @@ void AddRaft(const Node& node, Families& out) {
   out.Counter("retimed_items_total", "Given the expiry of a new TTL attribute.",
               metrics.retimed_items);
   out.Counter("retime_commands_total", "Commands that did so.", metrics.retime_commands);
+  out.Counter("index_filled_items_total", "Existing items that were added to new indexes.",
+              metrics.index_filled_items);
   out.Gauge("purge_backlog_seconds", "How long the oldest expired item of a led group waits.",
             metrics.purge_backlog_s);
   out.Counter("engine_flushes_total", "Flushes forced by a long log.", metrics.engine_flushes);

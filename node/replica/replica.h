@@ -137,6 +137,7 @@ class Replica final : public raft::StateMachine {
   void Confirm(ReplyDone done);
   void Export(const api::ExportRequest& request, ReplyDone done);
   void TableSize(const api::TableSizeRequest& request, ReplyDone done);
+  void VerifyIndex(const api::VerifyIndexRequest& request, ReplyDone done);
   void RaiseFloor(const api::RaiseFloorRequest& request, ReplyDone done);
   void Digest(const api::DigestRequest& request, ReplyDone done);
   // Fills in version and stamp, and proposes.
@@ -269,6 +270,11 @@ class Replica final : public raft::StateMachine {
   static void Fill(partition::StateMachine::GetAnswer& answer, Read& read, api::Reply& reply);
   static void Fill(partition::StateMachine::PageAnswer& answer, Read& read, api::Reply& reply);
   static void Fill(partition::StateMachine::ObserveAnswer& answer, Read& read, api::Reply& reply);
+  // The completion of a read that any replica answers at once. `result` finds its place in a reply.
+  template <class Result>
+  auto AnswerInto(Result* (api::Reply::*result)(), ReplyDone done,
+                  std::unique_ptr<PageSlot> slot = nullptr);
+  bool RefusedForPages(ReplyDone& done) const;  // Answers if too many pages are being read.
   void ReadFailed(const absl::Status& why, ReplyDone& done);
   void CommitTime(ReadPtr read);
   void EventualRead(ReadPtr read);

@@ -184,9 +184,7 @@ void Replica::ReadState(ReadPtr read, bool under_lease) {
     api::Reply reply;
     return std::move(read->done)(reply);
   }
-  if (*env_.metrics->pages_under_way >= env_.options->limits.pages) {
-    return Refuse(api::OVERLOADED, "too many pages are being read", read->done);
-  }
+  if (RefusedForPages(read->done)) return;
   read->slot.emplace(*env_.metrics);
   if (const auto* query = std::get_if<api::QueryRequest>(&read->request)) {
     return machine_->Query(*query, at, answered(std::move(read)));
@@ -302,39 +300,45 @@ void Replica::FailReads() {
   for (auto& [id, read] : std::exchange(index_reads_, {})) NotLeader(read->done);
 }
 
+bool Replica::RefusedForPages(ReplyDone& done) const {
+  const bool full = *env_.metrics->pages_under_way >= env_.options->limits.pages;
+  if (full) Refuse(api::OVERLOADED, "too many pages are being read", done);
+  return full;
+}
+
+template <class Result>
+auto Replica::AnswerInto(Result* (api::Reply::*result)(), ReplyDone done,
+                         std::unique_ptr<PageSlot> slot) {
+  return lifetime_.Guard(
+      [this, result, done = std::move(done), slot = std::move(slot)](auto answer) mutable {
+        slot.reset();
+        if (!answer.ok()) return ReadFailed(answer.status(), done);
+        if (answer->refusal) return RefuseByState(*this, *answer->refusal, std::move(done));
+        api::Reply reply;
+        *(reply.*result)() = std::move(answer->result);
+        reply.set_stamp(machine_->applied().stamp);
+        std::move(done)(reply);
+      });
+}
+
 void Replica::Export(const api::ExportRequest& request, ReplyDone done) {
-  if (Unusable(done)) return;
-  if (*env_.metrics->pages_under_way >= env_.options->limits.pages) {
-    return Refuse(api::OVERLOADED, "too many pages are being read", done);
-  }
-  machine_->Export(
-      request, {.now = LogNow()},
-      lifetime_.Guard(
-          [this, done = std::move(done), slot = std::make_unique<PageSlot>(*env_.metrics)](
-              absl::StatusOr<partition::StateMachine::ExportAnswer> answer) mutable {
-            slot.reset();
-            if (!answer.ok()) return ReadFailed(answer.status(), done);
-            if (answer->refusal) return RefuseByState(*this, *answer->refusal, std::move(done));
-            api::Reply reply;
-            *reply.mutable_export_() = std::move(answer->result);
-            reply.set_stamp(machine_->applied().stamp);
-            std::move(done)(reply);
-          }));
+  if (Unusable(done) || RefusedForPages(done)) return;
+  machine_->Export(request, {.now = LogNow()},
+                   AnswerInto(&api::Reply::mutable_export_, std::move(done),
+                              std::make_unique<PageSlot>(*env_.metrics)));
 }
 
 void Replica::TableSize(const api::TableSizeRequest& request, ReplyDone done) {
   if (Unusable(done)) return;
-  machine_->TableSize(
-      request, {.now = LogNow()},
-      lifetime_.Guard([this, done = std::move(done)](
-                          absl::StatusOr<partition::StateMachine::TableSizeAnswer> answer) mutable {
-        if (!answer.ok()) return ReadFailed(answer.status(), done);
-        if (answer->refusal) return RefuseByState(*this, *answer->refusal, std::move(done));
-        api::Reply reply;
-        *reply.mutable_table_size() = std::move(answer->result);
-        reply.set_stamp(machine_->applied().stamp);
-        std::move(done)(reply);
-      }));
+  machine_->TableSize(request, {.now = LogNow()},
+                      AnswerInto(&api::Reply::mutable_table_size, std::move(done)));
+}
+
+void Replica::VerifyIndex(const api::VerifyIndexRequest& request, ReplyDone done) {
+  if (Unusable(done) || RefusedForPages(done)) return;
+  if (replacing_) return NotLeader(done);  // The engine's rows may not be those of this catalog.
+  machine_->VerifyIndex(request, AnswerInto(&api::Reply::mutable_verify_index, std::move(done),
+                                            std::make_unique<PageSlot>(*env_.metrics)));
 }
 
 }  // namespace fastpath::node

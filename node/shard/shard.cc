@@ -55,6 +55,7 @@ Shard::Shard(const Environment& environment, Hooks hooks)
       snapshots_out_(environment, [this](raft::GroupId group) { return Find(group); }),
       purge_(environment, [this](raft::GroupId group) { return Find(group); }),
       retime_(environment, [this](raft::GroupId group) { return Find(group); }),
+      index_fill_(environment, [this](raft::GroupId group) { return Find(group); }),
       fence_sweep_(environment, [this](raft::GroupId group) { return Find(group); }),
       upgrade_(environment) {}
 
@@ -104,6 +105,7 @@ void Shard::PostChanged(raft::GroupId group) {
       for (const raft::GroupId changed : std::exchange(changed_, {})) {
         purge_.Changed(changed);
         retime_.Changed(changed);
+        index_fill_.Changed(changed);
         fence_sweep_.Changed(changed);
         hooks_.changed(changed);
       }

@@ -15,6 +15,7 @@
 
 #include "absl/types/span.h"
 #include "node/background/fence_sweep.h"
+#include "node/background/index_fill.h"
 #include "node/background/purge.h"
 #include "node/background/retime.h"
 #include "node/background/upgrade.h"
@@ -148,6 +149,7 @@ class Shard {
   SnapshotSender snapshots_out_;
   Purge purge_;
   Retime retime_;
+  IndexFill index_fill_;
   FenceSweep fence_sweep_;
   Upgrade upgrade_;
   Lifetime lifetime_;

@@ -13,7 +13,7 @@ namespace {
 constexpr Micros kSilence_us = 20'000'000;
 constexpr Micros kInstallLimit_us = 120'000'000;  // The replica was destroyed meanwhile.
 
-// The spaces of items and fences of the sender's tables and of the receiver's.
+// All spaces of the sender's tables and of the receiver's.
 std::set<storage::SpaceId> SpacesOf(const peer::SnapshotBegin& begin, const Replica& replica) {
   std::set<storage::SpaceId> spaces(begin.spaces().begin(), begin.spaces().end());
   if (replica.machine() != nullptr) {

@@ -260,6 +260,12 @@ void Transactions::Decide(Job& job) {
   *transact.mutable_decide()->mutable_result() = job.coordinator.result();
   // Parts of the result come from other groups, which may have a newer version.
   transact.mutable_decide()->mutable_result()->DiscardUnknownFields();
+  if (!Serves(job.group) ||
+      shard_->Find(job.group)->machine()->version() < partition::kIndexVersion) {
+    for (api::Capacity& cost : *transact.mutable_decide()->mutable_result()->mutable_capacity()) {
+      cost.clear_indexes();
+    }
+  }
   Propose(job, &command,
           [this, id = job.id, number = job.number](Job* living, const Proposed& proposed) {
             if (living == nullptr) return;
