@@ -12,6 +12,7 @@
 #include "client/internal/floor.h"
 #include "client/internal/loop.h"
 #include "client/internal/micros.h"
+#include "client/internal/query.h"
 #include "client/internal/scan.h"
 #include "client/internal/tables.h"
 #include "client/internal/transact.h"
@@ -333,6 +334,13 @@ absl::Status Fill(std::string table, const Options& options, Request& request) {
   request.set_eventual(options.eventual);
   request.set_return_capacity(options.return_capacity);
   if (options.start_after) *request.mutable_start_after() = options.start_after->ToProto();
+  if (!options.index.empty()) {
+    api::IndexRead& index = *request.mutable_index();
+    index.set_name(options.index);
+    index.set_whole_items(options.whole_items);
+    if (options.start_after)
+      *index.mutable_start_after() = options.start_after->in_index.value_or(api::Key());
+  }
   if (!options.filter.status().ok()) return options.filter.status();
   if (options.filter.present()) {
     *request.mutable_filter() = expression::Sendable(options.filter.proto());
@@ -347,18 +355,21 @@ absl::Status Fill(std::string table, const Options& options, Request& request) {
 }  // namespace
 
 Operation<Page> Client::Query(std::string table, Literal partition, QueryOptions options) {
-  api::Request request;
-  api::QueryRequest& query = *request.mutable_query();
+  api::QueryRequest query;
   if (absl::Status status = Fill(table, options, query); !status.ok()) {
     return Impl::Invalid<Page>(impl_, status);
   }
   model::EncodeValue(*query.mutable_partition(), partition.value());
   query.set_reverse(options.reverse);
   if (options.sort.present()) *query.mutable_sort() = options.sort.proto();
-  return Impl::Ask<Page>(impl_, std::move(request), Target::Key(), options.deadline,
-                         [table = std::move(table)](Answer answer) {
-                           return internal::PageOf(std::move(answer), table);
-                         });
+  return Impl::Make<Page>(
+      impl_,
+      [query = std::move(query), deadline = options.deadline](Core& core, Core::Done done) mutable {
+        internal::QueryPage(core, std::move(query), ToTimeout(deadline), std::move(done));
+      },
+      [table = std::move(table)](Answer answer) {
+        return internal::PageOf(std::move(answer), table);
+      });
 }
 
 Operation<Page> Client::Scan(std::string table, ScanOptions options) {
@@ -515,6 +526,57 @@ Operation<api::TableSizeResult> Client::TableSize(std::string name, CallOptions 
         if (answer.outcome != Outcome::kOk) return internal::FailureOf(answer);
         return answer.reply.table_size();
       });
+}
+
+Operation<api::Table> Client::AddIndex(std::string table, api::Index index, CallOptions options) {
+  api::Request request;
+  request.mutable_update_table()->set_name(std::move(table));
+  *request.mutable_update_table()->mutable_add_index() = std::move(index);
+  return Impl::Ask<api::Table>(impl_, std::move(request), Target::Group(0), options.deadline,
+                               internal::TableOf);
+}
+
+Operation<api::Table> Client::RemoveIndex(std::string table, std::string index,
+                                          CallOptions options) {
+  api::Request request;
+  request.mutable_update_table()->set_name(std::move(table));
+  request.mutable_update_table()->mutable_remove_index()->set_name(std::move(index));
+  return Impl::Ask<api::Table>(impl_, std::move(request), Target::Group(0), options.deadline,
+                               internal::TableOf);
+}
+
+Operation<IndexSizeAnswer> Client::IndexSize(std::string table, std::string index,
+                                             CallOptions options) {
+  if (index.empty()) {
+    return Impl::Invalid<IndexSizeAnswer>(impl_,
+                                          absl::InvalidArgumentError("the index's name is empty"));
+  }
+  return Impl::Make<IndexSizeAnswer>(
+      impl_,
+      [table = std::move(table), index = std::move(index), options](Core& core, Core::Done done) {
+        internal::TableSize(core, table, ToTimeout(options.deadline), std::move(done), index);
+      },
+      [](Answer answer) -> Result<IndexSizeAnswer> {
+        constexpr double kAllBuckets = 65536;
+        if (answer.outcome != Outcome::kOk) return internal::FailureOf(answer);
+        const api::TableSizeResult& size = answer.reply.table_size();
+        return IndexSizeAnswer{size.items(), size.bytes(), size.exact(),
+                               size.filled_buckets() / kAllBuckets};
+      });
+}
+
+Operation<IndexCheck> Client::VerifyIndex(std::string table, std::string index, uint32_t group,
+                                          std::string after, CallOptions options) {
+  api::Request request;
+  api::VerifyIndexRequest& verify = *request.mutable_verify_index();
+  verify.set_table(table);
+  verify.set_index(std::move(index));
+  verify.set_group(group);
+  verify.set_after(std::move(after));
+  return Impl::Ask<IndexCheck>(impl_, std::move(request), Target::Group(group), options.deadline,
+                               [table = std::move(table)](Answer answer) {
+                                 return internal::IndexCheckOf(std::move(answer), table);
+                               });
 }
 
 Operation<std::vector<api::Table>> Client::ListTables(CallOptions options) {

@@ -27,6 +27,7 @@
 #include "absl/status/statusor.h"
 #include "client/batch.h"
 #include "client/expression.h"
+#include "client/index.h"
 #include "client/item.h"
 #include "client/operation.h"
 #include "client/options.h"
@@ -158,9 +159,9 @@ class Client {
   Operation<Page> Scan(std::string table, ScanOptions options = {});
 
   // --- tables
-  // Reads the name, keys, TTL attribute, deletion protection, tags and throughput of `table`.
-  // Throughput is stored for tools that declare it; it limits nothing. Ends when every group
-  // knows the table.
+  // Reads the name, keys, indexes, TTL attribute, deletion protection, tags and throughput of
+  // `table`. Throughput is stored for tools that declare it; it limits nothing. Ends when every
+  // group knows the table.
   Operation<api::Table> CreateTable(api::Table table, CallOptions options = {});
   // Returns the table as it last was.
   Operation<api::Table> DeleteTable(std::string name, CallOptions options = {});
@@ -196,6 +197,19 @@ class Client {
   // least 64 in each group).
   Operation<api::TableSizeResult> TableSize(std::string name, CallOptions options = {});
   Operation<std::vector<api::Table>> ListTables(CallOptions options = {});
+
+  // --- indexes: client/index.h
+  // Adds an index to a table that is in use. The index is CREATING and the table UPDATING until the
+  // index has all items (WaitUntilActive). Adding the same index again is no error.
+  Operation<api::Table> AddIndex(std::string table, api::Index index, CallOptions options = {});
+  // Also cancels the filling of a new one. The table is UPDATING until no group has it any more.
+  Operation<api::Table> RemoveIndex(std::string table, std::string index, CallOptions options = {});
+  // All zero for an index that does not exist.
+  Operation<IndexSizeAnswer> IndexSize(std::string table, std::string index,
+                                       CallOptions options = {});
+  // Compares a page of one group's items or index rows with the other side. Writes may go on.
+  Operation<IndexCheck> VerifyIndex(std::string table, std::string index, uint32_t group,
+                                    std::string after = "", CallOptions options = {});
 
   // --- the cluster
   Operation<api::Map> ClusterMap(CallOptions options = {});

@@ -85,6 +85,8 @@ struct Key {
   std::string table;
   Value partition;
   std::optional<Value> sort;
+  // Only in the last key of an index's page: the item's keys in that index, encoded.
+  std::optional<api::Key> in_index;
 
   api::Key ToProto() const;
 };

@@ -75,6 +75,8 @@ struct QueryOptions {
   QueryOptions() {}
   QueryOptions(SortCondition where) : sort(std::move(where)) {}  // NOLINT: implicit
   QueryOptions& Reverse(bool value = true) { return reverse = value, *this; }
+  QueryOptions& Index(std::string name) { return index = std::move(name), *this; }
+  QueryOptions& WholeItems(bool value = true) { return whole_items = value, *this; }
   QueryOptions& Limit(uint32_t value) { return limit = value, *this; }
   QueryOptions& Filter(client::Condition value) { return filter = std::move(value), *this; }
   QueryOptions& Projection(std::vector<Path> paths) { return projection = std::move(paths), *this; }
@@ -94,6 +96,9 @@ struct QueryOptions {
   bool eventual = false;           // As GetOptions::eventual; otherwise the page is linearizable.
   bool return_capacity = false;
   Milliseconds deadline{0};  // Of one page; 0: the client's default.
+  // Reads this index (client/index.h). The partition and sort key are then the index's.
+  std::string index;
+  bool whole_items = false;  // Also the attributes that the index does not hold.
 };
 
 struct ScanOptions {
@@ -103,6 +108,8 @@ struct ScanOptions {
   ScanOptions& Segment(uint32_t value, uint32_t total) {
     return segment = value, total_segments = total, *this;
   }
+  ScanOptions& Index(std::string name) { return index = std::move(name), *this; }
+  ScanOptions& WholeItems(bool value = true) { return whole_items = value, *this; }
   ScanOptions& Limit(uint32_t value) { return limit = value, *this; }
   ScanOptions& Filter(client::Condition value) { return filter = std::move(value), *this; }
   ScanOptions& Projection(std::vector<Path> paths) { return projection = std::move(paths), *this; }
@@ -123,6 +130,8 @@ struct ScanOptions {
   bool eventual = false;
   bool return_capacity = false;
   Milliseconds deadline{0};
+  std::string index;
+  bool whole_items = false;
 };
 
 struct Page {

@@ -68,7 +68,8 @@ bool IsReady(const api::Table& table, const std::vector<BindingPtr>& mappings,
            (wanted.ttl_attribute().empty() || wanted.ttl_attribute() == table.ttl_attribute());
   });
   const auto& there = table.protected_attributes();
-  return fits && table.state() == api::ACTIVE && table.fence_space() != 0 &&
+  return fits && (table.state() == api::ACTIVE || table.only_indexes_change()) &&
+         table.fence_space() != 0 &&
          std::equal(there.begin(), there.end(), protect.begin(), protect.end());
 }
 

@@ -117,9 +117,26 @@ Result<Page> PageOf(Answer answer, const std::string& table) {
     absl::StatusOr<Key> key = KeyOf(got.last_key(), table);
     if (!key.ok()) return Unreadable(Outcome::kRefused, key.status());
     page.last_key = *std::move(key);
+    if (got.has_last_index_key()) page.last_key->in_index = got.last_index_key();
   }
   if (got.has_capacity()) page.capacity = got.capacity();
   return page;
+}
+
+Result<IndexCheck> IndexCheckOf(Answer answer, const std::string& table) {
+  if (answer.outcome != Outcome::kOk) return FailureOf(answer);
+  const api::VerifyIndexResult& got = answer.reply.verify_index();
+  IndexCheck check{.items = got.items(), .rows = got.rows(), .after = got.after()};
+  for (const auto& [from, to] :
+       {std::pair(&got.missing(), &check.missing), std::pair(&got.wrong(), &check.wrong),
+        std::pair(&got.stray(), &check.stray)}) {
+    for (const api::Key& proto : *from) {
+      absl::StatusOr<Key> key = KeyOf(proto, table);
+      if (!key.ok()) return Unreadable(Outcome::kRefused, key.status());
+      to->push_back(*std::move(key));
+    }
+  }
+  return check;
 }
 
 Result<ExportPage> ExportPageOf(Answer answer) {

@@ -13,6 +13,7 @@ Result<GetAnswer> GetAnswerOf(Answer answer);
 // STALE is an answer here, not a failure.
 Result<ProjectAnswer> ProjectAnswerOf(Answer answer);
 Result<Page> PageOf(Answer answer, const std::string& table);
+Result<IndexCheck> IndexCheckOf(Answer answer, const std::string& table);
 Result<ExportPage> ExportPageOf(Answer answer);
 // The number at `path` after `delta` was added to it.
 Result<model::Number> Incremented(Answer answer, const api::Path& path, const model::Number& delta);

@@ -90,6 +90,7 @@ class Core {
   // The table as last heard of, or null. Do not keep the pointer.
   const api::Table* FindTable(std::string_view name) const { return routing_.Table(name); }
   uint64_t map_version() const { return routing_.version(); }
+  const Routing& routing() const { return routing_; }
   const Options& options() const { return options_; }
   const Ports& ports() const { return ports_; }
 

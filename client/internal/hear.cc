@@ -78,6 +78,12 @@ void Core::Learn(const Op& op, bool current, const api::Reply& reply) {
   for (const api::GroupStamp& wrote : reply.transact_write().stamps()) {
     routing_.SawStamp(wrote.group(), wrote.stamp());
   }
+  for (const api::GroupStamp& read : reply.query_groups().answered()) {
+    routing_.SawStamp(read.group(), read.stamp());
+  }
+  for (const api::GroupDescriptor& redirect : reply.query_groups().redirects()) {
+    if (routing_.Update(redirect)) RefreshMap();
+  }
   routing_.SawItems(op.request.transact_get(), reply.transact_get());
   if (current && op.routed && ClassOf(reply.code()).forget_leader) {
     routing_.ForgetLeader(op.group, op.node);

@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/internal/core.h"
 #include "client/internal/op.h"
+#include "partition/model/index.h"
 
 namespace fastpath::client::internal {
 namespace {
@@ -105,9 +106,9 @@ bool Core::RouteKey(Op& op) {
   return true;
 }
 
-// Identifies the table to change by its space id, the same on every try. The name is not enough: if
-// a try took effect and its answer was lost, another client may have created a table with the same
-// name since. False: the operation waits for a map or ends instead.
+// Identifies the table or index to change by its space id, the same on every try. The name is not
+// enough: if a try took effect and its answer was lost, another client may have created a table
+// with the same name since. False: the operation waits for a map or ends instead.
 bool Core::NameSpace(Op& op) {
   const std::string* name = ChangedTable(op.request);
   if (name == nullptr) return true;
@@ -123,6 +124,14 @@ bool Core::NameSpace(Op& op) {
   }
   op.request.set_table_space(table->space());
   op.request.set_epoch(table->space());  // Older nodes look for it there.
+  if (!op.request.update_table().has_remove_index()) return true;
+  api::Index& removed = *op.request.mutable_update_table()->mutable_remove_index();
+  const api::Index* index = model::FindIndex(*table, removed.name());
+  if (index == nullptr) {
+    FinishLater(op, api::INVALID, model::NoSuchIndexMessage(removed.name()));
+    return false;
+  }
+  removed.set_space(index->space());
   return true;
 }
 

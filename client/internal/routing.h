@@ -30,6 +30,7 @@ class Routing {
   uint64_t version() const { return tables_added_ ? 0 : version_; }
 
   const api::GroupDescriptor* Group(uint32_t group) const;
+  const std::vector<const api::GroupDescriptor*>& data_groups() const { return by_bucket_; }
   const api::GroupDescriptor* GroupOfHash(uint64_t hash) const;
   const std::string* AddressOf(uint32_t node) const;  // Its address for clients.
   const api::Table* Table(std::string_view name) const;

@@ -5,11 +5,12 @@
 
 #include "client/internal/multi_call.h"
 #include "partition/model/capacity.h"
+#include "partition/model/page_parts.h"
 
 namespace fastpath::client::internal {
 namespace {
 
-constexpr uint32_t kPageBytes = 1u << 20;  // DynamoDB's, as the servers'.
+constexpr uint32_t kPageBytes = model::kPageLimitBytes;
 
 class Walk : public MultiCall<Walk> {
  public:
@@ -33,9 +34,14 @@ class Walk : public MultiCall<Walk> {
     if (page.more()) return Finish();
     if (page.next_hash() == 0) {
       whole_.clear_last_key();
+      whole_.clear_last_index_key();
       return Finish();
     }
-    if (whole_.scanned_bytes() >= kPageBytes) return Finish();
+    // Items that are fetched for the small rows of an index can be far larger than these.
+    if (whole_.scanned_bytes() >= kPageBytes ||
+        (request_.has_index() && item_bytes_ >= model::kPageResultLimitBytes)) {
+      return Finish();
+    }
     if (request_.limit() > 0) request_.set_limit(request_.limit() - page.scanned_count());
     if (whole_.scanned_bytes() > 0) {
       request_.set_limit_bytes(kPageBytes - static_cast<uint32_t>(whole_.scanned_bytes()));
@@ -46,6 +52,7 @@ class Walk : public MultiCall<Walk> {
   }
 
   void Merge(api::PageResult& page) {
+    for (const std::string& item : page.items()) item_bytes_ += item.size();
     if (whole_.items_size() == 0) {
       whole_.mutable_items()->Swap(page.mutable_items());
     } else {
@@ -55,15 +62,20 @@ class Walk : public MultiCall<Walk> {
     whole_.set_scanned_count(whole_.scanned_count() + page.scanned_count());
     whole_.set_scanned_bytes(whole_.scanned_bytes() + page.scanned_bytes());
     if (page.has_last_key()) whole_.mutable_last_key()->Swap(page.mutable_last_key());
+    if (page.has_last_index_key()) *whole_.mutable_last_index_key() = page.last_index_key();
+    whole_.set_fetched_half_units(whole_.fetched_half_units() + page.fetched_half_units());
+    for (const api::IndexCapacity& share : page.capacity().indexes()) {
+      index_.set_name(share.name());
+      index_.set_local(share.local());
+    }
   }
 
   // The page's capacity is rounded once, not for each group.
   void Finish() {
     Answer answer{.outcome = Outcome::kOk};
     if (request_.return_capacity()) {
-      whole_.mutable_capacity()->set_table(request_.table());
-      whole_.mutable_capacity()->set_read_half_units(
-          model::ReadHalfUnits(whole_.scanned_bytes(), request_.eventual()));
+      model::SetPageCapacity(request_.table(), request_.has_index() ? &index_ : nullptr,
+                             request_.eventual(), whole_);
     }
     *answer.reply.mutable_page() = std::move(whole_);
     done_(std::move(answer));
@@ -72,6 +84,8 @@ class Walk : public MultiCall<Walk> {
   api::ScanRequest request_;  // The next one.
   Core::Done done_;
   api::PageResult whole_;
+  size_t item_bytes_ = 0;
+  api::Index index_;  // Name and kind of the one that is read, for the capacity.
 };
 
 }  // namespace

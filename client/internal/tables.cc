@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/internal/each_group.h"
 #include "client/internal/multi_call.h"
+#include "partition/model/index.h"
 
 namespace fastpath::client::internal {
 namespace {
@@ -28,7 +29,9 @@ bool SameDefinition(const api::Table& a, const api::Table& b) {
     return x.name() == y.name() && x.type() == y.type();
   };
   return same_key(a.partition_key(), b.partition_key()) && same_key(a.sort_key(), b.sort_key()) &&
-         a.ttl_attribute() == b.ttl_attribute();
+         a.ttl_attribute() == b.ttl_attribute() &&
+         std::equal(a.indexes().begin(), a.indexes().end(), b.indexes().begin(), b.indexes().end(),
+                    model::SameIndex);
 }
 
 // Every group has it; its TTL attribute may be changing.
@@ -160,7 +163,9 @@ class TableWait : public MultiCall<TableWait> {
     }
     if (there) last_ = answer.reply.table();
     seen_ = there ? api::TableState_Name(last_.state()) : "not there";
-    const bool fulfilled = until_ == Until::kGone ? gone : there && last_.state() == api::ACTIVE;
+    const bool active = last_.state() == api::ACTIVE ||
+                        (until_ == Until::kActiveButForIndexes && last_.only_indexes_change());
+    const bool fulfilled = until_ == Until::kGone ? gone : there && active;
     if (!fulfilled) return Look(kWaitPause);
     last_.set_name(name_);
     Answer ended{.outcome = Outcome::kOk};
@@ -192,6 +197,7 @@ Answer SumSizes(std::vector<Answer> answers) {
     const api::TableSizeResult& part = answer.reply.table_size();
     all.set_items(all.items() + part.items());
     all.set_bytes(all.bytes() + part.bytes());
+    all.set_filled_buckets(all.filled_buckets() + part.filled_buckets());
     all.set_exact(all.exact() && part.exact());
   }
   return sum;
@@ -222,8 +228,8 @@ void ChangeTable(Core& core, api::UpdateTableRequest change, Micros timeout, Cor
       std::move(request), Target::Group(0), timeout,
       [&core, deadline, name = std::move(name), done = std::move(done)](Answer changed) mutable {
         if (changed.outcome != Outcome::kOk) return done(std::move(changed));
-        WaitForTable(core, std::move(name), Until::kActive, core.TimeoutUntil(deadline),
-                     [done = std::move(done)](Answer answer) mutable {
+        WaitForTable(core, std::move(name), Until::kActiveButForIndexes,
+                     core.TimeoutUntil(deadline), [done = std::move(done)](Answer answer) mutable {
                        // The change was made, even if the wait fails.
                        if (answer.outcome != Outcome::kOk) answer.outcome = Outcome::kUnknown;
                        done(std::move(answer));
@@ -231,10 +237,12 @@ void ChangeTable(Core& core, api::UpdateTableRequest change, Micros timeout, Cor
       });
 }
 
-void TableSize(Core& core, std::string name, Micros timeout, Core::Done done) {
-  auto request_for = [name = std::move(name)](uint32_t group, size_t groups) {
+void TableSize(Core& core, std::string name, Micros timeout, Core::Done done, std::string index) {
+  auto request_for = [name = std::move(name), index = std::move(index)](uint32_t group,
+                                                                        size_t groups) {
     api::Request request;
     request.mutable_table_size()->set_table(name);
+    request.mutable_table_size()->set_index(index);
     request.mutable_table_size()->set_group(group);
     request.mutable_table_size()->set_sample_rows(
         static_cast<uint32_t>(std::clamp<size_t>(kSampleRows / groups, 64, 1024)));

@@ -17,12 +17,12 @@ void CreateTable(Core& core, api::Table table, Micros timeout, Core::Done done);
 // The answer's table is the deleted one, as it last was.
 void DeleteTable(Core& core, std::string name, Micros timeout, Core::Done done);
 
-// Changes a table and waits until every group has the change. The answer's table is ACTIVE.
+// Changes a table and waits until every group has the change. It does not wait for indexes.
 void ChangeTable(Core& core, api::UpdateTableRequest change, Micros timeout, Core::Done done);
 
 // Polls until the table is ACTIVE, or until it is gone. The table need not exist yet. At the
 // deadline it is refused DEADLINE, and the message tells the state of the table.
-enum class Until { kActive, kGone };
+enum class Until { kActive, kActiveButForIndexes, kGone };
 void WaitForTable(Core& core, std::string name, Until until, Micros timeout, Core::Done done);
 
 // Adds these tables to what `core` knows, as meta's leader has them: it knows also those that were
@@ -31,7 +31,8 @@ void LearnTables(Core& core, std::set<std::string> names, Micros timeout,
                  absl::AnyInvocable<void(std::optional<Answer>)> done);
 
 // The sum of what each group's leader estimates, in the answer's table_size. Refused if a group did
-// not answer.
-void TableSize(Core& core, std::string name, Micros timeout, Core::Done done);
+// not answer. With `index` it measures that index; one that does not exist is empty.
+void TableSize(Core& core, std::string name, Micros timeout, Core::Done done,
+               std::string index = "");
 
 }  // namespace fastpath::client::internal

@@ -1,0 +1,44 @@
+#include "client/index.h"
+
+#include <utility>
+
+#include "partition/model/index.h"
+
+namespace fastpath::client {
+
+IndexDefinition::IndexDefinition(std::string name, bool local, std::string partition_key,
+                                 api::KeyType type) {
+  index_.set_name(std::move(name));
+  index_.set_local(local);
+  index_.mutable_partition_key()->set_name(std::move(partition_key));
+  index_.mutable_partition_key()->set_type(type);
+}
+
+IndexDefinition& IndexDefinition::SortKey(std::string attribute, api::KeyType type) {
+  index_.mutable_sort_key()->set_name(std::move(attribute));
+  index_.mutable_sort_key()->set_type(type);
+  return *this;
+}
+
+IndexDefinition& IndexDefinition::KeysOnly() { return Include({}); }
+
+IndexDefinition& IndexDefinition::Include(const std::vector<std::string>& attributes) {
+  index_.set_projection(attributes.empty() ? api::Index::KEYS_ONLY : api::Index::INCLUDE);
+  index_.mutable_included()->Assign(attributes.begin(), attributes.end());
+  return *this;
+}
+
+IndexDefinition GlobalIndex(std::string name, std::string partition_key, api::KeyType type) {
+  return {std::move(name), /*local=*/false, std::move(partition_key), type};
+}
+
+IndexDefinition LocalIndex(std::string name, const api::Table& table, std::string sort_key,
+                           api::KeyType type) {
+  const api::KeyAttribute& partition = table.partition_key();
+  return IndexDefinition(std::move(name), /*local=*/true, partition.name(), partition.type())
+      .SortKey(std::move(sort_key), type);
+}
+
+api::Table KeysOfIndex(const api::Index& index) { return model::KeySchemaOf(index); }
+
+}  // namespace fastpath::client

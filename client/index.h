@@ -1,0 +1,64 @@
+// Secondary indexes find a table's items by other keys. An index changes together with its item, so
+// it is never late.
+//
+//   *table.add_indexes() = GlobalIndex("by_email", "email", api::S).KeysOnly();  // For
+//   CreateTable. client.AddIndex("shop", GlobalIndex("by_status", "status",
+//   api::S).SortKey("placed", api::N)) client.Query("shop", "open", QueryOptions(SortKey() >
+//   100).Index("by_status"))
+//
+// Value types.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "client/item.h"
+#include "partition/api.pb.h"
+
+namespace fastpath::client {
+
+// Builds an api::Index. By default the index holds whole items.
+class IndexDefinition {
+ public:
+  IndexDefinition(std::string name, bool local, std::string partition_key, api::KeyType type);
+
+  IndexDefinition& SortKey(std::string attribute, api::KeyType type);
+  // The index holds only its keys and the table's; or those and these attributes.
+  IndexDefinition& KeysOnly();
+  IndexDefinition& Include(const std::vector<std::string>& attributes);
+
+  operator api::Index() const { return index_; }  // NOLINT: implicit
+
+ private:
+  api::Index index_;
+};
+
+// An index with any keys. A query asks all groups.
+IndexDefinition GlobalIndex(std::string name, std::string partition_key, api::KeyType type);
+// Another order within each partition key of `table`, which must have a sort key. A query asks one
+// group.
+IndexDefinition LocalIndex(std::string name, const api::Table& table, std::string sort_key,
+                           api::KeyType type);
+
+// A table with the index's keys, for KeyCondition::Parse.
+api::Table KeysOfIndex(const api::Index& index);
+
+struct IndexSizeAnswer {
+  uint64_t items = 0;  // Both are estimated like a table's.
+  uint64_t bytes = 0;
+  bool exact = false;
+  double filled = 0;  // From 0 to 1: how far the filling of a new index is.
+};
+
+// One page of a comparison of an index with its table.
+struct IndexCheck {
+  uint64_t items = 0;        // Items and
+  uint64_t rows = 0;         // index rows looked at.
+  std::vector<Key> missing;  // Items that lack their row.
+  std::vector<Key> wrong;    // Items whose row has other contents.
+  std::vector<Key> stray;    // Items that a row names, but that are gone or have other index keys.
+  std::string after;         // Pass it to get the next page. Empty: this was the last one.
+};
+
+}  // namespace fastpath::client

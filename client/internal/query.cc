@@ -1,0 +1,139 @@
+#include "client/internal/query.h"
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "absl/container/flat_hash_set.h"
+#include "absl/strings/str_cat.h"
+#include "client/internal/multi_call.h"
+#include "client/internal/tables.h"
+#include "partition/model/capacity.h"
+#include "partition/model/index.h"
+#include "partition/model/page_parts.h"
+
+namespace fastpath::client::internal {
+namespace {
+
+// If a group's share of the page was too small, the page is read again with so many times as much.
+constexpr uint32_t kShareGrowth = 8;
+
+class IndexQuery : public MultiCall<IndexQuery> {
+ public:
+  IndexQuery(Core& core, api::QueryRequest query, Micros timeout, Core::Done done)
+      : MultiCall(core, timeout), query_(std::move(query)), done_(std::move(done)) {}
+
+  void Begin() {
+    const api::Table* table = core_.FindTable(query_.table());
+    if (table == nullptr || !core_.routing().known()) {
+      return End(Refused(api::TABLE_NOT_FOUND,
+                         absl::StrCat("there is no table \"", query_.table(), "\"")));
+    }
+    const api::Index* index = model::FindIndex(*table, query_.index().name());
+    if (index == nullptr) {
+      return End(Refused(api::INVALID, model::NoSuchIndexMessage(query_.index().name())));
+    }
+    index_ = *index;
+    *table_.mutable_sort_key() = table->sort_key();
+    query_.mutable_index()->set_space(index->space());
+    if (!index->local()) return AskAll(static_cast<uint32_t>(core_.routing().data_groups().size()));
+    query_.mutable_index()->clear_shared_by();
+    api::Request request;
+    *request.mutable_query() = query_;
+    Call(std::move(request), Target::Key(), &IndexQuery::End);
+  }
+
+ private:
+  // A refusal may come from an old map. Then the query begins once more, with a fresh one.
+  void End(Answer answer) {
+    const api::Code code = answer.reply.code();
+    if ((code != api::INVALID && code != api::TABLE_NOT_FOUND) || std::exchange(fresh_, true)) {
+      return done_(std::move(answer));
+    }
+    LearnTables(core_, {query_.table()}, TimeLeft(),
+                [self = shared_from_this()](std::optional<Answer> failed) {
+                  failed ? self->done_(*std::move(failed)) : self->Begin();
+                });
+  }
+
+  void AskAll(uint32_t shared_by) {
+    query_.mutable_index()->set_shared_by(std::max(shared_by, 1u));
+    whole_.Clear();
+    answered_.clear();
+    AskRest();
+  }
+
+  // Each request settles at least its first group, which the core retries like any other request.
+  void AskRest() {
+    const Routing& routing = core_.routing();
+    std::map<uint32_t, api::Request> by_leader;
+    for (const api::GroupDescriptor* group : routing.data_groups()) {
+      if (answered_.contains(group->group())) continue;
+      api::GroupStamp& asked =
+          *by_leader[group->leader_node()].mutable_query_groups()->add_groups();
+      asked.set_group(group->group());
+      if (query_.eventual()) asked.set_stamp(routing.Stamp(group->group()));
+    }
+    if (by_leader.empty()) return Merged();
+    pending_ = by_leader.size();
+    for (auto& [node, request] : by_leader) {
+      *request.mutable_query_groups()->mutable_query() = query_;
+      const Target first = Target::Group(request.query_groups().groups(0).group());
+      Call(std::move(request), first, &IndexQuery::Answered);
+    }
+  }
+
+  void Answered(Answer answer) {
+    if (answer.outcome == Outcome::kOk) {
+      api::QueryGroupsResult& result = *answer.reply.mutable_query_groups();
+      for (const api::GroupStamp& group : result.answered()) answered_.insert(group.group());
+      model::MergePagePart(query_, std::move(*result.mutable_part()), whole_);
+    } else if (!failure_) {
+      failure_ = std::move(answer);
+    }
+    if (--pending_ > 0) return;
+    failure_ ? End(*std::exchange(failure_, std::nullopt)) : AskRest();
+  }
+
+  void Merged() {
+    // The whole page is read again, so that it shows each group at one moment.
+    if (whole_.cut_short()) return AskAll(query_.index().shared_by() / kShareGrowth);
+    Answer answer{.outcome = Outcome::kOk};
+    api::PageResult& page = *answer.reply.mutable_page();
+    page = model::PageOfPart(query_, whole_);
+    if (!whole_.last().empty() && !model::SetLastKeys(table_, index_, whole_.last(), page).ok()) {
+      return done_(Refused(api::INTERNAL, "a node's answer has a malformed key"));
+    }
+    if (query_.return_capacity()) {
+      model::SetPageCapacity(query_.table(), &index_, query_.eventual(), page);
+    }
+    done_(std::move(answer));
+  }
+
+  api::QueryRequest query_;
+  Core::Done done_;
+  bool fresh_ = false;  // The map was fetched for this query.
+  api::Table table_;    // Only its sort key.
+  api::Index index_;
+
+  api::PagePart whole_;
+  absl::flat_hash_set<uint32_t> answered_;  // Groups.
+  size_t pending_ = 0;                      // Requests.
+  std::optional<Answer> failure_;
+};
+
+}  // namespace
+
+void QueryPage(Core& core, api::QueryRequest request, Micros timeout, Core::Done done) {
+  if (request.has_index()) {
+    return std::make_shared<IndexQuery>(core, std::move(request), timeout, std::move(done))
+        ->Begin();
+  }
+  api::Request whole;
+  *whole.mutable_query() = std::move(request);
+  core.Call(std::move(whole), Target::Key(), timeout, std::move(done));
+}
+
+}  // namespace fastpath::client::internal
