@@ -32,7 +32,7 @@ class IndexQuery : public MultiCall<IndexQuery> {
                          absl::StrCat("there is no table \"", query_.table(), "\"")));
     }
     const api::Index* index = model::FindIndex(*table, query_.index().name());
-    if (index == nullptr) {
+    if (index == nullptr || (only_space_ != 0 && only_space_ != index->space())) {
       return End(Refused(api::INVALID, model::NoSuchIndexMessage(query_.index().name())));
     }
     index_ = *index;
@@ -113,6 +113,7 @@ class IndexQuery : public MultiCall<IndexQuery> {
   }
 
   api::QueryRequest query_;
+  const uint32_t only_space_ = query_.index().space();
   Core::Done done_;
   bool fresh_ = false;  // The map was fetched for this query.
   api::Table table_;    // Only its sort key.

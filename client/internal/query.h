@@ -8,7 +8,8 @@
 
 namespace fastpath::client::internal {
 
-// The answer has the page. Of `request.index` the caller sets neither `space` nor `shared_by`.
+// The answer has the page. Of `request.index` the caller does not set `shared_by`. If it sets
+// `space`, another index of that name counts as missing.
 void QueryPage(Core& core, api::QueryRequest request, Micros timeout, Core::Done done);
 
 }  // namespace fastpath::client::internal
