@@ -7,6 +7,7 @@
 #include "client/internal/answers.h"
 #include "client/internal/batch.h"
 #include "node/gateway/expressions.h"
+#include "node/gateway/item_collections.h"
 #include "node/gateway/legacy.h"
 #include "node/gateway/operations.h"
 #include "node/gateway/results.h"
@@ -315,9 +316,11 @@ absl::Status BatchWriteItem(Call& call) {
       if (!bad.ok()) return bad;
     }
   }
+  ItemCollections collections(call, ItemCollections::Form::kByTable);
+  for (const api::Request& request : writes.requests) collections.Add(request.write());
   client::internal::RunBatch(
       call.core, std::move(writes.requests), 0,
-      [places = std::move(writes.places), wants = writes.wants, end = call.TakeEnd()](
+      [places = std::move(writes.places), wants = writes.wants, end = collections.TakeEnd()](
           BatchEnd batch) mutable { end(BatchWritten(std::move(batch), places, wants)); });
   return absl::OkStatus();
 }

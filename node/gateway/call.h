@@ -56,6 +56,11 @@ class Call {
   const dom::object parameters;  // Of the shape that the operation has.
   const Sender& sender;
   std::optional<Error> refusal;
+  // For a read that learns only from a server's answer that its schema may be old: asks meta's
+  // leader for these tables and starts the call again. The handler moves it out to keep it. Empty
+  // if the call has been started again already.
+  using Restart = absl::AnyInvocable<void(std::set<std::string> tables, End)>;
+  Restart restart;
 
   std::string_view Text(std::string_view name) const { return TextOf(parameters, name); }
   // A table as known here. NotFound: it is not.

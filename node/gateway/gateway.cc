@@ -75,8 +75,10 @@ struct Gateway::Impl {
   ~Impl() { executor->Cancel(look); }
 
   void Serve(const HttpRequest& request, Done done);
-  void Run(Begun begun, dom::element parameters, bool again, Done done);
-  void BeginAgain(Begun begun, std::set<std::string> tables, Done done);
+  void Run(const std::shared_ptr<const Begun>& begun, dom::element parameters, bool again,
+           Done done);
+  void BeginAgain(const std::shared_ptr<const Begun>& begun, std::set<std::string> tables,
+                  Done done);
   void LookLater();
   void Look();
 
@@ -125,16 +127,23 @@ void Gateway::Impl::Serve(const HttpRequest& request, Done done) {
   begun.sender.identity = IdentityOf(request, begun.sender.caller);
   if (const std::string* host = FindHeader(request.headers, "host")) begun.sender.host = *host;
   begun.content = content;
-  Run(std::move(begun), parameters, false, std::move(done));
+  Run(std::make_shared<const Begun>(std::move(begun)), parameters, false, std::move(done));
 }
 
-void Gateway::Impl::Run(Begun begun, dom::element parameters, bool again, Done done) {
-  Call call(core, ObjectOf(parameters), begun.sender, std::move(done));
-  const absl::Status status = begun.operation->handler(call);
+void Gateway::Impl::Run(const std::shared_ptr<const Begun>& begun, dom::element parameters,
+                        bool again, Done done) {
+  Call call(core, ObjectOf(parameters), begun->sender, std::move(done));
+  if (!again) {
+    call.restart = [this, begun, alive = std::weak_ptr<char>(alive)](std::set<std::string> tables,
+                                                                     Call::End end) {
+      if (!alive.expired()) BeginAgain(begun, std::move(tables), std::move(end));
+    };
+  }
+  const absl::Status status = begun->operation->handler(call);
   if (status.ok()) return;
   const bool of_the_past = absl::IsNotFound(status) || absl::IsFailedPrecondition(status);
   if (of_the_past && !again) {
-    return BeginAgain(std::move(begun), call.tables(), call.TakeEnd());
+    return BeginAgain(begun, call.tables(), call.TakeEnd());
   }
   call.TakeEnd()(Render(call.refusal.value_or(ErrorOf(status))));
 }
@@ -155,20 +164,19 @@ void Gateway::Impl::Look() {
 }
 
 // After meta's leader was asked for these tables.
-void Gateway::Impl::BeginAgain(Begun begun, std::set<std::string> tables, Done done) {
-  auto shared = std::make_shared<std::pair<Begun, Done>>(std::move(begun), std::move(done));
+void Gateway::Impl::BeginAgain(const std::shared_ptr<const Begun>& begun,
+                               std::set<std::string> tables, Done done) {
   client::internal::LearnTables(
       core, std::move(tables), 0,
-      [this, shared, alive = std::weak_ptr<char>(alive)](std::optional<Answer> refusal) {
+      [this, begun, done = std::move(done),
+       alive = std::weak_ptr<char>(alive)](std::optional<Answer> refusal) mutable {
         if (alive.expired()) return;
-        auto& [begun, done] = *shared;
         if (refusal) return done(Render(ErrorOf(*refusal)));
-        const std::string content = begun.content;
         dom::element parameters;
-        if (parser.parse(content).get(parameters) != simdjson::SUCCESS) {
+        if (parser.parse(begun->content).get(parameters) != simdjson::SUCCESS) {
           return done(Render(InternalError("the request does not parse again")));
         }
-        Run(std::move(begun), parameters, true, std::move(done));
+        Run(begun, parameters, true, std::move(done));
       });
 }
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "node/gateway/expressions.h"
+#include "node/gateway/item_collections.h"
 #include "node/gateway/legacy.h"
 #include "node/gateway/operations.h"
 #include "node/gateway/results.h"
@@ -72,8 +73,11 @@ void SendWrite(Call& call, api::Request request) {
   const WantsCapacity wants = WantsCapacityOf(call);
   write.set_return_capacity(wants != WantsCapacity::kNone);
   call.Identify(*write.mutable_session());
-  call.Send(std::move(request), Target::Key(),
-            [wants](Answer answer) { return Written(answer, wants); });
+  ItemCollections collections(call, ItemCollections::Form::kSingle);
+  collections.Add(write);
+  call.core.Call(
+      std::move(request), Target::Key(), 0,
+      [wants, end = collections.TakeEnd()](Answer answer) mutable { end(Written(answer, wants)); });
 }
 
 api::Request WriteTo(const Call& call) {

@@ -1,14 +1,18 @@
 // Query and Scan.
+#include <optional>
 #include <string>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/internal/query.h"
 #include "client/internal/scan.h"
 #include "node/gateway/expressions.h"
+#include "node/gateway/index_reads.h"
 #include "node/gateway/legacy.h"
 #include "node/gateway/operations.h"
 #include "node/gateway/results.h"
 #include "node/gateway/values.h"
+#include "partition/model/index.h"
 
 namespace fastpath::node::gateway {
 namespace {
@@ -74,9 +78,31 @@ absl::Status Fill(const Call& call, Expressions& expressions, Request& request) 
   return bad;
 }
 
-absl::Status NoSuchIndex(const Call& call) {
-  return absl::InvalidArgumentError(absl::StrCat("The table does not have the specified index: ",
-                                                 std::string(call.Text("IndexName"))));
+// The table or index that a call reads. The pointers last until the handler returns.
+struct PageSource {
+  const api::Table* table = nullptr;
+  const api::Index* index = nullptr;  // Null: the table itself.
+};
+
+absl::StatusOr<PageSource> FindPageSource(Call& call) {
+  const auto table = call.Table(call.Text("TableName"));
+  if (!table.ok()) return table.status();
+  if (!Find(call.parameters, "IndexName")) return PageSource{*table, nullptr};
+  const auto index = FindActiveIndex(**table, call.Text("IndexName"));
+  if (!index.ok()) return index.status();
+  return PageSource{*table, *index};
+}
+
+// Requires that the request has its projection and filter.
+template <class Request>
+absl::Status SetIndexRead(const Call& call, const PageSource& source, Request& request) {
+  if (source.index == nullptr) return absl::OkStatus();
+  api::IndexRead& read = *request.mutable_index();
+  read.set_name(source.index->name());
+  read.set_space(source.index->space());  // A newer index of this name may have other keys.
+  read.set_whole_items(call.Text("Select") == "ALL_ATTRIBUTES");
+  return CheckIndexProjects(*source.table, *source.index, read.whole_items(), request.projection(),
+                            request.has_filter() ? &request.filter() : nullptr);
 }
 
 bool NamesKeysOf(const model::Item& item, const api::Table& table) {
@@ -86,11 +112,16 @@ bool NamesKeysOf(const model::Item& item, const api::Table& table) {
 }
 
 template <class Request>
-absl::Status ReadStart(const Call& call, const api::Table& table, Request& request) {
+absl::Status ReadStart(const Call& call, const PageSource& source, Request& request) {
   const auto start = Find(call.parameters, "ExclusiveStartKey");
   if (!start) return absl::OkStatus();
   auto attributes = ReadItem(*start);
   if (!attributes.ok()) return attributes.status();
+  const api::Table& table = *source.table;
+  if (source.index != nullptr) {
+    return SplitStartKey(*attributes, table, *source.index, *request.mutable_start_after(),
+                         *request.mutable_index()->mutable_start_after());
+  }
   auto key = KeyOf(*attributes, table);
   if (!key.ok()) {
     if (!absl::IsFailedPrecondition(key.status())) return key.status();
@@ -103,7 +134,8 @@ absl::Status ReadStart(const Call& call, const api::Table& table, Request& reque
   return absl::OkStatus();
 }
 
-HttpResponse PageRead(const Answer& answer, const api::Table& table, WantsCapacity wants,
+HttpResponse PageRead(const Answer& answer, const api::Table& table,
+                      const std::optional<api::Table>& index, WantsCapacity wants,
                       bool count_only) {
   if (answer.outcome != Outcome::kOk) return Render(ErrorOf(answer));
   const api::PageResult& page = answer.reply.page();
@@ -119,7 +151,11 @@ HttpResponse PageRead(const Answer& answer, const api::Table& table, WantsCapaci
   json.Name("Count").Number(page.count()).Name("ScannedCount").Number(page.scanned_count());
   if (page.has_last_key()) {
     json.Name("LastEvaluatedKey");
-    WriteKey(json, page.last_key(), table);
+    if (index) {
+      WriteIndexKey(json, page.last_key(), table, page.last_index_key(), *index);
+    } else {
+      WriteKey(json, page.last_key(), table);
+    }
   }
   if (page.has_capacity()) WriteCapacity(json, page.capacity(), wants);
   return Json(json.EndObject().Take());
@@ -131,6 +167,23 @@ api::Table KeysOf(const api::Table& table) {
   *keys.mutable_partition_key() = table.partition_key();
   *keys.mutable_sort_key() = table.sort_key();
   return keys;
+}
+
+// Answers the call with a page. If a read of an index is refused, the index may have been replaced,
+// so the call starts once more.
+Core::Done AnswerWithPage(Call& call, const PageSource& source) {
+  std::optional<api::Table> index;
+  Call::Restart restart;
+  if (source.index != nullptr) {
+    index = model::KeySchemaOf(*source.index);
+    restart = std::move(call.restart);
+  }
+  return [name = source.table->name(), keys = KeysOf(*source.table), index = std::move(index),
+          wants = WantsCapacityOf(call), count_only = call.Text("Select") == "COUNT",
+          restart = std::move(restart), end = call.TakeEnd()](Answer answer) mutable {
+    if (restart && answer.reply.code() == api::INVALID) return restart({name}, std::move(end));
+    end(PageRead(answer, keys, index, wants, count_only));
+  };
 }
 
 template <class Request>
@@ -178,25 +231,23 @@ absl::Status Query(Call& call) {
         "Either the KeyConditions or KeyConditionExpression parameter must be specified in the "
         "request.");
   }
-  api::Request request;
-  api::QueryRequest& query = *request.mutable_query();
+  api::QueryRequest query;
   if (absl::Status bad = Fill(call, *expressions, query); !bad.ok()) return bad;
   query.set_reverse(!FlagOf(call.parameters, "ScanIndexForward", true));
-  auto found = call.Table(call.Text("TableName"));
-  if (!found.ok()) return found.status();
-  const api::Table& table = **found;
-  if (Find(call.parameters, "IndexName")) return NoSuchIndex(call);
-  auto key = conditions ? ReadKeyConditions(*conditions, table) : expressions->KeyCondition(table);
+  const auto source = FindPageSource(call);
+  if (!source.ok()) return source.status();
+  const api::Table keys =
+      source->index != nullptr ? model::KeySchemaOf(*source->index) : KeysOf(*source->table);
+  auto key = conditions ? ReadKeyConditions(*conditions, keys) : expressions->KeyCondition(keys);
   if (!key.ok()) return Suspect(key.status());
   query.set_partition(key->partition);
   if (auto sort = expression::SortConditionOf(*key)) query.mutable_sort()->Swap(&*sort);
-  absl::Status bad = ReadFilters(call, *expressions, "QueryFilter", &table, query);
+  absl::Status bad = ReadFilters(call, *expressions, "QueryFilter", &keys, query);
   if (!bad.ok()) return Suspect(bad);
   if (absl::Status unused = expressions->Close(); !unused.ok()) return unused;
-  if (bad = ReadStart(call, table, query); !bad.ok()) return bad;
-  call.Send(std::move(request), Target::Key(),
-            [wants = WantsCapacityOf(call), count_only = query.count_only(), keys = KeysOf(table)](
-                Answer answer) { return PageRead(answer, keys, wants, count_only); });
+  if (bad = SetIndexRead(call, *source, query); !bad.ok()) return bad;
+  if (bad = ReadStart(call, *source, query); !bad.ok()) return bad;
+  client::internal::QueryPage(call.core, std::move(query), 0, AnswerWithPage(call, *source));
   return absl::OkStatus();
 }
 
@@ -229,15 +280,11 @@ absl::Status Scan(Call& call) {
   absl::Status bad = ReadFilters(call, *expressions, "ScanFilter", nullptr, scan);
   if (!bad.ok()) return bad;
   if (absl::Status unused = expressions->Close(); !unused.ok()) return unused;
-  auto table = call.Table(call.Text("TableName"));
-  if (!table.ok()) return table.status();
-  if (Find(call.parameters, "IndexName")) return NoSuchIndex(call);
-  if (bad = ReadStart(call, **table, scan); !bad.ok()) return bad;
-  const bool count_only = scan.count_only();
-  client::internal::ScanPage(
-      call.core, std::move(scan), 0,
-      [wants = WantsCapacityOf(call), count_only, keys = KeysOf(**table), end = call.TakeEnd()](
-          Answer answer) mutable { end(PageRead(answer, keys, wants, count_only)); });
+  const auto source = FindPageSource(call);
+  if (!source.ok()) return source.status();
+  if (bad = SetIndexRead(call, *source, scan); !bad.ok()) return bad;
+  if (bad = ReadStart(call, *source, scan); !bad.ok()) return bad;
+  client::internal::ScanPage(call.core, std::move(scan), 0, AnswerWithPage(call, *source));
   return absl::OkStatus();
 }
 

@@ -10,7 +10,9 @@ std::string Units(uint64_t half_units) {
   return absl::StrCat(half_units / 2, half_units % 2 == 0 ? ".0" : ".5");
 }
 
-void WriteUnits(model::JsonWriter& json, const api::Capacity& capacity, bool apart) {
+// `Consumed` is the capacity of a table or of an index.
+template <class Consumed>
+void WriteUnits(model::JsonWriter& json, const Consumed& capacity, bool apart) {
   const uint64_t halves = capacity.read_half_units() + 2 * capacity.write_units();
   json.Name("CapacityUnits").Raw(Units(halves));
   if (!apart) return;
@@ -22,14 +24,39 @@ void WriteUnits(model::JsonWriter& json, const api::Capacity& capacity, bool apa
   }
 }
 
+api::Capacity WithoutIndexShares(api::Capacity capacity) {
+  for (const api::IndexCapacity& index : capacity.indexes()) {
+    capacity.set_read_half_units(capacity.read_half_units() - index.read_half_units());
+    capacity.set_write_units(capacity.write_units() - index.write_units());
+  }
+  return capacity;
+}
+
+// The shares of the local or of the global indexes, if there are any.
+void WriteIndexShares(model::JsonWriter& json, const api::Capacity& capacity, bool local,
+                      bool apart) {
+  int written = 0;
+  for (const api::IndexCapacity& index : capacity.indexes()) {
+    if (index.local() != local) continue;
+    if (written++ == 0) {
+      json.Name(local ? "LocalSecondaryIndexes" : "GlobalSecondaryIndexes").BeginObject();
+    }
+    json.Name(index.name()).BeginObject();
+    WriteUnits(json, index, apart);
+    json.EndObject();
+  }
+  if (written > 0) json.EndObject();
+}
+
 void WriteOne(model::JsonWriter& json, const api::Capacity& capacity, WantsCapacity wants,
               bool apart) {
   json.BeginObject().Name("TableName").String(capacity.table());
   WriteUnits(json, capacity, apart);
   if (wants == WantsCapacity::kIndexes) {
     json.Name("Table").BeginObject();
-    WriteUnits(json, capacity, apart);
+    WriteUnits(json, WithoutIndexShares(capacity), apart);
     json.EndObject();
+    for (const bool local : {true, false}) WriteIndexShares(json, capacity, local, apart);
   }
   json.EndObject();
 }

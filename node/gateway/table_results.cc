@@ -5,6 +5,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "node/gateway/table_schema.h"
 
 namespace fastpath::node::gateway {
 namespace {
@@ -28,12 +29,15 @@ std::string SecondsText(uint64_t micros) {
 }
 
 // As the caller declared it; it limits nothing.
-void WriteThroughput(model::JsonWriter& json, const api::Table& table) {
-  const api::Throughput& throughput = table.throughput();
+void WriteThroughput(model::JsonWriter& json, const api::Throughput& throughput) {
   json.Name("ProvisionedThroughput").BeginObject();
   json.Name("NumberOfDecreasesToday").Number(0);
   json.Name("ReadCapacityUnits").Number(throughput.read_units());
   json.Name("WriteCapacityUnits").Number(throughput.write_units()).EndObject();
+}
+
+void WriteBillingMode(model::JsonWriter& json, const api::Table& table) {
+  const api::Throughput& throughput = table.throughput();
   json.Name("BillingModeSummary").BeginObject();
   if (throughput.provisioned()) {
     json.Name("BillingMode").String("PROVISIONED").EndObject();
@@ -54,15 +58,65 @@ void WriteKeyElement(model::JsonWriter& json, const std::string& name, std::stri
   json.Name("KeyType").String(type).EndObject();
 }
 
-void WriteKeys(model::JsonWriter& json, const api::Table& table) {
-  const bool sorted = !table.sort_key().name().empty();
-  json.Name("AttributeDefinitions").BeginArray();
-  WriteKeyAttribute(json, table.partition_key());
-  if (sorted) WriteKeyAttribute(json, table.sort_key());
-  json.EndArray().Name("KeySchema").BeginArray();
-  WriteKeyElement(json, table.partition_key().name(), "HASH");
-  if (sorted) WriteKeyElement(json, table.sort_key().name(), "RANGE");
+// `Keyed` is a table or an index.
+template <class Keyed>
+void WriteKeySchema(model::JsonWriter& json, const Keyed& keyed) {
+  json.Name("KeySchema").BeginArray();
+  WriteKeyElement(json, keyed.partition_key().name(), "HASH");
+  if (!keyed.sort_key().name().empty()) WriteKeyElement(json, keyed.sort_key().name(), "RANGE");
   json.EndArray();
+}
+
+void WriteMeasuredSize(model::JsonWriter& json, const MeasuredSizes& sizes,
+                       const std::string& index) {
+  const auto found = sizes.find(index);
+  const api::TableSizeResult size = found == sizes.end() ? api::TableSizeResult() : found->second;
+  json.Name(index.empty() ? "TableSizeBytes" : "IndexSizeBytes").Number(size.bytes());
+  json.Name("ItemCount").Number(size.items());
+}
+
+void WriteIndexProjection(model::JsonWriter& json, const api::Index& index) {
+  json.Name("Projection").BeginObject();
+  json.Name("ProjectionType").String(api::Index::Projection_Name(index.projection()));
+  if (!index.included().empty()) {
+    json.Name("NonKeyAttributes").BeginArray();
+    for (const std::string& name : index.included()) json.String(name);
+    json.EndArray();
+  }
+  json.EndObject();
+}
+
+// An index that is created or deleted with its table has the table's status.
+void WriteIndexStatus(model::JsonWriter& json, const api::Index& index,
+                      std::string_view table_status) {
+  if (table_status != "UPDATING") {
+    json.Name("IndexStatus").String(table_status);
+    return;
+  }
+  json.Name("IndexStatus").String(api::TableState_Name(index.state()));
+  if (index.state() == api::CREATING) json.Name("Backfilling").Bool(true);
+}
+
+// The list of the local or of the global indexes, unless it is empty.
+void WriteIndexList(model::JsonWriter& json, const api::Table& table, bool local,
+                    const std::string& arn, std::string_view status, const MeasuredSizes& sizes) {
+  int written = 0;
+  for (const api::Index& index : table.indexes()) {
+    if (index.local() != local) continue;
+    if (written++ == 0) {
+      json.Name(local ? "LocalSecondaryIndexes" : "GlobalSecondaryIndexes").BeginArray();
+    }
+    json.BeginObject().Name("IndexName").String(index.name());
+    WriteKeySchema(json, index);
+    WriteIndexProjection(json, index);
+    if (!local) {
+      WriteIndexStatus(json, index, status);
+      WriteThroughput(json, index.throughput());
+    }
+    WriteMeasuredSize(json, sizes, index.name());
+    json.Name("IndexArn").String(absl::StrCat(arn, "/index/", index.name())).EndObject();
+  }
+  if (written > 0) json.EndArray();
 }
 
 }  // namespace
@@ -83,7 +137,7 @@ absl::StatusOr<std::string> TableOfArn(std::string_view arn) {
 }
 
 void WriteTable(model::JsonWriter& json, const api::Table& table, const std::string& arn,
-                std::string_view status, const api::TableSizeResult* size) {
+                std::string_view status, const MeasuredSizes& sizes) {
   json.BeginObject().Name("TableName").String(table.name()).Name("TableStatus").String(status);
   json.Name("TableArn").String(arn);
   // If the answer to a first DeleteTable was lost, nothing else is known of the table.
@@ -91,11 +145,15 @@ void WriteTable(model::JsonWriter& json, const api::Table& table, const std::str
     json.EndObject();
     return;
   }
-  WriteKeys(json, table);
+  json.Name("AttributeDefinitions").BeginArray();
+  for (const api::KeyAttribute& key : KeyAttributesOf(table)) WriteKeyAttribute(json, key);
+  json.EndArray();
+  WriteKeySchema(json, table);
   json.Name("CreationDateTime").Raw(SecondsText(table.created()));
-  WriteThroughput(json, table);
-  json.Name("TableSizeBytes").Number(size == nullptr ? 0 : size->bytes());
-  json.Name("ItemCount").Number(size == nullptr ? 0 : size->items());
+  WriteThroughput(json, table.throughput());
+  WriteBillingMode(json, table);
+  WriteMeasuredSize(json, sizes, "");
+  for (const bool local : {true, false}) WriteIndexList(json, table, local, arn, status, sizes);
   json.Name("TableId").String(TableId(table));
   json.Name("DeletionProtectionEnabled").Bool(table.deletion_protection()).EndObject();
 }

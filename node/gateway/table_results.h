@@ -1,6 +1,7 @@
 // A table as DynamoDB describes it, and how its resources are named.
 #pragma once
 
+#include <map>
 #include <string>
 #include <string_view>
 
@@ -16,9 +17,12 @@ std::string ArnOf(const Call& call, const std::string& table);
 // The name in a table's ARN. InvalidArgument: it is not one of a table.
 absl::StatusOr<std::string> TableOfArn(std::string_view arn);
 
-// The object of a TableDescription. `status`: TableStatus; `size`: null if not known.
+// By the name of an index; the table's own is under "". A size that is missing is reported as 0.
+using MeasuredSizes = std::map<std::string, api::TableSizeResult>;
+
+// The object of a TableDescription. `status`: TableStatus.
 void WriteTable(model::JsonWriter& json, const api::Table& table, const std::string& arn,
-                std::string_view status, const api::TableSizeResult* size);
+                std::string_view status, const MeasuredSizes& sizes);
 
 // For operations on tables, whose ResourceNotFoundException names the table.
 Error TableError(const Answer& answer, std::string_view table);

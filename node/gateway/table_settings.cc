@@ -58,7 +58,7 @@ void ChangeTtl(Core& core, const std::string& name, const std::string& attribute
 
 HttpResponse TtlDescribed(const api::Table& table) {
   const bool set = !table.ttl_attribute().empty();
-  const bool changing = table.state() == api::UPDATING;
+  const bool changing = table.state() == api::UPDATING && !table.only_indexes_change();
   model::JsonWriter json;
   json.BeginObject().Name("TimeToLiveDescription").BeginObject().Name("TimeToLiveStatus");
   json.String(set ? (changing ? "ENABLING" : "ENABLED") : (changing ? "DISABLING" : "DISABLED"));

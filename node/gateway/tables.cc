@@ -2,38 +2,24 @@
 #include "client/internal/tables.h"
 
 #include <algorithm>
+#include <memory>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
+#include "client/internal/multi_call.h"
 #include "node/gateway/operations.h"
+#include "node/gateway/table_changes.h"
 #include "node/gateway/table_results.h"
+#include "node/gateway/table_schema.h"
 #include "partition/model/invalid.h"
 
 namespace fastpath::node::gateway {
 namespace {
 
 constexpr int64_t kListLimit = 100;
-
-Shape ThroughputShape() {
-  return Structure({{"ReadCapacityUnits", Integer().Required().AtLeast(1)},
-                    {"WriteCapacityUnits", Integer().Required().AtLeast(1)}});
-}
-
-Shape KeySchemaShape() {
-  return ListOf(Structure({{"AttributeName", Text().Required().Between(1, 255)},
-                           {"KeyType", OneOf({"HASH", "RANGE"}).Required()}}))
-      .Required()
-      .Between(1, 2);
-}
-
-Shape AttributeDefinitionsShape() {
-  return ListOf(Structure({{"AttributeName", Text().Required().Between(1, 255)},
-                           {"AttributeType", OneOf({"B", "N", "S"}).Required()}}));
-}
 
 Shape StreamShape() {
   return Structure(
@@ -52,9 +38,6 @@ Shape ClassShape() { return OneOf({"STANDARD", "STANDARD_INFREQUENT_ACCESS"}); }
 // Missing features are refused, never ignored.
 absl::Status RefuseUnbuilt(const Call& call) {
   static constexpr std::pair<std::string_view, absl::string_view> kUnbuilt[] = {
-      {"LocalSecondaryIndexes", "secondary indexes are not supported"},
-      {"GlobalSecondaryIndexes", "secondary indexes are not supported"},
-      {"GlobalSecondaryIndexUpdates", "secondary indexes are not supported"},
       {"ReplicaUpdates", "global tables are not supported"},
       {"ResourcePolicy", "resource policies are not supported"},
       {"OnDemandThroughput", "limits of on-demand throughput are not supported"},
@@ -93,101 +76,28 @@ absl::Status CheckThroughput(const Call& call) {
 
 // Returns the throughput, if any. The parameters must have passed CheckThroughput.
 std::optional<api::Throughput> ThroughputOf(const Call& call) {
-  const auto units = Find(call.parameters, "ProvisionedThroughput");
-  if (!units && !Find(call.parameters, "BillingMode")) return std::nullopt;
-  api::Throughput throughput;
-  if (units) {
-    throughput.set_provisioned(true);
-    throughput.set_read_units(IntegerOf(ObjectOf(*units), "ReadCapacityUnits"));
-    throughput.set_write_units(IntegerOf(ObjectOf(*units), "WriteCapacityUnits"));
+  if (!Find(call.parameters, "ProvisionedThroughput") && !Find(call.parameters, "BillingMode")) {
+    return std::nullopt;
   }
-  return throughput;
-}
-
-struct KeyNames {
-  std::string partition;
-  std::string sort;
-};
-
-absl::StatusOr<KeyNames> ReadKeySchema(const Call& call) {
-  KeyNames names;
-  size_t place = 0;
-  for (const dom::element json : ArrayOf(*Find(call.parameters, "KeySchema"))) {
-    const dom::object element = ObjectOf(json);
-    const bool hash = TextOf(element, "KeyType") == "HASH";
-    if (hash != (place == 0)) {
-      return absl::InvalidArgumentError(
-          place == 0 ? "Invalid KeySchema: The first KeySchemaElement is not a HASH key type"
-                     : "Invalid KeySchema: The second KeySchemaElement is not a RANGE key type");
-    }
-    (place++ == 0 ? names.partition : names.sort) = TextOf(element, "AttributeName");
-  }
-  if (names.partition == names.sort) {
-    return absl::InvalidArgumentError(
-        "Both the Hash Key and the Range Key element in the KeySchema have the same name");
-  }
-  return names;
-}
-
-absl::Status AddKeyAttribute(const std::vector<api::KeyAttribute>& defined, const KeyNames& names,
-                             const std::string& name, api::KeyAttribute& to) {
-  for (const api::KeyAttribute& attribute : defined) {
-    if (attribute.name() == name) {
-      to = attribute;
-      return absl::OkStatus();
-    }
-  }
-  std::vector<std::string> keys = {names.partition};
-  if (!names.sort.empty()) keys.push_back(names.sort);
-  std::vector<std::string> known;
-  for (const api::KeyAttribute& attribute : defined) known.push_back(attribute.name());
-  return model::InvalidParameter(absl::StrCat(
-      "Some index key attributes are not defined in AttributeDefinitions. Keys: [",
-      absl::StrJoin(keys, ", "), "], AttributeDefinitions: [", absl::StrJoin(known, ", "), "]"));
-}
-
-absl::Status ReadKeys(const Call& call, api::Table& table) {
-  std::vector<api::KeyAttribute> defined;
-  std::set<std::string> seen;
-  const dom::array definitions = ArrayOf(*Find(call.parameters, "AttributeDefinitions"));
-  for (const dom::element json : definitions) {
-    const dom::object definition = ObjectOf(json);
-    api::KeyAttribute& attribute = defined.emplace_back();
-    attribute.set_name(std::string(TextOf(definition, "AttributeName")));
-    api::KeyType type = api::KEY_TYPE_UNSPECIFIED;
-    api::KeyType_Parse(std::string(TextOf(definition, "AttributeType")), &type);
-    attribute.set_type(type);
-    if (!seen.insert(attribute.name()).second) {
-      return model::InvalidParameter(
-          absl::StrCat("Duplicate AttributeName in AttributeDefinitions: ", attribute.name()));
-    }
-  }
-  auto names = ReadKeySchema(call);
-  if (!names.ok()) return names.status();
-  absl::Status bad =
-      AddKeyAttribute(defined, *names, names->partition, *table.mutable_partition_key());
-  if (bad.ok() && !names->sort.empty()) {
-    bad = AddKeyAttribute(defined, *names, names->sort, *table.mutable_sort_key());
-  }
-  if (!bad.ok()) return bad;
-  if (defined.size() == (names->sort.empty() ? 1 : 2)) return absl::OkStatus();
-  return model::InvalidParameter(
-      "Number of attributes in KeySchema does not exactly match number of attributes defined in "
-      "AttributeDefinitions");
+  return ReadThroughput(call.parameters);
 }
 
 HttpResponse Described(const char* member, const api::Table& table, const std::string& arn,
-                       std::string_view status, const api::TableSizeResult* size = nullptr) {
+                       std::string_view status, const MeasuredSizes& sizes = {}) {
   model::JsonWriter json;
   json.BeginObject().Name(member);
-  WriteTable(json, table, arn, status, size);
+  WriteTable(json, table, arn, status, sizes);
   return Json(json.EndObject().Take());
 }
 
 // In DynamoDB a table whose time to live changes is ACTIVE; only DescribeTimeToLive shows the
 // change.
 std::string StatusOf(const api::Table& table) {
-  return api::TableState_Name(table.state() == api::UPDATING ? api::ACTIVE : table.state());
+  if (table.state() != api::UPDATING) return api::TableState_Name(table.state());
+  const bool settled =
+      std::all_of(table.indexes().begin(), table.indexes().end(),
+                  [](const api::Index& index) { return index.state() == api::ACTIVE; });
+  return settled ? "ACTIVE" : "UPDATING";
 }
 
 // The cluster's command version is still too old for the request.
@@ -213,54 +123,78 @@ void Create(Core& core, api::Table table, std::string arn, Call::End end) {
       });
 }
 
-// The changes of an UpdateTable. A request of the native protocol takes one of them.
-struct Changes {
-  std::string name;
-  std::string arn;
-  std::optional<api::Throughput> throughput;
-  std::optional<bool> deletion_protection;
+// An UpdateTable: reads the table, checks all changes against it, and makes them one after the
+// other. The first that is refused ends it.
+class TableUpdate : public client::internal::MultiCall<TableUpdate> {
+ public:
+  TableUpdate(Core& core, std::string name, std::string arn, TableChanges changes,
+              gateway::Call::End end)
+      : MultiCall(core, 0),
+        name_(std::move(name)),
+        arn_(std::move(arn)),
+        changes_(std::move(changes)),
+        end_(std::move(end)) {}
+
+  void Begin() {
+    api::Request request;
+    request.mutable_describe_table()->set_name(name_);
+    Call(std::move(request), Target::Group(0), &TableUpdate::Plan);
+  }
+
+ private:
+  void Plan(Answer answer) {
+    if (answer.outcome != Outcome::kOk) return end_(Render(TableError(answer, name_)));
+    table_ = answer.reply.table();
+    if (auto error = CheckTableChanges(table_, changes_)) return end_(Render(*error));
+    steps_ = StepsOfChanges(table_, changes_);
+    Step();
+  }
+
+  void Step() {
+    if (done_ == steps_.size()) {
+      return end_(Described("TableDescription", table_, arn_, StatusOf(table_)));
+    }
+    api::Request request;
+    *request.mutable_update_table() = steps_[done_];
+    Call(std::move(request), Target::Group(0), &TableUpdate::Stepped);
+  }
+
+  void Stepped(Answer answer) {
+    if (answer.outcome == Outcome::kOk) {
+      table_ = answer.reply.table();
+    } else if (!steps_[done_].has_throughput() || !IsTooNew(answer)) {
+      return end_(Render(TableError(answer, name_)));
+    }
+    ++done_;
+    Step();
+  }
+
+  const std::string name_;
+  const std::string arn_;
+  const TableChanges changes_;
+  gateway::Call::End end_;
+  api::Table table_;  // After the steps that are done.
+  std::vector<api::UpdateTableRequest> steps_;
+  size_t done_ = 0;
 };
 
-// Makes the changes one after the other, then describes the table. The first that is refused ends
-// it.
-void Change(Core& core, Changes changes, Micros deadline, Call::End end) {
-  api::Request request;
-  const bool of_throughput = changes.throughput.has_value();
-  if (of_throughput) {
-    request.mutable_update_table()->set_name(changes.name);
-    *request.mutable_update_table()->mutable_throughput() = *changes.throughput;
-    changes.throughput.reset();
-  } else if (changes.deletion_protection) {
-    request.mutable_update_table()->set_name(changes.name);
-    request.mutable_update_table()->set_deletion_protection(*changes.deletion_protection);
-    changes.deletion_protection.reset();
-  } else {
-    request.mutable_describe_table()->set_name(changes.name);
-  }
-  const bool last = request.has_describe_table();
-  core.Call(std::move(request), Target::Group(0), core.TimeoutUntil(deadline),
-            [&core, changes = std::move(changes), deadline, of_throughput, last,
-             end = std::move(end)](Answer answer) mutable {
-              const bool passed_over = of_throughput && IsTooNew(answer);
-              if (answer.outcome != Outcome::kOk && !passed_over) {
-                return end(Render(TableError(answer, changes.name)));
-              }
-              if (!last) return Change(core, std::move(changes), deadline, std::move(end));
-              const api::Table& table = answer.reply.table();
-              end(Described("TableDescription", table, changes.arn, StatusOf(table)));
-            });
-}
-
-// DescribeTable's second half: the size of the table, if it is known now.
-void Measure(Core& core, api::Table table, std::string arn, Call::End end) {
+// DescribeTable's second half: the sizes of the table and its indexes, as far as they are known
+// now. Each one asks all groups, so they are measured one at a time.
+void Measure(Core& core, api::Table table, std::string arn, MeasuredSizes sizes, Micros deadline,
+             Call::End end) {
   const std::string name = table.name();
-  client::internal::TableSize(core, name, 0,
-                              [table = std::move(table), arn = std::move(arn),
-                               end = std::move(end)](Answer answer) mutable {
-                                const bool known = answer.outcome == Outcome::kOk;
-                                end(Described("Table", table, arn, StatusOf(table),
-                                              known ? &answer.reply.table_size() : nullptr));
-                              });
+  const std::string index =
+      sizes.empty() ? "" : table.indexes(static_cast<int>(sizes.size()) - 1).name();
+  auto measured = [&core, table = std::move(table), arn = std::move(arn), sizes = std::move(sizes),
+                   index, deadline, end = std::move(end)](Answer answer) mutable {
+    const bool known = answer.outcome == Outcome::kOk;
+    if (known) sizes[index] = answer.reply.table_size();
+    if (!known || std::ssize(sizes) > table.indexes_size()) {
+      return end(Described("Table", table, arn, StatusOf(table), sizes));
+    }
+    Measure(core, std::move(table), std::move(arn), std::move(sizes), deadline, std::move(end));
+  };
+  client::internal::TableSize(core, name, core.TimeoutUntil(deadline), std::move(measured), index);
 }
 
 }  // namespace
@@ -270,8 +204,8 @@ const Shape& CreateTableShape() {
       Structure({{"AttributeDefinitions", AttributeDefinitionsShape().Required()},
                  {"TableName", TableName()},
                  {"KeySchema", KeySchemaShape()},
-                 {"LocalSecondaryIndexes", ListOf(Structure({}))},
-                 {"GlobalSecondaryIndexes", ListOf(Structure({}))},
+                 {"LocalSecondaryIndexes", ListOf(LocalIndexShape())},
+                 {"GlobalSecondaryIndexes", ListOf(GlobalIndexShape())},
                  {"BillingMode", BillingShape()},
                  {"ProvisionedThroughput", ThroughputShape()},
                  {"StreamSpecification", StreamShape()},
@@ -292,7 +226,7 @@ const Shape& UpdateTableShape() {
                                         {"AttributeDefinitions", AttributeDefinitionsShape()},
                                         {"BillingMode", BillingShape()},
                                         {"ProvisionedThroughput", ThroughputShape()},
-                                        {"GlobalSecondaryIndexUpdates", ListOf(Structure({}))},
+                                        {"GlobalSecondaryIndexUpdates", ListOf(IndexUpdateShape())},
                                         {"ReplicaUpdates", ListOf(Structure({}))},
                                         {"StreamSpecification", StreamShape()},
                                         {"SSESpecification", EncryptionShape()},
@@ -322,12 +256,11 @@ const Shape& ListTablesShape() {
 absl::Status CreateTable(Call& call) {
   api::Table table;
   table.set_name(std::string(call.Text("TableName")));
-  // Checked first, or the keys of an index would be reported as too many.
   absl::Status bad = RefuseUnbuilt(call);
   if (bad.ok()) bad = CheckThroughput(call);
-  if (bad.ok()) bad = ReadKeys(call, table);
   if (!bad.ok()) return bad;
-  *table.mutable_throughput() = *ThroughputOf(call);
+  *table.mutable_throughput() = ReadThroughput(call.parameters);
+  if (bad = ReadTableSchema(call.parameters, table); !bad.ok()) return bad;
   table.set_deletion_protection(FlagOf(call.parameters, "DeletionProtectionEnabled"));
   if (const auto tags = Find(call.parameters, "Tags")) {
     for (const dom::element json : ArrayOf(*tags)) {
@@ -353,7 +286,8 @@ absl::Status DescribeTable(Call& call) {
                    }
                    const api::Table& table = answer.reply.table();
                    if (table.state() == api::ACTIVE || table.state() == api::UPDATING) {
-                     return Measure(core, table, std::move(arn), std::move(end));
+                     return Measure(core, table, std::move(arn), {}, core.DeadlineAfter(0),
+                                    std::move(end));
                    }
                    end(Described("Table", table, arn, StatusOf(table)));
                  });
@@ -362,13 +296,15 @@ absl::Status DescribeTable(Call& call) {
 
 absl::Status UpdateTable(Call& call) {
   if (absl::Status bad = RefuseUnbuilt(call); !bad.ok()) return bad;
+  TableChanges changes;
+  if (absl::Status bad = ReadIndexUpdates(call.parameters, changes); !bad.ok()) return bad;
   static constexpr std::string_view kChanges[] = {
       "DeletionProtectionEnabled", "BillingMode",      "ProvisionedThroughput",
       "StreamSpecification",       "SSESpecification", "TableClass"};
   const bool any = std::any_of(std::begin(kChanges), std::end(kChanges), [&](std::string_view one) {
     return Find(call.parameters, one).has_value();
   });
-  if (!any) {
+  if (!any && changes.created.empty() && changes.deleted.empty() && changes.updated.empty()) {
     return absl::InvalidArgumentError(
         "At least one of ProvisionedThroughput, BillingMode, UpdateStreamEnabled, "
         "GlobalSecondaryIndexUpdates or SSESpecification or ReplicaUpdates is required");
@@ -378,13 +314,14 @@ absl::Status UpdateTable(Call& call) {
     if (absl::Status bad = CheckThroughput(call); !bad.ok()) return bad;
   }
   // Other parameters that are accepted change nothing.
-  Changes changes{.name = std::string(call.Text("TableName"))};
-  changes.arn = ArnOf(call, changes.name);
   changes.throughput = ThroughputOf(call);
   if (const auto protect = Find(call.parameters, "DeletionProtectionEnabled")) {
     changes.deletion_protection = TruthOf(*protect);
   }
-  Change(call.core, std::move(changes), call.core.DeadlineAfter(0), call.TakeEnd());
+  const std::string name(call.Text("TableName"));
+  std::make_shared<TableUpdate>(call.core, name, ArnOf(call, name), std::move(changes),
+                                call.TakeEnd())
+      ->Begin();
   return absl::OkStatus();
 }
 

@@ -8,6 +8,7 @@
 #include "client/internal/transact.h"
 #include "client/transaction.h"
 #include "node/gateway/expressions.h"
+#include "node/gateway/item_collections.h"
 #include "node/gateway/operations.h"
 #include "node/gateway/results.h"
 #include "node/gateway/values.h"
@@ -264,10 +265,13 @@ absl::Status TransactWriteItems(Call& call) {
   call.Identify(*request.mutable_session());
   if (absl::Status bad = ReadItems(call, request, ReadWrite); !bad.ok()) return bad;
   const int items = request.items_size();
-  client::internal::RunTransactWrite(call.core, std::move(request), false, 0,
-                                     [wants, items, end = call.TakeEnd()](Answer answer) mutable {
-                                       end(TransactWritten(answer, wants, items));
-                                     });
+  ItemCollections collections(call, ItemCollections::Form::kByTable);
+  for (const api::TransactItem& item : request.items()) collections.Add(item);
+  client::internal::RunTransactWrite(
+      call.core, std::move(request), false, 0,
+      [wants, items, end = collections.TakeEnd()](Answer answer) mutable {
+        end(TransactWritten(answer, wants, items));
+      });
   return absl::OkStatus();
 }
 

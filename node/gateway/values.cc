@@ -1,5 +1,6 @@
 #include "node/gateway/values.h"
 
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -10,6 +11,7 @@
 #include "node/gateway/views.h"
 #include "partition/model/check.h"
 #include "partition/model/codec.h"
+#include "partition/model/index.h"
 #include "partition/model/invalid.h"
 #include "partition/model/key.h"
 
@@ -213,7 +215,8 @@ absl::StatusOr<api::Key> KeyOf(const model::Item& attributes, const api::Table& 
 }
 
 absl::Status CheckKeyOf(std::string_view item, const api::Table& table) {
-  return Suspect(model::KeyOfItem(table, item).status());
+  const absl::Status bad = model::KeyOfItem(table, item).status();
+  return Suspect(bad.ok() ? model::CheckIndexKeys(table, item) : bad);
 }
 
 absl::Status CheckKeyOfBatched(std::string_view item, const api::Table& table) {
@@ -228,6 +231,20 @@ void WriteItem(model::JsonWriter& json, std::string_view encoded) {
   const auto item = model::DecodeItem(encoded);
   FASTPATH_MODEL_CHECK(item.ok());
   json.Item(*item, model::Dialect::kTyped);
+}
+
+void WriteIndexKey(model::JsonWriter& json, const api::Key& key, const api::Table& table,
+                   const api::Key& index_key, const api::Table& index) {
+  const std::map<std::string, std::string_view> parts = {
+      {table.partition_key().name(), key.partition()},
+      {table.sort_key().name(), key.sort()},
+      {index.partition_key().name(), index_key.partition()},
+      {index.sort_key().name(), index_key.sort()}};
+  json.BeginObject();
+  for (const auto& [name, value] : parts) {
+    if (!value.empty()) WriteEncoded(json, name, value);
+  }
+  json.EndObject();
 }
 
 void WriteKey(model::JsonWriter& json, const api::Key& key, const api::Table& table) {

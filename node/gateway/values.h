@@ -26,7 +26,8 @@ absl::StatusOr<std::string> ReadEncodedItem(const dom::element& json);
 // The attributes of a table's key, all of them and no others. FailedPrecondition: they do not match
 // the schema, or their types do not (the schema known here may be of the past).
 absl::StatusOr<api::Key> KeyOf(const model::Item& attributes, const api::Table& table);
-// Whether an encoded item has the table's key; otherwise FailedPrecondition, likewise.
+// Whether an encoded item has the table's key, and no invalid value for the key of an index;
+// otherwise FailedPrecondition, likewise.
 absl::Status CheckKeyOf(std::string_view item, const api::Table& table);
 // Likewise for a put of a batch. A missing or wrong attribute is reported as for a key alone.
 absl::Status CheckKeyOfBatched(std::string_view item, const api::Table& table);
@@ -35,5 +36,8 @@ absl::Status CheckKeyOfBatched(std::string_view item, const api::Table& table);
 void WriteItem(model::JsonWriter& json, std::string_view encoded);
 // A key from a server, with its table's attribute names.
 void WriteKey(model::JsonWriter& json, const api::Key& key, const api::Table& table);
+// Likewise for an item's keys in its table and in an index, as one object. `index`: its key schema.
+void WriteIndexKey(model::JsonWriter& json, const api::Key& key, const api::Table& table,
+                   const api::Key& index_key, const api::Table& index);
 
 }  // namespace fastpath::node::gateway

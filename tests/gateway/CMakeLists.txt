@@ -23,6 +23,7 @@ gateway_python(pages query scan legacy_parameters)
 gateway_python(batches batch_get_item batch_write_item transact_get_items transact_write_items)
 gateway_python(tables create_table describe_table update_table delete_table list_tables ttl tags
                limits_endpoints_backups protected_attributes)
+gateway_python(indexes index_tables index_reads index_writes pynamodb_forms)
 gateway_python(frame errors authentication aws_env)
 gateway_python(faults retry_once kill_leader)
 gateway_suite(gateway_javascript ${CMAKE_CURRENT_SOURCE_DIR}/javascript/run.py

@@ -201,17 +201,6 @@ class Refusals(CreateTable):
         self.refuse(re.compile(message), **change)
 
     @cases(
-        global_index=dict(GlobalSecondaryIndexes=[dict(IndexName="by_q",
-                                                       KeySchema=[dict(AttributeName="q", KeyType="HASH")],
-                                                       Projection=dict(ProjectionType="ALL"))],
-                          AttributeDefinitions=[dict(AttributeName="p", AttributeType="S"),
-                                                dict(AttributeName="q", AttributeType="S")]),
-        local_index=dict(LocalSecondaryIndexes=[dict(IndexName="by_q", Projection=dict(ProjectionType="ALL"),
-                                                     KeySchema=[dict(AttributeName="p", KeyType="HASH"),
-                                                                dict(AttributeName="q", KeyType="RANGE")])],
-                         KeySchema=[dict(AttributeName="p", KeyType="HASH"),
-                                    dict(AttributeName="s", KeyType="RANGE")],
-                         AttributeDefinitions=[dict(AttributeName=each, AttributeType="S") for each in "psq"]),
         stream=dict(StreamSpecification=dict(StreamEnabled=True, StreamViewType="NEW_IMAGE")),
         customer_key=dict(SSESpecification=dict(Enabled=True, SSEType="KMS", KMSMasterKeyId="alias/mine")),
         customer_key_by_itself=dict(SSESpecification=dict(KMSMasterKeyId="alias/mine")),

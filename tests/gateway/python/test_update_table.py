@@ -70,10 +70,6 @@ class UpdateTable(GatewayTest):
         self.assertEqual(self.get(name, p="a"), {"p": "a", "v": 1})
 
     @cases(
-        new_index=dict(GlobalSecondaryIndexUpdates=[dict(Create=dict(
-            IndexName="by_q", KeySchema=[dict(AttributeName="q", KeyType="HASH")],
-            Projection=dict(ProjectionType="ALL")))],
-                       AttributeDefinitions=[dict(AttributeName="q", AttributeType="S")]),
         stream=dict(StreamSpecification=dict(StreamEnabled=True, StreamViewType="KEYS_ONLY")),
         replica=dict(ReplicaUpdates=[dict(Create=dict(RegionName="eu-west-1"))]),
         customer_key=dict(SSESpecification=dict(Enabled=True, SSEType="KMS", KMSMasterKeyId="alias/mine")),
@@ -90,10 +86,8 @@ class UpdateTable(GatewayTest):
                                    ProvisionedThroughput=dict(ReadCapacityUnits=1, WriteCapacityUnits=1))))
     def test_an_index_that_is_not_there(self, change):
         name = table()
-        with self.assertRaises(self.db.exceptions.ClientError) as caught:
+        with self.refused("ResourceNotFoundException", re.compile("by_q")):
             self.db.update_table(TableName=name, GlobalSecondaryIndexUpdates=[change])
-        self.assertIn(caught.exception.response["Error"]["Code"],
-                      ("ValidationException", "ResourceNotFoundException"))
 
     def test_nothing_to_change(self):
         with self.invalid(re.compile("At least one of ProvisionedThroughput, BillingMode, UpdateStreamEnabled, "

@@ -119,16 +119,6 @@ TEST_F(TablesTest, ADeletedTableIsToldWithWhatIsKnownOfIt) {
             R"("TableArn":"arn:aws:dynamodb:us-east-1:000000000000:table/made"}})");
 }
 
-TEST_F(TablesTest, AnIndexIsNamedBeforeItsKeysAreCounted) {
-  EXPECT_THAT(Ask("CreateTable",
-                  R"({"TableName":"made","KeySchema":[{"AttributeName":"p","KeyType":"HASH"}],
-                      "AttributeDefinitions":[{"AttributeName":"p","AttributeType":"S"},
-                                              {"AttributeName":"q","AttributeType":"S"}],
-                      "BillingMode":"PAY_PER_REQUEST","GlobalSecondaryIndexes":[{"IndexName":"i"}]})")
-                  .body,
-              HasSubstr("secondary indexes are not supported"));
-}
-
 TEST_F(TablesTest, MembersThatAreNotKnownAreRefusedByName) {
   const std::string create(kCreate);
   const std::string more = create.substr(0, create.size() - 1) + R"(,"MultiRegion":"STRONG"})";

@@ -1,0 +1,26 @@
+// DynamoDB's rules for a Query or Scan of an index. They depend on the table's schema, which may be
+// old here, so all errors are FailedPrecondition (call.h).
+#pragma once
+
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "partition/api.pb.h"
+#include "partition/expression/parse.h"
+#include "partition/model/value.h"
+
+namespace fastpath::node::gateway {
+
+// The index of this name, if it is ACTIVE. The result points into `table`.
+absl::StatusOr<const api::Index*> FindActiveIndex(const api::Table& table, std::string_view name);
+
+// A read of a global index may use only the attributes that the index holds. `filter` may be null.
+absl::Status CheckIndexProjects(const api::Table& table, const api::Index& index, bool whole_items,
+                                const expression::Paths& projection, const api::Condition* filter);
+
+// Splits an ExclusiveStartKey. It must have the keys of the table and of the index, and no more.
+absl::Status SplitStartKey(const model::Item& start, const api::Table& table,
+                           const api::Index& index, api::Key& in_table, api::Key& in_index);
+
+}  // namespace fastpath::node::gateway

@@ -1,0 +1,49 @@
+"""Helpers for the tests of secondary indexes. An attribute's name gives its type as a key."""
+
+import time
+
+from harness import any_node, unique
+
+TYPES = dict(p="S", s="N", kind="S", score="N", tag="B")
+
+
+def schema(keys):
+    return [dict(AttributeName=name, KeyType=kind) for name, kind in zip(keys.split(), ("HASH", "RANGE"))]
+
+
+def defined(names):
+    return [dict(AttributeName=name, AttributeType=TYPES[name]) for name in names.split()]
+
+
+def units(read, write):
+    return dict(ProvisionedThroughput=dict(ReadCapacityUnits=read, WriteCapacityUnits=write))
+
+
+def index(name, keys, projection="ALL", *included, **more):
+    listed = dict(NonKeyAttributes=list(included)) if included else {}
+    return {"IndexName": name, "KeySchema": schema(keys), "Projection": dict(ProjectionType=projection, **listed),
+            **more}
+
+
+def definition(*global_indexes, local=(), keys="p s", **more):
+    """The parameters of a CreateTable."""
+    names = keys.split() + [key["AttributeName"] for each in (*local, *global_indexes) for key in each["KeySchema"]]
+    made = dict(TableName=unique("indexed"), KeySchema=schema(keys),
+                AttributeDefinitions=defined(" ".join(dict.fromkeys(names))),
+                BillingMode="PROVISIONED" if "ProvisionedThroughput" in more else "PAY_PER_REQUEST",
+                GlobalSecondaryIndexes=list(global_indexes), LocalSecondaryIndexes=list(local))
+    return {**{name: each for name, each in made.items() if each}, **more}
+
+
+def indexed_table(*global_indexes, **more):
+    return any_node().create_table(**definition(*global_indexes, **more))["TableDescription"]["TableName"]
+
+
+def settled(name):
+    """The table's description, once it is ACTIVE."""
+    for _ in range(1200):
+        told = any_node().describe_table(TableName=name)["Table"]
+        if told["TableStatus"] == "ACTIVE":
+            return told
+        time.sleep(0.05)
+    raise AssertionError(f"the table does not become ACTIVE: {told}")

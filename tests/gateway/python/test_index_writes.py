@@ -1,0 +1,87 @@
+"""Writes to a table with indexes: invalid index keys, consumed capacity, item collection metrics."""
+
+import re
+
+from harness import GatewayTest, cases, item
+from indexes import index, indexed_table
+
+METRICS = dict(ReturnItemCollectionMetrics="SIZE")
+CAPACITY = dict(ReturnConsumedCapacity="INDEXES")
+
+
+def collection(p):
+    return dict(ItemCollectionKey=item(p=p), SizeEstimateRangeGB=[0, 1])
+
+
+class IndexWrites(GatewayTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.name = indexed_table(index("by_kind", "kind", "KEYS_ONLY"), local=[index("by_score", "p score")])
+
+    def a_put(self, **attributes):
+        return dict(TableName=self.name, Item=item(dict(p=self.p, s=1), **attributes))
+
+    def a_key(self, **key):
+        return dict(TableName=self.name, Key=item(dict(p=self.p, s=1), **key))
+
+    def an_update(self, name, value):
+        return dict(self.a_key(), UpdateExpression=f"SET {name} = :v", ExpressionAttributeValues=item({":v": value}))
+
+    def batch(self, *puts, **more):
+        return self.db.batch_write_item(
+            RequestItems={self.name: [dict(PutRequest=dict(Item=each["Item"])) for each in puts]}, **more)
+
+    @cases(type=(5, "Type mismatch for Index Key kind Expected: S Actual: N IndexName: by_kind"),
+           null=(None, "Actual: NULL"), empty=("", "empty string value. IndexName: by_kind, IndexKey: kind"),
+           long=("x" * 2049, "Size limit exceeded for Index Key kind"))
+    def test_an_invalid_key_writes_nothing(self, kind, message):
+        good, bad, update = self.a_put(s=2), self.a_put(kind=kind), self.an_update("kind", kind)
+        for write in (lambda: self.db.put_item(**bad, ConditionExpression="attribute_exists(p)"),
+                      lambda: self.db.update_item(**update), lambda: self.batch(good, bad)):
+            with self.invalid(re.compile(message)):
+                write()
+        for action in (dict(Put=bad), dict(Update=update)):
+            with self.refused("TransactionCanceledException", re.compile(r"\[None, ValidationError\]")) as caught:
+                self.db.transact_write_items(TransactItems=[dict(Put=good), action])
+            self.assertIn(message, caught.exception.response["CancellationReasons"][1]["Message"])
+        self.assertEqual([self.get(self.name, p=self.p, s=s) for s in (1, 2)], [None, None])
+
+    def shares(self, answer):
+        """The units of the table, the local and the global index."""
+        told = answer["ConsumedCapacity"]
+        told, = told if isinstance(told, list) else [told]
+        parts = (told["Table"], told.get("LocalSecondaryIndexes", {}).get("by_score"),
+                 told.get("GlobalSecondaryIndexes", {}).get("by_kind"))
+        shares = [part and part["CapacityUnits"] for part in parts]
+        self.assertEqual(told["CapacityUnits"], sum(filter(None, shares)))
+        return shares
+
+    def test_capacity_of_single_writes(self):
+        self.assertEqual(self.shares(self.db.put_item(**self.a_put(), **CAPACITY)), [1, None, None])
+        self.assertEqual(self.shares(self.db.put_item(**self.a_put(kind="a", score=1), **CAPACITY)), [1, 1, 1])
+        self.assertEqual(self.shares(self.db.update_item(**self.an_update("kind", "b"), **CAPACITY)), [1, 1, 2])
+        self.assertEqual(self.shares(self.db.update_item(**self.an_update("v", "x" * 1500), **CAPACITY)), [2, 2, None])
+        self.assertEqual(self.db.delete_item(**self.a_key(), ReturnConsumedCapacity="TOTAL")["ConsumedCapacity"],
+                         dict(TableName=self.name, CapacityUnits=5))
+
+    def test_capacity_of_several_writes(self):
+        self.assertEqual(self.shares(self.batch(self.a_put(kind="a"), self.a_put(s=2, kind="a", score=1), **CAPACITY)),
+                         [2, 1, 2])
+        answer = self.db.transact_write_items(TransactItems=[dict(Delete=self.a_key(s=s)) for s in (1, 2)], **CAPACITY)
+        self.assertEqual(self.shares(answer), [4, 2, 4])
+
+    def test_metrics_of_single_writes(self):
+        self.assertNotIn("ItemCollectionMetrics", self.db.put_item(**self.a_put()))
+        for answer in (self.db.put_item(**self.a_put(), **METRICS),
+                       self.db.update_item(**self.an_update("score", 1), ReturnValues="ALL_NEW", **METRICS),
+                       self.db.delete_item(**self.a_key(), **METRICS)):
+            self.assertEqual(answer["ItemCollectionMetrics"], collection(self.p))
+
+    def test_metrics_name_each_written_collection_once(self):
+        told = self.batch(self.a_put(), self.a_put(s=2), self.a_put(p="second"), **METRICS)["ItemCollectionMetrics"]
+        self.assertCountEqual(told[self.name], [collection(self.p), collection("second")])
+        answer = self.db.transact_write_items(**METRICS, TransactItems=[
+            dict(Update=self.an_update("score", 1)), dict(Delete=self.a_key(s=2)),
+            dict(ConditionCheck=dict(self.a_key(p="second"), ConditionExpression="attribute_exists(p)")),
+            dict(Put=dict(TableName=self.hash_table, Item=item(p=self.p)))])
+        self.assertEqual(answer["ItemCollectionMetrics"], {self.name: [collection(self.p)]})
