@@ -1,4 +1,6 @@
 // TransactWriteItems and TransactGetItems.
+#include "node/gateway/transactions.h"
+
 #include <string>
 #include <utility>
 #include <vector>
@@ -121,38 +123,6 @@ absl::Status ReadWrite(Call& call, const dom::element& json, api::TransactItem& 
   return table.ok() ? ReadByTable(parameters, **table, to) : table.status();
 }
 
-using Reasons = google::protobuf::RepeatedPtrField<api::TransactReason>;
-
-// "Transaction cancelled, ... [None, ConditionalCheckFailed]" and each item's reason.
-Error Cancelled(const Reasons& reasons) {
-  std::vector<std::string> codes;
-  model::JsonWriter json;
-  json.BeginArray();
-  for (const api::TransactReason& reason : reasons) {
-    codes.push_back(client::ReasonName(reason.code()));
-    json.BeginObject().Name("Code").String(codes.back());
-    if (!reason.message().empty()) json.Name("Message").String(reason.message());
-    if (!reason.item().empty()) {
-      json.Name("Item");
-      WriteItem(json, reason.item());
-    }
-    json.EndObject();
-  }
-  json.EndArray();
-  Error error = ServiceError("TransactionCanceledException",
-                             absl::StrCat(std::string(partition::kCancelledMessage), " [",
-                                          absl::StrJoin(codes, ", "), "]"));
-  error.members = absl::StrCat("\"CancellationReasons\":", json.text());
-  return error;
-}
-
-// With a conflict as the reason of each item.
-Error CancelledByConflicts(int items) {
-  Reasons reasons;
-  for (int i = 0; i < items; ++i) reasons.Add()->set_code(api::CONFLICT);
-  return Cancelled(reasons);
-}
-
 // Reads the items into `request`. An item that does not match its table's schema cancels the
 // transaction, like a failed condition. Any other mistake in an item is an error of the whole call.
 template <class Request, class Item>
@@ -225,6 +195,34 @@ HttpResponse TransactRead(const Answer& answer, WantsCapacity wants, int items) 
 }
 
 }  // namespace
+
+Error Cancelled(const Reasons& reasons) {
+  std::vector<std::string> codes;
+  model::JsonWriter json;
+  json.BeginArray();
+  for (const api::TransactReason& reason : reasons) {
+    codes.push_back(client::ReasonName(reason.code()));
+    json.BeginObject().Name("Code").String(codes.back());
+    if (!reason.message().empty()) json.Name("Message").String(reason.message());
+    if (!reason.item().empty()) {
+      json.Name("Item");
+      WriteItem(json, reason.item());
+    }
+    json.EndObject();
+  }
+  json.EndArray();
+  Error error = ServiceError("TransactionCanceledException",
+                             absl::StrCat(std::string(partition::kCancelledMessage), " [",
+                                          absl::StrJoin(codes, ", "), "]"));
+  error.members = absl::StrCat("\"CancellationReasons\":", json.text());
+  return error;
+}
+
+Error CancelledByConflicts(int items) {
+  Reasons reasons;
+  for (int i = 0; i < items; ++i) reasons.Add()->set_code(api::CONFLICT);
+  return Cancelled(reasons);
+}
 
 const Shape& TransactWriteItemsShape() {
   static const Shape shape = Structure(
