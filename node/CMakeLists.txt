@@ -24,7 +24,8 @@ fastpath_precompile(fastpath_node_core <spdlog/spdlog.h> [["node/peers/peer.pb.h
 find_package(simdjson REQUIRED)
 find_package(OpenSSL REQUIRED COMPONENTS Crypto)
 find_package(ZLIB REQUIRED)
-file(GLOB gateway CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/gateway/*.cc)
+file(GLOB gateway CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/gateway/*.cc
+     ${CMAKE_CURRENT_SOURCE_DIR}/gateway/partiql/*.cc)
 add_library(fastpath_gateway STATIC ${gateway})
 target_link_libraries(fastpath_gateway PUBLIC fastpath_client simdjson::simdjson
                       PRIVATE OpenSSL::Crypto ZLIB::ZLIB)

@@ -11,6 +11,7 @@ namespace fastpath::node::gateway {
 namespace {
 
 constexpr Operation kOperations[] = {
+    {"BatchExecuteStatement", partiql::BatchExecuteStatementShape, partiql::BatchExecuteStatement},
     {"BatchGetItem", BatchGetItemShape, BatchGetItem},
     {"BatchWriteItem", BatchWriteItemShape, BatchWriteItem},
     {"CreateTable", CreateTableShape, CreateTable},
@@ -21,6 +22,8 @@ constexpr Operation kOperations[] = {
     {"DescribeLimits", NoParametersShape, DescribeLimits},
     {"DescribeTable", TableNameOnlyShape, DescribeTable},
     {"DescribeTimeToLive", TableNameOnlyShape, DescribeTimeToLive},
+    {"ExecuteStatement", partiql::ExecuteStatementShape, partiql::ExecuteStatement},
+    {"ExecuteTransaction", partiql::ExecuteTransactionShape, partiql::ExecuteTransaction},
     {"GetItem", GetItemShape, GetItem},
     {"ListTables", ListTablesShape, ListTables},
     {"ListTagsOfResource", ListTagsOfResourceShape, ListTagsOfResource},
@@ -38,9 +41,6 @@ constexpr Operation kOperations[] = {
 
 // Operations of DynamoDB that Fastpath does not have, with the missing feature.
 constexpr std::pair<std::string_view, const char*> kMissing[] = {
-    {"BatchExecuteStatement", "PartiQL is"},
-    {"ExecuteStatement", "PartiQL is"},
-    {"ExecuteTransaction", "PartiQL is"},
     {"CreateBackup", "backups are"},
     {"DeleteBackup", "backups are"},
     {"DescribeBackup", "backups are"},

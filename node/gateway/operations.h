@@ -59,6 +59,16 @@ absl::Status UntagResource(Call& call);
 absl::Status ListTagsOfResource(Call& call);
 absl::Status DescribeContinuousBackups(Call& call);
 
+// partiql/execute_*.cc
+namespace partiql {
+const Shape& ExecuteStatementShape();
+const Shape& BatchExecuteStatementShape();
+const Shape& ExecuteTransactionShape();
+absl::Status ExecuteStatement(Call& call);
+absl::Status BatchExecuteStatement(Call& call);
+absl::Status ExecuteTransaction(Call& call);
+}  // namespace partiql
+
 // account.cc
 const Shape& NoParametersShape();
 absl::Status DescribeLimits(Call& call);

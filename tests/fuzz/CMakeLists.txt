@@ -52,6 +52,7 @@ fuzz_target(pair_config LIBS fastpath_hybrid)
 fuzz_target(pgoutput LIBS fastpath_hybrid)
 fuzz_target(http LIBS fastpath_gateway)
 fuzz_target(signature LIBS fastpath_gateway)
+fuzz_target(partiql LIBS fastpath_gateway)
 fuzz_target(gateway LIBS fastpath_gateway client_test_sim)
 
 # Writes corpus/NAME anew from real encoded values: fuzz_seeds FOLDER.

@@ -38,7 +38,10 @@ constexpr const char* kOperations[] = {"PutItem",
                                        "ListTagsOfResource",
                                        "DescribeLimits",
                                        "DescribeEndpoints",
-                                       "DescribeContinuousBackups"};
+                                       "DescribeContinuousBackups",
+                                       "ExecuteStatement",
+                                       "BatchExecuteStatement",
+                                       "ExecuteTransaction"};
 
 constexpr client::internal::Micros kPatience = 60'000'000;
 

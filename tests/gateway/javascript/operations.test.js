@@ -442,9 +442,6 @@ describe('transactions', () => {
 
 describe('what is not built', () => {
   it('is no operation', async () => {
-    await assert.rejects(send(new ddb.ExecuteStatementCommand({ Statement: 'SELECT * FROM x' })), {
-      name: 'UnknownOperationException',
-    });
     await assert.rejects(send(new ddb.CreateBackupCommand({ TableName: hash, BackupName: 'abc' })), {
       name: 'UnknownOperationException',
     });

@@ -46,9 +46,6 @@ class Backups(GatewayTest):
 
 class NotBuilt(GatewayTest):
     @cases(
-        execute_statement=("ExecuteStatement", {"Statement": "SELECT * FROM x"}),
-        batch_execute=("BatchExecuteStatement", {"Statements": [{"Statement": "SELECT * FROM x"}]}),
-        execute_transaction=("ExecuteTransaction", {"TransactStatements": [{"Statement": "SELECT * FROM x"}]}),
         create_backup=("CreateBackup", {"TableName": "abc", "BackupName": "abc"}), list_backups=("ListBackups", {}),
         restore=("RestoreTableFromBackup", {}), point_in_time=("UpdateContinuousBackups", {"TableName": "abc"}),
         global_table=("CreateGlobalTable", {"GlobalTableName": "abc", "ReplicationGroup": []}),

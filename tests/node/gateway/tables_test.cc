@@ -129,8 +129,8 @@ TEST_F(TablesTest, MembersThatAreNotKnownAreRefusedByName) {
 }
 
 TEST_F(TablesTest, OperationsThatAreNotBuiltNameTheFeature) {
-  EXPECT_THAT(Ask("ExecuteStatement", "{}").body,
-              HasSubstr(R"("message":"ExecuteStatement: PartiQL is not supported.")"));
+  EXPECT_THAT(Ask("CreateBackup", "{}").body,
+              HasSubstr(R"("message":"CreateBackup: backups are not supported.")"));
   EXPECT_THAT(Ask("UpdateContinuousBackups", "{}").body,
               HasSubstr("point-in-time recovery is not supported."));
   EXPECT_THAT(Ask("FooBar", "{}").body, HasSubstr(R"(There is no operation \"FooBar\".)"));

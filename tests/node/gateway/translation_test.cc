@@ -112,8 +112,7 @@ TEST_F(GatewayTest, WhatCameFirstIsTold) {
   EXPECT_EQ(TypeOf(*Send(*gateway, rubbish)), "SerializationException");
   EXPECT_EQ(TypeOf(*Send(*gateway, RequestOf("PutItem", "[]"))), "SerializationException");
   EXPECT_EQ(TypeOf(*Send(*gateway, RequestOf("PutItem", ""))), "SerializationException");
-  EXPECT_EQ(TypeOf(*Send(*gateway, RequestOf("ExecuteStatement", "{}"))),
-            "UnknownOperationException");
+  EXPECT_EQ(TypeOf(*Send(*gateway, RequestOf("CreateBackup", "{}"))), "UnknownOperationException");
   EXPECT_EQ(TypeOf(*Send(*gateway, RequestOf("PutItem", R"({"TableName":7})"))),
             "SerializationException");
   EXPECT_EQ(TypeOf(*Send(*gateway, RequestOf("PutItem", R"({"TableName":"none"})"))),
@@ -212,6 +211,20 @@ TEST_F(GatewayTest, WhatALaterTryIsToldSaysNothingOfAnEarlierOne) {
   const HttpResponse response = Ask("UpdateItem", kIncrement);
   EXPECT_EQ(response.status, 500) << response.body;
   EXPECT_EQ(TypeOf(response), "InternalServerError");
+}
+
+TEST_F(GatewayTest, AStatementWithAnUnknownOutcomeIsNotToldAsRefused) {
+  const std::string insert = R"({"Statement":"INSERT INTO things VALUE {'id': 'a'}"})";
+  world.script = [](uint32_t, const api::Request&) { return ReplyOf(api::UNKNOWN); };
+  EXPECT_EQ(Ask("ExecuteStatement", insert).status, 500);
+  EXPECT_EQ(Ask("ExecuteTransaction", R"({"TransactStatements":[)" + insert + "]}").status, 500);
+  const auto batch = RequestOf("BatchExecuteStatement", R"({"Statements":[)" + insert + "]}");
+  EXPECT_NE(Send(*gateway, batch)->body.find(R"("Code":"InternalServerError")"), std::string::npos);
+  EXPECT_EQ(Send(*gateway, WithInvocation(batch, "a"))->status, 500);
+
+  // The SDK's next try is throttled, but its first may have been executed.
+  world.script = [](uint32_t, const api::Request&) { return ReplyOf(api::OVERLOADED); };
+  EXPECT_EQ(Send(*gateway, WithInvocation(batch, "a"))->status, 500);
 }
 
 TEST_F(GatewayTest, TheItemThatFailedItsConditionIsShown) {

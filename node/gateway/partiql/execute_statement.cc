@@ -1,0 +1,243 @@
+// ExecuteStatement: one write, or one page of a SELECT.
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "client/internal/multi_call.h"
+#include "client/internal/query.h"
+#include "client/internal/scan.h"
+#include "node/gateway/operations.h"
+#include "node/gateway/partiql/next_token.h"
+#include "node/gateway/partiql/statements.h"
+#include "node/gateway/results.h"
+#include "node/gateway/values.h"
+#include "partition/expression/evaluate.h"
+#include "partition/expression/prepared.h"
+#include "partition/model/capacity.h"
+#include "partition/model/index.h"
+#include "partition/model/page_parts.h"
+
+namespace fastpath::node::gateway::partiql {
+namespace {
+
+// A page ends after so many gets or queries, or so many bytes of them: each repeats the filter.
+constexpr int kPageReadsLimit = 100;
+constexpr size_t kPageRequestsLimitBytes = 4u << 20;
+// Items times the operands and columns that the gateway evaluates for each. Other calls wait
+// meanwhile.
+constexpr size_t kPageWorkLimit = 1'000'000;
+
+// Runs a plan's reads one after the other, until the page is full.
+class SelectPage : public client::internal::MultiCall<SelectPage> {
+ public:
+  SelectPage(gateway::Call& call, SelectPlan plan, Position start, uint64_t fingerprint)
+      : MultiCall(call.core, 0),
+        plan_(std::move(plan)),
+        filter_(plan_.selection.filter, expression::kExpressionVersion),
+        fingerprint_(fingerprint),
+        eventual_(!FlagOf(call.parameters, "ConsistentRead")),
+        wants_(WantsCapacityOf(call)),
+        restart_(std::move(call.restart)),
+        end_(call.TakeEnd()),
+        at_(std::move(start)) {
+    const size_t item_work = 1 + filter_.weight() + plan_.selection.columns.size();
+    items_left_ = std::min(IntegerOf(call.parameters, "Limit", INT64_MAX),
+                           static_cast<int64_t>(1 + kPageWorkLimit / item_work));
+    capacity_.Add()->set_table(plan_.table.name());
+    json_.BeginObject().Name("Items").BeginArray();
+  }
+
+  void Continue() {
+    const bool full = items_left_ <= 0 || read_bytes_ >= model::kPageLimitBytes ||
+                      reads_ == kPageReadsLimit || sent_bytes_ >= kPageRequestsLimitBytes;
+    if (full || at_.read == plan_.reads.size()) return Finish();
+    ++reads_;
+    if (plan_.method == SelectPlan::Method::kGets) return Get();
+    Core::Done done = [self = shared_from_this()](Answer answer) { self->TakePage(answer); };
+    if (plan_.method == SelectPlan::Method::kScan) {
+      return client::internal::ScanPage(core_, RangeRequest<api::ScanRequest>(), TimeLeft(),
+                                        std::move(done));
+    }
+    const SelectPlan::Read& read = plan_.reads[at_.read];
+    auto query = RangeRequest<api::QueryRequest>();
+    query.set_partition(read.partition);
+    if (read.sort.kind_case() != api::SortCondition::KIND_NOT_SET)
+      *query.mutable_sort() = read.sort;
+    query.set_reverse(plan_.reverse);
+    sent_bytes_ += query.ByteSizeLong();
+    client::internal::QueryPage(core_, std::move(query), TimeLeft(), std::move(done));
+  }
+
+ private:
+  template <class Request>
+  Request ReadRequest() const {
+    Request request;
+    request.set_table(plan_.table.name());
+    *request.mutable_projection() = projection_;
+    request.set_eventual(eventual_);
+    request.set_return_capacity(wants_ != WantsCapacity::kNone);
+    return request;
+  }
+
+  template <class Request>
+  Request RangeRequest() const {
+    auto request = ReadRequest<Request>();
+    request.set_limit(static_cast<uint32_t>(items_left_));
+    if (plan_.filter.kind_case() != api::Condition::KIND_NOT_SET)
+      *request.mutable_filter() = plan_.filter;
+    if (!plan_.index.name().empty()) {
+      request.mutable_index()->set_name(plan_.index.name());
+      request.mutable_index()->set_space(plan_.index.space());
+    }
+    if (at_.after.partition().empty()) return request;
+    *request.mutable_start_after() = at_.after;
+    if (request.has_index()) *request.mutable_index()->mutable_start_after() = at_.index_after;
+    return request;
+  }
+
+  void Get() {
+    last_key_.set_partition(plan_.reads[at_.read].partition);
+    last_key_.set_sort(plan_.reads[at_.read].sort.equal());
+    api::Request request;
+    *request.mutable_get() = ReadRequest<api::GetRequest>();
+    *request.mutable_get()->mutable_key() = last_key_;
+    Call(std::move(request), Target::Key(), &SelectPage::TakeGet);
+  }
+
+  void TakeGet(Answer answer) {
+    if (answer.outcome != Outcome::kOk) return Fail(answer);
+    const api::GetResult& got = answer.reply.get();
+    if (got.has_capacity()) model::AddCapacity(got.capacity(), capacity_);
+    if (got.found()) {
+      TakeItem(got.item());
+      read_bytes_ += got.item().size();
+      --items_left_;
+    }
+    at_ = {.read = at_.read + 1};
+    Continue();
+  }
+
+  void TakePage(const Answer& answer) {
+    if (answer.outcome != Outcome::kOk) return Fail(answer);
+    const api::PageResult& page = answer.reply.page();
+    if (page.has_capacity()) model::AddCapacity(page.capacity(), capacity_);
+    uint64_t item_bytes = 0;  // Can exceed those scanned, if a local index fetched the items.
+    for (const std::string& item : page.items()) {
+      TakeItem(item);
+      item_bytes += item.size();
+    }
+    if (page.has_last_key()) {
+      at_.after = last_key_ = page.last_key();
+      at_.index_after = page.last_index_key();
+      return Finish();
+    }
+    read_bytes_ += std::max(item_bytes, page.scanned_bytes());
+    items_left_ -= page.scanned_count();
+    at_ = {.read = at_.read + 1};
+    Continue();
+  }
+
+  void TakeItem(std::string_view encoded) {
+    model::Item item = Decoded(encoded);
+    if (filter_.Holds(item))
+      json_.Item(plan_.selection.Row(std::move(item)), model::Dialect::kTyped);
+  }
+
+  void WriteLastKey() {
+    json_.Name("LastEvaluatedKey");
+    if (plan_.index.name().empty()) return WriteKey(json_, last_key_, plan_.table);
+    WriteIndexKey(json_, last_key_, plan_.table, at_.index_after, model::KeySchemaOf(plan_.index));
+  }
+
+  // The table or index may have been replaced. Then the statement needs a new plan.
+  void Fail(const Answer& answer) {
+    if (restart_ && answer.reply.code() == api::INVALID) {
+      return restart_({plan_.table.name()}, std::move(end_));
+    }
+    end_(Render(ErrorOf(answer)));
+  }
+
+  void Finish() {
+    json_.EndArray();
+    if (at_.read < plan_.reads.size()) {
+      json_.Name("NextToken").String(EncodeToken(at_, fingerprint_));
+      if (!last_key_.partition().empty()) WriteLastKey();
+    }
+    WriteCapacity(json_, capacity_[0], wants_);
+    end_(Json(json_.EndObject().Take()));
+  }
+
+  const SelectPlan plan_;
+  const expression::Paths projection_ = plan_.selection.Projection();
+  const expression::PreparedCondition filter_;
+  const uint64_t fingerprint_;
+  const bool eventual_;
+  const WantsCapacity wants_;
+  gateway::Call::Restart restart_;
+  gateway::Call::End end_;
+
+  Position at_;
+  api::Key last_key_;       // Empty if the page ends between two queries.
+  int64_t items_left_ = 0;  // To be examined.
+  int reads_ = 0;
+  uint64_t read_bytes_ = 0;
+  size_t sent_bytes_ = 0;
+  Capacities capacity_;  // One.
+  model::JsonWriter json_;
+};
+
+absl::Status ExecuteSelect(Call& call, Statement statement) {
+  const auto table = call.Table(statement.table);
+  if (!table.ok()) return table.status();
+  auto plan = PlanSelect(std::move(statement), **table);
+  if (!plan.ok()) return Suspect(plan.status());
+  const uint64_t fingerprint = FingerprintOf(call.Text("Statement"), *plan);
+  const std::string_view token = call.Text("NextToken");
+  auto start = token.empty() ? Position() : DecodeToken(token, fingerprint);
+  if (!start || start->read > plan->reads.size()) {
+    return absl::FailedPreconditionError(
+        "Invalid NextToken: it is not from this statement with these parameters");
+  }
+  std::make_shared<SelectPage>(call, *std::move(plan), *std::move(start), fingerprint)->Continue();
+  return absl::OkStatus();
+}
+
+absl::Status ExecuteWrite(Call& call, Statement statement) {
+  if (!call.Text("NextToken").empty()) {
+    return absl::InvalidArgumentError("Invalid NextToken: only a SELECT takes one");
+  }
+  auto plan = PlanItemOf(call, call.parameters, std::move(statement));
+  if (!plan.ok()) return plan.status();
+  const bool inserts = plan->action.has_put();
+  call.Send(WriteRequestOf(call, std::move(plan->action), 1), Target::Key(),
+            [inserts, wants = WantsCapacityOf(call)](Answer answer) {
+              if (answer.outcome != Outcome::kOk) return Render(StatementError(answer, inserts));
+              const api::WriteResult& result = answer.reply.write();
+              model::JsonWriter json;
+              json.BeginObject().Name("Items").BeginArray();
+              if (!result.item().empty()) WriteItem(json, result.item());
+              json.EndArray();
+              if (result.has_capacity()) WriteCapacity(json, result.capacity(), wants);
+              return Json(json.EndObject().Take());
+            });
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+const Shape& ExecuteStatementShape() {
+  static const Shape shape = StatementShape({{"ConsistentRead", Boolean()},
+                                             {"Limit", Integer().AtLeast(1)},
+                                             {"NextToken", Text().Between(1, 32768)},
+                                             {"ReturnConsumedCapacity", CapacityShape()}});
+  return shape;
+}
+
+absl::Status ExecuteStatement(Call& call) {
+  auto statement = ReadStatement(call.parameters, /*in_transaction=*/false);
+  if (!statement.ok()) return statement.status();
+  if (statement->reads()) return ExecuteSelect(call, *std::move(statement));
+  return ExecuteWrite(call, *std::move(statement));
+}
+
+}  // namespace fastpath::node::gateway::partiql

@@ -1,0 +1,123 @@
+// ExecuteTransaction: SELECTs as one transactional read, or the other statements as one write.
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "client/internal/transact.h"
+#include "node/gateway/operations.h"
+#include "node/gateway/partiql/statements.h"
+#include "node/gateway/results.h"
+#include "node/gateway/transactions.h"
+#include "partition/frame.h"
+#include "partition/limits.h"
+
+namespace fastpath::node::gateway::partiql {
+namespace {
+
+// The facts about the statements that the response needs.
+struct TransactionOutline {
+  WantsCapacity wants = WantsCapacity::kNone;
+  std::vector<std::string> tables;
+  std::vector<Selection> selections;  // If it reads.
+  std::vector<int> inserts;           // Their places.
+};
+
+struct TransactionPlan {
+  api::TransactGetRequest get;  // Only one of the two has items.
+  api::TransactWriteRequest write;
+  GrowingRequest growing{kClientFrameLimitBytes};
+  TransactionOutline outline;
+};
+
+absl::Status AddStatement(Call& call, const dom::object& asked, TransactionPlan& to) {
+  auto statement = ReadStatement(asked, /*in_transaction=*/true);
+  if (!statement.ok()) return statement.status();
+  const bool reads = statement->reads();
+  if ((reads ? to.write.items_size() : to.get.items_size()) > 0) {
+    return absl::InvalidArgumentError(
+        "Read and write statements cannot be mixed in one transaction");
+  }
+  auto plan = PlanItemOf(call, asked, *std::move(statement));
+  if (!plan.ok()) return plan.status();
+  to.outline.tables.push_back(plan->action.table());
+  if (!reads) {
+    if (plan->action.has_put()) to.outline.inserts.push_back(to.write.items_size());
+    return to.growing.Add(*to.write.add_items() = std::move(plan->action));
+  }
+  api::TransactGetItem& item = *to.get.add_items();
+  item.set_table(plan->action.table());
+  *item.mutable_key() = plan->key;
+  *item.mutable_projection() = plan->selection.Projection();
+  to.outline.selections.push_back(std::move(plan->selection));
+  return to.growing.Add(item);
+}
+
+Error TransactionError(const Answer& answer, const TransactionOutline& outline) {
+  const api::Code cancels = outline.selections.empty() ? api::TRANSACTION_CANCELLED : api::CONFLICT;
+  if (answer.outcome == Outcome::kUnknown || answer.reply.code() != cancels) return ErrorOf(answer);
+  const int items = static_cast<int>(outline.tables.size());
+  Reasons reasons = answer.reply.transact_write().reasons();
+  if (reasons.size() != items) return CancelledByConflicts(items);
+  for (const int place : outline.inserts) {
+    if (reasons[place].code() != api::CONDITION_FAILED) continue;
+    reasons[place].set_code(api::INVALID);
+    reasons[place].set_message(kDuplicateItemMessage);
+  }
+  return Cancelled(reasons);
+}
+
+HttpResponse TransactionResponse(const Answer& answer, const TransactionOutline& outline) {
+  if (answer.outcome != Outcome::kOk) return Render(TransactionError(answer, outline));
+  const api::Reply& reply = answer.reply;
+  model::JsonWriter json;
+  json.BeginObject().Name("Responses").BeginArray();
+  size_t place = 0;
+  for (const api::GetResult& got : reply.transact_get().items()) {
+    WriteSelected(json.BeginObject(), got, outline.selections.at(place++));
+    json.EndObject();
+  }
+  json.EndArray();
+  const Capacities& capacities = reply.has_transact_get() ? reply.transact_get().capacity()
+                                                          : reply.transact_write().capacity();
+  WriteCapacities(json, InOrderOf(outline.tables, capacities), outline.wants, true);
+  return Json(json.EndObject().Take());
+}
+
+}  // namespace
+
+const Shape& ExecuteTransactionShape() {
+  static const Shape shape =
+      Structure({{"TransactStatements",
+                  ListOf(StatementShape({})).Required().Between(1, partition::kTransactItemLimit)},
+                 {"ClientRequestToken", Text().Between(1, partition::kTokenLimitBytes)},
+                 {"ReturnConsumedCapacity", CapacityShape()}});
+  return shape;
+}
+
+absl::Status ExecuteTransaction(Call& call) {
+  TransactionPlan plan;
+  for (const dom::element json : ArrayOf(*Find(call.parameters, "TransactStatements"))) {
+    const size_t place = plan.outline.tables.size();
+    absl::Status status = AddStatement(call, ObjectOf(json), plan);
+    if (absl::IsNotFound(status)) return status;
+    if (!status.ok()) {
+      return {status.code(), absl::StrCat("Validation failed in TransactStatements[", place,
+                                          "]: ", status.message())};
+    }
+  }
+  plan.outline.wants = WantsCapacityOf(call);
+  const bool return_capacity = plan.outline.wants != WantsCapacity::kNone;
+  Core::Done done = [outline = std::move(plan.outline), end = call.TakeEnd()](
+                        Answer answer) mutable { end(TransactionResponse(answer, outline)); };
+  if (plan.get.items_size() > 0) {
+    plan.get.set_return_capacity(return_capacity);
+    client::internal::RunTransactGet(call.core, std::move(plan.get), 0, std::move(done));
+    return absl::OkStatus();
+  }
+  plan.write.set_return_capacity(return_capacity);
+  plan.write.set_token(std::string(call.Text("ClientRequestToken")));
+  call.Identify(*plan.write.mutable_session());
+  client::internal::RunTransactWrite(call.core, std::move(plan.write), false, 0, std::move(done));
+  return absl::OkStatus();
+}
+
+}  // namespace fastpath::node::gateway::partiql

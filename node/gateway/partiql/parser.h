@@ -1,0 +1,46 @@
+// Parses a statement into the protocol's trees, without knowing its table. README.md has the
+// grammar. Thread-safe: no state.
+#pragma once
+
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "node/gateway/partiql/where.h"
+#include "partition/api.pb.h"
+#include "partition/expression/parse.h"
+#include "partition/model/value.h"
+
+namespace fastpath::node::gateway::partiql {
+
+// The paths that a SELECT returns, by their names in the result. Empty: the whole item.
+using Columns = std::map<std::string, api::Path>;
+expression::Paths PathsOf(const Columns& columns);
+
+struct Ordering {
+  std::string attribute;
+  bool descending = false;
+};
+
+struct Statement {
+  enum class Kind { kSelect, kInsert, kUpdate, kDelete, kExists };
+  Kind kind = Kind::kSelect;
+  std::string table;
+  std::string index;  // Empty: none.
+  Columns columns;
+  Conjuncts where;
+  std::vector<Ordering> order;
+  std::string item;  // Of an INSERT, encoded.
+  api::UpdateTree update;
+  api::ReturnValues returning = api::NONE;
+
+  bool reads() const { return kind == Kind::kSelect; }
+};
+
+// `text` is valid UTF-8. The result's columns, condition and item are valid; its update still needs
+// expression::ValidateUpdate. Errors are InvalidArgument.
+absl::StatusOr<Statement> Parse(std::string_view text, std::vector<model::Value> parameters);
+
+}  // namespace fastpath::node::gateway::partiql
