@@ -10,6 +10,7 @@
 #include "client/internal/multi_call.h"
 #include "client/internal/tables.h"
 #include "partition/model/codec.h"
+#include "partition/model/index.h"
 #include "partition/model/key.h"
 
 namespace fastpath::client::internal {
@@ -122,6 +123,8 @@ class Batch : public MultiCall<Batch> {
       }
       const absl::StatusOr<model::EncodedKey> key = EncodedKeyOf(*table, request);
       if (!key.ok()) return Invalid(std::string(key.status().message()));
+      const absl::Status fits = model::CheckIndexKeys(*table, request.write().put().item());
+      if (!fits.ok()) return Invalid(std::string(fits.message()));
       std::string name;
       model::EncodeValue(name, Value::String(TableNameOf(request)));  // Ends where the key begins.
       if (!seen.insert(absl::StrCat(name, key->partition, key->sort)).second) {
