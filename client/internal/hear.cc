@@ -80,6 +80,14 @@ void Core::Learn(const Op& op, bool current, const api::Reply& reply) {
   }
   for (const api::GroupStamp& read : reply.query_groups().answered()) {
     routing_.SawStamp(read.group(), read.stamp());
+    // Only a leader answers a strong read. The request may have followed another group's redirect.
+    const api::GroupDescriptor* known = routing_.Group(read.group());
+    const bool from_leader = current && !op.request.query_groups().query().eventual();
+    if (from_leader && known != nullptr && known->leader_node() != op.node) {
+      api::GroupDescriptor moved = *known;
+      moved.set_leader_node(op.node);
+      routing_.Update(moved);
+    }
   }
   for (const api::GroupDescriptor& redirect : reply.query_groups().redirects()) {
     if (routing_.Update(redirect)) RefreshMap();
