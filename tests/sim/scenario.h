@@ -71,6 +71,7 @@ struct Scenario {
   uint32_t inflight = 16;
   Micros quiet_after = 2'000'000;  // Groups left alone for so long go quiet.
   uint64_t chunk_bytes = 4 << 10;
+  uint32_t pages = 256;  // A node reads so many at once.
 };
 
 Scenario Draw(uint64_t seed);

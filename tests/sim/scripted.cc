@@ -57,6 +57,13 @@ Scenario Calm(uint64_t seed) {
   return scenario;
 }
 
+Scenario Roomy(uint64_t seed) {
+  Scenario scenario{.seed = seed};
+  scenario.segment_bytes = scenario.raft_memory_bytes = 1 << 20;
+  scenario.flush_log_bytes = scenario.catchup_bytes = scenario.catchup_total_bytes = 16 << 20;
+  return scenario;
+}
+
 void StartCluster(Simulation& simulation) {
   simulation.StartFirst();
   simulation.StartOthers();

@@ -26,6 +26,8 @@ std::vector<uint64_t> SuiteSeeds(size_t count);
 
 // The seed's scenario with three nodes, busy clients and no random faults.
 Scenario Calm(uint64_t seed);
+// Three nodes with fast disks and large buffers, and no faults: for tests with much data.
+Scenario Roomy(uint64_t seed);
 
 // Starts all nodes and waits until all replicas are placed.
 void StartCluster(Simulation& simulation);

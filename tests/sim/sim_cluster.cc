@@ -56,6 +56,7 @@ struct SimCluster::Machine {
   uint64_t snapshots_installed = 0;  // By processes that are gone.
   uint64_t fell_asleep = 0;
   uint64_t purged_items = 0;
+  uint64_t index_filled_items = 0;
   uint32_t command_version = partition::kCommandVersion;
   std::string moved_to;  // Its peer address after Move; otherwise empty.
 };
@@ -102,6 +103,7 @@ node::NodeOptions SimCluster::OptionsFor(size_t node) const {
   options.groups = scenario_.groups;
   options.command_version = machines_[node]->command_version;
   options.limits.snapshot_chunk_bytes = scenario_.chunk_bytes;
+  options.limits.pages = scenario_.pages;
   options.limits.flush_log_bytes = scenario_.flush_log_bytes;
   options.raft.append_limit_bytes = scenario_.append_bytes;
   options.raft.inflight_limit = scenario_.inflight;
@@ -167,6 +169,7 @@ void SimCluster::Kill(size_t number, Death death) {
   machine.snapshots_installed += running.node->metrics().snapshots_installed;
   machine.fell_asleep += running.node->metrics().fell_asleep;
   machine.purged_items += running.node->metrics().purged_items;
+  machine.index_filled_items += running.node->metrics().index_filled_items;
   running.node.reset();
   running.engine.reset();
   running.disk.reset();
@@ -280,14 +283,18 @@ NodeCounts SimCluster::counts() const {
     counts.snapshots_installed += machine->snapshots_installed;
     counts.fell_asleep += machine->fell_asleep;
     counts.purged_items += machine->purged_items;
+    counts.index_filled_items += machine->index_filled_items;
     if (!machine->running) continue;
     counts.snapshots_installed += machine->running->node->metrics().snapshots_installed;
     counts.fell_asleep += machine->running->node->metrics().fell_asleep;
     counts.purged_items += machine->running->node->metrics().purged_items;
+    counts.index_filled_items += machine->running->node->metrics().index_filled_items;
     counts.purge_pages += machine->running->node->metrics().purge_pages;
     counts.purge_rows += machine->running->node->metrics().purge_rows;
     counts.raft_messages += machine->running->node->transport().counters().messages_out;
     counts.apply_batches += machine->running->node->metrics().apply_batches;
+    counts.queries +=
+        machine->running->node->metrics().latency[static_cast<size_t>(node::Op::kQuery)].total();
   }
   return counts;
 }

@@ -29,10 +29,12 @@ struct NodeCounts {
   uint64_t snapshots_installed = 0;
   uint64_t fell_asleep = 0;
   uint64_t purged_items = 0;
+  uint64_t index_filled_items = 0;
   uint64_t purge_pages = 0;  // From here on: only of running processes.
   uint64_t purge_rows = 0;
   uint64_t raft_messages = 0;  // Sent.
   uint64_t apply_batches = 0;
+  uint64_t queries = 0;  // Requests answered.
 };
 
 class SimCluster {

@@ -16,6 +16,7 @@
 #include "node/peers/peer_link.h"
 #include "partition/command_version.h"
 #include "tests/sim/bank.h"
+#include "tests/sim/indexed_table.h"
 #include "tests/sim/requests.h"
 #include "tests/sim/scripted.h"
 
@@ -273,6 +274,60 @@ TEST(Upgrade, ProjectedRowsWaitForTheLastNode) {
     ExpectAllIsWell(simulation);
   });
   EXPECT_GT(early, 0) << "no group was behind meta";
+}
+
+// A transaction that sets "n" in items of several groups. Its home group varies with `n`.
+api::Request MoveIndexedItems(int n) {
+  std::vector<api::TransactItem> puts;
+  for (model::Item& item : NumberedItems(8)) {
+    item.Set("n", model::Value::Num(n));
+    puts.emplace_back().set_table(kIndexedTable);
+    *puts.back().mutable_put() = IndexedPut(item).write().put();
+  }
+  std::rotate(puts.begin(), puts.begin() + n % 8, puts.end());
+  api::Request request = TransactWrite(std::move(puts));
+  request.mutable_transact_write()->set_return_capacity(true);
+  return request;
+}
+
+// Indexes are refused before the log, too. While groups upgrade, a transaction's home group may not
+// know them yet, and get their capacity from a group that does.
+TEST(Upgrade, IndexesWaitForTheLastNode) {
+  int early = 0;
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
+    Scenario scenario = Calm(seed);
+    scenario.groups = 4;
+    Simulation simulation(scenario);
+    SimCluster& cluster = simulation.cluster();
+    for (size_t node = 0; node < cluster.size(); ++node) {
+      cluster.UseProgram(node, partition::kIndexVersion - 1);
+    }
+    StartBusy(simulation);
+    const auto ask = [&](api::Request request) {
+      return simulation.Ask(std::move(request), Target::Group(0), kPatience).reply.code();
+    };
+    const api::Index index = IndexOn("newer", "g", "n");
+    EXPECT_EQ(ask(CreateIndexed({index})), api::UNIMPLEMENTED);
+    IndexedTable table(simulation);
+    table.Create({});
+    table.Load(NumberedItems(50));
+    for (size_t node = 0; node < cluster.size(); ++node) {
+      EXPECT_EQ(ask(IndexAddition(index)), api::UNIMPLEMENTED) << node << " nodes are new";
+      cluster.Kill(node, Death::kProcess);
+      cluster.UseProgram(node, kCommandVersion);
+      cluster.Start(node);
+      if (node + 1 < cluster.size()) simulation.RunFor(3 * kSecond);
+    }
+    EXPECT_TRUE(
+        simulation.WaitFor([&] { return ask(IndexAddition(index)) == api::OK; }, 60 * kSecond));
+    for (int i = 0; i < 400 && !AllHaveVersion(simulation, kCommandVersion, scenario.groups); ++i) {
+      const Answer moved = simulation.Ask(MoveIndexedItems(i), Target::Key(), kPatience);
+      early += Ok(moved) ? 1 : 0;
+    }
+    table.ExpectExact();
+    ExpectAllIsWell(simulation);
+  });
+  EXPECT_GT(early, 0) << "no transaction committed while a group was behind meta";
 }
 
 }  // namespace

@@ -1,0 +1,225 @@
+// Indexes are added to a full table and removed from it, while leaders die, replicas lag, and
+// clients have old maps.
+#include <gtest/gtest.h>
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/internal/query.h"
+#include "tests/sim/bank.h"
+#include "tests/sim/indexed_table.h"
+
+namespace fastpath::sim {
+namespace {
+
+using client::internal::Answer;
+using client::internal::Target;
+
+class IndexChanges : public ::testing::Test {
+ protected:
+  static constexpr uint64_t kFillPageItems = 64;
+
+  void Start(uint32_t groups, const std::vector<api::Index>& indexes, const ItemList& items) {
+    scenario_.groups = groups;
+    StartCluster(simulation_.emplace(scenario_));
+    table_.emplace(*simulation_).Create(indexes);
+    table_->Load(items);
+  }
+  void TearDown() override { ExpectConsistent(*simulation_); }
+
+  SimCluster& cluster() { return simulation_->cluster(); }
+  uint64_t Filled() { return cluster().counts().index_filled_items; }
+  void AwaitFilled(uint64_t items) {
+    for (int ms = 0; ms < 20'000 && Filled() < items; ++ms) simulation_->RunFor(1000);
+    ASSERT_GE(Filled(), items);
+  }
+  void Replace(const api::Index& before, const api::Index& after) {
+    table_->Change(IndexRemoval(before));
+    table_->AwaitActive();
+    table_->Change(IndexAddition(after));
+    table_->AwaitActive();
+  }
+
+  const api::Index index_ = IndexOn("first", "g", "n", api::Index::KEYS_ONLY);
+  const api::Index other_ = IndexOn("second", "g", "s", api::Index::INCLUDE);
+  Scenario scenario_ = Roomy(1);
+  std::optional<Simulation> simulation_;
+  std::optional<IndexedTable> table_;
+};
+
+TEST_F(IndexChanges, AFillContinuesWhereItWasAfterItsLeaderDies) {
+  Start(1, {}, NumberedItems(4000));
+  table_->Change(IndexAddition(index_));
+  AwaitFilled(2500);
+  EXPECT_EQ(table_->TryQuery(QueryOfIndex(index_, "all")).reply.code(), api::INVALID);
+  cluster().Kill(LeaderOf(*simulation_, 1).value(), Death::kPower);
+  ASSERT_LT(Filled(), 3500u);
+  table_->ExpectExact();
+  EXPECT_LE(Filled(), 4000 + 16 * kFillPageItems);  // Every sixteenth page records the progress.
+}
+
+TEST_F(IndexChanges, AFillGivesWayToUsers) {
+  scenario_.nodes = 1;
+  Start(8, {}, NumberedItems(4000));
+  table_->Change(IndexAddition(index_));
+  const auto use_for = [&](Micros duration) {
+    const Micros end = simulation_->loop().Now() + duration;
+    while (simulation_->loop().Now() < end) ASSERT_TRUE(Ok(GetOnce(*simulation_, "any")));
+  };
+  constexpr Micros kPass = 10'000;
+  for (int pass = 0; pass < 1000 && Filled() == 0; ++pass) use_for(kPass);
+  const uint64_t at_first = Filled();
+  use_for(5 * kPass);
+  const uint64_t beside_users = Filled() - at_first;
+  simulation_->RunFor(5 * kPass);
+  EXPECT_GT(beside_users, 0u);
+  EXPECT_LE(beside_users, 6 * kFillPageItems);
+  EXPECT_GT(Filled() - at_first - beside_users, 3 * beside_users) << "it stays slow without users";
+  table_->ExpectExact();
+}
+
+TEST_F(IndexChanges, ARemovalCancelsAFill) {
+  Start(1, {}, NumberedItems(4000));
+  table_->Change(IndexAddition(index_));
+  AwaitFilled(200);
+  table_->Change(IndexRemoval(index_));
+  const api::Table table = table_->AwaitActive();
+  EXPECT_EQ(table.indexes_size(), 0);
+  simulation_->RunFor(3 * kSecond);
+  EXPECT_LT(Filled(), 2000u);
+  for (size_t node = 0; node < 3; ++node)
+    EXPECT_EQ(cluster().ItemsBeyond(node, {table.space()}), 0u);
+}
+
+// An engine that stalls delays the effect of a command, but the index must not count as filled.
+TEST_F(IndexChanges, AnActiveIndexCanBeReadAtOnce) {
+  scenario_.stall_one_in = 2;
+  Start(1, {index_}, NumberedItems(1500));
+  for (int round = 0; round < 6; ++round) {
+    Replace(index_, index_);
+    ASSERT_EQ(table_->Query(QueryOfIndex(index_, "all")).size(), 1500u);
+  }
+}
+
+TEST_F(IndexChanges, AFillAndATtlChangeOverlap) {
+  ItemList items = NumberedItems(2000);
+  for (size_t i = 0; i < items.size(); ++i) {  // Half of them have expired by "e".
+    const int64_t start = testing::SimClock::kEpoch / kSecond;
+    items[i].Set("e", model::Value::Num(start + (i % 2 == 0 ? -100 : 100'000)));
+  }
+  Start(1, {index_}, items);
+  table_->Change(IndexAddition(other_));
+  AwaitFilled(200);
+  table_->Change(IndexedTtl("e"));
+  // The rows of the index lack "e", and get their expiry page by page. Still all go at once.
+  size_t shown = items.size();
+  for (int look = 0; look < 100 && shown == items.size(); ++look) {
+    simulation_->RunFor(10'000);
+    shown = table_->Query(QueryOfIndex(index_, "all")).size();
+  }
+  EXPECT_EQ(shown, 1000u);
+  EXPECT_LT(Filled(), 1500u) << "the two did not overlap";
+  table_->ExpectExact();
+
+  // The other way round: indexes change while the TTL attribute does.
+  table_->Change(IndexedTtl(""));
+  simulation_->RunFor(50'000);
+  table_->Change(IndexRemoval(index_));
+  EXPECT_FALSE(table_->Change(IndexAddition(IndexOn("third", "g", "e"))).only_indexes_change());
+  cluster().Kill(LeaderOf(*simulation_, 1).value(), Death::kProcess);
+  table_->ExpectExact();
+  EXPECT_EQ(table_->Scan("third").size(), 1000u);
+}
+
+TEST_F(IndexChanges, ASnapshotBringsANewIndexAndTakesARemovedOne) {
+  scenario_.segment_bytes = scenario_.flush_log_bytes = scenario_.catchup_total_bytes = 16 << 10;
+  scenario_.catchup_bytes = scenario_.raft_memory_bytes = 2 << 10;
+  scenario_.flush_after_batches = 1;  // The old index's rows survive the restart.
+  Start(1, {index_}, NumberedItems(100));
+  simulation_->RunFor(kSecond);
+  const uint32_t items_space = table_->AwaitActive().space();
+  ASSERT_EQ(cluster().ItemsBeyond(2, {items_space}), 100u);
+  cluster().Kill(2, Death::kProcess);
+  Replace(index_, other_);
+  for (int round = 0; round < 10; ++round) {
+    table_->Load(NumberedItems(150));
+    simulation_->RunFor(kSecond);
+  }
+  const uint64_t snapshots = cluster().counts().snapshots_installed;
+  cluster().Start(2);
+  simulation_->RunFor(10 * kSecond);
+  EXPECT_GT(cluster().counts().snapshots_installed, snapshots);
+  EXPECT_EQ(cluster().ItemsBeyond(2, {items_space}), 150u);
+  EXPECT_EQ(cluster().ItemsBeyond(2, {items_space, table_->AwaitActive().indexes(0).space()}), 0u);
+  table_->ExpectExact();
+}
+
+TEST_F(IndexChanges, AClientWithAnOldMapReadsTheNewIndexOfThatName) {
+  ItemList items = NumberedItems(30);
+  for (size_t i = 0; i < 10; ++i) items[i].Set("p", model::Value::String("all"));
+  Start(4, {index_}, items);
+  simulation_->RunFor(kPatience);  // Leaders that still moved would make the client fetch a map.
+  Teller teller(*simulation_, "teller", 1);
+  client::internal::Core& core = teller.host().core();
+  const auto expect_page = [&](const api::Index& index) {
+    api::QueryRequest query = QueryOfIndex(index, "all");
+    query.set_limit(7);
+    const Answer answer = simulation_->Await(
+        [&](auto&, auto done) { client::internal::QueryPage(core, query, 0, std::move(done)); },
+        kPatience);
+    ASSERT_TRUE(Ok(answer)) << answer.reply.message();
+    ItemList expected = ModelOfIndex(items, index, "all");
+    expected.resize(7);
+    EXPECT_EQ(TextsOf(ItemsOfPage(answer.reply.page())), TextsOf(expected));
+    EXPECT_EQ(answer.reply.page().last_index_key().sort().empty(), !index.has_sort_key());
+  };
+  expect_page(index_);
+  for (const api::Index& next :
+       {IndexOn("first", "g", ""), IndexOn("first", "p", "n"), IndexOn("first", "g", "s")}) {
+    Replace(index_, next);
+    ASSERT_LT(core.FindTable(kIndexedTable)->revision(), table_->AwaitActive().revision());
+    expect_page(next);
+  }
+}
+
+TEST_F(IndexChanges, ARetriedRemovalSparesANewerIndexOfThatName) {
+  Start(2, {index_}, NumberedItems(30));
+  Teller teller(*simulation_, "teller", 1);
+  // The client hears of each try that its outcome is unknown.
+  simulation_->fabric().Meddle(
+      [host = teller.host().host()](HostId, HostId to, std::string& frame) {
+        api::Reply reply;
+        if (to != host || !reply.ParseFromString(frame) || !reply.has_table()) return;
+        reply.set_code(api::UNKNOWN);
+        frame = reply.SerializeAsString();
+      });
+  teller.Begin(IndexRemoval(index_), Target::Group(0), kPatience);
+  simulation_->RunFor(2 * kSecond);
+  ASSERT_EQ(table_->AwaitActive().indexes_size(), 0);
+  table_->Change(IndexAddition(index_));
+  simulation_->RunFor(2 * kSecond);
+  ASSERT_TRUE(teller.busy());
+  simulation_->fabric().Meddle(nullptr);
+  ASSERT_TRUE(simulation_->WaitFor([&] { return !teller.busy(); }, kPatience));
+  EXPECT_TRUE(Ok(teller.answer())) << teller.answer().reply.message();
+  EXPECT_EQ(table_->AwaitActive().indexes_size(), 1);
+  table_->ExpectExact();
+}
+
+TEST_F(IndexChanges, ABatchWithAnUnfitIndexKeyWritesNothingUntilTheIndexIsGone) {
+  Start(2, {index_}, {});
+  ItemList items = NumberedItems(2);
+  items[1].Set("n", model::Value::String("not a number"));
+  EXPECT_EQ(table_->TryBatch({IndexedPut(items[0]), IndexedPut(items[1])}).reply.code(),
+            api::INVALID);
+  EXPECT_EQ(TextsOf(table_->Scan()), ItemTexts());
+  Teller teller(*simulation_, "teller", 1);
+  teller.Begin(IndexRemoval(index_), Target::Group(0), kPatience);
+  simulation_->RunFor(3 * kSecond);
+  table_->Load(items);
+  EXPECT_EQ(table_->Scan().size(), 2u);
+}
+
+}  // namespace
+}  // namespace fastpath::sim
