@@ -13,20 +13,18 @@
 namespace fastpath::bench {
 namespace {
 
-constexpr char kTable[] = "bench";
-constexpr char kOtherTable[] = "bench2";
 constexpr char kKeyName[] = "k";
 constexpr char kValueName[] = "v";
 constexpr char kCountName[] = "n";
 
+std::string OtherTable(const FastpathOptions& options) { return options.table + "2"; }
+std::string IndexAttribute(size_t number) { return absl::StrCat("g", number); }
+std::string IndexName(size_t number) { return "by_" + IndexAttribute(number); }
+
 class FastpathTarget : public Target {
  public:
   FastpathTarget(std::vector<client::Client> clients, const FastpathOptions& options, api::Map map)
-      : eventual_(options.eventual),
-        work_(options.work),
-        tokens_(options.tokens),
-        map_(std::move(map)),
-        clients_(std::move(clients)) {}
+      : options_(options), map_(std::move(map)), clients_(std::move(clients)) {}
 
   size_t threads() const override { return clients_.size(); }
   void Listen(Listener* listener) override { listener_ = listener; }
@@ -35,30 +33,32 @@ class FastpathTarget : public Target {
   void Begin(size_t lane, const Operation& operation) override {
     client::Client& client = clients_[lane % clients_.size()];
     const std::string key = KeyName(operation.key);
-    if (operation.read) {
-      client.Get(client::Key(kTable, key), client::GetOptions().Eventual(eventual_))
+    if (operation.read && options_.read_by != ReadBy::kGet) {
+      Query(client, lane, key);
+    } else if (operation.read) {
+      client.Get(client::Key(options_.table, key), client::GetOptions().Eventual(options_.eventual))
           .Then([this, lane](client::Result<client::GetAnswer> result) {
             End(lane, result, result.ok() && !result->item);
           });
-    } else if (work_ == Work::kTransact || work_ == Work::kTransactGroup) {
+    } else if (options_.work == Work::kTransact || options_.work == Work::kTransactGroup) {
       client::TransactWrite two = Two(operation);
-      if (tokens_) two.Token(NewToken());
+      if (options_.tokens) two.Token(NewToken());
       client.TransactWrite(std::move(two), client::TransactOptions().RetryConflicts())
           .Then([this, lane](client::Result<client::TransactWriteAnswer> result) {
             End(lane, result, false);
           });
-    } else if (work_ == Work::kCount) {
-      client.Increment(client::Key(kTable, key), kCountName)
+    } else if (options_.work == Work::kCount) {
+      client.Increment(client::Key(options_.table, key), kCountName)
           .Then([this, lane](client::Result<model::Number> result) { End(lane, result, false); });
-    } else if (work_ == Work::kProject) {
+    } else if (options_.work == Work::kProject) {
       client.Project(RowOf(key, operation))
           .Then([this, lane](client::Result<client::ProjectAnswer> result) {
             End(lane, result, false);
           });
     } else {
       client::PutOptions options;
-      if (work_ == Work::kConditionalPut) options = client::AttrNotExists("other");
-      client.Put(kTable, ItemOf(key, operation), std::move(options))
+      if (options_.work == Work::kConditionalPut) options = client::AttrNotExists("other");
+      client.Put(options_.table, ItemOf(key, operation), std::move(options))
           .Then([this, lane](client::Result<client::WriteAnswer> result) {
             End(lane, result, false);
           });
@@ -66,35 +66,57 @@ class FastpathTarget : public Target {
   }
 
  private:
-  static client::Item ItemOf(const std::string& key, const Operation& operation) {
-    return client::MakeItem(
-        {{kKeyName, key}, {kValueName, client::Binary(std::string(operation.value))}});
+  void Query(client::Client& client, size_t lane, const std::string& key) {
+    client::QueryOptions query;
+    query.Eventual(options_.eventual);
+    if (options_.read_by == ReadBy::kIndexQuery) query.Index(IndexName(1));
+    client.Query(options_.table, key, std::move(query))
+        .Then([this, lane, wanted = client::Value::String(key)](client::Result<client::Page> page) {
+          const client::Value* found =
+              page.ok() && page->items.size() == 1 ? page->items[0].Find(kKeyName) : nullptr;
+          End(lane, page, found == nullptr || *found != wanted);
+        });
   }
-  // Positions also exceed those of earlier runs. If two rows of a key are in flight, one may be
-  // refused as stale.
-  client::Projection RowOf(const std::string& key, const Operation& operation) {
+
+  client::Item ItemOf(const std::string& key, const Operation& operation) {
+    client::Item item = client::MakeItem(
+        {{kKeyName, key}, {kValueName, client::Binary(std::string(operation.value))}});
+    for (size_t i = 1; i <= std::max(options_.indexes, options_.index_attributes); ++i) {
+      item.Set(IndexAttribute(i),
+               client::Value::String(options_.change_index_keys ? NextPosition() : key));
+    }
+    return item;
+  }
+  // Exceeds all earlier positions, also those of earlier runs.
+  std::string NextPosition() {
     const uint64_t number = last_position_.fetch_add(1, std::memory_order_relaxed);
+    return absl::StrCat(absl::Hex(number, absl::kZeroPad16));
+  }
+  // If two rows of a key are in flight, one may be refused as stale.
+  client::Projection RowOf(const std::string& key, const Operation& operation) {
     return {
-        .key = client::Key(kTable, key),
+        .key = client::Key(options_.table, key),
         .source = "bench",
-        .position = absl::StrCat(absl::Hex(number, absl::kZeroPad16)),
+        .position = NextPosition(),
         .owned = {kValueName},
         .values = client::MakeItem({{kValueName, client::Binary(std::string(operation.value))}})};
   }
   // Writes the operation's key and a distant key of another group, or the same key in both tables.
-  client::TransactWrite Two(const Operation& operation) const {
+  client::TransactWrite Two(const Operation& operation) {
     const std::string key = KeyName(operation.key);
     client::TransactWrite two;
-    two.Put(kTable, ItemOf(key, operation));
-    if (work_ == Work::kTransactGroup) return two.Put(kOtherTable, ItemOf(key, operation));
-    const auto* group = client::GroupOf(map_, client::Key(kTable, key));
+    two.Put(options_.table, ItemOf(key, operation));
+    if (options_.work == Work::kTransactGroup)
+      return two.Put(OtherTable(options_), ItemOf(key, operation));
+    const auto* group = client::GroupOf(map_, client::Key(options_.table, key));
     std::string other;
     for (uint64_t far = operation.key + kFar; other.empty(); far += kFar) {
       std::string candidate = KeyName(far);
-      if (map_.groups_size() <= 2 || client::GroupOf(map_, client::Key(kTable, candidate)) != group)
+      if (map_.groups_size() <= 2 ||
+          client::GroupOf(map_, client::Key(options_.table, candidate)) != group)
         other = std::move(candidate);
     }
-    return two.Put(kTable, ItemOf(other, operation));
+    return two.Put(options_.table, ItemOf(other, operation));
   }
 
   // A UUID like those that SDKs generate.
@@ -120,9 +142,7 @@ class FastpathTarget : public Target {
                      absl::StrCat(api::Code_Name(result.code()), ": ", result.message()));
   }
 
-  const bool eventual_;
-  const Work work_;
-  const bool tokens_;
+  const FastpathOptions options_;
   std::atomic<uint64_t> last_token_ = uint64_t{std::random_device()()} << 32;
   std::atomic<uint64_t> last_position_ = static_cast<uint64_t>(
       std::chrono::system_clock::now().time_since_epoch() / std::chrono::nanoseconds(1));
@@ -131,14 +151,23 @@ class FastpathTarget : public Target {
   std::vector<client::Client> clients_;
 };
 
-absl::Status CreateTable(client::Client& client, const char* name) {
+absl::Status CreateTable(client::Client& client, const std::string& name, size_t indexes) {
   api::Table table;
   table.set_name(name);
   table.mutable_partition_key()->set_name(kKeyName);
   table.mutable_partition_key()->set_type(api::S);
-  const auto made = client.CreateTable(table).Wait();
-  if (made.ok() || made.code() == api::TABLE_EXISTS) return absl::OkStatus();
-  return absl::UnavailableError(absl::StrCat("cannot make the table: ", made.message()));
+  for (size_t i = 1; i <= indexes; ++i) {
+    *table.add_indexes() = client::GlobalIndex(IndexName(i), IndexAttribute(i), api::S);
+  }
+  auto made = client.CreateTable(table).Wait();
+  if (made.code() == api::TABLE_EXISTS) made = client.DescribeTable(name).Wait();
+  if (!made.ok()) {
+    return absl::UnavailableError(absl::StrCat("cannot make the table: ", made.message()));
+  }
+  if (made->indexes_size() == table.indexes_size()) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat("the table ", name, " has ",
+                                                    made->indexes_size(), " indexes, not ", indexes,
+                                                    "; name another --table"));
 }
 
 }  // namespace
@@ -155,13 +184,14 @@ absl::StatusOr<std::unique_ptr<Target>> MakeFastpath(const FastpathOptions& opti
     clients.push_back(*std::move(client));
   }
   if (create) {
-    for (const char* name : {kTable, kOtherTable}) {
-      if (name == kOtherTable && options.work != Work::kTransactGroup) continue;
-      if (absl::Status made = CreateTable(clients.front(), name); !made.ok()) return made;
+    for (const std::string& name : {options.table, OtherTable(options)}) {
+      if (name != options.table && options.work != Work::kTransactGroup) continue;
+      absl::Status made = CreateTable(clients.front(), name, options.indexes);
+      if (!made.ok()) return made;
     }
   }
   if (options.work == Work::kProject) {
-    const auto set = clients.front().SetProjection(kTable).Wait();
+    const auto set = clients.front().SetProjection(options.table).Wait();
     if (!set.ok()) return absl::UnavailableError(absl::StrCat("no projections: ", set.message()));
   }
   auto map = clients.front().ClusterMap().Wait();

@@ -20,15 +20,26 @@ enum class Work {
   kTransactGroup,   // Puts two items of one group, both or none: one key of two tables.
 };
 
+// The kind of read. Each must find exactly its item.
+enum class ReadBy {
+  kGet,
+  kQuery,       // Of the table, by its partition key.
+  kIndexQuery,  // Of the first index. Requires that no write has changed the index keys.
+};
+
 struct FastpathOptions {
   std::vector<std::string> endpoints = {"127.0.0.1:7400"};
   size_t connections = 1;
   bool eventual = false;  // Reads that any replica may answer.
   Work work = Work::kPut;
   bool tokens = false;  // Each transaction has its own token, as with an AWS SDK.
+  ReadBy read_by = ReadBy::kGet;
+  std::string table = "bench";  // kTransactGroup also uses this name with a "2" appended.
+  size_t indexes = 0;  // Global, with whole items: "by_g1" on the attribute "g1", and so on.
+  size_t index_attributes = 0;  // Items have so many of these attributes, even without the indexes.
+  bool change_index_keys = false;  // Each put has new values for them; otherwise the item's key.
 };
 
-// Uses the table "bench". kTransactGroup also uses "bench2".
 absl::StatusOr<std::unique_ptr<Target>> MakeFastpath(const FastpathOptions& options, size_t lanes,
                                                      bool create);
 

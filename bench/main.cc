@@ -3,6 +3,7 @@
 #include "absl/strings/str_split.h"
 #include "bench/fastpath_target.h"
 #include "bench/program.h"
+#include "partition/model/index.h"
 
 namespace {
 
@@ -22,7 +23,34 @@ Puts a load on a Fastpath cluster: writes of whole items, counters, transactions
                          transact        two items of two groups, both or none
                          transact-group  two items of one group (a key of two tables)
   --tokens yes         each transaction has a token of its own, as with AWS SDKs (default no)
+  --read R             kind of read; it fails unless it finds exactly its item (default get):
+                         get             by the item's key
+                         query           a query of the table
+                         query-index     a query of the index by_g1; needs kept index keys
+  --table NAME         the table (default bench)
+  --indexes N          the table is created with N global indexes of whole items, by_g1 to
+                       by_gN, and items have their keys g1 to gN (default 0)
+  --index-attributes N items have g1 to gN, even if the table has no such indexes
+  --index-keys K       kept, or changed: each put gives them new values (default kept)
 )";
+
+void AddIndexOptions(fastpath::bench::Program& program, fastpath::bench::FastpathOptions& target) {
+  using namespace fastpath::bench;
+  program.options["--read"] = [&](const std::string& text) {
+    const std::string read = OneOf("--read", text, {"get", "query", "query-index"});
+    if (read == "query") target.read_by = ReadBy::kQuery;
+    if (read == "query-index") target.read_by = ReadBy::kIndexQuery;
+  };
+  program.options["--indexes"] = [&](const std::string& text) {
+    target.indexes = Number("--indexes", text, 0, fastpath::model::kIndexesLimit);
+  };
+  program.options["--index-attributes"] = [&](const std::string& text) {
+    target.index_attributes = Number("--index-attributes", text, 0, fastpath::model::kIndexesLimit);
+  };
+  program.options["--index-keys"] = [&](const std::string& text) {
+    target.change_index_keys = OneOf("--index-keys", text, {"kept", "changed"}) == "changed";
+  };
+}
 
 }  // namespace
 
@@ -54,7 +82,9 @@ int main(int argc, char** argv) {
          if (work == "transact-group") fastpath.work = Work::kTransactGroup;
        }},
       {"--tokens", [&](const std::string& text) { fastpath.tokens = YesOrNo("--tokens", text); }},
+      {"--table", [&](const std::string& text) { fastpath.table = text; }},
   };
+  AddIndexOptions(program, fastpath);
   program.make = [&](size_t lanes, bool create) { return MakeFastpath(fastpath, lanes, create); };
   return RunProgram(argc, argv, program);
 }
