@@ -20,6 +20,8 @@ constexpr char kCountName[] = "n";
 std::string OtherTable(const FastpathOptions& options) { return options.table + "2"; }
 std::string IndexAttribute(size_t number) { return absl::StrCat("g", number); }
 std::string IndexName(size_t number) { return "by_" + IndexAttribute(number); }
+// It differs from the item's key, so that index rows do not lie in the order of their items.
+std::string KeptIndexKey(const std::string& key) { return "i-" + key; }
 
 class FastpathTarget : public Target {
  public:
@@ -69,8 +71,9 @@ class FastpathTarget : public Target {
   void Query(client::Client& client, size_t lane, const std::string& key) {
     client::QueryOptions query;
     query.Eventual(options_.eventual);
-    if (options_.read_by == ReadBy::kIndexQuery) query.Index(IndexName(1));
-    client.Query(options_.table, key, std::move(query))
+    const bool by_index = options_.read_by == ReadBy::kIndexQuery;
+    if (by_index) query.Index(IndexName(1));
+    client.Query(options_.table, by_index ? KeptIndexKey(key) : key, std::move(query))
         .Then([this, lane, wanted = client::Value::String(key)](client::Result<client::Page> page) {
           const client::Value* found =
               page.ok() && page->items.size() == 1 ? page->items[0].Find(kKeyName) : nullptr;
@@ -82,8 +85,9 @@ class FastpathTarget : public Target {
     client::Item item = client::MakeItem(
         {{kKeyName, key}, {kValueName, client::Binary(std::string(operation.value))}});
     for (size_t i = 1; i <= std::max(options_.indexes, options_.index_attributes); ++i) {
-      item.Set(IndexAttribute(i),
-               client::Value::String(options_.change_index_keys ? NextPosition() : key));
+      item.Set(
+          IndexAttribute(i),
+          client::Value::String(options_.change_index_keys ? NextPosition() : KeptIndexKey(key)));
     }
     return item;
   }

@@ -37,7 +37,7 @@ struct FastpathOptions {
   std::string table = "bench";  // kTransactGroup also uses this name with a "2" appended.
   size_t indexes = 0;  // Global, with whole items: "by_g1" on the attribute "g1", and so on.
   size_t index_attributes = 0;  // Items have so many of these attributes, even without the indexes.
-  bool change_index_keys = false;  // Each put has new values for them; otherwise the item's key.
+  bool change_index_keys = false;  // Each put has new values for them.
 };
 
 absl::StatusOr<std::unique_ptr<Target>> MakeFastpath(const FastpathOptions& options, size_t lanes,
