@@ -289,7 +289,8 @@ Exit Transfer(Context& context, uint32_t group, uint32_t node) {
 }  // namespace
 
 void AddClusterCommands(CLI::App& app, Context& context, Exit& exit) {
-  CLI::App* cluster = app.add_subcommand("cluster", "Inspect the cluster and move leaders");
+  CLI::App* cluster =
+      app.add_subcommand("cluster", "Inspect the cluster, verify indexes, move leaders");
   cluster->require_subcommand(1);
   cluster->fallthrough();
   cluster->add_subcommand("status", "Nodes, groups, leaders, applied indexes")->callback([&] {
@@ -299,6 +300,7 @@ void AddClusterCommands(CLI::App& app, Context& context, Exit& exit) {
       ->add_subcommand("digest",
                        "Compare every group's replicas at one index; exit code 1 if any differ")
       ->callback([&] { exit = Digest(context); });
+  AddVerifyIndex(*cluster, context, exit);
 
   auto table = std::make_shared<std::string>();
   auto key = std::make_shared<std::string>();

@@ -9,6 +9,8 @@
 namespace fastpath::client::cli {
 
 void AddTableCommands(CLI::App& app, Context& context, Exit& exit);
+// `table add-index` and `table remove-index`.
+void AddIndexCommands(CLI::App& table, Context& context, Exit& exit);
 // `item batch-get` and `item batch-write`.
 void AddBatchCommands(CLI::App& item, Context& context, Exit& exit);
 void AddItemCommands(CLI::App& app, Context& context, Exit& exit);
@@ -18,6 +20,7 @@ void AddTransactCommands(CLI::App& app, Context& context, Exit& exit);
 void AddImport(CLI::App& app, Context& context, Exit& exit);
 void AddExport(CLI::App& app, Context& context, Exit& exit);
 void AddClusterCommands(CLI::App& app, Context& context, Exit& exit);
+void AddVerifyIndex(CLI::App& cluster, Context& context, Exit& exit);
 void AddDebug(CLI::App& app, Context& context, Exit& exit);
 
 }  // namespace fastpath::client::cli

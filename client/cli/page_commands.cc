@@ -1,21 +1,22 @@
 // `fastpath item query` and `item scan`: items as JSON lines, page after page.
 #include <algorithm>
-#include <condition_variable>
-#include <deque>
 #include <memory>
-#include <mutex>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "client/cli/arrivals.h"
 #include "client/cli/commands.h"
 #include "client/cli/expressions.h"
+#include "client/cli/schema.h"
 #include "client/pages.h"
+#include "partition/model/index.h"
 
 namespace fastpath::client::cli {
 namespace {
 
 struct PageArguments : ExpressionArguments {
   std::string table;
+  std::string index;
   std::string partition;
   std::string key_condition;  // Instead of partition and sort key.
   std::string equal, less, less_or_equal, greater, greater_or_equal, begins_with;
@@ -23,6 +24,7 @@ struct PageArguments : ExpressionArguments {
   std::string start_after;
   uint32_t limit = 0;
   uint32_t segments = 1;
+  bool whole_items = false;
   bool reverse = false;
   bool count = false;
   bool eventual = false;
@@ -73,14 +75,19 @@ std::optional<SortCondition> BuildSort(const Context& context, const PageArgumen
 // Handles the options common to queries and scans. On failure, prints an error, sets `exit` and
 // returns false.
 template <class Options>
-bool FillOptions(Context& context, const PageArguments& arguments, Expressions expressions,
-                 Options& options, Exit& exit) {
+bool FillOptions(Context& context, const PageArguments& arguments, const api::Table& table,
+                 Expressions expressions, Options& options, Exit& exit) {
   if (!arguments.start_after.empty()) {
-    options.start_after = ParseKey(context, arguments.table, arguments.start_after, exit);
+    const api::Index* index = model::FindIndex(table, arguments.index);
+    exit = kRefused;
+    options.start_after = index != nullptr
+                              ? ParseIndexStart(context, table, *index, arguments.start_after)
+                              : ParseKey(context, arguments.table, arguments.start_after, exit);
     if (!options.start_after) return false;
   }
   options.filter = std::move(expressions.condition);
   options.projection = std::move(expressions.projection);
+  options.Index(arguments.index).WholeItems(arguments.whole_items);
   options.CountOnly(arguments.count).Eventual(arguments.eventual);
   options.ReturnCapacity(arguments.capacity).Limit(arguments.limit);
   return true;
@@ -97,6 +104,9 @@ class Printer {
     scanned_ += page.scanned_count;
     if (page.capacity) {
       total_.set_read_half_units(total_.read_half_units() + page.capacity->read_half_units());
+      for (const api::IndexCapacity& index : page.capacity->indexes()) {
+        of_index_.set_read_half_units(of_index_.read_half_units() + index.read_half_units());
+      }
     }
     last_key_ = page.last_key;
     if (context_.json && !arguments_.count) return PrintPage(page);
@@ -111,17 +121,18 @@ class Printer {
     if (arguments_.count) PrintCount();
     if (context_.json) return;
     if (arguments_.capacity) {
-      std::fputs(absl::StrCat("read units: ", ReadUnits(total_), "\n").c_str(), stderr);
+      const std::string share =
+          arguments_.index.empty()
+              ? ""
+              : absl::StrCat(" (", arguments_.index, ": ", ReadUnits(of_index_), ")");
+      std::fputs(absl::StrCat("read units: ", ReadUnits(total_), share, "\n").c_str(), stderr);
     }
-    if (cut && last_key_) PrintMore(KeyItem(*last_key_));
+    if (cut && last_key_) PrintMore(StartItem(*last_key_));
   }
 
  private:
-  Item KeyItem(const Key& key) const {
-    Item item;
-    item.Set(table_.partition_key().name(), key.partition);
-    if (key.sort) item.Set(table_.sort_key().name(), *key.sort);
-    return item;
+  Item StartItem(const Key& key) const {
+    return KeyItem(table_, key, model::FindIndex(table_, arguments_.index));
   }
 
   // Quotes the key so that it can be pasted into a shell as one argument.
@@ -141,7 +152,7 @@ class Printer {
     for (const Item& item : page.items) json.Item(item, context_.dialect());
     json.EndArray().Name("count").Number(page.count);
     json.Name("scanned_count").Number(page.scanned_count);
-    if (page.last_key) json.Name("last_key").Item(KeyItem(*page.last_key), context_.dialect());
+    if (page.last_key) json.Name("last_key").Item(StartItem(*page.last_key), context_.dialect());
     if (page.capacity) {
       json.Name("read_units").Raw(ReadUnits(*page.capacity));
     }
@@ -163,6 +174,7 @@ class Printer {
   uint64_t count_ = 0;
   uint64_t scanned_ = 0;
   api::Capacity total_;
+  api::Capacity of_index_;  // A part of the total.
   std::optional<Key> last_key_;
 };
 
@@ -176,8 +188,8 @@ class Reader {
 
   Exit Run() {
     for (size_t i = 0; i < all_.size(); ++i) Ask(i);
-    while (under_way_ > 0) {
-      auto [i, page] = Take();
+    while (pages_.under_way() > 0) {
+      auto [i, page] = pages_.Take();
       if (!page.ok()) {
         failure_ = failure_ == kOk ? Report(context_, page.failure()) : failure_;
         continue;
@@ -190,25 +202,7 @@ class Reader {
   }
 
  private:
-  using Arrived = std::pair<size_t, Result<Page>>;
-
-  void Ask(size_t i) {
-    ++under_way_;
-    all_[i].Next().Then([this, i](Result<Page> page) {
-      std::lock_guard lock(mutex_);
-      arrived_.emplace_back(i, std::move(page));
-      any_.notify_one();
-    });
-  }
-
-  Arrived Take() {
-    std::unique_lock lock(mutex_);
-    any_.wait(lock, [this] { return !arrived_.empty(); });
-    Arrived first = std::move(arrived_.front());
-    arrived_.pop_front();
-    --under_way_;
-    return first;
-  }
+  void Ask(size_t i) { pages_.Begin(i, all_[i].Next()); }
 
   // With a limit, only one page is read.
   bool Full() { return cut_ = arguments_.limit > 0; }
@@ -217,12 +211,9 @@ class Reader {
   const PageArguments& arguments_;
   Printer& printer_;
   std::vector<Pages> all_;
-  size_t under_way_ = 0;
+  Arrivals<Page> pages_;
   Exit failure_ = kOk;
   bool cut_ = false;
-  std::mutex mutex_;
-  std::condition_variable any_;
-  std::deque<Arrived> arrived_;
 };
 
 // The keys by --key-condition, or by the partition key's value and --sort-...
@@ -241,19 +232,32 @@ std::optional<KeyCondition> KeysOf(Context& context, const PageArguments& argume
   return KeyCondition{*std::move(partition), *std::move(sort)};
 }
 
+// Also checks that the table has the index, if one is named.
+std::optional<api::Table> TableToRead(Context& context, const PageArguments& arguments,
+                                      Exit& exit) {
+  exit = kRefused;
+  std::optional<api::Table> table = Describe(context, arguments.table, exit);
+  if (table && !arguments.index.empty() && IndexNamed(*table, arguments.index) == nullptr) {
+    return std::nullopt;
+  }
+  return table;
+}
+
 Exit Query(Context& context, const PageArguments& arguments) {
   Exit exit = kRefused;
   std::optional<KeyCondition> keys = KeysOf(context, arguments, exit);
   if (!keys) return exit;
-  std::optional<api::Table> table = Describe(context, arguments.table, exit);
+  std::optional<api::Table> table = TableToRead(context, arguments, exit);
   if (!table) return exit;
   Expressions expressions;
-  std::optional<KeyCondition> text = ParseRead(context, *table, arguments.key_condition,
+  const api::Index* index = model::FindIndex(*table, arguments.index);
+  const api::Table schema = index != nullptr ? KeysOfIndex(*index) : *table;
+  std::optional<KeyCondition> text = ParseRead(context, schema, arguments.key_condition,
                                                /*query=*/true, arguments, expressions);
   if (!text) return kUsage;
   if (!arguments.key_condition.empty()) keys = std::move(text);
   QueryOptions options(keys->sort);
-  if (!FillOptions(context, arguments, std::move(expressions), options, exit)) return exit;
+  if (!FillOptions(context, arguments, *table, std::move(expressions), options, exit)) return exit;
   options.Reverse(arguments.reverse);
   Printer printer(context, arguments, *table);
   Reader reader(context, arguments, printer);
@@ -263,12 +267,12 @@ Exit Query(Context& context, const PageArguments& arguments) {
 
 Exit Scan(Context& context, const PageArguments& arguments) {
   Exit exit = kRefused;
-  std::optional<api::Table> table = Describe(context, arguments.table, exit);
+  std::optional<api::Table> table = TableToRead(context, arguments, exit);
   if (!table) return exit;
   Expressions expressions;
   if (!ParseRead(context, *table, "", /*query=*/false, arguments, expressions)) return kUsage;
   ScanOptions options;
-  if (!FillOptions(context, arguments, std::move(expressions), options, exit)) return exit;
+  if (!FillOptions(context, arguments, *table, std::move(expressions), options, exit)) return exit;
   Printer printer(context, arguments, *table);
   Reader reader(context, arguments, printer);
   for (uint32_t segment = 0; segment < arguments.segments; ++segment) {
@@ -279,6 +283,12 @@ Exit Scan(Context& context, const PageArguments& arguments) {
 }
 
 void AddShared(CLI::App* command, PageArguments& arguments) {
+  auto* index = command->add_option("--index", arguments.index,
+                                    "Read this index; partition and sort key are then the index's");
+  command
+      ->add_flag("--whole-items", arguments.whole_items,
+                 "Also the attributes that the index does not hold")
+      ->needs(index);
   AddFilterOptions(command, arguments);
   command->add_flag("--count", arguments.count, "Print only the number of items")
       ->excludes(command->get_option("--fields"))
@@ -295,7 +305,8 @@ void AddCuts(CLI::App* command, PageArguments& arguments, CLI::Option* segments)
                                     "the key to continue from");
   limit->check(CLI::Range(1u, UINT32_MAX));
   auto* start = command->add_option("--start-after", arguments.start_after,
-                                    "Continue after this key, given as in item get --key");
+                                    "Continue after this key, given as in item get --key; with "
+                                    "--index, an object with the keys of table and index");
   if (segments == nullptr) return;
   limit->excludes(segments);
   start->excludes(segments);

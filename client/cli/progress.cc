@@ -17,33 +17,45 @@ constexpr auto kRedraw = std::chrono::milliseconds(100);
 
 }  // namespace
 
-Progress::Progress(std::string_view what, uint64_t total_bytes, bool quiet)
-    : what_(what), total_bytes_(total_bytes), visible_(!quiet && IsTerminal(STDERR_FILENO)) {}
+Progress::Progress(std::string_view what, uint64_t total, bool quiet)
+    : what_(what), total_(total), visible_(!quiet && IsTerminal(STDERR_FILENO)) {}
 
 double Progress::elapsed_s() const {
   return std::chrono::duration<double>(std::chrono::steady_clock::now() - start_).count();
 }
 
-void Progress::Show(uint64_t items, uint64_t bytes) {
+void Progress::Show(uint64_t items, uint64_t done) {
   if (!visible_) return;
   auto now = std::chrono::steady_clock::now();
   if (now < next_) return;
   next_ = now + kRedraw;
   double seconds = std::max(elapsed_s(), 0.001);
   std::string line = what_;
-  double share = 0;
-  if (total_bytes_ > 0) {
-    share = std::min(1.0, static_cast<double>(bytes) / static_cast<double>(total_bytes_));
+  if (total_ > 0) {
+    const double share = std::min(1.0, static_cast<double>(done) / static_cast<double>(total_));
     int full = static_cast<int>(share * kBarWidth);
     line += " [" + std::string(static_cast<size_t>(full), '#') +
             std::string(static_cast<size_t>(kBarWidth - full), '.') + "]";
     line += absl::StrFormat(" %3.0f%%", share * 100);
   }
   line += "  " + Thousands(items) + " items";
-  line += "  " + Thousands(static_cast<uint64_t>(static_cast<double>(items) / seconds)) + "/s";
-  if (share > 0) line += "  ETA " + Duration(seconds * (1 - share) / share);
+  const auto new_items = static_cast<double>(items - std::min(items, items_before_));
+  line += "  " + Thousands(static_cast<uint64_t>(new_items / seconds)) + "/s";
+  if (total_ > 0 && done > done_before_) {
+    const auto left = static_cast<double>(total_ - std::min(total_, done));
+    line += "  ETA " + Duration(seconds * left / static_cast<double>(done - done_before_));
+  }
   std::fputs(("\r\033[K" + line).c_str(), stderr);
   drawn_ = true;
+}
+
+void Progress::Watch(uint64_t items, uint64_t done) {
+  if (!watching_) {
+    watching_ = true;
+    items_before_ = items;
+    done_before_ = done;
+  }
+  Show(items, done);
 }
 
 void Progress::Clear() {

@@ -11,20 +11,28 @@ namespace fastpath::client::cli {
 
 class Progress {
  public:
-  // `total_bytes` 0: unknown, so there is no bar and no remaining time.
-  Progress(std::string_view what, uint64_t total_bytes, bool quiet);
+  // `total` is the whole work in any unit, such as bytes. 0: unknown, so there is no bar and no
+  // remaining time.
+  Progress(std::string_view what, uint64_t total, bool quiet);
   ~Progress() { Clear(); }
 
-  // Cheap: draws at most ten times a second.
-  void Show(uint64_t items, uint64_t bytes);
+  // Cheap: draws at most ten times a second. `done` is a part of `total`.
+  void Show(uint64_t items, uint64_t done);
+  // As Show, for work that may have begun earlier: the speed counts from the first call.
+  void Watch(uint64_t items, uint64_t done);
   void Clear();  // Removes the line, so that other text can be printed.
 
+  bool visible() const { return visible_; }
+  void set_total(uint64_t total) { total_ = total; }
   double elapsed_s() const;
 
  private:
   std::string what_;
-  uint64_t total_bytes_;
+  uint64_t total_;
   bool visible_;
+  bool watching_ = false;
+  uint64_t items_before_ = 0;
+  uint64_t done_before_ = 0;
   bool drawn_ = false;
   std::chrono::steady_clock::time_point start_ = std::chrono::steady_clock::now();
   std::chrono::steady_clock::time_point next_ = start_;

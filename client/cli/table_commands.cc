@@ -3,37 +3,16 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/cli/commands.h"
+#include "client/cli/schema.h"
 #include "partition/model/text_list.h"
 
 namespace fastpath::client::cli {
 namespace {
 
-// "id:S"; the type defaults to S.
-std::optional<api::KeyAttribute> ParseKeyAttribute(const std::string& text) {
-  size_t colon = text.rfind(':');
-  api::KeyAttribute key;
-  key.set_name(text.substr(0, colon));
-  std::string type = colon == std::string::npos ? "S" : text.substr(colon + 1);
-  if (type == "S") {
-    key.set_type(api::S);
-  } else if (type == "N") {
-    key.set_type(api::N);
-  } else if (type == "B") {
-    key.set_type(api::B);
-  } else {
-    PrintError(absl::StrCat("\"", text, "\" is not NAME:S, NAME:N or NAME:B"));
-    return std::nullopt;
-  }
-  return key;
-}
-
-std::string KeyText(const api::KeyAttribute& key) {
-  if (key.name().empty()) return "-";
-  return absl::StrCat(key.name(), ":", api::KeyType_Name(key.type()));
-}
+using IndexSizes = std::map<std::string, IndexSizeAnswer>;
 
 void WriteTable(JsonWriter& json, const api::Table& table,
-                const api::TableSizeResult* size = nullptr) {
+                const api::TableSizeResult* size = nullptr, const IndexSizes& index_sizes = {}) {
   json.BeginObject();
   json.Name("name").String(table.name());
   json.Name("partition_key").String(KeyText(table.partition_key()));
@@ -61,6 +40,14 @@ void WriteTable(JsonWriter& json, const api::Table& table,
     json.Name(size->exact() ? "bytes" : "bytes_about").Number(size->bytes());
   }
   json.Name("space").Number(table.space());
+  if (!table.indexes().empty()) {
+    json.Name("indexes").BeginArray();
+    for (const api::Index& index : table.indexes()) {
+      const auto found = index_sizes.find(index.name());
+      WriteIndex(json, index, found == index_sizes.end() ? nullptr : &found->second);
+    }
+    json.EndArray();
+  }
   json.EndObject();
 }
 
@@ -76,13 +63,20 @@ Exit PrintTable(const Context& context, const Result<api::Table>& table, std::st
   return kOk;
 }
 
-// Includes the table's size, unless a group does not answer.
+// Includes the sizes of the table and its indexes, unless a group does not answer.
 Exit DescribeAll(Context& context, const std::string& name) {
   Result<api::Table> table = context.client().DescribeTable(name).Wait();
   if (!table.ok()) return Report(context, table.failure());
   Result<api::TableSizeResult> size = context.client().TableSize(name).Wait();
+  IndexSizes index_sizes;
+  for (int i = 0; size.ok() && i < table->indexes_size(); ++i) {
+    const std::string& index = table->indexes(i).name();
+    const Result<IndexSizeAnswer> one = context.client().IndexSize(name, index).Wait();
+    if (!one.ok()) break;
+    index_sizes[index] = *one;
+  }
   JsonWriter json(context.json ? 0 : 2);
-  WriteTable(json, *table, size.ok() ? &*size : nullptr);
+  WriteTable(json, *table, size.ok() ? &*size : nullptr, index_sizes);
   PrintLine(json.text());
   return kOk;
 }
@@ -122,6 +116,7 @@ struct CreateArguments {
   std::string name, partition_key, sort_key, ttl;
   bool protect = false;
   std::vector<std::string> tags;
+  IndexOptions indexes;
 };
 
 struct UpdateArguments {
@@ -164,15 +159,26 @@ Exit Create(Context& context, const CreateArguments& arguments) {
     table.add_tags()->set_key(key);
     table.mutable_tags()->rbegin()->set_value(value);
   }
-  std::optional<api::KeyAttribute> partition = ParseKeyAttribute(arguments.partition_key);
-  if (!partition) return kUsage;
-  *table.mutable_partition_key() = *partition;
-  if (!arguments.sort_key.empty()) {
-    std::optional<api::KeyAttribute> sort = ParseKeyAttribute(arguments.sort_key);
-    if (!sort) return kUsage;
-    *table.mutable_sort_key() = *sort;
+  if (!ParseKeyAttribute(arguments.partition_key, *table.mutable_partition_key())) return kUsage;
+  if (!arguments.sort_key.empty() &&
+      !ParseKeyAttribute(arguments.sort_key, *table.mutable_sort_key())) {
+    return kUsage;
   }
+  if (!ParseIndexes(arguments.indexes, table)) return kUsage;
   return PrintTable(context, context.client().CreateTable(table).Wait(), "created");
+}
+
+void AddIndexOptions(CLI::App& create, IndexOptions& indexes) {
+  const auto add = [&](const char* name, std::vector<std::string>& values, const char* help) {
+    create.add_option(name, values, help)
+        ->allow_extra_args(false)
+        ->group("Indexes (may be repeated)");
+  };
+  add("--global-index", indexes.global,
+      "INDEX=PARTITION_KEY[,SORT_KEY]: by_stage=stage:S,placed:N");
+  add("--local-index", indexes.local, "INDEX=SORT_KEY; it has the table's partition key");
+  add("--keys-only", indexes.keys_only, "INDEX: it holds only keys, not whole items");
+  add("--include", indexes.include, "INDEX=NAME,NAME: it holds only keys and these attributes");
 }
 
 void AddChangeCommands(CLI::App& table, Context& context, Exit& exit) {
@@ -228,7 +234,7 @@ void AddChangeCommands(CLI::App& table, Context& context, Exit& exit) {
 
 void AddTableCommands(CLI::App& app, Context& context, Exit& exit) {
   CLI::App* table =
-      app.add_subcommand("table", "Create, list, describe, change, tag, delete tables");
+      app.add_subcommand("table", "Create, list, describe, change, index, tag, delete tables");
   table->require_subcommand(1);
   table->fallthrough();
 
@@ -242,16 +248,18 @@ void AddTableCommands(CLI::App& app, Context& context, Exit& exit) {
                   "The attribute with the second (Unix time) at which an item expires");
   sub->add_flag("--protect", create->protect, "Turn deletion protection on");
   sub->add_option("--tag", create->tags, "KEY=VALUE; may be repeated");
+  AddIndexOptions(*sub, create->indexes);
   sub->callback([&, create] { exit = Create(context, *create); });
 
   table->add_subcommand("list", "List the tables")->callback([&] { exit = List(context); });
 
   auto name = std::make_shared<std::string>();
-  sub = table->add_subcommand("describe", "Show one table");
+  sub = table->add_subcommand("describe", "Show one table and its indexes");
   sub->add_option("name", *name, "The table")->required();
   sub->callback([&, name] { exit = DescribeAll(context, *name); });
 
   AddChangeCommands(*table, context, exit);
+  AddIndexCommands(*table, context, exit);
 
   sub = table->add_subcommand("delete", "Delete a table and its items");
   sub->add_option("name", *name, "The table")->required();

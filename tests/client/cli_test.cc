@@ -432,6 +432,79 @@ TEST_F(CliTest, TtlSetsTheTablesAttribute) {
   EXPECT_THAT(Fastpath(R"(item get books --key '"a"')").out, HasSubstr("\"expires\": "));
 }
 
+TEST_F(CliTest, WrongIndexOptionsAreNamed) {
+  for (const auto& [options, said] :
+       {std::pair("--global-index by_a", "is not INDEX=PARTITION_KEY"),
+        {"--local-index by_a=a,b", "is not INDEX=SORT_KEY"},
+        {"--global-index by_a=a:X", "is not NAME:S"},
+        {"--keys-only by_b", "is named \"by_b\""},
+        {"--include by_a", "is not INDEX=ATTRIBUTE"},
+        {"--global-index by_a=a --keys-only by_a --include by_a=b", "given twice"}}) {
+    const Ran run = Fastpath(std::string("table create books --partition-key id ") + options);
+    EXPECT_EQ(run.code, 2) << options;
+    EXPECT_THAT(run.out, HasSubstr(said));
+  }
+  EXPECT_EQ(Fastpath("table add-index books by_a").code, 2);
+  EXPECT_EQ(Fastpath("item scan books --whole-items").code, 2);
+}
+
+TEST_F(CliTest, AFillShowsItsProgressAndItsCancellation) {
+  server.Intercept([looks = 0](const api::Request& request, api::Reply& reply) mutable {
+    if (request.has_table_size()) {
+      reply.mutable_table_size()->set_filled_buckets(65536 / 4);
+      return true;
+    }
+    if (!request.has_describe_table() && !request.has_update_table()) return false;
+    api::Index& index = *reply.mutable_table()->add_indexes();
+    index.set_name("by_a");
+    index.mutable_partition_key()->set_name("a");
+    index.mutable_partition_key()->set_type(api::S);
+    index.set_state(++looks < 5 ? api::CREATING : api::DELETING);
+    return true;
+  });
+  CreateTable();
+  EXPECT_THAT(Fastpath("--json table describe books").out, HasSubstr(R"("filled_percent":25)"));
+  const Ran run = Fastpath("table add-index books by_a --partition-key a");
+  EXPECT_EQ(run.code, 1);
+  EXPECT_THAT(run.out, HasSubstr("removed meanwhile"));
+}
+
+TEST_F(CliTest, VerifyIndexCountsAllDifferencesAndListsSome) {
+  ASSERT_EQ(Fastpath("table create books --partition-key id --global-index by_a=a").code, 0);
+  server.Intercept([](const api::Request& request, api::Reply& reply) {
+    if (!request.has_verify_index()) return false;
+    api::VerifyIndexResult& page = *reply.mutable_verify_index();
+    if (request.verify_index().after().empty()) {
+      *page.add_missing() = Key("books", "m").ToProto();
+      for (const char* id : {"v", "w"}) *page.add_wrong() = Key("books", id).ToProto();
+      page.set_after("rows");
+    } else {
+      for (int i = 0; i < 30; ++i) *page.add_stray() = Key("books", "s").ToProto();
+    }
+    return true;
+  });
+  const Ran run = Fastpath("cluster verify-index books by_a");
+  EXPECT_EQ(run.code, 1);
+  EXPECT_THAT(run.out,
+              AllOf(HasSubstr("1 missing, 2 wrong, 30 stray"), HasSubstr("and 13 more"),
+                    HasSubstr(R"(missing row in group 1: {"id":"m"})"), HasSubstr("remove-index")));
+  EXPECT_THAT(Fastpath("--json cluster verify-index books by_a").out,
+              AllOf(HasSubstr(R"("equal":false,"complete":true)"),
+                    HasSubstr(R"({"kind":"wrong","group":1,"key":{"id":"v"}})")));
+}
+
+TEST_F(CliTest, AnIndexIsNotEqualIfAGroupFails) {
+  ASSERT_EQ(Fastpath("table create books --partition-key id --global-index by_a=a").code, 0);
+  server.Intercept([](const api::Request& request, api::Reply& reply) {
+    if (request.has_verify_index()) reply.set_code(api::INVALID);
+    return request.has_verify_index();
+  });
+  const Ran run = Fastpath("cluster verify-index books by_a");
+  EXPECT_EQ(run.code, 1);
+  EXPECT_THAT(run.out,
+              AllOf(HasSubstr("INCOMPLETE"), HasSubstr("group 1"), Not(HasSubstr("equal"))));
+}
+
 TEST_F(CliTest, UsageErrorsExitWithTwo) {
   for (const char* wrong :
        {"", "nonsense", "item", "item put", "item get books", "--timeout x", "table create t",

@@ -108,7 +108,8 @@ DECLARED = [(re.compile(names), includes) for names, includes in [
 # What generated headers include.
 GENERATED = {"partition/command.pb.h": ("partition/api.pb.h",),
              "node/peers/peer.pb.h": ("partition/api.pb.h", "partition/command.pb.h"),
-             "readme_example.h": ("client/client.h",)}
+             "readme_example.h": ("client/client.h",),
+             "single_table_example.h": ("client/pages.h",)}
 
 # (reason, pattern in code without comments and strings, rooms where it is banned)
 _LOGIC = ("raft", "pure", "partition", "node", "node/gateway", "client/internal")

@@ -1,0 +1,167 @@
+#include "client/cli/schema.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "partition/model/codec.h"
+#include "partition/model/index.h"
+#include "partition/model/text_list.h"
+
+namespace fastpath::client::cli {
+namespace {
+
+// Splits "name=a,b". Without "=" the list is empty.
+std::pair<std::string, std::vector<std::string>> NameAndList(const std::string& text) {
+  const size_t equals = text.find('=');
+  if (equals == std::string::npos) return {text, {}};
+  return {text.substr(0, equals), model::SplitList({text.substr(equals + 1)})};
+}
+
+bool ParseIndexKeys(const std::string& text, bool local, api::Table& table) {
+  auto [name, keys] = NameAndList(text);
+  if (name.empty() || keys.empty() || keys.size() > (local ? 1u : 2u)) {
+    PrintError(absl::StrCat(local ? "--local-index" : "--global-index", ": \"", text,
+                            "\" is not INDEX=", local ? "SORT_KEY" : "PARTITION_KEY[,SORT_KEY]",
+                            ", such as by_total=total:N"));
+    return false;
+  }
+  if (local) keys.insert(keys.begin(), KeyText(table.partition_key()));
+  api::Index& index = *table.add_indexes();
+  index.set_name(name);
+  index.set_local(local);
+  return ParseKeyAttribute(keys[0], *index.mutable_partition_key()) &&
+         (keys.size() == 1 || ParseKeyAttribute(keys[1], *index.mutable_sort_key()));
+}
+
+// Makes an index hold only the keys and `included`.
+bool NarrowIndex(const std::string& name, const std::vector<std::string>& included,
+                 api::Table& table) {
+  const char* option = included.empty() ? "--keys-only" : "--include";
+  for (api::Index& index : *table.mutable_indexes()) {
+    if (index.name() != name) continue;
+    if (index.projection() != api::Index::ALL) {
+      PrintError(absl::StrCat(option, ": the attributes of index ", name, " are given twice"));
+      return false;
+    }
+    index.set_projection(included.empty() ? api::Index::KEYS_ONLY : api::Index::INCLUDE);
+    index.mutable_included()->Assign(included.begin(), included.end());
+    return true;
+  }
+  PrintError(absl::StrCat(option, ": no --global-index or --local-index is named \"", name, "\""));
+  return false;
+}
+
+// Requires that the item has the key attributes.
+Key KeyWithin(const api::Table& schema, const Item& item) {
+  Key key(schema.name(), *item.Find(schema.partition_key().name()));
+  if (!schema.sort_key().name().empty()) key.sort = *item.Find(schema.sort_key().name());
+  return key;
+}
+
+}  // namespace
+
+bool ParseKeyAttribute(const std::string& text, api::KeyAttribute& key) {
+  const size_t colon = text.rfind(':');
+  const std::string type = colon == std::string::npos ? "S" : text.substr(colon + 1);
+  if (type != "S" && type != "N" && type != "B") {
+    PrintError(absl::StrCat("\"", text, "\" is not NAME:S, NAME:N or NAME:B"));
+    return false;
+  }
+  key.set_name(text.substr(0, colon));
+  key.set_type(type == "S" ? api::S : type == "N" ? api::N : api::B);
+  return true;
+}
+
+std::string KeyText(const api::KeyAttribute& key) {
+  if (key.name().empty()) return "-";
+  return absl::StrCat(key.name(), ":", api::KeyType_Name(key.type()));
+}
+
+bool ParseIndexes(const IndexOptions& options, api::Table& table) {
+  for (const bool local : {false, true}) {
+    for (const std::string& text : local ? options.local : options.global) {
+      if (!ParseIndexKeys(text, local, table)) return false;
+    }
+  }
+  for (const std::string& name : model::SplitList(options.keys_only)) {
+    if (!NarrowIndex(name, {}, table)) return false;
+  }
+  for (const std::string& text : options.include) {
+    const auto [name, included] = NameAndList(text);
+    if (included.empty()) {
+      PrintError(absl::StrCat("--include: \"", text, "\" is not INDEX=ATTRIBUTE,..."));
+      return false;
+    }
+    if (!NarrowIndex(name, included, table)) return false;
+  }
+  return true;
+}
+
+const api::Index* IndexNamed(const api::Table& table, const std::string& name) {
+  if (const api::Index* index = model::FindIndex(table, name)) return index;
+  std::vector<std::string> names;
+  for (const api::Index& index : table.indexes()) names.push_back(index.name());
+  PrintError(absl::StrCat("table ", table.name(), " has no index \"", name, "\"; it has ",
+                          names.empty() ? "none" : absl::StrJoin(names, ", ")));
+  return nullptr;
+}
+
+void WriteIndex(JsonWriter& json, const api::Index& index, const IndexSizeAnswer* size) {
+  json.BeginObject().Name("name").String(index.name());
+  json.Name("kind").String(index.local() ? "local" : "global");
+  json.Name("partition_key").String(KeyText(index.partition_key()));
+  if (!index.sort_key().name().empty()) json.Name("sort_key").String(KeyText(index.sort_key()));
+  json.Name("projection").String(api::Index::Projection_Name(index.projection()));
+  if (!index.included().empty()) {
+    json.Name("included").BeginArray();
+    for (const std::string& name : index.included()) json.String(name);
+    json.EndArray();
+  }
+  json.Name("state").String(api::TableState_Name(index.state()));
+  if (size != nullptr) {
+    if (index.state() == api::CREATING) {
+      json.Name("filled_percent").Number(static_cast<uint64_t>(size->filled * 100));
+    }
+    json.Name(size->exact ? "items" : "items_about").Number(size->items);
+    json.Name(size->exact ? "bytes" : "bytes_about").Number(size->bytes);
+  }
+  json.Name("space").Number(index.space()).EndObject();
+}
+
+Item KeyItem(const api::Table& table, const Key& key, const api::Index* index) {
+  Item item;
+  item.Set(table.partition_key().name(), key.partition);
+  if (key.sort) item.Set(table.sort_key().name(), *key.sort);
+  if (index == nullptr || !key.in_index) return item;
+  const auto add = [&](const api::KeyAttribute& attribute, const std::string& encoded) {
+    absl::StatusOr<Value> value = model::DecodeValue(encoded);
+    if (value.ok()) item.Set(attribute.name(), *std::move(value));
+  };
+  add(index->partition_key(), key.in_index->partition());
+  if (!index->sort_key().name().empty()) add(index->sort_key(), key.in_index->sort());
+  return item;
+}
+
+std::optional<Key> ParseIndexStart(const Context& context, const api::Table& table,
+                                   const api::Index& index, const std::string& text) {
+  std::set<std::string> names = {table.partition_key().name(), table.sort_key().name(),
+                                 index.partition_key().name(), index.sort_key().name()};
+  names.erase("");
+  const absl::StatusOr<Item> item = JsonParser().ParseItem(text, context.dialect());
+  const auto given = [&](const std::string& name) { return item->Find(name) != nullptr; };
+  if (!item.ok() || item->size() != names.size() ||
+      !std::all_of(names.begin(), names.end(), given)) {
+    PrintError(absl::StrCat("--start-after: a key of index ", index.name(),
+                            " is an object with exactly ", absl::StrJoin(names, ", "),
+                            item.ok() ? "" : ": ", item.status().message()));
+    return std::nullopt;
+  }
+  Key key = KeyWithin(table, *item);
+  key.in_index = KeyWithin(KeysOfIndex(index), *item).ToProto();
+  return key;
+}
+
+}  // namespace fastpath::client::cli
