@@ -33,6 +33,18 @@ std::string Members(const char* name, const std::vector<raft::Member>& members) 
   return out.empty() ? "" : absl::StrCat("; ", name, " ", out);
 }
 
+void AddIndexes(JsonWriter& out, const api::Table& table) {
+  if (table.indexes().empty()) return;
+  out.Name("indexes").BeginArray();
+  for (const api::Index& index : table.indexes()) {
+    out.BeginObject().Name("name").String(index.name()).Name("space").Number(index.space());
+    out.Name("state").String(api::TableState_Name(index.state()));
+    if (!index.fill_from().empty()) out.Name("fill_from").String(Hex(index.fill_from()));
+    out.EndObject();
+  }
+  out.EndArray();
+}
+
 void PrintState(const StateMachine& machine, bool json) {
   const storage::AppliedRow& applied = machine.applied();
   const api::GroupDescriptor own = machine.descriptor();
@@ -49,6 +61,10 @@ void PrintState(const StateMachine& machine, bool json) {
     for (const api::Table& table : machine.tables()) {
       PrintLine(absl::StrCat("  table ", table.name().empty() ? "(dropped)" : table.name(),
                              ", space ", table.space(), ", ", api::TableState_Name(table.state())));
+      for (const api::Index& index : table.indexes()) {
+        PrintLine(absl::StrCat("    index ", index.name(), ", space ", index.space(), ", ",
+                               api::TableState_Name(index.state())));
+      }
     }
     return;
   }
@@ -65,7 +81,9 @@ void PrintState(const StateMachine& machine, bool json) {
   out.Name("tables").BeginArray();
   for (const api::Table& table : machine.tables()) {
     out.BeginObject().Name("name").String(table.name()).Name("space").Number(table.space());
-    out.Name("state").String(api::TableState_Name(table.state())).EndObject();
+    out.Name("state").String(api::TableState_Name(table.state()));
+    AddIndexes(out, table);
+    out.EndObject();
   }
   PrintLine(out.EndArray().EndObject().Take());
 }
@@ -91,9 +109,26 @@ absl::StatusOr<int> ForGroups(StoppedStore& store, storage::Engine* engine, cons
   return code;
 }
 
-// The row at an engine's key: its header and, where it is an item's, the item.
-absl::StatusOr<int> PrintRow(storage::Engine* engine, const std::string& key,
-                             const StateMachine* machine, bool json) {
+// If the key lies in an index, adds the names of table and index, and returns true.
+bool AddIndexOfRow(JsonWriter& out, const std::vector<GroupState>& groups, const std::string& key) {
+  const auto parsed = storage::ParseDataKey(key);
+  if (!parsed) return false;
+  for (const GroupState& group : groups) {
+    if (!group.machine.ok()) continue;
+    for (const api::Table& table : (*group.machine)->tables()) {
+      for (const api::Index& index : table.indexes()) {
+        if (index.space() != parsed->space) continue;
+        out.Name("table").String(table.name()).Name("index").String(index.name());
+        return true;
+      }
+    }
+  }
+  return false;
+}
+
+// The row at an engine's key, with the header and the attributes of an item or an index row.
+absl::StatusOr<int> PrintRow(storage::Engine* engine, const std::vector<GroupState>& groups,
+                             const std::string& key, const StateMachine* machine, bool json) {
   absl::StatusOr<std::optional<std::string>> row = absl::InternalError("no answer");
   engine->Get(key, [&](auto result) { row = std::move(result); });
   if (!row.ok()) return row.status();
@@ -103,6 +138,7 @@ absl::StatusOr<int> PrintRow(storage::Engine* engine, const std::string& key,
     out.Name("group").Number(machine->descriptor().group());
     out.Name("applied").Number(machine->applied().index);
   }
+  const bool of_index = AddIndexOfRow(out, groups, key);
   out.Name("found").Bool(row->has_value());
   int code = 0;
   if (row->has_value()) {
@@ -118,7 +154,7 @@ absl::StatusOr<int> PrintRow(storage::Engine* engine, const std::string& key,
         out.Name("locked").Bool(header->locked);
       }
       if (item.ok()) {
-        out.Name("item").Item(*item, model::Dialect::kTyped);
+        out.Name(of_index ? "index_row" : "item").Item(*item, model::Dialect::kTyped);
       } else {
         PrintDamage(std::string(item.status().message()));
         code = 1;
@@ -150,7 +186,7 @@ absl::StatusOr<int> ShowItem(StoppedStore& store, const Options& options) {
     if (Hex(key) != absl::AsciiStrToLower(options.raw_key)) {
       return absl::InvalidArgumentError("--raw-key is not hexadecimal");
     }
-    return PrintRow(engine->get(), key, nullptr, options.json);
+    return PrintRow(engine->get(), *groups, key, nullptr, options.json);
   }
   bool known = false;
   for (const GroupState& group : *groups) {
@@ -163,7 +199,7 @@ absl::StatusOr<int> ShowItem(StoppedStore& store, const Options& options) {
     const storage::BucketRange buckets = (*group.machine)->buckets();
     const storage::Bucket bucket = storage::BucketOf(storage::ParseDataKey(*key)->hash);
     if (buckets.empty || bucket < buckets.first || bucket > buckets.last) continue;
-    return PrintRow(engine->get(), *key, group.machine->get(), options.json);
+    return PrintRow(engine->get(), *groups, *key, group.machine->get(), options.json);
   }
   return absl::NotFoundError(known ? "no group of this node owns that key"
                                    : absl::StrCat("no group here has a table ", options.table));

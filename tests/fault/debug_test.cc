@@ -14,6 +14,7 @@
 #include <sstream>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
 #include "tests/fault/cluster.h"
 
 namespace fastpath::fault {
@@ -62,14 +63,18 @@ using Digests = std::map<std::pair<uint32_t, uint64_t>, std::string>;  // By gro
 
 class Debug : public testing::Test {
  protected:
-  // `fastpath debug ...` of a node, and that its folder is untouched.
-  CommandResult Look(int node, std::vector<std::string> arguments) {
+  // `fastpath debug ...` of a node.
+  CommandResult Inspect(int node, std::vector<std::string> arguments) {
+    arguments.insert(arguments.begin(), {CommandProgram(), "debug"});
+    arguments.insert(arguments.end(), {"--data", cluster_->folder(node)});
+    return RunCommand(arguments);
+  }
+  // Also checks that its folder is untouched.
+  CommandResult Look(int node, const std::vector<std::string>& arguments) {
     const std::string folder = cluster_->folder(node);
     const auto before = Image(folder);
-    arguments.insert(arguments.begin(), {CommandProgram(), "debug"});
-    arguments.insert(arguments.end(), {"--data", folder});
-    const CommandResult result = RunCommand(arguments);
-    EXPECT_TRUE(Image(folder) == before) << "files changed by " << arguments[2];
+    const CommandResult result = Inspect(node, arguments);
+    EXPECT_TRUE(Image(folder) == before) << "files changed by " << arguments[0];
     return result;
   }
   Digests DigestsOf(int node, bool replay = false) {
@@ -142,6 +147,38 @@ TEST_F(Debug, ReplicasOfStoppedNodesHaveEqualDigestsAtEqualIndexes) {
     }
   }
   EXPECT_GT(compared, 0);
+}
+
+TEST_F(Debug, TellsAnIndexRowFromAnItem) {
+  cluster_ = std::make_unique<Cluster>(ClusterOptions{.name = "debug", .nodes = 1, .groups = 1});
+  cluster_->StartAll();
+  ASSERT_NO_FATAL_FAILURE(cluster_->WaitUntilServing());
+  ASSERT_EQ(
+      cluster_
+          ->Fastpath({"table", "create", "things", "--partition-key", "id", "--sort-key", "n:N"})
+          .code,
+      0);
+  Put("a");
+  ASSERT_EQ(
+      cluster_->Fastpath({"table", "add-index", "things", "twin", "--local", "--sort-key", "n:N"})
+          .code,
+      0);
+  Stop(0);
+  EXPECT_THAT(Inspect(0, {"log", "--group", "1"}).output, HasSubstr(" fill_index "));
+  EXPECT_THAT(Inspect(0, {"state"}).output, HasSubstr("    index twin, space "));
+  const auto first = [](const Struct& object, const std::string& list) {
+    return object.fields().at(list).list_value().values().at(0).struct_value();
+  };
+  const Struct group = JsonLines(Inspect(0, {"state", "--group", "1", "--json"}).output).at(0);
+  const uint64_t space = Number(first(first(group, "tables"), "indexes"), "space");
+  const CommandResult item = Inspect(0, {"state", "--json", "--table", "things", "--key",
+                                         R"({"id":"a","n":{"N":"12345678901234567890"}})"});
+  // The index has the table's keys, so its row has the item's hash, and the item's key parts twice.
+  const std::string key = Text(JsonLines(item.output).at(0), "key");
+  const std::string row = absl::StrFormat("10%08x%s%s", space, key.substr(10), key.substr(26));
+  const std::string shown = Inspect(0, {"state", "--json", "--raw-key", row}).output;
+  EXPECT_THAT(shown, HasSubstr(R"("table":"things","index":"twin","found":true)"));
+  EXPECT_THAT(shown, HasSubstr(R"("index_row":{"id":{"S":"a"})"));
 }
 
 TEST_F(Debug, ShowsLogStateAndAnItemsRawForm) {
