@@ -1,4 +1,4 @@
-// Document paths, and prefix trees of them. Internal to partition/expression. Views point into the
+// Document paths, and prefix trees of them. Views point into the
 // request's messages, which outlive every tree. Thread-safe: no state.
 #pragma once
 

@@ -1,5 +1,5 @@
 // The checks that parsers and validators share, with DynamoDB's messages. The caller adds the
-// error's location. Internal to partition/expression. Thread-safe: no state.
+// error's location. Thread-safe: no state.
 #pragma once
 
 #include <cstdint>

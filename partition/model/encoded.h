@@ -1,5 +1,5 @@
 // Reads encoded values piece by piece without decoding them, for the codec, keys, conditions and
-// projections. Internal to the pure half of partition. Every function is safe on any input.
+// projections. Every function is safe on any input.
 // Thread-safe: no state.
 #pragma once
 
