@@ -9,7 +9,8 @@ namespace fastpath::partition {
 uint64_t IndexRowHash(const api::Index& index, const storage::BucketRange& buckets,
                       uint64_t key_hash) {
   if (index.local()) return key_hash;
-  return (uint64_t{buckets.first} << 48) + (key_hash >> 16) * (buckets.last - buckets.first + 1u);
+  return (uint64_t{buckets.first} << 48) +
+         (key_hash & (UINT64_MAX >> 16)) * (buckets.last - buckets.first + 1u);
 }
 
 std::string IndexRowKey(const api::Index& index, const storage::BucketRange& buckets,

@@ -4,12 +4,13 @@
 //   key   := data key (storage/keys.h): index space, hash, order
 //   order := index partition key, index sort key, item's partition key, item's sort key; as key
 //   parts hash  := local:  h
-//            global: (first bucket << 48) + (h >> 16) * number of buckets, of the group
+//            global: (first bucket << 48) + (h mod 2^48) * number of buckets, of the group
 //   h     := KeyHash of the index partition key
 //   value := header (value_header.h) with version 0 and the expiry of the item's header, then the
 //            attributes that the index holds, as an item
 //
-// So a global index spreads its rows evenly over the hashes that the group owns.
+// So a global index spreads its rows evenly over the hashes that the group owns. It leaves
+// out the top of h, which is alike in all of a group's rows if the index has the table's key.
 //
 // Thread-safe: no state.
 #pragma once

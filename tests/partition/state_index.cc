@@ -143,7 +143,7 @@ TEST_F(StateIndex, ItsRowsGoWithTheTable) {
 
 TEST_F(StateIndex, RowsStayInTheirGroupsRangeAndNameTheirItemsBucket) {
   const api::Index index = IndexOn(kByG, "g");
-  EXPECT_EQ(IndexRowHash(index, {0x1000, 0x1fff}, 0x123456789abcdef0), 0x1123456789abc000u);
+  EXPECT_EQ(IndexRowHash(index, {0x1000, 0x1fff}, 0x123456789abcdef0), 0x156789abcdef0000u);
   for (const storage::BucketRange& buckets :
        {storage::BucketRange{0, 65535}, {7, 7}, {65000, 65535}}) {
     EXPECT_EQ(storage::BucketOf(IndexRowHash(index, buckets, 0)), buckets.first);
