@@ -402,10 +402,11 @@ void WriteTable::Visit(const KeyRange& range, bool reverse, Sequence at,
 bool WriteTable::VisitOrdered(const KeyRange& range, bool reverse, Sequence at,
                               const std::function<bool(Row)>& take) const {
   if (range.begin >= range.end) return true;
-  auto first = ordered_.lower_bound(std::string_view(range.begin));
-  auto last = ordered_.lower_bound(std::string_view(range.end));
-  while (first != last) {
-    const Entry& entry = reverse ? **--last : **first++;
+  // Most ranges are short or empty, so a comparison for each row is cheaper than a second search.
+  auto next = ordered_.lower_bound(std::string_view(reverse ? range.end : range.begin));
+  while (next != (reverse ? ordered_.begin() : ordered_.end())) {
+    const Entry& entry = reverse ? **--next : **next++;
+    if (reverse ? entry.key() < range.begin : entry.key() >= range.end) break;
     const Verdict verdict = At(entry.newest, at);
     if (verdict.decided && !take({entry.key(), verdict.value})) return false;
   }
