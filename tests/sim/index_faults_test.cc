@@ -4,7 +4,6 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <map>
 #include <memory>
 #include <set>
@@ -305,15 +304,12 @@ void RunIndexesUnderFaults(uint64_t seed, IndexTally& tally) {
 }
 
 TEST(IndexFaults, QueriesAreNeverLateAndIndexesEqualTheirTable) {
-  const char* asked = std::getenv("FASTPATH_INDEX_SEEDS");
-  const size_t seeds = asked == nullptr ? kIndexSeeds : std::strtoull(asked, nullptr, 10);
   IndexTally tally;
-  for (const uint64_t seed : SuiteSeeds(seeds)) {
+  for (const uint64_t seed : SuiteSeeds(kIndexSeeds)) {
     SCOPED_TRACE(absl::StrCat("FASTPATH_SEED=", seed));
     RunIndexesUnderFaults(seed, tally);
     if (HasFailure()) return;
   }
-  if (seeds < kIndexSeeds) return;
   // Writes, table changes, the nodes' counts, two kinds of page for each index, and faults.
   EXPECT_EQ(tally.size(), 8 + 3 + 3 + 2 * 9 + kFaults) << ::testing::PrintToString(tally);
   for (const auto& [event, count] : tally) {

@@ -481,7 +481,7 @@ TEST_P(ProjectionsTest, Case40_AlsoWhileOldDeletionsAreForgotten) {
   Run(GetParam(), /*floors=*/true);
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, ProjectionsTest, ::testing::ValuesIn(SuiteSeeds(8)));
+INSTANTIATE_TEST_SUITE_P(Seeds, ProjectionsTest, ::testing::ValuesIn(SuiteSeeds(4)));
 
 // Fences of deleted rows take space until the floor passes them.
 class ForgottenDeletions : public ::testing::Test {

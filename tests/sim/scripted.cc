@@ -25,6 +25,11 @@ Report FailOnProblems(const Scenario& scenario, Report report) {
 
 }  // namespace
 
+uint64_t SeedCount(uint64_t usual) {
+  const char* factor = std::getenv("FASTPATH_SEED_FACTOR");
+  return usual * (factor == nullptr ? 1 : std::max(1, std::atoi(factor)));
+}
+
 void ForEachSeed(uint64_t last, const std::function<void(uint64_t seed)>& run) {
   for (uint64_t seed = 1; seed <= last; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
@@ -41,7 +46,7 @@ void ForEachOddSeed(uint64_t last, const std::function<void(uint64_t seed)>& run
 
 std::vector<uint64_t> SuiteSeeds(size_t count) {
   const char* first = std::getenv("FASTPATH_SEED");
-  std::vector<uint64_t> seeds(count);
+  std::vector<uint64_t> seeds(SeedCount(count));
   std::iota(seeds.begin(), seeds.end(), first == nullptr ? 1 : std::strtoull(first, nullptr, 10));
   return seeds;
 }

@@ -14,14 +14,16 @@
 
 namespace fastpath::sim {
 
-inline constexpr uint64_t kSeeds = 6;              // The usual number for a scripted test.
+// `usual` times FASTPATH_SEED_FACTOR, which `tests/run --long` sets.
+uint64_t SeedCount(uint64_t usual);
+inline const uint64_t kSeeds = SeedCount(3);       // For most scripted tests.
 inline constexpr Micros kPatience = 20 * kSecond;  // For a call that must outlast a failover.
 
 // Calls `run` with the seeds 1 to `last`. Stops after the first seed that fails, and names it.
 void ForEachSeed(uint64_t last, const std::function<void(uint64_t seed)>& run);
 // The same for odd seeds. With those, Simulation::Run injects faults while replicas are placed.
 void ForEachOddSeed(uint64_t last, const std::function<void(uint64_t seed)>& run);
-// For a parameterized suite: `count` seeds from FASTPATH_SEED on, or from 1.
+// For a parameterized suite: SeedCount(count) seeds from FASTPATH_SEED on, or from 1.
 std::vector<uint64_t> SuiteSeeds(size_t count);
 
 // The seed's scenario with three nodes, busy clients and no random faults.

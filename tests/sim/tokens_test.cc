@@ -239,7 +239,7 @@ TEST_P(TokensTest, AlsoWhileNodesAreReplacedByNewerPrograms) {
   ExpectConsistent(simulation);
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, TokensTest, ::testing::ValuesIn(SuiteSeeds(8)));
+INSTANTIATE_TEST_SUITE_P(Seeds, TokensTest, ::testing::ValuesIn(SuiteSeeds(4)));
 
 // ------------------------------------------------------------------ every step
 

@@ -301,7 +301,7 @@ TEST_P(BankTest, EverySnapshotHasTheSum) {
   conflicts_ += bank.conflicts();
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, BankTest, ::testing::ValuesIn(SuiteSeeds(8)));
+INSTANTIATE_TEST_SUITE_P(Seeds, BankTest, ::testing::ValuesIn(SuiteSeeds(4)));
 
 // ---------------------------------------------------------------- serializable
 
@@ -427,7 +427,7 @@ TEST_P(SmallHistories, AreStrictlySerializable) {
   ExpectConsistent(simulation);
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, SmallHistories, ::testing::ValuesIn(SuiteSeeds(12)));
+INSTANTIATE_TEST_SUITE_P(Seeds, SmallHistories, ::testing::ValuesIn(SuiteSeeds(6)));
 
 }  // namespace
 }  // namespace fastpath::sim

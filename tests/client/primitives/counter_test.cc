@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "tests/client/primitives/simulated.h"
+#include "tests/sim/scripted.h"
 
 namespace fastpath::client {
 namespace {
@@ -142,7 +143,7 @@ TEST_P(Counters, AShardedOneCountsExactlyOnceThroughLeaderKills) {
   cluster.ExpectAllIsWell();
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, Counters, ::testing::Range<uint64_t>(1, 4));
+INSTANTIATE_TEST_SUITE_P(Seeds, Counters, ::testing::ValuesIn(sim::SuiteSeeds(2)));
 
 }  // namespace
 }  // namespace fastpath::client

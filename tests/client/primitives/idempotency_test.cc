@@ -12,6 +12,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "tests/client/primitives/simulated.h"
+#include "tests/sim/scripted.h"
 
 namespace fastpath::client {
 namespace {
@@ -253,7 +254,7 @@ TEST_P(IdempotentWork, HasOneOwnerAtATimeAndOneResultThroughKillsAndDeadOwners) 
   }
   cluster.ExpectAllIsWell();
 }
-INSTANTIATE_TEST_SUITE_P(Seeds, IdempotentWork, ::testing::Range<uint64_t>(1, 5));
+INSTANTIATE_TEST_SUITE_P(Seeds, IdempotentWork, ::testing::ValuesIn(sim::SuiteSeeds(2)));
 
 }  // namespace
 }  // namespace fastpath::client

@@ -11,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "tests/client/primitives/simulated.h"
+#include "tests/sim/scripted.h"
 
 namespace fastpath::client {
 namespace {
@@ -338,7 +339,7 @@ TEST_P(LeaseRivals, NeverTwoAtOnceAndFencesOnlyGrowThroughKillsAndWrongClocks) {
   for (size_t node = 0; node < 3; ++node) cluster.simulation().cluster().SetDrift(node, 0);
   cluster.ExpectAllIsWell();
 }
-INSTANTIATE_TEST_SUITE_P(Seeds, LeaseRivals, ::testing::Range<uint64_t>(1, 5));
+INSTANTIATE_TEST_SUITE_P(Seeds, LeaseRivals, ::testing::ValuesIn(sim::SuiteSeeds(2)));
 
 TEST(Lease, ATableWhoseNamesAreItsOwnIsRefused) {
   SimulatedCluster cluster(7);

@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/internal/buckets.h"
 #include "tests/client/primitives/simulated.h"
+#include "tests/sim/scripted.h"
 
 namespace fastpath::client {
 namespace {
@@ -204,7 +205,7 @@ TEST_P(RateLimits, NoFixedWindowHasMoreThanItsLimit) {
   for (const auto& [window, count] : windows) EXPECT_LE(count, kLimit) << window;
   EXPECT_GT(windows.size(), 6u);
 }
-INSTANTIATE_TEST_SUITE_P(Seeds, RateLimits, ::testing::Range<uint64_t>(1, 4));
+INSTANTIATE_TEST_SUITE_P(Seeds, RateLimits, ::testing::ValuesIn(sim::SuiteSeeds(2)));
 
 // Only the first call of such a program can count at a wrong time.
 TEST(RateLimiter, AClockThatIsAnHourWrongIsSetRightByItsFirstAnswer) {
