@@ -9,7 +9,7 @@
 //           .Set("log", ListAppend(Attr("log"), List({"sold one"})))
 //           .Delete("tags", StringSet({"new"}))
 //
-// Paths: "a.b[3].c" is parsed. Path({"a.b", 3, "c"}) takes each name as it is, also with
+// Paths: "a.b[3].c" is parsed. Path{"a.b", 3u, "c"} takes each name as it is, also with
 // dots. A path that does not parse, or an update nested over 32 levels, makes the whole
 // expression an error: the operation that uses it is refused INVALID.
 //

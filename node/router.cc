@@ -343,7 +343,7 @@ void Router::MetaChanged() {
     }
     api::Reply reply;
     if (table != nullptr || waiter.deleting) {
-      *reply.mutable_table() = table != nullptr ? *table : std::move(waiter.table);
+      *reply.mutable_table() = table != nullptr ? *table : waiter.table;
     }
     if (table == nullptr && !waiter.deleting) {
       reply.set_code(api::TABLE_NOT_FOUND);

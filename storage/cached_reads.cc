@@ -44,8 +44,7 @@ class File final : public rocksdb::FSRandomAccessFileOwnerWrapper {
 
 class Files final : public rocksdb::FileSystemWrapper {
  public:
-  explicit Files(std::shared_ptr<rocksdb::FileSystem> below)
-      : FileSystemWrapper(std::move(below)) {}
+  explicit Files(const std::shared_ptr<rocksdb::FileSystem>& below) : FileSystemWrapper(below) {}
   const char* Name() const override { return "CachedReads"; }
   rocksdb::IOStatus NewRandomAccessFile(const std::string& name,
                                         const rocksdb::FileOptions& options,

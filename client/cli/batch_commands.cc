@@ -78,8 +78,9 @@ bool AddBatchWrite(Context& context, const std::string& line, WriteBatch& batch,
   exit = kRefused;
   if (what == "delete") {
     std::optional<Key> key = ParseKey(context, table, std::string(rest), exit);
-    if (key) batch.Delete(*std::move(key));
-    return key.has_value();
+    if (!key) return false;
+    batch.Delete(*std::move(key));
+    return true;
   }
   if (what != "put") {
     PrintError(absl::StrCat("neither \"put TABLE ITEM\" nor \"delete TABLE KEY\": ", line));

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cmath>
 #include <cstdio>
 
 #include "absl/strings/str_cat.h"
@@ -74,7 +75,7 @@ std::string Thousands(uint64_t number) {
 }
 
 std::string Duration(double seconds) {
-  uint64_t whole = static_cast<uint64_t>(seconds + 0.5);
+  uint64_t whole = static_cast<uint64_t>(std::round(seconds));
   if (whole < 60) return absl::StrCat(whole, "s");
   if (whole < 3600) return absl::StrFormat("%dm %02ds", whole / 60, whole % 60);
   return absl::StrFormat("%dh %02dm", whole / 3600, whole % 3600 / 60);

@@ -319,7 +319,7 @@ absl::Status Follower::SetAside(const BindingPtr& binding, const std::string& ro
 absl::Status Follower::Forget(const BindingPtr& binding, std::vector<std::string> names) {
   if (names.empty()) return absl::OkStatus();
   if (absl::Status status = WaitForRoom(); !status.ok()) return status;
-  projector_.Forget(binding->name(), std::move(names), position_, Sent());
+  projector_.Forget(binding->name(), names, position_, Sent());
   return absl::OkStatus();
 }
 

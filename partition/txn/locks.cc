@@ -93,10 +93,11 @@ absl::Status LockTable::Restore(std::string_view row_key, std::string_view value
     return absl::DataLossError("not a lock key among the locks");
   }
   absl::StatusOr<Lock> lock = TakeLock(value);
-  if (lock.ok()) {
-    Insert(std::string(row_key.substr(kPrefix)), *std::move(lock));
+  if (!lock.ok()) {
+    return lock.status();
   }
-  return lock.status();
+  Insert(std::string(row_key.substr(kPrefix)), *std::move(lock));
+  return absl::OkStatus();
 }
 
 const Lock* LockChanges::Find(const std::string& data_key) const {

@@ -213,11 +213,12 @@ absl::Status TransactTable::Restore(std::string_view row_key, std::string_view v
   const std::string name(row_key.substr(kPrefix + 1));
   if (row_key[kPrefix] == kRecord && name.size() == kTransactIdBytes) {
     absl::StatusOr<TransactRecord> record = DecodeRecord(value);
-    if (record.ok()) {
-      record->place = place;
-      records_.emplace(name, *std::move(record));
+    if (!record.ok()) {
+      return record.status();
     }
-    return record.status();
+    record->place = place;
+    records_.emplace(name, *std::move(record));
+    return absl::OkStatus();
   }
   if (row_key[kPrefix] == kRevoked) {
     Stamp claim = 0;
@@ -236,11 +237,12 @@ absl::Status TransactTable::Restore(std::string_view row_key, std::string_view v
     return absl::DataLossError("a transaction's row of an unknown kind");
   }
   absl::StatusOr<TransactToken> token = DecodeToken(value);
-  if (token.ok()) {
-    token->place = place;
-    Insert(name, *std::move(token));
+  if (!token.ok()) {
+    return token.status();
   }
-  return token.status();
+  token->place = place;
+  Insert(name, *std::move(token));
+  return absl::OkStatus();
 }
 
 }  // namespace fastpath::partition

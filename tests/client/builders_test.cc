@@ -82,7 +82,7 @@ TEST(Paths, RefuseWhatIsNone) {
 }
 
 TEST(Paths, StepsTakeNamesAsTheyAre) {
-  EXPECT_TRUE(Holds(Attr(Path({"a.b"})) == 7, kBook));
+  EXPECT_TRUE(Holds(Attr(Path{"a.b"}) == 7, kBook));
   EXPECT_FALSE(Holds(Attr("a.b") == 7, kBook));
   EXPECT_TRUE(Holds(Attr(Path({"deep", "list", 1u, "x"})) == "y", kBook));
 }
@@ -95,7 +95,7 @@ TEST(Conditions, Compare) {
   EXPECT_TRUE(Holds(Attr("stock") > 2, kBook));
   EXPECT_TRUE(Holds(Attr("stock") >= 3, kBook));
   EXPECT_TRUE(Holds(3 <= Attr("stock"), kBook));
-  EXPECT_TRUE(Holds(Attr("stock") < Attr(Path({"a.b"})), kBook));
+  EXPECT_TRUE(Holds(Attr("stock") < Attr(Path{"a.b"}), kBook));
   EXPECT_FALSE(Holds(Attr("missing") == 3, kBook));
 }
 
@@ -138,7 +138,7 @@ TEST(Conditions, KeepTheFirstError) {
 // The client refuses expressions that no server could read or would accept.
 TEST(Conditions, OfWhatCannotBeSentAreErrors) {
   EXPECT_FALSE(AttrExists("a\xff").status().ok());
-  EXPECT_FALSE(AttrExists(Path({"a\xff"})).status().ok());
+  EXPECT_FALSE(AttrExists(Path{"a\xff"}).status().ok());
   EXPECT_FALSE(Attr("a").IsType("\xff").status().ok());
 }
 
@@ -152,7 +152,7 @@ TEST(Updates, OfWhatCannotBeSentAreErrors) {
 TEST(Updates, SetArithmeticAndFunctions) {
   Item after = Applied(Update()
                            .Set("stock", Attr("stock") - 1)
-                           .Set("sum", Attr("stock") + Attr(Path({"a.b"})))
+                           .Set("sum", Attr("stock") + Attr(Path{"a.b"}))
                            .Set("seen", IfNotExists("seen", 0) + 1)
                            .Set("log", ListAppend(IfNotExists("log", List({})), List({"sold"})))
                            .Set("deep.list[0]", "one"),

@@ -38,7 +38,7 @@ TEST(ConditionParse, GivesTheBuildersTreeOfEveryKind) {
   Same(Condition::Parse("begins_with(a, :p)", {}, Values{{":p", "x"}}), a.BeginsWith("x"));
   Same(Condition::Parse("contains(a, :q)", {}, kThree), a.Contains(3));
   Same(Condition::Parse("size(a) < :q", {}, kThree), Size("a") < 3);
-  Same(Condition::Parse("#t = :q", Names{{"#t", "a.b"}}, kThree), Attr(Path({"a.b"})) == 3);
+  Same(Condition::Parse("#t = :q", Names{{"#t", "a.b"}}, kThree), Attr(Path{"a.b"}) == 3);
   Same(Condition::Parse("NOT a = b"), !(a == Attr("b")));
   Same(Condition::Parse("a = b OR c = d AND NOT e = f AND g = h"),
        a == Attr("b") ||

@@ -101,7 +101,7 @@ void Search::SetBounds(Op& op) {
 }
 
 void Search::Count(const Op& op, int by) {
-  const size_t states = static_cast<size_t>(std::max(op.sees, op.makes) + 1);
+  const size_t states = static_cast<size_t>(int64_t{std::max(op.sees, op.makes)} + 1);
   if (observers_left_.size() < states) observers_left_.resize(states);
   if (makers_left_.size() < states) makers_left_.resize(states);
   if (op.sees != kNothing && !op.unknown) observers_left_[op.sees] += by;

@@ -276,7 +276,7 @@ TEST_F(StateTransact, APlainWriteOfAHeldItemIsAConflictAndMayBeTriedAgain) {
   command::Write write = Inc(b1_, 10);
   *write.mutable_session() = b_.log.NextSession(5);
   const size_t answers = b_.Rows(storage::KeyKind::kRequest);
-  for (command::Write held : {write, If(Exists("nothing"), write)}) {
+  for (const command::Write& held : {write, If(Exists("nothing"), write)}) {
     EXPECT_EQ(b_.Run(held).code(), api::CONFLICT);
   }
   EXPECT_EQ(b_.Rows(storage::KeyKind::kRequest), answers);

@@ -75,8 +75,8 @@ TEST(Codec, VarintRoundTrip) {
 
 TEST(Codec, VarintOfTooManyBytesOrBitsIsRefused) {
   uint64_t value = 0;
-  for (std::string bytes : {std::string(11, '\x80'), std::string(9, '\xff') + '\x02', std::string(),
-                            std::string("\x80")}) {
+  for (const std::string& bytes : {std::string(11, '\x80'), std::string(9, '\xff') + '\x02',
+                                   std::string(), std::string("\x80")}) {
     std::string_view in = bytes;
     EXPECT_FALSE(TakeVarint(in, value));
     EXPECT_EQ(in.size(), bytes.size()) << "nothing is consumed on failure";

@@ -84,7 +84,7 @@ TEST_P(Contract, ScanSkipsToWhereItIsTold) {
   WriteBatch batch;
   batch.Delete("b1");
   batch.Delete("c3");
-  Write(std::move(batch));
+  Write(batch);
   ScanOptions options;
   options.skip_to = [](std::string_view key) {
     return key[1] <= '2' ? std::string() : std::string{static_cast<char>(key[0] + 1)};

@@ -34,8 +34,9 @@ class RocksEngineTest : public ::testing::Test {
   absl::Status Open(RocksOptions options = {}) {
     engine_.reset();
     auto engine = OpenRocksEngine(path(), options, &executor_);
-    if (engine.ok()) engine_ = *std::move(engine);
-    return engine.status();
+    if (!engine.ok()) return engine.status();
+    engine_ = *std::move(engine);
+    return absl::OkStatus();
   }
   std::string path() const { return directory_.path() + "/db"; }
   // Ignores the kernel's page cache: reads that miss the engine's memory go to its threads.

@@ -9,6 +9,8 @@ foreach(check edges banned orphans headers together format tree links shell pyth
                    --root ${CMAKE_SOURCE_DIR} --build ${CMAKE_BINARY_DIR})
   set_tests_properties(style_${check} PROPERTIES LABELS style TIMEOUT 300)
 endforeach()
+add_test(NAME style_tidy COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/tidy.py --build ${CMAKE_BINARY_DIR})
+set_tests_properties(style_tidy PROPERTIES LABELS style TIMEOUT 3000 SKIP_RETURN_CODE 77 PROCESSORS 2)
 
 # Headers without a source of their own (whose first include proves as much; see
 # `headers`) are each compiled alone.
