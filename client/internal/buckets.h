@@ -37,7 +37,7 @@ class Buckets {
   // The counts of bucket `from` and of later ones.
   static std::map<int64_t, int64_t> Read(const Item& item, int64_t from);
 
-  // What the counts mean for a caller in `bucket`. Absent counts are 0.
+  // Interprets the counts for a caller in `bucket`. Absent counts are 0.
   using Counts = std::map<int64_t, int64_t>;
   int64_t Remaining(const Counts& counts, int64_t bucket) const;
   // The first bucket without any count from there on.

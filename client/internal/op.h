@@ -10,7 +10,7 @@
 namespace fastpath::client::internal {
 
 struct Core::Op {
-  enum class State {  // What the operation waits for.
+  enum class State {  // The operation waits for:
     kWaiting,         // Room among the operations in flight.
     kMap,             // The map.
     kDial,            // Its link to open.

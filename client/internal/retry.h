@@ -1,5 +1,5 @@
-// What each answer of a server means for the operation it answers, and how long
-// to wait before the next try. Pure; thread-safe.
+// Classifies the answers of servers, and computes the pause before
+// the next try. Pure; thread-safe.
 #pragma once
 
 #include "client/internal/ports.h"

@@ -17,7 +17,8 @@ void CreateTable(Core& core, api::Table table, Micros timeout, Core::Done done);
 // The answer's table is the deleted one, as it last was.
 void DeleteTable(Core& core, std::string name, Micros timeout, Core::Done done);
 
-// Changes a table and waits until every group has the change. It does not wait for indexes.
+// Changes a table and waits until every group has the change. It does not wait for indexes, unless
+// they overlap a change of the TTL attribute.
 void ChangeTable(Core& core, api::UpdateTableRequest change, Micros timeout, Core::Done done);
 
 // Polls until the table is ACTIVE, or until it is gone. The table need not exist yet. At the

@@ -32,7 +32,7 @@ struct ConfigKey {
   Field field;           // Where the value goes. The field's initial value is the default.
   Range range;           // The numbers that the file may give.
   int64_t scale = 1;     // The field holds the configured number times this.
-  std::string if_unset;  // What the node uses while the field is empty, in words.
+  std::string if_unset;  // Describes the default of an empty field.
   std::string help;
 };
 

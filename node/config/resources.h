@@ -13,8 +13,8 @@ namespace fastpath::node {
 
 struct Resources {
   uint64_t memory_bytes = UINT64_MAX;
-  const char* memory_of = "machine";      // What sets the limit, as logged.
-  uint64_t available_bytes = UINT64_MAX;  // What other programs leave free now.
+  const char* memory_of = "machine";      // The source of the limit, as logged.
+  uint64_t available_bytes = UINT64_MAX;  // Not used by other programs now.
   uint64_t descriptors = UINT64_MAX;
 };
 

@@ -1,5 +1,5 @@
 // Reads one HTTP/1.1 or 1.0 request from bytes that come in pieces, by Boost.Beast's
-// parser. What that accepts too easily is refused here, so that no proxy in front can
+// parser. This file refuses input that it accepts too easily, so that no proxy in front can
 // read the same bytes differently (request smuggling): line ends other than
 // CRLF, folded lines, more than one length, transfer codings besides "chunked",
 // missing or repeated Host.

@@ -3,7 +3,7 @@
 // lock depends on a coordinator that has died. The settler also answers such questions for home
 // groups led here, and resolves old locks that no request finds.
 //
-// Threads: the shard's executor. What it is made of outlives it.
+// Threads: the shard's executor. The constructor's arguments outlive it.
 #pragma once
 
 #include <functional>

@@ -2,7 +2,7 @@
 // (partition/txn/tokens.h). Each group has one command under way. Claims that come meanwhile
 // share the next one, so under load a claim is a small part of an entry.
 //
-// Threads: the shard's executor. What it is made of outlives it.
+// Threads: the shard's executor. The constructor's arguments outlive it.
 #pragma once
 
 #include <map>

@@ -3,7 +3,7 @@
 // them had these values at one moment between the two reads. Otherwise they are read again, until
 // the deadline.
 //
-// Threads: the shard's executor. What it is made of outlives it.
+// Threads: the shard's executor. The constructor's arguments outlive it.
 #pragma once
 
 #include <map>

@@ -7,7 +7,7 @@
 // its jobs are dropped: their clients are told UNKNOWN and ask the next leader with the same
 // session.
 //
-// Threads: the shard's executor. What it is made of outlives it.
+// Threads: the shard's executor. The constructor's arguments outlive it.
 #pragma once
 
 #include <map>

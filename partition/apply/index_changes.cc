@@ -13,7 +13,7 @@
 namespace fastpath::partition {
 namespace {
 
-// What one index has of an item. Both are empty if the item is not in the index.
+// An item's entry in one index. Both are empty if the item is not in the index.
 struct IndexEntry {
   IndexEntry(const api::Table& table, const api::Index& index, std::string_view item) {
     if (const auto key = model::IndexKeyOfItem(index, item)) {

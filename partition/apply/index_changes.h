@@ -1,4 +1,4 @@
-// What a change of an item does to the indexes of its table. Every command changes items through
+// The effect of an item's change on the table's indexes. Every command changes items through
 // their cells, so index rows are derived in one place: from the cell, when its chunk is written.
 //
 // Thread-safe: no state.

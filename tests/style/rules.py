@@ -2,7 +2,7 @@
 
 import re
 
-FAILURE_CASES = 40  # What a replicated store must survive; tests/DESIGN.md lists them.
+FAILURE_CASES = 40  # tests/DESIGN.md lists them.
 
 TOP_FOLDERS = {"raft", "storage", "partition", "node", "client", "cluster", "tests", "bench"}
 TOP_FILES = {"CMakeLists.txt", "CMakePresets.json", "README.md"}
@@ -105,7 +105,7 @@ DECLARED = [(re.compile(names), includes) for names, includes in [
     (r"simdjson::", ("simdjson.h",)),
     (r"CLI::", ("CLI/CLI.hpp",)),
 ]]
-# What generated headers include.
+# The includes of generated headers.
 GENERATED = {"partition/command.pb.h": ("partition/api.pb.h",),
              "node/peers/peer.pb.h": ("partition/api.pb.h", "partition/command.pb.h"),
              "readme_example.h": ("client/client.h",),
