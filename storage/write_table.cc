@@ -1,6 +1,7 @@
 #include "storage/write_table.h"
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 #include <new>
 #include <utility>
@@ -413,17 +414,31 @@ bool WriteTable::VisitOrdered(const KeyRange& range, bool reverse, Sequence at,
   return true;
 }
 
+// Each row is sorted with a copy of its key's first 16 bytes, which include an item's hash. So most
+// comparisons do not wait for the key itself to come from memory.
 std::vector<WriteTable::Row> WriteTable::Sorted(Pacer pacer) const {
-  std::vector<Row> rows;
-  rows.reserve(entries_.size());
+  struct Headed {
+    std::array<char, 16> head;
+    Row row;
+  };
+  std::vector<Headed> headed;
+  headed.reserve(entries_.size());
   for (const auto& [hash, entry] : entries_) {
-    rows.push_back({entry->key(), entry->newest.deleted ? nullptr : &entry->newest.value});
+    headed.push_back({{}, {entry->key(), entry->newest.deleted ? nullptr : &entry->newest.value}});
+    entry->key().copy(headed.back().head.data(), headed.back().head.size());
     pacer.Step();
   }
-  std::sort(rows.begin(), rows.end(), [&pacer](const Row& a, const Row& b) {
+  std::sort(headed.begin(), headed.end(), [&pacer](const Headed& a, const Headed& b) {
     pacer.Step();
-    return a.key < b.key;
+    const int order = std::memcmp(a.head.data(), b.head.data(), a.head.size());
+    return order != 0 ? order < 0 : a.row.key < b.row.key;
   });
+  std::vector<Row> rows;
+  rows.reserve(headed.size());
+  for (const Headed& each : headed) {
+    rows.push_back(each.row);
+    pacer.Step();
+  }
   return rows;
 }
 
