@@ -17,17 +17,14 @@ namespace fastpath::node {
 // Whether users sent many requests since the last call.
 class Users {
  public:
-  // More than `busy_above` requests count as many.
-  explicit Users(uint64_t busy_above = 10) : busy_above_(busy_above) {}
-
   bool Busy(const Metrics& metrics) {
     uint64_t requests = 0;
     for (const LatencyHistogram& latency : metrics.latency) requests += latency.total();
-    return requests - std::exchange(seen_, requests) > busy_above_;
+    return requests - std::exchange(seen_, requests) > kBusyRequests;
   }
 
  private:
-  uint64_t busy_above_;
+  static constexpr uint64_t kBusyRequests = 10;  // More than these count as many.
   uint64_t seen_ = 0;
 };
 

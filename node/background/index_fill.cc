@@ -11,8 +11,6 @@
 namespace fastpath::node {
 namespace {
 
-// Each listed item costs every replica about as much as a write, so even light traffic comes first.
-constexpr TableWalker::Budget kFillBudget = {.busy = 1, .idle = 16, .busy_above = 1};
 // Recording progress rewrites the table's row and ends a chunk. A new leader repeats so many pages
 // at most.
 constexpr uint64_t kPagesPerProgress = 16;
@@ -55,10 +53,11 @@ class FillWalk final : public TableWalker::Walk {
 
 }  // namespace
 
+// Each listed item costs every replica about as much as a write, so even light traffic comes first.
 IndexFill::IndexFill(const Environment& environment, TableWalker::Find find)
     : metrics_(environment.metrics),
       find_(std::move(find)),
-      walker_(environment, find_, TableWalker::Pace::kWhileBudgetLasts, kFillBudget) {}
+      walker_(environment, find_, TableWalker::Pace::kOneAtATime) {}
 
 void IndexFill::Changed(raft::GroupId group) {
   Replica* replica = find_(group);

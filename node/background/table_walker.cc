@@ -1,5 +1,6 @@
 #include "node/background/table_walker.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -14,17 +15,14 @@ struct TableWalker::Job {
   storage::KeyRange rest;  // Rows not read yet.
 
   bool busy = false;  // A read or a command is under way, or the walk has ended.
+  Micros begun = 0;   // When it last became busy.
   Micros not_before = 0;
   std::string after;  // Where `rest` begins once the command is applied.
   command::Command command;
 };
 
-TableWalker::TableWalker(const Environment& environment, Find find, Pace pace, Budget pages)
-    : env_(environment),
-      find_(std::move(find)),
-      pace_(pace),
-      pages_(pages),
-      users_(pages.busy_above) {}
+TableWalker::TableWalker(const Environment& environment, Find find, Pace pace)
+    : env_(environment), find_(std::move(find)), pace_(pace) {}
 
 TableWalker::~TableWalker() {
   if (waking_) env_.executor->Cancel(timer_);
@@ -57,9 +55,25 @@ void TableWalker::Wake() {
   }));
 }
 
+size_t TableWalker::BudgetAt(Micros now) {
+  if (pace_ != Pace::kOneAtATime) return users_.Busy(*env_.metrics) ? kBusyBudget : kIdleBudget;
+  uint64_t requests = 0;  // Not those for tables: a client that waits for the walk sends them.
+  for (const Op op : {Op::kWrite, Op::kGet, Op::kEventualGet, Op::kQuery, Op::kScan,
+                      Op::kTransactWrite, Op::kTransactGet}) {
+    requests += env_.metrics->latency[static_cast<size_t>(op)].total();
+  }
+  if (std::exchange(item_requests_, requests) != requests) used_until_ = now + kLately_us;
+  if (now >= used_until_) return kIdleBudget;
+  // A group that is stuck does not hold up the others.
+  const bool under_way = std::any_of(jobs_.begin(), jobs_.end(), [now](const auto& job) {
+    return job.second->busy && now < job.second->begun + kLately_us;
+  });
+  return under_way ? 0 : 1;
+}
+
 void TableWalker::Pass() {
-  budget_ = users_.Busy(*env_.metrics) ? pages_.busy : pages_.idle;
   const Micros now = env_.clock->Monotonic();
+  budget_ = BudgetAt(now);
   for (const raft::GroupId group : InTurn(jobs_, next_group_)) {
     next_group_ = group;
     if (budget_ == 0) break;
@@ -74,6 +88,7 @@ void TableWalker::Pass() {
 void TableWalker::PostRead(Job& job) {
   --budget_;
   job.busy = true;
+  job.begun = env_.clock->Monotonic();
   env_.executor->Post(lifetime_.Guard([this, group = job.group, id = job.id] {
     if (Job* living = Living(group, id)) Read(*living);
   }));
@@ -100,7 +115,7 @@ void TableWalker::TakePage(Job& job, const storage::ScanResult& page) {
   if (job.walk->MakeCommand(page, job.command)) return Propose(job);
   job.rest.begin = job.after;
   job.busy = false;
-  if (pace_ == Pace::kWhileBudgetLasts && budget_ > 0) PostRead(job);
+  if (pace_ != Pace::kNextPass && budget_ > 0) PostRead(job);
 }
 
 void TableWalker::Propose(Job& job) {

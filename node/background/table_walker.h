@@ -38,18 +38,15 @@ class TableWalker {
     virtual bool Applied(const command::Command& command) = 0;
   };
 
-  // When a walk continues after a page that needed no command.
-  enum class Pace { kNextPass, kWhileBudgetLasts };
-
-  // Pages in each pass. One page a pass is 6,400 rows a second.
-  struct Budget {
-    size_t busy;
-    size_t idle;
-    uint64_t busy_above;  // Users' requests in the last pass.
+  enum class Pace {
+    kNextPass,          // After a page that needed no command, a walk waits for the next pass.
+    kWhileBudgetLasts,  // It continues at once.
+    // The same, but if users have read or written lately, only one page of all walks is under way.
+    // So the walks slow down when the disk or the processor does, and build no queues.
+    kOneAtATime,
   };
-  static constexpr Budget kUsualBudget = {.busy = 2, .idle = 64, .busy_above = 10};
 
-  TableWalker(const Environment& environment, Find find, Pace pace, Budget pages = kUsualBudget);
+  TableWalker(const Environment& environment, Find find, Pace pace);
   ~TableWalker();
 
   // Replaces the group's walk, if it has one.
@@ -63,10 +60,15 @@ class TableWalker {
   static constexpr Micros kPass_us = 10'000;
   static constexpr size_t kPageRows = 64;  // Read inline, between users' requests.
   static constexpr size_t kPageLimitBytes = 256u << 10;
+  // Pages a pass: 12,800 rows a second beside users, up to 400,000 without.
+  static constexpr size_t kBusyBudget = 2;
+  static constexpr size_t kIdleBudget = 64;
+  static constexpr Micros kLately_us = 1'000'000;  // Requests that wait are not counted yet.
   static constexpr Micros kRetryPause_us = 200'000;
 
   Job* Living(raft::GroupId group, uint64_t id);
   void Wake();
+  size_t BudgetAt(Micros now);
   void Pass();
   void PostRead(Job& job);
   void Read(Job& job);
@@ -77,12 +79,13 @@ class TableWalker {
   const Environment env_;
   const Find find_;
   const Pace pace_;
-  const Budget pages_;
   std::map<raft::GroupId, std::unique_ptr<Job>> jobs_;
   uint64_t last_job_ = 0;
   raft::GroupId next_group_ = 0;  // The next pass starts here.
   size_t budget_ = 0;             // Pages left of this pass.
   Users users_;
+  uint64_t item_requests_ = 0;  // At the last pass.
+  Micros used_until_ = 0;
   bool waking_ = false;
   TimerId timer_{};
   Lifetime lifetime_;

@@ -61,21 +61,24 @@ TEST_F(IndexChanges, AFillContinuesWhereItWasAfterItsLeaderDies) {
 
 TEST_F(IndexChanges, AFillGivesWayToUsers) {
   scenario_.nodes = 1;
-  Start(8, {}, NumberedItems(4000));
-  table_->Change(IndexAddition(index_));
+  constexpr Micros kSync = 50'000;  // Five passes of the walker, so pages could queue up.
+  scenario_.disk_min = scenario_.disk_max = kSync;
+  Start(8, {}, NumberedItems(6000));
   const auto use_for = [&](Micros duration) {
     const Micros end = simulation_->loop().Now() + duration;
     while (simulation_->loop().Now() < end) ASSERT_TRUE(Ok(GetOnce(*simulation_, "any")));
   };
-  constexpr Micros kPass = 10'000;
-  for (int pass = 0; pass < 1000 && Filled() == 0; ++pass) use_for(kPass);
-  const uint64_t at_first = Filled();
-  use_for(5 * kPass);
-  const uint64_t beside_users = Filled() - at_first;
-  simulation_->RunFor(5 * kPass);
+  table_->Change(IndexAddition(index_));
+  for (int i = 0; i < 200 && Filled() == 0; ++i) use_for(kSync);
+  uint64_t before = Filled();
+  use_for(10 * kSync);
+  const uint64_t beside_users = Filled() - before;
   EXPECT_GT(beside_users, 0u);
-  EXPECT_LE(beside_users, 6 * kFillPageItems);
-  EXPECT_GT(Filled() - at_first - beside_users, 3 * beside_users) << "it stays slow without users";
+  EXPECT_LE(beside_users, 11 * kFillPageItems) << "more than one page at a time";
+  simulation_->RunFor(kSecond);
+  before = Filled();
+  simulation_->RunFor(10 * kSync);
+  EXPECT_GT(Filled() - before, 2 * beside_users) << "it stays slow without users";
   table_->ExpectExact();
 }
 
