@@ -222,6 +222,22 @@ TEST_F(Cases, Case03_NeitherHalfOfAJointConfigurationDecidesAlone) {
   EXPECT_EQ(raft(Leader()).configuration().voters, Members({4, 5, 6}));
 }
 
+TEST_F(Cases, Case03_TheOnlyNewVoterNeedsTheOldVoters) {
+  Make(3, {1, 2, 3});
+  Elect(1);
+  ASSERT_TRUE(cluster->Change(1, {Members({3}), {}, {}}).ok());
+  SettleOnly([](const Message& m) { return m.type != MessageType::kAppendReply; });
+  for (ReplicaId old = 1; old <= 2; ++old) cut[old][3] = cut[3][old] = true;
+  cluster->network.clear();
+  cluster->Crash(3, 9);
+  cluster->Start(3);
+  ASSERT_TRUE(raft(3).configuration().joint());
+  const Term term = raft(3).term();
+  Run(6'000'000);
+  EXPECT_FALSE(raft(3).is_leader());
+  EXPECT_EQ(raft(3).term(), term);
+}
+
 // Only the removed replica has the final configuration.
 TEST_F(Cases, Case03_AReplicaLeftOutByAnUncommittedConfigurationStillStands) {
   Make(4, {2, 3});
