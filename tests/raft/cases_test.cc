@@ -433,6 +433,19 @@ TEST_F(Cases, Case07_RepeatedAcknowledgementsConfirmNoNewerRead) {
   EXPECT_TRUE(cluster->node(1).reads.empty());
 }
 
+TEST_F(Cases, Case07_AnAnswerUnderWayConfirmsNoNewerRead) {
+  Make(3, {1, 2, 3});
+  Elect(1);
+  Wait(560'000);  // No lease: a read needs its round.
+  cluster->Read(1, 1);
+  ASSERT_TRUE(Deliver(1, 2));
+  cluster->Read(1, 2);
+  ASSERT_TRUE(Deliver(2, 1));
+  EXPECT_EQ(cluster->node(1).reads.size(), 1u);
+  Settle();
+  EXPECT_TRUE(cluster->node(1).reads.empty());
+}
+
 TEST_F(Cases, Case07_ALeaseEndsBeforeAnybodyElseCanLead) {
   Make(3, {1, 2, 3});
   cluster->node(1).rate = 0.95;  // The leader's clock is slow, the others' are fast.

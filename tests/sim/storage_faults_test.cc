@@ -662,6 +662,23 @@ TEST(StorageFaults, Case18_AFollowerWhoseLogIsFullIsNotDrowned) {
   });
 }
 
+// The queue also grows while a disk has space but does not answer.
+TEST(StorageFaults, AFollowerWhoseDiskStallsIsNotDrowned) {
+  Scenario scenario = BusyEngines(1);
+  scenario.groups = 1;
+  scenario.log_queue_bytes = 32 << 10;
+  scenario.inflight = 10'000;
+  Simulation simulation(scenario);
+  StartBusy(simulation);
+  const size_t victim = (LeaderOf(simulation, 1).value_or(0) + 1) % 3;
+  simulation.cluster().SlowDisk(victim, 5 * kSecond);
+  simulation.RunFor(15 * kSecond);
+  EXPECT_TRUE(simulation.cluster().up(victim)) << "a slow disk ends no node";
+  simulation.cluster().SlowDisk(victim, 0);
+  simulation.RunFor(10 * kSecond);
+  ExpectAllIsWell(simulation);
+}
+
 // Whether a node leads the group and everything in its log is applied.
 bool Settled(Simulation& simulation, uint32_t group) {
   const std::optional<size_t> leader = LeaderOf(simulation, group);

@@ -172,12 +172,13 @@ TEST(FullDiskAtTheStart, BeginsInTheSpareThatIsFilled) {
 
 // The log can be truncated only after the engine has written out its state. That needs space,
 // perhaps on the same disk.
-TEST(FullDiskShared, WhatIsTooLittleForASegmentIsLeftToTheEngine) {
+// Fills a disk that has a little less space than `segments` segments need.
+void ExpectTheLogTakesTwoOf(uint64_t segments) {
   RaftLog::Options options = LogHarness::SmallSegments();
   options.segment_bytes = 2u << 20;
   LogHarness harness(1, options);
   ASSERT_TRUE(harness.Open()->ok());
-  const uint64_t capacity = 3 * options.segment_bytes - (100u << 10);
+  const uint64_t capacity = segments * options.segment_bytes - (100u << 10);
   harness.device_->set_capacity_bytes(capacity);
   for (int i = 0; i < 100 && !harness.log_->full(); ++i) {
     WriteEntry(harness, 1, 100'000);
@@ -190,6 +191,10 @@ TEST(FullDiskShared, WhatIsTooLittleForASegmentIsLeftToTheEngine) {
   harness.loop_.RunFor(10'000'000);
   EXPECT_FALSE(harness.log_->full());
 }
+
+TEST(FullDiskShared, WhatIsTooLittleForASegmentIsLeftToTheEngine) { ExpectTheLogTakesTwoOf(3); }
+
+TEST(FullDiskShared, SpaceForOneSegmentIsLeftToTheEngine) { ExpectTheLogTakesTwoOf(4); }
 
 // For instance with a quota. Another try would use up all the space again.
 TEST(FullDiskShared, ADiskThatHasLessThanItSaysIsNotFilledAgainAtOnce) {
