@@ -528,21 +528,26 @@ Operation<api::TableSizeResult> Client::TableSize(std::string name, CallOptions 
       });
 }
 
-Operation<api::Table> Client::AddIndex(std::string table, api::Index index, CallOptions options) {
+Operation<api::Table> Client::UpdateTable(api::UpdateTableRequest change, CallOptions options) {
   api::Request request;
-  request.mutable_update_table()->set_name(std::move(table));
-  *request.mutable_update_table()->mutable_add_index() = std::move(index);
+  *request.mutable_update_table() = std::move(change);
   return Impl::Ask<api::Table>(impl_, std::move(request), Target::Group(0), options.deadline,
                                internal::TableOf);
 }
 
+Operation<api::Table> Client::AddIndex(std::string table, api::Index index, CallOptions options) {
+  api::UpdateTableRequest change;
+  change.set_name(std::move(table));
+  *change.mutable_add_index() = std::move(index);
+  return UpdateTable(std::move(change), options);
+}
+
 Operation<api::Table> Client::RemoveIndex(std::string table, std::string index,
                                           CallOptions options) {
-  api::Request request;
-  request.mutable_update_table()->set_name(std::move(table));
-  request.mutable_update_table()->mutable_remove_index()->set_name(std::move(index));
-  return Impl::Ask<api::Table>(impl_, std::move(request), Target::Group(0), options.deadline,
-                               internal::TableOf);
+  api::UpdateTableRequest change;
+  change.set_name(std::move(table));
+  change.mutable_remove_index()->set_name(std::move(index));
+  return UpdateTable(std::move(change), options);
 }
 
 Operation<IndexSizeAnswer> Client::IndexSize(std::string table, std::string index,

@@ -197,6 +197,8 @@ class Client {
   // least 64 in each group).
   Operation<api::TableSizeResult> TableSize(std::string name, CallOptions options = {});
   Operation<std::vector<api::Table>> ListTables(CallOptions options = {});
+  // Makes one change to a table. It does not wait until every group has it (WaitUntilActive).
+  Operation<api::Table> UpdateTable(api::UpdateTableRequest change, CallOptions options = {});
 
   // --- indexes: client/index.h
   // Adds an index to a table that is in use. The index is CREATING and the table UPDATING until the

@@ -1,10 +1,9 @@
 // Secondary indexes find a table's items by other keys. An index changes together with its item, so
 // it is never late.
 //
-//   *table.add_indexes() = GlobalIndex("by_email", "email", api::S).KeysOnly();  // For
-//   CreateTable. client.AddIndex("shop", GlobalIndex("by_status", "status",
-//   api::S).SortKey("placed", api::N)) client.Query("shop", "open", QueryOptions(SortKey() >
-//   100).Index("by_status"))
+//   *table.add_indexes() = GlobalIndex("by_email", "email", api::S).KeysOnly();
+//   client.AddIndex("shop", GlobalIndex("by_status", "status", api::S).SortKey("placed", api::N))
+//   client.Query("shop", "open", QueryOptions(SortKey() > 100).Index("by_status"))
 //
 // Value types.
 #pragma once

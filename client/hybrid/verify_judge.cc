@@ -176,7 +176,7 @@ absl::Status VerifyJudge::WaitUntilServed(Lsn position) {
       return absl::UnavailableError(
           absl::StrCat("cannot confirm the differences: the pair has served ", LsnText(served),
                        " for 30 s, and ", LsnText(position),
-                       " is needed. What to do: check whether `fastpath-pair run` runs"));
+                       " is needed. Check whether `fastpath-pair run` runs"));
     }
     if (absl::Status status = Pause(kAskEvery); !status.ok()) return status;
   }
