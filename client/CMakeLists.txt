@@ -32,9 +32,8 @@ find_package(PkgConfig REQUIRED)
 pkg_check_modules(libpq REQUIRED IMPORTED_TARGET libpq)
 find_package(tomlplusplus REQUIRED)
 find_package(spdlog REQUIRED)
-file(GLOB hybrid CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/hybrid/*.cc
-     ${CMAKE_CURRENT_SOURCE_DIR}/hybrid/join/*.cc)
-list(REMOVE_ITEM hybrid ${CMAKE_CURRENT_SOURCE_DIR}/hybrid/main.cc)
+file(GLOB_RECURSE hybrid CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} hybrid/*.cc)
+list(FILTER hybrid EXCLUDE REGEX "^hybrid/(main\\.cc|example/)")
 add_library(fastpath_hybrid STATIC ${hybrid})
 target_link_libraries(fastpath_hybrid PUBLIC fastpath_client CLI11::CLI11 absl::str_format
                       PRIVATE PkgConfig::libpq tomlplusplus::tomlplusplus spdlog::spdlog)

@@ -1,7 +1,7 @@
 // `fastpath-pair`: keeps tables of Fastpath as PostgreSQL's are.
 #include <string>
 
-#include "client/hybrid/commands.h"
+#include "client/hybrid/commands/commands.h"
 
 namespace {
 

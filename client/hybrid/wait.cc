@@ -5,8 +5,8 @@
 #include <thread>
 
 #include "absl/strings/str_cat.h"
-#include "client/hybrid/wait_http.h"
-#include "client/hybrid/wait_request.h"
+#include "client/hybrid/wait/http.h"
+#include "client/hybrid/wait/request.h"
 
 namespace fastpath::hybrid {
 namespace {

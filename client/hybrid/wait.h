@@ -22,7 +22,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "client/hybrid/position.h"
+#include "client/hybrid/postgres/position.h"
 
 namespace fastpath::hybrid {
 

@@ -1,9 +1,9 @@
 // The mapping file. Any text gives a configuration, or an error with file, line and column. A
 // mapping that can be bound to a table produces valid items.
-#include "client/hybrid/pair_config.h"
+#include "client/hybrid/mapping/pair_config.h"
 
 #include "absl/strings/match.h"
-#include "client/hybrid/mapping.h"
+#include "client/hybrid/mapping/mapping.h"
 #include "partition/model/codec.h"
 #include "tests/fuzz/fuzz.h"
 

@@ -2,12 +2,12 @@
 // before them become items that can be stored, by the mapping that is written for such a table.
 //
 //   input := (length:u16le message)*
-#include "client/hybrid/pgoutput.h"
+#include "client/hybrid/postgres/pgoutput.h"
 
 #include <optional>
 
-#include "client/hybrid/mapping.h"
-#include "client/hybrid/write_mappings.h"
+#include "client/hybrid/mapping/mapping.h"
+#include "client/hybrid/setup/write_mappings.h"
 #include "partition/model/codec.h"
 #include "tests/fuzz/fuzz.h"
 

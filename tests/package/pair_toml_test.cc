@@ -6,7 +6,7 @@
 #include <sstream>
 #include <string>
 
-#include "client/hybrid/pair_config.h"
+#include "client/hybrid/mapping/pair_config.h"
 
 namespace fastpath::hybrid {
 namespace {

@@ -69,7 +69,11 @@ ROOMS = {
 
 # Folders of a room in order: each may include only itself and those before it. Files straight in the room,
 # and folders that are not named, come after all of them.
-ORDERS = {"node": ("config", "environment", "peers", "replica", "background", "shard", "cluster", "transactions")}
+ORDERS = {
+    "node": ("config", "environment", "peers", "replica", "background", "shard", "cluster", "transactions"),
+    "client/hybrid": ("postgres", "mapping", "join", "projector", "wait", "verify", "setup", "write_behind",
+                      "modes", "daemon"),
+}
 
 # Names that precompiled headers declare (fastpath_precompile), and the includes that each needs: any one
 # of them will do. With a precompiled header the compiler does not notice a missing include.

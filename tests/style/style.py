@@ -95,10 +95,10 @@ def library_of(include):
 
 def place_in_order(path):
     """The ordered room that `path` lies in and how many of its folders come before it; None outside of such rooms."""
-    room, _, rest = path.partition("/")
-    if room not in rules.ORDERS:
+    room = next((room for room in rules.ORDERS if path.startswith(room + "/")), None)
+    if room is None:
         return None
-    order, folder = rules.ORDERS[room], rest.partition("/")[0]
+    order, folder = rules.ORDERS[room], path.removeprefix(room + "/").partition("/")[0]
     return room, order.index(folder) if folder in order else len(order)
 
 

@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/hybrid/join/sql.h"
-#include "client/hybrid/suggest.h"
+#include "client/hybrid/mapping/suggest.h"
 
 namespace fastpath::hybrid {
 namespace {

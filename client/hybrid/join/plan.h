@@ -20,8 +20,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "client/hybrid/change.h"
-#include "client/hybrid/pair_config.h"
+#include "client/hybrid/mapping/pair_config.h"
+#include "client/hybrid/postgres/change.h"
 
 namespace fastpath::hybrid {
 

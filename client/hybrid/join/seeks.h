@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "client/hybrid/change.h"
 #include "client/hybrid/join/plan.h"
 #include "client/hybrid/join/sql.h"
+#include "client/hybrid/postgres/change.h"
 
 namespace fastpath::hybrid {
 

@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "client/hybrid/catalog.h"
 #include "client/hybrid/join/plan.h"
-#include "client/hybrid/pair_config.h"
-#include "client/hybrid/postgres.h"
+#include "client/hybrid/mapping/pair_config.h"
+#include "client/hybrid/postgres/catalog.h"
+#include "client/hybrid/postgres/postgres.h"
 
 namespace fastpath::hybrid {
 

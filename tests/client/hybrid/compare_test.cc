@@ -1,4 +1,6 @@
 // The pure pieces of `fastpath-pair verify`.
+#include "client/hybrid/verify/compare.h"
+
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -6,9 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "client/hybrid/verify_compare.h"
-#include "client/hybrid/verify_key.h"
-#include "client/hybrid/verify_report.h"
+#include "client/hybrid/verify/key.h"
+#include "client/hybrid/verify/report.h"
 
 namespace fastpath::hybrid {
 namespace {

@@ -6,7 +6,7 @@
 #include "client/hybrid/join/plan.h"
 #include "client/hybrid/join/seeks.h"
 #include "client/hybrid/join/sql.h"
-#include "client/hybrid/mapping.h"
+#include "client/hybrid/mapping/mapping.h"
 #include "tests/client/hybrid/text_row.h"
 
 namespace fastpath::hybrid {

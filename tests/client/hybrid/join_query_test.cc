@@ -3,8 +3,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "client/hybrid/join/query.h"
-#include "client/hybrid/pair_config.h"
+#include "client/hybrid/mapping/pair_config.h"
+#include "client/hybrid/mapping/query.h"
 
 namespace fastpath::hybrid {
 namespace {

@@ -1,11 +1,11 @@
-#include "client/hybrid/mapping.h"
+#include "client/hybrid/mapping/mapping.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_cat.h"
-#include "client/hybrid/owners.h"
-#include "client/hybrid/pgoutput.h"
+#include "client/hybrid/mapping/owners.h"
+#include "client/hybrid/postgres/pgoutput.h"
 #include "client/item.h"
 #include "tests/client/hybrid/text_row.h"
 #include "tests/client/hybrid/wire.h"

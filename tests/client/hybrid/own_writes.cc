@@ -15,7 +15,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/client.h"
-#include "client/hybrid/postgres.h"
+#include "client/hybrid/postgres/postgres.h"
 #include "client/hybrid/wait.h"
 
 namespace {

@@ -1,4 +1,4 @@
-#include "client/hybrid/pair_config.h"
+#include "client/hybrid/mapping/pair_config.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

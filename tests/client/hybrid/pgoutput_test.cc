@@ -1,4 +1,4 @@
-#include "client/hybrid/pgoutput.h"
+#include "client/hybrid/postgres/pgoutput.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -2,14 +2,14 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "client/hybrid/counters.h"
-#include "client/hybrid/fold.h"
-#include "client/hybrid/lanes.h"
-#include "client/hybrid/log_times.h"
-#include "client/hybrid/postgres_advice.h"
-#include "client/hybrid/reread.h"
-#include "client/hybrid/status_page.h"
-#include "client/hybrid/stream.h"
+#include "client/hybrid/daemon/log_times.h"
+#include "client/hybrid/daemon/status_page.h"
+#include "client/hybrid/postgres/postgres_advice.h"
+#include "client/hybrid/postgres/stream.h"
+#include "client/hybrid/projector/counters.h"
+#include "client/hybrid/projector/fold.h"
+#include "client/hybrid/projector/lanes.h"
+#include "client/hybrid/projector/reread.h"
 
 namespace fastpath::hybrid {
 namespace {

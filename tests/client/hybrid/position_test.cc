@@ -1,4 +1,4 @@
-#include "client/hybrid/position.h"
+#include "client/hybrid/postgres/position.h"
 
 #include <gtest/gtest.h>
 

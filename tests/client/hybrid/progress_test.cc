@@ -1,4 +1,4 @@
-#include "client/hybrid/progress.h"
+#include "client/hybrid/daemon/progress.h"
 
 #include <gtest/gtest.h>
 

@@ -2,8 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "client/hybrid/mappings.h"
-#include "client/hybrid/slot.h"
+#include "client/hybrid/daemon/mappings.h"
+#include "client/hybrid/projector/slot.h"
 
 namespace fastpath::hybrid {
 namespace {

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "client/hybrid/change.h"
+#include "client/hybrid/postgres/change.h"
 
 namespace fastpath::hybrid {
 

@@ -1,4 +1,4 @@
-#include "client/hybrid/values.h"
+#include "client/hybrid/postgres/values.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

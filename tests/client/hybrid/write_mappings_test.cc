@@ -1,9 +1,9 @@
-#include "client/hybrid/write_mappings.h"
+#include "client/hybrid/setup/write_mappings.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "client/hybrid/mapping.h"
+#include "client/hybrid/mapping/mapping.h"
 
 namespace fastpath::hybrid {
 namespace {

@@ -1,0 +1,136 @@
+#include <unistd.h>
+
+#include <chrono>
+#include <cstdio>
+#include <memory>
+#include <optional>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "client/client.h"
+#include "client/hybrid/commands/commands.h"
+#include "client/hybrid/projector/records.h"
+#include "client/hybrid/verify/verify.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+constexpr std::chrono::milliseconds kProgressEvery{500};
+
+struct BackfillCommand {
+  std::string config;
+  std::string mapping;
+  bool no_wait = false;
+};
+
+class BackfillProgress {
+ public:
+  void Show(const MappingRecord& record) {
+    const double seconds =
+        std::chrono::duration<double>(std::chrono::steady_clock::now() - begun_).count();
+    const double rate = static_cast<double>(record.rows - first_) / (seconds + 0.001);
+    const uint64_t left = record.expected > record.rows ? record.expected - record.rows : 0;
+    const std::string time =
+        rate < 1 ? "" : absl::StrCat(", about ", static_cast<uint64_t>(left / rate), " s left");
+    // On a terminal one line that changes.
+    std::fprintf(stderr, "%s%llu of about %llu rows%s%s", terminal_ ? "\r\033[K" : "",
+                 static_cast<unsigned long long>(record.rows),
+                 static_cast<unsigned long long>(record.expected), time.c_str(),
+                 terminal_ ? "" : "\n");
+  }
+  void Begin(const MappingRecord& record) { first_ = record.rows; }
+  ~BackfillProgress() {
+    if (terminal_) std::fputs("\r\033[K", stderr);
+  }
+
+ private:
+  const bool terminal_ = isatty(STDERR_FILENO) == 1;
+  const std::chrono::steady_clock::time_point begun_ = std::chrono::steady_clock::now();
+  uint64_t first_ = 0;
+};
+
+absl::Status WatchBackfill(Records& records, const std::string& name, const std::string& run) {
+  BackfillProgress progress;
+  uint64_t shown = 0;
+  while (true) {
+    const absl::StatusOr<std::optional<MappingRecord>> record = records.ReadMapping(name);
+    if (!record.ok()) return record.status();
+    if (!*record || (*record)->run != run) {
+      return absl::FailedPreconditionError("another copy of the mapping has begun instead");
+    }
+    if ((*record)->state == MappingRecord::State::kLive) return absl::OkStatus();
+    if ((*record)->rows != shown) progress.Show(**record);
+    shown = (*record)->rows;
+    std::this_thread::sleep_for(kProgressEvery);
+  }
+}
+
+// The daemon that follows the pair copies; this asks it to, and shows how far it is.
+absl::Status Request(client::Client& client, const PairConfig& config,
+                     const BackfillCommand& command) {
+  Records records(client, config.postgres.slot);
+  absl::StatusOr<std::optional<MappingRecord>> record = records.ReadMapping(command.mapping);
+  if (!record.ok()) return record.status();
+  if (!*record) {
+    return absl::FailedPreconditionError(
+        "`fastpath-pair run` has not followed this mapping yet; it copies all rows by itself");
+  }
+  // Rows that are gone, too: the first snapshot's position replaces this one.
+  if (!(*record)->sweep) (*record)->sweep = Position{(*record)->generation};
+  absl::Status status = records.Begin(command.mapping, **record);
+  if (!status.ok()) return status;
+  if (const absl::StatusOr<std::string> active = records.ReadActive();
+      active.ok() && active->empty()) {
+    std::fputs("no `fastpath-pair run` follows the pair now: rows are copied once it does\n",
+               stderr);
+  }
+  return command.no_wait ? absl::OkStatus()
+                         : WatchBackfill(records, command.mapping, (*record)->run);
+}
+
+// Every row with its item, and every item with its row.
+Exit Verify(client::Client& client, const PairConfig& config, const std::string& name) {
+  Records records(client, config.postgres.slot);
+  VerifyOptions options;
+  options.postgres.url = config.postgres.url;
+  options.postgres.password_file = config.postgres.password_file;
+  VerifyReport report(/*json=*/false);
+  VerifyTotals totals;
+  const std::optional<std::vector<Mapping>> mappings = ChooseMappings(config, {name});
+  const absl::Status status =
+      Verifier(options, client, records).Run(mappings->front(), report, totals);
+  if (!status.ok()) return Refused(status);
+  report.End(totals);
+  return totals.differences == 0 ? kOk : kRefused;
+}
+
+Exit RunBackfill(const BackfillCommand& command) {
+  Exit exit = kOk;
+  const std::optional<PairConfig> config = ReadConfig(command.config, exit);
+  if (!config) return exit;
+  if (!ChooseMappings(*config, {command.mapping})) return kUsage;
+  client::Options options;
+  options.endpoints = config->fastpath.endpoints;
+  absl::StatusOr<client::Client> client = client::Client::Connect(options);
+  const absl::Status status = client.ok() ? Request(*client, *config, command) : client.status();
+  if (!status.ok()) return Refused(status);
+  return command.no_wait ? kOk : Verify(*client, *config, command.mapping);
+}
+
+}  // namespace
+
+void AddBackfill(CLI::App& app, Exit& exit) {
+  const auto command = std::make_shared<BackfillCommand>();
+  CLI::App* const added = app.add_subcommand(
+      "backfill",
+      "Copy all rows of a mapping again, remove items whose rows are gone, and verify the result");
+  AddConfigOption(*added, command->config);
+  added->add_option("mapping", command->mapping, "The mapping's name")->required();
+  added->add_flag("--no-wait", command->no_wait, "Request the copy and exit without waiting");
+  added->callback([command, &exit] { exit = RunBackfill(*command); });
+}
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,93 @@
+#include <cstdio>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "client/client.h"
+#include "client/hybrid/commands/commands.h"
+#include "client/hybrid/postgres/postgres.h"
+#include "client/hybrid/projector/records.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+constexpr char kNotOwner[] = "42501";
+
+void Say(const std::string& text) { std::printf("%s\n", text.c_str()); }
+
+// Without a slot PostgreSQL keeps no log for the pair.
+absl::Status DropSlot(Postgres& postgres, const std::string& name) {
+  const absl::StatusOr<Rows> rows = postgres.Query(
+      absl::StrCat("SELECT pg_catalog.pg_drop_replication_slot(slot_name) FROM ",
+                   "pg_catalog.pg_replication_slots WHERE slot_name = ", postgres.Quote(name)),
+      absl::StrCat("drop the replication slot ", name));
+  if (!rows.ok()) return rows.status();
+  Say(absl::StrCat(
+      rows->size() == 0 ? "there was no replication slot " : "dropped the replication slot ",
+      name));
+  return absl::OkStatus();
+}
+
+absl::Status DropPublication(Postgres& postgres, const std::string& name) {
+  const std::string sql = absl::StrCat("DROP PUBLICATION IF EXISTS ", Postgres::QuoteName(name));
+  const absl::StatusOr<Rows> rows =
+      postgres.Query(sql, absl::StrCat("drop the publication ", name));
+  if (rows.ok()) {
+    Say(absl::StrCat("dropped the publication ", name));
+  } else if (SqlState(rows.status()) == kNotOwner) {  // It does no harm without a slot.
+    Say(absl::StrCat("the publication ", name, " belongs to another role, who can run: ", sql));
+  } else {
+    return rows.status();
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Drop(const PairConfig& config, bool forget) {
+  client::Options options;
+  options.endpoints = config.fastpath.endpoints;
+  absl::StatusOr<client::Client> client = client::Client::Connect(options);
+  if (!client.ok()) return client.status();
+  Records records(*client, config.postgres.slot);
+  const absl::StatusOr<std::string> active = records.ReadActive();
+  if (!active.ok()) return active.status();
+  if (!active->empty()) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("`fastpath-pair run` still follows the pair: end it first (", *active, ")"));
+  }
+  absl::StatusOr<Postgres> postgres = Postgres::Connect(
+      {.url = config.postgres.url, .password_file = config.postgres.password_file});
+  if (!postgres.ok()) return postgres.status();
+  absl::Status status = DropSlot(*postgres, config.postgres.slot);
+  if (status.ok()) status = DropPublication(*postgres, config.postgres.publication);
+  if (!status.ok() || !forget) return status;
+  status = records.Forget();
+  if (status.ok()) Say("deleted the pair's state in Fastpath");
+  return status;
+}
+
+}  // namespace
+
+void AddDrop(CLI::App& app, Exit& exit) {
+  struct Command {
+    std::string config;
+    bool forget = false;
+  };
+  const auto command = std::make_shared<Command>();
+  CLI::App* const added = app.add_subcommand(
+      "drop", "Leave PostgreSQL: drop the pair's replication slot and publication");
+  AddConfigOption(*added, command->config);
+  added->add_flag("--forget", command->forget,
+                  "Also delete saved positions, mappings and rows set aside; items stay");
+  added->callback([command, &exit] {
+    const std::optional<PairConfig> config = ReadConfig(command->config, exit);
+    if (!config) return;
+    const absl::Status status = Drop(*config, command->forget);
+    if (status.ok()) return;
+    PrintError(std::string(status.message()));
+    exit = kRefused;
+  });
+}
+
+}  // namespace fastpath::hybrid

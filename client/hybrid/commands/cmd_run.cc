@@ -1,0 +1,65 @@
+#include <spdlog/sinks/stdout_sinks.h>
+#include <spdlog/spdlog.h>
+
+#include <csignal>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "client/hybrid/commands/commands.h"
+#include "client/hybrid/daemon/daemon.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+struct RunOptions {
+  std::string config;
+  std::string log_level = "info";
+  uint64_t rows_per_second = 0;
+};
+
+Exit RunDaemon(const RunOptions& options) {
+  Exit exit = kOk;
+  std::optional<PairConfig> config = ReadConfig(options.config, exit);
+  if (!config) return exit;
+  spdlog::set_default_logger(spdlog::stderr_logger_mt("fastpath-pair"));
+  spdlog::set_pattern("%Y-%m-%dT%H:%M:%S.%e%z level=%l %v");
+  spdlog::set_level(spdlog::level::from_str(options.log_level));
+  spdlog::flush_on(spdlog::level::info);
+  StopOnSignals();
+  std::signal(SIGPIPE, SIG_IGN);
+
+  client::Options to_fastpath;
+  to_fastpath.endpoints = config->fastpath.endpoints;
+  absl::StatusOr<client::Client> client = client::Client::Connect(to_fastpath);
+  if (!client.ok()) {
+    PrintError(options.config +
+               ": [fastpath] endpoints: " + std::string(client.status().message()));
+    return kUsage;
+  }
+  Daemon daemon({*std::move(config), options.rows_per_second}, *std::move(client), stop_requested);
+  const absl::Status status = daemon.Run();
+  if (status.ok()) return kOk;
+  PrintError(std::string(status.message()));
+  return kRefused;
+}
+
+}  // namespace
+
+void AddRun(CLI::App& app, Exit& exit) {
+  const auto options = std::make_shared<RunOptions>();
+  CLI::App* const command =
+      app.add_subcommand("run", "Follow PostgreSQL: keep Fastpath's tables as the file maps them");
+  AddConfigOption(*command, options->config);
+  command->add_option("--log-level", options->log_level, "debug, info, warn or error")
+      ->check(CLI::IsMember({"debug", "info", "warn", "error"}))
+      ->capture_default_str();
+  command
+      ->add_option("--backfill-rows-per-second", options->rows_per_second,
+                   "Rate limit for copying existing rows; 0: no limit")
+      ->capture_default_str();
+  command->callback([options, &exit] { exit = RunDaemon(*options); });
+}
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,135 @@
+#include <algorithm>
+#include <charconv>
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "client/hybrid/commands/commands.h"
+#include "client/hybrid/postgres/times.h"
+#include "client/hybrid/verify/verify.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+constexpr uint64_t kWatchRowsPerSecond = 1000;
+constexpr std::chrono::seconds kBetweenRounds{10};  // For --watch.
+
+struct VerifyCommand {
+  std::string config;
+  std::vector<std::string> mappings;
+  std::string sample = "100%";
+  uint64_t rows_per_second = 0;
+  bool repair = false;
+  bool watch = false;
+  bool json = false;
+};
+
+// Parses "1%" or "0.5". Returns an error text, or an empty one on success.
+std::string ReadPercent(const std::string& text, double& part) {
+  const char* const end = text.data() + text.size() - (text.ends_with('%') ? 1 : 0);
+  double percent = 0;
+  const auto [stopped, error] = std::from_chars(text.data(), end, percent);
+  part = percent / 100;
+  const bool good = error == std::errc() && stopped == end && percent > 0 && percent <= 100;
+  return good ? "" : "write a part of the rows above 0 and up to 100%, such as 1%";
+}
+
+// Verifies all mappings once.
+void VerifyAll(Verifier& verifier, const std::vector<Mapping>& mappings, bool json,
+               VerifyTotals& totals) {
+  VerifyReport report(json);
+  for (const Mapping& mapping : mappings) {
+    const absl::Status status = verifier.Run(mapping, report, totals);
+    if (stop_requested) return;
+    if (status.ok()) continue;
+    PrintError(std::string(status.message()));
+    ++totals.failed;
+  }
+  if (totals.failed < mappings.size()) report.End(totals);
+}
+
+VerifyOptions OptionsOf(const PairConfig& config, const VerifyCommand& command) {
+  VerifyOptions options;
+  options.postgres.url = config.postgres.url;
+  options.postgres.password_file = config.postgres.password_file;
+  options.postgres.stop = &stop_requested;
+  static_cast<void>(ReadPercent(command.sample, options.sample.part));  // It was checked.
+  options.sample.seed = static_cast<uint64_t>(std::chrono::system_clock::now().time_since_epoch() /
+                                              std::chrono::seconds(1));
+  options.repair = command.repair;
+  options.rows_per_second = command.rows_per_second;
+  if (command.watch && options.rows_per_second == 0) options.rows_per_second = kWatchRowsPerSecond;
+  return options;
+}
+
+void PauseBetweenRounds() {
+  for (auto left = std::chrono::milliseconds(kBetweenRounds); left.count() > 0 && !stop_requested;
+       left -= kSlice) {
+    std::this_thread::sleep_for(kSlice);
+  }
+}
+
+Exit RunVerify(const VerifyCommand& command) {
+  Exit exit = kOk;
+  const std::optional<PairConfig> config = ReadConfig(command.config, exit);
+  if (!config) return exit;
+  const std::optional<std::vector<Mapping>> mappings = ChooseMappings(*config, command.mappings);
+  if (!mappings) return kUsage;
+  client::Options to_fastpath;
+  to_fastpath.endpoints = config->fastpath.endpoints;
+  absl::StatusOr<client::Client> client = client::Client::Connect(to_fastpath);
+  if (!client.ok()) {
+    PrintError(absl::StrCat(command.config, ": [fastpath] endpoints: ", client.status().message()));
+    return kUsage;
+  }
+  StopOnSignals();
+  Records records(*client, config->postgres.slot);
+  VerifyOptions options = OptionsOf(*config, command);
+  bool equal = true;
+  do {
+    Verifier verifier(options, *client, records);
+    VerifyTotals totals;
+    VerifyAll(verifier, *mappings, command.json, totals);
+    equal &= totals.failed == 0 && totals.differences == totals.repaired;
+    if (!command.watch) return equal && !stop_requested ? kOk : kRefused;
+    ++options.sample.seed;
+    PauseBetweenRounds();
+  } while (!stop_requested);
+  return equal ? kOk : kRefused;
+}
+
+}  // namespace
+
+void AddVerify(CLI::App& app, Exit& exit) {
+  const auto command = std::make_shared<VerifyCommand>();
+  CLI::App* const added = app.add_subcommand(
+      "verify", "Compare PostgreSQL's rows with Fastpath's items, while both change");
+  AddConfigOption(*added, command->config);
+  added->add_option("mappings", command->mappings, "Names of mappings; default: all");
+  added
+      ->add_option("--sample", command->sample,
+                   "Check this percentage of the keys, chosen anew each time")
+      ->type_name("PERCENT")
+      ->check([](const std::string& text) {
+        double part = 0;
+        return ReadPercent(text, part);
+      })
+      ->capture_default_str();
+  added->add_flag("--repair", command->repair, "Rewrite differing items from PostgreSQL's rows");
+  added->add_flag("--watch", command->watch, "Repeat until interrupted");
+  added
+      ->add_option("--rows-per-second", command->rows_per_second,
+                   "Rate limit for comparing; 0: no limit, but 1000 with --watch")
+      ->capture_default_str();
+  added->add_flag("--json", command->json, "Print one JSON object per line");
+  added->footer("Exit codes: 0 equal, or all repaired; 1 differences, or refused; 2 usage");
+  added->callback([command, &exit] { exit = RunVerify(*command); });
+}
+
+}  // namespace fastpath::hybrid

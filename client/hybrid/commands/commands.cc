@@ -1,0 +1,72 @@
+#include "client/hybrid/commands/commands.h"
+
+#include <csignal>
+#include <cstdio>
+#include <cstdlib>
+#include <fstream>
+#include <sstream>
+
+#include "absl/strings/str_cat.h"
+
+namespace fastpath::hybrid {
+
+void AddConfigOption(CLI::App& command, std::string& file) {
+  command.add_option("--config", file, "The mapping file")
+      ->envname("FASTPATH_PAIR_CONFIG")
+      ->type_name("FILE")
+      ->required();
+}
+
+std::optional<PairConfig> ReadConfig(const std::string& file, Exit& exit) {
+  exit = kUsage;
+  std::ifstream in(file, std::ios::binary);
+  std::ostringstream text;
+  if (!in || !(text << in.rdbuf())) {
+    PrintError(absl::StrCat("cannot read the mapping file ", file));
+    return std::nullopt;
+  }
+  absl::StatusOr<PairConfig> config = ParsePairConfig(text.str(), file);
+  if (!config.ok()) {
+    PrintError(std::string(config.status().message()));
+    return std::nullopt;
+  }
+  exit = kOk;
+  return *std::move(config);
+}
+
+std::optional<std::vector<Mapping>> ChooseMappings(const PairConfig& config,
+                                                   const std::vector<std::string>& names) {
+  if (names.empty()) return config.mappings;
+  std::vector<Mapping> chosen;
+  for (const std::string& name : names) {
+    std::string known;
+    for (const Mapping& mapping : config.mappings) {
+      if (mapping.name == name) chosen.push_back(mapping);
+      absl::StrAppend(&known, known.empty() ? "" : ", ", mapping.name);
+    }
+    if (!chosen.empty() && chosen.back().name == name) continue;
+    PrintError(absl::StrCat("there is no mapping \"", name, "\" in the file: it has ", known));
+    return std::nullopt;
+  }
+  return chosen;
+}
+
+void PrintError(std::string_view text) {
+  std::fprintf(stderr, "error: %.*s\n", static_cast<int>(text.size()), text.data());
+}
+
+Exit Refused(const absl::Status& status) {
+  PrintError(std::string(status.message()));
+  return kRefused;
+}
+
+void StopOnSignals() {
+  static_assert(std::atomic<bool>::is_always_lock_free);
+  for (const int signal : {SIGINT, SIGTERM}) {
+    std::signal(signal, [](int) {
+      if (stop_requested.exchange(true)) std::_Exit(130);
+    });
+  }
+}
+
+}  // namespace fastpath::hybrid

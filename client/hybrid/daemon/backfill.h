@@ -1,0 +1,80 @@
+// Copies the rows that a table had before the stream began to cover it, while the stream continues.
+// Also removes items whose rows disappeared without an event in the stream.
+//
+// A session reads in the snapshot of a temporary replication slot. Its rows get the slot's
+// position, since the snapshot has exactly the commits before that position. A change in the stream
+// is either newer or in the snapshot, so neither can undo the other. Rows are read in key order.
+// The last key is saved once all rows up to it are in Fastpath. A session ends after ten minutes,
+// so that the server can vacuum; the next one continues after that key.
+//
+// A sweep follows every copy except a mapping's first, and every TRUNCATE. It projects a deletion
+// onto every item of the table, at the position of the first snapshot or of the TRUNCATE. Items
+// with newer rows stay, and so do items that the mapping never wrote.
+//
+// When there is nothing to copy, it lets Fastpath forget deleted rows for which no older change can
+// arrive any more.
+//
+// Threads: one of its own.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <thread>
+
+#include "absl/status/status.h"
+#include "client/client.h"
+#include "client/hybrid/daemon/mappings.h"
+#include "client/hybrid/postgres/catalog.h"
+#include "client/hybrid/postgres/postgres.h"
+#include "client/hybrid/projector/counters.h"
+#include "client/hybrid/projector/projector.h"
+#include "client/hybrid/projector/slot.h"
+
+namespace fastpath::hybrid {
+
+struct BackfillOptions {
+  PostgresOptions postgres;
+  uint32_t generation = 0;
+  uint64_t rows_per_second = 0;  // 0: as fast as Fastpath takes them beside the stream.
+};
+
+class Backfill {
+ public:
+  Backfill(BackfillOptions options, client::Client& client, Mappings& mappings,
+           Projector& projector, Counters& counters);
+  ~Backfill();  // Stops the thread promptly.
+
+ private:
+  using Clock = std::chrono::steady_clock;
+  struct Session;
+  struct Page;
+
+  void Run();
+  absl::Status Do(Mappings::Job job);
+  // Copies until the end of the table or of the session's time.
+  absl::Status Copy(Mappings::Job& job, bool& finished);
+  absl::Status Open(Mappings::Job& job, Session& session);
+  absl::Status CopyPage(Session& session, Page& page);
+  // Saves the progress once the page's rows are in Fastpath.
+  absl::Status SavePage(Mappings::Job& job, Page& page);
+  absl::Status SubmitRow(const Session& session, Row row, Page& page);
+  void RaiseFloors();
+  void Throttle(const Session& session) const;
+  void Say(const Mappings::Job& job, const Session& session);
+
+  const BackfillOptions options_;
+  client::Client& client_;
+  Mappings& mappings_;
+  Projector& projector_;
+  Counters& counters_;
+  std::atomic<bool> stop_{false};
+  uint64_t sessions_ = 0;
+  SlotPatience patience_;
+  Clock::time_point said_{};
+  Clock::time_point raised_ = Clock::now();
+  std::thread thread_;  // Declared last, because it uses the other members.
+};
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,355 @@
+#include "client/hybrid/daemon/follower.h"
+
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+#include <mutex>
+#include <optional>
+#include <thread>
+#include <utility>
+#include <variant>
+
+#include "absl/strings/str_cat.h"
+#include "client/hybrid/daemon/progress.h"
+#include "client/hybrid/postgres/pgoutput.h"
+#include "client/hybrid/postgres/times.h"
+#include "partition/model/codec.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+constexpr std::chrono::milliseconds kSaveEvery{500};
+constexpr std::chrono::seconds kTellEvery{1};
+// PostgreSQL cannot shut down while the stream is open and nothing is confirmed.
+constexpr std::chrono::seconds kStallLimit{30};
+constexpr std::chrono::seconds kFinishLimit{5};
+constexpr size_t kTogetherRows = client::kTransactLimit;
+constexpr size_t kTogetherBytes = client::kTransactLimitBytes;
+
+bool SameItem(const client::Key& a, const client::Key& b) {
+  return a.table == b.table && a.partition == b.partition && a.sort == b.sort;
+}
+
+size_t SizeOf(const client::Projection& row) {
+  model::Item key;
+  key.Set("", row.key.partition);
+  return model::ItemSizeBytes(row.values) + model::ItemSizeBytes(key);
+}
+
+}  // namespace
+
+struct Follower::Acknowledged {
+  std::mutex mutex;
+  Progress progress;
+  Lsn saved = 0;
+  bool saving = false;
+  bool lost = false;  // Another daemon owns the pair.
+  Clock::time_point saved_at{};
+  WaitRoom* waiting = nullptr;  // Null: the stream has ended.
+
+  // Call it after each change of `progress`.
+  void TellWaiting() const {
+    if (waiting != nullptr) waiting->Reach(progress.confirmed());
+  }
+};
+
+Follower::Follower(FollowerOptions options, Mappings& mappings, Projector& projector,
+                   JoinReader& joins, Records& records, Counters& counters)
+    : options_(std::move(options)),
+      mappings_(mappings),
+      projector_(projector),
+      joins_(joins),
+      records_(records),
+      counters_(counters) {}
+
+absl::Status Follower::Run() {
+  counters_.received = counters_.confirmed = 0;  // They may be of another history.
+  // This stream repeats changes of the earlier one. The earlier writes must have ended before.
+  const uint64_t mark = projector_.Mark();
+  do {
+    if (*options_.stop) return absl::OkStatus();
+    projector_.EndStream();
+  } while (!projector_.WaitForAll(mark, kSlice));
+  absl::StatusOr<Stream> stream =
+      Stream::Start(options_.postgres, options_.slot, options_.publication);
+  if (!stream.ok()) return stream.status();
+  spdlog::info("follows_stream slot={} generation={}", options_.slot, options_.generation);
+  ++counters_.connections;
+  counters_.streaming = true;
+  stream_ = &*stream;
+  acknowledged_ = std::make_shared<Acknowledged>();
+  acknowledged_->waiting = options_.waiting;
+  options_.waiting->Open();
+  bindings_.clear();
+  together_ = {};
+  told_ = 0;
+  ended_at_ = Clock::now();
+  absl::Status status = Follow(*stream);
+  if (absl::IsCancelled(status)) status = Finish();
+  counters_.streaming = false;
+  {
+    std::lock_guard lock(acknowledged_->mutex);
+    acknowledged_->waiting = nullptr;
+  }
+  options_.waiting->Close();
+  stream->End();
+  return status;
+}
+
+absl::Status Follower::Follow(Stream& stream) {
+  while (!*options_.stop) {
+    const absl::StatusOr<Arrival> arrival = stream.Next(kSlice);
+    if (!arrival.ok()) return arrival.status();
+    if (absl::Status status = On(*arrival); !status.ok()) return status;
+    if (absl::Status status = Tick(); !status.ok()) return status;
+  }
+  return absl::CancelledError("the program is shutting down");
+}
+
+// ------------------------------------------------------------------ acknowledging
+
+absl::Status Follower::Tick(bool reply_now) {
+  if (absl::Status status = joins_.status(); !status.ok()) return status;
+  const auto now = Clock::now();
+  const uint64_t ended = projector_.ended();
+  if (ended != ended_ || counters_.in_flight == 0) {
+    ended_ = ended;
+    ended_at_ = now;
+  } else if (now - ended_at_ > kStallLimit) {
+    return absl::UnavailableError(
+        "Fastpath has taken no write for 30 s; until it does, PostgreSQL is left alone");
+  }
+  Lsn saved = 0;
+  Lsn confirmed = 0;
+  {
+    std::lock_guard lock(acknowledged_->mutex);
+    if (acknowledged_->lost) return absl::AbortedError("another daemon has taken the pair over");
+    saved = acknowledged_->saved;
+    counters_.waiting_since_us = acknowledged_->progress.waiting_since_us();
+    const bool due = reply_now || now - acknowledged_->saved_at >= kSaveEvery;
+    if (due && !acknowledged_->saving) confirmed = acknowledged_->progress.confirmed();
+    if (confirmed > saved) acknowledged_->saving = true;
+  }
+  if (confirmed > saved) SaveConfirmed(confirmed);
+  if (!reply_now && saved == told_ && now - told_at_ < kTellEvery) return absl::OkStatus();
+  told_ = saved;
+  told_at_ = now;
+  if (saved > 0) counters_.confirmed = saved;
+  return stream_->Acknowledge(saved);
+}
+
+void Follower::SaveConfirmed(Lsn confirmed) {
+  records_.SaveConfirmed(confirmed, options_.owner)
+      .Then([shared = acknowledged_, confirmed](client::Result<client::WriteAnswer> result) {
+        std::lock_guard lock(shared->mutex);
+        shared->saving = false;
+        shared->saved_at = Clock::now();
+        if (result.ok()) shared->saved = confirmed;
+        if (result.code() == api::CONDITION_FAILED) shared->lost = true;
+      });
+}
+
+// Waits a moment for writes that are under way, and acknowledges them.
+absl::Status Follower::Finish() {
+  const auto until = Clock::now() + kFinishLimit;
+  joins_.WaitForAll(kFinishLimit);
+  projector_.WaitForAll(projector_.Mark(), kFinishLimit);
+  while (Clock::now() < until) {
+    if (absl::Status status = Tick(/*reply_now=*/true); !status.ok()) return status;
+    {
+      std::lock_guard lock(acknowledged_->mutex);
+      const bool all = acknowledged_->saved >= acknowledged_->progress.confirmed();
+      if (all && acknowledged_->saved == told_) return absl::OkStatus();
+    }
+    std::this_thread::sleep_for(std::chrono::milliseconds(5));
+  }
+  return absl::OkStatus();
+}
+
+Projector::Done Follower::Sent() {
+  std::lock_guard lock(acknowledged_->mutex);
+  acknowledged_->progress.Sent(ticket_);
+  return [shared = acknowledged_, ticket = ticket_](Projector::End) {
+    std::lock_guard written(shared->mutex);
+    shared->progress.Written(ticket);
+    shared->TellWaiting();
+  };
+}
+
+absl::Status Follower::WaitForRoom() {
+  while (!projector_.WaitForRoom(kSlice)) {
+    if (*options_.stop) return absl::CancelledError("the program is shutting down");
+    if (absl::Status status = Tick(); !status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+// ---------------------------------------------------------------------- messages
+
+absl::Status Follower::On(const Arrival& arrival) {
+  if (const auto* keepalive = std::get_if<Keepalive>(&arrival)) {
+    counters_.received = std::max<uint64_t>(counters_.received, keepalive->end);
+    {
+      std::lock_guard lock(acknowledged_->mutex);
+      acknowledged_->progress.Keepalive(keepalive->end);
+      acknowledged_->TellWaiting();
+    }
+    return keepalive->reply_wanted ? Tick(/*reply_now=*/true) : absl::OkStatus();
+  }
+  const auto* data = std::get_if<Data>(&arrival);
+  if (data == nullptr) return absl::OkStatus();
+  const absl::StatusOr<Message> message = DecodeMessage(data->message);
+  return message.ok() ? Take(*message) : message.status();
+}
+
+absl::Status Follower::Take(const Message& message) {
+  if (const auto* begin = std::get_if<Begin>(&message)) return TakeBegin(*begin);
+  if (const auto* commit = std::get_if<Commit>(&message)) return TakeCommit(*commit);
+  if (const auto* relation = std::get_if<Relation>(&message)) return TakeRelation(*relation);
+  if (const auto* row = std::get_if<RowChange>(&message)) return TakeRow(*row);
+  if (const auto* truncate = std::get_if<Truncate>(&message)) return TakeTruncate(*truncate);
+  return absl::OkStatus();  // Types, origins and notes change no row.
+}
+
+absl::Status Follower::TakeBegin(const Begin& begin) {
+  begin_ = begin;
+  position_ = {options_.generation, begin.commit, 0};
+  ++counters_.transactions;
+  std::lock_guard lock(acknowledged_->mutex);
+  ticket_ = acknowledged_->progress.Begin(begin.committed);
+  return absl::OkStatus();
+}
+
+absl::Status Follower::TakeCommit(const Commit& commit) {
+  if (absl::Status status = SubmitGathered(); !status.ok()) return status;
+  counters_.received = std::max<uint64_t>(counters_.received, commit.end);
+  std::lock_guard lock(acknowledged_->mutex);
+  acknowledged_->progress.Commit(commit.end);
+  acknowledged_->TellWaiting();
+  return absl::OkStatus();
+}
+
+absl::Status Follower::TakeRelation(const Relation& relation) {
+  absl::StatusOr<std::vector<BindingPtr>> bindings = mappings_.OnRelation(relation, begin_.commit);
+  if (!bindings.ok()) return bindings.status();
+  bindings_[relation.id] = *std::move(bindings);
+  return absl::OkStatus();
+}
+
+absl::Status Follower::TakeTruncate(const Truncate& truncate) {
+  position_.ordinal += 2;
+  for (const uint32_t relation : truncate.relations) {
+    for (const BindingPtr& binding : bindings_[relation]) {
+      absl::Status status = mappings_.OnTruncate(binding->name(), position_);
+      if (!status.ok()) return status;
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Follower::TakeRow(const RowChange& change) {
+  position_.ordinal += 2;
+  const auto found = bindings_.find(change.relation);
+  if (found == bindings_.end()) {
+    return absl::DataLossError(
+        absl::StrCat("the stream brought a row of the unknown relation ", change.relation));
+  }
+  for (const BindingPtr& binding : found->second) {
+    if (absl::Status status = Project(binding, change); !status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+// --------------------------------------------------------------------------- rows
+
+// The mapping is a query: reads the items again that the row belongs to.
+absl::Status Follower::ReadItems(const BindingPtr& binding, const RowChange& change) {
+  absl::StatusOr<std::vector<Seek>> seeks = SeeksOf(*binding->plan, binding->relation, change);
+  if (!seeks.ok()) return seeks.status();
+  if (seeks->empty()) return absl::OkStatus();
+  while (!joins_.WaitForRoom(kSlice)) {
+    if (*options_.stop) return absl::CancelledError("the program is shutting down");
+    if (absl::Status status = Tick(); !status.ok()) return status;
+  }
+  joins_.Add({binding, *std::move(seeks), position_, begin_.transaction, Sent()});
+  return absl::OkStatus();
+}
+
+absl::Status Follower::Project(const BindingPtr& binding, const RowChange& change) {
+  if (binding->plan != nullptr) return ReadItems(binding, change);
+  const BoundMapping& mapping = binding->mapping;
+  std::vector<std::string> names = mapping.RowNames(change);
+  absl::StatusOr<std::vector<client::Projection>> rows = mapping.Projections(change, position_);
+  if (absl::IsInvalidArgument(rows.status())) {
+    absl::Status status = SetAside(binding, names.front(), std::string(rows.status().message()));
+    if (!status.ok()) return status;
+    rows = mapping.Departures(change, position_);
+    names.clear();
+  }
+  if (!rows.ok()) return rows.status();
+  std::vector<Change> changes;
+  for (client::Projection& row : *rows) {
+    changes.push_back({.row = std::move(row), .in_turn = true});
+    if (changes.back().row.left_out.empty()) continue;
+    changes.back().partial =
+        std::make_shared<PartialRow>(PartialRow{binding, change.now, begin_.transaction});
+  }
+  if (changes.empty()) return Forget(binding, std::move(names));
+  changes.back().names = std::move(names);
+  if (!mapping.mapping().atomic) return Submit(std::move(changes));
+  for (Change& each : changes) {
+    if (absl::Status status = Gather(std::move(each)); !status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Follower::Submit(std::vector<Change> changes) {
+  if (absl::Status status = WaitForRoom(); !status.ok()) return status;
+  projector_.Submit(std::move(changes), Sent());
+  return absl::OkStatus();
+}
+
+absl::Status Follower::SetAside(const BindingPtr& binding, const std::string& row,
+                                std::string reason) {
+  if (absl::Status status = WaitForRoom(); !status.ok()) return status;
+  projector_.SetAside({binding->name(), row, position_, std::move(reason)}, Sent());
+  return absl::OkStatus();
+}
+
+absl::Status Follower::Forget(const BindingPtr& binding, std::vector<std::string> names) {
+  if (names.empty()) return absl::OkStatus();
+  if (absl::Status status = WaitForRoom(); !status.ok()) return status;
+  projector_.Forget(binding->name(), names, position_, Sent());
+  return absl::OkStatus();
+}
+
+// Collects the changes of a transaction that has to appear as a whole. A transaction in Fastpath
+// can have an item only once, so changes of one row are merged. If there are too many rows for one
+// transaction, all of them are written one by one.
+absl::Status Follower::Gather(Change change) {
+  if (together_.too_many) return Submit({std::move(change)});
+  together_.bytes += SizeOf(change.row);
+  bool clash = together_.bytes > kTogetherBytes;
+  for (Change& earlier : together_.changes) {
+    if (!SameItem(earlier.row.key, change.row.key)) continue;
+    clash |= earlier.row.source != change.row.source || !Join(earlier, change);
+    if (clash) break;
+    earlier = std::move(change);
+    return absl::OkStatus();
+  }
+  together_.changes.push_back(std::move(change));
+  if (!clash && together_.changes.size() <= kTogetherRows) return absl::OkStatus();
+  together_.too_many = true;
+  for (Change& each : std::exchange(together_.changes, {})) {
+    if (absl::Status status = Submit({std::move(each)}); !status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Follower::SubmitGathered() {
+  Together together = std::exchange(together_, {});
+  if (together.changes.empty()) return absl::OkStatus();
+  return Submit(std::move(together.changes));
+}
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,103 @@
+// Follows the replication stream: gives every changed row of a mapped table to the projector, and
+// acknowledges transactions of which Fastpath has all rows. client/hybrid/DESIGN.md "Acknowledging"
+// has the rules.
+//
+// Threads: one runs it. Ownership: all arguments outlive it.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/status/status.h"
+#include "client/hybrid/daemon/mappings.h"
+#include "client/hybrid/postgres/change.h"
+#include "client/hybrid/postgres/stream.h"
+#include "client/hybrid/projector/counters.h"
+#include "client/hybrid/projector/join_reader.h"
+#include "client/hybrid/projector/projector.h"
+#include "client/hybrid/projector/records.h"
+#include "client/hybrid/wait/room.h"
+
+namespace fastpath::hybrid {
+
+struct FollowerOptions {
+  PostgresOptions postgres;
+  std::string slot;
+  std::string publication;
+  uint32_t generation = 0;
+  std::string owner;                        // Records::TakePair's.
+  const std::atomic<bool>* stop = nullptr;  // Ends Run soon.
+  WaitRoom* waiting = nullptr;              // Learns how much of the stream is in Fastpath.
+};
+
+class Follower {
+ public:
+  Follower(FollowerOptions options, Mappings& mappings, Projector& projector, JoinReader& joins,
+           Records& records, Counters& counters);
+
+  // Runs until `stop`; then ok. Everything received is in Fastpath by then, if it answers in time.
+  //   Unavailable  the connection broke, or Fastpath takes no writes: run it again
+  //   Aborted      another daemon owns the pair
+  //   others       the stream cannot go on; SqlState tells more
+  absl::Status Run();
+
+ private:
+  using Clock = std::chrono::steady_clock;
+  struct Acknowledged;  // Shared with the callbacks of writes, which may outlive the stream.
+  // The changes of a transaction that has to appear as a whole.
+  struct Together {
+    std::vector<Change> changes;
+    size_t bytes = 0;
+    bool too_many = false;
+  };
+
+  absl::Status Follow(Stream& stream);
+  absl::Status On(const Arrival& arrival);
+  absl::Status Take(const Message& message);
+  absl::Status TakeBegin(const Begin& begin);
+  absl::Status TakeCommit(const Commit& commit);
+  absl::Status TakeRelation(const Relation& relation);
+  absl::Status TakeRow(const RowChange& change);
+  absl::Status TakeTruncate(const Truncate& truncate);
+  absl::Status Project(const BindingPtr& binding, const RowChange& change);
+  absl::Status ReadItems(const BindingPtr& binding, const RowChange& change);
+  absl::Status Submit(std::vector<Change> changes);
+  absl::Status SetAside(const BindingPtr& binding, const std::string& row, std::string reason);
+  absl::Status Forget(const BindingPtr& binding, std::vector<std::string> names);
+  absl::Status Gather(Change change);
+  absl::Status SubmitGathered();
+  absl::Status WaitForRoom();
+  // Saves the position, acknowledges it, and checks that Fastpath still takes writes. Cheap; call
+  // it often.
+  absl::Status Tick(bool reply_now = false);
+  void SaveConfirmed(Lsn confirmed);
+  absl::Status Finish();
+  Projector::Done Sent();
+
+  const FollowerOptions options_;
+  Mappings& mappings_;
+  Projector& projector_;
+  JoinReader& joins_;
+  Records& records_;
+  Counters& counters_;
+
+  // The state of one stream:
+  Stream* stream_ = nullptr;
+  std::shared_ptr<Acknowledged> acknowledged_;
+  absl::flat_hash_map<uint32_t, std::vector<BindingPtr>> bindings_;
+  Begin begin_;
+  uint64_t ticket_ = 0;
+  Position position_;  // Of the latest row change.
+  Together together_;
+  Lsn told_ = 0;  // The last position that was acknowledged.
+  Clock::time_point told_at_{};
+  uint64_t ended_ = 0;  // The last Projector::ended(), and when it changed.
+  Clock::time_point ended_at_{};
+};
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,212 @@
+#include "client/hybrid/daemon/status_page.h"
+
+#include <netdb.h>
+#include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <chrono>
+#include <string_view>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "client/hybrid/postgres/times.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+constexpr int kSliceMs = 100;
+constexpr timeval kPatience{2, 0};  // With a client that does not read.
+constexpr std::chrono::seconds kRequestLimit{10};
+constexpr size_t kAskingLimit = 64;  // Requests that are still coming; then the oldest goes.
+constexpr int kBacklog = 512;        // Many programs may begin to wait at once.
+constexpr size_t kRequestBytes = 8192;
+
+struct Metric {
+  const char* name;
+  const char* type;
+  const char* help;
+  uint64_t value;
+};
+
+int Listen(const std::string& host, const std::string& port) {
+  addrinfo hints{};
+  hints.ai_flags = AI_PASSIVE;
+  hints.ai_socktype = SOCK_STREAM;
+  addrinfo* found = nullptr;
+  if (getaddrinfo(host.c_str(), port.c_str(), &hints, &found) != 0) return -1;
+  const int on = 1;
+  int listener = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  if (listener >= 0 &&
+      (setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) != 0 ||
+       bind(listener, found->ai_addr, found->ai_addrlen) != 0 || listen(listener, kBacklog) != 0)) {
+    close(listener);
+    listener = -1;
+  }
+  freeaddrinfo(found);
+  return listener;
+}
+
+std::string Answer(int status, const char* words, const std::string& body) {
+  return absl::StrCat("HTTP/1.1 ", status, " ", words,
+                      "\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\n",
+                      "Connection: close\r\nContent-Length: ", body.size(), "\r\n\r\n", body);
+}
+
+// How late Fastpath is: by the oldest commit that came and is not wholly written, or by log that
+// PostgreSQL has had for a while and not handed over.
+uint64_t LagMs(const Counters& c, int64_t now_us) {
+  int64_t since_us = now_us;
+  if (const int64_t waiting = c.waiting_since_us; waiting > 0) since_us = waiting;
+  if (c.unread > c.received) since_us = std::min<int64_t>(since_us, c.unread_since_us);
+  return static_cast<uint64_t>(std::max<int64_t>(now_us - since_us, 0) / 1000);
+}
+
+}  // namespace
+
+std::string MetricsText(const Counters& c, int64_t now_us) {
+  const uint64_t received = c.received;
+  const uint64_t confirmed = c.confirmed;
+  const Metric metrics[] = {
+      {"active", "gauge", "1: this daemon has the pair's lease", c.active},
+      {"streaming", "gauge", "1: it follows PostgreSQL's stream", c.streaming},
+      {"generation", "gauge", "Grows each time that all rows have to be copied again",
+       c.generation},
+      {"rows_total", "counter", "Row changes that have ended", c.rows},
+      {"rows_stale_total", "counter", "Row changes that Fastpath already had", c.stale},
+      {"rows_copied_total", "counter", "Rows read by backfills", c.copied},
+      {"rows_reread_total", "counter", "Rows read again for large values", c.reread},
+      {"rows_set_aside_total", "counter", "Rows that Fastpath did not take", c.set_aside},
+      {"rows_set_aside", "gauge", "Rows that are set aside now: look at the log", c.held},
+      {"items_swept_total", "counter", "Items looked at for rows that are gone", c.removed},
+      {"rows_in_flight", "gauge", "Row changes on their way", c.in_flight},
+      {"retries_total", "counter", "Writes made again, as Fastpath gave no answer", c.retries},
+      {"transactions_total", "counter", "Transactions that the stream brought", c.transactions},
+      {"streams_total", "counter", "Times that the stream was begun", c.connections},
+      {"received_bytes", "gauge", "PostgreSQL's log position that has come", received},
+      {"confirmed_bytes", "gauge", "PostgreSQL's log position that was acknowledged", confirmed},
+      {"lag_bytes", "gauge", "Log between the two",
+       received > confirmed ? received - confirmed : 0},
+      {"wal_behind_bytes", "gauge", "Log written by anybody since what was acknowledged",
+       c.wal_behind},
+      {"wal_retained_bytes", "gauge", "Log that PostgreSQL keeps for the slot", c.wal_retained},
+      {"wal_left_bytes", "gauge", "Log that may still be kept before the slot is lost; 0: no limit",
+       c.wal_left},
+      {"wal_status", "gauge", "Of the slot: 0 reserved, 1 extended, 2 unreserved, 3 lost",
+       c.wal_status},
+      {"mappings_filling", "gauge", "Mappings whose rows are being copied", c.mappings_filling},
+      {"mappings_stopped", "gauge", "Mappings that are not followed: look at the log",
+       c.mappings_stopped},
+      {"mappings_differing", "gauge", "Mappings whose latest verification left differences",
+       c.mappings_differing},
+      {"verified_timestamp_seconds", "gauge",
+       "When the live mapping verified longest ago was verified; 0: never", c.verified_s},
+      {"lag_milliseconds", "gauge",
+       "Time since the oldest commit that is not wholly in Fastpath; 0: all is", LagMs(c, now_us)},
+  };
+  std::string text;
+  for (const Metric& metric : metrics) {
+    absl::StrAppend(&text, "# HELP fastpath_pair_", metric.name, " ", metric.help,
+                    "\n# TYPE fastpath_pair_", metric.name, " ", metric.type, "\nfastpath_pair_",
+                    metric.name, " ", metric.value, "\n");
+  }
+  return text;
+}
+
+absl::StatusOr<std::unique_ptr<StatusPage>> StatusPage::Open(const std::string& listen,
+                                                             const Counters& counters,
+                                                             std::vector<Route> routes) {
+  const size_t colon = listen.rfind(':');
+  std::string host = listen.substr(0, colon);
+  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
+  const int listener = colon == std::string::npos ? -1 : Listen(host, listen.substr(colon + 1));
+  if (listener < 0) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("cannot listen on ", listen,
+                     " for [http]: write host:port, of a port that no "
+                     "other program has"));
+  }
+  return std::unique_ptr<StatusPage>(new StatusPage(listener, counters, std::move(routes)));
+}
+
+StatusPage::StatusPage(int listener, const Counters& counters, std::vector<Route> routes)
+    : listener_(listener),
+      counters_(counters),
+      routes_(std::move(routes)),
+      thread_([this] { Run(); }) {}
+
+StatusPage::~StatusPage() {
+  stop_ = true;
+  thread_.join();
+  close(listener_);
+}
+
+// A request may come slowly, and holds up no other one.
+void StatusPage::Run() {
+  std::vector<Asking> asking;
+  while (!stop_) {
+    std::vector<pollfd> readable{{listener_, POLLIN, 0}};
+    for (const Asking& each : asking) readable.push_back({each.connection, POLLIN, 0});
+    if (poll(readable.data(), readable.size(), kSliceMs) < 0) continue;
+    std::erase_if(asking, [this](Asking& each) { return Read(each); });
+    if (readable[0].revents == 0) continue;
+    const int connection = accept4(listener_, nullptr, nullptr, SOCK_CLOEXEC);
+    if (connection < 0) continue;
+    setsockopt(connection, SOL_SOCKET, SO_SNDTIMEO, &kPatience, sizeof kPatience);
+    if (asking.size() == kAskingLimit) {
+      close(asking.front().connection);
+      asking.erase(asking.begin());
+    }
+    asking.push_back({connection, Clock::now() + kRequestLimit, {}});
+    if (Read(asking.back())) asking.pop_back();
+  }
+  for (const Asking& each : asking) close(each.connection);
+}
+
+// True: the connection has been dealt with.
+bool StatusPage::Read(Asking& asking) const {
+  char piece[1024];
+  while (asking.request.size() < kRequestBytes && !absl::StrContains(asking.request, "\r\n\r\n")) {
+    const ssize_t size = recv(asking.connection, piece, sizeof piece, MSG_DONTWAIT);
+    if (size < 0 && errno == EAGAIN && Clock::now() < asking.until) return false;
+    if (size <= 0) {
+      close(asking.connection);
+      return true;
+    }
+    asking.request.append(piece, static_cast<size_t>(size));
+  }
+  Serve(asking.connection, asking.request);
+  return true;
+}
+
+void StatusPage::Serve(int connection, const std::string& request) const {
+  std::string_view target = request;
+  std::string answer = Answer(405, "Method Not Allowed", "only GET is answered\n");
+  if (target.starts_with("GET ")) {
+    target = target.substr(4, target.find_first_of(" \r\n", 4) - 4);
+    const std::string_view path = target.substr(0, target.find('?'));
+    for (const Route& route : routes_) {
+      if (route.path == path) return route.serve(connection, target);
+    }
+    answer = AnswerTo(path);
+  }
+  send(connection, answer.data(), answer.size(), MSG_NOSIGNAL);
+  close(connection);
+}
+
+std::string StatusPage::AnswerTo(std::string_view path) const {
+  if (path == "/metrics") return Answer(200, "OK", MetricsText(counters_, NowUs()));
+  if (path == "/healthz") {
+    if (!counters_.active) return Answer(200, "OK", "stands by\n");
+    if (counters_.streaming) return Answer(200, "OK", "follows\n");
+    return Answer(503, "Service Unavailable", "does not follow: look at the log\n");
+  }
+  std::string paths = "there are /metrics, /healthz";
+  for (const Route& route : routes_) absl::StrAppend(&paths, ", ", route.path);
+  return Answer(404, "Not Found", paths + "\n");
+}
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,61 @@
+// The daemon's HTTP server: /metrics for Prometheus, and /healthz, which is 200 while this daemon
+// follows the stream or stands by. Other parts add routes.
+//
+// Threads: one of its own. Ownership: the counters outlive it.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <thread>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "client/hybrid/projector/counters.h"
+
+namespace fastpath::hybrid {
+
+// The metrics as text. `now_us`: since the Unix epoch.
+std::string MetricsText(const Counters& counters, int64_t now_us);
+
+class StatusPage {
+ public:
+  // Answers GET requests for `path`, with or without a query, and closes the connection, now or
+  // later. Runs on the page's thread, and must not block. `target`: "/wait?position=0/1".
+  struct Route {
+    std::string path;
+    std::function<void(int connection, std::string_view target)> serve;
+  };
+
+  // `listen`: "host:port". FailedPrecondition: it cannot be listened on.
+  static absl::StatusOr<std::unique_ptr<StatusPage>> Open(const std::string& listen,
+                                                          const Counters& counters,
+                                                          std::vector<Route> routes = {});
+  ~StatusPage();
+
+ private:
+  StatusPage(int listener, const Counters& counters, std::vector<Route> routes);
+  using Clock = std::chrono::steady_clock;
+  struct Asking {
+    int connection = -1;
+    Clock::time_point until;
+    std::string request;  // The part that has come.
+  };
+
+  void Run();
+  bool Read(Asking& asking) const;
+  void Serve(int connection, const std::string& request) const;
+  std::string AnswerTo(std::string_view path) const;
+
+  const int listener_;
+  const Counters& counters_;
+  const std::vector<Route> routes_;
+  std::atomic<bool> stop_{false};
+  std::thread thread_;  // The last: it uses the others.
+};
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,236 @@
+// Bind checks a mapping against its table once, to find errors that would affect every row.
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "client/hybrid/mapping/mapping.h"
+#include "client/hybrid/mapping/suggest.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+constexpr size_t kOwnedLimit = 1000;  // Attributes that one projection may own.
+
+}  // namespace
+
+class BoundMapping::Binder {
+ public:
+  Binder(const Mapping& mapping, const Relation& relation, const TypeTable& types)
+      : relation_(relation), types_(types) {
+    bound_.mapping_ = mapping;
+    for (const Column& column : relation.columns) bound_.columns_.push_back(column.name);
+  }
+
+  absl::StatusOr<BoundMapping> Bind() {
+    if (absl::Status bad = BindKey(); !bad.ok()) return bad;
+    if (absl::Status bad = CheckIdentity(); !bad.ok()) return bad;
+    if (absl::Status bad = BindTtl(); !bad.ok()) return bad;
+    const absl::Status bad = mapping().attributes ? BindListed() : BindAll();
+    if (!bad.ok()) return bad;
+    std::vector<BoundAttribute>& attributes = bound_.attributes_;
+    if (attributes.size() > kOwnedLimit) {
+      return Refuse(mapping().place, absl::StrCat("it has ", attributes.size(),
+                                                  " attributes, and may have ", kOwnedLimit));
+    }
+    std::sort(attributes.begin(), attributes.end(),
+              [](const BoundAttribute& a, const BoundAttribute& b) { return a.name < b.name; });
+    for (const BoundAttribute& attribute : attributes) bound_.owned_.push_back(attribute.name);
+    return std::move(bound_);
+  }
+
+ private:
+  const Mapping& mapping() const { return bound_.mapping_; }
+  std::string Table() const { return absl::StrCat(relation_.schema, ".", relation_.name); }
+
+  absl::Status Refuse(const std::string& place, const std::string& what) const {
+    return absl::FailedPreconditionError(
+        absl::StrCat(place, ": mapping \"", mapping().name, "\": ", what));
+  }
+
+  absl::StatusOr<size_t> Find(const std::string& name, const std::string& place) const {
+    const std::vector<std::string>& columns = bound_.columns_;
+    const auto found = std::find(columns.begin(), columns.end(), name);
+    if (found != columns.end()) return static_cast<size_t>(found - columns.begin());
+    const bool query = !relation_.query.empty();
+    return Refuse(place, absl::StrCat(query ? "the query gives" : absl::StrCat(Table(), " sends"),
+                                      " no column \"", name, "\"", Suggest(name, columns),
+                                      query ? "" : " (generated columns are never sent)"));
+  }
+
+  // If the type does not have that form, `remedy` is appended to the error.
+  absl::StatusOr<Source> Read(size_t index, Form form, const std::string& place,
+                              const char* remedy) const {
+    const Column& column = relation_.columns[index];
+    absl::StatusOr<ValueReader> reader =
+        ValueReader::Of(types_, column.type, column.modifier, form);
+    if (reader.ok()) return Source{index, *std::move(reader)};
+    return Refuse(
+        place, absl::StrCat("column \"", column.name, "\": ", reader.status().message(), remedy));
+  }
+
+  absl::Status BindKey() {
+    for (const KeyRule& rule : mapping().key) {
+      std::vector<Source>& sources = bound_.key_.emplace_back();
+      for (const std::string& name : rule.columns.columns()) {
+        const absl::StatusOr<size_t> index = Find(name, rule.place);
+        if (!index.ok()) return index.status();
+        absl::StatusOr<Source> source = Read(*index, Form::kNatural, rule.place, "");
+        if (!source.ok()) return source.status();
+        const char* why_not = source->reader.WhyNoKey();
+        const bool whole = rule.columns.bare() && rule.form == Form::kNatural;
+        if (why_not == nullptr && !whole && source->reader.KeyType() == model::Type::kBinary) {
+          why_not = "bytes can be a key only by themselves, as \"{column}\"";
+        }
+        if (why_not != nullptr) {
+          return Refuse(rule.place,
+                        absl::StrCat("column \"", name, "\" cannot be part of a key: ", why_not));
+        }
+        sources.push_back(*std::move(source));
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  bool InKey(size_t column) const {
+    for (const std::vector<Source>& part : bound_.key_) {
+      for (const Source& source : part) {
+        if (source.column == column) return true;
+      }
+    }
+    return false;
+  }
+
+  // For a row that is deleted or gets another key, PostgreSQL sends only the columns of the replica
+  // identity. So the item's key must consist of exactly these columns.
+  absl::Status CheckIdentity() const {
+    const std::vector<Column>& columns = relation_.columns;
+    const auto is_key = [](const Column& column) { return column.key; };
+    if (relation_.identity == 'n' || std::none_of(columns.begin(), columns.end(), is_key)) {
+      return Refuse(mapping().place,
+                    absl::StrCat(Table(),
+                                 " has no replica identity: give it a primary key, or "
+                                 "ALTER TABLE ... REPLICA IDENTITY FULL"));
+    }
+    for (size_t i = 0; i < columns.size(); ++i) {
+      if (InKey(i) && !columns[i].key) {
+        return Refuse(
+            mapping().key[0].place,
+            absl::StrCat("column \"", columns[i].name, "\" is not in the replica identity of ",
+                         Table(), ", which is the primary key unless it was set, so that ",
+                         "a DELETE would not identify the item: leave it out of the ",
+                         "key, or ALTER TABLE ... REPLICA IDENTITY FULL"));
+      }
+      if (!InKey(i) && columns[i].key && relation_.identity != 'f') {
+        return Refuse(mapping().key[0].place,
+                      absl::StrCat("rows of ", Table(), " that differ only in \"", columns[i].name,
+                                   "\" would be one item: add {", columns[i].name, "} to the key"));
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Add(const AttributeRule& rule) {
+    const absl::StatusOr<size_t> index = Find(rule.column, rule.place);
+    if (!index.ok()) return index.status();
+    const char* remedy = mapping().attributes
+                             ? "; as = \"string\" takes its text"
+                             : "; as = \"string\" takes its text, and `leave` omits it";
+    absl::StatusOr<Source> source = Read(*index, rule.form, rule.place, remedy);
+    if (!source.ok()) return source.status();
+    bound_.attributes_.push_back({rule.attribute, *std::move(source), false});
+    return absl::OkStatus();
+  }
+
+  // The expiry comes from a date, a timestamp or a number of seconds.
+  absl::Status BindTtl() {
+    if (!mapping().ttl) return absl::OkStatus();
+    AttributeRule rule = *mapping().ttl;
+    const absl::StatusOr<size_t> index = Find(rule.column, rule.place);
+    if (!index.ok()) return index.status();
+    const Column& column = relation_.columns[*index];
+    if (!ValueReader::Of(types_, column.type, column.modifier, Form::kEpoch).ok()) {
+      const absl::StatusOr<ValueReader> number =
+          ValueReader::Of(types_, column.type, column.modifier, Form::kNatural);
+      if (!number.ok() || number->KeyType() != model::Type::kNumber) {
+        return Refuse(rule.place, absl::StrCat("column \"", rule.column,
+                                               "\" cannot be an expiry time: neither a date "
+                                               "or timestamp nor a number of seconds"));
+      }
+      rule.form = Form::kNatural;
+    }
+    absl::Status added = Add(rule);
+    if (added.ok()) bound_.attributes_.back().ttl = true;
+    return added;
+  }
+
+  absl::Status BindListed() {
+    for (const AttributeRule& rule : *mapping().attributes) {
+      if (absl::Status bad = Add(rule); !bad.ok()) return bad;
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status BindAll() {
+    for (const std::string& name : mapping().leave) {
+      const absl::StatusOr<size_t> index = Find(name, mapping().place);
+      if (!index.ok()) return index.status();
+    }
+    for (const AttributeRule& rule : mapping().as) {
+      const absl::StatusOr<size_t> index = Find(rule.column, rule.place);
+      if (!index.ok()) return index.status();
+    }
+    for (size_t i = 0; i < bound_.columns_.size(); ++i) {
+      if (absl::Status bad = AddByName(i); !bad.ok()) return bad;
+    }
+    for (const AttributeRule& rule : mapping().as) {
+      const std::vector<BoundAttribute>& made = bound_.attributes_;
+      const bool used = std::any_of(made.begin(), made.end(), [&](const BoundAttribute& attribute) {
+        return attribute.name == rule.attribute && !attribute.ttl;
+      });
+      if (used) continue;
+      return Refuse(rule.place, absl::StrCat("column \"", rule.column,
+                                             "\" becomes no attribute that could have a form: it "
+                                             "is in leave, ttl or the key, which has an as of its "
+                                             "own: { columns = \"{id}\", as = \"string\" }"));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status AddByName(size_t index) {
+    const std::string& name = bound_.columns_[index];
+    const std::vector<std::string>& leave = mapping().leave;
+    if (std::find(leave.begin(), leave.end(), name) != leave.end()) return absl::OkStatus();
+    if (const std::optional<AttributeRule>& ttl = mapping().ttl; ttl && ttl->attribute == name) {
+      return ttl->column == name ? absl::OkStatus() : Taken(name, "ttl sets");
+    }
+    for (size_t part = 0; part < bound_.key_.size(); ++part) {
+      if (mapping().key[part].attribute != name) continue;
+      const std::vector<Source>& sources = bound_.key_[part];
+      const bool holds_it = std::any_of(sources.begin(), sources.end(), [&](const Source& source) {
+        return source.column == index;
+      });
+      return holds_it ? absl::OkStatus() : Taken(name, "the key has");
+    }
+    for (const AttributeRule& rule : mapping().as) {
+      if (rule.column == name) return Add(rule);
+    }
+    return Add({name, name, Form::kNatural, mapping().place});
+  }
+
+  absl::Status Taken(const std::string& name, const char* by) const {
+    return Refuse(mapping().place,
+                  absl::StrCat("column \"", name, "\" needs another name, as ", by,
+                               " an attribute \"", name, "\": list the attributes, or leave it"));
+  }
+
+  const Relation& relation_;
+  const TypeTable& types_;
+  BoundMapping bound_;
+};
+
+absl::StatusOr<BoundMapping> Bind(const Mapping& mapping, const Relation& relation,
+                                  const TypeTable& types) {
+  return BoundMapping::Binder(mapping, relation, types).Bind();
+}
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,230 @@
+#include "client/hybrid/mapping/mapping.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "partition/model/codec.h"
+#include "partition/model/key.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+using client::Projection;
+using model::Value;
+
+constexpr size_t kRowNameBytes = 200;  // Past it a hash stands for the rest.
+
+bool SameKeyValues(const client::Key& a, const client::Key& b) {
+  return a.partition == b.partition && a.sort == b.sort;
+}
+
+// Makes it short enough for a log and an item's key, and still different for every row.
+std::string Shorten(std::string name) {
+  if (name.size() <= kRowNameBytes) return name;
+  size_t end = kRowNameBytes;
+  while (end > 0 && (name[end] & 0xc0) == 0x80) --end;  // Not within a character.
+  return absl::StrCat(name.substr(0, end), "...", absl::Hex(model::XxHash64(name, 0)));
+}
+
+// Maps and lists can be nested too deeply for an item, or contain an empty name.
+absl::Status CheckNested(const Value& value) {
+  if (!value.is(model::Type::kMap) && !value.is(model::Type::kList)) return absl::OkStatus();
+  return model::ValidateValue(model::EncodeValue(value));
+}
+
+}  // namespace
+
+// A row with all values that its change tells.
+class BoundMapping::RowView {
+ public:
+  explicit RowView(const Row& row, const Row* before = nullptr) : row_(row), before_(before) {}
+
+  // A value that did not change is in the old row, if PostgreSQL sent the column there.
+  const Datum& operator[](size_t column) const {
+    const Datum& datum = row_[column];
+    const bool told = datum.kind != Datum::Kind::kUnchanged || before_ == nullptr ||
+                      (*before_)[column].kind != Datum::Kind::kText;
+    return told ? datum : (*before_)[column];
+  }
+
+ private:
+  const Row& row_;
+  const Row* before_;
+};
+
+absl::Status BoundMapping::CheckShape(const RowChange& change) const {
+  const bool deleted = change.kind == RowChange::Kind::kDelete;
+  const size_t columns = columns_.size();
+  if ((change.old && change.old->size() != columns) || (deleted && !change.old) ||
+      change.now.size() != (deleted ? 0 : columns)) {
+    return absl::DataLossError(absl::StrCat("a change of ", mapping_.schema, ".", mapping_.table,
+                                            " does not have its ", columns, " columns"));
+  }
+  return absl::OkStatus();
+}
+
+std::string BoundMapping::NameOf(const RowView& row) const {
+  std::vector<size_t> named;
+  std::string name;
+  for (const std::vector<Source>& part : key_) {
+    for (const Source& source : part) {
+      if (std::find(named.begin(), named.end(), source.column) != named.end()) continue;
+      named.push_back(source.column);
+      const Datum& datum = row[source.column];
+      absl::StrAppend(&name, name.empty() ? "" : " ", columns_[source.column], "=",
+                      datum.kind == Datum::Kind::kText ? datum.text : "NULL");
+    }
+  }
+  return Shorten(std::move(name));
+}
+
+std::vector<std::string> BoundMapping::RowNames(const RowChange& change) const {
+  std::vector<std::string> names;
+  if (!CheckShape(change).ok()) return names;
+  const Row* old = change.old ? &*change.old : nullptr;
+  if (!change.now.empty()) names.push_back(NameOf(RowView(change.now, old)));
+  if (old != nullptr) {
+    std::string before = NameOf(RowView(*old));
+    if (names.empty() || names[0] != before) names.push_back(std::move(before));
+  }
+  return names;
+}
+
+absl::Status BoundMapping::Refuse(const RowView& row, const std::string& what) const {
+  return absl::InvalidArgumentError(
+      absl::StrCat(mapping_.schema, ".", mapping_.table, ", row ", NameOf(row), ": ", what));
+}
+
+absl::StatusOr<Value> BoundMapping::KeyPart(size_t part, const RowView& row) const {
+  const KeyRule& rule = mapping_.key[part];
+  std::vector<std::string> texts;
+  for (const Source& source : key_[part]) {
+    const std::string& column = columns_[source.column];
+    const Datum& datum = row[source.column];
+    if (datum.kind != Datum::Kind::kText) {
+      return Refuse(row,
+                    absl::StrCat("column \"", column, "\" of the key is NULL or was not sent"));
+    }
+    absl::StatusOr<Value> value = source.reader.Read(datum.text);
+    if (!value.ok()) {
+      return Refuse(row, absl::StrCat("column \"", column, "\": ", value.status().message()));
+    }
+    if (rule.columns.bare() && rule.form == Form::kNatural) return value;
+    texts.push_back(value->is(model::Type::kNumber) ? value->number().ToString() : value->text());
+  }
+  absl::StatusOr<std::string> text = rule.columns.Fill(texts);
+  if (!text.ok()) return Refuse(row, std::string(text.status().message()));
+  if (rule.form != Form::kNumber) return Value::String(*std::move(text));
+  const absl::StatusOr<model::Number> number = model::Number::Parse(*text);
+  if (number.ok() && number->ToString() == *text) return Value::Num(*number);
+  return Refuse(row, absl::StrCat("\"", *text, "\" for the key attribute \"", rule.attribute,
+                                  "\" is not the usual text of a number, so that several rows "
+                                  "could have its key"));
+}
+
+absl::StatusOr<client::Key> BoundMapping::KeyOf(const RowView& row) const {
+  std::vector<Value> parts;
+  for (size_t part = 0; part < key_.size(); ++part) {
+    absl::StatusOr<Value> value = KeyPart(part, row);
+    if (!value.ok()) return value.status();
+    const size_t limit = part == 0 ? model::kPartitionKeyLimitBytes : model::kSortKeyLimitBytes;
+    const size_t size = value->is(model::Type::kNumber) ? 1 : value->text().size();
+    if (size == 0 || size > limit) {
+      return Refuse(
+          row, absl::StrCat("the key attribute \"", mapping_.key[part].attribute, "\" would have ",
+                            size, " bytes, and must have 1 to ", limit));
+    }
+    parts.push_back(*std::move(value));
+  }
+  if (parts.size() == 1) return client::Key(mapping_.into, std::move(parts[0]));
+  return client::Key(mapping_.into, std::move(parts[0]), std::move(parts[1]));
+}
+
+absl::Status BoundMapping::SetValues(const RowView& row, Projection& projection) const {
+  std::vector<model::AttributeMap::Entry> entries;
+  entries.reserve(attributes_.size());
+  for (const BoundAttribute& attribute : attributes_) {
+    const Datum& datum = row[attribute.source.column];
+    if (datum.kind == Datum::Kind::kUnchanged) projection.left_out.push_back(attribute.name);
+    if (datum.kind != Datum::Kind::kText) continue;
+    if (attribute.ttl && datum.text == "infinity") continue;  // Never expires.
+    absl::StatusOr<Value> value = attribute.source.reader.Read(datum.text);
+    absl::Status status = value.ok() ? CheckNested(*value) : value.status();
+    if (!status.ok()) {
+      return Refuse(row, absl::StrCat("column \"", columns_[attribute.source.column], "\": ",
+                                      status.message(), "; as = \"string\" would keep its text"));
+    }
+    entries.emplace_back(attribute.name, *std::move(value));
+  }
+  projection.values = model::Item(std::move(entries));
+  return absl::OkStatus();
+}
+
+Projection BoundMapping::Start(client::Key key, const Position& position) const {
+  return {std::move(key), mapping_.name, position.Encode(), owned_, {}, {}, false};
+}
+
+absl::StatusOr<std::vector<Projection>> BoundMapping::Departures(const RowChange& change,
+                                                                 const Position& position) const {
+  std::vector<Projection> departures;
+  if (absl::Status bad = CheckShape(change); !bad.ok()) return bad;
+  if (!change.old) return departures;
+  absl::StatusOr<client::Key> before = KeyOf(RowView(*change.old));
+  if (!before.ok()) return departures;  // Such a row never had an item.
+  if (!change.now.empty()) {
+    const absl::StatusOr<client::Key> now = KeyOf(RowView(change.now, &*change.old));
+    if (now.ok() && SameKeyValues(*before, *now)) return departures;
+  }
+  departures.push_back(Start(*std::move(before), position));
+  departures.back().gone = true;
+  return departures;
+}
+
+absl::StatusOr<std::vector<Projection>> BoundMapping::Projections(const RowChange& change,
+                                                                  const Position& position) const {
+  absl::StatusOr<std::vector<Projection>> projections = Departures(change, position);
+  if (!projections.ok() || change.now.empty()) return projections;
+  const RowView row(change.now, change.old ? &*change.old : nullptr);
+  absl::StatusOr<client::Key> key = KeyOf(row);
+  if (!key.ok()) return key.status();
+  size_t size = model::ValueSizeBytes(key->partition) + mapping_.key[0].attribute.size();
+  if (key->sort) size += model::ValueSizeBytes(*key->sort) + mapping_.key[1].attribute.size();
+  Projection& projection = projections->emplace_back(Start(*std::move(key), position));
+  if (absl::Status bad = SetValues(row, projection); !bad.ok()) return bad;
+  size += model::ItemSizeBytes(projection.values);
+  if (size > model::kItemLimitBytes) {
+    return Refuse(row, absl::StrCat("its item would have ", size, " bytes, and may have ",
+                                    model::kItemLimitBytes));
+  }
+  return projections;
+}
+
+void BoundMapping::Retire(const std::vector<std::string>& attributes) {
+  for (const std::string& name : attributes) {
+    const bool of_key = std::any_of(mapping_.key.begin(), mapping_.key.end(),
+                                    [&](const KeyRule& rule) { return rule.attribute == name; });
+    const auto place = std::lower_bound(owned_.begin(), owned_.end(), name);
+    if (!of_key && (place == owned_.end() || *place != name)) owned_.insert(place, name);
+  }
+}
+
+api::Table BoundMapping::Definition() const {
+  api::Table table;
+  table.set_name(mapping_.into);
+  for (size_t part = 0; part < key_.size(); ++part) {
+    const KeyRule& rule = mapping_.key[part];
+    const bool own = rule.columns.bare() && rule.form == Form::kNatural;
+    const model::Type type = own ? key_[part][0].reader.KeyType() : model::Type::kString;
+    api::KeyAttribute& attribute =
+        part == 0 ? *table.mutable_partition_key() : *table.mutable_sort_key();
+    attribute.set_name(rule.attribute);
+    attribute.set_type(rule.form == Form::kNumber || type == model::Type::kNumber ? api::N
+                       : type == model::Type::kBinary                             ? api::B
+                                                                                  : api::S);
+  }
+  if (mapping_.ttl) table.set_ttl_attribute(mapping_.ttl->attribute);
+  return table;
+}
+
+}  // namespace fastpath::hybrid

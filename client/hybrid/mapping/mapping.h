@@ -1,0 +1,91 @@
+// Turns changed rows into items. Bind combines a mapping of the file (pair_config.h) with
+// PostgreSQL's description of the table. The result turns each row change into the writes for
+// Fastpath:
+//
+//   absl::StatusOr<BoundMapping> orders = Bind(mapping, relation, types);
+//   orders->Projections(change, position)
+//
+// Bind again when the stream describes the table anew.
+//
+// Thread-safe as values are: constant functions may run at the same time.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "client/hybrid/mapping/pair_config.h"
+#include "client/hybrid/postgres/change.h"
+#include "client/hybrid/postgres/types.h"
+#include "client/project.h"
+#include "partition/api.pb.h"
+
+namespace fastpath::hybrid {
+
+class BoundMapping {
+ public:
+  // Returns one write. If the row's key changed, two: the old item goes, then the new one comes. A
+  // value that the stream did not send is in `left_out`. A column that is NULL has no attribute.
+  //   InvalidArgument  no item can hold this row: set it aside under RowNames, and still apply
+  //                    Departures. The error names row, column and remedy.
+  //   DataLoss         the change does not fit the relation.
+  absl::StatusOr<std::vector<client::Projection>> Projections(const RowChange& change,
+                                                              const Position& position) const;
+  // Only the part of Projections that removes an item: nothing, or the row's old item.
+  absl::StatusOr<std::vector<client::Projection>> Departures(const RowChange& change,
+                                                             const Position& position) const;
+
+  // Names of the row for people, such as "id=7", each at most 300 bytes: the present one, and the
+  // old one if the key changed. A row is set aside under such a name. Once Fastpath has a change,
+  // notes under all its names can go.
+  std::vector<std::string> RowNames(const RowChange& change) const;
+
+  const Mapping& mapping() const { return mapping_; }
+  // Adds attributes that the mapping owned before, such as those of dropped columns. Every row that
+  // is written from now on removes them.
+  void Retire(const std::vector<std::string>& attributes);
+
+  // The attributes that the mapping owns, without the key: sorted, each once.
+  const std::vector<std::string>& owned() const { return owned_; }
+  // The table of Fastpath as the mapping needs it: name, key attributes, TTL attribute.
+  api::Table Definition() const;
+
+ private:
+  friend absl::StatusOr<BoundMapping> Bind(const Mapping& mapping, const Relation& relation,
+                                           const TypeTable& types);
+  class Binder;
+  class RowView;
+
+  struct Source {
+    size_t column = 0;  // Index in the relation's columns.
+    ValueReader reader;
+  };
+  struct BoundAttribute {
+    std::string name;
+    Source source;
+    bool ttl = false;  // An infinite time gives no attribute.
+  };
+
+  absl::Status CheckShape(const RowChange& change) const;
+  absl::StatusOr<client::Key> KeyOf(const RowView& row) const;
+  absl::StatusOr<model::Value> KeyPart(size_t part, const RowView& row) const;
+  absl::Status SetValues(const RowView& row, client::Projection& projection) const;
+  absl::Status Refuse(const RowView& row, const std::string& what) const;
+  std::string NameOf(const RowView& row) const;
+  client::Projection Start(client::Key key, const Position& position) const;
+  const std::string& NameOfColumn(size_t column) const { return columns_[column]; }
+
+  Mapping mapping_;
+  std::vector<std::string> columns_;        // Of the relation, by their names.
+  std::vector<std::vector<Source>> key_;    // For each key attribute the columns of its template.
+  std::vector<BoundAttribute> attributes_;  // Sorted by name, as owned_.
+  std::vector<std::string> owned_;
+};
+
+// FailedPrecondition: the table does not fit the mapping: a column is missing, a type has no form,
+// or a DELETE would not tell the item's key. The error has the place in the file and a remedy.
+absl::StatusOr<BoundMapping> Bind(const Mapping& mapping, const Relation& relation,
+                                  const TypeTable& types);
+
+}  // namespace fastpath::hybrid

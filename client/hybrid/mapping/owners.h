@@ -1,0 +1,16 @@
+// Checks that mappings into one table do not write the same attributes. Thread-safe: no state.
+#pragma once
+
+#include <vector>
+
+#include "absl/status/status.h"
+#include "client/hybrid/mapping/mapping.h"
+
+namespace fastpath::hybrid {
+
+// FailedPrecondition: two mappings own the same attribute, and can make the same item. The last
+// writer would win. Keys with different beginnings, such as "ORDER#{id}" and "CUSTOMER#{id}", never
+// make the same item.
+absl::Status CheckOwners(const std::vector<const BoundMapping*>& mappings);
+
+}  // namespace fastpath::hybrid

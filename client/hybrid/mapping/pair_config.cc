@@ -1,0 +1,161 @@
+#include "client/hybrid/mapping/pair_config.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "client/hybrid/mapping/mapping_block.h"
+#include "client/hybrid/mapping/toml_file.h"
+#include "client/hybrid/postgres/url.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+constexpr size_t kSlotNameBytes = 63;  // PostgreSQL's, also for a publication.
+
+absl::Status CheckAddress(const TomlFile& file, const toml::node& node,
+                          const std::string& address) {
+  const size_t colon = address.rfind(':');
+  int port = 0;
+  if (colon != std::string::npos && colon > 0 &&
+      absl::SimpleAtoi(address.substr(colon + 1), &port) && port > 0 && port < 65536) {
+    return absl::OkStatus();
+  }
+  return file.Error(node.source(),
+                    absl::StrCat("\"", address, "\" is not an address such as \"127.0.0.1:7400\""));
+}
+
+TomlFile::Taker Addresses(const TomlFile& file, std::vector<std::string>& out) {
+  return [&file, &out](const toml::node& node) {
+    if (absl::Status taken = file.Texts(out)(node); !taken.ok()) return taken;
+    if (out.empty()) return file.Error(node.source(), "an address of the cluster is expected");
+    for (const std::string& address : out) {
+      if (absl::Status bad = CheckAddress(file, node, address); !bad.ok()) return bad;
+    }
+    return absl::OkStatus();
+  };
+}
+
+TomlFile::Taker AddressOrNone(const TomlFile& file, std::string& out) {
+  return [&file, &out](const toml::node& node) {
+    absl::Status taken = file.Text(out)(node);
+    return taken.ok() && !out.empty() ? CheckAddress(file, node, out) : taken;
+  };
+}
+
+TomlFile::Taker Url(const TomlFile& file, std::string& out) {
+  return [&file, &out](const toml::node& node) {
+    if (absl::Status taken = file.Text(out)(node); !taken.ok()) return taken;
+    switch (FaultOf(out)) {
+      case UrlFault::kUnreadable:
+        return file.Error(
+            node.source(),
+            absl::StrCat("libpq cannot read this url; one that it reads is \"", kUrlExample, "\""));
+      case UrlFault::kPassword:
+        return file.Error(node.source(),
+                          "the url holds a password, which others could read here: put it into a "
+                          "file of its own, named by password_file");
+      case UrlFault::kNone:
+        break;
+    }
+    return absl::OkStatus();
+  };
+}
+
+TomlFile::Taker SlotName(const TomlFile& file, std::string& out) {
+  return [&file, &out](const toml::node& node) {
+    if (absl::Status taken = file.Text(out)(node); !taken.ok()) return taken;
+    const bool good = !out.empty() && out.size() <= kSlotNameBytes &&
+                      out.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") == out.npos;
+    if (good) return absl::OkStatus();
+    return file.Error(node.source(),
+                      "a slot's name has 1 to 63 of the characters a to z, 0 to 9 and _");
+  };
+}
+
+TomlFile::Taker PublicationName(const TomlFile& file, std::string& out) {
+  return [&file, &out](const toml::node& node) {
+    absl::Status taken = file.Text(out)(node);
+    const bool good = !out.empty() && out.size() <= kSlotNameBytes && out.find('\0') == out.npos;
+    if (!taken.ok() || good) return taken;
+    return file.Error(node.source(), "a publication's name has 1 to 63 bytes");
+  };
+}
+
+TomlFile::Taker Section(const TomlFile& file, const char* name,
+                        std::vector<TomlFile::Field> fields) {
+  return [&file, name, fields = std::move(fields)](const toml::node& node) {
+    if (node.is_table()) return file.Take(*node.as_table(), name, fields);
+    return file.Error(node.source(),
+                      absl::StrCat("a section is expected, which begins with ", name));
+  };
+}
+
+// Finds conflicts between two mappings.
+absl::Status CheckTogether(const Mapping& one, const Mapping& other) {
+  const auto refuse = [&](const std::string& what) {
+    return absl::InvalidArgumentError(absl::StrCat(other.place, ": mapping \"", other.name,
+                                                   "\" has ", what, " mapping \"", one.name,
+                                                   "\" at ", one.place));
+  };
+  if (one.name == other.name) return refuse("the same name as");
+  if (one.into != other.into) return absl::OkStatus();
+  const bool same_key =
+      std::equal(one.key.begin(), one.key.end(), other.key.begin(), other.key.end(),
+                 [](const KeyRule& a, const KeyRule& b) { return a.attribute == b.attribute; });
+  if (!same_key) {
+    return refuse(absl::StrCat("the table \"", one.into, "\" and other key attributes than"));
+  }
+  if (one.ttl && other.ttl && one.ttl->attribute != other.ttl->attribute) {
+    return refuse(absl::StrCat("the table \"", one.into, "\" and another ttl attribute than"));
+  }
+  return absl::OkStatus();
+}
+
+TomlFile::Taker TakeMappings(const TomlFile& file, std::vector<Mapping>& out) {
+  return [&file, &out](const toml::node& node) {
+    const toml::array* blocks = node.as_array();
+    const absl::Status no_list =
+        file.Error(node.source(), "mappings are blocks that begin with [[mapping]]");
+    if (blocks == nullptr) return no_list;
+    for (const toml::node& block : *blocks) {
+      if (!block.is_table()) return no_list;
+      absl::StatusOr<Mapping> mapping = ReadMappingBlock(file, *block.as_table());
+      if (!mapping.ok()) return mapping.status();
+      for (const Mapping& earlier : out) {
+        if (absl::Status bad = CheckTogether(earlier, *mapping); !bad.ok()) return bad;
+      }
+      out.push_back(*std::move(mapping));
+    }
+    return absl::OkStatus();
+  };
+}
+
+}  // namespace
+
+absl::StatusOr<PairConfig> ParsePairConfig(std::string_view text, const std::string& name) {
+  const TomlFile file(name);
+  const absl::StatusOr<toml::table> table = file.Parse(text);
+  if (!table.ok()) return table.status();
+  PairConfig config;
+  const std::vector<TomlFile::Field> postgres = {
+      {"url", Url(file, config.postgres.url), "url = \"host=127.0.0.1 dbname=shop user=fastpath\""},
+      {"password_file", file.Text(config.postgres.password_file)},
+      {"slot", SlotName(file, config.postgres.slot)},
+      {"publication", PublicationName(file, config.postgres.publication)},
+      {"unlimited_wal", file.Flag(config.postgres.unlimited_wal)}};
+  const std::vector<TomlFile::Field> fastpath = {
+      {"endpoints", Addresses(file, config.fastpath.endpoints)}};
+  const std::vector<TomlFile::Field> http = {{"listen", AddressOrNone(file, config.http.listen)}};
+  const absl::Status taken =
+      file.Take(*table, "the file",
+                {{"postgres", Section(file, "[postgres]", postgres), "a section [postgres]"},
+                 {"fastpath", Section(file, "[fastpath]", fastpath)},
+                 {"http", Section(file, "[http]", http)},
+                 {"mapping", TakeMappings(file, config.mappings)}});
+  if (!taken.ok()) return taken;
+  return config;
+}
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,78 @@
+// The mapping file. client/hybrid/MAPPINGS.md explains every key; mapping.h applies a mapping.
+//
+// Value types; thread-safe as values are.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "client/hybrid/mapping/key_template.h"
+#include "client/hybrid/mapping/query.h"
+#include "client/hybrid/postgres/values.h"
+
+namespace fastpath::hybrid {
+
+inline constexpr size_t kMappingNameBytes = 64;
+
+// A `place` is "pair.toml:12:8", for later errors.
+
+struct KeyRule {
+  std::string attribute;
+  KeyTemplate columns;
+  Form form = Form::kNatural;  // Or kString, kNumber.
+  std::string place;
+};
+
+struct AttributeRule {
+  std::string attribute;
+  std::string column;
+  Form form = Form::kNatural;
+  std::string place;
+};
+
+struct Mapping {
+  std::string name;
+  std::string schema;  // `schema` and `table` are the parts of `from`, or a query's first table.
+  std::string table;
+  std::optional<Query> query;
+  std::string into;
+  std::vector<KeyRule> key;  // The partition key, then the sort key if there is one.
+  // If absent: every column is an attribute of its name, except those of `leave`; `as` has forms.
+  std::optional<std::vector<AttributeRule>> attributes;
+  std::vector<std::string> leave;
+  std::vector<AttributeRule> as;  // Attribute and column have the same name.
+  std::optional<AttributeRule> ttl;
+  bool protect = false;
+  bool atomic = false;
+  std::string place;
+};
+
+struct PairConfig {
+  struct Postgres {
+    std::string url;  // libpq's; holds no password.
+    std::string password_file;
+    std::string slot = "fastpath";
+    std::string publication = "fastpath";
+    // Accepts a server that would keep log for the slot until its disk is full.
+    bool unlimited_wal = false;
+  };
+  struct Fastpath {
+    std::vector<std::string> endpoints = {"127.0.0.1:7400"};
+  };
+  struct Http {
+    std::string listen = "127.0.0.1:7490";  // Empty: nowhere.
+  };
+  Postgres postgres;
+  Fastpath fastpath;
+  Http http;
+  std::vector<Mapping> mappings;  // Can be empty: `init` adds them.
+};
+
+// The text is UTF-8, also with a byte order mark and CRLF. `file`: its name, for errors.
+// InvalidArgument: the first error, with file, line, column and a remedy.
+absl::StatusOr<PairConfig> ParsePairConfig(std::string_view text, const std::string& file);
+
+}  // namespace fastpath::hybrid

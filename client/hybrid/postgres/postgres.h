@@ -1,0 +1,110 @@
+// Connections to PostgreSQL, for queries and for replication. Both fix the settings that decide
+// how values are printed, so that a row read by a query has the same text as the same row in the
+// stream.
+//
+// Error messages are for people: the attempt, the server and database, PostgreSQL's message, and a
+// remedy if one is known. They never contain a password.
+//   Unavailable         the connection could not be made, or broke: trying again may help
+//   DeadlineExceeded    the statement took longer than its limit
+//   Cancelled           `stop` was set meanwhile
+//   FailedPrecondition  everything else that PostgreSQL refused; see SqlState
+// After one of the first three the connection cannot be used any more.
+//
+// Threads: a connection is used by one thread at a time.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "client/hybrid/postgres/change.h"
+
+struct pg_conn;
+struct pg_result;
+
+namespace fastpath::hybrid {
+
+struct PostgresOptions {
+  std::string url;            // libpq's: keywords and values, or postgresql://...
+  std::string password_file;  // Empty: PGPASSWORD, PGPASSFILE or none, as libpq looks for them.
+  std::chrono::milliseconds statement_limit = std::chrono::seconds(60);
+  const std::atomic<bool>* stop = nullptr;  // Ends statements early; outlives connections.
+};
+
+// The five characters of PostgreSQL's error code ("42P01"); empty: the error has none.
+std::string SqlState(const absl::Status& status);
+
+// The result of a statement. Values are text, and live as long as this or a copy.
+class Rows {
+ public:
+  explicit Rows(pg_result* result);
+
+  int size() const;
+  int columns() const;
+  bool null(int row, int column) const;
+  std::string_view text(int row, int column) const;  // Empty: also NULL.
+  bool truth(int row, int column) const { return text(row, column) == "t"; }
+  Column column(int column) const;  // Its name and type.
+
+ private:
+  std::shared_ptr<pg_result> result_;
+};
+
+enum class Link {
+  kQueries,
+  kReplication,  // Also takes queries.
+};
+
+class Postgres {
+ public:
+  static absl::StatusOr<Postgres> Connect(const PostgresOptions& options,
+                                          Link link = Link::kQueries);
+
+  // One statement. `trying` says what it is for, after "cannot": "read the replication slots".
+  // `limit` 0: the options'.
+  absl::StatusOr<Rows> Query(const std::string& sql, const std::string& trying,
+                             std::chrono::milliseconds limit = {});
+
+  // As Query, but a row at a time, so that memory does not grow with the answer: BeginRows, then
+  // NextRow until it gives nothing or an error. No other statement before that.
+  absl::Status BeginRows(const std::string& sql, const std::string& trying);
+  absl::StatusOr<std::optional<Rows>> NextRow();
+
+  // Quote texts and names for SQL.
+  std::string Quote(std::string_view text) const;
+  static std::string QuoteName(std::string_view name);
+
+  // "127.0.0.1:5432, database shop, role fastpath"
+  const std::string& where() const { return where_; }
+  pg_conn* raw() const { return connection_.get(); }
+  // The connection's last error.
+  absl::Status Broken(const std::string& trying) const;
+  // Why the server ended a copy.
+  absl::Status Ended(const std::string& trying);
+
+ private:
+  struct Finish {
+    void operator()(pg_conn* connection) const;
+  };
+  using Clock = std::chrono::steady_clock;
+
+  Postgres(pg_conn* connection, const PostgresOptions& options);
+  // Waits for the next result of the statement under way; null: it has ended.
+  absl::StatusOr<pg_result*> NextResult(const std::string& trying, Clock::time_point until);
+  absl::Status Refused(const pg_result* result, const std::string& trying) const;
+  void Cancel();
+
+  std::unique_ptr<pg_conn, Finish> connection_;
+  std::string where_;
+  std::string trying_;  // Of the rows that are being read.
+  std::chrono::milliseconds statement_limit_;
+  const std::atomic<bool>* stop_;
+};
+
+}  // namespace fastpath::hybrid

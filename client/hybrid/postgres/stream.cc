@@ -1,0 +1,104 @@
+#include "client/hybrid/postgres/stream.h"
+
+#include <libpq-fe.h>
+#include <poll.h>
+
+#include <cerrno>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "client/hybrid/postgres/times.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+constexpr char kReading[] = "read the replication stream";
+constexpr int64_t kPostgresEpochUs = 946'684'800'000'000;  // 2000-01-01, since 1970.
+constexpr size_t kDataHeaderBytes = 25;
+constexpr size_t kKeepaliveBytes = 18;
+
+uint64_t BigEndianAt(std::string_view bytes, size_t offset) {
+  uint64_t number = 0;
+  for (size_t i = 0; i < 8; ++i) number = number << 8 | static_cast<uint8_t>(bytes[offset + i]);
+  return number;
+}
+
+void AppendNumber(std::string& out, uint64_t number) {
+  for (int shift = 56; shift >= 0; shift -= 8) out.push_back(static_cast<char>(number >> shift));
+}
+
+}  // namespace
+
+absl::StatusOr<Arrival> ParseArrival(std::string_view bytes) {
+  if (bytes.size() >= kDataHeaderBytes && bytes[0] == 'w') {
+    return Data{std::string(bytes.substr(kDataHeaderBytes))};
+  }
+  if (bytes.size() == kKeepaliveBytes && bytes[0] == 'k') {
+    return Keepalive{BigEndianAt(bytes, 1), bytes[17] != 0};
+  }
+  return absl::DataLossError(
+      absl::StrCat("the replication stream brought a message of ", bytes.size(),
+                   " bytes that is neither data nor a keepalive: is this PostgreSQL 14 or later?"));
+}
+
+std::string StatusMessage(Lsn confirmed, int64_t now_us) {
+  std::string message = "r";
+  for (int i = 0; i < 3; ++i) AppendNumber(message, confirmed);
+  AppendNumber(message, static_cast<uint64_t>(now_us - kPostgresEpochUs));
+  message.push_back(0);
+  return message;
+}
+
+absl::StatusOr<Stream> Stream::Start(const PostgresOptions& options, const std::string& slot,
+                                     const std::string& publication) {
+  absl::StatusOr<Postgres> postgres = Postgres::Connect(options, Link::kReplication);
+  if (!postgres.ok()) return postgres.status();
+  // 0/0 begins at the slot's position. If we named a position beyond the server's log, the server
+  // would silently skip everything up to there.
+  const std::string names = absl::StrReplaceAll(Postgres::QuoteName(publication), {{"'", "''"}});
+  const absl::StatusOr<Rows> started = postgres->Query(
+      absl::StrCat("START_REPLICATION SLOT ", Postgres::QuoteName(slot),
+                   " LOGICAL 0/0 (proto_version '1', publication_names '", names, "')"),
+      absl::StrCat("start the stream of the replication slot ", slot));
+  if (!started.ok()) return started.status();
+  PQsetnonblocking(postgres->raw(), 1);
+  return Stream(*std::move(postgres));
+}
+
+absl::StatusOr<Arrival> Stream::Next(std::chrono::milliseconds limit) {
+  pg_conn* const connection = postgres_.raw();
+  for (bool waited = false;; waited = true) {
+    char* buffer = nullptr;
+    const int size = PQgetCopyData(connection, &buffer, /*async=*/1);
+    if (size > 0) {
+      absl::StatusOr<Arrival> arrival = ParseArrival({buffer, static_cast<size_t>(size)});
+      PQfreemem(buffer);
+      return arrival;
+    }
+    if (size < 0) return postgres_.Ended(kReading);
+    if (waited) return Quiet{};
+    pollfd readable{PQsocket(connection), POLLIN, 0};
+    if (poll(&readable, 1, static_cast<int>(limit.count())) < 0 && errno != EINTR) {
+      return postgres_.Broken(kReading);
+    }
+    if (PQconsumeInput(connection) == 0) return postgres_.Broken(kReading);
+  }
+}
+
+absl::Status Stream::Acknowledge(Lsn confirmed) {
+  const std::string message = StatusMessage(confirmed, NowUs());
+  // 0: the server does not read now. The next acknowledgement replaces this one.
+  if (PQputCopyData(postgres_.raw(), message.data(), static_cast<int>(message.size())) < 0 ||
+      PQflush(postgres_.raw()) < 0) {
+    return postgres_.Broken("acknowledge the replication stream");
+  }
+  return absl::OkStatus();
+}
+
+void Stream::End() {
+  PQputCopyEnd(postgres_.raw(), nullptr);
+  PQflush(postgres_.raw());
+}
+
+}  // namespace fastpath::hybrid

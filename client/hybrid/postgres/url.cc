@@ -1,0 +1,23 @@
+#include "client/hybrid/postgres/url.h"
+
+#include <libpq-fe.h>
+
+#include <memory>
+
+#include "absl/strings/match.h"
+
+namespace fastpath::hybrid {
+
+UrlFault FaultOf(const std::string& url) {
+  const std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)> options(
+      PQconninfoParse(url.c_str(), nullptr), PQconninfoFree);
+  if (options == nullptr || url.find('\0') != std::string::npos) return UrlFault::kUnreadable;
+  for (const PQconninfoOption* option = options.get(); option->keyword != nullptr; ++option) {
+    if (absl::EndsWith(option->keyword, "password") && option->val != nullptr) {
+      return UrlFault::kPassword;
+    }
+  }
+  return UrlFault::kNone;
+}
+
+}  // namespace fastpath::hybrid

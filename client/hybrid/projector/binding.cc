@@ -1,0 +1,101 @@
+#include "client/hybrid/projector/binding.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
+#include "partition/model/key.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+constexpr uint32_t kVarchar = 1043;  // Its modifier limits the length, and changes no value.
+
+// Adds the length, too, so that different lists of texts give different results.
+void Add(std::string& out, const std::string& text) {
+  absl::StrAppend(&out, text.size(), ":", text, ",");
+}
+
+void AddRule(std::string& out, const AttributeRule& rule) {
+  Add(out, rule.attribute);
+  Add(out, rule.column);
+  Add(out, absl::StrCat(static_cast<int>(rule.form)));
+}
+
+void AddKey(std::string& out, const KeyRule& rule) {
+  Add(out, rule.attribute);
+  Add(out, absl::StrCat(static_cast<int>(rule.form)));
+  Add(out, absl::StrJoin(rule.columns.columns(), "\n"));
+  // Filled with numbers, the template shows the text around its columns.
+  std::vector<std::string> numbers;
+  for (size_t i = 0; i < rule.columns.columns().size(); ++i) numbers.push_back(absl::StrCat(i));
+  const absl::StatusOr<std::string> filled = rule.columns.Fill(numbers);
+  Add(out, filled.ok() ? *filled : rule.columns.prefix());
+}
+
+bool Holds(const std::vector<std::string>& list, const std::string& text) {
+  return std::find(list.begin(), list.end(), text) != list.end();
+}
+
+bool Reads(const Mapping& mapping, const std::string& column) {
+  for (const KeyRule& rule : mapping.key) {
+    if (Holds(rule.columns.columns(), column)) return true;
+  }
+  if (mapping.ttl && mapping.ttl->column == column) return true;
+  if (!mapping.attributes) return !Holds(mapping.leave, column);
+  return std::any_of(mapping.attributes->begin(), mapping.attributes->end(),
+                     [&](const AttributeRule& rule) { return rule.column == column; });
+}
+
+}  // namespace
+
+std::string Shape(const Mapping& mapping, const Relation& relation) {
+  std::string text;
+  Add(text, absl::StrCat(relation.id));  // A table that was dropped and made again is another one.
+  if (!relation.query.empty()) Add(text, relation.query);
+  Add(text, mapping.into);
+  for (const KeyRule& rule : mapping.key) AddKey(text, rule);
+  Add(text, mapping.attributes ? "listed" : "all");
+  if (mapping.attributes) {
+    for (const AttributeRule& rule : *mapping.attributes) AddRule(text, rule);
+  }
+  Add(text, absl::StrJoin(mapping.leave, "\n"));
+  for (const AttributeRule& rule : mapping.as) AddRule(text, rule);
+  if (mapping.ttl) AddRule(text, *mapping.ttl);
+
+  std::vector<std::string> columns;
+  for (const Column& column : relation.columns) {
+    if (!Reads(mapping, column.name)) continue;
+    columns.push_back(absl::StrCat(column.name, "\n", column.type, " ",
+                                   column.type == kVarchar ? -1 : column.modifier));
+  }
+  std::sort(columns.begin(), columns.end());  // A partition may have another order.
+  for (const std::string& column : columns) Add(text, column);
+  return absl::StrFormat("%016x%016x", model::XxHash64(text, 1), model::XxHash64(text, 2));
+}
+
+std::string QuotedTable(const Relation& relation) {
+  if (!relation.query.empty()) return absl::StrCat("(", relation.query, "\n) result");
+  return absl::StrCat(Postgres::QuoteName(relation.schema), ".",
+                      Postgres::QuoteName(relation.name));
+}
+
+std::string QuotedColumns(const Relation& relation) {
+  return absl::StrJoin(relation.columns, ", ", [](std::string* out, const Column& column) {
+    out->append(Postgres::QuoteName(column.name));
+  });
+}
+
+Row RowOf(const Rows& rows, int row, int first) {
+  Row values;
+  values.reserve(static_cast<size_t>(rows.columns() - first));
+  for (int i = first; i < rows.columns(); ++i) {
+    values.push_back(rows.null(row, i) ? Datum() : Datum::Of(std::string(rows.text(row, i))));
+  }
+  return values;
+}
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,37 @@
+// A mapping together with the description of its table. Rows must be decoded by the description
+// that was valid when they were written. Also the SQL that reads such rows.
+//
+// Thread-safe: immutable once made.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "client/hybrid/join/plan.h"
+#include "client/hybrid/mapping/mapping.h"
+#include "client/hybrid/postgres/change.h"
+#include "client/hybrid/postgres/postgres.h"
+
+namespace fastpath::hybrid {
+
+struct Binding {
+  BoundMapping mapping;
+  Relation relation;
+  std::shared_ptr<const JoinPlan> plan = nullptr;  // Only of a query.
+
+  const std::string& name() const { return mapping.mapping().name; }
+};
+using BindingPtr = std::shared_ptr<const Binding>;
+
+// A hash of the rules and columns that decide what an item looks like. If it changes, for example
+// by another key template or a new column, unchanged rows give other items, and must be copied
+// again.
+std::string Shape(const Mapping& mapping, const Relation& relation);
+
+// For SQL: `"public"."orders"`, or a query in brackets; and `"id", "total"`.
+std::string QuotedTable(const Relation& relation);
+std::string QuotedColumns(const Relation& relation);
+// A row of a result, whose columns from `first` on are QuotedColumns.
+Row RowOf(const Rows& rows, int row, int first = 0);
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,351 @@
+#include "client/hybrid/projector/records.h"
+
+#include <array>
+#include <charconv>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "client/batch.h"
+#include "client/pages.h"
+#include "client/primitives/random.h"
+#include "client/primitives/table.h"
+
+namespace fastpath::hybrid {
+
+using client::Attr;
+using client::AttrNotExists;
+using client::Item;
+using client::Literal;
+using client::Value;
+
+namespace {
+
+constexpr char kKey[] = "key";
+constexpr std::array<const char*, 3> kStates = {"filling", "live", "stopped"};
+
+// An attribute that is missing or has another type reads as empty or 0.
+std::string TextAt(const Item& item, const char* name) {
+  const Value* const value = item.Find(name);
+  const bool text =
+      value != nullptr && (value->is(model::Type::kString) || value->is(model::Type::kBinary));
+  return text ? value->text() : std::string();
+}
+
+uint64_t NumberAt(const Item& item, const char* name) {
+  const Value* const value = item.Find(name);
+  if (value == nullptr || !value->is(model::Type::kNumber)) return 0;
+  const std::string digits = value->number().ToString();
+  uint64_t number = 0;
+  std::from_chars(digits.data(), digits.data() + digits.size(), number);
+  return number;
+}
+
+bool TruthAt(const Item& item, const char* name) {
+  const Value* const value = item.Find(name);
+  return value != nullptr && value->is(model::Type::kBool) && value->boolean();
+}
+
+std::vector<std::string> TextsAt(const Item& item, const char* name) {
+  std::vector<std::string> texts;
+  const Value* const value = item.Find(name);
+  if (value == nullptr || !value->is(model::Type::kList)) return texts;
+  for (const Value& each : value->list()) {
+    if (each.is(model::Type::kString)) texts.push_back(each.text());
+  }
+  return texts;
+}
+
+Literal TextList(const std::vector<std::string>& texts) {
+  std::vector<Value> list;
+  for (const std::string& text : texts) list.push_back(Value::String(text));
+  return Value::List(std::move(list));
+}
+
+MappingRecord MappingOf(const Item& item) {
+  MappingRecord record;
+  const std::string state = TextAt(item, "state");
+  for (size_t i = 0; i < kStates.size(); ++i) {
+    if (state == kStates[i]) record.state = static_cast<MappingRecord::State>(i);
+  }
+  record.run = TextAt(item, "run");
+  record.generation = static_cast<uint32_t>(NumberAt(item, "generation"));
+  record.shape = TextAt(item, "shape");
+  record.shape_at = NumberAt(item, "shape_at");
+  record.space = static_cast<uint32_t>(NumberAt(item, "space"));
+  record.begun = NumberAt(item, "begun");
+  record.rows = NumberAt(item, "rows");
+  record.expected = NumberAt(item, "expected");
+  record.reason = TextAt(item, "reason");
+  record.whole = TruthAt(item, "whole");
+  record.verified_s = NumberAt(item, "verified");
+  record.differences = NumberAt(item, "differences");
+  record.last = TextsAt(item, "last");
+  record.partitions = TextsAt(item, "partitions");
+  record.labels = TextsAt(item, "labels");
+  record.led = TextsAt(item, "led");
+  if (const auto sweep = Position::Decode(TextAt(item, "sweep")); sweep.ok()) {
+    record.sweep = *sweep;
+  }
+  return record;
+}
+
+absl::StatusOr<std::optional<PairRecord>> PairOf(const Item& item) {
+  const absl::StatusOr<Lsn> confirmed = ParseLsn(TextAt(item, "confirmed"));
+  if (!confirmed.ok()) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("the item \"", TextAt(item, kKey), "\" of the table ", kPairTable,
+                     " is damaged: `confirmed` is ", std::string(confirmed.status().message())));
+  }
+  return PairRecord{TextAt(item, "system"), static_cast<uint32_t>(NumberAt(item, "timeline")),
+                    static_cast<uint32_t>(NumberAt(item, "generation")), *confirmed};
+}
+
+// The status of a write whose condition is that the record has not changed.
+absl::Status Outcome(const client::Result<client::WriteAnswer>& result, const std::string& trying) {
+  if (result.ok()) return absl::OkStatus();
+  if (result.code() == api::CONDITION_FAILED) {
+    return absl::AbortedError(absl::StrCat("cannot ", trying, ": somebody else changed it"));
+  }
+  return ToStatus(result.failure(), trying);
+}
+
+}  // namespace
+
+absl::Status ToStatus(const client::Failure& failure, const std::string& trying) {
+  const std::string message = absl::StrCat("cannot ", trying, " (Fastpath): ", failure.message);
+  switch (failure.code) {
+    case api::INVALID:
+    case api::TOO_LARGE:
+    case api::TABLE_NOT_FOUND:
+    case api::TABLE_EXISTS:
+    case api::UNIMPLEMENTED:
+      return absl::FailedPreconditionError(message);
+    default:
+      return absl::UnavailableError(message);
+  }
+}
+
+absl::Status Records::Open() {
+  const auto made = client::EnsureTable(*client_, client::PrimitiveTable(kPairTable)).Wait();
+  return made.ok() ? absl::OkStatus() : ToStatus(made.failure(), "make the table fastpath_pair");
+}
+
+// ------------------------------------------------------------------- the pair
+
+absl::StatusOr<std::optional<PairRecord>> Records::ReadPair() {
+  const auto got = client_->Get(KeyOf(pair_)).Wait();
+  if (!got.ok()) return ToStatus(got.failure(), "read the pair's state");
+  if (!got->item) return std::nullopt;
+  return PairOf(*got->item);
+}
+
+absl::StatusOr<std::string> Records::ReadActive() {
+  const auto got = client_->Get(KeyOf(LeaseName())).Wait();
+  if (!got.ok()) return ToStatus(got.failure(), "check whether a daemon follows the pair");
+  return got->item ? TextAt(*got->item, "holder") : std::string();
+}
+
+absl::Status Records::Forget() {
+  absl::StatusOr<std::vector<std::string>> names = List(pair_ + "/", client::Condition());
+  if (!names.ok()) return names.status();
+  names->push_back(pair_);  // Last, so that an interrupted call can be repeated.
+  for (const std::string& name : *names) {
+    const auto gone = client_->Delete(KeyOf(name)).Wait();
+    if (!gone.ok()) return ToStatus(gone.failure(), "delete the pair's state");
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::optional<PairRecord>> Records::TakePair(const std::string& owner) {
+  const auto taken =
+      client_
+          ->Update(KeyOf(pair_), client::Update().Set("owner", owner),
+                   client::UpdateOptions(client::AttrExists(kKey)).Return(api::ALL_NEW))
+          .Wait();
+  if (taken.code() == api::CONDITION_FAILED) return std::nullopt;
+  if (!taken.ok()) return ToStatus(taken.failure(), "take the pair over");
+  return PairOf(*taken->item);
+}
+
+absl::Status Records::SavePair(const PairRecord& record, const std::string& owner) {
+  const Item item = client::MakeItem({{kKey, pair_},
+                                      {"system", record.system},
+                                      {"timeline", record.timeline},
+                                      {"generation", record.generation},
+                                      {"confirmed", LsnText(record.confirmed)},
+                                      {"owner", owner}});
+  return Outcome(client_->Put(kPairTable, item).Wait(), "save the pair's state");
+}
+
+client::Operation<client::WriteAnswer> Records::SaveConfirmed(Lsn confirmed,
+                                                              const std::string& owner) {
+  return client_->Update(KeyOf(pair_), client::Update().Set("confirmed", LsnText(confirmed)),
+                         Attr("owner") == owner);
+}
+
+// --------------------------------------------------------------- its mappings
+
+absl::StatusOr<std::optional<MappingRecord>> Records::ReadMapping(const std::string& name) {
+  const auto got = client_->Get(KeyOf(MappingName(name))).Wait();
+  if (!got.ok()) return ToStatus(got.failure(), absl::StrCat("read the state of mapping ", name));
+  if (!got->item) return std::nullopt;
+  return MappingOf(*got->item);
+}
+
+absl::StatusOr<std::vector<std::optional<MappingRecord>>> Records::ReadMappings(
+    const std::vector<std::string>& names) {
+  std::vector<std::optional<MappingRecord>> records;
+  while (records.size() < names.size()) {
+    std::vector<client::Key> keys;
+    for (size_t i = records.size(); i < names.size() && keys.size() < client::kBatchGetLimit; ++i) {
+      keys.push_back(KeyOf(MappingName(names[i])));
+    }
+    const auto got = client_->BatchGet(keys).Wait();
+    if (!got.ok()) return ToStatus(got.failure(), "read the states of the mappings");
+    if (!got->unprocessed.empty()) {
+      return ToStatus(got->unprocessed.front().why, "read the states of the mappings");
+    }
+    for (const client::BatchItem& each : got->items) {
+      records.push_back(each.item ? std::optional(MappingOf(*each.item)) : std::nullopt);
+    }
+  }
+  return records;
+}
+
+absl::StatusOr<std::vector<std::string>> Records::ListFollowed() {
+  const std::string prefix = MappingName("");
+  absl::StatusOr<std::vector<std::string>> names = List(prefix, Attr("state") != kStates[2]);
+  if (!names.ok()) return names;
+  for (std::string& name : *names) name.erase(0, prefix.size());
+  return names;
+}
+
+absl::StatusOr<std::vector<std::string>> Records::List(const std::string& prefix,
+                                                       const client::Condition& filter) {
+  std::vector<std::string> names;
+  client::Pages pages(*client_, kPairTable,
+                      client::ScanOptions()
+                          .Filter(Attr(kKey).BeginsWith(prefix) && filter)
+                          .Projection({client::Path(kKey)}));
+  while (!pages.done()) {
+    const auto page = pages.Next().Wait();
+    if (!page.ok()) return ToStatus(page.failure(), "read the pair's state");
+    for (const Item& item : page->items) names.push_back(TextAt(item, kKey));
+  }
+  return names;
+}
+
+absl::Status Records::Begin(const std::string& name, MappingRecord& record) {
+  record.state = MappingRecord::State::kFilling;
+  record.run = client::NewToken();
+  record.begun = record.rows = record.verified_s = record.differences = 0;
+  record.last.clear();
+  record.reason.clear();
+  Item item = client::MakeItem({{kKey, MappingName(name)},
+                                {"state", kStates[0]},
+                                {"run", record.run},
+                                {"generation", record.generation},
+                                {"shape", record.shape},
+                                {"shape_at", record.shape_at},
+                                {"space", record.space},
+                                {"partitions", TextList(record.partitions)},
+                                {"labels", TextList(record.labels)},
+                                {"led", TextList(record.led)},
+                                {"expected", record.expected},
+                                {"whole", record.whole}});
+  if (record.sweep) item.Set("sweep", Value::Binary(record.sweep->Encode()));
+  return Outcome(client_->Put(kPairTable, item).Wait(),
+                 absl::StrCat("begin the backfill of mapping ", name));
+}
+
+absl::Status Records::SaveStep(const std::string& name, const MappingRecord& record) {
+  client::Update update;
+  update.Set("shape", record.shape)
+      .Set("shape_at", record.shape_at)
+      .Set("space", record.space)
+      .Set("begun", record.begun)
+      .Set("rows", record.rows)
+      .Set("expected", record.expected)
+      .Set("partitions", TextList(record.partitions))
+      .Set("labels", TextList(record.labels))
+      .Set("last", TextList(record.last));
+  if (record.sweep) update.Set("sweep", client::Binary(record.sweep->Encode()));
+  return Outcome(
+      client_->Update(KeyOf(MappingName(name)), update, Attr("run") == record.run).Wait(),
+      absl::StrCat("save the progress of mapping ", name));
+}
+
+absl::Status Records::Finish(const std::string& name, const MappingRecord& record) {
+  client::Condition same = AttrNotExists("sweep");
+  if (record.sweep) same = Attr("sweep") == client::Binary(record.sweep->Encode());
+  return Outcome(client_
+                     ->Update(KeyOf(MappingName(name)),
+                              client::Update()
+                                  .Set("state", kStates[1])
+                                  .Set("led", TextList(record.led))
+                                  .Set("whole", true)
+                                  .Remove("sweep")
+                                  .Remove("last"),
+                              Attr("run") == record.run && std::move(same))
+                     .Wait(),
+                 absl::StrCat("finish the backfill of mapping ", name));
+}
+
+absl::Status Records::Stop(const std::string& name, const MappingRecord& record,
+                           const std::string& reason) {
+  return Outcome(client_
+                     ->Update(KeyOf(MappingName(name)), client::Update()
+                                                            .Set("state", kStates[2])
+                                                            .Set("run", client::NewToken())
+                                                            .Set("generation", record.generation)
+                                                            .Set("reason", reason))
+                     .Wait(),
+                 absl::StrCat("note that mapping ", name, " is stopped"));
+}
+
+absl::Status Records::SaveVerified(const std::string& name, const std::string& run,
+                                   uint64_t verified_s, uint64_t differences) {
+  const client::Update update =
+      client::Update().Set("verified", verified_s).Set("differences", differences);
+  return Outcome(client_->Update(KeyOf(MappingName(name)), update, Attr("run") == run).Wait(),
+                 absl::StrCat("note that mapping ", name, " was verified"));
+}
+
+absl::Status Records::WantSweep(const std::string& name, const Position& position) {
+  const Literal bytes = client::Binary(position.Encode());
+  const client::Key key = KeyOf(MappingName(name));
+  const client::Update missing = client::Update().Set("whole", false);
+  auto result = client_
+                    ->Update(key, client::Update(missing).Set("sweep", bytes),
+                             AttrNotExists("sweep") || Attr("sweep") < bytes)
+                    .Wait();
+  if (result.code() == api::CONDITION_FAILED) result = client_->Update(key, missing).Wait();
+  return Outcome(result, absl::StrCat("note that rows of mapping ", name, " are to be removed"));
+}
+
+// ------------------------------------------------------------- rows set aside
+
+std::string Records::AsideName(const std::string& mapping, const std::string& row) const {
+  return absl::StrCat(pair_, "/aside/", mapping, "/", row);
+}
+
+client::Operation<client::WriteAnswer> Records::SetAside(const Aside& aside) {
+  const Literal position = client::Binary(aside.position.Encode());
+  const Item item = client::MakeItem({{kKey, AsideName(aside.mapping, aside.row)},
+                                      {"mapping", aside.mapping},
+                                      {"row", aside.row},
+                                      {"position", position},
+                                      {"reason", aside.reason}});
+  return client_->Put(kPairTable, item, AttrNotExists(kKey) || Attr("position") <= position);
+}
+
+client::Operation<client::WriteAnswer> Records::Clear(const std::string& name,
+                                                      const Position& position) {
+  return client_->Delete(KeyOf(name), Attr("position") < client::Binary(position.Encode()));
+}
+
+absl::StatusOr<std::vector<std::string>> Records::ListAside() {
+  return List(pair_ + "/aside/", client::Condition());
+}
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,147 @@
+// The persistent state of a pair. It is stored in Fastpath, so any machine can take over. The table
+// `fastpath_pair` has an item for the pair, one for each mapping, and one for each row that was set
+// aside.
+//
+//   PAIR                   {system: S, timeline: N, generation: N, confirmed: S, owner: S}
+//   PAIR/lease             client/primitives/lease.h
+//   PAIR/mapping/NAME      {run: S, state: S, generation: N, shape: S, shape_at: N, begun: N,
+//                           last: L of S, rows: N, expected: N, sweep: B, partitions: L of S,
+//                           space: N, labels: L of S, led: L of S, reason: S, whole: BOOL,
+//                           verified: N, differences: N}
+//   PAIR/aside/NAME/ROW    {mapping: S, row: S, position: B, reason: S}
+//
+// PAIR is the replication slot's name, NAME the mapping's, ROW the row's as BoundMapping::RowNames
+// gives it.
+//
+// Error messages are written for users. After Unavailable, a retry may succeed. Aborted means that
+// another writer changed the record.
+//
+// Threads: any. Ownership: the client outlives it.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "client/client.h"
+#include "client/hybrid/postgres/position.h"
+
+namespace fastpath::hybrid {
+
+inline constexpr char kPairTable[] = "fastpath_pair";
+
+// Converts a failed client call to a status: "cannot TRYING (Fastpath): ...".
+absl::Status ToStatus(const client::Failure& failure, const std::string& trying);
+
+struct PairRecord {
+  std::string system;  // With `timeline`, it identifies PostgreSQL's history.
+  uint32_t timeline = 0;
+  uint32_t generation = 0;  // The generation in current row positions.
+  Lsn confirmed = 0;        // Nothing beyond was acknowledged to PostgreSQL.
+};
+
+// A mapping's progress in copying the rows that existed before the stream began.
+struct MappingRecord {
+  enum class State : uint8_t {
+    kFilling,  // Rows are being copied.
+    kLive,     // All rows are copied; the stream keeps them current.
+    kStopped,  // Changes are skipped until an operator acts; then rows are copied again.
+  };
+  State state = State::kFilling;
+  std::string run;  // Identifies one copy; Begin generates it.
+  uint32_t generation = 0;
+  std::string shape;   // Describes the mapping and its table. A change needs a new copy.
+  Lsn shape_at = 0;    // Relations in the stream before this position are older than `shape`.
+  uint32_t space = 0;  // The id of Fastpath's table. A recreated table has another.
+  Lsn begun = 0;       // The first snapshot's position; 0: there was none yet.
+  std::vector<std::string> last;  // The key after which the copy goes on; empty: at the start.
+  uint64_t rows = 0;              // Rows copied so far.
+  uint64_t expected = 0;          // Estimated total.
+  // Items that the mapping last wrote before this position must be removed: after the copy, or at
+  // once if the mapping is live.
+  std::optional<Position> sweep;
+  std::vector<std::string>
+      partitions;                   // Partition::file of those that were copied or are followed.
+  std::vector<std::string> labels;  // SourceTable::labels as they were then.
+  std::vector<std::string> led;     // Attributes that it may have written, also under older rules.
+  std::string reason;               // Why it is stopped.
+  // Fastpath has every row up to the stream's position, or had when the current copy began. Old
+  // rows may lack only values that an ALTER TABLE gave them.
+  bool whole = false;
+  // The latest verification since the copy: its Unix time, and the differences that remained.
+  uint64_t verified_s = 0;
+  uint64_t differences = 0;
+};
+
+// A row that Fastpath does not take.
+struct Aside {
+  std::string mapping;
+  std::string row;
+  Position position;
+  std::string reason;
+};
+
+class Records {
+ public:
+  Records(client::Client& client, std::string pair) : client_(&client), pair_(std::move(pair)) {}
+
+  // Makes the table.
+  absl::Status Open();
+
+  absl::StatusOr<std::optional<PairRecord>> ReadPair();
+  // Describes the daemon that follows the pair now. Empty if there is none.
+  absl::StatusOr<std::string> ReadActive();
+  // Deletes all records of this pair.
+  absl::Status Forget();
+  // From now on only `owner` may save the confirmed position. Returns nothing for a new pair.
+  absl::StatusOr<std::optional<PairRecord>> TakePair(const std::string& owner);
+  absl::Status SavePair(const PairRecord& record, const std::string& owner);
+  // Refused with CONDITION_FAILED: another daemon owns the pair.
+  client::Operation<client::WriteAnswer> SaveConfirmed(Lsn confirmed, const std::string& owner);
+
+  absl::StatusOr<std::optional<MappingRecord>> ReadMapping(const std::string& name);
+  // Returns the record of each name, in order; nothing for a name without one.
+  absl::StatusOr<std::vector<std::optional<MappingRecord>>> ReadMappings(
+      const std::vector<std::string>& names);
+  // Returns the names of the mappings that are not stopped.
+  absl::StatusOr<std::vector<std::string>> ListFollowed();
+  // Begins a copy and replaces the old record.
+  absl::Status Begin(const std::string& name, MappingRecord& record);
+  // These three return Aborted if another copy has begun.
+  absl::Status SaveStep(const std::string& name, const MappingRecord& record);
+  // Marks the mapping as copied, and swept as far as `record` says. Also returns Aborted if there
+  // is more to sweep.
+  absl::Status Finish(const std::string& name, const MappingRecord& record);
+  absl::Status Stop(const std::string& name, const MappingRecord& record,
+                    const std::string& reason);
+  // Aborted: the mapping was copied anew since `run` was read, or has no record.
+  absl::Status SaveVerified(const std::string& name, const std::string& run, uint64_t verified_s,
+                            uint64_t differences);
+  // Requests the removal of items written before `position`. This covers earlier requests.
+  absl::Status WantSweep(const std::string& name, const Position& position);
+
+  // Refused with CONDITION_FAILED: a newer change of the row was set aside already.
+  client::Operation<client::WriteAnswer> SetAside(const Aside& aside);
+  // Applies to a row that was set aside before `position`. CONDITION_FAILED if there is none.
+  client::Operation<client::WriteAnswer> Clear(const std::string& name, const Position& position);
+  std::string AsideName(const std::string& mapping, const std::string& row) const;
+  // Returns the names of all rows that are set aside.
+  absl::StatusOr<std::vector<std::string>> ListAside();
+
+  const std::string& pair() const { return pair_; }
+  std::string LeaseName() const { return pair_ + "/lease"; }
+
+ private:
+  client::Key KeyOf(const std::string& name) const { return client::Key(kPairTable, name); }
+  absl::StatusOr<std::vector<std::string>> List(const std::string& prefix,
+                                                const client::Condition& filter);
+  std::string MappingName(const std::string& name) const { return pair_ + "/mapping/" + name; }
+
+  client::Client* client_;
+  std::string pair_;
+};
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,80 @@
+#include "client/hybrid/projector/sweep.h"
+
+#include <chrono>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "client/hybrid/postgres/times.h"
+#include "client/hybrid/projector/records.h"
+#include "client/pages.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+absl::StatusOr<client::Projection> Gone(const BoundMapping& mapping, const client::Item& item,
+                                        const Position& position) {
+  const Mapping& rules = mapping.mapping();
+  std::vector<client::Literal> key;
+  for (const KeyRule& rule : rules.key) {
+    const client::Value* const value = item.Find(rule.attribute);
+    if (value == nullptr) return absl::InternalError("a scan gave an item without its key");
+    key.emplace_back(*value);
+  }
+  client::Projection row{key.size() == 1 ? client::Key(rules.into, key[0])
+                                         : client::Key(rules.into, key[0], key[1])};
+  row.source = rules.name;
+  row.position = position.Encode();
+  row.owned = mapping.owned();
+  row.gone = true;
+  return row;
+}
+
+}  // namespace
+
+absl::Status WaitForRoom(Projector& projector, const std::atomic<bool>& stop) {
+  while (!projector.WaitForRoom(kSlice)) {
+    if (stop) break;
+  }
+  return stop ? absl::CancelledError("the program is shutting down") : absl::OkStatus();
+}
+
+absl::Status WaitForAll(Projector& projector, const std::atomic<bool>& stop) {
+  return WaitForAll(projector, projector.Mark(), stop);
+}
+
+absl::Status WaitForAll(Projector& projector, uint64_t mark, const std::atomic<bool>& stop) {
+  while (!projector.WaitForAll(mark, kSlice)) {
+    if (stop) return absl::CancelledError("the program is shutting down");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Sweep(client::Client& client, Projector& projector, const BoundMapping& mapping,
+                   const Position& position, Counters& counters, const std::atomic<bool>& stop) {
+  const Mapping& rules = mapping.mapping();
+  if (absl::Status status = WaitForAll(projector, stop); !status.ok()) return status;
+  // Below the floor an item without a fence, which the mapping never wrote, refuses the change.
+  const auto raised = client.RaiseFloor(rules.into, rules.name, position.Encode()).Wait();
+  if (!raised.ok()) return ToStatus(raised.failure(), "forget deleted rows");
+
+  std::vector<client::Path> keys;
+  for (const KeyRule& rule : rules.key) {
+    keys.push_back(client::Path{client::Path::Step(rule.attribute)});
+  }
+  client::Pages pages(client, rules.into, client::ScanOptions().Projection(keys));
+  while (!pages.done()) {
+    const client::Result<client::Page> page = pages.Next().Wait();
+    if (!page.ok()) return ToStatus(page.failure(), absl::StrCat("scan ", rules.into));
+    for (const client::Item& item : page->items) {
+      absl::StatusOr<client::Projection> row = Gone(mapping, item, position);
+      if (!row.ok()) return row.status();
+      if (absl::Status status = WaitForRoom(projector, stop); !status.ok()) return status;
+      ++counters.removed;
+      projector.Submit({{.row = *std::move(row)}}, [](Projector::End) {});
+    }
+  }
+  return WaitForAll(projector, stop);
+}
+
+}  // namespace fastpath::hybrid

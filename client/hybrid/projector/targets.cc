@@ -1,0 +1,110 @@
+#include "client/hybrid/projector/targets.h"
+
+#include <algorithm>
+#include <chrono>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "client/hybrid/projector/records.h"
+#include "client/pages.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+constexpr std::chrono::milliseconds kTableChangeLimit =
+    std::chrono::seconds(60);  // Until every group knows.
+
+std::string KeyWords(const api::Table& table) {
+  std::string words = absl::StrCat(table.partition_key().name(), ":",
+                                   api::KeyType_Name(table.partition_key().type()));
+  if (table.sort_key().name().empty()) return words;
+  return absl::StrCat(words, ", ", table.sort_key().name(), ":",
+                      api::KeyType_Name(table.sort_key().type()));
+}
+
+absl::Status Fit(client::Client& client, const Binding& mapping, const api::Table& wanted,
+                 const api::Table& there) {
+  const std::string place =
+      absl::StrCat(mapping.mapping.mapping().place, ": the table ", there.name(), " of Fastpath ");
+  if (KeyWords(wanted) != KeyWords(there)) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(place, "has the key (", KeyWords(there), "), but the mapping ", mapping.name(),
+                     " makes (", KeyWords(wanted), "): change its `key`, or name another table"));
+  }
+  if (wanted.ttl_attribute().empty() || wanted.ttl_attribute() == there.ttl_attribute()) {
+    return absl::OkStatus();
+  }
+  if (!there.ttl_attribute().empty()) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(place, "expires by `", there.ttl_attribute(), "`: the mapping ",
+                     mapping.name(), " cannot use `", wanted.ttl_attribute(), "` for that"));
+  }
+  const auto set = client.SetTtl(there.name(), wanted.ttl_attribute(), kTableChangeLimit).Wait();
+  if (!set.ok()) return ToStatus(set.failure(), absl::StrCat("set the TTL of ", there.name()));
+  return absl::OkStatus();
+}
+
+absl::Status MakeOrFit(client::Client& client, const Binding& mapping) {
+  const api::Table wanted = mapping.mapping.Definition();
+  const auto made = client.CreateTable(wanted, kTableChangeLimit).Wait();
+  if (made.ok()) return absl::OkStatus();
+  if (made.code() != api::TABLE_EXISTS) {
+    return ToStatus(made.failure(), absl::StrCat("make the table ", wanted.name()));
+  }
+  const auto there = client.DescribeTable(wanted.name(), kTableChangeLimit).Wait();
+  if (!there.ok()) {
+    return ToStatus(there.failure(), absl::StrCat("look at the table ", wanted.name()));
+  }
+  return Fit(client, mapping, wanted, *there);
+}
+
+bool IsReady(const api::Table& table, const std::vector<BindingPtr>& mappings,
+             const std::set<std::string>& protect) {
+  const bool fits = std::all_of(mappings.begin(), mappings.end(), [&](const BindingPtr& mapping) {
+    const api::Table wanted = mapping->mapping.Definition();
+    return KeyWords(wanted) == KeyWords(table) &&
+           (wanted.ttl_attribute().empty() || wanted.ttl_attribute() == table.ttl_attribute());
+  });
+  const auto& there = table.protected_attributes();
+  return fits && (table.state() == api::ACTIVE || table.only_indexes_change()) &&
+         table.fence_space() != 0 &&
+         std::equal(there.begin(), there.end(), protect.begin(), protect.end());
+}
+
+}  // namespace
+
+absl::Status PrepareTarget(client::Client& client, const std::vector<BindingPtr>& mappings,
+                           const std::vector<api::Table>& known) {
+  const std::string& table = mappings.front()->mapping.mapping().into;
+  std::set<std::string> protect;
+  for (const BindingPtr& mapping : mappings) {
+    if (!mapping->mapping.mapping().protect) continue;
+    protect.insert(mapping->mapping.owned().begin(), mapping->mapping.owned().end());
+  }
+  const auto there = std::find_if(known.begin(), known.end(),
+                                  [&](const api::Table& each) { return each.name() == table; });
+  if (there != known.end() && IsReady(*there, mappings, protect)) return absl::OkStatus();
+  for (const BindingPtr& mapping : mappings) {
+    if (absl::Status status = MakeOrFit(client, *mapping); !status.ok()) return status;
+  }
+  const auto ready = client.WaitUntilActive(table, kTableChangeLimit).Wait();
+  if (!ready.ok()) return ToStatus(ready.failure(), absl::StrCat("wait for the table ", table));
+  const auto set =
+      client.SetProjection(table, {protect.begin(), protect.end()}, kTableChangeLimit).Wait();
+  if (set.ok()) return absl::OkStatus();
+  return ToStatus(set.failure(), absl::StrCat("let the table ", table, " take projected rows"));
+}
+
+absl::StatusOr<bool> HasItems(client::Client& client, const std::string& table) {
+  client::Pages pages(client, table, client::ScanOptions().Limit(1));
+  while (!pages.done()) {
+    const client::Result<client::Page> page = pages.Next().Wait();
+    if (!page.ok()) return ToStatus(page.failure(), absl::StrCat("look into the table ", table));
+    if (page->scanned_count > 0) return true;
+  }
+  return false;
+}
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,25 @@
+// Makes the tables in Fastpath that mappings write, and switches on projections for them.
+//
+// Threads: any; blocks.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "client/client.h"
+#include "client/hybrid/projector/binding.h"
+#include "partition/api.pb.h"
+
+namespace fastpath::hybrid {
+
+// Takes all mappings of one table together, because the table has one list of protected attributes.
+// `known`: the existing tables, so that a table that is ready costs no call.
+// FailedPrecondition: the table exists with another key or TTL attribute.
+absl::Status PrepareTarget(client::Client& client, const std::vector<BindingPtr>& mappings,
+                           const std::vector<api::Table>& known = {});
+
+absl::StatusOr<bool> HasItems(client::Client& client, const std::string& table);
+
+}  // namespace fastpath::hybrid

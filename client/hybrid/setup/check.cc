@@ -1,0 +1,375 @@
+#include "client/hybrid/setup/check.h"
+
+#include <algorithm>
+#include <map>
+#include <string_view>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
+#include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/setup/table_pattern.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+// Earlier minor versions lose changes of a table that is added to a publication under load.
+constexpr std::pair<int, int> kFirstMinor[] = {{14, 19}, {15, 14}, {16, 10}, {17, 6}};
+constexpr int kMinorsPerMajor = 10'000;
+
+enum class Service { kOwn, kRds, kCloudSql, kAzure };
+
+// The result of kFactsQuery: the server and the role.
+struct Facts {
+  int version = 0;
+  std::string version_text;
+  std::string wal_level;
+  int slots = 0, slots_used = 0;
+  int senders = 0, senders_used = 0;
+  std::string keep_size;
+  bool standby = false;
+  bool superuser = false;
+  bool replication = false;
+  bool may_create = false;  // In the database: a publication.
+  std::string role;
+  std::string database;
+  Service service = Service::kOwn;
+  bool published = false;  // The publication exists.
+  std::string prepared;    // The oldest prepared transaction; empty: there is none.
+};
+
+constexpr char kFactsQuery[] = R"(
+SELECT current_setting('server_version_num'), current_setting('server_version'),
+  current_setting('wal_level'), current_setting('max_replication_slots'),
+  (SELECT count(*) FROM pg_replication_slots), current_setting('max_wal_senders'),
+  (SELECT count(*) FROM pg_stat_replication), current_setting('max_slot_wal_keep_size'),
+  pg_is_in_recovery(), r.rolsuper,
+  r.rolreplication OR EXISTS (SELECT FROM pg_roles g WHERE g.rolname = 'rds_replication'
+    AND pg_has_role(current_user, g.oid, 'USAGE')),
+  has_database_privilege(current_database(), 'CREATE'), current_user, current_database(),
+  CASE WHEN EXISTS (SELECT FROM pg_roles WHERE rolname = 'rds_superuser') THEN 'rds'
+    WHEN EXISTS (SELECT FROM pg_roles WHERE rolname = 'cloudsqlsuperuser') THEN 'cloudsql'
+    WHEN EXISTS (SELECT FROM pg_roles WHERE rolname = 'azure_pg_admin') THEN 'azure' END,
+  (SELECT gid FROM pg_prepared_xacts WHERE database = current_database() ORDER BY prepared LIMIT 1),
+  EXISTS (SELECT FROM pg_publication WHERE pubname = $publication$)
+FROM pg_roles r WHERE r.rolname = current_user)";
+
+Service ServiceOf(std::string_view name) {
+  return name == "rds"        ? Service::kRds
+         : name == "cloudsql" ? Service::kCloudSql
+         : name == "azure"    ? Service::kAzure
+                              : Service::kOwn;
+}
+
+absl::StatusOr<Facts> ReadFacts(Postgres& postgres, const std::string& publication) {
+  const std::string query =
+      absl::StrReplaceAll(kFactsQuery, {{"$publication$", postgres.Quote(publication)}});
+  const absl::StatusOr<Rows> rows = postgres.Query(query, "read the server's settings");
+  if (!rows.ok()) return rows.status();
+  if (rows->size() != 1) return absl::InternalError("the connection's role is not in pg_roles");
+  const auto text = [&](int column) { return std::string(rows->text(0, column)); };
+  const auto number = [&](int column) { return NumberOf<int>(rows->text(0, column)); };
+  return Facts{.version = number(0),
+               .version_text = text(1),
+               .wal_level = text(2),
+               .slots = number(3),
+               .slots_used = number(4),
+               .senders = number(5),
+               .senders_used = number(6),
+               .keep_size = text(7),
+               .standby = rows->truth(0, 8),
+               .superuser = rows->truth(0, 9),
+               .replication = rows->truth(0, 10),
+               .may_create = rows->truth(0, 11),
+               .role = text(12),
+               .database = text(13),
+               .service = ServiceOf(rows->text(0, 14)),
+               .published = rows->truth(0, 16),
+               .prepared = text(15)};
+}
+
+// A missing setting. On managed services users change it in the service's console, not by SQL.
+Lack Setting(const Facts& facts, std::string what, const std::string& name,
+             const std::string& value, bool restart) {
+  Lack lack{.what = std::move(what), .restart = restart};
+  const std::string assignment = absl::StrCat(name, " = ", value);
+  switch (facts.service) {
+    case Service::kOwn:
+      lack.sql = absl::StrCat("ALTER SYSTEM SET ", name, " = '", value, "';",
+                              restart ? "" : " SELECT pg_reload_conf();");
+      break;
+    case Service::kRds:
+      lack.remedy = absl::StrCat("in the instance's parameter group set ", assignment);
+      break;
+    case Service::kCloudSql:
+      lack.remedy = absl::StrCat("set the instance's flag ", assignment);
+      break;
+    case Service::kAzure:
+      lack.remedy = absl::StrCat("set the server parameter ", assignment);
+      break;
+  }
+  return lack;
+}
+
+Lack LogicalDecoding(const Facts& facts) {
+  const std::string what =
+      absl::StrCat("logical decoding is off (wal_level = ", facts.wal_level, ")");
+  switch (facts.service) {
+    case Service::kRds:
+      return Setting(facts, what, "rds.logical_replication", "1", true);
+    case Service::kCloudSql:
+      return Setting(facts, what, "cloudsql.logical_decoding", "on", true);
+    default:
+      return Setting(facts, what, "wal_level", "logical", true);
+  }
+}
+
+class Checker {
+ public:
+  Checker(Postgres& postgres, const CheckOptions& options, Facts facts)
+      : postgres_(postgres), options_(options), facts_(std::move(facts)) {}
+
+  absl::StatusOr<Readiness> Run() {
+    found_.server = absl::StrCat("PostgreSQL ", facts_.version_text, " at ", postgres_.where());
+    CheckVersion();
+    CheckLog();
+    CheckRoom();
+    CheckRole();
+    if (absl::Status tables = CheckTables(); !tables.ok()) return tables;
+    return std::move(found_);
+  }
+
+ private:
+  // Adds either `good` to the things that are fine, or `lack` to those that are missing.
+  void Judge(bool fine, std::string good, Lack lack) {
+    fine ? found_.fine.push_back(std::move(good)) : found_.lacks.push_back(std::move(lack));
+  }
+
+  void CheckVersion();
+  void CheckLog();
+  void CheckRoom();
+  void CheckRole();
+  absl::Status CheckTables();
+  void CheckTable(const Rows& rows, int row);
+  void CheckPublication(const std::map<std::string, std::vector<std::string>>& unpublished);
+
+  Postgres& postgres_;
+  const CheckOptions& options_;
+  const Facts facts_;
+  Readiness found_;
+  // Tables that the publication lacks, by owner.
+  std::map<std::string, std::vector<std::string>> unpublished_;
+};
+
+void Checker::CheckVersion() {
+  const int major = facts_.version / kMinorsPerMajor;
+  const int minor = facts_.version % kMinorsPerMajor;
+  bool fine = major > kFirstMinor[std::size(kFirstMinor) - 1].first;
+  std::string wanted = "14.19, 15.14, 16.10, 17.6 or a later minor version of these";
+  for (const auto& [known, first] : kFirstMinor) {
+    fine = fine || (major == known && minor >= first);
+  }
+  Judge(fine, absl::StrCat("its version, ", facts_.version_text),
+        {.what =
+             absl::StrCat("version ", facts_.version_text,
+                          " can lose changes of a table that is added to a publication under load"),
+         .remedy = absl::StrCat("update the server to ", wanted),
+         .restart = true});
+  if (facts_.standby) {
+    found_.lacks.push_back(
+        {.what = "this server is a standby", .remedy = "name the primary, or all hosts: host=a,b"});
+  }
+}
+
+void Checker::CheckLog() {
+  Judge(facts_.wal_level == "logical", "logical decoding is on", LogicalDecoding(facts_));
+  Judge(facts_.keep_size != "-1",
+        absl::StrCat("a slot keeps at most ", facts_.keep_size, " of log"),
+        Setting(facts_,
+                "max_slot_wal_keep_size is unlimited: the log that a stopped pair has not read "
+                "would fill the server's disk",
+                "max_slot_wal_keep_size", "10GB", false));
+}
+
+void Checker::CheckRoom() {
+  // One to follow, and one more while rows are copied.
+  constexpr int kWanted = 2;
+  const int slots = facts_.slots_used + kWanted;
+  Judge(facts_.slots >= slots, "there is room for its replication slots",
+        Setting(facts_,
+                absl::StrCat("all but ", std::max(facts_.slots - facts_.slots_used, 0), " of ",
+                             facts_.slots, " replication slots are taken; the pair needs 2"),
+                "max_replication_slots", std::to_string(slots), true));
+  const int senders = facts_.senders_used + kWanted;
+  Judge(facts_.senders >= senders, "there is room for its replication links",
+        Setting(facts_,
+                absl::StrCat("all but ", std::max(facts_.senders - facts_.senders_used, 0), " of ",
+                             facts_.senders, " replication links are taken; the pair needs 2"),
+                "max_wal_senders", std::to_string(senders), true));
+  if (!facts_.prepared.empty()) {
+    found_.notes.push_back(absl::StrCat(
+        "the prepared transaction ", facts_.prepared,
+        " is open: no replication slot can be made before it is committed or rolled back"));
+  }
+}
+
+void Checker::CheckRole() {
+  const std::string role = Postgres::QuoteName(facts_.role);
+  Judge(facts_.superuser || facts_.replication,
+        absl::StrCat("the role ", facts_.role, " may replicate"),
+        {.what = absl::StrCat("the role ", facts_.role, " may not replicate"),
+         .sql = facts_.service == Service::kRds
+                    ? absl::StrCat("GRANT rds_replication TO ", role, ";")
+                    : absl::StrCat("ALTER ROLE ", role, " REPLICATION;")});
+}
+
+constexpr char kTablesQuery[] = R"(
+SELECT n.nspname, c.relname, pg_get_userbyid(c.relowner), c.relpersistence, c.relreplident,
+  EXISTS (SELECT FROM pg_index i WHERE i.indrelid = c.oid AND i.indisprimary),
+  EXISTS (SELECT FROM pg_index i WHERE i.indrelid = c.oid AND i.indisreplident),
+  has_table_privilege(c.oid, 'SELECT') AND has_schema_privilege(n.oid, 'USAGE'),
+  row_security_active(c.oid),
+  EXISTS (SELECT FROM pg_publication_tables p WHERE p.pubname = $publication$
+    AND p.schemaname = n.nspname AND p.tablename = c.relname)
+FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+WHERE c.relkind IN ('r', 'p') AND NOT c.relispartition
+  AND n.nspname NOT IN ('pg_catalog', 'information_schema') AND n.nspname NOT LIKE 'pg\_t%'
+  AND ($tables$)
+ORDER BY 1, 2)";
+
+absl::Status Checker::CheckTables() {
+  const std::string query =
+      absl::StrReplaceAll(kTablesQuery, {{"$publication$", postgres_.Quote(options_.publication)},
+                                         {"$tables$", TableCondition(postgres_, options_.tables)}});
+  const absl::StatusOr<Rows> rows = postgres_.Query(query, "read the tables' definitions");
+  if (!rows.ok()) return rows.status();
+  if (rows->size() == 0) {
+    found_.lacks.push_back(
+        {.what = absl::StrCat("the database ", facts_.database, " has no such table"),
+         .remedy = "name other --tables, or another dbname"});
+  }
+  for (int row = 0; row < rows->size(); ++row) CheckTable(*rows, row);
+  CheckPublication(unpublished_);
+  return absl::OkStatus();
+}
+
+void Checker::CheckTable(const Rows& rows, int row) {
+  const std::string schema(rows.text(row, 0));
+  const std::string shown = absl::StrCat(schema, ".", std::string(rows.text(row, 1)));
+  const std::string name =
+      absl::StrCat(Postgres::QuoteName(schema), ".", Postgres::QuoteName(rows.text(row, 1)));
+  const std::string owner(rows.text(row, 2));
+  const size_t before = found_.lacks.size();
+  if (rows.text(row, 3) == "u") {
+    found_.lacks.push_back(
+        {.what = absl::StrCat(shown, " is unlogged, so its changes are not sent"),
+         .sql = absl::StrCat("ALTER TABLE ", name, " SET LOGGED;"),
+         .owner = owner});
+  }
+  const std::string_view identity = rows.text(row, 4);
+  const bool has_key = identity == "f" || (identity == "d" && rows.truth(row, 5)) ||
+                       (identity == "i" && rows.truth(row, 6));
+  if (!has_key) {
+    found_.lacks.push_back(
+        {.what =
+             absl::StrCat(shown,
+                          " has no primary key, so its updates and deletes would be refused once "
+                          "it is published"),
+         .sql = rows.truth(row, 5)
+                    ? absl::StrCat("ALTER TABLE ", name, " REPLICA IDENTITY DEFAULT;")
+                    : absl::StrCat("ALTER TABLE ", name, " ADD PRIMARY KEY (/* its columns */);"),
+         .owner = owner});
+  }
+  if (!rows.truth(row, 7)) {
+    found_.lacks.push_back(
+        {.what = absl::StrCat("the role ", facts_.role, " may not read ", shown),
+         .sql = absl::StrCat("GRANT USAGE ON SCHEMA ", Postgres::QuoteName(schema), " TO ",
+                             Postgres::QuoteName(facts_.role), "; GRANT SELECT ON ", name, " TO ",
+                             Postgres::QuoteName(facts_.role), ";"),
+         .owner = owner});
+  }
+  if (rows.truth(row, 8)) {
+    found_.lacks.push_back(
+        {.what = absl::StrCat("row security hides rows of ", shown, " from the role ", facts_.role),
+         .sql = absl::StrCat("ALTER ROLE ", Postgres::QuoteName(facts_.role), " BYPASSRLS;")});
+  }
+  if (found_.lacks.size() == before) ++found_.tables;
+  if (!rows.truth(row, 9) && has_key) unpublished_[owner].push_back(name);
+}
+
+// The pair makes its publication by itself if it has the right. Only a table's owner can publish
+// it.
+void Checker::CheckPublication(const std::map<std::string, std::vector<std::string>>& unpublished) {
+  const bool owns_all =
+      unpublished.empty() || (unpublished.size() == 1 && unpublished.begin()->first == facts_.role);
+  if (facts_.superuser || (owns_all && (facts_.may_create || unpublished.empty()))) {
+    found_.fine.push_back(
+        unpublished.empty()
+            ? absl::StrCat("the publication ", options_.publication, " has the tables")
+            : absl::StrCat("the pair can publish the tables by itself"));
+    return;
+  }
+  std::vector<std::string> tables;
+  for (const auto& [owner, names] : unpublished) {
+    tables.insert(tables.end(), names.begin(), names.end());
+  }
+  found_.lacks.push_back(
+      {.what = absl::StrCat("the role ", facts_.role,
+                            " does not own all of the tables, so it cannot publish them"),
+       .sql = absl::StrCat(facts_.published ? "ALTER" : "CREATE", " PUBLICATION ",
+                           Postgres::QuoteName(options_.publication),
+                           facts_.published ? " ADD TABLE " : " FOR TABLE ",
+                           absl::StrJoin(tables, ", "),
+                           facts_.published ? ";" : " WITH (publish_via_partition_root = true);")});
+}
+
+// A name can contain a line break. The text after it would be read as a statement.
+std::string Comment(const std::string& text) {
+  return absl::StrReplaceAll(text, {{"\n", " "}, {"\r", " "}});
+}
+
+}  // namespace
+
+absl::StatusOr<Readiness> CheckServer(Postgres& postgres, const CheckOptions& options) {
+  absl::StatusOr<Facts> facts = ReadFacts(postgres, options.publication);
+  if (!facts.ok()) return facts.status();
+  return Checker(postgres, options, *std::move(facts)).Run();
+}
+
+std::string Describe(const Readiness& readiness) {
+  std::string text = absl::StrCat(readiness.server, "\n\n");
+  for (const std::string& fine : readiness.fine) absl::StrAppend(&text, "ok     ", fine, "\n");
+  if (readiness.tables > 0) {
+    absl::StrAppend(&text, "ok     ", readiness.tables,
+                    readiness.tables == 1 ? " table" : " tables", " can be followed\n");
+  }
+  for (const std::string& note : readiness.notes) absl::StrAppend(&text, "note   ", note, "\n");
+  for (const Lack& lack : readiness.lacks) {
+    absl::StrAppend(&text, "LACKS  ", lack.what, "\n         ",
+                    lack.sql.empty() ? lack.remedy : lack.sql,
+                    lack.restart ? "  (the server must restart)" : "", "\n");
+  }
+  return text;
+}
+
+std::string Script(const Readiness& readiness) {
+  std::map<std::string, std::string> by_owner;  // The administrator's first.
+  std::string by_hand;
+  for (const Lack& lack : readiness.lacks) {
+    if (lack.sql.empty()) {
+      absl::StrAppend(&by_hand, "-- By hand: ", Comment(lack.what), ": ", lack.remedy, ".\n");
+      continue;
+    }
+    absl::StrAppend(&by_owner[lack.owner], "-- ", Comment(lack.what),
+                    lack.restart ? "; needs a restart" : "", ".\n", lack.sql, "\n");
+  }
+  std::string script = "-- What this server lacks for fastpath-pair. For psql.\n" + by_hand;
+  for (const auto& [owner, statements] : by_owner) {
+    absl::StrAppend(&script, "\n-- As ", owner.empty() ? "an administrator" : Comment(owner), ":\n",
+                    statements);
+  }
+  return script;
+}
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,18 @@
+// Patterns for tables on the command line: "orders", "public.*", "shop.order_?". A pattern without
+// a dot matches tables of any schema.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "client/hybrid/postgres/postgres.h"
+
+namespace fastpath::hybrid {
+
+// An SQL condition on pg_class c and pg_namespace n. Without a pattern it is true for all.
+std::string TableCondition(const Postgres& postgres, const std::vector<std::string>& patterns);
+
+// The equivalent pattern for LIKE.
+std::string LikePattern(std::string_view pattern);
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,174 @@
+#include "client/hybrid/setup/write_mappings.h"
+
+#include <algorithm>
+#include <set>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "client/hybrid/mapping/pair_config.h"
+#include "client/hybrid/postgres/values.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+bool FitsTemplate(const std::string& name) { return name.find_first_of("{}") == name.npos; }
+
+// The text for `from`. A name with a dot or a quote is quoted.
+std::string SourceText(const TableInfo& table) {
+  const auto part = [](const std::string& name) {
+    if (name.find_first_of(".\"") == std::string::npos) return name;
+    std::string quoted = "\"";
+    for (const char c : name) quoted.append(c == '"' ? 2 : 1, c);
+    return quoted + "\"";
+  };
+  return absl::StrCat(part(table.schema), ".", part(table.name));
+}
+
+class Writer {
+ public:
+  explicit Writer(const TypeTable& types) : types_(types) {}
+
+  void Add(const TableInfo& table) {
+    const std::string why = WhyNot(table);
+    if (!why.empty()) {
+      absl::StrAppend(&left_out_, "#   ", TomlText(SourceText(table)), ": ", why, "\n");
+      return;
+    }
+    const std::string name = FreshName(table);
+    absl::StrAppend(&text_, "\n[[mapping]]\nname = ", TomlText(name),
+                    "\nfrom = ", TomlText(SourceText(table)), "\n");
+    AddKey(table);
+    AddForms(table);
+    AddComments(table);
+  }
+
+  std::string Take() {
+    std::string text =
+        "# Every column becomes an attribute of its name. `leave = [\"column\"]` leaves one out;\n"
+        "# `attributes = { total = \"total\" }` lists the ones to take instead.\n" +
+        text_;
+    if (!left_out_.empty()) text += "\n# Left out:\n" + left_out_;
+    return text;
+  }
+
+ private:
+  absl::StatusOr<ValueReader> Read(const TableInfo::Column& column) const {
+    return ValueReader::Of(types_, column.type, column.modifier, Form::kNatural);
+  }
+
+  // Why the table can have no mapping; empty: it can.
+  std::string WhyNot(const TableInfo& table) const {
+    if (table.primary_key.empty()) return "it has no primary key";
+    for (const std::string& name : table.primary_key) {
+      const auto column = std::find_if(
+          table.columns.begin(), table.columns.end(),
+          [&name](const TableInfo::Column& candidate) { return candidate.name == name; });
+      if (column == table.columns.end()) return absl::StrCat(TomlText(name), " is not a column");
+      const std::string of_key = absl::StrCat("column ", TomlText(name), " of its key ");
+      if (column->generated) return of_key + "is generated, and so is not sent";
+      if (!FitsTemplate(name)) return of_key + "has a brace in its name";
+      const absl::StatusOr<ValueReader> reader = Read(*column);
+      if (!reader.ok()) return absl::StrCat(of_key, "has no form: ", reader.status().message());
+      if (const char* why = reader->WhyNoKey(); why != nullptr) {
+        return absl::StrCat(of_key, "cannot be a key: ", why);
+      }
+      if (table.primary_key.size() > 2 && reader->KeyType() == model::Type::kBinary) {
+        return of_key + "holds bytes, which do not go into a text";
+      }
+    }
+    return "";
+  }
+
+  // An unused name: "orders", or "billing.orders" if the schema is not public or the name is too
+  // short for a table in Fastpath.
+  std::string FreshName(const TableInfo& table) {
+    const bool alone = table.schema == "public" && table.name.size() >= 3;
+    std::string name = alone ? table.name : absl::StrCat(table.schema, ".", table.name);
+    for (char& c : name) {
+      const bool good = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
+                        (c >= '0' && c <= '9') || c == '_' || c == '.' || c == '-';
+      if (!good) c = '_';
+    }
+    name.resize(std::min(name.size(), kMappingNameBytes - 8));  // With room for a number.
+    std::string fresh = name;
+    for (int i = 2; !names_.insert(fresh).second; ++i) fresh = absl::StrCat(name, "_", i);
+    return fresh;
+  }
+
+  // The first column is the partition key, all others together are the sort key.
+  void AddKey(const TableInfo& table) {
+    const std::vector<std::string>& key = table.primary_key;
+    absl::StrAppend(&text_, "key = { ", TomlText(key[0]), " = ", TomlText(Braced(key[0])));
+    if (key.size() > 1) {
+      const std::vector<std::string> others(key.begin() + 1, key.end());
+      std::vector<std::string> braced;
+      for (const std::string& name : others) braced.push_back(Braced(name));
+      std::string attribute = absl::StrJoin(others, "_");
+      const auto taken = [&](const TableInfo::Column& column) { return column.name == attribute; };
+      while (others.size() > 1 && std::any_of(table.columns.begin(), table.columns.end(), taken)) {
+        attribute += "_key";
+      }
+      absl::StrAppend(&text_, ", ", TomlText(attribute), " = ",
+                      TomlText(absl::StrJoin(braced, "#")));
+    }
+    absl::StrAppend(&text_, " }\n");
+  }
+
+  static std::string Braced(const std::string& column) { return absl::StrCat("{", column, "}"); }
+
+  void AddForms(const TableInfo& table) {
+    std::vector<std::string> forms;
+    for (const TableInfo::Column& column : table.columns) {
+      if (column.generated) continue;
+      const absl::StatusOr<ValueReader> reader = Read(column);
+      if (reader.ok()) continue;
+      forms.push_back(TomlText(column.name) + " = \"string\"");
+      absl::StrAppend(&text_, "# ", TomlText(column.name), ": ", reader.status().message(), "\n");
+    }
+    if (!forms.empty()) absl::StrAppend(&text_, "as = { ", absl::StrJoin(forms, ", "), " }\n");
+  }
+
+  void AddComments(const TableInfo& table) {
+    std::vector<std::string> nullable, generated;
+    for (const TableInfo::Column& column : table.columns) {
+      if (column.generated) {
+        generated.push_back(TomlText(column.name));
+      } else if (column.nullable) {
+        nullable.push_back(TomlText(column.name));
+      }
+    }
+    const auto list = [&](const char* what, const std::vector<std::string>& names) {
+      if (!names.empty()) absl::StrAppend(&text_, "# ", what, absl::StrJoin(names, ", "), "\n");
+    };
+    list("Absent where the column is NULL: ", nullable);
+    list("Generated, and so not sent: ", generated);
+  }
+
+  const TypeTable& types_;
+  std::set<std::string> names_;
+  std::string text_;
+  std::string left_out_;
+};
+
+}  // namespace
+
+std::string TomlText(const std::string& text) {
+  std::string quoted = "\"";
+  for (const char c : text) {
+    if (c == '"' || c == '\\') quoted.push_back('\\');
+    if (static_cast<uint8_t>(c) < 0x20 || c == 0x7f) {
+      absl::StrAppend(&quoted, "\\u", absl::Hex(static_cast<uint8_t>(c), absl::kZeroPad4));
+    } else {
+      quoted.push_back(c);
+    }
+  }
+  return quoted + "\"";
+}
+
+std::string WriteMappings(const std::vector<TableInfo>& tables, const TypeTable& types) {
+  Writer writer(types);
+  for (const TableInfo& table : tables) writer.Add(table);
+  return writer.Take();
+}
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,84 @@
+#include "client/hybrid/verify/compare.h"
+
+#include <algorithm>
+
+namespace fastpath::hybrid {
+namespace {
+
+using client::Item;
+using client::Value;
+using Kind = Difference::Kind;
+
+constexpr int64_t kClockErrorS = 60;  // Between this machine and Fastpath.
+
+bool MayHaveExpired(const Mapping& mapping, const client::Projection& row, int64_t now_s) {
+  const Value* const expiry = mapping.ttl ? row.values.Find(mapping.ttl->attribute) : nullptr;
+  int64_t expiry_s = 0;
+  return expiry != nullptr && expiry->is(model::Type::kNumber) &&
+         expiry->number().ToInt64(expiry_s) && expiry_s <= now_s + kClockErrorS;
+}
+
+std::optional<Kind> CompareValues(const Value* row, const Value* item) {
+  if (row == nullptr && item == nullptr) return std::nullopt;
+  if (item == nullptr) return Kind::kLostAttribute;
+  if (row == nullptr) return Kind::kExtraAttribute;
+  if (row->type() != item->type()) return Kind::kType;
+  return *row == *item ? std::nullopt : std::optional(Kind::kStale);
+}
+
+std::optional<Value> Copy(const Value* value) {
+  return value == nullptr ? std::nullopt : std::optional(*value);
+}
+
+}  // namespace
+
+const char* NameOf(Kind kind) {
+  switch (kind) {
+    case Kind::kMissing:
+      return "missing";
+    case Kind::kExtra:
+      return "extra";
+    case Kind::kLostAttribute:
+      return "lost_attribute";
+    case Kind::kExtraAttribute:
+      return "extra_attribute";
+    case Kind::kType:
+      return "type";
+    case Kind::kStale:
+      return "stale";
+  }
+  return "";
+}
+
+std::vector<Difference> Compare(const Mapping& mapping, const std::vector<std::string>& owned,
+                                const client::Projection* row, const Item* item, int64_t now_s) {
+  std::vector<Difference> differences;
+  if (row == nullptr) {
+    if (item != nullptr && HasPartOfRow(mapping, owned, *item)) {
+      differences.push_back({Kind::kExtra, {}, {}, {}});
+    }
+    return differences;
+  }
+  if (item == nullptr) {
+    if (!MayHaveExpired(mapping, *row, now_s)) {
+      differences.push_back({Kind::kMissing, {}, {}, {}});
+    }
+    return differences;
+  }
+  for (const std::string& name : owned) {
+    const Value* const wanted = row->values.Find(name);
+    const Value* const found = item->Find(name);
+    if (const std::optional<Kind> kind = CompareValues(wanted, found)) {
+      differences.push_back({*kind, name, Copy(wanted), Copy(found)});
+    }
+  }
+  return differences;
+}
+
+bool HasPartOfRow(const Mapping& mapping, const std::vector<std::string>& owned, const Item& item) {
+  return item.size() == mapping.key.size() ||
+         std::any_of(owned.begin(), owned.end(),
+                     [&](const std::string& name) { return item.Find(name) != nullptr; });
+}
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,46 @@
+// Compares an item with its row. Only attributes that the mapping owns count: programs may have
+// added others.
+//
+// Thread-safe: no state.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/hybrid/mapping/pair_config.h"
+#include "client/item.h"
+#include "client/project.h"
+
+namespace fastpath::hybrid {
+
+struct Difference {
+  enum class Kind : uint8_t {
+    kMissing,         // The row has no item.
+    kExtra,           // The item's row is gone.
+    kLostAttribute,   // The item lacks an attribute.
+    kExtraAttribute,  // The item has an attribute that is NULL in the row.
+    kType,            // An attribute has another type.
+    kStale,           // An attribute has another value.
+  };
+  Kind kind = Kind::kStale;
+  std::string attribute;                  // Empty: the whole item.
+  std::optional<client::Value> postgres;  // The right value.
+  std::optional<client::Value> fastpath;  // The item's value.
+};
+const char* NameOf(Difference::Kind kind);  // "missing", "lost_attribute", ...
+
+// `row`: the item that the mapping makes of the row; null if there is no row. `item`: null if there
+// is none. `now_s`: since 1970. An item that expires about now may exist or not.
+std::vector<Difference> Compare(const Mapping& mapping, const std::vector<std::string>& owned,
+                                const client::Projection* row, const client::Item* item,
+                                int64_t now_s);
+
+// Whether deleting the row would change the item. If not, the item has nothing of a row: only
+// programs wrote it, or its row was deleted before.
+bool HasPartOfRow(const Mapping& mapping, const std::vector<std::string>& owned,
+                  const client::Item& item);
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,262 @@
+#include "client/hybrid/verify/judge.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <atomic>
+#include <cstddef>
+#include <iterator>
+#include <thread>
+#include <utility>
+
+#include "absl/container/flat_hash_set.h"
+#include "absl/strings/str_cat.h"
+#include "client/hybrid/postgres/times.h"
+#include "client/hybrid/projector/slot.h"
+#include "client/hybrid/verify/items.h"
+#include "client/hybrid/wait/request.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+using Clock = std::chrono::steady_clock;
+using std::chrono::milliseconds;
+
+constexpr int kQuickLooks = 5;
+constexpr milliseconds kFirstLookPause{10};  // Doubled with each look.
+constexpr int kSnapshots = 4;
+constexpr std::chrono::seconds kSnapshotLimit{60};  // Transactions that are open must end first.
+constexpr milliseconds kAskEvery{100};
+constexpr std::chrono::seconds kJudgeStallLimit{30};
+
+// Calls `look` with batches of a hundred.
+template <class T, class Look>
+absl::Status InPieces(std::vector<T>& all, Look look) {
+  for (size_t begin = 0; begin < all.size(); begin += client::kBatchGetLimit) {
+    const size_t end = std::min(begin + client::kBatchGetLimit, all.size());
+    const auto at = [&](size_t i) { return all.begin() + static_cast<std::ptrdiff_t>(i); };
+    std::vector<T> piece(std::make_move_iterator(at(begin)), std::make_move_iterator(at(end)));
+    if (absl::Status status = look(std::move(piece)); !status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+const FoundRow* RowOfKey(const FoundRows& rows, const RowKey& key) {
+  const auto found = rows.find(KeyBytes(key.item));
+  return found == rows.end() ? nullptr : &found->second;
+}
+
+}  // namespace
+
+VerifyJudge::VerifyJudge(VerifyJudgeOptions options, client::Client& client, Records& records,
+                         const BindingPtr& binding, const RowReader& reader, Tell tell)
+    : options_(std::move(options)),
+      client_(client),
+      records_(records),
+      binding_(binding),
+      reader_(reader),
+      tell_(std::move(tell)) {}
+
+absl::Status VerifyJudge::CheckCopy() {
+  const std::string& name = binding_->name();
+  const absl::StatusOr<std::optional<MappingRecord>> record = records_.ReadMapping(name);
+  if (!record.ok()) return record.status();
+  if (!*record) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "mapping ", name, " has no rows in Fastpath yet: `fastpath-pair run` has not followed it"));
+  }
+  const MappingRecord& now = **record;
+  if (now.state == MappingRecord::State::kStopped) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("mapping ", name, " is stopped: ", now.reason));
+  }
+  if (now.state == MappingRecord::State::kLive && now.sweep) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "items of mapping ", name, " whose rows are gone are being removed: verify it afterwards"));
+  }
+  if (now.state == MappingRecord::State::kFilling) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "mapping ", name, " is being copied, ", now.rows, " rows so far: verify it afterwards"));
+  }
+  if (copy_.run.empty()) copy_ = now;
+  if (copy_.run == now.run) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat("mapping ", name, " was copied anew meanwhile: verify it again"));
+}
+
+absl::Status VerifyJudge::Settle(Postgres& postgres, std::vector<RowKey> keys) {
+  absl::flat_hash_set<std::string> seen;  // A key may be found through its row and its item.
+  std::erase_if(keys, [&](const RowKey& key) { return !seen.insert(KeyBytes(key.item)).second; });
+  milliseconds pause = kFirstLookPause;
+  for (int i = 0; i < kQuickLooks && !keys.empty(); ++i, pause *= 2) {
+    if (absl::Status status = Pause(pause); !status.ok()) return status;
+    if (absl::Status status = LookAgain(postgres, keys); !status.ok()) return status;
+  }
+  Suspects suspects;
+  for (RowKey& key : keys) suspects.push_back({std::move(key), 0, {}});
+  for (int i = 0; i < kSnapshots && !suspects.empty(); ++i) {
+    if (absl::Status status = JudgeOnce(suspects); !status.ok()) return status;
+  }
+  undecided_ += suspects.size();
+  return absl::OkStatus();
+}
+
+std::vector<Difference> VerifyJudge::Differences(const FoundRow* row,
+                                                 const client::BatchItem& item) const {
+  if (row != nullptr && !row->fits) return {};  // The item stays as its last good row was.
+  return Compare(binding_->mapping.mapping(), binding_->mapping.owned(),
+                 row == nullptr ? nullptr : &row->item, item.item ? &*item.item : nullptr, NowS());
+}
+
+absl::Status VerifyJudge::LookAgain(Postgres& postgres, std::vector<RowKey>& keys) {
+  std::vector<RowKey> left;
+  const absl::Status status = InPieces(keys, [&](std::vector<RowKey> piece) {
+    const absl::StatusOr<FoundRows> rows = reader_.Find(postgres, piece);
+    if (!rows.ok()) return rows.status();
+    const auto items = ReadItems(client_, piece);
+    if (!items.ok()) return items.status();
+    for (size_t i = 0; i < piece.size(); ++i) {
+      if (Differences(RowOfKey(*rows, piece[i]), (*items)[i]).empty()) continue;
+      left.push_back(std::move(piece[i]));
+    }
+    return absl::OkStatus();
+  });
+  keys = std::move(left);
+  return status;
+}
+
+// --------------------------------------------------------------------- snapshots
+
+absl::Status VerifyJudge::NoteStamps(Suspects& suspects) {
+  Suspects noted;
+  const absl::Status status = InPieces(suspects, [&](Suspects piece) {
+    std::vector<RowKey> keys;
+    for (const Suspect& suspect : piece) keys.push_back(suspect.key);
+    const auto items = ReadItems(client_, keys);
+    if (!items.ok()) return items.status();
+    for (size_t i = 0; i < piece.size(); ++i) {
+      piece[i].stamp = (*items)[i].version;
+      noted.push_back(std::move(piece[i]));
+    }
+    return absl::OkStatus();
+  });
+  suspects = std::move(noted);
+  return status;
+}
+
+absl::StatusOr<VerifyJudge::Snapshot> VerifyJudge::OpenSnapshot() {
+  absl::StatusOr<Postgres> postgres = Postgres::Connect(options_.postgres, Link::kReplication);
+  if (!postgres.ok()) return postgres.status();
+  const absl::StatusOr<Rows> begun =
+      postgres->Query("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", "begin a snapshot");
+  if (!begun.ok()) return begun.status();
+  const absl::StatusOr<Lsn> position = MakeSlot(
+      options_.postgres, *postgres, absl::StrCat("fastpath_verify_", getpid(), "_", ++snapshots_),
+      SlotKind::kSnapshot, kSnapshotLimit);
+  if (!position.ok()) return position.status();
+  return Snapshot{*std::move(postgres), {copy_.generation, *position, 0}};
+}
+
+absl::Status VerifyJudge::WaitUntilServed(Lsn position) {
+  Lsn last = 0;
+  auto moved_at = Clock::now();
+  while (true) {
+    const absl::StatusOr<std::optional<PairRecord>> pair = records_.ReadPair();
+    if (!pair.ok()) return pair.status();
+    if (!*pair || (*pair)->generation != copy_.generation) {
+      return absl::FailedPreconditionError(
+          "PostgreSQL's history began anew for the pair meanwhile: verify it again");
+    }
+    const Lsn served = (*pair)->confirmed;
+    if (Covers(served, position)) return absl::OkStatus();
+    const auto now = Clock::now();
+    if (served != last) moved_at = now;
+    last = served;
+    if (now - moved_at > kJudgeStallLimit) {
+      return absl::UnavailableError(
+          absl::StrCat("cannot confirm the differences: the pair has served ", LsnText(served),
+                       " for 30 s, and ", LsnText(position),
+                       " is needed. Check whether `fastpath-pair run` runs"));
+    }
+    if (absl::Status status = Pause(kAskEvery); !status.ok()) return status;
+  }
+}
+
+absl::Status VerifyJudge::JudgeOnce(Suspects& suspects) {
+  if (absl::Status status = NoteStamps(suspects); !status.ok()) return status;
+  absl::StatusOr<Snapshot> snapshot = OpenSnapshot();
+  if (!snapshot.ok()) return snapshot.status();
+  absl::Status status = WaitUntilServed(snapshot->position.commit);
+  if (status.ok()) status = CheckCopy();
+  if (!status.ok()) return status;
+  Suspects left;
+  status = InPieces(suspects, [&](Suspects piece) {
+    absl::StatusOr<Suspects> open = JudgeIn(*snapshot, std::move(piece));
+    if (!open.ok()) return open.status();
+    std::move(open->begin(), open->end(), std::back_inserter(left));
+    return absl::OkStatus();
+  });
+  suspects = std::move(left);
+  return status;
+}
+
+absl::StatusOr<VerifyJudge::Suspects> VerifyJudge::JudgeIn(Snapshot& snapshot, Suspects few) {
+  std::vector<RowKey> keys;
+  for (const Suspect& suspect : few) keys.push_back(suspect.key);
+  const absl::StatusOr<FoundRows> rows = reader_.Find(snapshot.postgres, keys);
+  if (!rows.ok()) return rows.status();
+  const auto items = ReadItems(client_, keys);
+  if (!items.ok()) return items.status();
+  Suspects left;
+  for (size_t i = 0; i < few.size(); ++i) {
+    const FoundRow* const row = RowOfKey(*rows, few[i].key);
+    const client::BatchItem& item = (*items)[i];
+    Finding finding{few[i].key.item, Differences(row, item), false, {}};
+    if (finding.differences.empty()) continue;
+    bool certain = item.item ? item.version == few[i].stamp : row->version == few[i].row;
+    if (certain && options_.repair) {
+      const absl::StatusOr<bool> judged = Repair(row, snapshot.position, finding);
+      if (!judged.ok()) return judged.status();
+      certain = *judged;
+    }
+    if (certain) {
+      tell_(finding);
+      continue;
+    }
+    few[i].row = item.item ? "" : row->version;
+    left.push_back(std::move(few[i]));
+  }
+  return left;
+}
+
+absl::StatusOr<bool> VerifyJudge::Repair(const FoundRow* row, const Position& position,
+                                         Finding& finding) {
+  client::Projection right{finding.item, binding_->name(), position.Encode()};
+  right.owned = binding_->mapping.owned();
+  right.gone = row == nullptr;
+  if (row != nullptr) right.values = row->item.values;
+  const client::Result<client::ProjectAnswer> answer = client_.Project(right).Wait();
+  if (answer.ok()) {
+    finding.repaired = !answer->stale;
+    return finding.repaired;
+  }
+  switch (answer.code()) {
+    case api::TOO_OLD:
+      return false;
+    case api::INVALID:
+    case api::TOO_LARGE:
+      finding.problem = answer.message();
+      return true;
+    default:
+      return ToStatus(answer.failure(), "repair an item");
+  }
+}
+
+absl::Status VerifyJudge::Pause(milliseconds pause) const {
+  std::this_thread::sleep_for(pause);
+  const std::atomic<bool>* const stop = options_.postgres.stop;
+  return stop != nullptr && *stop ? absl::CancelledError("the program is shutting down")
+                                  : absl::OkStatus();
+}
+
+}  // namespace fastpath::hybrid

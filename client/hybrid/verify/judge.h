@@ -1,0 +1,102 @@
+// Decides whether a row and its item really differ, or whether a change is on its way.
+//
+// First it reads both again a few times. If they still differ, it goes on like this:
+//
+//   1. read the item's version
+//   2. take a snapshot of PostgreSQL
+//   3. wait until the pair has served the snapshot's position
+//   4. read the item again
+//
+// If the version is the same, the item has exactly the commits before the snapshot. So it has to
+// equal the snapshot's row. This is also true for a commit that the stream has brought and queries
+// do not show yet, because making the snapshot waits for it.
+//
+// If there is no item, it has no version to compare. The row may have been deleted in between. So
+// the item counts as missing only if the next snapshot still has the same row.
+//
+// Threads: one. Ownership: all that it is given outlives it.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "client/client.h"
+#include "client/hybrid/postgres/postgres.h"
+#include "client/hybrid/projector/records.h"
+#include "client/hybrid/verify/compare.h"
+#include "client/hybrid/verify/rows.h"
+
+namespace fastpath::hybrid {
+
+struct Finding {
+  client::Key item;
+  std::vector<Difference> differences;
+  bool repaired = false;
+  std::string problem;  // Why it could not be repaired.
+};
+
+struct VerifyJudgeOptions {
+  PostgresOptions postgres;  // With `stop`.
+  bool repair = false;
+};
+
+class VerifyJudge {
+ public:
+  using Tell = absl::AnyInvocable<void(const Finding&)>;
+
+  VerifyJudge(VerifyJudgeOptions options, client::Client& client, Records& records,
+              const BindingPtr& binding, const RowReader& reader, Tell tell);
+
+  // Checks that all rows of the mapping are copied, and that no new copy has begun since the first
+  // call. FailedPrecondition: it is not so.
+  absl::Status CheckCopy();
+  // Finds for each key that row and item are equal, or reports it, or counts it as undecided.
+  absl::Status Settle(Postgres& postgres, std::vector<RowKey> keys);
+
+  // The mapping's record at the first CheckCopy.
+  const MappingRecord& copy() const { return copy_; }
+  // Rows that changed at every look.
+  uint64_t undecided() const { return undecided_; }
+
+ private:
+  struct Suspect {
+    RowKey key;
+    uint64_t stamp = 0;  // The item's version before the snapshot. 0: there was no item.
+    std::string row;     // If there was no item: the version of the row in the last snapshot.
+  };
+  struct Snapshot {
+    Postgres postgres;
+    Position position;
+  };
+  using Suspects = std::vector<Suspect>;
+
+  absl::Status LookAgain(Postgres& postgres, std::vector<RowKey>& keys);
+  absl::Status JudgeOnce(Suspects& suspects);
+  absl::Status NoteStamps(Suspects& suspects);
+  absl::StatusOr<Snapshot> OpenSnapshot();
+  absl::Status WaitUntilServed(Lsn position);
+  // Returns the suspects that cannot be judged yet. `few`: at most a hundred.
+  absl::StatusOr<Suspects> JudgeIn(Snapshot& snapshot, Suspects few);
+  // False: Fastpath has something newer than the snapshot.
+  absl::StatusOr<bool> Repair(const FoundRow* row, const Position& position, Finding& finding);
+  std::vector<Difference> Differences(const FoundRow* row, const client::BatchItem& item) const;
+  absl::Status Pause(std::chrono::milliseconds pause) const;
+
+  const VerifyJudgeOptions options_;
+  client::Client& client_;
+  Records& records_;
+  const BindingPtr binding_;
+  const RowReader& reader_;
+  Tell tell_;
+  MappingRecord copy_;
+  int snapshots_ = 0;
+  uint64_t undecided_ = 0;
+};
+
+}  // namespace fastpath::hybrid

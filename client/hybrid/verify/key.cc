@@ -1,0 +1,119 @@
+#include "client/hybrid/verify/key.h"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "client/hybrid/postgres/types.h"
+#include "partition/model/key.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+using client::Value;
+
+constexpr char kMark[] = "\x01";  // Stands for a column.
+
+std::vector<std::string> LiteralsOf(const KeyTemplate& key) {
+  const absl::StatusOr<std::string> filled =
+      key.Fill(std::vector<std::string>(key.columns().size(), kMark));
+  if (!filled.ok()) return {};
+  std::vector<std::string> literals = absl::StrSplit(*filled, kMark);
+  if (literals.size() != key.columns().size() + 1) literals.clear();
+  return literals;
+}
+
+// Cuts out the texts between the literals. Each ends where the next literal first occurs.
+bool Cut(std::string_view text, const std::vector<std::string>& literals,
+         std::vector<std::string>& columns) {
+  if (literals.empty() || !text.starts_with(literals.front())) return false;
+  text.remove_prefix(literals.front().size());
+  for (size_t i = 1; i + 1 < literals.size(); ++i) {
+    const size_t end = text.find(literals[i]);
+    if (end == std::string_view::npos) return false;
+    columns.emplace_back(text.substr(0, end));
+    text.remove_prefix(end + literals[i].size());
+  }
+  if (!text.ends_with(literals.back())) return false;
+  columns.emplace_back(text.substr(0, text.size() - literals.back().size()));
+  return true;
+}
+
+// Turns ISO 8601 into PostgreSQL's form, which the mapping reads.
+std::string MomentText(std::string text, uint32_t type) {
+  if (type != oid::kTimestamp && type != oid::kTimestamptz) return text;
+  std::replace(text.begin(), text.end(), 'T', ' ');
+  if (text.ends_with('Z')) text.replace(text.size() - 1, 1, "+00");
+  return text;
+}
+
+std::string KeyValueText(const Value& value) {
+  if (value.is(model::Type::kNumber)) return value.number().ToString();
+  const bool bytes = value.is(model::Type::kBinary);
+  return bytes ? absl::StrCat("\\x", absl::BytesToHexString(value.text())) : value.text();
+}
+
+}  // namespace
+
+std::string KeyBytes(const client::Key& key) {
+  std::string bytes;
+  model::AppendKeyPart(bytes, key.partition);
+  if (key.sort) model::AppendKeyPart(bytes, *key.sort);
+  return bytes;
+}
+
+KeyReader::KeyReader(BindingPtr binding) : binding_(std::move(binding)) {
+  const std::vector<Column>& columns = binding_->relation.columns;
+  for (const KeyRule& rule : binding_->mapping.mapping().key) {
+    Part& part = parts_.emplace_back();
+    part.literals = LiteralsOf(rule.columns);
+    for (const std::string& name : rule.columns.columns()) {
+      const auto found = std::find_if(columns.begin(), columns.end(),
+                                      [&](const Column& column) { return column.name == name; });
+      part.columns.push_back(static_cast<size_t>(found - columns.begin()));
+      columns_.push_back(part.columns.back());
+    }
+  }
+  std::sort(columns_.begin(), columns_.end());
+  columns_.erase(std::unique(columns_.begin(), columns_.end()), columns_.end());
+}
+
+bool KeyReader::MakesKey(const Row& row, const client::Key& key) const {
+  RowChange gone;
+  gone.kind = RowChange::Kind::kDelete;
+  gone.relation = binding_->relation.id;
+  gone.old = row;
+  gone.old_is_key = true;
+  const auto made = binding_->mapping.Departures(gone, {});
+  return made.ok() && made->size() == 1 && KeyBytes(made->front().key) == KeyBytes(key);
+}
+
+std::optional<RowKey> KeyReader::Read(const client::Item& item) const {
+  const Mapping& mapping = binding_->mapping.mapping();
+  std::vector<Value> values;
+  Row row(binding_->relation.columns.size());
+  for (size_t i = 0; i < parts_.size(); ++i) {
+    const Value* const value = item.Find(mapping.key[i].attribute);
+    std::vector<std::string> texts;
+    if (value == nullptr || !Cut(KeyValueText(*value), parts_[i].literals, texts)) {
+      return std::nullopt;
+    }
+    values.push_back(*value);
+    for (size_t j = 0; j < texts.size(); ++j) {
+      const size_t column = parts_[i].columns[j];
+      const uint32_t type = binding_->relation.columns[column].type;
+      row[column] = Datum::Of(MomentText(std::move(texts[j]), type));
+    }
+  }
+  RowKey key{values.size() == 1 ? client::Key(mapping.into, values[0])
+                                : client::Key(mapping.into, values[0], values[1]),
+             {}};
+  if (!MakesKey(row, key.item)) return std::nullopt;
+  for (const size_t column : columns_) key.columns.push_back(std::move(row[column].text));
+  return key;
+}
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,50 @@
+// Turns the key of an item back into the columns of its row: the reverse of a mapping's key
+// templates.
+//
+// Thread-safe: immutable once made. Ownership: shares the binding.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/hybrid/projector/binding.h"
+#include "client/item.h"
+
+namespace fastpath::hybrid {
+
+// Names a row and its item.
+struct RowKey {
+  client::Key item;
+  std::vector<std::string> columns;  // Texts, one for each of KeyReader::columns().
+};
+
+// A map key: equal only for equal keys.
+std::string KeyBytes(const client::Key& key);
+
+class KeyReader {
+ public:
+  explicit KeyReader(BindingPtr binding);
+
+  // The columns of the key, as ascending indexes into the relation's columns, each once.
+  const std::vector<size_t>& columns() const { return columns_; }
+  // Nothing: no row can have this key.
+  std::optional<RowKey> Read(const client::Item& item) const;
+
+ private:
+  // One template. `literals`: the texts around its columns; empty if they could be parts of the
+  // columns.
+  struct Part {
+    std::vector<std::string> literals;
+    std::vector<size_t> columns;  // Their places in the relation.
+  };
+
+  bool MakesKey(const Row& row, const client::Key& key) const;
+
+  BindingPtr binding_;
+  std::vector<Part> parts_;
+  std::vector<size_t> columns_;
+};
+
+}  // namespace fastpath::hybrid

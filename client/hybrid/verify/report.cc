@@ -1,0 +1,124 @@
+#include "client/hybrid/verify/report.h"
+
+#include <cstdio>
+#include <optional>
+
+#include "absl/strings/str_cat.h"
+#include "partition/model/json.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+using model::Dialect;
+using model::JsonWriter;
+using Kind = Difference::Kind;
+
+constexpr size_t kValueBytes = 200;  // In text; JSON has all.
+
+std::string ValueText(const std::optional<client::Value>& value, Dialect dialect) {
+  if (!value) return "nothing";
+  std::string text = JsonWriter().Value(*value, dialect).Take();
+  if (text.size() <= kValueBytes) return text;
+  size_t end = kValueBytes;
+  while (end > 0 && (text[end] & 0xc0) == 0x80) --end;  // Not within a character.
+  return absl::StrCat(text.substr(0, end), "... (", text.size(), " bytes)");
+}
+
+std::string KeyText(const Mapping& mapping, const client::Key& key) {
+  std::string text =
+      absl::StrCat(mapping.key[0].attribute, "=", ValueText(key.partition, Dialect::kPlain));
+  if (!key.sort) return text;
+  return absl::StrCat(text, " ", mapping.key[1].attribute, "=",
+                      ValueText(key.sort, Dialect::kPlain));
+}
+
+// "1 row", "2 rows"
+std::string Count(uint64_t count, const char* noun) {
+  return absl::StrCat(count, " ", noun, count == 1 ? "" : "s");
+}
+
+void Print(const std::string& line) { std::printf("%s\n", line.c_str()); }
+
+}  // namespace
+
+std::string TextOf(const Mapping& mapping, const Finding& finding, const Difference& difference) {
+  std::string text = absl::StrCat(mapping.name, " ", KeyText(mapping, finding.item));
+  if (difference.kind == Kind::kMissing) {
+    text += ": the row has no item in Fastpath";
+  } else if (difference.kind == Kind::kExtra) {
+    text += ": the item's row is gone from PostgreSQL";
+  } else {
+    const Dialect dialect = difference.kind == Kind::kType ? Dialect::kTyped : Dialect::kPlain;
+    absl::StrAppend(&text, " ", difference.attribute, ": PostgreSQL has ",
+                    ValueText(difference.postgres, dialect), ", Fastpath has ",
+                    ValueText(difference.fastpath, dialect));
+  }
+  if (finding.repaired) text += " (repaired)";
+  if (!finding.problem.empty()) absl::StrAppend(&text, " (not repaired: ", finding.problem, ")");
+  return text;
+}
+
+std::string JsonOf(const Mapping& mapping, const Finding& finding, const Difference& difference) {
+  JsonWriter json;
+  json.BeginObject().Name("mapping").String(mapping.name).Name("key").BeginObject();
+  json.Name(mapping.key[0].attribute).Value(finding.item.partition, Dialect::kTyped);
+  if (finding.item.sort) {
+    json.Name(mapping.key[1].attribute).Value(*finding.item.sort, Dialect::kTyped);
+  }
+  json.EndObject().Name("kind").String(NameOf(difference.kind));
+  if (!difference.attribute.empty()) json.Name("attribute").String(difference.attribute);
+  if (difference.postgres) json.Name("postgres").Value(*difference.postgres, Dialect::kTyped);
+  if (difference.fastpath) json.Name("fastpath").Value(*difference.fastpath, Dialect::kTyped);
+  json.Name("repaired").Bool(finding.repaired);
+  if (!finding.problem.empty()) json.Name("problem").String(finding.problem);
+  return json.EndObject().Take();
+}
+
+std::string TextOf(const VerifyTotals& totals) {
+  std::string text =
+      absl::StrCat("verified through position ", LsnText(totals.through), ": ",
+                   Count(totals.rows, "row"), ", ", Count(totals.differences, "difference"));
+  if (totals.repaired > 0) absl::StrAppend(&text, ", ", totals.repaired, " repaired");
+  if (totals.undecided > 0) {
+    absl::StrAppend(&text,
+                    "; changed at every look and not judged: ", Count(totals.undecided, "row"));
+  }
+  if (totals.unfit > 0) {
+    absl::StrAppend(&text, "; set aside, as no item can hold them: ", Count(totals.unfit, "row"));
+  }
+  if (totals.failed > 0) {
+    absl::StrAppend(&text, "; not verified: ", Count(totals.failed, "mapping"));
+  }
+  return text;
+}
+
+std::string JsonOf(const VerifyTotals& totals) {
+  JsonWriter json;
+  json.BeginObject().Name("verified_through").String(LsnText(totals.through));
+  json.Name("rows").Number(totals.rows).Name("differences").Number(totals.differences);
+  json.Name("repaired").Number(totals.repaired).Name("undecided").Number(totals.undecided);
+  json.Name("unfit").Number(totals.unfit).Name("failed").Number(totals.failed);
+  return json.EndObject().Take();
+}
+
+void VerifyReport::Tell(const Mapping& mapping, const Finding& finding) {
+  for (const Difference& difference : finding.differences) {
+    if (finding.repaired) ++repaired_;
+    if (++differences_ > kLines && !json_) continue;
+    Print(json_ ? JsonOf(mapping, finding, difference) : TextOf(mapping, finding, difference));
+  }
+  std::fflush(stdout);
+}
+
+void VerifyReport::End(VerifyTotals& totals) {
+  totals.differences += differences_;
+  totals.repaired += repaired_;
+  if (!json_ && differences_ > kLines) {
+    Print(absl::StrCat("and ", Count(differences_ - kLines, "more difference")));
+  }
+  Print(json_ ? JsonOf(totals) : TextOf(totals));
+  std::fflush(stdout);
+  differences_ = repaired_ = 0;
+}
+
+}  // namespace fastpath::hybrid

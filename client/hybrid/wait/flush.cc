@@ -1,0 +1,68 @@
+#include "client/hybrid/wait/flush.h"
+
+#include <spdlog/spdlog.h>
+
+#include <chrono>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+constexpr std::chrono::milliseconds kLookEvery{50};
+constexpr std::chrono::seconds kAfterFailure{1};
+
+}  // namespace
+
+WaitFlush::WaitFlush(const PostgresOptions& postgres, const WaitRoom& room)
+    : options_(postgres), room_(room), thread_([this] { Run(); }) {}
+
+WaitFlush::~WaitFlush() {
+  {
+    std::lock_guard lock(mutex_);
+    stop_ = true;
+  }
+  ended_.notify_one();
+  thread_.join();
+}
+
+void WaitFlush::Run() {
+  std::optional<Lsn> last;
+  std::chrono::milliseconds pause = kLookEvery;
+  std::unique_lock lock(mutex_);
+  while (!ended_.wait_for(lock, pause, [this] { return stop_; })) {
+    lock.unlock();
+    pause = kLookEvery;
+    const std::optional<Lsn> first = room_.first();
+    if (first && first == last) {
+      if (const absl::Status status = WriteUpTo(*first); !status.ok()) {
+        spdlog::warn("log_not_written reason=\"{}\"", std::string(status.message()));
+        postgres_.reset();
+        pause = kAfterFailure;
+      }
+    }
+    last = first;
+    lock.lock();
+  }
+}
+
+absl::Status WaitFlush::WriteUpTo(Lsn position) {
+  if (!postgres_) {
+    absl::StatusOr<Postgres> made = Postgres::Connect(options_);
+    if (!made.ok()) return made.status();
+    postgres_ = *std::move(made);
+  }
+  const std::string wanted = postgres_->Quote(LsnText(position));
+  // Commits nothing if the position is on disk already, or beyond the log.
+  return postgres_
+      ->Query(absl::StrCat("SET synchronous_commit = local; ",
+                           "SELECT pg_catalog.pg_logical_emit_message(true, 'fastpath', '') ",
+                           "WHERE pg_catalog.pg_current_wal_flush_lsn() < ", wanted,
+                           " AND pg_catalog.pg_current_wal_insert_lsn() >= ", wanted),
+              "make the server write its log, for programs that wait for it")
+      .status();
+}
+
+}  // namespace fastpath::hybrid

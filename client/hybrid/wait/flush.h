@@ -1,0 +1,41 @@
+// Makes PostgreSQL write its log to disk if a program waits for it.
+//
+// PostgreSQL sends only log that is on its disk. Programs wait for pg_current_wal_insert_lsn(),
+// which also counts log in memory, written by open transactions. On a quiet server it can stay
+// there for seconds. So, after a program has waited for a moment, this class commits an empty
+// message, which makes the server write its log up to there.
+//
+// Threads: one of its own. Ownership: the room outlives it.
+#pragma once
+
+#include <condition_variable>
+#include <mutex>
+#include <optional>
+#include <thread>
+
+#include "absl/status/status.h"
+#include "client/hybrid/postgres/position.h"
+#include "client/hybrid/postgres/postgres.h"
+#include "client/hybrid/wait/room.h"
+
+namespace fastpath::hybrid {
+
+class WaitFlush {
+ public:
+  WaitFlush(const PostgresOptions& postgres, const WaitRoom& room);
+  ~WaitFlush();
+
+ private:
+  void Run();
+  absl::Status WriteUpTo(Lsn position);
+
+  const PostgresOptions options_;
+  const WaitRoom& room_;
+  std::optional<Postgres> postgres_;  // Once it was needed.
+  std::mutex mutex_;
+  std::condition_variable ended_;
+  bool stop_ = false;
+  std::thread thread_;  // The last: it uses the others.
+};
+
+}  // namespace fastpath::hybrid

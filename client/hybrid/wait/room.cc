@@ -1,0 +1,177 @@
+#include "client/hybrid/wait/room.h"
+
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+// How late the end of a request's time, of a hold or of the lease may be noticed.
+constexpr std::chrono::milliseconds kRoomSlice{20};
+
+// An answer is shorter than any socket's buffer.
+void Send(int connection, const std::string& answer) {
+  send(connection, answer.data(), answer.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
+  close(connection);
+}
+
+bool IsClosed(int connection) {
+  char byte = 0;
+  return recv(connection, &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 0;
+}
+
+}  // namespace
+
+WaitRoom::WaitRoom(const Counters& counters, std::vector<std::string> mappings)
+    : counters_(counters), mappings_(std::move(mappings)), thread_([this] { Run(); }) {}
+
+WaitRoom::~WaitRoom() {
+  {
+    std::lock_guard lock(mutex_);
+    stop_ = true;
+  }
+  changed_.notify_one();
+  thread_.join();
+  for (const auto& [position, waiter] : waiting_) {
+    Send(waiter.connection, WaitAnswer(503, std::nullopt, "this daemon is shutting down"));
+  }
+}
+
+void WaitRoom::Open() {
+  served_ = 0;
+  open_ = true;
+}
+
+void WaitRoom::Close() { open_ = false; }
+
+void WaitRoom::Reach(Lsn served) {
+  if (!open_) return;
+  served_ = served;
+  // Take writes `first_` before it reads `served_`, and this function does the reverse. So at least
+  // one of them sees the other's value.
+  if (!Covers(served, first_)) return;
+  { std::lock_guard lock(mutex_); }  // Otherwise the thread could miss the notification.
+  changed_.notify_one();
+}
+
+void WaitRoom::Hold(const std::string& mapping, std::string why) {
+  std::lock_guard lock(mutex_);
+  hold_ups_[mapping] = {std::move(why), false};
+}
+
+void WaitRoom::Refuse(const std::string& mapping, std::string why) {
+  std::lock_guard lock(mutex_);
+  hold_ups_[mapping] = {std::move(why), true};
+}
+
+void WaitRoom::Release(const std::string& mapping) {
+  std::lock_guard lock(mutex_);
+  hold_ups_.erase(mapping);
+}
+
+std::optional<Lsn> WaitRoom::first() const {
+  const Lsn first = first_;
+  return first == kNobody ? std::nullopt : std::optional(first);
+}
+
+absl::StatusOr<WaitRequest> WaitRoom::Read(std::string_view target) const {
+  absl::StatusOr<WaitRequest> request = ParseWaitRequest(target);
+  if (!request.ok() || request->mapping.empty()) return request;
+  if (std::find(mappings_.begin(), mappings_.end(), request->mapping) != mappings_.end()) {
+    return request;
+  }
+  return absl::InvalidArgumentError(
+      absl::StrCat("there is no mapping \"", request->mapping, "\" in the pair's file"));
+}
+
+void WaitRoom::Take(int connection, std::string_view target) {
+  const absl::StatusOr<WaitRequest> request = Read(target);
+  if (!request.ok()) {
+    return Send(connection, WaitAnswer(400, std::nullopt, std::string(request.status().message())));
+  }
+  std::lock_guard lock(mutex_);
+  if (waiting_.size() >= kLimit) DropClosedLocked();
+  if (waiting_.size() >= kLimit) {
+    return Send(connection,
+                WaitAnswer(503, std::nullopt, absl::StrCat(kLimit, " requests wait already")));
+  }
+  waiting_.emplace(request->position,
+                   Waiter{connection, request->mapping, Clock::now() + request->limit});
+  first_ = std::min(first_.load(), request->position);
+  AnswerLocked();
+  changed_.notify_one();
+}
+
+void WaitRoom::Run() {
+  std::unique_lock lock(mutex_);
+  while (!stop_) {
+    AnswerLocked();
+    if (waiting_.empty()) {
+      changed_.wait(lock);
+    } else {
+      changed_.wait_for(lock, kRoomSlice);
+    }
+  }
+}
+
+void WaitRoom::AnswerLocked() {
+  const auto now = Clock::now();
+  Lsn first = kNobody;
+  for (auto each = waiting_.begin(); each != waiting_.end();) {
+    const std::string answer = JudgeLocked(each->first, each->second, now);
+    if (answer.empty()) {
+      // The stream cannot end the wait of a request that a mapping holds up.
+      if (!Covers(served_, each->first)) first = std::min(first, each->first);
+      ++each;
+      continue;
+    }
+    Send(each->second.connection, answer);
+    each = waiting_.erase(each);
+  }
+  first_ = first;
+}
+
+std::string WaitRoom::JudgeLocked(Lsn position, const Waiter& waiter, Clock::time_point now) {
+  if (!counters_.active) {
+    return WaitAnswer(503, std::nullopt, "this daemon does not follow PostgreSQL now");
+  }
+  const std::optional<Lsn> served = open_ ? std::optional(served_.load()) : std::nullopt;
+  const bool reached = served && Covers(*served, position);
+  const auto hold_up = FindHoldUpLocked(waiter.mapping);
+  const bool free = hold_up == hold_ups_.end();
+  if (reached && free) return WaitAnswer(200, served, "");
+  const std::string why =
+      free ? "" : absl::StrCat("mapping ", hold_up->first, " ", hold_up->second.why);
+  if (!free && hold_up->second.refuse) return WaitAnswer(409, served, why);
+  if (now < waiter.until) return "";
+  if (!served) {
+    return WaitAnswer(504, served, "the stream of PostgreSQL is broken: look at the log");
+  }
+  return WaitAnswer(504, served, reached ? why : "timed out");
+}
+
+WaitRoom::HoldUps::const_iterator WaitRoom::FindHoldUpLocked(const std::string& mapping) const {
+  if (!mapping.empty()) return hold_ups_.find(mapping);
+  const auto refused = std::find_if(hold_ups_.begin(), hold_ups_.end(),
+                                    [](const auto& each) { return each.second.refuse; });
+  return refused == hold_ups_.end() ? hold_ups_.begin() : refused;
+}
+
+void WaitRoom::DropClosedLocked() {
+  for (auto each = waiting_.begin(); each != waiting_.end();) {
+    const auto next = std::next(each);
+    if (IsClosed(each->second.connection)) {
+      close(each->second.connection);
+      waiting_.erase(each);
+    }
+    each = next;
+  }
+}
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,96 @@
+// Holds the requests of programs that wait for a position (GET /wait, request.h), and answers
+// each as soon as the pair has served it. Three parts of the daemon call it:
+//
+//   the stream      Open; Reach whenever Fastpath has more; Close
+//   the mappings    Hold or Refuse while rows of a mapping may be missing, although the stream has
+//                   passed them; then Release
+//   the HTTP page   Take, for each request
+//
+// Threads: any; late answers leave from a thread of its own. Ownership: the counters outlive it.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <condition_variable>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <thread>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "client/hybrid/postgres/position.h"
+#include "client/hybrid/projector/counters.h"
+#include "client/hybrid/wait/request.h"
+
+namespace fastpath::hybrid {
+
+class WaitRoom {
+ public:
+  // Further requests get 503. Each needs a connection, and a process can have 1,024 by default.
+  static constexpr size_t kLimit = 500;
+
+  WaitRoom(const Counters& counters, std::vector<std::string> mappings);
+  ~WaitRoom();  // Answers 503 to all open requests.
+
+  // A new stream can belong to another history of PostgreSQL. So positions count only from Open to
+  // Close.
+  void Open();
+  void Close();
+  // Fastpath has everything that was committed up to `served`. Cheap while no request waits for it.
+  // Only one call at a time.
+  void Reach(Lsn served);
+
+  // `why` completes "mapping orders ...", such as "is being copied".
+  void Hold(const std::string& mapping, std::string why);
+  // As Hold, but answers at once: waiting does not help, because a person has to act.
+  void Refuse(const std::string& mapping, std::string why);
+  void Release(const std::string& mapping);
+
+  // The lowest position that a request waits for and the stream has not reached.
+  std::optional<Lsn> first() const;
+
+  // Answers the request now or later, and closes the connection.
+  void Take(int connection, std::string_view target);
+
+ private:
+  using Clock = std::chrono::steady_clock;
+  struct Waiter {
+    int connection = -1;
+    std::string mapping;  // Empty: all.
+    Clock::time_point until;
+  };
+  struct HoldUp {
+    std::string why;
+    bool refuse = false;
+  };
+  using HoldUps = std::map<std::string, HoldUp>;  // By mapping.
+  static constexpr Lsn kNobody = UINT64_MAX;
+
+  void Run();
+  void AnswerLocked();
+  absl::StatusOr<WaitRequest> Read(std::string_view target) const;
+  // The answer. Empty: the request has to wait longer.
+  std::string JudgeLocked(Lsn position, const Waiter& waiter, Clock::time_point now);
+  // The reason why the mapping's requests wait. For "" any mapping's; a refusal comes first.
+  HoldUps::const_iterator FindHoldUpLocked(const std::string& mapping) const;
+  void DropClosedLocked();
+
+  const Counters& counters_;
+  const std::vector<std::string> mappings_;
+  std::atomic<bool> open_{false};
+  std::atomic<Lsn> served_{0};
+  std::atomic<Lsn> first_{kNobody};  // As first().
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  std::multimap<Lsn, Waiter> waiting_;  // By position.
+  HoldUps hold_ups_;
+  bool stop_ = false;
+  std::thread thread_;  // The last: it uses the others.
+};
+
+}  // namespace fastpath::hybrid
