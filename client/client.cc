@@ -10,6 +10,7 @@
 #include "client/internal/answers.h"
 #include "client/internal/batch.h"
 #include "client/internal/floor.h"
+#include "client/internal/impl.h"
 #include "client/internal/loop.h"
 #include "client/internal/micros.h"
 #include "client/internal/query.h"
@@ -38,60 +39,6 @@ void CheckMayBlock() {
 }
 
 }  // namespace internal
-
-class Client::Impl {
- public:
-  explicit Impl(Options options) : loop_(internal::StartLoop(std::move(options))) {}
-  void Stop() { loop_->Stop(); }
-
-  // `begin(core, done)` starts the operation; `typed(answer)` reads its answer.
-  template <class T, class Begin, class Typed>
-  static Operation<T> Make(std::shared_ptr<Impl> impl, Begin begin, Typed typed) {
-    return Operation<T>([impl = std::move(impl), begin = std::move(begin),
-                         typed = std::move(typed)](auto callback) mutable {
-      impl->loop_->Submit([begin = std::move(begin), typed = std::move(typed),
-                           callback = std::move(callback)](Core* core) mutable {
-        if (core == nullptr) {
-          callback(Closed());
-          return;
-        }
-        begin(*core, [typed = std::move(typed), callback = std::move(callback)](
-                         auto answer) mutable { callback(typed(std::move(answer))); });
-      });
-    });
-  }
-
-  // One request to one target.
-  template <class T, class Typed>
-  static Operation<T> Ask(std::shared_ptr<Impl> impl, api::Request request, Target target,
-                          Milliseconds deadline, Typed typed) {
-    return Make<T>(
-        std::move(impl),
-        [request = std::move(request), target, deadline](Core& core, Core::Done done) mutable {
-          core.Call(std::move(request), target, ToTimeout(deadline), std::move(done));
-        },
-        std::move(typed));
-  }
-
-  // Fails an operation whose arguments make no valid request.
-  template <class T>
-  static Operation<T> Invalid(std::shared_ptr<Impl> impl, const absl::Status& status) {
-    return Operation<T>(
-        [impl = std::move(impl), message = std::string(status.message())](auto callback) mutable {
-          impl->loop_->Submit([message = std::move(message),
-                               callback = std::move(callback)](Core*) mutable {
-            callback(Failure{Outcome::kRefused, api::INVALID, std::move(message), std::nullopt});
-          });
-        });
-  }
-
- private:
-  static Failure Closed() {
-    return Failure{Outcome::kRefused, api::SHUTTING_DOWN, "the client is closed", std::nullopt};
-  }
-
-  std::unique_ptr<internal::Loop> loop_;
-};
 
 namespace {
 
@@ -391,6 +338,16 @@ Operation<Page> Client::Scan(std::string table, ScanOptions options) {
 
 // --------------------------------------------------------------------- tables
 
+Operation<api::Table> Client::Impl::Change(std::shared_ptr<Impl> impl,
+                                           api::UpdateTableRequest change, Milliseconds deadline) {
+  return Make<api::Table>(
+      std::move(impl),
+      [change = std::move(change), deadline](Core& core, Core::Done done) mutable {
+        internal::ChangeTable(core, std::move(change), ToTimeout(deadline), std::move(done));
+      },
+      internal::TableOf);
+}
+
 Operation<api::Table> Client::CreateTable(api::Table table, CallOptions options) {
   return Impl::Make<api::Table>(
       impl_,
@@ -434,13 +391,7 @@ Operation<api::Table> Client::SetProjection(std::string table, std::vector<std::
   api::UpdateTableRequest change;
   change.set_name(std::move(table));
   *change.mutable_projection()->mutable_protect() = names.protected_attributes();
-  return Impl::Make<api::Table>(
-      impl_,
-      [change = std::move(change), options](Core& core, Core::Done done) mutable {
-        internal::ChangeTable(core, std::move(change), ToTimeout(options.deadline),
-                              std::move(done));
-      },
-      internal::TableOf);
+  return Impl::Change(impl_, std::move(change), options.deadline);
 }
 
 Operation<Nothing> Client::RaiseFloor(std::string table, std::string source, std::string position,
@@ -457,10 +408,7 @@ Operation<Nothing> Client::RaiseFloor(std::string table, std::string source, std
       [raise = std::move(raise), options](Core& core, Core::Done done) mutable {
         internal::RaiseFloor(core, std::move(raise), ToTimeout(options.deadline), std::move(done));
       },
-      [](Answer answer) -> Result<Nothing> {
-        if (answer.outcome != Outcome::kOk) return internal::FailureOf(answer);
-        return Nothing{};
-      });
+      internal::NothingOf);
 }
 
 Operation<api::Table> Client::SetDeletionProtection(std::string name, bool on,
@@ -652,11 +600,7 @@ Operation<Nothing> Client::TransferLeader(uint32_t group, uint32_t node, CallOpt
   request.mutable_transfer()->set_group(group);
   request.mutable_transfer()->set_node(node);
   return Impl::Ask<Nothing>(impl_, std::move(request), Target::Group(group), options.deadline,
-                            [](Answer answer) -> Result<Nothing> {
-                              if (answer.outcome != Outcome::kOk)
-                                return internal::FailureOf(answer);
-                              return Nothing{};
-                            });
+                            internal::NothingOf);
 }
 
 Operation<ExportPage> Client::Export(std::string table, uint32_t group, std::string after,
@@ -670,6 +614,20 @@ Operation<ExportPage> Client::Export(std::string table, uint32_t group, std::str
   page.set_limit_bytes(kPageBytes);
   return Impl::Ask<ExportPage>(impl_, std::move(request), Target::Group(group), options.deadline,
                                internal::ExportPageOf);
+}
+
+// A call whose pause lasts until its deadline sends nothing.
+Operation<Nothing> Client::Sleep(Milliseconds time) {
+  const auto pause = ToTimeout(std::clamp<Milliseconds>(time, Milliseconds(1), kDeadlineLimit));
+  return Impl::Make<Nothing>(
+      impl_,
+      [pause](Core& core, Core::Done done) {
+        core.Call({}, Target::Any(), pause, std::move(done), pause);
+      },
+      [](const Answer& answer) -> Result<Nothing> {
+        if (answer.reply.code() != api::DEADLINE) return internal::FailureOf(answer);
+        return Nothing{};
+      });
 }
 
 const api::GroupDescriptor* GroupOf(const api::Map& map, const Key& key) {

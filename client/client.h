@@ -31,9 +31,12 @@
 #include "client/item.h"
 #include "client/operation.h"
 #include "client/options.h"
+#include "client/owed.h"
 #include "client/project.h"
 #include "client/query.h"
 #include "client/result.h"
+#include "client/stream.h"
+#include "client/trace.h"
 #include "client/transaction.h"
 #include "partition/api.pb.h"
 
@@ -159,8 +162,8 @@ class Client {
   Operation<Page> Scan(std::string table, ScanOptions options = {});
 
   // --- tables
-  // Reads the name, keys, indexes, TTL attribute, deletion protection, tags and throughput of
-  // `table`. Throughput is stored for tools that declare it; it limits nothing. Ends when every
+  // Reads the name, keys, indexes, stream, TTL attribute, deletion protection, tags and throughput
+  // of `table`. Throughput is stored for tools that declare it; it limits nothing. Ends when every
   // group knows the table.
   Operation<api::Table> CreateTable(api::Table table, CallOptions options = {});
   // Returns the table as it last was.
@@ -200,6 +203,31 @@ class Client {
   // Makes one change to a table. It does not wait until every group has it (WaitUntilActive).
   Operation<api::Table> UpdateTable(api::UpdateTableRequest change, CallOptions options = {});
 
+  // --- changes: client/stream.h, client/owed.h
+  // The four calls that change a table end when every group has the change. TABLE_BUSY: another
+  // change is under way.
+  //
+  // Opens the table's stream, or sets how long an open one keeps its records (0: 24 hours). The
+  // view of an open stream cannot change.
+  Operation<api::Table> SetStream(std::string table, api::Stream::View view,
+                                  std::chrono::seconds keep = {}, CallOptions options = {});
+  // Its records can still be read, until they are trimmed or a new stream is opened.
+  Operation<api::Table> CloseStream(std::string table, CallOptions options = {});
+  // Later changes of these attributes are owed to another store, and Project leaves them alone.
+  // Empty settings end that; rows that are owed already stay.
+  Operation<api::Table> SetWriteBehind(std::string table, api::WriteBehind settings,
+                                       CallOptions options = {});
+  // While on, all writes but Project are refused READ_ONLY. Also waits for transactions under way.
+  Operation<api::Table> SetReadOnly(std::string table, bool on, CallOptions options = {});
+  // TRIMMED: the reader fell behind. STREAM_NOT_FOUND: the table has no stream, or a newer one.
+  Operation<StreamPage> ReadStream(std::string table, uint32_t group, StreamOptions options = {});
+  // Both are strong reads. A table without write-behind owes nothing.
+  Operation<OwedPage> ReadOwed(std::string table, uint32_t group, OwedOptions options = {});
+  Operation<std::optional<OwedRow>> GetOwed(const Key& key, CallOptions options = {});
+  // Up to 1,000 receipts for items of one group. A row that is newer than its receipt stays owed.
+  Operation<Nothing> SettleOwed(std::string table, uint32_t group,
+                                const std::vector<Receipt>& receipts, CallOptions options = {});
+
   // --- indexes: client/index.h
   // Adds an index to a table that is in use. The index is CREATING and the table UPDATING until the
   // index has all items (WaitUntilActive). Adding the same index again is no error.
@@ -225,6 +253,9 @@ class Client {
   // A page of the items that one group holds of a table, in key order.
   Operation<ExportPage> Export(std::string table, uint32_t group, std::string after = "",
                                CallOptions options = {});
+
+  // Ends after this time, at most 9 minutes; or with SHUTTING_DOWN when the client is closed.
+  Operation<Nothing> Sleep(Milliseconds time);
 
   class Impl;
 

@@ -31,6 +31,7 @@ Node::~Node() {
   joiner_.reset();
   meta_.reset();
   reporter_.reset();
+  stream_trim_.reset();
   shard_.reset();
 }
 
@@ -133,6 +134,7 @@ void Node::Build() {
   server_ = std::make_unique<Server>(env, ports_.client_network, router_.get());
   reporter_ = std::make_unique<Reporter>(env, shard_.get(), directory_.get(), &self_);
   meta_ = std::make_unique<MetaDriver>(env, shard_.get(), directory_.get());
+  stream_trim_ = std::make_unique<StreamTrim>(env, &shard_->replicas());
   ports_.engine->SetPersistedListener(lifetime_.Guard(
       [this](raft::GroupId group, raft::Index index) { shard_->Persisted(group, index); }));
 }
@@ -269,6 +271,12 @@ void Node::Tick() {
     next_slow_tick_ = now + kSlowTick_us;
     transport_->Tick();
     meta_->Tick();
+    stream_trim_->Tick();
+    for (auto it = awaited_walks_.begin(); it != awaited_walks_.end();) {  // Locks may have gone.
+      const raft::GroupId group = it->first.first;
+      AnswerWalked(group);
+      it = awaited_walks_.lower_bound({group + 1, 0});
+    }
     if (!ready_ && reporter_->informed() && router_->LeadersKnown()) {
       ready_ = true;
       callbacks_.ready();
@@ -340,6 +348,12 @@ const api::Table* FindSpace(const Replica& replica, storage::SpaceId space) {
   return nullptr;
 }
 
+bool StillChanging(const Replica& replica, const api::Table& table, partition::Stamp since) {
+  return table.ttl_change().under_way() || partition::FirstUnfilledIndex(table) != nullptr ||
+         ((table.read_only() || table.has_write_behind()) &&
+          replica.machine()->HeldSince(table.space(), since));
+}
+
 }  // namespace
 
 void Node::AddReplica(const peer::AddReplica& add, Answerer answer) {
@@ -396,7 +410,7 @@ void Node::ProposeTable(const peer::ProposeTable& propose, Answerer answer) {
   // A table is deleted at the revision it had.
   const bool deleted = propose.table().state() == api::DELETING;
   if (!deleted && known != nullptr && known->revision() >= revision) {
-    return AwaitWalks(awaited, std::move(answer));
+    return AwaitWalks(awaited, replica->machine()->applied().stamp, std::move(answer));
   }
   command::Command command;
   *command.mutable_set_table()->mutable_table() = propose.table();
@@ -404,15 +418,16 @@ void Node::ProposeTable(const peer::ProposeTable& propose, Answerer answer) {
                                                  const Proposed& proposed) mutable {
     if (proposed.code != api::OK) return AnswerCall(answer, peer::UNAVAILABLE, proposed.message);
     const bool ok = proposed.outcome->code() == api::OK;
-    if (ok && revision > 0) return AwaitWalks(awaited, std::move(answer));
+    if (ok && revision > 0) return AwaitWalks(awaited, proposed.stamp, std::move(answer));
     AnswerCall(answer, ok ? peer::OK : peer::REFUSED, proposed.outcome->message());
   }));
 }
 
-void Node::AwaitWalks(const Awaited& awaited, Answerer answer) {
+void Node::AwaitWalks(const Awaited& awaited, partition::Stamp since, Answerer answer) {
   const auto before = awaited_walks_.find(awaited);
-  if (before != awaited_walks_.end()) AnswerCall(before->second, peer::BUSY, "asked for again");
-  awaited_walks_.insert_or_assign(awaited, std::move(answer));
+  if (before != awaited_walks_.end())
+    AnswerCall(before->second.answer, peer::BUSY, "asked for again");
+  awaited_walks_.insert_or_assign(awaited, Awaiter{std::move(answer), since});
   // A command's outcome may be reported before readers see its effect.
   ports_.executor->Post(lifetime_.Guard([this, group = awaited.first] { AnswerWalked(group); }));
 }
@@ -423,12 +438,11 @@ void Node::AnswerWalked(raft::GroupId group) {
     const Replica* replica = shard_->Find(group);
     const bool leads = replica != nullptr && replica->serving();
     const api::Table* table = leads ? FindSpace(*replica, it->first.second) : nullptr;
-    if (table != nullptr &&
-        (table->ttl_change().under_way() || partition::FirstUnfilledIndex(*table) != nullptr)) {
+    if (table != nullptr && StillChanging(*replica, *table, it->second.since)) {
       ++it;
       continue;
     }
-    Answerer answer = std::move(it->second);
+    Answerer answer = std::move(it->second.answer);
     it = awaited_walks_.erase(it);
     AnswerCall(answer, leads ? peer::OK : peer::NOT_LEADER, "");
   }

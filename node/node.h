@@ -14,6 +14,7 @@
 #include <string>
 #include <utility>
 
+#include "node/background/stream_trim.h"
 #include "node/cluster/directory.h"
 #include "node/cluster/joiner.h"
 #include "node/cluster/meta_driver.h"
@@ -71,6 +72,10 @@ class Node {
 
  private:
   using Awaited = std::pair<raft::GroupId, storage::SpaceId>;
+  struct Awaiter {
+    Answerer answer;
+    partition::Stamp since = 0;  // The group had the table's change by then.
+  };
 
   void Fail(absl::Status why);
   Environment MakeEnvironment();
@@ -96,8 +101,9 @@ class Node {
   void MoveLeader(const peer::MoveLeader& move, Answerer answer);
   void ProposeTable(const peer::ProposeTable& propose, Answerer answer);
   // Answers once the group's items have the expiry of a new TTL attribute and their rows in new
-  // indexes, or once this node no longer leads the group.
-  void AwaitWalks(const Awaited& awaited, Answerer answer);
+  // indexes, or once this node no longer leads the group. For a read-only table, or one that writes
+  // behind, it also waits for the transactions that were prepared by `since`.
+  void AwaitWalks(const Awaited& awaited, partition::Stamp since, Answerer answer);
   void AnswerWalked(raft::GroupId group);
 
   void Drain(Micros give_up);
@@ -116,7 +122,7 @@ class Node {
   bool draining_ = false;
   Micros next_slow_tick_ = 0;
   std::function<void()> drained_;
-  std::map<Awaited, Answerer> awaited_walks_;  // The latest caller of each.
+  std::map<Awaited, Awaiter> awaited_walks_;  // The latest caller of each.
 
   std::unique_ptr<Transport> transport_;
   std::unique_ptr<storage::RaftLog> log_;
@@ -128,6 +134,7 @@ class Node {
   std::unique_ptr<Server> server_;
   std::unique_ptr<Reporter> reporter_;
   std::unique_ptr<MetaDriver> meta_;
+  std::unique_ptr<StreamTrim> stream_trim_;
   std::unique_ptr<Joiner> joiner_;
   Lifetime lifetime_;
 };

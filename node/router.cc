@@ -8,6 +8,7 @@
 #include "node/config/version.h"
 #include "partition/known_fields.h"
 #include "partition/meta.h"
+#include "partition/model/changes.h"
 
 namespace fastpath::node {
 namespace {
@@ -37,6 +38,7 @@ bool Knows(const Replica& meta, uint32_t version) {
 
 // The lowest command version that knows every field that the request sets.
 uint32_t VersionOf(const api::Table& asked) {
+  if (model::HasOpenStream(asked)) return partition::kStreamVersion;
   if (!asked.indexes().empty()) return partition::kIndexVersion;
   if (asked.has_throughput()) return partition::kThroughputVersion;
   const bool changes = asked.deletion_protection() || !asked.tags().empty();
@@ -44,6 +46,7 @@ uint32_t VersionOf(const api::Table& asked) {
 }
 
 uint32_t VersionOf(const api::UpdateTableRequest& update) {
+  if (partition::ChangesWrites(update)) return partition::kStreamVersion;
   if (partition::ChangesIndexes(update)) return partition::kIndexVersion;
   if (update.has_projection()) return partition::kProjectVersion;
   return update.has_throughput() ? partition::kThroughputVersion : partition::kTableUpdateVersion;
@@ -118,6 +121,10 @@ void Router::Serve(const api::Request& request, ReplyDone done) {
         replica->RaiseFloor(request.raise_floor(), std::move(done));
       }
       return;
+    case api::Request::kReadStream:
+    case api::Request::kReadOwed:
+    case api::Request::kSettleOwed:
+      return Changes(request, std::move(done));
     case api::Request::kMap:
       return Map(request.map(), std::move(done));
     case api::Request::kStatus:
@@ -187,6 +194,24 @@ void Router::TableSize(const api::Request& request, ReplyDone done) {
   const api::TableSizeRequest& size = request.table_size();
   const raft::GroupId group = size.partition().empty() ? size.group() : request.group();
   if (Replica* replica = Require(group, done)) replica->TableSize(size, std::move(done));
+}
+
+void Router::Changes(const api::Request& request, ReplyDone done) {
+  if (request.has_read_stream()) {
+    const api::ReadStreamRequest& read = request.read_stream();
+    const Micros asked = Micros{std::min(read.wait_ms(), model::kStreamWaitLimit_ms)} * 1000;
+    const Micros wait = std::min(asked, (DeadlineOf(request) - env_.clock->Monotonic()) / 2);
+    if (draining_ && wait > 0)
+      return Refuse(done, api::SHUTTING_DOWN, "this node is shutting down");
+    if (Replica* replica = Require(read.group(), done))
+      replica->ReadStream(read, wait, std::move(done));
+  } else if (request.has_read_owed()) {
+    const api::ReadOwedRequest& read = request.read_owed();
+    const raft::GroupId group = read.has_key() ? request.group() : read.group();
+    if (Replica* replica = Require(group, done)) replica->ReadOwed(read, std::move(done));
+  } else if (Replica* replica = Require(request.settle_owed().group(), done)) {
+    replica->SettleOwed(request.settle_owed(), std::move(done));
+  }
 }
 
 void Router::TransactWrite(const api::Request& request, ReplyDone done) {

@@ -44,6 +44,7 @@ class Router {
   void Write(const api::Request& request, ReplyDone done);
   void Query(raft::GroupId group, const api::QueryRequest& query, ReplyDone done);
   void TableSize(const api::Request& request, ReplyDone done);
+  void Changes(const api::Request& request, ReplyDone done);  // Streams and owed rows.
   void TransactWrite(const api::Request& request, ReplyDone done);
   Micros DeadlineOf(const api::Request& request) const;
   void CreateOrDelete(const api::Request& request, ReplyDone done);

@@ -26,7 +26,7 @@ google::protobuf::ArenaOptions ArenaOptions() {
 }
 
 bool MayTakeEffect(Op op) {
-  return op == Op::kWrite || op == Op::kTransactWrite || op == Op::kTable;
+  return op == Op::kWrite || op == Op::kTransactWrite || op == Op::kTable || op == Op::kSettleOwed;
 }
 
 }  // namespace
@@ -132,6 +132,7 @@ void Server::OnFrame(uint64_t session_id, std::string_view frame) {
   }
   const uint64_t token = ++last_token_;
   requests_.emplace(token, taken);
+  if (!request->trace().empty()) traces_.Begin(token, request->trace());
   ++session.in_flight;
   request_bytes_ += frame.size();
   if (taken.op == Op::kWrite) {
@@ -160,8 +161,9 @@ void Server::Finish(uint64_t token, api::Reply& reply) {
   requests_.erase(found);
   request_bytes_ -= request.bytes;
   if (request.op == Op::kWrite) --writes_in_flight_;
-  env_.metrics->latency[static_cast<size_t>(request.op)].Observe(env_.clock->Monotonic() -
-                                                                 request.arrived);
+  const Micros now = env_.clock->Monotonic();
+  env_.metrics->latency[static_cast<size_t>(request.op)].Observe(now - request.arrived);
+  if (!traces_.idle()) traces_.End(token, request.op, reply.code(), request.arrived, now);
   const auto session = sessions_.find(request.session);
   if (session == sessions_.end()) return;
   --session->second->in_flight;

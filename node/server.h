@@ -20,6 +20,7 @@
 #include "node/environment/environment.h"
 #include "node/environment/lifetime.h"
 #include "node/router.h"
+#include "node/trace_log.h"
 
 namespace fastpath::node {
 
@@ -69,6 +70,7 @@ class Server {
   size_t reply_bytes_ = 0;       // Unsent at the last tick, and sent since.
   std::deque<uint64_t> writes_;  // Tokens in order of arrival; some may be answered.
   size_t writes_in_flight_ = 0;
+  TraceLog traces_;
   Lifetime lifetime_;
 };
 

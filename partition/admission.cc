@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "partition/expression/evaluate.h"
 #include "partition/known_fields.h"
+#include "partition/model/changes.h"
 #include "partition/model/codec.h"
 #include "partition/model/project.h"
 #include "partition/session.h"
@@ -319,6 +320,31 @@ absl::StatusOr<model::EncodedKey> KeyOfWrite(const api::Table& table, const comm
       break;
   }
   return absl::InvalidArgumentError("write: neither put, update, delete nor project");
+}
+
+std::optional<Refusal> AdmitReceipts(const Catalog& catalog, const api::SettleOwedRequest& request,
+                                     command::SettleOwed* out) {
+  const api::Table* table = nullptr;
+  if (auto refusal = FindActiveTable(catalog, request.table(), &table)) return refusal;
+  if (!table->has_write_behind()) {
+    return Refusal{api::INVALID, absl::StrCat("table ", table->name(), " does not write behind")};
+  }
+  if (static_cast<uint32_t>(request.receipts_size()) > model::kChangePageRows) {
+    return Refusal{api::INVALID, absl::StrCat("more than ", model::kChangePageRows, " receipts")};
+  }
+  for (int i = 0; i < request.receipts_size(); ++i) {
+    const api::Receipt& receipt = request.receipts(i);
+    model::EncodedKey key;
+    if (auto refusal = LocateKey(catalog, *table, receipt.key(), &key)) {
+      return Refusal{api::INVALID, absl::StrCat("receipt ", i, ": ", refusal->message)};
+    }
+    if (receipt.refusal().size() > model::kRefusalLimitBytes) {
+      return Refusal{api::INVALID, absl::StrCat("receipt ", i, ": its refusal is too long")};
+    }
+  }
+  out->set_space(table->space());
+  *out->mutable_receipts() = request.receipts();
+  return std::nullopt;
 }
 
 }  // namespace fastpath::partition

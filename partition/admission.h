@@ -26,6 +26,9 @@ std::optional<Refusal> AdmitTransact(const Catalog& catalog,
                                      const api::TransactWriteRequest& request,
                                      StateMachine::AdmittedTransact* out);
 
+std::optional<Refusal> AdmitReceipts(const Catalog& catalog, const api::SettleOwedRequest& request,
+                                     command::SettleOwed* out);
+
 // Finds a table that reads and writes may use. The pointer lives as long as the catalog.
 std::optional<Refusal> FindActiveTable(const Catalog& catalog, std::string_view name,
                                        const api::Table** table);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "partition/changes/tally.h"
 #include "partition/command_version.h"
 #include "partition/limits.h"
 #include "partition/model/key.h"
@@ -31,6 +32,7 @@ api::Table GroupsTable(const api::Table& table) {
   known.clear_throughput();
   known.clear_floors();
   known.clear_only_indexes_change();
+  known.clear_writes_change();
   return known;
 }
 
@@ -43,7 +45,31 @@ std::vector<storage::SpaceId> OtherSpaces(const api::Table& table) {
   for (const api::Index& index : table.indexes()) {
     spaces.push_back(index.space());
   }
+  if (table.has_stream()) {
+    spaces.push_back(table.stream().space());
+  }
+  if (table.has_write_behind()) {
+    spaces.push_back(table.write_behind().space());
+  }
   return spaces;
+}
+
+// Whether the space has the table's stream records or owed rows.
+bool IsCounted(const api::Table& table, storage::SpaceId space) {
+  return space == table.stream().space() || space == table.write_behind().space();
+}
+
+// A space keeps its kind of rows, and owed rows keep their space.
+bool KeepsSpaces(const api::Table& known, const api::Table& now) {
+  const std::vector<storage::SpaceId> kept = OtherSpaces(now);
+  for (const storage::SpaceId space : OtherSpaces(known)) {
+    const bool stays =
+        space == known.fence_space() || std::count(kept.begin(), kept.end(), space) > 0;
+    if (stays && IsCounted(known, space) != IsCounted(now, space)) return false;
+  }
+  const storage::SpaceId owed = now.write_behind().space();
+  return known.has_write_behind() ? owed == known.write_behind().space()
+                                  : owed == 0 || owed != known.stream().space();
 }
 
 bool SpaceBefore(const api::Table& table, storage::SpaceId space) { return table.space() < space; }
@@ -100,9 +126,13 @@ const api::Table* Catalog::FindSpace(storage::SpaceId space) const {
   return found == tables_.end() || found->space() != space ? nullptr : &*found;
 }
 
-const api::Table* Catalog::FindFenceSpace(storage::SpaceId space) const {
+const api::Table* Catalog::FindOwner(storage::SpaceId space) const {
   auto found = owners_.find(space);
-  const api::Table* table = found == owners_.end() ? nullptr : FindSpace(found->second);
+  return found == owners_.end() ? nullptr : FindSpace(found->second);
+}
+
+const api::Table* Catalog::FindFenceSpace(storage::SpaceId space) const {
+  const api::Table* table = FindOwner(space);
   return table != nullptr && table->fence_space() == space ? table : nullptr;
 }
 
@@ -169,7 +199,7 @@ Catalog::TableChange Catalog::SetTable(const api::Table& table, Stamp stamp,
   }
   const api::Table* known = FindSpace(table.space());
   if (known != nullptr && (known->revision() > 0 || table.revision() > 0 ||
-                           !known->indexes().empty() || !table.indexes().empty())) {
+                           !OtherSpaces(*known).empty() || !OtherSpaces(table).empty())) {
     return Update(*known, table, stamp, batch, outcome);
   }
   api::Table now = GroupsTable(table);
@@ -218,6 +248,13 @@ Catalog::TableChange Catalog::Update(const api::Table& known, const api::Table& 
   if (known.ttl_change().under_way()) {
     Refuse(outcome, api::TABLE_BUSY, "its TTL attribute is changing");
     return {};
+  }
+  if (!KeepsSpaces(known, table)) {
+    Refuse(outcome, api::INVALID, "a space of the table would get other rows");
+    return {};
+  }
+  if (known.has_stream() && known.stream().space() != table.stream().space()) {
+    DropCounted(known.stream().space(), batch);
   }
   api::Table now = GroupsTable(table);
   *now.mutable_ttl_change() = known.ttl_change();
@@ -289,7 +326,7 @@ Catalog::TableChange Catalog::Drop(storage::SpaceId space, storage::WriteBatch& 
   if (const api::Table* known = FindSpace(space); known != nullptr) {
     batch.DeleteRange(DataRange(space));
     for (const storage::SpaceId other : OtherSpaces(*known)) {
-      batch.DeleteRange(DataRange(other));
+      IsCounted(*known, other) ? DropCounted(other, batch) : batch.DeleteRange(DataRange(other));
     }
   }
   api::Table left;
@@ -301,6 +338,11 @@ Catalog::TableChange Catalog::Drop(storage::SpaceId space, storage::WriteBatch& 
                                    SpaceSuffix(std::min(space, *dropped_.begin()))));
   }
   return {.put = {}, .dropped = space};
+}
+
+void Catalog::DropCounted(storage::SpaceId space, storage::WriteBatch& batch) const {
+  batch.DeleteRange(DataRange(space));
+  batch.Delete(TallyKey(group_, space));
 }
 
 void Catalog::Reindex() {

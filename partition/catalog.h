@@ -52,7 +52,9 @@ class Catalog {
   const api::Table* FindSpace(storage::SpaceId space) const;
   // The table whose fences (fence.h) are in this space.
   const api::Table* FindFenceSpace(storage::SpaceId space) const;
-  // The spaces of all tables, their fences and their indexes, ascending.
+  // The table whose fences, index rows, stream records or owed rows are in this space.
+  const api::Table* FindOwner(storage::SpaceId space) const;
+  // The spaces of all tables and of their other rows, ascending.
   std::vector<storage::SpaceId> spaces() const;
   std::vector<storage::KeyRange> ranges() const;
   // The items, or the fences, of one table in this group.
@@ -99,6 +101,8 @@ class Catalog {
   bool SpacesAreFree(const api::Table& table) const;
   TableChange Put(api::Table table, storage::WriteBatch& batch) const;
   TableChange Drop(storage::SpaceId space, storage::WriteBatch& batch) const;
+  // Deletes the records of a stream, or owed rows, and their tally.
+  void DropCounted(storage::SpaceId space, storage::WriteBatch& batch) const;
   void PutTable(const api::Table& table, storage::WriteBatch& batch) const;
   void Insert(api::Table table);
   void Reindex();
@@ -110,7 +114,7 @@ class Catalog {
   std::vector<api::Table> tables_;
   std::set<storage::SpaceId> dropped_;
   absl::flat_hash_map<std::string, size_t> by_name_;  // Indexes into tables_.
-  // From the space of a table's fences, or of one of its indexes, to the table's.
+  // From each other space of a table to that of its items.
   absl::flat_hash_map<storage::SpaceId, storage::SpaceId> owners_;
 };
 

@@ -98,13 +98,33 @@ bool HasNoIndexes(const command::Command& command) {
                      [](const api::Capacity& cost) { return cost.indexes().empty(); });
 }
 
+bool HasStreamFields(const api::Table& table) {
+  return table.has_stream() || table.has_write_behind() || table.read_only() ||
+         table.writes_change();
+}
+
+// Streams, write-behind and read-only tables need version 9.
+bool HasNoStreams(const command::Command& command) {
+  return !command.has_trim_stream() && !command.has_settle_owed() &&
+         !HasStreamFields(command.set_table().table()) &&
+         !HasStreamFields(command.create_table().table()) &&
+         !ChangesWrites(command.update_table().change());
+}
+
 }  // namespace
+
+bool ChangesWrites(const api::UpdateTableRequest& change) {
+  return change.has_stream() || change.has_write_behind() || change.has_read_only();
+}
 
 bool ChangesIndexes(const api::UpdateTableRequest& change) {
   return change.has_add_index() || change.has_remove_index() || change.has_index_throughput();
 }
 
 bool OfItsVersion(const command::Command& command) {
+  if (command.version() < kStreamVersion && !HasNoStreams(command)) {
+    return false;
+  }
   if (command.version() < kIndexVersion && !HasNoIndexes(command)) {
     return false;
   }

@@ -11,7 +11,7 @@
 namespace fastpath::partition {
 
 // The highest command version this binary can apply and propose.
-inline constexpr uint32_t kCommandVersion = 8;
+inline constexpr uint32_t kCommandVersion = 9;
 // Adds Purge.
 inline constexpr uint32_t kPurgeVersion = 2;
 // Writes report their capacity on request.
@@ -35,9 +35,13 @@ inline constexpr uint32_t kTokenVersion = 6;
 inline constexpr uint32_t kProjectVersion = 7;
 // Adds secondary indexes: FillIndex and their fields in api.Table and api.Capacity.
 inline constexpr uint32_t kIndexVersion = 8;
+// Adds streams, write-behind and read-only tables: TrimStream, SettleOwed and fields of api.Table.
+inline constexpr uint32_t kStreamVersion = 9;
 
 // Whether the change is about an index.
 bool ChangesIndexes(const api::UpdateTableRequest& change);
+// Whether it sets the stream, write-behind or read-only.
+bool ChangesWrites(const api::UpdateTableRequest& change);
 
 // Whether the command uses only features of its own version. Thread-safe.
 bool OfItsVersion(const command::Command& command);

@@ -62,6 +62,9 @@ class Loader : public std::enable_shared_from_this<Loader> {
         AddScan(storage::KeyKind::kRequest, loaded_.sessions);
         AddScan(storage::KeyKind::kLock, loaded_.locks);
         AddScan(storage::KeyKind::kTransaction, loaded_.transactions);
+        scans_.push_back(
+            {GroupRows(storage::GroupRow::kTally),
+             [this](const storage::KeyValue& row) { return RestoreTally(row, loaded_.tallies); }});
       }
     }
     return restored;

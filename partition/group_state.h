@@ -10,6 +10,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "partition/catalog.h"
+#include "partition/changes/tally.h"
 #include "partition/meta.h"
 #include "partition/session.h"
 #include "partition/txn/locks.h"
@@ -43,6 +44,7 @@ struct GroupState {
   Catalog catalog;
   Meta meta;
   LockTable locks;
+  Tallies tallies;
 
   // These change while a chunk is evaluated, so they can be one chunk ahead of the engine.
   SessionTable sessions;

@@ -8,6 +8,10 @@ std::string TableNotFoundMessage(std::string_view table) {
   return "Requested resource not found: Table: " + std::string(table) + " not found";
 }
 
+std::string ReadOnlyMessage(std::string_view table) {
+  return std::string("table ").append(table).append(" is read-only for now: try again later");
+}
+
 std::string NoProjectionsMessage(std::string_view table) {
   return "table " + std::string(table) +
          " takes no projected rows: switch them on first (fastpath table update --project)";

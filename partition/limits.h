@@ -43,6 +43,7 @@ inline std::string ToStd(absl::string_view text) { return std::string(text.data(
 
 std::string TableNotFoundMessage(std::string_view table);
 std::string NoProjectionsMessage(std::string_view table);
+std::string ReadOnlyMessage(std::string_view table);
 
 // Checks a complete encoded item.
 std::optional<Refusal> CheckItem(std::string_view encoded);

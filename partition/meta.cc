@@ -6,19 +6,13 @@
 #include "partition/catalog.h"
 #include "partition/command_version.h"
 #include "partition/limits.h"
+#include "partition/model/changes.h"
 #include "partition/model/key.h"
 #include "partition/model/project.h"
 
 namespace fastpath::partition {
 
 namespace {
-
-std::string BusyMessage(const api::Table& table) {
-  const char* what = table.state() == api::CREATING   ? "created"
-                     : table.state() == api::UPDATING ? "updated"
-                                                      : "deleted";
-  return absl::StrCat("Table is being ", what, ": ", table.name());
-}
 
 using Tags = google::protobuf::RepeatedPtrField<api::Tag>;
 
@@ -59,6 +53,14 @@ api::Table DefinitionOf(const api::Table& asked) {
   table.clear_protected_attributes();
   table.clear_floors();
   table.clear_only_indexes_change();
+  table.clear_write_behind();
+  table.clear_read_only();
+  table.clear_writes_change();
+  table.clear_stream();
+  if (model::HasOpenStream(asked)) {
+    table.mutable_stream()->set_view(asked.stream().view());
+    table.mutable_stream()->set_keep_seconds(model::KeepSecondsOf(asked.stream()));
+  }
   if (table.state() == api::UPDATING) table.clear_state();
   return table;
 }
@@ -68,7 +70,8 @@ Meta::Meta(const api::Map& map) : map_(map) {
     next_node_ = std::max(next_node_, node.id() + 1);
   }
   for (const api::Table& table : map.tables()) {
-    next_space_ = std::max({next_space_, table.space() + 1, table.fence_space() + 1});
+    next_space_ = std::max({next_space_, table.space() + 1, table.fence_space() + 1,
+                            table.stream().space() + 1, table.write_behind().space() + 1});
     for (const api::Index& index : table.indexes()) {
       next_space_ = std::max(next_space_, index.space() + 1);
     }
@@ -142,6 +145,13 @@ void Meta::Reconfigured(const api::GroupDescriptor& own, raft::Index index,
   }
 }
 
+std::string Meta::BusyMessage(const api::Table& table) {
+  const char* what = table.state() == api::CREATING   ? "created"
+                     : table.state() == api::UPDATING ? "updated"
+                                                      : "deleted";
+  return absl::StrCat("Table is being ", what, ": ", table.name());
+}
+
 api::Table* Meta::FindTable(const std::string& name) {
   for (api::Table& table : *map_.mutable_tables()) {
     if (table.name() == name) {
@@ -195,13 +205,18 @@ bool Meta::CreateTable(const api::Table& asked, Stamp stamp, storage::WriteBatch
     return false;
   }
   api::Table defined = DefinitionOf(asked);
-  if (valid = BeginIndexes(defined, 0, stamp); !valid.ok()) {
+  valid = HasSpacesFor(defined);
+  if (valid.ok()) {
+    valid = BeginIndexes(defined, 0, stamp);
+  }
+  if (!valid.ok()) {
     Refuse(outcome, api::INVALID, ToStd(valid.message()));
     return false;
   }
   api::Table* table = map_.add_tables();
   *table = std::move(defined);
   table->set_space(next_space_++);
+  IssueChangeSpaces(*table, stamp);
   table->set_state(api::CREATING);
   table->set_created(stamp);
   table->clear_tags();
@@ -237,6 +252,8 @@ bool Meta::UpdateTable(const api::UpdateTableRequest& change, Stamp stamp,
     changed = ChangeProjection(change.projection(), *table, batch, outcome);
   } else if (ChangesIndexes(change)) {
     changed = ChangeIndexes(change, stamp, *table, batch, outcome);
+  } else if (ChangesWrites(change)) {
+    changed = ChangeWrites(change, stamp, *table, batch, outcome);
   } else if (change.has_throughput()) {
     changed = ChangeThroughput(change.throughput(), stamp, *table, batch, outcome);
   } else {
@@ -385,6 +402,7 @@ bool Meta::DeleteTable(const std::string& name, uint32_t version, storage::Write
   } else if (changes) {
     table->set_state(api::DELETING);
     table->clear_only_indexes_change();
+    table->clear_writes_change();
     PutTable(*table, batch);
   }
   *outcome.mutable_table() = *table;
@@ -402,6 +420,7 @@ bool Meta::TableSettled(const command::TableSettled& settled, storage::WriteBatc
     if (settled.state() == api::ACTIVE &&
         (table.state() == api::CREATING || table.state() == api::UPDATING)) {
       table.set_state(api::ACTIVE);
+      table.clear_writes_change();
       SettleIndexes(table);
       PutTable(table, batch);
       return true;

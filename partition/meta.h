@@ -114,6 +114,15 @@ class Meta {
   // Every group has filled the table's new indexes, and dropped the removed ones.
   static void SettleIndexes(api::Table& table);
 
+  // --- meta_writes.cc
+  // Sets the table's stream, write-behind or read-only.
+  bool ChangeWrites(const api::UpdateTableRequest& change, Stamp stamp, api::Table& table,
+                    storage::WriteBatch& batch, command::Outcome& outcome);
+  absl::Status HasSpacesFor(const api::Table& table) const;
+  // Issues the spaces that the table's stream and owed rows lack. Requires HasSpacesFor.
+  void IssueChangeSpaces(api::Table& table, Stamp stamp);
+  static std::string BusyMessage(const api::Table& table);
+
   void ForgetIssued(raft::GroupId group, storage::WriteBatch& batch);
   api::Table* FindTable(const std::string& name);
   api::GroupDescriptor* FindGroup(raft::GroupId group);

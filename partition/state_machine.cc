@@ -6,6 +6,7 @@
 #include "partition/apply/applier.h"
 #include "partition/digests.h"
 #include "partition/group_state.h"
+#include "partition/read/changes.h"
 #include "partition/read/holders.h"
 #include "partition/read/items.h"
 #include "partition/read/ranges.h"
@@ -36,6 +37,10 @@ class Machine final : public StateMachine {
                                        AdmittedTransact* out) override {
     return partition::AdmitTransact(state_.catalog, request, out);
   }
+  std::optional<Refusal> Admit(const api::SettleOwedRequest& request,
+                               command::SettleOwed* out) override {
+    return AdmitReceipts(state_.catalog, request, out);
+  }
   uint32_t version() const override { return state_.catalog.version(); }
 
   void Get(const api::GetRequest& request, ReadPoint at,
@@ -64,6 +69,17 @@ class Machine final : public StateMachine {
     VerifyIndexPage(state_.catalog, engine_, request, std::move(done));
   }
 
+  void ReadStream(const api::ReadStreamRequest& request, GotStream done) override {
+    ReadStreamPage(state_, engine_, request, std::move(done));
+  }
+  void ReadOwed(const api::ReadOwedRequest& request, GotOwed done) override {
+    ReadOwedPage(state_, engine_, request, std::move(done));
+  }
+  const Tallies& tallies() const override { return state_.tallies; }
+  const api::Table* FindOwner(storage::SpaceId space) const override {
+    return state_.catalog.FindOwner(space);
+  }
+
   Holders HoldersOf(const command::Write& write) const override {
     return FindHolders(state_, write);
   }
@@ -81,6 +97,9 @@ class Machine final : public StateMachine {
   }
   Holders HoldersSince(Stamp stamp, const std::string& after) const override {
     return FindHoldersSince(state_, stamp, after);
+  }
+  bool HeldSince(storage::SpaceId space, Stamp stamp) const override {
+    return TableHeldSince(state_, space, stamp);
   }
   const TransactRecord* FindTransact(const std::string& id) const override {
     return state_.transactions.Find(id);

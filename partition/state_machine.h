@@ -20,6 +20,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "partition/api.pb.h"
+#include "partition/changes/tally.h"
 #include "partition/command.pb.h"
 #include "partition/command_version.h"
 #include "partition/limits.h"
@@ -73,6 +74,8 @@ class StateMachine : public raft::StateMachine {
   };
   virtual std::optional<Refusal> AdmitTransact(const api::TransactWriteRequest& request,
                                                AdmittedTransact* out) = 0;
+  virtual std::optional<Refusal> Admit(const api::SettleOwedRequest& request,
+                                       command::SettleOwed* out) = 0;
   // The command version to propose: the last that this group's log has set.
   virtual uint32_t version() const = 0;
 
@@ -123,6 +126,24 @@ class StateMachine : public raft::StateMachine {
   using GotVerified = absl::AnyInvocable<void(absl::StatusOr<VerifyAnswer>)>;
   virtual void VerifyIndex(const api::VerifyIndexRequest& request, GotVerified done) = 0;
 
+  // --- streams and write-behind
+  struct StreamAnswer {
+    std::optional<Refusal> refusal;
+    api::ReadStreamResult result;
+  };
+  using GotStream = absl::AnyInvocable<void(absl::StatusOr<StreamAnswer>)>;
+  // Never waits for a record.
+  virtual void ReadStream(const api::ReadStreamRequest& request, GotStream done) = 0;
+  struct OwedAnswer {
+    std::optional<Refusal> refusal;
+    api::ReadOwedResult result;
+  };
+  using GotOwed = absl::AnyInvocable<void(absl::StatusOr<OwedAnswer>)>;
+  virtual void ReadOwed(const api::ReadOwedRequest& request, GotOwed done) = 0;
+  virtual const Tallies& tallies() const = 0;
+  // The table whose stream records, owed rows or other rows are in this space, or null.
+  virtual const api::Table* FindOwner(storage::SpaceId space) const = 0;
+
   // --- transactions
   // A transaction that has locked an item of a request.
   struct Holder {
@@ -145,6 +166,8 @@ class StateMachine : public raft::StateMachine {
   // At most kHoldersLimit holders whose locks are older than `stamp`, in the order of their ids,
   // beginning after the id `after`.
   virtual std::vector<Holder> HoldersSince(Stamp stamp, const std::string& after) const = 0;
+  // Whether an item of the table has a lock from `stamp` or before.
+  virtual bool HeldSince(storage::SpaceId space, Stamp stamp) const = 0;
   // Null: none, or forgotten. Valid until the next Apply.
   virtual const TransactRecord* FindTransact(const std::string& id) const = 0;
   virtual const absl::btree_map<std::string, TransactRecord>& transacts() const = 0;
@@ -173,7 +196,7 @@ class StateMachine : public raft::StateMachine {
   virtual const std::vector<api::Table>& tables() const = 0;
   virtual storage::BucketRange buckets() const = 0;
   virtual std::vector<storage::KeyRange> ranges() const = 0;  // All rows of this group.
-  // The spaces of all tables, their fences and their indexes, ascending.
+  // The spaces of all tables and of their other rows, ascending.
   virtual std::vector<storage::SpaceId> spaces() const = 0;
   virtual storage::KeyRange DataRange(storage::SpaceId space) const = 0;  // Within this group.
   // Descriptor as of the applied state: range, epoch, members. leader_node is 0.

@@ -7,12 +7,14 @@
 //   data      := 0x10 space:u32 hash:u64 pk sk              items
 //                0x10 space:u32 hash:u64 pk sk source       their fences (partition/fence.h)
 //                0x10 space:u32 hash:u64 ipk isk pk sk      index rows (partition/index_row.h)
+//                0x10 space:u32 hash:u64 pk sk              owed rows (partition/changes/)
+//                0x10 space:u32 hash:u64 sequence:u64       stream records (partition/changes/)
 //   lock      := 0x11 bucket:u16 data                       transaction locks
 //   request   := 0x12 bucket:u16 client:u128 sequence:u64   sessions' answers
 //   ttl       := 0x13 bucket:u16 expiry:u64 data            expiry index, seconds
 //   txn       := 0x14 bucket:u16 id                         transaction records
 //   token     := (0x17 | 0x18) bucket:u16 token             transactions' tokens
-//   0x15, 0x16 are reserved: stream rows (group-local), index backfill.
+//   0x15, 0x16 are reserved.
 //
 // `bucket` is the top 16 bits of `hash`; splits happen on bucket boundaries
 // only. `pk` and `sk` are order-preserving and self-delimiting
@@ -33,7 +35,7 @@
 
 namespace fastpath::storage {
 
-using SpaceId = uint32_t;  // Of a table's items, its fences or an index. Meta never reuses one.
+using SpaceId = uint32_t;  // Of a table's items, or of other rows of it. Meta never reuses one.
 using Bucket = uint16_t;
 using ClientId = std::array<char, 16>;
 
@@ -59,6 +61,7 @@ enum class GroupRow : uint8_t {
   kMeta = 4,     // Rows of the meta group's state machine, + its own suffix
   kSession = 5,  // Reserved: clients' low waters that a split hands to its children
   kTokens = 6,   // Approximate number of tokens
+  kTally = 7,    // + space id
 };
 
 inline Bucket BucketOf(uint64_t hash) { return static_cast<Bucket>(hash >> 48); }
@@ -104,7 +107,7 @@ KeyRange BucketedRange(KeyKind kind, const BucketRange& buckets);
 
 // Everything that belongs to a group, sorted and disjoint: the only source for
 // snapshot, destroy, digest, size and split. `spaces` are those of all the group's
-// tables, their fences and indexes, sorted; tables that are being deleted included.
+// tables and their other rows, sorted; tables that are being deleted included.
 std::vector<KeyRange> Ranges(raft::GroupId group, const BucketRange& buckets,
                              const std::vector<SpaceId>& spaces);
 

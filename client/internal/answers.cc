@@ -99,6 +99,14 @@ absl::StatusOr<Key> KeyOf(const api::Key& proto, const std::string& table) {
   return Key(table, *std::move(partition), *std::move(sort));
 }
 
+absl::Status DecodeImage(const std::string& encoded, std::optional<Item>& image) {
+  if (encoded.empty()) return absl::OkStatus();
+  absl::StatusOr<Item> decoded = model::DecodeItem(encoded);
+  if (!decoded.ok()) return decoded.status();
+  image = *std::move(decoded);
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 Result<Page> PageOf(Answer answer, const std::string& table) {
@@ -149,6 +157,58 @@ Result<ExportPage> ExportPageOf(Answer answer) {
   }
   page.after = answer.reply.export_().after();
   return page;
+}
+
+Result<StreamPage> StreamPageOf(const Answer& answer, const std::string& table) {
+  if (answer.outcome != Outcome::kOk) return FailureOf(answer);
+  const api::ReadStreamResult& got = answer.reply.read_stream();
+  StreamPage page{{}, got.space(), got.after(), got.last(), got.trimmed(), got.closed()};
+  page.records.reserve(static_cast<size_t>(got.records_size()));
+  for (const api::StreamRecord& proto : got.records()) {
+    absl::StatusOr<Key> key = KeyOf(proto.key(), table);
+    if (!key.ok()) return Unreadable(Outcome::kRefused, key.status());
+    page.records.push_back({.sequence = proto.sequence(),
+                            .stamp = proto.stamp(),
+                            .kind = proto.kind(),
+                            .key = *std::move(key),
+                            .cause = proto.cause(),
+                            .transaction = proto.transaction(),
+                            .source = proto.source()});
+    absl::Status decoded = DecodeImage(proto.old_item(), page.records.back().old_item);
+    decoded.Update(DecodeImage(proto.new_item(), page.records.back().new_item));
+    if (!decoded.ok()) return Unreadable(Outcome::kRefused, decoded);
+  }
+  return page;
+}
+
+Result<OwedPage> OwedPageOf(const Answer& answer, const std::string& table) {
+  if (answer.outcome != Outcome::kOk) return FailureOf(answer);
+  const api::ReadOwedResult& got = answer.reply.read_owed();
+  OwedPage page{.after = got.after(),
+                .waiting = got.waiting(),
+                .aside = got.aside(),
+                .bytes = got.bytes(),
+                .limit_bytes = got.limit_bytes(),
+                .now = answer.reply.log_time()};
+  for (const api::Owed& proto : got.rows()) {
+    absl::StatusOr<Key> key = KeyOf(proto.key(), table);
+    if (!key.ok()) return Unreadable(Outcome::kRefused, key.status());
+    absl::StatusOr<Item> values = model::DecodeItem(proto.values());
+    if (!values.ok()) return Unreadable(Outcome::kRefused, values.status());
+    page.rows.push_back({.key = *std::move(key),
+                         .version = proto.version(),
+                         .since = proto.since(),
+                         .values = *std::move(values),
+                         .removed = {proto.removed().begin(), proto.removed().end()},
+                         .deleted = proto.deleted(),
+                         .refusal = proto.refusal()});
+  }
+  return page;
+}
+
+Result<Nothing> NothingOf(const Answer& answer) {
+  if (answer.outcome != Outcome::kOk) return FailureOf(answer);
+  return Nothing{};
 }
 
 Result<model::Number> Incremented(Answer answer, const api::Path& path,

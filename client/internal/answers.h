@@ -15,6 +15,9 @@ Result<ProjectAnswer> ProjectAnswerOf(Answer answer);
 Result<Page> PageOf(Answer answer, const std::string& table);
 Result<IndexCheck> IndexCheckOf(Answer answer, const std::string& table);
 Result<ExportPage> ExportPageOf(Answer answer);
+Result<StreamPage> StreamPageOf(const Answer& answer, const std::string& table);
+Result<OwedPage> OwedPageOf(const Answer& answer, const std::string& table);
+Result<Nothing> NothingOf(const Answer& answer);
 // The number at `path` after `delta` was added to it.
 Result<model::Number> Incremented(Answer answer, const api::Path& path, const model::Number& delta);
 Result<api::Table> TableOf(Answer answer);

@@ -17,7 +17,7 @@ constexpr size_t kEnvelopeBytes = 128;
 bool Mutates(const api::Request& request) {
   return request.has_write() || request.has_transact_write() || request.has_create_table() ||
          request.has_delete_table() || request.has_update_table() || request.has_transfer() ||
-         request.has_raise_floor();
+         request.has_raise_floor() || request.has_settle_owed();
 }
 
 // Names that are not UTF-8 make a frame that no server can read.
@@ -63,6 +63,7 @@ void Core::Call(api::Request request, Target target, Micros timeout, Done done, 
   Op& op = *owned;
   op.id = next_id_++;
   op.request = std::move(request);
+  if (!trace_.empty()) op.request.set_trace(trace_.data(), trace_.size());
   op.target = target;
   op.done = std::move(done);
   op.bytes = op.request.ByteSizeLong();
@@ -72,7 +73,8 @@ void Core::Call(api::Request request, Target target, Micros timeout, Done done, 
   }
   op.started = ports_.clock->Monotonic();
   op.deadline = DeadlineAfter(timeout);
-  op.try_timeout = ToMicros(options_.try_timeout);
+  op.try_timeout =
+      ToMicros(options_.try_timeout) + Micros{op.request.read_stream().wait_ms()} * 1000;
   op.pause = pause;
 
   const bool waits = !waiting_.empty() || !HasRoom(op);
@@ -172,6 +174,7 @@ void Core::Finish(OpId id, Answer answer) {
     waiting_bytes_ -= op->bytes;
   }
   if (!stopped_) AdmitWaiting();
+  const Tracing tracing(*this, op->request.trace());
   op->done(std::move(answer));
 }
 

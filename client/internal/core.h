@@ -20,6 +20,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
@@ -74,6 +75,20 @@ class Core {
   // must be a valid encoded item. `timeout`: 0 is the default; below 0 nothing is sent. `done` runs
   // once, later, never inside this call, and may Call again. `pause`: the first try waits so long.
   void Call(api::Request request, Target target, Micros timeout, Done done, Micros pause = 0);
+
+  // While it lives, calls carry this trace id, and so do the calls that their `done` makes.
+  class Tracing {
+   public:
+    Tracing(Core& core, std::string_view id)
+        : core_(core), outer_(std::exchange(core.trace_, id)) {}
+    ~Tracing() { core_.trace_ = outer_; }
+    Tracing(const Tracing&) = delete;
+    Tracing& operator=(const Tracing&) = delete;
+
+   private:
+    Core& core_;
+    const std::string_view outer_;
+  };
 
   // Ends every operation: refused if it was never sent, otherwise unknown. Later
   // calls are refused with SHUTTING_DOWN.
@@ -173,6 +188,7 @@ class Core {
   OpId leaders_refresh_ = 0;         // The same for the map of meta's leader.
   std::set<OpId> want_leaders_map_;  // Wait for the next request.
   uint64_t any_cursor_;              // Spreads requests that any node can answer.
+  std::string_view trace_;           // See Tracing.
   bool stopped_ = false;
   std::shared_ptr<char> alive_ = std::make_shared<char>();
 };

@@ -66,7 +66,7 @@ struct Core::Op {
   bool eventual() const {
     return (request.has_get() && request.get().eventual()) ||
            (request.has_query() && request.query().eventual()) ||
-           (request.has_scan() && request.scan().eventual());
+           (request.has_scan() && request.scan().eventual()) || request.read_stream().eventual();
   }
   bool foreign() const { return remember != 0; }  // Its session is the caller's.
   // Includes the try, so that a late answer differs from the answer to the current try.

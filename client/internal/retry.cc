@@ -47,7 +47,7 @@ ErrorClass ClassOf(api::Code code) {
       return {.again = Again::kLater, .maybe_executed = true, .told_at_deadline = true};
     case api::INTERNAL:
       return {.again = Again::kLater, .maybe_executed = true, .forget_leader = true};
-    default:  // TABLE_*, SESSION_EXPIRED, UNIMPLEMENTED, and codes of newer servers.
+    default:  // Refusals that last, such as TABLE_* and READ_ONLY, and codes of newer servers.
       return {};
   }
 }

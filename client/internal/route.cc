@@ -26,7 +26,7 @@ void SetMinStamp(api::Request& request, uint64_t stamp) {
     request.mutable_get()->set_min_stamp(stamp);
   } else if (request.has_query()) {
     request.mutable_query()->set_min_stamp(stamp);
-  } else {
+  } else if (request.has_scan()) {
     request.mutable_scan()->set_min_stamp(stamp);
   }
 }

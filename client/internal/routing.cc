@@ -188,6 +188,7 @@ absl::StatusOr<uint64_t> Routing::HashOf(const api::Request& request) const {
   if (request.has_get()) return HashOfEncoded(request.get().key().partition());
   if (request.has_query()) return HashOfEncoded(request.query().partition());
   if (request.has_table_size()) return HashOfEncoded(request.table_size().partition());
+  if (request.has_read_owed()) return HashOfEncoded(request.read_owed().key().partition());
   if (request.has_scan()) return model::FirstHashOfScan(request.scan());
   if (request.has_transact_write()) return HashOf(request.transact_write());
   if (request.has_transact_get()) {

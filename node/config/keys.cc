@@ -161,6 +161,16 @@ std::vector<ConfigKey> EngineAndLogKeys(Config& config) {
   };
 }
 
+std::vector<ConfigKey> StreamSectionKeys(Limits& limits) {
+  return {
+      {.name = "stream.limit_bytes",
+       .field = &limits.stream_bytes,
+       .range = {kKeyMiB, kKeyMaximum},
+       .help =
+           "stream records that this node stores; past it the longest streams lose their oldest"},
+  };
+}
+
 std::vector<ConfigKey> RaftSectionKeys(NodeOptions& node) {
   return {
       {.name = "raft.heartbeat_ms",
@@ -224,7 +234,7 @@ std::vector<ConfigKey> KeysOf(Config& config) {
   for (const auto& part :
        {TopLevelKeys(config), AddressKeys(config), GatewaySectionKeys(config.gateway),
         LimitsSectionKeys(config.node.limits), EngineAndLogKeys(config),
-        RaftSectionKeys(config.node)}) {
+        RaftSectionKeys(config.node), StreamSectionKeys(config.node.limits)}) {
     keys.insert(keys.end(), part.begin(), part.end());
   }
   return keys;

@@ -44,6 +44,8 @@ struct Limits {
   // member that needs more gets a snapshot.
   size_t catchup_limit_bytes = 64u << 20;
   size_t catchup_total_bytes = size_t{4} << 30;
+  // Stream records of all replicas here. Past it the longest streams lose their oldest records.
+  size_t stream_bytes = size_t{4} << 30;
 };
 
 struct NodeOptions {

@@ -16,9 +16,10 @@ void LatencyHistogram::Observe(int64_t micros) {
 }
 
 const char* OpName(Op op) {
-  static constexpr const char* kNames[kOps] = {"write", "get",  "get_eventual",   "export",
-                                               "table", "map",  "admin",          "unknown",
-                                               "query", "scan", "transact_write", "transact_get"};
+  static constexpr const char* kNames[kOps] = {
+      "write",       "get",       "get_eventual", "export", "table",          "map",
+      "admin",       "unknown",   "query",        "scan",   "transact_write", "transact_get",
+      "read_stream", "read_owed", "settle_owed"};
   return kNames[static_cast<size_t>(op)];
 }
 
@@ -37,6 +38,12 @@ Op OpOf(const api::Request& request) {
       return Op::kTransactWrite;
     case api::Request::kTransactGet:
       return Op::kTransactGet;
+    case api::Request::kReadStream:
+      return Op::kReadStream;
+    case api::Request::kReadOwed:
+      return Op::kReadOwed;
+    case api::Request::kSettleOwed:
+      return Op::kSettleOwed;
     case api::Request::kExport:
       return Op::kExport;
     case api::Request::kCreateTable:

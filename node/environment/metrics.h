@@ -41,9 +41,12 @@ enum class Op : uint8_t {
   kQuery,
   kScan,
   kTransactWrite,
-  kTransactGet
+  kTransactGet,
+  kReadStream,
+  kReadOwed,
+  kSettleOwed
 };
-inline constexpr size_t kOps = 12;
+inline constexpr size_t kOps = 15;
 const char* OpName(Op op);
 Op OpOf(const api::Request& request);
 
@@ -81,6 +84,11 @@ struct Metrics {
   uint64_t retime_commands = 0;
   uint64_t index_filled_items = 0;
   uint64_t purge_backlog_s = 0;  // How long the oldest expired item of a led group waits.
+
+  uint64_t stream_bytes = 0;  // Of all replicas here, as of the last second.
+  uint64_t owed_bytes = 0;
+  uint64_t stream_trims = 0;
+  uint64_t stream_early_trims = 0;  // Those for lack of room.
 };
 
 }  // namespace fastpath::node

@@ -135,6 +135,11 @@ void AddRaft(const Node& node, Families& out) {
               metrics.index_filled_items);
   out.Gauge("purge_backlog_seconds", "How long the oldest expired item of a led group waits.",
             metrics.purge_backlog_s);
+  out.Gauge("stream_bytes", "Stream records that this node stores.", metrics.stream_bytes);
+  out.Gauge("owed_bytes", "Rows here that wait to be written behind.", metrics.owed_bytes);
+  out.Counter("stream_trims_total", "Commands that dropped stream records.", metrics.stream_trims);
+  out.Counter("stream_early_trims_total", "Those that did so for lack of room.",
+              metrics.stream_early_trims);
   out.Counter("engine_flushes_total", "Flushes forced by a long log.", metrics.engine_flushes);
   out.Counter("log_syncs_total", "Group commits of the shared log.", node.log()->syncs());
   out.Gauge("log_used_bytes", "Segments of the shared log in use.", node.log()->used_bytes());

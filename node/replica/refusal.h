@@ -18,4 +18,18 @@ inline void RefuseByState(Replica& replica, const partition::Refusal& refusal, R
   });
 }
 
+template <class Result>
+auto Replica::AnswerInto(Result* (api::Reply::*result)(), ReplyDone done,
+                         std::unique_ptr<PageSlot> slot) {
+  return lifetime_.Guard(
+      [this, result, done = std::move(done), slot = std::move(slot)](auto answer) mutable {
+        slot.reset();
+        if (!answer.ok()) return ReadFailed(answer.status(), done);
+        if (answer->refusal) return RefuseByState(*this, *answer->refusal, std::move(done));
+        api::Reply reply;
+        *(reply.*result)() = std::move(answer->result);
+        Reply(reply, done);
+      });
+}
+
 }  // namespace fastpath::node

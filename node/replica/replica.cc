@@ -180,6 +180,7 @@ void Replica::AfterApply() {
     hooks_.changed();
   }
   RunWaitingReads();
+  if (!stream_waits_.empty()) stream_waits_.Applied(machine_->tallies());
   CheckRemoved();
 }
 

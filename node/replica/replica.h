@@ -27,6 +27,7 @@
 #include "node/environment/lifetime.h"
 #include "node/environment/metrics.h"
 #include "node/replica/membership.h"
+#include "node/replica/stream_waits.h"
 #include "partition/log_time.h"
 #include "partition/state_machine.h"
 #include "raft/group.h"
@@ -139,6 +140,10 @@ class Replica final : public raft::StateMachine {
   void TableSize(const api::TableSizeRequest& request, ReplyDone done);
   void VerifyIndex(const api::VerifyIndexRequest& request, ReplyDone done);
   void RaiseFloor(const api::RaiseFloorRequest& request, ReplyDone done);
+  // If the stream has no record for the request yet, waits so long for one.
+  void ReadStream(const api::ReadStreamRequest& request, Micros wait, ReplyDone done);
+  void ReadOwed(const api::ReadOwedRequest& request, ReplyDone done);
+  void SettleOwed(const api::SettleOwedRequest& request, ReplyDone done);
   void Digest(const api::DigestRequest& request, ReplyDone done);
   // Fills in version and stamp, and proposes.
   void Propose(command::Command* command, ProposedDone done);
@@ -282,7 +287,12 @@ class Replica final : public raft::StateMachine {
   void RunWaitingReads();
   void FailReads();
 
+  // --- replica_changes.cc
+  // `until`: 0 answers at once.
+  void PollStream(const api::ReadStreamRequest& request, Micros until, ReplyDone done);
+
   // --- replies
+  void Reply(api::Reply& reply, ReplyDone& done) const;  // Adds the stamp and the log time.
   void NotLeader(ReplyDone& done) const;
   bool Unusable(ReplyDone& done) const;  // Answers if stopped or uninitialised.
 
@@ -319,6 +329,7 @@ class Replica final : public raft::StateMachine {
   size_t held_writes_ = 0;
   std::vector<ReadPtr> stamp_reads_;  // Eventual ones that wait for a stamp.
   uint64_t last_read_ = 0;
+  StreamWaits stream_waits_{env_.executor};
 
   raft::Group group_;
   Membership membership_;

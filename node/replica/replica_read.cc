@@ -218,9 +218,13 @@ void Replica::Answered(ReadPtr read, bool under_lease, absl::StatusOr<Answer> an
   if (strong && answer->needs_time_entry) return CommitTime(std::move(read));
   api::Reply reply;
   Fill(*answer, *read, reply);
+  Reply(reply, read->done);
+}
+
+void Replica::Reply(api::Reply& reply, ReplyDone& done) const {
   reply.set_stamp(machine_->applied().stamp);
   reply.set_log_time(LogNow());
-  std::move(read->done)(reply);
+  std::move(done)(reply);
 }
 
 // A replica whose state is damaged stops, so that another leads and answers.
@@ -298,27 +302,13 @@ void Replica::RunWaitingReads() {
 void Replica::FailReads() {
   for (auto& [index, read] : std::exchange(lease_reads_, {})) NotLeader(read->done);
   for (auto& [id, read] : std::exchange(index_reads_, {})) NotLeader(read->done);
+  stream_waits_.WakeAll();
 }
 
 bool Replica::RefusedForPages(ReplyDone& done) const {
   const bool full = *env_.metrics->pages_under_way >= env_.options->limits.pages;
   if (full) Refuse(api::OVERLOADED, "too many pages are being read", done);
   return full;
-}
-
-template <class Result>
-auto Replica::AnswerInto(Result* (api::Reply::*result)(), ReplyDone done,
-                         std::unique_ptr<PageSlot> slot) {
-  return lifetime_.Guard(
-      [this, result, done = std::move(done), slot = std::move(slot)](auto answer) mutable {
-        slot.reset();
-        if (!answer.ok()) return ReadFailed(answer.status(), done);
-        if (answer->refusal) return RefuseByState(*this, *answer->refusal, std::move(done));
-        api::Reply reply;
-        *(reply.*result)() = std::move(answer->result);
-        reply.set_stamp(machine_->applied().stamp);
-        std::move(done)(reply);
-      });
 }
 
 void Replica::Export(const api::ExportRequest& request, ReplyDone done) {

@@ -28,8 +28,14 @@ void Publish(Chunk& chunk, GroupState& state) {
   if (chunk.catalog.has_value()) {
     state.catalog = *std::move(chunk.catalog);
   }
+  for (const auto& [space, tally] : chunk.tallies) {
+    state.tallies[space] = tally;
+  }
   if (chunk.table.has_value()) {
     state.catalog.Take(*std::move(chunk.table));
+    absl::erase_if(state.tallies, [&](const auto& counted) {
+      return state.catalog.FindOwner(counted.first) == nullptr;
+    });
   }
   if (chunk.meta.has_value()) {
     state.meta = *std::move(chunk.meta);

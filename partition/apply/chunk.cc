@@ -1,7 +1,9 @@
 #include "partition/apply/chunk.h"
 
 #include "partition/apply/index_changes.h"
+#include "partition/changes/owed_row.h"
 #include "partition/fence.h"
+#include "partition/model/changes.h"
 
 namespace fastpath::partition {
 
@@ -71,6 +73,7 @@ void Chunk::Clear() {
   tokens.Clear();
   locks.Clear();
   rows = {};
+  tallies.clear();
   configuration.reset();
   catalog.reset();
   table.reset();
@@ -123,6 +126,22 @@ Cell* Chunk::TouchFence(const api::Table& table, const command::Write& write,
     return nullptr;
   }
   return overlay.Touch(FenceKey(table, key, write.project().source()));
+}
+
+Cell* Chunk::TouchOwed(const api::Table& table, const model::EncodedKey& key) {
+  return model::WritesBehind(table) ? overlay.Touch(OwedKey(table, key)) : nullptr;
+}
+
+Tally Chunk::TallyNow(const GroupState& state, storage::SpaceId space) const {
+  return TallyOf(tallies.contains(space) ? tallies : state.tallies, space);
+}
+
+Tally& Chunk::ChangeTally(const GroupState& state, storage::SpaceId space) {
+  const auto [entry, first] = tallies.try_emplace(space);
+  if (first) {
+    entry->second = TallyOf(state.tallies, space);
+  }
+  return entry->second;
 }
 
 std::vector<std::string> Chunk::KeysToRead() {
@@ -195,8 +214,9 @@ void Chunk::NoteIndexWork(const Cell& cell) {
 
 storage::WriteBatch Chunk::Batch(const Catalog& before, std::string_view encoded_configuration) {
   storage::WriteBatch batch;
-  batch.Reserve(rows.items().size() + 2 * overlay.cells().size() + session_changes.size() + 1);
-  // Items and index rows come first: the last step may drop their space by a range tombstone.
+  batch.Reserve(rows.items().size() + 2 * overlay.cells().size() + session_changes.size() +
+                tallies.size() + 1);
+  // Items, index rows and tallies come first: the last step may drop their space.
   overlay.AppendTo(batch);
   for (Cell& cell : overlay.cells()) {
     if (cell.indexed() != nullptr && cell.changed())
@@ -204,6 +224,9 @@ storage::WriteBatch Chunk::Batch(const Catalog& before, std::string_view encoded
   }
   for (const auto& [cell, into] : filled) {
     if (!cell->changed()) AppendFilledRow(*cell, *into, before.buckets(), batch);
+  }
+  for (const auto& [space, tally] : tallies) {
+    batch.Put(TallyKey(before.group(), space), EncodeTally(tally));
   }
   for (const storage::WriteBatch::Item& row : rows.items()) {
     switch (row.op) {

@@ -60,14 +60,16 @@ struct TransactPart {
   std::optional<absl::Status> key_error;  // The key does not fit the table.
   Cell* cell = nullptr;                   // Null: one of the above, or another group owns the key.
   Cell* fence = nullptr;                  // Only for a Project.
+  Cell* owed = nullptr;                   // Only for a client's write, if the table writes behind.
 };
 
 // The rows as one such write would leave them.
 struct TriedPart {
   explicit TriedPart(std::string key) : item(std::move(key)) {}
   Cell item;
-  std::optional<Cell> fence;  // Only for a Project.
-  bool stale = false;         // The Project is STALE or TOO_OLD, and changes neither row.
+  std::optional<Cell> fence;      // Only for a Project.
+  std::optional<api::Owed> owed;  // The change that the write makes owed.
+  bool stale = false;             // The Project is STALE or TOO_OLD, and changes neither row.
 };
 
 // A transaction's writes, tried on copies of their items (transact_trial.h).
@@ -91,15 +93,17 @@ struct ChunkStep {
   const command::Command* command = nullptr;
   command::Outcome* outcome = nullptr;
 
-  // For a write of one item, as in TransactPart. DropFences sets `table`, too.
+  // For a write of one item, as in TransactPart. DropFences and SettleOwed set `table`, too.
   const api::Table* table = nullptr;
   std::optional<absl::Status> key_error;
   storage::Bucket bucket = 0;
   Cell* cell = nullptr;
   Cell* fence = nullptr;
+  Cell* owed = nullptr;
 
   std::vector<PurgeTarget> purged;  // One for each item of a Purge.
   std::vector<Cell*> named;         // This group's rows of a Retime, DropFences or FillIndex.
+  std::vector<Cell*> receipted;     // The owed row of each receipt. Null: not a key of this group.
   std::vector<TransactPart> parts;  // The writes of a Begin or Prepare.
 };
 
@@ -119,6 +123,11 @@ struct Chunk {
   // The cell of a Project's fence. Null for other writes, and if the table takes no projections.
   Cell* TouchFence(const api::Table& table, const command::Write& write,
                    const model::EncodedKey& key);
+  // The cell of an item's owed row. Null if the table does not write behind.
+  Cell* TouchOwed(const api::Table& table, const model::EncodedKey& key);
+  // The tally of a space after the steps evaluated so far; and the same, to change it.
+  Tally TallyNow(const GroupState& state, storage::SpaceId space) const;
+  Tally& ChangeTally(const GroupState& state, storage::SpaceId space);
 
   std::vector<std::string> KeysToRead();
   // Takes the values of KeysToRead(), in that order. DataLoss: a row is damaged or missing.
@@ -139,7 +148,7 @@ struct Chunk {
   Stamp stamp = 0;
 
   // Rows that are read.
-  Overlay overlay;                                         // Items and fences.
+  Overlay overlay;                                         // Items, fences, owed rows.
   std::vector<std::string> record_keys;                    // Answers recorded before this chunk,
   absl::flat_hash_map<std::string, std::string> recorded;  // and their values.
   std::deque<TtlRow> ttl_rows;
@@ -152,6 +161,7 @@ struct Chunk {
   SessionChanges session_changes;
   LockChanges locks{nullptr};
   storage::WriteBatch rows;
+  Tallies tallies;
   std::deque<std::string> intended;  // Owns the bytes of the items that transactions commit.
   std::vector<std::pair<Cell*, const api::Index*>> filled;  // Items that a FillIndex named.
   // Only the last step may set these.

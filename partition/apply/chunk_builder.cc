@@ -11,6 +11,7 @@
 #include "partition/apply/retime.h"
 #include "partition/apply/transact_steps.h"
 #include "partition/apply/write.h"
+#include "partition/apply/write_behind.h"
 #include "partition/command_version.h"
 #include "partition/known_fields.h"
 #include "partition/require.h"
@@ -55,6 +56,9 @@ void LocateItem(const GroupState& state, Chunk& chunk, ChunkStep& step,
     step.cell = chunk.TouchItem(
         *step.table, storage::DataKey(step.table->space(), key->hash, key->partition, key->sort),
         ask);
+    if (step.command == nullptr || !step.command->write().has_project()) {
+      step.owed = chunk.TouchOwed(*step.table, *key);
+    }
   }
 }
 
@@ -114,8 +118,10 @@ absl::Status AddCommand(const GroupState& state, Chunk& chunk, const raft::Entry
   } else if (step.command->has_drop_fences()) {
     LocateDropFences(state, chunk, step);
     *last_of_chunk = !step.command->drop_fences().through().empty();
+  } else if (step.command->has_settle_owed()) {
+    LocateReceipts(state, chunk, step);
   } else {
-    *last_of_chunk = !step.command->has_time();
+    *last_of_chunk = !step.command->has_time() && !step.command->has_trim_stream();
   }
   return absl::OkStatus();
 }

@@ -2,62 +2,22 @@
 
 #include <algorithm>
 
-#include "absl/strings/str_cat.h"
 #include "partition/apply/drop_fences.h"
 #include "partition/apply/fill_index.h"
 #include "partition/apply/once.h"
 #include "partition/apply/purge.h"
 #include "partition/apply/retime.h"
+#include "partition/apply/stream.h"
 #include "partition/apply/transact_steps.h"
 #include "partition/apply/transact_tokens.h"
-#include "partition/apply/write.h"
+#include "partition/apply/write_behind.h"
+#include "partition/apply/write_step.h"
 #include "partition/limits.h"
 #include "partition/require.h"
 
 namespace fastpath::partition {
 
 namespace {
-
-// A hot item is decoded once for all commands of a chunk. Many large items must not stay decoded.
-void BoundDecoded(Chunk& chunk, Cell& cell) {
-  chunk.decoded_bytes += cell.decoded_weight();
-  if (chunk.decoded_bytes > kChunkDecodedBytes) {
-    cell.Compact();
-  }
-}
-
-absl::Status WriteItem(GroupState& state, Chunk& chunk, ChunkStep& step) {
-  if (step.table == nullptr) {
-    Refuse(*step.outcome, api::TABLE_NOT_FOUND, "Requested resource not found");
-    return absl::OkStatus();
-  }
-  if (step.key_error.has_value()) {
-    Refuse(*step.outcome, api::INVALID, ToStd(step.key_error->message()));
-    return absl::OkStatus();
-  }
-  if (step.cell == nullptr) {
-    Refuse(*step.outcome, api::WRONG_GROUP,
-           absl::StrCat("the key is not in the range of group ", state.catalog.group()));
-    return absl::OkStatus();
-  }
-  if (chunk.locks.Find(step.cell->key()) != nullptr) {
-    Refuse(*step.outcome, api::CONFLICT, "a transaction holds the item");
-    return absl::OkStatus();
-  }
-  if (step.put.has_value()) {
-    ExecutePut(*step.table, step.put->item, step.stamp, *step.cell, *step.outcome);
-    RecordOutcome(state, chunk, step, step.put->session, step.bucket);
-    return absl::OkStatus();
-  }
-  const command::Write& write = step.command->write();
-  absl::Status executed =
-      ExecuteWrite(*step.table, write, *step.command, *step.cell, step.fence, *step.outcome);
-  BoundDecoded(chunk, *step.cell);
-  if (executed.ok()) {
-    RecordOutcome(state, chunk, step, write.session(), step.bucket);
-  }
-  return executed;
-}
 
 void Reconfigure(const GroupState& state, Chunk& chunk, const ChunkStep& step) {
   chunk.configuration = step.configuration;
@@ -88,6 +48,11 @@ absl::Status EvaluateCommand(GroupState& state, Chunk& chunk, ChunkStep& step) {
       return EvaluateTransact(state, chunk, step);
     case command::Command::kDropFences:
       return EvaluateDropFences(state, chunk, step);
+    case command::Command::kSettleOwed:
+      return EvaluateReceipts(state, chunk, step);
+    case command::Command::kTrimStream:
+      EvaluateTrimStream(state, chunk, command.trim_stream());
+      break;
     case command::Command::kTime:
       break;
     case command::Command::kPurge:

@@ -34,6 +34,17 @@ void Cell::Borrow(Cell& other) {
   }
 }
 
+void Cell::Adopt(Cell& tried) {
+  if (!tried.present_) {
+    return Remove();
+  }
+  const std::string_view encoded = tried.Encoded();
+  if (encoded.data() == tried.encoding_.data()) {
+    return ReplaceOwned(std::move(tried.encoding_), tried.header_);
+  }
+  Replace(encoded, tried.header_);
+}
+
 absl::StatusOr<const model::Item*> Cell::Decoded() {
   Require(present_, "only a present item is decoded");
   if (!decoded_.has_value()) {

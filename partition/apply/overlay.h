@@ -40,6 +40,8 @@ class Cell {
   // Starts from the current state of `other`, to try a write. `other` must outlive this cell and
   // stay unchanged.
   void Borrow(Cell& other);
+  // Takes over the change of a cell that has borrowed this one and is `changed`.
+  void Adopt(Cell& tried);
 
   // The item's table, if that has indexes; otherwise null. It outlives the cell.
   const api::Table* indexed() const { return indexed_; }
@@ -77,6 +79,8 @@ class Cell {
   std::string_view EncodedAt(Stamp stamp) {
     return VisibleAt(stamp) ? Encoded() : std::string_view();
   }
+  // The item, expired or not. Empty: absent.
+  std::string_view EncodedIfPresent() { return present_ ? Encoded() : std::string_view(); }
   size_t SizeBytes() const;  // DynamoDB's item size; 0 if no item is present.
   // The larger of the loaded and the current size. It estimates the cost of work on the item.
   size_t bytes() const {

@@ -1,7 +1,6 @@
 #include "partition/apply/project.h"
 
 #include <algorithm>
-#include <iterator>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -41,6 +40,14 @@ std::string ItemOfKey(const api::Table& table, const api::Key& key) {
 
 size_t KeyAttributes(const api::Table& table) { return table.sort_key().name().empty() ? 1 : 2; }
 
+// An attribute flows one way. If it is written behind, the source's value is only an older copy.
+model::AttributeNames NotWrittenBehind(
+    const api::Table& table, const google::protobuf::RepeatedPtrField<std::string>& names) {
+  const auto& behind = table.write_behind().attributes();
+  return behind.empty() ? model::NamesOf(names)
+                        : model::NamesWithout(model::NamesOf(names), model::NamesOf(behind));
+}
+
 // Applies one projected row to its item.
 class Projecting {
  public:
@@ -52,8 +59,8 @@ class Projecting {
         cell_(cell),
         fence_(fence),
         outcome_(outcome),
-        owned_(model::NamesOf(project.owned())),
-        left_out_(model::NamesOf(project.left_out())) {}
+        owned_(NotWrittenBehind(table, project.owned())),
+        left_out_(NotWrittenBehind(table, project.left_out())) {}
 
   absl::Status Run();
 
@@ -114,10 +121,7 @@ void Projecting::TakeNewest(const Fence* known, std::string_view floor) {
                                            : known != nullptr ? known->position
                                                               : std::string(floor)});
   }
-  model::AttributeNames told;
-  std::set_difference(owned_.begin(), owned_.end(), left_out_.begin(), left_out_.end(),
-                      std::back_inserter(told));
-  if (!SetAttributes(told, project_.gone())) {
+  if (!SetAttributes(model::NamesWithout(owned_, left_out_), project_.gone())) {
     return;
   }
   if (!Forgotten(now, floor)) {

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "partition/apply/stream.h"
+#include "partition/model/changes.h"
 #include "partition/ttl.h"
 #include "storage/keys.h"
 
@@ -23,6 +25,7 @@ bool PurgeOne(GroupState& state, Chunk& chunk, const command::Purge::Item& item,
     if (cell->expiry_move().to_seconds != item.expiry()) {
       return false;
     }
+    RecordChange(state, chunk, *target.table, *cell, {}, {stamp, api::StreamRecord::EXPIRY});
     cell->Remove();
     return true;
   }
@@ -55,8 +58,8 @@ void LocatePurge(const GroupState& state, Chunk& chunk, ChunkStep& step) {
     if (target.kind == PurgeTarget::Kind::kOrphan) {
       continue;
     }
-    if (!target.table->indexes().empty()) {
-      chunk.TouchItem(*target.table, item.key());  // Only the item says where its index rows are.
+    if (!target.table->indexes().empty() || model::HasOpenStream(*target.table)) {
+      chunk.TouchItem(*target.table, item.key());  // Its index rows and its record follow from it.
       continue;
     }
     std::string key = storage::TtlKey(target.bucket, item.expiry(), item.key());

@@ -125,10 +125,11 @@ bool RefuseMisplaced(const GroupState& state, const Chunk& chunk, ChunkStep& ste
     return true;
   }
   const bool locks = transact.has_prepare() || !transact.begin().elsewhere().empty();
-  const auto fences = std::count_if(step.parts.begin(), step.parts.end(),
-                                    [](const TransactPart& part) { return part.fence != nullptr; });
+  const auto beside = std::count_if(
+      step.parts.begin(), step.parts.end(),
+      [](const TransactPart& part) { return part.fence != nullptr || part.owed != nullptr; });
   const bool full =
-      chunk.locks.size() + step.parts.size() + static_cast<size_t>(fences) > kLockLimit ||
+      chunk.locks.size() + step.parts.size() + static_cast<size_t>(beside) > kLockLimit ||
       (transact.has_begin() && state.transactions.records().size() >= kTransactRecordLimit);
   if (locks && full) {
     Refuse(*step.outcome, api::OVERLOADED, "too many transactions are under way in the group");
@@ -146,7 +147,7 @@ absl::Status BeginOnce(GroupState& state, Chunk& chunk, ChunkStep& step) {
   if (!answered.ok() || *answered) {
     return answered.status();
   }
-  absl::StatusOr<bool> done = TryParts(chunk, step);
+  absl::StatusOr<bool> done = TryParts(state, chunk, step);
   if (!done.ok() || !*done) {
     return done.status();
   }
@@ -160,7 +161,9 @@ absl::Status BeginOnce(GroupState& state, Chunk& chunk, ChunkStep& step) {
     RecordBegun(state, chunk, step);
   } else if (alone) {
     step.outcome->set_state(command::COMMITTED);
-    ExecuteParts(chunk, step, trial);
+    if (absl::Status executed = ExecuteParts(state, chunk, step, trial); !executed.ok()) {
+      return executed;
+    }
   } else {
     step.outcome->set_state(command::PENDING);
     LockParts(chunk, step, trial);
@@ -180,7 +183,7 @@ absl::Status PrepareOnce(GroupState& state, Chunk& chunk, ChunkStep& step) {
   if (RefuseMisplaced(state, chunk, step)) {
     return absl::OkStatus();
   }
-  absl::StatusOr<bool> done = TryParts(chunk, step);
+  absl::StatusOr<bool> done = TryParts(state, chunk, step);
   if (!done.ok() || !*done) {
     return done.status();
   }

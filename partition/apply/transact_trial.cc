@@ -4,7 +4,11 @@
 #include <utility>
 
 #include "partition/admission.h"
+#include "partition/apply/stream.h"
 #include "partition/apply/write.h"
+#include "partition/apply/write_behind.h"
+#include "partition/changes/owed_row.h"
+#include "partition/fence.h"
 #include "partition/limits.h"
 #include "partition/model/capacity.h"
 #include "partition/require.h"
@@ -36,8 +40,33 @@ bool NoteProjected(int part, command::Outcome& outcome, api::TransactWriteResult
   return stale;
 }
 
-absl::StatusOr<api::Code> TryPart(const Chunk& chunk, const ChunkStep& step,
-                                  const TransactPart& part, TriedPart& after,
+absl::Status TryWrite(const GroupState& state, const Chunk& chunk, const ChunkStep& step,
+                      const TransactPart& part, TriedPart& after, command::Outcome& outcome) {
+  after.item.Borrow(*part.cell);
+  if (part.fence != nullptr) {
+    after.fence.emplace(part.fence->key()).Borrow(*part.fence);
+  }
+  absl::Status tried = ExecuteWrite(*part.table, *part.write, *step.command, after.item,
+                                    after.fence.has_value() ? &*after.fence : nullptr, outcome);
+  if (!tried.ok() || part.owed == nullptr || !after.item.changed()) {
+    return tried;
+  }
+  auto change =
+      TryOwing(state, chunk, *part.table, step.stamp, *part.cell, after.item, *part.owed, outcome);
+  if (!change.ok()) {
+    return change.status();
+  }
+  after.owed = *std::move(change);
+  return absl::OkStatus();
+}
+
+// Reasons go into the log of the home group, whose version may not know these two codes.
+api::Code ReasonOf(api::Code code) {
+  return code == api::READ_ONLY || code == api::BACKLOG_FULL ? api::OVERLOADED : code;
+}
+
+absl::StatusOr<api::Code> TryPart(const GroupState& state, const Chunk& chunk,
+                                  const ChunkStep& step, const TransactPart& part, TriedPart& after,
                                   api::TransactWriteResult& result) {
   command::Outcome outcome;
   const Lock* lock = part.cell == nullptr ? nullptr : chunk.locks.Find(part.cell->key());
@@ -45,23 +74,19 @@ absl::StatusOr<api::Code> TryPart(const Chunk& chunk, const ChunkStep& step,
     Refuse(outcome, api::TABLE_NOT_FOUND, "Requested resource not found");
   } else if (part.key_error.has_value()) {
     Refuse(outcome, api::INVALID, ToStd(part.key_error->message()));
+  } else if (part.table->read_only() && part.fence == nullptr && !part.write->has_check()) {
+    Refuse(outcome, api::READ_ONLY, ReadOnlyMessage(part.table->name()));
   } else if (lock != nullptr && lock->id != step.command->transact().id()) {
     Refuse(outcome, api::CONFLICT, "Transaction is ongoing for the item");
   } else {
-    after.item.Borrow(*part.cell);
-    if (part.fence != nullptr) {
-      after.fence.emplace(part.fence->key()).Borrow(*part.fence);
-    }
-    absl::Status tried = ExecuteWrite(*part.table, *part.write, *step.command, after.item,
-                                      after.fence.has_value() ? &*after.fence : nullptr, outcome);
-    if (!tried.ok()) {
+    if (absl::Status tried = TryWrite(state, chunk, step, part, after, outcome); !tried.ok()) {
       return tried;
     }
     after.stale =
         part.write->has_project() && NoteProjected(result.reasons_size(), outcome, result);
   }
   api::TransactReason& reason = *result.add_reasons();
-  reason.set_code(outcome.code());
+  reason.set_code(ReasonOf(outcome.code()));
   reason.set_message(outcome.message());
   if (outcome.code() == api::CONDITION_FAILED) {
     reason.set_item(outcome.write().item());
@@ -83,7 +108,8 @@ void ExecuteRow(Chunk& chunk, Cell& row, Cell& after) {
 }
 
 // A lock that the transaction holds already stays: the row cannot have changed since.
-void LockRow(Chunk& chunk, const ChunkStep& step, Cell& row, Cell& after, Intent intent) {
+void LockRow(Chunk& chunk, const ChunkStep& step, Cell& row, std::string_view after,
+             Intent intent) {
   if (chunk.locks.Find(row.key()) != nullptr) {
     return;
   }
@@ -93,20 +119,43 @@ void LockRow(Chunk& chunk, const ChunkStep& step, Cell& row, Cell& after, Intent
             .stamp = step.command->stamp(),
             .expiry_seconds = row.present() ? row.header().expiry_seconds : 0,
             .intent = intent};
-  chunk.locks.Put(row.key(), std::move(lock),
-                  intent == Intent::kPut ? after.Encoded() : std::string_view());
+  chunk.locks.Put(row.key(), std::move(lock), intent == Intent::kPut ? after : std::string_view());
 }
 
-void CommitLock(const GroupState& state, Chunk& chunk, const std::string& data_key,
-                const Lock& lock, std::string_view item, Stamp stamp) {
+// The source of the Project that writes the item, or empty. Its fence is among the `held` keys.
+std::string_view SourceOfLock(const api::Table& table, const std::string& data_key,
+                              const std::vector<std::string>& held) {
+  if (table.fence_space() == 0) {
+    return {};
+  }
+  const storage::DataKeyParts item = *storage::ParseDataKey(data_key);
+  const std::string prefix = storage::DataKey(table.fence_space(), item.hash, item.keys, {});
+  const auto fence = std::lower_bound(held.begin(), held.end(), prefix);
+  return fence != held.end() && fence->starts_with(prefix) ? SourceOfFence(table, *fence)
+                                                           : std::string_view();
+}
+
+// `held`: all data keys that the transaction holds, ascending.
+absl::Status CommitLock(const GroupState& state, Chunk& chunk, const std::string& data_key,
+                        const std::vector<std::string>& held, const Lock& lock,
+                        std::string_view item, Stamp stamp) {
   const storage::SpaceId space = storage::ParseDataKey(data_key)->space;
   const api::Table* table = state.catalog.FindSpace(space);
-  if ((table == nullptr && state.catalog.FindFenceSpace(space) == nullptr) ||
-      lock.intent == Intent::kCheck) {
-    return;  // The table was dropped meanwhile, or the item was only checked.
+  const api::Table* owner = table != nullptr ? table : state.catalog.FindOwner(space);
+  if (owner == nullptr || lock.intent == Intent::kCheck) {
+    return absl::OkStatus();  // The table was dropped meanwhile, or the item was only checked.
   }
   Cell* cell = chunk.overlay.Find(data_key);
   Require(cell != nullptr, "a held item was touched");
+  if (space == owner->write_behind().space()) {
+    // The lock has the change and not the new row, because receipts pass it.
+    absl::StatusOr<api::Owed> change = DecodeOwed(item);
+    return change.ok() ? Owe(state, chunk, *std::move(change), stamp, *cell) : change.status();
+  }
+  if (table != nullptr && table->has_stream()) {
+    RecordChange(state, chunk, *table, *cell, item,
+                 OriginOf(stamp, lock.id, SourceOfLock(*table, data_key, held)));
+  }
   if (lock.intent == Intent::kPut) {
     const std::string& kept = chunk.intended.emplace_back(item);
     // A fence never expires.
@@ -115,6 +164,7 @@ void CommitLock(const GroupState& state, Chunk& chunk, const std::string& data_k
   } else if (cell->present()) {
     cell->Remove();
   }
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -144,11 +194,14 @@ void LocateParts(const GroupState& state, Chunk& chunk, ChunkStep& step,
     } else {
       part.cell = cell;
       part.fence = chunk.TouchFence(*part.table, write, *key);
+      if (!write.has_project() && !write.has_check()) {
+        part.owed = chunk.TouchOwed(*part.table, *key);
+      }
     }
   }
 }
 
-absl::StatusOr<bool> TryParts(Chunk& chunk, ChunkStep& step) {
+absl::StatusOr<bool> TryParts(const GroupState& state, Chunk& chunk, ChunkStep& step) {
   std::optional<Trial>& trial = chunk.trial;
   if (!trial.has_value()) {
     trial.emplace();
@@ -161,7 +214,7 @@ absl::StatusOr<bool> TryParts(Chunk& chunk, ChunkStep& step) {
     const TransactPart& part = step.parts[trial->tried];
     TriedPart& after =
         trial->after.emplace_back(part.cell == nullptr ? std::string() : part.cell->key());
-    absl::StatusOr<api::Code> code = TryPart(chunk, step, part, after, result);
+    absl::StatusOr<api::Code> code = TryPart(state, chunk, step, part, after, result);
     if (!code.ok()) {
       return code.status();
     }
@@ -189,18 +242,28 @@ absl::StatusOr<bool> TryParts(Chunk& chunk, ChunkStep& step) {
   return true;
 }
 
-void ExecuteParts(Chunk& chunk, ChunkStep& step, Trial& trial) {
+absl::Status ExecuteParts(const GroupState& state, Chunk& chunk, ChunkStep& step, Trial& trial) {
   for (size_t i = 0; i < step.parts.size(); ++i) {
     const TransactPart& part = step.parts[i];
     TriedPart& after = trial.after[i];
     if (part.write->has_check() || after.stale) {
       continue;
     }
+    RecordChange(
+        state, chunk, *part.table, *part.cell, after.item.EncodedIfPresent(),
+        OriginOf(step.stamp, step.command->transact().id(), part.write->project().source()));
     ExecuteRow(chunk, *part.cell, after.item);
     if (part.fence != nullptr) {
       ExecuteRow(chunk, *part.fence, *after.fence);
     }
+    if (after.owed.has_value()) {
+      absl::Status owed = Owe(state, chunk, *std::move(after.owed), step.stamp, *part.owed);
+      if (!owed.ok()) {
+        return owed;
+      }
+    }
   }
+  return absl::OkStatus();
 }
 
 void LockParts(Chunk& chunk, ChunkStep& step, Trial& trial) {
@@ -210,10 +273,13 @@ void LockParts(Chunk& chunk, ChunkStep& step, Trial& trial) {
     if (after.stale) {
       continue;
     }
-    LockRow(chunk, step, *part.cell, after.item,
+    LockRow(chunk, step, *part.cell, after.item.EncodedIfPresent(),
             part.write->has_check() ? Intent::kCheck : IntentOf(after.item));
     if (part.fence != nullptr) {
-      LockRow(chunk, step, *part.fence, *after.fence, IntentOf(*after.fence));
+      LockRow(chunk, step, *part.fence, after.fence->EncodedIfPresent(), IntentOf(*after.fence));
+    }
+    if (after.owed.has_value()) {
+      LockRow(chunk, step, *part.owed, after.owed->SerializeAsString(), Intent::kPut);
     }
   }
 }
@@ -231,7 +297,7 @@ void LocateLocks(const GroupState& state, Chunk& chunk, const std::string& id) {
     const storage::SpaceId space = storage::ParseDataKey(key)->space;
     if (const api::Table* table = state.catalog.FindSpace(space); table != nullptr) {
       chunk.TouchItem(*table, key);
-    } else if (state.catalog.FindFenceSpace(space) != nullptr) {
+    } else if (state.catalog.FindOwner(space) != nullptr) {
       chunk.overlay.Touch(key);
     }
   }
@@ -239,7 +305,8 @@ void LocateLocks(const GroupState& state, Chunk& chunk, const std::string& id) {
 
 absl::Status ReleaseLocks(const GroupState& state, Chunk& chunk, const std::string& id, bool commit,
                           Stamp stamp) {
-  for (const std::string& key : chunk.locks.KeysOf(id)) {
+  const std::vector<std::string> held = chunk.locks.KeysOf(id);
+  for (const std::string& key : held) {
     const std::string* value = chunk.locks.ValueOf(key);
     if (value == nullptr) {
       value = &chunk.lock_values.at(key);
@@ -250,7 +317,10 @@ absl::Status ReleaseLocks(const GroupState& state, Chunk& chunk, const std::stri
       return lock.status();
     }
     if (commit) {
-      CommitLock(state, chunk, key, *lock, item, stamp);
+      absl::Status committed = CommitLock(state, chunk, key, held, *lock, item, stamp);
+      if (!committed.ok()) {
+        return committed;
+      }
     }
     chunk.locks.Drop(key);
   }

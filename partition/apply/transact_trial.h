@@ -16,9 +16,9 @@ void LocateParts(const GroupState& state, Chunk& chunk, ChunkStep& step,
                  const google::protobuf::RepeatedPtrField<command::Write>& writes);
 // Tries the writes into `chunk.trial`, and puts their reasons and costs into the outcome. False:
 // the turn is over first, and the next call continues.
-absl::StatusOr<bool> TryParts(Chunk& chunk, ChunkStep& step);
+absl::StatusOr<bool> TryParts(const GroupState& state, Chunk& chunk, ChunkStep& step);
 // Both require a trial that is complete and possible.
-void ExecuteParts(Chunk& chunk, ChunkStep& step, Trial& trial);
+absl::Status ExecuteParts(const GroupState& state, Chunk& chunk, ChunkStep& step, Trial& trial);
 void LockParts(Chunk& chunk, ChunkStep& step, Trial& trial);
 
 // While building: has the locks read that the transaction took before this chunk, and their items.

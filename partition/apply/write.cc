@@ -11,6 +11,7 @@
 #include "partition/expression/evaluate.h"
 #include "partition/limits.h"
 #include "partition/model/capacity.h"
+#include "partition/model/changes.h"
 #include "partition/model/codec.h"
 #include "partition/model/index.h"
 #include "partition/model/project.h"
@@ -275,10 +276,10 @@ bool AsksForItem(const api::Table& table, const command::Write& write) {
          PutAsksForItem(table);
 }
 
-// True if the table has or had a TTL attribute, or has protected attributes or indexes.
 bool PutAsksForItem(const api::Table& table) {
   return !table.ttl_attribute().empty() || table.ttl_change().at() != 0 ||
-         !table.protected_attributes().empty() || !table.indexes().empty();
+         !table.protected_attributes().empty() || !table.indexes().empty() ||
+         model::HasOpenStream(table) || model::WritesBehind(table);
 }
 
 namespace {
@@ -334,7 +335,7 @@ absl::Status ExecuteWrite(const api::Table& table, const command::Write& write,
   capacity.set_table(table.name());
   capacity.set_write_units(model::WriteUnits(bytes));
   if (indexed && outcome.code() == api::OK) {
-    AddIndexCapacity(table, before, cell.present() ? cell.Encoded() : std::string_view(), capacity);
+    AddIndexCapacity(table, before, cell.EncodedIfPresent(), capacity);
   }
   return executed;
 }

@@ -25,7 +25,7 @@ void ExecutePut(const api::Table& table, std::string_view item, Stamp stamp, Cel
                 command::Outcome& outcome);
 
 // Whether the write needs the old item. A plain put needs it only to maintain indexes, also that of
-// expiries, or to check protected attributes.
+// expiries, to check protected attributes, or for a stream or write-behind.
 bool AsksForItem(const api::Table& table, const command::Write& write);
 // The same for a plain put.
 bool PutAsksForItem(const api::Table& table);

@@ -1,5 +1,8 @@
 #include "partition/model/attributes.h"
 
+#include <algorithm>
+#include <iterator>
+
 #include "partition/model/check.h"
 #include "partition/model/encoded.h"
 
@@ -30,6 +33,13 @@ class Walk {
 };
 
 }  // namespace
+
+AttributeNames NamesWithout(const AttributeNames& names, const AttributeNames& others) {
+  AttributeNames rest;
+  std::set_difference(names.begin(), names.end(), others.begin(), others.end(),
+                      std::back_inserter(rest));
+  return rest;
+}
 
 EncodedAttribute TakeAttribute(std::string_view& item) {
   EncodedAttribute attribute;

@@ -13,6 +13,7 @@ namespace fastpath::model {
 
 // Names of top-level attributes, ascending, each once.
 using AttributeNames = std::vector<std::string_view>;
+AttributeNames NamesWithout(const AttributeNames& names, const AttributeNames& others);
 
 struct EncodedAttribute {
   std::string_view name;

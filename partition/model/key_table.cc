@@ -4,6 +4,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "partition/model/changes.h"
 #include "partition/model/encoded.h"
 #include "partition/model/index.h"
 #include "partition/model/invalid.h"
@@ -113,6 +114,12 @@ absl::Status ValidateTable(const api::Table& table) {
     }
   }
   if (status = ValidateIndexes(table); !status.ok()) return status;
+  if (table.stream().keep_seconds() > kStreamKeepLimitSeconds) {
+    return InvalidParameter("a stream keeps its records for at most 7 days");
+  }
+  if (table.write_behind().limit_bytes() > kOwedLimitBytes) {
+    return InvalidParameter("the limit of write-behind is at most 1 TiB");
+  }
   if (table.ttl_attribute().empty()) return absl::OkStatus();
   return CheckAttributeName("the TTL attribute's name", table.ttl_attribute());
 }

@@ -118,7 +118,16 @@ absl::Status ValidateProtected(const api::Table& table) {
   AttributeNames sorted;
   const Names& names = table.protected_attributes();
   if (absl::Status status = Check("protect", names, sorted); !status.ok()) return status;
-  return CheckNoKeys(table, "protect", names);
+  if (absl::Status status = CheckNoKeys(table, "protect", names); !status.ok()) return status;
+  AttributeNames behind;
+  const Names& owed = table.write_behind().attributes();
+  if (absl::Status status = Check("write_behind", owed, behind); !status.ok()) return status;
+  for (const std::string_view name : behind) {
+    if (Has(sorted, name)) {
+      return InvalidField(Quoted(name), "an attribute cannot be both protected and written behind");
+    }
+  }
+  return CheckNoKeys(table, "write_behind", owed);
 }
 
 AttributeNames NamesOf(const Names& ascending) { return {ascending.begin(), ascending.end()}; }

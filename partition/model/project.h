@@ -25,7 +25,7 @@ absl::Status ValidatePosition(std::string_view position);
 // Checks everything except the key, which needs the table.
 absl::Status ValidateProject(const api::Project& project);
 absl::Status CheckOwned(const api::Table& table, const api::Project& project);
-// Checks the table's protected attributes.
+// Checks the table's protected attributes and those that are written behind. None may be both.
 absl::Status ValidateProtected(const api::Table& table);
 
 // Requires sorted names.

@@ -130,4 +130,11 @@ Holders FindHoldersSince(const GroupState& state, Stamp stamp, const std::string
   return holders;
 }
 
+bool TableHeldSince(const GroupState& state, storage::SpaceId space, Stamp stamp) {
+  const storage::KeyRange range = state.catalog.DataRange(space);
+  const auto& locks = state.locks.by_key();
+  return std::any_of(locks.lower_bound(range.begin), locks.lower_bound(range.end),
+                     [stamp](const auto& held) { return held.second.stamp <= stamp; });
+}
+
 }  // namespace fastpath::partition

@@ -23,5 +23,6 @@ Holders FindHolders(const GroupState& state, const api::QueryRequest& request, S
 Holders FindHolders(const GroupState& state, const api::ScanRequest& request, Stamp now,
                     std::string* from);
 Holders FindHoldersSince(const GroupState& state, Stamp stamp, const std::string& after);
+bool TableHeldSince(const GroupState& state, storage::SpaceId space, Stamp stamp);
 
 }  // namespace fastpath::partition

@@ -1,0 +1,73 @@
+// Pages of a table's change stream. A stream has one shard in each data group. A shard's records
+// are numbered from 1 without gaps, and all records of an item are in one shard, in the order of
+// its writes.
+//
+//   client.SetStream("orders", api::Stream::NEW_IMAGE).Wait();
+//   auto page = client.ReadStream("orders", group).Wait();
+//   page = client.ReadStream("orders", group, StreamOptions().After(*page).WaitFor(1s)).Wait();
+//
+// Value types.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/item.h"
+#include "partition/api.pb.h"
+
+namespace fastpath::client {
+
+struct StreamRecord {
+  uint64_t sequence = 0;
+  uint64_t stamp = 0;  // Microseconds since the Unix epoch; also the version of the new item.
+  api::StreamRecord::Kind kind = api::StreamRecord::INSERT;
+  Key key;
+  std::optional<Item> old_item;  // Each image is there if the item was, and the view has it.
+  std::optional<Item> new_item;
+  api::StreamRecord::Cause cause = api::StreamRecord::CLIENT;
+  std::string transaction;  // Bytes, equal in all records of a transaction. Empty: there was none.
+  std::string source;       // For a projected row.
+};
+
+struct StreamPage {
+  std::vector<StreamRecord> records;
+  uint32_t space = 0;    // Identifies the stream.
+  uint64_t after = 0;    // The next page starts after this sequence.
+  uint64_t last = 0;     // The sequence of the shard's newest record.
+  uint64_t trimmed = 0;  // The records up to this sequence are gone.
+  bool closed = false;   // No record will follow `last`.
+
+  bool more() const { return after < last; }
+};
+
+struct StreamOptions {
+  StreamOptions() {}
+  StreamOptions& Newest() { return from = api::ReadStreamRequest::NEWEST, *this; }
+  StreamOptions& After(uint64_t sequence) {
+    return from = api::ReadStreamRequest::AFTER, after = sequence, *this;
+  }
+  StreamOptions& After(const StreamPage& page) { return After(page.after).Space(page.space); }
+  StreamOptions& Space(uint32_t value) { return space = value, *this; }
+  StreamOptions& Limit(uint32_t value) { return limit = value, *this; }
+  StreamOptions& WaitFor(std::chrono::milliseconds value) { return wait = value, *this; }
+  StreamOptions& KeysOnly(bool value = true) { return keys_only = value, *this; }
+  StreamOptions& Eventual(bool value = true) { return eventual = value, *this; }
+  StreamOptions& Deadline(std::chrono::milliseconds value) { return deadline = value, *this; }
+
+  api::ReadStreamRequest::From from = api::ReadStreamRequest::OLDEST;
+  uint64_t after = 0;
+  uint32_t space = 0;  // If not 0, a newer stream of the table is refused STREAM_NOT_FOUND.
+  uint32_t limit = 0;  // A page has at most 1,000 records and about 1 MiB.
+  // How long to wait if there is no record yet: at most 5 s, or half the deadline.
+  std::chrono::milliseconds wait{0};
+  bool keys_only = false;
+  // Any replica may answer. Otherwise `last` counts every write that the group had acknowledged
+  // before the call.
+  bool eventual = false;
+  std::chrono::milliseconds deadline{0};
+};
+
+}  // namespace fastpath::client

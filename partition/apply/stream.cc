@@ -1,0 +1,71 @@
+#include "partition/apply/stream.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "partition/model/changes.h"
+
+namespace fastpath::partition {
+namespace {
+
+// `row` has both images, of which the stream keeps those of its view.
+void AppendStreamRow(const GroupState& state, Chunk& chunk, const api::Stream& stream,
+                     StreamRow row) {
+  row.kind = row.old_item.empty()   ? api::StreamRecord::INSERT
+             : row.new_item.empty() ? api::StreamRecord::REMOVE
+                                    : api::StreamRecord::MODIFY;
+  if (stream.view() != api::Stream::NEW_AND_OLD_IMAGES) {
+    if (stream.view() != api::Stream::OLD_IMAGE) row.old_item = {};
+    if (stream.view() != api::Stream::NEW_IMAGE) row.new_item = {};
+  }
+  Tally& tally = chunk.ChangeTally(state, stream.space());
+  row.offset = tally.end_offset();
+  ++tally.rows;
+  std::string key = StreamRowKey(stream.space(), state.catalog.buckets(), tally.last());
+  std::string value = EncodeStreamRow(row);
+  tally.bytes += key.size() + value.size();
+  chunk.NoteWork(value.size(), nullptr);
+  chunk.rows.PutNew(std::move(key), std::move(value));
+}
+
+}  // namespace
+
+ChangeOrigin OriginOf(Stamp stamp, std::string_view transaction, std::string_view source) {
+  return {stamp, source.empty() ? api::StreamRecord::CLIENT : api::StreamRecord::PROJECTION,
+          transaction, source};
+}
+
+void RecordChange(const GroupState& state, Chunk& chunk, const api::Table& table, Cell& cell,
+                  std::string_view after, const ChangeOrigin& origin) {
+  if (!model::HasOpenStream(table)) return;
+  const std::string_view key = storage::ParseDataKey(cell.key())->keys;
+  if (cell.present() && !cell.VisibleAt(origin.stamp)) {
+    AppendStreamRow(state, chunk, table.stream(),
+                    {.origin = {origin.stamp, api::StreamRecord::EXPIRY},
+                     .key_parts = key,
+                     .old_item = cell.Encoded()});
+  }
+  const std::string_view before = cell.EncodedAt(origin.stamp);
+  if (before == after) return;
+  AppendStreamRow(state, chunk, table.stream(),
+                  {.origin = origin, .key_parts = key, .old_item = before, .new_item = after});
+}
+
+void EvaluateTrimStream(const GroupState& state, Chunk& chunk, const command::TrimStream& trim) {
+  const api::Table* table = state.catalog.FindOwner(trim.space());
+  const Tally before = chunk.TallyNow(state, trim.space());
+  if (table == nullptr || table->stream().space() != trim.space() ||
+      trim.through() <= before.trimmed || trim.through() > before.last()) {
+    return;
+  }
+  const storage::BucketRange& buckets = state.catalog.buckets();
+  chunk.rows.DeleteRange({StreamRowKey(trim.space(), buckets, before.trimmed + 1),
+                          StreamRowKey(trim.space(), buckets, trim.through() + 1)});
+  const uint64_t offset = std::clamp(trim.offset(), before.trimmed_bytes, before.end_offset());
+  chunk.ChangeTally(state, trim.space()) = {.rows = before.last() - trim.through(),
+                                            .bytes = before.end_offset() - offset,
+                                            .trimmed = trim.through(),
+                                            .trimmed_bytes = offset};
+}
+
+}  // namespace fastpath::partition

@@ -1,0 +1,23 @@
+// Appends records to a table's change stream, and trims it (partition/DESIGN.md, "Change streams").
+//
+// Thread-safe: no state.
+#pragma once
+
+#include <string_view>
+
+#include "partition/apply/chunk.h"
+#include "partition/changes/stream_row.h"
+
+namespace fastpath::partition {
+
+// `source` is that of a Project, and empty for other writes.
+ChangeOrigin OriginOf(Stamp stamp, std::string_view transaction, std::string_view source);
+
+// Records that the item of `cell` is about to become `after`, which is empty for a removal. An item
+// that has expired gets a record of that first. Does nothing if the table has no open stream.
+void RecordChange(const GroupState& state, Chunk& chunk, const api::Table& table, Cell& cell,
+                  std::string_view after, const ChangeOrigin& origin);
+
+void EvaluateTrimStream(const GroupState& state, Chunk& chunk, const command::TrimStream& trim);
+
+}  // namespace fastpath::partition

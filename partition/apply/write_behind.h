@@ -1,0 +1,26 @@
+// Keeps a table's owed rows: writes add to them, and receipts remove them (partition/DESIGN.md,
+// "Write-behind"). `row` is the cell of an item's owed row. DataLoss: that row is damaged.
+//
+// Thread-safe: no state.
+#pragma once
+
+#include <optional>
+
+#include "absl/status/statusor.h"
+#include "partition/apply/chunk.h"
+
+namespace fastpath::partition {
+
+// The change that is owed if `item` becomes `after`; nullopt if none is. Refuses the write in
+// `outcome` if the table has no room for the change.
+absl::StatusOr<std::optional<api::Owed>> TryOwing(const GroupState& state, const Chunk& chunk,
+                                                  const api::Table& table, Stamp stamp, Cell& item,
+                                                  Cell& after, Cell& row,
+                                                  command::Outcome& outcome);
+// Adds such a change to the row.
+absl::Status Owe(const GroupState& state, Chunk& chunk, api::Owed change, Stamp stamp, Cell& row);
+
+void LocateReceipts(const GroupState& state, Chunk& chunk, ChunkStep& step);
+absl::Status EvaluateReceipts(const GroupState& state, Chunk& chunk, ChunkStep& step);
+
+}  // namespace fastpath::partition

@@ -1,0 +1,91 @@
+#include "partition/apply/write_step.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "partition/apply/once.h"
+#include "partition/apply/stream.h"
+#include "partition/apply/write.h"
+#include "partition/apply/write_behind.h"
+#include "partition/limits.h"
+#include "partition/model/changes.h"
+
+namespace fastpath::partition {
+namespace {
+
+// A hot item is decoded once for all commands of a chunk. Many large items must not stay decoded.
+void BoundDecoded(Chunk& chunk, Cell& cell) {
+  chunk.decoded_bytes += cell.decoded_weight();
+  if (chunk.decoded_bytes > kChunkDecodedBytes) {
+    cell.Compact();
+  }
+}
+
+// These refusals are not recorded, so the write can be tried again.
+bool RefuseWrite(const GroupState& state, const Chunk& chunk, ChunkStep& step) {
+  command::Outcome& outcome = *step.outcome;
+  if (step.table == nullptr) {
+    Refuse(outcome, api::TABLE_NOT_FOUND, "Requested resource not found");
+  } else if (step.key_error.has_value()) {
+    Refuse(outcome, api::INVALID, ToStd(step.key_error->message()));
+  } else if (step.cell == nullptr) {
+    Refuse(outcome, api::WRONG_GROUP,
+           absl::StrCat("the key is not in the range of group ", state.catalog.group()));
+  } else if (step.table->read_only() && step.fence == nullptr) {
+    Refuse(outcome, api::READ_ONLY, ReadOnlyMessage(step.table->name()));
+  } else if (chunk.locks.Find(step.cell->key()) != nullptr) {
+    Refuse(outcome, api::CONFLICT, "a transaction holds the item");
+  }
+  return outcome.code() != api::OK;
+}
+
+absl::Status ExecuteOn(ChunkStep& step, Cell& cell) {
+  if (step.put.has_value()) {
+    ExecutePut(*step.table, step.put->item, step.stamp, cell, *step.outcome);
+    return absl::OkStatus();
+  }
+  return ExecuteWrite(*step.table, step.command->write(), *step.command, cell, step.fence,
+                      *step.outcome);
+}
+
+// Works on a copy: the record needs both items, and the write may still be refused for what it
+// owes.
+absl::Status ExecuteWatched(const GroupState& state, Chunk& chunk, ChunkStep& step) {
+  Cell after{std::string()};
+  after.Borrow(*step.cell);
+  if (absl::Status tried = ExecuteOn(step, after); !tried.ok() || !after.changed()) return tried;
+  if (step.owed != nullptr) {
+    auto change = TryOwing(state, chunk, *step.table, step.stamp, *step.cell, after, *step.owed,
+                           *step.outcome);
+    if (!change.ok() || step.outcome->code() != api::OK) return change.status();
+    if (change->has_value()) {
+      absl::Status owed = Owe(state, chunk, **std::move(change), step.stamp, *step.owed);
+      if (!owed.ok()) return owed;
+    }
+  }
+  std::string_view source;
+  if (step.fence != nullptr) source = step.command->write().project().source();
+  RecordChange(state, chunk, *step.table, *step.cell, after.EncodedIfPresent(),
+               OriginOf(step.stamp, {}, source));
+  step.cell->Adopt(after);
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status WriteItem(GroupState& state, Chunk& chunk, ChunkStep& step) {
+  if (RefuseWrite(state, chunk, step)) return absl::OkStatus();
+  const bool watched = step.owed != nullptr || model::HasOpenStream(*step.table);
+  absl::Status executed =
+      watched ? ExecuteWatched(state, chunk, step) : ExecuteOn(step, *step.cell);
+  if (!executed.ok() || step.outcome->code() == api::BACKLOG_FULL) return executed;
+  if (step.put.has_value()) {
+    RecordOutcome(state, chunk, step, step.put->session, step.bucket);
+  } else {
+    BoundDecoded(chunk, *step.cell);
+    RecordOutcome(state, chunk, step, step.command->write().session(), step.bucket);
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace fastpath::partition

@@ -1,0 +1,76 @@
+#include "partition/changes/owed_row.h"
+
+#include <algorithm>
+#include <iterator>
+
+#include "partition/model/attributes.h"
+#include "partition/model/codec.h"
+#include "partition/model/project.h"
+
+namespace fastpath::partition {
+namespace {
+
+using model::AttributeNames;
+
+AttributeNames NamesIn(std::string_view item) {
+  AttributeNames names;
+  while (!item.empty()) names.push_back(model::TakeAttribute(item).name);
+  return names;
+}
+
+AttributeNames NamesOfBoth(const AttributeNames& a, const AttributeNames& b) {
+  AttributeNames names;
+  std::set_union(a.begin(), a.end(), b.begin(), b.end(), std::back_inserter(names));
+  return names;
+}
+
+// `names` may point into `owed`.
+void SetRemoved(const AttributeNames& names, api::Owed& owed) {
+  google::protobuf::RepeatedPtrField<std::string> removed;
+  for (const std::string_view name : model::NamesWithout(names, NamesIn(owed.values()))) {
+    removed.Add(std::string(name));
+  }
+  owed.mutable_removed()->Swap(&removed);
+}
+
+}  // namespace
+
+std::string OwedKey(const api::Table& table, const model::EncodedKey& key) {
+  return storage::DataKey(table.write_behind().space(), key.hash, key.partition, key.sort);
+}
+
+absl::StatusOr<api::Owed> DecodeOwed(std::string_view bytes) {
+  api::Owed owed;
+  if (!owed.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())) ||
+      !model::ValidateItem(owed.values()).ok()) {
+    return absl::DataLossError("an owed row does not decode");
+  }
+  return owed;
+}
+
+uint64_t OwedLimitBytes(const api::Table& table, const storage::BucketRange& buckets) {
+  const uint64_t owned = uint64_t{buckets.last} - buckets.first + 1;
+  return std::max<uint64_t>(1, (table.write_behind().limit_bytes() * owned) >> 16);
+}
+
+std::optional<api::Owed> OwedBy(const api::WriteBehind& settings, std::string_view before,
+                                std::string_view after) {
+  const AttributeNames names = model::NamesOf(settings.attributes());
+  const bool item_owed = settings.items() && before.empty() != after.empty();
+  if (!item_owed && model::FirstDifference(before, after, names).empty()) return std::nullopt;
+  api::Owed owed;
+  owed.set_values(model::WithValues({}, after, names));
+  owed.set_deleted(after.empty());
+  const AttributeNames lacked = model::NamesWithout(names, NamesIn(before));
+  SetRemoved(owed.deleted() ? names : model::NamesWithout(names, lacked), owed);
+  return owed;
+}
+
+void KeepOlder(const api::Owed& older, api::Owed& newer) {
+  const AttributeNames removed = model::NamesOf(newer.removed());
+  newer.set_values(model::WithValues(older.values(), newer.values(),
+                                     NamesOfBoth(NamesIn(newer.values()), removed)));
+  SetRemoved(NamesOfBoth(model::NamesOf(older.removed()), removed), newer);
+}
+
+}  // namespace fastpath::partition

@@ -1,0 +1,40 @@
+// The changes of one item that are owed to another store, as a group stores them.
+//
+//   key   := the item's data key (storage/keys.h), with the space of the table's owed rows
+//   value := value header (value_header.h), api.Owed without its key and version
+//
+// Never-change. The header has the version, and no expiry.
+//
+// Thread-safe: no state.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "partition/api.pb.h"
+#include "partition/model/key.h"
+#include "storage/keys.h"
+
+namespace fastpath::partition {
+
+// A row keeps the values of expired attributes, so it can outgrow an item. Part of command
+// version 9.
+inline constexpr size_t kOwedRowLimitBytes = 1u << 20;
+
+std::string OwedKey(const api::Table& table, const model::EncodedKey& key);
+// Takes the value after its header. DataLoss: not an owed row.
+absl::StatusOr<api::Owed> DecodeOwed(std::string_view bytes);
+// The group's share of the table's limit.
+uint64_t OwedLimitBytes(const api::Table& table, const storage::BucketRange& buckets);
+
+// The values and removals that a client's write makes owed, if any. The items are encoded; an
+// absent one is empty.
+std::optional<api::Owed> OwedBy(const api::WriteBehind& settings, std::string_view before,
+                                std::string_view after);
+// Adds the values and removals of `older` for attributes that `newer` does not mention.
+void KeepOlder(const api::Owed& older, api::Owed& newer);
+
+}  // namespace fastpath::partition

@@ -1,0 +1,48 @@
+// A record of a table's change stream, as a group stores it.
+//
+//   key   := data key (storage/keys.h): the stream's space, the group's first hash, sequence:u64
+//   value := u8(format = 1) varint(stamp) varint(offset) varint(kind) varint(cause)
+//            text(pk sk) text(transaction) text(source) text(old item) text(new item)
+//   text  := varint(length) bytes
+//
+// Never-change. `offset` is the size of the keys and values of all earlier records. So the size of
+// any run of records follows from its ends.
+//
+// Thread-safe: no state.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "partition/api.pb.h"
+#include "partition/value_header.h"
+#include "storage/keys.h"
+
+namespace fastpath::partition {
+
+// When and why an item changes.
+struct ChangeOrigin {
+  Stamp stamp = 0;
+  api::StreamRecord::Cause cause = api::StreamRecord::CLIENT;
+  std::string_view transaction;
+  std::string_view source;
+};
+
+struct StreamRow {
+  ChangeOrigin origin;
+  uint64_t offset = 0;
+  api::StreamRecord::Kind kind = api::StreamRecord::INSERT;
+  std::string_view key_parts;
+  std::string_view old_item;
+  std::string_view new_item;
+};
+
+std::string StreamRowKey(storage::SpaceId space, const storage::BucketRange& buckets,
+                         uint64_t sequence);
+std::string EncodeStreamRow(const StreamRow& row);
+// The result points into `value`. DataLoss: not a record.
+absl::StatusOr<StreamRow> DecodeStreamRow(std::string_view value);
+
+}  // namespace fastpath::partition

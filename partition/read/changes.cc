@@ -1,0 +1,200 @@
+#include "partition/read/changes.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "partition/admission.h"
+#include "partition/changes/owed_row.h"
+#include "partition/changes/stream_row.h"
+#include "partition/model/changes.h"
+#include "partition/model/key_range.h"
+
+namespace fastpath::partition {
+namespace {
+
+constexpr size_t kChangePageBytes = 1u << 20;
+
+uint32_t ChangePageRows(uint32_t asked) {
+  return asked == 0 ? model::kChangePageRows : std::min(asked, model::kChangePageRows);
+}
+
+// The part of a table that a read needs after the call.
+api::Table KeySchemaOf(const api::Table& table) {
+  api::Table schema;
+  *schema.mutable_partition_key() = table.partition_key();
+  *schema.mutable_sort_key() = table.sort_key();
+  return schema;
+}
+
+absl::Status SetStoredKey(const api::Table& schema, std::string_view parts, api::Key& key) {
+  absl::StatusOr<api::Key> decoded = model::RequestKeyOfParts(schema, parts);
+  if (!decoded.ok()) return absl::DataLossError("the key of a stored change does not decode");
+  key = *std::move(decoded);
+  return absl::OkStatus();
+}
+
+// Fills all of the result but the records.
+std::optional<Refusal> BeginStreamPage(const GroupState& state, const api::Table& table,
+                                       const api::ReadStreamRequest& request,
+                                       api::ReadStreamResult& page) {
+  const api::Stream& stream = table.stream();
+  if (!table.has_stream() || (request.space() != 0 && request.space() != stream.space())) {
+    return Refusal{api::STREAM_NOT_FOUND,
+                   absl::StrCat("table ", table.name(),
+                                table.has_stream() ? " has another stream now" : " has no stream")};
+  }
+  const Tally tally = TallyOf(state.tallies, stream.space());
+  page.set_space(stream.space());
+  page.set_last(tally.last());
+  page.set_trimmed(tally.trimmed);
+  page.set_closed(stream.closed());
+  page.set_after(request.from() == api::ReadStreamRequest::OLDEST   ? tally.trimmed
+                 : request.from() == api::ReadStreamRequest::NEWEST ? tally.last()
+                                                                    : request.after());
+  if (page.after() < tally.trimmed) {
+    return Refusal{api::TRIMMED, absl::StrCat("the reader fell behind: records ", page.after() + 1,
+                                              " to ", tally.trimmed, " of table ", table.name(),
+                                              " in group ", state.catalog.group(), " are gone")};
+  }
+  if (page.after() > tally.last() && !request.eventual()) {
+    return Refusal{api::INVALID, absl::StrCat("read_stream.after: there is no record ",
+                                              page.after(), "; the newest is ", tally.last())};
+  }
+  return std::nullopt;
+}
+
+absl::Status AddStreamRecords(const std::vector<std::optional<std::string>>& values,
+                              const api::Table& schema, bool keys_only,
+                              api::ReadStreamResult& page) {
+  size_t bytes = 0;
+  for (const std::optional<std::string>& value : values) {
+    // The engine can be one chunk ahead of the tally.
+    if (!value.has_value()) return absl::UnavailableError("the stream is being trimmed or dropped");
+    bytes += value->size();
+    if (bytes > kChangePageBytes && !page.records().empty()) break;
+    const absl::StatusOr<StreamRow> row = DecodeStreamRow(*value);
+    if (!row.ok()) return row.status();
+    api::StreamRecord& record = *page.add_records();
+    page.set_after(page.after() + 1);
+    record.set_sequence(page.after());
+    record.set_stamp(row->origin.stamp);
+    record.set_kind(row->kind);
+    record.set_cause(row->origin.cause);
+    if (!row->origin.transaction.empty()) *record.mutable_transaction() = row->origin.transaction;
+    if (!row->origin.source.empty()) *record.mutable_source() = row->origin.source;
+    if (!keys_only && !row->old_item.empty()) *record.mutable_old_item() = row->old_item;
+    if (!keys_only && !row->new_item.empty()) *record.mutable_new_item() = row->new_item;
+    absl::Status keyed = SetStoredKey(schema, row->key_parts, *record.mutable_key());
+    if (!keyed.ok()) return keyed;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status AddOwedRows(const storage::ScanResult& found, const api::Table& schema,
+                         api::ReadOwedRequest::Rows wanted, api::ReadOwedResult& page) {
+  for (const auto& [key, value] : found.rows) {
+    std::string_view bytes = value;
+    const absl::StatusOr<ValueHeader> header = TakeValueHeader(bytes);
+    absl::StatusOr<api::Owed> owed = header.ok() ? DecodeOwed(bytes) : header.status();
+    if (!owed.ok()) return owed.status();
+    const auto kind =
+        owed->refusal().empty() ? api::ReadOwedRequest::WAITING : api::ReadOwedRequest::ASIDE;
+    if (wanted != api::ReadOwedRequest::ALL && wanted != kind) continue;
+    owed->set_version(header->version);
+    absl::Status keyed =
+        SetStoredKey(schema, storage::ParseDataKey(key)->keys, *owed->mutable_key());
+    if (!keyed.ok()) return keyed;
+    *page.add_rows() = *std::move(owed);
+  }
+  if (found.more && !found.rows.empty()) page.set_after(found.rows.back().first);
+  return absl::OkStatus();
+}
+
+// Sets the counts of the result, and `range` if there are rows to read. With a key, only the begin
+// of the range is set.
+std::optional<Refusal> BeginOwedPage(const GroupState& state, const api::Table& table,
+                                     const api::ReadOwedRequest& request, api::ReadOwedResult& page,
+                                     storage::KeyRange& range) {
+  model::EncodedKey key;
+  if (request.has_key()) {
+    if (auto refusal = LocateKey(state.catalog, table, request.key(), &key)) return refusal;
+  }
+  if (!table.has_write_behind()) return std::nullopt;
+  const Tally tally = TallyOf(state.tallies, table.write_behind().space());
+  page.set_waiting(tally.rows - tally.aside);
+  page.set_aside(tally.aside);
+  page.set_bytes(tally.bytes);
+  page.set_limit_bytes(OwedLimitBytes(table, state.catalog.buckets()));
+  const uint64_t wanted = request.rows() == api::ReadOwedRequest::WAITING ? page.waiting()
+                          : request.rows() == api::ReadOwedRequest::ASIDE ? page.aside()
+                          : request.rows() == api::ReadOwedRequest::ALL   ? tally.rows
+                                                                          : 0;
+  if (wanted == 0) return std::nullopt;
+  if (request.has_key()) {
+    range.begin = OwedKey(table, key);
+    return std::nullopt;
+  }
+  range = state.catalog.DataRange(table.write_behind().space());
+  if (request.after().empty()) return std::nullopt;
+  if (request.after() < range.begin || request.after() >= range.end) {
+    return Refusal{api::INVALID, "read_owed.after: not a resume point of this table and group"};
+  }
+  range.begin = request.after() + '\0';
+  return std::nullopt;
+}
+
+}  // namespace
+
+// Records are read by their keys. New ones are then found in the engine's memory, on this thread.
+void ReadStreamPage(const GroupState& state, storage::Engine* engine,
+                    const api::ReadStreamRequest& request, StateMachine::GotStream done) {
+  const api::Table* table = nullptr;
+  StateMachine::StreamAnswer answer{FindActiveTable(state.catalog, request.table(), &table)};
+  if (!answer.refusal) answer.refusal = BeginStreamPage(state, *table, request, answer.result);
+  const api::ReadStreamResult& page = answer.result;
+  if (answer.refusal || page.after() >= page.last()) return done(std::move(answer));
+  std::vector<std::string> keys;
+  const uint64_t through = std::min(page.last(), page.after() + ChangePageRows(request.limit()));
+  for (uint64_t sequence = page.after() + 1; sequence <= through; ++sequence) {
+    keys.push_back(StreamRowKey(page.space(), state.catalog.buckets(), sequence));
+  }
+  engine->MultiGetSome(
+      std::move(keys), kChangePageBytes,
+      [answer = std::move(answer), schema = KeySchemaOf(*table), keys_only = request.keys_only(),
+       done = std::move(done)](const auto& values) mutable {
+        const absl::Status read = values.ok()
+                                      ? AddStreamRecords(*values, schema, keys_only, answer.result)
+                                      : values.status();
+        read.ok() ? done(std::move(answer)) : done(read);
+      });
+}
+
+void ReadOwedPage(const GroupState& state, storage::Engine* engine,
+                  const api::ReadOwedRequest& request, StateMachine::GotOwed done) {
+  const api::Table* table = nullptr;
+  storage::KeyRange range;
+  StateMachine::OwedAnswer answer{FindActiveTable(state.catalog, request.table(), &table)};
+  if (!answer.refusal) answer.refusal = BeginOwedPage(state, *table, request, answer.result, range);
+  if (answer.refusal || range.begin.empty()) return done(std::move(answer));
+  auto finish = [answer = std::move(answer), schema = KeySchemaOf(*table), wanted = request.rows(),
+                 done = std::move(done)](const absl::StatusOr<storage::ScanResult>& found) mutable {
+    const absl::Status read =
+        found.ok() ? AddOwedRows(*found, schema, wanted, answer.result) : found.status();
+    read.ok() ? done(std::move(answer)) : done(read);
+  };
+  if (!request.has_key()) {
+    return engine->Scan(
+        std::move(range),
+        {.limit_rows = ChangePageRows(request.limit()), .limit_bytes = kChangePageBytes},
+        std::move(finish));
+  }
+  engine->Get(range.begin, [key = range.begin, finish = std::move(finish)](auto value) mutable {
+    if (!value.ok()) return finish(value.status());
+    storage::ScanResult found;
+    if (value->has_value()) found.rows.emplace_back(std::move(key), **std::move(value));
+    finish(std::move(found));
+  });
+}
+
+}  // namespace fastpath::partition

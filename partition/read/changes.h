@@ -1,0 +1,16 @@
+// Reads a page of a group's stream records or owed rows.
+//
+// Threads: the executor of the group. The state is used only during the call.
+#pragma once
+
+#include "partition/group_state.h"
+#include "partition/state_machine.h"
+
+namespace fastpath::partition {
+
+void ReadStreamPage(const GroupState& state, storage::Engine* engine,
+                    const api::ReadStreamRequest& request, StateMachine::GotStream done);
+void ReadOwedPage(const GroupState& state, storage::Engine* engine,
+                  const api::ReadOwedRequest& request, StateMachine::GotOwed done);
+
+}  // namespace fastpath::partition
