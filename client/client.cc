@@ -603,6 +603,36 @@ Operation<Nothing> Client::TransferLeader(uint32_t group, uint32_t node, CallOpt
                             internal::NothingOf);
 }
 
+Operation<api::ClusterResult> Client::ManageCluster(api::ClusterRequest request,
+                                                    CallOptions options) {
+  api::Request whole;
+  *whole.mutable_cluster() = std::move(request);
+  const auto typed = [](Answer answer) -> Result<api::ClusterResult> {
+    if (answer.outcome != Outcome::kOk) return internal::FailureOf(answer);
+    return std::move(*answer.reply.mutable_cluster());
+  };
+  return Impl::Ask<api::ClusterResult>(impl_, std::move(whole), Target::Group(0), options.deadline,
+                                       typed);
+}
+
+Operation<api::HotResult> Client::HotKeys(uint32_t node, CallOptions options) {
+  api::Request request;
+  request.mutable_hot();
+  const auto typed = [](Answer answer) -> Result<api::HotResult> {
+    if (answer.outcome != Outcome::kOk) return internal::FailureOf(answer);
+    return std::move(*answer.reply.mutable_hot());
+  };
+  return Impl::Ask<api::HotResult>(impl_, std::move(request), Target::Node(node), options.deadline,
+                                   typed);
+}
+
+Operation<Nothing> Client::RestartNode(uint32_t node, uint64_t boot, CallOptions options) {
+  api::Request request;
+  request.mutable_restart()->set_boot(boot);
+  return Impl::Ask<Nothing>(impl_, std::move(request), Target::Node(node), options.deadline,
+                            internal::NothingOf);
+}
+
 Operation<ExportPage> Client::Export(std::string table, uint32_t group, std::string after,
                                      CallOptions options) {
   constexpr uint32_t kPageBytes = 1u << 20;

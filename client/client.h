@@ -250,6 +250,14 @@ class Client {
   Operation<api::DigestResult> ReplicaDigest(uint32_t group, uint32_t node, uint64_t index,
                                              CallOptions options = {});
   Operation<Nothing> TransferLeader(uint32_t group, uint32_t node, CallOptions options = {});
+  // Drains or removes nodes, or pauses the balancing, and returns every node's share and the moves.
+  // An empty request changes nothing. Does not wait for moves. INVALID: the change is not safe.
+  Operation<api::ClusterResult> ManageCluster(api::ClusterRequest request = {},
+                                              CallOptions options = {});
+  // The groups and keys for which this node served most requests in the last minutes.
+  Operation<api::HotResult> HotKeys(uint32_t node, CallOptions options = {});
+  // Ends when the node begins to stop. `boot` is from NodeStatus, and makes a retry harmless.
+  Operation<Nothing> RestartNode(uint32_t node, uint64_t boot, CallOptions options = {});
   // A page of the items that one group holds of a table, in key order.
   Operation<ExportPage> Export(std::string table, uint32_t group, std::string after = "",
                                CallOptions options = {});

@@ -136,6 +136,9 @@ void Router::Serve(const api::Request& request, ReplyDone done) {
       return;
     case api::Request::kTransfer:
       return Transfer(request.transfer(), std::move(done));
+    case api::Request::kCluster:
+    case api::Request::kHot:
+    case api::Request::kRestart:
     case api::Request::OP_NOT_SET:
       break;
   }

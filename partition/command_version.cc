@@ -122,6 +122,9 @@ bool ChangesIndexes(const api::UpdateTableRequest& change) {
 }
 
 bool OfItsVersion(const command::Command& command) {
+  if (command.version() < kPlaceVersion && command.has_place()) {
+    return false;
+  }
   if (command.version() < kStreamVersion && !HasNoStreams(command)) {
     return false;
   }

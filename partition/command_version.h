@@ -37,6 +37,8 @@ inline constexpr uint32_t kProjectVersion = 7;
 inline constexpr uint32_t kIndexVersion = 8;
 // Adds streams, write-behind and read-only tables: TrimStream, SettleOwed and fields of api.Table.
 inline constexpr uint32_t kStreamVersion = 9;
+// Adds Place: moves, zones, and nodes that are drained or removed.
+inline constexpr uint32_t kPlaceVersion = 10;
 
 // Whether the change is about an index.
 bool ChangesIndexes(const api::UpdateTableRequest& change);

@@ -17,7 +17,9 @@ constexpr size_t kEnvelopeBytes = 128;
 bool Mutates(const api::Request& request) {
   return request.has_write() || request.has_transact_write() || request.has_create_table() ||
          request.has_delete_table() || request.has_update_table() || request.has_transfer() ||
-         request.has_raise_floor() || request.has_settle_owed();
+         request.has_raise_floor() || request.has_settle_owed() || request.has_restart() ||
+         (request.cluster().change_case() != api::ClusterRequest::CHANGE_NOT_SET &&
+          !request.cluster().dry_run());
 }
 
 // Names that are not UTF-8 make a frame that no server can read.

@@ -59,6 +59,9 @@ Op OpOf(const api::Request& request) {
     case api::Request::kDigest:
     case api::Request::kVerifyIndex:
     case api::Request::kTransfer:
+    case api::Request::kCluster:
+    case api::Request::kHot:
+    case api::Request::kRestart:
       return Op::kAdmin;
     case api::Request::OP_NOT_SET:
       break;
