@@ -46,7 +46,8 @@ uint32_t VersionOf(const api::Table& asked) {
 }
 
 uint32_t VersionOf(const api::UpdateTableRequest& update) {
-  if (partition::ChangesWrites(update)) return partition::kStreamVersion;
+  if (partition::ChangesWrites(update) || update.if_revision() != 0)
+    return partition::kStreamVersion;
   if (partition::ChangesIndexes(update)) return partition::kIndexVersion;
   if (update.has_projection()) return partition::kProjectVersion;
   return update.has_throughput() ? partition::kThroughputVersion : partition::kTableUpdateVersion;

@@ -108,7 +108,8 @@ bool HasNoStreams(const command::Command& command) {
   return !command.has_trim_stream() && !command.has_settle_owed() &&
          !HasStreamFields(command.set_table().table()) &&
          !HasStreamFields(command.create_table().table()) &&
-         !ChangesWrites(command.update_table().change());
+         !ChangesWrites(command.update_table().change()) &&
+         command.update_table().change().if_revision() == 0;
 }
 
 }  // namespace

@@ -242,6 +242,10 @@ bool Meta::UpdateTable(const api::UpdateTableRequest& change, Stamp stamp,
   bool changed = false;
   if (table->state() == api::CREATING || table->state() == api::DELETING) {
     Refuse(outcome, api::TABLE_BUSY, BusyMessage(*table));
+  } else if (change.if_revision() != 0 && change.if_revision() != table->revision() &&
+             !IsSoAlready(change, stamp)) {
+    Refuse(outcome, api::CONDITION_FAILED,
+           absl::StrCat("the table is at revision ", table->revision()));
   } else if (change.has_deletion_protection()) {
     changed = change.deletion_protection() != table->deletion_protection();
     table->set_deletion_protection(change.deletion_protection());

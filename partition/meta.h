@@ -118,6 +118,8 @@ class Meta {
   // Sets the table's stream, write-behind or read-only.
   bool ChangeWrites(const api::UpdateTableRequest& change, Stamp stamp, api::Table& table,
                     storage::WriteBatch& batch, command::Outcome& outcome);
+  // Whether the change asks for the table's current state, as a retry does.
+  bool IsSoAlready(api::UpdateTableRequest change, Stamp stamp) const;
   absl::Status HasSpacesFor(const api::Table& table) const;
   // Issues the spaces that the table's stream and owed rows lack. Requires HasSpacesFor.
   void IssueChangeSpaces(api::Table& table, Stamp stamp);

@@ -31,11 +31,13 @@ absl::Status SetStream(const api::Stream& asked, api::Table& now) {
 
 // The space stays for good, and with it the rows that are still owed.
 void SetWriteBehind(const api::WriteBehind& asked, api::Table& now) {
-  if (!now.has_write_behind() && !asked.items() && asked.attributes().empty()) return;
+  if (!now.has_write_behind() && !asked.items() && !asked.unfed() && asked.attributes().empty())
+    return;
   api::WriteBehind& settings = *now.mutable_write_behind();
   *settings.mutable_attributes() = asked.attributes();
   std::sort(settings.mutable_attributes()->begin(), settings.mutable_attributes()->end());
   settings.set_items(asked.items());
+  settings.set_unfed(asked.unfed());
   settings.set_limit_bytes(asked.limit_bytes() == 0 ? model::kOwedBytes : asked.limit_bytes());
 }
 
@@ -57,6 +59,14 @@ void Meta::IssueChangeSpaces(api::Table& table, Stamp stamp) {
   if (table.has_write_behind() && table.write_behind().space() == 0) {
     table.mutable_write_behind()->set_space(next_space_++);
   }
+}
+
+bool Meta::IsSoAlready(api::UpdateTableRequest change, Stamp stamp) const {
+  change.clear_if_revision();
+  storage::WriteBatch batch;
+  command::Outcome outcome;
+  return !change.has_tag() && !change.has_untag() &&
+         !Meta(*this).UpdateTable(change, stamp, batch, outcome) && outcome.code() == api::OK;
 }
 
 bool Meta::ChangeWrites(const api::UpdateTableRequest& change, Stamp stamp, api::Table& table,

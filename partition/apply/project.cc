@@ -84,6 +84,10 @@ class Projecting {
 };
 
 absl::Status Projecting::Run() {
+  if (table_.write_behind().items() || table_.write_behind().unfed()) {
+    Refuse(outcome_, api::STALE, "Fastpath leads this table");
+    return absl::OkStatus();
+  }
   const std::string_view floor = FloorOf(table_, project_.source());
   const std::string& position = project_.position();
   std::optional<Fence> known;

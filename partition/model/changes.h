@@ -29,7 +29,7 @@ inline bool HasOpenStream(const api::Table& table) {
 }
 
 inline bool WritesBehind(const api::Table& table) {
-  return table.has_write_behind() &&
+  return table.has_write_behind() && !table.write_behind().unfed() &&
          (table.write_behind().items() || !table.write_behind().attributes().empty());
 }
 

@@ -72,6 +72,7 @@ struct Scenario {
   Micros quiet_after = 2'000'000;  // Groups left alone for so long go quiet.
   uint64_t chunk_bytes = 4 << 10;
   uint32_t pages = 256;  // A node reads so many at once.
+  uint64_t stream_bytes = 1 << 30;
 };
 
 Scenario Draw(uint64_t seed);
