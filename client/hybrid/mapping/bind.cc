@@ -27,14 +27,18 @@ class BoundMapping::Binder {
     if (absl::Status bad = BindTtl(); !bad.ok()) return bad;
     const absl::Status bad = mapping().attributes ? BindListed() : BindAll();
     if (!bad.ok()) return bad;
+    if (absl::Status wrong = CheckRowVersion(); !wrong.ok()) return wrong;
     std::vector<BoundAttribute>& attributes = bound_.attributes_;
-    if (attributes.size() > kOwnedLimit) {
-      return Refuse(mapping().place, absl::StrCat("it has ", attributes.size(),
+    std::vector<std::string>& owned = bound_.owned_;
+    for (const BoundAttribute& attribute : attributes) owned.push_back(attribute.name);
+    if (!mapping().exists.empty()) owned.push_back(mapping().exists);
+    if (owned.size() > kOwnedLimit) {
+      return Refuse(mapping().place, absl::StrCat("it has ", owned.size(),
                                                   " attributes, and may have ", kOwnedLimit));
     }
     std::sort(attributes.begin(), attributes.end(),
               [](const BoundAttribute& a, const BoundAttribute& b) { return a.name < b.name; });
-    for (const BoundAttribute& attribute : attributes) bound_.owned_.push_back(attribute.name);
+    std::sort(owned.begin(), owned.end());
     return std::move(bound_);
   }
 
@@ -163,6 +167,26 @@ class BoundMapping::Binder {
     return added;
   }
 
+  absl::Status CheckRowVersion() const {
+    const std::string& name = mapping().row_version;
+    if (name.empty()) return absl::OkStatus();
+    const absl::StatusOr<size_t> index = Find(name, mapping().place);
+    if (!index.ok()) return index.status();
+    const TypeInfo* const type = types_.FindBase(relation_.columns[*index].type);
+    const bool integer = type != nullptr && (type->oid == oid::kInt2 || type->oid == oid::kInt4 ||
+                                             type->oid == oid::kInt8);
+    const std::vector<BoundAttribute>& made = bound_.attributes_;
+    const bool projected = std::any_of(made.begin(), made.end(), [&](const BoundAttribute& each) {
+      return each.source.column == *index && each.source.reader.KeyType() == model::Type::kNumber;
+    });
+    if (integer && projected && !InKey(*index)) return absl::OkStatus();
+    return Refuse(
+        mapping().place,
+        absl::StrCat(
+            "row_version \"", name,
+            "\" must be an integer column outside the key that becomes a number attribute"));
+  }
+
   absl::Status BindListed() {
     for (const AttributeRule& rule : *mapping().attributes) {
       if (absl::Status bad = Add(rule); !bad.ok()) return bad;
@@ -200,6 +224,12 @@ class BoundMapping::Binder {
     const std::string& name = bound_.columns_[index];
     const std::vector<std::string>& leave = mapping().leave;
     if (std::find(leave.begin(), leave.end(), name) != leave.end()) return absl::OkStatus();
+    if (mapping().WritesColumnBehind(name)) return absl::OkStatus();
+    const std::vector<std::string>& drafts = mapping().drafts_of_table;
+    if (std::binary_search(drafts.begin(), drafts.end(), name))
+      return Taken(name, "write_behind has");
+    if (name == mapping().exists) return Taken(name, "exists sets");
+    if (name == mapping().expires) return Taken(name, "ttl without a column has");
     if (const std::optional<AttributeRule>& ttl = mapping().ttl; ttl && ttl->attribute == name) {
       return ttl->column == name ? absl::OkStatus() : Taken(name, "ttl sets");
     }

@@ -141,9 +141,13 @@ absl::StatusOr<client::Key> BoundMapping::KeyOf(const RowView& row) const {
   return client::Key(mapping_.into, std::move(parts[0]), std::move(parts[1]));
 }
 
+absl::StatusOr<client::Key> BoundMapping::KeyOf(const Row& row) const {
+  return KeyOf(RowView(row));
+}
+
 absl::Status BoundMapping::SetValues(const RowView& row, Projection& projection) const {
   std::vector<model::AttributeMap::Entry> entries;
-  entries.reserve(attributes_.size());
+  entries.reserve(owned_.size());
   for (const BoundAttribute& attribute : attributes_) {
     const Datum& datum = row[attribute.source.column];
     if (datum.kind == Datum::Kind::kUnchanged) projection.left_out.push_back(attribute.name);
@@ -157,6 +161,7 @@ absl::Status BoundMapping::SetValues(const RowView& row, Projection& projection)
     }
     entries.emplace_back(attribute.name, *std::move(value));
   }
+  if (!mapping_.exists.empty()) entries.emplace_back(mapping_.exists, Value::Bool(true));
   projection.values = model::Item(std::move(entries));
   return absl::OkStatus();
 }
@@ -201,7 +206,11 @@ absl::StatusOr<std::vector<Projection>> BoundMapping::Projections(const RowChang
 }
 
 void BoundMapping::Retire(const std::vector<std::string>& attributes) {
+  const std::vector<std::string>& drafts = mapping_.drafts_of_table;
   for (const std::string& name : attributes) {
+    // Programs write these now.
+    if (name == mapping_.expires || std::binary_search(drafts.begin(), drafts.end(), name))
+      continue;
     const bool of_key = std::any_of(mapping_.key.begin(), mapping_.key.end(),
                                     [&](const KeyRule& rule) { return rule.attribute == name; });
     const auto place = std::lower_bound(owned_.begin(), owned_.end(), name);
@@ -223,7 +232,7 @@ api::Table BoundMapping::Definition() const {
                        : type == model::Type::kBinary                             ? api::B
                                                                                   : api::S);
   }
-  if (mapping_.ttl) table.set_ttl_attribute(mapping_.ttl->attribute);
+  table.set_ttl_attribute(mapping_.ttl_attribute());
   return table;
 }
 

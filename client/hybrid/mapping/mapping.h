@@ -36,6 +36,9 @@ class BoundMapping {
   absl::StatusOr<std::vector<client::Projection>> Departures(const RowChange& change,
                                                              const Position& position) const;
 
+  // The key of a row's item. Only the key's columns need values. InvalidArgument: it has none.
+  absl::StatusOr<client::Key> KeyOf(const Row& row) const;
+
   // Names of the row for people, such as "id=7", each at most 300 bytes: the present one, and the
   // old one if the key changed. A row is set aside under such a name. Once Fastpath has a change,
   // notes under all its names can go.
@@ -51,12 +54,6 @@ class BoundMapping {
   // The table of Fastpath as the mapping needs it: name, key attributes, TTL attribute.
   api::Table Definition() const;
 
- private:
-  friend absl::StatusOr<BoundMapping> Bind(const Mapping& mapping, const Relation& relation,
-                                           const TypeTable& types);
-  class Binder;
-  class RowView;
-
   struct Source {
     size_t column = 0;  // Index in the relation's columns.
     ValueReader reader;
@@ -66,6 +63,14 @@ class BoundMapping {
     Source source;
     bool ttl = false;  // An infinite time gives no attribute.
   };
+  // The projected attributes and their columns, sorted by name. `exists` has no column.
+  const std::vector<BoundAttribute>& attributes() const { return attributes_; }
+
+ private:
+  friend absl::StatusOr<BoundMapping> Bind(const Mapping& mapping, const Relation& relation,
+                                           const TypeTable& types);
+  class Binder;
+  class RowView;
 
   absl::Status CheckShape(const RowChange& change) const;
   absl::StatusOr<client::Key> KeyOf(const RowView& row) const;
@@ -77,9 +82,9 @@ class BoundMapping {
   const std::string& NameOfColumn(size_t column) const { return columns_[column]; }
 
   Mapping mapping_;
-  std::vector<std::string> columns_;        // Of the relation, by their names.
-  std::vector<std::vector<Source>> key_;    // For each key attribute the columns of its template.
-  std::vector<BoundAttribute> attributes_;  // Sorted by name, as owned_.
+  std::vector<std::string> columns_;      // Of the relation, by their names.
+  std::vector<std::vector<Source>> key_;  // For each key attribute the columns of its template.
+  std::vector<BoundAttribute> attributes_;
   std::vector<std::string> owned_;
 };
 

@@ -4,9 +4,11 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/mapping/one_way.h"
 #include "client/hybrid/mapping/pair_config.h"
 #include "client/hybrid/mapping/query.h"
 #include "client/hybrid/mapping/suggest.h"
+#include "partition/model/changes.h"
 #include "partition/model/codec.h"
 
 namespace fastpath::hybrid {
@@ -16,6 +18,8 @@ using Taker = TomlFile::Taker;
 
 constexpr size_t kTableNameMinBytes = 3;  // The same limit as in DynamoDB.
 constexpr size_t kTableNameMaxBytes = 255;
+constexpr uint64_t kWriteEveryMinMs = 10;
+constexpr uint64_t kDayMs = 86'400'000;
 constexpr char kNameCharacters[] =
     "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-";
 
@@ -189,23 +193,63 @@ Taker Forms(const TomlFile& file, std::vector<AttributeRule>& out) {
   });
 }
 
-// ttl := { attribute = "expires", column = "expires_at" }
-Taker Ttl(const TomlFile& file, std::optional<AttributeRule>& out) {
-  return [&file, &out](const toml::node& node) {
-    AttributeRule& rule = out.emplace();
+// ttl := { attribute = "expires", column = "expires_at" } | { attribute = "expires" }
+Taker Ttl(const TomlFile& file, Mapping& mapping) {
+  return [&file, &mapping](const toml::node& node) {
+    AttributeRule rule;
     rule.form = Form::kEpoch;
     rule.place = file.Place(node.source());
     constexpr char kExample[] = "ttl = { attribute = \"expires\", column = \"expires_at\" }";
     if (!node.is_table()) {
       return file.Error(node.source(), absl::StrCat("a table is expected, such as ", kExample));
     }
-    absl::Status taken = file.Take(*node.as_table(), "ttl",
-                                   {{"attribute", file.Text(rule.attribute), kExample},
-                                    {"column", file.Text(rule.column), kExample}});
+    absl::Status taken = file.Take(
+        *node.as_table(), "ttl",
+        {{"attribute", file.Text(rule.attribute), kExample}, {"column", file.Text(rule.column)}});
     if (taken.ok() && rule.attribute.empty()) {
       return file.Error(node.source(), "an attribute's name must not be empty");
     }
+    if (node.as_table()->contains("column")) {
+      mapping.ttl = std::move(rule);
+    } else {
+      mapping.expires = std::move(rule.attribute);
+    }
     return taken;
+  };
+}
+
+Taker NonEmptyName(const TomlFile& file, std::string& out) {
+  return [&file, &out](const toml::node& node) {
+    absl::Status taken = file.Text(out)(node);
+    if (!taken.ok() || (!out.empty() && out.size() <= model::kAttributeNameLimitBytes))
+      return taken;
+    return file.Error(node.source(), "a name has 1 to 65,535 bytes");
+  };
+}
+
+Taker Duration(const TomlFile& file, uint64_t least_ms, std::chrono::milliseconds& out) {
+  return [&file, least_ms, &out](const toml::node& node) {
+    uint64_t count = 0;
+    absl::Status taken = file.Integer(least_ms, kDayMs, count)(node);
+    out = std::chrono::milliseconds(count);
+    return taken;
+  };
+}
+
+// cache := { fast_ms = 1000, slow_ms = 60000, negative_ms = 1000 }
+Taker TakeCacheTimes(const TomlFile& file, CacheTimes& out) {
+  return [&file, &out](const toml::node& node) {
+    if (!node.is_table()) {
+      return file.Error(node.source(), "a table is expected, such as cache = { slow_ms = 60000 }");
+    }
+    absl::Status taken = file.Take(*node.as_table(), "cache",
+                                   {{"fast_ms", Duration(file, 0, out.fast)},
+                                    {"slow_ms", Duration(file, 0, out.slow)},
+                                    {"negative_ms", Duration(file, 0, out.negative)}});
+    if (!taken.ok() || out.fast <= out.slow) return taken;
+    return file.Error(node.source(),
+                      absl::StrCat("fast_ms (", out.fast.count(), ") must not exceed slow_ms (",
+                                   out.slow.count(), ")"));
   };
 }
 
@@ -242,20 +286,28 @@ absl::Status CheckBlock(const Mapping& mapping) {
 absl::StatusOr<Mapping> ReadMappingBlock(const TomlFile& file, const toml::table& block) {
   Mapping mapping;
   mapping.place = file.Place(block.source());
-  const absl::Status taken =
-      file.Take(block, "[[mapping]]",
-                {{"name", Name(file, 1, kMappingNameBytes, mapping.name), "name = \"orders\""},
-                 {"from", Source(file, mapping)},
-                 {"query", QueryText(file, mapping.query)},
-                 {"into", Name(file, kTableNameMinBytes, kTableNameMaxBytes, mapping.into)},
-                 {"key", Key(file, mapping.key), "key = { id = \"{id}\" }"},
-                 {"attributes", Attributes(file, mapping.attributes)},
-                 {"leave", file.Texts(mapping.leave)},
-                 {"as", Forms(file, mapping.as)},
-                 {"ttl", Ttl(file, mapping.ttl)},
-                 {"protect", file.Flag(mapping.protect)},
-                 {"atomic", file.Flag(mapping.atomic)}});
+  std::optional<std::vector<AttributeRule>> drafts;
+  const absl::Status taken = file.Take(
+      block, "[[mapping]]",
+      {{"name", Name(file, 1, kMappingNameBytes, mapping.name), "name = \"orders\""},
+       {"from", Source(file, mapping)},
+       {"query", QueryText(file, mapping.query)},
+       {"into", Name(file, kTableNameMinBytes, kTableNameMaxBytes, mapping.into)},
+       {"key", Key(file, mapping.key), "key = { id = \"{id}\" }"},
+       {"attributes", Attributes(file, mapping.attributes)},
+       {"leave", file.Texts(mapping.leave)},
+       {"as", Forms(file, mapping.as)},
+       {"ttl", Ttl(file, mapping)},
+       {"write_behind", Attributes(file, drafts)},
+       {"write_every_ms", Duration(file, kWriteEveryMinMs, mapping.write_every)},
+       {"owed_limit_bytes", file.Integer(1, model::kOwedLimitBytes, mapping.owed_limit_bytes)},
+       {"exists", NonEmptyName(file, mapping.exists)},
+       {"row_version", NonEmptyName(file, mapping.row_version)},
+       {"cache", TakeCacheTimes(file, mapping.cache)},
+       {"protect", file.Flag(mapping.protect)},
+       {"atomic", file.Flag(mapping.atomic)}});
   if (!taken.ok()) return taken;
+  if (drafts) mapping.write_behind = *std::move(drafts);
   if (absl::Status bad = CheckSource(mapping); !bad.ok()) return bad;
   if (mapping.into.empty()) mapping.into = mapping.name;
   if (mapping.into.size() < kTableNameMinBytes) {
@@ -263,6 +315,7 @@ absl::StatusOr<Mapping> ReadMappingBlock(const TomlFile& file, const toml::table
         mapping.place, ": a table of Fastpath has a name of at least 3 characters: add into"));
   }
   if (absl::Status bad = CheckBlock(mapping); !bad.ok()) return bad;
+  if (absl::Status bad = CheckOneWay(mapping); !bad.ok()) return bad;
   return mapping;
 }
 

@@ -7,7 +7,6 @@
 #include "absl/strings/str_cat.h"
 
 namespace fastpath::hybrid {
-namespace {
 
 bool CanMeet(const Mapping& a, const Mapping& b) {
   if (a.into != b.into) return false;
@@ -19,8 +18,6 @@ bool CanMeet(const Mapping& a, const Mapping& b) {
   }
   return true;
 }
-
-}  // namespace
 
 absl::Status CheckOwners(const std::vector<const BoundMapping*>& mappings) {
   for (size_t i = 0; i < mappings.size(); ++i) {

@@ -8,9 +8,12 @@
 
 namespace fastpath::hybrid {
 
+// Whether both can make the same item. Keys with different beginnings, such as "ORDER#{id}" and
+// "CUSTOMER#{id}", never do.
+bool CanMeet(const Mapping& a, const Mapping& b);
+
 // FailedPrecondition: two mappings own the same attribute, and can make the same item. The last
-// writer would win. Keys with different beginnings, such as "ORDER#{id}" and "CUSTOMER#{id}", never
-// make the same item.
+// writer would win.
 absl::Status CheckOwners(const std::vector<const BoundMapping*>& mappings);
 
 }  // namespace fastpath::hybrid

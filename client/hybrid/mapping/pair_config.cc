@@ -6,6 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/mapping/mapping_block.h"
+#include "client/hybrid/mapping/one_way.h"
 #include "client/hybrid/mapping/toml_file.h"
 #include "client/hybrid/postgres/url.h"
 
@@ -107,10 +108,11 @@ absl::Status CheckTogether(const Mapping& one, const Mapping& other) {
   if (!same_key) {
     return refuse(absl::StrCat("the table \"", one.into, "\" and other key attributes than"));
   }
-  if (one.ttl && other.ttl && one.ttl->attribute != other.ttl->attribute) {
+  if (!one.ttl_attribute().empty() && !other.ttl_attribute().empty() &&
+      one.ttl_attribute() != other.ttl_attribute()) {
     return refuse(absl::StrCat("the table \"", one.into, "\" and another ttl attribute than"));
   }
-  return absl::OkStatus();
+  return CheckOneWay(one, other);
 }
 
 TomlFile::Taker TakeMappings(const TomlFile& file, std::vector<Mapping>& out) {
@@ -128,11 +130,17 @@ TomlFile::Taker TakeMappings(const TomlFile& file, std::vector<Mapping>& out) {
       }
       out.push_back(*std::move(mapping));
     }
+    ListDraftsOfTables(out);
     return absl::OkStatus();
   };
 }
 
 }  // namespace
+
+bool Mapping::WritesColumnBehind(std::string_view column) const {
+  return std::any_of(write_behind.begin(), write_behind.end(),
+                     [&](const AttributeRule& rule) { return rule.column == column; });
+}
 
 absl::StatusOr<PairConfig> ParsePairConfig(std::string_view text, const std::string& name) {
   const TomlFile file(name);

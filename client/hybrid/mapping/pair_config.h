@@ -3,6 +3,8 @@
 // Value types; thread-safe as values are.
 #pragma once
 
+#include <chrono>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -33,6 +35,13 @@ struct AttributeRule {
   std::string place;
 };
 
+// How long a Repository keeps an entity in memory.
+struct CacheTimes {
+  std::chrono::milliseconds fast{1'000};      // While it may miss other programs' writes.
+  std::chrono::milliseconds slow{60'000};     // While the change stream is on time.
+  std::chrono::milliseconds negative{1'000};  // The fact that there is no such entity.
+};
+
 struct Mapping {
   std::string name;
   std::string schema;  // `schema` and `table` are the parts of `from`, or a query's first table.
@@ -48,6 +57,21 @@ struct Mapping {
   bool protect = false;
   bool atomic = false;
   std::string place;
+
+  // The drafts: attributes that Fastpath leads. They are written to their columns, never projected.
+  std::vector<AttributeRule> write_behind;
+  std::vector<std::string> drafts_of_table;  // Of all mappings with this `into`: sorted, each once.
+  std::chrono::milliseconds write_every{500};
+  uint64_t owed_limit_bytes = 0;  // 0: the store's default.
+
+  // Each of these may be empty.
+  std::string expires;      // A TTL attribute that programs set. Never together with `ttl`.
+  std::string exists;       // An attribute that is true in the item of every projected row.
+  std::string row_version;  // A projected integer column that counts the edits of its row.
+  CacheTimes cache;
+
+  const std::string& ttl_attribute() const { return ttl ? ttl->attribute : expires; }
+  bool WritesColumnBehind(std::string_view column) const;
 };
 
 struct PairConfig {

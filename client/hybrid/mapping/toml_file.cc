@@ -115,6 +115,18 @@ TomlFile::Taker TomlFile::Flag(bool& out) const {
   };
 }
 
+TomlFile::Taker TomlFile::Integer(uint64_t least, uint64_t most, uint64_t& out) const {
+  return [this, least, most, &out](const toml::node& node) {
+    const auto value = node.value_exact<int64_t>();
+    if (!value || std::cmp_less(*value, least) || std::cmp_greater(*value, most)) {
+      return Error(node.source(),
+                   absl::StrCat("a whole number from ", least, " to ", most, " is expected"));
+    }
+    out = static_cast<uint64_t>(*value);
+    return absl::OkStatus();
+  };
+}
+
 TomlFile::Taker TomlFile::Texts(std::vector<std::string>& out) const {
   return [this, &out](const toml::node& node) {
     out.clear();

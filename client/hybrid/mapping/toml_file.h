@@ -6,6 +6,7 @@
 
 #include <toml++/toml.h>
 
+#include <cstdint>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -39,6 +40,7 @@ class TomlFile {
   // Takers for fields.
   Taker Text(std::string& out) const;
   Taker Flag(bool& out) const;
+  Taker Integer(uint64_t least, uint64_t most, uint64_t& out) const;
   Taker Texts(std::vector<std::string>& out) const;
   // A table whose keys are free.
   Taker Entries(std::function<absl::Status(const toml::key&, const toml::node&)> take) const;

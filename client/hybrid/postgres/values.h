@@ -17,9 +17,11 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "client/hybrid/postgres/change.h"
 #include "client/hybrid/postgres/types.h"
 #include "partition/model/value.h"
 
@@ -43,6 +45,10 @@ class ValueReader {
   // InvalidArgument: this single value has no such form.
   absl::StatusOr<model::Value> Read(std::string_view text) const;
 
+  // The reverse of Read: input for such a column. NULL gives SQL's NULL, but JSON's null for json.
+  // A set counts as a list. InvalidArgument: Read never returns a value of this type.
+  absl::StatusOr<Datum> ToDatum(const model::Value& value) const;
+
   // Why such a column cannot be an item's key. Null: it can.
   const char* WhyNoKey() const;
   // The type of the key: kString, kNumber or kBinary. Requires a column that can be a key.
@@ -62,6 +68,10 @@ class ValueReader {
 
   static absl::StatusOr<ValueReader> Natural(const TypeTable& types, const TypeInfo& type,
                                              int32_t modifier, int depth);
+
+  absl::StatusOr<std::string> ToText(const model::Value& value) const;
+  absl::StatusOr<std::string> ToArrayText(const model::Value& value) const;
+  model::Type ScalarType() const;
 
   Kind kind_ = Kind::kText;
   Form form_ = Form::kNatural;

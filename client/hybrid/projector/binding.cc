@@ -45,7 +45,8 @@ bool Reads(const Mapping& mapping, const std::string& column) {
     if (Holds(rule.columns.columns(), column)) return true;
   }
   if (mapping.ttl && mapping.ttl->column == column) return true;
-  if (!mapping.attributes) return !Holds(mapping.leave, column);
+  if (!mapping.attributes)
+    return !Holds(mapping.leave, column) && !mapping.WritesColumnBehind(column);
   return std::any_of(mapping.attributes->begin(), mapping.attributes->end(),
                      [&](const AttributeRule& rule) { return rule.column == column; });
 }
@@ -65,6 +66,7 @@ std::string Shape(const Mapping& mapping, const Relation& relation) {
   Add(text, absl::StrJoin(mapping.leave, "\n"));
   for (const AttributeRule& rule : mapping.as) AddRule(text, rule);
   if (mapping.ttl) AddRule(text, *mapping.ttl);
+  if (!mapping.exists.empty()) Add(text, "exists " + mapping.exists);
 
   std::vector<std::string> columns;
   for (const Column& column : relation.columns) {

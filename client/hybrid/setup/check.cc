@@ -234,7 +234,8 @@ SELECT n.nspname, c.relname, pg_get_userbyid(c.relowner), c.relpersistence, c.re
     AND p.schemaname = n.nspname AND p.tablename = c.relname)
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
 WHERE c.relkind IN ('r', 'p') AND NOT c.relispartition
-  AND n.nspname NOT IN ('pg_catalog', 'information_schema') AND n.nspname NOT LIKE 'pg\_t%'
+  AND n.nspname NOT IN ('pg_catalog', 'information_schema', 'fastpath_pair')
+  AND n.nspname NOT LIKE 'pg\_t%'
   AND ($tables$)
 ORDER BY 1, 2)";
 

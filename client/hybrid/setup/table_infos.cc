@@ -15,7 +15,8 @@ FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
   JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
   LEFT JOIN pg_index i ON i.indrelid = c.oid AND i.indisprimary
 WHERE c.relkind IN ('r', 'p') AND NOT c.relispartition
-  AND n.nspname NOT IN ('pg_catalog', 'information_schema') AND n.nspname NOT LIKE 'pg\_t%'
+  AND n.nspname NOT IN ('pg_catalog', 'information_schema', 'fastpath_pair')
+  AND n.nspname NOT LIKE 'pg\_t%'
   AND ()";
 
 void AddColumn(const Rows& rows, int row, TableInfo& table) {

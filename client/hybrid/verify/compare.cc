@@ -59,6 +59,9 @@ std::vector<Difference> Compare(const Mapping& mapping, const std::vector<std::s
     }
     return differences;
   }
+  // Programs decide when such an item expires. A later draft makes an item without the row's part.
+  if (!mapping.expires.empty() && (item == nullptr || !HasPartOfRow(mapping, owned, *item)))
+    return differences;
   if (item == nullptr) {
     if (!MayHaveExpired(mapping, *row, now_s)) {
       differences.push_back({Kind::kMissing, {}, {}, {}});
@@ -76,7 +79,7 @@ std::vector<Difference> Compare(const Mapping& mapping, const std::vector<std::s
 }
 
 bool HasPartOfRow(const Mapping& mapping, const std::vector<std::string>& owned, const Item& item) {
-  return item.size() == mapping.key.size() ||
+  return (mapping.exists.empty() && item.size() == mapping.key.size()) ||
          std::any_of(owned.begin(), owned.end(),
                      [&](const std::string& name) { return item.Find(name) != nullptr; });
 }

@@ -50,13 +50,13 @@ std::string MomentText(std::string text, uint32_t type) {
   return text;
 }
 
+}  // namespace
+
 std::string KeyValueText(const Value& value) {
   if (value.is(model::Type::kNumber)) return value.number().ToString();
   const bool bytes = value.is(model::Type::kBinary);
   return bytes ? absl::StrCat("\\x", absl::BytesToHexString(value.text())) : value.text();
 }
-
-}  // namespace
 
 std::string KeyBytes(const client::Key& key) {
   std::string bytes;

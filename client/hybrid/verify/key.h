@@ -20,6 +20,8 @@ struct RowKey {
   std::vector<std::string> columns;  // Texts, one for each of KeyReader::columns().
 };
 
+// An S, N or B as PostgreSQL reads it.
+std::string KeyValueText(const client::Value& value);
 // A map key: equal only for equal keys.
 std::string KeyBytes(const client::Key& key);
 

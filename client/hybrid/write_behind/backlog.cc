@@ -1,0 +1,98 @@
+#include "client/hybrid/write_behind/backlog.h"
+
+#include <algorithm>
+#include <map>
+#include <thread>
+
+#include "absl/strings/str_cat.h"
+#include "client/hybrid/postgres/times.h"
+#include "client/hybrid/projector/records.h"
+
+namespace fastpath::hybrid {
+
+api::WriteBehind WriteBehindOf(const BoundMapping& mapping, Led led) {
+  std::vector<std::string> names = mapping.mapping().drafts_of_table;
+  if (led == Led::kRows) {
+    for (const BoundMapping::BoundAttribute& attribute : mapping.attributes())
+      names.push_back(attribute.name);
+    std::sort(names.begin(), names.end());
+  }
+  api::WriteBehind settings;
+  settings.mutable_attributes()->Assign(names.begin(), names.end());
+  settings.set_items(led == Led::kRows);
+  settings.set_limit_bytes(mapping.mapping().owed_limit_bytes);
+  return settings;
+}
+
+void Backlog::Add(const client::OwedPage& group) {
+  waiting += group.waiting;
+  aside += group.aside;
+  bytes += group.bytes;
+  if (group.limit_bytes == 0) return;
+  fullest =
+      std::max(fullest, static_cast<double>(group.bytes) / static_cast<double>(group.limit_bytes));
+}
+
+std::vector<uint32_t> DataGroupsOf(const api::Map& map) {
+  std::vector<uint32_t> groups;
+  for (const api::GroupDescriptor& group : map.groups()) {
+    if (group.id() != 0) groups.push_back(group.id());
+  }
+  return groups;
+}
+
+absl::StatusOr<Backlog> ReadBacklog(
+    client::Client& client, const std::string& table, api::ReadOwedRequest::Rows rows,
+    absl::FunctionRef<absl::Status(uint32_t group, const client::OwedPage&)> visit) {
+  const client::Result<api::Map> map = client.ClusterMap().Wait();
+  if (!map.ok()) return ToStatus(map.failure(), "list the groups");
+  Backlog backlog;
+  for (const uint32_t group : DataGroupsOf(*map)) {
+    client::OwedOptions options = client::OwedOptions().Rows(rows);
+    do {
+      const client::Result<client::OwedPage> page = client.ReadOwed(table, group, options).Wait();
+      if (!page.ok()) return ToStatus(page.failure(), absl::StrCat("read what ", table, " owes"));
+      if (absl::Status status = visit(group, *page); !status.ok()) return status;
+      options.after = page->after;
+      if (options.after.empty()) backlog.Add(*page);
+    } while (!options.after.empty());
+  }
+  return backlog;
+}
+
+absl::StatusOr<Backlog> CountBacklog(client::Client& client, const std::string& table) {
+  return ReadBacklog(client, table, api::ReadOwedRequest::COUNT_ONLY,
+                     [](uint32_t, const client::OwedPage&) { return absl::OkStatus(); });
+}
+
+absl::StatusOr<Backlog> DrainBacklog(client::Client& client, const std::string& table,
+                                     std::chrono::milliseconds limit,
+                                     const std::atomic<bool>* stop) {
+  const auto until = std::chrono::steady_clock::now() + limit;
+  std::map<uint32_t, uint64_t> begun;  // Each group's log time at the first look.
+  const auto settled = [&](uint32_t group, const client::OwedPage& page) {
+    const uint64_t mark = begun.emplace(group, page.now).first->second;
+    const bool old = std::any_of(page.rows.begin(), page.rows.end(),
+                                 [&](const client::OwedRow& row) { return row.since <= mark; });
+    if (!old) return absl::OkStatus();
+    return absl::UnavailableError(
+        absl::StrCat(page.waiting, " rows still wait in group ", group,
+                     ". Is `fastpath-pair run` active? Its log tells why it cannot write"));
+  };
+  // Notes the times of all groups at once. After a failure the loop notes the others.
+  ReadBacklog(client, table, api::ReadOwedRequest::COUNT_ONLY, settled).IgnoreError();
+  while (stop == nullptr || !*stop) {
+    absl::StatusOr<Backlog> backlog =
+        ReadBacklog(client, table, api::ReadOwedRequest::WAITING, settled);
+    if (!absl::IsUnavailable(backlog.status())) return backlog;
+    if (std::chrono::steady_clock::now() >= until) {
+      return absl::DeadlineExceededError(
+          absl::StrCat("the changes of ", table,
+                       " did not reach PostgreSQL in time: ", backlog.status().message()));
+    }
+    std::this_thread::sleep_for(kSlice);
+  }
+  return absl::CancelledError("the program is shutting down");
+}
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,48 @@
+// The rows that a table of Fastpath owes to PostgreSQL, across all groups: which changes are owed,
+// how many rows there are, and waiting until they are written.
+//
+// Threads: any; calls block.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+#include "client/client.h"
+#include "client/hybrid/write_behind/entity_table.h"
+
+namespace fastpath::hybrid {
+
+// For Client::SetWriteBehind. The daemon writes whole rows while the table has those of Led::kRows.
+// Before a change between the two, stop the table's writers and drain it.
+api::WriteBehind WriteBehindOf(const BoundMapping& mapping, Led led);
+
+struct Backlog {
+  uint64_t waiting = 0;
+  uint64_t aside = 0;
+  uint64_t bytes = 0;
+  double fullest = 0;  // The part of its limit that the fullest group uses. At 1 it refuses drafts.
+
+  void Add(const client::OwedPage& group);
+};
+
+std::vector<uint32_t> DataGroupsOf(const api::Map& map);
+
+// Calls `visit` with each page of the chosen rows, until it returns an error.
+absl::StatusOr<Backlog> ReadBacklog(
+    client::Client& client, const std::string& table, api::ReadOwedRequest::Rows rows,
+    absl::FunctionRef<absl::Status(uint32_t group, const client::OwedPage&)> visit);
+absl::StatusOr<Backlog> CountBacklog(client::Client& client, const std::string& table);
+
+// Waits until the daemon has written or set aside every change that was acknowledged before the
+// call. PostgreSQL has them all only if the result's `aside` is 0. Writes may go on meanwhile.
+// DeadlineExceeded says how many rows are left; Cancelled: `stop` was set.
+absl::StatusOr<Backlog> DrainBacklog(client::Client& client, const std::string& table,
+                                     std::chrono::milliseconds limit,
+                                     const std::atomic<bool>* stop = nullptr);
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,98 @@
+#include "client/hybrid/write_behind/entity_table.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "client/hybrid/join/source.h"
+#include "client/hybrid/mapping/suggest.h"
+
+namespace fastpath::hybrid {
+
+absl::StatusOr<EntityTable> EntityTable::Read(Postgres& postgres, const Mapping& mapping) {
+  const absl::StatusOr<MappingSource> source = ReadSource(postgres, mapping);
+  if (!source.ok()) return source.status();
+  const absl::StatusOr<TypeTable> types = ReadTypes(postgres);
+  if (!types.ok()) return types.status();
+  const absl::StatusOr<BoundMapping> bound = Bind(mapping, source->rows.relation, *types);
+  if (!bound.ok()) return bound.status();
+  EntityTable table(
+      std::make_shared<Binding>(Binding{*bound, source->rows.relation, source->plan}));
+  for (const BoundMapping::BoundAttribute& attribute : bound->attributes()) {
+    table.fields_.push_back({attribute.name, attribute.source.column, attribute.source.reader});
+  }
+  for (const AttributeRule& rule : mapping.write_behind) {
+    if (absl::Status bad = table.AddDraft(rule, *types); !bad.ok()) return bad;
+  }
+  return table;
+}
+
+absl::Status EntityTable::AddDraft(const AttributeRule& rule, const TypeTable& types) {
+  const std::string place = absl::StrCat(rule.place, ": mapping \"", mapping().name, "\": ");
+  std::vector<std::string> names;
+  for (const Column& column : relation().columns) names.push_back(column.name);
+  const auto index =
+      static_cast<size_t>(std::find(names.begin(), names.end(), rule.column) - names.begin());
+  if (index == names.size()) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(place, relation().schema, ".", relation().name, " has no writable column \"",
+                     rule.column, "\"", Suggest(rule.column, names)));
+  }
+  const Column& column = relation().columns[index];
+  absl::StatusOr<ValueReader> reader =
+      ValueReader::Of(types, column.type, column.modifier, rule.form);
+  if (!reader.ok()) {
+    return absl::FailedPreconditionError(absl::StrCat(place, "column \"", column.name,
+                                                      "\": ", reader.status().message(),
+                                                      "; as = \"string\" takes its text"));
+  }
+  fields_.push_back({rule.attribute, index, *std::move(reader), true});
+  return absl::OkStatus();
+}
+
+const EntityTable::Field* EntityTable::Find(std::string_view attribute) const {
+  const auto found = std::find_if(fields_.begin(), fields_.end(),
+                                  [&](const Field& field) { return field.attribute == attribute; });
+  return found == fields_.end() ? nullptr : &*found;
+}
+
+absl::StatusOr<Datum> EntityTable::ToDatum(const Field& field, const client::Value& value) const {
+  absl::StatusOr<Datum> datum = field.reader.ToDatum(value);
+  if (datum.ok()) return datum;
+  return absl::InvalidArgumentError(
+      absl::StrCat("attribute \"", field.attribute, "\" for column \"",
+                   relation().columns[field.column].name, "\": ", datum.status().message()));
+}
+
+absl::StatusOr<client::Item> EntityTable::DraftsOf(const Row& row) const {
+  client::Item drafts;
+  for (const Field& field : fields_) {
+    if (!field.draft || row[field.column].kind != Datum::Kind::kText) continue;
+    absl::StatusOr<client::Value> value = field.reader.Read(row[field.column].text);
+    if (!value.ok()) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          "column \"", relation().columns[field.column].name, "\": ", value.status().message()));
+    }
+    drafts.Set(field.attribute, *std::move(value));
+  }
+  return drafts;
+}
+
+absl::StatusOr<std::vector<std::string>> EntityTable::KeyTexts(const client::Key& key) const {
+  const auto storable = [](const client::Value& value) {
+    return value.is(model::Type::kNumber) || value.is(model::Type::kBinary) ||
+           (value.is(model::Type::kString) && value.text().find('\0') == std::string::npos);
+  };
+  const std::vector<KeyRule>& rules = mapping().key;
+  if (key.sort.has_value() == (rules.size() == 2) && storable(key.partition) &&
+      (!key.sort || storable(*key.sort))) {
+    client::Item item;
+    item.Set(rules[0].attribute, key.partition);
+    if (key.sort) item.Set(rules[1].attribute, *key.sort);
+    if (std::optional<RowKey> read = keys_.Read(item)) return std::move(read->columns);
+  }
+  return absl::InvalidArgumentError(
+      absl::StrCat("the key does not fit the `key` of mapping \"", mapping().name, "\""));
+}
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,41 @@
+// The SQL that finds, updates, inserts or deletes many rows of a mapping's table at once.
+//
+// Threads: the connection's. Ownership: the connection and the table outlive it.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "client/hybrid/write_behind/entity_table.h"
+#include "client/hybrid/write_behind/versions.h"
+
+namespace fastpath::hybrid {
+
+class RowStatements {
+ public:
+  // Each row has all columns of the relation; kUnchanged keeps a value. The list may be empty.
+  using List = std::vector<const Row*>;
+
+  RowStatements(const Postgres& postgres, const EntityTable& table, Led led);
+
+  // For each row that exists: its place in the list, whether it got the lock, and its key columns.
+  std::string Lock(const List& rows, IfLocked if_locked) const;
+  std::string Update(const List& rows) const;  // Requires has_values().
+  std::string Insert(const List& rows) const;
+  std::string Delete(const List& rows) const;
+
+  bool has_values() const { return columns_.size() > keys_; }
+
+ private:
+  std::string Values(const List& rows, size_t columns) const;
+  std::string SameKey(const char* alias) const;
+  std::string NameOf(size_t place) const;
+
+  const Postgres& postgres_;
+  const Relation& relation_;
+  const std::string table_;
+  std::vector<size_t> columns_;  // Indexes in the relation: the key's, then the written ones.
+  const size_t keys_;
+};
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,127 @@
+#include "client/hybrid/write_behind/versions.h"
+
+#include "absl/strings/str_cat.h"
+#include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/verify/key.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+// The free space in each page lets PostgreSQL raise a version without touching the index.
+// ON CONFLICT locks the row even if its WHERE is false.
+constexpr char kMakeVersions[] = R"(CREATE TABLE IF NOT EXISTS fastpath_pair.versions (
+  target text COLLATE "C", key text[] COLLATE "C", version bigint NOT NULL, PRIMARY KEY (target, key)
+) WITH (fillfactor = 50);
+CREATE OR REPLACE FUNCTION fastpath_pair.claim(target text, key text[], version bigint)
+RETURNS boolean LANGUAGE sql AS $$
+  SELECT pg_catalog.set_config('fastpath.writer', 'write-behind', true);
+  WITH raised AS (
+    INSERT INTO fastpath_pair.versions AS had VALUES ($1, $2, $3)
+    ON CONFLICT ON CONSTRAINT versions_pkey DO UPDATE SET version = $3 WHERE had.version < $3
+    RETURNING 1)
+  SELECT $3 > 0 AND EXISTS (SELECT FROM raised)
+$$;)";
+
+// CREATE SCHEMA IF NOT EXISTS needs the right to create, even if the schema exists.
+constexpr char kMakeSchema[] = R"(DO $$ BEGIN
+  IF pg_catalog.to_regnamespace('fastpath_pair') IS NULL THEN CREATE SCHEMA fastpath_pair; END IF;
+END $$;
+)";
+
+// A relation `item` with the columns place, key and version.
+std::string VersionValues(const Postgres& postgres, const OwedRows& rows) {
+  std::string sql = "(VALUES ";
+  for (size_t i = 0; i < rows.size(); ++i) {
+    const client::Key& key = rows[i]->key;
+    absl::StrAppend(&sql, i == 0 ? "(" : ",(", i, ",ARRAY[",
+                    postgres.Quote(KeyValueText(key.partition)));
+    if (key.sort) absl::StrAppend(&sql, ",", postgres.Quote(KeyValueText(*key.sort)));
+    absl::StrAppend(&sql, "],", rows[i]->version, ")");
+  }
+  return sql + ") item (place, key, version)";
+}
+
+std::string SameItem(const Postgres& postgres, const OwedRows& rows) {
+  return absl::StrCat("had.target = ", postgres.Quote(rows.front()->key.table),
+                      " AND had.key = item.key");
+}
+
+}  // namespace
+
+std::string VersionsSql() { return absl::StrCat(kMakeSchema, kMakeVersions); }
+
+absl::StatusOr<bool> HasVersions(Postgres& postgres) {
+  const absl::StatusOr<Rows> found = postgres.Query(
+      "SELECT FROM pg_catalog.pg_tables WHERE schemaname = 'fastpath_pair' AND tablename = "
+      "'versions'",
+      "look for the table fastpath_pair.versions");
+  if (!found.ok()) return found.status();
+  return found->size() > 0;
+}
+
+absl::Status EnsureVersions(Postgres& postgres) {
+  const absl::StatusOr<bool> there = HasVersions(postgres);
+  if (!there.ok() || *there) return there.status();
+  // Statements that are sent together are one transaction.
+  absl::Status made =
+      postgres
+          .Query(absl::StrCat("SET LOCAL client_min_messages = warning; ", VersionsSql()),
+                 "make the table fastpath_pair.versions; `fastpath-pair check --config FILE` "
+                 "prints its SQL")
+          .status();
+  // Another program may have made it at the same time.
+  if (absl::IsFailedPrecondition(made) && HasVersions(postgres).value_or(false))
+    return absl::OkStatus();
+  return made;
+}
+
+absl::StatusOr<std::vector<std::optional<uint64_t>>> LockVersions(Postgres& postgres,
+                                                                  const OwedRows& rows,
+                                                                  IfLocked if_locked) {
+  const std::string items = VersionValues(postgres, rows);
+  const std::string same = SameItem(postgres, rows);
+  // ON CONFLICT alone would wait for a transaction that has raised the version. Writers lock in the
+  // order of the keys, so that they do not deadlock.
+  const absl::StatusOr<Rows> locked = postgres.Query(
+      absl::StrCat("SET LOCAL fastpath.writer = 'write-behind'; ",
+                   "INSERT INTO fastpath_pair.versions SELECT ",
+                   postgres.Quote(rows.front()->key.table), ", key, 0 FROM ", items,
+                   " WHERE NOT EXISTS (SELECT FROM fastpath_pair.versions had WHERE ", same,
+                   ") ORDER BY key ON CONFLICT DO NOTHING; ",
+                   "SELECT item.place, had.version FROM ", items,
+                   " JOIN fastpath_pair.versions had ON ", same,
+                   " ORDER BY had.key FOR NO KEY UPDATE OF had",
+                   if_locked == IfLocked::kSkip ? " SKIP LOCKED" : ""),
+      "lock the versions of drafts");
+  if (!locked.ok()) return locked.status();
+  std::vector<std::optional<uint64_t>> versions(rows.size());
+  for (int i = 0; i < locked->size(); ++i) {
+    versions[NumberOf<size_t>(locked->text(i, 0))] = NumberOf<uint64_t>(locked->text(i, 1));
+  }
+  return versions;
+}
+
+absl::Status RaiseVersions(Postgres& postgres, const OwedRows& rows) {
+  return postgres
+      .Query(absl::StrCat("UPDATE fastpath_pair.versions had SET version = item.version FROM ",
+                          VersionValues(postgres, rows), " WHERE ", SameItem(postgres, rows),
+                          " AND had.version < item.version"),
+             "raise the versions of drafts")
+      .status();
+}
+
+absl::StatusOr<uint64_t> ClaimVersion(Postgres& postgres, const client::Key& key,
+                                      uint64_t version) {
+  const client::OwedRow row{.key = key, .version = version};
+  const auto locked = LockVersions(postgres, {&row}, IfLocked::kWait);
+  if (!locked.ok()) return locked.status();
+  const std::optional<uint64_t> had = locked->front();
+  if (!had)
+    return absl::AbortedError(
+        "the item's row in fastpath_pair.versions was just deleted: try again");
+  if (*had >= version) return *had;
+  if (absl::Status raised = RaiseVersions(postgres, {&row}); !raised.ok()) return raised;
+  return *had;
+}
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,50 @@
+// The newest version of each item that PostgreSQL has. Every writer of drafts locks the item's
+// version first, and raises it in the transaction that writes the row. So a draft that comes late
+// or twice changes nothing. A version outlives its row: otherwise a late insert would bring the row
+// back.
+//
+// Applications use these names in their SQL, so they can never change:
+//
+//   fastpath_pair.versions (target text, key text[], version bigint)
+//   fastpath_pair.claim(target text, key text[], version bigint) RETURNS boolean
+//
+// `target` is the table in Fastpath. `key` has the item's key values: S as it is, N in its shortest
+// plain digits, B as "\x" and hexadecimal digits.
+//
+// Locking a version sets `fastpath.writer` to 'write-behind' for the transaction. Triggers read it.
+//
+// Threads: the connection's. The functions on versions need an open transaction.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "client/hybrid/postgres/postgres.h"
+#include "client/owed.h"
+
+namespace fastpath::hybrid {
+
+// What to do about a row that another transaction has locked.
+enum class IfLocked : uint8_t { kWait, kSkip };
+
+// Makes the schema, the table and the function.
+std::string VersionsSql();
+absl::StatusOr<bool> HasVersions(Postgres& postgres);
+absl::Status EnsureVersions(Postgres& postgres);  // Outside of a transaction.
+
+// Locks the item's version, and raises it to `version`. Returns the version that PostgreSQL had
+// before, or 0. Unless that is lower than `version`, the caller must leave the drafts alone.
+absl::StatusOr<uint64_t> ClaimVersion(Postgres& postgres, const client::Key& key, uint64_t version);
+
+// The same in two steps, for one or more different items of one table. A skipped item has no
+// result.
+using OwedRows = std::vector<const client::OwedRow*>;
+absl::StatusOr<std::vector<std::optional<uint64_t>>> LockVersions(Postgres& postgres,
+                                                                  const OwedRows& rows,
+                                                                  IfLocked if_locked);
+absl::Status RaiseVersions(Postgres& postgres, const OwedRows& rows);
+
+}  // namespace fastpath::hybrid
