@@ -27,6 +27,7 @@ int main(int argc, char** argv) {
   AddBackfill(app, exit);
   AddVerify(app, exit);
   AddWait(app, exit);
+  AddOwed(app, exit);
   AddDrop(app, exit);
   try {
     app.parse(argc, argv);

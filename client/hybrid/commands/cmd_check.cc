@@ -6,6 +6,7 @@
 #include "client/hybrid/commands/commands.h"
 #include "client/hybrid/commands/server_option.h"
 #include "client/hybrid/setup/check.h"
+#include "client/hybrid/write_behind/check_drafts.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -13,14 +14,42 @@ namespace {
 struct CheckCommand {
   ServerOption server;
   CheckOptions options;
+  std::string config;
+  std::vector<Mapping> mappings;
   bool script = false;
 };
 
-Exit RunCheck(const CheckCommand& command) {
+Exit CompleteCheck(CheckCommand& command) {
+  if (command.config.empty()) {
+    if (!command.server.url().empty()) return kOk;
+    PrintError("the server's url or --config is required");
+    return kUsage;
+  }
+  Exit exit = kOk;
+  const std::optional<PairConfig> config = ReadConfig(command.config, exit);
+  if (!config) return exit;
+  command.server.Complete(config->postgres);
+  command.options.publication = config->postgres.publication;
+  command.mappings = config->mappings;
+  std::vector<std::string>& tables = command.options.tables;
+  for (const Mapping& mapping : config->mappings) {
+    tables.push_back(mapping.schema + "." + mapping.table);
+    if (!mapping.query) continue;
+    for (const QueryTable& table : mapping.query->tables)
+      tables.push_back(table.schema + "." + table.name);
+  }
+  return kOk;
+}
+
+Exit RunCheck(CheckCommand& command) {
+  if (const Exit exit = CompleteCheck(command); exit != kOk) return exit;
   absl::StatusOr<Postgres> postgres = command.server.Connect();
   if (!postgres.ok()) return Refused(postgres.status());
-  const absl::StatusOr<Readiness> readiness = CheckServer(*postgres, command.options);
+  absl::StatusOr<Readiness> readiness = CheckServer(*postgres, command.options);
   if (!readiness.ok()) return Refused(readiness.status());
+  if (absl::Status drafts = CheckDrafts(*postgres, command.mappings, *readiness); !drafts.ok()) {
+    return Refused(drafts);
+  }
   const std::string text = command.script ? Script(*readiness) : Describe(*readiness);
   std::fwrite(text.data(), 1, text.size(), stdout);
   if (readiness->lacks.empty()) {
@@ -46,6 +75,12 @@ void AddCheck(CLI::App& app, Exit& exit) {
       ->delimiter(',');
   added->add_option("--publication", command->options.publication, "The publication's name")
       ->capture_default_str();
+  added->get_option("url")->required(false);
+  added
+      ->add_option("--config", command->config,
+                   "Check the server, the tables and the drafts of this mapping file")
+      ->type_name("FILE")
+      ->excludes("--tables", "--publication");
   added->add_flag("--script", command->script, "Print the SQL that fixes the problems, for psql");
   added->callback([command, &exit] { exit = RunCheck(*command); });
 }

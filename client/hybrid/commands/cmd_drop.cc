@@ -9,6 +9,7 @@
 #include "client/hybrid/commands/commands.h"
 #include "client/hybrid/postgres/postgres.h"
 #include "client/hybrid/projector/records.h"
+#include "client/hybrid/write_behind/end_drafts.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -59,10 +60,14 @@ absl::Status Drop(const PairConfig& config, bool forget) {
   absl::StatusOr<Postgres> postgres = Postgres::Connect(
       {.url = config.postgres.url, .password_file = config.postgres.password_file});
   if (!postgres.ok()) return postgres.status();
+  const absl::StatusOr<std::vector<std::string>> ended = EndDrafts(*client, config.mappings);
+  if (!ended.ok()) return ended.status();
+  for (const std::string& table : *ended) Say(absl::StrCat("ended write-behind of ", table));
   absl::Status status = DropSlot(*postgres, config.postgres.slot);
   if (status.ok()) status = DropPublication(*postgres, config.postgres.publication);
   if (!status.ok() || !forget) return status;
-  status = records.Forget();
+  status = ForgetVersions(*postgres, config.mappings);
+  if (status.ok()) status = records.Forget();
   if (status.ok()) Say("deleted the pair's state in Fastpath");
   return status;
 }

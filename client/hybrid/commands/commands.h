@@ -27,6 +27,7 @@ void AddRun(CLI::App& app, Exit& exit);
 void AddBackfill(CLI::App& app, Exit& exit);
 void AddVerify(CLI::App& app, Exit& exit);
 void AddWait(CLI::App& app, Exit& exit);
+void AddOwed(CLI::App& app, Exit& exit);
 void AddDrop(CLI::App& app, Exit& exit);
 
 // Adds --config FILE.

@@ -27,6 +27,12 @@ void ServerOption::AddTo(CLI::App& command) {
       ->type_name("FILE");
 }
 
+void ServerOption::Complete(const PairConfig::Postgres& config) {
+  if (!options_.url.empty()) return;  // The file's password is only for the file's server.
+  options_.url = config.url;
+  if (options_.password_file.empty()) options_.password_file = config.password_file;
+}
+
 absl::StatusOr<Postgres> ServerOption::Connect() const { return Postgres::Connect(options_); }
 
 absl::Status ServerOption::TryReplication() const {

@@ -15,6 +15,8 @@ namespace fastpath::hybrid {
 class ServerOption {
  public:
   void AddTo(CLI::App& command);
+  // Takes from a mapping file the parts that the command line lacks.
+  void Complete(const PairConfig::Postgres& config);
 
   absl::StatusOr<Postgres> Connect() const;
   // Makes a replication link and closes it.

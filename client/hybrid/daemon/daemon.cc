@@ -24,6 +24,7 @@
 #include "client/hybrid/projector/join_reader.h"
 #include "client/hybrid/projector/slot.h"
 #include "client/hybrid/wait/flush.h"
+#include "client/hybrid/write_behind/consolidator.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -84,6 +85,7 @@ Daemon::Daemon(DaemonOptions options, client::Client client, const std::atomic<b
 
 // The client's thread calls the projector, so the client has to end before the projector.
 Daemon::~Daemon() {
+  consolidator_.reset();
   holder_.reset();
   projector_.Close();
   rereader_.Stop();
@@ -94,9 +96,10 @@ absl::Status Daemon::Run() {
   std::unique_ptr<StatusPage> page;
   if (const std::string& listen = options_.config.http.listen; !listen.empty()) {
     absl::StatusOr<std::unique_ptr<StatusPage>> opened = StatusPage::Open(
-        listen, counters_, {{"/wait", [this](int connection, std::string_view target) {
-                               waiting_.Take(connection, target);
-                             }}});
+        listen, counters_,
+        {{"/wait",
+          [this](int connection, std::string_view target) { waiting_.Take(connection, target); }}},
+        &owed_);
     if (!opened.ok()) return opened.status();
     page = *std::move(opened);
   }
@@ -147,6 +150,8 @@ absl::Status Daemon::WaitForLease() {
   if (holder_ == nullptr) {
     if (absl::Status status = records_.Open(); !status.ok()) return status;
     holder_ = std::make_unique<Holder>(*client_, records_.LeaseName(), WhoAmI());
+    consolidator_ = std::make_unique<Consolidator>(options_.config, *client_, owed_,
+                                                   [this] { return holder_->held(); });
   }
   auto said = std::chrono::steady_clock::time_point{};
   while (!stop_ && !holder_->WaitUntilHeld(kSlice)) {
@@ -169,6 +174,7 @@ absl::StatusOr<uint32_t> Daemon::Prepare(Postgres& postgres, Mappings& mappings)
   if (!tables.ok()) return tables.status();
   const PairConfig::Postgres& config = options_.config.postgres;
   absl::Status status = EnsurePublication(postgres, config.publication, *tables);
+  if (status.ok() && HasDrafts(options_.config.mappings)) status = EnsureVersions(postgres);
   if (!status.ok()) return status;
   const absl::StatusOr<std::optional<PairRecord>> record = records_.TakePair(holder_->token());
   if (!record.ok()) return record.status();

@@ -24,6 +24,7 @@
 #include "client/hybrid/projector/reread.h"
 #include "client/hybrid/projector/slot.h"
 #include "client/hybrid/wait/room.h"
+#include "client/hybrid/write_behind/owed_metrics.h"
 
 namespace fastpath::hybrid {
 
@@ -60,6 +61,8 @@ class Daemon {
   Rereader rereader_;
   Projector projector_;
   std::unique_ptr<Holder> holder_;
+  OwedMetrics owed_;
+  std::unique_ptr<class Consolidator> consolidator_;  // Goes on while the stream is broken.
   SlotPatience patience_;
   bool followed_ = false;  // The first stream has begun: from now on errors are retried.
 };

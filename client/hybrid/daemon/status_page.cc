@@ -14,6 +14,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/times.h"
+#include "client/hybrid/write_behind/owed_metrics.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -118,7 +119,8 @@ std::string MetricsText(const Counters& c, int64_t now_us) {
 
 absl::StatusOr<std::unique_ptr<StatusPage>> StatusPage::Open(const std::string& listen,
                                                              const Counters& counters,
-                                                             std::vector<Route> routes) {
+                                                             std::vector<Route> routes,
+                                                             const OwedMetrics* owed) {
   const size_t colon = listen.rfind(':');
   std::string host = listen.substr(0, colon);
   if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
@@ -129,13 +131,15 @@ absl::StatusOr<std::unique_ptr<StatusPage>> StatusPage::Open(const std::string& 
                      " for [http]: write host:port, of a port that no "
                      "other program has"));
   }
-  return std::unique_ptr<StatusPage>(new StatusPage(listener, counters, std::move(routes)));
+  return std::unique_ptr<StatusPage>(new StatusPage(listener, counters, std::move(routes), owed));
 }
 
-StatusPage::StatusPage(int listener, const Counters& counters, std::vector<Route> routes)
+StatusPage::StatusPage(int listener, const Counters& counters, std::vector<Route> routes,
+                       const OwedMetrics* owed)
     : listener_(listener),
       counters_(counters),
       routes_(std::move(routes)),
+      owed_(owed),
       thread_([this] { Run(); }) {}
 
 StatusPage::~StatusPage() {
@@ -198,7 +202,10 @@ void StatusPage::Serve(int connection, const std::string& request) const {
 }
 
 std::string StatusPage::AnswerTo(std::string_view path) const {
-  if (path == "/metrics") return Answer(200, "OK", MetricsText(counters_, NowUs()));
+  if (path == "/metrics") {
+    const std::string owed = owed_ == nullptr ? "" : owed_->Text(NowUs());
+    return Answer(200, "OK", MetricsText(counters_, NowUs()) + owed);
+  }
   if (path == "/healthz") {
     if (!counters_.active) return Answer(200, "OK", "stands by\n");
     if (counters_.streaming) return Answer(200, "OK", "follows\n");

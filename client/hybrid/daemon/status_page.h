@@ -19,6 +19,8 @@
 
 namespace fastpath::hybrid {
 
+class OwedMetrics;
+
 // The metrics as text. `now_us`: since the Unix epoch.
 std::string MetricsText(const Counters& counters, int64_t now_us);
 
@@ -34,11 +36,13 @@ class StatusPage {
   // `listen`: "host:port". FailedPrecondition: it cannot be listened on.
   static absl::StatusOr<std::unique_ptr<StatusPage>> Open(const std::string& listen,
                                                           const Counters& counters,
-                                                          std::vector<Route> routes = {});
+                                                          std::vector<Route> routes = {},
+                                                          const OwedMetrics* owed = nullptr);
   ~StatusPage();
 
  private:
-  StatusPage(int listener, const Counters& counters, std::vector<Route> routes);
+  StatusPage(int listener, const Counters& counters, std::vector<Route> routes,
+             const OwedMetrics* owed);
   using Clock = std::chrono::steady_clock;
   struct Asking {
     int connection = -1;
@@ -54,6 +58,7 @@ class StatusPage {
   const int listener_;
   const Counters& counters_;
   const std::vector<Route> routes_;
+  const OwedMetrics* const owed_;  // May be null.
   std::atomic<bool> stop_{false};
   std::thread thread_;  // The last: it uses the others.
 };

@@ -246,6 +246,7 @@ Taker TakeCacheTimes(const TomlFile& file, CacheTimes& out) {
                                    {{"fast_ms", Duration(file, 0, out.fast)},
                                     {"slow_ms", Duration(file, 0, out.slow)},
                                     {"negative_ms", Duration(file, 0, out.negative)}});
+    if (!node.as_table()->contains("fast_ms")) out.fast = std::min(out.fast, out.slow);
     if (!taken.ok() || out.fast <= out.slow) return taken;
     return file.Error(node.source(),
                       absl::StrCat("fast_ms (", out.fast.count(), ") must not exceed slow_ms (",

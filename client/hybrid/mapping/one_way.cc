@@ -93,13 +93,16 @@ absl::Status CheckOneWay(const Mapping& earlier, const Mapping& later) {
 
 void ListDraftsOfTables(std::vector<Mapping>& mappings) {
   std::map<std::string, std::set<std::string>> drafts;
+  std::map<std::string, uint64_t> limits;
   for (const Mapping& mapping : mappings) {
+    limits[mapping.into] = std::max(limits[mapping.into], mapping.owed_limit_bytes);
     for (const AttributeRule& rule : mapping.write_behind)
       drafts[mapping.into].insert(rule.attribute);
   }
   for (Mapping& mapping : mappings) {
     const std::set<std::string>& names = drafts[mapping.into];
     mapping.drafts_of_table.assign(names.begin(), names.end());
+    mapping.owed_limit_bytes = limits[mapping.into];
   }
 }
 

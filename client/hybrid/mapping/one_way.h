@@ -17,6 +17,7 @@ absl::Status CheckOneWay(const Mapping& mapping);
 absl::Status CheckOneWay(const Mapping& earlier, const Mapping& later);
 
 // Fills `drafts_of_table`. Bind checks against it the attributes that the file does not list.
+// All mappings of a table get its largest `owed_limit_bytes`.
 void ListDraftsOfTables(std::vector<Mapping>& mappings);
 
 }  // namespace fastpath::hybrid

@@ -142,6 +142,11 @@ bool Mapping::WritesColumnBehind(std::string_view column) const {
                      [&](const AttributeRule& rule) { return rule.column == column; });
 }
 
+bool HasDrafts(const std::vector<Mapping>& mappings) {
+  return std::any_of(mappings.begin(), mappings.end(),
+                     [](const Mapping& mapping) { return !mapping.write_behind.empty(); });
+}
+
 absl::StatusOr<PairConfig> ParsePairConfig(std::string_view text, const std::string& name) {
   const TomlFile file(name);
   const absl::StatusOr<toml::table> table = file.Parse(text);

@@ -74,6 +74,8 @@ struct Mapping {
   bool WritesColumnBehind(std::string_view column) const;
 };
 
+bool HasDrafts(const std::vector<Mapping>& mappings);
+
 struct PairConfig {
   struct Postgres {
     std::string url;  // libpq's; holds no password.

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/projector/records.h"
 #include "client/pages.h"
+#include "partition/model/changes.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -60,6 +61,35 @@ absl::Status MakeOrFit(client::Client& client, const Binding& mapping) {
   return Fit(client, mapping, wanted, *there);
 }
 
+bool HasDraftsOf(const api::Table& table, const Mapping& mapping) {
+  const api::WriteBehind& there = table.write_behind();
+  const std::vector<std::string>& drafts = mapping.drafts_of_table;
+  const uint64_t limit =
+      mapping.owed_limit_bytes == 0 ? model::kOwedBytes : mapping.owed_limit_bytes;
+  return std::equal(drafts.begin(), drafts.end(), there.attributes().begin(),
+                    there.attributes().end()) &&
+         (drafts.empty() || there.limit_bytes() == limit);
+}
+
+// The store refuses an attribute that is both protected and written behind, even for a moment.
+client::Result<api::Table> SetDrafts(client::Client& client, const api::Table& table,
+                                     const Mapping& mapping) {
+  const std::vector<std::string>& drafts = mapping.drafts_of_table;
+  std::vector<std::string> protect(table.protected_attributes().begin(),
+                                   table.protected_attributes().end());
+  const size_t freed = std::erase_if(protect, [&](const std::string& name) {
+    return std::binary_search(drafts.begin(), drafts.end(), name);
+  });
+  if (freed > 0) {
+    auto set = client.SetProjection(table.name(), protect, kTableChangeLimit).Wait();
+    if (!set.ok()) return set;
+  }
+  api::WriteBehind settings;
+  settings.mutable_attributes()->Assign(drafts.begin(), drafts.end());
+  settings.set_limit_bytes(mapping.owed_limit_bytes);
+  return client.SetWriteBehind(table.name(), settings, kTableChangeLimit).Wait();
+}
+
 bool IsReady(const api::Table& table, const std::vector<BindingPtr>& mappings,
              const std::set<std::string>& protect) {
   const bool fits = std::all_of(mappings.begin(), mappings.end(), [&](const BindingPtr& mapping) {
@@ -69,7 +99,7 @@ bool IsReady(const api::Table& table, const std::vector<BindingPtr>& mappings,
   });
   const auto& there = table.protected_attributes();
   return fits && (table.state() == api::ACTIVE || table.only_indexes_change()) &&
-         table.fence_space() != 0 &&
+         table.fence_space() != 0 && HasDraftsOf(table, mappings.front()->mapping.mapping()) &&
          std::equal(there.begin(), there.end(), protect.begin(), protect.end());
 }
 
@@ -91,6 +121,11 @@ absl::Status PrepareTarget(client::Client& client, const std::vector<BindingPtr>
   }
   const auto ready = client.WaitUntilActive(table, kTableChangeLimit).Wait();
   if (!ready.ok()) return ToStatus(ready.failure(), absl::StrCat("wait for the table ", table));
+  if (ready->write_behind().items() || ready->write_behind().unfed()) return absl::OkStatus();
+  if (const Mapping& first = mappings.front()->mapping.mapping(); !HasDraftsOf(*ready, first)) {
+    const auto drafts = SetDrafts(client, *ready, first);
+    if (!drafts.ok()) return ToStatus(drafts.failure(), absl::StrCat("set the drafts of ", table));
+  }
   const auto set =
       client.SetProjection(table, {protect.begin(), protect.end()}, kTableChangeLimit).Wait();
   if (set.ok()) return absl::OkStatus();

@@ -1,4 +1,4 @@
-// Makes the tables in Fastpath that mappings write, and switches on projections for them.
+// Makes the tables in Fastpath that mappings write, and switches on projections and write-behind.
 //
 // Threads: any; blocks.
 #pragma once
@@ -16,6 +16,7 @@ namespace fastpath::hybrid {
 
 // Takes all mappings of one table together, because the table has one list of protected attributes.
 // `known`: the existing tables, so that a table that is ready costs no call.
+// The settings of a table that Fastpath leads stay as they are.
 // FailedPrecondition: the table exists with another key or TTL attribute.
 absl::Status PrepareTarget(client::Client& client, const std::vector<BindingPtr>& mappings,
                            const std::vector<api::Table>& known = {});

@@ -34,11 +34,28 @@ void Backlog::Add(const client::OwedPage& group) {
 }
 
 std::vector<uint32_t> DataGroupsOf(const api::Map& map) {
+  constexpr uint32_t kAllBuckets = 1 << 16;
   std::vector<uint32_t> groups;
+  uint32_t buckets = 0;
   for (const api::GroupDescriptor& group : map.groups()) {
-    if (group.id() != 0) groups.push_back(group.id());
+    if (group.group() == 0) continue;
+    groups.push_back(group.group());
+    buckets += group.last_bucket() - group.first_bucket() + 1;
   }
+  if (buckets < kAllBuckets) groups.clear();
   return groups;
+}
+
+absl::StatusOr<std::vector<api::Table>> TablesThatMayOwe(client::Client& client,
+                                                         const std::vector<Mapping>& mappings) {
+  client::Result<std::vector<api::Table>> tables = client.ListTables().Wait();
+  if (!tables.ok()) return ToStatus(tables.failure(), "list the tables");
+  std::erase_if(*tables, [&](const api::Table& table) {
+    return !table.has_write_behind() ||
+           std::none_of(mappings.begin(), mappings.end(),
+                        [&](const Mapping& mapping) { return mapping.into == table.name(); });
+  });
+  return std::move(*tables);
 }
 
 absl::StatusOr<Backlog> ReadBacklog(
@@ -46,8 +63,11 @@ absl::StatusOr<Backlog> ReadBacklog(
     absl::FunctionRef<absl::Status(uint32_t group, const client::OwedPage&)> visit) {
   const client::Result<api::Map> map = client.ClusterMap().Wait();
   if (!map.ok()) return ToStatus(map.failure(), "list the groups");
+  const std::vector<uint32_t> groups = DataGroupsOf(*map);
+  if (groups.empty())
+    return absl::UnavailableError("a node of Fastpath does not know all groups yet");
   Backlog backlog;
-  for (const uint32_t group : DataGroupsOf(*map)) {
+  for (const uint32_t group : groups) {
     client::OwedOptions options = client::OwedOptions().Rows(rows);
     do {
       const client::Result<client::OwedPage> page = client.ReadOwed(table, group, options).Wait();

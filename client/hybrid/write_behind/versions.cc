@@ -14,7 +14,7 @@ constexpr char kMakeVersions[] = R"(CREATE TABLE IF NOT EXISTS fastpath_pair.ver
 ) WITH (fillfactor = 50);
 CREATE OR REPLACE FUNCTION fastpath_pair.claim(target text, key text[], version bigint)
 RETURNS boolean LANGUAGE sql AS $$
-  SELECT pg_catalog.set_config('fastpath.writer', 'write-behind', true);
+  SELECT pg_catalog.set_config('fastpath.write_behind', 'drafts', true);
   WITH raised AS (
     INSERT INTO fastpath_pair.versions AS had VALUES ($1, $2, $3)
     ON CONFLICT ON CONSTRAINT versions_pkey DO UPDATE SET version = $3 WHERE had.version < $3
@@ -75,6 +75,13 @@ absl::Status EnsureVersions(Postgres& postgres) {
   return made;
 }
 
+absl::Status CheckVersions(Postgres& postgres) {
+  constexpr char kUses[] =
+      "EXPLAIN INSERT INTO fastpath_pair.versions TABLE fastpath_pair.versions; "
+      "EXPLAIN UPDATE fastpath_pair.versions SET version = 0";
+  return postgres.Query(kUses, "use the table fastpath_pair.versions").status();
+}
+
 absl::StatusOr<std::vector<std::optional<uint64_t>>> LockVersions(Postgres& postgres,
                                                                   const OwedRows& rows,
                                                                   IfLocked if_locked) {
@@ -83,7 +90,7 @@ absl::StatusOr<std::vector<std::optional<uint64_t>>> LockVersions(Postgres& post
   // ON CONFLICT alone would wait for a transaction that has raised the version. Writers lock in the
   // order of the keys, so that they do not deadlock.
   const absl::StatusOr<Rows> locked = postgres.Query(
-      absl::StrCat("SET LOCAL fastpath.writer = 'write-behind'; ",
+      absl::StrCat("SET LOCAL fastpath.write_behind = 'drafts'; ",
                    "INSERT INTO fastpath_pair.versions SELECT ",
                    postgres.Quote(rows.front()->key.table), ", key, 0 FROM ", items,
                    " WHERE NOT EXISTS (SELECT FROM fastpath_pair.versions had WHERE ", same,

@@ -11,7 +11,8 @@
 // `target` is the table in Fastpath. `key` has the item's key values: S as it is, N in its shortest
 // plain digits, B as "\x" and hexadecimal digits.
 //
-// Locking a version sets `fastpath.writer` to 'write-behind' for the transaction. Triggers read it.
+// Locking a version sets `fastpath.write_behind` to 'drafts' for the transaction's triggers.
+// WriteRows sets it to 'rows' if it writes whole rows.
 //
 // Threads: the connection's. The functions on versions need an open transaction.
 #pragma once
@@ -34,6 +35,7 @@ enum class IfLocked : uint8_t { kWait, kSkip };
 std::string VersionsSql();
 absl::StatusOr<bool> HasVersions(Postgres& postgres);
 absl::Status EnsureVersions(Postgres& postgres);  // Outside of a transaction.
+absl::Status CheckVersions(Postgres& postgres);   // Whether the role may use them.
 
 // Locks the item's version, and raises it to `version`. Returns the version that PostgreSQL had
 // before, or 0. Unless that is lower than `version`, the caller must leave the drafts alone.

@@ -206,7 +206,7 @@ class RowsWrite {
 
   // In this order, a unique value is free before a new row takes it.
   absl::Status Write() {
-    std::string sql;
+    std::string sql = led_ == Led::kRows ? "SET LOCAL fastpath.write_behind = 'rows';" : "";
     if (!deletes_.empty()) absl::StrAppend(&sql, statements_.Delete(ListOf(deletes_)), ";");
     if (!updates_.empty() && statements_.has_values())
       absl::StrAppend(&sql, statements_.Update(ListOf(updates_)), ";");

@@ -1,0 +1,164 @@
+#include <spdlog/spdlog.h>
+
+#include <chrono>
+#include <cstdio>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "client/hybrid/commands/commands.h"
+#include "client/hybrid/projector/records.h"
+#include "client/hybrid/write_behind/backlog.h"
+#include "client/hybrid/write_behind/table_feed.h"
+#include "partition/model/json.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+struct OwedCommand {
+  std::string config;
+  std::vector<std::string> mappings;
+  bool all = false;
+  bool json = false;
+  bool wait = false;
+  bool write = false;
+  bool discard = false;
+  uint32_t timeout_s = 60;
+};
+
+std::string OwedRowLine(const api::Table& table, const client::OwedRow& row, bool json) {
+  client::Item key;
+  key.Set(table.partition_key().name(), row.key.partition);
+  if (row.key.sort) key.Set(table.sort_key().name(), *row.key.sort);
+  model::JsonWriter out;
+  if (!json) {
+    return absl::StrCat(table.name(), " ", out.Item(key, model::Dialect::kPlain).text(),
+                        row.refusal.empty() ? " waits" : " is set aside: ", row.refusal);
+  }
+  out.BeginObject()
+      .Name("table")
+      .String(table.name())
+      .Name("key")
+      .Item(key, model::Dialect::kTyped);
+  out.Name("version").Number(row.version).Name("values").Item(row.values, model::Dialect::kTyped);
+  out.Name("removed").BeginArray();
+  for (const std::string& name : row.removed) out.String(name);
+  out.EndArray().Name("deleted").Bool(row.deleted).Name("refusal").String(row.refusal);
+  return out.EndObject().Take();
+}
+
+std::string BacklogLine(const std::string& table, const Backlog& backlog, bool json) {
+  if (!json) {
+    return absl::StrFormat("%s: %d waiting, %d set aside, %d bytes, %.0f %% full", table,
+                           backlog.waiting, backlog.aside, backlog.bytes, backlog.fullest * 100);
+  }
+  model::JsonWriter out;
+  out.BeginObject().Name("table").String(table).Name("waiting").Number(backlog.waiting);
+  out.Name("aside").Number(backlog.aside).Name("bytes").Number(backlog.bytes);
+  return out.Name("fullness").Raw(absl::StrCat(backlog.fullest)).EndObject().Take();
+}
+
+absl::Status WriteOwedNow(client::Client& client, const PairConfig& config,
+                          const std::string& table) {
+  spdlog::set_level(spdlog::level::off);  // The report has the refused rows.
+  const client::Result<api::Map> map = client.ClusterMap().Wait();
+  if (!map.ok()) return ToStatus(map.failure(), "list the groups");
+  OwedMetrics metrics;
+  FeedLinks links{client,
+                  metrics,
+                  {.url = config.postgres.url, .password_file = config.postgres.password_file}};
+  TableFeed feed(links, table, config.mappings);
+  for (FeedPass pass(api::ReadOwedRequest::ALL, DataGroupsOf(*map)); !pass.done();) {
+    if (absl::Status status = feed.Step(pass); !status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status DiscardPrinted(client::Client& client, const std::string& table, uint32_t group,
+                            const client::OwedPage& page) {
+  // The output may be the only copy.
+  if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0) {
+    return absl::FailedPreconditionError("cannot print the rows, so they are not discarded");
+  }
+  std::vector<client::Receipt> receipts;
+  for (const client::OwedRow& row : page.rows) receipts.push_back({row.key, row.version, ""});
+  const client::Result<client::Nothing> settled = client.SettleOwed(table, group, receipts).Wait();
+  return settled.ok() ? absl::OkStatus() : ToStatus(settled.failure(), "discard rows");
+}
+
+absl::StatusOr<Backlog> ServeOwed(const OwedCommand& command, client::Client& client,
+                                  const PairConfig& config, const api::Table& table) {
+  const std::string& name = table.name();
+  absl::Status status;
+  if (command.write) status = WriteOwedNow(client, config, name);
+  if (command.wait)
+    status = DrainBacklog(client, name, std::chrono::seconds(command.timeout_s)).status();
+  if (!status.ok()) return status;
+  const auto print = [&](uint32_t group, const client::OwedPage& page) {
+    for (const client::OwedRow& row : page.rows)
+      std::puts(OwedRowLine(table, row, command.json || command.discard).c_str());
+    if (!command.discard || page.rows.empty()) return absl::OkStatus();
+    return DiscardPrinted(client, name, group, page);
+  };
+  absl::StatusOr<Backlog> backlog = ReadBacklog(
+      client, name, command.all ? api::ReadOwedRequest::ALL : api::ReadOwedRequest::ASIDE, print);
+  return backlog.ok() && command.discard ? CountBacklog(client, name) : backlog;
+}
+
+Exit RunOwed(const OwedCommand& command) {
+  Exit exit = kOk;
+  const std::optional<PairConfig> config = ReadConfig(command.config, exit);
+  if (!config) return exit;
+  const std::optional<std::vector<Mapping>> chosen = ChooseMappings(*config, command.mappings);
+  if (!chosen) return kUsage;
+  client::Options options;
+  options.endpoints = config->fastpath.endpoints;
+  absl::StatusOr<client::Client> client = client::Client::Connect(options);
+  if (!client.ok()) return Refused(client.status());
+  const absl::StatusOr<std::vector<api::Table>> tables = TablesThatMayOwe(*client, *chosen);
+  if (!tables.ok()) return Refused(tables.status());
+  if (tables->empty()) std::fputs("No table of these mappings is written behind.\n", stderr);
+  for (const api::Table& table : *tables) {
+    const absl::StatusOr<Backlog> backlog = ServeOwed(command, *client, *config, table);
+    if (!backlog.ok()) {
+      exit = Refused(backlog.status());
+      continue;
+    }
+    std::puts(BacklogLine(table.name(), *backlog, command.json || command.discard).c_str());
+    if (backlog->aside > 0 || (command.write && backlog->waiting > 0)) exit = kRefused;
+  }
+  return exit;
+}
+
+}  // namespace
+
+void AddOwed(CLI::App& app, Exit& exit) {
+  const auto command = std::make_shared<OwedCommand>();
+  CLI::App* const added = app.add_subcommand(
+      "owed", "Show the drafts that PostgreSQL does not have yet; exit code 1 if it refused some");
+  AddConfigOption(*added, command->config);
+  CLI::Option* const named = added->add_option("mapping", command->mappings,
+                                               "Only the tables of these mappings; default: all");
+  CLI::Option* const all = added->add_flag("--all", command->all, "List the waiting rows, too");
+  added->add_flag("--json", command->json,
+                  "A JSON object for each row, with its values, and for each table");
+  CLI::Option* const wait = added->add_flag(
+      "--wait", command->wait, "First wait until the daemon has written all drafts saved by now");
+  added->add_option("--timeout", command->timeout_s, "Seconds for --wait, for each table")
+      ->needs(wait)
+      ->capture_default_str();
+  added
+      ->add_flag("--write", command->write,
+                 "First write all rows, also those set aside; needs no daemon")
+      ->excludes(wait);
+  added
+      ->add_flag("--discard", command->discard,
+                 "Give up the rows that are set aside, and print them as JSON")
+      ->needs(named)
+      ->excludes(all);
+  added->callback([command, &exit] { exit = RunOwed(*command); });
+}
+
+}  // namespace fastpath::hybrid

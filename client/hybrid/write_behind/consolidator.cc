@@ -1,0 +1,126 @@
+#include "client/hybrid/write_behind/consolidator.h"
+
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/postgres/times.h"
+#include "client/hybrid/write_behind/backlog.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+constexpr std::chrono::milliseconds kFindTablesEvery{500};
+constexpr std::chrono::milliseconds kPauseAfterError{500};
+constexpr std::chrono::seconds kLogErrorsEvery{10};
+constexpr std::chrono::seconds kRetryPauseLimit{60};
+
+}  // namespace
+
+Consolidator::Consolidator(const PairConfig& config, client::Client& client, OwedMetrics& metrics,
+                           std::function<bool()> active)
+    : active_(std::move(active)),
+      links_{client,
+             metrics,
+             {.url = config.postgres.url,
+              .password_file = config.postgres.password_file,
+              .stop = &stop_}} {
+  std::map<std::string, std::chrono::milliseconds> intervals;
+  for (const Mapping& mapping : config.mappings) {
+    if (mapping.write_behind.empty() && !mapping.drafts_of_table.empty()) continue;
+    std::chrono::milliseconds& every =
+        intervals.emplace(mapping.into, mapping.write_every).first->second;
+    every = std::min(every, mapping.write_every);
+  }
+  for (const auto& [table, every] : intervals)
+    tables_.push_back({TableFeed(links_, table, config.mappings), every});
+  thread_ = std::thread([this] { Run(); });
+}
+
+Consolidator::~Consolidator() {
+  stop_ = true;
+  thread_.join();
+}
+
+void Consolidator::Run() {
+  while (!stop_) {
+    const bool active = active_();
+    if (active && Clock::now() >= find_due_) FindTables();
+    if (!active) links_.postgres.reset();
+    Clock::time_point wake = Clock::now() + kSlice;
+    for (Schedule& table : tables_) {
+      if (active && table.may_owe && !stop_) {
+        wake = std::min(wake, Serve(table));
+      } else {
+        links_.metrics.Forget(table.feed.table());
+      }
+    }
+    std::this_thread::sleep_until(wake);
+  }
+}
+
+// A table keeps its settings when write-behind is switched off, because rows may still be owed.
+void Consolidator::FindTables() {
+  const client::Result<api::Map> map = links_.client.ClusterMap(kFeedCallLimit).Wait();
+  find_due_ = Clock::now() + kFindTablesEvery;
+  if (!map.ok()) return;  // The feeds report that Fastpath does not answer.
+  std::vector<uint32_t> groups = DataGroupsOf(*map);
+  if (groups.empty()) return;
+  groups_ = std::move(groups);
+  for (Schedule& table : tables_) {
+    table.may_owe =
+        std::any_of(map->tables().begin(), map->tables().end(), [&](const api::Table& each) {
+          return each.has_write_behind() && each.name() == table.feed.table();
+        });
+  }
+}
+
+Consolidator::Clock::time_point Consolidator::Serve(Schedule& table) {
+  const Clock::time_point now = Clock::now();
+  if (now < table.paused_until) return table.paused_until;
+  if (table.pass.done() && now >= table.pass_due) {
+    table.pass = FeedPass(api::ReadOwedRequest::WAITING, groups_);
+    table.pass_due = now + table.every;
+    table.pass_failed = false;
+  }
+  if (!table.pass.done()) {
+    Step(table, table.pass);
+    if (table.pass.refused > 0) table.retry_pause = kFirstRetryPause;
+    if (!table.pass.done()) return now;
+  }
+  if (table.pass_failed) return table.pass_due;
+  links_.metrics.NoteFailing(table.feed.table(), false);
+  Retry(table);
+  return table.retry.done() ? table.pass_due : now;
+}
+
+// The cause of a refusal can go away: a missing row or parent is inserted, a constraint is dropped.
+void Consolidator::Retry(Schedule& table) {
+  if (table.retry.done()) {
+    if (!table.pass.saw_aside || Clock::now() < table.retried + table.retry_pause) return;
+    table.retry = FeedPass(api::ReadOwedRequest::ASIDE, groups_);
+    table.retry_pause = std::min(table.retry_pause * 2, kRetryPauseLimit);
+  }
+  Step(table, table.retry);
+  table.retried = Clock::now();
+  if (table.retry.written > 0) table.retry_pause = kFirstRetryPause;
+}
+
+void Consolidator::Step(Schedule& table, FeedPass& pass) {
+  const absl::Status status = table.feed.Step(pass);
+  if (status.ok() || stop_) return;
+  const Clock::time_point now = Clock::now();
+  table.pass_failed = true;
+  table.pass_due = now;
+  table.paused_until = now + kPauseAfterError;
+  links_.metrics.NoteFailing(table.feed.table(), true);
+  if (now - table.logged < kLogErrorsEvery) return;
+  table.logged = now;
+  spdlog::error("write_behind_waits table={} reason=\"{}\"", table.feed.table(), Words(status));
+}
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,49 @@
+// The daemon's metrics of write-behind, for each table of Fastpath. Ages compare Fastpath's log
+// time with this machine's clock; both are microseconds since 1970.
+//
+// Threads: any.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <map>
+#include <mutex>
+#include <string>
+
+#include "client/owed.h"
+
+namespace fastpath::hybrid {
+
+class OwedMetrics {
+ public:
+  // `oldest_us`: since when the group's oldest waiting change is owed. 0: none waits.
+  void NoteGroup(const std::string& table, uint32_t group, const client::OwedPage& counts,
+                 uint64_t oldest_us);
+  void NoteWritten(const std::string& table, uint64_t since_us, int64_t now_us);
+  void NoteFailing(const std::string& table, bool failing);
+  // The daemon stands by, or the table is gone.
+  void Forget(const std::string& table);
+
+  std::string Text(int64_t now_us) const;  // For Prometheus.
+
+ private:
+  static constexpr std::array kDelayBoundsS = {0.1, 0.25, 0.5, 1.0, 2.0, 5.0, 30.0, 300.0};
+  struct Group {
+    client::OwedPage counts;
+    uint64_t oldest_us = 0;
+  };
+  struct Table {
+    std::map<uint32_t, Group> groups;
+    bool failing = false;
+    uint64_t written = 0;
+    double delay_sum_s = 0;
+    std::array<uint64_t, kDelayBoundsS.size()> delays_up_to{};
+  };
+
+  std::string DelaysLocked() const;
+
+  mutable std::mutex mutex_;
+  std::map<std::string, Table> tables_;
+};
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,218 @@
+#include "client/hybrid/write_behind/table_feed.h"
+
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+#include <future>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/postgres/times.h"
+#include "client/hybrid/projector/records.h"
+#include "client/hybrid/write_behind/commit_rows.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+constexpr size_t kStepGroups = 8;  // A page has about 1 MiB at most.
+constexpr uint32_t kStepPageRows = 250;
+// A row that is refused again costs about two transactions, so these steps have one short page.
+constexpr uint32_t kRetryPageRows = 32;
+constexpr std::chrono::seconds kCatalogueAgeLimit{10};
+
+template <class T>
+using Pending = std::future<client::Result<T>>;
+
+template <class T>
+Pending<T> Launch(client::Operation<T> call) {
+  std::promise<client::Result<T>> promise;
+  Pending<T> pending = promise.get_future();
+  std::move(call).Then([promise = std::move(promise)](client::Result<T> result) mutable {
+    promise.set_value(std::move(result));
+  });
+  return pending;
+}
+
+uint64_t OlderOf(uint64_t oldest_us, const client::OwedRow& row) {
+  return oldest_us == 0 ? row.since : std::min(oldest_us, row.since);
+}
+
+}  // namespace
+
+FeedPass::FeedPass(api::ReadOwedRequest::Rows rows, const std::vector<uint32_t>& groups)
+    : rows(rows) {
+  for (const uint32_t group : groups) cursors.push_back({group});
+}
+
+TableFeed::TableFeed(FeedLinks& links, std::string table, const std::vector<Mapping>& mappings)
+    : links_(links), table_(std::move(table)) {
+  for (const Mapping& mapping : mappings) {
+    if (mapping.into == table_) mappings_.push_back(mapping);
+  }
+}
+
+absl::Status TableFeed::Read(FeedPass& pass, std::vector<GroupPage>& pages) {
+  const bool retry = pass.rows == api::ReadOwedRequest::ASIDE;
+  client::OwedOptions options;
+  options.Rows(pass.rows).Limit(retry ? kRetryPageRows : kStepPageRows).Deadline(kFeedCallLimit);
+  std::vector<Pending<client::OwedPage>> reads;
+  for (const FeedPass::Cursor& cursor : pass.cursors) {
+    reads.push_back(
+        Launch(links_.client.ReadOwed(table_, cursor.group, options.After(cursor.after))));
+    if (retry || reads.size() == kStepGroups) break;
+  }
+  absl::Status status;
+  for (Pending<client::OwedPage>& read : reads) {
+    FeedPass::Cursor cursor = std::move(pass.cursors.front());
+    pass.cursors.pop_front();
+    client::Result<client::OwedPage> page = read.get();
+    if (!page.ok()) {
+      status.Update(
+          ToStatus(page.failure(), absl::StrCat("read the owed rows of group ", cursor.group)));
+      continue;
+    }
+    uint64_t oldest_us = cursor.oldest_us;
+    for (const client::OwedRow& row : page->rows) oldest_us = OlderOf(oldest_us, row);
+    if (!retry) links_.metrics.NoteGroup(table_, cursor.group, *page, oldest_us);
+    pass.saw_aside |= page->aside > 0;
+    std::vector<RowOutcome> outcomes(page->rows.size());
+    pages.push_back({std::move(cursor), std::move(*page), std::move(outcomes)});
+  }
+  return status;
+}
+
+// Runs after the rows were read. The leader changes only while nothing is owed, so the rows belong
+// to the leader that is found here, or they are stale.
+absl::Status TableFeed::Prepare() {
+  const client::Result<api::Table> table =
+      links_.client.DescribeTable(table_, kFeedCallLimit).Wait();
+  if (!table.ok()) return ToStatus(table.failure(), absl::StrCat("look at the table ", table_));
+  if (!links_.postgres) {
+    absl::StatusOr<Postgres> postgres = ConnectForWriting(links_.options);
+    if (!postgres.ok()) return postgres.status();
+    links_.postgres.emplace(*std::move(postgres));
+  }
+  const Led led =
+      table->write_behind().items() || table->write_behind().unfed() ? Led::kRows : Led::kDrafts;
+  const auto now = std::chrono::steady_clock::now();
+  if (prepared_ && led == led_ && now - *prepared_ < kCatalogueAgeLimit) return absl::OkStatus();
+  writers_.clear();
+  for (const Mapping& mapping : mappings_) {
+    if (led == Led::kDrafts && mapping.write_behind.empty()) continue;
+    absl::StatusOr<EntityTable> writer = EntityTable::Read(*links_.postgres, mapping);
+    if (!writer.ok()) return writer.status();
+    if (absl::Status bad = CheckWritable(*links_.postgres, *writer, led); !bad.ok()) return bad;
+    writers_.push_back(*std::move(writer));
+  }
+  if (led == Led::kRows && writers_.size() > 1) {
+    return absl::FailedPreconditionError(
+        "Fastpath leads the table, so it can have only one mapping");
+  }
+  led_ = led;
+  prepared_ = now;
+  return absl::OkStatus();
+}
+
+// At most one mapping fits a key. If none does, the last one refuses the row.
+size_t TableFeed::WriterOf(const client::Key& key) const {
+  size_t index = 0;
+  while (index + 1 < writers_.size() && !writers_[index].KeyTexts(key).ok()) ++index;
+  return index;
+}
+
+absl::Status TableFeed::Write(std::vector<GroupPage>& pages) {
+  const bool idle = std::all_of(pages.begin(), pages.end(),
+                                [](const GroupPage& read) { return read.page.rows.empty(); });
+  // A mapping that cannot be written is reported before its first draft.
+  if (idle && (prepared_ || mappings_.front().drafts_of_table.empty())) return absl::OkStatus();
+  if (absl::Status status = Prepare(); !status.ok() || idle) return status;
+  if (writers_.empty())
+    return absl::FailedPreconditionError(
+        "rows are owed, but no mapping of the table has write_behind");
+  std::vector<OwedRows> rows(writers_.size());
+  std::vector<std::vector<RowOutcome*>> outcomes(writers_.size());
+  for (GroupPage& read : pages) {
+    for (size_t i = 0; i < read.page.rows.size(); ++i) {
+      const size_t writer = WriterOf(read.page.rows[i].key);
+      rows[writer].push_back(&read.page.rows[i]);
+      outcomes[writer].push_back(&read.outcomes[i]);
+    }
+  }
+  for (size_t writer = 0; writer < writers_.size(); ++writer) {
+    if (rows[writer].empty()) continue;
+    auto committed = CommitRows(*links_.postgres, writers_[writer], led_, rows[writer]);
+    if (!committed.ok()) return committed.status();
+    for (size_t i = 0; i < committed->size(); ++i)
+      *outcomes[writer][i] = std::move((*committed)[i]);
+  }
+  return absl::OkStatus();
+}
+
+std::vector<client::Receipt> TableFeed::ReceiptsOf(const GroupPage& read, FeedPass& pass) {
+  const int64_t now_us = NowUs();
+  std::vector<client::Receipt> receipts;
+  for (size_t i = 0; i < read.outcomes.size(); ++i) {
+    const client::OwedRow& row = read.page.rows[i];
+    const RowOutcome& outcome = read.outcomes[i];
+    if (outcome.kind == RowOutcome::Kind::kLocked) continue;
+    std::string refusal = Words(outcome.refusal);
+    if (outcome.kind == RowOutcome::Kind::kWritten) {
+      ++pass.written;
+      links_.metrics.NoteWritten(table_, row.since, now_us);
+    } else if (outcome.kind == RowOutcome::Kind::kRefused) {
+      if (!row.refusal.empty() && refusal.starts_with(row.refusal)) continue;
+      if (pass.refused++ == 0) {  // One line for each pass.
+        spdlog::warn("owed_row_set_aside table={} key=\"{}\" reason=\"{}\"", table_,
+                     absl::Utf8SafeCEscape(KeyValueText(row.key.partition)), refusal);
+      }
+    }
+    receipts.push_back({row.key, row.version, std::move(refusal)});
+  }
+  return receipts;
+}
+
+absl::Status TableFeed::Settle(const std::vector<GroupPage>& pages, FeedPass& pass) {
+  std::vector<Pending<client::Nothing>> calls;
+  for (const GroupPage& read : pages) {
+    const std::vector<client::Receipt> receipts = ReceiptsOf(read, pass);
+    if (receipts.empty()) continue;
+    calls.push_back(
+        Launch(links_.client.SettleOwed(table_, read.cursor.group, receipts, kFeedCallLimit)));
+  }
+  absl::Status status;
+  for (Pending<client::Nothing>& call : calls) {
+    const client::Result<client::Nothing> settled = call.get();
+    if (!settled.ok()) status.Update(ToStatus(settled.failure(), "settle owed rows"));
+  }
+  return status;
+}
+
+void TableFeed::Advance(const GroupPage& read, FeedPass& pass) {
+  FeedPass::Cursor next{read.cursor.group, read.page.after, read.cursor.oldest_us};
+  for (size_t i = 0; i < read.outcomes.size(); ++i) {
+    if (read.outcomes[i].kind == RowOutcome::Kind::kLocked)
+      next.oldest_us = OlderOf(next.oldest_us, read.page.rows[i]);
+  }
+  if (!next.after.empty()) {
+    pass.cursors.push_back(std::move(next));
+  } else if (pass.rows == api::ReadOwedRequest::WAITING) {
+    links_.metrics.NoteGroup(table_, next.group, read.page, next.oldest_us);
+  }
+}
+
+absl::Status TableFeed::Step(FeedPass& pass) {
+  std::vector<GroupPage> pages;
+  absl::Status status = Read(pass, pages);
+  if (absl::Status written = Write(pages); !written.ok()) {
+    links_.postgres.reset();
+    prepared_.reset();
+    return written;
+  }
+  status.Update(Settle(pages, pass));
+  for (const GroupPage& read : pages) Advance(read, pass);
+  return status;
+}
+
+}  // namespace fastpath::hybrid

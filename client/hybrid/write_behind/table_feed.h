@@ -1,0 +1,85 @@
+// Moves the owed rows of one table of Fastpath into PostgreSQL, a step at a time: it reads a page
+// from several groups, commits the rows, and then sends the receipts. A step may end anywhere, and
+// several programs may feed one table at once.
+//
+// Threads: one at a time; calls block. Ownership: the FeedLinks outlive it.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "client/client.h"
+#include "client/hybrid/write_behind/owed_metrics.h"
+#include "client/hybrid/write_behind/write_rows.h"
+
+namespace fastpath::hybrid {
+
+// A group without a leader holds up the others for this long.
+inline constexpr std::chrono::milliseconds kFeedCallLimit{2000};
+
+// Shared by the feeds of one thread.
+struct FeedLinks {
+  client::Client& client;
+  OwedMetrics& metrics;
+  PostgresOptions options;
+  std::optional<Postgres> postgres = std::nullopt;  // Connected when it is needed.
+};
+
+// One walk through the owed rows of all groups.
+struct FeedPass {
+  struct Cursor {
+    uint32_t group = 0;
+    std::string after = {};
+    uint64_t oldest_us = 0;  // Of the rows on earlier pages that still wait. 0: none.
+  };
+
+  FeedPass() = default;
+  FeedPass(api::ReadOwedRequest::Rows rows, const std::vector<uint32_t>& groups);
+  bool done() const { return cursors.empty(); }
+
+  api::ReadOwedRequest::Rows rows = api::ReadOwedRequest::WAITING;
+  std::deque<Cursor> cursors;
+  uint64_t written = 0;
+  uint64_t refused = 0;
+  bool saw_aside = false;  // A group has rows that were set aside before.
+};
+
+class TableFeed {
+ public:
+  // Uses the mappings that have this `into`.
+  TableFeed(FeedLinks& links, std::string table, const std::vector<Mapping>& mappings);
+
+  const std::string& table() const { return table_; }
+  // Requires a pass that is not done. A group that fails leaves the pass.
+  absl::Status Step(FeedPass& pass);
+
+ private:
+  struct GroupPage {
+    FeedPass::Cursor cursor;
+    client::OwedPage page;
+    std::vector<RowOutcome> outcomes;  // One for each row.
+  };
+
+  absl::Status Read(FeedPass& pass, std::vector<GroupPage>& pages);
+  absl::Status Prepare();
+  absl::Status Write(std::vector<GroupPage>& pages);
+  size_t WriterOf(const client::Key& key) const;
+  std::vector<client::Receipt> ReceiptsOf(const GroupPage& read, FeedPass& pass);
+  absl::Status Settle(const std::vector<GroupPage>& pages, FeedPass& pass);
+  void Advance(const GroupPage& read, FeedPass& pass);
+
+  FeedLinks& links_;
+  std::string table_;
+  std::vector<Mapping> mappings_;
+  std::vector<EntityTable> writers_;
+  Led led_ = Led::kDrafts;
+  // When `writers_` were read from PostgreSQL's catalogue. Nothing: read them again.
+  std::optional<std::chrono::steady_clock::time_point> prepared_;
+};
+
+}  // namespace fastpath::hybrid
