@@ -1,11 +1,11 @@
 #include "client/hybrid/projector/records.h"
 
 #include <array>
-#include <charconv>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "client/batch.h"
+#include "client/hybrid/projector/record_fields.h"
 #include "client/pages.h"
 #include "client/primitives/random.h"
 #include "client/primitives/table.h"
@@ -22,44 +22,6 @@ namespace {
 
 constexpr char kKey[] = "key";
 constexpr std::array<const char*, 3> kStates = {"filling", "live", "stopped"};
-
-// An attribute that is missing or has another type reads as empty or 0.
-std::string TextAt(const Item& item, const char* name) {
-  const Value* const value = item.Find(name);
-  const bool text =
-      value != nullptr && (value->is(model::Type::kString) || value->is(model::Type::kBinary));
-  return text ? value->text() : std::string();
-}
-
-uint64_t NumberAt(const Item& item, const char* name) {
-  const Value* const value = item.Find(name);
-  if (value == nullptr || !value->is(model::Type::kNumber)) return 0;
-  const std::string digits = value->number().ToString();
-  uint64_t number = 0;
-  std::from_chars(digits.data(), digits.data() + digits.size(), number);
-  return number;
-}
-
-bool TruthAt(const Item& item, const char* name) {
-  const Value* const value = item.Find(name);
-  return value != nullptr && value->is(model::Type::kBool) && value->boolean();
-}
-
-std::vector<std::string> TextsAt(const Item& item, const char* name) {
-  std::vector<std::string> texts;
-  const Value* const value = item.Find(name);
-  if (value == nullptr || !value->is(model::Type::kList)) return texts;
-  for (const Value& each : value->list()) {
-    if (each.is(model::Type::kString)) texts.push_back(each.text());
-  }
-  return texts;
-}
-
-Literal TextList(const std::vector<std::string>& texts) {
-  std::vector<Value> list;
-  for (const std::string& text : texts) list.push_back(Value::String(text));
-  return Value::List(std::move(list));
-}
 
 MappingRecord MappingOf(const Item& item) {
   MappingRecord record;
@@ -97,7 +59,8 @@ absl::StatusOr<std::optional<PairRecord>> PairOf(const Item& item) {
                      " is damaged: `confirmed` is ", std::string(confirmed.status().message())));
   }
   return PairRecord{TextAt(item, "system"), static_cast<uint32_t>(NumberAt(item, "timeline")),
-                    static_cast<uint32_t>(NumberAt(item, "generation")), *confirmed};
+                    static_cast<uint32_t>(NumberAt(item, "generation")), *confirmed,
+                    NumberAt(item, "modes")};
 }
 
 // The status of a write whose condition is that the record has not changed.
@@ -181,6 +144,12 @@ client::Operation<client::WriteAnswer> Records::SaveConfirmed(Lsn confirmed,
                                                               const std::string& owner) {
   return client_->Update(KeyOf(pair_), client::Update().Set("confirmed", LsnText(confirmed)),
                          Attr("owner") == owner);
+}
+
+absl::Status Records::ConfirmModes(uint64_t revision, const std::string& owner) {
+  const client::Update update = client::Update().Set("modes", revision);
+  return Outcome(client_->Update(KeyOf(pair_), update, Attr("owner") == owner).Wait(),
+                 "confirm the modes");
 }
 
 // --------------------------------------------------------------- its mappings

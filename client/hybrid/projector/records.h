@@ -2,13 +2,16 @@
 // `fastpath_pair` has an item for the pair, one for each mapping, and one for each row that was set
 // aside.
 //
-//   PAIR                   {system: S, timeline: N, generation: N, confirmed: S, owner: S}
+//   PAIR                   {system: S, timeline: N, generation: N, confirmed: S, owner: S,
+//                           modes: N}
 //   PAIR/lease             client/primitives/lease.h
 //   PAIR/mapping/NAME      {run: S, state: S, generation: N, shape: S, shape_at: N, begun: N,
 //                           last: L of S, rows: N, expected: N, sweep: B, partitions: L of S,
 //                           space: N, labels: L of S, led: L of S, reason: S, whole: BOOL,
 //                           verified: N, differences: N}
 //   PAIR/aside/NAME/ROW    {mapping: S, row: S, position: B, reason: S}
+//   PAIR/modes             modes/mode.h
+//   PAIR/compare...        modes/compared.h
 //
 // PAIR is the replication slot's name, NAME the mapping's, ROW the row's as BoundMapping::RowNames
 // gives it.
@@ -41,6 +44,7 @@ struct PairRecord {
   uint32_t timeline = 0;
   uint32_t generation = 0;  // The generation in current row positions.
   Lsn confirmed = 0;        // Nothing beyond was acknowledged to PostgreSQL.
+  uint64_t modes = 0;       // The revision of the modes that the owner runs with.
 };
 
 // A mapping's progress in copying the rows that existed before the stream began.
@@ -101,6 +105,8 @@ class Records {
   absl::Status SavePair(const PairRecord& record, const std::string& owner);
   // Refused with CONDITION_FAILED: another daemon owns the pair.
   client::Operation<client::WriteAnswer> SaveConfirmed(Lsn confirmed, const std::string& owner);
+  // Aborted: another daemon owns the pair.
+  absl::Status ConfirmModes(uint64_t revision, const std::string& owner);
 
   absl::StatusOr<std::optional<MappingRecord>> ReadMapping(const std::string& name);
   // Returns the record of each name, in order; nothing for a name without one.

@@ -145,13 +145,14 @@ absl::Status VerifyJudge::NoteStamps(Suspects& suspects) {
 }
 
 absl::StatusOr<VerifyJudge::Snapshot> VerifyJudge::OpenSnapshot() {
+  static std::atomic<uint64_t> snapshots{0};  // A daemon has several judges.
   absl::StatusOr<Postgres> postgres = Postgres::Connect(options_.postgres, Link::kReplication);
   if (!postgres.ok()) return postgres.status();
   const absl::StatusOr<Rows> begun =
       postgres->Query("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", "begin a snapshot");
   if (!begun.ok()) return begun.status();
   const absl::StatusOr<Lsn> position = MakeSlot(
-      options_.postgres, *postgres, absl::StrCat("fastpath_verify_", getpid(), "_", ++snapshots_),
+      options_.postgres, *postgres, absl::StrCat("fastpath_verify_", getpid(), "_", ++snapshots),
       SlotKind::kSnapshot, kSnapshotLimit);
   if (!position.ok()) return position.status();
   return Snapshot{*std::move(postgres), {copy_.generation, *position, 0}};

@@ -95,7 +95,6 @@ class VerifyJudge {
   const RowReader& reader_;
   Tell tell_;
   MappingRecord copy_;
-  int snapshots_ = 0;
   uint64_t undecided_ = 0;
 };
 

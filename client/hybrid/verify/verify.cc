@@ -42,7 +42,8 @@ absl::Status NotePosition(Postgres& postgres, VerifyTotals& totals) {
 
 }  // namespace
 
-absl::Status Verifier::Run(const Mapping& mapping, VerifyReport& report, VerifyTotals& totals) {
+absl::Status Verifier::WithWork(const Mapping& mapping, Tell tell, VerifyTotals& totals,
+                                absl::FunctionRef<absl::Status(Work&)> compare) {
   absl::StatusOr<Postgres> rows = Postgres::Connect(options_.postgres);
   if (!rows.ok()) return rows.status();
   absl::StatusOr<Postgres> looks = Postgres::Connect(options_.postgres);
@@ -56,7 +57,7 @@ absl::Status Verifier::Run(const Mapping& mapping, VerifyReport& report, VerifyT
   const KeyReader keys(*binding);
   const RowReader reader(*binding, keys);
   VerifyJudge judge({options_.postgres, options_.repair}, client_, records_, *binding, reader,
-                    [&](const Finding& finding) { report.Tell(mapping, finding); });
+                    tell);
   ItemOrigin origin(client_, *binding);
   Work work{*std::move(rows),
             *std::move(looks),
@@ -66,13 +67,42 @@ absl::Status Verifier::Run(const Mapping& mapping, VerifyReport& report, VerifyT
             &judge,
             &origin,
             {}};
-  const uint64_t others = report.left();
-  absl::Status status = judge.CheckCopy();
-  if (status.ok()) status = CompareRows(work, totals);
-  if (status.ok()) status = CompareItems(work);
-  if (status.ok()) status = SettleSome(work, 1);
+  absl::Status status = compare(work);
   totals.undecided += judge.undecided();
-  return status.ok() ? Note(mapping, judge.copy(), report.left() - others) : status;
+  return status;
+}
+
+absl::Status Verifier::Run(const Mapping& mapping, VerifyReport& report, VerifyTotals& totals) {
+  const auto tell = [&](const Finding& finding) { report.Tell(mapping, finding); };
+  return WithWork(mapping, tell, totals, [&](Work& work) {
+    const uint64_t others = report.left();
+    absl::Status status = work.judge->CheckCopy();
+    if (status.ok()) status = CompareRows(work, totals);
+    if (status.ok()) status = CompareItems(work);
+    if (status.ok()) status = SettleSome(work, 1);
+    return status.ok() ? Note(mapping, work.judge->copy(), report.left() - others) : status;
+  });
+}
+
+absl::Status Verifier::RunKeys(const Mapping& mapping, const std::vector<client::Item>& keys,
+                               Tell tell, VerifyTotals& totals) {
+  return WithWork(mapping, tell, totals, [&](Work& work) {
+    for (const client::Item& item : keys) {
+      std::optional<RowKey> key = work.reader->keys().Read(item);
+      if (key) work.suspects.push_back(*std::move(key));
+    }
+    totals.rows += work.suspects.size();
+    const absl::Status status = work.judge->CheckCopy();
+    return status.ok() ? SettleSome(work, 1) : status;
+  });
+}
+
+absl::Status Verifier::RunAtRest(const Mapping& mapping, Tell tell, VerifyTotals& totals) {
+  return WithWork(mapping, tell, totals, [&](Work& work) {
+    work.at_rest = &tell;
+    const absl::Status status = CompareRows(work, totals);
+    return status.ok() ? CompareItems(work) : status;
+  });
 }
 
 absl::Status Verifier::Note(const Mapping& mapping, const MappingRecord& copy,
@@ -135,8 +165,12 @@ absl::Status Verifier::ComparePiece(Work& work, std::vector<FoundRow> rows) {
   const BoundMapping& mapping = work.binding->mapping;
   for (size_t i = 0; i < rows.size(); ++i) {
     const std::optional<client::Item>& item = (*items)[i].item;
-    if (!Compare(mapping.mapping(), mapping.owned(), &rows[i].item, item ? &*item : nullptr, NowS())
-             .empty()) {
+    std::vector<Difference> differences =
+        Compare(mapping.mapping(), mapping.owned(), &rows[i].item, item ? &*item : nullptr, NowS());
+    if (differences.empty()) continue;
+    if (work.at_rest != nullptr) {
+      (*work.at_rest)({keys[i].item, std::move(differences)});
+    } else {
       work.suspects.push_back(std::move(keys[i]));
     }
   }
@@ -177,6 +211,11 @@ absl::Status Verifier::AddWithoutRow(Work& work, std::vector<RowKey> keys) {
   const absl::StatusOr<FoundRows> rows = work.reader->Find(work.looks, keys);
   if (!rows.ok()) return rows.status();
   std::erase_if(keys, [&](const RowKey& key) { return rows->contains(KeyBytes(key.item)); });
+  if (work.at_rest != nullptr) {
+    const Difference extra{Difference::Kind::kExtra};
+    for (const RowKey& key : keys) (*work.at_rest)({key.item, {extra}});
+    return absl::OkStatus();
+  }
   absl::StatusOr<std::vector<RowKey>> written = work.origin->Written(std::move(keys));
   if (!written.ok()) return written.status();
   std::move(written->begin(), written->end(), std::back_inserter(work.suspects));

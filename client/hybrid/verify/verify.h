@@ -11,7 +11,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "absl/functional/any_invocable.h"
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "client/client.h"
 #include "client/hybrid/mapping/pair_config.h"
@@ -42,6 +42,15 @@ class Verifier {
   //   Unavailable         PostgreSQL, Fastpath or the pair does not answer: try again
   absl::Status Run(const Mapping& mapping, VerifyReport& report, VerifyTotals& totals);
 
+  using Tell = absl::FunctionRef<void(const Finding&)>;
+  // Compares only these keys, each an item with the key's attributes. `totals.rows` counts those
+  // that a row can have.
+  absl::Status RunKeys(const Mapping& mapping, const std::vector<client::Item>& keys, Tell tell,
+                       VerifyTotals& totals);
+  // Compares everything while neither store changes. It needs no daemon, and also reports items
+  // that the mapping never wrote.
+  absl::Status RunAtRest(const Mapping& mapping, Tell tell, VerifyTotals& totals);
+
  private:
   using Clock = std::chrono::steady_clock;
   // The state of one run.
@@ -56,8 +65,12 @@ class Verifier {
     std::vector<RowKey> suspects;
     uint64_t seen = 0;  // Rows and items.
     Clock::time_point begun = Clock::now();
+    const Tell* at_rest = nullptr;  // If set, it gets every difference at once.
   };
 
+  // Connects, binds the mapping, and calls `compare`.
+  absl::Status WithWork(const Mapping& mapping, Tell tell, VerifyTotals& totals,
+                        absl::FunctionRef<absl::Status(Work&)> compare);
   absl::Status CompareRows(Work& work, VerifyTotals& totals);
   absl::Status ComparePiece(Work& work, std::vector<FoundRow> rows);
   absl::Status CompareItems(Work& work);

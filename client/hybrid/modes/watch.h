@@ -1,0 +1,70 @@
+// An application's part in a move (client/hybrid/MOVING.md): follows the modes, and compares rows
+// that the application has read from PostgreSQL with their items.
+//
+// The modes may be out of date. That cannot lose a write, since each store refuses what it does not
+// lead. After such a refusal, call Refresh and try again.
+//
+// Threads: any but the client's; it has one of its own. Ownership: the client outlives it.
+#pragma once
+
+#include <chrono>
+#include <condition_variable>
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "client/client.h"
+#include "client/hybrid/modes/mode.h"
+#include "client/hybrid/projector/binding.h"
+
+namespace fastpath::hybrid {
+
+class ModeWatch {
+ public:
+  static constexpr std::chrono::milliseconds kLookEvery{200};
+  static constexpr size_t kWaitingLimitBytes = 8u << 20;  // Further reads are not compared.
+
+  // Called with the first modes and with each change, one call at a time. It must not call Refresh.
+  using OnChange = std::function<void(const Modes&)>;
+
+  // `pair`: the name of the replication slot. Call Refresh to learn the first modes at once.
+  ModeWatch(client::Client& client, std::string pair, OnChange on_change);
+  ~ModeWatch();  // Compares the reads that still wait.
+
+  // Reads the modes now. If they have changed, `on_change` has run when it returns.
+  absl::Status Refresh();
+
+  // Returns at once. `row`: the values that the mapping makes of the row; nothing if there is no
+  // row. The daemon judges every difference, so a change on its way does not count as a mismatch.
+  void Compare(const BindingPtr& binding, client::Key key, std::optional<client::Item> row);
+
+ private:
+  struct Read {
+    client::Key key;
+    std::optional<client::Item> row;
+  };
+
+  void Run();
+  absl::Status CompareAll(const Binding& binding, const std::vector<Read>& reads);
+
+  client::Client& client_;
+  const std::string pair_;
+  const OnChange on_change_;
+  std::mutex telling_;            // Guards the next two, and is held while `on_change_` runs.
+  std::optional<uint64_t> told_;  // A revision.
+  std::chrono::steady_clock::time_point told_at_;
+  std::mutex mutex_;
+  std::condition_variable ended_;
+  bool stop_ = false;
+  std::map<BindingPtr, std::vector<Read>> waiting_;
+  size_t waiting_bytes_ = 0;
+  std::thread thread_;  // The last: it uses the others.
+};
+
+}  // namespace fastpath::hybrid
