@@ -1,7 +1,8 @@
 // Measures the time that one replica's state machine takes to apply a write: a plain put, a
-// conditional put, or a projected row. Writes have 256 incompressible bytes and a session. They go
-// to the real engine, spread over 64 groups and 100,000 keys. The argument is the number of a
-// group's entries in one batch; in a cluster it depends on latency and load.
+// conditional put, a projected row, or a put with a stream or write-behind. Writes have 256
+// incompressible bytes and a session. They go to the real engine, spread over 64 groups and 100,000
+// keys. The argument is the number of a group's entries in one batch; in a cluster it depends on
+// latency and load.
 #include <benchmark/benchmark.h>
 
 #include <cstdio>
@@ -29,6 +30,7 @@ namespace {
 constexpr uint32_t kGroups = 64;
 constexpr uint32_t kSpace = 7;
 constexpr uint32_t kFenceSpace = 8;
+constexpr uint32_t kOwedSpace = 9;
 constexpr size_t kKeys = 100'000;
 constexpr size_t kValueBytes = 256;
 constexpr uint64_t kInFlight = 64;  // Writes in flight of the single client.
@@ -46,7 +48,7 @@ api::Table TheTable() {
   return table;
 }
 
-enum class Kind { kPut, kConditionalPut, kProject };
+enum class Kind { kPut, kConditionalPut, kProject, kStreamOfKeys, kStreamOfImages, kWrittenBehind };
 
 void Require(const absl::Status& status) {
   if (status.ok()) return;
@@ -88,6 +90,23 @@ class Node {
       if (!gathered[group].empty()) batches.emplace_back(group, std::move(gathered[group]));
     }
     return batches;
+  }
+
+  // Gives the table the stream or the write-behind that this kind of write has.
+  void Watch(Kind kind) {
+    command::Command command;
+    api::Table& table = *command.mutable_set_table()->mutable_table() = TheTable();
+    table.set_revision(++revision_);
+    table.mutable_write_behind()->set_space(kOwedSpace);
+    table.mutable_write_behind()->set_limit_bytes(uint64_t{1} << 30);
+    if (kind == Kind::kWrittenBehind) table.mutable_write_behind()->add_attributes("v");
+    if (kind == Kind::kStreamOfKeys || kind == Kind::kStreamOfImages) {
+      table.mutable_stream()->set_space(kOwedSpace + revision_);
+    }
+    if (kind == Kind::kStreamOfImages)
+      table.mutable_stream()->set_view(api::Stream::NEW_AND_OLD_IMAGES);
+    for (uint32_t group = 1; group <= kGroups; ++group)
+      Apply(group, {EntryOf(groups_[group], command)});
   }
 
   void Apply(uint32_t group, std::vector<raft::Entry> entries) {
@@ -180,6 +199,7 @@ class Node {
   std::vector<Group> groups_;
   std::mt19937_64 random_{1};
   uint64_t sequence_ = 0;
+  uint32_t revision_ = 1;
 };
 
 void Apply(benchmark::State& state, Kind kind) {
@@ -192,6 +212,7 @@ void Apply(benchmark::State& state, Kind kind) {
     }
     return made;
   }();
+  node->Watch(kind);
   constexpr size_t kAtOnce = 4096;
   for (auto _ : state) {
     state.PauseTiming();
@@ -207,6 +228,13 @@ void ApplyProjects(benchmark::State& state) { Apply(state, Kind::kProject); }
 BENCHMARK(ApplyPuts)->Arg(1)->Arg(4)->Arg(16)->Unit(benchmark::kMicrosecond);
 BENCHMARK(ApplyConditionalPuts)->Arg(1)->Arg(4)->Arg(16)->Unit(benchmark::kMicrosecond);
 BENCHMARK(ApplyProjects)->Arg(1)->Arg(4)->Arg(16)->Unit(benchmark::kMicrosecond);
+BENCHMARK_CAPTURE(Apply, StreamOfKeys, Kind::kStreamOfKeys)->Arg(4)->Unit(benchmark::kMicrosecond);
+BENCHMARK_CAPTURE(Apply, StreamOfImages, Kind::kStreamOfImages)
+    ->Arg(4)
+    ->Unit(benchmark::kMicrosecond);
+BENCHMARK_CAPTURE(Apply, WrittenBehind, Kind::kWrittenBehind)
+    ->Arg(4)
+    ->Unit(benchmark::kMicrosecond);
 
 }  // namespace
 }  // namespace fastpath::partition

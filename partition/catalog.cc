@@ -1,6 +1,7 @@
 #include "partition/catalog.h"
 
 #include <algorithm>
+#include <functional>
 
 #include "absl/strings/str_cat.h"
 #include "partition/changes/tally.h"
@@ -187,6 +188,11 @@ Catalog::TableChange Catalog::SetTable(const api::Table& table, Stamp stamp,
   }
   if (absl::Status valid = model::ValidateTable(table); !valid.ok()) {
     Refuse(outcome, api::INVALID, ToStd(valid.message()));
+    return {};
+  }
+  const auto& behind = table.write_behind().attributes();
+  if (std::adjacent_find(behind.begin(), behind.end(), std::greater_equal<>()) != behind.end()) {
+    Refuse(outcome, api::INVALID, "the attributes to write behind do not ascend");
     return {};
   }
   if (dropped_.contains(table.space())) {

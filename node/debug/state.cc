@@ -1,4 +1,6 @@
 // `debug state` and `debug digest`: what the engine's files hold.
+#include <algorithm>
+
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
@@ -126,6 +128,14 @@ bool AddIndexOfRow(JsonWriter& out, const std::vector<GroupState>& groups, const
   return false;
 }
 
+// Whether the key is that of a fence, an index row, a stream record or an owed row.
+bool IsBesideItems(const std::vector<GroupState>& groups, const std::string& key) {
+  const auto parsed = storage::ParseDataKey(key);
+  return parsed && std::any_of(groups.begin(), groups.end(), [&](const GroupState& group) {
+           return group.machine.ok() && (*group.machine)->FindOwner(parsed->space) != nullptr;
+         });
+}
+
 // The row at an engine's key, with the header and the attributes of an item or an index row.
 absl::StatusOr<int> PrintRow(storage::Engine* engine, const std::vector<GroupState>& groups,
                              const std::string& key, const StateMachine* machine, bool json) {
@@ -144,7 +154,8 @@ absl::StatusOr<int> PrintRow(storage::Engine* engine, const std::vector<GroupSta
   if (row->has_value()) {
     out.Name("value_bytes").Number((*row)->size()).Name("value").String(Hex(**row));
     std::string_view rest = **row;
-    if (static_cast<uint8_t>(key[0]) == static_cast<uint8_t>(storage::KeyKind::kData)) {
+    if (static_cast<uint8_t>(key[0]) == static_cast<uint8_t>(storage::KeyKind::kData) &&
+        (of_index || !IsBesideItems(groups, key))) {
       const absl::StatusOr<partition::ValueHeader> header = partition::TakeValueHeader(rest);
       const absl::StatusOr<model::Item> item =
           header.ok() ? model::DecodeItem(rest) : header.status();

@@ -11,6 +11,7 @@
 #include "partition/txn/locks.h"
 #include "tests/fuzz/commands.pb.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/partition/changes/fixture.h"
 #include "tests/partition/index_fixture.h"
 
 namespace fastpath::fuzz {
@@ -69,6 +70,10 @@ class Run {
     pairs.mutable_sort_key()->set_type(api::N);
     *pairs.add_indexes() = partition::testing::IndexOn(20, "sk", "pk");
     *pairs.add_indexes() = partition::testing::IndexOn(21, "pk", "text", api::Index::KEYS_ONLY);
+    *pairs.mutable_stream() = partition::testing::WatchedTable().stream();
+    *pairs.mutable_write_behind() = partition::testing::WatchedTable().write_behind();
+    pairs.mutable_write_behind()->add_attributes("text");
+    pairs.mutable_write_behind()->set_items(true);
     log_.SetTable(partition::testing::TableOf(partition::testing::kTable, 7));
     log_.SetTable(pairs);
     FUZZ_CHECK(ApplyToOne());

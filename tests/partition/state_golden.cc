@@ -14,6 +14,7 @@
 #include "google/protobuf/text_format.h"
 #include "partition/model/key.h"
 #include "partition/txn/tokens.h"
+#include "tests/partition/changes/fixture.h"
 #include "tests/partition/index_fixture.h"
 
 namespace fastpath::partition::testing {
@@ -551,6 +552,65 @@ void IndexStory(Log& log) {
   log.Purge({{row, kStartSeconds + 1}});
 }
 
+void ChangesStory(Log& log) {
+  api::Table table = WatchedTable();
+  log.SetTable(table);
+  log.Append(PutOf(I({{"pk", S("a")}, {"draft", S("1")}, {"ttl", N(kStartSeconds + 1)}})));
+  const Stamp first = log.stamp;
+  log.Append(Row{1, I({{"n", N(1)}})}.Write());
+  log.stamp += kMicrosPerSecond;
+  log.Append(UpdateOf(S("a"), Set("note", S("2"))));  // Over the expired item.
+  log.Append(ReceiptOf(K(S("a")), log.stamp, "refused"));
+  const Transaction removal{.session = log.NextSession(2)};
+  log.Append(removal.Begin({DeleteOf(S("a"))}, {1}));
+  log.Append(removal.Decide(true));
+  const Stamp deleted = log.stamp;
+  log.Append(ReceiptOf(K(S("a")), first));
+  log.Append(TrimOf(1, 64));
+  table.set_revision(2);
+  table.mutable_write_behind()->set_limit_bytes(1);
+  log.SetTable(table);
+  log.Append(UpdateOf(S("b"), Set("note", S("full"))));
+  table.set_revision(3);
+  table.set_read_only(true);
+  log.SetTable(table);
+  log.Append(DeleteOf(S("b")));
+  log.Append(ReceiptOf(K(S("a")), deleted));
+  log.DropTable(kSpace);
+}
+
+void MetaChangesStory(Log& log) {
+  command::Command command;
+  *command.mutable_create_table()->mutable_table() = WatchedTable();
+  log.Append(command);
+  const auto settled = [&](uint64_t revision) {
+    command.mutable_table_settled()->set_space(1);
+    command.mutable_table_settled()->set_state(api::ACTIVE);
+    command.mutable_table_settled()->set_revision(revision);
+    log.Append(command);
+  };
+  const auto change = [&](const std::string& text) {
+    ASSERT_TRUE(google::protobuf::TextFormat::ParseFromString(
+        "name: 'items' " + text, command.mutable_update_table()->mutable_change()));
+    log.Append(command);
+  };
+  settled(0);
+  change("stream { view: NEW_IMAGE }");  // Invalid while one is open.
+  change("stream { closed: true }");
+  change("read_only: true");  // Busy.
+  settled(1);
+  change("stream { keep_seconds: 604801 }");
+  change("stream { view: NEW_IMAGE keep_seconds: 60 }");
+  settled(2);
+  change("write_behind { attributes: ['pk'] }");
+  change("write_behind { attributes: ['note', 'draft'] }");
+  settled(3);
+  change("projection { protect: ['note'] }");  // An attribute flows one way.
+  change("read_only: true if_revision: 2");
+  change("read_only: true if_revision: 3");
+  change("read_only: true if_revision: 3");  // A retry.
+}
+
 void MetaIndexStory(Log& log) {
   command::Command command;
   *command.mutable_create_table()->mutable_table() = IndexedTable({IndexOn(0, "g")});
@@ -598,16 +658,26 @@ api::Map FirstMap() {
 }
 
 const std::vector<Story>& Stories() {
-  static const auto* stories =
-      new std::vector<Story>{{"v1_writes", Writes},       {"v1_sessions", Sessions},
-                             {"v1_expiry", Expiry},       {"v1_tables", Tables},
-                             {"v1_meta", Meta},           {"v2_purge", Purge},
-                             {"v3_capacity", Capacity},   {"v3_ttl_change", TtlChange},
-                             {"v3_meta", MetaUpdates},    {"v4_transact", Transact},
-                             {"v5_removals", Removals},   {"v6_expressions", Expressions},
-                             {"v6_meta", MetaThroughput}, {"v6_tokens", Tokens},
-                             {"v7_project", Projections}, {"v7_meta", MetaProjections},
-                             {"v8_indexes", IndexStory},  {"v8_meta", MetaIndexStory}};
+  static const auto* stories = new std::vector<Story>{{"v1_writes", Writes},
+                                                      {"v1_sessions", Sessions},
+                                                      {"v1_expiry", Expiry},
+                                                      {"v1_tables", Tables},
+                                                      {"v1_meta", Meta},
+                                                      {"v2_purge", Purge},
+                                                      {"v3_capacity", Capacity},
+                                                      {"v3_ttl_change", TtlChange},
+                                                      {"v3_meta", MetaUpdates},
+                                                      {"v4_transact", Transact},
+                                                      {"v5_removals", Removals},
+                                                      {"v6_expressions", Expressions},
+                                                      {"v6_meta", MetaThroughput},
+                                                      {"v6_tokens", Tokens},
+                                                      {"v7_project", Projections},
+                                                      {"v7_meta", MetaProjections},
+                                                      {"v8_indexes", IndexStory},
+                                                      {"v8_meta", MetaIndexStory},
+                                                      {"v9_changes", ChangesStory},
+                                                      {"v9_meta", MetaChangesStory}};
   return *stories;
 }
 

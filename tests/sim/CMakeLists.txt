@@ -6,6 +6,9 @@ target_link_libraries(fastpath_sim PUBLIC fastpath_node_core fastpath_client fas
                       test_executor GTest::gtest)
 fastpath_units(fastpath_sim)
 
+fastpath_test_program(sim_changes_tests 0 fastpath_sim)
+fastpath_test(sim_changes changes/changes_test.cc TIMEOUT 600)
+
 fastpath_test_program(sim_tests 1 fastpath_sim)
 fastpath_test(sim_determinism determinism_test.cc TIMEOUT 600)
 fastpath_test(sim_regressions regressions_test.cc TIMEOUT 600)

@@ -1,0 +1,74 @@
+// Helpers for tables with a stream and write-behind.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "tests/partition/project_fixture.h"
+
+namespace fastpath::partition::testing {
+
+inline constexpr uint32_t kStreamSpace = 60;
+inline constexpr uint32_t kOwedSpace = 61;
+
+// Table "items" with projections and a stream of both images. It writes "draft" and "note" behind.
+inline api::Table WatchedTable(uint64_t revision = 1) {
+  api::Table table = ProjectedTable({}, revision);
+  table.mutable_stream()->set_space(kStreamSpace);
+  table.mutable_stream()->set_view(api::Stream::NEW_AND_OLD_IMAGES);
+  table.mutable_write_behind()->set_space(kOwedSpace);
+  table.mutable_write_behind()->set_limit_bytes(1 << 30);
+  table.mutable_write_behind()->add_attributes("draft");
+  table.mutable_write_behind()->add_attributes("note");
+  return table;
+}
+
+inline command::Command TrimOf(uint64_t through, uint64_t offset) {
+  command::Command command;
+  command.mutable_trim_stream()->set_space(kStreamSpace);
+  command.mutable_trim_stream()->set_through(through);
+  command.mutable_trim_stream()->set_offset(offset);
+  return command;
+}
+
+inline command::Command ReceiptOf(const api::Key& key, Stamp version,
+                                  const std::string& refusal = "") {
+  command::Command command;
+  command.mutable_settle_owed()->set_space(kSpace);
+  api::Receipt& receipt = *command.mutable_settle_owed()->add_receipts();
+  *receipt.mutable_key() = key;
+  receipt.set_version(version);
+  receipt.set_refusal(refusal);
+  return command;
+}
+
+inline StateMachine::StreamAnswer StreamAfter(Replica& replica, uint64_t after,
+                                              api::ReadStreamRequest request = {}) {
+  request.set_table(kTable);
+  request.set_after(after);
+  std::optional<StateMachine::StreamAnswer> page;
+  replica.machine().ReadStream(request, [&](auto answer) { page = answer.value(); });
+  replica.Wait([&] { return page.has_value(); });
+  return *page;
+}
+
+// All pages together.
+inline api::ReadOwedResult OwedOf(Replica& replica,
+                                  api::ReadOwedRequest::Rows rows = api::ReadOwedRequest::ALL) {
+  api::ReadOwedRequest request;
+  request.set_table(kTable);
+  request.set_rows(rows);
+  request.set_limit(3);
+  api::ReadOwedResult all;
+  do {
+    std::optional<StateMachine::OwedAnswer> page;
+    replica.machine().ReadOwed(request, [&](auto answer) { page = answer.value(); });
+    replica.Wait([&] { return page.has_value(); });
+    EXPECT_FALSE(page->refusal.has_value());
+    all.MergeFrom(page->result);
+    request.set_after(page->result.after());
+  } while (!request.after().empty());
+  return all;
+}
+
+}  // namespace fastpath::partition::testing
