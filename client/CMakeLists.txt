@@ -1,6 +1,6 @@
 # client: everything that uses the store from outside. Links no server code.
 file(GLOB library CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc
-     ${CMAKE_CURRENT_SOURCE_DIR}/primitives/*.cc
+     ${CMAKE_CURRENT_SOURCE_DIR}/primitives/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/streams/*.cc
      ${CMAKE_CURRENT_SOURCE_DIR}/internal/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/internal/io/*.cc)
 add_library(fastpath_client STATIC ${library})
 add_library(fastpath::client ALIAS fastpath_client)

@@ -646,12 +646,13 @@ Operation<ExportPage> Client::Export(std::string table, uint32_t group, std::str
                                internal::ExportPageOf);
 }
 
-// A call whose pause lasts until its deadline sends nothing.
+// A call whose pause lasts until its deadline sends nothing. Sleeps of no time end in order.
 Operation<Nothing> Client::Sleep(Milliseconds time) {
-  const auto pause = ToTimeout(std::clamp<Milliseconds>(time, Milliseconds(1), kDeadlineLimit));
+  const auto pause = ToTimeout(std::clamp<Milliseconds>(time, Milliseconds(0), kDeadlineLimit));
   return Impl::Make<Nothing>(
       impl_,
       [pause](Core& core, Core::Done done) {
+        if (pause == 0) return done(internal::Refused(api::DEADLINE, ""));
         core.Call({}, Target::Any(), pause, std::move(done), pause);
       },
       [](const Answer& answer) -> Result<Nothing> {

@@ -17,6 +17,8 @@ void AddItemCommands(CLI::App& app, Context& context, Exit& exit);
 // `item query` and `item scan`.
 void AddPageCommands(CLI::App* item, Context& context, Exit& exit);
 void AddTransactCommands(CLI::App& app, Context& context, Exit& exit);
+void AddStreamCommands(CLI::App& app, Context& context, Exit& exit);
+void AddStreamTail(CLI::App& stream, Context& context, Exit& exit);
 void AddImport(CLI::App& app, Context& context, Exit& exit);
 void AddExport(CLI::App& app, Context& context, Exit& exit);
 void AddClusterCommands(CLI::App& app, Context& context, Exit& exit);

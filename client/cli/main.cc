@@ -44,6 +44,7 @@ int main(int argc, char** argv) {
   AddTableCommands(app, context, exit);
   AddItemCommands(app, context, exit);
   AddTransactCommands(app, context, exit);
+  AddStreamCommands(app, context, exit);
   AddImport(app, context, exit);
   AddExport(app, context, exit);
   AddClusterCommands(app, context, exit);

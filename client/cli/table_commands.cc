@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/commands.h"
 #include "client/cli/schema.h"
+#include "client/cli/write_settings.h"
 #include "partition/model/text_list.h"
 
 namespace fastpath::client::cli {
@@ -30,6 +31,7 @@ void WriteTable(JsonWriter& json, const api::Table& table,
     for (const std::string& name : table.protected_attributes()) json.String(name);
     json.EndArray();
   }
+  DescribeWriteSettings(json, table);
   if (!table.tags().empty()) {
     json.Name("tags").BeginObject();
     for (const api::Tag& tag : table.tags()) json.Name(tag.key()).String(tag.value());
@@ -117,6 +119,7 @@ struct CreateArguments {
   bool protect = false;
   std::vector<std::string> tags;
   IndexOptions indexes;
+  WriteSettings writes;
 };
 
 struct UpdateArguments {
@@ -125,13 +128,33 @@ struct UpdateArguments {
   bool project = false;
   std::vector<std::string> protect;
   std::vector<std::string> words;  // Tags, or their keys.
+  WriteSettings writes;
 };
+
+Exit MakeChanges(Context& context, const std::vector<SettingChange>& changes) {
+  for (const SettingChange& change : changes) {
+    Result<api::Table> table = context.client().UpdateTable(change.request).Wait();
+    if (table.ok()) {
+      table = context.client().WaitUntilActive(change.request.name()).Wait();
+      if (!table.ok()) table = Failure{Outcome::kUnknown, table.code(), table.message()};
+    }
+    if (const Exit exit = PrintTable(context, table, change.result); exit != kOk) return exit;
+  }
+  return kOk;
+}
 
 // Makes the changes in order, and stops at the first refusal.
 Exit ChangeTable(Context& context, const UpdateArguments& arguments) {
   Client& client = context.client();
   Exit exit = kOk;
-  if (!arguments.protection.empty()) {
+  if (arguments.writes.any()) {
+    const std::optional<api::Table> table = Describe(context, arguments.name, exit);
+    if (!table) return exit;
+    std::vector<SettingChange> changes;
+    if (!PlanWriteSettings(arguments.writes, *table, changes)) return kUsage;
+    exit = MakeChanges(context, changes);
+  }
+  if (exit == kOk && !arguments.protection.empty()) {
     exit = PrintTable(
         context, client.SetDeletionProtection(arguments.name, arguments.protection == "on").Wait(),
         absl::StrCat("deletion protection is ", arguments.protection));
@@ -165,7 +188,17 @@ Exit Create(Context& context, const CreateArguments& arguments) {
     return kUsage;
   }
   if (!ParseIndexes(arguments.indexes, table)) return kUsage;
-  return PrintTable(context, context.client().CreateTable(table).Wait(), "created");
+  std::vector<SettingChange> changes;
+  if (!PlanWriteSettings(arguments.writes, table, changes)) return kUsage;
+  // A table is created with its stream. The other settings follow.
+  for (const SettingChange& change : changes) {
+    const api::UpdateTableRequest& request = change.request;
+    if (request.has_stream() && !request.stream().closed())
+      *table.mutable_stream() = request.stream();
+  }
+  std::erase_if(changes, [](const SettingChange& change) { return change.request.has_stream(); });
+  const Exit exit = PrintTable(context, context.client().CreateTable(table).Wait(), "created");
+  return exit == kOk ? MakeChanges(context, changes) : exit;
 }
 
 void AddIndexOptions(CLI::App& create, IndexOptions& indexes) {
@@ -194,8 +227,10 @@ void AddChangeCommands(CLI::App& table, Context& context, Exit& exit) {
   sub->add_option("--protect", update->protect,
                   "NAME,NAME: attributes that only projected rows may change; without it none")
       ->needs(project);
+  AddWriteSettings(*sub, update->writes);
   sub->callback([&, update] {
-    if (update->protection.empty() && update->ttl.empty() && !update->no_ttl && !update->project) {
+    if (update->protection.empty() && update->ttl.empty() && !update->no_ttl && !update->project &&
+        !update->writes.any()) {
       PrintError("nothing to change");
       exit = kUsage;
       return;
@@ -248,6 +283,7 @@ void AddTableCommands(CLI::App& app, Context& context, Exit& exit) {
                   "The attribute with the second (Unix time) at which an item expires");
   sub->add_flag("--protect", create->protect, "Turn deletion protection on");
   sub->add_option("--tag", create->tags, "KEY=VALUE; may be repeated");
+  AddWriteSettings(*sub, create->writes);
   AddIndexOptions(*sub, create->indexes);
   sub->callback([&, create] { exit = Create(context, *create); });
 

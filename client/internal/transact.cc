@@ -71,22 +71,18 @@ bool CoordinatorLost(const Answer& answer) {
   return Cancelled(answer) && answer.reply.transact_write().reasons().empty();
 }
 
-// Whether conflicts with other transactions were the only reason for the cancellation.
-bool ConflictsAlone(const Answer& answer) {
-  if (!Cancelled(answer)) return false;
-  bool conflict = false;
-  for (const api::TransactReason& reason : answer.reply.transact_write().reasons()) {
-    if (reason.code() != api::OK && reason.code() != api::CONFLICT) return false;
-    conflict |= reason.code() == api::CONFLICT;
-  }
-  return conflict;
+bool CancelledOnlyBy(const Answer& answer, api::Code code) {
+  return Cancelled(answer) && OnlyReason(answer.reply.transact_write().reasons(), code) != nullptr;
 }
 
 class TransactWriteCall : public MultiCall<TransactWriteCall> {
  public:
   TransactWriteCall(Core& core, api::TransactWriteRequest request, bool retry_conflicts,
-                    Micros timeout, Core::Done done)
-      : MultiCall(core, timeout), retry_conflicts_(retry_conflicts), done_(std::move(done)) {
+                    Micros timeout, Core::Done done, int earlier_tries)
+      : MultiCall(core, timeout),
+        retry_conflicts_(retry_conflicts),
+        done_(std::move(done)),
+        earlier_tries_(earlier_tries) {
     *request_.mutable_transact_write() = std::move(request);
   }
 
@@ -142,7 +138,13 @@ class TransactWriteCall : public MultiCall<TransactWriteCall> {
     const bool too_late =
         answer.outcome == Outcome::kRefused && answer.reply.code() == api::DEADLINE;
     if (too_late && cancellation_) return EndCancelled(*std::move(cancellation_));
-    const bool again = CoordinatorLost(answer) || (retry_conflicts_ && ConflictsAlone(answer));
+    if (earlier_tries_ > 0 && CancelledOnlyBy(answer, api::OVERLOADED)) {
+      --earlier_tries_;
+      cancellation_ = std::move(answer);
+      return Send(0);
+    }
+    const bool again =
+        CoordinatorLost(answer) || (retry_conflicts_ && CancelledOnlyBy(answer, api::CONFLICT));
     if (!again) return done_(std::move(answer));
     const Micros pause = BackoffMicros(*core_.ports().random, Cause::kBusy, conflicts_++);
     if (Overdue(pause)) return EndCancelled(std::move(answer));
@@ -163,16 +165,27 @@ class TransactWriteCall : public MultiCall<TransactWriteCall> {
   api::Request request_;  // The next one, without what the core adds.
   const bool retry_conflicts_;
   Core::Done done_;
+  int earlier_tries_;  // Whose cancellations may still be ahead.
   int conflicts_ = 0;
   std::optional<Answer> cancellation_;  // The last one.
 };
 
 }  // namespace
 
+const api::TransactReason* OnlyReason(
+    const google::protobuf::RepeatedPtrField<api::TransactReason>& reasons, api::Code code) {
+  const api::TransactReason* first = nullptr;
+  for (const api::TransactReason& reason : reasons) {
+    if (reason.code() != api::OK && reason.code() != code) return nullptr;
+    if (reason.code() == code && first == nullptr) first = &reason;
+  }
+  return first;
+}
+
 void RunTransactWrite(Core& core, api::TransactWriteRequest request, bool retry_conflicts,
-                      Micros timeout, Core::Done done) {
+                      Micros timeout, Core::Done done, int earlier_tries) {
   std::make_shared<TransactWriteCall>(core, std::move(request), retry_conflicts, timeout,
-                                      std::move(done))
+                                      std::move(done), earlier_tries)
       ->Begin();
 }
 

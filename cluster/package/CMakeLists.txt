@@ -34,6 +34,10 @@ install(FILES ${headers} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/fastpath/client
 file(GLOB primitives CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/client/primitives/*.h)
 install(FILES ${primitives}
         DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/fastpath/client/primitives COMPONENT dev)
+foreach(header consumer_groups reader stream_batch subscription)
+  install(FILES ${CMAKE_SOURCE_DIR}/client/streams/${header}.h
+          DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/fastpath/client/streams COMPONENT dev)
+endforeach()
 install(FILES ${CMAKE_SOURCE_DIR}/partition/model/number.h
               ${CMAKE_SOURCE_DIR}/partition/model/value.h
         DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/fastpath/partition/model COMPONENT dev)
@@ -42,6 +46,7 @@ install(FILES ${CMAKE_SOURCE_DIR}/partition/expression/placeholders.h
 install(FILES ${CMAKE_BINARY_DIR}/partition/api.pb.h ${CMAKE_SOURCE_DIR}/partition/api.proto
         DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/fastpath/partition COMPONENT dev)
 install(FILES ${CMAKE_SOURCE_DIR}/client/README.md ${CMAKE_SOURCE_DIR}/client/API.md
+              ${CMAKE_SOURCE_DIR}/client/STREAMS.md
         DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/libfastpath-client-dev COMPONENT dev)
 
 # --- cli, server and pair.

@@ -36,6 +36,7 @@ foreach(primitive counter idempotency lease rate_limiter)
   fastpath_test(client_${primitive} primitives/${primitive}_test.cc TIMEOUT 600)
 endforeach()
 fastpath_test(client_project project_test.cc TIMEOUT 600)
+fastpath_test(client_streams streams_test.cc TIMEOUT 600)
 add_subdirectory(hybrid)
 
 add_test(NAME client_links COMMAND ${CMAKE_COMMAND} -DBINARY=$<TARGET_FILE:fastpath>

@@ -1,0 +1,171 @@
+// `fastpath stream`, and its commands for consumer groups.
+#include <algorithm>
+#include <map>
+#include <memory>
+
+#include "absl/strings/str_cat.h"
+#include "client/cli/arrivals.h"
+#include "client/cli/commands.h"
+#include "client/primitives/log_clock.h"
+#include "client/streams/consumer_groups.h"
+
+namespace fastpath::client::cli {
+namespace {
+
+// How far a shard, or a whole group, is behind.
+struct Unread {
+  uint64_t records = 0;
+  uint64_t age_s = 0;  // Of the oldest, by this machine's clock.
+  bool gap = false;    // The position is gone, so the numbers are unknown.
+};
+
+struct GroupReport {
+  std::string name;
+  ConsumerGroup group;
+  std::map<uint32_t, Unread> shards;
+  Unread all;
+  size_t held = 0;  // Shards that have a worker.
+};
+
+Result<Unread> UnreadOf(const Result<StreamPage>& page) {
+  if (page.code() == api::TRIMMED || page.code() == api::STREAM_NOT_FOUND ||
+      page.code() == api::TABLE_NOT_FOUND) {
+    return Unread{.gap = true};
+  }
+  if (!page.ok()) return page.failure();
+  if (page->records.empty()) return Unread{};
+  const StreamRecord& oldest = page->records.front();
+  const auto now = std::max(static_cast<uint64_t>(SystemTime().wall()), oldest.stamp);
+  return Unread{page->last - oldest.sequence + 1, (now - oldest.stamp) / 1'000'000};
+}
+
+Result<GroupReport> MeasureGroup(Client& client, const std::string& table, GroupReport report) {
+  Arrivals<StreamPage> pages;
+  for (const auto& [id, shard] : report.group.shards) {
+    report.held += report.group.workers.count(shard.holder);
+    pages.Begin(id, client.ReadStream(
+                        table, id,
+                        StreamOptions().Space(shard.space).After(shard.after).Limit(1).KeysOnly()));
+  }
+  std::optional<Failure> failure;
+  while (pages.under_way() > 0) {
+    const auto [id, page] = pages.Take();
+    const Result<Unread> unread = UnreadOf(page);
+    if (!unread.ok()) {
+      failure = unread.failure();
+      continue;
+    }
+    report.shards[static_cast<uint32_t>(id)] = *unread;
+    report.all = {report.all.records + unread->records, std::max(report.all.age_s, unread->age_s),
+                  report.all.gap || unread->gap};
+  }
+  if (failure) return *failure;
+  return report;
+}
+
+// Empty if the shard is free.
+std::string HolderOf(const ConsumerGroup& group, uint32_t shard) {
+  const auto worker = group.workers.find(group.shards.at(shard).holder);
+  if (worker == group.workers.end()) return "";
+  return worker->second.empty() ? worker->first : worker->second;
+}
+
+void WriteUnread(JsonWriter& json, const Unread& unread) {
+  json.Name("behind").Number(unread.records).Name("age_seconds").Number(unread.age_s);
+  json.Name("gap").Bool(unread.gap);
+}
+
+void PrintGroupsAsJson(const std::vector<GroupReport>& reports) {
+  JsonWriter json;
+  json.BeginArray();
+  for (const GroupReport& report : reports) {
+    json.BeginObject().Name("group").String(report.name);
+    WriteUnread(json.Name("workers").Number(report.group.workers.size()), report.all);
+    json.Name("shards").BeginArray();
+    for (const auto& [id, unread] : report.shards) {
+      json.BeginObject().Name("shard").Number(id).Name("worker").String(HolderOf(report.group, id));
+      WriteUnread(json.Name("position").Number(report.group.shards.at(id).after), unread);
+      json.EndObject();
+    }
+    json.EndArray().EndObject();
+  }
+  PrintLine(json.EndArray().text());
+}
+
+void PrintGroupColumns(const std::vector<GroupReport>& reports, bool by_shard) {
+  std::vector<std::vector<std::string>> rows = {{"GROUP", by_shard ? "SHARD" : "SHARDS HELD",
+                                                 by_shard ? "WORKER" : "WORKERS", "BEHIND", "AGE"}};
+  for (const GroupReport& report : reports) {
+    const auto add = [&](const std::string& shards, const std::string& workers,
+                         const Unread& unread) {
+      rows.push_back({report.name, shards, workers.empty() ? "-" : workers,
+                      unread.gap ? "GAP" : absl::StrCat(unread.records),
+                      unread.records == 0 ? "-" : absl::StrCat(unread.age_s, " s")});
+    };
+    if (by_shard) {
+      for (const auto& [id, unread] : report.shards)
+        add(absl::StrCat(id), HolderOf(report.group, id), unread);
+    } else {
+      add(absl::StrCat(report.held, " of ", report.shards.size()),
+          absl::StrCat(report.group.workers.size()), report.all);
+    }
+  }
+  PrintColumns(rows);
+}
+
+Exit ShowConsumerGroups(Context& context, const std::string& table, bool by_shard) {
+  const Result<ConsumerGroups> groups = ListConsumerGroups(context.client(), table).Wait();
+  if (!groups.ok()) return Report(context, groups.failure());
+  Exit exit = kOk;
+  if (groups->empty() && !Describe(context, table, exit)) return exit;
+  std::vector<GroupReport> reports;
+  for (const auto& [name, group] : *groups) {
+    Result<GroupReport> report = MeasureGroup(context.client(), table, {name, group});
+    if (!report.ok()) return Report(context, report.failure());
+    reports.push_back(std::move(*report));
+  }
+  context.json ? PrintGroupsAsJson(reports) : PrintGroupColumns(reports, by_shard);
+  return kOk;
+}
+
+Exit DeleteGroup(Context& context, const std::string& table, const std::string& group) {
+  const Result<bool> deleted = DeleteConsumerGroup(context.client(), table, group).Wait();
+  if (!deleted.ok()) return Report(context, deleted.failure());
+  if (!*deleted) {
+    return Report(context,
+                  {Outcome::kRefused, api::INVALID,
+                   absl::StrCat("table \"", table, "\" has no consumer group \"", group, "\"")});
+  }
+  PrintLine(context.json ? R"({"outcome":"ok"})"
+                         : absl::StrCat("consumer group ", group, " deleted"));
+  return kOk;
+}
+
+}  // namespace
+
+void AddStreamCommands(CLI::App& app, Context& context, Exit& exit) {
+  CLI::App* stream =
+      app.add_subcommand("stream", "Follow a table's changes; show and delete consumer groups");
+  stream->require_subcommand(1);
+  stream->fallthrough();
+  AddStreamTail(*stream, context, exit);
+
+  struct Arguments {
+    std::string table, group;
+    bool by_shard = false;
+  };
+  auto given = std::make_shared<Arguments>();
+  CLI::App* sub = stream->add_subcommand(
+      "groups", "Show a table's consumer groups, and how far they are behind");
+  sub->add_option("table", given->table, "The table")->required();
+  sub->add_flag("--shards", given->by_shard, "One line for each shard, with its worker");
+  sub->callback([&, given] { exit = ShowConsumerGroups(context, given->table, given->by_shard); });
+
+  sub =
+      stream->add_subcommand("delete-group", "Delete the positions of a group that has no workers");
+  sub->add_option("table", given->table, "The table")->required();
+  sub->add_option("group", given->group, "The consumer group")->required();
+  sub->callback([&, given] { exit = DeleteGroup(context, given->table, given->group); });
+}
+
+}  // namespace fastpath::client::cli

@@ -1,0 +1,120 @@
+#include "client/cli/write_settings.h"
+
+#include <algorithm>
+#include <array>
+#include <map>
+
+#include "partition/model/changes.h"
+#include "partition/model/text_list.h"
+
+namespace fastpath::client::cli {
+namespace {
+
+// By api::Stream::View.
+constexpr std::array<const char*, 4> kViewWords = {"keys", "new", "old", "both"};
+
+bool PlanStream(const WriteSettings& settings, const api::Table& table, SettingChange& change) {
+  api::Stream& stream = *change.request.mutable_stream();
+  const bool open = model::HasOpenStream(table);
+  stream.set_closed(settings.stream.empty() ? !open : settings.stream == "off");
+  if (stream.closed() && settings.keep_s != 0) {
+    PrintError("--stream-keep needs an open stream: see --stream");
+    return false;
+  }
+  const auto word = std::find(kViewWords.begin(), kViewWords.end(), settings.stream);
+  stream.set_view(word == kViewWords.end()
+                      ? table.stream().view()
+                      : static_cast<api::Stream::View>(word - kViewWords.begin()));
+  if (open) stream.set_keep_seconds(table.stream().keep_seconds());
+  if (settings.keep_s != 0) stream.set_keep_seconds(static_cast<uint32_t>(settings.keep_s));
+  change.result = stream.closed() ? "has no open stream" : "has a stream";
+  return true;
+}
+
+bool PlanWriteBehind(const WriteSettings& settings, const api::Table& table,
+                     SettingChange& change) {
+  api::WriteBehind& behind = *change.request.mutable_write_behind();
+  // fastpath-pair may change these settings at the same time.
+  change.request.set_if_revision(table.revision());
+  change.result = settings.no_write_behind ? "writes nothing behind" : "writes behind";
+  if (settings.no_write_behind) return true;
+  behind = table.write_behind();
+  if (!settings.write_behind.empty()) behind.clear_attributes();
+  for (const std::string& name : model::SplitList(settings.write_behind))
+    behind.add_attributes(name);
+  if (settings.limit_bytes != 0) behind.set_limit_bytes(settings.limit_bytes);
+  if (!behind.attributes().empty() || behind.items()) return true;
+  PrintError("write-behind needs attributes: --write-behind NAME,NAME");
+  return false;
+}
+
+}  // namespace
+
+void AddWriteSettings(CLI::App& command, WriteSettings& settings) {
+  const std::map<std::string, uint64_t> seconds = {{"s", 1}, {"m", 60}, {"h", 3600}, {"d", 86400}};
+  std::vector<std::string> views(kViewWords.begin(), kViewWords.end());
+  views.emplace_back("off");
+  command
+      .add_option("--stream", settings.stream,
+                  "Record each change: only its key, or also the new item, the old item, or both")
+      ->check(CLI::IsMember(views));
+  command
+      .add_option("--stream-keep", settings.keep_s,
+                  "How long records are kept: 90s, 30m, 7d; at first 24h")
+      ->transform(CLI::AsNumberWithUnit(seconds))
+      ->check(CLI::Range(uint64_t{1}, uint64_t{model::kStreamKeepLimitSeconds}))
+      ->option_text("TIME");
+  CLI::Option* names =
+      command
+          .add_option("--write-behind", settings.write_behind,
+                      "NAME,NAME: changes of these attributes are owed to another store")
+          ->allow_extra_args(false);
+  CLI::Option* limit =
+      command
+          .add_option("--write-behind-limit", settings.limit_bytes,
+                      "Refuse such changes while this much is owed: 64MiB; at first 1GiB")
+          ->transform(CLI::AsSizeValue(true))
+          ->check(CLI::Range(uint64_t{1}, model::kOwedLimitBytes))
+          ->option_text("SIZE");
+  command.add_flag("--no-write-behind", settings.no_write_behind, "Later changes are not owed")
+      ->excludes(names, limit);
+  command.add_option("--read-only", settings.read_only, "on: refuse all writes but projected rows")
+      ->check(CLI::IsMember({"on", "off"}));
+}
+
+bool PlanWriteSettings(const WriteSettings& settings, const api::Table& table,
+                       std::vector<SettingChange>& changes) {
+  // Write-behind comes first, because it names the table's revision.
+  if (settings.sets_write_behind() && !PlanWriteBehind(settings, table, changes.emplace_back()))
+    return false;
+  if (settings.sets_stream() && !PlanStream(settings, table, changes.emplace_back())) return false;
+  if (!settings.read_only.empty()) {
+    const bool on = settings.read_only == "on";
+    changes.push_back({.result = on ? "is read-only" : "takes writes"});
+    changes.back().request.set_read_only(on);
+  }
+  for (SettingChange& change : changes) change.request.set_name(table.name());
+  return true;
+}
+
+void DescribeWriteSettings(JsonWriter& json, const api::Table& table) {
+  if (table.read_only()) json.Name("read_only").Bool(true);
+  if (table.has_stream()) {
+    const api::Stream& stream = table.stream();
+    const auto view = static_cast<size_t>(stream.view());
+    json.Name("stream").BeginObject();
+    json.Name("view").String(view < kViewWords.size() ? kViewWords[view] : "unknown");
+    json.Name("keep_seconds").Number(stream.keep_seconds());
+    json.Name("closed").Bool(stream.closed()).EndObject();
+  }
+  const api::WriteBehind& behind = table.write_behind();
+  if (!model::WritesBehind(table) && !behind.unfed()) return;
+  json.Name("write_behind").BeginObject().Name("attributes").BeginArray();
+  for (const std::string& name : behind.attributes()) json.String(name);
+  json.EndArray();
+  if (behind.items()) json.Name("items").Bool(true);
+  if (behind.unfed()) json.Name("unfed").Bool(true);
+  json.Name("limit_bytes").Number(behind.limit_bytes()).EndObject();
+}
+
+}  // namespace fastpath::client::cli

@@ -1,0 +1,43 @@
+// The options of `table create` and `table update` that decide what happens on a write: stream,
+// write-behind and read-only. A function that fails has printed why.
+#pragma once
+
+#include <CLI/CLI.hpp>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "client/cli/context.h"
+
+namespace fastpath::client::cli {
+
+// Empty or 0: not given.
+struct WriteSettings {
+  std::string stream;
+  uint64_t keep_s = 0;
+  std::vector<std::string> write_behind;
+  bool no_write_behind = false;
+  uint64_t limit_bytes = 0;
+  std::string read_only;
+
+  bool sets_stream() const { return !stream.empty() || keep_s != 0; }
+  bool sets_write_behind() const {
+    return !write_behind.empty() || no_write_behind || limit_bytes != 0;
+  }
+  bool any() const { return sets_stream() || sets_write_behind() || !read_only.empty(); }
+};
+
+void AddWriteSettings(CLI::App& command, WriteSettings& settings);
+
+struct SettingChange {
+  api::UpdateTableRequest request;
+  std::string result;  // For people: "is read-only".
+};
+// Adds the changes that give the table these settings. A setting that is not given stays.
+bool PlanWriteSettings(const WriteSettings& settings, const api::Table& table,
+                       std::vector<SettingChange>& changes);
+
+// Writes the table's settings as members of an object.
+void DescribeWriteSettings(JsonWriter& json, const api::Table& table);
+
+}  // namespace fastpath::client::cli

@@ -1,0 +1,38 @@
+// Lists and deletes the consumer groups of a table's stream (client/streams/subscription.h).
+//
+// Threads: any. Ownership: the client outlives operations; it is not moved.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "client/client.h"
+
+namespace fastpath::client {
+
+// Holds all consumer groups. The first subscription creates it.
+inline constexpr char kConsumerTable[] = "fastpath_streams";
+
+struct ConsumerGroup {
+  struct Shard {
+    uint32_t space = 0;  // Identifies the stream.
+    uint64_t after = 0;  // The records up to this sequence are done.
+    std::string holder;  // A worker's id. The shard is free unless `workers` has it.
+    uint64_t turn = 0;   // How often a worker has taken the shard.
+  };
+
+  std::map<uint32_t, Shard> shards;
+  std::map<std::string, std::string> workers;  // Those with a lease: their names, by id.
+};
+using ConsumerGroups = std::map<std::string, ConsumerGroup>;  // By name.
+
+// With `group`, only that one. Groups outlive their table, until they are deleted.
+Operation<ConsumerGroups> ListConsumerGroups(Client& client, std::string table,
+                                             const std::string& group = "");
+
+// Deletes the group's positions, so that its next worker starts a new group. False: there was no
+// such group. Refused CONFLICT while the group has workers. After a failure, call it again.
+Operation<bool> DeleteConsumerGroup(Client& client, std::string table, std::string group);
+
+}  // namespace fastpath::client

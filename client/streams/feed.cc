@@ -1,0 +1,233 @@
+#include "client/streams/feed.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "client/internal/operations.h"
+
+namespace fastpath::client::internal {
+namespace {
+
+constexpr uint32_t kAllBuckets = 1 << 16;
+constexpr Milliseconds kShortestPoll{10};
+
+Failure FeedClosed() { return {Outcome::kRefused, api::SHUTTING_DOWN, "the reader is closed"}; }
+
+Failure TooManyWaiting() {
+  return {Outcome::kRefused, api::OVERLOADED,
+          absl::StrCat(kWaitingCallsLimit, " calls wait for this stream already")};
+}
+
+Result<std::vector<uint32_t>> ShardsOfMap(const Result<api::Map>& map) {
+  if (!map.ok()) return map.failure();
+  std::vector<uint32_t> shards;
+  uint32_t buckets = 0;
+  for (const api::GroupDescriptor& group : map->groups()) {
+    if (group.first_bucket() > group.last_bucket()) continue;
+    shards.push_back(group.group());
+    buckets += group.last_bucket() - group.first_bucket() + 1;
+  }
+  if (buckets != kAllBuckets) {
+    return Failure{Outcome::kRefused, api::NOT_READY, "the cluster is still creating its groups"};
+  }
+  std::sort(shards.begin(), shards.end());
+  return shards;
+}
+
+}  // namespace
+
+Operation<std::vector<uint32_t>> ListShards(Client& client) {
+  return Then<std::vector<uint32_t>>(client.ClusterMap(), ShardsOfMap);
+}
+
+Feed::Feed(Client& client, std::string table, ReaderOptions options, LogClockPtr clock)
+    : client_(client), table_(std::move(table)), options_(options), clock_(std::move(clock)) {}
+
+void Feed::Add(uint32_t shard, std::optional<ShardPosition> position, uint64_t fence) {
+  shards_[shard] = {.generation = ++issued_, .fence = fence, .position = position};
+  caught_up_times_.insert(StreamReader::kNever);
+  if (!position) ++without_position_;
+  end_due_ = false;
+  Read(shard);
+}
+
+void Feed::Remove(uint32_t shard) {
+  caught_up_times_.erase(caught_up_times_.find(shards_.at(shard).caught_up_at));
+  shards_.erase(shard);
+  std::erase_if(ready_, [shard](const StreamBatch& batch) { return batch.shard == shard; });
+}
+
+void Feed::Pause(uint32_t shard, bool paused) {
+  if (std::exchange(shards_.at(shard).paused, paused) && !paused) Serve();
+}
+
+void Feed::ServeUntil(int64_t until_us) {
+  until_us_ = until_us;
+  Serve();
+}
+
+void Feed::Next(Operation<StreamBatch>::Callback done) {
+  if (waiting_.size() >= kWaitingCallsLimit) return done(TooManyWaiting());
+  waiting_.push_back(std::move(done));
+  Serve();
+}
+
+void Feed::Done(uint32_t shard, uint64_t ticket) {
+  const auto found = shards_.find(shard);
+  if (ticket == 0 || found == shards_.end() || found->second.ticket != ticket) return;
+  found->second.ticket = 0;
+  Advance(shard);
+}
+
+void Feed::AwaitStart(Operation<Nothing>::Callback done) {
+  if (started_) return done(Nothing{});
+  if (closed_) return done(FeedClosed());
+  if (waiting_for_start_.size() >= kWaitingCallsLimit) return done(TooManyWaiting());
+  waiting_for_start_.push_back(std::move(done));
+}
+
+void Feed::MarkStarted() {
+  if (!std::exchange(started_, true)) failure_.reset();
+  for (auto& done : std::exchange(waiting_for_start_, {})) done(Nothing{});
+}
+
+void Feed::Fail(Failure failure) {
+  if (failure.code == api::SHUTTING_DOWN) closed_ = true;
+  failure.outcome = Outcome::kRefused;  // The caller only reads.
+  for (auto& done : std::exchange(waiting_for_start_, {})) done(failure);
+  failure_ = std::move(failure);
+  Serve();
+}
+
+void Feed::Later(Milliseconds pause, absl::AnyInvocable<void()> work) {
+  if (closed_) return;
+  client_.Sleep(pause).Then(
+      [self = shared_from_this(), work = std::move(work)](const Result<Nothing>& woken) mutable {
+        if (!woken.ok()) self->Fail(woken.failure());
+        if (!self->closed_) work();
+      });
+}
+
+void Feed::Close() { Fail(FeedClosed()); }
+
+Feed::Shard* Feed::Find(uint32_t id, uint64_t generation) {
+  const auto found = shards_.find(id);
+  const bool same = found != shards_.end() && found->second.generation == generation;
+  return same && !closed_ ? &found->second : nullptr;
+}
+
+void Feed::Read(uint32_t id, bool past_gap) {
+  if (closed_) return;
+  const Shard& shard = shards_.at(id);
+  StreamOptions read = StreamOptions().Limit(options_.limit).KeysOnly(options_.keys_only);
+  if (!shard.position && !options_.from_oldest) read.Newest();
+  if (shard.position && !past_gap) {
+    read.Space(shard.position->space).After(shard.position->after);
+    read.WaitFor(std::max(options_.poll, kShortestPoll));
+  }
+  client_.ReadStream(table_, id, read)
+      .Then([self = shared_from_this(), id, past_gap, generation = shard.generation,
+             sent = clock_->Monotonic()](Result<StreamPage> page) {
+        if (self->Find(id, generation) != nullptr)
+          self->OnRead(id, past_gap, sent, std::move(page));
+      });
+}
+
+void Feed::ReadLater(uint32_t id) {
+  Later(kPauseAfterFailure, [this, id, generation = shards_.at(id).generation] {
+    if (Find(id, generation) != nullptr) Read(id);
+  });
+}
+
+void Feed::OnRead(uint32_t id, bool past_gap, int64_t sent, Result<StreamPage> page) {
+  Shard& shard = shards_.at(id);
+  const bool gone = page.code() == api::TRIMMED || page.code() == api::STREAM_NOT_FOUND;
+  if (gone && shard.position && !past_gap) return Read(id, true);
+  if (!page.ok() || (past_gap && !options_.accept_gaps)) {
+    Fail(page.ok() ? GapFailure(id, *page) : page.failure());
+    return ReadLater(id);
+  }
+  shard.next = {page->space, page->after};
+  shard.newest = {page->last, sent};
+  shard.closed = page->closed;
+  if (!shard.goal || past_gap) shard.goal = shard.newest;
+  const bool first = !shard.position;
+  if (first) shard.position = {page->space, page->after - page->records.size()};
+  if (page->records.empty() && !past_gap) {
+    Advance(id);
+  } else {
+    ready_.push_back({.shard = id,
+                      .records = std::move(page->records),
+                      .behind = page->last - page->after,
+                      .gap = past_gap,
+                      .fence = shard.fence});
+  }
+  if (first && --without_position_ == 0) MarkStarted();
+  Serve();
+}
+
+Failure Feed::GapFailure(uint32_t id, const StreamPage& page) const {
+  const ShardPosition position = PositionOf(id);
+  const std::string what =
+      page.space == position.space
+          ? absl::StrCat("the reader fell behind, and records ", position.after + 1, " to ",
+                         page.trimmed, " are gone")
+          : "a new stream replaced the one that was read, so changes may be missing";
+  return {Outcome::kRefused, api::TRIMMED,
+          absl::StrCat("shard ", id, " of table \"", table_, "\": ", what)};
+}
+
+// The shard's newest page is done.
+void Feed::Advance(uint32_t id) {
+  Shard& shard = shards_.at(id);
+  shard.position = shard.next;
+  const bool at_goal = shard.next.after >= shard.goal->last;
+  const bool at_newest = shard.next.after >= shard.newest.last;
+  // A closed stream says nothing about later writes.
+  if (at_goal && !shard.closed) SetCaughtUp(shard, (at_newest ? shard.newest : *shard.goal).sent);
+  if (at_goal) shard.goal.reset();
+  const bool had_ended = shard.ended;
+  shard.ended = options_.until_now ? at_goal : shard.closed && at_newest;
+  if (!shard.ended) return Read(id);
+  if (!options_.until_now) ReadLater(id);  // A new stream may be opened.
+  if (had_ended) return;
+  end_due_ = std::all_of(shards_.begin(), shards_.end(),
+                         [](const auto& each) { return each.second.ended; });
+  Serve();
+}
+
+void Feed::SetCaughtUp(Shard& shard, int64_t time) {
+  auto entry = caught_up_times_.extract(shard.caught_up_at);
+  entry.value() = shard.caught_up_at = time;
+  caught_up_times_.insert(std::move(entry));
+  caught_up_at_.store(*caught_up_times_.begin(), std::memory_order_release);
+}
+
+std::optional<Result<StreamBatch>> Feed::Take() {
+  if (closed_) return FeedClosed();
+  if (failure_) return *std::exchange(failure_, std::nullopt);
+  if (std::exchange(end_due_, false)) {
+    closed_ = options_.until_now;
+    return StreamBatch{.end = true};
+  }
+  const auto first = std::find_if(ready_.begin(), ready_.end(), [this](const StreamBatch& batch) {
+    return !shards_.at(batch.shard).paused;
+  });
+  if (first == ready_.end() || clock_->Monotonic() >= until_us_) return std::nullopt;
+  StreamBatch batch = std::move(*first);
+  ready_.erase(first);
+  batch.ticket = shards_.at(batch.shard).ticket = ++issued_;
+  return batch;
+}
+
+void Feed::Serve() {
+  while (!waiting_.empty()) {
+    std::optional<Result<StreamBatch>> result = Take();
+    if (!result) return;
+    Operation<StreamBatch>::Callback done = std::move(waiting_.front());
+    waiting_.pop_front();
+    done(*std::move(result));
+  }
+}
+
+}  // namespace fastpath::client::internal

@@ -1,0 +1,119 @@
+// Reads some shards of a stream, and hands their pages to waiting callers. A shard's next page is
+// read only when the last one is done. That keeps the order, and bounds memory. This is the common
+// part of StreamReader and Subscription.
+//
+// Threads: the client's, unless a method says otherwise. Create it with std::make_shared.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/streams/reader.h"
+
+namespace fastpath::client::internal {
+
+inline constexpr Milliseconds kPauseAfterFailure{500};
+inline constexpr size_t kWaitingCallsLimit = 4096;
+
+struct ShardPosition {
+  uint32_t space = 0;  // Identifies the stream.
+  uint64_t after = 0;  // The records up to this sequence are done.
+  bool operator==(const ShardPosition&) const = default;
+};
+
+// The data groups, ascending.
+Operation<std::vector<uint32_t>> ListShards(Client& client);
+
+class Feed : public std::enable_shared_from_this<Feed> {
+ public:
+  Feed(Client& client, std::string table, ReaderOptions options, LogClockPtr clock);
+
+  // Starts to read a shard. Without a position it starts where the options say, and the feed has
+  // started once all such shards have answered.
+  void Add(uint32_t shard, std::optional<ShardPosition> position = {}, uint64_t fence = 0);
+  void Remove(uint32_t shard);
+  // A paused shard hands out no further batch.
+  void Pause(uint32_t shard, bool paused);
+  // No batch is handed out from this monotonic time on.
+  void ServeUntil(int64_t until_us);
+  // Whether a batch of the shard was handed out and is not done.
+  bool Busy(uint32_t shard) const { return shards_.at(shard).ticket != 0; }
+  ShardPosition PositionOf(uint32_t shard) const { return *shards_.at(shard).position; }
+
+  void Next(Operation<StreamBatch>::Callback done);
+  // Ignores a batch that is done already, or whose shard was removed since.
+  void Done(uint32_t shard, uint64_t ticket);
+  void AwaitStart(Operation<Nothing>::Callback done);
+  void MarkStarted();
+  // Reports the failure to one Next. Only the newest is kept. SHUTTING_DOWN closes the feed.
+  void Fail(Failure failure);
+  // Runs `work` after the pause, unless the feed is closed by then.
+  void Later(Milliseconds pause, absl::AnyInvocable<void()> work);
+  // Ends all waiting and later calls. Positions can still be read.
+  void Close();
+  bool closed() const { return closed_; }
+
+  int64_t CaughtUpAt() const {
+    return caught_up_at_.load(std::memory_order_acquire);
+  }  // Any thread.
+
+ private:
+  // A shard had at most the records up to `last` at the time `sent`.
+  struct Mark {
+    uint64_t last = 0;
+    int64_t sent = 0;
+  };
+  struct Shard {
+    uint64_t generation = 0;  // Tells it from an earlier shard of the same number.
+    uint64_t fence = 0;
+    std::optional<ShardPosition> position;
+    ShardPosition next;        // The position after the newest page.
+    uint64_t ticket = 0;       // Of the batch that is handed out; 0: none.
+    Mark newest;               // From the newest page.
+    std::optional<Mark> goal;  // The oldest mark that is not reached yet.
+    int64_t caught_up_at = StreamReader::kNever;
+    bool paused = false;
+    bool closed = false;
+    bool ended = false;
+  };
+
+  Shard* Find(uint32_t id, uint64_t generation);
+  // `past_gap`: the shard's position is gone, so read the oldest records of the current stream.
+  void Read(uint32_t id, bool past_gap = false);
+  void ReadLater(uint32_t id);
+  void OnRead(uint32_t id, bool past_gap, int64_t sent, Result<StreamPage> page);
+  Failure GapFailure(uint32_t id, const StreamPage& page) const;
+  void Advance(uint32_t id);
+  void SetCaughtUp(Shard& shard, int64_t time);
+  std::optional<Result<StreamBatch>> Take();
+  void Serve();
+
+  Client& client_;
+  const std::string table_;
+  const ReaderOptions options_;
+  const LogClockPtr clock_;
+
+  std::map<uint32_t, Shard> shards_;
+  size_t without_position_ = 0;
+  uint64_t issued_ = 0;            // Generations and tickets.
+  std::deque<StreamBatch> ready_;  // At most one of each shard.
+  std::optional<Failure> failure_;
+  std::deque<Operation<StreamBatch>::Callback> waiting_;
+  std::vector<Operation<Nothing>::Callback> waiting_for_start_;
+  std::multiset<int64_t> caught_up_times_;  // One of each shard.
+  std::atomic<int64_t> caught_up_at_ = StreamReader::kNever;
+  int64_t until_us_ = INT64_MAX;
+  bool started_ = false;
+  bool end_due_ = false;
+  bool closed_ = false;
+};
+
+}  // namespace fastpath::client::internal

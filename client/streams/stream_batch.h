@@ -1,0 +1,29 @@
+// Consecutive records of one shard, as a StreamReader or a Subscription returns them.
+//
+// Value type.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "client/stream.h"
+
+namespace fastpath::client {
+
+struct StreamBatch {
+  uint32_t shard = 0;                 // The data group.
+  std::vector<StreamRecord> records;  // Oldest first. Empty only with `gap` or `end`.
+  uint64_t behind = 0;                // The number of newer records in the shard when it was read.
+
+  // Changes before these records are missing: they were trimmed, or a new stream replaced the old
+  // one. Only with the option AcceptGaps.
+  bool gap = false;
+  // The stream is closed, and this reader has returned the last records of all its shards.
+  bool end = false;
+
+  // In a subscription: higher than the fence of each earlier holder of the shard.
+  uint64_t fence = 0;
+  uint64_t ticket = 0;  // Identifies the batch for Subscription::Done.
+};
+
+}  // namespace fastpath::client

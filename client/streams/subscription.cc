@@ -1,0 +1,313 @@
+#include "client/streams/subscription.h"
+
+#include <algorithm>
+#include <atomic>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "client/internal/claim.h"
+#include "client/streams/assignment.h"
+#include "client/streams/group_rows.h"
+#include "client/streams/steps.h"
+
+namespace fastpath::client {
+namespace {
+
+using internal::AllOf;
+using internal::AndThen;
+using internal::Claimed;
+using internal::Finished;
+using internal::ShardPosition;
+using internal::Then;
+using WorkerStep = Operation<Nothing>;
+
+constexpr size_t kConsumerNameLimitBytes = 255;
+constexpr int kRoundsPerLease = 10;
+constexpr Milliseconds kWorkerPoll{2000};
+
+// Empty if the settings are valid.
+std::string MistakeIn(const std::string& group, const SubscriptionOptions& options) {
+  const bool plain = std::all_of(group.begin(), group.end(), [](char c) {
+    return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '_' || c == '-' || c == '.';
+  });
+  if (!plain || group.empty() || group.size() > kConsumerNameLimitBytes) {
+    return "a consumer group's name has 1 to 255 letters, digits, '_', '-' and '.'";
+  }
+  if (options.name.size() > kConsumerNameLimitBytes) return "a worker's name has at most 255 bytes";
+  if (options.lease < std::chrono::seconds(1) || options.lease > std::chrono::minutes(10)) {
+    return "a worker's lease lasts 1 s to 10 minutes";
+  }
+  return "";
+}
+
+ReaderOptions ReaderOptionsOf(const SubscriptionOptions& options) {
+  return ReaderOptions()
+      .AcceptGaps(options.accept_gaps)
+      .KeysOnly(options.keys_only)
+      .Limit(options.limit)
+      .Poll(kWorkerPoll);
+}
+
+// A failed condition is no error: another worker was first, and the next round sees that.
+Result<Nothing> UnlessOvertaken(const Result<WriteAnswer>& written) {
+  if (written.code() == api::CONDITION_FAILED) return Nothing{};
+  return internal::WithoutValue(written);
+}
+
+}  // namespace
+
+// Works in rounds, one at a time: renew the lease, read the group, then save, release and take
+// shards. The round keeps the worker alive for its steps. On the client's thread, except Holds.
+class Subscription::Worker : public std::enable_shared_from_this<Worker> {
+ public:
+  Worker(Client& client, std::string table, std::string group, SubscriptionOptions options,
+         LogClockPtr clock, RandomSource random)
+      : client(client),
+        feed(std::make_shared<internal::Feed>(client, table, ReaderOptionsOf(options), clock)),
+        rows_(client, std::move(table), std::move(group), options.lease / 2),
+        options_(std::move(options)),
+        clock_(std::move(clock)),
+        random_(std::move(random)) {}
+
+  void Round();
+  void Close(WorkerStep::Callback done);
+  bool Holds(uint64_t fence) const {
+    // In this order: a new lease sets `joined_` before `until_us_`.
+    return clock_->Monotonic() < until_us_ && fence > joined_;
+  }
+
+  Client& client;
+  const std::shared_ptr<internal::Feed> feed;
+
+ private:
+  struct Held {
+    uint64_t turn = 0;
+    ShardPosition saved;
+  };
+
+  WorkerStep Prepare();
+  WorkerStep CreatePositions(const std::vector<uint32_t>& shards, const ConsumerGroup& group);
+  Operation<ConsumerGroups> ReadGroup() {
+    return ListConsumerGroups(client, rows_.table(), rows_.group());
+  }
+  Operation<Claimed> Claim(internal::WriteRecord write);
+  WorkerStep Join();
+  WorkerStep Renew();
+  WorkerStep Balance(const ConsumerGroup& group);
+  WorkerStep Take(uint32_t shard, uint64_t turn);
+  WorkerStep Save(uint32_t shard, bool release);
+  void Drop(uint32_t shard);
+  void Leave();
+
+  const internal::GroupRows rows_;
+  const SubscriptionOptions options_;
+  const LogClockPtr clock_;
+  const RandomSource random_;
+
+  size_t shards_ = 0;                 // Of the stream. 0: their positions are not known to exist.
+  std::string id_;                    // New for each lease. Empty: the worker has none.
+  std::atomic<uint64_t> joined_ = 0;  // The lease's first version; fences under it are higher.
+  std::atomic<int64_t> until_us_ = INT64_MIN;
+  std::map<uint32_t, Held> held_;  // The feed's shards.
+  bool busy_ = false;              // A round or Leave is under way.
+  std::vector<WorkerStep::Callback> closing_;
+};
+
+void Subscription::Worker::Round() {
+  busy_ = true;
+  WorkerStep joined = AndThen<Nothing>(Prepare(), [this](Nothing) { return Join(); });
+  WorkerStep renewed = AndThen<Nothing>(std::move(joined), [this](Nothing) { return Renew(); });
+  auto read = AndThen<ConsumerGroups>(std::move(renewed), [this](Nothing) { return ReadGroup(); });
+  WorkerStep balanced = AndThen<Nothing>(
+      std::move(read), [this](ConsumerGroups groups) { return Balance(groups[rows_.group()]); });
+  std::move(balanced).Then([this, self = shared_from_this()](const Result<Nothing>& round) {
+    busy_ = false;
+    if (!closing_.empty()) return Leave();
+    if (round.code() == api::TABLE_NOT_FOUND) shards_ = 0;
+    if (!round.ok()) feed->Fail(round.failure());
+    feed->Later(round.ok() ? options_.lease / kRoundsPerLease : internal::kPauseAfterFailure,
+                [self] { self->Round(); });
+  });
+}
+
+// Gives the group a position in every shard, before any worker reads.
+WorkerStep Subscription::Worker::Prepare() {
+  if (shards_ != 0) return Finished<Nothing>(Nothing{});
+  if (std::string mistake = MistakeIn(rows_.group(), options_); !mistake.empty()) {
+    return internal::Refused<Nothing>(client, absl::InvalidArgumentError(mistake));
+  }
+  auto listed =
+      AndThen<std::vector<uint32_t>>(internal::EnsureConsumerTable(client),
+                                     [this](Nothing) { return internal::ListShards(client); });
+  return AndThen<Nothing>(std::move(listed), [this](const std::vector<uint32_t>& shards) {
+    return AndThen<Nothing>(ReadGroup(), [this, shards](ConsumerGroups groups) {
+      return CreatePositions(shards, groups[rows_.group()]);
+    });
+  });
+}
+
+WorkerStep Subscription::Worker::CreatePositions(const std::vector<uint32_t>& shards,
+                                                 const ConsumerGroup& group) {
+  std::vector<WorkerStep> steps;
+  for (const uint32_t shard : shards) {
+    if (group.shards.contains(shard)) continue;
+    steps.push_back(AndThen<Nothing>(
+        client.ReadStream(rows_.table(), shard, StreamOptions().Newest()),
+        [this, shard](const StreamPage& page) {
+          const uint64_t after = options_.from_newest ? page.last : page.trimmed;
+          return Then<Nothing>(rows_.Create(shard, {page.space, after}), UnlessOvertaken);
+        }));
+  }
+  return AndThen<Nothing>(AllOf(std::move(steps)), [this, count = shards.size()](Nothing) {
+    shards_ = count;
+    feed->MarkStarted();
+    return Finished<Nothing>(Nothing{});
+  });
+}
+
+Operation<Claimed> Subscription::Worker::Claim(internal::WriteRecord write) {
+  return Operation<Claimed>([this, write = std::move(write)](auto done) {
+    internal::Claim(clock_, options_.lease, internal::ExpiryOfWorkerRow, write, std::move(done));
+  });
+}
+
+WorkerStep Subscription::Worker::Join() {
+  if (!id_.empty()) return Finished<Nothing>(Nothing{});
+  const std::string id = absl::StrCat(absl::Hex(random_(), absl::kZeroPad16));
+  const auto write = [this, id](int64_t expires_s, int64_t replaced_s) {
+    return rows_.Join(id, options_.name, expires_s, replaced_s);
+  };
+  return AndThen<Nothing>(Claim(write), [this, id](const Claimed& claimed) {
+    id_ = id;
+    joined_ = claimed.answer.version;
+    return Finished<Nothing>(Nothing{});
+  });
+}
+
+WorkerStep Subscription::Worker::Renew() {
+  const auto write = [this](int64_t expires_s, int64_t replaced_s) {
+    return rows_.Renew(id_, expires_s, replaced_s);
+  };
+  return Then<Nothing>(Claim(write), [this](const Result<Claimed>& claimed) -> Result<Nothing> {
+    if (claimed.ok() && !feed->closed()) {
+      until_us_ = claimed->until_us;
+      feed->ServeUntil(claimed->until_us);
+    }
+    if (claimed.code() != api::CONDITION_FAILED) return internal::WithoutValue(claimed);
+    if (claimed.failure().item) return Nothing{};  // A late try has extended the lease.
+    until_us_ = INT64_MIN;
+    id_.clear();
+    while (!held_.empty()) Drop(held_.begin()->first);
+    return Failure{Outcome::kRefused, api::DEADLINE, "the worker's lease ended; it joins again"};
+  });
+}
+
+WorkerStep Subscription::Worker::Balance(const ConsumerGroup& group) {
+  if (group.shards.size() < shards_) shards_ = 0;  // Some were deleted.
+  std::map<uint32_t, std::string> assigned = internal::AssignShards(group);
+  std::vector<WorkerStep> steps;
+  for (const auto& [shard, row] : group.shards) {
+    const bool wanted = assigned[shard] == id_;
+    if (row.holder != id_) Drop(shard);
+    if (held_.contains(shard)) {
+      feed->Pause(shard, !wanted);
+      steps.push_back(Save(shard, !wanted && !feed->Busy(shard)));
+    } else if (row.holder == id_ || (wanted && !group.workers.contains(row.holder))) {
+      // In the first case, the outcome of a Take or a release was unknown.
+      steps.push_back(Take(shard, row.turn));
+    }
+  }
+  return AllOf(std::move(steps));
+}
+
+WorkerStep Subscription::Worker::Take(uint32_t shard, uint64_t turn) {
+  return Then<Nothing>(rows_.Take(shard, turn, id_),
+                       [this, shard](const Result<WriteAnswer>& taken) {
+                         if (taken.ok() && taken->item) {
+                           const ConsumerGroup::Shard row = internal::ShardOfRow(*taken->item);
+                           held_[shard] = {row.turn, {row.space, row.after}};
+                           feed->Add(shard, held_[shard].saved, taken->version);
+                         }
+                         return UnlessOvertaken(taken);
+                       });
+}
+
+WorkerStep Subscription::Worker::Save(uint32_t shard, bool release) {
+  const Held held = held_.at(shard);
+  const ShardPosition position = feed->PositionOf(shard);
+  if (position == held.saved && !release) return Finished<Nothing>(Nothing{});
+  return Then<Nothing>(rows_.Save(shard, held.turn, id_, position, release),
+                       [this, shard, position, release](const Result<WriteAnswer>& saved) {
+                         if (saved.ok()) held_.at(shard).saved = position;
+                         if (release || saved.code() == api::CONDITION_FAILED) Drop(shard);
+                         return UnlessOvertaken(saved);
+                       });
+}
+
+void Subscription::Worker::Drop(uint32_t shard) {
+  if (held_.erase(shard) != 0) feed->Remove(shard);
+}
+
+void Subscription::Worker::Close(WorkerStep::Callback done) {
+  until_us_ = INT64_MIN;
+  feed->Close();
+  closing_.push_back(std::move(done));
+  if (!busy_) Leave();
+}
+
+// Deleting the worker's item frees all its shards.
+void Subscription::Worker::Leave() {
+  busy_ = true;
+  std::vector<WorkerStep> saves;
+  saves.reserve(held_.size());
+  for (const auto& [shard, held] : held_) saves.push_back(Save(shard, false));
+  WorkerStep left = AndThen<Nothing>(AllOf(std::move(saves)), [this](Nothing) {
+    if (id_.empty()) return Finished<Nothing>(Nothing{});
+    return Then<Nothing>(rows_.Leave(std::exchange(id_, "")), UnlessOvertaken);
+  });
+  std::move(left).Then([self = shared_from_this()](const Result<Nothing>& result) {
+    self->busy_ = false;
+    for (auto& done : std::exchange(self->closing_, {})) done(result);
+  });
+}
+
+Subscription::Subscription(Client& client, std::string table, std::string group,
+                           SubscriptionOptions options, LogClockPtr clock, RandomSource random)
+    : worker_(std::make_shared<Worker>(client, std::move(table), std::move(group),
+                                       std::move(options), std::move(clock), std::move(random))),
+      closing_(Close()) {
+  internal::RunAfter(client.Sleep({}), [worker = worker_] { worker->Round(); });
+}
+
+Subscription::~Subscription() {
+  std::move(closing_).Then([](const Result<Nothing>&) {});
+}
+
+Operation<Nothing> Subscription::Started() {
+  return internal::OnClientThread<Nothing>(
+      worker_->client, [feed = worker_->feed](auto done) { feed->AwaitStart(std::move(done)); });
+}
+
+Operation<StreamBatch> Subscription::Next() {
+  return internal::OnClientThread<StreamBatch>(
+      worker_->client, [feed = worker_->feed](auto done) { feed->Next(std::move(done)); });
+}
+
+void Subscription::Done(const StreamBatch& batch) {
+  internal::RunAfter(worker_->client.Sleep({}),
+                     [feed = worker_->feed, shard = batch.shard, ticket = batch.ticket] {
+                       feed->Done(shard, ticket);
+                     });
+}
+
+bool Subscription::Holds(const StreamBatch& batch) const { return worker_->Holds(batch.fence); }
+
+Operation<Nothing> Subscription::Close() {
+  return internal::OnClientThread<Nothing>(
+      worker_->client, [worker = worker_](auto done) { worker->Close(std::move(done)); });
+}
+
+}  // namespace fastpath::client
