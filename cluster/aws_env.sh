@@ -4,9 +4,9 @@
 #
 #   DIR/aws.env         to be sourced by the user's shell: bash, zsh or dash
 #   DIR/aws/config      settings and key in the format of AWS's own files; replaces the user's
-#   DIR/aws/models/...  service endpoints for boto3 and `aws`, for any region. DynamoDB's is this
-#                       cluster. The others are below the domain .invalid, which no name server
-#                       knows. Versions older than AWS_ENDPOINT_URL read these files, too.
+#   DIR/aws/models/...  service endpoints for boto3 and `aws`, for any region. DynamoDB and its
+#                       streams are this cluster. The others are below the domain .invalid, which no
+#                       name server knows. Versions older than AWS_ENDPOINT_URL read these, too.
 
 # Not a region of AWS. A tool that reads neither the endpoint nor the models finds no server for it.
 aws_region=us-fastpath-1
@@ -22,7 +22,7 @@ quoted() {
 
 # write_aws_env DATA: writes all these files, with the first key of gateway.keys.
 write_aws_env() {
-  local data=$1 endpoint id secret models mask
+  local data=$1 endpoint id secret models mask service
   if ! read -r id secret < <(tr -d '\r' <"$data/gateway.keys" |
     grep -E '^[[:blank:]]*[[:alnum:]_]+[[:blank:]]+[[:graph:]]+[[:blank:]]*$'); then
     say "$data/gateway.keys has no line \"ID SECRET\": aws.env stays as it is"
@@ -32,11 +32,13 @@ write_aws_env() {
   umask 077
   endpoint=http://127.0.0.1:$(gateway_port 1)
   models=$data/aws/models
-  mkdir -p "$models/dynamodb/2012-08-10"
+  for service in dynamodb dynamodbstreams; do
+    mkdir -p "$models/$service/2012-08-10"
+    aws_rules >"$models/$service/2012-08-10/endpoint-rule-set-1.json"
+  done
   aws_settings >"$data/aws/config"
   aws_partitions >"$models/partitions.json"
   aws_endpoints >"$models/endpoints.json"
-  aws_rules >"$models/dynamodb/2012-08-10/endpoint-rule-set-1.json"
   aws_variables >"$data/aws.env.new"
   mv "$data/aws.env.new" "$data/aws.env"
   umask "$mask"
@@ -125,6 +127,10 @@ aws_endpoints() {
   },
   "services": {"dynamodb": {
     "defaults": {"hostname": "${endpoint#http://}", "protocols": ["http"]}, "endpoints": {}
+  }, "streams.dynamodb": {
+    "defaults": {"hostname": "${endpoint#http://}", "protocols": ["http"],
+                 "credentialScope": {"service": "dynamodb"}},
+    "endpoints": {}
   }}
 }]}
 END

@@ -25,7 +25,7 @@ find_package(simdjson REQUIRED)
 find_package(OpenSSL REQUIRED COMPONENTS Crypto)
 find_package(ZLIB REQUIRED)
 file(GLOB gateway CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/gateway/*.cc
-     ${CMAKE_CURRENT_SOURCE_DIR}/gateway/partiql/*.cc)
+     ${CMAKE_CURRENT_SOURCE_DIR}/gateway/partiql/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/gateway/streams/*.cc)
 add_library(fastpath_gateway STATIC ${gateway})
 target_link_libraries(fastpath_gateway PUBLIC fastpath_client simdjson::simdjson
                       PRIVATE OpenSSL::Crypto ZLIB::ZLIB)

@@ -37,7 +37,8 @@ const client::Failure* FailureOf(const std::vector<BatchLeft>& unprocessed,
   for (const BatchLeft& left : unprocessed) {
     const bool later = left.why.code == api::OVERLOADED || left.why.code == api::SESSION_LIMIT ||
                        left.why.code == api::CONFLICT || left.why.code == api::DEADLINE ||
-                       left.why.code == api::NOT_READY || left.why.code == api::SHUTTING_DOWN;
+                       left.why.code == api::NOT_READY || left.why.code == api::SHUTTING_DOWN ||
+                       left.why.code == api::READ_ONLY || left.why.code == api::BACKLOG_FULL;
     const bool past_limit = left.why.code == api::TOO_LARGE;
     if (!later && !past_limit) return &left.why;
   }

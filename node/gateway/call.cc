@@ -86,11 +86,17 @@ Error ErrorOf(const Answer& answer) {
       return ConditionFailed(answer);
     case api::TABLE_NOT_FOUND:
       return ServiceError("ResourceNotFoundException", "Requested resource not found");
+    case api::STREAM_NOT_FOUND:
+      return ServiceError("ResourceNotFoundException", "Requested resource not found: " + message);
+    case api::TRIMMED:
+      return ServiceError("TrimmedDataAccessException", message);
     case api::TABLE_EXISTS:
     case api::TABLE_BUSY:
       return ServiceError("ResourceInUseException", message);
     case api::OVERLOADED:
     case api::SESSION_LIMIT:
+    case api::READ_ONLY:
+    case api::BACKLOG_FULL:
       return ServiceError("ThrottlingException", message);
     case api::CONFLICT:
       return ServiceError("TransactionConflictException", "Transaction is ongoing for the item");

@@ -41,8 +41,9 @@ using client::internal::Target;
 // Identifies the sender of a request and the SDK call that it belongs to.
 struct Sender {
   Caller caller;
-  std::string host;      // As the caller knows this gateway.
-  std::string identity;  // 16 bytes, the same for all tries of a call by an SDK; or empty.
+  std::string host;       // As the caller knows this gateway.
+  std::string identity;   // 16 bytes, the same for all tries of a call by an SDK; or empty.
+  int earlier_tries = 0;  // Of that call.
 };
 
 class Call {
@@ -107,8 +108,8 @@ struct Operation {
   const Shape& (*shape)();
   Handler handler;
 };
-// By its name in X-Amz-Target. Null: unknown or not implemented.
-const Operation* FindOperation(std::string_view name);
+// By the value of X-Amz-Target. Null: unknown or not implemented.
+const Operation* FindOperation(std::string_view target);
 
 // Marks an error that depends on a table's schema, since the schema known here may be old.
 absl::Status Suspect(const absl::Status& status);

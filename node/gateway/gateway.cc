@@ -11,12 +11,11 @@
 #include "node/gateway/numbers.h"
 #include "node/gateway/operations.h"
 #include "node/gateway/other_services.h"
-#include "partition/model/key.h"
+#include "node/gateway/sdk_headers.h"
 
 namespace fastpath::node::gateway {
 namespace {
 
-constexpr std::string_view kTargetPrefix = "DynamoDB_20120810.";
 constexpr std::chrono::seconds kDeadline{10};  // SDKs wait longer, and try again.
 constexpr Micros kLook_us = 400'000;           // Between looks for a newer map.
 
@@ -29,25 +28,9 @@ client::Options CoreOptions(const GatewayOptions& options) {
   return core;
 }
 
-// 16 bytes that are the same for all tries of one call by an SDK, and for nothing else. Empty if
-// the caller sends no invocation id.
-std::string IdentityOf(const HttpRequest& request, const Caller& caller) {
-  const std::string* invocation = FindHeader(request.headers, "amz-sdk-invocation-id");
-  if (invocation == nullptr || invocation->empty()) return "";
-  std::string identity;
-  for (uint64_t seed = 1; seed <= 2; ++seed) {
-    uint64_t hash = model::XxHash64(caller.access_key, seed);
-    hash = model::XxHash64(*invocation, hash);
-    hash = model::XxHash64(request.body, hash);
-    for (int byte = 0; byte < 8; ++byte) identity.push_back(static_cast<char>(hash >> (8 * byte)));
-  }
-  return identity;
-}
-
 const Operation* OperationOf(const HttpRequest& request) {
   const std::string* target = FindHeader(request.headers, "x-amz-target");
-  if (target == nullptr || target->rfind(kTargetPrefix, 0) != 0) return nullptr;
-  return FindOperation(std::string_view(*target).substr(kTargetPrefix.size()));
+  return target == nullptr ? nullptr : FindOperation(*target);
 }
 
 }  // namespace
@@ -125,8 +108,11 @@ void Gateway::Impl::Serve(const HttpRequest& request, Done done) {
   begun.sender.caller = std::get<Caller>(std::move(verified));
   if (auto error = Check(parameters, begun.operation->shape())) return done(Render(*error));
   begun.sender.identity = IdentityOf(request, begun.sender.caller);
+  if (!begun.sender.identity.empty()) begun.sender.earlier_tries = EarlierTriesOf(request);
   if (const std::string* host = FindHeader(request.headers, "host")) begun.sender.host = *host;
   begun.content = content;
+  const std::string trace = TraceOf(request);
+  const Core::Tracing tracing(core, trace);
   Run(std::make_shared<const Begun>(std::move(begun)), parameters, false, std::move(done));
 }
 

@@ -1,4 +1,5 @@
 // PutItem, GetItem, UpdateItem, DeleteItem.
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -8,9 +9,13 @@
 #include "node/gateway/operations.h"
 #include "node/gateway/results.h"
 #include "node/gateway/values.h"
+#include "partition/model/codec.h"
 
 namespace fastpath::node::gateway {
 namespace {
+
+// GetItem returns the item's version under this name, if the projection has it.
+constexpr char kVersionAttribute[] = "fastpath:version";
 
 // The parameters that all three writes have, and `own`.
 std::vector<Member> WriteMembers(std::vector<Member> own) {
@@ -84,6 +89,20 @@ api::Request WriteTo(const Call& call) {
   api::Request request;
   request.mutable_write()->set_table(std::string(call.Text("TableName")));
   return request;
+}
+
+bool AsksForVersion(const api::GetRequest& get) {
+  return std::any_of(get.projection().begin(), get.projection().end(), [](const api::Path& path) {
+    return path.steps_size() == 1 && path.steps(0).name() == kVersionAttribute;
+  });
+}
+
+// The version replaces a stored attribute of that name, so that no writer can forge it.
+void AddVersion(api::GetResult& result) {
+  absl::StatusOr<model::Item> item = model::DecodeItem(result.item());
+  if (!item.ok()) return;
+  item->Set(kVersionAttribute, model::Value::Num(static_cast<int64_t>(result.version())));
+  result.set_item(model::EncodeItem(*item));
 }
 
 }  // namespace
@@ -206,12 +225,14 @@ absl::Status GetItem(Call& call) {
   get.mutable_key()->Swap(&*key);
   const WantsCapacity wants = WantsCapacityOf(call);
   get.set_return_capacity(wants != WantsCapacity::kNone);
-  call.Send(std::move(request), Target::Key(), [wants](Answer answer) {
+  const bool version = AsksForVersion(get);
+  call.Send(std::move(request), Target::Key(), [wants, version](Answer answer) {
     if (answer.outcome != Outcome::kOk) return Render(ErrorOf(answer));
-    const api::GetResult& result = answer.reply.get();
+    api::GetResult& result = *answer.reply.mutable_get();
     model::JsonWriter json;
     json.BeginObject();
     if (result.found()) {
+      if (version) AddVersion(result);
       json.Name("Item");
       WriteItem(json, result.item());
     }

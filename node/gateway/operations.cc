@@ -1,15 +1,18 @@
 #include "node/gateway/operations.h"
 
 #include <algorithm>
-#include <iterator>
+#include <span>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 
 namespace fastpath::node::gateway {
 namespace {
 
+constexpr std::string_view kTablesService = "DynamoDB_20120810";
+constexpr std::string_view kStreamsService = "DynamoDBStreams_20120810";
+
+// Both lists are sorted by name.
 constexpr Operation kOperations[] = {
     {"BatchExecuteStatement", partiql::BatchExecuteStatementShape, partiql::BatchExecuteStatement},
     {"BatchGetItem", BatchGetItemShape, BatchGetItem},
@@ -37,6 +40,12 @@ constexpr Operation kOperations[] = {
     {"UpdateItem", UpdateItemShape, UpdateItem},
     {"UpdateTable", UpdateTableShape, UpdateTable},
     {"UpdateTimeToLive", UpdateTimeToLiveShape, UpdateTimeToLive},
+};
+constexpr Operation kStreamOperations[] = {
+    {"DescribeStream", streams::DescribeStreamShape, streams::DescribeStream},
+    {"GetRecords", streams::GetRecordsShape, streams::GetRecords},
+    {"GetShardIterator", streams::GetShardIteratorShape, streams::GetShardIterator},
+    {"ListStreams", streams::ListStreamsShape, streams::ListStreams},
 };
 
 // Operations of DynamoDB that Fastpath does not have, with the missing feature.
@@ -68,10 +77,10 @@ constexpr std::pair<std::string_view, const char*> kMissing[] = {
     {"DescribeImport", "imports from S3 are"},
     {"ImportTable", "imports from S3 are"},
     {"ListImports", "imports from S3 are"},
-    {"DescribeKinesisStreamingDestination", "streams are"},
-    {"DisableKinesisStreamingDestination", "streams are"},
-    {"EnableKinesisStreamingDestination", "streams are"},
-    {"UpdateKinesisStreamingDestination", "streams are"},
+    {"DescribeKinesisStreamingDestination", "Kinesis streams are"},
+    {"DisableKinesisStreamingDestination", "Kinesis streams are"},
+    {"EnableKinesisStreamingDestination", "Kinesis streams are"},
+    {"UpdateKinesisStreamingDestination", "Kinesis streams are"},
 };
 
 constexpr size_t kTargetBytes = 128;  // Longer names are not repeated in messages.
@@ -89,10 +98,7 @@ std::string WhyUnknown(std::string_view target) {
   }
   const std::string service(target.substr(0, target.find('.')));
   const std::string name(target.substr(std::min(target.size(), service.size() + 1)));
-  if (absl::StartsWith(service, "DynamoDBStreams_")) {
-    return absl::StrCat(name, ": streams are not supported.");
-  }
-  if (service != "DynamoDB_20120810") {
+  if (service != kTablesService && service != kStreamsService) {
     return absl::StrCat(std::string(target), " is not an operation of DynamoDB_20120810.");
   }
   for (const auto& [operation, feature] : kMissing) {
@@ -101,11 +107,16 @@ std::string WhyUnknown(std::string_view target) {
   return absl::StrCat("There is no operation \"", name, "\".");
 }
 
-const Operation* FindOperation(std::string_view name) {
+const Operation* FindOperation(std::string_view target) {
+  const std::string_view service = target.substr(0, target.find('.'));
+  const std::string_view name = target.substr(std::min(target.size(), service.size() + 1));
+  std::span<const Operation> operations;
+  if (service == kTablesService) operations = kOperations;
+  if (service == kStreamsService) operations = kStreamOperations;
   const auto found = std::lower_bound(
-      std::begin(kOperations), std::end(kOperations), name,
+      operations.begin(), operations.end(), name,
       [](const Operation& known, std::string_view asked) { return known.name < asked; });
-  return found != std::end(kOperations) && found->name == name ? &*found : nullptr;
+  return found != operations.end() && found->name == name ? &*found : nullptr;
 }
 
 }  // namespace fastpath::node::gateway

@@ -69,6 +69,18 @@ absl::Status BatchExecuteStatement(Call& call);
 absl::Status ExecuteTransaction(Call& call);
 }  // namespace partiql
 
+// streams/shards.cc, streams/records.cc
+namespace streams {
+const Shape& ListStreamsShape();
+const Shape& DescribeStreamShape();
+const Shape& GetShardIteratorShape();
+const Shape& GetRecordsShape();
+absl::Status ListStreams(Call& call);
+absl::Status DescribeStream(Call& call);
+absl::Status GetShardIterator(Call& call);
+absl::Status GetRecords(Call& call);
+}  // namespace streams
+
 // account.cc
 const Shape& NoParametersShape();
 absl::Status DescribeLimits(Call& call);

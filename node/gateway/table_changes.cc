@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/gateway/call.h"
 #include "node/gateway/table_schema.h"
+#include "partition/model/changes.h"
 #include "partition/model/index.h"
 #include "partition/model/invalid.h"
 
@@ -107,6 +108,26 @@ absl::Status CheckBillingOfIndexes(const api::Table& table, const TableChanges& 
   return first;
 }
 
+// Closing a stream that is not open changes nothing.
+bool ChangesStream(const api::Table& table, const TableChanges& changes) {
+  return changes.stream && (!changes.stream->closed() || model::HasOpenStream(table));
+}
+
+std::optional<Error> CheckStreamChange(const api::Table& table, const TableChanges& changes) {
+  if (!ChangesStream(table, changes)) return std::nullopt;
+  if (!changes.stream->closed() && model::HasOpenStream(table)) {
+    return ValidationError(
+        absl::StrCat("Table already has an enabled stream: TableName: ", table.name()));
+  }
+  if (!changes.created.empty() || !changes.deleted.empty()) {
+    return ValidationError("One call cannot change the stream and also create or delete an index");
+  }
+  if (table.state() == api::ACTIVE) return std::nullopt;
+  return ServiceError("ResourceInUseException",
+                      absl::StrCat("The stream cannot change while table ", table.name(), " is ",
+                                   api::TableState_Name(table.state())));
+}
+
 }  // namespace
 
 Shape IndexUpdateShape() {
@@ -155,7 +176,7 @@ std::optional<Error> CheckTableChanges(const api::Table& table, const TableChang
     if (auto error = CheckExistingIndex(table, index.name())) return error;
   }
   if (absl::Status bad = CheckBillingOfIndexes(table, changes); !bad.ok()) return ErrorOf(bad);
-  return std::nullopt;
+  return CheckStreamChange(table, changes);
 }
 
 // Settings come first. They can be repeated, so an SDK's retry completes a call that broke off.
@@ -175,6 +196,7 @@ std::vector<api::UpdateTableRequest> StepsOfChanges(const api::Table& table,
   if (changes.deletion_protection) {
     steps.emplace_back().set_deletion_protection(*changes.deletion_protection);
   }
+  if (ChangesStream(table, changes)) *steps.emplace_back().mutable_stream() = *changes.stream;
   for (const api::Index& index : changes.created) *steps.emplace_back().mutable_add_index() = index;
   for (const std::string& name : changes.deleted) {
     steps.emplace_back().mutable_remove_index()->set_name(name);

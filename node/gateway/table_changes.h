@@ -16,6 +16,7 @@ namespace fastpath::node::gateway {
 struct TableChanges {
   std::optional<api::Throughput> throughput;
   std::optional<bool> deletion_protection;
+  std::optional<api::Stream> stream;
   // Global indexes. No name occurs twice.
   std::vector<api::Index> created;
   std::vector<std::string> deleted;

@@ -5,6 +5,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "node/gateway/streams/names.h"
 #include "node/gateway/table_schema.h"
 
 namespace fastpath::node::gateway {
@@ -21,11 +22,6 @@ std::string TableId(const api::Table& table) {
   std::snprintf(id, sizeof(id), "%08" PRIx32 "-0000-4000-8000-%012" PRIx64, table.space(),
                 table.created() & 0xffffffffffff);
   return id;
-}
-
-std::string SecondsText(uint64_t micros) {
-  const uint64_t millis = micros % kMicrosPerSecond / 1000;
-  return absl::StrCat(micros / kMicrosPerSecond, ".", millis / 100, millis / 10 % 10, millis % 10);
 }
 
 // As the caller declared it; it limits nothing.
@@ -119,12 +115,34 @@ void WriteIndexList(model::JsonWriter& json, const api::Table& table, bool local
   if (written > 0) json.EndArray();
 }
 
+// A closed stream keeps its names, so that programs can read it to its end.
+void WriteLatestStream(model::JsonWriter& json, const api::Stream& stream, const std::string& arn) {
+  json.Name("LatestStreamLabel").String(streams::LabelOf(stream));
+  json.Name("LatestStreamArn").String(streams::StreamArn(arn, stream));
+  if (stream.closed()) return;
+  json.Name("StreamSpecification").BeginObject().Name("StreamEnabled").Bool(true);
+  json.Name("StreamViewType").String(api::Stream::View_Name(stream.view())).EndObject();
+}
+
 }  // namespace
 
-std::string ArnOf(const Call& call, const std::string& table) {
+std::string SecondsText(uint64_t micros) {
+  const uint64_t millis = micros % kMicrosPerSecond / 1000;
+  return absl::StrCat(micros / kMicrosPerSecond, ".", millis / 100, millis / 10 % 10, millis % 10);
+}
+
+void WriteTableKeySchema(model::JsonWriter& json, const api::Table& table) {
+  WriteKeySchema(json, table);
+}
+
+std::string RegionOf(const Call& call) {
   const std::string& region = call.sender.caller.region;
-  return absl::StrCat("arn:aws:dynamodb:", region.empty() ? kDefaultRegion : region, ":", kAccount,
-                      std::string(kTablePart), table);
+  return region.empty() ? kDefaultRegion : region;
+}
+
+std::string ArnOf(const Call& call, const std::string& table) {
+  return absl::StrCat("arn:aws:dynamodb:", RegionOf(call), ":", kAccount, std::string(kTablePart),
+                      table);
 }
 
 absl::StatusOr<std::string> TableOfArn(std::string_view arn) {
@@ -154,6 +172,7 @@ void WriteTable(model::JsonWriter& json, const api::Table& table, const std::str
   WriteBillingMode(json, table);
   WriteMeasuredSize(json, sizes, "");
   for (const bool local : {true, false}) WriteIndexList(json, table, local, arn, status, sizes);
+  if (table.has_stream()) WriteLatestStream(json, table.stream(), arn);
   json.Name("TableId").String(TableId(table));
   json.Name("DeletionProtectionEnabled").Bool(table.deletion_protection()).EndObject();
 }

@@ -12,7 +12,9 @@
 
 namespace fastpath::node::gateway {
 
-// "arn:aws:dynamodb:REGION:000000000000:table/NAME", with the region that the caller signs for.
+// The region that the caller signs for.
+std::string RegionOf(const Call& call);
+// "arn:aws:dynamodb:REGION:000000000000:table/NAME"
 std::string ArnOf(const Call& call, const std::string& table);
 // The name in a table's ARN. InvalidArgument: it is not one of a table.
 absl::StatusOr<std::string> TableOfArn(std::string_view arn);
@@ -23,6 +25,11 @@ using MeasuredSizes = std::map<std::string, api::TableSizeResult>;
 // The object of a TableDescription. `status`: TableStatus.
 void WriteTable(model::JsonWriter& json, const api::Table& table, const std::string& arn,
                 std::string_view status, const MeasuredSizes& sizes);
+
+// The member KeySchema.
+void WriteTableKeySchema(model::JsonWriter& json, const api::Table& table);
+// A time as a JSON number of seconds.
+std::string SecondsText(uint64_t micros);
 
 // For operations on tables, whose ResourceNotFoundException names the table.
 Error TableError(const Answer& answer, std::string_view table);

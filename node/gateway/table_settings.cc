@@ -43,7 +43,8 @@ void ChangeTtl(Core& core, const std::string& name, const std::string& attribute
   core.Call(std::move(request), Target::Group(0), 0,
             [name, attribute, enable, end = std::move(end)](Answer answer) mutable {
               const bool updating = answer.reply.code() == api::TABLE_BUSY &&
-                                    answer.reply.table().state() == api::UPDATING;
+                                    answer.reply.table().state() == api::UPDATING &&
+                                    !answer.reply.table().writes_change();
               if (answer.outcome == Outcome::kRefused && updating) {
                 return end(Render(ValidationError(
                     "Time to live has been modified multiple times within a fixed interval")));
@@ -58,7 +59,8 @@ void ChangeTtl(Core& core, const std::string& name, const std::string& attribute
 
 HttpResponse TtlDescribed(const api::Table& table) {
   const bool set = !table.ttl_attribute().empty();
-  const bool changing = table.state() == api::UPDATING && !table.only_indexes_change();
+  const bool changing =
+      table.state() == api::UPDATING && !table.only_indexes_change() && !table.writes_change();
   model::JsonWriter json;
   json.BeginObject().Name("TimeToLiveDescription").BeginObject().Name("TimeToLiveStatus");
   json.String(set ? (changing ? "ENABLING" : "ENABLED") : (changing ? "DISABLING" : "DISABLED"));

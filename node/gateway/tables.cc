@@ -45,10 +45,6 @@ absl::Status RefuseUnbuilt(const Call& call) {
   for (const auto& [name, why] : kUnbuilt) {
     if (Find(call.parameters, name)) return model::InvalidParameter(why);
   }
-  const auto stream = Find(call.parameters, "StreamSpecification");
-  if (stream && FlagOf(ObjectOf(*stream), "StreamEnabled")) {
-    return model::InvalidParameter("streams are not supported");
-  }
   const auto encryption = Find(call.parameters, "SSESpecification");
   if (encryption && (FlagOf(ObjectOf(*encryption), "Enabled") ||
                      Find(ObjectOf(*encryption), "KMSMasterKeyId").has_value())) {
@@ -57,6 +53,20 @@ absl::Status RefuseUnbuilt(const Call& call) {
   if (call.Text("TableClass") == "STANDARD_INFREQUENT_ACCESS") {
     return model::InvalidParameter("the table class STANDARD_INFREQUENT_ACCESS is not supported");
   }
+  return absl::OkStatus();
+}
+
+// Sets `stream` if the call has a StreamSpecification.
+absl::Status ReadStreamSpecification(const Call& call, std::optional<api::Stream>& stream) {
+  const auto json = Find(call.parameters, "StreamSpecification");
+  if (!json) return absl::OkStatus();
+  stream.emplace().set_closed(!FlagOf(ObjectOf(*json), "StreamEnabled"));
+  if (stream->closed()) return absl::OkStatus();
+  api::Stream::View view{};
+  if (!api::Stream::View_Parse(std::string(TextOf(ObjectOf(*json), "StreamViewType")), &view)) {
+    return model::InvalidParameter("StreamViewType is required when StreamEnabled is true");
+  }
+  stream->set_view(view);
   return absl::OkStatus();
 }
 
@@ -97,7 +107,7 @@ std::string StatusOf(const api::Table& table) {
   const bool settled =
       std::all_of(table.indexes().begin(), table.indexes().end(),
                   [](const api::Index& index) { return index.state() == api::ACTIVE; });
-  return settled ? "ACTIVE" : "UPDATING";
+  return settled && !table.writes_change() ? "ACTIVE" : "UPDATING";
 }
 
 // The cluster's command version is still too old for the request.
@@ -153,6 +163,11 @@ class TableUpdate : public client::internal::MultiCall<TableUpdate> {
   void Step() {
     if (done_ == steps_.size()) {
       return end_(Described("TableDescription", table_, arn_, StatusOf(table_)));
+    }
+    if (steps_[done_].has_stream()) {  // Writes after the answer must be in the stream.
+      return client::internal::ChangeTable(
+          core_, steps_[done_], TimeLeft(),
+          [self = shared_from_this()](Answer answer) { self->Stepped(std::move(answer)); });
     }
     api::Request request;
     *request.mutable_update_table() = steps_[done_];
@@ -258,7 +273,10 @@ absl::Status CreateTable(Call& call) {
   table.set_name(std::string(call.Text("TableName")));
   absl::Status bad = RefuseUnbuilt(call);
   if (bad.ok()) bad = CheckThroughput(call);
+  std::optional<api::Stream> stream;
+  if (bad.ok()) bad = ReadStreamSpecification(call, stream);
   if (!bad.ok()) return bad;
+  if (stream && !stream->closed()) *table.mutable_stream() = *stream;
   *table.mutable_throughput() = ReadThroughput(call.parameters);
   if (bad = ReadTableSchema(call.parameters, table); !bad.ok()) return bad;
   table.set_deletion_protection(FlagOf(call.parameters, "DeletionProtectionEnabled"));
@@ -298,6 +316,7 @@ absl::Status UpdateTable(Call& call) {
   if (absl::Status bad = RefuseUnbuilt(call); !bad.ok()) return bad;
   TableChanges changes;
   if (absl::Status bad = ReadIndexUpdates(call.parameters, changes); !bad.ok()) return bad;
+  if (absl::Status bad = ReadStreamSpecification(call, changes.stream); !bad.ok()) return bad;
   static constexpr std::string_view kChanges[] = {
       "DeletionProtectionEnabled", "BillingMode",      "ProvisionedThroughput",
       "StreamSpecification",       "SSESpecification", "TableClass"};

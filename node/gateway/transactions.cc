@@ -197,6 +197,10 @@ HttpResponse TransactRead(const Answer& answer, WantsCapacity wants, int items) 
 }  // namespace
 
 Error Cancelled(const Reasons& reasons) {
+  // SDKs do not retry a TransactionCanceledException.
+  if (const auto* throttled = client::internal::OnlyReason(reasons, api::OVERLOADED)) {
+    return ServiceError("ThrottlingException", "Transaction cancelled: " + throttled->message());
+  }
   std::vector<std::string> codes;
   model::JsonWriter json;
   json.BeginArray();
@@ -269,7 +273,8 @@ absl::Status TransactWriteItems(Call& call) {
       call.core, std::move(request), false, 0,
       [wants, items, end = collections.TakeEnd()](Answer answer) mutable {
         end(TransactWritten(answer, wants, items));
-      });
+      },
+      call.sender.earlier_tries);
   return absl::OkStatus();
 }
 

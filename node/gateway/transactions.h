@@ -8,7 +8,8 @@ namespace fastpath::node::gateway {
 
 using Reasons = google::protobuf::RepeatedPtrField<api::TransactReason>;
 
-// "Transaction cancelled, ... [None, ConditionalCheckFailed]" and each item's reason.
+// "Transaction cancelled, ... [None, ConditionalCheckFailed]" and each item's reason. If waiting
+// can cure all reasons, as for a read-only table, it is a ThrottlingException.
 Error Cancelled(const Reasons& reasons);
 // With a conflict as the reason of each item.
 Error CancelledByConflicts(int items);

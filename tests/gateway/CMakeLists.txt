@@ -26,6 +26,7 @@ gateway_python(tables create_table describe_table update_table delete_table list
 gateway_python(indexes index_tables index_reads index_writes pynamodb_forms)
 gateway_python(frame errors authentication aws_env)
 gateway_python(partiql partiql_select partiql_writes)
+gateway_python(streams streams stream_commands paused_writes)
 gateway_python(faults retry_once kill_leader)
 gateway_suite(gateway_javascript ${CMAKE_CURRENT_SOURCE_DIR}/javascript/run.py
               ${CMAKE_CURRENT_BINARY_DIR}/javascript)

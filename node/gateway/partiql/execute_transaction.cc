@@ -116,7 +116,8 @@ absl::Status ExecuteTransaction(Call& call) {
   plan.write.set_return_capacity(return_capacity);
   plan.write.set_token(std::string(call.Text("ClientRequestToken")));
   call.Identify(*plan.write.mutable_session());
-  client::internal::RunTransactWrite(call.core, std::move(plan.write), false, 0, std::move(done));
+  client::internal::RunTransactWrite(call.core, std::move(plan.write), false, 0, std::move(done),
+                                     call.sender.earlier_tries);
   return absl::OkStatus();
 }
 

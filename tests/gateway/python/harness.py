@@ -108,11 +108,12 @@ class Cluster:
         """The lines that `fastpath cluster status` prints."""
         return self.fastpath("cluster", "status").split("\n")
 
+    def command(self, *arguments):
+        return [pathlib.Path(self.bin) / "fastpath", "--endpoints", f"127.0.0.1:{self.base_port}", *arguments]
+
     def fastpath(self, *arguments):
         """The output of the command line."""
-        return subprocess.run([pathlib.Path(self.bin) / "fastpath", "--endpoints",
-                               f"127.0.0.1:{self.base_port}", *arguments],
-                              capture_output=True, text=True, check=True).stdout
+        return subprocess.run(self.command(*arguments), capture_output=True, text=True, check=True).stdout
 
     def stop(self, keep_data):
         self._keeper.stdin.close()
@@ -160,12 +161,12 @@ def settings(node=0, **config):
                 config=Config(**{**with_defaults, **config}))
 
 
-def client(node=0, endpoint=None, strong=True, **config):
+def client(node=0, endpoint=None, strong=True, service="dynamodb", **config):
     chosen = settings(node, **config)
     if endpoint:
         chosen["endpoint_url"] = endpoint
     with _making:
-        made = _session.client("dynamodb", **chosen)
+        made = _session.client(service, **chosen)
     if strong:
         made.meta.events.register("provide-client-params.dynamodb", _read_strongly)
     return made
@@ -310,6 +311,12 @@ def cases(**table_of_cases):
         method.cases = table_of_cases
         return method
     return mark
+
+
+def wait_for(holds):
+    """The suite's timeout ends a wait in vain."""
+    while not holds():
+        time.sleep(0.1)
 
 
 NO_SUCH_TABLE = "Requested resource not found"

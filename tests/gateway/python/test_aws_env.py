@@ -89,12 +89,17 @@ class Sourced(GatewayTest):
             self.assertEqual(set(said["sent"]), {f"127.0.0.1:{cluster().port(0)}"}, shell)
             self.assertEqual([each["Table"]["TableName"] for each in said["answers"]], [name] * 3, shell)
 
+    def test_boto3_reaches_the_streams(self):
+        name = table(StreamSpecification=dict(StreamEnabled=True, StreamViewType="KEYS_ONLY"))
+        said = self.ask("bash", [("dynamodbstreams", "ListStreams", {"TableName": name})])
+        self.assertEqual([each["Streams"][0]["TableName"] for each in said["answers"]], [name] * 3)
+
     def test_other_services_are_sent_nowhere(self):
         said = self.ask("bash", [
             ("s3", "ListBuckets", {}), ("s3", "ListObjectsV2", {"Bucket": "mine"}), ("sts", "GetCallerIdentity", {}),
             ("iam", "ListUsers", {}), ("route53", "ListHostedZones", {}), ("cloudformation", "ListStacks", {}),
-            ("lambda", "ListFunctions", {}), ("dynamodbstreams", "ListStreams", {})], **LEFTOVERS)
-        self.assertEqual(len(said["sent"]), 24)
+            ("lambda", "ListFunctions", {})], **LEFTOVERS)
+        self.assertEqual(len(said["sent"]), 21)
         for host in said["sent"]:
             self.assertTrue(host.endswith(".fastpath.invalid"), host)
 

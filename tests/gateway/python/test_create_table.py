@@ -201,7 +201,6 @@ class Refusals(CreateTable):
         self.refuse(re.compile(message), **change)
 
     @cases(
-        stream=dict(StreamSpecification=dict(StreamEnabled=True, StreamViewType="NEW_IMAGE")),
         customer_key=dict(SSESpecification=dict(Enabled=True, SSEType="KMS", KMSMasterKeyId="alias/mine")),
         customer_key_by_itself=dict(SSESpecification=dict(KMSMasterKeyId="alias/mine")),
         table_class=dict(TableClass="STANDARD_INFREQUENT_ACCESS"))

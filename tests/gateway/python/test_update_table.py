@@ -70,7 +70,6 @@ class UpdateTable(GatewayTest):
         self.assertEqual(self.get(name, p="a"), {"p": "a", "v": 1})
 
     @cases(
-        stream=dict(StreamSpecification=dict(StreamEnabled=True, StreamViewType="KEYS_ONLY")),
         replica=dict(ReplicaUpdates=[dict(Create=dict(RegionName="eu-west-1"))]),
         customer_key=dict(SSESpecification=dict(Enabled=True, SSEType="KMS", KMSMasterKeyId="alias/mine")),
         customer_key_by_itself=dict(SSESpecification=dict(KMSMasterKeyId="alias/mine")),

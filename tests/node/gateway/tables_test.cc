@@ -139,8 +139,7 @@ TEST_F(TablesTest, OperationsThatAreNotBuiltNameTheFeature) {
     request.headers[1].second = target;
     return Send(*gateway, request)->body;
   };
-  EXPECT_THAT(of_target("DynamoDBStreams_20120810.ListStreams"),
-              HasSubstr("ListStreams: streams are not supported."));
+  EXPECT_THAT(of_target("DynamoDBStreams_20120810.ListTables"), HasSubstr("There is no operation"));
   EXPECT_THAT(of_target("Kinesis_20131202.ListStreams"),
               HasSubstr("Kinesis_20131202.ListStreams is not an operation of DynamoDB_20120810."));
   EXPECT_THAT(of_target(std::string(500, 'x')), Not(HasSubstr("xxx")));

@@ -611,5 +611,22 @@ TEST(GatewayValues, ManyAttributesInDescendingOrder) {
   EXPECT_EQ(item->begin()->first, "100001");
 }
 
+TEST_F(GatewayTest, RequestsCarryTheCallersTraceId) {
+  const auto trace_of = [&](const Headers& headers) {
+    HttpRequest request = RequestOf("GetItem", R"({"TableName":"things","Key":{"id":{"S":"a"}}})");
+    request.headers.insert(request.headers.end(), headers.begin(), headers.end());
+    EXPECT_EQ(Send(*gateway, request)->status, 200);
+    return Last().trace();
+  };
+  const std::string id = "0123456789abcdef0123456789abcdef";
+  const Headers::value_type amazon = {"x-amzn-trace-id",
+                                      "Self=1-2-3; Root=1-67891233-abc;Sampled=1"};
+  // The first call starts again, after the gateway has fetched the table.
+  EXPECT_EQ(trace_of({amazon, {"traceparent", "00-" + id + "-0123456789abcdef-01"}}), id);
+  EXPECT_EQ(trace_of({amazon, {"traceparent", "00-" + id}}), "1-67891233-abc");
+  EXPECT_EQ(trace_of({{"x-amzn-trace-id", "Root=not an id"}}), "");
+  EXPECT_EQ(trace_of({}), "");
+}
+
 }  // namespace
 }  // namespace fastpath::node::gateway

@@ -1,0 +1,90 @@
+#include "node/gateway/streams/names.h"
+
+#include <ctime>
+#include <vector>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "node/gateway/table_results.h"
+#include "node/gateway/views.h"
+
+namespace fastpath::node::gateway::streams {
+namespace {
+
+constexpr char kStreamPart[] = "/stream/";
+constexpr char kOldest[] = "oldest";
+constexpr size_t kSequenceDigits = 20;
+
+}  // namespace
+
+std::string LabelOf(const api::Stream& stream) {
+  const uint64_t millis = stream.created() / 1000;
+  const auto seconds = static_cast<std::time_t>(millis / 1000);
+  std::tm parts{};
+  char text[32] = "";
+  std::strftime(text, sizeof(text), "%FT%T.", gmtime_r(&seconds, &parts));
+  return absl::StrCat(text, absl::Dec(millis % 1000, absl::kZeroPad3));
+}
+
+std::string StreamArn(const std::string& table_arn, const api::Stream& stream) {
+  return absl::StrCat(table_arn, kStreamPart, LabelOf(stream));
+}
+
+absl::Status StreamName::NotFound() const {
+  return absl::NotFoundError(absl::StrCat("Requested resource not found: Stream: ", table,
+                                          kStreamPart, label, " not found"));
+}
+
+absl::StatusOr<StreamName> ParseStreamArn(std::string_view arn) {
+  const std::vector<std::string> parts = absl::StrSplit(TableOfArn(arn).value_or(""), kStreamPart);
+  if (parts.size() != 2 || parts[0].empty() || parts[1].empty()) {
+    return absl::InvalidArgumentError(absl::StrCat("Invalid StreamArn: ", Absl(arn)));
+  }
+  return StreamName{parts[0], parts[1]};
+}
+
+std::string ShardId(const api::Stream& stream, uint32_t group) {
+  return absl::StrCat("shardId-", absl::Dec(stream.created() / 1000, absl::kZeroPad20), "-",
+                      absl::Dec(group, absl::kZeroPad8));
+}
+
+std::string SequenceNumber(uint32_t group, uint64_t sequence) {
+  return absl::StrCat("1", absl::Dec(sequence, absl::kZeroPad20),
+                      absl::Dec(group, absl::kZeroPad5));
+}
+
+std::optional<uint64_t> ParseSequenceNumber(std::string_view text, uint32_t group) {
+  uint64_t sequence = 0;
+  if (text.empty() || !absl::SimpleAtoi(Absl(text.substr(1, kSequenceDigits)), &sequence) ||
+      SequenceNumber(group, sequence) != text) {
+    return std::nullopt;
+  }
+  return sequence;
+}
+
+std::string EncodeIterator(const api::ReadStreamRequest& read) {
+  const bool oldest = read.from() == api::ReadStreamRequest::OLDEST;
+  return absl::StrCat(read.table(), "|", read.space(), "|", read.group(), "|",
+                      oldest ? kOldest : absl::StrCat(read.after()));
+}
+
+std::optional<api::ReadStreamRequest> DecodeIterator(std::string_view text) {
+  const std::vector<std::string> parts = absl::StrSplit(Absl(text), '|');
+  uint32_t space = 0, group = 0;
+  uint64_t after = 0;
+  if (parts.size() != 4 || !absl::SimpleAtoi(parts[1], &space) || space == 0 ||
+      !absl::SimpleAtoi(parts[2], &group) || group == 0 ||
+      (parts[3] != kOldest && !absl::SimpleAtoi(parts[3], &after))) {
+    return std::nullopt;
+  }
+  api::ReadStreamRequest read;
+  read.set_table(parts[0]);
+  read.set_space(space);
+  read.set_group(group);
+  read.set_after(after);
+  if (parts[3] == kOldest) read.set_from(api::ReadStreamRequest::OLDEST);
+  return read;
+}
+
+}  // namespace fastpath::node::gateway::streams

@@ -1,0 +1,51 @@
+// The names of DynamoDB Streams' API. Programs store them, so their forms must not change:
+//
+//   label    := the stream's creation time, as 2026-01-31T12:00:00.123
+//   ARN      := the table's ARN "/stream/" label
+//   shard id := "shardId-" creation time in ms (20 digits) "-" group (8 digits)
+//   number   := "1" sequence (20 digits) group (5 digits)
+//   iterator := table "|" space "|" group "|" (sequence | "oldest")
+//
+// Sequence numbers have the same order as texts and as integers. Pure; thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "node/gateway/shape.h"
+#include "partition/api.pb.h"
+
+namespace fastpath::node::gateway::streams {
+
+inline Shape StreamArnShape() { return Text().Between(37, 1024); }
+inline Shape ShardIdShape() { return Text().Between(28, 65); }
+
+std::string LabelOf(const api::Stream& stream);
+std::string StreamArn(const std::string& table_arn, const api::Stream& stream);
+
+struct StreamName {
+  std::string table;
+  std::string label;
+
+  bool Names(const api::Table& known) const {
+    return known.name() == table && known.has_stream() && LabelOf(known.stream()) == label;
+  }
+  absl::Status NotFound() const;
+};
+// InvalidArgument: it is not the ARN of a stream.
+absl::StatusOr<StreamName> ParseStreamArn(std::string_view arn);
+
+std::string ShardId(const api::Stream& stream, uint32_t group);
+
+std::string SequenceNumber(uint32_t group, uint64_t sequence);
+// Nothing if it is not a number of this group.
+std::optional<uint64_t> ParseSequenceNumber(std::string_view text, uint32_t group);
+
+// An iterator is a request's table, space, group and position, which is OLDEST or AFTER.
+std::string EncodeIterator(const api::ReadStreamRequest& read);
+std::optional<api::ReadStreamRequest> DecodeIterator(std::string_view text);
+
+}  // namespace fastpath::node::gateway::streams

@@ -1,0 +1,168 @@
+// GetShardIterator and GetRecords.
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "node/gateway/operations.h"
+#include "node/gateway/streams/names.h"
+#include "node/gateway/table_results.h"
+#include "node/gateway/values.h"
+#include "node/gateway/views.h"
+#include "partition/model/changes.h"
+#include "partition/model/codec.h"
+
+namespace fastpath::node::gateway::streams {
+namespace {
+
+absl::Status NoSuchShard() {
+  return absl::NotFoundError("Requested resource not found: Shard does not exist");
+}
+
+absl::Status SetPosition(const Call& call, api::ReadStreamRequest& read) {
+  const std::string_view type = call.Text("ShardIteratorType");
+  const std::string_view number = call.Text("SequenceNumber");
+  if (type.ends_with("_SEQUENCE_NUMBER") == number.empty()) {
+    return absl::InvalidArgumentError(absl::StrCat("ShardIteratorType ", Absl(type),
+                                                   number.empty() ? " needs a" : " takes no",
+                                                   " SequenceNumber"));
+  }
+  if (number.empty()) {
+    read.set_from(type == "LATEST" ? api::ReadStreamRequest::NEWEST
+                                   : api::ReadStreamRequest::OLDEST);
+    return absl::OkStatus();
+  }
+  const auto sequence = ParseSequenceNumber(number, read.group());
+  if (!sequence) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("Invalid SequenceNumber for the shard: ", Absl(number)));
+  }
+  read.set_after(type == "AT_SEQUENCE_NUMBER" && *sequence > 0 ? *sequence - 1 : *sequence);
+  return absl::OkStatus();
+}
+
+std::string IteratorAfter(api::ReadStreamRequest read, uint64_t sequence) {
+  read.set_from(api::ReadStreamRequest::AFTER);
+  read.set_after(sequence);
+  return EncodeIterator(read);
+}
+
+void SendRead(Call& call, const api::ReadStreamRequest& read, Call::Respond respond) {
+  api::Request request;
+  *request.mutable_read_stream() = read;
+  call.Send(std::move(request), Target::Group(read.group()), std::move(respond));
+}
+
+size_t KeyPartBytes(const api::KeyAttribute& attribute, const std::string& encoded) {
+  if (encoded.empty()) return 0;
+  return attribute.name().size() +
+         model::ValueSizeBytes(model::DecodeValue(encoded).value_or(model::Value()));
+}
+
+// Writes the image if there is one, and returns its size.
+size_t WriteImage(model::JsonWriter& json, std::string_view name, const std::string& encoded) {
+  if (encoded.empty()) return 0;
+  WriteItem(json.Name(name), encoded);
+  return model::EncodedItemSizeBytes(encoded);
+}
+
+void WriteRecord(model::JsonWriter& json, const api::StreamRecord& record, const api::Table& table,
+                 uint32_t group, const std::string& region) {
+  json.BeginObject().Name("eventID");
+  json.String(absl::StrCat(absl::Hex(table.stream().space(), absl::kZeroPad8),
+                           absl::Hex(group, absl::kZeroPad8),
+                           absl::Hex(record.sequence(), absl::kZeroPad16)));
+  json.Name("eventName").String(api::StreamRecord::Kind_Name(record.kind()));
+  json.Name("eventVersion").String("1.1").Name("eventSource").String("aws:dynamodb");
+  json.Name("awsRegion").String(region);
+  json.Name("dynamodb").BeginObject();
+  json.Name("ApproximateCreationDateTime").Number(record.stamp() / 1'000'000);
+  WriteKey(json.Name("Keys"), record.key(), table);
+  size_t bytes = KeyPartBytes(table.partition_key(), record.key().partition()) +
+                 KeyPartBytes(table.sort_key(), record.key().sort());
+  bytes += WriteImage(json, "NewImage", record.new_item());
+  bytes += WriteImage(json, "OldImage", record.old_item());
+  json.Name("SequenceNumber").String(SequenceNumber(group, record.sequence()));
+  json.Name("SizeBytes").Number(bytes);
+  json.Name("StreamViewType").String(api::Stream::View_Name(table.stream().view())).EndObject();
+  if (record.cause() == api::StreamRecord::EXPIRY) {
+    json.Name("userIdentity").BeginObject().Name("PrincipalId").String("dynamodb.amazonaws.com");
+    json.Name("Type").String("Service").EndObject();
+  }
+  json.EndObject();
+}
+
+}  // namespace
+
+const Shape& GetShardIteratorShape() {
+  static const Shape shape =
+      Structure({{"StreamArn", StreamArnShape().Required()},
+                 {"ShardId", ShardIdShape().Required()},
+                 {"ShardIteratorType",
+                  OneOf({"AFTER_SEQUENCE_NUMBER", "LATEST", "AT_SEQUENCE_NUMBER", "TRIM_HORIZON"})
+                      .Required()},
+                 {"SequenceNumber", Text().Between(21, 40)}});
+  return shape;
+}
+
+const Shape& GetRecordsShape() {
+  static const Shape shape = Structure({{"ShardIterator", Text().Required().Between(1, 2048)},
+                                        {"Limit", Integer().Between(1, model::kChangePageRows)}});
+  return shape;
+}
+
+absl::Status GetShardIterator(Call& call) {
+  const auto name = ParseStreamArn(call.Text("StreamArn"));
+  if (!name.ok()) return name.status();
+  const auto table = call.Table(name->table);
+  if (!table.ok() || !name->Names(**table)) return name->NotFound();
+  api::ReadStreamRequest read;
+  read.set_table(name->table);
+  read.set_space((*table)->stream().space());
+  for (const api::GroupDescriptor* group : call.core.routing().data_groups()) {
+    if (ShardId((*table)->stream(), group->group()) == call.Text("ShardId"))
+      read.set_group(group->group());
+  }
+  if (read.group() == 0) return NoSuchShard();
+  if (absl::Status bad = SetPosition(call, read); !bad.ok()) return bad;
+  // The read checks the position.
+  read.set_limit(1);
+  read.set_keys_only(true);
+  SendRead(call, read, [read](const Answer& answer) {
+    if (answer.outcome != Outcome::kOk) return Render(ErrorOf(answer));
+    const bool latest = read.from() == api::ReadStreamRequest::NEWEST;
+    model::JsonWriter json;
+    json.BeginObject().Name("ShardIterator");
+    json.String(latest ? IteratorAfter(read, answer.reply.read_stream().last())
+                       : EncodeIterator(read));
+    return Json(json.EndObject().Take());
+  });
+  return absl::OkStatus();
+}
+
+absl::Status GetRecords(Call& call) {
+  auto read = DecodeIterator(call.Text("ShardIterator"));
+  if (!read) return absl::InvalidArgumentError("Invalid ShardIterator");
+  const auto table = call.Table(read->table());
+  if (!table.ok() || (*table)->stream().space() != read->space() ||
+      call.core.routing().Group(read->group()) == nullptr) {
+    return NoSuchShard();
+  }
+  read->set_limit(static_cast<uint32_t>(IntegerOf(call.parameters, "Limit")));
+  SendRead(call, *read,
+           [read = *read, table = **table, region = RegionOf(call)](const Answer& answer) {
+             if (answer.outcome != Outcome::kOk) return Render(ErrorOf(answer));
+             const api::ReadStreamResult& page = answer.reply.read_stream();
+             model::JsonWriter json;
+             json.BeginObject().Name("Records").BeginArray();
+             for (const api::StreamRecord& record : page.records())
+               WriteRecord(json, record, table, read.group(), region);
+             json.EndArray();
+             if (!page.closed() || page.after() < page.last()) {
+               json.Name("NextShardIterator").String(IteratorAfter(read, page.after()));
+             }
+             return Json(json.EndObject().Take());
+           });
+  return absl::OkStatus();
+}
+
+}  // namespace fastpath::node::gateway::streams

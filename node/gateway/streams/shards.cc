@@ -1,0 +1,213 @@
+// ListStreams and DescribeStream.
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "client/internal/multi_call.h"
+#include "node/gateway/operations.h"
+#include "node/gateway/streams/names.h"
+#include "node/gateway/table_results.h"
+
+namespace fastpath::node::gateway::streams {
+namespace {
+
+constexpr int64_t kListedLimit = 100;  // Streams or shards in one answer.
+
+size_t ListedLimitOf(const Call& call) {
+  return static_cast<size_t>(
+      std::min(IntegerOf(call.parameters, "Limit", kListedLimit), kListedLimit));
+}
+
+api::Request NewestMap() {
+  api::Request request;
+  request.mutable_map()->set_of_leader(true);
+  return request;
+}
+
+void WriteStreamNames(model::JsonWriter& json, const api::Table& table,
+                      const std::string& table_arn) {
+  json.Name("StreamArn").String(StreamArn(table_arn, table.stream()));
+  json.Name("StreamLabel").String(LabelOf(table.stream()));
+  json.Name("TableName").String(table.name());
+}
+
+struct Listing {
+  std::string only;   // A table, or empty for all.
+  std::string after;  // A table.
+  std::string arn_prefix;
+  size_t limit = 0;
+};
+
+HttpResponse StreamsListed(const api::Map& map, const Listing& listing) {
+  std::map<std::string, const api::Table*> tables;
+  bool found = listing.only.empty();
+  for (const api::Table& table : map.tables()) {
+    if (!listing.only.empty() && table.name() != listing.only) continue;
+    found = true;
+    if (table.has_stream() && table.name() > listing.after) tables[table.name()] = &table;
+  }
+  if (!found)
+    return Render(TableError(client::internal::Refused(api::TABLE_NOT_FOUND, ""), listing.only));
+  const bool more = tables.size() > listing.limit;
+  while (tables.size() > listing.limit) tables.erase(std::prev(tables.end()));
+  model::JsonWriter json;
+  json.BeginObject().Name("Streams").BeginArray();
+  for (const auto& [name, table] : tables) {
+    WriteStreamNames(json.BeginObject(), *table, listing.arn_prefix + name);
+    json.EndObject();
+  }
+  json.EndArray();
+  if (more) {
+    const auto& [name, table] = *tables.rbegin();
+    json.Name("LastEvaluatedStreamArn")
+        .String(StreamArn(listing.arn_prefix + name, table->stream()));
+  }
+  return Json(json.EndObject().Take());
+}
+
+// Reads the map, and then asks each listed shard for the range of its records.
+class StreamDescription : public client::internal::MultiCall<StreamDescription> {
+ public:
+  StreamDescription(gateway::Call& call, StreamName name)
+      : MultiCall(call.core, 0),
+        name_(std::move(name)),
+        table_arn_(ArnOf(call, name_.table)),
+        after_(call.Text("ExclusiveStartShardId")),
+        limit_(ListedLimitOf(call)),
+        only_children_(Find(call.parameters, "ShardFilter").has_value()),
+        end_(call.TakeEnd()) {}
+
+  void Begin() { Call(NewestMap(), Target::Group(0), &StreamDescription::ChooseShards); }
+
+ private:
+  void ChooseShards(Answer answer) {
+    if (answer.outcome != Outcome::kOk) return end_(Render(ErrorOf(answer)));
+    for (const api::Table& table : answer.reply.map().tables()) {
+      if (name_.Names(table) && table.state() != api::DELETING) table_ = table;
+    }
+    if (!table_.has_stream()) return end_(Render(ErrorOf(name_.NotFound())));
+    for (const api::GroupDescriptor& group : answer.reply.map().groups()) {
+      const bool listed = group.first_bucket() <= group.last_bucket() && !only_children_ &&
+                          ShardId(table_.stream(), group.group()) > after_;
+      if (listed) shards_.try_emplace(group.group());
+    }
+    more_ = shards_.size() > limit_;
+    while (shards_.size() > limit_) shards_.erase(std::prev(shards_.end()));
+    missing_ = shards_.size();
+    if (shards_.empty()) return end_(Response());
+    for (const auto& [group, range] : shards_) Ask(group);
+  }
+
+  void Ask(uint32_t group) {
+    api::Request request;
+    api::ReadStreamRequest& read = *request.mutable_read_stream();
+    read.set_table(table_.name());
+    read.set_space(table_.stream().space());
+    read.set_group(group);
+    read.set_from(api::ReadStreamRequest::NEWEST);
+    core_.Call(std::move(request), Target::Group(group), TimeLeft(),
+               [self = shared_from_this(), group](const Answer& answer) {
+                 self->Answered(group, answer);
+               });
+  }
+
+  void Answered(uint32_t group, const Answer& answer) {
+    const api::Code code = answer.reply.code();
+    const bool not_yet = code == api::STREAM_NOT_FOUND || code == api::TABLE_NOT_FOUND;
+    if (code != api::OK && !not_yet) error_ = ErrorOf(answer);
+    shards_[group] = answer.reply.read_stream();
+    changing_ |= not_yet || (table_.stream().closed() && !shards_[group].closed());
+    if (--missing_ == 0) end_(error_ ? Render(*error_) : Response());
+  }
+
+  HttpResponse Response() const {
+    const api::Stream& stream = table_.stream();
+    model::JsonWriter json;
+    WriteStreamNames(json.BeginObject().Name("StreamDescription").BeginObject(), table_,
+                     table_arn_);
+    json.Name("StreamStatus")
+        .String(stream.closed() ? (changing_ ? "DISABLING" : "DISABLED")
+                                : (changing_ ? "ENABLING" : "ENABLED"));
+    json.Name("StreamViewType").String(api::Stream::View_Name(stream.view()));
+    json.Name("CreationRequestDateTime").Raw(SecondsText(stream.created()));
+    WriteTableKeySchema(json, table_);
+    json.Name("Shards").BeginArray();
+    for (const auto& [group, range] : shards_) {
+      json.BeginObject().Name("ShardId").String(ShardId(stream, group));
+      json.Name("SequenceNumberRange").BeginObject();
+      json.Name("StartingSequenceNumber").String(SequenceNumber(group, range.trimmed() + 1));
+      if (range.closed())
+        json.Name("EndingSequenceNumber").String(SequenceNumber(group, range.last()));
+      json.EndObject().EndObject();
+    }
+    json.EndArray();
+    if (more_) json.Name("LastEvaluatedShardId").String(ShardId(stream, shards_.rbegin()->first));
+    return Json(json.EndObject().EndObject().Take());
+  }
+
+  const StreamName name_;
+  const std::string table_arn_;
+  const std::string after_;
+  const size_t limit_;
+  const bool only_children_;  // No shard has any.
+  gateway::Call::End end_;
+
+  api::Table table_;
+  std::map<uint32_t, api::ReadStreamResult> shards_;
+  size_t missing_ = 0;
+  bool more_ = false;
+  bool changing_ = false;  // Some group has not opened or closed the stream yet.
+  std::optional<Error> error_;
+};
+
+}  // namespace
+
+const Shape& ListStreamsShape() {
+  static const Shape shape = [] {
+    Shape table = TableName();
+    table.required = false;
+    return Structure({{"TableName", std::move(table)},
+                      {"Limit", Integer().AtLeast(1)},
+                      {"ExclusiveStartStreamArn", StreamArnShape()}});
+  }();
+  return shape;
+}
+
+const Shape& DescribeStreamShape() {
+  static const Shape shape = Structure(
+      {{"StreamArn", StreamArnShape().Required()},
+       {"Limit", Integer().AtLeast(1)},
+       {"ExclusiveStartShardId", ShardIdShape()},
+       {"ShardFilter",
+        Structure({{"Type", OneOf({"CHILD_SHARDS"}).Required()}, {"ShardId", ShardIdShape()}})}});
+  return shape;
+}
+
+absl::Status ListStreams(Call& call) {
+  Listing listing{.only = std::string(call.Text("TableName")),
+                  .arn_prefix = ArnOf(call, ""),
+                  .limit = ListedLimitOf(call)};
+  if (const std::string_view arn = call.Text("ExclusiveStartStreamArn"); !arn.empty()) {
+    const auto start = ParseStreamArn(arn);
+    if (!start.ok()) return start.status();
+    listing.after = start->table;
+  }
+  call.Send(NewestMap(), Target::Group(0), [listing = std::move(listing)](const Answer& answer) {
+    if (answer.outcome != Outcome::kOk) return Render(ErrorOf(answer));
+    return StreamsListed(answer.reply.map(), listing);
+  });
+  return absl::OkStatus();
+}
+
+absl::Status DescribeStream(Call& call) {
+  auto name = ParseStreamArn(call.Text("StreamArn"));
+  if (!name.ok()) return name.status();
+  std::make_shared<StreamDescription>(call, *std::move(name))->Begin();
+  return absl::OkStatus();
+}
+
+}  // namespace fastpath::node::gateway::streams
