@@ -7,7 +7,8 @@ fastpath_units(fastpath_bench_parts)
 add_executable(fastpath-fsync-rate fsync_rate.cc)
 
 if(TARGET fastpath_client)
-  add_executable(fastpath-bench main.cc fastpath_target.cc)
+  add_executable(fastpath-bench main.cc fastpath_target.cc delivery_target.cc)
+  fastpath_units(fastpath-bench)
   target_link_libraries(fastpath-bench PRIVATE fastpath_bench_parts fastpath_client)
 
   add_executable(fastpath-touch touch.cc)

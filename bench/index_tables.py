@@ -123,13 +123,17 @@ def fill(shapes: Shapes) -> Iterator[str]:
                       seconds <= FILL_GOAL_SECONDS and kept_up)
 
 
-def main() -> None:
+def read_shapes(path: str) -> Shapes:
     shapes: Shapes = {}
-    with open(sys.argv[2], encoding="utf-8") as file:
+    with open(path, encoding="utf-8") as file:
         for line in map(json.loads, file):
             shapes.setdefault(line["shape"], {}).setdefault(line["name"], []).append(line["result"])
+    return shapes
+
+
+def main() -> None:
     parts = {"writes": writes, "queries": queries, "scale": scale, "fill": fill}
-    print("\n".join(parts[sys.argv[1]](shapes)))
+    print("\n".join(parts[sys.argv[1]](read_shapes(sys.argv[2]))))
 
 
 if __name__ == "__main__":

@@ -1,6 +1,7 @@
 // fastpath-bench: puts a load on a Fastpath cluster and reports rates and
 // latencies. See --help and bench/README.md.
 #include "absl/strings/str_split.h"
+#include "bench/delivery_target.h"
 #include "bench/fastpath_target.h"
 #include "bench/program.h"
 #include "partition/model/index.h"
@@ -22,6 +23,8 @@ Puts a load on a Fastpath cluster: writes of whole items, counters, transactions
                          count           adds 1 to the key's number
                          transact        two items of two groups, both or none
                          transact-group  two items of one group (a key of two tables)
+                         deliver         a put that ends when a subscription has its record;
+                                         the table needs a stream with new images
   --tokens yes         each transaction has a token of its own, as with AWS SDKs (default no)
   --read R             kind of read; it fails unless it finds exactly its item (default get):
                          get             by the item's key
@@ -57,6 +60,7 @@ void AddIndexOptions(fastpath::bench::Program& program, fastpath::bench::Fastpat
 int main(int argc, char** argv) {
   using namespace fastpath::bench;
   FastpathOptions fastpath;
+  bool deliver = false;
   Program program;
   program.usage = kUsage;
   program.options = {
@@ -73,8 +77,10 @@ int main(int argc, char** argv) {
        }},
       {"--work",
        [&](const std::string& text) {
-         const std::string work = OneOf(
-             "--work", text, {"put", "put-if", "project", "count", "transact", "transact-group"});
+         const std::string work =
+             OneOf("--work", text,
+                   {"put", "put-if", "project", "count", "transact", "transact-group", "deliver"});
+         deliver = work == "deliver";
          if (work == "put-if") fastpath.work = Work::kConditionalPut;
          if (work == "project") fastpath.work = Work::kProject;
          if (work == "count") fastpath.work = Work::kCount;
@@ -85,6 +91,8 @@ int main(int argc, char** argv) {
       {"--table", [&](const std::string& text) { fastpath.table = text; }},
   };
   AddIndexOptions(program, fastpath);
-  program.make = [&](size_t lanes, bool create) { return MakeFastpath(fastpath, lanes, create); };
+  program.make = [&](size_t lanes, bool create) {
+    return deliver && !create ? MakeDelivery(fastpath) : MakeFastpath(fastpath, lanes, create);
+  };
   return RunProgram(argc, argv, program);
 }
