@@ -66,11 +66,11 @@ class PausedWrites(GatewayTest):
 
     def test_a_full_backlog(self):
         self.change("--write-behind", "n", "--write-behind-limit", "1KiB")
-        with self.refused("ThrottlingException", re.compile("owe")):
+        with self.refused("ThrottlingException", re.compile("written behind")):
             for n in range(100):
                 draft = item(p=f"k{n}", n="x" * 1000)
                 self.db.put_item(TableName=self.name, Item=draft)
-        with self.refused("ThrottlingException", re.compile("owe")):
+        with self.refused("ThrottlingException", re.compile("written behind")):
             self.db.transact_write_items(TransactItems=[{"Put": dict(TableName=self.name, Item=draft)}])
         refused = {"PutRequest": {"Item": draft}}
         answer = self.db.batch_write_item(RequestItems={self.name: [refused, {"PutRequest": {"Item": item(p="plain")}}]})
