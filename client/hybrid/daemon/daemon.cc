@@ -17,6 +17,7 @@
 #include "client/hybrid/daemon/follower.h"
 #include "client/hybrid/daemon/mappings.h"
 #include "client/hybrid/daemon/monitor.h"
+#include "client/hybrid/daemon/refills.h"
 #include "client/hybrid/daemon/status_page.h"
 #include "client/hybrid/postgres/publication.h"
 #include "client/hybrid/postgres/texts.h"
@@ -213,6 +214,7 @@ absl::Status Daemon::Follow() {
                           mappings, projector_, counters_);
   JoinReader joins(postgres_, projector_, counters_);
   const AfterCopy after_copy(postgres_, *client_, records_, mappings);
+  const Refills refills(postgres_, *client_, records_.pair(), mappings, *generation);
   Follower follower({postgres_, options_.config.postgres.slot, options_.config.postgres.publication,
                      *generation, holder_->token(), &watch.end(), &waiting_},
                     mappings, projector_, joins, records_, counters_);

@@ -68,8 +68,10 @@ EntityMode Modes::Of(const std::string& entity) const {
   return found == entities.end() ? EntityMode() : found->second;
 }
 
-absl::StatusOr<Modes> ReadModes(client::Client& client, const std::string& pair) {
-  const auto got = client.Get(client::Key(kPairTable, pair + "/modes")).Wait();
+absl::StatusOr<Modes> ReadModes(client::Client& client, const std::string& pair,
+                                client::CallOptions options) {
+  const client::Key key(kPairTable, pair + "/modes");
+  const auto got = client.Get(key, client::GetOptions().Deadline(options.deadline)).Wait();
   if (got.code() == api::TABLE_NOT_FOUND) return Modes();
   if (!got.ok()) return ToStatus(got.failure(), "read the modes");
   if (!got->item) return Modes();

@@ -61,7 +61,8 @@ struct Modes {
 };
 
 // `pair`: the name of the replication slot. FailedPrecondition: the record has an unknown mode.
-absl::StatusOr<Modes> ReadModes(client::Client& client, const std::string& pair);
+absl::StatusOr<Modes> ReadModes(client::Client& client, const std::string& pair,
+                                client::CallOptions options = {});
 // Raises the revision. Aborted: the record has changed since it was read.
 absl::Status SaveModes(client::Client& client, const std::string& pair, Modes& modes);
 

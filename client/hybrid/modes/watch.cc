@@ -45,9 +45,9 @@ ModeWatch::~ModeWatch() {
   thread_.join();
 }
 
-absl::Status ModeWatch::Refresh() {
+absl::Status ModeWatch::Refresh(client::CallOptions options) {
   const auto asked = std::chrono::steady_clock::now();
-  absl::StatusOr<Modes> modes = ReadModes(client_, pair_);
+  absl::StatusOr<Modes> modes = ReadModes(client_, pair_, options);
   if (!modes.ok()) return modes.status();
   std::lock_guard lock(telling_);
   // A lower revision is a late answer, unless it was asked for later: the pair was forgotten.

@@ -38,7 +38,7 @@ class ModeWatch {
   ~ModeWatch();  // Compares the reads that still wait.
 
   // Reads the modes now. If they have changed, `on_change` has run when it returns.
-  absl::Status Refresh();
+  absl::Status Refresh(client::CallOptions options = {});
 
   // Returns at once. `row`: the values that the mapping makes of the row; nothing if there is no
   // row. The daemon judges every difference, so a change on its way does not count as a mismatch.

@@ -78,7 +78,7 @@ absl::StatusOr<Settings> SettingsFor(const PostgresOptions& options, Link link) 
   }
   settings->try_emplace("connect_timeout", "5");
   // Chooses the primary if there are several hosts.
-  settings->try_emplace("target_session_attrs", "read-write");
+  settings->try_emplace("target_session_attrs", options.standby ? "standby" : "read-write");
   settings->try_emplace("keepalives_idle", "10");
   settings->try_emplace("keepalives_interval", "5");
   settings->try_emplace("keepalives_count", "3");

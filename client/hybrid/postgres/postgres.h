@@ -35,6 +35,7 @@ struct PostgresOptions {
   std::string password_file;  // Empty: PGPASSWORD, PGPASSFILE or none, as libpq looks for them.
   std::chrono::milliseconds statement_limit = std::chrono::seconds(60);
   const std::atomic<bool>* stop = nullptr;  // Ends statements early; outlives connections.
+  bool standby = false;                     // Connects to a standby, not to the primary.
 };
 
 // The five characters of PostgreSQL's error code ("42P01"); empty: the error has none.
@@ -85,6 +86,8 @@ class Postgres {
   pg_conn* raw() const { return connection_.get(); }
   // The connection's last error.
   absl::Status Broken(const std::string& trying) const;
+  // The error in a result.
+  absl::Status Refused(const pg_result* result, const std::string& trying) const;
   // Why the server ended a copy.
   absl::Status Ended(const std::string& trying);
 
@@ -97,7 +100,6 @@ class Postgres {
   Postgres(pg_conn* connection, const PostgresOptions& options);
   // Waits for the next result of the statement under way; null: it has ended.
   absl::StatusOr<pg_result*> NextResult(const std::string& trying, Clock::time_point until);
-  absl::Status Refused(const pg_result* result, const std::string& trying) const;
   void Cancel();
 
   std::unique_ptr<pg_conn, Finish> connection_;

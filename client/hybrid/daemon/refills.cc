@@ -1,0 +1,100 @@
+#include "client/hybrid/daemon/refills.h"
+
+#include <spdlog/spdlog.h>
+
+#include <utility>
+
+#include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/postgres/times.h"
+#include "client/hybrid/projector/slot.h"
+#include "client/hybrid/verify/rows.h"
+#include "client/primitives/random.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+constexpr std::chrono::milliseconds kRefillEvery{500};
+constexpr std::chrono::seconds kRefillSnapshotLimit{30};  // Open transactions must end first.
+
+}  // namespace
+
+Refills::Refills(const PostgresOptions& postgres, client::Client& client, const std::string& pair,
+                 Mappings& mappings, uint32_t generation)
+    : postgres_(postgres),
+      client_(client),
+      requests_(client, pair),
+      mappings_(mappings),
+      generation_(generation) {
+  postgres_.stop = &stop_;
+  thread_ = std::thread([this] { Run(); });
+}
+
+Refills::~Refills() {
+  stop_ = true;
+  thread_.join();
+}
+
+void Refills::Run() {
+  for (auto next = std::chrono::steady_clock::now(); !stop_; std::this_thread::sleep_for(kSlice)) {
+    if (std::chrono::steady_clock::now() < next) continue;
+    const std::vector<std::string> requests = requests_.Take();
+    for (const BindingPtr& binding :
+         requests.empty() ? std::vector<BindingPtr>() : mappings_.Live()) {
+      const absl::Status status = Serve(binding, requests);
+      if (status.ok() || stop_) continue;
+      spdlog::warn("not_refilled mapping={} reason=\"{}\"", binding->name(), Words(status));
+    }
+    next = std::chrono::steady_clock::now() + kRefillEvery;
+  }
+}
+
+// Most requests are for new rows, which the stream has brought by now.
+absl::StatusOr<std::vector<RowKey>> Refills::StillMissing(
+    const BindingPtr& binding, const std::vector<std::string>& requests) {
+  const Mapping& mapping = binding->mapping.mapping();
+  const KeyReader reader(binding);
+  std::vector<RowKey> missing;
+  for (const std::string& request : requests) {
+    const std::optional<client::Key> key = KeyOfMapped(mapping, request);
+    if (!key || stop_) continue;
+    client::Item named = client::MakeItem({{mapping.key[0].attribute, key->partition}});
+    if (key->sort) named.Set(mapping.key[1].attribute, *key->sort);
+    std::optional<RowKey> row = reader.Read(named);
+    if (!row) continue;
+    const auto got = client_.Get(*key).Wait();
+    if (!got.ok()) return ToStatus(got.failure(), "read an item");
+    if (!got->item || !HasRow(binding->mapping, *got->item)) missing.push_back(*std::move(row));
+  }
+  return missing;
+}
+
+absl::Status Refills::Serve(const BindingPtr& binding, const std::vector<std::string>& requests) {
+  absl::StatusOr<std::vector<RowKey>> keys = StillMissing(binding, requests);
+  if (!keys.ok() || keys->empty()) return keys.status();
+  absl::StatusOr<Postgres> postgres = Postgres::Connect(postgres_, Link::kReplication);
+  if (!postgres.ok()) return postgres.status();
+  const auto begun = postgres->Query("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", "refill");
+  if (!begun.ok()) return begun.status();
+  const absl::StatusOr<Lsn> at =
+      MakeSlot(postgres_, *postgres, "fastpath_refill_" + client::NewToken(), SlotKind::kSnapshot,
+               kRefillSnapshotLimit);
+  if (!at.ok()) return at.status();
+  const KeyReader reader(binding);
+  while (!keys->empty() && !stop_) {
+    const auto first =
+        keys->end() - std::min<std::ptrdiff_t>(std::ssize(*keys), RowPages::kPieceRows);
+    std::vector<RowKey> piece(first, keys->end());
+    keys->erase(first, keys->end());
+    absl::StatusOr<FoundRows> rows = RowReader(binding, reader).Find(*postgres, piece);
+    if (!rows.ok()) return rows.status();
+    for (auto& [bytes, row] : *rows) {
+      if (!row.fits) continue;
+      row.item.position = Position{generation_, *at, 0}.Encode();
+      const auto made = client_.Project(row.item).Wait();
+      if (!made.ok() && made.code() != api::TOO_LARGE) return ToStatus(made.failure(), "refill");
+    }
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace fastpath::hybrid

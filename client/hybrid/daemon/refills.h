@@ -1,0 +1,38 @@
+// Projects rows again whose items have expired or were deleted, when applications ask for them
+// (projector/refill_requests.h). Like a copy, it reads them in the snapshot of a temporary slot,
+// whose position is exact.
+//
+// Threads: it has its own. Ownership: the client and the mappings outlive it.
+#pragma once
+
+#include <atomic>
+#include <thread>
+
+#include "client/hybrid/daemon/mappings.h"
+#include "client/hybrid/projector/refill_requests.h"
+#include "client/hybrid/verify/key.h"
+
+namespace fastpath::hybrid {
+
+class Refills {
+ public:
+  Refills(const PostgresOptions& postgres, client::Client& client, const std::string& pair,
+          Mappings& mappings, uint32_t generation);
+  ~Refills();
+
+ private:
+  void Run();
+  absl::StatusOr<std::vector<RowKey>> StillMissing(const BindingPtr& binding,
+                                                   const std::vector<std::string>& requests);
+  absl::Status Serve(const BindingPtr& binding, const std::vector<std::string>& requests);
+
+  PostgresOptions postgres_;
+  client::Client& client_;
+  const RefillRequests requests_;
+  Mappings& mappings_;
+  const uint32_t generation_;
+  std::atomic<bool> stop_{false};
+  std::thread thread_;
+};
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,67 @@
+// A connection to PostgreSQL for an application's requests: statements have parameters, several
+// share one round trip, and nothing blocks past the deadline. Errors are those of postgres.h.
+//
+// Statements carry the trace id of the thread's client::TraceScope: in `application_name`, for the
+// server's log, and in the setting `fastpath.trace`, for triggers.
+//
+// Threads: one at a time.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/status/statusor.h"
+#include "client/hybrid/postgres/postgres.h"
+#include "client/hybrid/repository/instant.h"
+
+namespace fastpath::hybrid {
+
+struct Statement {
+  std::string sql;                                          // One command, with $1, $2, ...
+  std::vector<std::optional<std::string>> parameters = {};  // Texts; nullopt is NULL.
+  bool prepare = true;  // The connection keeps its plan, for up to 256 statements.
+};
+
+class Connection {
+ public:
+  // Blocks for up to the address's connect_timeout for each host.
+  static absl::StatusOr<Connection> Open(const PostgresOptions& options);
+
+  // Returns the result of each statement, or the first error; later statements do not run then.
+  // Without BEGIN the statements are one transaction. `trying`: as for Postgres::Query.
+  absl::StatusOr<std::vector<Rows>> Run(const std::vector<Statement>& statements,
+                                        const std::string& trying, Instant until);
+
+  bool broken() const { return broken_; }  // It cannot be used any more.
+  bool in_transaction() const;
+  bool closed_by_server() const;  // Does not block.
+  Instant opened() const { return opened_; }
+  // Changes when the server restarts or recovers from a crash, and differs between servers.
+  const std::string& server_run() const { return server_run_; }
+
+ private:
+  // An answer that the server owes.
+  struct Awaited {
+    const std::string* prepares = nullptr;  // The text of the statement that is being prepared.
+    std::string name;
+    bool wanted = false;  // The caller gets its rows.
+  };
+
+  explicit Connection(Postgres postgres) : postgres_(std::move(postgres)) {}
+  bool Send(const Statement& statement, bool wanted, std::vector<Awaited>& awaited);
+  absl::StatusOr<std::vector<Rows>> Receive(const std::vector<Awaited>& awaited,
+                                            const std::string& trying, Instant until);
+  absl::StatusOr<pg_result*> Next(const std::string& trying, Instant until);
+
+  Postgres postgres_;
+  absl::flat_hash_map<std::string, std::string> prepared_;  // Names by text.
+  uint64_t names_ = 0;
+  std::string server_run_;
+  Instant opened_ = SteadyNow();
+  bool broken_ = false;
+};
+
+}  // namespace fastpath::hybrid

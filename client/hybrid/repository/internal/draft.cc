@@ -1,0 +1,93 @@
+#include "client/hybrid/repository/internal/draft.h"
+
+#include "absl/algorithm/container.h"
+
+namespace fastpath::hybrid::repository {
+namespace {
+
+// The pair removes an item with its row only if nothing else is left in it. If the pair came first,
+// the item is left with its key. A failure here leaves just that, and reads ignore such an item.
+void DeleteBareItem(const Request& request) {
+  const EntityType& type = request.type;
+  const auto writes_here = [&](const Mapping& each) { return each.into == type.mapping.into; };
+  if (type.mapping.exists.empty()) return;
+  if (absl::c_count_if(request.stores.config.mappings, writes_here) > 1) return;
+  client::Condition bare = client::AttrNotExists(PathOf(type.mapping.exists));
+  for (const AttributeRule& rule : type.mapping.write_behind) {
+    bare = std::move(bare) && client::AttrNotExists(PathOf(rule.attribute));
+  }
+  (void)Await(request.stores.item_writes, ErrorOfWrite,
+              request.stores.fastpath.Delete(
+                  request.key, client::DeleteOptions(bare).Deadline(TimeLeft(request.until))));
+}
+
+Done RemoveFromItem(const Request& request, const Draft& draft, uint64_t& version) {
+  const Mapping& mapping = request.type.mapping;
+  client::Update update;
+  client::Condition unchanged;
+  bool any = false;
+  for (const AttributeRule& rule : mapping.write_behind) {
+    const client::Attr attribute(PathOf(rule.attribute));
+    const client::Value* const value = draft.item.Find(rule.attribute);
+    unchanged = std::move(unchanged) && (value ? attribute == *value : attribute.NotExists());
+    update.Remove(PathOf(rule.attribute));
+    any |= value != nullptr;
+  }
+  if (!any) return client::Nothing();
+  if (!mapping.expires.empty()) update.Remove(PathOf(mapping.expires));
+  const auto removed = request.UpdateItem(update, std::move(unchanged));
+  if (!removed.ok()) return removed.error();
+  version = removed->version;
+  if (removed->item && removed->item->size() == mapping.key.size()) DeleteBareItem(request);
+  return client::Nothing();
+}
+
+}  // namespace
+
+Expected<Draft> ReadDraft(const Request& request) {
+  if (!request.type.has_drafts()) return Draft();
+  Expected<client::GetAnswer> got = request.GetItem(request.until);
+  if (!got.ok()) return got.error();
+  Expected<std::optional<client::OwedRow>> owed = request.GetOwed();
+  if (!owed.ok()) return owed.error();
+  return Draft{std::move(got->item).value_or(client::Item()), got->version, std::move(*owed)};
+}
+
+Expected<Assignments> ColumnsOf(const EntityTable& table, const Draft& draft) {
+  Assignments columns;
+  for (const EntityTable::Field& field : table.fields()) {
+    if (!field.draft) continue;
+    if (draft.owed && absl::c_linear_search(draft.owed->removed, field.attribute)) {
+      columns[field.column] = {};
+      continue;
+    }
+    const client::Value* value = draft.owed ? draft.owed->values.Find(field.attribute) : nullptr;
+    if (value == nullptr) value = draft.item.Find(field.attribute);
+    if (value == nullptr) continue;
+    absl::StatusOr<Datum> datum = table.ToDatum(field, *value);
+    if (!datum.ok()) return ErrorOf(datum.status());
+    columns[field.column] = {*std::move(datum)};
+  }
+  return columns;
+}
+
+// The removal is owed like any change, and would clear the columns of a new row. The claim stops a
+// consolidation that has read it already, and the receipt stops later ones.
+Done DiscardDraft(const Request& request, const Draft& draft,
+                  absl::FunctionRef<Expected<std::vector<Rows>>(uint64_t version)> claim) {
+  uint64_t version = draft.owed_version();
+  if (Done removed = RemoveFromItem(request, draft, version); !removed.ok()) return removed;
+  if (version == 0) return client::Nothing();
+  if (const auto claimed = claim(version); !claimed.ok()) return claimed.error();
+  client::Client& fastpath = request.stores.fastpath;
+  const auto map =
+      Await(request.stores.item_gets, ErrorOfRead, fastpath.ClusterMap(TimeLeft(request.until)));
+  if (!map.ok()) return map.error();
+  const api::GroupDescriptor* const group = client::GroupOf(*map, request.key);
+  if (group == nullptr) return Error{ErrorClass::kUnavailable, "no group holds the key"};
+  return Await(request.stores.item_writes, ErrorOfRead,
+               fastpath.SettleOwed(request.key.table, group->group(), {{request.key, version, ""}},
+                                   TimeLeft(request.until)));
+}
+
+}  // namespace fastpath::hybrid::repository

@@ -1,0 +1,164 @@
+#include "client/hybrid/repository/internal/entity_types.h"
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "client/hybrid/mapping/suggest.h"
+
+namespace fastpath::hybrid::repository {
+namespace {
+
+// Without write-behind the table would take drafts, and never hand them to PostgreSQL.
+Done CheckPrepared(const EntityType& type, const api::Table& table) {
+  const Mapping& mapping = type.mapping;
+  if (table.partition_key().name() != mapping.key[0].attribute ||
+      table.sort_key().name() != (mapping.key.size() == 2 ? mapping.key[1].attribute : "")) {
+    return type.Invalid(absl::StrCat("the table ", table.name(), " has another key"));
+  }
+  const auto owed = [&](const AttributeRule& rule) {
+    return absl::c_linear_search(table.write_behind().attributes(), rule.attribute);
+  };
+  if (table.write_behind().items() || table.write_behind().unfed() ||
+      (table.fence_space() != 0 && absl::c_all_of(mapping.write_behind, owed))) {
+    return client::Nothing();
+  }
+  return Error{ErrorClass::kUnavailable,
+               absl::StrCat("the table ", table.name(), " is not set up for mapping ", mapping.name,
+                            ": start `fastpath-pair run` with the same file first")};
+}
+
+}  // namespace
+
+// Other mappings of a chosen table are included, since each can become its shape.
+Done EntityTypes::Choose() {
+  const std::vector<Mapping>& mappings = stores_.config.mappings;
+  const std::vector<std::string>& names = stores_.options.entities;
+  for (const Mapping& mapping : mappings) {
+    const bool chosen = names.empty() || absl::c_any_of(mappings, [&](const Mapping& other) {
+                          return other.schema == mapping.schema && other.table == mapping.table &&
+                                 absl::c_linear_search(names, other.name);
+                        });
+    if (!chosen) continue;
+    types_.emplace(mapping.name, std::make_unique<EntityType>(stores_, mapping, types_.size()));
+  }
+  for (const std::string& name : names) {
+    if (const auto type = Named(name); !type.ok()) return type.error();
+  }
+  return client::Nothing();
+}
+
+Done EntityTypes::Bind(EntityType& type, Mode mode, std::optional<Postgres>& postgres) {
+  type.mode = mode;
+  if (mode != Mode::kFastpathOnly) {
+    if (!postgres) {
+      absl::StatusOr<Postgres> made = Postgres::Connect(stores_.postgres);
+      if (!made.ok()) return ErrorOf(made.status());
+      postgres = *std::move(made);
+    }
+    absl::StatusOr<EntityTable> table = EntityTable::Read(*postgres, type.mapping);
+    if (!table.ok()) return ErrorOf(table.status());
+    type.table.emplace(*std::move(table));
+    type.binding = std::make_shared<Binding>(type.table->binding());
+  }
+  const auto table = stores_.fastpath.DescribeTable(type.mapping.into).Wait();
+  if (table.code() == api::TABLE_NOT_FOUND) {
+    return Error{ErrorClass::kUnavailable, absl::StrCat("Fastpath has no table ", type.mapping.into,
+                                                        ": start `fastpath-pair run` first")};
+  }
+  if (!table.ok()) return ErrorOfRead(table.failure());
+  if (Done prepared = CheckPrepared(type, *table); !prepared.ok()) return prepared;
+  if (table->writes_change()) {  // Some groups may not owe drafts yet, or have no stream.
+    const auto active = stores_.fastpath.WaitUntilActive(table->name()).Wait();
+    if (!active.ok()) return ErrorOfRead(active.failure());
+  }
+  return type.cache.Follow(*table);
+}
+
+Done EntityTypes::Open() {
+  if (Done chosen = Choose(); !chosen.ok()) return chosen;
+  const std::string& pair = stores_.config.postgres.slot;
+  const absl::StatusOr<Modes> modes = ReadModes(stores_.fastpath, pair);
+  if (!modes.ok()) return ErrorOf(modes.status());
+  std::optional<Postgres> postgres;
+  for (const auto& [name, type] : types_) {
+    if (Done bound = Bind(*type, modes->Of(name).mode, postgres); !bound.ok()) return bound;
+  }
+  Adopt(*modes);
+  modes_.emplace(stores_.fastpath, pair, [this](const Modes& now) { Adopt(now); });
+  for (const auto& [name, type] : types_) type->modes = &*modes_;
+  return client::Nothing();
+}
+
+void EntityTypes::Adopt(const Modes& modes) {
+  stores_.read_only = modes.read_only != ReadOnly::kOff;
+  bool changed = false;
+  for (const auto& [name, type] : types_) {
+    if (!type->table) continue;  // There is no way back from kFastpathOnly.
+    const EntityMode now = modes.Of(name);
+    const auto shape = types_.find(now.shape);
+    const bool shaped = shape != types_.end() && shape->second->table && !FastpathLeads(now.mode);
+    type->shape = shaped ? shape->second.get() : type.get();
+    changed |= type->mode.exchange(now.mode) != now.mode;
+  }
+  if (!changed) return;
+  for (Cache* cache : {&stores_.entities, &stores_.queries, &stores_.own_writes}) cache->Clear();
+}
+
+Expected<EntityType*> EntityTypes::Named(const std::string& name) const {
+  if (const auto found = types_.find(name); found != types_.end()) return found->second.get();
+  std::vector<std::string> names;
+  for (const auto& [known, type] : types_) names.push_back(known);
+  return Error{ErrorClass::kInvalid,
+               absl::StrCat("the repository has no entity \"", name, "\"", Suggest(name, names))};
+}
+
+Expected<EntityType*> EntityTypes::Of(const client::Key& key) const {
+  Expected<EntityType*> type = Named(key.table);
+  if (!type.ok()) return type;
+  const bool sorted = (*type)->mapping.key.size() == 2;
+  if (key.sort.has_value() != sorted) {
+    type = (*type)->Invalid(sorted ? "its key has two values" : "its key has one value");
+  } else if (!IsKeyValue(key.partition) || (sorted && !IsKeyValue(*key.sort))) {
+    type = (*type)->Invalid("a key's value is a string, a number or bytes");
+  }
+  return type;
+}
+
+std::string EntityTypes::MetricsText() const {
+  std::string out;
+  std::string name;
+  const auto metric = [&](const char* suffix, const char* help) {
+    name = absl::StrCat("fastpath_repository_", suffix);
+    out += MetricHead(name, name.ends_with("_total") ? "counter" : "gauge", help);
+  };
+  const auto value = [&](const absl::AlphaNum& number, const std::string& labels = "") {
+    absl::StrAppend(&out, name, labels, " ", number, "\n");
+  };
+  const Pool::Usage pool = stores_.pool.usage();
+  metric("postgres_connections", "Open connections to PostgreSQL.");
+  value(pool.idle, R"({state="idle"})");
+  value(pool.busy, R"({state="busy"})");
+  metric("postgres_connections_limit", "The size of the pool.");
+  value(pool.limit);
+  metric("postgres_waiting", "Calls that wait for a connection.");
+  value(pool.waiting);
+  metric("postgres_connection_failures_total", "Connections that broke or could not be opened.");
+  value(pool.failures);
+  const std::array caches = {stores_.entities.usage(), stores_.queries.usage()};
+  const auto of_caches = [&](const char* suffix, const char* help, auto member) {
+    metric(suffix, help);
+    value(caches[0].*member, R"({cache="entities"})");
+    value(caches[1].*member, R"({cache="queries"})");
+  };
+  of_caches("cache_bytes", "Estimated memory.", &Cache::Usage::bytes);
+  of_caches("cache_entries", "Stored entries.", &Cache::Usage::entries);
+  of_caches("cache_waiting", "Calls that wait for another call's read.", &Cache::Usage::waiting);
+  of_caches("cache_evictions_total", "Entries dropped for room.", &Cache::Usage::evictions);
+  metric("stream_lag_seconds", "The caches may have missed the changes of this time.");
+  for (const auto& [entity, type] : types_) {
+    value(std::chrono::duration<double>(type->cache.Lag(stores_.Now())).count(),
+          absl::StrCat("{entity=\"", entity, "\"}"));
+  }
+  return out;
+}
+
+}  // namespace fastpath::hybrid::repository

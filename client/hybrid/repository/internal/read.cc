@@ -1,0 +1,192 @@
+#include "client/hybrid/repository/internal/read.h"
+
+#include "client/hybrid/postgres/times.h"
+#include "client/hybrid/projector/refill_requests.h"
+
+namespace fastpath::hybrid::repository {
+namespace {
+
+constexpr std::chrono::milliseconds kSilentPatience{100};
+constexpr std::chrono::milliseconds kRefillPatience{1000};
+
+bool Serves(const EntityType& type, const Cached& entry, const WriteToken& after,
+            const ReadOptions& options, Instant now) {
+  return type.cache.Fresh(entry, options, now) &&
+         (after.entity.empty() || after.SeenIn(static_cast<const Entity*>(entry.value.get())));
+}
+
+// One read of the stores. Drafts move from the item to the owed row to the row, and it reads them
+// in this order, so it cannot miss a draft on its way.
+class Load {
+ public:
+  Load(Request& request, const WriteToken& after, bool latest)
+      : request_(request),
+        stores_(request.stores),
+        type_(request.type),
+        after_(after),
+        latest_(latest) {}
+
+  Expected<Cached> Run() {
+    if (request_.mode != Mode::kPostgres || type_.has_drafts()) {
+      if (Done read = ReadItem(); !read.ok()) return read.error();
+    }
+    if (FastpathLeads(request_.mode)) return Finish(!values_.empty());
+    const bool marked = HasRow(type_.binding->mapping, values_);
+    const WriteToken own = type_.cache.OwnWrite(request_.key);
+    const bool current =
+        marked && !latest_ && request_.mode != Mode::kPostgres && HasRowOf(after_) && HasRowOf(own);
+    if (!type_.HasAllDrafts(values_)) {
+      if (Done read = AddOwed(); !read.ok()) return read.error();
+    }
+    if (current && type_.HasAllDrafts(values_)) return Finish(true);
+
+    Expected<std::optional<StoredRow>> row = ReadRow();
+    if (!row.ok()) return row.error();
+    if (request_.mode == Mode::kPostgres) {
+      type_.modes->Compare(type_.binding, request_.key,
+                           *row ? std::optional((*row)->projected.values) : std::nullopt);
+    } else if (*row && !marked && !only_row_ && own.entity.empty()) {
+      Refill((*row)->projected);
+    }
+    if (*row) AddRow(**row);
+    Cached entry = Finish(row->has_value());
+    entry.brief = row->has_value() && !current;
+    return entry;
+  }
+
+ private:
+  bool HasRowOf(const WriteToken& token) const {
+    return !token.deleted && type_.VersionIn(values_) >= token.version;
+  }
+
+  // If Fastpath does not answer, the row can stand in for an entity without drafts.
+  Done ReadItem() {
+    const bool optional = !FastpathLeads(request_.mode) && !type_.has_drafts();
+    Instant limit = request_.until;
+    if (optional) {
+      const Instant now = SteadyNow();
+      limit = now + (limit - now) / 2;
+      if (stores_.fastpath_silent) limit = std::min(limit, now + kSilentPatience);
+    }
+    request_.store = Store::kFastpath;
+    Expected<client::GetAnswer> got = request_.GetItem(limit);
+    only_row_ = !got.ok() && got.error().retryable();
+    stores_.fastpath_silent.store(only_row_, std::memory_order_relaxed);
+    if (!got.ok()) return optional && only_row_ ? Done(client::Nothing()) : got.error();
+    if (got->item) values_ = *std::move(got->item);
+    item_version_ = got->version;
+    return client::Nothing();
+  }
+
+  Done AddOwed() {
+    const Expected<std::optional<client::OwedRow>> owed = request_.GetOwed();
+    if (!owed.ok()) return owed.error();
+    if (!*owed) return client::Nothing();
+    for (const auto& [name, value] : (*owed)->values) values_.Set(name, value);
+    for (const std::string& name : (*owed)->removed) values_.Set(name, client::Value::Null());
+    return client::Nothing();
+  }
+
+  Expected<std::optional<StoredRow>> ReadRow() {
+    const Expected<RowSql> sql = request_.Sql();
+    if (!sql.ok()) return sql.error();
+    request_.store = Store::kPostgres;
+    const auto rows = Await(stores_.row_gets, [&] {
+      return stores_.pool.Read({sql->Select()}, "read " + type_.mapping.name, request_.until);
+    });
+    if (!rows.ok()) return rows.error();
+    return sql->Read(rows->front());
+  }
+
+  // The row decides the projected attributes. All others that Fastpath has stay.
+  void AddRow(const StoredRow& row) {
+    for (const std::string& name : row.projected.owned) {
+      const client::Value* const value = row.projected.values.Find(name);
+      values_.Set(name, value != nullptr ? *value : client::Value::Null());
+    }
+    for (const auto& [name, value] : row.drafts) {
+      if (values_.Find(name) == nullptr) values_.Set(name, value);
+    }
+    values_.Set(type_.mapping.key[0].attribute, request_.key.partition);
+    if (request_.key.sort) values_.Set(type_.mapping.key[1].attribute, *request_.key.sort);
+  }
+
+  // A query cannot know its row's position: a commit is in the log before queries see it. So the
+  // row gets the lowest position, and never replaces a row from the pair. If Fastpath refuses it,
+  // the daemon reads the row at an exact position. After a failure the next miss tries again.
+  void Refill(const client::Projection& row) {
+    const client::Value* const expiry = row.values.Find(type_.mapping.ttl_attribute());
+    if (expiry != nullptr && expiry->number() <= model::Number::FromInt(NowS())) return;
+    const Instant until = std::min(request_.until, SteadyNow() + kRefillPatience);
+    if (!type_.mapping.atomic) {  // Otherwise the row could appear before its transaction.
+      const auto made =
+          Await(stores_.refills, ErrorOfWrite, stores_.fastpath.Project(row, TimeLeft(until)));
+      const bool refused = made.ok() ? made->stale : made.is(ErrorClass::kConflict);
+      if (!refused) return;
+    }
+    const RefillRequests requests(stores_.fastpath, stores_.config.postgres.slot);
+    (void)Await(stores_.refills, ErrorOfWrite, requests.Add(row.source, row.key, TimeLeft(until)));
+  }
+
+  Cached Finish(bool exists) {
+    Cached entry =
+        EntryOf(exists ? type_.MakeEntity(std::move(values_), item_version_, only_row_) : nullptr,
+                item_version_, begun_);
+    entry.keep = !only_row_;
+    return entry;
+  }
+
+  Request& request_;
+  Stores& stores_;
+  EntityType& type_;
+  const WriteToken& after_;
+  const bool latest_;
+  const Instant begun_ = stores_.Now();
+  client::Item values_;
+  uint64_t item_version_ = 0;
+  bool only_row_ = false;
+};
+
+}  // namespace
+
+Cached EntryOf(EntityPtr entity, uint64_t item_version, Instant read_at) {
+  const size_t bytes = entity ? MemoryOf(*entity) : 0;
+  return {std::move(entity), bytes, item_version, read_at};
+}
+
+bool IsWhole(const Request& request, const client::Item& item) {
+  if (FastpathLeads(request.mode)) return true;
+  return request.mode == Mode::kFastpathReads && HasRow(request.type.binding->mapping, item) &&
+         request.type.HasAllDrafts(item);
+}
+
+std::optional<EntityPtr> FindEntity(Stores& stores, const EntityType& type, const client::Key& key,
+                                    const WriteToken& after, const ReadOptions& options,
+                                    Instant now) {
+  if (!type.cache.Allows(options)) return std::nullopt;
+  std::optional<Cached> found = stores.entities.Find(
+      type.cache.KeyOf(key),
+      [&](const Cached& entry) { return Serves(type, entry, after, options, now); });
+  if (!found) return std::nullopt;
+  return std::static_pointer_cast<const Entity>(std::move(found->value));
+}
+
+Expected<EntityPtr> ReadEntity(Request& request, const WriteToken& after,
+                               const ReadOptions& options) {
+  const EntityType& type = request.type;
+  const Instant now = request.stores.Now();
+  const auto accept = [&](const Cached& entry) { return Serves(type, entry, after, options, now); };
+  const auto load = [&] { return Load(request, after, options.latest).Run(); };
+  Expected<Cached> entry =
+      type.cache.Allows(options)
+          ? request.stores.entities.Get(type.cache.KeyOf(request.key), request.until, accept, load)
+          : load();
+  if (!entry.ok()) return entry.error();
+  return std::static_pointer_cast<const Entity>(std::move(entry->value));
+}
+
+Expected<EntityPtr> ReadLatest(Request& request) {
+  return ReadEntity(request, {}, {.latest = true});
+}
+
+}  // namespace fastpath::hybrid::repository

@@ -1,0 +1,129 @@
+#include "client/hybrid/repository/internal/write.h"
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "client/hybrid/mapping/suggest.h"
+#include "client/hybrid/repository/internal/read.h"
+
+namespace fastpath::hybrid::repository {
+namespace {
+
+// A call's changes, sorted by the store that leads them.
+struct SortedChanges {
+  Assignments columns;
+  std::string draft;  // One of the attributes of each sort. Empty: there is none.
+  std::string projected;
+};
+
+bool IsDraft(const EntityType& type, const std::string& name) {
+  return absl::c_any_of(type.mapping.write_behind,
+                        [&](const AttributeRule& rule) { return rule.attribute == name; });
+}
+
+Done CheckWritable(const Request& request, uint64_t seen, bool may_create) {
+  const EntityType& type = request.type;
+  if (type.mapping.query) return type.Invalid("it comes from a query: write to the query's tables");
+  if (seen == kNewRow && !may_create) return type.Invalid("only Save takes kNewRow");
+  if (seen < kNewRow && type.version_attribute.empty()) {
+    return type.Invalid("the mapping has no row_version: add one, or pass kAnyVersion");
+  }
+  return client::Nothing();
+}
+
+Done AddChange(const Request& request, const std::string& name, const client::Value& value,
+               SortedChanges& sorted) {
+  const EntityType& type = request.type;
+  const EntityTable::Field* const field = type.table ? type.table->Find(name) : nullptr;
+  const bool of_key =
+      absl::c_any_of(type.mapping.key,
+                     [&](const KeyRule& rule) { return rule.attribute == name; }) ||
+      (field != nullptr && absl::c_linear_search(type.table->key_columns(), field->column));
+  if (name.empty() || of_key || name == type.version_attribute || name == type.mapping.exists) {
+    return type.Invalid(absl::StrCat("a call cannot set \"", name,
+                                     "\": the repository keeps the key, the version and the mark"));
+  }
+  const bool expiry = name == type.mapping.expires;
+  (expiry || IsDraft(type, name) ? sorted.draft : sorted.projected) = name;
+  if (expiry || request.mode == Mode::kFastpathOnly) return client::Nothing();
+  if (field == nullptr) {
+    std::vector<std::string> names;
+    for (const EntityTable::Field& each : type.table->fields()) names.push_back(each.attribute);
+    return type.Invalid(absl::StrCat("it has no attribute \"", name, "\"", Suggest(name, names)));
+  }
+  absl::StatusOr<Datum> datum = Datum();
+  if (!value.is(model::Type::kNull)) datum = type.table->ToDatum(*field, value);
+  if (!datum.ok()) return type.Invalid(std::string(datum.status().message()));
+  if (sorted.columns.emplace(field->column, Assignment{*std::move(datum)}).second) {
+    return client::Nothing();
+  }
+  return type.Invalid(absl::StrCat("the call sets the column of \"", name, "\" twice"));
+}
+
+Expected<SortedChanges> Sort(const Request& request, const client::Item& changes) {
+  SortedChanges sorted;
+  for (const auto& [name, value] : changes) {
+    if (Done added = AddChange(request, name, value, sorted); !added.ok()) return added.error();
+  }
+  return sorted;
+}
+
+}  // namespace
+
+Expected<Saved> SaveEntity(Request& request, const client::Item& changes, uint64_t seen) {
+  const EntityType& type = request.type;
+  if (Done allowed = CheckWritable(request, seen, true); !allowed.ok()) return allowed.error();
+  const Expected<SortedChanges> sorted = Sort(request, changes);
+  if (!sorted.ok()) return sorted.error();
+  if (seen == kNewRow && changes.Find(type.mapping.expires) != nullptr) {
+    return type.Invalid(absl::StrCat("set \"", type.mapping.expires, "\" with a later draft"));
+  }
+  if (seen != kNewRow) {
+    if (changes.empty()) return type.Invalid("the call changes no attribute");
+    if (sorted->projected.empty()) return SaveDraft(request, changes, seen);
+    if (!sorted->draft.empty()) {
+      return type.Invalid(absl::StrCat("\"", sorted->draft, "\" is a draft and \"",
+                                       sorted->projected,
+                                       "\" is not: Save the draft, then Publish the other change"));
+    }
+  }
+  if (FastpathLeads(request.mode)) return EditItem(request, changes, seen, {});
+  if (seen == kNewRow) return InsertRow(request, sorted->columns, !sorted->draft.empty());
+  return UpdateRow(request, sorted->columns, seen);
+}
+
+Expected<Saved> PublishEntity(Request& request, const client::Item& changes, uint64_t seen,
+                              const PublishOptions& options) {
+  const EntityType& type = request.type;
+  if (Done allowed = CheckWritable(request, seen, false); !allowed.ok()) return allowed.error();
+  Expected<SortedChanges> sorted = Sort(request, changes);
+  if (!sorted.ok()) return sorted.error();
+  for (const auto& [target, source] : options.copy) {
+    if (!IsDraft(type, source)) return type.Invalid(absl::StrCat("\"", source, "\" is no draft"));
+    if (Done added = AddChange(request, target, {}, *sorted); !added.ok()) return added.error();
+  }
+  if (!sorted->draft.empty()) {
+    return type.Invalid(absl::StrCat("\"", sorted->draft, "\" is a draft: Save it before Publish"));
+  }
+  if (!FastpathLeads(request.mode)) {
+    return PublishRow(request, std::move(sorted->columns), seen, options);
+  }
+  if (!options.also.empty()) return type.Invalid("Fastpath leads it, so Publish can run no SQL");
+  return EditItem(request, changes, seen, options.copy);
+}
+
+Expected<Saved> DeleteEntity(Request& request, uint64_t seen) {
+  if (Done allowed = CheckWritable(request, seen, false); !allowed.ok()) return allowed.error();
+  return FastpathLeads(request.mode) ? DeleteItem(request, seen) : DeleteRow(request, seen);
+}
+
+Error ExplainMismatch(Request& request, uint64_t seen) {
+  request.type.cache.Bust(request.key, 0);  // The editor may have got the old version from it.
+  const Expected<EntityPtr> current = ReadLatest(request);
+  if (!current.ok()) return current.error();
+  if (*current == nullptr ? seen == kNewRow : seen == kAnyVersion) {
+    return {ErrorClass::kUnavailable, "another call has just created or deleted it: try again"};
+  }
+  return request.Mismatch(seen, *current);
+}
+
+}  // namespace fastpath::hybrid::repository

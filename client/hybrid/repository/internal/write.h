@@ -1,0 +1,34 @@
+// Writes of one entity. Each takes effect in one store, the one that leads its attributes. The pair
+// carries it to the other one.
+//
+// Threads: any; calls block.
+#pragma once
+
+#include "client/hybrid/repository/internal/entity_type.h"
+
+namespace fastpath::hybrid::repository {
+
+// As the methods of Repository. They check the call, and choose among the functions below.
+Expected<Saved> SaveEntity(Request& request, const client::Item& changes, uint64_t seen);
+Expected<Saved> PublishEntity(Request& request, const client::Item& changes, uint64_t seen,
+                              const PublishOptions& options);
+Expected<Saved> DeleteEntity(Request& request, uint64_t seen);
+
+// --- to PostgreSQL: write_row.cc
+Expected<Saved> InsertRow(Request& request, const Assignments& values, bool sets_drafts);
+Expected<Saved> UpdateRow(Request& request, const Assignments& values, uint64_t seen);
+Expected<Saved> PublishRow(Request& request, Assignments values, uint64_t seen,
+                           const PublishOptions& options);
+Expected<Saved> DeleteRow(Request& request, uint64_t seen);
+
+// --- to Fastpath: write_item.cc
+Expected<Saved> SaveDraft(Request& request, const client::Item& changes, uint64_t seen);
+// These two are for entities that Fastpath leads.
+Expected<Saved> EditItem(Request& request, const client::Item& changes, uint64_t seen,
+                         const std::map<std::string, std::string>& copy);
+Expected<Saved> DeleteItem(Request& request, uint64_t seen);
+
+// The error for a write that found another version than `seen`. Reads the entity.
+Error ExplainMismatch(Request& request, uint64_t seen);
+
+}  // namespace fastpath::hybrid::repository

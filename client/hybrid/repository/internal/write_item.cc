@@ -1,0 +1,132 @@
+// Writes to Fastpath: drafts, and all writes of an entity that Fastpath leads.
+#include "client/hybrid/repository/internal/read.h"
+#include "client/hybrid/repository/internal/write.h"
+
+namespace fastpath::hybrid::repository {
+namespace {
+
+using client::Attr;
+using client::Condition;
+
+// For an item that is the whole entity.
+Condition ItemIs(const EntityType& type, uint64_t seen) {
+  const Attr key(PathOf(type.mapping.key[0].attribute));
+  if (seen >= kNewRow) return seen == kNewRow ? key.NotExists() : key.Exists();
+  const Attr version(PathOf(type.version_attribute));
+  if (seen > 0) return version == seen;
+  return key.Exists() && (version.NotExists() || version == 0);
+}
+
+// For an item that shows a row of this version, and not an older one than `own` wrote. Absent: no
+// item can show that.
+Condition RowIs(const EntityType& type, uint64_t seen, const WriteToken& own) {
+  if (own.deleted || seen < own.version) return {};
+  if (!type.version_attribute.empty()) {
+    const Attr version(PathOf(type.version_attribute));
+    return seen == kAnyVersion ? version >= own.version : version == seen;
+  }
+  if (type.mapping.exists.empty() || own.version > 0) return {};
+  return client::AttrExists(PathOf(type.mapping.exists));
+}
+
+// With a ticket, the new item goes into the cache.
+Expected<Saved> Apply(Request& request, const client::Update& update, Condition only_if,
+                      std::optional<Cache::Ticket> ticket) {
+  EntityType& type = request.type;
+  const Instant begun = request.stores.Now();
+  request.store = Store::kFastpath;
+  Expected<client::WriteAnswer> written = request.UpdateItem(update, std::move(only_if));
+  if (written.is(ErrorClass::kUnknown)) type.cache.Bust(request.key, 0);
+  if (!written.ok()) return written.error();
+  type.cache.Bust(request.key, written->version);
+  client::Item item = std::move(written->item).value_or(client::Item());
+  Saved saved{request.NewToken(), type.VersionIn(item), written->version};
+  saved.token.item_version = written->version;
+  if (ticket && !item.empty() && IsWhole(request, item)) {
+    request.stores.entities.Put(
+        type.cache.KeyOf(request.key), *ticket,
+        EntryOf(type.MakeEntity(std::move(item), written->version), written->version, begun));
+  }
+  return saved;
+}
+
+std::optional<Cache::Ticket> TicketFor(const Request& request) {
+  if (!request.type.cache.enabled()) return std::nullopt;
+  return request.stores.entities.Watch(request.type.cache.KeyOf(request.key));
+}
+
+Expected<Saved> ApplyToLeader(Request& request, const client::Update& update, uint64_t seen) {
+  Expected<Saved> saved = Apply(request, update, ItemIs(request.type, seen), TicketFor(request));
+  if (saved.is(ErrorClass::kConflict)) return ExplainMismatch(request, seen);
+  return saved;
+}
+
+// The item may only be late or expired, so the row decides.
+Expected<Saved> ApplyIfRowAgrees(Request& request, const client::Update& update, uint64_t seen) {
+  const Expected<EntityPtr> current = ReadLatest(request);
+  if (!current.ok()) return current.error();
+  if (*current == nullptr || (seen != kAnyVersion && (*current)->version != seen)) {
+    request.type.cache.Bust(request.key, 0);
+    return request.Mismatch(seen, *current);
+  }
+  Condition not_newer;
+  if (seen != kAnyVersion) not_newer = !(Attr(PathOf(request.type.version_attribute)) > seen);
+  Expected<Saved> saved = Apply(request, update, std::move(not_newer), std::nullopt);
+  if (saved.is(ErrorClass::kConflict)) return ExplainMismatch(request, seen);
+  if (saved.ok()) saved->version = (*current)->version;
+  if (saved.ok()) saved->token.version = saved->version;
+  return saved;
+}
+
+}  // namespace
+
+Expected<Saved> SaveDraft(Request& request, const client::Item& changes, uint64_t seen) {
+  // NULL is stored as a value: removing an attribute that the item lacks would not clear its
+  // column.
+  client::Update update;
+  for (const auto& [name, value] : changes) update.Set(PathOf(name), value);
+  if (FastpathLeads(request.mode)) return ApplyToLeader(request, update, seen);
+  const std::optional<Cache::Ticket> ticket = TicketFor(request);
+  Condition shown = RowIs(request.type, seen, request.type.cache.OwnWrite(request.key));
+  if (shown.present() && request.mode != Mode::kPostgres) {
+    Expected<Saved> saved = Apply(request, update, std::move(shown), ticket);
+    if (!saved.is(ErrorClass::kConflict)) return saved;
+  }
+  return ApplyIfRowAgrees(request, update, seen);
+}
+
+Expected<Saved> EditItem(Request& request, const client::Item& changes, uint64_t seen,
+                         const std::map<std::string, std::string>& copy) {
+  const EntityType& type = request.type;
+  client::Update update;
+  for (const auto& [name, value] : changes) {
+    value.is(model::Type::kNull) ? update.Remove(PathOf(name)) : update.Set(PathOf(name), value);
+  }
+  for (const auto& [target, source] : copy) {
+    update.Set(PathOf(target), client::IfNotExists(PathOf(source), client::Value::Null()));
+  }
+  if (!type.version_attribute.empty()) update.Add(PathOf(type.version_attribute), 1);
+  if (!type.mapping.exists.empty()) update.Set(PathOf(type.mapping.exists), true);
+  if (seen == kNewRow && type.table) {
+    const Expected<RowSql> row = request.Sql();
+    if (!row.ok()) return row.error();
+    for (const auto& [name, value] : row->KeyAttributes()) update.Set(PathOf(name), value);
+  }
+  return ApplyToLeader(request, update, seen);
+}
+
+Expected<Saved> DeleteItem(Request& request, uint64_t seen) {
+  client::DeleteOptions options(ItemIs(request.type, seen));
+  request.store = Store::kFastpath;
+  const auto deleted =
+      Await(request.stores.item_writes, ErrorOfWrite,
+            request.stores.fastpath.Delete(request.key, options.Deadline(TimeLeft(request.until))));
+  request.type.cache.Bust(request.key, 0);
+  if (deleted.is(ErrorClass::kConflict)) return ExplainMismatch(request, seen);
+  if (!deleted.ok()) return deleted.error();
+  Saved saved{request.NewToken()};
+  saved.token.deleted = true;
+  return saved;
+}
+
+}  // namespace fastpath::hybrid::repository

@@ -1,0 +1,166 @@
+// Writes to PostgreSQL. Like a consolidation, each locks the version of the drafts before the row.
+#include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/repository/internal/draft.h"
+#include "client/hybrid/repository/internal/transaction.h"
+#include "client/hybrid/repository/internal/write.h"
+
+namespace fastpath::hybrid::repository {
+namespace {
+
+// The steps that all writes of a row share: Begin, Change, Commit.
+class RowWrite {
+ public:
+  RowWrite(Request& request, const std::string& verb) : request_(request), sql_(request.Sql()) {
+    transaction_.emplace(request.stores, verb + " " + request.type.mapping.name, request.until);
+    request.store = Store::kPostgres;
+  }
+
+  enum class Drafts : uint8_t {
+    kIgnore,
+    kLock,
+    kClaim,  // From the commit on, consolidations of the draft that was read change nothing.
+  };
+  // Reads the draft first, so that no lock is held while Fastpath is asked.
+  Done Begin(Drafts drafts) {
+    if (!sql_.ok()) return sql_.error();
+    if (drafts == Drafts::kIgnore || !request_.type.has_drafts()) return client::Nothing();
+    Expected<Draft> read = ReadDraft(request_);
+    if (!read.ok()) {
+      request_.store = Store::kFastpath;
+      return read.error();
+    }
+    draft_ = std::move(*read);
+    const auto rows =
+        Run({sql_->Claim(drafts == Drafts::kClaim ? draft_.owed_version() : 0), sql_->Claimed()});
+    if (!rows.ok()) return rows.error();
+    claimed_ = NumberOf<uint64_t>(rows->back().text(0, 0));
+    return client::Nothing();
+  }
+
+  // Also refuses a row that no item could hold.
+  Done Change(Statement statement, uint64_t seen) {
+    const auto rows = Run({std::move(statement)});
+    if (!rows.ok()) return rows.error();
+    const Expected<std::optional<StoredRow>> row = sql_->Read(rows->front());
+    if (!row.ok()) return row.error();
+    if (!*row) {
+      transaction_.reset();  // The read may need its connection.
+      return ExplainMismatch(request_, seen);
+    }
+    version_ = request_.type.VersionIn((*row)->projected.values);
+    return client::Nothing();
+  }
+
+  Expected<Saved> Commit(bool deleted = false) {
+    const Expected<Lsn> position = transaction_->Commit();
+    if (!position.ok()) {
+      request_.type.cache.Bust(request_.key, 0);
+      return position.error();
+    }
+    Saved saved{request_.NewToken(), deleted ? 0 : version_};
+    // Without a row version, items count as version 0. So the token's reads go to PostgreSQL.
+    saved.token.version = std::max<uint64_t>(version_ + (deleted ? 1 : 0), 1);
+    saved.token.position = *position;
+    saved.token.deleted = deleted;
+    request_.type.cache.NoteOwnWrite(request_.key, saved.token);
+    if (EntityType* const shape = request_.type.shape; shape != &request_.type) {
+      const Expected<Request> other = request_.In(*shape);
+      if (other.ok()) shape->cache.NoteOwnWrite(other->key, saved.token);
+    }
+    return saved;
+  }
+
+  Expected<std::vector<Rows>> Run(std::vector<Statement> statements) {
+    return transaction_->Run(std::move(statements));
+  }
+  const RowSql& sql() const { return *sql_; }
+  const Draft& draft() const { return draft_; }
+  uint64_t claimed() const { return claimed_; }  // The version of the drafts in PostgreSQL.
+
+ private:
+  Request& request_;
+  const Expected<RowSql> sql_;
+  std::optional<Transaction> transaction_;
+  Draft draft_;
+  uint64_t claimed_ = 0;
+  uint64_t version_ = 0;
+};
+
+}  // namespace
+
+Expected<Saved> InsertRow(Request& request, const Assignments& values, bool sets_drafts) {
+  const EntityTable& table = *request.type.table;
+  const EntityTable::Field* const version = table.Find(request.type.version_attribute);
+  const uint32_t width = version ? table.relation().columns[version->column].type : oid::kInt8;
+  if (width == oid::kInt2 || width == oid::kInt4) {
+    return request.type.Invalid("to create rows, the row_version column must be a bigint");
+  }
+  RowWrite write(request, "create");
+  Done step = write.Begin(RowWrite::Drafts::kLock);
+  if (step.ok()) step = write.Change(write.sql().Insert(values), kNewRow);
+  if (!step.ok()) return step.error();
+  // A draft that is still owed was waiting for this row. Any other one is left from a deleted row.
+  const Draft& draft = write.draft();
+  const bool waiting = draft.owed_version() > write.claimed() && !draft.owed->values.empty();
+  if (sets_drafts || !waiting) {
+    step = DiscardDraft(request, draft,
+                        [&](uint64_t version) { return write.Run({write.sql().Claim(version)}); });
+  }
+  if (step.is(ErrorClass::kConflict) || step.is(ErrorClass::kUnknown)) {
+    return Error{ErrorClass::kUnavailable, "cannot remove an old draft of this key: try again"};
+  }
+  return step.ok() ? write.Commit() : step.error();
+}
+
+Expected<Saved> UpdateRow(Request& request, const Assignments& values, uint64_t seen) {
+  RowWrite write(request, "save");
+  Done step = write.Begin(RowWrite::Drafts::kIgnore);
+  if (step.ok()) step = write.Change(write.sql().Update(values, seen), seen);
+  return step.ok() ? write.Commit() : step.error();
+}
+
+Expected<Saved> PublishRow(Request& request, Assignments values, uint64_t seen,
+                           const PublishOptions& options) {
+  const EntityTable& table = *request.type.table;
+  RowWrite write(request, "publish");
+  if (Done begun = write.Begin(RowWrite::Drafts::kClaim); !begun.ok()) return begun.error();
+  // Otherwise a newer draft has reached the row since the read, and that one is published.
+  if (write.claimed() <= write.draft().version()) {
+    Expected<Assignments> drafts = ColumnsOf(table, write.draft());
+    if (!drafts.ok()) return drafts.error();
+    values.merge(*drafts);
+  }
+  for (const auto& [target, source] : options.copy) {
+    const size_t from = table.Find(source)->column;
+    values[table.Find(target)->column] =
+        values.contains(from) ? values[from] : Assignment{{}, from};
+  }
+  const Done changed = write.Change(write.sql().Update(values, seen), seen);
+  if (!changed.ok()) return changed.error();
+  for (const Statement& statement : options.also) {
+    if (const auto rows = write.Run({statement}); !rows.ok()) return rows.error();
+  }
+  Expected<Saved> saved = write.Commit();
+  if (!saved.ok()) return saved;
+  saved->draft_version = write.claimed();
+  saved->token.item_version = write.claimed();
+  return saved;
+}
+
+Expected<Saved> DeleteRow(Request& request, uint64_t seen) {
+  RowWrite write(request, "delete");
+  Done step = write.Begin(RowWrite::Drafts::kClaim);
+  if (step.ok()) step = write.Change(write.sql().Delete(seen), seen);
+  Expected<Saved> saved = step.ok() ? write.Commit(/*deleted=*/true) : step.error();
+  if (!saved.ok()) return saved;
+  // If this fails, the draft stays unseen: reads find no row, and InsertRow discards it.
+  (void)DiscardDraft(request, write.draft(), [&](uint64_t version) {
+    return Await(request.stores.row_writes, [&] {
+      return request.stores.pool.Read({write.sql().Claim(version)}, "discard a draft",
+                                      request.until);
+    });
+  });
+  return saved;
+}
+
+}  // namespace fastpath::hybrid::repository

@@ -1,0 +1,77 @@
+// A bounded pool of connections to PostgreSQL. It opens them on demand, on its own thread, so that
+// no caller waits past its deadline. Waiting callers are served in order.
+//
+// It follows a failover if the address lists several hosts: when a connection breaks, the idle ones
+// are closed too, and new ones go to the host that takes writes.
+//
+// Threads: any. Ownership: the pool outlives its loans.
+#pragma once
+
+#include <condition_variable>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "client/hybrid/repository/connection.h"
+
+namespace fastpath::hybrid {
+
+class Pool {
+ public:
+  struct GiveBack {
+    Pool* pool = nullptr;
+    Instant until{};
+    void operator()(Connection* connection) const;
+  };
+  // At its end an open transaction is rolled back, and the connection returns to the pool.
+  using Loan = std::unique_ptr<Connection, GiveBack>;
+
+  Pool(PostgresOptions options, size_t limit);
+  ~Pool();
+
+  //   DeadlineExceeded   no connection became free in time
+  //   ResourceExhausted  kWaitingLimit callers wait already
+  //   Unavailable        the pool has no connection, and cannot open one
+  absl::StatusOr<Loan> Take(Instant until);
+  static constexpr size_t kWaitingLimit = 4096;
+
+  // Runs statements that are safe to repeat. Tries once more if the connection breaks.
+  absl::StatusOr<std::vector<Rows>> Read(const std::vector<Statement>& statements,
+                                         const std::string& trying, Instant until);
+
+  struct Usage {
+    size_t limit = 0;
+    size_t idle = 0;
+    size_t busy = 0;
+    size_t waiting = 0;
+    uint64_t opened = 0;
+    uint64_t failures = 0;  // Connections that broke, or could not be opened.
+  };
+  Usage usage() const;
+
+ private:
+  struct Waiter;
+  void OpenOnDemand();
+  void Return(std::unique_ptr<Connection> connection, Instant until);
+  void OfferLocked(std::unique_ptr<Connection> connection);
+
+  const PostgresOptions options_;
+  const size_t limit_;
+  mutable std::mutex mutex_;
+  std::condition_variable demand_;
+  std::vector<std::unique_ptr<Connection>> idle_;  // Empty while callers wait.
+  std::deque<Waiter*> waiters_;
+  size_t busy_ = 0;
+  uint64_t opened_ = 0;
+  uint64_t failures_ = 0;
+  bool stop_ = false;
+  std::thread thread_;  // The last: it uses the others.
+};
+
+}  // namespace fastpath::hybrid
