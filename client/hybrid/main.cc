@@ -28,6 +28,9 @@ int main(int argc, char** argv) {
   AddVerify(app, exit);
   AddWait(app, exit);
   AddOwed(app, exit);
+  AddMode(app, exit);
+  AddShape(app, exit);
+  AddReadOnly(app, exit);
   AddDrop(app, exit);
   try {
     app.parse(argc, argv);

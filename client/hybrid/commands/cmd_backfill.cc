@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/client.h"
 #include "client/hybrid/commands/commands.h"
+#include "client/hybrid/modes/mode.h"
 #include "client/hybrid/projector/records.h"
 #include "client/hybrid/verify/verify.h"
 
@@ -77,6 +78,12 @@ absl::Status Request(client::Client& client, const PairConfig& config,
   if (!*record) {
     return absl::FailedPreconditionError(
         "`fastpath-pair run` has not followed this mapping yet; it copies all rows by itself");
+  }
+  const absl::StatusOr<Modes> modes = ReadModes(client, records.pair());
+  if (!modes.ok()) return modes.status();
+  if (FastpathLeads(modes->Of(command.mapping).mode)) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("Fastpath leads ", command.mapping, ", so its rows are not copied"));
   }
   // Rows that are gone, too: the first snapshot's position replaces this one.
   if (!(*record)->sweep) (*record)->sweep = Position{(*record)->generation};

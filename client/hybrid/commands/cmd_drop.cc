@@ -1,3 +1,4 @@
+#include <chrono>
 #include <cstdio>
 #include <memory>
 #include <optional>
@@ -7,6 +8,8 @@
 #include "absl/strings/str_cat.h"
 #include "client/client.h"
 #include "client/hybrid/commands/commands.h"
+#include "client/hybrid/modes/guards.h"
+#include "client/hybrid/modes/move.h"
 #include "client/hybrid/postgres/postgres.h"
 #include "client/hybrid/projector/records.h"
 #include "client/hybrid/write_behind/end_drafts.h"
@@ -14,6 +17,7 @@
 namespace fastpath::hybrid {
 namespace {
 
+constexpr std::chrono::seconds kWritersLimit{30};
 constexpr char kNotOwner[] = "42501";
 
 void Say(const std::string& text) { std::printf("%s\n", text.c_str()); }
@@ -45,12 +49,21 @@ absl::Status DropPublication(Postgres& postgres, const std::string& name) {
   return absl::OkStatus();
 }
 
+// Leaving must not keep writes paused.
+absl::Status CheckNotPaused(const absl::StatusOr<Modes>& modes) {
+  if (!modes.ok()) return modes.status();
+  if (modes->read_only == ReadOnly::kOff) return CheckNoMove(*modes);
+  return absl::FailedPreconditionError("run `fastpath-pair read-only off` first");
+}
+
 absl::Status Drop(const PairConfig& config, bool forget) {
   client::Options options;
   options.endpoints = config.fastpath.endpoints;
   absl::StatusOr<client::Client> client = client::Client::Connect(options);
   if (!client.ok()) return client.status();
   Records records(*client, config.postgres.slot);
+  if (absl::Status paused = CheckNotPaused(ReadModes(*client, records.pair())); !paused.ok())
+    return paused;
   const absl::StatusOr<std::string> active = records.ReadActive();
   if (!active.ok()) return active.status();
   if (!active->empty()) {
@@ -65,6 +78,11 @@ absl::Status Drop(const PairConfig& config, bool forget) {
   for (const std::string& table : *ended) Say(absl::StrCat("ended write-behind of ", table));
   absl::Status status = DropSlot(*postgres, config.postgres.slot);
   if (status.ok()) status = DropPublication(*postgres, config.postgres.publication);
+  for (const Mapping& mapping : config.mappings) {
+    if (status.ok())
+      status =
+          Guards(*postgres, records.pair(), mapping.name, kWritersLimit).Remove(Guard::kDrafts);
+  }
   if (!status.ok() || !forget) return status;
   status = ForgetVersions(*postgres, config.mappings);
   if (status.ok()) status = records.Forget();

@@ -2,6 +2,7 @@
 #include <charconv>
 #include <chrono>
 #include <cstdint>
+#include <cstdio>
 #include <memory>
 #include <optional>
 #include <string>
@@ -11,6 +12,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/commands/commands.h"
+#include "client/hybrid/modes/mode.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/verify/verify.h"
 
@@ -95,7 +97,11 @@ Exit RunVerify(const VerifyCommand& command) {
   do {
     Verifier verifier(options, *client, records);
     VerifyTotals totals;
-    VerifyAll(verifier, *mappings, command.json, totals);
+    const PairConfig projected =
+        ProjectedPart(*config, ReadModes(*client, records.pair()).value_or(Modes()));
+    if (projected.mappings.empty()) std::fputs("PostgreSQL leads no mapping\n", stderr);
+    VerifyAll(verifier, command.mappings.empty() ? projected.mappings : *mappings, command.json,
+              totals);
     equal &= totals.failed == 0 && totals.differences == totals.repaired;
     if (!command.watch) return equal && !stop_requested ? kOk : kRefused;
     ++options.sample.seed;
@@ -111,7 +117,8 @@ void AddVerify(CLI::App& app, Exit& exit) {
   CLI::App* const added = app.add_subcommand(
       "verify", "Compare PostgreSQL's rows with Fastpath's items, while both change");
   AddConfigOption(*added, command->config);
-  added->add_option("mappings", command->mappings, "Names of mappings; default: all");
+  added->add_option("mappings", command->mappings,
+                    "Names of mappings; default: all that PostgreSQL leads");
   added
       ->add_option("--sample", command->sample,
                    "Check this percentage of the keys, chosen anew each time")

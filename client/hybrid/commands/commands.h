@@ -28,6 +28,9 @@ void AddBackfill(CLI::App& app, Exit& exit);
 void AddVerify(CLI::App& app, Exit& exit);
 void AddWait(CLI::App& app, Exit& exit);
 void AddOwed(CLI::App& app, Exit& exit);
+void AddMode(CLI::App& app, Exit& exit);
+void AddShape(CLI::App& app, Exit& exit);
+void AddReadOnly(CLI::App& app, Exit& exit);
 void AddDrop(CLI::App& app, Exit& exit);
 
 // Adds --config FILE.

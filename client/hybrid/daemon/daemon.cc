@@ -16,6 +16,7 @@
 #include "client/hybrid/daemon/backfill.h"
 #include "client/hybrid/daemon/follower.h"
 #include "client/hybrid/daemon/mappings.h"
+#include "client/hybrid/daemon/mode_keeper.h"
 #include "client/hybrid/daemon/monitor.h"
 #include "client/hybrid/daemon/refills.h"
 #include "client/hybrid/daemon/status_page.h"
@@ -47,13 +48,14 @@ std::string WhoAmI() {
   return absl::StrCat(host.data(), " process ", getpid());
 }
 
-// One flag that ends the stream: set once the lease is lost, the tables have changed, or the
-// program has to end.
+// One flag that ends the stream: set once the lease is lost, the tables or modes have changed, or
+// the program has to end.
 class Watch {
  public:
-  Watch(const std::atomic<bool>& stop, const Holder& holder, const Monitor& monitor)
-      : thread_([this, &stop, &holder, &monitor] {
-          while (!done_ && !stop && holder.held() && !monitor.changed()) {
+  Watch(const std::atomic<bool>& stop, const Holder& holder, const Monitor& monitor,
+        const ModeKeeper& keeper)
+      : thread_([this, &stop, &holder, &monitor, &keeper] {
+          while (!done_ && !stop && holder.held() && !monitor.changed() && !keeper.changed()) {
             std::this_thread::sleep_for(kSlice);
           }
           end_ = true;
@@ -111,6 +113,7 @@ absl::Status Daemon::Run() {
     if (status.ok() && !stop_) status = Follow();
     counters_.active = counters_.streaming = false;
     if (stop_) break;
+    if (status.ok()) pause = kFirstPause;
     if (!status.ok()) status = OnBroken(status);
     if (!status.ok()) return status;
     if (std::chrono::steady_clock::now() - begun > kPauseLimit) pause = kFirstPause;
@@ -200,7 +203,9 @@ absl::Status Daemon::Follow() {
   counters_.active = true;
   absl::StatusOr<Postgres> postgres = Postgres::Connect(postgres_);
   if (!postgres.ok()) return postgres.status();
-  Mappings mappings(options_.config, postgres_, *client_, records_, waiting_);
+  const absl::StatusOr<Modes> modes = ReadModes(*client_, records_.pair());
+  if (!modes.ok()) return modes.status();
+  Mappings mappings(options_.config, *modes, postgres_, *client_, records_, waiting_);
   const absl::StatusOr<std::string> tables = ReadTablesState(*postgres, options_.config);
   if (!tables.ok()) return tables.status();
   const absl::StatusOr<uint32_t> generation = Prepare(*postgres, mappings);
@@ -208,7 +213,9 @@ absl::Status Daemon::Follow() {
   if (absl::Status status = projector_.Open(); !status.ok()) return status;
   followed_ = true;
   const Monitor monitor(postgres_, options_.config, *tables, mappings, counters_);
-  const Watch watch(stop_, *holder_, monitor);
+  const ModeKeeper keeper({postgres_, options_.config, *modes, holder_->token()}, *client_,
+                          records_, counters_);
+  const Watch watch(stop_, *holder_, monitor, keeper);
   const WaitFlush flush(postgres_, waiting_);
   const Backfill backfill({postgres_, *generation, options_.backfill_rows_per_second}, *client_,
                           mappings, projector_, counters_);

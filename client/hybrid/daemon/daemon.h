@@ -1,7 +1,7 @@
 // `fastpath-pair run`: follows PostgreSQL until the program has to end.
 //
 //   the lease ─ publication, slot ─ mappings ─┬─ Follower: the stream ─────┬─ Projector
-//    Holder        projector/slot.h           Mappings  └─ Backfill: existing rows ──┘
+//    Holder        projector/slot.h Mappings  └─ Backfill: existing rows ──┘
 //
 // Threads: Run on one; `stop` may be set by a signal handler.
 #pragma once

@@ -69,10 +69,19 @@ bool CopiedAfter(const MappingRecord& record, Lsn at) {
   return record.begun > at || (record.state == State::kFilling && record.begun == 0);
 }
 
-Mappings::Mappings(const PairConfig& config, const PostgresOptions& postgres,
+Mappings::Mappings(const PairConfig& config, Modes modes, const PostgresOptions& postgres,
                    client::Client& client, Records& records, WaitRoom& waiting)
-    : postgres_(postgres), client_(client), records_(records), waiting_(waiting) {
-  for (const Mapping& mapping : config.mappings) entries_.push_back({mapping});
+    : config_(config),
+      modes_(std::move(modes)),
+      postgres_(postgres),
+      client_(client),
+      records_(records),
+      waiting_(waiting) {
+  const PairConfig projected = ProjectedPart(config, modes_);
+  for (const Mapping& mapping : projected.mappings) entries_.push_back({mapping});
+  for (const Mapping& mapping : config.mappings) {
+    if (FastpathLeads(modes_.Of(mapping.name).mode)) waiting_.Release(mapping.name);
+  }
 }
 
 Mappings::Entry& Mappings::Find(const std::string& name) {
@@ -120,7 +129,7 @@ absl::StatusOr<std::vector<SourceTable>> Mappings::ReadTables(Postgres& postgres
     if (!read.ok()) return read.status();
     for (SourceTable& table : *read) tables.emplace(table.QuotedName(), std::move(table));
   }
-  if (tables.empty()) {
+  if (tables.empty() && !FastpathLeadsAny()) {
     return absl::FailedPreconditionError(
         entries_.empty() ? "the mapping file has no [[mapping]]"
                          : absl::StrCat("no mapping can run: ", entries_.front().problem));
@@ -128,6 +137,12 @@ absl::StatusOr<std::vector<SourceTable>> Mappings::ReadTables(Postgres& postgres
   std::vector<SourceTable> list;
   for (auto& [name, table] : tables) list.push_back(std::move(table));
   return list;
+}
+
+absl::Status Mappings::CheckModes() const {
+  const absl::StatusOr<Modes> now = ReadModes(client_, records_.pair());
+  if (!now.ok() || SameProjectedPart(config_, modes_, *now)) return now.status();
+  return absl::AbortedError("the modes have changed");
 }
 
 absl::Status Mappings::PrepareTargets() {
@@ -147,7 +162,9 @@ absl::Status Mappings::PrepareTargets() {
       rules.push_back(&*entry->rules);
     }
     absl::Status status = CheckOwners(rules);
-    if (status.ok()) status = PrepareTarget(client_, mappings, *known);
+    if (status.ok())
+      status = PrepareTarget(client_, mappings, *known,
+                             [this](const api::Table&) { return CheckModes(); });
     if (status.ok()) continue;
     if (!absl::IsFailedPrecondition(status)) return status;
     problem = status;
@@ -161,7 +178,7 @@ absl::Status Mappings::PrepareTargets() {
     if (target == targets.end()) continue;
     for (Entry* entry : target->second) entry->space = table.space();
   }
-  return stopped < targets.size() ? absl::OkStatus() : problem;
+  return stopped < targets.size() || FastpathLeadsAny() ? absl::OkStatus() : problem;
 }
 
 absl::Status Mappings::Begin(uint32_t generation, Lsn now) {
@@ -218,8 +235,8 @@ absl::Status Mappings::KeepLocked(Entry& entry) {
   return records_.SaveStep(entry.mapping.name, entry.record);
 }
 
-// Changes are skipped for a mapping that is no longer in the file. If it comes back, its rows must
-// be copied again.
+// Changes are skipped for a mapping that is no longer in the file, or that Fastpath leads. If it
+// comes back, its rows must be copied again.
 absl::Status Mappings::StopForgotten() {
   const absl::StatusOr<std::vector<std::string>> names = records_.ListFollowed();
   if (!names.ok()) return names.status();
@@ -227,10 +244,14 @@ absl::Status Mappings::StopForgotten() {
     const bool known = std::any_of(entries_.begin(), entries_.end(),
                                    [&](const Entry& entry) { return entry.mapping.name == name; });
     if (known) continue;
-    spdlog::warn("mapping_left mapping={} reason=\"the mapping file no longer has it\"", name);
+    if (absl::Status status = CheckModes(); !status.ok()) return status;
+    const char* const reason = FastpathLeads(modes_.Of(name).mode)
+                                   ? "Fastpath leads it"
+                                   : "the mapping file no longer has it";
+    spdlog::warn("mapping_left mapping={} reason=\"{}\"", name, reason);
     MappingRecord record;
     record.generation = generation_;
-    absl::Status status = records_.Stop(name, record, "the mapping file no longer has it");
+    absl::Status status = records_.Stop(name, record, reason);
     if (!status.ok()) return status;
   }
   return absl::OkStatus();

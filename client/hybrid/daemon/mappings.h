@@ -22,6 +22,7 @@
 #include "absl/status/statusor.h"
 #include "client/client.h"
 #include "client/hybrid/mapping/pair_config.h"
+#include "client/hybrid/modes/mode.h"
 #include "client/hybrid/postgres/catalog.h"
 #include "client/hybrid/projector/binding.h"
 #include "client/hybrid/projector/counters.h"
@@ -51,9 +52,9 @@ class Mappings {
     const std::string& name() const { return binding->name(); }
   };
 
-  // Tells `waiting` which mappings lack committed rows.
-  Mappings(const PairConfig& config, const PostgresOptions& postgres, client::Client& client,
-           Records& records, WaitRoom& waiting);
+  // Runs those that PostgreSQL leads. Tells `waiting` which mappings lack committed rows.
+  Mappings(const PairConfig& config, Modes modes, const PostgresOptions& postgres,
+           client::Client& client, Records& records, WaitRoom& waiting);
 
   // Reads the tables. Stops and logs the mappings that do not fit them. FailedPrecondition: no
   // mapping fits.
@@ -119,11 +120,16 @@ class Mappings {
   absl::Status StopLocked(Entry& entry, const std::string& reason);
   void TellWaiting(const Entry& entry);
   absl::Status PrepareTargets();
+  absl::Status CheckModes() const;  // Aborted: other mappings have to run now.
+  // Then the daemon is needed even if no mapping can be projected.
+  bool FastpathLeadsAny() const { return entries_.size() < config_.mappings.size(); }
   absl::Status StopForgotten();
   absl::StatusOr<std::vector<std::optional<MappingRecord>>> ReadRecords();  // As entries_.
   absl::Status Refresh();
   std::optional<Job> FindJob();
 
+  const PairConfig config_;
+  const Modes modes_;
   const PostgresOptions postgres_;
   client::Client& client_;
   Records& records_;

@@ -97,8 +97,8 @@ absl::Status EnsurePublication(Postgres& postgres, const std::string& name,
     for (const SourceTable& table : tables) names.push_back(table.QuotedName());
     return ChangePublication(
         postgres,
-        absl::StrCat("CREATE PUBLICATION ", quoted, " FOR TABLE ", TableList(names),
-                     " WITH (publish_via_partition_root = true)"),
+        absl::StrCat("CREATE PUBLICATION ", quoted, names.empty() ? "" : " FOR TABLE ",
+                     TableList(names), " WITH (publish_via_partition_root = true)"),
         absl::StrCat("make the publication ", name));
   }
   if (!found->truth(0, 0) || !found->truth(0, 1)) {

@@ -36,6 +36,10 @@ struct Counters {
   Count mappings_filling{0};    // Their rows are being copied.
   Count mappings_stopped{0};    // Their changes are ignored until a person acts.
   Count mappings_differing{0};  // Their latest verification left differences.
+  Count compared_reads{0};
+  Count compared_mismatches{0};
+  Count entities_paused{0};  // Their leader changes.
+  Count read_only{0};        // 1: read-only mode is not off.
   // The oldest time at which a live mapping was last verified, since 1970. 0: one never was.
   Count verified_s{0};
   std::atomic<bool> active{false};     // This daemon has the lease.

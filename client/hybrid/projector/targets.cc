@@ -71,9 +71,21 @@ bool HasDraftsOf(const api::Table& table, const Mapping& mapping) {
          (drafts.empty() || there.limit_bytes() == limit);
 }
 
+absl::Status Protect(client::Client& client, const std::string& table,
+                     const std::vector<std::string>& attributes, const MayChange& may) {
+  api::UpdateTableRequest change;
+  change.set_name(table);
+  change.mutable_projection()->mutable_protect()->Assign(attributes.begin(), attributes.end());
+  return ChangeTable(client, std::move(change), may);
+}
+
+bool IsLedByFastpath(const api::Table& table) {
+  return table.write_behind().items() || table.write_behind().unfed();
+}
+
 // The store refuses an attribute that is both protected and written behind, even for a moment.
-client::Result<api::Table> SetDrafts(client::Client& client, const api::Table& table,
-                                     const Mapping& mapping) {
+absl::Status SetDrafts(client::Client& client, const api::Table& table, const Mapping& mapping,
+                       const MayChange& may) {
   const std::vector<std::string>& drafts = mapping.drafts_of_table;
   std::vector<std::string> protect(table.protected_attributes().begin(),
                                    table.protected_attributes().end());
@@ -81,13 +93,15 @@ client::Result<api::Table> SetDrafts(client::Client& client, const api::Table& t
     return std::binary_search(drafts.begin(), drafts.end(), name);
   });
   if (freed > 0) {
-    auto set = client.SetProjection(table.name(), protect, kTableChangeLimit).Wait();
-    if (!set.ok()) return set;
+    if (absl::Status status = Protect(client, table.name(), protect, may); !status.ok())
+      return status;
   }
-  api::WriteBehind settings;
+  api::UpdateTableRequest change;
+  change.set_name(table.name());
+  api::WriteBehind& settings = *change.mutable_write_behind();
   settings.mutable_attributes()->Assign(drafts.begin(), drafts.end());
   settings.set_limit_bytes(mapping.owed_limit_bytes);
-  return client.SetWriteBehind(table.name(), settings, kTableChangeLimit).Wait();
+  return ChangeTable(client, std::move(change), may);
 }
 
 bool IsReady(const api::Table& table, const std::vector<BindingPtr>& mappings,
@@ -98,7 +112,8 @@ bool IsReady(const api::Table& table, const std::vector<BindingPtr>& mappings,
            (wanted.ttl_attribute().empty() || wanted.ttl_attribute() == table.ttl_attribute());
   });
   const auto& there = table.protected_attributes();
-  return fits && (table.state() == api::ACTIVE || table.only_indexes_change()) &&
+  return fits && !IsLedByFastpath(table) &&
+         (table.state() == api::ACTIVE || table.only_indexes_change()) &&
          table.fence_space() != 0 && HasDraftsOf(table, mappings.front()->mapping.mapping()) &&
          std::equal(there.begin(), there.end(), protect.begin(), protect.end());
 }
@@ -106,7 +121,7 @@ bool IsReady(const api::Table& table, const std::vector<BindingPtr>& mappings,
 }  // namespace
 
 absl::Status PrepareTarget(client::Client& client, const std::vector<BindingPtr>& mappings,
-                           const std::vector<api::Table>& known) {
+                           const std::vector<api::Table>& known, const MayChange& current) {
   const std::string& table = mappings.front()->mapping.mapping().into;
   std::set<std::string> protect;
   for (const BindingPtr& mapping : mappings) {
@@ -121,15 +136,18 @@ absl::Status PrepareTarget(client::Client& client, const std::vector<BindingPtr>
   }
   const auto ready = client.WaitUntilActive(table, kTableChangeLimit).Wait();
   if (!ready.ok()) return ToStatus(ready.failure(), absl::StrCat("wait for the table ", table));
-  if (ready->write_behind().items() || ready->write_behind().unfed()) return absl::OkStatus();
-  if (const Mapping& first = mappings.front()->mapping.mapping(); !HasDraftsOf(*ready, first)) {
-    const auto drafts = SetDrafts(client, *ready, first);
-    if (!drafts.ok()) return ToStatus(drafts.failure(), absl::StrCat("set the drafts of ", table));
+  const Mapping& first = mappings.front()->mapping.mapping();
+  const MayChange may = [&](const api::Table& now) {
+    absl::Status status = current ? current(now) : absl::OkStatus();
+    if (!status.ok() || !IsLedByFastpath(now)) return status;
+    return absl::FailedPreconditionError(
+        absl::StrCat(first.place, ": Fastpath leads the table ", table, ", so mapping ", first.name,
+                     " cannot write it. If you renamed the mapping, give it its old name"));
+  };
+  if (!HasDraftsOf(*ready, first)) {
+    if (absl::Status status = SetDrafts(client, *ready, first, may); !status.ok()) return status;
   }
-  const auto set =
-      client.SetProjection(table, {protect.begin(), protect.end()}, kTableChangeLimit).Wait();
-  if (set.ok()) return absl::OkStatus();
-  return ToStatus(set.failure(), absl::StrCat("let the table ", table, " take projected rows"));
+  return Protect(client, table, {protect.begin(), protect.end()}, may);
 }
 
 absl::StatusOr<bool> HasItems(client::Client& client, const std::string& table) {

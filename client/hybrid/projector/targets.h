@@ -10,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "client/client.h"
 #include "client/hybrid/projector/binding.h"
+#include "client/hybrid/projector/table_change.h"
 #include "partition/api.pb.h"
 
 namespace fastpath::hybrid {
@@ -17,9 +18,11 @@ namespace fastpath::hybrid {
 // Takes all mappings of one table together, because the table has one list of protected attributes.
 // `known`: the existing tables, so that a table that is ready costs no call.
 // The settings of a table that Fastpath leads stay as they are.
-// FailedPrecondition: the table exists with another key or TTL attribute.
+// `current` fails if the mappings are out of date.
+// FailedPrecondition: the table exists with another key or TTL attribute, or Fastpath leads it.
 absl::Status PrepareTarget(client::Client& client, const std::vector<BindingPtr>& mappings,
-                           const std::vector<api::Table>& known = {});
+                           const std::vector<api::Table>& known = {},
+                           const MayChange& current = nullptr);
 
 absl::StatusOr<bool> HasItems(client::Client& client, const std::string& table);
 

@@ -10,7 +10,7 @@ target_link_libraries(hybrid_own_writes PRIVATE fastpath_hybrid)
 fastpath_test_level(hybrid_own_writes 0)
 
 if(TARGET fastpathd AND TARGET fastpath)
-  foreach(suite pair failures first_day verify joins)
+  foreach(suite pair failures first_day verify joins modes)
     add_test(NAME hybrid_${suite} COMMAND ${FASTPATH_DEBIAN_PYTHON} -B
              ${CMAKE_CURRENT_SOURCE_DIR}/${suite}_test.py)
     fastpath_cluster_suite(hybrid_${suite})

@@ -1,0 +1,52 @@
+// The daemon's part in the modes (modes/mode.h): confirms each change to the command that waits for
+// it, notices when other mappings have to be projected, and judges compared reads.
+//
+// Threads: two of its own, since judging may wait long. Ownership: all references outlive it.
+#pragma once
+
+#include <atomic>
+#include <string>
+#include <thread>
+
+#include "absl/status/status.h"
+#include "client/client.h"
+#include "client/hybrid/modes/mode.h"
+#include "client/hybrid/postgres/postgres.h"
+#include "client/hybrid/projector/counters.h"
+#include "client/hybrid/projector/records.h"
+
+namespace fastpath::hybrid {
+
+struct ModeKeeperOptions {
+  PostgresOptions postgres;
+  PairConfig config;  // The whole file.
+  Modes modes;        // Those by which the mappings were prepared.
+  std::string owner;
+};
+
+class ModeKeeper {
+ public:
+  ModeKeeper(ModeKeeperOptions options, client::Client& client, Records& records,
+             Counters& counters);
+  ~ModeKeeper();
+
+  // The daemon has to prepare everything again.
+  bool changed() const { return changed_; }
+
+ private:
+  void Follow();
+  void Judge();
+  absl::Status Judge(const Mapping& mapping);
+  bool Rest() const;  // False: the keeper ends.
+
+  const ModeKeeperOptions options_;
+  client::Client& client_;
+  Records& records_;
+  Counters& counters_;
+  std::atomic<bool> changed_{false};
+  std::atomic<bool> stop_{false};
+  std::thread following_;  // These two come last: they use the others.
+  std::thread judging_;
+};
+
+}  // namespace fastpath::hybrid

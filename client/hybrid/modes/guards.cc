@@ -1,0 +1,178 @@
+#include "client/hybrid/modes/guards.h"
+
+#include <algorithm>
+#include <array>
+#include <thread>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/substitute.h"
+#include "client/hybrid/postgres/times.h"
+#include "client/hybrid/write_behind/versions.h"
+#include "partition/model/key.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+// New writers queue behind a waiting lock, so each attempt is short. The longest exceeds the usual
+// deadlock_timeout, after which autovacuum gives way.
+constexpr int kFirstLockWaitMs = 250;
+constexpr int kLockWaitLimitMs = 4000;
+
+struct GuardRule {
+  const char* name;
+  const char* state;
+  const char*
+      setting;  // A transaction passes if this setting has one of the `passes`. May be null.
+  const char* passes;
+  const char* message;  // $0 is the entity.
+  const char* hint;
+};
+constexpr std::array<GuardRule, 4> kGuardRules = {{
+    {"read_only", "25006", "fastpath.migration", "'on'", "the pair is in read-only mode",
+     "Try again later."},
+    {"pause", "25006", nullptr, nullptr, "writes to $0 are paused while its leader changes",
+     "Try again later."},
+    {"drafts", "55000", "fastpath.write_behind", "'drafts', 'rows'",
+     "Fastpath leads the drafts of $0", "Write them to Fastpath."},
+    {"rows", "55000", "fastpath.write_behind", "'rows'", "Fastpath leads $0",
+     "Write it to Fastpath."},
+}};
+const GuardRule& RuleOf(Guard guard) { return kGuardRules[static_cast<size_t>(guard)]; }
+
+constexpr char kRefuseFunction[] = R"(DO $do$ BEGIN
+IF pg_catalog.to_regprocedure('fastpath_pair.refuse()') IS NULL THEN
+  CREATE FUNCTION fastpath_pair.refuse() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+    RAISE USING ERRCODE = TG_ARGV[0], MESSAGE = TG_ARGV[1], HINT = TG_ARGV[2],
+                SCHEMA = TG_TABLE_SCHEMA, TABLE = TG_TABLE_NAME;
+  END $$;
+END IF; END $do$)";
+
+// Compares the stored bytes, since some types, such as json, have no equality.
+std::string AnyChanges(const std::vector<std::string>& columns) {
+  const auto row = [&](const char* which) {
+    return absl::StrJoin(columns, ", ", [&](std::string* out, const std::string& column) {
+      absl::StrAppend(out, which, Postgres::QuoteName(column));
+    });
+  };
+  return absl::StrCat("pg_catalog.record_image_ne(ROW(", row("OLD."), "), ROW(", row("NEW."), "))");
+}
+
+// A query for the table and all its partitions.
+std::string WithPartitions(const Postgres& postgres, const std::string& table) {
+  return absl::Substitute(
+      "SELECT $0::pg_catalog.regclass UNION SELECT relid FROM pg_catalog.pg_partition_tree($0)",
+      postgres.Quote(table));
+}
+
+}  // namespace
+
+// A hash, because the names may together be longer than a trigger's name can be.
+std::string Guards::Prefix(Guard guard) const {
+  return absl::StrCat("fastpath_", RuleOf(guard).name, "_",
+                      absl::Hex(model::XxHash64(pair_ + "/" + entity_, 0)), "_");
+}
+
+std::string Guards::Action(Guard guard) const {
+  const GuardRule& rule = RuleOf(guard);
+  const std::string message = "fastpath-pair: " + absl::Substitute(rule.message, entity_);
+  return absl::StrCat("fastpath_pair.refuse('", rule.state, "', ", postgres_.Quote(message), ", ",
+                      postgres_.Quote(rule.hint), ")");
+}
+
+absl::Status Guards::Prepare(const std::string& table) {
+  const absl::StatusOr<Rows> foreign = postgres_.Query(
+      absl::StrCat("SELECT pg_catalog.format('GRANT %s TO %I', relowner::pg_catalog.regrole, "
+                   "current_user) FROM pg_catalog.pg_class ",
+                   "WHERE NOT pg_catalog.pg_has_role(relowner, 'USAGE') AND oid IN (",
+                   WithPartitions(postgres_, table), ")"),
+      absl::StrCat("find the owner of ", table));
+  if (!foreign.ok()) return foreign.status();
+  if (foreign->size() > 0) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "only the owner of ", table,
+        " can set its triggers. An administrator can run: ", std::string(foreign->text(0, 0))));
+  }
+  if (absl::Status status = EnsureVersions(postgres_); !status.ok()) return status;  // The schema.
+  return postgres_.Query(kRefuseFunction, "make the function of the triggers").status();
+}
+
+absl::Status Guards::Set(Guard guard, const std::string& table,
+                         const std::vector<std::string>& columns) {
+  const GuardRule& rule = RuleOf(guard);
+  const std::string applies =
+      rule.setting == nullptr
+          ? "true"
+          : absl::Substitute("COALESCE(pg_catalog.current_setting('$0', true), '') NOT IN ($1)",
+                             rule.setting, rule.passes);
+  std::string sql;
+  // ALWAYS: also with session_replication_role = replica, which tools for bulk loads set.
+  const auto add = [&](const char* name, const char* event, const std::string& on, const char* each,
+                       const std::string& when) {
+    absl::SubstituteAndAppend(&sql,
+                              "CREATE OR REPLACE TRIGGER $0 $1 ON $2 FOR EACH $3 WHEN ($4) EXECUTE "
+                              "FUNCTION $5; ALTER TABLE $2 ENABLE ALWAYS TRIGGER $0; ",
+                              Prefix(guard) + name, event, on, each, when, Action(guard));
+  };
+  // AFTER: it sees what other triggers have made of the row.
+  if (!columns.empty())
+    add("update", "AFTER UPDATE", table, "ROW", applies + " AND " + AnyChanges(columns));
+  if (guard == Guard::kDrafts) return Alter(table, sql);
+  add("write", columns.empty() ? "BEFORE INSERT OR UPDATE OR DELETE" : "BEFORE INSERT OR DELETE",
+      table, "ROW", applies);
+  // Partitions inherit only row triggers.
+  const absl::StatusOr<Rows> all = postgres_.Query(WithPartitions(postgres_, table),
+                                                   absl::StrCat("list the partitions of ", table));
+  if (!all.ok()) return all.status();
+  for (int i = 0; i < all->size(); ++i)
+    add("truncate", "BEFORE TRUNCATE", std::string(all->text(i, 0)), "STATEMENT", applies);
+  return Alter(table, sql);
+}
+
+absl::Status Guards::Remove(Guard guard) {
+  constexpr char kFind[] = R"(SELECT t,
+  pg_catalog.string_agg(pg_catalog.format('DROP TRIGGER %I ON %s;', tgname, t), ' '),
+  pg_catalog.string_agg(pg_catalog.format('ALTER TABLE %s DISABLE TRIGGER %I;', t, tgname), ' ')
+FROM pg_catalog.pg_trigger, CAST(tgrelid AS pg_catalog.regclass) t
+WHERE tgparentid = 0 AND pg_catalog.starts_with(tgname, $0) GROUP BY t)";
+  const absl::StatusOr<Rows> found =
+      postgres_.Query(absl::Substitute(kFind, postgres_.Quote(Prefix(guard))), "look for triggers");
+  if (!found.ok()) return found.status();
+  for (int i = 0; i < found->size(); ++i) {
+    const std::string drop = absl::StrCat("SET LOCAL lock_timeout = ", kFirstLockWaitMs, "; ",
+                                          std::string(found->text(i, 1)));
+    if (postgres_.Query(drop, "drop triggers").ok()) continue;
+    // Dropping waits for readers, such as a backup. Disabling does not.
+    absl::Status status = Alter(std::string(found->text(i, 0)), std::string(found->text(i, 2)));
+    if (!status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Guards::Alter(const std::string& table, const std::string& sql) {
+  const auto until = std::chrono::steady_clock::now() + limit_;
+  int wait_ms = kFirstLockWaitMs;
+  do {
+    absl::Status status = postgres_
+                              .Query(absl::StrCat("SET LOCAL lock_timeout = ", wait_ms, "; ", sql),
+                                     absl::StrCat("change the triggers of ", table))
+                              .status();
+    const bool locked = SqlState(status) == "55P03" || SqlState(status) == "40P01";
+    if (!locked) return status;
+    wait_ms = std::min(2 * wait_ms, kLockWaitLimitMs);
+    std::this_thread::sleep_for(kSlice);
+  } while (std::chrono::steady_clock::now() < until);
+  const absl::StatusOr<Rows> holders = postgres_.Query(
+      absl::StrCat(
+          "SELECT pg_catalog.string_agg(DISTINCT COALESCE('process ' || pid, 'a prepared "
+          "transaction'), ', ') FROM pg_catalog.pg_locks ",
+          "WHERE granted AND mode NOT IN ('AccessShareLock', 'RowShareLock') AND relation IN (",
+          WithPartitions(postgres_, table), ")"),
+      absl::StrCat("find the writers of ", table));
+  if (!holders.ok()) return holders.status();
+  return absl::DeadlineExceededError(
+      absl::StrCat("after ", limit_.count(), " s: transactions that write ", table,
+                   " are still open: ", std::string(holders->text(0, 0))));
+}
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,108 @@
+#include "client/hybrid/modes/move_checks.h"
+
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "client/hybrid/modes/compared.h"
+#include "client/hybrid/write_behind/write_rows.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+template <class... Parts>
+absl::Status Objection(const Parts&... parts) {
+  return absl::FailedPreconditionError(absl::StrCat(parts...));
+}
+
+absl::Status CheckAlone(const PairConfig& config, const Modes& modes, const Mapping& mapping) {
+  const std::string cannot = absl::StrCat("Fastpath cannot lead ", mapping.name, ": ");
+  if (mapping.query) return Objection(cannot, "the result of a query cannot be written back");
+  for (const Mapping& other : config.mappings) {
+    if (other.name == mapping.name) continue;
+    const EntityMode its = modes.Of(other.name);
+    if (other.into == mapping.into)
+      return Objection(cannot, "mapping ", other.name, " also writes the table ", mapping.into,
+                       ". Give it a table of its own");
+    if (its.shape == mapping.name || modes.Of(mapping.name).shape == other.name) {
+      return Objection(cannot, "it and ", other.name,
+                       " are two shapes of one entity. Retire one of them first");
+    }
+    const bool writes = FastpathLeads(its.mode) || its.next || !other.write_behind.empty();
+    if (writes && other.schema == mapping.schema && other.table == mapping.table)
+      return Objection(cannot, "mapping ", other.name, " writes its rows, too");
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status CheckMove(const PairConfig& config, const Modes& modes, const Mapping& mapping,
+                       const MoveRequest& request) {
+  const std::string& name = mapping.name;
+  const EntityMode now = modes.Of(name);
+  if ((now.next || FastpathLeads(now.mode)) && now.table != mapping.into) {
+    return Objection(mapping.place, ": the items of ", name, " are in the table ", now.table,
+                     ": name it in `into` again");
+  }
+  if (request.accept_differences && !FastpathLeads(now.mode) && now.next != now.mode) {
+    return Objection("--accept-differences is only for leaving the mode fastpath");
+  }
+  if (request.to == now.mode) return absl::OkStatus();
+  if (now.mode == Mode::kFastpathOnly)
+    return Objection(name, " is in the mode fastpath-only, which has no way back");
+  if (now.next && now.next != request.to)
+    return Objection("a move is unfinished: run `fastpath-pair mode ", name, " ", NameOf(*now.next),
+                     "` first");
+  if (!FastpathLeads(now.mode) && !FastpathLeads(request.to)) return absl::OkStatus();
+  if (modes.read_only != ReadOnly::kOff)
+    return Objection("the leader cannot change in read-only mode");
+  if (FastpathLeads(request.to) && static_cast<int>(request.to) != static_cast<int>(now.mode) + 1) {
+    return Objection(name, " is in the mode ", NameOf(now.mode), ": the next one is ",
+                     kModeNames[static_cast<size_t>(now.mode) + 1]);
+  }
+  if (request.to == Mode::kFastpathOnly && !request.confirmed) {
+    return Objection("PostgreSQL would get no more changes of ", name,
+                     ", and there is no way back. To go on, add: --confirm ", name);
+  }
+  return request.to == Mode::kFastpath ? CheckAlone(config, modes, mapping) : absl::OkStatus();
+}
+
+absl::Status CheckReadyToLead(ModeSession& session, const EntityTable& table,
+                              uint64_t compared_reads) {
+  const Mapping& mapping = table.mapping();
+  if (absl::Status status = session.AwaitCopy(mapping.name); !status.ok()) return status;
+  const absl::StatusOr<api::Table> target = session.Describe(mapping.into);
+  if (!target.ok()) return target.status();
+  if (!mapping.ttl && !target->ttl_attribute().empty()) {
+    return Objection("items of ", mapping.into, " expire by `", target->ttl_attribute(),
+                     "`, which no column has, and PostgreSQL could not refill them. ",
+                     "Remove `ttl` from the mapping and from the table first");
+  }
+  const auto record = session.records().ReadMapping(mapping.name);
+  if (!record.ok()) return record.status();
+  const absl::StatusOr<Evidence> evidence =
+      ComparedReads(session.client(), session.records().pair(), mapping.name)
+          .Read(record->value_or(MappingRecord()).run);
+  if (!evidence.ok()) return evidence.status();
+  if (evidence->clean < compared_reads) {
+    return Objection(
+        mapping.name, " has ", evidence->clean, " compared reads without a mismatch, and needs ",
+        compared_reads, ". Applications gather them in the mode postgres",
+        evidence->latest.empty() ? "" : ". The latest mismatch: " + evidence->latest.back());
+  }
+  return CheckWritable(session.postgres(), table, Led::kRows);
+}
+
+absl::Status CheckNoRowAside(ModeSession& session, const Mapping& mapping) {
+  const auto names = session.records().ListAside();
+  if (!names.ok()) return names.status();
+  const std::string prefix = session.records().AsideName(mapping.name, "");
+  for (const std::string& name : *names) {
+    if (name.starts_with(prefix))
+      return Objection("the row ", name.substr(prefix.size()), " of ", mapping.name,
+                       " is set aside: change it so that an item can hold it");
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace fastpath::hybrid

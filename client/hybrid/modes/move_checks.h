@@ -1,0 +1,22 @@
+// The reasons to refuse a move before anything is paused. Each is a FailedPrecondition with a
+// remedy.
+//
+// Threads: the session's.
+#pragma once
+
+#include "absl/status/status.h"
+#include "client/hybrid/modes/move.h"
+#include "client/hybrid/write_behind/entity_table.h"
+
+namespace fastpath::hybrid {
+
+// Whether the file and the record allow the move.
+absl::Status CheckMove(const PairConfig& config, const Modes& modes, const Mapping& mapping,
+                       const MoveRequest& request);
+// Whether both stores are ready for Fastpath to lead, and enough reads were compared.
+absl::Status CheckReadyToLead(ModeSession& session, const EntityTable& table,
+                              uint64_t compared_reads);
+// Whether Fastpath has taken all rows of the mapping.
+absl::Status CheckNoRowAside(ModeSession& session, const Mapping& mapping);
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,161 @@
+#include "client/hybrid/modes/session.h"
+
+#include <thread>
+
+#include "absl/strings/str_cat.h"
+#include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/projector/table_change.h"
+#include "partition/model/key.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+constexpr std::chrono::milliseconds kAwaitEvery{25};
+constexpr char kCheckDaemon[] =
+    ". Check that `fastpath-pair run` runs with this file, and read its log";
+
+PostgresOptions ServerOf(const PairConfig& config) {
+  return {.url = config.postgres.url, .password_file = config.postgres.password_file};
+}
+
+}  // namespace
+
+absl::StatusOr<ModeSession> ModeSession::Open(client::Client& client, ModeSessionOptions options) {
+  // Without `stop`: an interrupted command needs the connection to end its pause.
+  absl::StatusOr<Postgres> postgres = Postgres::Connect(ServerOf(options.config));
+  if (!postgres.ok()) return postgres.status();
+  ModeSession session(client, std::move(options), *std::move(postgres));
+  const auto pair = session.records_.ReadPair();
+  if (absl::IsUnavailable(pair.status())) return pair.status();
+  if (!pair.ok() || !*pair) {
+    return absl::FailedPreconditionError(
+        "Fastpath has no state of this pair: start `fastpath-pair run` first");
+  }
+  if (absl::Status status = session.Lock(); !status.ok()) return status;
+  absl::StatusOr<Modes> modes = ReadModes(client, session.records_.pair());
+  if (!modes.ok()) return modes.status();
+  session.modes_ = *std::move(modes);
+  return session;
+}
+
+// The keepalives free the lock if this machine vanishes.
+absl::Status ModeSession::Lock() {
+  const uint64_t lock = model::XxHash64("fastpath-pair modes " + records_.pair(), 0) >> 1;
+  const std::string sql = absl::StrCat(
+      "SET client_min_messages = error; SET idle_session_timeout = 0; SET tcp_keepalives_idle = "
+      "10; "
+      "SET tcp_keepalives_interval = 3; SET tcp_keepalives_count = 3; SELECT "
+      "pg_catalog.pg_try_advisory_lock(",
+      lock, ")");
+  bool said = false;
+  return Await([&] {
+    const absl::StatusOr<Rows> rows = postgres_.Query(sql, "lock the modes");
+    if (!rows.ok() || rows->truth(0, 0)) return rows.status();
+    if (!std::exchange(said, true)) Say("waiting for another command that changes the modes");
+    return absl::UnavailableError(
+        "another `fastpath-pair mode`, `shape` or `read-only` still runs");
+  });
+}
+
+Verifier ModeSession::MakeVerifier() {
+  VerifyOptions options{ServerOf(config())};
+  options.postgres.stop = options_.stop;
+  return {std::move(options), *client_, records_};
+}
+
+absl::Status ModeSession::Save(Modes modes) {
+  absl::Status status = SaveModes(*client_, records_.pair(), modes);
+  if (status.ok()) modes_ = std::move(modes);
+  return status;
+}
+
+absl::Status ModeSession::Save(const std::string& name, EntityMode entity) {
+  Modes modes = modes_;
+  modes.entities[name] = std::move(entity);
+  return Save(std::move(modes));
+}
+
+absl::StatusOr<api::Table> ModeSession::Describe(const std::string& table) {
+  const auto found = client_->DescribeTable(table).Wait();
+  if (!found.ok()) return ToStatus(found.failure(), absl::StrCat("look at the table ", table));
+  return *found;
+}
+
+absl::Status ModeSession::Change(const std::string& table, api::UpdateTableRequest change) {
+  change.set_name(table);
+  return ChangeTable(*client_, std::move(change), [this](const api::Table&) {
+    const absl::StatusOr<Modes> now = ReadModes(*client_, records_.pair());
+    if (!now.ok() || now->revision == modes_.revision) return now.status();
+    return absl::AbortedError("another command has changed the modes meanwhile");
+  });
+}
+
+absl::Status ModeSession::SetReadOnly(const std::string& table, bool on) {
+  api::UpdateTableRequest change;
+  change.set_read_only(on);
+  return Change(table, std::move(change));
+}
+
+absl::Status ModeSession::Await(absl::FunctionRef<absl::Status()> look) const {
+  const auto until = std::chrono::steady_clock::now() + options_.limit;
+  for (; !*options_.stop; std::this_thread::sleep_for(kAwaitEvery)) {
+    absl::Status status = look();
+    if (!absl::IsUnavailable(status)) return status;
+    if (std::chrono::steady_clock::now() < until) continue;
+    return absl::DeadlineExceededError(
+        absl::StrCat("after ", options_.limit.count(), " s: ", status.message()));
+  }
+  return absl::CancelledError("the command was interrupted");
+}
+
+absl::Status ModeSession::AwaitDaemon() {
+  return Await([this] {
+    const auto pair = records_.ReadPair();
+    if (!pair.ok() || (*pair && (*pair)->modes >= modes_.revision)) return pair.status();
+    return absl::UnavailableError(absl::StrCat("no daemon has confirmed the modes", kCheckDaemon));
+  });
+}
+
+absl::Status ModeSession::AwaitCopy(const std::string& mapping) {
+  while (true) {
+    bool copying = false;
+    absl::Status status = Await([&] {
+      const auto read = records_.ReadMapping(mapping);
+      if (!read.ok()) return read.status();
+      if (!*read)
+        return absl::UnavailableError(
+            absl::StrCat("no daemon follows mapping ", mapping, kCheckDaemon));
+      const MappingRecord& record = **read;
+      copying = record.state != MappingRecord::State::kStopped;
+      if (!copying)
+        return absl::FailedPreconditionError(
+            absl::StrCat("mapping ", mapping, " is stopped: ", record.reason));
+      if (record.state == MappingRecord::State::kLive && !record.sweep) return absl::OkStatus();
+      return absl::UnavailableError(absl::StrCat("mapping ", mapping, " is being copied, ",
+                                                 record.rows, " of about ", record.expected,
+                                                 " rows"));
+    });
+    if (!absl::IsDeadlineExceeded(status) || !copying) return status;
+    if (records_.ReadActive().value_or("").empty())
+      return absl::DeadlineExceededError(absl::StrCat(status.message(), kCheckDaemon));
+    Say(Words(status));
+  }
+}
+
+// Asks the slot and not the pair's record, whose position may be from before a failover.
+absl::Status ModeSession::DrainProjector() {
+  const absl::StatusOr<Rows> mark = postgres_.Query(
+      "SELECT pg_catalog.pg_logical_emit_message(true, 'fastpath', '')", "mark the end of the log");
+  if (!mark.ok()) return mark.status();
+  const std::string sql =
+      absl::StrCat("SELECT FROM pg_catalog.pg_replication_slots WHERE active AND slot_name = ",
+                   postgres_.Quote(records_.pair()),
+                   " AND confirmed_flush_lsn >= ", postgres_.Quote(mark->text(0, 0)));
+  return Await([&] {
+    const absl::StatusOr<Rows> reached = postgres_.Query(sql, "look at the replication slot");
+    if (!reached.ok() || reached->size() > 0) return reached.status();
+    return absl::UnavailableError(absl::StrCat("the projector has not caught up", kCheckDaemon));
+  });
+}
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,51 @@
+#include "client/hybrid/projector/table_change.h"
+
+#include <chrono>
+#include <string>
+#include <thread>
+
+#include "absl/strings/str_cat.h"
+#include "client/hybrid/projector/records.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+constexpr std::chrono::seconds kBusyTableLimit{60};
+constexpr std::chrono::milliseconds kDescribeEvery{20};
+
+// Waits until all groups have the table as it is described. Its indexes may still be filling.
+absl::StatusOr<api::Table> SettledTable(client::Client& client, const std::string& name,
+                                        std::chrono::steady_clock::time_point until) {
+  for (; std::chrono::steady_clock::now() < until; std::this_thread::sleep_for(kDescribeEvery)) {
+    const auto table = client.DescribeTable(name).Wait();
+    if (table.code() == api::TABLE_NOT_FOUND) return absl::NotFoundError(table.message());
+    if (!table.ok()) return ToStatus(table.failure(), absl::StrCat("look at the table ", name));
+    if (table->state() == api::ACTIVE || table->only_indexes_change()) return *table;
+  }
+  return absl::DeadlineExceededError(absl::StrCat(
+      "a change of the table ", name, " has not reached all groups of Fastpath in time"));
+}
+
+}  // namespace
+
+absl::Status ChangeTable(client::Client& client, api::UpdateTableRequest change,
+                         const MayChange& may) {
+  const auto until = std::chrono::steady_clock::now() + kBusyTableLimit;
+  for (;; std::this_thread::sleep_for(kDescribeEvery)) {
+    const absl::StatusOr<api::Table> table = SettledTable(client, change.name(), until);
+    if (!table.ok()) return table.status();
+    if (absl::Status status = may(*table); !status.ok()) return status;
+    change.set_if_revision(table->revision());
+    auto changed = client.UpdateTable(change).Wait();
+    if (changed.code() == api::UNIMPLEMENTED) {  // An older cluster, where no leader can change.
+      change.clear_if_revision();
+      changed = client.UpdateTable(change).Wait();
+    }
+    if (changed.ok()) return SettledTable(client, change.name(), until).status();
+    if (changed.code() != api::CONDITION_FAILED && changed.code() != api::TABLE_BUSY) {
+      return ToStatus(changed.failure(), absl::StrCat("change the table ", change.name()));
+    }
+  }
+}
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,304 @@
+"""`fastpath-pair mode`, `shape` and `read-only` on a real pair, while programs write to both stores.
+
+FASTPATH_MOVES=N adds N moves with kills of the command and the daemon at random times."""
+
+import decimal
+import json
+import os
+import random
+import re
+import signal
+import subprocess
+import sys
+import time
+import unittest
+
+import both_stores
+import pair
+from both_stores import refusal
+
+MOVES = int(os.environ.get("FASTPATH_MOVES", "0"))
+AT_ONCE = ("--compared-reads", "0")
+PAUSED = "ThrottlingException"
+STEPS = ["pausing writes to Fastpath", "draining write-behind", "pausing writes to PostgreSQL", "draining the projector",
+         "verifying", "turning", "resuming"]
+
+
+def from_manual(function):
+    names = {}
+    exec(re.search(r"```python\n(.*?)```", (pair.ROOT / "client/hybrid/MOVING.md").read_text(encoding="utf-8"), re.S)[1], names)
+    return names[function]
+
+
+class ModesTest(unittest.TestCase):
+    maxDiff = None
+    world = None
+
+    def begin(self, name, sql="CREATE TABLE @ (id serial PRIMARY KEY, n int)", more=""):
+        """Follows a table. @ stands for its name."""
+        self.name, self.writers = name, []
+        self.sql(sql)
+        self.mappings = ('[[mapping]]\nname = "@"\nfrom = "public.@"\nkey = { id = "{id}" }\n' + more).replace("@", name)
+        self.daemon = self.world.daemon(name, self.mappings)
+        self.addCleanup(self.world.end_daemons)
+        self.daemon.start()
+        self.db = both_stores.dynamodb(self.world.fastpath)
+        self.table, self.state = self.db.Table(name), self.db.Table("fastpath_pair")
+        self.psql = self.connect()
+        pair.eventually("the rows are copied", lambda: self.daemon.count("mapping_live") == self.mappings.count("[[mapping]]"))
+
+    def sql(self, text):
+        return self.world.postgres.run(text.replace("@", self.name))
+
+    def connect(self):
+        psql = both_stores.Psql(self.world.postgres)
+        self.addCleanup(psql.close)
+        return lambda text: psql.refusal(text.replace("@", self.name))
+
+    def set(self, key, attribute, value, table=None):
+        return refusal((table or self.table).update_item, Key={"id": key}, UpdateExpression="SET #a = :v",
+                       ExpressionAttributeNames={"#a": attribute}, ExpressionAttributeValues={":v": value})
+
+    def item(self, key):
+        return self.table.get_item(Key={"id": key}, ConsistentRead=True).get("Item", {})
+
+    def mode(self, *arguments):
+        self.daemon.do("mode", self.name, *arguments)
+
+    def shown(self):
+        return json.loads(self.daemon.run("mode", self.name, "--json").stdout)
+
+    def refuses(self, words, *arguments, code=1):
+        done = self.daemon.run(*(each.replace("@", self.name) for each in arguments))
+        self.assertEqual(done.returncode, code, done.stderr)
+        self.assertIn(words, done.stdout + done.stderr)
+
+    def run_until(self, step, *arguments):
+        """Starts a command, and returns it once it has begun the step."""
+        command = subprocess.Popen([pair.BIN / "fastpath-pair", *arguments, "--config", self.daemon.config],
+                                   stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
+        self.addCleanup(command.communicate)
+        self.addCleanup(command.kill)
+        said = []
+        while step and not any(step in line for line in said):
+            said.append(command.stderr.readline())
+            self.assertTrue(said[-1], said)
+        return command
+
+    def load(self):
+        self.writers = [both_stores.Writer(self.world.postgres, self.table, range(first, first + 40)) for first in (100, 200)]
+        for writer in self.writers:
+            self.addCleanup(writer.end)
+        self.leads("postgres")
+
+    def leads(self, store):
+        for writer in self.writers:
+            writer.wait_for_writes(store)
+
+    def check_journal(self):
+        journal = pair.normal(item for writer in self.writers for item in writer.end())
+        self.world.wait_until_equal(self.name)
+        self.assertEqual(self.world.postgres.rows(self.name), journal)
+
+    def test_a_move_demands_compared_reads_and_finds_planted_mismatches(self):
+        self.begin("whole", "CREATE TABLE @ (id int PRIMARY KEY, n int); INSERT INTO @ SELECT i, 0 FROM generate_series(1, 50) i")
+        self.set(1, "n", 7)
+        self.table.delete_item(Key={"id": 2})
+        self.table.put_item(Item={"id": 99, "n": 0})
+        self.mode("postgres")
+        self.assertEqual(from_manual("mode_of")(self.state, "whole", "whole"), ("postgres", "whole"))
+        compare = from_manual("compare")
+
+        def read(keys):
+            pair.eventually("there is room", lambda: not refusal(compare, state=self.state, entity="whole", keys=keys, slot="whole"))
+        read([{"id": 3}, {"id": 98}, {"id": True}, {"id": "x"}, {"other": 1}, 5])
+        pair.eventually("two reads count", lambda: self.shown()["clean_reads"] == 2)
+        read([{"id": key} for key in (1, 2, 3, 99)])
+        pair.eventually("all three are found", lambda: self.shown()["mismatches"] == 3)
+        self.refuses("the next one is fastpath-reads", "mode", "@", "fastpath")
+        self.mode("fastpath-reads")
+        self.refuses("has 0 compared reads without a mismatch, and needs 100000", "mode", "@", "fastpath")
+        self.refuses("id=1 n: PostgreSQL has 0, Fastpath has 7", "mode", "@", "fastpath", *AT_ONCE)
+        self.sql("INSERT INTO @ VALUES (99, 0); DELETE FROM @")
+        self.load()
+        while self.shown()["clean_reads"] < 100_000:  # Of rows that keep changing.
+            read([{"id": 100 + i % 140} for i in range(15_000)])
+            self.assertEqual(self.shown()["mismatches"], 3)
+        self.mode("fastpath")
+        self.leads("fastpath")
+        self.check_journal()
+
+        self.refuses("--confirm whole", "mode", "@", "fastpath-only", "--confirm", "yes")
+        self.mode("fastpath-only", "--confirm", "whole")
+        self.refuses("no way back", "mode", "@", "fastpath")
+        self.assertIsNone(self.set(1, "n", 1))
+        self.daemon.do("owed", "--wait")
+        self.assertEqual(self.sql("SELECT count(*) FROM @ WHERE id = 1"), "0")
+        self.assertEqual(self.psql("DELETE FROM @"), "55000")
+        self.assertEqual(self.daemon.end(), 0)
+        self.daemon.do("drop", "--forget")
+        self.refuses("Fastpath leads the table whole", "load")
+
+    def test_a_move_that_is_killed_at_each_step_loses_nothing(self):
+        self.begin("killed")
+        self.mode("fastpath-reads")
+        self.load()
+        for mode, store in (("fastpath", "fastpath"), ("fastpath-reads", "postgres")):
+            for step in STEPS:
+                # A kill may come too late to stop the next steps.
+                shown = self.shown()
+                if shown["mode"] != mode or ("next" in shown and step in STEPS[-2:]):
+                    command = self.run_until(step, "mode", self.name, mode, *AT_ONCE)
+                    command.kill()
+                    command.wait()
+            self.mode(mode)
+            self.leads(store)
+        self.check_journal()
+        self.assertEqual(self.sql("SELECT nextval('@_id_seq') > 200"), "t")
+        self.assertEqual(self.sql("SELECT count(*) FROM pg_trigger WHERE tgrelid = '@'::regclass AND tgenabled <> 'D'"), "0")
+
+    @unittest.skipUnless(MOVES, "set FASTPATH_MOVES")
+    def test_random_kills_lose_nothing(self):
+        self.begin("random")
+        self.mode("fastpath-reads")
+        self.load()
+        for _ in range(MOVES):
+            other = "fastpath-reads" if self.shown()["mode"] == "fastpath" else "fastpath"
+            command = self.run_until(random.choice(STEPS), "mode", self.name, other, *AT_ONCE)
+            time.sleep(random.expovariate(10))
+            command.kill()
+            if random.random() < 0.3:
+                self.daemon.kill()
+                self.daemon.start()
+            time.sleep(0.2)
+            mode = random.choice([other, self.shown()["mode"]])
+            self.mode(mode, *AT_ONCE)
+            self.leads("fastpath" if mode == "fastpath" else "postgres")
+        self.check_journal()
+        print([(writer.taken, writer.refused) for writer in self.writers])
+
+    def test_a_suspended_daemon_and_a_suspended_command_undo_nothing(self):
+        self.begin("suspended")
+        self.mode("fastpath-reads")
+        self.load()
+        self.psql("BEGIN; LOCK @ IN ROW EXCLUSIVE MODE")
+        command = self.run_until("pausing writes to PostgreSQL", "mode", self.name, "fastpath", *AT_ONCE)
+        command.send_signal(signal.SIGSTOP)
+        self.refuses("still runs", "read-only", "on", "--timeout", "1")
+        self.sql("SELECT pg_terminate_backend(pid) FROM pg_locks WHERE locktype = 'advisory'")
+        self.psql("COMMIT")
+        self.refuses("`fastpath-pair mode suspended fastpath-reads` cancels it", "read-only", "on")
+        self.mode("fastpath-reads")
+        self.daemon.signal(signal.SIGSTOP)
+        # The old daemon will find a new shape in its stream, and want to prepare the table again.
+        self.sql("ALTER TABLE @ ADD COLUMN note text")
+        self.leads("postgres")
+        self.world.daemon("successor", self.mappings, slot=self.name).start()
+        self.mode("fastpath", *AT_ONCE)
+        self.leads("fastpath")
+        self.daemon.signal(signal.SIGCONT)
+        command.send_signal(signal.SIGCONT)
+        self.assertEqual(command.wait(), 1)
+        pair.eventually("the old daemon stands by", lambda: self.daemon.said("stands_by pair"))
+        self.leads("fastpath")
+        self.check_journal()
+        self.assertEqual((self.shown()["mode"], self.shown().get("next")), ("fastpath", None))
+
+    def test_each_store_refuses_what_it_does_not_lead(self):
+        self.begin("guarded", """
+            CREATE TABLE @ (id int PRIMARY KEY, n numeric(9, 1), "it's $1" json, draft text, own text) PARTITION BY RANGE (id);
+            CREATE TABLE @_part PARTITION OF @ DEFAULT; INSERT INTO @ VALUES (1, 1, '{}', 'old', ''), (2, 2, NULL, 'old', '')""",
+                   'leave = ["own"]\nexists = "row"\nwrite_behind = { draft = "draft" }\n')
+        self.mode("fastpath-reads")
+        self.assertEqual(self.set(1, "n", 5), "ValidationException")
+        self.assertEqual(self.psql("UPDATE @ SET draft = 'by hand'"), "55000")
+        self.assertIsNone(self.psql("UPDATE @ SET n = 3, draft = draft"))
+        self.assertIsNone(self.set(2, "draft", "new"))
+
+        self.psql("BEGIN; UPDATE @ SET n = 4 WHERE id = 1")
+        self.refuses("are still open: process", "mode", "@", "fastpath", "--timeout", "3", *AT_ONCE)
+        self.assertIsNone(self.set(2, "draft", "new"))  # The pause has ended, though the transaction is still open.
+        self.assertIsNone(self.psql("COMMIT"))
+        self.mode("fastpath", *AT_ONCE)
+        self.assertEqual([(self.item(key)["n"], self.item(key)["draft"]) for key in (1, 2)], [(4, "old"), (3, "new")])
+        self.psql("SET session_replication_role = replica")
+        for table in ("@", "@_part"):
+            for write in ("INSERT INTO % VALUES (3)", "DELETE FROM %", "TRUNCATE %", "UPDATE % SET id = -id", "UPDATE % SET n = NULL",
+                          """UPDATE % SET "it's $1" = '[]'"""):
+                self.assertEqual(self.psql(write.replace("%", table)), "55000", write)
+        self.assertEqual(self.psql("SELECT fastpath_pair.claim('@', '{1}', 1) \\; UPDATE @ SET draft = 'published'"), "55000")
+        self.assertIsNone(self.psql("UPDATE @ SET own = 'unmapped'"))
+
+        self.set(3, "n", "no number")
+        self.refuses("PostgreSQL has refused changes", "mode", "@", "postgres", "--accept-differences")
+        self.assertIsNone(self.set(3, "n", decimal.Decimal("1.26")))
+        self.refuses("id=3 n: PostgreSQL has 1.3, Fastpath has 1.26", "mode", "@", "postgres")
+        self.mode("postgres", "--accept-differences")
+        self.assertEqual(self.item(3), {"id": 3, "n": decimal.Decimal("1.3"), "row": True})
+        self.assertEqual(self.set(3, "n", 5), "ValidationException")
+        self.assertEqual(self.daemon.end(), 0)
+        self.daemon.do("drop")
+        self.assertIsNone(self.psql("UPDATE @ SET draft = 'by hand', n = 0"))
+
+    def test_a_new_shape_is_verified_switched_and_switched_back(self):
+        new = '[[mapping]]\nname = "shaped_v2"\nfrom = "public.shaped"\nkey = { id = "N#{id}" }\nattributes = { total = "n" }\n'
+        self.begin("shaped", "CREATE TABLE @ (id int PRIMARY KEY, n int); INSERT INTO @ VALUES (1, 1)", new)
+        self.mode("fastpath-reads")
+        self.load()
+        mode_of, items = from_manual("mode_of"), self.db.Table("shaped_v2")
+        self.set("N#1", "total", 9, items)
+        self.refuses("total: PostgreSQL has 1, Fastpath has 9", "shape", "@", "@_v2")
+        self.assertEqual(mode_of(self.state, "shaped", "shaped")[1], "shaped")
+        self.sql("DELETE FROM @ WHERE id = 1")
+        self.daemon.do("shape", "shaped", "shaped_v2")
+        self.assertEqual(mode_of(self.state, "shaped", "shaped")[1], "shaped_v2")
+        self.assertEqual(self.set("N#1", "total", 9, items), "ValidationException")
+        self.refuses("two shapes of one entity", "mode", "@", "fastpath", *AT_ONCE)
+        self.refuses("there is no mapping", "shape", "@", "other", code=2)
+        self.daemon.do("shape", "shaped", "shaped")
+        self.assertEqual(mode_of(self.state, "shaped", "shaped")[1], "shaped")
+        self.check_journal()
+
+    def test_read_only_mode_drains_both_ways(self):
+        self.begin("frozen", """CREATE TABLE @ (id int PRIMARY KEY, n int);
+                   CREATE TABLE @_drafts (id int PRIMARY KEY, draft text); INSERT INTO @_drafts VALUES (1)""",
+                   '[[mapping]]\nname = "@_drafts"\nfrom = "public.@_drafts"\nkey = { id = "{id}" }\nwrite_behind = { draft = "draft" }\n')
+        drafts = self.db.Table("frozen_drafts")
+        unmapped, leases = (self.db.create_table(
+            TableName=name, KeySchema=[{"AttributeName": "id", "KeyType": "HASH"}], BillingMode="PAY_PER_REQUEST",
+            AttributeDefinitions=[{"AttributeName": "id", "AttributeType": "N"}]) for name in ("unmapped", "leases"))
+        self.mode("fastpath-reads")
+        self.load()
+        self.refuses("--except frozen", "read-only", "on", "--except", "@")
+        old_snapshot = self.connect()
+        old_snapshot("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1")
+        self.psql("BEGIN; INSERT INTO @ VALUES (1, 1)")
+        self.assertEqual(self.daemon.end(), 0)
+        self.set(1, "draft", "owed", drafts)
+        self.run_until("draining write-behind", "read-only", "on", "--except", "leases").kill()
+        self.refuses("is starting", "read-only", code=0)
+        self.refuses("read-only off", "drop")
+        self.daemon.start()  # It has to get its lease in read-only mode.
+        command = self.run_until("stopping writes to PostgreSQL", "read-only", "on", "--except", "leases")
+        self.assertIsNone(self.psql("UPDATE @ SET n = 2 WHERE id = 1 \\; COMMIT"))
+        self.assertEqual(command.wait(), 0)
+
+        self.assertEqual(self.world.fastpath.items("frozen"), self.world.postgres.rows("frozen"))
+        self.assertEqual((self.item(1)["n"], self.sql("SELECT draft FROM @_drafts")), (2, "owed"))
+        self.assertEqual([self.set(1, "draft", "x", table) for table in (drafts, unmapped, leases)], [PAUSED, PAUSED, None])
+        self.assertEqual((old_snapshot("INSERT INTO @ VALUES (2)"), self.psql("TRUNCATE @_drafts")), ("25006", "25006"))
+        self.refuses("read-only mode", "mode", "@", "fastpath", *AT_ONCE)
+        self.sql("SET fastpath.migration = on; DELETE FROM @ WHERE id = 1")
+        pair.eventually("the migration is projected", lambda: not self.item(1))
+        self.psql("BEGIN; SELECT FROM @")  # A long reader must not hold up the end.
+        self.daemon.do("read-only", "off")
+        self.leads("postgres")
+        self.assertIsNone(self.set(1, "draft", "x", unmapped))
+        self.check_journal()
+
+
+if __name__ == "__main__":
+    ModesTest.world = pair.World(nodes=int(os.environ.get("FASTPATH_PAIR_NODES", "1")))
+    passed = unittest.main(exit=False, warnings="ignore").result.wasSuccessful()
+    ModesTest.world.stop(keep_data=not passed)
+    sys.exit(0 if passed else 1)
