@@ -9,7 +9,7 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 
-TEST(TextList, IsReadAsPeopleWriteIt) {
+TEST(ListOfTexts, IsReadAsPeopleWriteIt) {
   EXPECT_THAT(SplitList({"a:1,b:2"}), ElementsAre("a:1", "b:2"));
   EXPECT_THAT(SplitList({" a:1 , b:2\n", "c d,"}), ElementsAre("a:1", "b:2", "c d"));
   EXPECT_THAT(SplitList({"", " , "}), IsEmpty());

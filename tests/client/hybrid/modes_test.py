@@ -193,7 +193,8 @@ class ModesTest(unittest.TestCase):
         # The old daemon will find a new shape in its stream, and want to prepare the table again.
         self.sql("ALTER TABLE @ ADD COLUMN note text")
         self.leads("postgres")
-        self.world.daemon("successor", self.mappings, slot=self.name).start()
+        successor = self.world.daemon("successor", self.mappings, slot=self.name)
+        successor.start()
         self.mode("fastpath", *AT_ONCE)
         self.leads("fastpath")
         self.daemon.signal(signal.SIGCONT)
@@ -201,8 +202,16 @@ class ModesTest(unittest.TestCase):
         self.assertEqual(command.wait(), 1)
         pair.eventually("the old daemon stands by", lambda: self.daemon.said("stands_by pair"))
         self.leads("fastpath")
-        self.check_journal()
         self.assertEqual((self.shown()["mode"], self.shown().get("next")), ("fastpath", None))
+
+        successor.signal(signal.SIGSTOP)  # This one sleeps through the way back.
+        stood_by = successor.count("stands_by pair")
+        self.mode("fastpath-reads", "--timeout", str(pair.PATIENCE_S))
+        self.leads("postgres")
+        successor.signal(signal.SIGCONT)
+        pair.eventually("the successor stands by", lambda: successor.count("stands_by pair") > stood_by)
+        self.leads("postgres")
+        self.check_journal()
 
     def test_each_store_refuses_what_it_does_not_lead(self):
         self.begin("guarded", """
