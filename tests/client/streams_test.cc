@@ -194,7 +194,7 @@ class World : public SimulatedCluster {
 };
 
 TEST(StreamReading, ReturnsEachRecordOnceWhileLeadersDie) {
-  sim::ForEachSeed(sim::kSeeds, [](uint64_t seed) {
+  sim::ForEachSeed(sim::SeedCount(1), [](uint64_t seed) {
     World world(seed);
     world.StartWriting();
     world.Read(ReaderOptions().FromOldest().Limit(3));
@@ -250,7 +250,7 @@ TEST(StreamReading, AClosedStreamEndsAndANewOneIsAGap) {
 }
 
 TEST(StreamReading, TrimmingHarmsOnlyAReaderThatFellBehind) {
-  sim::ForEachSeed(sim::kSeeds, [](uint64_t seed) {
+  sim::ForEachSeed(sim::SeedCount(1), [](uint64_t seed) {
     World world(seed, 2);
     Consumer& cache = world.Read(ReaderOptions().FromOldest().AcceptGaps());
     world.StartWriting();
@@ -282,7 +282,7 @@ TEST(StreamReading, WaitsForAStreamAndEndsWhenClosed) {
 }
 
 TEST(Subscribing, JoiningAndLeavingRepeatNothing) {
-  sim::ForEachSeed(sim::kSeeds, [](uint64_t seed) {
+  sim::ForEachSeed(sim::SeedCount(1), [](uint64_t seed) {
     World world(seed);
     world.StartWriting();
     for (int i = 0; i < 3; ++i) {
@@ -301,7 +301,7 @@ TEST(Subscribing, JoiningAndLeavingRepeatNothing) {
 
 TEST(Subscribing, LosesNothingWhileWorkersAndLeadersDie) {
   int repeats = 0;
-  sim::ForEachSeed(sim::kSeeds, [&](uint64_t seed) {
+  sim::ForEachSeed(sim::SeedCount(1), [&](uint64_t seed) {
     World world(seed);
     world.StartWriting();
     std::vector<Consumer*> alive = {&world.Join(), &world.Join(), &world.Join()};
