@@ -1,5 +1,6 @@
 // fastpath-bench-pairing: measures how fast PostgreSQL's commits become readable in Fastpath. It
-// also measures a double write, which applications use without the pair.
+// also measures a double write, which applications use without the pair, and the other direction:
+// how soon autosaves are committed in PostgreSQL.
 //
 // Each lane is a thread with a PostgreSQL connection and its own rows, whose `value` it increments.
 // A change is readable once Fastpath's value is at least the committed one.
@@ -14,6 +15,7 @@
 #include <cstdlib>
 #include <functional>
 #include <memory>
+#include <numeric>
 #include <string>
 #include <thread>
 #include <vector>
@@ -32,6 +34,8 @@ using Clock = std::chrono::steady_clock;
 using Seconds = std::chrono::duration<double>;
 
 constexpr std::chrono::seconds kReadableLimit{60};
+constexpr std::chrono::milliseconds kWatchEvery{25};
+constexpr size_t kDraftBytes = 500;
 
 struct Options {
   std::string postgres;
@@ -243,6 +247,109 @@ void Double(const Options& options) {
   Print(lanes, options.seconds, options.seconds);
 }
 
+// ------------------------------------------------------------------------ autosaves
+
+std::string Draft(FastRandom& random) {
+  std::string text(kDraftBytes, ' ');
+  for (char& letter : text) letter = static_cast<char>('a' + random.Below(26));
+  return text;
+}
+
+// Save number n is due at a fixed time, and sets `value` of row n % rows to `first_value` + n.
+struct Saves {
+  const Options& options;
+  const uint64_t count = static_cast<uint64_t>(options.seconds) * options.rate;
+  const uint64_t first_value = static_cast<uint64_t>(
+      std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds(1));
+  const Clock::time_point begun = Clock::now();
+
+  Clock::time_point Due(uint64_t n) const {
+    return begun + std::chrono::nanoseconds(n * 1'000'000'000 / options.rate);
+  }
+  uint64_t NanosecondsSinceDue(uint64_t n) const {
+    return static_cast<uint64_t>((Clock::now() - Due(n)).count());
+  }
+};
+
+// For every save, the time until a query sees it or a newer one of its row.
+Histogram WatchSaves(const Saves& saves) {
+  Database database(saves.options.postgres);
+  std::vector<uint64_t> unseen(saves.options.rows);
+  std::iota(unseen.begin(), unseen.end(), 0);
+  Histogram delay;
+  while (delay.count() < saves.count) {
+    if (Clock::now() > saves.Due(saves.count) + kReadableLimit)
+      Fail("a save was not in PostgreSQL within 60 s");
+    std::this_thread::sleep_for(kWatchEvery);
+    for (const auto& row : database.Ask("SELECT id, value FROM " + saves.options.table)) {
+      const uint64_t value = std::stoull(row[1]);
+      for (uint64_t& n = unseen.at(std::stoull(row[0])); saves.first_value + n <= value;
+           n += unseen.size()) {
+        delay.Record(saves.NanosecondsSinceDue(n));
+      }
+    }
+  }
+  return delay;
+}
+
+void PrintSaves(const Histogram& answer, const Histogram& delay) {
+  std::printf(
+      "{\"answer_p50_ms\":%.2f,\"answer_p99_ms\":%.2f,\"delay_p50_ms\":%.2f,\"delay_p99_ms\":%.2f}"
+      "\n",
+      Milliseconds(answer.Quantile(0.5)), Milliseconds(answer.Quantile(0.99)),
+      Milliseconds(delay.Quantile(0.5)), Milliseconds(delay.Quantile(0.99)));
+}
+
+// Sends each save when it is due, also if earlier ones have no answer yet.
+void Autosave(const Options& options) {
+  client::Client client = Connect(options);
+  const Saves saves{options};
+  Histogram answer;
+  Histogram delay;
+  std::atomic<uint64_t> answered{0};
+  std::thread watcher([&] { delay = WatchSaves(saves); });
+  FastRandom random(1);
+  for (uint64_t n = 0; n < saves.count; ++n) {
+    std::this_thread::sleep_until(saves.Due(n));
+    const uint64_t value = saves.first_value + n;
+    // Two saves of a row can be in flight, and the older one must not win.
+    client
+        .Update(KeyOf(options, n % options.rows),
+                client::Update().Set("value", value).Set("note", Draft(random)),
+                !(client::Attr("value") > value))
+        .Then([&, n](const client::Result<client::WriteAnswer>& saved) {
+          if (!saved.ok() && saved.code() != api::CONDITION_FAILED)
+            Fail("Fastpath: " + saved.message());
+          answer.Record(saves.NanosecondsSinceDue(n));
+          ++answered;
+        });
+  }
+  watcher.join();
+  while (answered < saves.count) std::this_thread::sleep_for(kWatchEvery);
+  PrintSaves(answer, delay);
+}
+
+// The same saves, each as a transaction of PostgreSQL.
+void AutosaveBySql(const Options& options) {
+  const Saves saves{.options = options,
+                    .begun = Clock::now() + std::chrono::seconds(1)};  // Lanes connect first.
+  const Lanes lanes = RunLanes(options, [&](Lane& lane) {
+    lane.database.Ask("PREPARE save AS UPDATE " + options.table +
+                      " SET value = $2, note = $3 WHERE id = $1 AND value < $2");
+    for (uint64_t n = lane.number; n < saves.count; n += options.lanes) {
+      std::this_thread::sleep_until(saves.Due(n));
+      lane.database.Ask(absl::StrCat("EXECUTE save(", n % options.rows, ", ", saves.first_value + n,
+                                     ", '", Draft(lane.random), "')"));
+      lane.latency.Record(saves.NanosecondsSinceDue(n));
+    }
+  });
+  Histogram answer;
+  for (const auto& lane : lanes) answer.Merge(lane->latency);
+  PrintSaves(answer, answer);
+}
+
+// ------------------------------------------------------------------------- comparing
+
 // Counts the rows that have a different value in Fastpath.
 void Differences(const Options& options) {
   constexpr size_t kBatch = 100;
@@ -287,7 +394,7 @@ int main(int argc, char** argv) {
       ->check(CLI::Range(1, 90))
       ->capture_default_str();
   app.add_option("--seconds", options.seconds)->check(CLI::Range(1, 3'600))->capture_default_str();
-  app.add_option("--rate", options.rate, "Rows changed a second (latency, double)")
+  app.add_option("--rate", options.rate, "Rows changed a second (latency, double, autosave)")
       ->check(CLI::Range(1, 1'000'000))
       ->capture_default_str();
   app.add_option("--per-transaction", options.per_transaction, "Rows changed together (rate)")
@@ -303,6 +410,8 @@ int main(int argc, char** argv) {
   add("latency", "From a commit until it is readable", Latency);
   add("rate", "As many changes as PostgreSQL commits, until the last is readable", Rate);
   add("double", "Write each change into both stores", Double);
+  add("autosave", "From a save in Fastpath until PostgreSQL has it", Autosave);
+  add("autosave-sql", "The same saves directly in PostgreSQL", AutosaveBySql);
   add("differences", "Count the rows that the stores have different values of", Differences);
   CLI11_PARSE(app, argc, argv);
 }

@@ -58,6 +58,7 @@ install(FILES ${CMAKE_SOURCE_DIR}/README.md
 install(FILES ${CMAKE_SOURCE_DIR}/node/README.md
         DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/fastpath-server COMPONENT server)
 install(FILES ${CMAKE_SOURCE_DIR}/client/hybrid/README.md ${CMAKE_SOURCE_DIR}/client/hybrid/MAPPINGS.md
+              ${CMAKE_SOURCE_DIR}/client/hybrid/WRITE_BEHIND.md
               ${CMAKE_SOURCE_DIR}/client/hybrid/OPERATING.md ${CMAKE_SOURCE_DIR}/client/hybrid/DESIGN.md
               ${CMAKE_SOURCE_DIR}/client/hybrid/MOVING.md
         DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/fastpath-pair COMPONENT pair)

@@ -74,7 +74,8 @@ void Consolidator::FindTables() {
   for (Schedule& table : tables_) {
     table.may_owe =
         std::any_of(map->tables().begin(), map->tables().end(), [&](const api::Table& each) {
-          return each.has_write_behind() && each.name() == table.feed.table();
+          return each.has_write_behind() && !each.write_behind().unfed() &&
+                 each.name() == table.feed.table();
         });
   }
 }

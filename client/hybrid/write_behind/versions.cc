@@ -28,22 +28,21 @@ constexpr char kMakeSchema[] = R"(DO $$ BEGIN
 END $$;
 )";
 
-// A relation `item` with the columns place, key and version.
+constexpr char kSameItem[] = "had.target = item.target AND had.key = item.key";
+
+// A relation `item` with the columns place, target, key and version. If the target were a constant,
+// the planner would take a new target for rare, and read all its versions.
 std::string VersionValues(const Postgres& postgres, const OwedRows& rows) {
+  const std::string target = postgres.Quote(rows.front()->key.table);
   std::string sql = "(VALUES ";
   for (size_t i = 0; i < rows.size(); ++i) {
     const client::Key& key = rows[i]->key;
-    absl::StrAppend(&sql, i == 0 ? "(" : ",(", i, ",ARRAY[",
+    absl::StrAppend(&sql, i == 0 ? "(" : ",(", i, ",", target, ",ARRAY[",
                     postgres.Quote(KeyValueText(key.partition)));
     if (key.sort) absl::StrAppend(&sql, ",", postgres.Quote(KeyValueText(*key.sort)));
     absl::StrAppend(&sql, "],", rows[i]->version, ")");
   }
-  return sql + ") item (place, key, version)";
-}
-
-std::string SameItem(const Postgres& postgres, const OwedRows& rows) {
-  return absl::StrCat("had.target = ", postgres.Quote(rows.front()->key.table),
-                      " AND had.key = item.key");
+  return sql + ") item (place, target, key, version)";
 }
 
 }  // namespace
@@ -86,17 +85,15 @@ absl::StatusOr<std::vector<std::optional<uint64_t>>> LockVersions(Postgres& post
                                                                   const OwedRows& rows,
                                                                   IfLocked if_locked) {
   const std::string items = VersionValues(postgres, rows);
-  const std::string same = SameItem(postgres, rows);
   // ON CONFLICT alone would wait for a transaction that has raised the version. Writers lock in the
   // order of the keys, so that they do not deadlock.
   const absl::StatusOr<Rows> locked = postgres.Query(
       absl::StrCat("SET LOCAL fastpath.write_behind = 'drafts'; ",
-                   "INSERT INTO fastpath_pair.versions SELECT ",
-                   postgres.Quote(rows.front()->key.table), ", key, 0 FROM ", items,
-                   " WHERE NOT EXISTS (SELECT FROM fastpath_pair.versions had WHERE ", same,
+                   "INSERT INTO fastpath_pair.versions SELECT target, key, 0 FROM ", items,
+                   " WHERE NOT EXISTS (SELECT FROM fastpath_pair.versions had WHERE ", kSameItem,
                    ") ORDER BY key ON CONFLICT DO NOTHING; ",
                    "SELECT item.place, had.version FROM ", items,
-                   " JOIN fastpath_pair.versions had ON ", same,
+                   " JOIN fastpath_pair.versions had ON ", kSameItem,
                    " ORDER BY had.key FOR NO KEY UPDATE OF had",
                    if_locked == IfLocked::kSkip ? " SKIP LOCKED" : ""),
       "lock the versions of drafts");
@@ -111,7 +108,7 @@ absl::StatusOr<std::vector<std::optional<uint64_t>>> LockVersions(Postgres& post
 absl::Status RaiseVersions(Postgres& postgres, const OwedRows& rows) {
   return postgres
       .Query(absl::StrCat("UPDATE fastpath_pair.versions had SET version = item.version FROM ",
-                          VersionValues(postgres, rows), " WHERE ", SameItem(postgres, rows),
+                          VersionValues(postgres, rows), " WHERE ", kSameItem,
                           " AND had.version < item.version"),
              "raise the versions of drafts")
       .status();

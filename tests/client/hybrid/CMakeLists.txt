@@ -9,8 +9,12 @@ add_executable(hybrid_own_writes own_writes.cc)
 target_link_libraries(hybrid_own_writes PRIVATE fastpath_hybrid)
 fastpath_test_level(hybrid_own_writes 0)
 
+add_executable(hybrid_write_rows write_rows.cc)
+target_link_libraries(hybrid_write_rows PRIVATE fastpath_hybrid GTest::gtest_main)
+fastpath_test_level(hybrid_write_rows 0)
+
 if(TARGET fastpathd AND TARGET fastpath)
-  foreach(suite pair failures first_day verify joins modes)
+  foreach(suite pair failures first_day verify joins modes write_behind write_behind_kills)
     add_test(NAME hybrid_${suite} COMMAND ${FASTPATH_DEBIAN_PYTHON} -B
              ${CMAKE_CURRENT_SOURCE_DIR}/${suite}_test.py)
     fastpath_cluster_suite(hybrid_${suite})

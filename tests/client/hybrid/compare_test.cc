@@ -53,6 +53,24 @@ class CompareTest : public testing::Test {
   }
 };
 
+TEST(CompareMarked, AnItemWithOnlyADraftSaysNothingOfItsRow) {
+  const client::Projection row{.key = client::Key("orders", 7),
+                               .values = MakeItem({{"n", 1}, {"stored", true}})};
+  const auto count = [](const std::string& rules, const client::Projection* wanted,
+                        const Item& item) {
+    const BindingPtr binding = BindColumns("key = { id = '{id}' }\nexists = 'stored'\n" + rules,
+                                           {{"id", 23, -1, true}, {"n", 23}});
+    return Compare(binding->mapping.mapping(), binding->mapping.owned(), wanted, &item, 0).size();
+  };
+  const std::string expiring = "ttl = { attribute = 'until' }";
+  const Item draft = MakeItem({{"id", 7}, {"draft", "x"}});
+  EXPECT_EQ(count("", &row, draft), 2u);
+  EXPECT_EQ(count(expiring, &row, draft), 0u);
+  EXPECT_EQ(count(expiring, &row, MakeItem({{"id", 7}, {"n", 1}})), 1u);
+  EXPECT_EQ(count(expiring, nullptr, MakeItem({{"id", 7}, {"stored", true}})), 1u);
+  EXPECT_EQ(count("", nullptr, MakeItem({{"id", 7}})), 0u);
+}
+
 TEST_F(CompareTest, FindsEachKindOfDifference) {
   const Item row = MakeItem({{"n", 1}, {"note", "x"}});
   const Item equal = MakeItem({{"id", 7}, {"n", 1}, {"note", "x"}, {"own", "stays"}});

@@ -379,5 +379,21 @@ TEST(Mapping, FromTheWireToTheItem) {
             MakeItem({{"tags", client::List({"a", "b c"})}}));
 }
 
+TEST(Mapping, OwnsTheMarkAndNeverADraft) {
+  const std::string key = "key = { id = '{id}' }\n";
+  BoundMapping bound = BindTo(key + "write_behind = { draft = 'note' }\nexists = 'stored'");
+  bound.Retire({"draft"});
+  EXPECT_THAT(bound.owned(), ElementsAre("expires_at", "region", "stored", "total"));
+  const Row row = {Datum::Of("1"), {}, {}, Datum::Of("text"), {}};
+  EXPECT_EQ(bound.Projections(Insert(row), kPosition)->front().values,
+            MakeItem({{"stored", true}}));
+
+  EXPECT_THAT(BindError(key + "write_behind = { total = 'note' }"),
+              HasSubstr("write_behind has an attribute \"total\""));
+  EXPECT_THAT(BindError(key + "exists = 'note'"), HasSubstr("exists sets an attribute \"note\""));
+  EXPECT_THAT(BindError(key + "row_version = 'total'"), HasSubstr("must be an integer column"));
+  EXPECT_THAT(BindError(key + "row_version = 'id'"), HasSubstr("outside the key"));
+}
+
 }  // namespace
 }  // namespace fastpath::hybrid

@@ -233,5 +233,39 @@ TEST(KeyTemplate, FillsInAndKeepsRowsApart) {
   EXPECT_EQ(*fill("{a}#{b}", {"", ""}), "#");
 }
 
+TEST(PairConfig, ANameFlowsOneWay) {
+  const std::string drafts = "write_behind = { draft = 'body' }\n";
+  EXPECT_EQ(ErrorOfLine(drafts + "attributes = { draft = 'title' }"),
+            "pair.toml:7:18: attribute \"draft\" is written behind, but mapping \"orders\" also "
+            "has it in `attributes`: each attribute has one leader and flows one way");
+  for (const char* const other :
+       {"attributes = { text = 'body' }", "as = { body = 'string' }", "row_version = 'body'",
+        "exists = 'draft'", "ttl = { attribute = 'draft', column = 'x' }",
+        "ttl = { attribute = 'x', column = 'body' }"}) {
+    EXPECT_THAT(ErrorOfLine(drafts + other), HasSubstr("flows one way"));
+  }
+  for (const std::string rules : {"id = 'body'", "draft = 'id'", "a = 'body', b = 'body'"}) {
+    EXPECT_THAT(ErrorOfLine("write_behind = {" + rules + "}"), HasSubstr("flows one way"));
+  }
+  const std::string second = "[[mapping]]\nname = 'b'\ninto = 'orders'\nkey = { id = '{id}' }\n";
+  const std::string projects = "attributes = { draft = 'x' }\n";
+  EXPECT_THAT(ErrorOfLine(drafts + second + "from = 'b'\n" + projects),
+              HasSubstr("mapping \"b\" also has it"));
+  EXPECT_THAT(ErrorOfLine(projects + second + "from = 'b'\n" + drafts),
+              HasSubstr("mapping \"orders\" also has it"));
+  EXPECT_THAT(ErrorOfLine(drafts + second + "from = 'b'\n" + drafts), HasSubstr("go to one row"));
+  EXPECT_THAT(ErrorOfLine(second + "query = 'SELECT b.id FROM b'\n" + drafts),
+              HasSubstr("needs `from`"));
+}
+
+TEST(PairConfig, WrongKeysOfAnEntity) {
+  EXPECT_THAT(ErrorOfLine("exists = 'id'"), HasSubstr("`exists` and `key` both have"));
+  EXPECT_THAT(ErrorOfLine("exists = ''"), HasSubstr("a name has 1 to"));
+  EXPECT_THAT(ErrorOfLine("ttl = { attribute = 'id' }"), HasSubstr("`ttl` and `key` both have"));
+  EXPECT_THAT(ErrorOfLine("write_every_ms = 0"), HasSubstr("7:18: a whole number from 10 to"));
+  EXPECT_THAT(ErrorOfLine("owed_limit_bytes = -1"), HasSubstr("a whole number from 1 to"));
+  EXPECT_THAT(ErrorOfLine("cache = { fast_ms = 9, slow_ms = 8 }"), HasSubstr("must not exceed"));
+}
+
 }  // namespace
 }  // namespace fastpath::hybrid

@@ -1,0 +1,241 @@
+"""Drafts that an AWS SDK writes to Fastpath arrive in PostgreSQL."""
+
+import contextlib
+import json
+import os
+import subprocess
+import time
+import urllib.request
+
+import botocore.exceptions
+
+import drafts
+import pair
+
+DRAFTS = 'write_behind = { draft = "body", cursor = "place" }\n'
+
+
+def mapping(table, rules=DRAFTS, key="{id}"):
+    return f'[[mapping]]\nname = "{table}"\nfrom = "{table}"\nkey = {{ id = "{key}" }}\nwrite_every_ms = 50\n{rules}\n'
+
+
+class WriteBehind(drafts.Case):
+    def begin(self, table, rules=DRAFTS, more_sql=""):
+        self.sql(f"CREATE TABLE {table} (id int PRIMARY KEY, title text, body varchar(500), place int);"
+                 f"INSERT INTO {table} SELECT n, 'first' FROM generate_series(1, 40) n; {more_sql}")
+        self.follow(table, mapping(table, rules))
+
+    def follow(self, table, mappings):
+        self.table, self.client = table, drafts.sdk(self.world)
+        self.daemon = self.world.daemon(table, mappings)
+        self.port = next(self.world.ports)
+        self.edit_config('listen = ""', f'listen = "127.0.0.1:{self.port}"')
+        self.daemon.start()
+        self.projected()
+
+    def edit_config(self, old, new):
+        self.daemon.config.write_text(self.daemon.config.read_text(encoding="utf-8").replace(old, new), encoding="utf-8")
+
+    def projected(self):
+        pair.eventually("Fastpath has all commits", lambda: self.daemon.run("wait").returncode == 0)
+
+    def drain(self):
+        self.daemon.do("owed", "--wait", "--timeout", str(pair.PATIENCE_S))
+
+    def save(self, key, **attributes):
+        drafts.autosave(self.client, self.table, key, **attributes)
+
+    def item(self, key):
+        return self.client.get_item(TableName=self.table, Key={"id": drafts.typed(key)}, ConsistentRead=True).get("Item")
+
+    def row(self, key, columns="title, body, place"):
+        return self.sql(f"SELECT {columns} FROM {self.table} WHERE id = {key}")
+
+    def owed(self, *options):
+        """The listed rows by their key."""
+        *rows, _ = map(json.loads, self.daemon.run("owed", "--json", *options).stdout.splitlines())
+        return {next(iter(row["key"]["id"].values())): row for row in rows}
+
+    def metric(self, name):
+        with urllib.request.urlopen(f"http://127.0.0.1:{self.port}/metrics") as page:
+            samples = dict(line.rsplit(" ", 1) for line in page.read().decode().splitlines())
+        return float(samples.get(f'fastpath_pair_{name}{{table="{self.table}"}}', "nan"))
+
+    @contextlib.contextmanager
+    def transaction(self, sql):
+        """Keeps a transaction and its locks, and commits it at the end."""
+        self.sql(f"BEGIN; {sql}; PREPARE TRANSACTION 'held'")
+        try:
+            yield
+        finally:
+            self.sql("COMMIT PREPARED 'held'")
+
+    def test_each_attribute_flows_one_way_and_triggers_make_no_loop(self):
+        self.begin("notes", DRAFTS + 'exists = "stored"\nprotect = true', """
+            ALTER TABLE notes ADD writes int DEFAULT 0;
+            CREATE FUNCTION touch() RETURNS trigger LANGUAGE plpgsql AS
+              'BEGIN NEW.writes = OLD.writes + 1; NEW.body = upper(NEW.body); RETURN NEW; END';
+            CREATE TRIGGER touch BEFORE UPDATE ON notes FOR EACH ROW EXECUTE FUNCTION touch()""")
+        self.save(1, draft="it's \\ $1; --", cursor=4, private="stays here")
+        for _ in range(3):  # A loop would write once more in each round.
+            self.drain()
+            self.projected()
+        self.assertEqual(self.row(1, "body, place, writes"), "IT'S \\ $1; --|4|1")
+        self.assertEqual(self.item(1), {
+            "id": {"N": "1"}, "title": {"S": "first"}, "writes": {"N": "1"}, "stored": {"BOOL": True},
+            "draft": {"S": "it's \\ $1; --"}, "cursor": {"N": "4"}, "private": {"S": "stays here"}})
+        self.assertEqual((self.metric("written_behind_rows_total"), self.metric("write_behind_delay_seconds_count")), (1, 1))
+        self.save(1, draft=None)
+        self.drain()
+        self.assertEqual(self.row(1, "body IS NULL, place"), "t|4")
+        self.daemon.do("verify")
+
+    def test_expiry_loses_no_draft_and_deletes_nothing(self):
+        self.begin("brief", DRAFTS + 'ttl = { attribute = "expires" }\nexists = "stored"')
+        self.save(1, draft="written", expires=int(time.time()) + 2)
+        self.drain()
+        self.daemon.end()
+        self.save(2, draft="owed", expires=int(time.time()) + 2)
+        self.save(3, draft="only owed", expires=int(time.time()) + 2)
+        pair.eventually("the items expire", lambda: not any(map(self.item, (1, 2, 3))))
+        self.save(1, cursor=1)
+        self.save(2, cursor=2)
+        self.daemon.start()
+        self.drain()
+        self.assertEqual([self.row(key) for key in (1, 2, 3)], ["first|written|1", "first|owed|2", "first|only owed|"])
+        self.save(4, expires=1)
+        self.daemon.do("verify")
+
+    def test_past_the_limit_drafts_are_refused_and_drop_loses_none(self):
+        self.begin("bounded", DRAFTS + "owed_limit_bytes = 4000")
+        self.daemon.end()
+        saved = []
+        for key in range(1, 41):
+            try:
+                self.save(key, draft="x" * 400)
+                saved.append(str(key))
+            except botocore.exceptions.ClientError as error:
+                self.assertRegex(str(error), "ThrottlingException.*holds its limit")
+                self.assertNotIn("draft", self.item(key))
+        self.assertTrue(0 < len(saved) < 20, saved)
+        self.assertCountEqual(self.owed("--all"), saved)
+        self.assertIn("did not reach PostgreSQL in time", self.daemon.run("owed", "--wait", "--timeout", "0").stderr)
+        self.assertIn("still owes rows", self.daemon.run("drop").stderr)
+        self.daemon.do("owed", "--write")
+        self.assertCountEqual(self.sql("SELECT id FROM bounded WHERE body IS NOT NULL").split(), saved)
+        self.assertIn("ended write-behind of bounded", self.daemon.run("drop", "--forget").stdout)
+        self.assertEqual(self.sql("SELECT count(*) FROM fastpath_pair.versions WHERE target = 'bounded'"), "0")
+        self.save(40, draft="not owed")
+        self.assertEqual(self.owed("--all"), {})
+
+    def test_refused_rows_are_set_aside_until_a_newer_draft_or_a_repair(self):
+        self.begin("strict", more_sql="""
+            ALTER TABLE strict ADD CONSTRAINT positive CHECK (place > 0),
+              ADD FOREIGN KEY (place) REFERENCES strict DEFERRABLE INITIALLY DEFERRED""")
+        self.daemon.end()
+        for key in range(1, 41):
+            self.save(key, draft="good")
+        self.sql("DELETE FROM strict WHERE id = 6")
+        bad = {1: ({"cursor": -1}, "positive"), 2: ({"draft": "x" * 501}, "too long"), 3: ({"draft": 5}, "has the type N"),
+               4: ({"draft": "a\0b"}, "U+0000"), 5: ({"cursor": 77}, "foreign key"), 6: ({"cursor": 1}, "has no row"),
+               77: ({"draft": "early"}, "has no row"), 1.5: ({"draft": "half"}, "invalid input")}
+        for key, (attributes, _) in bad.items():
+            self.save(key, **attributes)
+        self.daemon.start()
+        aside = self.owed("--wait")
+        self.assertCountEqual(aside, map(str, bad))
+        for key, (_, reason) in bad.items():
+            self.assertIn(reason, aside[str(key)]["refusal"])
+        self.assertEqual(self.sql("SELECT count(*), count(body) FROM strict"), "39|34")
+        self.assertEqual(self.daemon.run("owed").returncode, 1)
+        pair.eventually("the metric counts them", lambda: self.metric("owed_rows_set_aside") == len(bad))
+
+        self.save(1, cursor=9)
+        self.sql("INSERT INTO strict VALUES (77, 'late')")
+        pair.eventually("three rows are written", lambda: len(self.owed("--all")) == len(bad) - 3)
+        self.assertEqual([self.row(key) for key in (1, 5, 6, 77)], ["first|good|9", "first|good|77", "", "late|early|"])
+        self.assertEqual(self.daemon.run("owed", "--discard").returncode, 2)
+        self.assertEqual(self.owed("--discard", "strict")["3"]["values"], {"draft": {"N": "5"}})
+        self.drain()
+
+    def test_locked_rows_hold_up_no_others_and_a_claim_outdates_older_drafts(self):
+        self.begin("busy")
+        self.daemon.end()
+        for key in range(1, 41):
+            self.save(key, draft="saved")
+        claim = f"SELECT fastpath_pair.claim('busy', ARRAY['1'], {self.owed('--all')['1']['version']})"
+        with self.transaction(f"{claim}; UPDATE busy SET body = 'published' WHERE id = 1;"
+                              "UPDATE busy SET title = 'edited' WHERE id <= 20"):
+            self.daemon.start()
+            pair.eventually("the free rows are written", lambda: self.sql("SELECT count(body) FROM busy") == "20")
+            self.assertEqual(self.owed(), {})
+        self.drain()
+        self.assertEqual([self.row(1), self.row(2), self.sql(claim)], ["edited|published|", "edited|saved|", "f"])
+        self.save(1, draft="newer")
+        self.drain()
+        self.assertEqual(self.row(1), "edited|newer|")
+
+    def test_an_error_of_the_whole_table_sets_nothing_aside(self):
+        self.begin("altered")
+        self.save(1, draft="before")
+        self.drain()
+        self.sql("ALTER TABLE altered RENAME body TO bodi")
+        self.save(1, draft="after")
+        pair.eventually("the metrics tell it", lambda: self.metric("write_behind_failing") == self.metric("owed_rows") == 1)
+        self.assertEqual(self.owed(), {})
+        self.assertIn('no writable column "body"', self.daemon.run("check").stdout)
+        self.sql("ALTER TABLE altered RENAME bodi TO body")
+        self.drain()
+        self.assertEqual(self.row(1), "first|after|")
+        pair.eventually("the metrics recover", lambda: self.metric("write_behind_failing") == self.metric("owed_age_seconds") == 0)
+
+    def test_a_protected_column_becomes_a_draft_and_back(self):
+        self.begin("turned", "protect = true\n#write_behind = { title = 'title' }")
+        for old, new in (("#write_behind", "write_behind"), ("write_behind", "#write_behind")):
+            self.daemon.end()
+            self.edit_config(old, new)
+            self.daemon.start()
+            self.projected()
+            if new == "write_behind":
+                self.assertEqual(self.item(2)["title"], {"S": "first"})
+                self.save(1, title="drafted")
+                self.drain()
+        self.assertRaises(botocore.exceptions.ClientError, self.save, 1, title="refused")
+        self.assertEqual(self.row(1), "drafted||")
+        self.world.wait_until_equal("turned")
+
+    def test_mappings_share_a_table_and_an_item_writes_only_its_own_row(self):
+        uuid = "a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11"
+        self.sql("CREATE TABLE mails (id uuid PRIMARY KEY, body text); CREATE TABLE posts (id int PRIMARY KEY, body text);"
+                 f"INSERT INTO mails VALUES ('{uuid}'); INSERT INTO posts VALUES (7)")
+        rules = "into = 'shared'\nwrite_behind = { draft = 'body' }"
+        self.follow("shared", mapping("mails", rules, "MAIL#{id}") + mapping("posts", rules, "POST#{id}"))
+        wrong = [f"MAIL#{uuid.upper()}", "POST#07", "OTHER#7", "POST#7\0"]
+        for key in [f"MAIL#{uuid}", "POST#7", *wrong]:
+            self.save(key, draft="wrong" if key in wrong else key[:4])
+        self.assertCountEqual(self.owed("--wait"), wrong)
+        self.assertEqual(self.sql("SELECT mails.body, posts.body FROM mails, posts"), "MAIL|POST")
+
+    def test_the_script_of_check_gives_a_plain_role_all_that_it_needs(self):
+        self.sql("DROP SCHEMA IF EXISTS fastpath_pair CASCADE; CREATE ROLE plain LOGIN;"
+                 "CREATE TABLE granted (id int PRIMARY KEY, title text, body text, place int); INSERT INTO granted VALUES (1)")
+        self.table, self.client = "granted", drafts.sdk(self.world)
+        self.daemon = self.world.daemon("granted", mapping("granted"))
+        self.edit_config("user=pair", "user=plain")
+        self.assertIn("may not write the drafts of granted", self.daemon.run("check").stdout)
+        self.sql(self.daemon.run("check", "--script").stdout)
+        self.daemon.do("check")
+        self.daemon.start()
+        self.world.wait_until_equal("granted")
+        self.save(1, draft="allowed")
+        self.drain()
+        self.assertEqual(self.row(1), "|allowed|")
+
+    def test_the_statements_by_themselves(self):
+        url = f"host=127.0.0.1 port={self.world.postgres.port} dbname=postgres user=pair"
+        subprocess.run([pair.BIN / "hybrid_write_rows", "--gtest_brief=1"], env={**os.environ, "FASTPATH_TEST_POSTGRES": url},
+                       check=True)
+
+
+if __name__ == "__main__":
+    drafts.main()
