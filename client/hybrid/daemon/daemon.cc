@@ -111,7 +111,8 @@ absl::Status Daemon::Run() {
     const auto begun = std::chrono::steady_clock::now();
     absl::Status status = WaitForLease();
     if (status.ok() && !stop_) status = Follow();
-    counters_.active = counters_.streaming = false;
+    counters_.streaming = false;
+    counters_.active = !stop_ && holder_ != nullptr && holder_->held();
     if (stop_) break;
     if (status.ok()) pause = kFirstPause;
     if (!status.ok()) status = OnBroken(status);
@@ -159,6 +160,7 @@ absl::Status Daemon::WaitForLease() {
   }
   auto said = std::chrono::steady_clock::time_point{};
   while (!stop_ && !holder_->WaitUntilHeld(kSlice)) {
+    counters_.active = false;
     const auto now = std::chrono::steady_clock::now();
     const std::string other = holder_->other();
     if (other.empty() || now - said < kSayEvery) continue;
