@@ -75,6 +75,7 @@ absl::Status Follower::Run() {
   if (!stream.ok()) return stream.status();
   spdlog::info("follows_stream slot={} generation={}", options_.slot, options_.generation);
   ++counters_.connections;
+  counters_.changes.BeginStream();
   counters_.streaming = true;
   stream_ = &*stream;
   acknowledged_ = std::make_shared<Acknowledged>();
@@ -239,6 +240,7 @@ absl::Status Follower::TakeRelation(const Relation& relation) {
 absl::Status Follower::TakeTruncate(const Truncate& truncate) {
   position_.ordinal += 2;
   for (const uint32_t relation : truncate.relations) {
+    counters_.changes.Note(relation, begin_.commit);
     for (const BindingPtr& binding : bindings_[relation]) {
       absl::Status status = mappings_.OnTruncate(binding->name(), position_);
       if (!status.ok()) return status;
@@ -249,6 +251,7 @@ absl::Status Follower::TakeTruncate(const Truncate& truncate) {
 
 absl::Status Follower::TakeRow(const RowChange& change) {
   position_.ordinal += 2;
+  counters_.changes.Note(change.relation, begin_.commit);
   const auto found = bindings_.find(change.relation);
   if (found == bindings_.end()) {
     return absl::DataLossError(

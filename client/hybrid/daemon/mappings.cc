@@ -569,6 +569,7 @@ void Mappings::Count(Counters& counters) {
   uint64_t filling = 0;
   uint64_t stopped = 0;
   uint64_t differing = 0;
+  uint64_t drifted = 0;
   std::optional<uint64_t> verified_s;
   std::lock_guard lock(mutex_);
   for (const Entry& entry : entries_) {
@@ -577,11 +578,13 @@ void Mappings::Count(Counters& counters) {
     if (record.state == State::kStopped) ++stopped;
     if (record.state != State::kLive) continue;
     if (record.differences > 0) ++differing;
+    if (record.drifted) ++drifted;
     verified_s = std::min(verified_s.value_or(record.verified_s), record.verified_s);
   }
   counters.mappings_filling = filling;
   counters.mappings_stopped = stopped;
   counters.mappings_differing = differing;
+  counters.mappings_drifted = drifted;
   counters.verified_s = verified_s.value_or(0);
 }
 

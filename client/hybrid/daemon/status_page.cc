@@ -25,6 +25,7 @@ constexpr std::chrono::seconds kRequestLimit{10};
 constexpr size_t kAskingLimit = 64;  // Requests that are still coming; then the oldest goes.
 constexpr int kBacklog = 512;        // Many programs may begin to wait at once.
 constexpr size_t kRequestBytes = 8192;
+constexpr uint64_t kChangesLagLimitMs = 1000;
 
 struct Metric {
   const char* name;
@@ -103,6 +104,8 @@ std::string MetricsText(const Counters& c, int64_t now_us) {
        c.mappings_stopped},
       {"mappings_differing", "gauge", "Mappings whose latest verification left differences",
        c.mappings_differing},
+      {"mappings_drifted", "gauge", "Those with missing, extra or mistyped attributes",
+       c.mappings_drifted},
       {"compared_reads_total", "counter", "Reads that were compared in both stores",
        c.compared_reads},
       {"compared_mismatches_total", "counter", "Keys of compared reads that differed",
@@ -217,7 +220,12 @@ std::string StatusPage::AnswerTo(std::string_view path) const {
     if (counters_.streaming) return Answer(200, "OK", "follows\n");
     return Answer(503, "Service Unavailable", "does not follow: look at the log\n");
   }
-  std::string paths = "there are /metrics, /healthz";
+  if (path == "/changes") {
+    const bool in_time = counters_.streaming && LagMs(counters_, NowUs()) <= kChangesLagLimitMs;
+    if (in_time) return Answer(200, "OK", counters_.changes.Json());
+    return Answer(503, "Service Unavailable", "this daemon does not know the latest changes\n");
+  }
+  std::string paths = "there are /changes, /metrics, /healthz";
   for (const Route& route : routes_) absl::StrAppend(&paths, ", ", route.path);
   return Answer(404, "Not Found", paths + "\n");
 }

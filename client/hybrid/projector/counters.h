@@ -6,10 +6,13 @@
 #include <atomic>
 #include <cstdint>
 
+#include "client/hybrid/projector/last_commits.h"
+
 namespace fastpath::hybrid {
 
 struct Counters {
   using Count = std::atomic<uint64_t>;
+  CommitNotes changes;
   Count rows{0};          // Row changes that Fastpath has.
   Count stale{0};         // Row changes that Fastpath had already, or a newer one.
   Count copied{0};        // Rows of backfills.
@@ -36,6 +39,7 @@ struct Counters {
   Count mappings_filling{0};    // Their rows are being copied.
   Count mappings_stopped{0};    // Their changes are ignored until a person acts.
   Count mappings_differing{0};  // Their latest verification left differences.
+  Count mappings_drifted{0};    // Some of these differences are of shape.
   Count compared_reads{0};
   Count compared_mismatches{0};
   Count entities_paused{0};  // Their leader changes.

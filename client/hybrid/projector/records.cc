@@ -41,6 +41,7 @@ MappingRecord MappingOf(const Item& item) {
   record.whole = TruthAt(item, "whole");
   record.verified_s = NumberAt(item, "verified");
   record.differences = NumberAt(item, "differences");
+  record.drifted = TruthAt(item, "drifted");
   record.last = TextsAt(item, "last");
   record.partitions = TextsAt(item, "partitions");
   record.labels = TextsAt(item, "labels");
@@ -208,6 +209,7 @@ absl::Status Records::Begin(const std::string& name, MappingRecord& record) {
   record.state = MappingRecord::State::kFilling;
   record.run = client::NewToken();
   record.begun = record.rows = record.verified_s = record.differences = 0;
+  record.drifted = false;
   record.last.clear();
   record.reason.clear();
   Item item = client::MakeItem({{kKey, MappingName(name)},
@@ -273,9 +275,11 @@ absl::Status Records::Stop(const std::string& name, const MappingRecord& record,
 }
 
 absl::Status Records::SaveVerified(const std::string& name, const std::string& run,
-                                   uint64_t verified_s, uint64_t differences) {
-  const client::Update update =
-      client::Update().Set("verified", verified_s).Set("differences", differences);
+                                   uint64_t verified_s, uint64_t differences, bool drifted) {
+  const client::Update update = client::Update()
+                                    .Set("verified", verified_s)
+                                    .Set("differences", differences)
+                                    .Set("drifted", drifted);
   return Outcome(client_->Update(KeyOf(MappingName(name)), update, Attr("run") == run).Wait(),
                  absl::StrCat("note that mapping ", name, " was verified"));
 }

@@ -8,7 +8,7 @@
 //   PAIR/mapping/NAME      {run: S, state: S, generation: N, shape: S, shape_at: N, begun: N,
 //                           last: L of S, rows: N, expected: N, sweep: B, partitions: L of S,
 //                           space: N, labels: L of S, led: L of S, reason: S, whole: BOOL,
-//                           verified: N, differences: N}
+//                           verified: N, differences: N, drifted: BOOL}
 //   PAIR/aside/NAME/ROW    {mapping: S, row: S, position: B, reason: S}
 //   PAIR/modes             modes/mode.h
 //   PAIR/compare...        modes/compared.h
@@ -78,6 +78,7 @@ struct MappingRecord {
   // The latest verification since the copy: its Unix time, and the differences that remained.
   uint64_t verified_s = 0;
   uint64_t differences = 0;
+  bool drifted = false;  // Some of them are of shape: a missing, extra or mistyped attribute.
 };
 
 // A row that Fastpath does not take.
@@ -125,7 +126,7 @@ class Records {
                     const std::string& reason);
   // Aborted: the mapping was copied anew since `run` was read, or has no record.
   absl::Status SaveVerified(const std::string& name, const std::string& run, uint64_t verified_s,
-                            uint64_t differences);
+                            uint64_t differences, bool drifted);
   // Requests the removal of items written before `position`. This covers earlier requests.
   absl::Status WantSweep(const std::string& name, const Position& position);
 

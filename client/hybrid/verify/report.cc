@@ -104,6 +104,9 @@ std::string JsonOf(const VerifyTotals& totals) {
 void VerifyReport::Tell(const Mapping& mapping, const Finding& finding) {
   for (const Difference& difference : finding.differences) {
     if (finding.repaired) ++repaired_;
+    const bool of_shape =
+        !difference.attribute.empty() && difference.kind != Difference::Kind::kStale;
+    if (of_shape && !finding.repaired) ++drifts_;
     if (++differences_ > kLines && !json_) continue;
     Print(json_ ? JsonOf(mapping, finding, difference) : TextOf(mapping, finding, difference));
   }

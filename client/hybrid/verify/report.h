@@ -42,6 +42,8 @@ class VerifyReport {
   void Tell(const Mapping& mapping, const Finding& finding);
   // Differences so far that were not repaired.
   uint64_t left() const { return differences_ - repaired_; }
+  // Counts the missing, extra and mistyped attributes that were not repaired. It only grows.
+  uint64_t drifts() const { return drifts_; }
   // Adds the differences to `totals`, and begins anew.
   void End(VerifyTotals& totals);
 
@@ -49,6 +51,7 @@ class VerifyReport {
   const bool json_;
   uint64_t differences_ = 0;
   uint64_t repaired_ = 0;
+  uint64_t drifts_ = 0;
 };
 
 }  // namespace fastpath::hybrid

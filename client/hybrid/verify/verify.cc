@@ -76,11 +76,14 @@ absl::Status Verifier::Run(const Mapping& mapping, VerifyReport& report, VerifyT
   const auto tell = [&](const Finding& finding) { report.Tell(mapping, finding); };
   return WithWork(mapping, tell, totals, [&](Work& work) {
     const uint64_t others = report.left();
+    const uint64_t drifts = report.drifts();
     absl::Status status = work.judge->CheckCopy();
     if (status.ok()) status = CompareRows(work, totals);
     if (status.ok()) status = CompareItems(work);
     if (status.ok()) status = SettleSome(work, 1);
-    return status.ok() ? Note(mapping, work.judge->copy(), report.left() - others) : status;
+    return status.ok()
+               ? Note(mapping, work.judge->copy(), report.left() - others, report.drifts() > drifts)
+               : status;
   });
 }
 
@@ -105,16 +108,16 @@ absl::Status Verifier::RunAtRest(const Mapping& mapping, Tell tell, VerifyTotals
   });
 }
 
-absl::Status Verifier::Note(const Mapping& mapping, const MappingRecord& copy,
-                            uint64_t differences) {
+absl::Status Verifier::Note(const Mapping& mapping, const MappingRecord& copy, uint64_t differences,
+                            bool drifted) {
   const bool all = options_.sample.part == 1;
   if (!all && differences == 0) return absl::OkStatus();
   if (all) {
-    return records_.SaveVerified(mapping.name, copy.run, static_cast<uint64_t>(NowS()),
-                                 differences);
+    return records_.SaveVerified(mapping.name, copy.run, static_cast<uint64_t>(NowS()), differences,
+                                 drifted);
   }
   return records_.SaveVerified(mapping.name, copy.run, copy.verified_s,
-                               std::max(differences, copy.differences));
+                               std::max(differences, copy.differences), drifted || copy.drifted);
 }
 
 absl::Status Verifier::SettleSome(Work& work, size_t many) {

@@ -77,7 +77,8 @@ class Verifier {
   // Adds those of the keys to the suspects that have an item, but no row now.
   absl::Status AddWithoutRow(Work& work, std::vector<RowKey> keys);
   // Saves the result for the metrics. A sample without differences does not clear earlier ones.
-  absl::Status Note(const Mapping& mapping, const MappingRecord& copy, uint64_t differences);
+  absl::Status Note(const Mapping& mapping, const MappingRecord& copy, uint64_t differences,
+                    bool drifted);
   // Judges the suspects if there are at least `many`.
   absl::Status SettleSome(Work& work, size_t many);
   absl::Status Throttle(const Work& work) const;
