@@ -3,7 +3,7 @@
 # The alerts and dashboards go by the names of the jobs: the nodes of a cluster are one job, whose
 # name begins with fastpath-node, and the daemons of a pair are one, whose name begins with
 # fastpath-pair. A second cluster or pair is a job of its own, such as fastpath-pair-billing.
-# Without a pair, remove its job and pair_alerts.yml here.
+# Without a pair, keep only the job and the rules of the nodes.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
@@ -11,6 +11,7 @@ global:
 rule_files:
   - node_alerts.yml
   - pair_alerts.yml
+  - hybrid_alerts.yml
 
 scrape_configs:
   - job_name: fastpath-node
@@ -19,3 +20,6 @@ scrape_configs:
   - job_name: fastpath-pair
     static_configs:
       - targets: ["127.0.0.1:7490"]
+  - job_name: my-application # Any name, for a program that shows Repository::MetricsText.
+    static_configs:
+      - targets: ["127.0.0.1:7506"]

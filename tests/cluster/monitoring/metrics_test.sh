@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A running fastpathd or fastpath-pair shows every metric that the alerts and dashboards of
-# cluster/monitoring use.
+# cluster/monitoring use. The suite hybrid_example does the same for the files hybrid_*.
 set -euo pipefail
 # shellcheck source=tests/cluster/lib.sh
 source "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
@@ -39,7 +39,7 @@ wait "$pair" || fail "it did not end in order: $(cat "$work/pair.log")"
 grep -qx fastpath_pair_active "$work/pair.shown" || fail 'the pair shows no metrics'
 
 step 'what the alerts and dashboards name'
-named=$(grep -ohE '\bfastpath_[a-z_]+' "$root"/cluster/monitoring/*_{alerts.yml,dashboard.json} |
+named=$(grep -ohE '\bfastpath_[a-z_]+' "$root"/cluster/monitoring/{node,pair}_{alerts.yml,dashboard.json} |
   sed 's/_bucket$//' | sort -u)
 [[ $(wc -l <<<"$named") -gt 10 ]] || fail "they name too little: $named"
 lacking=$(comm -23 <(printf '%s\n' "$named") <(sort -u "$work/shown" "$work/pair.shown"))
