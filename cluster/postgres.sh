@@ -8,6 +8,8 @@
 #   DATA/pair.toml          which tables Fastpath serves, and how
 
 pg_bin=/usr/lib/postgresql/15/bin
+# The sample database. client/hybrid/example/run sets its own.
+pg_database=shop pg_schema=${root:?}/cluster/example/shop.sql pair_template=$root/cluster/example/pair.toml
 pg_port() { say $((${base_port:?} + 4)); }
 pair_port() { say $((base_port + 5)); }
 
@@ -82,12 +84,13 @@ start_postgres() {
   make_example "$data"
 }
 
-# make_example DATA: makes the database `shop` if there is none. It gets this name once it is complete.
+# make_example DATA: makes the sample database if there is none. It gets its name once it is complete.
 make_example() {
-  [[ -z $(query_postgres "$1" postgres -c "SELECT 1 FROM pg_database WHERE datname = 'shop'") ]] || return 0
-  query_postgres "$1" postgres -c 'DROP DATABASE IF EXISTS shop_new' -c 'CREATE DATABASE shop_new' 2>/dev/null
-  query_postgres "$1" shop_new -1 -f "${root:?}/cluster/example/shop.sql" >/dev/null
-  query_postgres "$1" postgres -c 'ALTER DATABASE shop_new RENAME TO shop'
+  local new=${pg_database}_new
+  [[ -z $(query_postgres "$1" postgres -c "SELECT 1 FROM pg_database WHERE datname = '$pg_database'") ]] || return 0
+  query_postgres "$1" postgres -c "DROP DATABASE IF EXISTS $new" -c "CREATE DATABASE $new" 2>/dev/null
+  query_postgres "$1" "$new" -1 -f "$pg_schema" >/dev/null
+  query_postgres "$1" postgres -c "ALTER DATABASE $new RENAME TO $pg_database"
 }
 
 # make_pair_toml DATA: writes the example's mapping file, with this cluster's addresses, if there is none.
@@ -98,7 +101,7 @@ make_pair_toml() {
   folder=${1//\\/\\\\} # As TOML writes it, then for sed.
   folder=${folder//\"/\\\"}
   sed -e "s|@PG_PORT@|$(pg_port)|; s|@HTTP_PORT@|$(pair_port)|; s|@ENDPOINTS@|\"${list//,/\", \"}\"|" \
-    -e "s|@DATA@|${folder//[&|\\]/\\&}|" "$root/cluster/example/pair.toml" >"$1/pair.toml.new"
+    -e "s|@DATA@|${folder//[&|\\]/\\&}|" "$pair_template" >"$1/pair.toml.new"
   mv "$1/pair.toml.new" "$1/pair.toml"
 }
 

@@ -34,6 +34,7 @@ LIBRARIES = {
               "termios.h", "dlfcn.h", "iconv.h"),
     "openssl": ("openssl/",),
     "zlib": ("zlib.h",),
+    "httplib": ("httplib.h",),
     "libpq": ("libpq-fe.h",),
     "instructions": ("nmmintrin.h", "immintrin.h"),
 }
@@ -59,6 +60,8 @@ ROOMS = {
                             libraries=("absl", "protobuf")),
     "client/cli": dict(rooms=("client", "pure"),
                        libraries=("absl", "protobuf", "simdjson", "cli11", "zlib", "posix")),
+    "client/hybrid/example": dict(rooms=("client/hybrid", "client", "pure"),
+                                  libraries=("absl", "httplib", "openssl", "cli11", "posix")),
     "client/hybrid": dict(rooms=("client", "pure"),
                           libraries=("absl", "protobuf", "libpq", "toml", "cli11", "spdlog", "posix")),
     "client": dict(rooms=("client/internal", "client/internal/io", "pure"),

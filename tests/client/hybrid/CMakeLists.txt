@@ -14,7 +14,8 @@ target_link_libraries(hybrid_write_rows PRIVATE fastpath_hybrid GTest::gtest_mai
 fastpath_test_level(hybrid_write_rows 0)
 
 if(TARGET fastpathd AND TARGET fastpath)
-  foreach(suite pair failures first_day verify joins modes write_behind write_behind_kills)
+  foreach(suite pair failures first_day verify joins modes write_behind write_behind_kills
+                reports)
     add_test(NAME hybrid_${suite} COMMAND ${FASTPATH_DEBIAN_PYTHON} -B
              ${CMAKE_CURRENT_SOURCE_DIR}/${suite}_test.py)
     fastpath_cluster_suite(hybrid_${suite})
@@ -23,3 +24,9 @@ if(TARGET fastpathd AND TARGET fastpath)
                          ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
   endforeach()
 endif()
+
+add_executable(hybrid_report_runner report_runner.cc)
+target_link_libraries(hybrid_report_runner PRIVATE fastpath_hybrid)
+fastpath_test_level(hybrid_report_runner 0)
+
+add_subdirectory(example)

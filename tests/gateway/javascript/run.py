@@ -4,35 +4,21 @@ FOLDER keeps the installed packages and npm's cache, so that a second run needs 
 FASTPATH_BIN names the folder of the built fastpathd and fastpath.
 """
 
-import filecmp
 import os
 import pathlib
-import shutil
 import subprocess
 import sys
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "python"))
+sys.path.insert(0, str(HERE.parents[1] / "support"))
 import harness  # noqa: E402
-
-
-def install(folder):
-    """Installs the packages of package-lock.json with `npm ci`; the source tree stays as it is."""
-    installed = folder / "node_modules" / "package-lock.json"
-    wanted = HERE / "package-lock.json"
-    if installed.exists() and filecmp.cmp(installed, wanted, shallow=False):
-        return
-    folder.mkdir(parents=True, exist_ok=True)
-    for name in ("package.json", "package-lock.json"):
-        shutil.copy(HERE / name, folder)
-    subprocess.run(["npm", "ci", "--cache", folder / "npm_cache", "--prefer-offline", "--no-audit", "--no-fund",
-                    "--ignore-scripts"], cwd=folder, check=True)
-    shutil.copy(wanted, installed)
+import npm  # noqa: E402
 
 
 def main():
     folder = pathlib.Path(sys.argv[1]).resolve()
-    install(folder)
+    npm.install(HERE, folder)
     cluster = harness.cluster()
     environment = {
         **os.environ, **cluster.settings, "NODE_PATH": str(folder / "node_modules"),

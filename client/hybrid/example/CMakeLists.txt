@@ -1,0 +1,9 @@
+# fastpath-example: built only if its HTTP library is installed, as `run` and tests/run do.
+pkg_check_modules(httplib QUIET IMPORTED_TARGET cpp-httplib)
+if(NOT httplib_FOUND)
+  return()
+endif()
+find_package(OpenSSL REQUIRED)
+add_executable(fastpath-example call.cc guards.cc proposals.cc server.cc main.cc)
+target_link_libraries(fastpath-example PRIVATE fastpath_hybrid PkgConfig::httplib OpenSSL::Crypto)
+fastpath_units(fastpath-example)

@@ -1,0 +1,69 @@
+#include "client/hybrid/example/call.h"
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "client/hybrid/postgres/json_text.h"
+#include "partition/model/encoded.h"
+
+namespace fastpath::example {
+namespace {
+
+// As in schema.sql. A draft reaches PostgreSQL after it was acknowledged, so the service has to
+// refuse what PostgreSQL would refuse.
+constexpr size_t kTextLimitBytes = 64000;
+
+bool ReadText(const client::Value* value, std::string& text) {
+  if (value == nullptr || !value->is(model::Type::kString)) return false;
+  text = value->text();
+  return text.size() <= kTextLimitBytes && model::IsUtf8(text) &&
+         text.find('\0') == std::string::npos;
+}
+
+Reply NoText(const char* name) {
+  return Refusal(400, absl::StrCat("The body needs \"", name, "\": a UTF-8 text of at most ",
+                                   kTextLimitBytes, " bytes, none of them zero."));
+}
+
+bool ReadVersion(const client::Value* value, uint64_t& version) {
+  return value != nullptr && value->is(model::Type::kNumber) &&
+         absl::SimpleAtoi(value->number().ToString(), &version) && version <= INT64_MAX;
+}
+
+}  // namespace
+
+Reply Refusal(int status, const std::string& message) {
+  return {.body = client::MakeItem({{"error", message}}),
+          .status = status,
+          .retry_after_s = status == 503 ? 1 : 0};
+}
+
+Reply Refusal(const hybrid::Error& error) {
+  using hybrid::ErrorClass;
+  if (error.kind == ErrorClass::kInvalid) return Refusal(400, error.message);
+  if (error.kind == ErrorClass::kNotFound) return Refusal(404, "There is no such proposal.");
+  if (error.kind == ErrorClass::kInternal) return Refusal(500, error.message);
+  if (error.kind == ErrorClass::kConflict) {
+    Reply reply = Refusal(409, "The proposal was changed meanwhile. Check it, and try again.");
+    if (error.current) reply.body.Set("proposal", client::Value::Map(error.current->values));
+    reply.body.Set("token", client::Value::String(error.token));
+    return reply;
+  }
+  Reply reply = Refusal(503, error.message);
+  reply.unknown = error.kind == ErrorClass::kUnknown;
+  return reply;
+}
+
+std::optional<Reply> ReadBody(const std::string& json, Needs needs, Call& call) {
+  const absl::StatusOr<client::Value> body = hybrid::ParseJson(json.empty() ? "{}" : json);
+  if (!body.ok() || !body->is(model::Type::kMap)) {
+    return Refusal(400, "The body is not a JSON object.");
+  }
+  if (needs.title && !ReadText(body->map().Find("title"), call.title)) return NoText("title");
+  if (needs.draft && !ReadText(body->map().Find("draft"), call.draft)) return NoText("draft");
+  if (needs.version && !ReadVersion(body->map().Find("version"), call.version)) {
+    return Refusal(400, "The body needs \"version\": the proposal's version as you last saw it.");
+  }
+  return std::nullopt;
+}
+
+}  // namespace fastpath::example

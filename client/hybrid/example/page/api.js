@@ -1,0 +1,43 @@
+// Calls the service. Shows what a client has to do: pass the newest token to reads, and repeat a
+// request with the same idempotency key while its outcome is not known.
+import { $, showCall } from "./view.js";
+
+const WRITE_TRIES = 20;
+const READ_TRIES = 2; // Few, because autosaves wait behind a read.
+const TIME_LIMIT_MS = 15000;
+
+export const pause = (ms) => new Promise((done) => setTimeout(done, ms));
+export const newKey = () => crypto.getRandomValues(new Uint32Array(4)).join("-");
+
+// One try. `status` is 0 if there was no answer. The token of an `old` request is not the newest.
+export async function send({ name, method = "GET", path, body, key, old = false, user = $("user").value }) {
+  const headers = { "X-User": user, "Content-Type": "application/json" };
+  if (key) headers["Idempotency-Key"] = key;
+  if (sessionStorage.token) headers["X-After"] = sessionStorage.token;
+  let answer;
+  try {
+    const response = await fetch(`api/${path}`,
+      { method, headers, body: JSON.stringify(body), signal: AbortSignal.timeout(TIME_LIMIT_MS) });
+    const header = (field) => response.headers.get(field);
+    answer = {
+      ...await response.json(), ok: response.ok, status: response.status, store: header("X-Store"), trace: header("X-Trace-Id"),
+      replayed: header("Idempotent-Replayed") === "true", ms: header("Server-Timing")?.split("=")[1],
+    };
+  } catch {
+    answer = { ok: false, status: 0, error: "The service does not answer." };
+  }
+  if (answer.token && !old) sessionStorage.token = answer.token;
+  showCall(name, answer);
+  return answer;
+}
+
+// Throws an Error with the `answer` if the request is refused, or if all tries fail.
+export async function call(request) {
+  for (let tries = 1; ; tries++) {
+    const answer = await send(request);
+    if (answer.ok) return answer;
+    const mayPass = answer.status === 0 || answer.status === 503;
+    if (!mayPass || tries === (request.method ? WRITE_TRIES : READ_TRIES)) throw Object.assign(new Error(answer.error), { answer });
+    await pause(1000);
+  }
+}

@@ -1,0 +1,15 @@
+# The example application with all its parts: its page and API, the recipes, kills, and the alerts.
+if(NOT TARGET fastpathd OR NOT TARGET fastpath)
+  return()
+endif()
+
+function(example_suite name file)
+  add_test(NAME ${name} COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${file})
+  fastpath_cluster_suite(${name})
+  set_tests_properties(${name} PROPERTIES TIMEOUT 900 LABELS "slow;rocksdb" RESOURCE_LOCK pairs
+                       ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
+endfunction()
+
+example_suite(hybrid_example example_test.py)
+example_suite(hybrid_example_kills kills_test.py)
+example_suite(hybrid_example_alerts alerts_test.py)

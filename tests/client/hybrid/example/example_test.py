@@ -1,0 +1,141 @@
+"""The example as its users meet it: the command, the page in Chromium, the API, and the TypeScript recipes."""
+
+import json
+import pathlib
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import unittest
+
+from stack import ENDS_WITH_US, NO_LIMITS, PATIENCE_S, ROOT, Stack, eventually, output_of, request
+
+sys.path.insert(0, str(ROOT / "tests/support"))
+import npm  # noqa: E402
+
+HERE = pathlib.Path(__file__).resolve().parent
+PACKAGES = pathlib.Path("javascript").resolve()
+
+
+def setUpModule():
+    npm.install(HERE, PACKAGES)
+
+
+def run_in_node(test, **variables):
+    shutil.copy(HERE / test, PACKAGES)
+    print(output_of("sh", "-c", '. "$0" && exec node "$1"', stack.data / "aws.env", PACKAGES / test,
+                    env={**stack.environment(), **variables}))
+
+
+class CommandTest(unittest.TestCase):
+    def test_one_command_serves_the_page_until_it_is_stopped(self):
+        url = f"http://127.0.0.1:{stack.port + 6}/"
+        with subprocess.Popen([*ENDS_WITH_US, *stack.command, "--", "--quota", "3"], stdout=subprocess.PIPE, text=True) as run:
+            try:
+                self.assertTrue(any(url in line for line in run.stdout))
+                with self.assertRaisesRegex(AssertionError, "runs already"):
+                    output_of(*stack.command)
+                run_in_node("page.test.js", EXAMPLE_URL=url, CHROMIUM=shutil.which("chromium"))
+            finally:
+                run.send_signal(signal.SIGTERM)
+                said = run.communicate(timeout=PATIENCE_S)[0]
+        self.assertEqual(run.returncode, 0)
+        self.assertIn("stopped PostgreSQL", said)
+        for port in (2, 5, 6):
+            self.assertEqual(request(stack.port + port, "GET", "/metrics").status, 0)
+
+
+class RecipesTest(unittest.TestCase):
+    def test_the_recipes_run_as_they_stand(self):
+        manual = (ROOT / "client/hybrid/RECIPES.md").read_text(encoding="utf-8")
+        (PACKAGES / "recipes.ts").write_text("\n".join(re.findall(r"```ts\n(.*?)```", manual, re.DOTALL)), encoding="utf-8")
+        output_of("node_modules/.bin/tsc", "--strict", "--skipLibCheck", "--module", "node16", "--lib", "es2022", "recipes.ts",
+                  cwd=PACKAGES)
+        stack.start()
+        stack.fastpath(*re.search(r"table create .*", manual)[0].split())
+        run_in_node("recipes.test.js", PAIR_URL=f"http://127.0.0.1:{stack.port + 5}", PAIR_PID=str(stack.pid("pair")))
+
+
+class ServiceTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        stack.start()
+        cls.service = stack.service("--log-calls", *NO_LIMITS)
+        cls.addClassCleanup(cls.service.kill)
+
+    def test_bad_requests_are_refused_with_the_reason(self):
+        draft, publish = ("PUT", "proposals/bikes/draft"), ("POST", "proposals/bikes/publish")
+        for status, words, arguments, options in [
+                (400, "X-User", ("GET", "proposals"), {"user": "a b"}),
+                (400, "X-After", ("GET", "proposals"), {"after": "nonsense"}),
+                (400, "Idempotency-Key", (*publish, {"version": 1}), {"key": ""}),
+                (400, "version", (*publish, {"version": 2**64 - 1}), {}),
+                (400, "version", (*publish, {"version": 1.5}), {}),
+                (400, "title", ("POST", "proposals", {"title": ""}), {}),
+                (400, "JSON", (*draft, "[" * 100000), {}),
+                (400, "draft", (*draft, {"draft": 7}), {}),
+                (400, "zero", (*draft, {"draft": "a\0b"}), {}),
+                (400, "UTF-8", (*draft, b'{"draft": "\xff"}'), {}),
+                (400, "64000", (*draft, {"draft": "x" * 64001}), {}),
+                (413, "large", (*draft, {"draft": "x" * 600000}), {}),
+                (409, "changed", (*publish, {"version": 99}), {}),
+                (404, "proposal", ("GET", "proposals/none"), {}),
+                (404, "proposal", ("PUT", "proposals/none/draft", {"draft": "x"}), {}),
+                (404, "proposal", ("POST", "proposals/none/snapshots"), {}),
+                (404, "route", ("GET", "../../pair.toml"), {})]:
+            with self.subTest(str(arguments)[:80]):
+                answer = self.service.call(*arguments, **options)
+                self.assertEqual(answer.status, status, answer.body)
+                self.assertIn(words, answer.body["error"])
+
+    def test_a_key_belongs_to_one_request_of_one_user(self):
+        first = self.service.do("POST", "proposals", {"title": "a"}, key="k")
+        self.assertEqual(self.service.do("POST", "proposals", {"title": "a"}, key="k"), first)
+        self.assertEqual(self.service.call("POST", "proposals", {"title": "b"}, key="k").status, 422)
+        self.assertNotEqual(self.service.do("POST", "proposals", {"title": "a"}, key="k", user="grace")["id"], first["id"])
+
+    def test_a_request_whose_record_was_lost_takes_effect_once(self):
+        def twice(key, *arguments):
+            first = self.service.do(*arguments, key=key)
+            stack.fastpath("item", "delete", "example_guards", "--key", json.dumps({"key": f"ada.{key}"}))
+            second = self.service.do(*arguments, key=key)
+            self.assertNotEqual(first, second)  # The record would have given the same token and quota.
+            self.assertEqual(first.get("number"), second.get("number"))
+            return {"version": second.get("version")}
+        seen = twice("lost", "POST", "proposals", {"title": "a"})
+        seen = twice("lost1", "PATCH", "proposals/ada.lost", {"title": "b", **seen})
+        seen = twice("lost2", "POST", "proposals/ada.lost/publish", seen)
+        twice("lost3", "POST", "proposals/ada.lost/snapshots")
+        twice("lost4", "DELETE", "proposals/ada.lost", seen)
+        self.assertEqual(stack.sql("SELECT action FROM audit WHERE proposal = 'ada.lost' ORDER BY number").split(),
+                         ["added", "renamed", "published", "deleted"])
+
+    def test_an_autosave_keeps_the_token_of_a_recovered_write(self):
+        self.assertEqual(self.service.do("PUT", "proposals/bikes/draft", {"draft": "x"}, after="latest")["token"], "latest")
+
+    def test_one_trace_id_goes_through_both_stores(self):
+        version = self.service.do("GET", "proposals/bikes")["proposal"]["version"]
+        trace = self.service.call("POST", "proposals/bikes/publish", {"version": version}).headers["X-Trace-Id"]
+        self.assertEqual(stack.sql(f"SELECT action FROM audit WHERE trace = '{trace}'"), "published")
+        for store in ("fastpath", "postgres"):
+            self.assertIn(f"call trace={trace} store={store}", self.service.log.read_text(encoding="utf-8"))
+
+    def test_a_change_by_sql_appears_in_all_reads(self):
+        paths = ("proposals", "proposals/fridays", "audit")
+        for path in paths:
+            eventually(f"{path} is cached", lambda: self.service.call("GET", path).headers["X-Store"] == "cache")
+        stack.sql("UPDATE proposals SET title = 'By SQL', version = version + 1 WHERE id = 'fridays'")
+        eventually("all show it", lambda: all("By SQL" in str(self.service.do("GET", path)) for path in paths))
+
+    def test_the_programs_show_all_metrics_that_alerts_and_dashboards_name(self):
+        files = [*ROOT.glob("cluster/monitoring/*_alerts.yml"), *ROOT.glob("cluster/monitoring/*_dashboard.json")]
+        named = {name for file in files for name in re.findall(r"\bfastpath_(?:repository|pair)_\w+", file.read_text(encoding="utf-8"))}
+        shown = "".join(request(stack.port + port, "GET", "/metrics").body for port in (5, 6))
+        self.assertIn("fastpath_repository_request_seconds_bucket", named)
+        self.assertEqual(named - set(re.findall(r"^\w+", shown, re.MULTILINE)), set())
+
+
+if __name__ == "__main__":
+    stack = Stack(nodes=1)
+    stack.run_tests()

@@ -1,0 +1,128 @@
+// Clicks through the example's page in Chromium, as a person would. example_test.py starts the service.
+// With FASTPATH_PICTURE=FILE it also takes the picture for the example's README.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { chromium } from "playwright-core";
+
+const TITLE = "Solar panels for the warehouse";
+const FIRST = "The warehouse has 900 m² of flat roof. Panels would cover a third of our power.";
+const SECOND = `${FIRST}\n\nTwo offers have come in. The cheaper one pays for itself in seven years.`;
+const MARKUP = "<img src=x onerror=alert(1)> '; --";
+
+const sees = (page, place, text) => page.locator(place).filter({ hasText: text }).first().waitFor();
+const click = (page, name) => page.getByRole("button", { name, exact: true }).first().click();
+
+async function type(page, text) {
+  await page.fill("#draft", text);
+  await sees(page, "#saved", /^Saved$/);
+}
+
+async function rename(page, title) {
+  await page.fill("#title", title);
+  await page.press("#title", "Enter");
+}
+
+const steps = {
+  async "adding twice with one key adds once"(page) {
+    await page.fill("#new-title", TITLE);
+    await click(page, "Add");
+    await sees(page, "#audit", TITLE);
+    await click(page, "Send the last action again");
+    await sees(page, "#notice", "changed nothing");
+    assert.equal(await page.locator("#proposals li", { hasText: TITLE }).count(), 1);
+  },
+  async "an autosave survives a reload"(page) {
+    await type(page, "typed");
+    await page.reload();
+    await sees(page, "#audit", TITLE);
+    assert.equal(await page.inputValue("#draft"), "typed");
+  },
+  async "publish takes what was just typed"(page) {
+    await page.fill("#draft", FIRST);
+    await click(page, "Publish");
+    await sees(page, "#published", FIRST);
+    await sees(page, "#audit tr", `adapublished${TITLE}`);
+  },
+  async "a snapshot restores its text"(page) {
+    await type(page, SECOND);
+    await click(page, "Take snapshot");
+    await sees(page, "#snapshots", "Two offers");
+    await type(page, "a mistake");
+    await click(page, "Restore");
+    await sees(page, "#saved", /^Saved$/);
+    assert.equal(await page.inputValue("#draft"), SECOND);
+    assert.equal(await page.textContent("#published"), FIRST);
+  },
+  async "repeated reads come from the cache"(page) {
+    for (const [button, call] of [["Run again", "audit report"], ["Fetch", "fetch"]]) {
+      for (let tries = 0; !(await page.locator("#calls tr").first().textContent()).startsWith(`${call}cache`); tries++) {
+        assert.ok(tries < 200, call);
+        await click(page, button);
+        await page.waitForTimeout(150);
+      }
+    }
+    if (process.env.FASTPATH_PICTURE) await page.screenshot({ path: process.env.FASTPATH_PICTURE, fullPage: true });
+  },
+  async "an editor with an old version is told so, and markup stays text"(page, visit) {
+    const other = await visit(page.url());
+    await other.selectOption("#user", "grace");
+    await rename(other, MARKUP);
+    await sees(other, "#audit tr", `gracerenamed${MARKUP}`);
+    await click(page, "Publish");
+    await sees(page, "#notice", "changed meanwhile");
+    assert.equal(await page.inputValue("#title"), MARKUP);
+    assert.equal(await page.textContent("#published"), FIRST);
+    assert.equal(await page.locator("img").count(), 0);
+  },
+  async "typing goes on without a network"(page) {
+    await page.context().setOffline(true);
+    await page.fill("#draft", "offline");
+    await sees(page, "#calls", "no answer");
+    assert.equal(await page.textContent("#saved"), "Not saved yet");
+    await page.context().setOffline(false);
+    await sees(page, "#saved", /^Saved$/);
+  },
+  async "the quota ends"(page) {
+    for (let i = 0; i < 7; i++) await click(page, "Take snapshot"); // Enough even if midnight comes between.
+    await sees(page, "#notice", "quota");
+  },
+  async "a deleted proposal leaves the list"(page) {
+    page.once("dialog", (dialog) => dialog.accept());
+    await click(page, "Delete");
+    await sees(page, "#audit tr", `adadeleted${MARKUP}`);
+    assert.equal(await page.locator("#proposals li", { hasText: MARKUP }).count(), 0);
+  },
+  async "the rate limit refuses a flood"(page) {
+    await click(page, "Exceed the rate limit");
+    await sees(page, "#notice", "reached the rate limit");
+  },
+  async "the page fits a phone"(page) {
+    await page.setViewportSize({ width: 375, height: 700 });
+    assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 375);
+  },
+};
+
+test("the page", async () => {
+  // The browser reaches nothing but the service.
+  const browser = await chromium.launch({ executablePath: process.env.CHROMIUM,
+    args: ["--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--disable-gpu"] });
+  const errors = [];
+  const visit = async (url) => {
+    const page = await browser.newPage({ viewport: { width: 1280, height: 760 }, locale: "en-GB" });
+    page.setDefaultTimeout(60000);
+    page.on("pageerror", (error) => errors.push(error));
+    await page.goto(url);
+    await sees(page, "#audit", "added");
+    return page;
+  };
+  try {
+    const page = await visit(process.env.EXAMPLE_URL);
+    for (const [name, step] of Object.entries(steps)) {
+      console.log(name);
+      await step(page, visit).catch(async (error) => assert.fail(`${error.stack}\n${await page.innerText("body")}`));
+    }
+    assert.deepEqual(errors, []);
+  } finally {
+    await browser.close();
+  }
+});

@@ -1,0 +1,19 @@
+"""Packages of npm for tests in JavaScript."""
+
+import filecmp
+import shutil
+import subprocess
+
+
+def install(source, folder):
+    """Installs the packages of `source`/package-lock.json into `folder`; the source tree stays as it is."""
+    installed = folder / "node_modules" / "package-lock.json"
+    wanted = source / "package-lock.json"
+    if installed.exists() and filecmp.cmp(installed, wanted, shallow=False):
+        return
+    folder.mkdir(parents=True, exist_ok=True)
+    for name in ("package.json", "package-lock.json"):
+        shutil.copy(source / name, folder)
+    subprocess.run(["npm", "ci", "--cache", folder / "npm_cache", "--prefer-offline", "--no-audit", "--no-fund",
+                    "--ignore-scripts"], cwd=folder, check=True)
+    shutil.copy(wanted, installed)
