@@ -16,7 +16,9 @@
 namespace fastpath::hybrid {
 namespace {
 
-constexpr size_t kStepGroups = 8;  // A page has about 1 MiB at most.
+// A step waits for Fastpath three times, so few steps keep the delay short. A page has about 1 MiB
+// at most.
+constexpr size_t kStepGroups = 32;
 constexpr uint32_t kStepPageRows = 250;
 // A row that is refused again costs about two transactions, so these steps have one short page.
 constexpr uint32_t kRetryPageRows = 32;
