@@ -28,7 +28,7 @@ void TraceLog::End(uint64_t token, Op op, api::Code code, Micros arrived, Micros
   if (trace.empty()) return;
   const bool notice = now >= next_notice_ && Noteworthy(op, code, now - arrived);
   if (notice) next_notice_ = now + kTraceNoticePause_us;
-  const auto level = notice ? spdlog::level::info : spdlog::level::debug;
+  const auto level = notice ? spdlog::level::warn : spdlog::level::debug;
   if (!spdlog::should_log(level)) return;
   spdlog::log(level, "request trace=\"{}\" op={} code={} took_us={}",
               absl::CHexEscape(trace.mapped()), OpName(op), api::Code_Name(code), now - arrived);
