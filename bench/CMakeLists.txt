@@ -22,6 +22,7 @@ if(TARGET fastpath_hybrid)
   add_executable(fastpath-bench-pairing pairing.cc)
   target_link_libraries(fastpath-bench-pairing PRIVATE fastpath_bench_parts fastpath_client CLI11::CLI11
                                                        PkgConfig::libpq)
+  add_subdirectory(repository)
 endif()
 
 # Other stores and the floor. Their libraries are not among cluster/packages.txt:

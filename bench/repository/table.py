@@ -1,0 +1,38 @@
+"""table.py FOLDER: prints the tables of bench/hybrid. Each file of the folder has a line of JSON for each round."""
+
+import json
+import pathlib
+import statistics
+import sys
+
+MIXES = {"postgres": "PostgreSQL alone", "redis": "PostgreSQL and Redis, cache-aside",
+         "repository": "repository", "tokens": "repository, reads with tokens"}
+
+
+def values(work: str, field: str) -> list[int]:
+    lines = pathlib.Path(sys.argv[1], work).read_text(encoding="utf-8").splitlines()
+    return [json.loads(line)[field] for line in lines]
+
+
+def middle(work: str, field: str) -> float:
+    return statistics.median(values(work, field))
+
+
+def main() -> None:
+    print("| one call at a time | measured | goal |\n|---|---|---|")
+    print(f"| cache hit, µs | p50 {middle('hit', 'p50') / 1e3:.2f}, p99 {middle('hit', 'p99') / 1e3:.2f} | 0.5, 2 |")
+    miss, bare = middle("path", "p50") / 1e3, middle("path", "bare_p50") / 1e3
+    print(f"| read from Fastpath / bare client's get, p50 µs | {miss:.0f} / {bare:.0f} = {miss / bare:.2f} | 1.10 |\n")
+    print("| the mix on | calls/s | of PostgreSQL alone | read p50, p95 µs | write p50 ms | stale reads, all rounds |")
+    print("|---|---|---|---|---|---|")
+    for work, name in MIXES.items():
+        print(f"| {name} | {middle(work, 'rate'):,.0f} | {middle(work, 'rate') / middle('postgres', 'rate'):.2f} "
+              f"| {middle(work, 'p50') / 1e3:,.0f}, {middle(work, 'p95') / 1e3:,.0f} "
+              f"| {middle(work, 'write_p50') / 1e6:.1f} "
+              f"| {sum(values(work, 'stale')):,} of {sum(values(work, 'reads')):,} |")
+    if any(values("tokens", "stale")):
+        sys.exit("a read with a token was stale")
+
+
+if __name__ == "__main__":
+    main()
