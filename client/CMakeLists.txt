@@ -35,7 +35,7 @@ find_package(spdlog REQUIRED)
 file(GLOB_RECURSE hybrid CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} hybrid/*.cc)
 list(FILTER hybrid EXCLUDE REGEX "^hybrid/(main\\.cc|example/)")
 add_library(fastpath_hybrid STATIC ${hybrid})
-target_link_libraries(fastpath_hybrid PUBLIC fastpath_client CLI11::CLI11 absl::str_format
+target_link_libraries(fastpath_hybrid PUBLIC fastpath_client $<BUILD_INTERFACE:CLI11::CLI11> absl::str_format
                       PRIVATE absl::time PkgConfig::libpq tomlplusplus::tomlplusplus spdlog::spdlog)
 fastpath_units(fastpath_hybrid)
 fastpath_precompile(fastpath_hybrid <spdlog/spdlog.h> [["partition/api.pb.h"]])

@@ -49,6 +49,20 @@ install(FILES ${CMAKE_SOURCE_DIR}/client/README.md ${CMAKE_SOURCE_DIR}/client/AP
               ${CMAKE_SOURCE_DIR}/client/STREAMS.md
         DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/libfastpath-client-dev COMPONENT dev)
 
+# The component `repository`, target fastpath::repository. Only its users need libpq.
+set_target_properties(fastpath_hybrid PROPERTIES EXPORT_NAME repository)
+install(TARGETS fastpath_hybrid EXPORT fastpath-repository
+        ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT dev)
+install(EXPORT fastpath-repository NAMESPACE fastpath:: DESTINATION ${cmake_folder} COMPONENT dev)
+foreach(name repository/* reports/* wait projector/last_commits mapping/pair_config mapping/key_template
+             mapping/query* postgres/change postgres/position postgres/postgres postgres/types postgres/values)
+  file(GLOB headers CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/client/hybrid/${name}.h)
+  cmake_path(GET name PARENT_PATH folder)
+  install(FILES ${headers} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/fastpath/client/hybrid/${folder} COMPONENT dev)
+endforeach()
+install(FILES ${CMAKE_SOURCE_DIR}/client/hybrid/REPOSITORY.md
+        DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/libfastpath-client-dev COMPONENT dev)
+
 # --- cli, server and pair.
 install(TARGETS fastpath RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT cli)
 install(TARGETS fastpathd RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT server)
@@ -129,7 +143,9 @@ installation.")
 set(CPACK_DEBIAN_DEV_PACKAGE_NAME libfastpath-client-dev)
 set(CPACK_DEBIAN_DEV_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS "libabsl-dev, libprotobuf-dev")
+set(CPACK_DEBIAN_DEV_PACKAGE_RECOMMENDS "libpq-dev, libspdlog-dev, libtomlplusplus-dev, pkg-config")
 set(CPACK_COMPONENT_DEV_DESCRIPTION
     "replicated key-value store: the C++ client
-A static library, its headers, and find_package(fastpath) for CMake.")
+Static libraries, their headers, and find_package(fastpath) for CMake. The
+repository over PostgreSQL and Fastpath needs the recommended packages.")
 include(CPack)

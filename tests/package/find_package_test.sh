@@ -15,6 +15,10 @@ if find "$work/prefix" -name '*.h' | grep -E '/(node|raft|storage|internal)/'; t
   fail 'headers of the server, or internal ones, were installed'
 fi
 
+while read -r header; do
+  [[ -f $work/prefix/include/fastpath/$header ]] || fail "$header is included, but not installed"
+done < <(grep -rhoP '^#include "\K(client|partition)/[^"]+' "$work/prefix/include")
+
 step 'an outside project'
 mkdir "$work/outside"
 cp "$root"/tests/package/outside/* "$work/outside"
@@ -22,11 +26,19 @@ mv "$work/prefix" "$work/moved" # An installation may be moved.
 configure() {
   "$cmake" -S "$work/outside" -B "$work/outside/build" -G Ninja -DCMAKE_BUILD_TYPE=Debug "$@" 2>&1
 }
-configure -DCMAKE_PREFIX_PATH="$work/moved" >"$work/configure.log" || fail "$(cat "$work/configure.log")"
+configure -DCMAKE_PREFIX_PATH="$work/moved" -DWITH_REPOSITORY=ON >"$work/configure.log" || fail "$(cat "$work/configure.log")"
 "$cmake" --build "$work/outside/build" >"$work/build.log" || fail "$(cat "$work/build.log")"
 if ldd "$work/outside/build/outside" | grep -E 'rocksdb|spdlog|prometheus'; then
   fail "the client must not bring the server's libraries"
 fi
+
+step "the repository's first program"
+first_program() { awk '/^```$/ && shown { exit } shown { print } /^```cpp$/ { shown = 1 }' "$root/$1"; }
+diff <(first_program client/hybrid/REPOSITORY.md) <(sed 1d "$work/outside/proposals.cc") ||
+  fail 'client/hybrid/REPOSITORY.md has another program'
+# shellcheck disable=SC2016 # with_servers.py sets the variable.
+expect_said 'published: Mend it.' env FASTPATH_BIN="$bin" python3 -B "$root/tests/client/hybrid/repository/with_servers.py" \
+  sh -c '"$0" "$FASTPATH_PAIR_CONFIG"' "$work/outside/build/proposals"
 
 step 'its version is checked'
 sed -i 's/find_package(fastpath 0.1 /find_package(fastpath 9.9 /' "$work/outside/CMakeLists.txt"
@@ -34,7 +46,7 @@ rm -r "$work/outside/build/CMakeCache.txt"
 expect_refused 'not accepted' configure -DCMAKE_PREFIX_PATH="$work/moved"
 
 step 'the same project, which fetches the sources from a git URL'
-diff <(awk '/^```$/ && shown { exit } shown { print } /^```cpp$/ { shown = 1 }' "$root/client/README.md") \
+diff <(first_program client/README.md) \
   <(sed 1d "$root/tests/package/outside/first.cc") || fail 'client/README.md begins with another program'
 mkdir "$work/upstream" "$work/fetching"
 cp "$root"/tests/package/outside/* "$work/fetching"

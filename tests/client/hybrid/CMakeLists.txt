@@ -30,3 +30,4 @@ target_link_libraries(hybrid_report_runner PRIVATE fastpath_hybrid)
 fastpath_test_level(hybrid_report_runner 0)
 
 add_subdirectory(example)
+add_subdirectory(repository)

@@ -102,14 +102,20 @@ Expected<Saved> InsertRow(Request& request, const Assignments& values, bool sets
   // A draft that is still owed was waiting for this row. Any other one is left from a deleted row.
   const Draft& draft = write.draft();
   const bool waiting = draft.owed_version() > write.claimed() && !draft.owed->values.empty();
+  uint64_t discarded = write.claimed();
   if (sets_drafts || !waiting) {
-    step = DiscardDraft(request, draft,
-                        [&](uint64_t version) { return write.Run({write.sql().Claim(version)}); });
+    step = DiscardDraft(request, draft, [&](uint64_t version) {
+      discarded = version;
+      return write.Run({write.sql().Claim(version)});
+    });
   }
   if (step.is(ErrorClass::kConflict) || step.is(ErrorClass::kUnknown)) {
     return Error{ErrorClass::kUnavailable, "cannot remove an old draft of this key: try again"};
   }
-  return step.ok() ? write.Commit() : step.error();
+  Expected<Saved> saved = step.ok() ? write.Commit() : step.error();
+  // Another process may have read the old draft and then the new row, and cached them together.
+  if (saved.ok()) saved->token.item_version = discarded;
+  return saved;
 }
 
 Expected<Saved> UpdateRow(Request& request, const Assignments& values, uint64_t seen) {

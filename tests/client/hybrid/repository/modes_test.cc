@@ -1,0 +1,77 @@
+// The same calls while `fastpath-pair` changes an entity's mode or shape.
+#include "tests/client/hybrid/repository/servers.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+// Leaves the entity published.
+void UseEveryCall(Process& writer, Process& reader, int id) {
+  const Key key("moving", id);
+  Saved saved = Must(writer->Save(key, Title("doomed"), kNewRow));
+  EXPECT_THAT(reader.Read(key, "title", {saved.token}), HasSubstr("doomed"));
+  saved = Must(writer->Delete(key, saved.version));
+  EXPECT_THAT(reader.Read(key, "title", {saved.token}), HasSubstr("nothing"));
+  const uint64_t first = Must(writer->Save(key, MakeItem({{"state", "open"}}), kNewRow)).version;
+  saved = Must(writer->Save(key, DraftOf("text"), first));
+  EXPECT_THAT(reader.Read(key, "draft", {saved.token}), HasSubstr("text"));
+  saved = Must(writer->Publish(key, Title("done"), first, {.copy = {{"body", "draft"}}}));
+  EXPECT_EQ(saved.version, first + 1);
+  EXPECT_THAT(reader.Read(key, "body", {saved.token}), HasSubstr("text"));
+  EXPECT_EQ(Must(reader->Query("moving", id, {}, {saved.token})).page->entities.size(), 1);
+  EXPECT_THAT(reader->Save(key, Title("late"), first), Fails(ErrorClass::kConflict, ""));
+  EXPECT_EQ(Must(reader->Snapshot(key)).entity.Text("title"), "done");
+}
+
+TEST(RepositoryModes, AnApplicationMovesWhileItRuns) {
+  Process writer("moving");
+  Process reader("moving");
+  Ask("command mode moving postgres");
+  UseEveryCall(writer, reader, 1);
+  EXPECT_EQ(reader.Read(Key("moving", 1), "title", {.max_age = 0ms}), "done from postgres");
+  // The move is refused until the repository's compared reads are counted.
+  Eventually("reads are compared", [] { return Ask("compared_reads moving") != "0"; });
+  Ask("command mode moving fastpath-reads");
+  // This write has chosen PostgreSQL when the leader turns.
+  writer.After("fastpath get_owed", [] { Ask("command mode moving fastpath --compared-reads 1"); });
+  UseEveryCall(writer, reader, 2);
+  Ask("command mode moving fastpath-reads");
+  UseEveryCall(writer, reader, 3);
+  EXPECT_EQ(writer.Sql("SELECT count(*) FROM moving WHERE body = 'text'"), "3");
+  Ask("command mode moving fastpath --compared-reads 0");
+  Ask("command mode moving fastpath-only --confirm moving");
+  Process alone("moving", {.postgres_url = "not an address"});
+  UseEveryCall(alone, reader, 4);
+}
+
+TEST(RepositoryModes, ReadsFollowTheShape) {
+  Process app("shaped");
+  const Key key = app.Insert("shaped", 1);
+  Ask("command shape shaped shaped_v2");
+  app.AwaitRead(key, "heading", "first from cache");
+  {
+    const PausedPair paused;
+    const Saved saved = Must(Process("shaped")->Save(key, Title("second"), 1));
+    EXPECT_EQ(app.Read(key, "heading", {saved.token}), "second from postgres");
+  }
+  Ask("command shape shaped shaped");
+  app.AwaitRead(key, "title", "second from cache");
+}
+
+TEST(RepositoryModes, ReadOnlyModeRefusesEveryWriteAsRetryable) {
+  Process app("proposals");
+  const Key key = app.Insert("proposals", 30);
+  Ask("command read-only on");
+  for (const Expected<Saved>& refused :
+       {app->Save(key, Title("x"), 1), app->Save(key, DraftOf("x"), 1), app->Publish(key, {}, 1),
+        app->Delete(key, 1)}) {
+    EXPECT_THAT(refused, Fails(ErrorClass::kReadOnly, ""));
+    EXPECT_TRUE(refused.error().retryable());
+  }
+  EXPECT_THAT(app->Snapshot(key), Fails(ErrorClass::kReadOnly, ""));
+  EXPECT_THAT(app.Read(key, "title"), HasSubstr("first"));
+  Ask("command read-only off");
+  Must(app->Publish(key, {}, 1));
+}
+
+}  // namespace
+}  // namespace fastpath::hybrid

@@ -1,0 +1,195 @@
+// Get and Query: caches, tokens and refills.
+#include "tests/client/hybrid/repository/servers.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+TEST(Reads, AThousandColdMissesCauseOneRead) {
+  Process app("notes");
+  const Key key = app.Insert("notes", 1);
+  app.After("fastpath get", [&] {
+    Eventually("all wait", [&] { return app.HasMetric("cache_waiting{cache=\"entities\"} 999"); });
+  });
+  InThreads(1000, [&](int) { EXPECT_THAT(app.Read(key, "title"), HasSubstr("first")); });
+  EXPECT_EQ(app.Calls(Store::kFastpath, "get"), 1);
+  EXPECT_EQ(app.Calls(Store::kPostgres, "get"), 0);
+}
+
+TEST(Reads, TheStreamBustsEntriesAndNegativeEntries) {
+  Process app("notes");
+  const Key key("notes", 2);
+  EXPECT_EQ(app.Read(key, "title"), "nothing from postgres");
+  EXPECT_EQ(app.Read(key, "title"), "nothing from cache");
+  app.passed = 1s;
+  EXPECT_EQ(app.Read(key, "title"), "nothing from postgres");
+  app.Insert("notes", 2);
+  app.AwaitRead(key, "title", "first from cache");
+  app.Sql("UPDATE notes SET title = 'second' WHERE id = 2");
+  app.AwaitRead(key, "title", "second from cache");
+  app.Sql("DELETE FROM notes WHERE id = 2");
+  app.AwaitRead(key, "title", "nothing from cache");
+}
+
+void PassWithoutLag(Process& app, const std::string& entity, std::chrono::milliseconds time) {
+  app.passed = app.passed.load() + time;
+  Eventually("no lag",
+             [&] { return app.HasMetric("stream_lag_seconds{entity=\"" + entity + "\"} 0\n"); });
+}
+
+TEST(Reads, AFillThatAChangeOvertakesIsNotKept) {
+  Process app("notes");
+  const Key key = app.Insert("notes", 3);
+  app.After("fastpath get", [&] {
+    app.Sql("UPDATE notes SET title = 'second' WHERE id = 3");
+    app.AwaitItem(key, "second");
+    PassWithoutLag(app, "notes", 1ms);
+  });
+  EXPECT_EQ(app.Read(key, "title"), "first from fastpath");
+  EXPECT_EQ(app.Read(key, "title"), "second from fastpath");
+}
+
+TEST(Reads, EntriesLastLongOnlyWhileTheStreamIsOnTime) {
+  Process app("unfollowed");
+  const Key key = app.Insert("unfollowed", 1);
+  EXPECT_EQ(app.Read(key, "title"), "first from fastpath");
+  PassWithoutLag(app, "unfollowed", 59s);
+  EXPECT_EQ(app.Read(key, "title"), "first from cache");
+  PassWithoutLag(app, "unfollowed", 1s);
+  EXPECT_EQ(app.Read(key, "title"), "first from fastpath");
+  app.passed = 60100ms;
+  EXPECT_EQ(app.Read(key, "title", {.max_age = 101ms}), "first from cache");
+  EXPECT_EQ(app.Read(key, "title", {.max_age = 100ms}), "first from fastpath");
+
+  Must(app->fastpath().CloseStream("unfollowed"));
+  app.passed = 62s;
+  EXPECT_EQ(app.Read(key, "title"), "first from fastpath");
+  app.Sql("UPDATE unfollowed SET title = 'unseen'");
+  app.AwaitItem(key, "unseen");
+  EXPECT_EQ(app.Read(key, "title"), "first from cache");
+  Must(app->fastpath().SetStream("unfollowed", api::Stream::NEW_IMAGE));  // It lacks that change.
+  app.AwaitRead(key, "title", "unseen from cache");
+}
+
+TEST(Reads, ATokenReadsItsWriteInAnotherProcess) {
+  Process writer("notes");
+  Process reader("notes");
+  const Key key = writer.Insert("notes", 4);
+  writer.AwaitItem(Key("cards", 4), "FIRST");
+  WriteToken token;
+  {
+    const PausedPair paused;
+    token = Must(writer->Save(key, Title("second"), 1)).token;
+    EXPECT_EQ(writer.Read(key, "title"), "second from postgres");
+    EXPECT_EQ(reader.Read(key, "title"), "first from fastpath");
+    EXPECT_EQ(reader.Read(key, "title", {token}), "second from postgres");
+    EXPECT_EQ(reader.Read(key, "title", {token}), "second from cache");
+    EXPECT_EQ(reader.Read(Key("cards", 4), "title", {token}), "SECOND from postgres");
+    EXPECT_THAT(reader->Query("notes", 4, {}, {.after = token, .deadline = 50ms}),
+                Fails(ErrorClass::kDeadline, ""));
+
+    token = Must(writer->Delete(key, 2)).token;
+    EXPECT_EQ(reader.Read(key, "title", {token}), "nothing from postgres");
+    EXPECT_THAT(Must(reader->Query("notes", 4, {}, {token})).page->entities, testing::IsEmpty());
+    token = Must(writer->Save(key, Title("again"), kNewRow)).token;
+    EXPECT_EQ(reader.Read(key, "title", {token}), "again from postgres");
+    EXPECT_THAT(writer->Save(key, Title("of the old row"), 1), Fails(ErrorClass::kConflict, ""));
+  }
+  EXPECT_EQ(Must(reader->Query("notes", 4, {}, {token})).page->entities.at(0)->Text("title"),
+            "again");
+  EXPECT_EQ(reader.Read(key, "title", {token, 0ms}), "again from fastpath");
+}
+
+TEST(Reads, AnItemWithoutTheMarkIsRefilledOrIgnored) {
+  Process app("notes");
+  const PausedPair paused;
+  const Key key("notes", 5);
+  Must(app->fastpath().Update(key, client::Update().Set("title", "invented").Set("own", "kept")));
+  EXPECT_EQ(app.Read(key, "title", {.max_age = 0ms}), "nothing from postgres");
+  app.Sql("INSERT INTO notes VALUES (5, 'first')");
+  EXPECT_EQ(app.Read(key, "title", {.max_age = 0ms}), "first from postgres");
+  EXPECT_EQ(app.Read(key, "title"), "first from fastpath");
+  EXPECT_EQ(app.ItemOf(key).Text("own"), "kept");
+}
+
+TEST(Reads, AfterTooOldThePairReadsTheKeyAgain) {
+  Process app("unfollowed");
+  const Key key("unfollowed", 2);
+  Must(app->fastpath().RaiseFloor("unfollowed", "unfollowed", Position{1, 0, 0}.Encode()));
+  app.Sql(
+      "DO $$ BEGIN ALTER PUBLICATION repository DROP TABLE unfollowed;"
+      " INSERT INTO unfollowed VALUES (2, 'never sent');"
+      " ALTER PUBLICATION repository ADD TABLE unfollowed; END $$");
+  EXPECT_EQ(app.Read(key, "title"), "never sent from postgres");
+  EXPECT_TRUE(
+      app.HasMetric(R"(call_errors_total{store="fastpath",op="refill",class="conflict"} 1)"));
+  app.AwaitItem(key, "never sent");
+}
+
+TEST(Reads, ALostItemOfAQueryComesBack) {
+  Process app("notes");
+  app.Insert("notes", 6);
+  const Key key("cards", 6);
+  app.AwaitItem(key, "FIRST");
+  Must(app->fastpath().Delete(key));
+  EXPECT_EQ(app.Read(key, "title"), "FIRST from postgres");
+  app.AwaitItem(key, "FIRST");
+}
+
+TEST(Reads, QueriesArePagedCachedAndBusted) {
+  Process app("lines");
+  Must(app->fastpath().AddIndex("lines", client::GlobalIndex("by_colour", "colour", api::S)));
+  Must(app->fastpath().WaitUntilActive("lines"));
+  const std::string owner = "00000000-0000-0000-0000-00000000000a";
+  WriteToken token;
+  for (const char* line : {"LINE#1", "LINE#2", "LINE#3"}) {
+    token =
+        Must(app->Save(Key("lines", owner, line), MakeItem({{"colour", "red"}}), kNewRow)).token;
+  }
+  for (const char* stranger : {"LINE#9", "OTHER"}) {
+    Must(app->fastpath().Put("lines", MakeItem({{"owner", owner}, {"line", stranger}})));
+  }
+  const auto list = [&](const client::QueryOptions& query, const ReadOptions& options = {}) {
+    const Listed listed =
+        Must(app->Query("lines", query.index.empty() ? owner : "red", query, options));
+    std::string text;
+    for (const EntityPtr& each : listed.page->entities) absl::StrAppend(&text, each->Integer("n"));
+    return text + (listed.store == Store::kCache ? " cached" : "");
+  };
+  EXPECT_EQ(list({}, {token}), "123");
+  const auto red = client::QueryOptions().Index("by_colour");
+  Eventually("cached", [&] { return list({}) == "123 cached" && list(red) == "123 cached"; });
+  EXPECT_EQ(list(client::QueryOptions().Reverse()), "321");
+  EXPECT_EQ(list(client::QueryOptions().Filter(client::Attr("n") == 2)), "2");
+  const Listed first = Must(app->Query("lines", owner, client::QueryOptions().Limit(2)));
+  EXPECT_EQ(list(client::QueryOptions().Limit(2).StartAfter(first.page->last_key)), "3");
+  app.Sql("DELETE FROM lines WHERE n = 2");
+  Eventually("busted", [&] { return list({}) == "13 cached" && list(red) == "13 cached"; });
+}
+
+TEST(Reads, OneTraceIdReachesAllStores) {
+  Process app("proposals");
+  const Key key = app.Insert("proposals", 1);
+  const client::TraceScope scope("4bf92f35'--");
+  Must(app->Publish(key, {}, 1,
+                    {.also = {{"INSERT INTO audit SELECT current_setting('fastpath.trace')"}}}));
+  app.AwaitRead(key, "title", "first from cache");
+  EXPECT_EQ(app.Sql("SELECT what FROM audit WHERE what LIKE '4bf%'"), "4bf92f35'--");
+  EXPECT_EQ(app.Sql("SHOW application_name"), "trace=4bf92f35'--");
+  for (const char* call : {"cache get", "fastpath get", "postgres commit", "postgres publish"}) {
+    EXPECT_THAT(app.traced, testing::Contains(absl::StrCat("4bf92f35'-- ", call)));
+  }
+  Must(app->fastpath().SetReadOnly("proposals", true));
+  Eventually("the node logs it", [&] {
+    EXPECT_THAT(app->Save(key, DraftOf("refused"), 2), Fails(ErrorClass::kReadOnly, ""));
+    return Ask("node_logged 4bf92f35") == "True";
+  });
+  Must(app->fastpath().SetReadOnly("proposals", false));
+  EXPECT_THAT(app->MetricsText(),
+              testing::ContainsRegex(R"(store="fastpath",op="save",class="read_only". [1-9])"));
+  EXPECT_EQ(Ask("check_metrics " + app->MetricsText()), "0");
+  const client::TraceScope none("");
+  EXPECT_EQ(app.Sql("SHOW application_name"), "fastpath-repository");
+}
+
+}  // namespace
+}  // namespace fastpath::hybrid
