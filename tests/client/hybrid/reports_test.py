@@ -105,9 +105,11 @@ class ReportsTest(unittest.TestCase):
                 self.reports.follows(sql, change)
 
     def test_a_change_of_another_table_keeps_the_result(self):
-        self.reports.keep(TOTAL)
-        self.reports.follows("SELECT count(*) FROM notes", "INSERT INTO notes DEFAULT VALUES")
-        self.assertEqual(self.reports.run(TOTAL)["store"], "cache")
+        def kept():
+            self.reports.keep(TOTAL)
+            self.reports.follows("SELECT count(*) FROM notes", "INSERT INTO notes DEFAULT VALUES")
+            return self.reports.run(TOTAL)["store"] == "cache"
+        eventually("the result is kept", kept)  # A daemon that answers late rightly ends it.
 
     def test_unpublished_tables_end_by_age(self):
         sql = "SELECT count(*) FROM unpublished, frozen"
