@@ -20,6 +20,7 @@ void Node::Shutdown(std::function<void()> done) {
   drained_ = std::move(done);
   if (!running_ || failed_) return drained_();
   router_->StartDraining();
+  reporter_->Stopping();
   Drain(ports_.clock->Monotonic() + kHandOver_us);
 }
 

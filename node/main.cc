@@ -1,8 +1,8 @@
 // The fastpathd process: runs a Node on the real clock, network and disk, and handles signals.
 // `fastpathd debug` runs no node (debug/debug.h).
 //
-// Exit codes: 0 after a clean shutdown, 1 if the node could not go on, 2 for a wrong command line
-// or configuration, 130 at a second signal.
+// Exit codes: 0 after a clean shutdown or the node's removal, 1 if the node could not go on, 2 for
+// a wrong command line or configuration, 130 at a second signal.
 #include <fcntl.h>
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
@@ -17,6 +17,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
+#include <fstream>
 #include <memory>
 #include <thread>
 
@@ -43,6 +44,12 @@ namespace {
 
 // Extra connections that are accepted only to tell their clients that the limit is reached.
 constexpr size_t kToBeRefused = 16;
+
+// A file in the data folder, for people and scripts.
+constexpr char kRemovedFile[] = "/REMOVED";
+constexpr char kRemovedText[] =
+    "this node was removed from its cluster; to join again, start it with an empty data folder";
+constexpr int kRunAgain = -1;  // Instead of an exit code.
 
 // Locks the data folder until the process ends, so that no two processes share it.
 absl::Status LockData(const std::string& data) {
@@ -80,6 +87,10 @@ class Process {
   explicit Process(Config config) : config_(std::move(config)) {}
 
   int Run() {
+    if (access((config_.data + kRemovedFile).c_str(), F_OK) == 0) {
+      spdlog::critical("cannot_start reason=\"{}\"", kRemovedText);
+      return 2;
+    }
     if (const absl::Status status = Open(); !status.ok()) {
       spdlog::critical("cannot_start reason=\"{}\"", std::string(status.message()));
       return 1;
@@ -119,7 +130,9 @@ class Process {
                             [this](const absl::Status&) {
                               exit_code_ = 1;
                               executor_.Stop();
-                            }});
+                            },
+                        .removed = [this] { Removed(); },
+                        .restart = [this] { Restart(); }});
     return absl::OkStatus();
   }
 
@@ -178,10 +191,28 @@ class Process {
         gateway_ == nullptr ? "none" : gateway_address_.c_str(), config_.data.c_str());
   }
 
+  void Removed() {
+    if (stopping_) return;
+    spdlog::warn("node_removed reason=\"{}\"", kRemovedText);
+    std::ofstream(config_.data + kRemovedFile) << kRemovedText << '\n';
+    Stop();
+  }
+
+  void Restart() {
+    if (stopping_) return;
+    spdlog::warn("restarting");
+    exit_code_ = kRunAgain;
+    Stop();
+  }
+
   void OnSignal(int signal) {
     if (stopping_) std::_Exit(130);
-    stopping_ = true;
     spdlog::info("shutting_down signal={}", signal);
+    Stop();
+  }
+
+  void Stop() {
+    stopping_ = true;
     const auto shut_down = [this] { node_->Shutdown([this] { executor_.Stop(); }); };
     if (gateway_ == nullptr) return shut_down();
     // The gateway stops first, because it sends its requests to this node.
@@ -234,5 +265,10 @@ int main(int argc, char** argv) {
   FitInto(resources, line.config);
   std::fprintf(stderr, "fastpathd %s\n", MemoryInWords(resources, line.config).c_str());
   WakeWithoutPreempting();
-  return Process(std::move(line.config)).Run();
+  const int exit_code = Process(std::move(line.config)).Run();
+  if (exit_code != kRunAgain) return exit_code;
+  // By its name, not by /proc/self/exe: the file may have been replaced by a newer program.
+  execvp(argv[0], argv);
+  spdlog::critical("cannot_restart program={} reason=\"{}\"", argv[0], std::strerror(errno));
+  return 1;
 }

@@ -73,6 +73,11 @@ void Node::Start() {
               [this](raft::NodeId node) {
                 return shard_ == nullptr ? 0 : shard_->RequiredVersion(node);
               },
+          .is_removed = [this](raft::NodeId node) { return directory_->IsRemoved(node); },
+          .removed =
+              [this] {
+                if (callbacks_.removed) ports_.executor->Post(lifetime_.Guard(callbacks_.removed));
+              },
           .self = &self_});
   OpenLog();
 }
@@ -129,11 +134,15 @@ void Node::Build() {
   directory_ = std::make_unique<Directory>(env, shard_.get());
   transactions_ = std::make_unique<Transactions>(env, shard_.get(), directory_.get());
   transact_gets_ = std::make_unique<TransactGets>(env, shard_.get(), &transactions_->calls());
-  router_ = std::make_unique<Router>(env, shard_.get(), directory_.get(), transactions_.get(),
-                                     transact_gets_.get());
-  server_ = std::make_unique<Server>(env, ports_.client_network, router_.get());
-  reporter_ = std::make_unique<Reporter>(env, shard_.get(), directory_.get(), &self_);
   meta_ = std::make_unique<MetaDriver>(env, shard_.get(), directory_.get());
+  traffic_ = std::make_unique<Traffic>(ports_.clock, shard_.get(), directory_.get());
+  strays_ = std::make_unique<Strays>(env, shard_.get(), directory_.get());
+  router_ = std::make_unique<Router>(
+      env, shard_.get(), directory_.get(), transactions_.get(), transact_gets_.get(),
+      Router::Management{meta_.get(), traffic_.get(), callbacks_.restart});
+  server_ = std::make_unique<Server>(env, ports_.client_network, router_.get());
+  reporter_ =
+      std::make_unique<Reporter>(env, shard_.get(), directory_.get(), traffic_.get(), &self_);
   stream_trim_ = std::make_unique<StreamTrim>(env, &shard_->replicas());
   ports_.engine->SetPersistedListener(lifetime_.Guard(
       [this](raft::GroupId group, raft::Index index) { shard_->Persisted(group, index); }));
@@ -257,7 +266,7 @@ void Node::Recover() {
 void Node::Run() {
   running_ = true;
   shard_->Run();
-  reporter_->Changed();
+  reporter_->Start();
   Tick();
 }
 
@@ -266,11 +275,13 @@ void Node::Tick() {
   server_->Tick();
   transactions_->Tick();
   transport_->Beat();
-  if (!draining_) reporter_->Tick();
+  reporter_->Tick();
   if (now >= next_slow_tick_) {
     next_slow_tick_ = now + kSlowTick_us;
     transport_->Tick();
     meta_->Tick();
+    traffic_->Tick();
+    strays_->Tick();
     stream_trim_->Tick();
     for (auto it = awaited_walks_.begin(); it != awaited_walks_.end();) {  // Locks may have gone.
       const raft::GroupId group = it->first.first;
@@ -294,7 +305,7 @@ void Node::GroupChanged(raft::GroupId group) {
     meta_->Changed();
     router_->MetaChanged();
   }
-  if (!draining_) reporter_->Changed();
+  reporter_->Changed();
   transactions_->Changed(group);
   AnswerWalked(group);
 }
@@ -318,6 +329,8 @@ void Node::OnCall(raft::NodeId from, const peer::Call& call, Answerer answer) {
       return meta_->Report(from, call.report(), std::move(answer));
     case peer::Call::kAddReplica:
       return AddReplica(call.add_replica(), std::move(answer));
+    case peer::Call::kMembers:
+      return strays_->Answer(call.members(), std::move(answer));
     case peer::Call::kMoveLeader:
       return MoveLeader(call.move_leader(), std::move(answer));
     case peer::Call::kProposeTable:
@@ -325,11 +338,14 @@ void Node::OnCall(raft::NodeId from, const peer::Call& call, Answerer answer) {
     case peer::Call::kSnapshotBegin:
       return shard_->snapshots_in().Begin(call.snapshot_begin(), std::move(answer));
     case peer::Call::kTransactStep:
-      return transactions_->Step(call.transact_step(), std::move(answer));
+      return transactions_->Step(call.transact_step(),
+                                 WithLeader(call.transact_step().group(), std::move(answer)));
     case peer::Call::kTransactState:
-      return transactions_->settler().Answer(call.transact_state(), std::move(answer));
+      return transactions_->settler().Answer(
+          call.transact_state(), WithLeader(call.transact_state().group(), std::move(answer)));
     case peer::Call::kTransactRead:
-      return transact_gets_->Read(call.transact_read(), std::move(answer));
+      return transact_gets_->Read(call.transact_read(),
+                                  WithLeader(call.transact_read().group(), std::move(answer)));
     case peer::Call::kSnapshotChunk:
       return shard_->snapshots_in().Chunk(call.snapshot_chunk(), std::move(answer));
     default:
@@ -355,6 +371,13 @@ bool StillChanging(const Replica& replica, const api::Table& table, partition::S
 }
 
 }  // namespace
+
+Answerer Node::WithLeader(raft::GroupId group, Answerer answer) {
+  return lifetime_.Guard([this, group, answer = std::move(answer)](peer::Answer reply) mutable {
+    if (reply.status() == peer::NOT_LEADER) reply.set_leader_node(directory_->LeaderOf(group));
+    std::move(answer)(std::move(reply));
+  });
+}
 
 void Node::AddReplica(const peer::AddReplica& add, Answerer answer) {
   Replica* replica = shard_->Find(add.group());

@@ -19,6 +19,7 @@
 #include "node/cluster/joiner.h"
 #include "node/cluster/meta_driver.h"
 #include "node/cluster/reporter.h"
+#include "node/cluster/strays.h"
 #include "node/environment/environment.h"
 #include "node/environment/lifetime.h"
 #include "node/peers/transport.h"
@@ -46,6 +47,9 @@ class Node {
     std::function<void()> ready;  // Once: serving, and every group has a leader.
     // Once: the node cannot go on and must be destroyed; its process ends.
     std::function<void(absl::Status)> failed;
+    // These may be null, and may be called more than once.
+    std::function<void()> removed;  // The cluster has removed this node for good.
+    std::function<void()> restart;  // An operator asks for it.
   };
   Node(NodeOptions options, Ports ports, Callbacks callbacks);
   ~Node();
@@ -65,6 +69,7 @@ class Node {
   }
   const Metrics& metrics() const { return metrics_; }
   const Shard& shard() const { return *shard_; }
+  const Traffic& traffic() const { return *traffic_; }
   const Server& server() const { return *server_; }
   const Transport& transport() const { return *transport_; }
   const storage::RaftLog* log() const { return log_.get(); }
@@ -97,6 +102,8 @@ class Node {
 
   void GroupChanged(raft::GroupId group);
   void OnCall(raft::NodeId from, const peer::Call& call, Answerer answer);
+  // Makes a refusal name the group's leader.
+  Answerer WithLeader(raft::GroupId group, Answerer answer);
   void AddReplica(const peer::AddReplica& add, Answerer answer);
   void MoveLeader(const peer::MoveLeader& move, Answerer answer);
   void ProposeTable(const peer::ProposeTable& propose, Answerer answer);
@@ -128,6 +135,8 @@ class Node {
   std::unique_ptr<storage::RaftLog> log_;
   std::unique_ptr<Shard> shard_;
   std::unique_ptr<Directory> directory_;
+  std::unique_ptr<Traffic> traffic_;
+  std::unique_ptr<Strays> strays_;
   std::unique_ptr<Transactions> transactions_;
   std::unique_ptr<TransactGets> transact_gets_;
   std::unique_ptr<Router> router_;

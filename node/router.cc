@@ -63,16 +63,18 @@ const api::Table* FindInMap(const api::Map& map, uint64_t space) {
 }  // namespace
 
 Router::Router(const Environment& environment, Shard* shard, Directory* directory,
-               Transactions* transactions, TransactGets* transact_gets)
+               Transactions* transactions, TransactGets* transact_gets, Management management)
     : env_(environment),
       shard_(shard),
       directory_(directory),
       transactions_(transactions),
       transact_gets_(transact_gets),
+      management_(std::move(management)),
       group_queries_(environment, std::bind_front(&Router::Query, this)),
       started_(environment.clock->Monotonic()) {}
 
 void Router::Serve(const api::Request& request, ReplyDone done) {
+  management_.traffic->Count(request);
   switch (request.op_case()) {
     case api::Request::kWrite:
       return Write(request, std::move(done));
@@ -140,6 +142,7 @@ void Router::Serve(const api::Request& request, ReplyDone done) {
     case api::Request::kCluster:
     case api::Request::kHot:
     case api::Request::kRestart:
+      return Manage(request, std::move(done));
     case api::Request::OP_NOT_SET:
       break;
   }
@@ -409,6 +412,7 @@ void Router::FillStatus(api::StatusResult* status) const {
   status->set_node(env_.identity->node);
   status->set_cluster_id(env_.identity->cluster_id);
   status->set_version(kVersion);
+  status->set_boot(env_.transport->boot());
   status->set_uptime_ms(static_cast<uint64_t>(env_.clock->Monotonic() - started_) / 1000);
   for (const auto& [group, replica] : shard_->replicas()) {
     replica->Describe(status->add_replicas());
@@ -424,6 +428,27 @@ void Router::FillStatus(api::StatusResult* status) const {
 void Router::Status(ReplyDone done) {
   api::Reply reply;
   FillStatus(reply.mutable_status());
+  std::move(done)(reply);
+}
+
+void Router::Manage(const api::Request& request, ReplyDone done) {
+  if (request.has_cluster()) {
+    if (!partition::FullyKnownTree(request.cluster())) {
+      return Refuse(done, api::UNIMPLEMENTED, kUnknownField);
+    }
+    return FromMeta(std::move(done),
+                    [this, asked = request.cluster()](const Replica&, ReplyDone& done) {
+                      management_.meta->Manage(asked, std::move(done));
+                    });
+  }
+  api::Reply reply;
+  if (request.has_hot()) {
+    *reply.mutable_hot() = management_.traffic->Hot();
+  } else if (!management_.restart) {
+    return Refuse(done, api::UNIMPLEMENTED, "this node cannot restart itself");
+  } else if (request.restart().boot() == env_.transport->boot()) {
+    env_.executor->Post(lifetime_.Guard(management_.restart));
+  }
   std::move(done)(reply);
 }
 

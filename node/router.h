@@ -5,11 +5,14 @@
 // Threads: the shard's executor.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "node/cluster/directory.h"
+#include "node/cluster/meta_driver.h"
+#include "node/cluster/traffic.h"
 #include "node/environment/environment.h"
 #include "node/environment/lifetime.h"
 #include "node/group_queries.h"
@@ -21,8 +24,14 @@ namespace fastpath::node {
 
 class Router {
  public:
+  // The parts that serve operators.
+  struct Management {
+    MetaDriver* meta = nullptr;
+    Traffic* traffic = nullptr;
+    std::function<void()> restart;  // Null: the node cannot restart itself.
+  };
   Router(const Environment& environment, Shard* shard, Directory* directory,
-         Transactions* transactions, TransactGets* transact_gets);
+         Transactions* transactions, TransactGets* transact_gets, Management management);
 
   // `request` is read during the call only. `done` runs once, maybe inline, or
   // never if the replica is destroyed: then the server answers at the deadline.
@@ -65,6 +74,7 @@ class Router {
   void Map(const api::MapRequest& request, ReplyDone done);
   void KnownMap(uint64_t newer_than, ReplyDone& done) const;
   void Status(ReplyDone done);
+  void Manage(const api::Request& request, ReplyDone done);
   void Transfer(const api::TransferRequest& request, ReplyDone done);
   // If this node has no replica of the group, refuses the request and returns null.
   Replica* Require(raft::GroupId group, ReplyDone& done);
@@ -75,6 +85,7 @@ class Router {
   Directory* directory_;
   Transactions* transactions_;
   TransactGets* transact_gets_;
+  const Management management_;
   GroupQueries group_queries_;
   bool draining_ = false;
   Micros started_ = 0;

@@ -1,7 +1,7 @@
-# partition [pure]: model, map, placement, protocol messages: all the client links.
+# partition [pure]: model, map, protocol messages: all the client links.
 file(GLOB pure CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/model/*.cc
      ${CMAKE_CURRENT_SOURCE_DIR}/expression/*.cc)
-foreach(name map placement frame log_time)
+foreach(name map successors frame log_time)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${name}.cc)
     list(APPEND pure ${CMAKE_CURRENT_SOURCE_DIR}/${name}.cc)
   endif()
@@ -22,6 +22,7 @@ endif()
 # partition: what the bytes mean once they are in a log and an engine.
 file(GLOB stateful CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc
      ${CMAKE_CURRENT_SOURCE_DIR}/apply/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/read/*.cc
+     ${CMAKE_CURRENT_SOURCE_DIR}/placement/*.cc
      ${CMAKE_CURRENT_SOURCE_DIR}/txn/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/changes/*.cc)
 list(REMOVE_ITEM stateful ${pure})
 if(stateful)

@@ -11,7 +11,7 @@
 namespace fastpath::partition {
 
 // The highest command version this binary can apply and propose.
-inline constexpr uint32_t kCommandVersion = 9;
+inline constexpr uint32_t kCommandVersion = 10;
 // Adds Purge.
 inline constexpr uint32_t kPurgeVersion = 2;
 // Writes report their capacity on request.

@@ -95,6 +95,7 @@ bool Meta::Understands(const command::Command& command) {
     case command::Command::kRegisterNode:
     case command::Command::kIssueReplica:
     case command::Command::kSetDescriptor:
+    case command::Command::kPlace:
       return true;
     default:
       return false;
@@ -125,6 +126,9 @@ bool Meta::Apply(const command::Command& command, raft::Index index, storage::Wr
       break;
     case command::Command::kSetDescriptor:
       changed = SetDescriptor(command.set_descriptor().group(), batch, outcome);
+      break;
+    case command::Command::kPlace:
+      changed = Place(command.place(), command.stamp(), batch, outcome);
       break;
     default:
       break;

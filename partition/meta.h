@@ -10,6 +10,9 @@
 //   tags      := 0x06 space:u32be u8(format = 1) api.TagList
 //   issued    := 0x05 group:u32be node:u32be
 //                                 u8(format = 1) varint(replica) varint(epoch)
+//   settings  := 0x07 node:u32be  u8(format = 1) api.NodeSettings
+//   move      := 0x08 group:u32be u8(format = 1) api.Move
+//   paused    := 0x09             u8(format = 1)
 //
 // Never-change. Ids come from counters and are never reused. A repeated request for the same group
 // and node gets the same replica id while the group's epoch in the map is unchanged. The group's
@@ -28,6 +31,7 @@
 #include "absl/status/status.h"
 #include "partition/api.pb.h"
 #include "partition/command.pb.h"
+#include "partition/placement/rows.h"
 #include "partition/value_header.h"
 #include "storage/engine.h"
 #include "storage/keys.h"
@@ -55,6 +59,7 @@ class Meta {
 
   // Empty if the table has no tags.
   const api::TagList& tags(storage::SpaceId space) const;
+  const PlacementRows& placement() const { return placement_; }
 
   static bool Understands(const command::Command& command);
   // Executes the command at `index`; true if the map changed. Requires Understands(command).
@@ -125,6 +130,22 @@ class Meta {
   void IssueChangeSpaces(api::Table& table, Stamp stamp);
   static std::string BusyMessage(const api::Table& table);
 
+  // --- placement/meta_place.cc
+  bool Place(const command::Place& place, Stamp stamp, storage::WriteBatch& batch,
+             command::Outcome& outcome);
+  absl::Status SetNodeStates(const api::ClusterRequest::SetState& change,
+                             storage::WriteBatch& batch);
+  absl::Status CheckRemovable(raft::NodeId node) const;
+  absl::Status SetZone(const api::NodeSettings& asked, storage::WriteBatch& batch);
+  absl::Status BeginMove(api::Move move, Stamp stamp, storage::WriteBatch& batch);
+
+  void SetSettings(const api::NodeSettings& settings, storage::WriteBatch& batch);
+  void DropNode(raft::NodeId node, storage::WriteBatch& batch);
+  void SetMove(const api::Move& move, storage::WriteBatch& batch);
+  void EndMove(const api::Move& move, storage::WriteBatch& batch);
+  void SetPaused(bool paused, storage::WriteBatch& batch);
+  absl::Status RestoreSettings(std::string_view value);
+  absl::Status RestoreMove(std::string_view value);
   void ForgetIssued(raft::GroupId group, storage::WriteBatch& batch);
   api::Table* FindTable(const std::string& name);
   api::GroupDescriptor* FindGroup(raft::GroupId group);
@@ -145,6 +166,7 @@ class Meta {
   raft::ReplicaId next_replica_ = 1;
   storage::SpaceId next_space_ = 1;
   std::map<IssuedFor, Issued> issued_;
+  PlacementRows placement_;
   // Not in the map, which every client gets. Shared, because every command copies Meta.
   std::map<storage::SpaceId, std::shared_ptr<const api::TagList>> tags_;
 };

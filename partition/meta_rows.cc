@@ -14,7 +14,10 @@ enum class Row : uint8_t {
   kGroup = 3,
   kTable = 4,
   kIssued = 5,
-  kTags = 6
+  kTags = 6,
+  kSettings = 7,
+  kMove = 8,
+  kPaused = 9
 };
 constexpr char kMetaFormat = 1;
 constexpr size_t kIdBytes = 4;
@@ -100,6 +103,44 @@ void Meta::SetTags(storage::SpaceId space, api::TagList tags, storage::WriteBatc
   tags_[space] = std::make_shared<const api::TagList>(std::move(tags));
 }
 
+void Meta::SetSettings(const api::NodeSettings& settings, storage::WriteBatch& batch) {
+  batch.Put(RowKey(Row::kSettings, {settings.node()}), RowValue(settings));
+  placement_.nodes[settings.node()] = settings;
+}
+
+void Meta::DropNode(raft::NodeId node, storage::WriteBatch& batch) {
+  auto& nodes = *map_.mutable_nodes();
+  nodes.erase(std::find_if(nodes.begin(), nodes.end(),
+                           [node](const api::Node& known) { return known.id() == node; }));
+  batch.Delete(RowKey(Row::kNode, {node}));
+  auto& removed = *map_.mutable_removed_nodes();
+  if (removed.size() >= kRemovedNodesLimit) {
+    batch.Delete(RowKey(Row::kSettings, {removed[0]}));
+    placement_.nodes.erase(removed[0]);
+    removed.erase(removed.begin());
+  }
+  removed.Add(node);
+  std::sort(removed.begin(), removed.end());
+}
+
+void Meta::SetMove(const api::Move& move, storage::WriteBatch& batch) {
+  batch.Put(RowKey(Row::kMove, {move.group()}), RowValue(move));
+  placement_.moves[move.group()] = move;
+}
+
+void Meta::EndMove(const api::Move& move, storage::WriteBatch& batch) {
+  const auto known = placement_.moves.find(move.group());
+  if (known == placement_.moves.end() || known->second.began() != move.began()) return;
+  batch.Delete(RowKey(Row::kMove, {move.group()}));
+  placement_.moves.erase(known);
+}
+
+void Meta::SetPaused(bool paused, storage::WriteBatch& batch) {
+  placement_.paused = paused;
+  if (!paused) return batch.Delete(RowKey(Row::kPaused, {}));
+  batch.Put(RowKey(Row::kPaused, {}), std::string(1, kMetaFormat));
+}
+
 void Meta::PutAll(storage::WriteBatch& batch) const {
   PutCounters(batch);
   for (const api::Node& node : map_.nodes()) {
@@ -134,6 +175,13 @@ absl::Status Meta::Restore(std::string_view suffix, std::string_view value) {
       return RestoreIssued(suffix.substr(1), value);
     case Row::kTags:
       return RestoreTags(suffix.substr(1), value);
+    case Row::kSettings:
+      return RestoreSettings(value);
+    case Row::kMove:
+      return RestoreMove(value);
+    case Row::kPaused:
+      placement_.paused = true;
+      return absl::OkStatus();
   }
   return absl::DataLossError("meta row of an unknown kind");
 }
@@ -160,6 +208,21 @@ absl::Status Meta::RestoreTags(std::string_view suffix, std::string_view value) 
   auto tags = std::make_shared<api::TagList>();
   absl::Status parsed = Parse(value, tags.get());
   tags_[static_cast<storage::SpaceId>(storage::GetBig(suffix))] = std::move(tags);
+  return parsed;
+}
+
+absl::Status Meta::RestoreSettings(std::string_view value) {
+  api::NodeSettings settings;
+  absl::Status parsed = Parse(value, &settings);
+  if (settings.state() == api::NodeSettings::REMOVED) map_.add_removed_nodes(settings.node());
+  placement_.nodes[settings.node()] = settings;
+  return parsed;
+}
+
+absl::Status Meta::RestoreMove(std::string_view value) {
+  api::Move move;
+  absl::Status parsed = Parse(value, &move);
+  placement_.moves[move.group()] = move;
   return parsed;
 }
 

@@ -129,6 +129,7 @@ class Machine final : public StateMachine {
     return state_.catalog.Descriptor(state_.applied.configuration);
   }
   const api::Map& map() const override { return state_.meta.map(); }
+  const PlacementRows& placement() const override { return state_.meta.placement(); }
   const api::TagList& tags(storage::SpaceId space) const override {
     return state_.meta.tags(space);
   }

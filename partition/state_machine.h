@@ -24,6 +24,7 @@
 #include "partition/command.pb.h"
 #include "partition/command_version.h"
 #include "partition/limits.h"
+#include "partition/placement/rows.h"
 #include "partition/txn/records.h"
 #include "partition/value_header.h"
 #include "raft/ports.h"
@@ -205,6 +206,7 @@ class StateMachine : public raft::StateMachine {
   virtual const api::Map& map() const = 0;
   // Only in the meta group: a table's tags, by key.
   virtual const api::TagList& tags(storage::SpaceId space) const = 0;
+  virtual const PlacementRows& placement() const = 0;  // Only in the meta group.
 
   // --- digests
   // The last 16 are kept. A digest that is ordered while two are running is skipped.

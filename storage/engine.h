@@ -149,6 +149,8 @@ class Engine {
   virtual void SetPersistedListener(std::function<void(raft::GroupId, raft::Index)> listener) = 0;
 
   virtual uint64_t approximate_bytes(const KeyRange& range) = 0;
+  // The same in a fraction of a millisecond. It may miss rows that are still only in memory.
+  virtual uint64_t rough_bytes(const KeyRange& range) { return approximate_bytes(range); }
 
   // As MultiGet, but may answer only the first of the keys: once their values are about
   // `limit_bytes`. At least one.

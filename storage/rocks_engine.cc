@@ -32,6 +32,7 @@ constexpr size_t kFrozenGenerations = 2;         // Wait to be written out; then
 constexpr size_t kFrozenWhileFull = 4;           // The same, while the disk has no space.
 constexpr size_t kCachedReadsAtOnce = 64;        // On the executor: a fraction of a millisecond.
 constexpr size_t kCachedScanRows = 128;          // Longer scans leave the block cache as it is.
+constexpr size_t kRoughRows = 1024;
 
 class RocksEngine;
 
@@ -135,7 +136,8 @@ class RocksEngine : public Engine {
   void SetPersistedListener(std::function<void(raft::GroupId, raft::Index)> listener) override {
     listener_ = std::move(listener);
   }
-  uint64_t approximate_bytes(const KeyRange& range) override;
+  uint64_t approximate_bytes(const KeyRange& range) override { return Bytes(range, SIZE_MAX); }
+  uint64_t rough_bytes(const KeyRange& range) override { return Bytes(range, kRoughRows); }
 
  private:
   class RocksInstaller;
@@ -177,6 +179,8 @@ class RocksEngine : public Engine {
     const size_t limit = no_space_ ? kFrozenWhileFull : kFrozenGenerations;
     return layers_.frozen_bytes() >= limit * generation_bytes_;
   }
+  // Counts the files, and about `rows` rows in memory at most.
+  uint64_t Bytes(const KeyRange& range, size_t rows);
   void LookAtHurry();
   void Freeze();
   // Prepares a generation for the next Freeze, on the maintenance thread. Only when
@@ -514,7 +518,8 @@ void RocksEngine::WriteOutForWaiting() {
 
 void RocksEngine::Flush(Done done) { AfterWriteOut(std::move(done)); }
 
-uint64_t RocksEngine::approximate_bytes(const KeyRange& range) {
+uint64_t RocksEngine::Bytes(const KeyRange& range, size_t rows) {
+  size_t seen = 0;
   rocksdb::SizeApproximationOptions options;
   options.include_files = true;
   const rocksdb::Range rocks_range(range.begin, range.end);
@@ -523,7 +528,7 @@ uint64_t RocksEngine::approximate_bytes(const KeyRange& range) {
   for (const Generation& layer : layers_.Now().layers) {
     layer->Visit(range, false, WriteTable::kNewest, [&](WriteTable::Row row) {
       bytes += row.key.size() + (row.value != nullptr ? row.value->size() : 0);
-      return true;
+      return ++seen < rows;
     });
   }
   return bytes;

@@ -63,9 +63,26 @@ absl::Status InstallFiles::EndFile(const std::string& end) {
 }
 
 absl::Status InstallFiles::EndRange() {
-  absl::Status status = EndFile(ranges_[range_].end);
+  if (writer_ == nullptr) rowless_.push_back(range_);
+  absl::Status status = writer_ == nullptr ? absl::OkStatus() : EndFile(ranges_[range_].end);
   if (++range_ < ranges_.size()) begin_ = ranges_[range_].begin;
   return status;
+}
+
+// Nothing writes to the ranges any more, and earlier writes are in the database.
+absl::Status InstallFiles::ClearRowless(rocksdb::DB* db) {
+  for (const size_t range : rowless_) {
+    const rocksdb::Slice end(ranges_[range].end);
+    rocksdb::ReadOptions options;
+    options.iterate_upper_bound = &end;
+    options.fill_cache = false;
+    const std::unique_ptr<rocksdb::Iterator> rows(db->NewIterator(options));
+    begin_ = ranges_[range].begin;
+    rows->Seek(begin_);
+    if (!rows->Valid() && rows->status().ok()) continue;
+    if (absl::Status status = EndFile(ranges_[range].end); !status.ok()) return status;
+  }
+  return absl::OkStatus();
 }
 
 // RocksDB 7.8 reports a failed write only when the file is finished, not in Put. A
@@ -99,7 +116,8 @@ absl::Status InstallFiles::Ingest(rocksdb::DB* db) {
   absl::Status status = Step([&] {
     absl::Status finished;
     while (finished.ok() && range_ < ranges_.size()) finished = EndRange();
-    if (!finished.ok()) return finished;
+    if (finished.ok()) finished = ClearRowless(db);
+    if (!finished.ok() || files_.empty()) return finished;
     rocksdb::IngestExternalFileOptions options;
     options.move_files = true;
     return FromRocks(db->IngestExternalFile(files_, options));

@@ -7,6 +7,8 @@
 // One file never spans two ranges: its key interval would then cover other
 // groups' keys, and ingesting it would wait for their flush.
 //
+// A range that is empty both in the snapshot and in the database gets no file.
+//
 // Threads: one at a time (the engine's maintenance thread). Blocking.
 #pragma once
 
@@ -32,8 +34,7 @@ class InstallFiles {
   // Rows are checked already (InstallCheck). The first failed step fails those
   // after it.
   absl::Status Add(const std::vector<KeyValue>& rows);
-  // Completes the files, which together cover all of the ranges, and puts them
-  // into the database in one step. The last step.
+  // Completes the files, and puts them into the database in one step. The last step.
   absl::Status Ingest(rocksdb::DB* db);
   // Later steps do nothing and return Cancelled.
   void Discard() { End(absl::CancelledError("install: discarded")); }
@@ -48,6 +49,7 @@ class InstallFiles {
   // Its tombstone covers [begin_, end).
   absl::Status EndFile(const std::string& end);
   absl::Status EndRange();
+  absl::Status ClearRowless(rocksdb::DB* db);
 
   const std::string directory_;
   const std::vector<KeyRange> ranges_;
@@ -57,6 +59,7 @@ class InstallFiles {
   uint64_t seen_bytes_ = 0;                         // The open file's, when last looked at.
   uint64_t unseen_bytes_ = 0;                       // Of rows put since these grew.
   std::vector<std::string> files_;
+  std::vector<size_t> rowless_;  // Ranges of which the snapshot has no row.
   size_t range_ = 0;
   std::string begin_;  // From where on range_ is not covered by a finished file.
 };

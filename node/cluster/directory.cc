@@ -2,7 +2,11 @@
 
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
+#include <iterator>
 #include <utility>
+
+#include "partition/successors.h"
 
 namespace fastpath::node {
 namespace {
@@ -96,13 +100,41 @@ const api::Node* Directory::FindNode(raft::NodeId id) const {
   return nullptr;
 }
 
+bool Directory::IsRemoved(raft::NodeId node) const {
+  return std::binary_search(heard_.removed_nodes().begin(), heard_.removed_nodes().end(), node);
+}
+
+bool Directory::Omits(const Replica& replica) const {
+  const api::GroupDescriptor* known = FindGroup(Base(), replica.group());
+  if (known == nullptr || partition::HasMemberOn(*known, env_.identity->node)) return false;
+  return replica.machine() == nullptr || replica.Descriptor().epoch() <= known->epoch();
+}
+
 raft::NodeId Directory::LeaderOf(raft::GroupId group) const {
   const Replica* replica = shard_->Find(group);
-  if (replica != nullptr && !replica->stopped() && replica->leader_node() != 0) {
+  if (replica != nullptr && !replica->stopped() && replica->leader_node() != 0 &&
+      (replica->leader() || !Omits(*replica))) {
     return replica->leader_node();
   }
   const auto found = leaders_.find(group);
   return found == leaders_.end() ? 0 : found->second;
+}
+
+// Groups are mostly in the order of their buckets, so a binary search comes first: a new leader
+// asks this for each of up to ten thousand transactions.
+std::optional<raft::GroupId> Directory::GroupOf(storage::Bucket bucket) const {
+  const auto& groups = Base().groups();
+  const auto owns = [bucket](const api::GroupDescriptor& group) {
+    return group.first_bucket() <= bucket && bucket <= group.last_bucket();
+  };
+  const auto after = std::upper_bound(
+      groups.begin(), groups.end(), bucket,
+      [](storage::Bucket wanted, const auto& group) { return wanted < group.first_bucket(); });
+  if (after != groups.begin() && owns(*std::prev(after))) return std::prev(after)->group();
+  for (const api::GroupDescriptor& group : groups) {
+    if (owns(group)) return group.group();
+  }
+  return std::nullopt;
 }
 
 std::optional<api::GroupDescriptor> Directory::Describe(raft::GroupId group) const {

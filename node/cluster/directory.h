@@ -33,7 +33,11 @@ class Directory {
   // Refers to the map in use: the local meta replica's if there is one.
   uint64_t version() const { return Base().version(); }
   const api::Node* FindNode(raft::NodeId node) const;
+  bool IsRemoved(raft::NodeId node) const;
+  // Whether the map is at least as new as the replica, and lacks it. A hint, never a proof.
+  bool Omits(const Replica& replica) const;
   raft::NodeId LeaderOf(raft::GroupId group) const;  // 0 if unknown.
+  std::optional<raft::GroupId> GroupOf(storage::Bucket bucket) const;
   // The newest descriptor known here, with a leader hint.
   std::optional<api::GroupDescriptor> Describe(raft::GroupId group) const;
   // The map for clients, with the newest descriptor of every group.

@@ -4,22 +4,17 @@
 
 #include <algorithm>
 #include <utility>
-#include <variant>
 
-#include "absl/strings/str_cat.h"
+#include "node/cluster/mover.h"
+#include "node/cluster/overview.h"
 
 namespace fastpath::node {
 namespace {
 
 constexpr Micros kDrive_us = 100'000;
 constexpr Micros kDriveSoon_us = 2'000;
-constexpr Micros kAlive_us = 2'000'000;     // A node counts as alive after a report.
-constexpr Micros kSettleIn_us = 1'500'000;  // A new leader first waits for reports.
 constexpr Micros kCallTimeout_us = 5'000'000;
-constexpr Micros kAddTimeout_us = 70'000'000;
-constexpr Micros kAddPause_us = 500'000;
-constexpr Micros kMoveWait_us = 2'000'000;
-constexpr size_t kAddsAtOnce = 32;
+constexpr Micros kIdlePlan_us = 1'000'000;
 // A plan looks at every group. This pause leaves most of the time to other work.
 constexpr Micros kPlanPerGroup_us = 10;
 constexpr Micros kSettleRetry_us = 200'000;
@@ -36,9 +31,18 @@ Message AsKnownHere(Message message) {
 MetaDriver::MetaDriver(const Environment& environment, Shard* shard, Directory* directory)
     : env_(environment), shard_(shard), directory_(directory) {}
 
-Replica* MetaDriver::Meta() const {
+MetaDriver::~MetaDriver() = default;
+
+Replica* MetaDriver::Meta() {
   Replica* meta = shard_->Find(raft::kMetaGroup);
-  return meta != nullptr && meta->serving() ? meta : nullptr;
+  const raft::Term term = meta != nullptr && meta->serving() ? meta->raft().term() : 0;
+  if (std::exchange(term_, term) != term) Forget();
+  if (term == 0) return nullptr;
+  if (census_ == nullptr) {
+    census_ = std::make_unique<Census>(env_);
+    mover_ = std::make_unique<Mover>(env_, directory_, census_.get(), [this] { Changed(); });
+  }
+  return meta;
 }
 
 void MetaDriver::NotLeader(Answerer& answer) const {
@@ -81,27 +85,23 @@ void MetaDriver::Join(const peer::Join& join, Answerer answer) {
 void MetaDriver::Report(raft::NodeId from, const peer::Report& report, Answerer answer) {
   Replica* meta = Meta();
   if (meta == nullptr || from == 0 || from != report.node().id()) return NotLeader(answer);
-  heard_[from] = env_.clock->Monotonic();
-  std::erase_if(leaders_, [&](const auto& entry) { return entry.second == from; });
+  if (census_->Take(report)) Changed();
   for (const api::GroupDescriptor& descriptor : report.led()) {
-    leaders_[descriptor.group()] = from;
     directory_->SetLeader(descriptor.group(), from);
     TakeDescriptor(*meta, descriptor);
-    const auto moving = moving_.find(descriptor.group());
-    if (moving != moving_.end() && moving->second.first == from) moving_.erase(moving);
   }
   Register(*meta, AsKnownHere(report.node()));
   peer::Answer reply;
   peer::ReportResult* result = reply.mutable_report();
   const api::Map& map = meta->machine()->map();
   if (map.version() > report.map_version()) *result->mutable_map() = map;
-  for (const auto& [group, node] : leaders_) {
+  for (const auto& [group, reported] : census_->groups()) {
+    if (reported.leader == 0) continue;
     api::GroupDescriptor* leader = result->add_leaders();
     leader->set_group(group);
-    leader->set_leader_node(node);
+    leader->set_leader_node(reported.leader);
   }
   std::move(answer)(std::move(reply));
-  DriveSoon();
 }
 
 void MetaDriver::Register(Replica& meta, const api::Node& node) {
@@ -139,6 +139,11 @@ void MetaDriver::Tick() {
   if (env_.clock->Monotonic() >= next_drive_) Drive();
 }
 
+void MetaDriver::Changed() {
+  idle_until_ = 0;
+  DriveSoon();
+}
+
 void MetaDriver::DriveSoon() {
   if (drive_posted_) return;
   drive_posted_ = true;
@@ -150,29 +155,19 @@ void MetaDriver::DriveSoon() {
 }
 
 void MetaDriver::Forget() {
-  leading_ = false;
-  heard_.clear();
-  leaders_.clear();
+  mover_.reset();
+  census_.reset();
   descriptors_.clear();
   registering_.clear();
   settling_.clear();
-  adding_.clear();
-  moving_.clear();
-  settled_.reset();
+  env_.metrics->moves_under_way = 0;
 }
 
 void MetaDriver::Drive() {
   const Micros now = env_.clock->Monotonic();
   next_drive_ = now + kDrive_us;
   Replica* meta = Meta();
-  if (meta == nullptr) {
-    if (leading_) Forget();
-    return;
-  }
-  if (!leading_) {
-    leading_ = true;
-    leading_since_ = now;
-  }
+  if (meta == nullptr) return;
   SettleTables(*meta);
   Place(*meta);
 }
@@ -246,112 +241,47 @@ void MetaDriver::LogTable(Replica& meta, Settling& settling, uint32_t space) {
 
 void MetaDriver::Place(Replica& meta) {
   const Micros now = env_.clock->Monotonic();
+  if (now < idle_until_) return;
   if (now < next_plan_) return DriveSoon();
-  const api::Map& map = meta.machine()->map();
-  next_plan_ = now + kPlanPerGroup_us * map.groups_size();
-  partition::PlacementInput input;
-  for (const auto& [node, when] : heard_) {
-    if (when + kAlive_us >= now) input.live_nodes.push_back(node);
-  }
-  input.leaders = leaders_;
-  input.leaders[raft::kMetaGroup] = env_.identity->node;
-  Settled now_settled{map.version(), input.live_nodes, input.leaders};
-  if (settled_ == now_settled) return;
-  input.map = &map;
-  input.replication_factor = env_.options->replication_factor;
-  input.step_limit = map.groups_size() * 2;
-  const bool may_move = now >= leading_since_ + kSettleIn_us && !MoveUnderWay(now);
-  size_t under_way = 0;
-  for (const auto& [group, until] : adding_) under_way += until > now + kAddPause_us;
-  const std::vector<partition::PlacementStep> steps = partition::PlanPlacement(input);
-  if (steps.empty()) settled_ = std::move(now_settled);
-  for (const partition::PlacementStep& step : steps) {
-    if (const auto* add = std::get_if<partition::AddReplica>(&step)) {
-      const auto busy = adding_.find(add->group);
-      if (busy != adding_.end() && busy->second > now) continue;
-      if (under_way >= kAddsAtOnce) continue;
-      ++under_way;
-      Carry(meta, *add);
-    } else if (may_move) {
-      Carry(std::get<partition::MoveLeader>(step));
-    }
-  }
+  next_plan_ = now + kPlanPerGroup_us * meta.machine()->map().groups_size();
+  census_->Weigh();
+  idle_until_ = now + kIdlePlan_us;
+  if (mover_->Drive(meta)) idle_until_ = 0;
 }
 
-bool MetaDriver::MoveUnderWay(Micros now) const {
-  for (const auto& [group, move] : moving_) {
-    if (move.second > now) return true;
+void MetaDriver::Manage(api::ClusterRequest request, ReplyDone done) {
+  const auto refuse = [](api::Code code, const std::string& why, ReplyDone& to) {
+    api::Reply refusal;
+    refusal.set_code(code);
+    refusal.set_message(why);
+    std::move(to)(refusal);
+  };
+  Replica* meta = Meta();
+  if (meta == nullptr || !census_->Complete(meta->machine()->map())) {
+    return refuse(api::NOT_READY, "meta's new leader waits for the nodes' reports", done);
   }
-  return false;
-}
-
-void MetaDriver::Carry(Replica& meta, const partition::AddReplica& step) {
-  adding_[step.group] = env_.clock->Monotonic() + kAddTimeout_us;
-  const api::GroupDescriptor& group = *FindGroup(meta.machine()->map(), step.group);
-  const uint64_t epoch = group.epoch();
-  for (const api::Member& voter : group.voters()) {
-    if (voter.node() == step.node) return AskToAdd(step, epoch, voter.replica());
+  placement::Layout layout = mover_->LayoutOf(*meta);
+  if (const absl::Status wrong = TryChange(meta->machine()->map(), request, layout); !wrong.ok()) {
+    return refuse(api::INVALID, std::string(wrong.message()), done);
   }
+  api::Reply reply;
+  *reply.mutable_cluster() =
+      Overview(layout, *census_, {mover_->Overhead(), env_.options->balance.bytes_per_second});
   command::Command command;
-  command.mutable_issue_replica()->set_group(step.group);
-  command.mutable_issue_replica()->set_node(step.node);
-  meta.Propose(&command, lifetime_.Guard([this, step, epoch](const Proposed& proposed) {
-    if (proposed.code != api::OK || proposed.outcome->code() != api::OK) {
-      adding_[step.group] = env_.clock->Monotonic() + kAddPause_us;
-      return;
-    }
-    AskToAdd(step, epoch, proposed.outcome->id());
-  }));
-}
-
-void MetaDriver::AskToAdd(const partition::AddReplica& step, uint64_t epoch,
-                          raft::ReplicaId replica) {
-  peer::Call call;
-  call.mutable_add_replica()->set_group(step.group);
-  call.mutable_add_replica()->set_replica(replica);
-  call.mutable_add_replica()->set_replaces(step.replaces);
-  call.mutable_add_replica()->set_epoch(epoch);
-  call.mutable_add_replica()->mutable_node()->set_id(step.node);
-  if (const api::Node* node = directory_->FindNode(step.node)) {
-    *call.mutable_add_replica()->mutable_node() = *node;
+  if (request.has_pause()) command.mutable_place()->set_pause(request.pause());
+  if (request.has_set_state()) *command.mutable_place()->mutable_set_state() = request.set_state();
+  if (request.dry_run() || !command.has_place()) return std::move(done)(reply);
+  if (meta->machine()->version() < partition::kPlaceVersion) {
+    return refuse(api::UNIMPLEMENTED, "upgrade all nodes first", done);
   }
-  const raft::NodeId leader = directory_->LeaderOf(step.group);
-  if (leader == 0) {
-    adding_[step.group] = env_.clock->Monotonic() + kAddPause_us;
-    return;
-  }
-  env_.transport->Call(
-      leader, std::move(call), kAddTimeout_us,
-      lifetime_.Guard([this, step, replica](absl::StatusOr<peer::Answer> answer) {
-        const bool ok = answer.ok() && answer->status() == peer::OK;
-        if (!ok) {
-          adding_[step.group] = env_.clock->Monotonic() + kAddPause_us;
-          spdlog::info("replica_not_added group={} node={} reason=\"{}\"", step.group, step.node,
-                       answer.ok() ? answer->message() : std::string(answer.status().message()));
-          return;
-        }
-        spdlog::info("replica_added group={} replica={} node={}", step.group, replica, step.node);
-        if (Replica* meta = Meta()) TakeDescriptor(*meta, answer->add_replica().group());
-        // Planning continues once the new descriptor is in the map, which calls Drive.
-        adding_[step.group] = env_.clock->Monotonic() + kDrive_us;
-      }));
-}
-
-void MetaDriver::Carry(const partition::MoveLeader& step) {
-  const raft::NodeId leader = directory_->LeaderOf(step.group);
-  if (leader == 0) return;
-  moving_[step.group] = {step.to_node, env_.clock->Monotonic() + kMoveWait_us};
-  peer::Call call;
-  call.mutable_move_leader()->set_group(step.group);
-  call.mutable_move_leader()->set_to_node(step.to_node);
-  env_.transport->Call(leader, std::move(call), kCallTimeout_us,
-                       lifetime_.Guard([this, step](absl::StatusOr<peer::Answer> answer) {
-                         if (answer.ok() && answer->status() == peer::OK) return;
-                         // After a refusal a new plan would be the same: the entry stays until its
-                         // time is up.
-                         if (answer.ok() && answer->status() == peer::REFUSED) return;
-                         moving_.erase(step.group);
-                       }));
+  auto applied = [this, refuse, reply, done = std::move(done)](const Proposed& proposed) mutable {
+    if (proposed.code != api::OK) return refuse(proposed.code, proposed.message, done);
+    const command::Outcome& outcome = *proposed.outcome;
+    if (outcome.code() != api::OK) return refuse(outcome.code(), outcome.message(), done);
+    Changed();
+    std::move(done)(reply);
+  };
+  meta->Propose(&command, lifetime_.Guard(std::move(applied)));
 }
 
 }  // namespace fastpath::node

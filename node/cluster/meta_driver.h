@@ -6,30 +6,32 @@
 // Threads: the shard's executor.
 #pragma once
 
-#include <functional>
 #include <map>
-#include <optional>
+#include <memory>
 #include <set>
-#include <string>
-#include <vector>
 
 #include "node/cluster/directory.h"
 #include "node/environment/environment.h"
 #include "node/environment/lifetime.h"
 #include "node/peers/transport.h"
 #include "node/shard/shard.h"
-#include "partition/placement.h"
 
 namespace fastpath::node {
+
+class Census;
+class Mover;
 
 class MetaDriver {
  public:
   MetaDriver(const Environment& environment, Shard* shard, Directory* directory);
+  ~MetaDriver();
 
   void Join(const peer::Join& join, Answerer answer);
   void Report(raft::NodeId from, const peer::Report& report, Answerer answer);
+  // An operator's request. The caller has confirmed that this node leads meta.
+  void Manage(api::ClusterRequest request, ReplyDone done);
   // Meta's role or state changed.
-  void Changed() { DriveSoon(); }
+  void Changed();
   void Tick();
 
  private:
@@ -44,17 +46,14 @@ class MetaDriver {
     bool proposed = false;
   };
 
-  Replica* Meta() const;  // Null unless it leads and serves.
+  // Null unless it leads and serves. Forgets the state of an earlier term.
+  Replica* Meta();
   void Drive();
   void DriveSoon();  // Soon, once for all changes until then.
   void Forget();
   void SettleTables(Replica& meta);
   void SettleIn(const api::Table& table, raft::GroupId group);
   void Place(Replica& meta);
-  bool MoveUnderWay(Micros now) const;
-  void Carry(Replica& meta, const partition::AddReplica& step);
-  void Carry(const partition::MoveLeader& step);
-  void AskToAdd(const partition::AddReplica& step, uint64_t epoch, raft::ReplicaId replica);
   void Register(Replica& meta, const api::Node& node);
   void TakeDescriptor(Replica& meta, const api::GroupDescriptor& descriptor);
   void NotLeader(Answerer& answer) const;
@@ -64,26 +63,16 @@ class MetaDriver {
   Shard* shard_;
   Directory* directory_;
 
-  bool leading_ = false;
-  Micros leading_since_ = 0;
-  std::map<raft::NodeId, Micros> heard_;
-  std::map<raft::GroupId, raft::NodeId> leaders_;
+  raft::Term term_ = 0;  // In which this node leads. 0: it does not, and these two are null.
+  std::unique_ptr<Census> census_;
+  std::unique_ptr<Mover> mover_;
   std::map<raft::GroupId, uint64_t> descriptors_;  // Epochs being proposed.
   std::set<raft::NodeId> registering_;
-  std::map<uint32_t, Settling> settling_;   // By space.
-  std::map<raft::GroupId, Micros> adding_;  // Under way or failed; no new try before.
-  std::map<raft::GroupId, std::pair<raft::NodeId, Micros>> moving_;  // Target, and for how long.
+  std::map<uint32_t, Settling> settling_;  // By space.
   Micros next_drive_ = 0;
   Micros next_plan_ = 0;
   bool drive_posted_ = false;
-  // The planner's last input for which it had no steps.
-  struct Settled {
-    uint64_t map_version = 0;
-    std::vector<uint32_t> live_nodes;
-    std::map<uint32_t, uint32_t> leaders;
-    bool operator==(const Settled&) const = default;
-  };
-  std::optional<Settled> settled_;
+  Micros idle_until_ = 0;  // The last plan had no steps, and nothing has changed since.
   Lifetime lifetime_;
 };
 

@@ -12,12 +12,29 @@ constexpr Micros kDebounce_us = 10'000;
 constexpr Micros kDebouncePerGroup_us = 30;
 constexpr Micros kRetry_us = 100'000;
 constexpr Micros kReportTimeout_us = 1'000'000;
+constexpr size_t kAskAroundAfter = 5;  // Failed reports.
 
 }  // namespace
 
 Reporter::Reporter(const Environment& environment, const Shard* shard, Directory* directory,
-                   const api::Node* self)
-    : env_(environment), shard_(shard), directory_(directory), self_(self) {}
+                   const Traffic* traffic, const api::Node* self)
+    : env_(environment),
+      shard_(shard),
+      directory_(directory),
+      traffic_(traffic),
+      self_(self),
+      watch_(environment, shard) {}
+
+// A replica that has just started ignores a transfer, and its group takes no writes meanwhile.
+void Reporter::Start() {
+  rests_until_ = env_.clock->Monotonic() + env_.options->raft.election_timeout_max;
+  Changed();
+}
+
+void Reporter::Stopping() {
+  rests_until_ = INT64_MAX;
+  Changed();
+}
 
 void Reporter::Changed() {
   again_ = true;
@@ -30,29 +47,45 @@ void Reporter::Changed() {
 }
 
 void Reporter::Tick() {
+  watch_.Tick();
   if (!in_flight_ && env_.clock->Monotonic() >= next_) Report();
 }
 
 // 0: no node is known; ask a seed.
 raft::NodeId Reporter::NextTarget() {
   if (hint_ != 0) return std::exchange(hint_, 0);
-  if (const raft::NodeId leader = directory_->LeaderOf(raft::kMetaGroup)) return leader;
-  const auto meta = directory_->Describe(raft::kMetaGroup);
-  if (!meta || meta->voters_size() == 0) return 0;
-  const size_t turn = rotation_++ % (meta->voters_size() + env_.options->seeds.size());
-  if (turn >= static_cast<size_t>(meta->voters_size())) return 0;
-  return meta->voters(static_cast<int>(turn)).node();
+  // The local replica of meta may have been removed, and name an old leader for ever.
+  const raft::NodeId leader = directory_->LeaderOf(raft::kMetaGroup);
+  if (leader != 0 && failures_ % kAskAroundAfter != kAskAroundAfter - 1) return leader;
+  // Meta may have moved while this node was away. Any node can name its leader.
+  const auto& nodes = directory_->Base().nodes();
+  if (nodes.empty()) return 0;
+  const size_t turn = rotation_++ % (nodes.size() + env_.options->seeds.size());
+  return turn < static_cast<size_t>(nodes.size()) ? nodes[static_cast<int>(turn)].id() : 0;
+}
+
+void Reporter::Fill(peer::Report& report) {
+  *report.mutable_node() = *self_;
+  report.set_map_version(directory_->version());
+  report.set_zone(env_.options->zone);
+  report.set_resting(env_.clock->Monotonic() < rests_until_);
+  for (const auto& [group, replica] : shard_->replicas()) {
+    if (!replica->serving()) continue;
+    *report.add_led() = replica->Descriptor();
+    *report.add_news() = watch_.NewsOf(*replica);
+  }
+  for (const auto& [group, counts] : traffic_->per_second()) {
+    peer::GroupLoad* load = report.add_served();
+    load->set_group(group);
+    load->set_reads_per_second(counts.reads);
+    load->set_writes_per_second(counts.writes);
+  }
 }
 
 void Reporter::Report() {
   peer::Call call;
-  peer::Report* report = call.mutable_report();
-  *report->mutable_node() = *self_;
-  report->set_map_version(directory_->version());
-  for (const auto& [group, replica] : shard_->replicas()) {
-    if (replica->serving()) *report->add_led() = replica->Descriptor();
-  }
-  led_ = report->led_size();
+  Fill(*call.mutable_report());
+  led_ = call.report().led_size();
   in_flight_ = true;
   again_ = false;
   auto done =
@@ -66,7 +99,7 @@ void Reporter::Report() {
   } else if (target != 0) {
     env_.transport->Call(target, std::move(call), kReportTimeout_us, std::move(done));
   } else if (!seeds.empty()) {
-    env_.transport->CallAddress(seeds[rotation_++ % seeds.size()], std::move(call),
+    env_.transport->CallAddress(seeds[next_seed_++ % seeds.size()], std::move(call),
                                 kReportTimeout_us, std::move(done));
   } else {
     Answered(absl::UnavailableError("no node to report to"));
@@ -82,6 +115,7 @@ void Reporter::Answered(absl::StatusOr<peer::Answer> answer) {
       hint_ = answer->leader_node();
       hint_address_ = answer->leader_address();
     }
+    ++failures_;
     next_ = now + kRetry_us;
     return;
   }
@@ -90,6 +124,7 @@ void Reporter::Answered(absl::StatusOr<peer::Answer> answer) {
   for (const api::GroupDescriptor& group : result.leaders()) {
     directory_->SetLeader(group.group(), group.leader_node());
   }
+  failures_ = 0;
   informed_ = true;
   next_ = now + kPeriod_us;
   if (again_) Changed();

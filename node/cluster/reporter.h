@@ -1,13 +1,15 @@
 // Reports to the leader of meta, soon after every change and at intervals: this
-// node's addresses, and the descriptors of the groups that it leads. The answer
+// node's addresses and load, and the state of the groups that it leads. The answer
 // brings the map and the leaders of other groups. Meta's leader is found by the
-// local replica of meta, the last answer, meta's members, or the seeds, in this
+// local replica of meta, the last answer, the other nodes, or the seeds, in this
 // order.
 //
 // Threads: the shard's executor.
 #pragma once
 
 #include "node/cluster/directory.h"
+#include "node/cluster/group_watch.h"
+#include "node/cluster/traffic.h"
 #include "node/environment/environment.h"
 #include "node/environment/lifetime.h"
 #include "node/peers/transport.h"
@@ -18,22 +20,29 @@ namespace fastpath::node {
 class Reporter {
  public:
   Reporter(const Environment& environment, const Shard* shard, Directory* directory,
-           const api::Node* self);
+           const Traffic* traffic, const api::Node* self);
 
-  void Changed();  // Report soon.
+  void Start();
+  void Stopping();  // Tells meta to send no more leaders here.
+  void Changed();   // Report soon.
   void Tick();
   // At least one report was answered.
   bool informed() const { return informed_; }
 
  private:
   void Report();
+  void Fill(peer::Report& report);
   raft::NodeId NextTarget();
   void Answered(absl::StatusOr<peer::Answer> answer);
 
   const Environment env_;
   const Shard* shard_;
   Directory* directory_;
+  const Traffic* traffic_;
   const api::Node* self_;
+  GroupWatch watch_;
+  Micros rests_until_ = 0;
+  size_t failures_ = 0;  // In a row.
   bool in_flight_ = false;
   bool informed_ = false;
   bool again_ = false;
@@ -42,6 +51,7 @@ class Reporter {
   raft::NodeId hint_ = 0;     // From a refusal: the leader of meta,
   std::string hint_address_;  // and its address, maybe unknown here.
   size_t rotation_ = 0;
+  size_t next_seed_ = 0;
   Lifetime lifetime_;
 };
 

@@ -21,6 +21,7 @@
 #include "node/config/version.h"
 #include "partition/map.h"
 #include "partition/model/text_list.h"
+#include "partition/placement/rows.h"
 #include "raft/check.h"
 
 namespace fastpath::node {
@@ -301,6 +302,12 @@ absl::Status Validate(const Config& config) {
   if (config.data.empty()) return absl::InvalidArgumentError("data: no folder is given (--data)");
   if (absl::Status bad = CheckNodeAddresses(config); !bad.ok()) return bad;
   if (absl::Status bad = CheckGateway(config.gateway); !bad.ok()) return bad;
+  const std::string& zone = config.node.zone;
+  if (zone.size() > partition::kZoneLimitBytes ||
+      !std::all_of(zone.begin(), zone.end(), [](char c) { return c > ' ' && c <= '~'; })) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "node.zone: at most ", partition::kZoneLimitBytes, " ASCII characters, without spaces"));
+  }
   static const char* const kLevels[] = {"trace", "debug", "info", "warn", "error", "critical"};
   if (std::find(std::begin(kLevels), std::end(kLevels), config.log_level) == std::end(kLevels)) {
     return absl::InvalidArgumentError(absl::StrCat("log_level: \"", config.log_level,

@@ -171,6 +171,25 @@ std::vector<ConfigKey> StreamSectionKeys(Limits& limits) {
   };
 }
 
+std::vector<ConfigKey> PlacementKeys(NodeOptions& node) {
+  return {
+      {.name = "node.zone",
+       .flag = "--zone",
+       .field = &node.zone,
+       .help = "this node's rack or data centre; a group's replicas go to different zones"},
+      {.name = "balance.bytes_per_second",
+       .field = &node.balance.bytes_per_second,
+       .range = {kKeyMiB, kKeyMaximum},
+       .help =
+           "how fast this node copies replicas for balance and drains; repairs are not limited"},
+      {.name = "balance.replace_after_s",
+       .field = &node.balance.replace_after,
+       .range = {3, 365 * 86'400},
+       .scale = 1000 * kKeyMicrosPerMs,
+       .help = "time until a silent replica is made anew on another node; the same on all nodes"},
+  };
+}
+
 std::vector<ConfigKey> RaftSectionKeys(NodeOptions& node) {
   return {
       {.name = "raft.heartbeat_ms",
@@ -221,7 +240,8 @@ struct KeyFieldPrinter {
   template <std::integral T>
   std::string operator()(const T* field) const {
     const int64_t number = static_cast<int64_t>(*field) / key.scale;
-    if (!key.name.ends_with("_bytes") || number % kKeyMiB != 0) return absl::StrCat(number);
+    if (key.name.find("bytes") == std::string::npos || number % kKeyMiB != 0)
+      return absl::StrCat(number);
     if (number % kKeyGiB != 0) return absl::StrCat(number / kKeyMiB, " MiB");
     return absl::StrCat(number / kKeyGiB, " GiB");
   }
@@ -234,7 +254,8 @@ std::vector<ConfigKey> KeysOf(Config& config) {
   for (const auto& part :
        {TopLevelKeys(config), AddressKeys(config), GatewaySectionKeys(config.gateway),
         LimitsSectionKeys(config.node.limits), EngineAndLogKeys(config),
-        RaftSectionKeys(config.node), StreamSectionKeys(config.node.limits)}) {
+        RaftSectionKeys(config.node), StreamSectionKeys(config.node.limits),
+        PlacementKeys(config.node)}) {
     keys.insert(keys.end(), part.begin(), part.end());
   }
   return keys;

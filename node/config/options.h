@@ -48,6 +48,12 @@ struct Limits {
   size_t stream_bytes = size_t{4} << 30;
 };
 
+struct BalanceOptions {
+  // All copies that this node sends for moves. Repairs are not held back.
+  uint64_t bytes_per_second = 32u << 20;
+  Micros replace_after = 300'000'000;  // A voter that is silent for so long is replaced.
+};
+
 struct NodeOptions {
   std::string client_listen = "127.0.0.1:7400";
   std::string peer_listen = "127.0.0.1:7401";
@@ -59,6 +65,8 @@ struct NodeOptions {
   bool bootstrap = false;          // Create a cluster if no seed is in one. Implied without seeds.
   uint32_t groups = 16;            // Data groups of a new cluster.
   uint32_t replication_factor = 3;
+  std::string zone;
+  BalanceOptions balance;
   // The highest command version that this program applies. Tests of upgrades lower it.
   uint32_t command_version = partition::kCommandVersion;
   Limits limits;

@@ -76,6 +76,11 @@ struct Metrics {
   uint64_t snapshot_bytes_out = 0;
   uint64_t engine_flushes = 0;
 
+  // Counted by meta's leader.
+  uint64_t moves_under_way = 0;
+  uint64_t moves_finished = 0;
+  uint64_t moves_cancelled = 0;
+
   uint64_t purged_items = 0;
   uint64_t purge_commands = 0;
   uint64_t purge_pages = 0;    // Of the TTL index, read,

@@ -148,6 +148,31 @@ void AddRaft(const Node& node, Families& out) {
   out.Gauge("disk_full", "1: no space, nothing new is taken.", node.disk_full());
 }
 
+// Keys are users' data, and too many for labels: `fastpath cluster hot` names them.
+void AddLoad(const Node& node, Families& out) {
+  MetricFamily& requests = out.Add(
+      "group_requests_total", "Reads and writes served here, from samples.", MetricType::Counter);
+  for (const auto& [group, counts] : node.traffic().totals()) {
+    Families::Put(requests, {{"group", std::to_string(group)}, {"kind", "read"}}, counts.reads);
+    Families::Put(requests, {{"group", std::to_string(group)}, {"kind", "write"}}, counts.writes);
+  }
+  MetricFamily& shares = out.Add(
+      "group_hottest_key_percent",
+      "The busiest key's share of a group's requests in the last minutes.", MetricType::Gauge);
+  const api::HotResult hot = node.traffic().Hot();
+  for (const api::HotResult::Group& group : hot.groups()) {
+    const uint64_t top = group.keys().empty() ? 0 : group.keys(0).reads() + group.keys(0).writes();
+    Families::Put(shares, {{"group", std::to_string(group.group())}},
+                  100 * top / (group.reads() + group.writes()));
+  }
+  const Metrics& metrics = node.metrics();
+  out.Gauge("moves_under_way", "Replicas on their way, if this node leads meta.",
+            metrics.moves_under_way);
+  out.Counter("moves_finished_total", "Replicas placed while this node led meta.",
+              metrics.moves_finished);
+  out.Counter("moves_cancelled_total", "Moves that it gave up.", metrics.moves_cancelled);
+}
+
 void AddNetwork(const Node& node, Families& out) {
   const Metrics& metrics = node.metrics();
   const Transport::Counters& peers = node.transport().counters();
@@ -235,6 +260,7 @@ std::string RenderMetrics(const Node& node, const ProcessView& process) {
   AddRequests(node.metrics(), out);
   AddReplicas(node, out);
   AddRaft(node, out);
+  AddLoad(node, out);
   AddNetwork(node, out);
   if (process.engine != nullptr) AddMemory(*process.engine, out);
   if (process.server != nullptr) AddGateway(*process.server, out);

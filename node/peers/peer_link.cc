@@ -155,6 +155,7 @@ void Transport::Link::OnGreeted(std::string_view body) {
     return Down(absl::DataLossError("handshake does not parse"));
   }
   if (!reply.refusal().empty()) {
+    if (reply.removed() && owner_->handlers_.removed) owner_->handlers_.removed();
     const std::string why = absl::StrCat("refused: ", reply.refusal());
     const bool member = reply.node() != 0;
     return Down(member ? absl::PermissionDeniedError(why) : absl::FailedPreconditionError(why));

@@ -103,7 +103,24 @@ void Transport::CallAddress(const std::string& address, peer::Call call, Micros 
   link->Call(std::move(call), timeout, std::move(done));
 }
 
+bool Transport::IsRemoved(raft::NodeId node) const {
+  return handlers_.is_removed && handlers_.is_removed(node);
+}
+
+// The removed node connects again, and learns of its removal from the refusal.
+void Transport::ForgetRemoved() {
+  std::erase_if(sessions_, [this](const auto& entry) { return IsRemoved(entry.second->node); });
+  std::erase_if(
+      links_, [this](const auto& entry) { return entry.second->idle() && IsRemoved(entry.first); });
+  std::erase_if(peers_, [this](const auto& entry) {
+    if (!entry.second.lost || !IsRemoved(entry.first)) return false;
+    full_disks_ -= entry.second.disk_full ? 1 : 0;
+    return true;
+  });
+}
+
 void Transport::Tick() {
+  ForgetRemoved();
   const Micros now = clock_->Monotonic();
   for (auto& [node, link] : links_) link->Tick(now);
   for (auto it = one_shots_.begin(); it != one_shots_.end();) {
@@ -207,6 +224,7 @@ bool Transport::Greet(Session& session, std::string_view body) {
     reply.set_refusal("the handshake does not parse");
   } else {
     reply.set_refusal(RefusalOf(hello));
+    reply.set_removed(hello.cluster_id() == identity_->cluster_id && IsRemoved(hello.node()));
   }
   reply.set_cluster_id(identity_->cluster_id);
   reply.set_node(identity_->node);
@@ -259,6 +277,7 @@ std::string Transport::RefusalOf(const peer::Hello& hello) const {
     return absl::StrCat("this node belongs to cluster ", Hex(identity_->cluster_id),
                         ", the caller to cluster ", Hex(hello.cluster_id()));
   }
+  if (IsRemoved(hello.node())) return "the caller was removed from the cluster";
   if (hello.node() == identity_->node) return "the caller has this node's own id";
   const api::Node* known = handlers_.find_node(hello.node());
   if (known != nullptr && !known->incarnation().empty() &&

@@ -63,6 +63,10 @@ class Transport final : public raft::Transport {
     // The lowest command version with which the node is accepted. Node 0: one that wants to join.
     // May be null.
     std::function<uint32_t(raft::NodeId)> required_version;
+    // Whether the node was removed from the cluster. May be null.
+    std::function<bool(raft::NodeId)> is_removed;
+    // Another node says that this one was removed. May be null.
+    std::function<void()> removed;
     // This node, as it introduces itself.
     const api::Node* self = nullptr;
   };
@@ -94,6 +98,8 @@ class Transport final : public raft::Transport {
   void Beat();
   // A node has new addresses or is back: connect to it now.
   void Redial(raft::NodeId node);
+  // Keeps a link to the node from now on, so that each learns the other's clock.
+  void Reach(raft::NodeId node) { LinkTo(node); }
 
   // How far the node's wall clock is ahead of ours, by its last frame. It counts also while the
   // node is down: if two clocks differ, the third still shows which one is wrong.
@@ -137,6 +143,8 @@ class Transport final : public raft::Transport {
   Link& LinkTo(raft::NodeId node);
   void FlushLater();
   void FlushLinks();
+  bool IsRemoved(raft::NodeId node) const;
+  void ForgetRemoved();
 
   void Accepted(std::unique_ptr<Connection> connection);
   void SessionFrame(uint64_t id, std::string_view frame);

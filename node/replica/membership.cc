@@ -7,8 +7,8 @@
 namespace fastpath::node {
 namespace {
 
-constexpr size_t kJobLimit = 16;
-constexpr Micros kTimeout_us = 60'000'000;
+// Short, so that a move that was cancelled is not completed much later.
+constexpr Micros kTimeout_us = 3'000'000;
 // A learner this close to the end keeps up with it after its promotion.
 constexpr raft::Index kCaughtUpEntries = 1000;
 
@@ -25,86 +25,94 @@ void Insert(std::vector<raft::Member>& members, raft::Member member) {
 }  // namespace
 
 void Membership::Add(Addition addition, Done done) {
-  if (jobs_.size() >= kJobLimit) {
-    return std::move(done)(absl::ResourceExhaustedError("too many membership changes wait"));
-  }
-  jobs_.push_back({addition, clock_->Monotonic() + kTimeout_us, std::move(done)});
+  if (job_) Finish(absl::AbortedError("another change was asked for"));
+  job_ = Job{addition, clock_->Monotonic() + kTimeout_us, std::move(done)};
   Advance();
 }
 
 void Membership::Advance() {
-  while (!jobs_.empty()) {
-    absl::Status result;
-    if (!Step(jobs_.front(), result)) return;
-    Finish(std::move(result));
+  if (!job_) return;
+  if (!group_->raft().is_leader()) return LostLeadership();
+  if (clock_->Monotonic() > job_->deadline) {
+    return Finish(absl::DeadlineExceededError("the new replica has not caught up yet"));
   }
+  // Every step waits until the one before is applied here: then it is committed.
+  if (changing()) return;
+  if (std::optional<absl::Status> result = Step(job_->addition)) Finish(*std::move(result));
 }
 
 void Membership::Finish(absl::Status result) {
-  Done done = std::move(jobs_.front().done);
-  jobs_.pop_front();
+  Done done = std::move(job_->done);
+  job_.reset();
   std::move(done)(std::move(result));
 }
 
 void Membership::LostLeadership() {
-  while (!jobs_.empty()) Finish(absl::FailedPreconditionError("not the leader"));
+  if (job_) Finish(absl::FailedPreconditionError("not the leader"));
 }
 
-bool Membership::Step(Job& job, absl::Status& result) {
+bool Membership::changing() const {
   const raft::Raft& raft = group_->raft();
-  if (!raft.is_leader()) {
-    result = absl::FailedPreconditionError("not the leader");
-    return true;
-  }
-  if (clock_->Monotonic() > job.deadline) {
-    result = absl::DeadlineExceededError("the new replica does not catch up");
-    return true;
-  }
-  const raft::Configuration& now = raft.configuration();
-  const raft::Member added = job.addition.member;
-  const raft::NodeId replaced = job.addition.replaces;
-  // Every step waits until the one before is applied here: then it is committed.
-  if (now.joint() || group_->applied() < raft.configuration_index()) return false;
-  const bool is_voter = OnNode(now.voters, added.node) != nullptr;
-  const bool replaced_is_member = replaced != 0 && (OnNode(now.voters, replaced) != nullptr ||
-                                                    OnNode(now.learners, replaced) != nullptr);
-  if (is_voter && !replaced_is_member) return true;
+  return raft.configuration().joint() || group_->applied() < raft.configuration_index();
+}
 
-  raft::Configuration target = now;
-  const raft::Member* learner = OnNode(now.learners, added.node);
-  if (learner == nullptr && job.addition.epoch != 0 && job.addition.epoch != epoch_()) {
-    result = absl::AbortedError("the group's members are not those this was planned on");
-    return true;
+// The only change since the plan may be that its own learner was added.
+bool Membership::AsPlanned(const Addition& addition, const raft::Member* learner) const {
+  if (addition.epoch == 0 || addition.epoch == epoch_()) return true;
+  return learner != nullptr && *learner == addition.member && addition.epoch + 1 == epoch_();
+}
+
+std::optional<absl::Status> Membership::Step(const Addition& addition) {
+  const raft::Configuration& now = group_->raft().configuration();
+  const raft::NodeId replaced = addition.replaces;
+  const bool is_voter = OnNode(now.voters, addition.member.node) != nullptr;
+  if (is_voter && OnNode(now.voters, replaced) == nullptr &&
+      OnNode(now.learners, replaced) == nullptr) {
+    return absl::OkStatus();
   }
+  const raft::Member* learner = OnNode(now.learners, addition.member.node);
+  if (!AsPlanned(addition, learner)) {
+    return absl::AbortedError("the group's members are not those this was planned on");
+  }
+  raft::Configuration target = now;
   if (learner == nullptr && !is_voter) {
-    Insert(target.learners, added);
+    Insert(target.learners, addition.member);
   } else {
     if (learner != nullptr) {
-      const raft::Member member = *learner;  // Maybe an earlier attempt's replica.
-      if (!CaughtUp(member.replica)) return false;
-      std::erase(target.learners, member);
-      Insert(target.voters, member);
+      if (!MayPromote(learner->replica, replaced)) return std::nullopt;
+      // A transfer waits until the next leader has the whole log. A leader that removes itself
+      // cannot, so its group may have to wait for an election.
+      if (replaced == group_->raft().leader_node() && step_aside_()) return std::nullopt;
+      std::erase(target.learners, *learner);
+      Insert(target.voters, *learner);
     }
-    const auto gone = [&](const raft::Member& m) { return replaced != 0 && m.node == replaced; };
+    const auto gone = [&](const raft::Member& m) { return m.node == replaced; };
     std::erase_if(target.voters, gone);
     std::erase_if(target.learners, gone);
   }
   // The group refuses this until an entry of this term is committed; the next tick tries again.
   const auto changed = group_->ChangeConfiguration(std::move(target));
-  if (absl::IsInvalidArgument(changed.status())) {
-    result = changed.status();
-    return true;
-  }
-  return false;
+  if (absl::IsInvalidArgument(changed.status())) return changed.status();
+  return std::nullopt;
 }
 
-bool Membership::CaughtUp(raft::ReplicaId replica) const {
+// A joint configuration needs majorities of the old and of the new voters. So a voter that works is
+// not given up while another one does not.
+bool Membership::MayPromote(raft::ReplicaId learner, raft::NodeId replaced) const {
+  bool gives_up_working = replaced != 0;
+  bool others_work = true;
   for (const raft::Raft::Progress& progress : group_->raft().progress()) {
-    if (progress.member.replica != replica) continue;
-    return progress.active && !progress.needs_snapshot && progress.match != 0 &&
-           progress.match + kCaughtUpEntries >= group_->raft().last_index();
+    const bool works = progress.active && !progress.needs_snapshot;
+    if (progress.member.replica == learner) {
+      const bool near = progress.match + kCaughtUpEntries >= group_->raft().last_index();
+      if (!works || progress.match == 0 || !near) return false;
+    } else if (progress.member.node == replaced) {
+      gives_up_working = works;
+    } else if (progress.voter && !works) {
+      others_work = false;
+    }
   }
-  return false;
+  return others_work || !gives_up_working;
 }
 
 }  // namespace fastpath::node

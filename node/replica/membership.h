@@ -1,14 +1,13 @@
 // Brings a new replica into a group, on the group's leader: add it as learner,
 // wait until it has caught up, promote it by joint consensus, wait until that
 // is committed. Safe to repeat: it continues at the step that an earlier
-// attempt or leader reached. One change at a time; others wait in line.
+// attempt or leader reached. One change at a time: a new one ends the one before.
 //
 // Threads: the shard's executor. Advance() after every pump and tick.
 #pragma once
 
 #include <cstdint>
-#include <deque>
-#include <string>
+#include <optional>
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
@@ -19,15 +18,20 @@ namespace fastpath::node {
 
 class Membership {
  public:
-  // FailedPrecondition: not the leader (any more). DeadlineExceeded: the new
-  // replica does not catch up. ResourceExhausted: too many wait. Aborted: the
-  // members have changed since the addition was planned.
+  // FailedPrecondition: not the leader (any more). DeadlineExceeded: not done yet; the copy goes
+  // on, and the caller asks again. Aborted: the members have changed since the addition was
+  // planned, or another change was asked for.
   using Done = absl::AnyInvocable<void(absl::Status)>;
   // The epoch of the group's descriptor, as applied here.
   using Epoch = absl::AnyInvocable<uint64_t() const>;
+  // Hands leadership to another voter. False: none is able to lead.
+  using StepAside = absl::AnyInvocable<bool()>;
 
-  Membership(raft::Group* group, Clock* clock, Epoch epoch)
-      : group_(group), clock_(clock), epoch_(std::move(epoch)) {}
+  Membership(raft::Group* group, Clock* clock, Epoch epoch, StepAside step_aside)
+      : group_(group),
+        clock_(clock),
+        epoch_(std::move(epoch)),
+        step_aside_(std::move(step_aside)) {}
 
   struct Addition {
     raft::Member member;
@@ -42,7 +46,9 @@ class Membership {
   void Add(Addition addition, Done done);
   void Advance();
   void LostLeadership();
-  bool idle() const { return jobs_.empty(); }
+  bool idle() const { return !job_.has_value(); }
+  // The configuration is joint, or not applied yet.
+  bool changing() const;
 
  private:
   struct Job {
@@ -50,14 +56,16 @@ class Membership {
     Micros deadline = 0;
     Done done;
   };
-  bool Step(Job& job, absl::Status& result);  // True: finished with `result`.
-  bool CaughtUp(raft::ReplicaId replica) const;
+  std::optional<absl::Status> Step(const Addition& addition);  // The result, once there is one.
+  bool AsPlanned(const Addition& addition, const raft::Member* learner) const;
+  bool MayPromote(raft::ReplicaId learner, raft::NodeId replaced) const;
   void Finish(absl::Status result);
 
   raft::Group* group_;
   Clock* clock_;
   Epoch epoch_;
-  std::deque<Job> jobs_;
+  StepAside step_aside_;
+  std::optional<Job> job_;
 };
 
 }  // namespace fastpath::node

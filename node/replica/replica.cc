@@ -38,7 +38,9 @@ Replica::Replica(const Environment& environment, Start start, Hooks hooks)
       log_clock_(machine_ != nullptr ? machine_->applied().stamp : 0),
       group_(RaftOptions(environment, start), std::move(start.initial),
              {env_.clock, env_.log, this, env_.transport}, GroupHooks()),
-      membership_(&group_, env_.clock, [this] { return machine_->descriptor().epoch(); }) {}
+      membership_(
+          &group_, env_.clock, [this] { return machine_->descriptor().epoch(); },
+          [this] { return StepAside(); }) {}
 
 Replica::~Replica() {
   if (slot_ != nullptr) slot_->replica = nullptr;
@@ -133,6 +135,19 @@ void Replica::RoleChanged() {
   hooks_.changed();
 }
 
+void Replica::Stop(absl::Status why) {
+  failure_ = std::move(why);
+  serving_ = false;
+  FailProposals(api::UNKNOWN, "the replica stopped");
+  FailReads();
+  for (ReadPtr& read : std::exchange(stamp_reads_, {})) Unusable(read->done);
+  membership_.LostLeadership();
+}
+
+void Replica::Retire() {
+  if (!stopped()) Stop(absl::NotFoundError("the replica was removed"));
+}
+
 void Replica::Failed(absl::Status why) {
   if (stopped()) return;
   if (leader() && raft().quiet()) {
@@ -141,12 +156,7 @@ void Replica::Failed(absl::Status why) {
     group_.Wake(false);
     group_.Pump();
   }
-  failure_ = why;
-  serving_ = false;
-  FailProposals(api::UNKNOWN, "the replica stopped");
-  FailReads();
-  for (ReadPtr& read : std::exchange(stamp_reads_, {})) Unusable(read->done);
-  membership_.LostLeadership();
+  Stop(why);
   // Damage in this group's own bytes stops only this group.
   const bool group_only = absl::IsDataLoss(why) || absl::IsUnimplemented(why);
   spdlog::error("replica_stopped group={} replica={} reason=\"{}\"", group_id_, id_,
@@ -217,6 +227,8 @@ void Replica::RefreshClock(Micros now) const {
         offsets.push_back(0);
       } else if (const auto offset = env_.transport->ClockOffset_us(member.node)) {
         offsets.push_back(*offset);
+      } else {
+        env_.transport->Reach(member.node);  // Two followers may have nothing else to say.
       }
     }
   };

@@ -167,8 +167,13 @@ class Replica final : public raft::StateMachine {
   void AddReplica(Membership::Addition addition, Membership::Done done) {
     membership_.Add(addition, std::move(done));
   }
+  bool changing_members() const { return membership_.changing(); }
+  // Refuses the requests that wait here. Call it before destroying a replica that was removed.
+  void Retire();
 
   // --- snapshots
+  // The engine is taking a snapshot's rows: the replica must not be destroyed now.
+  bool installing() const { return replacing_ && !stopped(); }
   bool WantsSnapshot(const raft::SnapshotMeta& meta) const;
   // Replaces the whole state with a received snapshot.
   void Install(const raft::SnapshotMeta& meta, std::unique_ptr<storage::Installer> installer,
@@ -235,6 +240,7 @@ class Replica final : public raft::StateMachine {
   void CheckRemoved();
   void ConfigurationChanged();
   void Failed(absl::Status why);
+  void Stop(absl::Status why);
   void RefreshClock(Micros now) const;
   int64_t OwnOffset_us() const;  // Our wall clock minus the median.
   // Whether a node whose clock is `offset_us` ahead of ours may lead.

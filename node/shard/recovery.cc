@@ -157,7 +157,7 @@ struct Shard::Recovery : std::enable_shared_from_this<Shard::Recovery> {
     storage::RaftLog::Recovered found;
     if (!node.empty()) found = std::move(node.mapped());
     const raft::ReplicaId id = OwnReplica(applied, found, env.identity->node);
-    if (id == 0) return absl::DataLossError("this node is no member of its own state");
+    if (id == 0) return EraseRemoved(group, applied, **machine);
     const bool fresh = found.hard_state == raft::HardState{};  // Never voted, never led.
     bool discard = false;
     auto initial = Join(applied, std::move(found), discard);
@@ -175,11 +175,28 @@ struct Shard::Recovery : std::enable_shared_from_this<Shard::Recovery> {
     return absl::OkStatus();
   }
 
+  // The replica applied its own removal, and the node ended before it was destroyed. Its id is not
+  // known any more, but that of the voter that replaced it is higher.
+  absl::Status EraseRemoved(raft::GroupId group, const AppliedRow& applied,
+                            const partition::StateMachine& machine) {
+    raft::ReplicaId newest = 0;
+    for (const raft::Member& voter : applied.configuration.voters) {
+      newest = std::max(newest, voter.replica);
+    }
+    if (newest == 0) return absl::DataLossError("the group's state names no voter");
+    shard->Erase(group, newest, &machine);
+    return absl::OkStatus();
+  }
+
   void Finish() {
     for (auto& [group, recovered] : log) {
       const bool empty = recovered.last() == recovered.start.index;
-      if (shard->destroyed_.contains(group) && empty) continue;
-      shard->unborn_[group] = recovered.hard_state;
+      const auto destroyed = shard->destroyed_.find(group);
+      if (destroyed == shard->destroyed_.end()) {
+        shard->unborn_[group] = recovered.hard_state;
+      } else if (!empty) {  // The node ended before the log had forgotten the replica.
+        shard->Erase(group, destroyed->second, nullptr);
+      }
     }
     done(absl::OkStatus());
   }

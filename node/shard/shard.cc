@@ -421,23 +421,29 @@ Replica* Shard::Admit(raft::GroupId group, raft::ReplicaId id) {
 
 void Shard::Destroy(raft::GroupId group) {
   const auto found = replicas_.find(group);
-  if (found == replicas_.end()) return;
+  if (found == replicas_.end() || found->second->installing()) return;
+  found->second->Retire();
+  snapshots_in_.Drop(group);
   const std::unique_ptr<Replica> replica = std::move(found->second);
   StopTicking(*replica);
   by_group_[group] = nullptr;
   replicas_.erase(found);
-  destroyed_[group] = replica->id();
+  // A replica without a state has promised nothing. Its id may still be added, if the entry that
+  // first added it was never committed.
+  Erase(group, replica->id() - (replica->machine() == nullptr ? 1 : 0), replica->machine());
+  PostChanged(group);
+}
+
+void Shard::Erase(raft::GroupId group, raft::ReplicaId id, const partition::StateMachine* machine) {
+  destroyed_[group] = id;
   destroying_.insert(group);
-  spdlog::info("replica_destroyed group={} replica={}", group, replica->id());
+  spdlog::info("replica_destroyed group={} replica={}", group, id);
   storage::WriteBatch batch;
-  batch.Put(DestroyedKey(group), EncodeDestroyed(replica->id()));
-  if (replica->machine() != nullptr) {
-    for (storage::KeyRange& range : replica->machine()->ranges()) {
-      batch.DeleteRange(std::move(range));
-    }
+  batch.Put(DestroyedKey(group), EncodeDestroyed(id));
+  if (machine != nullptr) {
+    for (storage::KeyRange& range : machine->ranges()) batch.DeleteRange(std::move(range));
   }
   WriteDestroyed(group, std::move(batch));
-  PostChanged(group);
 }
 
 // First the row is durable, then the log forgets: a crash in between leaves a

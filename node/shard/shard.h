@@ -61,6 +61,9 @@ class Shard {
   // The replica, made uninitialised if the group is new here. Null: destroyed,
   // superseded, or refused.
   Replica* Admit(raft::GroupId group, raft::ReplicaId id);
+  // Requires proof that the replica is no member any more. Does nothing while it installs a
+  // snapshot.
+  void Destroy(raft::GroupId group);
 
   SnapshotReceiver& snapshots_in() { return snapshots_in_; }
   const SnapshotSender& snapshots_out() const { return snapshots_out_; }
@@ -99,7 +102,9 @@ class Shard {
   void WatchLog(Micros now);
   void FlushEngineIfLogIsLong();
   raft::CatchupLimits ForLaggards() const;
-  void Destroy(raft::GroupId group);
+  // Deletes the rows and the log, and refuses replica ids up to `id` for good. `machine` may be
+  // null.
+  void Erase(raft::GroupId group, raft::ReplicaId id, const partition::StateMachine* machine);
   void WriteDestroyed(raft::GroupId group, storage::WriteBatch batch);
   void PostChanged(raft::GroupId group);
 

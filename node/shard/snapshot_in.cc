@@ -170,6 +170,10 @@ void SnapshotReceiver::Install(uint64_t id, Answerer answer) {
                    }));
 }
 
+void SnapshotReceiver::Drop(raft::GroupId group) {
+  std::erase_if(incoming_, [group](const auto& entry) { return entry.second.group == group; });
+}
+
 void SnapshotReceiver::Tick() {
   const Micros now = env_.clock->Monotonic();
   std::erase_if(incoming_, [&](const auto& entry) {

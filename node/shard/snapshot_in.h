@@ -27,7 +27,8 @@ class SnapshotReceiver {
 
   void Begin(const peer::SnapshotBegin& begin, Answerer answer);
   void Chunk(const peer::SnapshotChunk& chunk, Answerer answer);
-  void Tick();  // Drops transfers whose senders are silent.
+  void Tick();                     // Drops transfers whose senders are silent.
+  void Drop(raft::GroupId group);  // Its replica is being destroyed.
 
  private:
   struct Part {

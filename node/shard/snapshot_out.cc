@@ -2,6 +2,7 @@
 
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -112,23 +113,50 @@ void SnapshotSender::Fill(uint64_t id) {
   }
   if (transfer.reading || transfer.unanswered >= env_.options->limits.snapshot_window) return;
   transfer.reading = true;
-  transfer.reader->Next(lifetime_.Guard([this, id](absl::StatusOr<std::string> chunk) {
-    const auto still = transfers_.find(id);
-    if (still == transfers_.end()) return;
-    still->second.reading = false;
-    if (!chunk.ok()) {
-      Replica* replica = absl::IsDataLoss(chunk.status()) ? find_(still->second.group) : nullptr;
-      if (replica != nullptr) replica->FoundDamaged(chunk.status());
-      return Finish(id, false, std::string(chunk.status().message()));
-    }
-    if (chunk->empty()) {
-      still->second.read_all = true;
-    } else {
-      SendChunk(id, *std::move(chunk), false);
-    }
-    // Posted: the answer may be inline, and a large state must not recurse.
-    env_.executor->Post(lifetime_.Guard([this, id] { Fill(id); }));
-  }));
+  transfer.reader->Next(lifetime_.Guard(
+      [this, id](absl::StatusOr<std::string> chunk) { ChunkRead(id, std::move(chunk)); }));
+}
+
+void SnapshotSender::ChunkRead(uint64_t id, absl::StatusOr<std::string> chunk) {
+  const auto found = transfers_.find(id);
+  if (found == transfers_.end()) return;
+  Transfer& transfer = found->second;
+  Replica* replica = find_(transfer.group);
+  if (replica == nullptr || !Names(replica->raft().configuration(), transfer.offer.to)) {
+    return Finish(id, false, "the sender or the receiver is no member any more");
+  }
+  if (!chunk.ok()) {
+    if (absl::IsDataLoss(chunk.status())) replica->FoundDamaged(chunk.status());
+    return Finish(id, false, std::string(chunk.status().message()));
+  }
+  const uint64_t bytes = chunk->size();
+  transfer.bytes += bytes;
+  transfer.read_all = bytes == 0;
+  if (bytes > 0) SendChunk(id, *std::move(chunk), false);
+  auto go_on = lifetime_.Guard([this, id] {
+    if (transfers_.contains(id)) transfers_.at(id).reading = false;
+    Fill(id);
+  });
+  // Posted: the answer may be inline, and a large state must not recurse.
+  if (!MayWait(*replica)) return env_.executor->Post(std::move(go_on));
+  const auto cost = static_cast<Micros>(bytes * 1'000'000 / env_.options->balance.bytes_per_second);
+  paid_until_ = std::max(paid_until_ + cost, env_.clock->Monotonic());
+  env_.executor->At(paid_until_, std::move(go_on));
+}
+
+// Whether the group has all its voters, and they all work.
+bool SnapshotSender::MayWait(const Replica& replica) const {
+  return replica.raft().configuration().voters.size() >= env_.options->replication_factor &&
+         std::ranges::all_of(replica.raft().progress(), [](const raft::Raft::Progress& member) {
+           return !member.voter || (member.active && !member.needs_snapshot);
+         });
+}
+
+uint64_t SnapshotSender::CopiedBytes(raft::GroupId group) const {
+  uint64_t bytes = 0;
+  for (const auto& [id, transfer] : transfers_)
+    bytes += transfer.group == group ? transfer.bytes : 0;
+  return bytes;
 }
 
 void SnapshotSender::SendChunk(uint64_t id, std::string chunk, bool last) {

@@ -1,6 +1,7 @@
 // Sends a group's state to replicas that lack log entries which the leader no
 // longer has. It reads a pinned view in chunks and has a window of them
 // unanswered. At most `snapshots_out` are sent at once; others wait in line.
+// Copies for groups that lack no replica share `balance.bytes_per_second`.
 //
 // Threads: the shard's executor.
 #pragma once
@@ -25,6 +26,7 @@ class SnapshotSender {
 
   void Offer(raft::GroupId group, const raft::SnapshotOffer& offer);
   uint64_t sent() const { return sent_; }
+  uint64_t CopiedBytes(raft::GroupId group) const;  // By the transfers under way.
 
  private:
   struct Transfer {
@@ -33,8 +35,9 @@ class SnapshotSender {
     raft::Index index = 0;
     uint64_t remote = 0;  // The receiver's number for it.
     uint64_t sequence = 0;
+    uint64_t bytes = 0;
     size_t unanswered = 0;
-    bool reading = false;
+    bool reading = false;  // Or resting after a read.
     bool read_all = false;
     bool finishing = false;
     std::unique_ptr<storage::SnapshotReader> reader;
@@ -44,6 +47,8 @@ class SnapshotSender {
   void Begin(uint64_t id);
   void Begun(uint64_t id, absl::StatusOr<peer::Answer> answer);
   void Fill(uint64_t id);
+  void ChunkRead(uint64_t id, absl::StatusOr<std::string> chunk);
+  bool MayWait(const Replica& replica) const;
   void SendChunk(uint64_t id, std::string chunk, bool last);
   void ChunkAnswered(uint64_t id, bool last, absl::StatusOr<peer::Answer> answer);
   void Finish(uint64_t id, bool ok, const std::string& why);
@@ -54,6 +59,7 @@ class SnapshotSender {
   std::map<uint64_t, Transfer> transfers_;
   uint64_t last_transfer_ = 0;
   uint64_t sent_ = 0;
+  Micros paid_until_ = 0;  // The throttled chunks so far have used the time until then.
   Lifetime lifetime_;
 };
 

@@ -1,7 +1,6 @@
 #include "node/transactions/group_calls.h"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 namespace fastpath::node {
@@ -20,23 +19,6 @@ struct GroupCalls::Pending {
   Micros pause = kPause_us;
   Answered done;
 };
-
-// Groups are mostly in the order of their buckets, so a binary search comes first: a new leader
-// asks this for each of up to ten thousand transactions.
-std::optional<raft::GroupId> GroupCalls::GroupOf(storage::Bucket bucket) const {
-  const auto& groups = directory_->Base().groups();
-  const auto owns = [bucket](const api::GroupDescriptor& group) {
-    return group.first_bucket() <= bucket && bucket <= group.last_bucket();
-  };
-  const auto after = std::upper_bound(
-      groups.begin(), groups.end(), bucket,
-      [](storage::Bucket wanted, const auto& group) { return wanted < group.first_bucket(); });
-  if (after != groups.begin() && owns(*std::prev(after))) return std::prev(after)->group();
-  for (const api::GroupDescriptor& group : groups) {
-    if (owns(group)) return group.group();
-  }
-  return std::nullopt;
-}
 
 void GroupCalls::Call(raft::GroupId group, peer::Call call, Micros deadline, Answered done) {
   auto pending = std::make_shared<Pending>();
@@ -65,6 +47,10 @@ void GroupCalls::Heard(const std::shared_ptr<Pending>& pending,
                        absl::StatusOr<peer::Answer> answer) {
   if (answer.ok() && (answer->status() == peer::OK || answer->status() == peer::REFUSED)) {
     return std::move(pending->done)(std::move(answer));
+  }
+  // A node without a replica would learn of a new leader only with its next report.
+  if (answer.ok() && answer->leader_node() != 0) {
+    directory_->SetLeader(pending->group, answer->leader_node());
   }
   const Micros now = env_.clock->Monotonic();
   if (now + pending->pause >= pending->deadline) {

@@ -18,7 +18,9 @@ class GroupCalls {
       : env_(environment), directory_(directory) {}
 
   // The data group that owns a bucket; nullopt if this node does not know it.
-  std::optional<raft::GroupId> GroupOf(storage::Bucket bucket) const;
+  std::optional<raft::GroupId> GroupOf(storage::Bucket bucket) const {
+    return directory_->GroupOf(bucket);
+  }
 
   // `done` runs once, never inside this call: with the leader's answer, whose status is OK or
   // REFUSED, or with DeadlineExceeded.

@@ -25,3 +25,5 @@ fastpath_test(sim_ttl_change ttl_change_test.cc TIMEOUT 600)
 fastpath_test(sim_upgrade upgrade_test.cc TIMEOUT 600)
 fastpath_test(sim_random random_test.cc TIMEOUT 600)
 fastpath_test(sim_indexes index_changes_test.cc index_faults_test.cc index_queries_test.cc TIMEOUT 600)
+
+add_subdirectory(balance)

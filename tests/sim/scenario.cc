@@ -88,7 +88,9 @@ Scenario Draw(uint64_t seed) {
   return s;
 }
 
-uint32_t ReplicationFactor(const Scenario& scenario) { return std::min(scenario.nodes, 3u); }
+uint32_t ReplicationFactor(const Scenario& scenario) {
+  return std::min(scenario.nodes, scenario.replication_factor);
+}
 
 std::string Describe(const Scenario& s) {
   std::string out = absl::StrCat(

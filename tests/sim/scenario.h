@@ -72,6 +72,11 @@ struct Scenario {
   Micros quiet_after = 2'000'000;  // Groups left alone for so long go quiet.
   uint64_t chunk_bytes = 4 << 10;
   uint32_t pages = 256;  // A node reads so many at once.
+
+  uint32_t zones = 0;  // The nodes are dealt out to so many.
+  uint32_t replication_factor = 3;
+  Micros replace_after = 300 * kSecond;
+  uint64_t move_bytes_per_second = 32 << 20;
   uint64_t stream_bytes = 1 << 30;
 };
 

@@ -52,6 +52,7 @@ struct SimCluster::Machine {
   std::unique_ptr<storage::SimStore> lost_store;
   std::unique_ptr<Running> running;
   bool joins = false;  // Set once its disk was lost, also for the first node.
+  bool absent = false;
   uint64_t starts = 0;
   uint64_t snapshots_installed = 0;  // By processes that are gone.
   uint64_t fell_asleep = 0;
@@ -101,6 +102,9 @@ node::NodeOptions SimCluster::OptionsFor(size_t node) const {
     options.seeds = {PeerAddress(0)};
   }
   options.groups = scenario_.groups;
+  if (scenario_.zones > 0) options.zone = absl::StrCat("zone", node % scenario_.zones);
+  options.replication_factor = scenario_.replication_factor;
+  options.balance = {scenario_.move_bytes_per_second, scenario_.replace_after};
   options.command_version = machines_[node]->command_version;
   options.limits.snapshot_chunk_bytes = scenario_.chunk_bytes;
   options.limits.pages = scenario_.pages;
@@ -130,7 +134,7 @@ void SimCluster::UseProgram(size_t number, uint32_t command_version) {
 
 void SimCluster::Start(size_t number) {
   Machine& machine = *machines_[number];
-  if (machine.running) return;
+  if (machine.running || machine.absent) return;
   trace_->Event(loop_->Now(), "start", number);
   fabric_->PowerOn(machine.host);
   const uint64_t seed =
@@ -151,8 +155,25 @@ void SimCluster::Start(size_t number) {
       node::Ports{&machine.clock, &running.random, &running.executor, running.client_network.get(),
                   running.peer_network.get(), running.disk.get(), running.engine.get()},
       node::Node::Callbacks{.ready = [] {},
-                            .failed = [this, number](absl::Status why) { Failed(number, why); }});
+                            .failed = [this, number](absl::Status why) { Failed(number, why); },
+                            .removed =
+                                [this, number] {
+                                  SetAbsent(number, true);
+                                  Stop(number);
+                                }});
   running.node->Start();
+}
+
+void SimCluster::Stop(size_t number) {
+  if (!up(number)) return;
+  machines_[number]->running->node->Shutdown(
+      [this, number] { executor_.Post([this, number] { Kill(number, Death::kProcess); }); });
+}
+
+void SimCluster::SetAbsent(size_t number, bool absent) { machines_[number]->absent = absent; }
+
+const node::Node* SimCluster::process(size_t number) const {
+  return up(number) ? machines_[number]->running->node.get() : nullptr;
 }
 
 // A failed node ends its process. No fault of the nemesis justifies that, so it is recorded.

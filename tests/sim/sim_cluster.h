@@ -50,6 +50,11 @@ class SimCluster {
   // one that runs.
   void Start(size_t node);
   void Kill(size_t node, Death death);  // Does nothing to one that is down.
+  void Stop(size_t node);               // As by SIGTERM: it hands over, and is down a little later.
+  // While a machine is absent, Start does nothing. A node that learns of its removal ends, and is
+  // absent.
+  void SetAbsent(size_t node, bool absent);
+  const node::Node* process(size_t node) const;  // Null if it is down.
   bool up(size_t node) const;
   bool healthy(size_t node) const;  // As /health reports it. The node must be up.
   void Pause(size_t node);

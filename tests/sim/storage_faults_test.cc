@@ -251,7 +251,6 @@ TEST(StorageFaults, Case17_ADiskLostAgainBeforeItsReplicasAreCopied) {
         << simulation.cluster().Describe();
     simulation.fabric().Meddle(nullptr);
     simulation.cluster().Kill(victim, Death::kPower);
-    // Leaders wait for the first successor for a minute.
     ReplaceAndExpectNewIdentity(simulation, victim, successor, old_replicas, 150 * kSecond);
     ExpectAllIsWell(simulation);
   });

@@ -25,6 +25,9 @@ struct ClusterView {
 // Asks all nodes in parallel, and waits at most `patience` for each answer.
 Result<ClusterView> Look(Client& client, std::chrono::milliseconds patience);
 
+// Prints an error for each node that should have answered.
+void PrintUnreachable(const ClusterView& view);
+
 // Why the cluster is not ready, or "". It is ready if `nodes` nodes answer and every group has
 // a leader that its voters follow, and as many voters as `nodes` allow.
 std::string WhyNotReady(const ClusterView& view, size_t nodes);

@@ -1,3 +1,5 @@
+#include "client/cli/commands.h"
+
 #include <algorithm>
 #include <memory>
 #include <thread>
@@ -5,9 +7,9 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "client/cli/cluster_view.h"
-#include "client/cli/commands.h"
-#include "partition/placement.h"
+#include "client/cli/cluster/parts.h"
+#include "client/cli/cluster/view.h"
+#include "partition/successors.h"
 
 namespace fastpath::client::cli {
 namespace {
@@ -19,7 +21,7 @@ std::chrono::milliseconds Patience(const Context& context) {
 
 // --------------------------------------------------------------------- status
 
-void PrintStatusJson(const ClusterView& view) {
+void PrintStatusJson(const ClusterView& view, const Result<api::ClusterResult>& placement) {
   JsonWriter json;
   json.BeginObject();
   json.Name("cluster_id").String(absl::BytesToHexString(view.map.cluster_id()));
@@ -63,7 +65,9 @@ void PrintStatusJson(const ClusterView& view) {
     }
     json.EndArray().EndObject();
   }
-  PrintLine(json.EndArray().EndObject().text());
+  json.EndArray();
+  if (placement.ok()) WritePlacement(*placement, json.Name("placement"));
+  PrintLine(json.EndObject().text());
 }
 
 void PrintNodes(const ClusterView& view) {
@@ -101,8 +105,11 @@ std::string ReplicasText(const ClusterView& view, const api::GroupDescriptor& gr
 Exit Status(Context& context) {
   Result<ClusterView> view = Look(context.client(), Patience(context));
   if (!view.ok()) return Report(context, view.failure());
+  // The rest is shown also if meta has no leader, or an older program.
+  const Result<api::ClusterResult> placement =
+      context.client().ManageCluster({}, Patience(context)).Wait();
   if (context.json) {
-    PrintStatusJson(*view);
+    PrintStatusJson(*view, placement);
     return kOk;
   }
   PrintNodes(*view);
@@ -120,11 +127,14 @@ Exit Status(Context& context) {
          leader == nullptr ? "-" : absl::StrCat(leader->commit()), ReplicasText(*view, group)});
   }
   PrintColumns(rows);
-  for (const api::Node& node : view->map.nodes()) {
-    const auto why = view->unreachable.find(node.id());
-    if (why == view->unreachable.end() || partition::IsReplaced(view->map, node)) continue;
-    PrintError(absl::StrCat("node ", node.id(), ": ", why->second));
+  PrintLine("");
+  if (placement.ok()) {
+    PrintShares(*placement);
+    PrintMoves(*placement, /*planned=*/false);
+  } else {
+    PrintLine(absl::StrCat("shares and moves are not known: ", placement.message()));
   }
+  PrintUnreachable(*view);
   return kOk;
 }
 
@@ -290,17 +300,19 @@ Exit Transfer(Context& context, uint32_t group, uint32_t node) {
 
 void AddClusterCommands(CLI::App& app, Context& context, Exit& exit) {
   CLI::App* cluster =
-      app.add_subcommand("cluster", "Inspect the cluster, verify indexes, move leaders");
+      app.add_subcommand("cluster", "Inspect the cluster; add, drain, remove and restart nodes");
   cluster->require_subcommand(1);
   cluster->fallthrough();
-  cluster->add_subcommand("status", "Nodes, groups, leaders, applied indexes")->callback([&] {
-    exit = Status(context);
-  });
+  cluster->add_subcommand("status", "Nodes, groups, each node's share and load, moves")
+      ->callback([&] { exit = Status(context); });
   cluster
       ->add_subcommand("digest",
                        "Compare every group's replicas at one index; exit code 1 if any differ")
       ->callback([&] { exit = Digest(context); });
   AddVerifyIndex(*cluster, context, exit);
+  AddMoveCommands(*cluster, context, exit);
+  AddRollingRestart(*cluster, context, exit);
+  AddHot(*cluster, context, exit);
 
   auto table = std::make_shared<std::string>();
   auto key = std::make_shared<std::string>();

@@ -1,4 +1,4 @@
-#include "client/cli/cluster_view.h"
+#include "client/cli/cluster/view.h"
 
 #include <algorithm>
 #include <condition_variable>
@@ -6,6 +6,7 @@
 #include <mutex>
 
 #include "absl/strings/str_cat.h"
+#include "partition/successors.h"
 
 namespace fastpath::client::cli {
 
@@ -61,6 +62,14 @@ Result<ClusterView> Look(Client& client, std::chrono::milliseconds patience) {
   return view;
 }
 
+void PrintUnreachable(const ClusterView& view) {
+  for (const api::Node& node : view.map.nodes()) {
+    const auto why = view.unreachable.find(node.id());
+    if (why == view.unreachable.end() || partition::IsReplaced(view.map, node)) continue;
+    PrintError(absl::StrCat("node ", node.id(), ": ", why->second));
+  }
+}
+
 namespace {
 
 std::string WhyGroupNotReady(const ClusterView& view, const api::GroupDescriptor& group,
@@ -72,7 +81,6 @@ std::string WhyGroupNotReady(const ClusterView& view, const api::GroupDescriptor
   if (static_cast<size_t>(group.voters_size()) < wanted) {
     return absl::StrCat(name, " has ", group.voters_size(), " of ", wanted, " replicas");
   }
-  if (group.learners_size() > 0) return absl::StrCat(name, " has a learner");
   for (const api::Member& voter : group.voters()) {
     const api::ReplicaStatus* replica = view.Replica(voter.node(), group.group());
     std::string which = absl::StrCat(name, "'s replica on node ", voter.node());

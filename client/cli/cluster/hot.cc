@@ -1,0 +1,183 @@
+// `cluster hot`: adds up the nodes' counts, and says why each hot group is hot.
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "client/cli/cluster/parts.h"
+#include "client/cli/cluster/view.h"
+#include "partition/model/codec.h"
+
+namespace fastpath::client::cli {
+namespace {
+
+// A group is hot from twice the mean of the others on, unless it has hardly any requests.
+constexpr double kHotFactor = 2;
+constexpr double kHotFromPerSecond = 10;
+
+struct Rates {
+  double reads = 0;
+  double writes = 0;
+  double sum() const { return reads + writes; }
+  template <class Counts>
+  void Add(const Counts& counts, double seconds) {
+    reads += static_cast<double>(counts.reads()) / seconds;
+    writes += static_cast<double>(counts.writes()) / seconds;
+  }
+};
+struct KeyHeat : Rates {
+  uint32_t group = 0;
+  std::string table;
+  std::string key;  // As JSON.
+};
+struct GroupHeat : Rates {
+  uint32_t group = 0;
+  std::string cause;  // Empty: it is not hot.
+  std::string advice;
+};
+struct Heat {
+  std::vector<GroupHeat> groups;  // Both with the busiest first.
+  std::vector<KeyHeat> keys;
+};
+
+template <class Id, class Value>
+std::vector<Value> BusiestFirst(const std::map<Id, Value>& all) {
+  std::vector<Value> sorted;
+  for (const auto& [id, value] : all) sorted.push_back(value);
+  std::stable_sort(sorted.begin(), sorted.end(),
+                   [](const Rates& a, const Rates& b) { return a.sum() > b.sum(); });
+  return sorted;
+}
+
+Heat AddUp(const std::vector<api::HotResult>& results, Dialect dialect) {
+  uint64_t window_ms = 1;
+  for (const api::HotResult& result : results) window_ms = std::max(window_ms, result.window_ms());
+  std::map<uint32_t, GroupHeat> groups;
+  std::map<std::pair<std::string, std::string>, KeyHeat> keys;
+  for (const api::HotResult& result : results) {
+    // A node that has just started counted for a moment only, and took that load from others.
+    const uint64_t least_ms = std::min<uint64_t>(window_ms, 120'000);
+    const double seconds = static_cast<double>(std::max(result.window_ms(), least_ms)) / 1000;
+    for (const api::HotResult::Group& group : result.groups()) {
+      groups[group.group()].group = group.group();
+      groups[group.group()].Add(group, seconds);
+      for (const api::HotResult::HotKey& key : group.keys()) {
+        const absl::StatusOr<model::Value> value = model::DecodeValue(key.partition());
+        if (!value.ok()) continue;
+        const KeyHeat first{
+            {}, group.group(), key.table(), JsonWriter().Value(*value, dialect).Take()};
+        keys.try_emplace({key.table(), key.partition()}, first).first->second.Add(key, seconds);
+      }
+    }
+  }
+  return {BusiestFirst(groups), BusiestFirst(keys)};
+}
+
+std::string AdviceFor(const KeyHeat& key) {
+  return absl::StrCat(
+      "the key ", key.key, " of table ", key.table,
+      " stays in one group, however many nodes there are. ",
+      key.writes >= key.reads
+          ? "Shard it: write to several keys with a suffix, and combine them when reading."
+          : "Cache it, use eventual reads, which all replicas serve, or shard it into copies.");
+}
+
+// One key is the cause if it has half of what the group has more than the others.
+void Diagnose(Heat& heat, int data_groups) {
+  double total = 0;
+  for (const GroupHeat& group : heat.groups) total += group.sum();
+  for (GroupHeat& group : heat.groups) {
+    const double usual = (total - group.sum()) / std::max(1, data_groups - 1);
+    if (group.sum() < std::max(kHotFactor * usual, kHotFromPerSecond)) continue;
+    const auto top = std::find_if(heat.keys.begin(), heat.keys.end(),
+                                  [&](const KeyHeat& key) { return key.group == group.group; });
+    if (top != heat.keys.end() && 2 * top->sum() >= group.sum() - usual) {
+      group.cause = "one key";
+      group.advice = AdviceFor(*top);
+    } else if (data_groups > 1) {
+      group.cause = "many keys";
+      group.advice =
+          "no key stands out. If the load is high and lasts, the cluster moves other leaders and "
+          "replicas away from this group's nodes. More nodes make room for that.";
+    }
+  }
+}
+
+std::string RateText(double rate) { return absl::StrFormat("%.1f", rate); }
+
+void PrintHeatJson(const Heat& heat) {
+  JsonWriter json;
+  const auto begin = [&json](uint32_t group, const Rates& rates) {
+    json.BeginObject().Name("group").Number(group);
+    json.Name("reads_per_second").Raw(RateText(rates.reads));
+    json.Name("writes_per_second").Raw(RateText(rates.writes));
+  };
+  json.BeginObject().Name("groups").BeginArray();
+  for (const GroupHeat& group : heat.groups) {
+    begin(group.group, group);
+    json.Name("hot_by").String(group.cause).Name("advice").String(group.advice).EndObject();
+  }
+  json.EndArray().Name("keys").BeginArray();
+  for (const KeyHeat& key : heat.keys) {
+    begin(key.group, key);
+    json.Name("table").String(key.table).Name("key").Raw(key.key).EndObject();
+  }
+  PrintLine(json.EndArray().EndObject().text());
+}
+
+void PrintHeat(const Heat& heat, const ClusterView& view) {
+  if (heat.groups.empty()) return PrintLine("no reads or writes in the last minutes");
+  std::vector<std::vector<std::string>> rows = {
+      {"GROUP", "LEADER", "READS/S", "WRITES/S", "HOT BY"}};
+  std::string advice;
+  for (const GroupHeat& group : heat.groups) {
+    rows.push_back({absl::StrCat(group.group), absl::StrCat(view.LeaderNode(group.group)),
+                    RateText(group.reads), RateText(group.writes),
+                    group.cause.empty() ? "-" : group.cause});
+    if (!group.cause.empty()) absl::StrAppend(&advice, "\ngroup ", group.group, ": ", group.advice);
+  }
+  PrintColumns(rows);
+  PrintLine("");
+  rows = {{"GROUP", "TABLE", "READS/S", "WRITES/S", "PARTITION KEY"}};
+  for (const KeyHeat& key : heat.keys) {
+    rows.push_back(
+        {absl::StrCat(key.group), key.table, RateText(key.reads), RateText(key.writes), key.key});
+  }
+  PrintColumns(rows);
+  PrintLine(advice.empty() ? "\nno group is hot" : advice);
+}
+
+Exit ShowHot(Context& context, size_t limit) {
+  const Result<ClusterView> view = Look(context.client(), std::chrono::seconds(1));
+  if (!view.ok()) return Report(context, view.failure());
+  std::vector<api::HotResult> results;
+  for (const auto& [node, status] : view->nodes) {
+    Result<api::HotResult> result = context.client().HotKeys(node).Wait();
+    if (!result.ok()) return Report(context, result.failure());
+    results.push_back(*std::move(result));
+  }
+  Heat heat = AddUp(results, context.dialect());
+  Diagnose(heat, view->map.groups_size() - 1);
+  heat.groups.resize(std::min(limit, heat.groups.size()));
+  heat.keys.resize(std::min(limit, heat.keys.size()));
+  context.json ? PrintHeatJson(heat) : PrintHeat(heat, *view);
+  PrintUnreachable(*view);
+  return kOk;
+}
+
+}  // namespace
+
+void AddHot(CLI::App& cluster, Context& context, Exit& exit) {
+  auto limit = std::make_shared<size_t>(10);
+  CLI::App* command = cluster.add_subcommand(
+      "hot", "The groups and keys with most reads and writes in the last minutes, with advice");
+  command->add_option("--limit", *limit, "How many of each")
+      ->check(CLI::Range(1, 10000))
+      ->capture_default_str();
+  command->callback([&context, &exit, limit] { exit = ShowHot(context, *limit); });
+}
+
+}  // namespace fastpath::client::cli

@@ -1,0 +1,180 @@
+// `cluster add`, `drain`, `remove` and `balance`. Each asks meta for one change and then only
+// watches: the cluster goes on if the command is interrupted.
+#include <algorithm>
+#include <chrono>
+#include <cstdio>
+#include <memory>
+#include <thread>
+#include <vector>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "client/cli/cluster/parts.h"
+#include "partition/successors.h"
+
+namespace fastpath::client::cli {
+namespace {
+
+constexpr std::chrono::milliseconds kMovePoll(250);
+constexpr std::chrono::seconds kProgressEvery(2);
+
+struct MoveOptions {
+  std::vector<std::string> nodes;  // Ids or addresses.
+  std::string zone;
+  bool dry_run = false;
+  bool no_wait = false;
+  bool pause = false;
+};
+
+// 0: no node has this address. Ids are left for meta to check.
+uint32_t NodeNamed(const api::Map& map, const std::string& name) {
+  uint32_t id = 0;
+  if (absl::SimpleAtoi(name, &id)) return id;
+  for (auto node = map.nodes().rbegin(); node != map.nodes().rend(); ++node) {
+    const bool named = node->client_address() == name || node->peer_address() == name;
+    if (named && !partition::IsReplaced(map, *node)) return node->id();
+  }
+  return 0;
+}
+
+bool Reached(const api::ClusterRequest::SetState& asked, const api::ClusterResult& now) {
+  if (asked.state() == api::NodeSettings::SERVING) return now.settled();
+  return std::all_of(asked.nodes().begin(), asked.nodes().end(), [&](uint32_t node) {
+    const api::ClusterResult::NodeStatus* share = ShareOf(now, node);
+    if (share == nullptr) return true;
+    const bool moves =
+        std::any_of(now.moves().begin(), now.moves().end(),
+                    [node](const auto& status) { return status.move().from() == node; });
+    return asked.state() == api::NodeSettings::DRAINING && share->replicas() == 0 && !moves;
+  });
+}
+
+// Why the change will not be reached as things stand, or "".
+std::string Obstacle(const api::ClusterRequest::SetState& asked, const api::ClusterResult& now) {
+  for (const uint32_t node : asked.nodes()) {
+    const api::ClusterResult::NodeStatus* share = ShareOf(now, node);
+    if (share == nullptr) continue;
+    if (share->settings().state() != asked.state()) {
+      return absl::StrCat("node ", node, " was set to ", StateName(share->settings().state()));
+    }
+    if (asked.state() == api::NodeSettings::SERVING && !share->live()) {
+      return absl::StrCat("node ", node, " does not answer");
+    }
+  }
+  return now.moves().empty() ? now.waits_for() : "";
+}
+
+// Moves may take hours, so --timeout only limits the time in which nothing can move.
+Exit WatchMoves(Context& context, const api::ClusterRequest::SetState& asked,
+                api::ClusterResult& result) {
+  auto unhindered = std::chrono::steady_clock::now();
+  auto next_line = unhindered;
+  std::string line;
+  while (true) {
+    const auto now = std::chrono::steady_clock::now();
+    const std::string obstacle = Obstacle(asked, result);
+    const bool may_end = obstacle.empty() || asked.state() != api::NodeSettings::SERVING;
+    if (may_end && Reached(asked, result)) return kOk;
+    if (obstacle.empty()) unhindered = now;
+    if (now - unhindered > context.timeout()) {
+      PrintError(absl::StrCat("not done: ", obstacle, "; the cluster goes on when it can"));
+      return kUnreachable;
+    }
+    if (now >= next_line && !context.json && WorkLeft(result) != line) {
+      line = WorkLeft(result);
+      next_line = now + kProgressEvery;
+      std::fprintf(stderr, "%s\n", line.c_str());
+    }
+    std::this_thread::sleep_for(kMovePoll);
+    Result<api::ClusterResult> next = context.client().ManageCluster().Wait();
+    if (!next.ok()) return Report(context, next.failure());
+    result = *std::move(next);
+  }
+}
+
+Exit ChangeCluster(Context& context, api::ClusterRequest request, const MoveOptions& options) {
+  request.set_dry_run(options.dry_run);
+  Result<api::ClusterResult> answer = context.client().ManageCluster(request).Wait();
+  if (!answer.ok()) return Report(context, answer.failure());
+  api::ClusterResult result = *std::move(answer);
+  if (!options.dry_run && !options.no_wait && !options.pause) {
+    if (const Exit exit = WatchMoves(context, request.set_state(), result); exit != kOk)
+      return exit;
+  }
+  if (context.json) {
+    JsonWriter json;
+    WritePlacement(result, json);
+    PrintLine(json.text());
+    return kOk;
+  }
+  PrintShares(result);
+  PrintMoves(result, /*planned=*/options.dry_run);
+  if (options.dry_run) PrintLine("dry run: nothing was changed");
+  return kOk;
+}
+
+// A node that is to be added may still be starting.
+Exit SetNodeStates(Context& context, api::NodeSettings::State state, const MoveOptions& options) {
+  const auto deadline = std::chrono::steady_clock::now() + context.timeout();
+  api::ClusterRequest request;
+  request.mutable_set_state()->set_state(state);
+  for (auto name = options.nodes.begin(); name != options.nodes.end();) {
+    const Result<api::Map> map = context.client().ClusterMap().Wait();
+    if (!map.ok()) return Report(context, map.failure());
+    if (const uint32_t id = NodeNamed(*map, *name)) {
+      request.mutable_set_state()->add_nodes(id);
+    } else if (state != api::NodeSettings::SERVING || name->find(':') == std::string::npos) {
+      PrintError(
+          absl::StrCat("no node has the id or address \"", *name, "\"; see `cluster status`"));
+      return kRefused;
+    } else if (options.dry_run) {
+      request.add_joining(options.zone);
+    } else if (std::chrono::steady_clock::now() < deadline || map->nodes().empty()) {
+      std::this_thread::sleep_for(kMovePoll);
+      continue;
+    } else {
+      PrintError(absl::StrCat("no node has joined at ", *name,
+                              "; start fastpathd there with --seed ",
+                              map->nodes(0).peer_address()));
+      return kUnreachable;
+    }
+    ++name;
+  }
+  return ChangeCluster(context, std::move(request), options);
+}
+
+}  // namespace
+
+void AddMoveCommands(CLI::App& cluster, Context& context, Exit& exit) {
+  auto options = std::make_shared<MoveOptions>();
+  const auto add = [&](const char* name, const char* help) {
+    CLI::App* command = cluster.add_subcommand(name, help);
+    command->add_flag("--dry-run", options->dry_run, "Show the moves; change nothing");
+    command->add_flag("--no-wait", options->no_wait, "Do not wait for the moves");
+    return command;
+  };
+  const auto add_for_nodes = [&](const char* name, api::NodeSettings::State state,
+                                 const char* help) {
+    CLI::App* command = add(name, help);
+    command->add_option("nodes", options->nodes, "Ids, or client or peer addresses")->required();
+    return command->callback(
+        [&context, &exit, state, options] { exit = SetNodeStates(context, state, *options); });
+  };
+  add_for_nodes("add", api::NodeSettings::SERVING,
+                "Wait until new nodes carry their share; also takes drained nodes back")
+      ->add_option("--zone", options->zone, "The zone of the nodes that have not joined yet")
+      ->needs("--dry-run");
+  add_for_nodes("drain", api::NodeSettings::DRAINING, "Move all replicas away from nodes");
+  add_for_nodes("remove", api::NodeSettings::REMOVING,
+                "Drain nodes, alive or dead, and then refuse them for good");
+  CLI::App* balance =
+      add("balance", "Resume balancing, and wait until replicas and leaders are even");
+  balance->add_flag("--pause", options->pause, "Stop balancing instead; repairs and drains go on");
+  balance->callback([&context, &exit, options] {
+    api::ClusterRequest request;
+    request.set_pause(options->pause);
+    exit = ChangeCluster(context, std::move(request), *options);
+  });
+}
+
+}  // namespace fastpath::client::cli

@@ -1,0 +1,27 @@
+// The parts of `fastpath cluster` that have files of their own. For the main thread.
+#pragma once
+
+#include <CLI/CLI.hpp>
+#include <string>
+
+#include "client/cli/context.h"
+
+namespace fastpath::client::cli {
+
+// `add`, `drain`, `remove` and `balance`.
+void AddMoveCommands(CLI::App& cluster, Context& context, Exit& exit);
+void AddRollingRestart(CLI::App& cluster, Context& context, Exit& exit);
+void AddHot(CLI::App& cluster, Context& context, Exit& exit);
+
+// --- shares.cc: shows meta's description of the cluster
+const api::ClusterResult::NodeStatus* ShareOf(const api::ClusterResult& result, uint32_t node);
+std::string StateName(api::NodeSettings::State state);
+std::string BytesInWords(uint64_t bytes);
+// "3 moves left (1.2 GiB), about 40s", or "balanced".
+std::string WorkLeft(const api::ClusterResult& result);
+void PrintShares(const api::ClusterResult& result);
+// Those under way, or the planned ones too.
+void PrintMoves(const api::ClusterResult& result, bool planned);
+void WritePlacement(const api::ClusterResult& result, JsonWriter& json);
+
+}  // namespace fastpath::client::cli

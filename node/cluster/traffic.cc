@@ -1,0 +1,155 @@
+#include "node/cluster/traffic.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "partition/limits.h"
+#include "partition/model/codec.h"
+#include "partition/model/key.h"
+
+namespace fastpath::node {
+namespace {
+
+constexpr Micros kTrafficSecond_us = 1'000'000;
+constexpr size_t kTrafficMinutes = 3;
+constexpr uint64_t kSamplesPerStride = 128;     // Then the stride doubles, until the second ends.
+constexpr size_t kCountedKeysLimit = 512;       // In one minute.
+constexpr size_t kCountedKeyLimitBytes = 2100;  // No valid key is longer.
+constexpr int kHotKeysPerGroup = 5;
+
+// For a WriteRequest or a TransactItem. The request has not been checked yet.
+template <class Write>
+std::string_view WrittenKey(const Write& write, const api::Table* table) {
+  if (write.has_update()) return write.update().key().partition();
+  if (write.has_delete_()) return write.delete_().key().partition();
+  if (write.has_project()) return write.project().key().partition();
+  if (table == nullptr || !model::ValidateItem(write.put().item()).ok()) return {};
+  return model::FindEncoded(write.put().item(), table->partition_key().name());
+}
+
+}  // namespace
+
+Traffic::Traffic(Clock* clock, const Shard* shard, const Directory* directory)
+    : clock_(clock), shard_(shard), directory_(directory), second_began_(clock->Monotonic()) {
+  minutes_.push_back({.began = second_began_});
+}
+
+void Traffic::Sample(const api::Request& request) {
+  const Replica* replica = shard_->Find(request.group());
+  const bool eventual =
+      request.get().eventual() || request.query().eventual() || request.scan().eventual();
+  if (replica != nullptr && replica->machine() != nullptr && (eventual || replica->serving())) {
+    Note(request, *replica->machine());
+  }
+  if (++samples_ % kSamplesPerStride == 0) stride_ *= 2;
+  skip_ = 1 + dice_() % (2 * stride_ - 1);
+}
+
+void Traffic::Note(const api::Request& request, const partition::StateMachine& machine) {
+  const Counts read{.reads = stride_};
+  const Counts write{.writes = stride_};
+  const raft::GroupId group = request.group();
+  if (request.has_get()) {
+    Add(group, machine.FindTable(request.get().table()), request.get().key().partition(), read);
+  } else if (request.has_query()) {
+    Add(group, machine.FindTable(request.query().table()), request.query().partition(), read);
+  } else if (request.has_scan()) {
+    Add(group, nullptr, {}, read);
+  } else if (request.has_write()) {
+    const api::Table* table = machine.FindTable(request.write().table());
+    Add(group, table, WrittenKey(request.write(), table), write);
+  }
+  const auto& gets = request.transact_get().items();
+  const auto& writes = request.transact_write().items();
+  if (gets.size() + writes.size() > partition::kTransactItemLimit) return;
+  for (const api::TransactGetItem& item : gets) {
+    AddInItsGroup(machine.FindTable(item.table()), item.key().partition(), read);
+  }
+  for (const api::TransactItem& item : writes) {
+    const api::Table* table = machine.FindTable(item.table());
+    const std::string_view checked = item.check().key().partition();
+    AddInItsGroup(table, item.has_check() ? checked : WrittenKey(item, table), write);
+  }
+}
+
+void Traffic::AddInItsGroup(const api::Table* table, std::string_view key, Counts counts) {
+  if (key.size() > kCountedKeyLimitBytes) return;
+  const absl::StatusOr<model::Value> value = model::DecodeValue(key);
+  if (!value.ok() || !(value->is(model::Type::kString) || value->is(model::Type::kNumber) ||
+                       value->is(model::Type::kBinary))) {
+    return;
+  }
+  std::string part;
+  model::AppendKeyPart(part, *value);
+  const auto bucket = static_cast<storage::Bucket>(BucketOfHash(model::KeyHash(part)));
+  if (const auto group = directory_->GroupOf(bucket)) Add(*group, table, key, counts);
+}
+
+void Traffic::Add(raft::GroupId group, const api::Table* table, std::string_view key,
+                  Counts counts) {
+  Minute& minute = minutes_.back();
+  for (ByGroup* groups : {&second_, &totals_, &minute.groups}) (*groups)[group].Add(counts);
+  if (table == nullptr || key.empty() || key.size() > kCountedKeyLimitBytes) return;
+  if (minute.keys.size() >= kCountedKeysLimit) ForgetColderHalf(minute.keys);
+  minute.keys[{group, table->name(), std::string(key)}].Add(counts);
+}
+
+void Traffic::ForgetColderHalf(ByKey& keys) {
+  std::vector<uint64_t> sums;
+  for (const auto& [key, counts] : keys) sums.push_back(counts.sum());
+  const auto median = sums.begin() + std::ssize(sums) / 2;
+  std::nth_element(sums.begin(), median, sums.end());
+  std::erase_if(keys, [&](const auto& entry) { return entry.second.sum() <= *median; });
+}
+
+void Traffic::Tick() {
+  const Micros now = clock_->Monotonic();
+  if (now - second_began_ < kTrafficSecond_us) return;
+  const auto elapsed = static_cast<uint64_t>(now - std::exchange(second_began_, now));
+  const auto rate = [elapsed](uint64_t count) {
+    return (count * kTrafficSecond_us + elapsed / 2) / elapsed;
+  };
+  per_second_ = std::exchange(second_, {});
+  for (auto& [group, counts] : per_second_) counts = {rate(counts.reads), rate(counts.writes)};
+  // Under a steady load the next second needs about as many samples.
+  stride_ = std::max<uint64_t>(1, stride_ / 8);
+  skip_ = std::min(skip_, stride_);
+  samples_ = 0;
+  if (now - minutes_.back().began < 60 * kTrafficSecond_us) return;
+  if (minutes_.size() == kTrafficMinutes) minutes_.pop_front();
+  minutes_.push_back({.began = now});
+}
+
+api::HotResult Traffic::Hot() const {
+  Minute all;
+  for (const Minute& minute : minutes_) {
+    for (const auto& [group, counts] : minute.groups) all.groups[group].Add(counts);
+    for (const auto& [key, counts] : minute.keys) all.keys[key].Add(counts);
+  }
+  api::HotResult hot;
+  hot.set_window_ms(1 + static_cast<uint64_t>(clock_->Monotonic() - minutes_.front().began) / 1000);
+  std::map<raft::GroupId, api::HotResult::Group*> groups;
+  for (const auto& [id, counts] : all.groups) {
+    api::HotResult::Group* group = groups[id] = hot.add_groups();
+    group->set_group(id);
+    group->set_reads(counts.reads);
+    group->set_writes(counts.writes);
+  }
+  std::vector<const ByKey::value_type*> busiest;
+  for (const auto& entry : all.keys) busiest.push_back(&entry);
+  std::stable_sort(busiest.begin(), busiest.end(),
+                   [](const auto* a, const auto* b) { return a->second.sum() > b->second.sum(); });
+  for (const auto* entry : busiest) {
+    const auto& [group, table, partition] = entry->first;
+    if (groups[group]->keys_size() == kHotKeysPerGroup) continue;
+    api::HotResult::HotKey* key = groups[group]->add_keys();
+    key->set_table(table);
+    key->set_partition(partition);
+    key->set_reads(entry->second.reads);
+    key->set_writes(entry->second.writes);
+  }
+  return hot;
+}
+
+}  // namespace fastpath::node

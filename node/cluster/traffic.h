@@ -1,0 +1,73 @@
+// Counts the reads and writes that this node serves, by group and by partition key: for the
+// planner, `fastpath cluster hot` and metrics. Few requests are all counted. Of many, a random
+// sample is, so the cost a second hardly grows with the load.
+//
+// Threads: the shard's executor.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <random>
+#include <string>
+#include <string_view>
+#include <tuple>
+
+#include "node/cluster/directory.h"
+
+namespace fastpath::node {
+
+class Traffic {
+ public:
+  struct Counts {
+    uint64_t reads = 0;
+    uint64_t writes = 0;
+    uint64_t sum() const { return reads + writes; }
+    void Add(const Counts& more) {
+      reads += more.reads;
+      writes += more.writes;
+    }
+  };
+  using ByGroup = std::map<raft::GroupId, Counts>;
+
+  Traffic(Clock* clock, const Shard* shard, const Directory* directory);
+
+  void Count(const api::Request& request) {
+    if (--skip_ == 0) Sample(request);
+  }
+  void Tick();
+
+  const ByGroup& per_second() const { return per_second_; }  // In the last second.
+  const ByGroup& totals() const { return totals_; }          // Since the start.
+  api::HotResult Hot() const;                                // In the last minutes.
+
+ private:
+  using ByKey = std::map<std::tuple<raft::GroupId, std::string, std::string>, Counts>;
+  struct Minute {
+    Micros began = 0;
+    ByGroup groups;
+    ByKey keys;  // By group, table and encoded partition key.
+  };
+
+  void Sample(const api::Request& request);
+  void Note(const api::Request& request, const partition::StateMachine& machine);
+  // `table` may be null and `key` empty: then only the group is counted.
+  void Add(raft::GroupId group, const api::Table* table, std::string_view key, Counts counts);
+  void AddInItsGroup(const api::Table* table, std::string_view key, Counts counts);
+  static void ForgetColderHalf(ByKey& keys);
+
+  Clock* const clock_;
+  const Shard* const shard_;
+  const Directory* const directory_;
+  std::minstd_rand dice_;
+  uint64_t skip_ = 1;    // Requests until the next sample,
+  uint64_t stride_ = 1;  // and their mean, which each sample counts for.
+  uint64_t samples_ = 0;
+  Micros second_began_;
+  ByGroup second_;
+  ByGroup per_second_;
+  ByGroup totals_;
+  std::deque<Minute> minutes_;  // Never empty.
+};
+
+}  // namespace fastpath::node

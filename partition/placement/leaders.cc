@@ -1,0 +1,125 @@
+// Plans the moves of leaders. A leader can move only to a voter of its group. So a busy node may
+// have to relieve itself through a chain: each node in between takes one leader and gives up
+// another.
+#include <algorithm>
+#include <functional>
+#include <set>
+#include <utility>
+
+#include "partition/map.h"
+#include "partition/placement/planner.h"
+
+namespace fastpath::placement {
+namespace {
+
+class LeaderPlanner {
+ public:
+  explicit LeaderPlanner(const Layout& layout) : layout_(layout) {
+    for (const auto& [id, node] : layout.nodes) {
+      if (node.takes_replicas() && !node.resting) led_[id] = 0;
+    }
+    for (const Group& group : layout.groups) {
+      if (led_.contains(group.leader)) led_[group.leader] += group.leader_weight;
+      if (!Movable(group)) continue;
+      movable_[group.leader].push_back(&group);
+      weights_.insert(group.leader_weight);
+    }
+  }
+
+  std::vector<GroupOnNode> Run(size_t limit) {
+    for (const Group& group : layout_.groups) {
+      if (moves_.size() < limit && layout_.node(group.leader).leaving()) Evacuate(group);
+    }
+    while (!layout_.paused && moves_.size() < limit && Even()) {
+    }
+    return std::move(moves_);
+  }
+
+ private:
+  // A new leader of meta must first learn the cluster's state. A new leader of any group counts a
+  // member's silence from zero.
+  bool Movable(const Group& group) const {
+    if (group.id == kMetaGroup && !layout_.node(group.leader).leaving()) return false;
+    const size_t full = std::min<size_t>(layout_.replication_factor, led_.size());
+    return group.steady && !group.move && group.learners.empty() && group.silent.empty() &&
+           group.voters.size() >= full;
+  }
+
+  void Move(const Group& group, uint32_t to) {
+    if (led_.contains(group.leader)) led_[group.leader] -= group.leader_weight;
+    led_[to] += group.leader_weight;
+    std::erase(movable_[group.leader], &group);
+    moves_.push_back({group.id, to});
+  }
+
+  // The node that leads least and may lead more, or 0.
+  uint32_t Idlest(const Nodes& nodes) const {
+    uint32_t best = 0;
+    for (const uint32_t node : nodes) {
+      if (led_.contains(node) && (best == 0 || led_.at(node) < led_.at(best))) best = node;
+    }
+    return best;
+  }
+
+  void Evacuate(const Group& group) {
+    const uint32_t to = Idlest(group.voters);
+    if (to != 0 && Movable(group)) Move(group, to);
+  }
+
+  bool Even() {
+    std::vector<std::pair<uint64_t, uint32_t>> busiest;
+    for (const auto& [node, weight] : led_) busiest.emplace_back(weight, node);
+    std::ranges::sort(busiest, std::greater());
+    for (const auto& [led, node] : busiest) {
+      for (const uint32_t weight : weights_) {
+        if (busiest.back().first + weight < led && Relieve(node, weight)) return true;
+      }
+    }
+    return false;
+  }
+
+  using Reached = std::map<uint32_t, const Group*>;  // Each node, and the group that leads to it.
+
+  // The nodes that are one move further.
+  Nodes Widen(const Nodes& nodes, uint32_t weight, Reached& reached) {
+    Nodes next;
+    for (const uint32_t node : nodes) {
+      for (const Group* group : movable_[node]) {
+        if (reached.size() == led_.size()) return next;
+        if (group->leader_weight != weight) continue;
+        for (const uint32_t voter : group->voters) {
+          if (led_.contains(voter) && reached.emplace(voter, group).second) next.push_back(voter);
+        }
+      }
+    }
+    return next;
+  }
+
+  // Finds the shortest chain of groups of this weight that ends at a node which then still leads
+  // less than `from` does now. That lowers the sum of the squared shares, so moves come to an end.
+  bool Relieve(uint32_t from, uint32_t weight) {
+    Reached reached = {{from, nullptr}};
+    for (Nodes nodes = Widen({from}, weight, reached); !nodes.empty();
+         nodes = Widen(nodes, weight, reached)) {
+      uint32_t to = Idlest(nodes);
+      if (led_[to] + weight >= led_[from]) continue;
+      for (; to != from; to = reached[to]->leader) Move(*reached[to], to);
+      return true;
+    }
+    return false;
+  }
+
+  const Layout& layout_;
+  std::map<uint32_t, uint64_t> led_;  // The weight led by each node that may take leaders.
+  std::map<uint32_t, std::vector<const Group*>> movable_;  // By leader. Each moves once a plan.
+  std::set<uint32_t, std::greater<>> weights_;
+  std::vector<GroupOnNode> moves_;
+};
+
+}  // namespace
+
+std::vector<GroupOnNode> PlanLeaders(const Layout& layout, size_t limit) {
+  return LeaderPlanner(layout).Run(limit);
+}
+
+}  // namespace fastpath::placement

@@ -1,0 +1,302 @@
+// Plans the moves of replicas. The planner works on its own copy of the layout, in which every move
+// counts as done from its beginning on.
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "partition/placement/planner.h"
+
+namespace fastpath::placement {
+namespace {
+
+class ReplicaPlanner {
+ public:
+  ReplicaPlanner(Layout layout, Scope scope) : layout_(std::move(layout)), scope_(scope) {
+    for (const auto& [id, node] : layout_.nodes) {
+      shares_[id].node = id;
+      zoned_ = zoned_ || !node.zone.empty();
+    }
+    for (Group& group : layout_.groups) {
+      for (const uint32_t voter : group.voters) Give(group, voter);
+    }
+  }
+
+  Plan Run() {
+    FindRemovable();
+    for (Group& group : layout_.groups) Review(group);
+    for (Group& group : layout_.groups) Repair(group);
+    if (layout_.upgrading) Wait("all nodes must run the same version");
+    if (scope_ == Scope::kRepairs || layout_.upgrading || repairs_ > 0) return std::move(plan_);
+    for (Group& group : layout_.groups) Drain(group);
+    for (const Group& group : layout_.groups) RequireHealthy(group);
+    if (layout_.paused || !plan_.waits_for.empty() || deferred_) return std::move(plan_);
+    for (Group& group : layout_.groups) Spread(group);
+    while (!deferred_ && Even()) {
+    }
+    return std::move(plan_);
+  }
+
+ private:
+  struct Share {
+    uint32_t node = 0;
+    uint64_t weight = 0;
+    bool busy = false;  // It is in a move.
+    std::vector<Group*> groups;
+  };
+
+  void Give(Group& group, uint32_t node) {
+    shares_[node].weight += group.weight;
+    shares_[node].groups.push_back(&group);
+  }
+
+  void CountAsDone(Group& group, const api::Move& move) {
+    if (std::erase(group.voters, move.from()) > 0) {
+      shares_[move.from()].weight -= group.weight;
+      std::erase(shares_[move.from()].groups, &group);
+    }
+    if (!Has(group.voters, move.to())) {
+      group.voters.push_back(move.to());
+      Give(group, move.to());
+    }
+    std::erase(group.learners, move.to());
+    if (scope_ == Scope::kAll) return;
+    group.move = move;
+    shares_[move.from()].busy = shares_[move.to()].busy = true;
+    repairs_ += move.reason() == api::Move::REPAIR ? 1 : 0;
+  }
+
+  bool Busy(const Group& group) const {
+    return scope_ != Scope::kAll && (group.move.has_value() || !group.steady);
+  }
+
+  // False: it must wait for another move.
+  bool Begin(Group& group, uint32_t from, uint32_t to, api::Move::Reason reason) {
+    const bool waits = reason == api::Move::REPAIR ? repairs_ >= kRepairsAtOnce
+                                                   : shares_[from].busy || shares_[to].busy;
+    if (waits || Busy(group)) {
+      deferred_ = true;
+      return false;
+    }
+    api::Move& move = plan_.begin.emplace_back();
+    move.set_group(group.id);
+    move.set_from(from);
+    move.set_to(to);
+    move.set_reason(reason);
+    CountAsDone(group, move);
+    return true;
+  }
+
+  void Wait(std::string why) {
+    if (plan_.waits_for.empty()) plan_.waits_for = std::move(why);
+  }
+
+  // The map omits the outgoing voters of a joint change. So every group's leader must have
+  // confirmed its members.
+  void FindRemovable() {
+    if (layout_.upgrading) return;
+    for (const auto& [id, node] : layout_.nodes) {
+      if (node.state != api::NodeSettings::REMOVING) continue;
+      const auto may_need = [id = id](const Group& group) {
+        return !group.steady || Has(group.voters, id) || Has(group.learners, id) ||
+               (group.move && (group.move->from() == id || group.move->to() == id));
+      };
+      if (std::ranges::none_of(layout_.groups, may_need)) plan_.remove.push_back(id);
+    }
+  }
+
+  // A voter that is due to be replaced, or 0. Nobody waits for a dead node that leaves anyway.
+  uint32_t LostVoter(const Group& group) const {
+    for (const uint32_t voter : group.voters) {
+      const Node& node = layout_.node(voter);
+      const bool left = node.leaving() && !node.live && Has(group.silent, voter);
+      if (node.gone || left || Has(group.lost, voter)) return voter;
+    }
+    return 0;
+  }
+
+  bool Hopeless(const Group& group, const api::Move& move) const {
+    const Node& to = layout_.node(move.to());
+    if (to.away || to.gone || to.unfit || to.leaving() || Has(group.barred, move.to())) return true;
+    if (move.from() == 0) return group.voters.size() >= layout_.replication_factor;
+    const bool in_the_way = layout_.Answers(group, move.from()) && LostVoter(group) != 0;
+    return in_the_way || !Has(group.voters, move.from());
+  }
+
+  void Review(Group& group) {
+    if (!group.move) return;
+    const api::Move move = *group.move;
+    if (Has(group.voters, move.to())) {
+      if (group.steady) return plan_.finished.push_back(move);
+    } else if (Hopeless(group, move)) {
+      return plan_.cancelled.push_back(move);
+    }
+    CountAsDone(group, move);
+  }
+
+  // How many voters, besides `without`, are in the node's zone.
+  size_t Crowding(const Group& group, uint32_t node, uint32_t without) const {
+    if (!zoned_) return 0;
+    const std::string& zone = layout_.node(node).zone;
+    if (zone.empty()) return 0;
+    return std::ranges::count_if(group.voters, [&](uint32_t voter) {
+      return voter != without && layout_.node(voter).zone == zone;
+    });
+  }
+
+  static bool MayHold(const Group& group, uint32_t node) {
+    return !Has(group.voters, node) && !Has(group.barred, node);
+  }
+
+  // The best node for the replica that is on `from`, or 0. A learner has its copy already.
+  uint32_t TargetFor(const Group& group, uint32_t from) const {
+    std::optional<std::tuple<size_t, bool, uint64_t, bool, uint32_t>> best;
+    for (const auto& [id, node] : layout_.nodes) {
+      if (!node.takes_replicas() || !MayHold(group, id)) continue;
+      const Share& share = shares_.at(id);
+      const std::tuple rank(Crowding(group, id, from), !Has(group.learners, id), share.weight,
+                            share.busy, id);
+      if (!best || rank < *best) best = rank;
+    }
+    return best ? std::get<4>(*best) : 0;
+  }
+
+  void Drop(Group& group, uint32_t node) {
+    plan_.drop.push_back({group.id, node});
+    group.steady = false;
+  }
+
+  void Repair(Group& group) {
+    while (group.leader != 0) {
+      const uint32_t lost = LostVoter(group);
+      const bool lacks = lost != 0 || group.voters.size() < layout_.replication_factor;
+      const uint32_t to = lacks ? TargetFor(group, lost) : 0;
+      if (Busy(group)) {
+        deferred_ = deferred_ || to != 0;
+        return;
+      }
+      for (const uint32_t learner : group.learners) {
+        if (learner != to) return Drop(group, learner);
+      }
+      if (lost != 0 && group.voters.size() > layout_.replication_factor) return Drop(group, lost);
+      if (to == 0 || !Begin(group, lost, to, api::Move::REPAIR)) return;
+      group.barred.push_back(lost);
+    }
+  }
+
+  bool RequireHealthy(const Group& group) {
+    for (const uint32_t voter : group.voters) {
+      if (layout_.Answers(group, voter)) continue;
+      Wait(absl::StrCat("group ", group.id, "'s replica on node ", voter, " does not answer"));
+      return false;
+    }
+    if (group.leader == 0) Wait(absl::StrCat("group ", group.id, " has no leader"));
+    return group.leader != 0;
+  }
+
+  void Drain(Group& group) {
+    for (const uint32_t from : Nodes(group.voters)) {
+      if (!layout_.node(from).leaving() || !RequireHealthy(group)) continue;
+      if (shares_[from].busy) {
+        deferred_ = true;
+      } else if (const uint32_t to = TargetFor(group, from)) {
+        Begin(group, from, to, api::Move::DRAIN);
+      } else {
+        Wait(absl::StrCat("no node can take over group ", group.id, " from node ", from));
+      }
+    }
+  }
+
+  void Spread(Group& group) {
+    while (zoned_ && !group.voters.empty()) {
+      const uint32_t from = *std::ranges::max_element(group.voters, {}, [&](uint32_t voter) {
+        return std::pair(Crowding(group, voter, voter), shares_[voter].weight);
+      });
+      const size_t crowding = Crowding(group, from, from);
+      const uint32_t to = crowding == 0 ? 0 : TargetFor(group, from);
+      if (to == 0 || Crowding(group, to, from) >= crowding) return;
+      if (!Begin(group, from, to, api::Move::ZONE)) return;
+    }
+  }
+
+  // A group that weighs less than the two nodes differ. Each such move lowers the sum of the
+  // squared shares, so moves come to an end. The search begins at a place that depends on the
+  // nodes: otherwise the same few nodes would share all their groups.
+  Group* GroupToMove(const Share& from, const Share& to) const {
+    Group* best = nullptr;
+    const uint64_t first = (to.node * uint64_t{40'503} + to.weight) * 2'654'435'761;
+    for (size_t i = 0; i < from.groups.size(); ++i) {
+      Group& group = *from.groups[(first + i) % from.groups.size()];
+      if (to.weight + group.weight >= from.weight || !MayHold(group, to.node)) continue;
+      if (Crowding(group, to.node, from.node) > Crowding(group, from.node, from.node)) continue;
+      if (!Busy(group) && group.leader != from.node) return &group;
+      if (best == nullptr || Busy(*best)) best = &group;
+    }
+    return best;
+  }
+
+  // Plans one move from the fullest node to the emptiest. If that move must wait, no lesser one is
+  // made instead: it might have to be undone.
+  bool Even() {
+    std::vector<const Share*> givers;
+    std::vector<const Share*> takers;
+    for (const auto& [id, node] : layout_.nodes) {
+      givers.push_back(&shares_[id]);
+      if (node.takes_replicas()) takers.push_back(givers.back());
+    }
+    std::ranges::sort(givers, [](const Share* a, const Share* b) {
+      return std::tie(b->weight, a->busy, a->node) < std::tie(a->weight, b->busy, b->node);
+    });
+    std::ranges::sort(takers, [](const Share* a, const Share* b) {
+      return std::tie(a->weight, a->busy, a->node) < std::tie(b->weight, b->busy, b->node);
+    });
+    for (const Share* from : givers) {
+      for (const Share* to : takers) {
+        if (to->weight + 1 >= from->weight) break;
+        Group* group = GroupToMove(*from, *to);
+        if (group != nullptr) return Begin(*group, from->node, to->node, api::Move::BALANCE);
+      }
+    }
+    return false;
+  }
+
+  Layout layout_;
+  const Scope scope_;
+  std::map<uint32_t, Share> shares_;
+  bool zoned_ = false;
+  size_t repairs_ = 0;     // Under way.
+  bool deferred_ = false;  // A move waits for its turn, so less urgent kinds wait too.
+  Plan plan_;
+};
+
+}  // namespace
+
+Plan PlanReplicas(Layout layout, Scope scope) {
+  return ReplicaPlanner(std::move(layout), scope).Run();
+}
+
+absl::Status CheckLeaving(const Layout& layout, const Nodes& leaving) {
+  const size_t staying = std::ranges::count_if(layout.nodes, [&](const auto& entry) {
+    return entry.second.takes_replicas() && !Has(leaving, entry.first);
+  });
+  for (const Group& group : layout.groups) {
+    if (std::ranges::find_first_of(group.voters, leaving) == group.voters.end()) continue;
+    const size_t voters = group.voters.size();
+    const size_t answering = std::ranges::count_if(
+        group.voters, [&](uint32_t voter) { return layout.Answers(group, voter); });
+    if (2 * answering <= voters) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          "group ", group.id, " has no quorum: ", answering, " of its ", voters,
+          " replicas answer, and the others may hold the last copy of a write; start their nodes"));
+    }
+    if (staying >= voters) continue;
+    return absl::FailedPreconditionError(
+        voters == 1 ? absl::StrCat("no other node can take the last copy of group ", group.id,
+                                   "; add a node first")
+                    : absl::StrCat("group ", group.id, " has ", voters, " replicas, and only ",
+                                   staying, " of the other nodes can hold one; add a node first"));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace fastpath::placement

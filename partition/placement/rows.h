@@ -1,0 +1,31 @@
+// The part of meta's state that says where replicas belong. Clients do not get it with the map.
+// Plain values.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+
+#include "partition/api.pb.h"
+
+namespace fastpath::partition {
+
+// Both are part of command version 10. Past the second, meta forgets the lowest id. Such a node is
+// still unknown to meta, but other nodes no longer tell it so.
+inline constexpr size_t kZoneLimitBytes = 64;
+inline constexpr int kRemovedNodesLimit = 1000;
+
+struct PlacementRows {
+  std::map<uint32_t, api::NodeSettings> nodes;  // A node that is absent serves, and has no zone.
+  std::map<uint32_t, api::Move> moves;          // By group.
+  bool paused = false;
+
+  api::NodeSettings SettingsOf(uint32_t node) const {
+    const auto found = nodes.find(node);
+    api::NodeSettings settings = found == nodes.end() ? api::NodeSettings() : found->second;
+    settings.set_node(node);
+    return settings;
+  }
+};
+
+}  // namespace fastpath::partition

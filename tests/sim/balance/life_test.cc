@@ -1,0 +1,153 @@
+// A cluster's life while clients read, write, count and transact: it is upgraded, grows from three
+// nodes to six, drains one, loses one, removes both, and restarts the others in turn.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <iostream>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "tests/sim/balance/fleet.h"
+#include "tests/sim/bank.h"
+
+namespace fastpath::sim {
+namespace {
+
+using client::internal::Answer;
+using client::internal::Target;
+
+// Moves one unit at a time between two accounts, and counts each transfer in the same transaction.
+class Transfers {
+ public:
+  static constexpr uint64_t kAccounts = 12;
+
+  explicit Transfers(Simulation& simulation) : teller_(simulation, "teller", 1) { Next(); }
+
+  void Audit(Simulation& simulation) {
+    going_ = false;
+    simulation.RunFor(kPatience);
+    std::vector<std::string> keys;
+    for (uint64_t i = 0; i < kAccounts; ++i) keys.push_back(Account(i));
+    const Answer read = simulation.Ask(TransactGet(keys), Target::Key(), kPatience);
+    ASSERT_TRUE(Ok(read)) << read.reply.message();
+    int64_t sum = 0;
+    int64_t moved = 0;
+    for (const api::GetResult& account : read.reply.transact_get().items()) {
+      sum += CountOf(account.item(), "n");
+      moved += CountOf(account.item(), "moved");
+    }
+    EXPECT_EQ(sum, 0);
+    EXPECT_GT(done, 0);
+    EXPECT_GE(moved, done);
+    EXPECT_LE(moved, done + unknown);
+  }
+
+  int64_t done = 0, unknown = 0, refused = 0;
+  Micros slowest = 0;
+
+ private:
+  static std::string Account(uint64_t i) { return absl::StrCat("account", i % kAccounts); }
+
+  void Next() {
+    if (!going_) return;
+    ClientHost& host = teller_.host();
+    const uint64_t from = host.random().Below(kAccounts);
+    host.core().Call(
+        TransactWrite({TransactMove(Account(from), -1, 1, std::nullopt),
+                       TransactMove(Account(from + 5), 1, 0, std::nullopt)}),
+        Target::Key(), 10 * kSecond, [this, &host, began = host.Now()](Answer answer) {
+          ++(Ok(answer) ? done : answer.outcome == client::Outcome::kUnknown ? unknown : refused);
+          slowest = std::max(slowest, host.Now() - began);
+          host.executor().At(host.Now() + 50'000, [this] { Next(); });
+        });
+  }
+
+  Teller teller_;
+  bool going_ = true;
+};
+
+void RestartInTurn(Fleet& fleet, const std::vector<size_t>& machines) {
+  for (const size_t machine : machines) {
+    fleet.cluster().UseProgram(machine, partition::kCommandVersion);
+    fleet.cluster().Stop(machine);
+    fleet.WaitFor([&] { return !fleet.cluster().up(machine); }, 8 * kSecond);
+    fleet.cluster().Kill(machine, Death::kProcess);
+    fleet.cluster().Start(machine);
+    fleet.RunFor(3 * kSecond);
+  }
+}
+
+Scenario Lifelong(Scenario scenario) {
+  scenario.nodes = 6;
+  scenario.groups += 3;
+  scenario.replace_after = 3 * kSecond;
+  return scenario;
+}
+
+TEST(Life, PlannedStepsWaitForNoElectionAndNothingIsRefused) {
+  ForEachSeed(kSeeds, [](uint64_t seed) {
+    Scenario scenario = Lifelong(Roomy(seed));
+    scenario.deadline = 10 * kSecond;
+    Fleet fleet(scenario, 3, partition::kPlaceVersion - 1);
+    fleet.RunFor(3 * kSecond);
+    fleet.BeginClients();
+    Transfers transfers(fleet);
+    RestartInTurn(fleet, {0, 1, 2});
+    for (const size_t machine : {3, 4, 5}) fleet.Join(machine);
+    Fleet::ExpectEven(fleet.Settle(6));
+    ASSERT_EQ(fleet.SetState(1, api::NodeSettings::REMOVING).code(), api::OK);
+    Fleet::ExpectEven(fleet.Settle(5));
+    RestartInTurn(fleet, {1, 2, 3, 4, 5});
+    EXPECT_LT(transfers.slowest, 600'000);
+    fleet.cluster().Kill(1, Death::kProcess);
+    fleet.Lose(1);
+    Fleet::ExpectEven(fleet.Settle(4));
+    EXPECT_LT(transfers.slowest, 2'500'000);
+    fleet.Converge();
+    transfers.Audit(fleet);
+    EXPECT_EQ(transfers.unknown + transfers.refused, 0);
+    EXPECT_EQ(ExpectAllIsWell(fleet).unknown, 0u);
+  });
+}
+
+class LifeWithFaults : public ::testing::TestWithParam<uint64_t> {};
+
+// Many faults last longer than `replace_after`, so nodes come back to groups that have left them.
+TEST_P(LifeWithFaults, NothingIsLostAndItEndsBalanced) {
+  Scenario scenario = Lifelong(Draw(GetParam()));
+  for (uint32_t& weight : scenario.weights) ++weight;
+  scenario.fault_every += kSecond;
+  scenario.fault_max += 3 * kSecond;
+  SCOPED_TRACE(Describe(scenario));
+  Fleet fleet(scenario, 3, partition::kPlaceVersion - 1);
+  const auto insist = [&](size_t machine, api::NodeSettings::State state) {
+    const auto agreed = [&] {
+      return fleet.SetState(fleet.IdOf(machine), state).code() == api::OK;
+    };
+    ASSERT_TRUE(fleet.WaitFor(agreed, 600 * kSecond)) << fleet.cluster().Describe();
+    fleet.RunFor(10 * kSecond);
+  };
+  fleet.BeginClients();
+  Transfers transfers(fleet);
+  fleet.nemesis().Begin();
+  fleet.Join(3);
+  RestartInTurn(fleet, {0, 1, 2});
+  for (const size_t machine : {4, 5}) fleet.Join(machine);
+  fleet.RunFor(10 * kSecond);
+  insist(1, api::NodeSettings::DRAINING);
+  fleet.Lose(2);
+  insist(1, api::NodeSettings::REMOVING);
+  RestartInTurn(fleet, {0, 3, 4, 5});
+  insist(2, api::NodeSettings::REMOVING);
+  fleet.Converge();
+  const api::ClusterResult result = fleet.Settle(4);
+  EXPECT_EQ(result.nodes_size(), 4);
+  Fleet::ExpectEven(result);
+  transfers.Audit(fleet);
+  std::cout << Summary(ExpectAllIsWell(fleet)) << "\n";
+}
+INSTANTIATE_TEST_SUITE_P(Seeds, LifeWithFaults, ::testing::ValuesIn(SuiteSeeds(8)));
+
+}  // namespace
+}  // namespace fastpath::sim

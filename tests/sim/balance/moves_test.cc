@@ -1,0 +1,257 @@
+// Balance, repair, drain, removal and zones on whole nodes, one situation a test.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <cstdlib>
+#include <iostream>
+#include <set>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "node/peers/peer_link.h"
+#include "tests/sim/balance/fleet.h"
+
+namespace fastpath::sim {
+namespace {
+
+using State = api::NodeSettings;
+using ::testing::HasSubstr;
+
+Scenario Machines(uint32_t nodes, uint32_t groups) {
+  Scenario scenario = Roomy(1);
+  scenario.nodes = nodes;
+  scenario.groups = groups;
+  return scenario;
+}
+
+// Loses the calls between nodes for which `lose` is true.
+void LoseCalls(Fleet& fleet, std::function<bool(const peer::Call&)> lose) {
+  fleet.fabric().Meddle([lose](HostId, HostId, std::string& frame) {
+    peer::Call call;
+    if (frame.empty() || frame[0] != char(node::PeerFrame::kCall)) return;
+    if (call.ParseFromString(frame.substr(1)) && lose(call)) frame.resize(1);
+  });
+}
+
+TEST(Moves, FiveNodesThatStartTogetherShareEvenly) {
+  Fleet fleet(Machines(5, 10), 5);
+  Fleet::ExpectEven(fleet.Settle(5));
+  const uint64_t elections = fleet.Sum(&node::Metrics::elections_won);
+  const uint64_t copies = fleet.Sum(&node::Metrics::snapshots_installed);
+  fleet.BeginClients();
+  fleet.RunFor(40 * kSecond);
+  EXPECT_EQ(fleet.Sum(&node::Metrics::elections_won), elections);
+  EXPECT_EQ(fleet.Sum(&node::Metrics::snapshots_installed), copies);
+  ExpectAllIsWell(fleet);
+}
+
+// FASTPATH_LARGE=1: 100 nodes and 1,000 groups, which takes minutes.
+TEST(Moves, ManyNodesJoinAndNoCopyIsInVain) {
+  const bool large = std::getenv("FASTPATH_LARGE") != nullptr;
+  const int nodes = large ? 100 : 12;
+  Fleet fleet(Machines(nodes, large ? 1000 : 60), 3);
+  fleet.Settle(3);
+  const uint64_t before = fleet.Sum(&node::Metrics::snapshots_installed);
+  const Micros began = fleet.loop().Now();
+  for (int machine = 3; machine < nodes; ++machine) fleet.Join(machine);
+  const api::ClusterResult result = fleet.Settle(nodes, 900 * kSecond);
+  Fleet::ExpectEven(result);
+  uint64_t needed = 0;
+  for (const auto& node : result.nodes())
+    needed += node.settings().node() > 3 ? node.replicas() : 0;
+  const uint64_t copies = fleet.Sum(&node::Metrics::snapshots_installed) - before;
+  std::cout << nodes << " nodes, " << fleet.scenario().groups << " groups: balanced after "
+            << (fleet.loop().Now() - began) / kSecond << " simulated s, " << copies << " moves, "
+            << needed << " needed\n";
+  EXPECT_EQ(copies, needed);
+  ExpectNoProblems(fleet);
+}
+
+TEST(Moves, ADeadNodeIsReplacedWhenItsTimeIsUpAndRefilledWhenItReturns) {
+  Scenario scenario = Machines(4, 10);
+  scenario.replace_after = 20 * kSecond;
+  Fleet fleet(scenario, 4);
+  fleet.Settle(4);
+  fleet.BeginClients();
+  const uint32_t had = fleet.ShareOf(1).replicas();
+  fleet.Lose(0);
+  fleet.RunFor(19 * kSecond);
+  EXPECT_EQ(fleet.ShareOf(1).replicas(), had);
+  EXPECT_THAT(fleet.Manage().cluster().waits_for(), HasSubstr("node 1 does not answer"));
+  Fleet::ExpectEven(fleet.Settle(3, 15 * kSecond));
+  fleet.Join(0);
+  Fleet::ExpectEven(fleet.Settle(4));
+  ExpectAllIsWell(fleet);
+}
+
+TEST(Moves, ADrainLeavesNoItemBehindAndCanBeTakenBack) {
+  Fleet fleet(Machines(4, 4), 4);
+  fleet.BeginClients();
+  fleet.Settle(4);
+  EXPECT_GT(fleet.SetState(1, State::DRAINING, /*dry_run=*/true).cluster().moves_size(), 0);
+  Fleet::ExpectEven(fleet.Settle(4));
+  EXPECT_GT(fleet.cluster().ItemsBeyond(0, {}), 0u);
+  ASSERT_EQ(fleet.SetState(1, State::DRAINING).code(), api::OK);
+  EXPECT_THAT(fleet.SetState(2, State::REMOVING).message(), HasSubstr("add a node first"));
+  Fleet::ExpectEven(fleet.Settle(4));
+  EXPECT_EQ(fleet.cluster().ItemsBeyond(0, {}), 0u);
+  ASSERT_EQ(fleet.SetState(1, State::SERVING).code(), api::OK);
+  Fleet::ExpectEven(fleet.Settle(4));
+  ExpectAllIsWell(fleet);
+}
+
+TEST(Moves, ANodeThatWasRemovedWhileDeadEndsWhenItReturns) {
+  Fleet fleet(Machines(4, 4), 4);
+  fleet.Settle(4);
+  fleet.BeginClients();
+  fleet.Lose(0);
+  ASSERT_EQ(fleet.SetState(1, State::REMOVING).code(), api::OK);
+  EXPECT_EQ(fleet.Settle(3, 20 * kSecond).nodes_size(), 3);
+  EXPECT_EQ(fleet.SetState(1, State::REMOVING).code(), api::OK);
+  EXPECT_THAT(fleet.SetState(1, State::SERVING).message(), HasSubstr("was removed"));
+  EXPECT_THAT(fleet.SetState(9, State::DRAINING).message(), HasSubstr("no node 9"));
+  EXPECT_EQ(fleet.SetState(2, State::REMOVED).code(), api::INVALID);
+  fleet.Join(0);
+  EXPECT_TRUE(fleet.WaitFor([&] { return !fleet.cluster().up(0); }, 10 * kSecond));
+  ExpectAllIsWell(fleet);
+}
+
+TEST(Moves, TheOnlyCopyMovesToo) {
+  Scenario scenario = Machines(2, 3);
+  scenario.replication_factor = 1;
+  Fleet fleet(scenario, 1);
+  fleet.BeginClients();
+  EXPECT_THAT(fleet.SetState(1, State::REMOVING).message(), HasSubstr("last copy"));
+  fleet.Join(1);
+  Fleet::ExpectEven(fleet.Settle(2));
+  ASSERT_EQ(fleet.SetState(1, State::REMOVING).code(), api::OK);
+  EXPECT_EQ(fleet.Settle(1).nodes_size(), 1);
+  ExpectAllIsWell(fleet);
+}
+
+TEST(Moves, AWholeZoneMayFail) {
+  Scenario scenario = Machines(6, 9);
+  scenario.zones = 3;
+  Fleet fleet(scenario, 6);
+  Fleet::ExpectEven(fleet.Settle(6));
+  for (uint32_t group = 0; group <= scenario.groups; ++group) {
+    std::set<std::string> zones;
+    for (const raft::Member& voter : std::vector(fleet.MembersOf(group).voters)) {
+      zones.insert(fleet.ShareOf(voter.node).settings().zone());
+    }
+    EXPECT_EQ(zones.size(), 3u) << group;
+  }
+  for (const size_t machine : {0, 3}) fleet.cluster().Kill(machine, Death::kPower);
+  for (int i = 0; i < 40; ++i) ASSERT_TRUE(Ok(PutOnce(fleet, absl::StrCat("key", i), kPatience)));
+  ExpectConsistent(fleet);
+}
+
+// A node outside meta's group may still run the old program when meta has the new version.
+TEST(Moves, NothingMovesUntilTheLastNodeIsUpgraded) {
+  Fleet simulation(Machines(4, 4), 3, partition::kPlaceVersion - 1);
+  SimCluster& cluster = simulation.cluster();
+  simulation.BeginClients();
+  cluster.UseProgram(3, partition::kPlaceVersion - 1);
+  simulation.Join(3);
+  for (size_t i = 0; i < 4; ++i) {
+    simulation.RunFor(8 * kSecond);
+    EXPECT_EQ(cluster.StatusOf(3).replicas_size(), 0) << i;
+    cluster.Kill(i, Death::kProcess);
+    cluster.UseProgram(i, partition::kCommandVersion);
+    cluster.Start(i);
+  }
+  EXPECT_TRUE(
+      simulation.WaitFor([&] { return cluster.StatusOf(3).replicas_size() == 3; }, kPatience));
+  ExpectAllIsWell(simulation);
+}
+
+// Four nodes and one data group, whose copy takes 200 s. One of its followers is being drained.
+class SlowMove : public ::testing::Test {
+ protected:
+  static Scenario Slow() {
+    Scenario scenario = Machines(4, 1);
+    scenario.move_bytes_per_second = 1000;
+    return scenario;
+  }
+  void SetUp() override {
+    for (int i = 0; i < 100; ++i) {
+      ASSERT_TRUE(Ok(fleet.Ask(Put(absl::StrCat("key", i), std::string(2000, 'x')),
+                               client::internal::Target::Key(), kPatience)));
+    }
+    fleet.Settle(3);
+    api::ClusterRequest pause;
+    pause.set_pause(true);
+    ASSERT_EQ(fleet.Manage(pause).code(), api::OK);
+    fleet.Join(3);
+    fleet.Settle(4);
+    meta = *LeaderOf(fleet, 0);
+    from = 3 - meta - *LeaderOf(fleet, 1);
+    ASSERT_EQ(fleet.SetState(fleet.IdOf(from), State::DRAINING).code(), api::OK);
+    fleet.RunFor(20 * kSecond);
+    ASSERT_EQ(fleet.MembersOf(1).learners.size(), 1u);
+  }
+  Fleet fleet{Slow(), 3};
+  size_t meta = 0;
+  size_t from = 0;
+};
+
+TEST_F(SlowMove, OutlastsEveryDeadlineAndMetasLeader) {
+  const api::ClusterResult before = fleet.Manage().cluster();
+  ASSERT_EQ(before.moves_size(), 1);
+  EXPECT_GT(before.moves(0).copied_bytes(), 0u);
+  EXPECT_NEAR(before.seconds_left(), 190, 20);
+  api::Request transfer;
+  transfer.mutable_transfer()->set_node(4);
+  ASSERT_TRUE(Ok(fleet.Ask(transfer, client::internal::Target::Group(0), kPatience)));
+  fleet.RunFor(150 * kSecond);
+  EXPECT_EQ(LeaderOf(fleet, 0), 3u);
+  const api::ClusterResult later = fleet.Manage().cluster();
+  ASSERT_EQ(later.moves_size(), 1);
+  EXPECT_EQ(later.moves(0).move().began(), before.moves(0).move().began());
+  fleet.Settle(4, 60 * kSecond);
+  EXPECT_EQ(fleet.Sum(&node::Metrics::moves_cancelled), 0u);
+  ExpectConsistent(fleet);
+}
+
+TEST_F(SlowMove, IsGivenUpIfItsTargetDies) {
+  fleet.cluster().Kill(3, Death::kPower);
+  EXPECT_TRUE(fleet.WaitFor([&] { return fleet.MembersOf(1).learners.empty(); }, kPatience));
+  fleet.cluster().Start(3);
+  fleet.Settle(4, 300 * kSecond);
+  ExpectConsistent(fleet);
+}
+
+TEST_F(SlowMove, IsGivenUpIfItMakesNoHeadway) {
+  LoseCalls(fleet, [](const peer::Call& call) {
+    return call.has_snapshot_begin() || call.has_snapshot_chunk();
+  });
+  EXPECT_TRUE(fleet.WaitFor([&] { return fleet.MembersOf(1).learners.empty(); }, 120 * kSecond));
+  fleet.RunFor(3 * kSecond);
+  EXPECT_EQ(fleet.cluster().process(3)->shard().Find(1), nullptr);
+  fleet.fabric().Meddle(nullptr);
+  fleet.Settle(4, 300 * kSecond);
+  ExpectConsistent(fleet);
+}
+
+TEST_F(SlowMove, GivesUpNoWorkingVoterWhileAnotherIsDown) {
+  fleet.cluster().Kill(meta, Death::kPower);
+  fleet.RunFor(40 * kSecond);
+  EXPECT_NE(fleet.cluster().process(3)->shard().Find(1)->machine(), nullptr) << "the copy hurries";
+  EXPECT_EQ(fleet.MembersOf(1).learners.size(), 1u);
+  fleet.cluster().Start(meta);
+  fleet.Settle(4);
+  ExpectConsistent(fleet);
+}
+
+TEST_F(SlowMove, TheMapAloneDestroysNoReplica) {
+  LoseCalls(fleet, [](const peer::Call& call) { return call.has_members(); });
+  fleet.RunFor(240 * kSecond);
+  EXPECT_EQ(fleet.ShareOf(fleet.IdOf(from)).replicas(), 0u);
+  EXPECT_EQ(fleet.cluster().ItemsBeyond(from, {}), 100u);
+  fleet.fabric().Meddle(nullptr);
+  fleet.Settle(4);
+  EXPECT_EQ(fleet.cluster().ItemsBeyond(from, {}), 0u);
+}
+
+}  // namespace
+}  // namespace fastpath::sim

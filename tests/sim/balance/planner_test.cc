@@ -1,0 +1,222 @@
+// The planner alone: its steps are carried out on the layout, in random order, until there are
+// none.
+#include "partition/placement/planner.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <random>
+#include <set>
+
+#include "partition/placement/weights.h"
+#include "partition/successors.h"
+
+namespace fastpath::placement {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::IsEmpty;
+
+class Planner : public ::testing::Test {
+ protected:
+  void Make(uint32_t nodes, uint32_t groups, const Nodes& voters = {1, 2, 3}) {
+    layout = {};
+    for (uint32_t id = 1; id <= nodes; ++id) layout.nodes[id];
+    for (uint32_t id = 0; id < groups; ++id) {
+      layout.groups.push_back({.id = id, .voters = voters, .leader = 1});
+    }
+  }
+  Plan Next() const { return PlanReplicas(layout, Scope::kNext); }
+
+  // Some moves arrive. False: none is under way.
+  bool Advance() {
+    std::set<uint32_t> busy;
+    bool any = false;
+    for (Group& group : layout.groups) {
+      if (!group.move) continue;
+      any = true;
+      const api::Move& move = *group.move;
+      if (move.reason() != api::Move::REPAIR) {
+        EXPECT_TRUE(busy.insert(move.from()).second && busy.insert(move.to()).second);
+      }
+      if (dice() % 4 == 0) continue;
+      EXPECT_FALSE(Has(group.voters, move.to()));
+      EXPECT_EQ(std::erase(group.voters, move.from()), move.from() == 0 ? 0u : 1u);
+      group.voters.push_back(move.to());
+      if (group.leader == move.from()) group.leader = group.voters[0];
+    }
+    return any;
+  }
+  // Returns the number of moves.
+  size_t Settle() {
+    size_t moves = 0;
+    for (int round = 0; round < 5000; ++round) {
+      const Plan plan = Next();
+      EXPECT_THAT(plan.cancelled, IsEmpty());
+      for (const api::Move& move : plan.finished) layout.groups[move.group()].move.reset();
+      for (const api::Move& move : plan.begin) layout.groups[move.group()].move = move;
+      moves += plan.begin.size();
+      if (Advance() || !plan.finished.empty()) continue;
+      const std::vector<GroupOnNode> leaders = PlanLeaders(layout, 100);
+      if (leaders.empty()) return moves;
+      for (const auto& [group, node] : leaders) {
+        EXPECT_TRUE(Has(layout.groups[group].voters, node));
+        layout.groups[group].leader = node;
+      }
+    }
+    ADD_FAILURE() << "the moves do not end";
+    return moves;
+  }
+  int Replicas(uint32_t node) const {
+    return std::ranges::count_if(layout.groups,
+                                 [&](const Group& group) { return Has(group.voters, node); });
+  }
+  int Leaders(uint32_t node) const {
+    return std::ranges::count(layout.groups, node, &Group::leader);
+  }
+
+  Layout layout;
+  std::minstd_rand dice;
+};
+
+TEST_F(Planner, AHundredNodesShareAThousandGroupsWithTheFewestMoves) {
+  Make(100, 1000);
+  EXPECT_EQ(PlanReplicas(layout, Scope::kAll).begin.size(), 97u * 30);
+  EXPECT_EQ(Settle(), 97u * 30);
+  for (uint32_t node = 1; node <= 100; ++node) {
+    EXPECT_EQ(Replicas(node), 30);
+    EXPECT_EQ(Leaders(node), 10);
+  }
+  layout.nodes[101];
+  EXPECT_EQ(Settle(), 29u);
+}
+
+TEST_F(Planner, GroupsGrowAsFarAsThereAreLiveNodes) {
+  Make(3, 50, {1});
+  layout.nodes[3].live = false;
+  EXPECT_EQ(Next().begin.size(), kRepairsAtOnce);
+  EXPECT_EQ(Settle(), 50u);
+  layout.nodes[3].live = true;
+  EXPECT_THAT(PlanLeaders(layout, 100), IsEmpty());
+  EXPECT_EQ(Settle(), 50u);
+  EXPECT_THAT((std::multiset{Leaders(1), Leaders(2), Leaders(3)}), ElementsAre(16, 17, 17));
+}
+
+TEST_F(Planner, AnyClusterComesToRestSpreadOverItsZones) {
+  for (int run = 0; run < 200 && !HasFailure(); ++run) {
+    Make(4 + dice() % 8, 1 + dice() % 30, {1});
+    const uint32_t leaving = 1 + dice() % layout.nodes.size();
+    layout.nodes[leaving].state = api::NodeSettings::REMOVING;
+    std::set<std::string> zones;
+    for (auto& [id, node] : layout.nodes) {
+      node.zone = std::to_string(dice() % (1 + run % 5));
+      if (id != leaving) zones.insert(node.zone);
+    }
+    for (Group& group : layout.groups)
+      group.weight = group.leader_weight = 1 + dice() % (1 + run % 7);
+    Settle();
+    EXPECT_THAT(Next().remove, ElementsAre(leaving));
+    EXPECT_THAT(PlanReplicas(layout, Scope::kAll).begin, IsEmpty());
+    for (const Group& group : layout.groups) {
+      std::set<std::string> used;
+      for (const uint32_t voter : group.voters) used.insert(layout.nodes[voter].zone);
+      EXPECT_EQ(group.voters.size(), 3u);
+      EXPECT_EQ(used.size(), std::min<size_t>(3, zones.size())) << run;
+    }
+  }
+}
+
+TEST_F(Planner, OthersMakeRoomForAHeavyGroup) {
+  Make(6, 17);
+  Settle();
+  Group& heavy = layout.groups[5];
+  heavy.weight = heavy.leader_weight = 8;
+  Settle();
+  for (const uint32_t voter : heavy.voters) EXPECT_EQ(Replicas(voter), 5);
+  EXPECT_EQ(Leaders(heavy.leader), 1);
+}
+
+TEST_F(Planner, ASilentVoterHoldsBalanceBackUntilItIsLost) {
+  Make(4, 8);
+  layout.groups[7].silent = {2};
+  EXPECT_THAT(Next().begin, IsEmpty());
+  EXPECT_EQ(Next().waits_for, "group 7's replica on node 2 does not answer");
+  layout.groups[7].lost = {2};
+  layout.paused = layout.upgrading = true;
+  ASSERT_EQ(Next().begin.size(), 1u);
+  EXPECT_EQ(Next().begin[0].ShortDebugString(), "group: 7 from: 2 to: 4 reason: REPAIR");
+  layout.nodes[4].unfit = true;
+  EXPECT_THAT(Next().begin, IsEmpty());
+  EXPECT_THAT(Next().drop, IsEmpty()) << "a group never shrinks";
+}
+
+TEST_F(Planner, ARepairTakesOverTheLearnerOfAMoveThatIsInItsWay) {
+  Make(5, 1);
+  Group& group = layout.groups[0];
+  group.learners = {5};
+  EXPECT_THAT(Next().drop, ElementsAre(GroupOnNode{0, 5}));
+  group.move.emplace().set_from(2);
+  group.move->set_to(5);
+  EXPECT_THAT(Next().drop, IsEmpty());
+  layout.nodes[3] = {.live = false, .gone = true};
+  EXPECT_EQ(Next().cancelled.size(), 1u);
+  group.move.reset();
+  ASSERT_EQ(Next().begin.size(), 1u);
+  EXPECT_EQ(Next().begin[0].ShortDebugString(), "from: 3 to: 5 reason: REPAIR");
+}
+
+TEST_F(Planner, NoNodeIsRemovedWhileAJointChangeMayNeedIt) {
+  Make(4, 2);
+  layout.nodes[4].state = api::NodeSettings::REMOVING;
+  EXPECT_THAT(Next().remove, ElementsAre(4));
+  layout.groups[1].steady = false;
+  EXPECT_THAT(Next().remove, IsEmpty());
+}
+
+TEST_F(Planner, NoNodeLeavesAGroupWithoutAQuorum) {
+  Make(6, 2);
+  layout.nodes[2].live = false;
+  EXPECT_TRUE(CheckLeaving(layout, {2}).ok());
+  layout.nodes[3].live = false;
+  EXPECT_THAT(CheckLeaving(layout, {2}).ToString(), ::testing::HasSubstr("no quorum"));
+  EXPECT_TRUE(CheckLeaving(layout, {6}).ok());
+}
+
+TEST(GroupWeights, OnlyALargeAndLastingChangeCounts) {
+  Weights weights(100, 16);
+  Micros now = 0;
+  const auto after = [&](int seconds, uint64_t measure) {
+    for (int i = 0; i < seconds; ++i)
+      weights.Observe(now += 1'000'000, {{1, 1000}, {2, 1000}, {3, measure}});
+    return weights.Of(3);
+  };
+  EXPECT_EQ(after(1, 1000), 1u);
+  EXPECT_EQ(after(25, 9000), 1u);
+  EXPECT_EQ(after(99, 1700), 1u);
+  EXPECT_EQ(after(35, 2000), 2u);
+  EXPECT_EQ(after(99, 1300), 2u);
+  EXPECT_EQ(after(35, 99000), 16u);
+  EXPECT_EQ(after(35, 0), 1u);
+}
+
+// Case 17 of tests/DESIGN.md: a lost disk comes back as another node, at the same address.
+TEST(Successors, TheNodeWithoutReplicasIsTheReplacedOne) {
+  api::Map map;
+  for (const uint32_t id : {1, 2}) {
+    map.add_nodes()->set_id(id);
+    map.mutable_nodes(id - 1)->set_peer_address("c:1");
+  }
+  api::Member* voter = map.add_groups()->add_voters();
+  for (const uint32_t holder : {1, 2}) {
+    voter->set_node(holder);
+    for (const api::Node& node : map.nodes()) {
+      EXPECT_EQ(partition::IsReplaced(map, node), node.id() != holder);
+    }
+  }
+  map.mutable_nodes(1)->set_peer_address("d:1");
+  EXPECT_FALSE(partition::IsReplaced(map, map.nodes(0)));
+}
+
+}  // namespace
+}  // namespace fastpath::placement
