@@ -132,7 +132,7 @@ up >/dev/null
 [[ $(cat "$data/gateway.keys") == "$key" ]] || fail 'the access key changed'
 
 step 'another size than the folder was made with'
-expect_refused 'a cluster of 3 nodes, not 5' up --nodes 5
+expect_refused 'a cluster of 3 nodes, not 2' up --nodes 2
 expect_refused 'a cluster of 4 groups, not 8' up --groups 8
 
 step 'a pid file that names a process of someone else ends nobody'
@@ -152,6 +152,13 @@ expect_said 'no node was running' down
 up >/dev/null
 expect_said red fastpath item get fruit --key '{"name":"apple"}'
 
+step 'a fourth node joins, and stays away once it is removed'
+expect_said 'serves: 4 nodes' up --nodes 4
+expect_said '"node":4,"zone":"","state":"serving","live":true,"replicas":3' fastpath --json cluster add 4
+fastpath cluster remove 4 >/dev/null 2>&1 || fail 'node 4 was not removed'
+down >/dev/null
+expect_said 'serves: 3 nodes' up
+
 step 'a port that someone else has'
 down >/dev/null
 "$bin/fastpathd" --data "$work/other" --client-listen "127.0.0.1:$port" --peer-listen 127.0.0.1:0 \
@@ -166,9 +173,9 @@ kill -9 "$other"
 wait "$other" 2>/dev/null || true
 
 step 'wiped, but for what is not of up'
-mkdir "$data/node1.backup" "$data/node4"
+mkdir "$data/node1.backup" "$data/node5"
 down --wipe >"$work/wipe.out" 2>&1
 grep -q 'holds other things' "$work/wipe.out" || fail "wiping does not say what it left: $(cat "$work/wipe.out")"
-[[ $(ls "$data") == $'node1.backup\nnode4' ]] || fail "wiped: $(ls "$data")"
+[[ $(ls "$data") == $'node1.backup\nnode5' ]] || fail "wiped: $(ls "$data")"
 rm -r "$data"
 expect_said 'nothing runs' down

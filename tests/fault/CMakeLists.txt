@@ -59,3 +59,8 @@ foreach(suite fault_kill fault_disk fault_many_groups fault_overload fault_debug
   fastpath_cluster_suite(${suite})
   set_tests_properties(${suite} PROPERTIES LABELS "slow;rocksdb")
 endforeach()
+
+fastpath_test_program(operations_tests 0 fastpath_fault)
+fastpath_test(fault_operations operations_test.cc TIMEOUT 600 LABELS slow rocksdb)
+fastpath_cluster_suite(fault_operations)
+add_dependencies(operations_tests fastpathd fastpath)

@@ -21,6 +21,7 @@ struct ClusterOptions {
   std::string config;                // TOML configuration of every node.
   std::vector<std::string> prefix;   // Put before every server's command, to set limits.
   bool shim = false;                 // Each node's syncs obey SetShim.
+  std::string program;               // Empty: this build's fastpathd.
 };
 
 // Nodes are numbered from 0. One thread, except where said.

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <fstream>
 #include <random>
 
@@ -93,6 +94,20 @@ void Workload::Stop() {
   stop_ = true;
   for (std::thread& thread : threads_) thread.join();
   threads_.clear();
+}
+
+std::vector<double> Workload::Milliseconds(bool reads, std::chrono::steady_clock::time_point from,
+                                           std::chrono::steady_clock::time_point until) const {
+  std::vector<double> all;
+  for (const auto& writer : writers_) {
+    for (const Operation& op : writer->history) {
+      const std::chrono::steady_clock::time_point began{std::chrono::nanoseconds(op.call_ns)};
+      if ((op.kind == Kind::kGet) != reads || began < from || began >= until) continue;
+      all.push_back(static_cast<double>(op.return_ns - op.call_ns) / 1e6);
+    }
+  }
+  std::sort(all.begin(), all.end());
+  return all;
 }
 
 void Workload::Run(Writer& writer) {

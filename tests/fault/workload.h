@@ -53,6 +53,10 @@ class Workload {
   // `file` as JSON lines first.
   void ExpectLinearizable(const std::string& file);
 
+  // After Stop: the latencies of the reads, or writes, that began in this time. Ascending.
+  std::vector<double> Milliseconds(bool reads, std::chrono::steady_clock::time_point from,
+                                   std::chrono::steady_clock::time_point until) const;
+
   uint64_t acknowledged() const { return acknowledged_.load(); }
   uint64_t unknown() const { return unknown_.load(); }
   uint64_t refused() const { return refused_.load(); }

@@ -647,6 +647,44 @@ void MetaIndexStory(Log& log) {
   change(&Change::mutable_index_throughput, provisioned);
 }
 
+command::Command CommandOfText(const std::string& text) {
+  command::Command command;
+  EXPECT_TRUE(google::protobuf::TextFormat::ParseFromString(text, &command)) << text;
+  return command;
+}
+
+void MetaPlaceStory(Log& log) {
+  for (const char* text : {
+           "register_node { node { incarnation: 'b' } }",
+           "register_node { node { incarnation: 'c' } }",
+           "set_descriptor { group { group: 0 epoch: 9 voters { replica: 7 node: 1 } } }",
+           "set_descriptor { group { group: 1 epoch: 9 voters { replica: 8 node: 2 } } }",
+           "place { set_zone { node: 2 zone: 'east' } }",
+           "place { pause: true }",
+           "place { pause: false }",
+           "place { set_state { nodes: [2, 9] state: DRAINING } }",  // No such node.
+           "place { set_state { nodes: 3 state: REMOVED } }",        // Nobody asked for it.
+           "place { set_state { nodes: 2 state: REMOVING } }",
+           "place { set_state { nodes: 2 state: REMOVED } }",  // It has a replica.
+           "place { begin_move { group: 0 from: 1 to: 2 } }",  // It takes none.
+           "place { begin_move { group: 1 from: 1 to: 3 } }",  // No such replica.
+           "place { begin_move { group: 1 from: 2 to: 3 reason: DRAIN } }",
+       }) {
+    log.Append(CommandOfText(text));
+  }
+  command::Command end = CommandOfText("place { end_move { group: 1 } }");
+  end.mutable_place()->mutable_end_move()->set_began(log.stamp);
+  const command::Command remove = CommandOfText("place { set_state { nodes: 2 state: REMOVED } }");
+  log.Append(CommandOfText("place { begin_move { group: 1 from: 2 to: 1 } }"));  // A second one.
+  log.Append(CommandOfText("place { end_move { group: 1 began: 1 } }"));         // An earlier one.
+  log.Append(CommandOfText(
+      "set_descriptor { group { group: 1 epoch: 11 voters { replica: 9 node: 3 } } }"));
+  log.Append(remove);  // It is still in a move.
+  log.Append(end);
+  log.Append(remove);
+  log.Append(CommandOfText("register_node { node { id: 2 incarnation: 'b' } }"));  // Refused.
+}
+
 api::Map FirstMap() {
   api::Map map;
   map.set_cluster_id("golden");
@@ -677,7 +715,8 @@ const std::vector<Story>& Stories() {
                                                       {"v8_indexes", IndexStory},
                                                       {"v8_meta", MetaIndexStory},
                                                       {"v9_changes", ChangesStory},
-                                                      {"v9_meta", MetaChangesStory}};
+                                                      {"v9_meta", MetaChangesStory},
+                                                      {"v10_meta", MetaPlaceStory}};
   return *stories;
 }
 
@@ -721,7 +760,7 @@ void DescribeChanges(const std::map<std::string, std::string>& before,
 
 // Applies the entries one by one and describes their effects.
 std::string Tell(const std::string& name, const std::vector<raft::Entry>& entries) {
-  const uint32_t version = static_cast<uint32_t>(name[1] - '0');
+  const uint32_t version = static_cast<uint32_t>(std::stoul(name.substr(1)));
   std::unique_ptr<Replica> replica =
       name.ends_with("_meta")
           ? Replica::Bootstrapped(FirstMap(), version)

@@ -103,6 +103,22 @@ class RocksEngineTest : public ::testing::Test {
 };
 
 // RocksDB opens the files of an overfull table cache when it first reads them.
+TEST_F(RocksEngineTest, AnInstallWritesNoFileForARangeThatStaysEmpty) {
+  ASSERT_TRUE(Open({.table_install_bytes = 0}).ok());
+  ASSERT_TRUE(Put("1200a", "old").ok());
+  std::vector<KeyRange> ranges;
+  for (int i = 1000; i < 2000; ++i) ranges.push_back({std::to_string(i), std::to_string(i) + "z"});
+  const auto install = engine_->NewInstall(ranges);
+  ASSERT_TRUE(Await<absl::Status>([&](auto done) { install->Add({{"1500a", "new"}}, done); }).ok());
+  ASSERT_TRUE(Await<absl::Status>([&](auto done) { install->Commit(done); }).ok());
+  EXPECT_EQ(*Get("1200a"), std::nullopt);
+  EXPECT_EQ(*Get("1500a"), "new");
+  int files = 0;
+  for (const auto& file : fs::directory_iterator(path()))
+    files += file.path().extension() == ".sst";
+  EXPECT_LT(files, 10);
+}
+
 TEST_F(RocksEngineTest, WhatLiesInAFileThatIsNotOpenIsRead) {
   constexpr int kFiles = 60;
   ASSERT_TRUE(Open({.max_open_files = 20}).ok());
