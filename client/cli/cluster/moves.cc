@@ -17,6 +17,8 @@ namespace {
 
 constexpr std::chrono::milliseconds kMovePoll(250);
 constexpr std::chrono::seconds kProgressEvery(2);
+// Nodes get the map with their next report. Until then the next command could meet an old one.
+constexpr std::chrono::milliseconds kMapSpreads(600);
 
 struct MoveOptions {
   std::vector<std::string> nodes;  // Ids or addresses.
@@ -100,6 +102,7 @@ Exit ChangeCluster(Context& context, api::ClusterRequest request, const MoveOpti
   if (!options.dry_run && !options.no_wait && !options.pause) {
     if (const Exit exit = WatchMoves(context, request.set_state(), result); exit != kOk)
       return exit;
+    std::this_thread::sleep_for(kMapSpreads);
   }
   if (context.json) {
     JsonWriter json;

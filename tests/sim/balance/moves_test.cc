@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <iostream>
 #include <set>
@@ -10,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/peers/peer_link.h"
 #include "tests/sim/balance/fleet.h"
+#include "tests/sim/bank.h"
 
 namespace fastpath::sim {
 namespace {
@@ -109,6 +111,13 @@ TEST(Moves, ANodeThatWasRemovedWhileDeadEndsWhenItReturns) {
   EXPECT_EQ(fleet.Settle(3, 20 * kSecond).nodes_size(), 3);
   EXPECT_EQ(fleet.SetState(1, State::REMOVING).code(), api::OK);
   EXPECT_THAT(fleet.SetState(1, State::SERVING).message(), HasSubstr("was removed"));
+  for (const size_t machine : {1, 2, 3}) {  // Meta must find the removal in its rows.
+    fleet.cluster().Stop(machine);
+    ASSERT_TRUE(fleet.WaitFor([&] { return !fleet.cluster().up(machine); }, kPatience));
+    fleet.cluster().Start(machine);
+    fleet.Settle(3);
+  }
+  EXPECT_EQ(fleet.SetState(1, State::REMOVING).code(), api::OK);
   EXPECT_THAT(fleet.SetState(9, State::DRAINING).message(), HasSubstr("no node 9"));
   EXPECT_EQ(fleet.SetState(2, State::REMOVED).code(), api::INVALID);
   fleet.Join(0);
@@ -127,6 +136,45 @@ TEST(Moves, TheOnlyCopyMovesToo) {
   ASSERT_EQ(fleet.SetState(1, State::REMOVING).code(), api::OK);
   EXPECT_EQ(fleet.Settle(1).nodes_size(), 1);
   ExpectAllIsWell(fleet);
+}
+
+TEST(Moves, ACrashBetweenAReplicasRemovalAndItsDestructionLeavesNoWreck) {
+  Scenario scenario = Machines(2, 1);
+  scenario.replication_factor = 1;
+  scenario.flush_after_batches = 1;
+  Fleet fleet(scenario, 1);
+  fleet.Join(1);
+  const auto has_left = [](const auto& entry) {
+    const raft::Configuration& members = entry.second->machine()->applied().configuration;
+    return !members.joint() && members.voters[0].node != 1;
+  };
+  while (std::ranges::none_of(fleet.cluster().process(0)->shard().replicas(), has_left)) {
+    ASSERT_TRUE(fleet.loop().RunOne() && fleet.loop().Now() < 60 * kSecond);
+  }
+  fleet.cluster().Kill(0, Death::kProcess);
+  fleet.cluster().Start(0);
+  Fleet::ExpectEven(fleet.Settle(2));
+  ExpectConsistent(fleet);
+}
+
+TEST(Moves, ALastingLoadOnOneGroupMovesOtherLeadersAway) {
+  Fleet fleet(Machines(3, 8), 3);
+  fleet.Settle(3);
+  for (const Micros end = fleet.loop().Now() + 40 * kSecond; fleet.loop().Now() < end;) {
+    fleet.Await(
+        [](client::internal::Core& core, client::internal::Core::Done done) {
+          for (int i = 0; i < 150; ++i) {
+            core.Call(Get(kTable, "star", /*eventual=*/false), client::internal::Target::Key(),
+                      kSecond, [](const client::internal::Answer&) {});
+          }
+          std::move(done)({});
+        },
+        kSecond);
+    fleet.RunFor(kSecond / 10);
+  }
+  const auto share = fleet.ShareOf(fleet.IdOf(*LeaderOf(fleet, GroupOfKey(8, "star"))));
+  EXPECT_NEAR(share.load().reads_per_second(), 1500, 300);
+  EXPECT_LT(share.leaders(), 3u);
 }
 
 TEST(Moves, AWholeZoneMayFail) {
