@@ -498,6 +498,7 @@ class ForgottenDeletions : public ::testing::Test {
       row.set_gone(all || number % 10 == 0);
       ASSERT_TRUE(Ok(simulation_.Ask(ProjectRequest(row), Target::Key(), kProjectionPatience)));
     }
+    simulation_.RunFor(kSecond);  // Followers apply a little later.
   }
   void RaiseFloor(uint64_t commit) {
     const Answer raised = simulation_.Await(
