@@ -12,6 +12,11 @@
 namespace fastpath::placement {
 namespace {
 
+// Meta serves few requests, so it counts half. Its node is then the one that leads one group more.
+uint32_t LeaderWeight(const Group& group) {
+  return group.id == kMetaGroup ? 1 : 2 * group.leader_weight;
+}
+
 class LeaderPlanner {
  public:
   explicit LeaderPlanner(const Layout& layout) : layout_(layout) {
@@ -19,10 +24,10 @@ class LeaderPlanner {
       if (node.takes_replicas() && !node.resting) led_[id] = 0;
     }
     for (const Group& group : layout.groups) {
-      if (led_.contains(group.leader)) led_[group.leader] += group.leader_weight;
+      if (led_.contains(group.leader)) led_[group.leader] += LeaderWeight(group);
       if (!Movable(group)) continue;
       movable_[group.leader].push_back(&group);
-      weights_.insert(group.leader_weight);
+      weights_.insert(LeaderWeight(group));
     }
   }
 
@@ -46,8 +51,8 @@ class LeaderPlanner {
   }
 
   void Move(const Group& group, uint32_t to) {
-    if (led_.contains(group.leader)) led_[group.leader] -= group.leader_weight;
-    led_[to] += group.leader_weight;
+    if (led_.contains(group.leader)) led_[group.leader] -= LeaderWeight(group);
+    led_[to] += LeaderWeight(group);
     std::erase(movable_[group.leader], &group);
     moves_.push_back({group.id, to});
   }
@@ -86,7 +91,7 @@ class LeaderPlanner {
     for (const uint32_t node : nodes) {
       for (const Group* group : movable_[node]) {
         if (reached.size() == led_.size()) return next;
-        if (group->leader_weight != weight) continue;
+        if (LeaderWeight(*group) != weight) continue;
         for (const uint32_t voter : group->voters) {
           if (led_.contains(voter) && reached.emplace(voter, group).second) next.push_back(voter);
         }

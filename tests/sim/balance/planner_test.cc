@@ -127,6 +127,13 @@ TEST_F(Planner, AnyClusterComesToRestSpreadOverItsZones) {
   }
 }
 
+TEST_F(Planner, MetasLeaderTakesNoDataGroupsPlace) {
+  Make(3, 7);
+  for (Group& group : layout.groups) group.leader = group.id == 0 ? 1 : 2;
+  Settle();
+  EXPECT_EQ(Leaders(1), 3);
+}
+
 TEST_F(Planner, OthersMakeRoomForAHeavyGroup) {
   Make(6, 17);
   Settle();
