@@ -273,6 +273,7 @@ Scenario OneRoomyGroup() {
 TEST(Streams, ALongPollEndsWithTheNextWrite) {
   Simulation simulation(OneRoomyGroup());
   StartWatched(simulation, {"stream {}"});
+  simulation.RunFor(kPatience);  // Leaders are still moving, and that ends a poll too.
   Teller reader(simulation, "reader", 1);
   reader.Begin(StreamRead(1, 0, 5000), Target::Group(1), kPatience);
   simulation.RunFor(3 * kSecond);
