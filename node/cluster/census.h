@@ -1,4 +1,4 @@
-// What meta's leader has learned from the nodes' reports since its election. Together with meta's
+// Meta's leader keeps here the nodes' reports since its election. Together with meta's
 // state this makes the planner's layout.
 //
 // Threads: the shard's executor.

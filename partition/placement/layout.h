@@ -41,7 +41,7 @@ struct Group {
   Nodes silent;         // Voters that do not answer the leader.
   Nodes lost;           // Those of them that are due to be replaced.
   Nodes barred;         // Nodes to which a move has stalled lately.
-  // What one of its replicas and its leader count for. 1: as much as a usual group's.
+  // The weights of one of its replicas and of its leader. A usual group has 1.
   uint32_t weight = 1;
   uint32_t leader_weight = 1;
   std::optional<api::Move> move;  // Under way.

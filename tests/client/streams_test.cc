@@ -26,7 +26,7 @@ constexpr int kKeys = 20;
 constexpr char kGroup[] = "mailer";
 constexpr Milliseconds kLease{3000};
 
-// What all readers of one group have handled.
+// The records that all readers of one group have handled.
 struct Ledger {
   void Handle(const StreamBatch& batch) {
     gaps += batch.gap;

@@ -28,7 +28,7 @@
 
 namespace fastpath::hybrid {
 
-// What to do about a row that another transaction has locked.
+// A writer waits for a row that another transaction has locked, or skips it.
 enum class IfLocked : uint8_t { kWait, kSkip };
 
 // Makes the schema, the table and the function.

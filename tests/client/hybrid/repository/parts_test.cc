@@ -41,7 +41,7 @@ TEST(RepositoryCache, KeepsTheNewerOfTwoWrites) {
   EXPECT_TRUE(cache.Find("k", kAnyEntry));
 }
 
-// What a second caller gets that waits for a fill with this result. Its own fill gives version 9.
+// Returns the answer of a caller that waits for a fill with this result. Its own gives version 9.
 std::string SecondCallerGets(const Expected<Cached>& first, uint64_t busted_before) {
   Cache cache(1 << 20);
   std::string got;
