@@ -224,7 +224,8 @@ class Raft {
   bool is_leader() const { return role() == Role::kLeader; }
   bool quiet() const;              // Neither heartbeats nor election timers; no lease.
   bool committed_in_term() const;  // An entry of this term is committed (reads, membership).
-  struct Progress {                // The leader's view of one member.
+  bool disk_stalled() const;  // A sync has been under way for longer than any election timeout.
+  struct Progress {           // The leader's view of one member.
     Member member;
     bool voter = false;
     bool active = false;  // Answered within an election timeout; quiet time does not count.

@@ -98,6 +98,8 @@ bool Raft::Impl::DiskStalled() const {
          !IsLoneVoter(log_.configuration(), options.id);
 }
 
+bool Raft::disk_stalled() const { return impl_->DiskStalled(); }
+
 void Raft::Impl::CheckQuorum() {
   const Tally tally = QuorumVotes(log_.configuration(), [&](ReplicaId replica) {
     if (replica == options.id) return 1;

@@ -39,7 +39,7 @@ bool Census::Take(const peer::Report& report) {
   bool changed = !Live(from);
   if (changed) last_arrival_ = now;
   OfNode& node = nodes_[from];
-  const OfNode before = std::exchange(node, {now, report.zone(), report.resting()});
+  const OfNode before = std::exchange(node, {now, report.zone(), report.resting(), report.slow()});
   node.served.assign(report.served().begin(), report.served().end());
   for (const raft::GroupId id : before.led) {
     if (groups_[id].leader == from) groups_[id].leader = 0;
@@ -58,7 +58,8 @@ bool Census::Take(const peer::Report& report) {
     if (news.bytes() != 0) group.load.set_bytes(news.bytes());
     node.led.push_back(led.group());
   }
-  return changed || node.led != before.led || node.resting != before.resting;
+  return changed || node.led != before.led || node.resting != before.resting ||
+         node.slow != before.slow;
 }
 
 void Census::Weigh() {
@@ -130,7 +131,8 @@ placement::Node Census::Describe(const api::Node& node, const partition::StateMa
   return {.state = settings.state(),
           .zone = nodes_.at(id).zone,
           .unfit = full || (VersionOf(id) != 0 && VersionOf(id) < meta.version()),
-          .resting = nodes_.at(id).resting};
+          .resting = nodes_.at(id).resting,
+          .slow = nodes_.at(id).slow};
 }
 
 placement::Group Census::Describe(const api::GroupDescriptor& descriptor,

@@ -47,6 +47,7 @@ class Census {
     Micros heard = 0;
     std::string zone;
     bool resting = false;
+    bool slow = false;
     std::vector<raft::GroupId> led;
     std::vector<peer::GroupLoad> served;
   };

@@ -12,7 +12,8 @@ constexpr Micros kDebounce_us = 10'000;
 constexpr Micros kDebouncePerGroup_us = 30;
 constexpr Micros kRetry_us = 100'000;
 constexpr Micros kReportTimeout_us = 1'000'000;
-constexpr size_t kAskAroundAfter = 5;  // Failed reports.
+constexpr size_t kAskAroundAfter = 5;       // Failed reports.
+constexpr Micros kSlowFor_us = 10'000'000;  // After the disk was last seen stalled.
 
 }  // namespace
 
@@ -68,12 +69,15 @@ void Reporter::Fill(peer::Report& report) {
   *report.mutable_node() = *self_;
   report.set_map_version(directory_->version());
   report.set_zone(env_.options->zone);
-  report.set_resting(env_.clock->Monotonic() < rests_until_);
+  const Micros now = env_.clock->Monotonic();
+  report.set_resting(now < rests_until_);
   for (const auto& [group, replica] : shard_->replicas()) {
+    if (replica->raft().disk_stalled()) slow_until_ = now + kSlowFor_us;
     if (!replica->serving()) continue;
     *report.add_led() = replica->Descriptor();
     *report.add_news() = watch_.NewsOf(*replica);
   }
+  report.set_slow(now < slow_until_);
   for (const auto& [group, counts] : traffic_->per_second()) {
     peer::GroupLoad* load = report.add_served();
     load->set_group(group);

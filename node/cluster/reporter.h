@@ -42,6 +42,7 @@ class Reporter {
   const api::Node* self_;
   GroupWatch watch_;
   Micros rests_until_ = 0;
+  Micros slow_until_ = 0;
   size_t failures_ = 0;  // In a row.
   bool in_flight_ = false;
   bool informed_ = false;

@@ -27,9 +27,12 @@ struct Node {
   bool gone = false;     // It is silent, and has a successor (partition/successors.h).
   bool unfit = false;    // Its disk is full, or its program is too old.
   bool resting = false;  // It has just started or is stopping, so it cannot take over leaders.
+  bool slow = false;     // Its disk has stalled lately.
 
   bool leaving() const { return state != api::NodeSettings::SERVING; }
   bool takes_replicas() const { return live && !unfit && !leaving(); }
+  bool takes_leaders() const { return takes_replicas() && !resting && !slow; }
+  bool sheds_leaders() const { return leaving() || slow; }
 };
 
 struct Group {

@@ -21,7 +21,7 @@ class LeaderPlanner {
  public:
   explicit LeaderPlanner(const Layout& layout) : layout_(layout) {
     for (const auto& [id, node] : layout.nodes) {
-      if (node.takes_replicas() && !node.resting) led_[id] = 0;
+      if (node.takes_leaders()) led_[id] = 0;
     }
     for (const Group& group : layout.groups) {
       if (led_.contains(group.leader)) led_[group.leader] += LeaderWeight(group);
@@ -33,7 +33,7 @@ class LeaderPlanner {
 
   std::vector<GroupOnNode> Run(size_t limit) {
     for (const Group& group : layout_.groups) {
-      if (moves_.size() < limit && layout_.node(group.leader).leaving()) Evacuate(group);
+      if (moves_.size() < limit && layout_.node(group.leader).sheds_leaders()) Evacuate(group);
     }
     while (!layout_.paused && moves_.size() < limit && Even()) {
     }
@@ -44,7 +44,7 @@ class LeaderPlanner {
   // A new leader of meta must first learn the cluster's state. A new leader of any group counts a
   // member's silence from zero.
   bool Movable(const Group& group) const {
-    if (group.id == kMetaGroup && !layout_.node(group.leader).leaving()) return false;
+    if (group.id == kMetaGroup && !layout_.node(group.leader).sheds_leaders()) return false;
     const size_t full = std::min<size_t>(layout_.replication_factor, led_.size());
     return group.steady && !group.move && group.learners.empty() && group.silent.empty() &&
            group.voters.size() >= full;

@@ -285,7 +285,7 @@ TEST(SlowDisk, TheLeaderStepsDown) {
   Workload workload({.endpoints = cluster.endpoints(), .deadline = milliseconds(3000)});
   START_OR_RETURN(cluster, workload);
 
-  const int victim = std::max(0, cluster.LeaderOf(1));
+  const int victim = std::max(0, cluster.LeaderOf(0));  // Meta is idle, and must move too.
   cluster.SetShim(victim, "slow 2000");
   EXPECT_TRUE(WaitFor([&] { return LedByOthers(cluster, victim, kGroups); }, seconds(30)));
   client::Client client = Connect(cluster);

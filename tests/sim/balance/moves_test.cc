@@ -86,6 +86,26 @@ TEST(Moves, ADeadNodeIsReplacedWhenItsTimeIsUpAndRefilledWhenItReturns) {
   ExpectAllIsWell(fleet);
 }
 
+// Meta is idle, so its leader never waits for the disk and would not step down by itself.
+TEST(Moves, ANodeWithAStalledDiskLeadsNothingUntilItHasRecovered) {
+  Fleet fleet(Machines(3, 6), 3);
+  fleet.Settle(3);
+  fleet.BeginClients();
+  const size_t victim = LeaderOf(fleet, 0).value();
+  fleet.cluster().SlowDisk(victim, 2 * kSecond);
+  fleet.RunFor(10 * kSecond);
+  for (int second = 0; second < 15; ++second) {
+    for (uint32_t group = 0; group <= 6; ++group) {
+      ASSERT_NE(LeaderOf(fleet, group).value_or(victim), victim) << group << " at " << second;
+    }
+    fleet.RunFor(kSecond);
+  }
+  fleet.cluster().SlowDisk(victim, 0);
+  fleet.RunFor(15 * kSecond);
+  Fleet::ExpectEven(fleet.Settle(3));
+  ExpectAllIsWell(fleet);
+}
+
 TEST(Moves, ADrainLeavesNoItemBehindAndCanBeTakenBack) {
   Fleet fleet(Machines(4, 4), 4);
   fleet.BeginClients();
