@@ -364,8 +364,10 @@ const api::Table* FindSpace(const Replica& replica, storage::SpaceId space) {
   return nullptr;
 }
 
-bool StillChanging(const Replica& replica, const api::Table& table, partition::Stamp since) {
-  return table.ttl_change().under_way() || partition::FirstUnfilledIndex(table) != nullptr ||
+bool StillChanging(const Replica& replica, const api::Table& table, partition::Stamp since,
+                   bool with_indexes) {
+  return table.ttl_change().under_way() ||
+         (with_indexes && partition::FirstUnfilledIndex(table) != nullptr) ||
          ((table.read_only() || table.has_write_behind()) &&
           replica.machine()->HeldSince(table.space(), since));
 }
@@ -430,27 +432,32 @@ void Node::ProposeTable(const peer::ProposeTable& propose, Answerer answer) {
   }
   const Awaited awaited{propose.group(), propose.table().space()};
   const api::Table* known = revision == 0 ? nullptr : FindSpace(*replica, awaited.second);
+  const bool with_indexes = !propose.table().writes_change();
   // A table is deleted at the revision it had.
   const bool deleted = propose.table().state() == api::DELETING;
   if (!deleted && known != nullptr && known->revision() >= revision) {
-    return AwaitWalks(awaited, replica->machine()->applied().stamp, std::move(answer));
+    return AwaitWalks(awaited,
+                      {std::move(answer), replica->machine()->applied().stamp, with_indexes});
   }
   command::Command command;
   *command.mutable_set_table()->mutable_table() = propose.table();
-  replica->Propose(&command, lifetime_.Guard([this, awaited, revision, answer = std::move(answer)](
-                                                 const Proposed& proposed) mutable {
-    if (proposed.code != api::OK) return AnswerCall(answer, peer::UNAVAILABLE, proposed.message);
-    const bool ok = proposed.outcome->code() == api::OK;
-    if (ok && revision > 0) return AwaitWalks(awaited, proposed.stamp, std::move(answer));
-    AnswerCall(answer, ok ? peer::OK : peer::REFUSED, proposed.outcome->message());
-  }));
+  replica->Propose(
+      &command, lifetime_.Guard([this, awaited, revision, with_indexes,
+                                 answer = std::move(answer)](const Proposed& proposed) mutable {
+        if (proposed.code != api::OK)
+          return AnswerCall(answer, peer::UNAVAILABLE, proposed.message);
+        const bool ok = proposed.outcome->code() == api::OK;
+        if (ok && revision > 0)
+          return AwaitWalks(awaited, {std::move(answer), proposed.stamp, with_indexes});
+        AnswerCall(answer, ok ? peer::OK : peer::REFUSED, proposed.outcome->message());
+      }));
 }
 
-void Node::AwaitWalks(const Awaited& awaited, partition::Stamp since, Answerer answer) {
+void Node::AwaitWalks(const Awaited& awaited, Awaiter awaiter) {
   const auto before = awaited_walks_.find(awaited);
   if (before != awaited_walks_.end())
     AnswerCall(before->second.answer, peer::BUSY, "asked for again");
-  awaited_walks_.insert_or_assign(awaited, Awaiter{std::move(answer), since});
+  awaited_walks_.insert_or_assign(awaited, std::move(awaiter));
   // A command's outcome may be reported before readers see its effect.
   ports_.executor->Post(lifetime_.Guard([this, group = awaited.first] { AnswerWalked(group); }));
 }
@@ -461,7 +468,8 @@ void Node::AnswerWalked(raft::GroupId group) {
     const Replica* replica = shard_->Find(group);
     const bool leads = replica != nullptr && replica->serving();
     const api::Table* table = leads ? FindSpace(*replica, it->first.second) : nullptr;
-    if (table != nullptr && StillChanging(*replica, *table, it->second.since)) {
+    if (table != nullptr &&
+        StillChanging(*replica, *table, it->second.since, it->second.with_indexes)) {
       ++it;
       continue;
     }

@@ -80,6 +80,7 @@ class Node {
   struct Awaiter {
     Answerer answer;
     partition::Stamp since = 0;  // The group had the table's change by then.
+    bool with_indexes = true;    // A change of the table's writes does not wait for their fill.
   };
 
   void Fail(absl::Status why);
@@ -110,7 +111,7 @@ class Node {
   // Answers once the group's items have the expiry of a new TTL attribute and their rows in new
   // indexes, or once this node no longer leads the group. For a read-only table, or one that writes
   // behind, it also waits for the transactions that were prepared by `since`.
-  void AwaitWalks(const Awaited& awaited, partition::Stamp since, Answerer answer);
+  void AwaitWalks(const Awaited& awaited, Awaiter awaiter);
   void AnswerWalked(raft::GroupId group);
 
   void Drain(Micros give_up);

@@ -43,6 +43,12 @@ api::TagList Without(const Tags& tags,
   return list;
 }
 
+bool RefusedAsHeld(const PlacementRows& rows, const std::string& table, command::Outcome& outcome) {
+  if (!rows.tables_held || table.starts_with("fastpath_")) return false;
+  Refuse(outcome, api::READ_ONLY, "no table is created or deleted in read-only mode");
+  return true;
+}
+
 }  // namespace
 
 api::Table DefinitionOf(const api::Table& asked) {
@@ -203,6 +209,7 @@ bool Meta::CreateTable(const api::Table& asked, Stamp stamp, storage::WriteBatch
     *outcome.mutable_table() = *known;
     return false;
   }
+  if (RefusedAsHeld(placement_, asked.name(), outcome)) return false;
   if (map_.tables_size() >= kTablesLimit || next_space_ == UINT32_MAX) {
     Refuse(outcome, api::INVALID,
            absl::StrCat("the cluster holds its limit of ", kTablesLimit, " tables"));
@@ -396,6 +403,7 @@ bool Meta::DeleteTable(const std::string& name, uint32_t version, storage::Write
     Refuse(outcome, api::TABLE_NOT_FOUND, TableNotFoundMessage(name));
     return false;
   }
+  if (table->state() != api::DELETING && RefusedAsHeld(placement_, name, outcome)) return false;
   const bool updating = table->state() == api::UPDATING;
   const bool busy =
       table->state() == api::CREATING || (updating && version < kDeletionWhileUpdatingVersion);
@@ -424,6 +432,15 @@ bool Meta::TableSettled(const command::TableSettled& settled, storage::WriteBatc
     }
     if (settled.revision() != table.revision()) {
       break;  // The table has changed again since.
+    }
+    if (settled.state() == api::ACTIVE && table.writes_change() &&
+        std::ranges::any_of(table.indexes(),
+                            [](const api::Index& index) { return index.state() != api::ACTIVE; })) {
+      // The groups have answered without waiting for the indexes, so they are asked again.
+      table.clear_writes_change();
+      table.set_only_indexes_change(true);
+      Revise(table, table, batch);
+      return true;
     }
     if (settled.state() == api::ACTIVE &&
         (table.state() == api::CREATING || table.state() == api::UPDATING)) {

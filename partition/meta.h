@@ -13,6 +13,7 @@
 //   settings  := 0x07 node:u32be  u8(format = 1) api.NodeSettings
 //   move      := 0x08 group:u32be u8(format = 1) api.Move
 //   paused    := 0x09             u8(format = 1)
+//   held      := 0x0A             u8(format = 1)
 //
 // Never-change. Ids come from counters and are never reused. A repeated request for the same group
 // and node gets the same replica id while the group's epoch in the map is unchanged. The group's
@@ -144,6 +145,7 @@ class Meta {
   void SetMove(const api::Move& move, storage::WriteBatch& batch);
   void EndMove(const api::Move& move, storage::WriteBatch& batch);
   void SetPaused(bool paused, storage::WriteBatch& batch);
+  void HoldTables(bool held, storage::WriteBatch& batch);
   absl::Status RestoreSettings(std::string_view value);
   absl::Status RestoreMove(std::string_view value);
   void ForgetIssued(raft::GroupId group, storage::WriteBatch& batch);

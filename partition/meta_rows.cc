@@ -17,7 +17,8 @@ enum class Row : uint8_t {
   kTags = 6,
   kSettings = 7,
   kMove = 8,
-  kPaused = 9
+  kPaused = 9,
+  kTablesHeld = 10
 };
 constexpr char kMetaFormat = 1;
 constexpr size_t kIdBytes = 4;
@@ -135,6 +136,12 @@ void Meta::EndMove(const api::Move& move, storage::WriteBatch& batch) {
   placement_.moves.erase(known);
 }
 
+void Meta::HoldTables(bool held, storage::WriteBatch& batch) {
+  placement_.tables_held = held;
+  if (!held) return batch.Delete(RowKey(Row::kTablesHeld, {}));
+  batch.Put(RowKey(Row::kTablesHeld, {}), std::string(1, kMetaFormat));
+}
+
 void Meta::SetPaused(bool paused, storage::WriteBatch& batch) {
   placement_.paused = paused;
   if (!paused) return batch.Delete(RowKey(Row::kPaused, {}));
@@ -179,6 +186,9 @@ absl::Status Meta::Restore(std::string_view suffix, std::string_view value) {
       return RestoreSettings(value);
     case Row::kMove:
       return RestoreMove(value);
+    case Row::kTablesHeld:
+      placement_.tables_held = true;
+      return absl::OkStatus();
     case Row::kPaused:
       placement_.paused = true;
       return absl::OkStatus();

@@ -88,11 +88,12 @@ bool Meta::ChangeWrites(const api::UpdateTableRequest& change, Stamp stamp, api:
     return false;
   }
   if (now.SerializeAsString() == table.SerializeAsString()) return false;
-  if (table.state() != api::ACTIVE) {
+  if (table.state() != api::ACTIVE && !table.only_indexes_change()) {
     Refuse(outcome, api::TABLE_BUSY, BusyMessage(table));
     return false;
   }
   IssueChangeSpaces(now, stamp);
+  now.clear_only_indexes_change();
   now.set_writes_change(true);
   Revise(std::move(now), table, batch);
   return true;

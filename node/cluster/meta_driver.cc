@@ -267,8 +267,11 @@ void MetaDriver::Manage(api::ClusterRequest request, ReplyDone done) {
   api::Reply reply;
   *reply.mutable_cluster() =
       Overview(layout, *census_, {mover_->Overhead(), env_.options->balance.bytes_per_second});
+  reply.mutable_cluster()->set_tables_held(
+      request.has_hold_tables() ? request.hold_tables() : meta->machine()->placement().tables_held);
   command::Command command;
   if (request.has_pause()) command.mutable_place()->set_pause(request.pause());
+  if (request.has_hold_tables()) command.mutable_place()->set_hold_tables(request.hold_tables());
   if (request.has_set_state()) *command.mutable_place()->mutable_set_state() = request.set_state();
   if (request.dry_run() || !command.has_place()) return std::move(done)(reply);
   if (meta->machine()->version() < partition::kPlaceVersion) {

@@ -31,6 +31,9 @@ bool Meta::Place(const command::Place& place, Stamp stamp, storage::WriteBatch& 
     case command::Place::kPause:
       SetPaused(place.pause(), batch);
       break;
+    case command::Place::kHoldTables:
+      HoldTables(place.hold_tables(), batch);
+      break;
     case command::Place::kBeginMove:
       done = BeginMove(place.begin_move(), stamp, batch);
       break;

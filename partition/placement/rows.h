@@ -1,5 +1,5 @@
-// The part of meta's state that says where replicas belong. Clients do not get it with the map.
-// Plain values.
+// The part of meta's state that says where replicas belong, and the operator's switches. Clients do
+// not get it with the map. Plain values.
 #pragma once
 
 #include <cstddef>
@@ -19,6 +19,7 @@ struct PlacementRows {
   std::map<uint32_t, api::NodeSettings> nodes;  // A node that is absent serves, and has no zone.
   std::map<uint32_t, api::Move> moves;          // By group.
   bool paused = false;
+  bool tables_held = false;  // No table is created or deleted.
 
   api::NodeSettings SettingsOf(uint32_t node) const {
     const auto found = nodes.find(node);

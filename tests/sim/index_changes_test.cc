@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "client/internal/query.h"
+#include "client/internal/tables.h"
 #include "tests/sim/bank.h"
 #include "tests/sim/indexed_table.h"
 
@@ -80,6 +81,26 @@ TEST_F(IndexChanges, AFillGivesWayToUsers) {
   simulation_->RunFor(10 * kSync);
   EXPECT_GT(Filled() - before, 2 * beside_users) << "it stays slow without users";
   table_->ExpectExact();
+}
+
+TEST_F(IndexChanges, ATableBecomesReadOnlyWithoutWaitingForAFill) {
+  scenario_.nodes = 1;
+  scenario_.disk_min = scenario_.disk_max = 50'000;
+  Start(1, {}, NumberedItems(6000));
+  table_->Change(IndexAddition(index_));
+  AwaitFilled(200);
+  api::UpdateTableRequest change;
+  change.set_name(kIndexedTable);
+  change.set_read_only(true);
+  const auto changed = simulation_->Await(
+      [&](auto& core, auto done) { ChangeTable(core, change, kPatience, std::move(done)); },
+      kPatience);
+  ASSERT_TRUE(Ok(changed)) << changed.reply.message();
+  EXPECT_TRUE(changed.reply.table().read_only());
+  EXPECT_EQ(changed.reply.table().indexes(0).state(), api::CREATING);
+  EXPECT_LT(Filled(), 6000u);
+  table_->AwaitActive();
+  EXPECT_EQ(table_->Query(QueryOfIndex(index_, "all")).size(), 6000u);
 }
 
 TEST_F(IndexChanges, ARemovalCancelsAFill) {

@@ -49,6 +49,7 @@ std::string WorkLeft(const api::ClusterResult& result) {
     text = absl::StrCat("leaders to move: ", result.leader_moves());
   }
   if (result.paused()) text += "; balancing is paused";
+  if (result.tables_held()) text += "; read-only mode: no table is created or deleted";
   if (!result.waits_for().empty()) absl::StrAppend(&text, "; held back: ", result.waits_for());
   return text;
 }
@@ -90,6 +91,7 @@ void PrintMoves(const api::ClusterResult& result, bool planned) {
 
 void WritePlacement(const api::ClusterResult& result, JsonWriter& json) {
   json.BeginObject().Name("settled").Bool(result.settled()).Name("paused").Bool(result.paused());
+  json.Name("tables_held").Bool(result.tables_held());
   json.Name("waits_for").String(result.waits_for());
   json.Name("seconds_left").Number(result.seconds_left());
   json.Name("leader_moves").Number(result.leader_moves()).Name("shares").BeginArray();

@@ -37,12 +37,13 @@ bool IsTarget(const PairConfig& config, const std::string& table) {
 }
 
 // Saves the tables' names before any is switched, so that the end finds them all.
-absl::Status ChooseTables(ModeSession& session, const std::vector<api::Table>& tables,
-                          const std::vector<std::string>& except) {
+absl::Status ChooseTables(ModeSession& session, const std::vector<std::string>& except) {
+  const auto tables = session.client().ListTables().Wait();
+  if (!tables.ok()) return ToStatus(tables.failure(), "list the tables");
   Modes modes = session.modes();
   std::set<std::string> chosen(modes.switched.begin(), modes.switched.end());
   std::set<std::string> unmet(except.begin(), except.end());
-  for (const api::Table& table : tables) {
+  for (const api::Table& table : *tables) {
     const std::string& name = table.name();
     const bool spared = !IsTarget(session.config(), name) && !chosen.contains(name) &&
                         (unmet.erase(name) > 0 || name.starts_with("fastpath_"));
@@ -58,6 +59,13 @@ absl::Status ChooseTables(ModeSession& session, const std::vector<api::Table>& t
   return session.Save(std::move(modes));
 }
 
+absl::Status HoldTables(ModeSession& session, bool on) {
+  api::ClusterRequest request;
+  request.set_hold_tables(on);
+  const auto held = session.client().ManageCluster(request).Wait();
+  return held.ok() ? absl::OkStatus() : ToStatus(held.failure(), "switch the creation of tables");
+}
+
 absl::Status SwitchTables(ModeSession& session, bool on) {
   for (const std::string& table : session.modes().switched) {
     absl::Status status = session.SetReadOnly(table, on);
@@ -66,11 +74,16 @@ absl::Status SwitchTables(ModeSession& session, bool on) {
   return absl::OkStatus();
 }
 
-absl::Status StopFastpath(ModeSession& session, const std::vector<api::Table>& tables) {
+absl::Status StopFastpath(ModeSession& session, const std::vector<std::string>& except) {
   session.Say("stopping writes to Fastpath");
+  if (absl::Status status = HoldTables(session, true); !status.ok()) return status;
+  // A table may have been created since the first choice.
+  if (absl::Status status = ChooseTables(session, except); !status.ok()) return status;
   if (absl::Status status = SwitchTables(session, true); !status.ok()) return status;
   session.Say("draining write-behind");
-  for (const api::Table& table : tables) {
+  const auto tables = session.client().ListTables().Wait();
+  if (!tables.ok()) return ToStatus(tables.failure(), "list the tables");
+  for (const api::Table& table : *tables) {
     if (!table.has_write_behind() || !IsTarget(session.config(), table.name())) continue;
     const absl::StatusOr<Backlog> left = DrainBacklog(
         session.client(), table.name(), session.options().limit, session.options().stop);
@@ -118,10 +131,8 @@ absl::Status StartReadOnly(ModeSession& session, const std::vector<std::string>&
   for (const std::string& table : MappedTables(session)) {
     if (absl::Status status = GuardsOfPair(session).Prepare(table); !status.ok()) return status;
   }
-  const auto tables = session.client().ListTables().Wait();
-  if (!tables.ok()) return ToStatus(tables.failure(), "list the tables");
-  if (absl::Status status = ChooseTables(session, *tables, except); !status.ok()) return status;
-  absl::Status status = StopFastpath(session, *tables);
+  if (absl::Status status = ChooseTables(session, except); !status.ok()) return status;
+  absl::Status status = StopFastpath(session, except);
   if (status.ok()) status = StopPostgres(session);
   return WithWayOut(status.ok() ? SaveState(session, ReadOnly::kOn) : status);
 }
@@ -134,6 +145,7 @@ absl::Status EndReadOnly(ModeSession& session) {
   session.Say("resuming writes");
   absl::Status status = GuardsOfPair(session).Remove(Guard::kReadOnly);
   if (status.ok()) status = SwitchTables(session, false);
+  if (status.ok()) status = HoldTables(session, false);
   return WithWayOut(status.ok() ? SaveState(session, ReadOnly::kOff) : status);
 }
 

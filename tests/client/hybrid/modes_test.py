@@ -273,9 +273,9 @@ class ModesTest(unittest.TestCase):
                    CREATE TABLE @_drafts (id int PRIMARY KEY, draft text); INSERT INTO @_drafts VALUES (1)""",
                    '[[mapping]]\nname = "@_drafts"\nfrom = "public.@_drafts"\nkey = { id = "{id}" }\nwrite_behind = { draft = "draft" }\n')
         drafts = self.db.Table("frozen_drafts")
-        unmapped, leases = (self.db.create_table(
-            TableName=name, KeySchema=[{"AttributeName": "id", "KeyType": "HASH"}], BillingMode="PAY_PER_REQUEST",
-            AttributeDefinitions=[{"AttributeName": "id", "AttributeType": "N"}]) for name in ("unmapped", "leases"))
+        keyed = {"KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}], "BillingMode": "PAY_PER_REQUEST",
+                 "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "N"}]}
+        unmapped, leases = (self.db.create_table(TableName=name, **keyed) for name in ("unmapped", "leases"))
         self.mode("fastpath-reads")
         self.load()
         self.refuses("--except frozen", "read-only", "on", "--except", "@")
@@ -295,6 +295,7 @@ class ModesTest(unittest.TestCase):
         self.assertEqual(self.world.fastpath.items("frozen"), self.world.postgres.rows("frozen"))
         self.assertEqual((self.item(1)["n"], self.sql("SELECT draft FROM @_drafts")), (2, "owed"))
         self.assertEqual([self.set(1, "draft", "x", table) for table in (drafts, unmapped, leases)], [PAUSED, PAUSED, None])
+        self.assertEqual((refusal(self.db.create_table, TableName="later", **keyed), refusal(unmapped.delete)), (PAUSED, PAUSED))
         self.assertEqual((old_snapshot("INSERT INTO @ VALUES (2)"), self.psql("TRUNCATE @_drafts")), ("25006", "25006"))
         self.refuses("read-only mode", "mode", "@", "fastpath", *AT_ONCE)
         self.sql("SET fastpath.migration = on; DELETE FROM @ WHERE id = 1")
@@ -303,6 +304,7 @@ class ModesTest(unittest.TestCase):
         self.daemon.do("read-only", "off")
         self.leads("postgres")
         self.assertIsNone(self.set(1, "draft", "x", unmapped))
+        self.db.create_table(TableName="later", **keyed)
         self.check_journal()
 
 

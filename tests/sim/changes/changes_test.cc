@@ -368,6 +368,29 @@ TEST(ReadOnly, NothingChangesAfterTheSwitchHasReturned) {
   });
 }
 
+TEST(ReadOnly, HeldTablesAreNeitherCreatedNorDeletedAlsoAfterARestart) {
+  Simulation simulation(OneRoomyGroup());
+  StartWatched(simulation, {});
+  const auto code = [&](const api::Request& request) {
+    return simulation.Ask(request, Target::Group(0), kPatience).reply.code();
+  };
+  api::Request hold;
+  hold.mutable_cluster()->set_hold_tables(true);
+  ASSERT_EQ(code(hold), api::OK);
+  for (size_t node = 0; node < 3; ++node) simulation.cluster().Kill(node, Death::kProcess);
+  for (size_t node = 0; node < 3; ++node) simulation.cluster().Start(node);
+  api::Request removal;
+  removal.mutable_delete_table()->set_name(kWatched);
+  EXPECT_EQ(code(removal), api::READ_ONLY);
+  EXPECT_EQ(code(CreateTable("later", true)), api::READ_ONLY);
+  EXPECT_EQ(code(CreateTable(kWatched, true)), api::TABLE_EXISTS);
+  EXPECT_EQ(code(CreateTable("fastpath_leases", true)), api::OK);
+  hold.mutable_cluster()->set_hold_tables(false);
+  ASSERT_EQ(code(hold), api::OK);
+  EXPECT_EQ(code(CreateTable("later", true)), api::OK);
+  EXPECT_EQ(code(removal), api::OK);
+}
+
 TEST(Streams, TheyWaitForTheLastNodesUpgrade) {
   Simulation simulation(OneRoomyGroup());
   SimCluster& cluster = simulation.cluster();
