@@ -116,13 +116,15 @@ void Server::OnFrame(uint64_t session_id, std::string_view frame) {
   }
   const Micros now = env_.clock->Monotonic();
   const Micros asked = static_cast<Micros>(request->deadline_ms()) * 1000;
-  const InFlight taken{
+  InFlight taken{
       .session = session_id,
       .id = request->id(),
       .arrived = now,
       .deadline = now + (asked == 0 ? kDefaultDeadline_us : std::min(asked, kMaxDeadline_us)),
       .bytes = frame.size(),
-      .op = OpOf(*request)};
+      .op = OpOf(*request),
+      .group = request->group(),
+      .table = std::string(SlowRequests::TableOf(*request))};
   if (const char* why = Overload(session, taken)) {
     ++env_.metrics->overloaded;
     api::Reply reply;
@@ -131,7 +133,6 @@ void Server::OnFrame(uint64_t session_id, std::string_view frame) {
     return Send(session, request->id(), taken.op, reply);
   }
   const uint64_t token = ++last_token_;
-  requests_.emplace(token, taken);
   if (!request->trace().empty()) traces_.Begin(token, request->trace());
   ++session.in_flight;
   request_bytes_ += frame.size();
@@ -139,6 +140,7 @@ void Server::OnFrame(uint64_t session_id, std::string_view frame) {
     writes_.push_back(token);
     ++writes_in_flight_;
   }
+  requests_.emplace(token, std::move(taken));
   router_->Serve(*request,
                  lifetime_.Guard([this, token](api::Reply& reply) { Finish(token, reply); }));
 }
@@ -157,13 +159,17 @@ void Server::Unreadable(uint64_t session_id, uint64_t id) {
 void Server::Finish(uint64_t token, api::Reply& reply) {
   const auto found = requests_.find(token);
   if (found == requests_.end()) return;  // Past its deadline.
-  const InFlight request = found->second;
+  const InFlight request = std::move(found->second);
   requests_.erase(found);
   request_bytes_ -= request.bytes;
   if (request.op == Op::kWrite) --writes_in_flight_;
   const Micros now = env_.clock->Monotonic();
   env_.metrics->latency[static_cast<size_t>(request.op)].Observe(now - request.arrived);
   if (!traces_.idle()) traces_.End(token, request.op, reply.code(), request.arrived, now);
+  if (IsSlow(request.op, now - request.arrived)) {
+    slow_.Add({request.op, request.table, request.group, reply.code(), request.arrived, now});
+  }
+  if (reply.has_hot()) slow_.Describe(now, *reply.mutable_hot());
   const auto session = sessions_.find(request.session);
   if (session == sessions_.end()) return;
   --session->second->in_flight;

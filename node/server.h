@@ -20,6 +20,7 @@
 #include "node/environment/environment.h"
 #include "node/environment/lifetime.h"
 #include "node/router.h"
+#include "node/slow_requests.h"
 #include "node/trace_log.h"
 
 namespace fastpath::node {
@@ -44,6 +45,8 @@ class Server {
     Micros deadline = 0;
     size_t bytes = 0;
     Op op = Op::kUnknown;
+    raft::GroupId group = 0;
+    std::string table;
   };
 
   void Accepted(std::unique_ptr<Connection> connection);
@@ -71,6 +74,7 @@ class Server {
   std::deque<uint64_t> writes_;  // Tokens in order of arrival; some may be answered.
   size_t writes_in_flight_ = 0;
   TraceLog traces_;
+  SlowRequests slow_;
   Lifetime lifetime_;
 };
 

@@ -3,18 +3,18 @@
 #include <spdlog/spdlog.h>
 
 #include "absl/strings/escaping.h"
+#include "node/slow_requests.h"
 
 namespace fastpath::node {
 namespace {
 
 constexpr size_t kTraceLimitBytes = 128;
-constexpr Micros kSlowRequest_us = 100'000;
 constexpr Micros kTraceNoticePause_us = 100'000;  // An overloaded node must not flood its log.
 
 bool Noteworthy(Op op, api::Code code, Micros took) {
-  return (took >= kSlowRequest_us && op != Op::kReadStream) || code == api::UNKNOWN ||
-         code == api::DEADLINE || code == api::INTERNAL || code == api::OVERLOADED ||
-         code == api::READ_ONLY || code == api::BACKLOG_FULL;
+  return IsSlow(op, took) || code == api::UNKNOWN || code == api::DEADLINE ||
+         code == api::INTERNAL || code == api::OVERLOADED || code == api::READ_ONLY ||
+         code == api::BACKLOG_FULL;
 }
 
 }  // namespace

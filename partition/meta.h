@@ -72,6 +72,10 @@ class Meta {
   // Restores one row while the group loads. DataLoss: the row is malformed.
   absl::Status Restore(std::string_view suffix, std::string_view value);
   void PutAll(storage::WriteBatch& batch) const;
+  // Turns the rows of this state into those of a new cluster with `map`, after a lost majority.
+  // Rows that do not describe nodes or groups stay. No space up to `used` is issued again.
+  void PutAsNewCluster(const api::Map& map, storage::SpaceId used,
+                       storage::WriteBatch& batch) const;
 
  private:
   struct Issued {

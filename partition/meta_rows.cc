@@ -164,6 +164,16 @@ void Meta::PutAll(storage::WriteBatch& batch) const {
   }
 }
 
+void Meta::PutAsNewCluster(const api::Map& map, storage::SpaceId used,
+                           storage::WriteBatch& batch) const {
+  for (const Row row : {Row::kNode, Row::kIssued, Row::kSettings, Row::kMove, Row::kPaused}) {
+    batch.DeleteRange({RowKey(row, {}), RowKey(row, {UINT32_MAX})});
+  }
+  Meta next(map);
+  next.next_space_ = std::max({next.next_space_, next_space_, used + 1});
+  next.PutAll(batch);
+}
+
 absl::Status Meta::Restore(std::string_view suffix, std::string_view value) {
   if (suffix.empty() || value.empty() || value[0] != kMetaFormat) {
     return Malformed();
