@@ -143,6 +143,7 @@ void Router::Serve(const api::Request& request, ReplyDone done) {
     case api::Request::kHot:
     case api::Request::kRestart:
       return Manage(request, std::move(done));
+    case api::Request::kBackup:
     case api::Request::OP_NOT_SET:
       break;
   }

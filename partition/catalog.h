@@ -48,7 +48,7 @@ class Catalog {
   }
 
   const std::vector<api::Table>& tables() const { return tables_; }  // By space.
-  const api::Table* FindTable(std::string_view name) const;
+  const api::Table* FindTable(std::string_view name) const;  // Hides one that is being restored.
   const api::Table* FindSpace(storage::SpaceId space) const;
   // The table whose fences (fence.h) are in this space.
   const api::Table* FindFenceSpace(storage::SpaceId space) const;

@@ -112,10 +112,19 @@ bool HasNoStreams(const command::Command& command) {
          command.update_table().change().if_revision() == 0;
 }
 
+// Backups need version 12.
+bool HasNoBackups(const command::Command& command) {
+  return !command.has_pin() && !command.has_load_rows() &&
+         command.set_table().table().restoring().empty() &&
+         command.create_table().table().restoring().empty() &&
+         !command.update_table().change().has_restored();
+}
+
 }  // namespace
 
 bool ChangesWrites(const api::UpdateTableRequest& change) {
-  return change.has_stream() || change.has_write_behind() || change.has_read_only();
+  return change.has_stream() || change.has_write_behind() || change.has_read_only() ||
+         change.has_restored();
 }
 
 bool ChangesIndexes(const api::UpdateTableRequest& change) {
@@ -124,6 +133,9 @@ bool ChangesIndexes(const api::UpdateTableRequest& change) {
 
 bool OfItsVersion(const command::Command& command) {
   if (command.version() < kPlaceVersion && command.has_place()) {
+    return false;
+  }
+  if (command.version() < kBackupVersion && !HasNoBackups(command)) {
     return false;
   }
   if (command.version() < kStreamVersion && !HasNoStreams(command)) {

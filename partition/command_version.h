@@ -11,7 +11,7 @@
 namespace fastpath::partition {
 
 // The highest command version this binary can apply and propose.
-inline constexpr uint32_t kCommandVersion = 10;
+inline constexpr uint32_t kCommandVersion = 12;
 // Adds Purge.
 inline constexpr uint32_t kPurgeVersion = 2;
 // Writes report their capacity on request.
@@ -39,10 +39,12 @@ inline constexpr uint32_t kIndexVersion = 8;
 inline constexpr uint32_t kStreamVersion = 9;
 // Adds Place: moves, zones, and nodes that are drained or removed.
 inline constexpr uint32_t kPlaceVersion = 10;
+// Adds backups: Pin, LoadRows and tables that are being restored.
+inline constexpr uint32_t kBackupVersion = 12;
 
 // Whether the change is about an index.
 bool ChangesIndexes(const api::UpdateTableRequest& change);
-// Whether it sets the stream, write-behind or read-only.
+// Whether it sets the stream, write-behind or read-only, or ends a restore.
 bool ChangesWrites(const api::UpdateTableRequest& change);
 
 // Whether the command uses only features of its own version. Thread-safe.

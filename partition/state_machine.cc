@@ -140,6 +140,7 @@ class Machine final : public StateMachine {
             engine_->Pin(),
             state_.catalog.ranges()};
   }
+  const GroupState& state() const override { return state_; }
 
  private:
   storage::Engine* const engine_;

@@ -35,6 +35,8 @@ namespace fastpath::partition {
 
 inline constexpr size_t kHoldersLimit = 1000;  // In one answer.
 
+struct GroupState;
+
 class StateMachine : public raft::StateMachine {
  public:
   struct Listeners {
@@ -47,6 +49,8 @@ class StateMachine : public raft::StateMachine {
     std::function<void(std::string_view data_key, uint64_t from, uint64_t to)> expiry_moved;
     // A digest asked for by a Digest command is ready.
     std::function<void(raft::Index, uint64_t digest)> digest;
+    // A Pin was applied and not refused. The engine has exactly the state at that command.
+    std::function<void(const command::Pin&)> pin;
   };
 
   // Reads the group's rows. NotFound: the engine has no such group.
@@ -220,6 +224,9 @@ class StateMachine : public raft::StateMachine {
     std::vector<storage::KeyRange> ranges;
   };
   virtual SnapshotPoint Pin() = 0;
+
+  // --- backups
+  virtual const GroupState& state() const = 0;  // For partition/backup/.
 };
 
 // Writes the first rows of a new group, at index 1 and term 1; its log starts after that. Only a

@@ -26,6 +26,7 @@ struct GatewayConfig {
   size_t held_bytes = 256u << 20;  // For requests and answers of all connections.
   int64_t request_us = 30'000'000;
   int64_t idle_us = 60'000'000;
+  std::string backup_folder;  // For backups, exports and imports. Empty: they are refused.
 };
 
 struct Config {

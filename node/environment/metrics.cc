@@ -45,6 +45,7 @@ Op OpOf(const api::Request& request) {
     case api::Request::kSettleOwed:
       return Op::kSettleOwed;
     case api::Request::kExport:
+    case api::Request::kBackup:
       return Op::kExport;
     case api::Request::kCreateTable:
     case api::Request::kDeleteTable:

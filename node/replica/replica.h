@@ -34,6 +34,8 @@
 
 namespace fastpath::node {
 
+class Backups;
+
 using ReplyDone = absl::AnyInvocable<void(api::Reply&)>;
 
 // The result of a proposed command. If `code` is OK the command was applied,
@@ -145,7 +147,9 @@ class Replica final : public raft::StateMachine {
   void ReadOwed(const api::ReadOwedRequest& request, ReplyDone done);
   void SettleOwed(const api::SettleOwedRequest& request, ReplyDone done);
   void Digest(const api::DigestRequest& request, ReplyDone done);
-  // Fills in version and stamp, and proposes.
+  void Backup(const api::BackupRequest& request, ReplyDone done);
+  // Fills in version and stamp, and proposes. While a backup holds the group, a copy of the
+  // command waits; the order of proposals stays.
   void Propose(command::Command* command, ProposedDone done);
   // True, after having answered: this replica cannot take writes. It is stopped, uninitialised, not
   // the leader, or not serving yet.
@@ -204,6 +208,8 @@ class Replica final : public raft::StateMachine {
              absl::AnyInvocable<void(absl::Status)> done) override;
 
  private:
+  friend class Backups;
+
   struct Proposal {
     raft::Index index = 0;
     raft::Term term = 0;
@@ -297,6 +303,9 @@ class Replica final : public raft::StateMachine {
   // `until`: 0 answers at once.
   void PollStream(const api::ReadStreamRequest& request, Micros until, ReplyDone done);
 
+  // --- backups.cc
+  Backups& backups();
+
   // --- replies
   void Reply(api::Reply& reply, ReplyDone& done) const;  // Adds the stamp and the log time.
   void NotLeader(ReplyDone& done) const;
@@ -336,6 +345,7 @@ class Replica final : public raft::StateMachine {
   std::vector<ReadPtr> stamp_reads_;  // Eventual ones that wait for a stamp.
   uint64_t last_read_ = 0;
   StreamWaits stream_waits_{env_.executor};
+  std::shared_ptr<Backups> backups_;  // Null until the first backup or restore.
 
   raft::Group group_;
   Membership membership_;
