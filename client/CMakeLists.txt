@@ -2,10 +2,11 @@
 file(GLOB library CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc
      ${CMAKE_CURRENT_SOURCE_DIR}/primitives/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/streams/*.cc
      ${CMAKE_CURRENT_SOURCE_DIR}/internal/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/internal/io/*.cc)
+find_package(OpenSSL 3 REQUIRED)
 add_library(fastpath_client STATIC ${library})
 add_library(fastpath::client ALIAS fastpath_client)
 target_link_libraries(fastpath_client PUBLIC fastpath_model Threads::Threads absl::any_invocable
-                      absl::flat_hash_map absl::status absl::statusor absl::strings)
+                      absl::flat_hash_map absl::status absl::statusor absl::strings PRIVATE OpenSSL::SSL)
 fastpath_units(fastpath_client)
 
 if(FASTPATH_CLIENT_ONLY)

@@ -8,6 +8,15 @@
 
 namespace fastpath::client {
 
+// PEM files, which are read again when they change (cluster/SECURITY.md). An empty field is taken
+// from the environment variable beside it. With `ca_file` every connection uses TLS.
+struct TlsFiles {
+  std::string ca_file;    // FASTPATH_TLS_CA: the authorities that sign the nodes' certificates.
+  std::string cert_file;  // FASTPATH_TLS_CERT: for nodes that require a client certificate.
+  std::string key_file;   // FASTPATH_TLS_KEY: that certificate's private key.
+  std::string crl_file;   // FASTPATH_TLS_CRL: lists of revoked certificates.
+};
+
 struct Options {
   // "host:port" of some nodes of the cluster; the client finds the others through them. One string
   // may list several: "10.0.0.1:7400, 10.0.0.2:7400".
@@ -25,6 +34,8 @@ struct Options {
   size_t max_in_flight_bytes = 64u << 20;
   size_t max_waiting = 65536;
   size_t max_waiting_bytes = 64u << 20;
+
+  TlsFiles tls;
 };
 
 inline constexpr std::chrono::minutes kDeadlineLimit{9};

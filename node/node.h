@@ -59,6 +59,13 @@ class Node {
   // 27 seconds at most (drain.cc), then `done`.
   void Shutdown(std::function<void()> done);
 
+  // The state of TLS, and the key of this node's certificate (api.Node). Call it before Start, and
+  // again when they change.
+  void SetTls(api::TlsStatus status, std::string key) {
+    metrics_.tls = std::move(status);
+    self_.set_key(std::move(key));
+  }
+
   bool built() const { return server_ != nullptr; }  // The views below need it.
   bool healthy() const;                              // Ready, not shutting down, all leaders known.
   const Identity& identity() const { return identity_; }

@@ -66,6 +66,10 @@ class Connection {
   virtual void Send(absl::Cord frame) = 0;
   virtual size_t buffered_bytes() const = 0;
   virtual std::string peer_address() const = 0;
+  // A secret of this TLS session that both ends know (RFC 9266). Empty without TLS.
+  virtual std::string exporter() const { return ""; }
+  // If the other end showed a node's certificate: the SHA-256 of its public key. Else empty.
+  virtual std::string node_key() const { return ""; }
 };
 
 // Makes connections. `address` is "host:port"; in simulation any unique name.

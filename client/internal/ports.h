@@ -62,6 +62,8 @@ class Channel {
   virtual void Start(Handlers handlers) = 0;
   virtual void Send(std::string frame) = 0;  // Queues. Never blocks; the owner bounds itself.
   virtual size_t unsent() const = 0;         // Bytes that the network has not taken yet.
+  // A secret of this TLS session that both ends know (RFC 9266). Empty without TLS.
+  virtual std::string exporter() const { return ""; }
 };
 
 // Opens channels. `address` is "host:port"; in simulation any unique name.

@@ -29,6 +29,17 @@ struct GatewayConfig {
   std::string backup_folder;  // For backups, exports and imports. Empty: they are refused.
 };
 
+// cluster/SECURITY.md explains these.
+struct TlsConfig {
+  std::string ca_file;
+  std::string cert_file;  // Empty: TLS is off.
+  std::string key_file;
+  std::string crl_file;
+  std::string mode;  // accept, send or require. Empty: require, if there is a certificate.
+  bool require_client_certificate = false;  // On the native port.
+  bool required = false;                    // Do not start unless the mode is require.
+};
+
 struct Config {
   std::string data;
   std::string http_listen = "127.0.0.1:7402";
@@ -40,6 +51,7 @@ struct Config {
   NodeOptions node;
   storage::RocksOptions engine;  // Set by FitInto.
   GatewayConfig gateway;
+  TlsConfig tls;
 };
 
 // Sets the keys that `text` contains.

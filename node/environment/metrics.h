@@ -94,6 +94,8 @@ struct Metrics {
   uint64_t owed_bytes = 0;
   uint64_t stream_trims = 0;
   uint64_t stream_early_trims = 0;  // Those for lack of room.
+
+  api::TlsStatus tls;  // As of the last second.
 };
 
 }  // namespace fastpath::node

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/environment/apply_policy.h"
+#include "node/peers/key_check.h"
 #include "node/peers/peer_link.h"
 #include "raft/codec.h"
 
@@ -44,7 +45,8 @@ Transport::Transport(Clock* clock, Executor* executor, Network* network, const I
       limits_(options.limits),
       command_version_(options.command_version),
       watch_(watch),
-      handlers_(std::move(handlers)) {}
+      handlers_(std::move(handlers)),
+      key_check_(std::make_unique<KeyCheck>(network)) {}
 
 Transport::~Transport() = default;
 

@@ -129,6 +129,7 @@ class Transport final : public raft::Transport {
  private:
   class Link;
   struct Session;
+  class KeyCheck;
   // A node that has said Hello.
   struct Peer {
     uint64_t boot = 0;
@@ -177,6 +178,7 @@ class Transport final : public raft::Transport {
   uint64_t last_session_ = 0;
   std::map<raft::NodeId, Peer> peers_;
   size_t full_disks_ = 0;
+  std::unique_ptr<KeyCheck> key_check_;
   Lifetime lifetime_;
 };
 
