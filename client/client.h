@@ -262,6 +262,12 @@ class Client {
   Operation<ExportPage> Export(std::string table, uint32_t group, std::string after = "",
                                CallOptions options = {});
 
+  // --- access keys: cluster/KEYS.md
+  // Makes at most one change. An empty request lists the keys.
+  Operation<api::KeysResult> ManageKeys(api::KeysRequest request = {}, CallOptions options = {});
+  // The next entries after this sequence; none at the end.
+  Operation<api::AuditResult> AuditLog(uint64_t after = 0, CallOptions options = {});
+
   // Ends after this time, at most 9 minutes; or with SHUTTING_DOWN when the client is closed.
   Operation<Nothing> Sleep(Milliseconds time);
 

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -36,6 +37,13 @@ struct Options {
   size_t max_waiting_bytes = 64u << 20;
 
   TlsFiles tls;
+
+  // The access key: the line that `fastpath key` prints, a file with it, or a function that returns
+  // it without blocking. The first that is set counts; then $FASTPATH_KEY and $FASTPATH_KEY_FILE.
+  // The client's thread asks the file or function again every second.
+  std::string access_key;
+  std::string key_file;
+  std::function<std::string()> key_source;
 };
 
 inline constexpr std::chrono::minutes kDeadlineLimit{9};

@@ -144,6 +144,9 @@ void Router::Serve(const api::Request& request, ReplyDone done) {
     case api::Request::kRestart:
       return Manage(request, std::move(done));
     case api::Request::kBackup:
+    case api::Request::kSignIn:
+    case api::Request::kKeys:
+    case api::Request::kAudit:
     case api::Request::OP_NOT_SET:
       break;
   }

@@ -1,6 +1,6 @@
 # partition [pure]: model, map, protocol messages: all the client links.
 file(GLOB pure CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/model/*.cc
-     ${CMAKE_CURRENT_SOURCE_DIR}/expression/*.cc)
+     ${CMAKE_CURRENT_SOURCE_DIR}/expression/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/auth/*.cc)
 foreach(name map successors frame log_time)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${name}.cc)
     list(APPEND pure ${CMAKE_CURRENT_SOURCE_DIR}/${name}.cc)
@@ -13,6 +13,8 @@ target_compile_features(fastpath_model PUBLIC cxx_std_20)
 target_include_directories(fastpath_model PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>)
 target_link_libraries(fastpath_model PUBLIC absl::status absl::statusor absl::strings
                       absl::flat_hash_map absl::int128)
+find_package(OpenSSL REQUIRED COMPONENTS Crypto)
+target_link_libraries(fastpath_model PRIVATE OpenSSL::Crypto)
 fastpath_units(fastpath_model)
 
 if(FASTPATH_CLIENT_ONLY)

@@ -132,6 +132,10 @@ bool ChangesIndexes(const api::UpdateTableRequest& change) {
 }
 
 bool OfItsVersion(const command::Command& command) {
+  if (command.version() < kAccessVersion &&
+      (command.has_keys() || command.has_note() || command.has_audit())) {
+    return false;
+  }
   if (command.version() < kPlaceVersion && command.has_place()) {
     return false;
   }

@@ -39,6 +39,8 @@ inline constexpr uint32_t kIndexVersion = 8;
 inline constexpr uint32_t kStreamVersion = 9;
 // Adds Place: moves, zones, and nodes that are drained or removed.
 inline constexpr uint32_t kPlaceVersion = 10;
+// Adds access keys and the audit log.
+inline constexpr uint32_t kAccessVersion = 11;
 // Adds backups: Pin, LoadRows and tables that are being restored.
 inline constexpr uint32_t kBackupVersion = 12;
 

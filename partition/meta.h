@@ -14,6 +14,7 @@
 //   move      := 0x08 group:u32be u8(format = 1) api.Move
 //   paused    := 0x09             u8(format = 1)
 //   held      := 0x0A             u8(format = 1)
+//   0x0B to 0x0D: meta_access.h
 //
 // Never-change. Ids come from counters and are never reused. A repeated request for the same group
 // and node gets the same replica id while the group's epoch in the map is unchanged. The group's
@@ -32,6 +33,7 @@
 #include "absl/status/status.h"
 #include "partition/api.pb.h"
 #include "partition/command.pb.h"
+#include "partition/meta_access.h"
 #include "partition/placement/rows.h"
 #include "partition/value_header.h"
 #include "storage/engine.h"
@@ -61,6 +63,7 @@ class Meta {
   // Empty if the table has no tags.
   const api::TagList& tags(storage::SpaceId space) const;
   const PlacementRows& placement() const { return placement_; }
+  const MetaAccess& access() const { return access_; }
 
   static bool Understands(const command::Command& command);
   // Executes the command at `index`; true if the map changed. Requires Understands(command).
@@ -173,6 +176,7 @@ class Meta {
   storage::SpaceId next_space_ = 1;
   std::map<IssuedFor, Issued> issued_;
   PlacementRows placement_;
+  MetaAccess access_;
   // Not in the map, which every client gets. Shared, because every command copies Meta.
   std::map<storage::SpaceId, std::shared_ptr<const api::TagList>> tags_;
 };

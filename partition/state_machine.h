@@ -33,6 +33,8 @@
 
 namespace fastpath::partition {
 
+class MetaAccess;
+
 inline constexpr size_t kHoldersLimit = 1000;  // In one answer.
 
 struct GroupState;
@@ -211,6 +213,7 @@ class StateMachine : public raft::StateMachine {
   // Only in the meta group: a table's tags, by key.
   virtual const api::TagList& tags(storage::SpaceId space) const = 0;
   virtual const PlacementRows& placement() const = 0;  // Only in the meta group.
+  virtual const MetaAccess& access() const = 0;        // Likewise.
 
   // --- digests
   // The last 16 are kept. A digest that is ordered while two are running is skipped.

@@ -90,6 +90,28 @@ class Core {
     const std::string_view outer_;
   };
 
+  // The same for the caller for whom a gateway acts. Null: none.
+  class Acting {
+   public:
+    Acting(Core& core, const api::Caller* caller)
+        : core_(core), outer_(std::exchange(core.caller_, caller)) {}
+    ~Acting() { core_.caller_ = outer_; }
+    Acting(const Acting&) = delete;
+    Acting& operator=(const Acting&) = delete;
+
+   private:
+    Core& core_;
+    const api::Caller* const outer_;
+  };
+  // Requests that are sent from now on have the rights of these credentials.
+  void SignInAs(auth::Credentials credentials) { links_.SignInAs(std::move(credentials)); }
+  // For a core inside a node. UNAUTHENTICATED is retried, since nodes learn their key one by one.
+  // `standing`: the caller of calls that have no other.
+  void RunInNode(std::optional<api::Caller> standing = std::nullopt) {
+    in_node_ = true;
+    standing_caller_ = std::move(standing);
+  }
+
   // Ends every operation: refused if it was never sent, otherwise unknown. Later
   // calls are refused with SHUTTING_DOWN.
   void Stop();
@@ -185,10 +207,13 @@ class Core {
   OpId refresh_ = 0;         // The request for a map that is under way; 0: none.
   Micros refreshed_at_ = 0;  // When the last such request ended; 0: never.
   std::set<OpId> want_map_;
-  OpId leaders_refresh_ = 0;         // The same for the map of meta's leader.
-  std::set<OpId> want_leaders_map_;  // Wait for the next request.
-  uint64_t any_cursor_;              // Spreads requests that any node can answer.
-  std::string_view trace_;           // See Tracing.
+  OpId leaders_refresh_ = 0;             // The same for the map of meta's leader.
+  std::set<OpId> want_leaders_map_;      // Wait for the next request.
+  uint64_t any_cursor_;                  // Spreads requests that any node can answer.
+  std::string_view trace_;               // See Tracing.
+  const api::Caller* caller_ = nullptr;  // See Acting.
+  std::optional<api::Caller> standing_caller_;
+  bool in_node_ = false;
   bool stopped_ = false;
   std::shared_ptr<char> alive_ = std::make_shared<char>();
 };

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "client/internal/ports.h"
+#include "partition/auth/credentials.h"
 
 namespace fastpath::client::internal {
 
@@ -20,7 +21,7 @@ struct Link {
 
   std::string address;
   State state = State::kIdle;
-  std::unique_ptr<Channel> channel;  // Not null if and only if open.
+  std::unique_ptr<Channel> channel;  // Not null if open, or while it signs in.
   uint64_t generation = 0;           // Counts dials; callbacks of older ones are ignored.
   int failures = 0;                  // In a row, since the node last answered a request.
   Micros retry_at = 0;               // Idle: do not dial before.
@@ -28,6 +29,7 @@ struct Link {
   Micros heard_at = 0;               // When the last frame arrived.
   Micros silent_since = 0;           // The first dial or request since then; 0: none.
   std::vector<uint64_t> waiting;     // Operations to send once open.
+  bool signing_in = false;           // It waits for a challenge, and sends no operations.
 };
 
 class Links {
@@ -49,13 +51,19 @@ class Links {
   void Break(Link& link, std::string why);
   // Drops idle links that `wanted` refuses.
   void Retain(const std::function<bool(const std::string& address)>& wanted);
+  // Signs in with these on every connection, also on the open ones.
+  void SignInAs(auth::Credentials credentials);
 
  private:
   void Dialled(const std::string& address, uint64_t generation,
                absl::StatusOr<std::unique_ptr<Channel>> channel);
+  void AskForChallenge(Link& link);
+  // False if the frame is not the challenge.
+  bool AnswerChallenge(Link& link, std::string_view frame);
 
   Ports ports_;
   Handlers handlers_;
+  auth::Credentials credentials_;  // Without an id: none.
   std::map<std::string, std::shared_ptr<Link>> links_;
   // Ends with this object, so that late callbacks of the ports can tell.
   std::shared_ptr<char> alive_ = std::make_shared<char>();

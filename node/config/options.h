@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -67,6 +68,8 @@ struct NodeOptions {
   uint32_t replication_factor = 3;
   std::string zone;
   BalanceOptions balance;
+  std::map<std::string, std::string> admin_keys;  // Secrets by id. They have all rights here.
+  bool require_keys = false;                      // Also while the cluster does not.
   // The highest command version that this program applies. Tests of upgrades lower it.
   uint32_t command_version = partition::kCommandVersion;
   Limits limits;

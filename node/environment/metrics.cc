@@ -63,6 +63,9 @@ Op OpOf(const api::Request& request) {
     case api::Request::kCluster:
     case api::Request::kHot:
     case api::Request::kRestart:
+    case api::Request::kSignIn:
+    case api::Request::kKeys:
+    case api::Request::kAudit:
       return Op::kAdmin;
     case api::Request::OP_NOT_SET:
       break;

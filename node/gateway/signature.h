@@ -17,6 +17,7 @@
 
 #include "node/gateway/error.h"
 #include "node/gateway/http.h"
+#include "partition/auth/permit.h"
 
 namespace fastpath::node::gateway {
 
@@ -26,6 +27,7 @@ using AccessKeys = std::map<std::string, std::string>;
 struct Caller {
   std::string access_key;
   std::string region;  // Of the credential scope.
+  auth::Permit permit = auth::Permit::All();
 };
 
 class SignatureVerifier {

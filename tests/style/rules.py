@@ -9,7 +9,7 @@ TOP_FILES = {"CMakeLists.txt", "CMakePresets.json", "README.md"}
 
 # The parts of partition/ that the client uses as well. Single files of that kind are named in
 # partition/CMakeLists.txt, which style.py reads.
-PURE_FOLDERS = ("partition/model/", "partition/expression/")
+PURE_FOLDERS = ("partition/model/", "partition/expression/", "partition/auth/")
 
 # Normal builds leave these out, because their libraries may be missing. The CMakeLists.txt of such a
 # folder must at least name each source.
@@ -43,7 +43,7 @@ LIBRARIES = {
 # itself, the standard library, and these rooms and libraries.
 ROOMS = {
     "raft": dict(rooms=(), libraries=("absl", "protobuf")),
-    "pure": dict(rooms=(), libraries=("absl", "protobuf")),
+    "pure": dict(rooms=(), libraries=("absl", "protobuf", "openssl")),
     "storage": dict(rooms=("raft",), libraries=("absl", "protobuf", "rocksdb", "posix", "instructions")),
     "partition": dict(rooms=("pure", "raft", "storage"), libraries=("absl", "protobuf")),
     "node/io": dict(rooms=("node", "node/gateway", "client/internal", "client/internal/io",

@@ -1,0 +1,118 @@
+#include "partition/auth/permit.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+
+namespace fastpath::auth {
+namespace {
+
+using Patterns = google::protobuf::RepeatedPtrField<std::string>;
+
+constexpr size_t kShownNameBytes = 255;
+
+bool Covers(const Patterns& patterns, std::string_view table) {
+  return std::any_of(patterns.begin(), patterns.end(), [table](std::string_view pattern) {
+    if (!pattern.ends_with('*')) return pattern == table;
+    return table.starts_with(pattern.substr(0, pattern.size() - 1));
+  });
+}
+
+bool Grants(const api::Rights& rights, Right right, std::string_view table) {
+  if (rights.cluster() == api::Rights::ADMIN) return true;
+  switch (right) {
+    case Right::kRead:
+      return Covers(rights.read(), table);
+    case Right::kWrite:
+      return Covers(rights.write(), table);
+    case Right::kManage:
+      return Covers(rights.manage(), table);
+    case Right::kDescribe:
+      return rights.cluster() >= api::Rights::VIEW || Covers(rights.read(), table) ||
+             Covers(rights.write(), table) || Covers(rights.manage(), table);
+  }
+  return false;
+}
+
+bool IsPattern(std::string_view pattern) {
+  if (pattern.empty()) return false;
+  if (pattern.ends_with('*')) pattern.remove_suffix(1);
+  return std::all_of(pattern.begin(), pattern.end(), [](char c) {
+    return absl::ascii_isalnum(c) || c == '_' || c == '-' || c == '.';
+  });
+}
+
+std::string ShownName(std::string_view name) {
+  return absl::StrCat("\"", absl::CHexEscape(std::string(name.substr(0, kShownNameBytes))), "\"");
+}
+
+std::string LevelName(api::Rights::Cluster level) {
+  return absl::AsciiStrToLower(api::Rights::Cluster_Name(level));
+}
+
+}  // namespace
+
+const Permit& Permit::All() {
+  static const Permit* const kAll = [] {
+    auto rights = std::make_shared<api::Rights>();
+    rights->set_cluster(api::Rights::ADMIN);
+    return new Permit(std::move(rights));
+  }();
+  return *kAll;
+}
+
+bool Permit::May(Right right, std::string_view table) const {
+  return rights_ != nullptr && Grants(*rights_, right, table) &&
+         (limit_ == nullptr || Grants(*limit_, right, table));
+}
+
+bool Permit::May(api::Rights::Cluster level) const {
+  return rights_ != nullptr && rights_->cluster() >= level &&
+         (limit_ == nullptr || limit_->cluster() >= level);
+}
+
+absl::Status CheckRights(const api::Rights& rights) {
+  if (rights.ByteSizeLong() > kRightsLimitBytes) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("the rights take more than ", kRightsLimitBytes, " bytes; use prefixes"));
+  }
+  if (!api::Rights::Cluster_IsValid(rights.cluster())) {
+    return absl::InvalidArgumentError("the right on the cluster is unknown");
+  }
+  for (const Patterns* patterns : {&rights.read(), &rights.write(), &rights.manage()}) {
+    const auto wrong = std::find_if_not(patterns->begin(), patterns->end(), IsPattern);
+    if (wrong == patterns->end()) continue;
+    return absl::InvalidArgumentError(
+        absl::StrCat(ShownName(*wrong), " is neither a table's name nor a prefix followed by *"));
+  }
+  return absl::OkStatus();
+}
+
+std::string InWords(const api::Rights& rights) {
+  std::vector<std::string> parts;
+  const auto add = [&parts](const char* verb, const Patterns& patterns) {
+    if (!patterns.empty()) parts.push_back(verb + absl::StrJoin(patterns, ", "));
+  };
+  add("read ", rights.read());
+  add("write ", rights.write());
+  add("manage ", rights.manage());
+  if (rights.cluster() != api::Rights::NONE)
+    parts.push_back("cluster " + LevelName(rights.cluster()));
+  return parts.empty() ? "no rights" : absl::StrJoin(parts, "; ");
+}
+
+std::string Lacks(Right right, std::string_view table) {
+  static constexpr const char* kVerbs[] = {"describe", "read", "write", "manage"};
+  return absl::StrCat("the access key may not ", kVerbs[static_cast<size_t>(right)], " ",
+                      table == "*" ? "all tables" : "the table " + ShownName(table));
+}
+
+std::string Lacks(api::Rights::Cluster level) {
+  return absl::StrCat("the access key lacks the right \"cluster ", LevelName(level), "\"");
+}
+
+}  // namespace fastpath::auth

@@ -1,0 +1,46 @@
+// The rights of one caller, for nodes and gateways to check. Pure. Value type, cheap to copy.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "partition/api.pb.h"
+
+namespace fastpath::auth {
+
+inline constexpr size_t kRightsLimitBytes = 2048;  // Encoded. Part of command version 11.
+
+// On a table. kDescribe comes with each of the others, and with the cluster's VIEW.
+enum class Right { kDescribe, kRead, kWrite, kManage };
+
+class Permit {
+ public:
+  Permit() = default;  // No rights.
+  // `limit`: of temporary credentials, or null. A right must be in both.
+  explicit Permit(std::shared_ptr<const api::Rights> rights,
+                  std::shared_ptr<const api::Rights> limit = nullptr)
+      : rights_(std::move(rights)), limit_(std::move(limit)) {}
+  static const Permit& All();
+
+  // With "*" for `table`: on all tables.
+  bool May(Right right, std::string_view table) const;
+  bool May(api::Rights::Cluster level) const;
+
+ private:
+  std::shared_ptr<const api::Rights> rights_;
+  std::shared_ptr<const api::Rights> limit_;
+};
+
+absl::Status CheckRights(const api::Rights& rights);
+
+// For people: "read shop*, users; cluster view".
+std::string InWords(const api::Rights& rights);
+// The messages of ACCESS_DENIED.
+std::string Lacks(Right right, std::string_view table);
+std::string Lacks(api::Rights::Cluster level);
+
+}  // namespace fastpath::auth
