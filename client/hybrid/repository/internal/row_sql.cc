@@ -61,6 +61,12 @@ Statement RowSql::Select() const {
   return statement;
 }
 
+Statement RowSql::Probe(uint64_t seen) const {
+  Statement statement;
+  statement.sql = "SELECT FROM " + QuotedTable(table_->relation()) + Where(statement, seen);
+  return statement;
+}
+
 // A row's first version is its transaction's id. That is above every version of an earlier row with
 // this key, so old tokens, cached entries and editors cannot take one row for the other.
 Statement RowSql::Insert(const Assignments& values) const {

@@ -30,6 +30,7 @@ class RowSql {
 
   Statement Select() const;
   // These return no row if it exists already, or does not have the version `seen`.
+  Statement Probe(uint64_t seen) const;  // Its row has no columns.
   Statement Insert(const Assignments& values) const;
   Statement Update(const Assignments& values, uint64_t seen) const;
   Statement Delete(uint64_t seen) const;

@@ -61,6 +61,20 @@ Expected<Saved> ApplyToLeader(Request& request, const client::Update& update, ui
   return saved;
 }
 
+// The item cannot tell: another process's change may not be projected yet.
+Expected<bool> RowStillHas(Request& request, uint64_t seen) {
+  if (seen == kAnyVersion) return true;
+  const Expected<RowSql> sql = request.Sql();
+  if (!sql.ok()) return sql.error();
+  request.store = Store::kPostgres;
+  const auto rows = Await(request.stores.row_gets, [&] {
+    return request.stores.pool.Read(
+        {sql->Probe(seen)}, "check the version of " + request.type.mapping.name, request.until);
+  });
+  if (!rows.ok()) return rows.error();
+  return rows->front().size() > 0;
+}
+
 // The item may only be late or expired, so the row decides.
 Expected<Saved> ApplyIfRowAgrees(Request& request, const client::Update& update, uint64_t seen) {
   const Expected<EntityPtr> current = ReadLatest(request);
@@ -89,6 +103,9 @@ Expected<Saved> SaveDraft(Request& request, const client::Item& changes, uint64_
   const std::optional<Cache::Ticket> ticket = TicketFor(request);
   Condition shown = RowIs(request.type, seen, request.type.cache.OwnWrite(request.key));
   if (shown.present() && request.mode != Mode::kPostgres) {
+    const Expected<bool> unchanged = RowStillHas(request, seen);
+    if (!unchanged.ok()) return unchanged.error();
+    if (!*unchanged) return ExplainMismatch(request, seen);
     Expected<Saved> saved = Apply(request, update, std::move(shown), ticket);
     if (!saved.is(ErrorClass::kConflict)) return saved;
   }

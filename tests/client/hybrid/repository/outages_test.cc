@@ -46,7 +46,9 @@ TEST(Outages, DraftsGoOnWithoutPostgresAndARestartMakesACommitUnknown) {
   const Key key = app.Insert("proposals", 42);
   app.After("postgres write", [] { Ask("stop_postgres"); });
   app.After("postgres settle", [&] {
-    EXPECT_EQ(Told(app->Save(key, DraftOf("offline"), 1)), "ok");
+    EXPECT_EQ(Told(app->Save(key, DraftOf("offline"), kAnyVersion)), "ok");
+    EXPECT_THAT(app->Save(key, DraftOf("unchecked"), 1),
+                Fails(ErrorClass::kUnavailable, "connect"));
     EXPECT_EQ(app.Read(key, "draft", {.max_age = 0ms}), "offline from fastpath");
     EXPECT_THAT(app->Publish(key, {}, 1), Fails(ErrorClass::kUnavailable, "connect"));
     Ask("start_postgres");

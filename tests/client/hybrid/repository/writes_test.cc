@@ -87,6 +87,8 @@ TEST(Writes, AConflictWritesNothingAndReturnsBothVersions) {
   {
     const PausedPair paused;
     Must(other->Save(key, Title("theirs"), 1));
+    EXPECT_THAT(app->Save(key, DraftOf("blind"), 1), Fails(ErrorClass::kConflict, "has version 2"));
+    EXPECT_EQ(app.ItemOf(key).Text("draft"), "");
     Must(app->Save(key, DraftOf("kept"), 2));  // Although the item still has version 1.
     for (const Expected<Saved>& refused :
          {app->Save(key, Title("mine"), 1), PublishBody(app, key, 1),
