@@ -51,7 +51,7 @@ std::string EntityText(const Mapping& mapping, const Modes& modes, const Evidenc
   if (modes.read_only != ReadOnly::kOff)
     absl::StrAppend(&text, ", read-only mode is ", NameOf(modes.read_only));
   if (entity.next) absl::StrAppend(&text, "\n  ", UnfinishedMove(mapping.name, entity));
-  if (!entity.chosen || FastpathLeads(entity.mode)) return text;
+  if (!entity.chosen || entity.mode == Mode::kFastpathOnly) return text;
   absl::StrAppend(&text, "\n  compared reads without a mismatch: ", evidence.clean,
                   ", mismatches before them: ", evidence.mismatches);
   for (const std::string& mismatch : evidence.latest) absl::StrAppend(&text, "\n  ", mismatch);
@@ -61,10 +61,8 @@ std::string EntityText(const Mapping& mapping, const Modes& modes, const Evidenc
 absl::Status ShowEntity(client::Client& client, const std::string& pair, const Modes& modes,
                         const Mapping& mapping, bool json) {
   absl::StatusOr<Evidence> evidence = Evidence();
-  if (modes.Of(mapping.name).chosen) {
-    const auto record = Records(client, pair).ReadMapping(mapping.name);
-    if (!record.ok()) return record.status();
-    if (*record) evidence = ComparedReads(client, pair, mapping.name).Read((*record)->run);
+  if (const EntityMode entity = modes.Of(mapping.name); entity.chosen) {
+    evidence = ComparedReads(client, pair, mapping.name).Read(entity.mode);
   }
   if (evidence.ok()) std::puts((json ? EntityJson : EntityText)(mapping, modes, *evidence).c_str());
   return evidence.status();
@@ -144,7 +142,7 @@ void AddMode(CLI::App& app, Exit& exit) {
       ->check(CLI::IsMember(std::vector<std::string>(kModeNames.begin(), kModeNames.end())));
   added
       .add_option("--compared-reads", command->move.compared_reads,
-                  "Compared reads without a mismatch that the mode fastpath demands")
+                  "Compared reads without a mismatch that a change of the leader demands")
       ->capture_default_str();
   added.add_flag("--accept-differences", command->move.accept_differences,
                  "Leave the mode fastpath although values differ; the next leader's values stay");

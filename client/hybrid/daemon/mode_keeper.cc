@@ -12,6 +12,16 @@
 #include "client/hybrid/verify/verify.h"
 
 namespace fastpath::hybrid {
+namespace {
+
+// Empty: the rows are not all copied.
+absl::StatusOr<std::string> LiveRun(Records& records, const Mapping& mapping) {
+  const auto record = records.ReadMapping(mapping.name);
+  if (!record.ok()) return record.status();
+  return *record && (*record)->state == MappingRecord::State::kLive ? (*record)->run : "";
+}
+
+}  // namespace
 
 ModeKeeper::ModeKeeper(ModeKeeperOptions options, client::Client& client, Records& records,
                        Counters& counters)
@@ -53,11 +63,11 @@ void ModeKeeper::Follow() {
 }
 
 void ModeKeeper::Judge() {
-  const PairConfig projected = ProjectedPart(options_.config, options_.modes);
   std::string said;
   while (Rest()) {
-    for (const Mapping& mapping : projected.mappings) {
-      if (stop_ || !options_.modes.Of(mapping.name).chosen) continue;
+    for (const Mapping& mapping : options_.config.mappings) {
+      const EntityMode entity = options_.modes.Of(mapping.name);
+      if (stop_ || !entity.chosen || entity.mode == Mode::kFastpathOnly) continue;
       const absl::Status status = Judge(mapping);
       if (status.ok() || stop_ || Words(status) == said) continue;
       said = Words(status);
@@ -70,9 +80,10 @@ absl::Status ModeKeeper::Judge(const Mapping& mapping) {
   ComparedReads compared(client_, records_.pair(), mapping.name);
   const absl::StatusOr<HandedReads> reads = compared.Take();
   if (!reads.ok() || (reads->equal == 0 && reads->keys.empty())) return reads.status();
-  const auto record = records_.ReadMapping(mapping.name);
-  if (!record.ok() || !*record || (*record)->state != MappingRecord::State::kLive)
-    return record.status();
+  const bool way_back = FastpathLeads(options_.modes.Of(mapping.name).mode);
+  const absl::StatusOr<std::string> run =
+      way_back ? std::string(Evidence::kWayBack) : LiveRun(records_, mapping);
+  if (!run.ok() || run->empty()) return run.status();
   std::vector<std::string> mismatches;
   VerifyTotals totals;
   if (!reads->keys.empty()) {
@@ -81,16 +92,21 @@ absl::Status ModeKeeper::Judge(const Mapping& mapping) {
     const auto tell = [&](const Finding& finding) {
       mismatches.push_back(TextOf(mapping, finding, finding.differences.front()));
     };
-    absl::Status status =
-        Verifier(options, client_, records_).RunKeys(mapping, reads->keys, tell, totals);
+    Verifier verifier(options, client_, records_);
+    absl::Status status = way_back ? verifier.RunKeysBehind(mapping, reads->keys, tell, totals)
+                                   : verifier.RunKeys(mapping, reads->keys, tell, totals);
     if (!status.ok() && mismatches.empty()) return status;
+  }
+  if (way_back) {  // In any other mode the rows are not meant to follow the items.
+    const absl::StatusOr<Modes> modes = ReadModes(client_, records_.pair());
+    if (!modes.ok() || modes->Of(mapping.name).mode != Mode::kFastpath) return modes.status();
   }
   if (!mismatches.empty())
     spdlog::error("reads_differ keys={} first: {}", mismatches.size(), mismatches.front());
-  const uint64_t judged = reads->equal + totals.rows - totals.undecided;
+  const uint64_t judged = (way_back ? 0 : reads->equal) + totals.rows - totals.undecided;
   counters_.compared_reads += judged;
   counters_.compared_mismatches += mismatches.size();
-  absl::Status status = compared.Count((*record)->run, judged, mismatches);
+  absl::Status status = compared.Count(*run, judged, mismatches);
   if (!status.ok() || totals.rows == reads->keys.size()) return status;
   return absl::InvalidArgumentError(
       "an application has handed in keys that the mapping cannot make");

@@ -23,6 +23,8 @@ bool MayBeKey(const client::Value& value) {
 ComparedReads::ComparedReads(client::Client& client, const std::string& pair,
                              const std::string& mapping)
     : client_(client),
+      pair_(pair),
+      mapping_(mapping),
       handed_(kPairTable, pair + "/compare/" + mapping),
       evidence_(kPairTable, pair + "/compared/" + mapping) {}
 
@@ -56,6 +58,18 @@ absl::StatusOr<HandedReads> ComparedReads::Take() {
     if (MayBeKey(key)) reads.keys.push_back(key.map());
   }
   return reads;
+}
+
+absl::StatusOr<Evidence> ComparedReads::Read(Mode mode) {
+  if (FastpathLeads(mode)) return Read(Evidence::kWayBack);
+  const auto record = Records(client_, pair_).ReadMapping(mapping_);
+  if (!record.ok()) return record.status();
+  return *record ? Read((*record)->run) : Evidence();
+}
+
+absl::Status ComparedReads::Forget() {
+  const auto deleted = client_.Delete(evidence_).Wait();
+  return deleted.ok() ? absl::OkStatus() : ToStatus(deleted.failure(), "forget compared reads");
 }
 
 absl::StatusOr<Evidence> ComparedReads::Read(const std::string& run) {

@@ -1,6 +1,6 @@
-// Compared reads: the evidence that Fastpath can lead an entity. Applications hand their reads in;
-// the daemon takes them, judges them, and counts. Two items of the table `fastpath_pair` hold them.
-// Applications write the first, so its names can never change:
+// Compared reads: the evidence that the other store can lead an entity. Applications hand their
+// reads in; the daemon takes them, judges them, and counts. Two items of the table `fastpath_pair`
+// hold them. Applications write the first, so its names can never change:
 //
 //   PAIR/compare/NAME    {equal: N, reads: L of M}
 //   PAIR/compared/NAME   {run: S, clean: N, mismatches: N, latest: L of S}
@@ -18,6 +18,7 @@
 
 #include "absl/status/statusor.h"
 #include "client/client.h"
+#include "client/hybrid/modes/mode.h"
 
 namespace fastpath::hybrid {
 
@@ -28,6 +29,7 @@ struct HandedReads {
 
 struct Evidence {
   static constexpr size_t kLatestLimit = 10;
+  static constexpr char kWayBack[] = "fastpath";  // The `run` while Fastpath leads.
 
   std::string run;     // MappingRecord's. Evidence counts only for one copy of the rows.
   uint64_t clean = 0;  // Compared reads since the last mismatch.
@@ -44,13 +46,18 @@ class ComparedReads {
   absl::Status HandIn(const HandedReads& reads);
   absl::StatusOr<HandedReads> Take();
 
-  absl::StatusOr<Evidence> Read(const std::string& run);
+  absl::StatusOr<Evidence> Read(Mode mode);  // The evidence for leaving this mode's leader.
+  absl::Status Forget();
   // With any mismatch, none of `reads` counts as clean.
   absl::Status Count(const std::string& run, uint64_t reads,
                      const std::vector<std::string>& mismatches);
 
  private:
+  absl::StatusOr<Evidence> Read(const std::string& run);
+
   client::Client& client_;
+  const std::string pair_;
+  const std::string mapping_;
   const client::Key handed_;
   const client::Key evidence_;
 };

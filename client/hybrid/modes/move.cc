@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/modes/compared.h"
 #include "client/hybrid/modes/guards.h"
 #include "client/hybrid/modes/handover.h"
 #include "client/hybrid/modes/move_checks.h"
@@ -85,8 +86,9 @@ class Move {
           "the table ", mapping_.into, " is read-only, and a move would make it writable"));
     }
     absl::Status status;
-    if (request_.to == Mode::kFastpath)
-      status = CheckReadyToLead(session_, *table_, request_.compared_reads);
+    if (request_.to == Mode::kFastpath) status = CheckReadyToLead(session_, *table_);
+    if (status.ok() && request_.to != Mode::kFastpathOnly && !request_.accept_differences)
+      status = CheckComparedReads(session_, mapping_, request_.compared_reads);
     return status.ok() ? Save(now().mode, request_.to) : status;
   }
 
@@ -139,6 +141,8 @@ class Move {
     session_.Say("turning");
     absl::Status status = Save(now().mode, now().next);
     if (status.ok()) status = session_.AwaitDaemon();
+    if (status.ok())
+      status = ComparedReads(session_.client(), session_.records().pair(), mapping_.name).Forget();
     if (status.ok() && !FastpathLeads(now().mode)) {
       session_.Say("copying all rows");
       status = session_.AwaitCopy(mapping_.name);

@@ -14,7 +14,7 @@ namespace fastpath::hybrid {
 
 struct MoveRequest {
   Mode to = Mode::kPostgres;
-  uint64_t compared_reads = 100'000;  // Demanded before Fastpath leads.
+  uint64_t compared_reads = 100'000;  // Demanded before the leader changes.
   bool accept_differences = false;    // Only for leaving the mode `fastpath`.
   bool confirmed = false;             // The user knows that `fastpath-only` has no way back.
 };

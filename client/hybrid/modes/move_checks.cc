@@ -67,8 +67,7 @@ absl::Status CheckMove(const PairConfig& config, const Modes& modes, const Mappi
   return request.to == Mode::kFastpath ? CheckAlone(config, modes, mapping) : absl::OkStatus();
 }
 
-absl::Status CheckReadyToLead(ModeSession& session, const EntityTable& table,
-                              uint64_t compared_reads) {
+absl::Status CheckReadyToLead(ModeSession& session, const EntityTable& table) {
   const Mapping& mapping = table.mapping();
   if (absl::Status status = session.AwaitCopy(mapping.name); !status.ok()) return status;
   const absl::StatusOr<api::Table> target = session.Describe(mapping.into);
@@ -78,19 +77,21 @@ absl::Status CheckReadyToLead(ModeSession& session, const EntityTable& table,
                      "`, which no column has, and PostgreSQL could not refill them. ",
                      "Remove `ttl` from the mapping and from the table first");
   }
-  const auto record = session.records().ReadMapping(mapping.name);
-  if (!record.ok()) return record.status();
-  const absl::StatusOr<Evidence> evidence =
-      ComparedReads(session.client(), session.records().pair(), mapping.name)
-          .Read(record->value_or(MappingRecord()).run);
-  if (!evidence.ok()) return evidence.status();
-  if (evidence->clean < compared_reads) {
-    return Objection(
-        mapping.name, " has ", evidence->clean, " compared reads without a mismatch, and needs ",
-        compared_reads, ". Applications gather them in the mode postgres",
-        evidence->latest.empty() ? "" : ". The latest mismatch: " + evidence->latest.back());
-  }
   return CheckWritable(session.postgres(), table, Led::kRows);
+}
+
+absl::Status CheckComparedReads(ModeSession& session, const Mapping& mapping, uint64_t demanded) {
+  const Mode mode = session.modes().Of(mapping.name).mode;
+  const absl::StatusOr<Evidence> evidence =
+      ComparedReads(session.client(), session.records().pair(), mapping.name).Read(mode);
+  if (!evidence.ok() || evidence->clean >= demanded) return evidence.status();
+  return Objection(
+      mapping.name, " has ", evidence->clean, " compared reads without a mismatch, and needs ",
+      demanded,
+      FastpathLeads(mode)
+          ? ". If the way back cannot wait, add --compared-reads 0: all rows are still verified"
+          : ". Applications gather them in the mode postgres",
+      evidence->latest.empty() ? "" : ". The latest mismatch: " + evidence->latest.back());
 }
 
 absl::Status CheckNoRowAside(ModeSession& session, const Mapping& mapping) {

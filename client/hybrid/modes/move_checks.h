@@ -13,9 +13,10 @@ namespace fastpath::hybrid {
 // Whether the file and the record allow the move.
 absl::Status CheckMove(const PairConfig& config, const Modes& modes, const Mapping& mapping,
                        const MoveRequest& request);
-// Whether both stores are ready for Fastpath to lead, and enough reads were compared.
-absl::Status CheckReadyToLead(ModeSession& session, const EntityTable& table,
-                              uint64_t compared_reads);
+// Whether both stores are ready for Fastpath to lead.
+absl::Status CheckReadyToLead(ModeSession& session, const EntityTable& table);
+// Whether enough reads were compared for the other store to lead.
+absl::Status CheckComparedReads(ModeSession& session, const Mapping& mapping, uint64_t demanded);
 // Whether Fastpath has taken all rows of the mapping.
 absl::Status CheckNoRowAside(ModeSession& session, const Mapping& mapping);
 

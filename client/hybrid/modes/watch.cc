@@ -70,16 +70,25 @@ void ModeWatch::Compare(const BindingPtr& binding, client::Key key,
   waiting_[binding].push_back({std::move(key), std::move(row)});
 }
 
+void ModeWatch::Sample(const Mapping& mapping, const client::Key& key) {
+  std::lock_guard lock(mutex_);
+  std::vector<client::Item>& keys = samples_[mapping.name];
+  if (keys.size() < kSamplesLimit) keys.push_back(KeyAttributes(mapping, key));
+}
+
 // Errors stay silent: the last modes remain, and reads that were not compared do not count.
 void ModeWatch::Run() {
   for (bool last = false; !last;) {
     std::unique_lock lock(mutex_);
     last = ended_.wait_for(lock, kLookEvery, [this] { return stop_; });
     const auto waiting = std::exchange(waiting_, {});
+    const auto samples = std::exchange(samples_, {});
     waiting_bytes_ = 0;
     lock.unlock();
     if (!last) Refresh().IgnoreError();
     for (const auto& [binding, reads] : waiting) CompareAll(*binding, reads).IgnoreError();
+    for (const auto& [mapping, keys] : samples)
+      ComparedReads(client_, pair_, mapping).HandIn({.keys = keys}).IgnoreError();
   }
 }
 

@@ -29,6 +29,7 @@ class ModeWatch {
  public:
   static constexpr std::chrono::milliseconds kLookEvery{200};
   static constexpr size_t kWaitingLimitBytes = 8u << 20;  // Further reads are not compared.
+  static constexpr size_t kSamplesLimit = 20;  // For each entity and look, to spare PostgreSQL.
 
   // Called with the first modes and with each change, one call at a time. It must not call Refresh.
   using OnChange = std::function<void(const Modes&)>;
@@ -43,6 +44,8 @@ class ModeWatch {
   // Returns at once. `row`: the values that the mapping makes of the row; nothing if there is no
   // row. The daemon judges every difference, so a change on its way does not count as a mismatch.
   void Compare(const BindingPtr& binding, client::Key key, std::optional<client::Item> row);
+  // For a read of an entity that Fastpath leads. The daemon compares a few of them with their rows.
+  void Sample(const Mapping& mapping, const client::Key& key);
 
  private:
   struct Read {
@@ -64,7 +67,8 @@ class ModeWatch {
   bool stop_ = false;
   std::map<BindingPtr, std::vector<Read>> waiting_;
   size_t waiting_bytes_ = 0;
-  std::thread thread_;  // The last: it uses the others.
+  std::map<std::string, std::vector<client::Item>> samples_;  // Keys, by mapping.
+  std::thread thread_;                                        // The last: it uses the others.
 };
 
 }  // namespace fastpath::hybrid

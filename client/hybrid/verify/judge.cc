@@ -46,6 +46,11 @@ const FoundRow* RowOfKey(const FoundRows& rows, const RowKey& key) {
   return found == rows.end() ? nullptr : &found->second;
 }
 
+void RemoveRepeats(std::vector<RowKey>& keys) {
+  absl::flat_hash_set<std::string> seen;
+  std::erase_if(keys, [&](const RowKey& key) { return !seen.insert(KeyBytes(key.item)).second; });
+}
+
 }  // namespace
 
 VerifyJudge::VerifyJudge(VerifyJudgeOptions options, client::Client& client, Records& records,
@@ -85,8 +90,7 @@ absl::Status VerifyJudge::CheckCopy() {
 }
 
 absl::Status VerifyJudge::Settle(Postgres& postgres, std::vector<RowKey> keys) {
-  absl::flat_hash_set<std::string> seen;  // A key may be found through its row and its item.
-  std::erase_if(keys, [&](const RowKey& key) { return !seen.insert(KeyBytes(key.item)).second; });
+  RemoveRepeats(keys);  // A key may be found through its row and its item.
   milliseconds pause = kFirstLookPause;
   for (int i = 0; i < kQuickLooks && !keys.empty(); ++i, pause *= 2) {
     if (absl::Status status = Pause(pause); !status.ok()) return status;
@@ -123,6 +127,50 @@ absl::Status VerifyJudge::LookAgain(Postgres& postgres, std::vector<RowKey>& key
   });
   keys = std::move(left);
   return status;
+}
+
+// ---------------------------------------------------------- while Fastpath leads
+
+absl::Status VerifyJudge::SettleBehind(Postgres& postgres, std::vector<RowKey> keys) {
+  RemoveRepeats(keys);
+  if (absl::Status status = LookAgain(postgres, keys); !status.ok()) return status;
+  Suspects suspects;
+  for (RowKey& key : keys) suspects.push_back({std::move(key), 0, {}});
+  if (absl::Status status = NoteStamps(suspects); !status.ok()) return status;
+  return InPieces(suspects, [&](Suspects piece) {
+    // Twice, since an absent item has no version: it may have come and gone during one look.
+    absl::StatusOr<Suspects> left = LookBehind(postgres, std::move(piece), false);
+    return left.ok() ? LookBehind(postgres, *std::move(left), true).status() : left.status();
+  });
+}
+
+absl::StatusOr<VerifyJudge::Suspects> VerifyJudge::LookBehind(Postgres& postgres, Suspects few,
+                                                              bool last) {
+  Suspects paid;
+  std::vector<RowKey> keys;
+  for (Suspect& suspect : few) {
+    const auto owed = client_.GetOwed(suspect.key.item).Wait();
+    if (!owed.ok()) return ToStatus(owed.failure(), "read what is owed");
+    if (!*owed) keys.push_back(paid.emplace_back(std::move(suspect)).key);
+  }
+  undecided_ += few.size() - paid.size();
+  if (paid.empty()) return paid;
+  const absl::StatusOr<FoundRows> rows = reader_.Find(postgres, keys);
+  if (!rows.ok()) return rows.status();
+  const auto items = ReadItems(client_, keys);
+  if (!items.ok()) return items.status();
+  Suspects left;
+  for (size_t i = 0; i < paid.size(); ++i) {
+    const Finding finding{keys[i].item, Differences(RowOfKey(*rows, keys[i]), (*items)[i])};
+    if (finding.differences.empty()) continue;
+    if ((*items)[i].version != paid[i].stamp) {
+      ++undecided_;
+      continue;
+    }
+    if (last) tell_(finding);
+    left.push_back(std::move(paid[i]));
+  }
+  return left;
 }
 
 // --------------------------------------------------------------------- snapshots

@@ -58,6 +58,9 @@ class VerifyJudge {
   absl::Status CheckCopy();
   // Finds for each key that row and item are equal, or reports it, or counts it as undecided.
   absl::Status Settle(Postgres& postgres, std::vector<RowKey> keys);
+  // The same while Fastpath leads. A difference is real if nothing was owed before the row was
+  // read, and the item had the same version before and after that.
+  absl::Status SettleBehind(Postgres& postgres, std::vector<RowKey> keys);
 
   // The mapping's record at the first CheckCopy.
   const MappingRecord& copy() const { return copy_; }
@@ -86,6 +89,8 @@ class VerifyJudge {
   // False: Fastpath has something newer than the snapshot.
   absl::StatusOr<bool> Repair(const FoundRow* row, const Position& position, Finding& finding);
   std::vector<Difference> Differences(const FoundRow* row, const client::BatchItem& item) const;
+  // Returns those that still differ; with `last`, it tells them.
+  absl::StatusOr<Suspects> LookBehind(Postgres& postgres, Suspects few, bool last);
   absl::Status Pause(std::chrono::milliseconds pause) const;
 
   const VerifyJudgeOptions options_;

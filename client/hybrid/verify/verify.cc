@@ -40,6 +40,14 @@ absl::Status NotePosition(Postgres& postgres, VerifyTotals& totals) {
   return position.status();
 }
 
+std::vector<RowKey> RowKeysOf(const RowReader& reader, const std::vector<client::Item>& items) {
+  std::vector<RowKey> keys;
+  for (const client::Item& item : items) {
+    if (std::optional<RowKey> key = reader.keys().Read(item)) keys.push_back(*std::move(key));
+  }
+  return keys;
+}
+
 }  // namespace
 
 absl::Status Verifier::WithWork(const Mapping& mapping, Tell tell, VerifyTotals& totals,
@@ -90,13 +98,20 @@ absl::Status Verifier::Run(const Mapping& mapping, VerifyReport& report, VerifyT
 absl::Status Verifier::RunKeys(const Mapping& mapping, const std::vector<client::Item>& keys,
                                Tell tell, VerifyTotals& totals) {
   return WithWork(mapping, tell, totals, [&](Work& work) {
-    for (const client::Item& item : keys) {
-      std::optional<RowKey> key = work.reader->keys().Read(item);
-      if (key) work.suspects.push_back(*std::move(key));
-    }
+    work.suspects = RowKeysOf(*work.reader, keys);
     totals.rows += work.suspects.size();
     const absl::Status status = work.judge->CheckCopy();
     return status.ok() ? SettleSome(work, 1) : status;
+  });
+}
+
+absl::Status Verifier::RunKeysBehind(Mapping mapping, const std::vector<client::Item>& keys,
+                                     Tell tell, VerifyTotals& totals) {
+  mapping.exists.clear();  // Programs that write items need not set the mark.
+  return WithWork(mapping, tell, totals, [&](Work& work) {
+    std::vector<RowKey> known = RowKeysOf(*work.reader, keys);
+    totals.rows += known.size();
+    return work.judge->SettleBehind(work.looks, std::move(known));
   });
 }
 

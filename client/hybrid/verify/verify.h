@@ -47,6 +47,9 @@ class Verifier {
   // that a row can have.
   absl::Status RunKeys(const Mapping& mapping, const std::vector<client::Item>& keys, Tell tell,
                        VerifyTotals& totals);
+  // The same while Fastpath leads, and write-behind feeds the rows.
+  absl::Status RunKeysBehind(Mapping mapping, const std::vector<client::Item>& keys, Tell tell,
+                             VerifyTotals& totals);
   // Compares everything while neither store changes. It needs no daemon, and also reports items
   // that the mapping never wrote.
   absl::Status RunAtRest(const Mapping& mapping, Tell tell, VerifyTotals& totals);

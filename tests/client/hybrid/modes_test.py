@@ -126,7 +126,21 @@ class ModesTest(unittest.TestCase):
             self.assertEqual(self.shown()["mismatches"], 3)
         self.mode("fastpath")
         self.leads("fastpath")
+        self.refuses("and needs 100000. If the way back", "mode", "@", "fastpath-reads")
+        while self.shown()["clean_reads"] < 500:  # A change that is still owed is no mismatch.
+            read([{"id": key} for key in range(100, 240)])
+            self.assertEqual(self.shown()["mismatches"], 0)
         self.check_journal()
+        for key in (5, 6):
+            self.set(key, "n", 1)
+        self.daemon.do("owed", "--wait")
+        self.sql("""BEGIN; ALTER TABLE @ DISABLE TRIGGER USER; UPDATE @ SET n = 2 WHERE id = 5; DELETE FROM @ WHERE id = 6;
+                    INSERT INTO @ VALUES (7, 1); ALTER TABLE @ ENABLE TRIGGER USER; COMMIT""")
+        read([{"id": key} for key in (5, 6, 7)])
+        pair.eventually("all three are found", lambda: self.shown()["mismatches"] == 3)
+        self.refuses("The latest mismatch", "mode", "@", "fastpath-reads", "--compared-reads", "1")
+        for key in (5, 6, 7):
+            self.set(key, "n", 3)
 
         self.refuses("--confirm whole", "mode", "@", "fastpath-only", "--confirm", "yes")
         self.mode("fastpath-only", "--confirm", "whole")
@@ -206,7 +220,7 @@ class ModesTest(unittest.TestCase):
 
         successor.signal(signal.SIGSTOP)  # This one sleeps through the way back.
         stood_by = successor.count("stands_by pair")
-        self.mode("fastpath-reads", "--timeout", str(pair.PATIENCE_S))
+        self.mode("fastpath-reads", "--timeout", str(pair.PATIENCE_S), *AT_ONCE)
         self.leads("postgres")
         successor.signal(signal.SIGCONT)
         pair.eventually("the successor stands by", lambda: successor.count("stands_by pair") > stood_by)
@@ -241,7 +255,7 @@ class ModesTest(unittest.TestCase):
         self.set(3, "n", "no number")
         self.refuses("PostgreSQL has refused changes", "mode", "@", "postgres", "--accept-differences")
         self.assertIsNone(self.set(3, "n", decimal.Decimal("1.26")))
-        self.refuses("id=3 n: PostgreSQL has 1.3, Fastpath has 1.26", "mode", "@", "postgres")
+        self.refuses("id=3 n: PostgreSQL has 1.3, Fastpath has 1.26", "mode", "@", "postgres", *AT_ONCE)
         self.mode("postgres", "--accept-differences")
         self.assertEqual(self.item(3), {"id": 3, "n": decimal.Decimal("1.3"), "row": True})
         self.assertEqual(self.set(3, "n", 5), "ValidationException")

@@ -30,6 +30,7 @@ class Load {
     if (request_.mode != Mode::kPostgres || type_.has_drafts()) {
       if (Done read = ReadItem(); !read.ok()) return read.error();
     }
+    if (request_.mode == Mode::kFastpath) type_.modes->Sample(type_.mapping, request_.key);
     if (FastpathLeads(request_.mode)) return Finish(!values_.empty());
     const bool marked = HasRow(type_.binding->mapping, values_);
     const WriteToken own = type_.cache.OwnWrite(request_.key);

@@ -34,7 +34,11 @@ TEST(RepositoryModes, AnApplicationMovesWhileItRuns) {
   // This write has chosen PostgreSQL when the leader turns.
   writer.After("fastpath get_owed", [] { Ask("command mode moving fastpath --compared-reads 1"); });
   UseEveryCall(writer, reader, 2);
-  Ask("command mode moving fastpath-reads");
+  Eventually("reads are compared again", [&] {
+    reader.Read(Key("moving", 1), "title", {.max_age = 0ms});
+    return Ask("compared_reads moving") != "0";
+  });
+  Ask("command mode moving fastpath-reads --compared-reads 1");
   UseEveryCall(writer, reader, 3);
   EXPECT_EQ(writer.Sql("SELECT count(*) FROM moving WHERE body = 'text'"), "3");
   Ask("command mode moving fastpath --compared-reads 0");
