@@ -212,7 +212,7 @@ void Apply(benchmark::State& state, Kind kind) {
     }
     return made;
   }();
-  node->Watch(kind);
+  if (kind >= Kind::kStreamOfKeys) node->Watch(kind);  // These kinds run last.
   constexpr size_t kAtOnce = 4096;
   for (auto _ : state) {
     state.PauseTiming();
