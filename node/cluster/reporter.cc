@@ -1,5 +1,6 @@
 #include "node/cluster/reporter.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -12,6 +13,10 @@ constexpr Micros kDebounce_us = 10'000;
 constexpr Micros kDebouncePerGroup_us = 30;
 constexpr Micros kRetry_us = 100'000;
 constexpr Micros kReportTimeout_us = 1'000'000;
+// While replicas move, the map changes all the time, and meta's leader sends it whole to each node.
+// So the larger the cluster, the longer a node does without the next one.
+constexpr Micros kMapPausePerNodeAndGroup_us = 30;
+constexpr Micros kMapPauseLimit_us = 5'000'000;
 constexpr size_t kAskAroundAfter = 5;       // Failed reports.
 constexpr Micros kSlowFor_us = 10'000'000;  // After the disk was last seen stalled.
 
@@ -67,9 +72,9 @@ raft::NodeId Reporter::NextTarget() {
 
 void Reporter::Fill(peer::Report& report) {
   *report.mutable_node() = *self_;
-  report.set_map_version(directory_->version());
   report.set_zone(env_.options->zone);
   const Micros now = env_.clock->Monotonic();
+  report.set_map_version(now < next_map_ ? UINT64_MAX : directory_->version());
   report.set_resting(now < rests_until_);
   for (const auto& [group, replica] : shard_->replicas()) {
     if (replica->raft().disk_stalled()) slow_until_ = now + kSlowFor_us;
@@ -124,7 +129,12 @@ void Reporter::Answered(absl::StatusOr<peer::Answer> answer) {
     return;
   }
   const peer::ReportResult& result = answer->report();
-  if (result.has_map()) directory_->Update(result.map());
+  if (result.has_map()) {
+    const api::Map& map = result.map();
+    directory_->Update(map);
+    next_map_ = now + std::min(kMapPauseLimit_us,
+                               kMapPausePerNodeAndGroup_us * map.nodes_size() * map.groups_size());
+  }
   for (const api::GroupDescriptor& group : result.leaders()) {
     directory_->SetLeader(group.group(), group.leader_node());
   }

@@ -48,6 +48,7 @@ class Reporter {
   bool informed_ = false;
   bool again_ = false;
   Micros next_ = 0;
+  Micros next_map_ = 0;       // No map is asked for before.
   Micros led_ = 0;            // Groups in the last report.
   raft::NodeId hint_ = 0;     // From a refusal: the leader of meta,
   std::string hint_address_;  // and its address, maybe unknown here.

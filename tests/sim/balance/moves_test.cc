@@ -56,6 +56,11 @@ TEST(Moves, ManyNodesJoinAndNoCopyIsInVain) {
   const uint64_t before = fleet.Sum(&node::Metrics::snapshots_installed);
   const Micros began = fleet.loop().Now();
   for (int machine = 3; machine < nodes; ++machine) fleet.Join(machine);
+  for (int i = 1, left = large ? 1 : 0; left > 0 && i <= 90; ++i) {
+    fleet.RunFor(10 * kSecond);
+    left = fleet.Manage().cluster().moves_size();
+    std::cout << left << " moves are left after " << 10 * i << " s" << std::endl;
+  }
   const api::ClusterResult result = fleet.Settle(nodes, 900 * kSecond);
   Fleet::ExpectEven(result);
   uint64_t needed = 0;
