@@ -119,9 +119,7 @@ Exit RunBackfill(const BackfillCommand& command) {
   const std::optional<PairConfig> config = ReadConfig(command.config, exit);
   if (!config) return exit;
   if (!ChooseMappings(*config, {command.mapping})) return kUsage;
-  client::Options options;
-  options.endpoints = config->fastpath.endpoints;
-  absl::StatusOr<client::Client> client = client::Client::Connect(options);
+  absl::StatusOr<client::Client> client = client::Client::Connect(config->fastpath);
   const absl::Status status = client.ok() ? Request(*client, *config, command) : client.status();
   if (!status.ok()) return Refused(status);
   return command.no_wait ? kOk : Verify(*client, *config, command.mapping);

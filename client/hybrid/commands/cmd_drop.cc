@@ -57,9 +57,7 @@ absl::Status CheckNotPaused(const absl::StatusOr<Modes>& modes) {
 }
 
 absl::Status Drop(const PairConfig& config, bool forget) {
-  client::Options options;
-  options.endpoints = config.fastpath.endpoints;
-  absl::StatusOr<client::Client> client = client::Client::Connect(options);
+  absl::StatusOr<client::Client> client = client::Client::Connect(config.fastpath);
   if (!client.ok()) return client.status();
   Records records(*client, config.postgres.slot);
   if (absl::Status paused = CheckNotPaused(ReadModes(*client, records.pair())); !paused.ok())

@@ -39,9 +39,7 @@ Exit RunLoad(const LoadCommand& command) {
   if (!config) return exit;
   const std::optional<std::vector<Mapping>> mappings = ChooseMappings(*config, command.mappings);
   if (!mappings) return kUsage;
-  client::Options options;
-  options.endpoints = config->fastpath.endpoints;
-  absl::StatusOr<client::Client> client = client::Client::Connect(options);
+  absl::StatusOr<client::Client> client = client::Client::Connect(config->fastpath);
   if (!client.ok()) return Refused(client.status());
   spdlog::set_default_logger(spdlog::stderr_logger_mt("fastpath-pair"));
   const std::atomic<bool> stop{false};  // A signal ends the program; `load` can be repeated.

@@ -91,9 +91,7 @@ Exit RunModes(const ModesCommand& command, bool show_entities, ModesChange chang
   if (!command.shape.empty()) names.push_back(command.shape);
   std::optional<Named> named = ChooseMappings(*config, names);
   if (!named) return kUsage;
-  client::Options options;
-  options.endpoints = config->fastpath.endpoints;
-  absl::StatusOr<client::Client> client = client::Client::Connect(options);
+  absl::StatusOr<client::Client> client = client::Client::Connect(config->fastpath);
   absl::Status status = client.status();
   if (status.ok() && changes) status = ChangeModes(*client, *config, command, *named, change);
   if (!status.ok()) return Refused(status);

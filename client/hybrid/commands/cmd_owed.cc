@@ -113,9 +113,7 @@ Exit RunOwed(const OwedCommand& command) {
   if (!config) return exit;
   const std::optional<std::vector<Mapping>> chosen = ChooseMappings(*config, command.mappings);
   if (!chosen) return kUsage;
-  client::Options options;
-  options.endpoints = config->fastpath.endpoints;
-  absl::StatusOr<client::Client> client = client::Client::Connect(options);
+  absl::StatusOr<client::Client> client = client::Client::Connect(config->fastpath);
   if (!client.ok()) return Refused(client.status());
   const absl::StatusOr<std::vector<api::Table>> tables = TablesThatMayOwe(*client, *chosen);
   if (!tables.ok()) return Refused(tables.status());

@@ -30,12 +30,9 @@ Exit RunDaemon(const RunOptions& options) {
   StopOnSignals();
   std::signal(SIGPIPE, SIG_IGN);
 
-  client::Options to_fastpath;
-  to_fastpath.endpoints = config->fastpath.endpoints;
-  absl::StatusOr<client::Client> client = client::Client::Connect(to_fastpath);
+  absl::StatusOr<client::Client> client = client::Client::Connect(config->fastpath);
   if (!client.ok()) {
-    PrintError(options.config +
-               ": [fastpath] endpoints: " + std::string(client.status().message()));
+    PrintError(options.config + ": [fastpath]: " + std::string(client.status().message()));
     return kUsage;
   }
   Daemon daemon({*std::move(config), options.rows_per_second}, *std::move(client), stop_requested);

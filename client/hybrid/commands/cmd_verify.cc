@@ -83,11 +83,9 @@ Exit RunVerify(const VerifyCommand& command) {
   if (!config) return exit;
   const std::optional<std::vector<Mapping>> mappings = ChooseMappings(*config, command.mappings);
   if (!mappings) return kUsage;
-  client::Options to_fastpath;
-  to_fastpath.endpoints = config->fastpath.endpoints;
-  absl::StatusOr<client::Client> client = client::Client::Connect(to_fastpath);
+  absl::StatusOr<client::Client> client = client::Client::Connect(config->fastpath);
   if (!client.ok()) {
-    PrintError(absl::StrCat(command.config, ": [fastpath] endpoints: ", client.status().message()));
+    PrintError(absl::StrCat(command.config, ": [fastpath]: ", client.status().message()));
     return kUsage;
   }
   StopOnSignals();

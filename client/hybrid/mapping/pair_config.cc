@@ -159,7 +159,11 @@ absl::StatusOr<PairConfig> ParsePairConfig(std::string_view text, const std::str
       {"publication", PublicationName(file, config.postgres.publication)},
       {"unlimited_wal", file.Flag(config.postgres.unlimited_wal)}};
   const std::vector<TomlFile::Field> fastpath = {
-      {"endpoints", Addresses(file, config.fastpath.endpoints)}};
+      {"endpoints", Addresses(file, config.fastpath.endpoints)},
+      {"tls_ca_file", file.Text(config.fastpath.tls.ca_file)},
+      {"tls_cert_file", file.Text(config.fastpath.tls.cert_file)},
+      {"tls_key_file", file.Text(config.fastpath.tls.key_file)},
+      {"tls_crl_file", file.Text(config.fastpath.tls.crl_file)}};
   const std::vector<TomlFile::Field> http = {{"listen", AddressOrNone(file, config.http.listen)}};
   const absl::Status taken =
       file.Take(*table, "the file",

@@ -14,6 +14,7 @@
 #include "client/hybrid/mapping/key_template.h"
 #include "client/hybrid/mapping/query.h"
 #include "client/hybrid/postgres/values.h"
+#include "client/options.h"
 
 namespace fastpath::hybrid {
 
@@ -85,14 +86,11 @@ struct PairConfig {
     // Accepts a server that would keep log for the slot until its disk is full.
     bool unlimited_wal = false;
   };
-  struct Fastpath {
-    std::vector<std::string> endpoints = {"127.0.0.1:7400"};
-  };
   struct Http {
     std::string listen = "127.0.0.1:7490";  // Empty: nowhere.
   };
   Postgres postgres;
-  Fastpath fastpath;
+  client::Options fastpath;
   Http http;
   std::vector<Mapping> mappings;  // Can be empty: `init` adds them.
 };

@@ -108,8 +108,9 @@ Expected<Repository> Repository::Open(const std::string& pair_file, RepositoryOp
 
 Expected<Repository> Repository::Open(PairConfig config, RepositoryOptions options) {
   if (options.connections == 0) return Error{ErrorClass::kInvalid, "`connections` must not be 0"};
-  absl::StatusOr<client::Client> client = client::Client::Connect(
-      {.endpoints = config.fastpath.endpoints, .deadline = options.deadline});
+  client::Options to_fastpath = config.fastpath;
+  to_fastpath.deadline = options.deadline;
+  absl::StatusOr<client::Client> client = client::Client::Connect(to_fastpath);
   if (!client.ok()) return ErrorOf(client.status());
   PostgresOptions postgres{options.postgres_url, options.password_file};
   if (postgres.url.empty()) {
