@@ -46,6 +46,8 @@ if(CCACHE)
   add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=) # So that checkouts share objects.
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     add_compile_options(-fpch-preprocess) # ccache needs it for precompiled headers.
+    # But not to make one: ccache would then look at the old one, and miss changes of its headers.
+    list(APPEND CMAKE_CXX_COMPILE_OPTIONS_CREATE_PCH -fno-pch-preprocess)
   endif()
 endif()
 
