@@ -64,9 +64,10 @@ record() { say "{\"shape\":\"$shape\",\"name\":\"$1\",\"result\":$2}" >>"$result
 
 # start [BIN]: starts a cluster of $shape at $address, and waits up to 30 s until its leaders stay.
 start() {
-  local port=${address##*:} leaders last='' i
+  local port=${address##*:} leaders last='' i more=()
+  [[ $tls == no ]] || more=(--tls)
   quietly "$data/up.log" "$root/cluster/up" --data "$data/cluster-$port" --base-port "$port" \
-    --nodes "${shape%x*}" --groups "${shape#*x}" --bin "${1:-$bin}"
+    --nodes "${shape%x*}" --groups "${shape#*x}" --bin "${1:-$bin}" "${more[@]}"
   for ((i = 0; i < 30; i++)); do
     leaders=$(fastpath --json cluster status | grep -o '"leader_node":[0-9]*')
     [[ $leaders != "$last" ]] || break

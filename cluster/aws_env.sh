@@ -30,7 +30,7 @@ write_aws_env() {
   fi
   mask=$(umask)
   umask 077
-  endpoint=http://127.0.0.1:$(gateway_port 1)
+  endpoint=$(scheme)://127.0.0.1:$(gateway_port 1)
   models=$data/aws/models
   for service in dynamodb dynamodbstreams; do
     mkdir -p "$models/$service/2012-08-10"
@@ -47,6 +47,7 @@ write_aws_env() {
 # Each function below prints one file, from the variables of write_aws_env.
 
 aws_variables() {
+  local name
   cat <<'END'
 # For AWS's tools and SDKs: source it (bash, zsh, dash), and they use this cluster only.
 # Settings of another login are dropped here; a new shell has them again. cluster/up writes it anew.
@@ -72,6 +73,14 @@ export AWS_SHARED_CREDENTIALS_FILE=$(quoted "$data/aws/config")
 export AWS_DATA_PATH=$(quoted "$models")
 export AWS_EC2_METADATA_DISABLED=true
 END
+  if [[ -n ${FASTPATH_TLS_CA:-} ]]; then
+    say "# The cluster's authority: for boto3 and aws, for Node.js, and for Fastpath's own programs."
+    for name in AWS_CA_BUNDLE NODE_EXTRA_CA_CERTS FASTPATH_TLS_CA; do
+      say "export $name=$(quoted "$FASTPATH_TLS_CA")"
+    done
+  else
+    say 'unset FASTPATH_TLS_CA'
+  fi
   cat <<END
 # No proxy between this machine and itself, nor for names that only fail to resolve.
 aws_direct=127.0.0.1,localhost,fastpath.invalid,$aws_region.amazonaws.com
@@ -126,9 +135,9 @@ aws_endpoints() {
     "hostname": "{service}.{region}.{dnsSuffix}", "protocols": ["https"], "signatureVersions": ["v4"]
   },
   "services": {"dynamodb": {
-    "defaults": {"hostname": "${endpoint#http://}", "protocols": ["http"]}, "endpoints": {}
+    "defaults": {"hostname": "${endpoint#*://}", "protocols": ["$(scheme)"]}, "endpoints": {}
   }, "streams.dynamodb": {
-    "defaults": {"hostname": "${endpoint#http://}", "protocols": ["http"],
+    "defaults": {"hostname": "${endpoint#*://}", "protocols": ["$(scheme)"],
                  "credentialScope": {"service": "dynamodb"}},
     "endpoints": {}
   }}

@@ -8,6 +8,7 @@
 #   run/node1.pid ...  "PID START-TIME" of the process that `up` started
 #   gateway.keys     access keys of DynamoDB's API, for the nodes
 #   aws.env aws/     the first of them, for AWS's tools and SDKs: aws_env.sh
+#   tls/             with --tls: the authority and the nodes' certificates, from make-certs
 #   postgres/ ...    with a PostgreSQL beside it: postgres.sh
 
 unset CDPATH # If it is exported, `cd` could go to another folder, and print its name.
@@ -124,15 +125,25 @@ lock() {
 }
 unlock() { exec 9<&-; }
 
-# read_conf DATA: sets the variables nodes, groups, base_port, formed and postgres from cluster.conf.
+# use_tls DATA yes|no: sets the variable tls. From now on this script's clients connect in that way.
+use_tls() {
+  tls=$2
+  unset FASTPATH_TLS_CA FASTPATH_TLS_CERT FASTPATH_TLS_KEY FASTPATH_TLS_CRL
+  [[ $tls == no ]] || export FASTPATH_TLS_CA=$1/tls/ca.crt
+}
+tls=no
+scheme() { if [[ $tls == yes ]]; then say https; else say http; fi; }
+
+# read_conf DATA: sets the variables nodes, groups, base_port, formed, postgres and tls from cluster.conf.
 read_conf() {
   local name value
-  postgres=no
+  postgres=no tls=no
   while IFS='=' read -r name value; do
     case $name in
-      nodes | groups | base_port | formed | postgres) printf -v "$name" '%s' "$value" ;;
+      nodes | groups | base_port | formed | postgres | tls) printf -v "$name" '%s' "$value" ;;
     esac
   done <"$(conf_of "$1")"
+  use_tls "$1" "$tls"
 }
 
 # write_conf DATA: writes these variables. Two scripts can do it at once.
@@ -147,6 +158,7 @@ write_conf() {
     say "base_port=${base_port:?}"
     say "formed=${formed:?}"
     say "postgres=${postgres:?}"
+    say "tls=$tls"
   } >"$new" && mv "$new" "$file"
 }
 
@@ -231,6 +243,8 @@ start_node() {
   arguments=(--data "$data/node$i" --client-listen "127.0.0.1:$(client_port "$i")"
     --peer-listen "127.0.0.1:$(peer_port "$i")" --http-listen "127.0.0.1:$(http_port "$i")"
     --gateway-listen "127.0.0.1:$(gateway_port "$i")" --gateway-keys "$data/gateway.keys")
+  [[ $tls == no ]] || arguments+=(--tls-ca "$data/tls/ca.crt" --tls-crl "$data/tls/ca.crl"
+    --tls-cert "$data/tls/node$i.crt" --tls-key "$data/tls/node$i.key")
   # Only the first start of node 1 creates a cluster. Later it joins the others like every node, also if
   # its data was lost.
   if [[ $i == 1 && $formed == no ]]; then
@@ -255,8 +269,14 @@ http_get() {
   exec 3>&-
 }
 
+# https_get PORT PATH: the same over TLS.
+https_get() {
+  printf 'GET %s HTTP/1.0\r\nHost: localhost\r\n\r\n' "$2" |
+    timeout 5 openssl s_client -quiet -verify_return_error -CAfile "$FASTPATH_TLS_CA" -connect "127.0.0.1:$1"
+}
+
 # gateway_healthy PORT: whether DynamoDB's API is served there.
-gateway_healthy() { [[ $(http_get "$1" /healthz 2>/dev/null) == 'HTTP/1.1 200 '* ]]; }
+gateway_healthy() { [[ $("$(scheme)_get" "$1" /healthz 2>/dev/null) == 'HTTP/1.1 200 '* ]]; }
 
 # port_in_use PORT: whether something answers there.
 port_in_use() { (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null; }

@@ -102,6 +102,8 @@ make_pair_toml() {
   folder=${folder//\"/\\\"}
   sed -e "s|@PG_PORT@|$(pg_port)|; s|@HTTP_PORT@|$(pair_port)|; s|@ENDPOINTS@|\"${list//,/\", \"}\"|" \
     -e "s|@DATA@|${folder//[&|\\]/\\&}|" "$pair_template" >"$1/pair.toml.new"
+  [[ -z ${FASTPATH_TLS_CA:-} ]] ||
+    sed -i "s|^\\[fastpath]$|&\\ntls_ca_file = \"${folder//[&|\\]/\\&}/tls/ca.crt\"|" "$1/pair.toml.new"
   mv "$1/pair.toml.new" "$1/pair.toml"
 }
 

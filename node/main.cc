@@ -31,6 +31,7 @@
 #include "node/io/gateway_server.h"
 #include "node/io/http.h"
 #include "node/io/network.h"
+#include "node/io/node_tls.h"
 #include "node/io/operation_counters.h"
 #include "node/io/resources.h"
 #include "node/io/signals.h"
@@ -50,6 +51,7 @@ constexpr char kRemovedFile[] = "/REMOVED";
 constexpr char kRemovedText[] =
     "this node was removed from its cluster; to join again, start it with an empty data folder";
 constexpr int kRunAgain = -1;  // Instead of an exit code.
+constexpr Micros kTlsWatch_us = 1'000'000;
 
 // Locks the data folder until the process ends, so that no two processes share it.
 absl::Status LockData(const std::string& data) {
@@ -91,12 +93,20 @@ class Process {
       spdlog::critical("cannot_start reason=\"{}\"", kRemovedText);
       return 2;
     }
+    if (const absl::Status status = tls_.Check(); !status.ok()) {
+      spdlog::critical("cannot_start reason=\"{}\"", std::string(status.message()));
+      return 2;
+    }
+    tls_.WarnOfPlainPorts();
     if (const absl::Status status = Open(); !status.ok()) {
       spdlog::critical("cannot_start reason=\"{}\"", std::string(status.message()));
       return 1;
     }
     Signals signals(&executor_, [this](int signal) { OnSignal(signal); });
-    executor_.Post([this] { node_->Start(); });
+    executor_.Post([this] {
+      WatchTls();
+      node_->Start();
+    });
     executor_.Run();
     gateway_.reset();
     http_.reset();
@@ -113,10 +123,13 @@ class Process {
     auto engine = OpenEngine();
     if (!engine.ok()) return engine.status();
     engine_ = *std::move(engine);
-    http_ = std::make_unique<HttpServer>(&executor_, [this](const std::string& path) {
-      if (gateway_ == nullptr) return AnswerAdmin(*node_, path, {.engine = &config_.engine});
-      return AnswerAdmin(*node_, path, {&gateway_->counters(), &operations_, &config_.engine});
-    });
+    http_ = std::make_unique<HttpServer>(
+        &executor_,
+        [this](const std::string& path) {
+          if (gateway_ == nullptr) return AnswerAdmin(*node_, path, {.engine = &config_.engine});
+          return AnswerAdmin(*node_, path, {&gateway_->counters(), &operations_, &config_.engine});
+        },
+        tls_.ForHttp("http"));
     const auto http = http_->Listen(config_.http_listen);
     if (!http.ok()) return http.status();
     http_address_ = *http;
@@ -140,6 +153,7 @@ class Process {
     const GatewayConfig& config = config_.gateway;
     if (config.listen.empty()) return absl::OkStatus();
     GatewayServerOptions options;
+    options.tls = tls_.ForHttp("gateway");
     options.cross_origin = !config.insecure_no_auth;
     options.connections = config.connections;
     options.held_bytes = config.held_bytes;
@@ -164,6 +178,7 @@ class Process {
   void ServeGateway() {
     if (gateway_ == nullptr) return;
     gateway::GatewayOptions options{.endpoints = {node_->client_address()}, .keys = std::nullopt};
+    options.tls = tls_.DiallingFiles();
     if (!config_.gateway.insecure_no_auth) options.keys.emplace(config_.gateway.access_keys);
     gateway_->Serve([this, options](client::internal::Ports ports) {
       return Counted(std::make_unique<DynamoDb>(options, ports), &operations_);
@@ -182,7 +197,13 @@ class Process {
     }
   }
 
+  void WatchTls() {
+    tls_.Inform(*node_);
+    executor_.At(clock_.Monotonic() + kTlsWatch_us, [this] { WatchTls(); });
+  }
+
   void Ready() {
+    tls_.WarnOfMissingKeys(*node_);
     ServeGateway();
     std::fprintf(
         stderr, "fastpathd ready node=%u cluster=%s client=%s peer=%s http=%s gateway=%s data=%s\n",
@@ -220,6 +241,7 @@ class Process {
   }
 
   Config config_;
+  NodeTls tls_{config_};
   SystemClock clock_;
   SystemRandom random_;
   AsioExecutor executor_;
@@ -228,11 +250,13 @@ class Process {
                        .frame_limit_bytes = kClientFrameLimitBytes,
                        .connection_limit = config_.node.limits.connections + kToBeRefused,
                        .unsent_limit_bytes = config_.node.limits.reply_bytes,
-                       .partial_limit_bytes = config_.node.limits.partial_bytes}};
+                       .partial_limit_bytes = config_.node.limits.partial_bytes,
+                       .tls = tls_.ForClients()}};
   TcpNetwork peers_{&executor_,
                     {.preface = std::string(kPeerPreface),
                      .frame_limit_bytes = kPeerFrameLimitBytes,
-                     .connection_limit = config_.node.limits.peer_connections}};
+                     .connection_limit = config_.node.limits.peer_connections,
+                     .tls = tls_.ForPeers()}};
   std::unique_ptr<storage::Disk> disk_;
   std::unique_ptr<storage::Engine> engine_;
   std::unique_ptr<Node> node_;

@@ -416,6 +416,7 @@ void Router::FillStatus(api::StatusResult* status) const {
   status->set_node(env_.identity->node);
   status->set_cluster_id(env_.identity->cluster_id);
   status->set_version(kVersion);
+  *status->mutable_tls() = env_.metrics->tls;
   status->set_boot(env_.transport->boot());
   status->set_uptime_ms(static_cast<uint64_t>(env_.clock->Monotonic() - started_) / 1000);
   for (const auto& [group, replica] : shard_->replicas()) {

@@ -132,6 +132,9 @@ bool ChangesIndexes(const api::UpdateTableRequest& change) {
 }
 
 bool OfItsVersion(const command::Command& command) {
+  if (command.version() < kAccessVersion && !command.register_node().node().key().empty()) {
+    return false;
+  }
   if (command.version() < kAccessVersion &&
       (command.has_keys() || command.has_note() || command.has_audit())) {
     return false;

@@ -25,6 +25,7 @@ Client& Context::client() {
   if (!client_) {
     Options options;
     options.endpoints = endpoints;
+    options.tls = tls;
     options.deadline = timeout();
     absl::StatusOr<Client> connected = Client::Connect(std::move(options));
     if (!connected.ok()) {

@@ -31,6 +31,14 @@ int main(int argc, char** argv) {
       ->delimiter(',')
       ->allow_extra_args(false)
       ->capture_default_str();
+  app.add_option("--tls-ca", context.tls.ca_file, "Use TLS, and trust this authority's file")
+      ->envname("FASTPATH_TLS_CA");
+  app.add_option("--tls-cert", context.tls.cert_file, "A client certificate, if nodes require one")
+      ->envname("FASTPATH_TLS_CERT");
+  app.add_option("--tls-key", context.tls.key_file, "That certificate's private key")
+      ->envname("FASTPATH_TLS_KEY");
+  app.add_option("--tls-crl", context.tls.crl_file, "Lists of revoked certificates")
+      ->envname("FASTPATH_TLS_CRL");
   app.add_option("--timeout", context.timeout_s, "Timeout of an operation, in seconds")
       ->check(CLI::Range(0.001, 540.0))
       ->take_last()

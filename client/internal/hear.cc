@@ -36,6 +36,10 @@ void Core::OnFrame(Link& link, std::string_view frame) {
     links_.Break(link, "the answer is not in our protocol");
     return;
   }
+  if (reply.id() == 0 && reply.code() == api::INVALID) {  // The node requires TLS.
+    links_.Break(link, reply.message());
+    return;
+  }
   Op* op = Find(reply.id() >> 8);
   if (op == nullptr || op->tries == 0) return;  // The operation has ended.
   link.failures = 0;  // Only here: a server that refuses the connection sends a frame too.

@@ -83,3 +83,25 @@ groups:
           description: >-
             The refused requests had no effect, and clients try them again. Look at the dashboard for
             what has grown, and for a node that is slower than the others.
+
+      - alert: FastpathCertificateExpires
+        expr: (fastpath_tls_expiry_timestamp_seconds > 0) - time() < 14 * 86400
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The certificate of the Fastpath node {{ $labels.instance }} ends within 14 days.
+          description: >-
+            From its end on, clients and other nodes refuse this node. Renew the certificate with
+            make-certs, and copy it over the old file. No restart is needed.
+
+      - alert: FastpathTlsFilesUnusable
+        expr: fastpath_tls_files_unusable == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The Fastpath node {{ $labels.instance }} cannot use its changed TLS files.
+          description: >-
+            It goes on with the earlier files, so it misses new revocations, and it would not start
+            again. `fastpath cluster status` names the file and its problem.

@@ -15,6 +15,9 @@ rule_files:
 
 scrape_configs:
   - job_name: fastpath-node
+    # For nodes with TLS:
+    # scheme: https
+    # tls_config: {ca_file: /etc/fastpath/tls/ca.crt}
     static_configs:
       - targets: ["127.0.0.1:7402", "127.0.0.1:7412", "127.0.0.1:7422"]
   - job_name: fastpath-pair

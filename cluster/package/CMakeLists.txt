@@ -142,7 +142,7 @@ installation.")
 
 set(CPACK_DEBIAN_DEV_PACKAGE_NAME libfastpath-client-dev)
 set(CPACK_DEBIAN_DEV_PACKAGE_SECTION libdevel)
-set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS "libabsl-dev, libprotobuf-dev")
+set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS "libabsl-dev, libprotobuf-dev, libssl-dev")
 set(CPACK_DEBIAN_DEV_PACKAGE_RECOMMENDS "libpq-dev, libspdlog-dev, libtomlplusplus-dev, pkg-config")
 set(CPACK_COMPONENT_DEV_DESCRIPTION
     "replicated key-value store: the C++ client

@@ -26,6 +26,20 @@ Message AsKnownHere(Message message) {
   return message;
 }
 
+// The node's row, as far as meta's command version can store it.
+api::Node RowOf(const api::Node& node, const Replica& meta) {
+  api::Node row = AsKnownHere(node);
+  if (meta.machine()->version() < partition::kAccessVersion) row.clear_key();
+  return row;
+}
+
+// A repeated Join rewrites the row of its incarnation, and incarnations are no secret.
+bool ClaimsAnotherRow(const api::Node& node, const api::Map& map) {
+  return std::any_of(map.nodes().begin(), map.nodes().end(), [&](const api::Node& row) {
+    return row.incarnation() == node.incarnation() && !row.key().empty() && row.key() != node.key();
+  });
+}
+
 }  // namespace
 
 MetaDriver::MetaDriver(const Environment& environment, Shard* shard, Directory* directory)
@@ -62,8 +76,12 @@ void MetaDriver::NotLeader(Answerer& answer) const {
 void MetaDriver::Join(const peer::Join& join, Answerer answer) {
   Replica* meta = Meta();
   if (meta == nullptr) return NotLeader(answer);
+  if (ClaimsAnotherRow(join.node(), meta->machine()->map())) {
+    spdlog::warn("join_refused reason=\"its store was registered with another key\"");
+    return AnswerCall(answer, peer::REFUSED, "not admitted");
+  }
   command::Command command;
-  *command.mutable_register_node()->mutable_node() = AsKnownHere(join.node());
+  *command.mutable_register_node()->mutable_node() = RowOf(join.node(), *meta);
   command.mutable_register_node()->mutable_node()->set_id(0);
   meta->Propose(
       &command,
@@ -90,7 +108,7 @@ void MetaDriver::Report(raft::NodeId from, const peer::Report& report, Answerer 
     directory_->SetLeader(descriptor.group(), from);
     TakeDescriptor(*meta, descriptor);
   }
-  Register(*meta, AsKnownHere(report.node()));
+  Register(*meta, RowOf(report.node(), *meta));
   peer::Answer reply;
   peer::ReportResult* result = reply.mutable_report();
   const api::Map& map = meta->machine()->map();

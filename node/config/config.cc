@@ -114,16 +114,6 @@ absl::Status CheckAddress(const std::string& what, const std::string& address, b
       absl::StrCat(what, ": \"", address, "\" is not an address of the form host:port"));
 }
 
-// Whether only this machine can reach the address. Requires a valid address.
-bool IsLoopback(const std::string& address) {
-  const std::string host = SplitHostPort(address)->host;
-  if (host == "localhost") return true;
-  in_addr v4{};
-  if (inet_pton(AF_INET, host.c_str(), &v4) == 1) return (ntohl(v4.s_addr) >> 24) == 127;
-  in6_addr v6{};
-  return inet_pton(AF_INET6, host.c_str(), &v6) == 1 && IN6_IS_ADDR_LOOPBACK(&v6);
-}
-
 // Whether the host is 0.0.0.0 or [::]. Requires a valid address.
 bool IsWildcard(const std::string& address) {
   const std::string host = SplitHostPort(address)->host;
@@ -204,6 +194,23 @@ absl::Status CheckGateway(const GatewayConfig& gateway) {
         "gateway: insecure_no_auth and access keys exclude each other");
   }
   return absl::OkStatus();
+}
+
+absl::Status CheckTls(const TlsConfig& tls) {
+  if (!tls.mode.empty() && tls.mode != "accept" && tls.mode != "send" && tls.mode != "require") {
+    return absl::InvalidArgumentError(
+        absl::StrCat("tls.mode: \"", tls.mode, "\" is not one of accept, send, require"));
+  }
+  const bool on = !tls.ca_file.empty() && !tls.cert_file.empty() && !tls.key_file.empty();
+  if (!on && !(tls.ca_file + tls.cert_file + tls.key_file + tls.crl_file + tls.mode).empty()) {
+    return absl::InvalidArgumentError("tls: ca_file, cert_file and key_file must all be given");
+  }
+  const bool only_tls = on && (tls.mode.empty() || tls.mode == "require");
+  if (only_tls || !(tls.required || tls.require_client_certificate)) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      absl::StrCat(tls.required ? "require_tls" : "tls.require_client_certificate",
+                   ": this node would accept connections without TLS; ",
+                   on ? "set tls.mode to require" : "set tls.ca_file, cert_file and key_file"));
 }
 
 // A configuration file with access keys must be closed to all but its owner and its group.
@@ -302,6 +309,7 @@ absl::Status Validate(const Config& config) {
   if (config.data.empty()) return absl::InvalidArgumentError("data: no folder is given (--data)");
   if (absl::Status bad = CheckNodeAddresses(config); !bad.ok()) return bad;
   if (absl::Status bad = CheckGateway(config.gateway); !bad.ok()) return bad;
+  if (absl::Status bad = CheckTls(config.tls); !bad.ok()) return bad;
   const std::string& zone = config.node.zone;
   if (zone.size() > partition::kZoneLimitBytes ||
       !std::all_of(zone.begin(), zone.end(), [](char c) { return c > ' ' && c <= '~'; })) {

@@ -15,4 +15,7 @@ struct HostPort {
 // Splits "host:port" or "[v6]:port". Returns nullopt for anything else.
 std::optional<HostPort> SplitHostPort(std::string_view address);
 
+// Whether only this machine can reach the address. Requires a valid address.
+bool IsLoopback(const std::string& address);
+
 }  // namespace fastpath::node

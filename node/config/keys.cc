@@ -121,6 +121,39 @@ std::vector<ConfigKey> GatewaySectionKeys(GatewayConfig& gateway) {
   };
 }
 
+std::vector<ConfigKey> TlsKeys(TlsConfig& tls) {
+  return {
+      {.name = "tls.ca_file",
+       .flag = "--tls-ca",
+       .field = &tls.ca_file,
+       .help = "PEM file of the authorities that sign the cluster's certificates"},
+      {.name = "tls.cert_file",
+       .flag = "--tls-cert",
+       .field = &tls.cert_file,
+       .help = "this node's certificate; it turns TLS on for all ports"},
+      {.name = "tls.key_file",
+       .flag = "--tls-key",
+       .field = &tls.key_file,
+       .help = "the certificate's private key; closed to other users"},
+      {.name = "tls.crl_file",
+       .flag = "--tls-crl",
+       .field = &tls.crl_file,
+       .help = "lists of revoked certificates"},
+      {.name = "tls.mode",
+       .flag = "--tls-mode",
+       .field = &tls.mode,
+       .if_unset = "require",
+       .help = "accept, send or require: the steps by which a running cluster changes to TLS"},
+      {.name = "tls.require_client_certificate",
+       .field = &tls.require_client_certificate,
+       .help = "callers of listen.client must show a certificate of these authorities"},
+      {.name = "require_tls",
+       .flag = "--require-tls",
+       .field = &tls.required,
+       .help = "do not start unless all ports require TLS"},
+  };
+}
+
 std::vector<ConfigKey> LimitsSectionKeys(Limits& limits) {
   return {
       {.name = "limits.requests",
@@ -252,10 +285,10 @@ struct KeyFieldPrinter {
 std::vector<ConfigKey> KeysOf(Config& config) {
   std::vector<ConfigKey> keys;
   for (const auto& part :
-       {TopLevelKeys(config), AddressKeys(config), GatewaySectionKeys(config.gateway),
-        LimitsSectionKeys(config.node.limits), EngineAndLogKeys(config),
-        RaftSectionKeys(config.node), StreamSectionKeys(config.node.limits),
-        PlacementKeys(config.node)}) {
+       {TopLevelKeys(config), AddressKeys(config), TlsKeys(config.tls),
+        GatewaySectionKeys(config.gateway), LimitsSectionKeys(config.node.limits),
+        EngineAndLogKeys(config), RaftSectionKeys(config.node),
+        StreamSectionKeys(config.node.limits), PlacementKeys(config.node)}) {
     keys.insert(keys.end(), part.begin(), part.end());
   }
   return keys;

@@ -22,6 +22,7 @@ constexpr Micros kLook_us = 400'000;           // Between looks for a newer map.
 client::Options CoreOptions(const GatewayOptions& options) {
   client::Options core;
   core.endpoints = options.endpoints;
+  core.tls = options.tls;
   core.deadline = kDeadline;
   core.max_in_flight = options.requests;
   core.max_waiting = options.requests;

@@ -13,6 +13,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "client/internal/ports.h"
+#include "client/options.h"
 #include "node/gateway/http.h"
 #include "node/gateway/signature.h"
 
@@ -23,6 +24,7 @@ struct GatewayOptions {
   // Nothing: requests need no signature.
   std::optional<AccessKeys> keys = AccessKeys();
   size_t requests = 4096;  // Served at once; past it they wait, then are throttled.
+  client::TlsFiles tls;    // For jobs that start a client of their own.
 };
 
 // The operation that a request asks for; "unknown" if there is none of this name.

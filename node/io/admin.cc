@@ -148,6 +148,17 @@ void AddRaft(const Node& node, Families& out) {
   out.Gauge("disk_full", "1: no space, nothing new is taken.", node.disk_full());
 }
 
+void AddTls(const api::TlsStatus& tls, Families& out) {
+  out.Gauge("tls_expiry_timestamp_seconds", "The end of this node's certificate; 0: it has none.",
+            tls.expires_s());
+  out.Gauge("tls_files_unusable", "1: the changed files are wrong, and not in use.",
+            !tls.problem().empty());
+  out.Counter("tls_refused_total", "Connections refused before or in the handshake.",
+              tls.refused());
+  out.Counter("tls_plain_total", "Plain connections accepted in the modes accept and send.",
+              tls.plain());
+}
+
 // Keys are users' data, and too many for labels: `fastpath cluster hot` names them.
 void AddLoad(const Node& node, Families& out) {
   MetricFamily& requests = out.Add(
@@ -262,6 +273,7 @@ std::string RenderMetrics(const Node& node, const ProcessView& process) {
   AddRaft(node, out);
   AddLoad(node, out);
   AddNetwork(node, out);
+  AddTls(node.metrics().tls, out);
   if (process.engine != nullptr) AddMemory(*process.engine, out);
   if (process.server != nullptr) AddGateway(*process.server, out);
   if (process.operations != nullptr) AddOperations(*process.operations, out);

@@ -20,6 +20,7 @@
 #include "node/gateway/http_stream.h"
 #include "node/gateway/own_answers.h"
 #include "node/gateway/sigv4.h"
+#include "node/io/tls_gate.h"
 
 namespace fastpath::node {
 namespace {
@@ -55,7 +56,8 @@ struct GatewayServer::Core {
         retry(io),
         sweeper(io),
         executor(io, clock),
-        dialer(io) {
+        dialer(io, options.tls.dialling),
+        gate(options.tls, [this](Socket socket) { Admitted(std::move(socket)); }) {
     environment.limits = options.http;
     environment.random = &random;
     environment.cross_origin = options.cross_origin;
@@ -64,6 +66,7 @@ struct GatewayServer::Core {
 
   void Accept();
   void Accepted(tcp::socket socket);
+  void Admitted(Socket socket);
   void SweepLater();
   void Sweep();
   void FlushLater(std::shared_ptr<Connection> connection);
@@ -99,6 +102,7 @@ struct GatewayServer::Core {
   asio::steady_timer sweeper;
   client::internal::AsioExecutor executor;
   client::internal::TcpDialer dialer;
+  TlsGate gate;
   std::unique_ptr<HttpService> service;
   std::vector<std::shared_ptr<Connection>> connections;
   std::vector<std::shared_ptr<Connection>> dirty;     // With something to send.
@@ -110,13 +114,13 @@ struct GatewayServer::Core {
 // `connections`.
 class GatewayServer::Core::Connection : public std::enable_shared_from_this<Connection> {
  public:
-  Connection(Core* core, tcp::socket socket)
+  Connection(Core* core, Socket socket)
       : core_(core), socket_(std::move(socket)), stream_(&core->environment) {}
 
   void Start() {
     asio::error_code ignored;
-    socket_.non_blocking(true, ignored);
-    socket_.set_option(tcp::no_delay(true), ignored);
+    socket_.tcp().non_blocking(true, ignored);
+    socket_.tcp().set_option(tcp::no_delay(true), ignored);
     idle_since_ = core_->now;
     WaitReadable();
   }
@@ -168,7 +172,7 @@ class GatewayServer::Core::Connection : public std::enable_shared_from_this<Conn
   void Account();
 
   Core* const core_;
-  tcp::socket socket_;
+  Socket socket_;
   HttpStream stream_;
   size_t counted_bytes_ = 0;  // Of the server's held_bytes.
   size_t lingered_bytes_ = 0;
@@ -194,19 +198,18 @@ void GatewayServer::Core::Connection::WaitReadable() {
   paused_ = !wanted;
   if (reading_ || !wanted) return;
   reading_ = true;
-  socket_.async_wait(tcp::socket::wait_read,
-                     [self = shared_from_this()](const asio::error_code& error) {
-                       self->reading_ = false;
-                       if (error) return self->Close();
-                       self->Readable();
-                     });
+  socket_.WhenReadable([self = shared_from_this()](const asio::error_code& error) {
+    self->reading_ = false;
+    if (error) return self->Close();
+    self->Readable();
+  });
 }
 
 void GatewayServer::Core::Connection::Readable() {
   core_->now = core_->clock.Monotonic();
   for (int i = 0; i < kGatewayReadsPerWake && wants_bytes(); ++i) {
     asio::error_code error;
-    const size_t got = socket_.read_some(asio::buffer(core_->receive), error);
+    const size_t got = socket_.ReadSome(asio::buffer(core_->receive), error);
     if (error == asio::error::would_block) break;
     if (error == asio::error::eof) return Ended();
     if (error) return Close();
@@ -284,7 +287,7 @@ bool GatewayServer::Core::Connection::Write() {
       core_->pieces.emplace_back(piece.data(), piece.size());
     }
     asio::error_code error;
-    const size_t sent = socket_.write_some(core_->pieces, error);
+    const size_t sent = socket_.WriteSome(core_->pieces, error);
     if (error == asio::error::would_block) {
       if (stalled_since_ == 0) stalled_since_ = core_->now;
       WaitWritable();
@@ -304,13 +307,12 @@ bool GatewayServer::Core::Connection::Write() {
 
 void GatewayServer::Core::Connection::WaitWritable() {
   writing_ = true;
-  socket_.async_wait(tcp::socket::wait_write,
-                     [self = shared_from_this()](const asio::error_code& error) {
-                       self->writing_ = false;
-                       if (error) return self->Close();
-                       self->core_->now = self->core_->clock.Monotonic();
-                       self->Flush();
-                     });
+  socket_.WhenWritable([self = shared_from_this()](const asio::error_code& error) {
+    self->writing_ = false;
+    if (error) return self->Close();
+    self->core_->now = self->core_->clock.Monotonic();
+    self->Flush();
+  });
 }
 
 // Closes only the sending side. After a full close, input that still arrives
@@ -318,8 +320,7 @@ void GatewayServer::Core::Connection::WaitWritable() {
 void GatewayServer::Core::Connection::Linger() {
   if (ended_) return Close();
   if (std::exchange(lingering_, true)) return;
-  asio::error_code ignored;
-  socket_.shutdown(tcp::socket::shutdown_send, ignored);
+  socket_.EndWriting();
   linger_until_ = core_->now + core_->options.linger;
   WaitReadable();
 }
@@ -343,9 +344,7 @@ void GatewayServer::Core::Connection::CheckTime() {
 
 void GatewayServer::Core::Connection::Close() {
   if (std::exchange(closed_, true)) return;
-  asio::error_code ignored;
-  socket_.shutdown(tcp::socket::shutdown_both, ignored);
-  socket_.close(ignored);
+  socket_.Close();
   Account();
   core_->Remove(*this);
 }
@@ -365,11 +364,16 @@ void GatewayServer::Core::Accept() {
 }
 
 void GatewayServer::Core::Accepted(tcp::socket socket) {
-  now = clock.Monotonic();
   Add(counters.accepted, 1);
+  const size_t limit = options.connections + kToBeRefused;
+  if (connections.size() >= limit) Add(counters.refused, 1);
+  gate.Admit(std::move(socket), connections.size(), limit);
+}
+
+void GatewayServer::Core::Admitted(Socket socket) {
+  now = clock.Monotonic();
   const bool refused = connections.size() >= options.connections;
   if (refused) Add(counters.refused, 1);
-  if (connections.size() >= options.connections + kToBeRefused) return;
   auto connection = std::make_shared<Connection>(this, std::move(socket));
   connection->place = connections.size();
   connections.push_back(connection);
@@ -464,6 +468,7 @@ void GatewayServer::Core::Drain() {
   asio::error_code ignored;
   acceptor.close(ignored);
   retry.cancel();
+  gate.Close();
   for (size_t i = connections.size(); i-- > 0;) {
     const auto connection = connections[i];
     connection->Drain();
@@ -485,6 +490,7 @@ void GatewayServer::Core::SweepDrain() {
 void GatewayServer::Core::Close() {
   asio::error_code ignored;
   acceptor.close(ignored);
+  gate.Close();
   while (!connections.empty()) {
     const auto connection = connections.back();
     connection->Close();

@@ -19,6 +19,7 @@
 #include "absl/status/statusor.h"
 #include "client/internal/ports.h"
 #include "node/gateway/http_parser.h"
+#include "node/io/port_tls.h"
 
 namespace fastpath::node {
 
@@ -47,6 +48,7 @@ struct GatewayCounters {
 
 struct GatewayServerOptions {
   gateway::HttpLimits http;
+  PortTls tls;
   bool cross_origin = true;  // Web pages of other origins may call: the signature decides.
   size_t connections = 10000;
   size_t held_bytes = 256u << 20;  // Of all connections' requests and answers.

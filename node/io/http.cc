@@ -3,7 +3,6 @@
 #include <array>
 #include <asio/ip/tcp.hpp>
 #include <asio/steady_timer.hpp>
-#include <asio/write.hpp>
 #include <boost/beast/http/empty_body.hpp>
 #include <boost/beast/http/parser.hpp>
 #include <chrono>
@@ -11,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/config/host_port.h"
+#include "node/io/tls_gate.h"
 
 namespace fastpath::node {
 namespace {
@@ -36,21 +36,28 @@ std::string Render(const HttpAnswer& answer, bool head) {
 }  // namespace
 
 struct HttpServer::Core : std::enable_shared_from_this<Core> {
-  Core(asio::io_context& context, Handler handler_in)
-      : acceptor(context), retry(context), handler(std::move(handler_in)) {}
+  Core(asio::io_context& context, Handler handler_in, PortTls tls)
+      : acceptor(context),
+        retry(context),
+        handler(std::move(handler_in)),
+        gate(std::move(tls), [this](Socket socket) { Accepted(std::move(socket)); }) {}
 
   void Accept();
+  void Accepted(Socket socket);
 
   tcp::acceptor acceptor;
   asio::steady_timer retry;
   Handler handler;
+  TlsGate gate;
   size_t sessions = 0;
   bool closed = false;
 };
 
 struct HttpServer::Session : std::enable_shared_from_this<Session> {
-  Session(std::shared_ptr<Core> core_in, tcp::socket socket_in)
-      : core(std::move(core_in)), socket(std::move(socket_in)), timeout(socket.get_executor()) {
+  Session(std::shared_ptr<Core> core_in, Socket socket_in)
+      : core(std::move(core_in)),
+        socket(std::move(socket_in)),
+        timeout(socket.tcp().get_executor()) {
     ++core->sessions;
     parser.header_limit(kHeaderBytes);
     parser.body_limit(0);
@@ -60,18 +67,17 @@ struct HttpServer::Session : std::enable_shared_from_this<Session> {
   void Start() {
     timeout.expires_after(kTimeout);
     timeout.async_wait([self = shared_from_this()](const asio::error_code& error) {
-      asio::error_code ignored;
-      if (!error) self->socket.close(ignored);
+      if (!error) self->socket.Close();
     });
     Read();
   }
 
   void Read() {
-    socket.async_read_some(asio::buffer(bytes.data() + filled, bytes.size() - filled),
-                           [self = shared_from_this()](const asio::error_code& error, size_t got) {
-                             if (error) return self->Close();
-                             self->Take(got);
-                           });
+    socket.Read(asio::buffer(bytes.data() + filled, bytes.size() - filled),
+                [self = shared_from_this()](const asio::error_code& error, size_t got) {
+                  if (error) return self->Close();
+                  self->Take(got);
+                });
   }
 
   void Take(size_t got) {
@@ -103,20 +109,17 @@ struct HttpServer::Session : std::enable_shared_from_this<Session> {
 
   void Answer(const HttpAnswer& answer) {
     out = Render(answer, head);
-    asio::async_write(
-        socket, asio::buffer(out),
-        [self = shared_from_this()](const asio::error_code&, size_t) { self->Close(); });
+    socket.Write({asio::buffer(out)},
+                 [self = shared_from_this()](const asio::error_code&, size_t) { self->Close(); });
   }
 
   void Close() {
-    asio::error_code ignored;
     timeout.cancel();
-    socket.shutdown(tcp::socket::shutdown_both, ignored);
-    socket.close(ignored);
+    socket.Close();
   }
 
   std::shared_ptr<Core> core;
-  tcp::socket socket;
+  Socket socket;
   asio::steady_timer timeout;
   http::request_parser<http::empty_body> parser;
   std::array<char, kHeaderBytes + 1024> bytes;
@@ -136,21 +139,24 @@ void HttpServer::Core::Accept() {
           });
           return;
         }
-        if (self->sessions < kConnections) {
-          std::make_shared<Session>(self, std::move(socket))->Start();
-        }
+        self->gate.Admit(std::move(socket), self->sessions, kConnections);
         self->Accept();
       });
 }
 
-HttpServer::HttpServer(AsioExecutor* executor, Handler handler)
-    : core_(std::make_shared<Core>(executor->context(), std::move(handler))) {}
+void HttpServer::Core::Accepted(Socket socket) {
+  std::make_shared<Session>(shared_from_this(), std::move(socket))->Start();
+}
+
+HttpServer::HttpServer(AsioExecutor* executor, Handler handler, PortTls tls)
+    : core_(std::make_shared<Core>(executor->context(), std::move(handler), std::move(tls))) {}
 
 HttpServer::~HttpServer() {
   asio::error_code ignored;
   core_->closed = true;
   core_->acceptor.close(ignored);
   core_->retry.cancel();
+  core_->gate.Close();
 }
 
 absl::StatusOr<std::string> HttpServer::Listen(const std::string& address) {

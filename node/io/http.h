@@ -9,6 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "node/io/executor.h"
+#include "node/io/port_tls.h"
 
 namespace fastpath::node {
 
@@ -21,7 +22,7 @@ struct HttpAnswer {
 class HttpServer {
  public:
   using Handler = std::function<HttpAnswer(const std::string& path)>;
-  HttpServer(AsioExecutor* executor, Handler handler);
+  HttpServer(AsioExecutor* executor, Handler handler, PortTls tls = {});
   ~HttpServer();
   absl::StatusOr<std::string> Listen(const std::string& address);
 

@@ -46,20 +46,21 @@ struct TcpNetwork::Listener : std::enable_shared_from_this<Listener> {
       : shared(std::move(shared_in)),
         acceptor(shared->executor->context()),
         retry(shared->executor->context()),
-        on_accept(std::move(on_accept_in)) {}
+        on_accept(std::move(on_accept_in)),
+        gate(shared->options.tls, [this](Socket socket) { Accepted(std::move(socket)); }) {}
 
   void Accept() {
     acceptor.async_accept(
         [self = shared_from_this()](const asio::error_code& error, tcp::socket socket) {
           if (error == asio::error::operation_aborted || self->closed) return;
           if (error) return self->RetryLater();  // Out of descriptors: others will close some.
-          self->Accepted(std::move(socket));
+          self->gate.Admit(std::move(socket), self->shared->connections->accepted,
+                           self->shared->options.connection_limit);
           self->Accept();
         });
   }
 
-  void Accepted(tcp::socket socket) {
-    if (shared->connections->accepted >= shared->options.connection_limit) return;
+  void Accepted(Socket socket) {
     on_accept(std::make_unique<TcpConnection>(shared->connections, std::move(socket),
                                               shared->options.preface, "",
                                               shared->options.frame_limit_bytes, true));
@@ -76,6 +77,7 @@ struct TcpNetwork::Listener : std::enable_shared_from_this<Listener> {
   tcp::acceptor acceptor;
   asio::steady_timer retry;
   OnAccept on_accept;
+  TlsGate gate;
   bool closed = false;
 };
 
@@ -94,6 +96,7 @@ TcpNetwork::~TcpNetwork() {
     listener->closed = true;
     listener->acceptor.close(ignored);
     listener->retry.cancel();
+    listener->gate.Close();
   }
 }
 
@@ -116,12 +119,13 @@ absl::StatusOr<std::string> TcpNetwork::Listen(const std::string& address, OnAcc
 
 namespace {
 
-// One attempt: resolve, connect, give up after the timeout.
+// One attempt: resolve, connect, secure, give up after the timeout.
 struct Attempt : std::enable_shared_from_this<Attempt> {
   explicit Attempt(asio::io_context& context)
       : resolver(context), socket(context), timeout(context) {}
 
   void Start(const HostPort& target) {
+    host = target.host;
     timeout.expires_after(kConnectTimeout);
     timeout.async_wait([self = shared_from_this()](const asio::error_code& error) {
       if (!error) self->Finish(asio::error::timed_out);
@@ -130,20 +134,27 @@ struct Attempt : std::enable_shared_from_this<Attempt> {
     const auto ip = asio::ip::make_address(target.host, not_numeric);
     if (!not_numeric) {
       const tcp::endpoint endpoint(ip, static_cast<uint16_t>(std::stoi(target.port)));
-      socket.async_connect(endpoint, [self = shared_from_this()](const asio::error_code& error) {
-        self->Finish(error);
-      });
+      socket.tcp().async_connect(
+          endpoint,
+          [self = shared_from_this()](const asio::error_code& error) { self->Connected(error); });
       return;
     }
     resolver.async_resolve(
         target.host, target.port,
         [self = shared_from_this()](const asio::error_code& error, tcp::resolver::results_type r) {
           if (error) return self->Finish(error);
-          asio::async_connect(self->socket, r,
+          asio::async_connect(self->socket.tcp(), r,
                               [self](const asio::error_code& failed, const tcp::endpoint&) {
-                                self->Finish(failed);
+                                self->Connected(failed);
                               });
         });
+  }
+
+  void Connected(const asio::error_code& error) {
+    if (error || !done || tls == nullptr) return Finish(error);
+    socket.Secure(
+        tls, {client::internal::TlsDemand::kNodeAtHost, host},
+        [self = shared_from_this()](const asio::error_code& failed) { self->Finish(failed); });
   }
 
   void Finish(const asio::error_code& error) {
@@ -151,13 +162,16 @@ struct Attempt : std::enable_shared_from_this<Attempt> {
     auto callback = std::exchange(done, nullptr);
     timeout.cancel();
     resolver.cancel();
-    callback(error, std::move(socket));
+    if (error) socket.Close();
+    callback(error, socket);
   }
 
   tcp::resolver resolver;
-  tcp::socket socket;
+  Socket socket;
+  std::shared_ptr<client::internal::TlsContext> tls;
+  std::string host;
   asio::steady_timer timeout;
-  std::function<void(const asio::error_code&, tcp::socket)> done;
+  std::function<void(const asio::error_code&, Socket&)> done;
 };
 
 }  // namespace
@@ -172,9 +186,13 @@ void TcpNetwork::Connect(const std::string& address,
     return;
   }
   auto attempt = std::make_shared<Attempt>(shared_->executor->context());
+  attempt->tls = shared_->options.tls.dialling;
   attempt->done = [shared = shared_, address, done = std::move(done)](const asio::error_code& error,
-                                                                      tcp::socket socket) {
-    if (error) return done(NetworkError(absl::StrCat("cannot connect to ", address), error));
+                                                                      Socket& socket) {
+    if (error) {
+      return done(absl::UnavailableError(
+          absl::StrCat("cannot connect to ", address, ": ", socket.Explain(error))));
+    }
     done(std::unique_ptr<Connection>(std::make_unique<TcpConnection>(
         shared->connections, std::move(socket), "", shared->options.preface,
         shared->options.frame_limit_bytes, false)));

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "node/io/executor.h"
+#include "node/io/port_tls.h"
 #include "raft/ports.h"
 
 namespace fastpath::node {
@@ -30,6 +31,7 @@ class TcpNetwork final : public Network {
     // unfinished frames.
     size_t unsent_limit_bytes = SIZE_MAX;
     size_t partial_limit_bytes = SIZE_MAX;
+    PortTls tls;
   };
   TcpNetwork(AsioExecutor* executor, Options options);
   ~TcpNetwork() override;

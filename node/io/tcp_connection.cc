@@ -22,7 +22,7 @@ constexpr int kReadsPerWake = 4;  // Then others get their turn.
 
 // Outlives the facade while an asio operation holds it.
 struct TcpConnection::Core : std::enable_shared_from_this<Core> {
-  Core(std::shared_ptr<TcpShared> shared_in, tcp::socket socket_in, std::string_view expect,
+  Core(std::shared_ptr<TcpShared> shared_in, Socket socket_in, std::string_view expect,
        size_t limit, bool accepted_in)
       : shared(std::move(shared_in)),
         socket(std::move(socket_in)),
@@ -51,20 +51,19 @@ struct TcpConnection::Core : std::enable_shared_from_this<Core> {
   void WaitReadable() {
     if (reading || closed) return;
     reading = true;
-    socket.async_wait(tcp::socket::wait_read,
-                      [self = shared_from_this()](const asio::error_code& error) {
-                        self->reading = false;
-                        if (error) return self->Fail(error.message());
-                        self->Readable();
-                      });
+    socket.WhenReadable([self = shared_from_this()](const asio::error_code& error) {
+      self->reading = false;
+      if (error) return self->Fail(error.message());
+      self->Readable();
+    });
   }
 
   void Readable() {
     for (int i = 0; i < kReadsPerWake && !closed; ++i) {
       asio::error_code error;
-      const size_t got = socket.read_some(asio::buffer(shared->receive), error);
+      const size_t got = socket.ReadSome(asio::buffer(shared->receive), error);
       if (error == asio::error::would_block) break;
-      if (error) return Fail(error == asio::error::eof ? "closed by peer" : error.message());
+      if (error) return Fail(error == asio::error::eof ? "closed by peer" : socket.Explain(error));
       decoder.Feed(std::string_view(shared->receive.data(), got));
       if (!Deliver()) return;
       decoder.Trim();
@@ -115,7 +114,7 @@ struct TcpConnection::Core : std::enable_shared_from_this<Core> {
         WaitWritable();
         return;
       }
-      if (error) return Fail(error.message());
+      if (error) return Fail(socket.Explain(error));
       out.RemovePrefix(sent);
       Account();
     }
@@ -131,17 +130,16 @@ struct TcpConnection::Core : std::enable_shared_from_this<Core> {
       pieces.emplace_back(chunk.data(), chunk.size());
       if (pieces.size() == kGatherPieces) break;
     }
-    return socket.write_some(pieces, error);
+    return socket.WriteSome(pieces, error);
   }
 
   void WaitWritable() {
     writing = true;
-    socket.async_wait(tcp::socket::wait_write,
-                      [self = shared_from_this()](const asio::error_code& error) {
-                        self->writing = false;
-                        if (error) return self->Fail(error.message());
-                        self->Flush();
-                      });
+    socket.WhenWritable([self = shared_from_this()](const asio::error_code& error) {
+      self->writing = false;
+      if (error) return self->Fail(error.message());
+      self->Flush();
+    });
   }
 
   void Fail(const std::string& why) { Fail(absl::UnavailableError(why)); }
@@ -153,15 +151,13 @@ struct TcpConnection::Core : std::enable_shared_from_this<Core> {
 
   void CloseSocket() {
     closed = true;
-    asio::error_code ignored;
-    socket.shutdown(tcp::socket::shutdown_both, ignored);
-    socket.close(ignored);
+    socket.Close();
     out.Clear();
     Account(0, 0);
   }
 
   std::shared_ptr<TcpShared> shared;
-  tcp::socket socket;
+  Socket socket;
   FrameDecoder decoder;
   const bool accepted;
   Handlers handlers;
@@ -197,16 +193,16 @@ void NoticeVanishedPeers(tcp::socket& socket) {
 
 }  // namespace
 
-TcpConnection::TcpConnection(std::shared_ptr<TcpShared> shared, tcp::socket socket,
+TcpConnection::TcpConnection(std::shared_ptr<TcpShared> shared, Socket socket,
                              std::string_view expect, std::string_view send,
                              size_t frame_limit_bytes, bool accepted)
     : core_(std::make_shared<Core>(std::move(shared), std::move(socket), expect, frame_limit_bytes,
                                    accepted)) {
   asio::error_code ignored;
-  core_->socket.non_blocking(true, ignored);
-  core_->socket.set_option(tcp::no_delay(true), ignored);
-  NoticeVanishedPeers(core_->socket);
-  const auto endpoint = core_->socket.remote_endpoint(ignored);
+  core_->socket.tcp().non_blocking(true, ignored);
+  core_->socket.tcp().set_option(tcp::no_delay(true), ignored);
+  NoticeVanishedPeers(core_->socket.tcp());
+  const auto endpoint = core_->socket.tcp().remote_endpoint(ignored);
   core_->peer = absl::StrCat(endpoint.address().to_string(), ":", endpoint.port());
   core_->out.Append(absl::string_view(send.data(), send.size()));
 }
@@ -239,5 +235,7 @@ void TcpConnection::Send(absl::Cord frame) {
 
 size_t TcpConnection::buffered_bytes() const { return core_->out.size(); }
 std::string TcpConnection::peer_address() const { return core_->peer; }
+std::string TcpConnection::exporter() const { return core_->socket.exporter(); }
+std::string TcpConnection::node_key() const { return core_->socket.node_key(); }
 
 }  // namespace fastpath::node

@@ -8,6 +8,7 @@
 
 #include "absl/strings/cord.h"
 #include "node/io/executor.h"
+#include "node/io/tls_gate.h"
 #include "partition/frame.h"
 #include "raft/ports.h"
 
@@ -33,15 +34,16 @@ struct TcpShared {
 class TcpConnection final : public Connection {
  public:
   // `socket` is connected. `expect`: the preface to demand; `send`: to send.
-  TcpConnection(std::shared_ptr<TcpShared> shared, asio::ip::tcp::socket socket,
-                std::string_view expect, std::string_view send, size_t frame_limit_bytes,
-                bool accepted);
+  TcpConnection(std::shared_ptr<TcpShared> shared, Socket socket, std::string_view expect,
+                std::string_view send, size_t frame_limit_bytes, bool accepted);
   ~TcpConnection() override;
 
   void Start(Handlers handlers) override;
   void Send(absl::Cord frame) override;
   size_t buffered_bytes() const override;
   std::string peer_address() const override;
+  std::string exporter() const override;
+  std::string node_key() const override;
 
  private:
   struct Core;

@@ -26,6 +26,15 @@ peer::Answer TooMuchWaits() {
   return busy;
 }
 
+// Over TLS a caller does not learn which of its claims was wrong.
+peer::HelloReply WithoutReason(const peer::HelloReply& refusal) {
+  peer::HelloReply reply;
+  reply.set_refusal("not admitted; that node's log says why");
+  reply.set_node(refusal.node());
+  reply.set_removed(refusal.removed());
+  return reply;
+}
+
 }  // namespace
 
 // An incoming connection: another node's link to us.
@@ -222,16 +231,23 @@ void Transport::SessionFrame(uint64_t id, std::string_view frame) {
 bool Transport::Greet(Session& session, std::string_view body) {
   peer::Hello hello;
   peer::HelloReply reply;
+  const std::string key = session.connection->node_key();
   if (!hello.ParseFromArray(body.data(), static_cast<int>(body.size()))) {
     reply.set_refusal("the handshake does not parse");
   } else {
     reply.set_refusal(RefusalOf(hello));
     reply.set_removed(hello.cluster_id() == identity_->cluster_id && IsRemoved(hello.node()));
   }
+  const api::Node* row = reply.refusal().empty() ? handlers_.find_node(hello.node()) : nullptr;
+  if (row != nullptr && !key_check_->Admits(*row, key)) {
+    reply.set_refusal(absl::StrCat("node ", hello.node(), " was registered with another key"));
+  }
   reply.set_cluster_id(identity_->cluster_id);
   reply.set_node(identity_->node);
   reply.set_incarnation(identity_->incarnation);
-  session.connection->Send(PeerFrameOf(PeerFrame::kHelloReply, reply));
+  const bool discreet = !key.empty() && !reply.refusal().empty() && identity_->member();
+  session.connection->Send(
+      PeerFrameOf(PeerFrame::kHelloReply, discreet ? WithoutReason(reply) : reply));
   if (!reply.refusal().empty()) {
     spdlog::warn("peer_handshake_refused address={} node={} cluster={} reason=\"{}\"",
                  session.connection->peer_address(), hello.node(), Hex(hello.cluster_id()),
@@ -243,6 +259,7 @@ bool Transport::Greet(Session& session, std::string_view body) {
   // The node is alive: connect to it without the pause after a failure.
   if (session.node == 0) return true;
   Meet(session, hello);
+  if (!key.empty()) hello.mutable_self()->set_key(key);
   if (hello.self().id() == session.node) handlers_.introduced(hello.self());
   Redial(session.node);
   return true;
@@ -321,6 +338,10 @@ void Transport::TakeCall(uint64_t session, raft::NodeId from, std::string_view b
   peer::Call call;
   if (!call.ParseFromArray(body.data(), static_cast<int>(body.size()))) {
     return EndSession(session, "call does not parse");
+  }
+  if (call.has_join()) {  // The new row gets the key that the caller has proved.
+    const std::string key = sessions_.at(session)->connection->node_key();
+    if (!key.empty()) call.mutable_join()->mutable_node()->set_key(key);
   }
   Answerer answerer = lifetime_.Guard([this, session, id = call.id()](peer::Answer answer) {
     const auto found = sessions_.find(session);

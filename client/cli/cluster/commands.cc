@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "client/cli/cluster/parts.h"
+#include "client/cli/cluster/risks.h"
 #include "client/cli/cluster/view.h"
 #include "partition/successors.h"
 
@@ -33,10 +34,12 @@ void PrintStatusJson(const ClusterView& view, const Result<api::ClusterResult>& 
     json.Name("client_address").String(node.client_address());
     json.Name("peer_address").String(node.peer_address());
     json.Name("http_address").String(node.http_address());
+    if (!node.key().empty()) json.Name("key").String(absl::BytesToHexString(node.key()));
     json.Name("reachable").Bool(status != view.nodes.end());
     json.Name("replaced").Bool(partition::IsReplaced(view.map, node));
     if (status != view.nodes.end()) {
       json.Name("version").String(status->second.version());
+      json.Name("tls").String(TlsModeOf(status->second));
       json.Name("uptime_ms").Number(status->second.uptime_ms());
     }
     json.EndObject();
@@ -66,18 +69,22 @@ void PrintStatusJson(const ClusterView& view, const Result<api::ClusterResult>& 
     json.EndArray().EndObject();
   }
   json.EndArray();
+  json.Name("warnings").BeginArray();
+  for (const std::string& risk : RisksOf(view)) json.String(risk);
+  json.EndArray();
   if (placement.ok()) WritePlacement(*placement, json.Name("placement"));
   PrintLine(json.EndObject().text());
 }
 
 void PrintNodes(const ClusterView& view) {
   std::vector<std::vector<std::string>> rows = {
-      {"NODE", "CLIENTS", "PEERS", "HTTP", "VERSION", "UPTIME", "STATE"}};
+      {"NODE", "CLIENTS", "PEERS", "HTTP", "TLS", "VERSION", "UPTIME", "STATE"}};
   for (const api::Node& node : view.map.nodes()) {
     auto status = view.nodes.find(node.id());
     bool up = status != view.nodes.end();
     rows.push_back({absl::StrCat(node.id()), node.client_address(), node.peer_address(),
-                    node.http_address(), up ? status->second.version() : "-",
+                    node.http_address(), up ? TlsModeOf(status->second) : "-",
+                    up ? status->second.version() : "-",
                     up ? absl::StrCat(status->second.uptime_ms() / 1000, "s") : "-",
                     up                                      ? "up"
                     : partition::IsReplaced(view.map, node) ? "replaced"
@@ -134,6 +141,7 @@ Exit Status(Context& context) {
   } else {
     PrintLine(absl::StrCat("shares and moves are not known: ", placement.message()));
   }
+  for (const std::string& risk : RisksOf(*view)) PrintLine("warning: " + risk);
   PrintUnreachable(*view);
   return kOk;
 }

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "client/internal/io/ports.h"
+#include "client/internal/io/tls/context.h"
 
 namespace fastpath::client::internal {
 namespace {
@@ -19,7 +20,11 @@ thread_local const Loop* loop_of_thread = nullptr;
 class AsioLoop : public Loop {
  public:
   explicit AsioLoop(Options options)
-      : io_(1), work_(asio::make_work_guard(io_)), executor_(io_, clock_), dialer_(io_) {
+      : io_(1),
+        work_(asio::make_work_guard(io_)),
+        executor_(io_, clock_),
+        dialer_(io_,
+                options.tls.ca_file.empty() ? nullptr : std::make_shared<TlsContext>(options.tls)) {
     core_.emplace(std::move(options), Ports{&clock_, &random_, &executor_, &dialer_});
     thread_ = std::thread([this] {
       loop_of_thread = this;

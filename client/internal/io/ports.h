@@ -53,15 +53,20 @@ class AsioExecutor : public Executor {
   TimerId next_ = 1;
 };
 
+class TlsContext;
+
 // TCP to "host:port", with the client preface and frames of partition/frame.h.
 class TcpDialer : public Dialer {
  public:
-  explicit TcpDialer(asio::io_context& io) : io_(io) {}
+  // With `tls` every connection uses TLS.
+  TcpDialer(asio::io_context& io, std::shared_ptr<TlsContext> tls)
+      : io_(io), tls_(std::move(tls)) {}
   void Dial(const std::string& address,
             std::function<void(absl::StatusOr<std::unique_ptr<Channel>>)> done) override;
 
  private:
   asio::io_context& io_;
+  std::shared_ptr<TlsContext> tls_;
 };
 
 }  // namespace fastpath::client::internal

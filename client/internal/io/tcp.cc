@@ -1,5 +1,6 @@
 #include <netinet/tcp.h>
 
+#include <chrono>
 #include <deque>
 #include <utility>
 #include <vector>
@@ -7,6 +8,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "client/internal/io/ports.h"
+#include "client/internal/io/socket.h"
 #include "partition/frame.h"
 
 namespace fastpath::client::internal {
@@ -17,11 +19,12 @@ using asio::ip::tcp;
 constexpr size_t kReadBytes = 64u << 10;
 // Frames below this are copied together; larger ones are written where they lie.
 constexpr size_t kGatherBytes = 8u << 10;
+constexpr std::chrono::seconds kHandshakeTimeout{10};
 
 // A connection's state, kept alive by its outstanding asio handlers.
 class Stream : public std::enable_shared_from_this<Stream> {
  public:
-  explicit Stream(tcp::socket socket)
+  explicit Stream(Socket socket)
       : socket_(std::move(socket)), decoder_("", kClientFrameLimitBytes), read_(kReadBytes, '\0') {
     gathered_.emplace_back(kClientPreface);
   }
@@ -47,12 +50,12 @@ class Stream : public std::enable_shared_from_this<Stream> {
   }
 
   size_t unsent() const { return unsent_; }
+  std::string exporter() const { return socket_.exporter(); }
 
   void Close() {
     closed_ = true;
     handlers_ = {};
-    asio::error_code ignored;
-    socket_.close(ignored);
+    socket_.Close();
   }
 
  private:
@@ -65,7 +68,7 @@ class Stream : public std::enable_shared_from_this<Stream> {
   void FlushLater() {
     if (flush_due_ || writing_) return;
     flush_due_ = true;
-    asio::post(socket_.get_executor(), [self = shared_from_this()] {
+    asio::post(socket_.tcp().get_executor(), [self = shared_from_this()] {
       self->flush_due_ = false;
       self->Flush();
     });
@@ -80,27 +83,27 @@ class Stream : public std::enable_shared_from_this<Stream> {
     for (const std::string& piece : leaving_) {
       if (!piece.empty()) buffers.emplace_back(asio::buffer(piece));
     }
-    asio::async_write(socket_, buffers,
-                      [self = shared_from_this()](const asio::error_code& error, size_t) {
-                        self->writing_ = false;
-                        self->unsent_ -= self->writing_bytes_;
-                        if (error) {
-                          self->Fail(error.message());
-                        } else {
-                          self->Flush();
-                        }
-                      });
+    socket_.Write(buffers, [self = shared_from_this()](const asio::error_code& error, size_t) {
+      self->writing_ = false;
+      self->unsent_ -= self->writing_bytes_;
+      if (error) {
+        self->Fail(self->socket_.Explain(error));
+      } else {
+        self->Flush();
+      }
+    });
   }
 
   void Read() {
-    socket_.async_read_some(asio::buffer(read_), [self = shared_from_this()](
-                                                     const asio::error_code& error, size_t bytes) {
-      if (error) {
-        self->Fail(error == asio::error::eof ? "closed by the server" : error.message());
-      } else if (self->Deliver(std::string_view(self->read_.data(), bytes))) {
-        self->Read();
-      }
-    });
+    socket_.Read(asio::buffer(read_),
+                 [self = shared_from_this()](const asio::error_code& error, size_t bytes) {
+                   if (error) {
+                     self->Fail(error == asio::error::eof ? "closed by the server"
+                                                          : self->socket_.Explain(error));
+                   } else if (self->Deliver(std::string_view(self->read_.data(), bytes))) {
+                     self->Read();
+                   }
+                 });
   }
 
   // False once the connection is over.
@@ -125,7 +128,7 @@ class Stream : public std::enable_shared_from_this<Stream> {
     if (on_close) on_close(absl::UnavailableError(why));
   }
 
-  tcp::socket socket_;
+  Socket socket_;
   FrameDecoder decoder_;
   Channel::Handlers handlers_;
   std::string read_;
@@ -140,33 +143,50 @@ class Stream : public std::enable_shared_from_this<Stream> {
 
 class TcpChannel : public Channel {
  public:
-  explicit TcpChannel(tcp::socket socket) : stream_(std::make_shared<Stream>(std::move(socket))) {}
+  explicit TcpChannel(Socket socket) : stream_(std::make_shared<Stream>(std::move(socket))) {}
   ~TcpChannel() override { stream_->Close(); }
   void Start(Handlers handlers) override { stream_->Start(std::move(handlers)); }
   void Send(std::string frame) override { stream_->Send(std::move(frame)); }
   size_t unsent() const override { return stream_->unsent(); }
+  std::string exporter() const override { return stream_->exporter(); }
 
  private:
   std::shared_ptr<Stream> stream_;
 };
 
 // An attempt to connect, kept alive by its handlers.
-struct Dialing {
-  explicit Dialing(asio::io_context& io) : resolver(io), socket(io) {}
+struct Dialing : std::enable_shared_from_this<Dialing> {
+  explicit Dialing(asio::io_context& io) : resolver(io), socket(io), timeout(io) {}
   tcp::resolver resolver;
-  tcp::socket socket;
+  Socket socket;
+  asio::steady_timer timeout;
+  std::shared_ptr<TlsContext> tls;
+  std::string host;
   std::function<void(absl::StatusOr<std::unique_ptr<Channel>>)> done;
+
+  void Connected(const asio::error_code& error) {
+    if (error || tls == nullptr) return End(error);
+    timeout.expires_after(kHandshakeTimeout);
+    timeout.async_wait([self = shared_from_this()](const asio::error_code& cancelled) {
+      if (!cancelled) self->socket.Close();
+    });
+    socket.Secure(tls, {TlsDemand::kNodeAtHost, host},
+                  [self = shared_from_this()](const asio::error_code& failed) {
+                    self->timeout.cancel();
+                    self->End(failed);
+                  });
+  }
 
   void End(const asio::error_code& error) {
     if (error) {
-      done(absl::UnavailableError(error.message()));
+      done(absl::UnavailableError(socket.Explain(error)));
       return;
     }
     asio::error_code ignored;
-    socket.set_option(tcp::no_delay(true), ignored);
+    socket.tcp().set_option(tcp::no_delay(true), ignored);
     // Notices in seconds that the peer is gone; by default the kernel takes fifteen minutes.
     const int patience_ms = 10'000;
-    ::setsockopt(socket.native_handle(), IPPROTO_TCP, TCP_USER_TIMEOUT, &patience_ms,
+    ::setsockopt(socket.tcp().native_handle(), IPPROTO_TCP, TCP_USER_TIMEOUT, &patience_ms,
                  sizeof patience_ms);
     done(std::make_unique<TcpChannel>(std::move(socket)));
   }
@@ -190,14 +210,16 @@ void TcpDialer::Dial(const std::string& address,
   if (host.size() > 2 && host.front() == '[' && host.back() == ']') {
     host = host.substr(1, host.size() - 2);
   }
+  dialing->tls = tls_;
+  dialing->host = host;
   // asio resolves names one at a time, so an IP address must not wait behind a name that hangs.
   asio::error_code no_ip;
   const auto ip = asio::ip::make_address(host, no_ip);
   uint32_t number = 0;
   if (!no_ip && absl::SimpleAtoi(port, &number) && number <= UINT16_MAX) {
-    dialing->socket.async_connect(
+    dialing->socket.tcp().async_connect(
         tcp::endpoint(ip, static_cast<uint16_t>(number)),
-        [dialing](const asio::error_code& error) { dialing->End(error); });
+        [dialing](const asio::error_code& error) { dialing->Connected(error); });
     return;
   }
   dialing->resolver.async_resolve(
@@ -206,9 +228,9 @@ void TcpDialer::Dial(const std::string& address,
           dialing->End(error);
           return;
         }
-        asio::async_connect(dialing->socket, found,
+        asio::async_connect(dialing->socket.tcp(), found,
                             [dialing](const asio::error_code& error, const tcp::endpoint&) {
-                              dialing->End(error);
+                              dialing->Connected(error);
                             });
       });
 }

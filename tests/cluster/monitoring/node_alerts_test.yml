@@ -96,3 +96,27 @@ tests:
         expr: count by (alertname) (ALERTS{alertstate="firing"})
         exp_samples: [{labels: '{alertname="FastpathOverloaded"}', value: 1}]
       - {eval_time: 45m, expr: ALERTS, exp_samples: []}
+
+  - name: FastpathCertificateExpires
+    interval: 1m
+    input_series:
+      - {series: 'up{job="fastpath-node", instance="a"}', values: 1x50}
+      - {series: 'fastpath_tls_expiry_timestamp_seconds{job="fastpath-node", instance="a"}', values: 0x10 86400x20 31536000x20}
+    promql_expr_test:
+      - {eval_time: 10m, expr: ALERTS, exp_samples: []}
+      - eval_time: 20m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{labels: '{alertname="FastpathCertificateExpires"}', value: 1}]
+      - {eval_time: 40m, expr: ALERTS, exp_samples: []}
+
+  - name: FastpathTlsFilesUnusable
+    interval: 1m
+    input_series:
+      - {series: 'up{job="fastpath-node", instance="a"}', values: 1x50}
+      - {series: 'fastpath_tls_files_unusable{job="fastpath-node", instance="a"}', values: 0x10 1x20 0x20}
+    promql_expr_test:
+      - {eval_time: 10m, expr: ALERTS, exp_samples: []}
+      - eval_time: 20m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{labels: '{alertname="FastpathTlsFilesUnusable"}', value: 1}]
+      - {eval_time: 40m, expr: ALERTS, exp_samples: []}
