@@ -31,11 +31,12 @@ TEST(Writes, PublishBeatsALateConsolidationAndSparesANewerDraft) {
   const Key key = app.Insert("proposals", 10);
   {
     const PausedPair paused;
-    Must(app->Save(key, DraftOf("old"), 1));
+    Must(app->Save(key, DraftOf("old"), kAnyVersion));
     const client::OwedRow late = Must(app->fastpath().GetOwed(key)).value();
     const Saved draft = Must(app->Save(key, DraftOf("final"), 1));
     EXPECT_EQ(app.Read(key, "draft", {draft.token}), "final from cache");
-    EXPECT_EQ(app.Calls(Store::kPostgres, "get") + app.Calls(Store::kPostgres, "write"), 0);
+    EXPECT_EQ(app.Calls(Store::kPostgres, "get"), 1);  // For the autosave that names a version.
+    EXPECT_EQ(app.Calls(Store::kPostgres, "write"), 0);
     app.After("postgres write", [&] { Must(app->Save(key, DraftOf("newer"), 1)); });
     const Saved published = Must(PublishBody(app, key, 1));
     EXPECT_EQ(published.version, 2);
