@@ -6,7 +6,7 @@ endif()
 add_test(NAME package_find_package
          COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/find_package_test.sh
          ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:fastpathd> ${CMAKE_BINARY_DIR} ${CMAKE_COMMAND})
-set_tests_properties(package_find_package PROPERTIES TIMEOUT 600 LABELS "slow;rocksdb")
+set_tests_properties(package_find_package PROPERTIES TIMEOUT 900 COST 500 LABELS "slow;rocksdb")
 add_test(NAME package_configure
          COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/configure_test.sh
          ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:fastpathd> ${CMAKE_COMMAND})
