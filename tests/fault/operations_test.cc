@@ -1,7 +1,8 @@
 // An operator works on real nodes with the command line, while clients read, write, count and
 // transact. The latencies of each step are printed, not judged.
 //
-// FASTPATH_OLD_SERVER names an older fastpathd to begin with.
+// FASTPATH_OLD_SERVER names an older fastpathd to begin with. FASTPATH_BYSTANDER=1 adds a second
+// cluster that nobody works on: its latencies show what the steps do to the shared machine.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <signal.h>
@@ -11,10 +12,13 @@
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
+#include <optional>
+#include <sstream>
 #include <thread>
 
 #include "absl/strings/str_cat.h"
 #include "tests/fault/cluster.h"
+#include "tests/fault/raw_client.h"
 #include "tests/fault/workload.h"
 
 namespace fastpath::fault {
@@ -23,6 +27,18 @@ namespace {
 namespace fs = std::filesystem;
 using std::chrono::seconds;
 using ::testing::HasSubstr;
+
+struct Bystander {
+  Bystander() {
+    for (int node = 0; node < 3; ++node) cluster.Start(node);
+    cluster.WaitUntilServing();
+    workload.CreateTable();
+    workload.Start();
+  }
+  Cluster cluster{{.name = "bystander", .groups = 7}};
+  Workload workload{
+      {.endpoints = cluster.endpoints(), .writers = 2, .pause = std::chrono::milliseconds(8)}};
+};
 
 class Operations : public ::testing::Test {
  protected:
@@ -57,6 +73,20 @@ class Operations : public ::testing::Test {
     for (const auto& node : shares.nodes()) {
       EXPECT_NEAR(node.replicas(), 3.0 * (kGroups + 1) / nodes, 0.99) << shares.ShortDebugString();
     }
+  }
+
+  // The sum of a group's series on the first node.
+  double Metric(const std::string& name, uint32_t group) {
+    RawConnection http;
+    EXPECT_TRUE(http.Connect(cluster_.http_port(0)));
+    http.Send("GET /metrics HTTP/1.0\r\n\r\n");
+    std::istringstream page(http.ReadToEnd(seconds(30)).bytes);
+    double sum = 0;
+    for (std::string line; std::getline(page, line);) {
+      if (line.starts_with(absl::StrCat("fastpath_", name, "{group=\"", group, "\"")))
+        sum += std::stod(line.substr(line.rfind(' ')));
+    }
+    return sum;
   }
 
   // The command asks for each restart by a file, and this thread carries it out.
@@ -103,19 +133,22 @@ class Operations : public ::testing::Test {
   }
 
   void Step(const char* name) { steps_.emplace_back(name, Clock::now()); }
-  void Judge() {
-    Step("");
-    workload_.Stop();
+  void PrintLatencies(const Workload& workload) const {
     for (size_t i = 0; i + 1 < steps_.size(); ++i) {
       std::printf("%-8s", steps_[i].first);
       for (const bool reads : {true, false}) {
-        const auto ms = workload_.Milliseconds(reads, steps_[i].second, steps_[i + 1].second);
+        const auto ms = workload.Milliseconds(reads, steps_[i].second, steps_[i + 1].second);
         if (ms.empty()) continue;
         std::printf(" | %5zu %s: p99 %5.1f ms, longest %4.0f ms", ms.size(),
                     reads ? "reads" : "writes", ms[ms.size() * 99 / 100], ms.back());
       }
       std::printf("\n");
     }
+  }
+  void Judge() {
+    Step("");
+    workload_.Stop();
+    PrintLatencies(workload_);
     EXPECT_EQ(workload_.refused() + workload_.unknown(), 0u);
     workload_.ExpectUniqueWritesKept();
     workload_.ExpectCountersCountedOnce();
@@ -139,6 +172,8 @@ class Operations : public ::testing::Test {
 TEST_F(Operations, UpgradeGrowDrainLoseAndRestartUnderLoad) {
   const char* old = std::getenv("FASTPATH_OLD_SERVER");
   Begin(old != nullptr ? fs::absolute(old).string() : ServerProgram(), 3);
+  std::optional<Bystander> bystander;
+  if (std::getenv("FASTPATH_BYSTANDER") != nullptr) bystander.emplace();
   workload_.Start();
   std::jthread transfers([this](std::stop_token stop) { TransferUntil(stop); });
   std::this_thread::sleep_for(seconds(2));
@@ -167,6 +202,7 @@ TEST_F(Operations, UpgradeGrowDrainLoseAndRestartUnderLoad) {
   EXPECT_EQ(cluster_.process(0).WaitForEnd(seconds(60)), 2);
 
   Step("death");
+  std::this_thread::sleep_for(std::chrono::milliseconds(100));  // The drain's requests end.
   cluster_.Kill(1);
   EXPECT_THAT(Run({"rolling-restart", "--timeout", "0.9", "--dry-run"}, 1), HasSubstr("quorum"));
   Run({"balance", "--timeout", "60"});
@@ -182,6 +218,10 @@ TEST_F(Operations, UpgradeGrowDrainLoseAndRestartUnderLoad) {
   }
   transfers = {};
   Judge();
+  if (!bystander) return;
+  bystander->workload.Stop();
+  std::printf("the bystander:\n");
+  PrintLatencies(bystander->workload);
 }
 
 TEST_F(Operations, OneHotKeyIsToldFromManyWarmOnes) {
@@ -201,6 +241,10 @@ TEST_F(Operations, OneHotKeyIsToldFromManyWarmOnes) {
   EXPECT_THAT(said, HasSubstr(absl::StrCat("group ", by_one, ": the key \"star\" of table fault")));
   EXPECT_THAT(said, HasSubstr("Shard it"));
   EXPECT_THAT(said, HasSubstr(absl::StrCat("group ", by_many, ": no key stands out")));
+  EXPECT_NEAR(Metric("group_requests_total", by_one), 1000, 350);
+  EXPECT_NEAR(Metric("group_requests_total", by_many), 1000, 350);
+  EXPECT_EQ(Metric("group_hottest_key_percent", by_one), 100);
+  EXPECT_LT(Metric("group_hottest_key_percent", by_many), 10);
   const auto hot = client_.HotKeys(1).Wait();
   ASSERT_TRUE(hot.ok());
   ASSERT_EQ(hot->groups_size(), 2);
