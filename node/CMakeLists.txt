@@ -29,7 +29,24 @@ file(GLOB gateway CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/gateway/*.cc
 add_library(fastpath_gateway STATIC ${gateway})
 target_link_libraries(fastpath_gateway PUBLIC fastpath_client simdjson::simdjson
                       PRIVATE OpenSSL::Crypto ZLIB::ZLIB)
+target_sources(fastpath_gateway PRIVATE gateway/console/console.cc gateway/console/describe_cluster.cc)
 fastpath_units(fastpath_gateway)
+
+# The console's page, as string literals.
+file(GLOB page_files CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/gateway/console/page/*)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${page_files})
+foreach(path ${page_files})
+  cmake_path(GET path FILENAME name)
+  file(READ ${path} text)
+  string(APPEND page_cases "if (name == \"${name}\") return R\"file(${text})file\";\n")
+endforeach()
+file(CONFIGURE OUTPUT console_files.cc @ONLY CONTENT [[
+#include "node/gateway/console/files.h"
+std::string_view fastpath::node::gateway::console::PageFile(std::string_view name) {
+@page_cases@return {};
+}
+]])
+target_sources(fastpath_gateway PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/console_files.cc)
 
 # The logic with sockets, threads and files. The server runs this.
 add_library(fastpath_node STATIC ${io})
@@ -45,10 +62,15 @@ file(GLOB debug CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/debug/*.cc)
 add_library(fastpath_debug STATIC ${debug})
 target_link_libraries(fastpath_debug PUBLIC fastpath_node_core)
 
-fastpath_units(fastpath_node_core fastpath_node fastpath_debug)
+# `fastpathd recover`: a new cluster from the folders of one that lost its majority.
+file(GLOB recover CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/recover/*.cc)
+add_library(fastpath_recover STATIC ${recover})
+target_link_libraries(fastpath_recover PUBLIC fastpath_debug fastpath_node absl::time absl::str_format)
+
+fastpath_units(fastpath_node_core fastpath_node fastpath_debug fastpath_recover)
 
 add_executable(fastpathd main.cc)
-target_link_libraries(fastpathd PRIVATE fastpath_node fastpath_debug)
+target_link_libraries(fastpathd PRIVATE fastpath_node fastpath_debug fastpath_recover)
 if(JEMALLOC_FOUND AND NOT FASTPATH_SANITIZE)
   target_link_libraries(fastpathd PRIVATE PkgConfig::JEMALLOC)
 endif()

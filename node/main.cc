@@ -1,5 +1,5 @@
 // The fastpathd process: runs a Node on the real clock, network and disk, and handles signals.
-// `fastpathd debug` runs no node (debug/debug.h).
+// `fastpathd debug` and `fastpathd recover` run no node (debug/, recover/).
 //
 // Exit codes: 0 after a clean shutdown or the node's removal, 1 if the node could not go on, 2 for
 // a wrong command line or configuration, 130 at a second signal.
@@ -24,6 +24,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/config/config.h"
 #include "node/debug/debug.h"
+#include "node/gateway/console/console.h"
 #include "node/gateway/gateway.h"
 #include "node/io/admin.h"
 #include "node/io/clock.h"
@@ -36,6 +37,7 @@
 #include "node/io/resources.h"
 #include "node/io/signals.h"
 #include "node/node.h"
+#include "node/recover/recover.h"
 #include "partition/frame.h"
 #include "storage/disk.h"
 #include "storage/engine.h"
@@ -133,6 +135,7 @@ class Process {
     const auto http = http_->Listen(config_.http_listen);
     if (!http.ok()) return http.status();
     http_address_ = *http;
+    http_->SetConsole(std::bind_front(&Process::ServeConsole, this));
     if (config_.node.http_advertise.empty()) config_.node.http_advertise = *http;
     if (absl::Status status = OpenGateway(); !status.ok()) return status;
     node_ = std::make_unique<Node>(
@@ -183,6 +186,14 @@ class Process {
     gateway_->Serve([this, options](client::internal::Ports ports) {
       return Counted(std::make_unique<DynamoDb>(options, ports), &operations_);
     });
+  }
+
+  void ServeConsole(gateway::HttpRequest request, HttpService::Done done) {
+    using gateway::console::Api;
+    Api api = config_.gateway.insecure_no_auth ? Api::kOpen : Api::kSigned;
+    if (gateway_ == nullptr || (api == Api::kOpen && !IsLoopback(http_address_))) api = Api::kOff;
+    auto own = gateway::console::OwnAnswer(request, api, clock_.Wall());
+    own ? done(*std::move(own)) : gateway_->Pass(std::move(request), std::move(done));
   }
 
   // Waits while the disk is full: if the process ended, it would only be started again.
@@ -275,6 +286,7 @@ class Process {
 int main(int argc, char** argv) {
   using namespace fastpath::node;
   if (argc > 1 && std::string_view(argv[1]) == "debug") return RunDebug(argc - 1, argv + 1);
+  if (argc > 1 && std::string_view(argv[1]) == "recover") return RunRecover(argc - 1, argv + 1);
   std::signal(SIGPIPE, SIG_IGN);
   CommandLine line = ParseCommandLine(argc, argv);
   if (line.exit_code) {

@@ -169,6 +169,11 @@ void Meta::PutAsNewCluster(const api::Map& map, storage::SpaceId used,
   for (const Row row : {Row::kNode, Row::kIssued, Row::kSettings, Row::kMove, Row::kPaused}) {
     batch.DeleteRange({RowKey(row, {}), RowKey(row, {UINT32_MAX})});
   }
+  for (const api::Table& table : map_.tables()) {
+    if (std::ranges::count(map.tables(), table.space(), &api::Table::space) > 0) continue;
+    batch.Delete(RowKey(Row::kTable, {table.space()}));
+    batch.Delete(RowKey(Row::kTags, {table.space()}));
+  }
   Meta next(map);
   next.next_space_ = std::max({next.next_space_, next_space_, used + 1});
   next.PutAll(batch);

@@ -338,7 +338,9 @@ CommandLine ParseCommandLine(int argc, const char* const* argv) {
   CLI::App app{"fastpathd: a node of a Fastpath cluster", "fastpathd"};
   app.set_version_flag("--version", absl::StrCat("fastpathd ", kVersion));
   app.add_option("--config", file, "TOML file; flags override it");
-  app.footer("fastpathd debug log|state|digest reads a stopped node's files: see its --help.");
+  app.footer(
+      "fastpathd debug log|state|digest reads a stopped node's files.\n"
+      "fastpathd recover makes a new cluster after a lost majority. Both have a --help.");
   for (const ConfigKey& key : flags) {
     if (!key.flag.empty()) AddFlagOfKey(key, app);
   }

@@ -72,6 +72,13 @@ absl::StatusOr<std::unique_ptr<storage::Engine>> StoppedStore::OpenEngine() {
 void PrintLine(const std::string& text) { std::printf("%s\n", text.c_str()); }
 void PrintDamage(const std::string& what) { std::fprintf(stderr, "damage: %s\n", what.c_str()); }
 
+int Report(const absl::Status& status) {
+  std::fprintf(stderr, "error: %s\n", std::string(status.message()).c_str());
+  const bool usage = absl::IsFailedPrecondition(status) || absl::IsNotFound(status) ||
+                     absl::IsInvalidArgument(status);
+  return usage ? 2 : 1;
+}
+
 namespace {
 
 constexpr char kFooter[] =
@@ -81,13 +88,6 @@ is refused. The state is what was flushed; the log holds what came after, and
 
 Exit codes: 0 ok; 1 damage was found, a file cannot be read, or the output not be
 written; 2 a wrong command line, or no stopped node's folder.)";
-
-int Report(const absl::Status& status) {
-  std::fprintf(stderr, "error: %s\n", std::string(status.message()).c_str());
-  const bool usage = absl::IsFailedPrecondition(status) || absl::IsNotFound(status) ||
-                     absl::IsInvalidArgument(status);
-  return usage ? 2 : 1;
-}
 
 // Returns `code`; but instead of 0, 1 after an error message if the output could not be written.
 int Written(int code) {

@@ -63,6 +63,7 @@ struct Options {
   bool json = false;
   bool replay = false;             // Apply the log's rest in memory first,
   raft::Index until = UINT64_MAX;  // up to this index.
+  bool past_commit = false;        // Also entries that are not known to be committed.
   std::string table;
   std::string key;      // JSON, as `fastpath item get` takes it.
   std::string raw_key;  // Hexadecimal, as it lies in the engine.
@@ -90,6 +91,7 @@ absl::StatusOr<std::string> ItemKey(const api::Table& table, const std::string& 
 
 void PrintLine(const std::string& text);
 void PrintDamage(const std::string& what);  // To stderr.
+int Report(const absl::Status& status);     // Prints an error, and returns its exit code.
 
 }  // namespace debug
 }  // namespace fastpath::node

@@ -31,10 +31,11 @@ bool Disagrees(const storage::LogReplay::Group& log, const storage::AppliedRow& 
   return found == log.entries.end() || found->second.term != applied.term;
 }
 
-absl::Status Apply(const storage::LogReplay::Group& log, raft::Index until,
+absl::Status Apply(const storage::LogReplay::Group& log, const Options& options,
                    partition::StateMachine& machine) {
   if (Disagrees(log, machine.applied())) return absl::OkStatus();
-  const raft::Index end = std::min(until, log.state.commit);
+  const raft::Index end =
+      options.past_commit ? options.until : std::min(options.until, log.state.commit);
   while (machine.applied().index < end) {
     std::vector<raft::Entry> entries;
     for (auto at = log.entries.upper_bound(machine.applied().index);
@@ -61,7 +62,7 @@ absl::StatusOr<std::vector<GroupState>> LoadGroups(StoppedStore& store, storage:
   for (GroupState& group : *groups) {
     const auto found = log->groups.find(group.group);
     if (!group.machine.ok() || found == log->groups.end()) continue;
-    absl::Status applied = Apply(found->second, options.until, **group.machine);
+    absl::Status applied = Apply(found->second, options, **group.machine);
     if (!applied.ok()) group.machine = std::move(applied);
   }
   return groups;

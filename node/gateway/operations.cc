@@ -5,14 +5,16 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "node/gateway/console/describe_cluster.h"
 
 namespace fastpath::node::gateway {
 namespace {
 
 constexpr std::string_view kTablesService = "DynamoDB_20120810";
 constexpr std::string_view kStreamsService = "DynamoDBStreams_20120810";
+constexpr std::string_view kConsoleService = "FastpathConsole";
 
-// Both lists are sorted by name.
+// The lists are sorted by name.
 constexpr Operation kOperations[] = {
     {"BatchExecuteStatement", partiql::BatchExecuteStatementShape, partiql::BatchExecuteStatement},
     {"BatchGetItem", BatchGetItemShape, BatchGetItem},
@@ -40,6 +42,9 @@ constexpr Operation kOperations[] = {
     {"UpdateItem", UpdateItemShape, UpdateItem},
     {"UpdateTable", UpdateTableShape, UpdateTable},
     {"UpdateTimeToLive", UpdateTimeToLiveShape, UpdateTimeToLive},
+};
+constexpr Operation kConsoleOperations[] = {
+    {"DescribeCluster", NoParametersShape, console::DescribeCluster},
 };
 constexpr Operation kStreamOperations[] = {
     {"DescribeStream", streams::DescribeStreamShape, streams::DescribeStream},
@@ -113,6 +118,7 @@ const Operation* FindOperation(std::string_view target) {
   std::span<const Operation> operations;
   if (service == kTablesService) operations = kOperations;
   if (service == kStreamsService) operations = kStreamOperations;
+  if (service == kConsoleService) operations = kConsoleOperations;
   const auto found = std::lower_bound(
       operations.begin(), operations.end(), name,
       [](const Operation& known, std::string_view asked) { return known.name < asked; });

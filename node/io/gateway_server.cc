@@ -539,6 +539,15 @@ void GatewayServer::Serve(MakeService make) {
   });
 }
 
+void GatewayServer::Pass(gateway::HttpRequest request, HttpService::Done done) {
+  asio::post(core_->io,
+             [core = core_.get(), request = std::move(request), done = std::move(done)]() mutable {
+               if (core->service == nullptr)
+                 return done(gateway::HttpError(503, "the node is starting"));
+               core->service->Serve(request, std::move(done));
+             });
+}
+
 void GatewayServer::Shutdown(std::function<void()> done) {
   asio::post(core_->io, [core = core_.get(), done = std::move(done)] {
     core->drained = done;

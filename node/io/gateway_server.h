@@ -74,6 +74,8 @@ class GatewayServer {
   absl::StatusOr<std::string> Listen(const std::string& address);
   // Once: `make` runs on the thread, and its service lives there.
   void Serve(MakeService make);
+  // Serves a request that arrived on another port. `done` runs on the server's thread.
+  void Pass(gateway::HttpRequest request, HttpService::Done done);
   // No new connections; requests in flight are answered, with Connection: close. Then
   // `done`, on the server's thread.
   void Shutdown(std::function<void()> done);

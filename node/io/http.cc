@@ -2,14 +2,17 @@
 
 #include <array>
 #include <asio/ip/tcp.hpp>
+#include <asio/post.hpp>
 #include <asio/steady_timer.hpp>
-#include <boost/beast/http/empty_body.hpp>
 #include <boost/beast/http/parser.hpp>
+#include <boost/beast/http/string_body.hpp>
 #include <chrono>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "node/config/host_port.h"
+#include "node/gateway/console/console.h"
 #include "node/io/tls_gate.h"
 
 namespace fastpath::node {
@@ -20,15 +23,19 @@ namespace http = boost::beast::http;
 
 constexpr size_t kConnections = 64;
 constexpr uint32_t kHeaderBytes = 8 << 10;
+constexpr uint32_t kBodyBytes = 64 << 10;
 constexpr auto kTimeout = std::chrono::seconds(5);
+constexpr auto kConsoleTimeout = std::chrono::seconds(15);  // Above the gateway's deadline.
 constexpr auto kHttpAcceptRetry = std::chrono::milliseconds(200);
 
-std::string Render(const HttpAnswer& answer, bool head) {
+std::string Render(const HttpAnswer& answer, const gateway::Headers& headers, bool head) {
   const auto reason = http::obsolete_reason(static_cast<http::status>(answer.status));
   std::string out =
       absl::StrCat("HTTP/1.1 ", answer.status, " ", std::string(reason),
                    "\r\nContent-Type: ", answer.content_type,
-                   "\r\nContent-Length: ", answer.body.size(), "\r\nConnection: close\r\n\r\n");
+                   "\r\nContent-Length: ", answer.body.size(), "\r\nConnection: close\r\n");
+  for (const auto& [name, value] : headers) absl::StrAppend(&out, name, ": ", value, "\r\n");
+  out += "\r\n";
   if (!head) out += answer.body;
   return out;
 }
@@ -50,6 +57,7 @@ struct HttpServer::Core : std::enable_shared_from_this<Core> {
   Handler handler;
   TlsGate gate;
   size_t sessions = 0;
+  Console console;
   bool closed = false;
 };
 
@@ -60,16 +68,20 @@ struct HttpServer::Session : std::enable_shared_from_this<Session> {
         timeout(socket.tcp().get_executor()) {
     ++core->sessions;
     parser.header_limit(kHeaderBytes);
-    parser.body_limit(0);
+    parser.body_limit(kBodyBytes);
   }
   ~Session() { --core->sessions; }
 
   void Start() {
-    timeout.expires_after(kTimeout);
+    CloseAfter(kTimeout);
+    Read();
+  }
+
+  void CloseAfter(std::chrono::seconds limit) {
+    timeout.expires_after(limit);
     timeout.async_wait([self = shared_from_this()](const asio::error_code& error) {
       if (!error) self->socket.Close();
     });
-    Read();
   }
 
   void Read() {
@@ -86,7 +98,13 @@ struct HttpServer::Session : std::enable_shared_from_this<Session> {
     const size_t used = parser.put(boost::asio::const_buffer(bytes.data(), filled), error);
     std::copy(bytes.begin() + used, bytes.begin() + filled, bytes.begin());
     filled -= used;
-    if (parser.is_header_done()) return Serve();
+    if (parser.is_header_done() && !ForConsole()) return Serve();
+    if (error == http::error::body_limit) return Answer({413, "text/plain", "too large\n"});
+    if (!error && parser.is_done()) return ServeConsole();
+    if (!error && filled > 0 && !parser.eager()) {  // The body has come with the headers.
+      parser.eager(true);
+      return Take(0);
+    }
     if (error == http::error::header_limit) return Answer({431, "text/plain", "too large\n"});
     if (error && error != http::error::need_more) {
       return Answer({400, "text/plain", "not an HTTP request\n"});
@@ -95,20 +113,46 @@ struct HttpServer::Session : std::enable_shared_from_this<Session> {
     Read();
   }
 
+  std::string Path() const {
+    const auto target = parser.get().target();
+    return std::string(target.substr(0, target.find('?')));
+  }
+
+  bool ForConsole() const {
+    return core->console && !core->closed && gateway::console::Owns(Path());
+  }
+
+  void ServeConsole() {
+    auto& parsed = parser.get();
+    head = parsed.method() == http::verb::head;
+    gateway::HttpRequest request{.method = std::string(parsed.method_string()),
+                                 .target = std::string(parsed.target()),
+                                 .body = std::move(parsed.body())};
+    for (const auto& field : parsed) {
+      request.headers.emplace_back(absl::AsciiStrToLower(std::string(field.name_string())),
+                                   std::string(field.value()));
+    }
+    CloseAfter(kConsoleTimeout);
+    core->console(std::move(request), [self = shared_from_this(), home = timeout.get_executor()](
+                                          gateway::HttpResponse response) mutable {
+      asio::post(home,
+                 [self = std::move(self), sent = gateway::console::Confined(std::move(response))] {
+                   self->Answer({sent.status, sent.content_type, sent.body}, sent.headers);
+                 });
+    });
+  }
+
   void Serve() {
     const http::verb verb = parser.get().method();
     head = verb == http::verb::head;
     if (verb != http::verb::get && !head) {
       return Answer({405, "text/plain", "only GET is served\n"});
     }
-    const auto target = parser.get().target();
-    std::string path(target.data(), target.size());
-    path = path.substr(0, path.find('?'));
-    Answer(core->closed ? HttpAnswer{503, "text/plain", "closing\n"} : core->handler(path));
+    Answer(core->closed ? HttpAnswer{503, "text/plain", "closing\n"} : core->handler(Path()));
   }
 
-  void Answer(const HttpAnswer& answer) {
-    out = Render(answer, head);
+  void Answer(const HttpAnswer& answer, const gateway::Headers& headers = {}) {
+    out = Render(answer, headers, head);
     socket.Write({asio::buffer(out)},
                  [self = shared_from_this()](const asio::error_code&, size_t) { self->Close(); });
   }
@@ -121,7 +165,7 @@ struct HttpServer::Session : std::enable_shared_from_this<Session> {
   std::shared_ptr<Core> core;
   Socket socket;
   asio::steady_timer timeout;
-  http::request_parser<http::empty_body> parser;
+  http::request_parser<http::string_body> parser;
   std::array<char, kHeaderBytes + 1024> bytes;
   size_t filled = 0;
   bool head = false;
@@ -158,6 +202,8 @@ HttpServer::~HttpServer() {
   core_->retry.cancel();
   core_->gate.Close();
 }
+
+void HttpServer::SetConsole(Console console) { core_->console = std::move(console); }
 
 absl::StatusOr<std::string> HttpServer::Listen(const std::string& address) {
   const auto parts = SplitHostPort(address);

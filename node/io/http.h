@@ -1,5 +1,5 @@
-// A small HTTP server for operators: GET of a path, one answer, connection
-// closed. Limits: kConnections at once, kHeaderBytes a request, kTimeout.
+// A small HTTP server for operators: one request, one answer, connection closed. Only the console
+// gets more than GET of a path. Limits: kConnections at once, kHeaderBytes, kBodyBytes, kTimeout.
 // Threads: the executor's.
 #pragma once
 
@@ -8,6 +8,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "node/gateway/http.h"
 #include "node/io/executor.h"
 #include "node/io/port_tls.h"
 
@@ -25,6 +26,11 @@ class HttpServer {
   HttpServer(AsioExecutor* executor, Handler handler, PortTls tls = {});
   ~HttpServer();
   absl::StatusOr<std::string> Listen(const std::string& address);
+
+  // Gets the requests for the console's paths. It may answer on any thread.
+  using Console =
+      std::function<void(gateway::HttpRequest, absl::AnyInvocable<void(gateway::HttpResponse)>)>;
+  void SetConsole(Console console);
 
  private:
   struct Core;

@@ -1,0 +1,143 @@
+#include "node/gateway/console/describe_cluster.h"
+
+#include <map>
+#include <memory>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "partition/model/codec.h"
+#include "partition/model/json.h"
+#include "partition/successors.h"
+
+namespace fastpath::node::gateway::console {
+namespace {
+
+using model::JsonWriter;
+
+constexpr Micros kNodePatience_us = 1'500'000;
+
+struct Survey {
+  Call::End end;
+  api::Map map;
+  api::ClusterResult placement;  // Empty if meta has no leader.
+  std::map<uint32_t, api::StatusResult> statuses;
+  std::map<uint32_t, api::HotResult> loads;
+  int unanswered = 0;
+};
+
+void WriteStatus(const api::StatusResult& status, JsonWriter& json) {
+  json.Name("version").String(status.version()).Name("uptimeMs").Number(status.uptime_ms());
+  json.Name("replicas").BeginArray();
+  for (const api::ReplicaStatus& replica : status.replicas()) {
+    json.BeginObject().Name("group").Number(replica.group()).Name("role").String(replica.role());
+    json.Name("term").Number(replica.term()).Name("applied").Number(replica.applied());
+    json.Name("failure").String(replica.failure()).EndObject();
+  }
+  json.EndArray();
+}
+
+void WriteShare(const api::ClusterResult::NodeStatus& share, JsonWriter& json) {
+  json.Name("state").String(api::NodeSettings::State_Name(share.settings().state()));
+  json.Name("zone").String(share.settings().zone()).Name("bytes").Number(share.load().bytes());
+  json.Name("reads").Number(share.load().reads_per_second());
+  json.Name("writes").Number(share.load().writes_per_second());
+}
+
+void WriteCounts(const api::HotResult& load, JsonWriter& json) {
+  json.Name("windowMs").Number(load.window_ms()).Name("counts").BeginArray();
+  for (const api::HotResult::Group& group : load.groups()) {
+    json.BeginObject().Name("group").Number(group.group());
+    json.Name("reads").Number(group.reads()).Name("writes").Number(group.writes());
+    json.Name("keys").BeginArray();
+    for (const api::HotResult::HotKey& key : group.keys()) {
+      const absl::StatusOr<model::Value> value = model::DecodeValue(key.partition());
+      if (!value.ok()) continue;
+      json.BeginObject().Name("table").String(key.table());
+      json.Name("key").Value(*value, model::Dialect::kTyped);
+      json.Name("reads").Number(key.reads()).Name("writes").Number(key.writes()).EndObject();
+    }
+    json.EndArray().EndObject();
+  }
+  json.EndArray();
+}
+
+void WriteSlow(const api::HotResult& load, JsonWriter& json) {
+  json.Name("slow").BeginArray();
+  for (const api::HotResult::Slow& slow : load.slow()) {
+    json.BeginObject().Name("operation").String(slow.operation());
+    json.Name("table").String(slow.table()).Name("group").Number(slow.group());
+    json.Name("outcome").String(api::Code_Name(slow.code()));
+    json.Name("tookMs").Number(slow.took_ms()).Name("ageMs").Number(slow.age_ms()).EndObject();
+  }
+  json.EndArray();
+}
+
+void WriteNode(const api::Node& node, Survey& survey, JsonWriter& json) {
+  json.BeginObject().Name("id").Number(node.id()).Name("address").String(node.client_address());
+  json.Name("answers").Bool(survey.statuses[node.id()].node() == node.id());
+  WriteStatus(survey.statuses[node.id()], json);
+  WriteCounts(survey.loads[node.id()], json);
+  WriteSlow(survey.loads[node.id()], json);
+  for (const api::ClusterResult::NodeStatus& share : survey.placement.nodes()) {
+    if (share.settings().node() == node.id()) WriteShare(share, json);
+  }
+  json.EndObject();
+}
+
+std::string SurveyAsJson(Survey& survey) {
+  JsonWriter json;
+  json.BeginObject().Name("id").String(absl::BytesToHexString(survey.map.cluster_id()));
+  json.Name("nodes").BeginArray();
+  for (const api::Node& node : survey.map.nodes()) {
+    if (!partition::IsReplaced(survey.map, node)) WriteNode(node, survey, json);
+  }
+  json.EndArray().Name("groups").BeginArray();
+  for (const api::GroupDescriptor& group : survey.map.groups()) {
+    json.BeginObject().Name("id").Number(group.group()).Name("voters").BeginArray();
+    for (const api::Member& voter : group.voters()) json.Number(voter.node());
+    json.EndArray().EndObject();
+  }
+  json.EndArray().Name("moves").Number(survey.placement.moves().size());
+  return json.Name("waitsFor").String(survey.placement.waits_for()).EndObject().Take();
+}
+
+void AskInto(const std::shared_ptr<Survey>& survey, Core& core, const api::Request& request,
+             Target target) {
+  ++survey->unanswered;
+  core.Call(request, target, kNodePatience_us, [survey, node = target.id](const Answer& answer) {
+    if (answer.reply.has_cluster()) survey->placement = answer.reply.cluster();
+    if (answer.reply.has_status()) survey->statuses[node] = answer.reply.status();
+    if (answer.reply.has_hot()) survey->loads[node] = answer.reply.hot();
+    if (--survey->unanswered == 0) survey->end(Json(SurveyAsJson(*survey)));
+  });
+}
+
+void AskEveryNode(const std::shared_ptr<Survey>& survey, Core& core) {
+  api::Request request;
+  request.mutable_cluster();
+  AskInto(survey, core, request, Target::Group(0));
+  for (const api::Node& node : survey->map.nodes()) {
+    if (partition::IsReplaced(survey->map, node)) continue;
+    request.mutable_status();
+    AskInto(survey, core, request, Target::Node(node.id()));
+    request.mutable_hot();
+    AskInto(survey, core, request, Target::Node(node.id()));
+  }
+}
+
+}  // namespace
+
+absl::Status DescribeCluster(Call& call) {
+  auto survey = std::make_shared<Survey>();
+  survey->end = call.TakeEnd();
+  api::Request request;
+  request.mutable_map();
+  call.core.Call(request, Target::Any(), 0, [survey, &core = call.core](const Answer& answer) {
+    if (!answer.reply.has_map()) return survey->end(Render(ErrorOf(answer)));
+    survey->map = answer.reply.map();
+    AskEveryNode(survey, core);
+  });
+  return absl::OkStatus();
+}
+
+}  // namespace fastpath::node::gateway::console

@@ -1,0 +1,72 @@
+// Calls the node, signed with AWS Signature Version 4. The secret is neither sent nor stored: the tab keeps only
+// the signing keys of today and tomorrow.
+import { hex, hmac, sha256 } from "./sha256.js";
+
+const PATH = "/console/api";
+const SCOPE = ["us-fastpath-1", "dynamodb", "aws4_request"];
+const DAY_MS = 86400000;
+const PATIENCE_MS = 15000;
+const BAD_KEY = /UnrecognizedClient|InvalidSignature|IncompleteSignature|ExpiredToken|MissingAuthentication/;
+
+let settings = { needsKey: true };
+let clockAheadMs = 0;
+
+export class Refusal extends Error {
+  constructor(type, message) {
+    super(message);
+    this.badKey = BAD_KEY.test(type);
+    this.denied = type.includes("AccessDenied");
+  }
+}
+
+const stamp = (laterMs = 0) => new Date(Date.now() - clockAheadMs + laterMs).toISOString().replace(/[-:]|\.\d+/g, "");
+
+export const session = () => JSON.parse(sessionStorage.getItem("session"));
+export const mustSignIn = () => settings.needsKey && !session();
+
+export function signOut() {
+  sessionStorage.removeItem("session");
+  settings.needsKey = true; // A cluster can require keys although this node is configured without them.
+}
+
+export function signIn(id, secret, token) {
+  const days = [0, DAY_MS].map((laterMs) => stamp(laterMs).slice(0, 8));
+  const keys = Object.fromEntries(days.map((day) => [day, [day, ...SCOPE].reduce(hmac, `AWS4${secret}`)]));
+  sessionStorage.setItem("session", JSON.stringify({ id, token, keys }));
+}
+
+function signedHeaders(target, body) {
+  const { id, token, keys } = session();
+  const now = stamp();
+  const day = now.slice(0, 8);
+  if (!keys[day] || /[^!-~]/.test(id + token)) throw new Refusal("ExpiredToken", "");
+  const sent = { "x-amz-date": now, ...token && { "x-amz-security-token": token }, "x-amz-target": target };
+  const signed = Object.entries({ host: location.host, ...sent });
+  const names = signed.map(([name]) => name).join(";");
+  const request = ["POST", PATH, "", ...signed.map((header) => header.join(":")), "", names, hex(sha256(body))];
+  const scope = [day, ...SCOPE].join("/");
+  const signature = hex(hmac(keys[day], ["AWS4-HMAC-SHA256", now, scope, hex(sha256(request.join("\n")))].join("\n")));
+  return {
+    ...sent,
+    authorization: `AWS4-HMAC-SHA256 Credential=${id}/${scope}, SignedHeaders=${names}, Signature=${signature}`,
+  };
+}
+
+async function ask(path, options) {
+  const response = await fetch(path, { ...options, signal: AbortSignal.timeout(PATIENCE_MS) }).catch(() => {
+    throw new Error("This node does not answer. The page may be out of date.");
+  });
+  const answer = await response.json().catch(() => null);
+  if (response.ok && answer) return answer;
+  throw new Refusal(answer?.__type ?? "", answer?.message ?? answer?.Message ?? response.statusText);
+}
+
+export async function connect() {
+  settings = await ask("/console/settings");
+  clockAheadMs = Date.now() - settings.nowMs;
+}
+
+export async function call(operation, parameters = {}, service = "DynamoDB_20120810") {
+  const [target, body] = [`${service}.${operation}`, JSON.stringify(parameters)];
+  return ask(PATH, { method: "POST", body, headers: session() ? signedHeaders(target, body) : { "x-amz-target": target } });
+}

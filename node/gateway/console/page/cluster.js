@@ -1,0 +1,101 @@
+// The pages about the cluster. Each turns a survey into elements.
+import { badge, card, el, link, quiet, sparkline, table } from "./dom.js";
+import { NONE, brief, bytes, count, duration, plural, visible } from "./format.js";
+import { load } from "./survey.js";
+
+const OVERVIEW_ROWS = 5;
+const PAGE_ROWS = 100;
+const RATES = [["Reads/s", (row) => count(row.reads), "number"], ["Writes/s", (row) => count(row.writes), "number"]];
+
+const groupName = (id) => id === 0 ? "meta" : id;
+const busiest = (rows) => Math.max(1, ...rows.map(load));
+
+function loadColumn(rows) {
+  const max = busiest(rows);
+  return ["Load", (row) => el("progress", { max, value: load(row), ariaLabel: "Load" })];
+}
+
+function verdict({ nodes, groups, moves, waitsFor }) {
+  const having = (tone) => groups.filter((group) => group.tone === tone).length;
+  const silent = nodes.filter((node) => !node.answers).length;
+  if (having("bad")) return ["bad", "Unavailable", `${plural(having("bad"), "group")} cannot take writes`];
+  if (having("warn")) return ["warn", "Degraded", `A replica is missing in ${plural(having("warn"), "group")}`];
+  if (silent) return ["warn", "Degraded", `No answer from ${plural(silent, "node")}`];
+  if (moves) return ["good", "Healthy", `${plural(moves, "replica")} to move`];
+  return ["good", "Healthy", waitsFor || `${plural(nodes.length, "node")}, every group has a leader`];
+}
+
+function tiles(cluster) {
+  const tile = (title, figure, below) => el("section.card.tile", { ariaLabel: title }, quiet(title), figure, below);
+  const rate = (title, kind) =>
+    tile(title, el("strong", count(cluster.total[kind])), sparkline(cluster.history.map((point) => point[kind])));
+  const [tone, word, detail] = verdict(cluster);
+  return el("div.tiles", tile("Cluster", el(`strong.${tone}`, word), quiet(detail)),
+    rate("Reads a second", "reads"), rate("Writes a second", "writes"),
+    tile("Stored", el("strong", bytes(cluster.total.bytes)), quiet("All replicas, estimated")));
+}
+
+function nodeTable({ nodes, groups }) {
+  const state = ({ answers, state = "SERVING" }) =>
+    answers ? badge(state === "SERVING" ? "good" : "warn", state.toLowerCase()) : badge("bad", "no answer");
+  return table([
+    ["Node", (node) => node.id], ["State", state], ["Address", (node) => el("code", node.address)],
+    ["Zone", (node) => node.zone || NONE],
+    ["Replicas", (node) => groups.filter((group) => group.voters.includes(node.id)).length, "number"],
+    ["Leaders", (node) => groups.filter((group) => group.leader?.node === node.id).length, "number"],
+    ["Stored", (node) => bytes(node.bytes), "number"], ...RATES,
+    ["Up for", (node) => node.answers ? duration(node.uptimeMs) : NONE, "number"],
+    ["Version", (node) => node.version || NONE, "number"],
+  ], nodes, "This node has not joined a cluster yet.");
+}
+
+function heatMap(groups) {
+  const max = busiest(groups);
+  return el("div.heat", groups.map((group) => {
+    const title = `Group ${groupName(group.id)}: ${group.state}, ${count(load(group))} requests a second`;
+    const cell = link("groups", {}, { title, className: group.tone === "good" ? "" : group.tone }, groupName(group.id));
+    cell.style.setProperty("--heat", (load(group) / max).toFixed(1));
+    return cell;
+  }));
+}
+
+const keyTable = (keys, ...more) => table([
+  ["Table", (row) => row.table],
+  ["Partition key", (row) => link("items", { table: row.table, key: Object.values(row.key)[0] }, brief(row.key))],
+  ...RATES, ...more,
+], keys, "No requests in the last minutes to tables that you may read.");
+
+const slowTable = (slow, ...more) => table([
+  ["Operation", (row) => row.operation.replace("_", " ")], ["Table", (row) => visible(row.table) || NONE], ...more,
+  ["Group", (row) => row.group || NONE, "number"], ["Times", (row) => row.times, "number"],
+  ["Took", (row) => duration(row.tookMs), "number"], ["When", (row) => `${duration(row.ageMs)} ago`, "number"],
+], slow, "No operation has taken 100 ms or more.");
+
+export const overview = (cluster) => [
+  tiles(cluster),
+  card("Nodes", quiet(`Cluster ${cluster.id.slice(0, 8)}`), nodeTable(cluster)),
+  card("Groups", quiet("Stronger colour, more requests"), heatMap(cluster.groups)),
+  el("div.halves",
+    card("Hot keys", link("hot", {}, "Show all"), keyTable(cluster.keys.slice(0, OVERVIEW_ROWS))),
+    card("Slow operations", link("slow", {}, "Show all"), slowTable(cluster.slow.slice(0, OVERVIEW_ROWS)))),
+];
+
+export function groups(cluster) {
+  const replicas = (group) => group.voters.map((node) => group.working.includes(node) ? badge("plain", node)
+    : badge("bad", `${node}: ${group.replicas.find((replica) => replica.node === node)?.failure ?? "no answer"}`));
+  const troubledFirst = ["bad", "warn", "good"].flatMap((tone) => cluster.groups.filter((group) => group.tone === tone));
+  return card("Groups", quiet("Requests are means of the last minutes"), table([
+    ["Group", (group) => groupName(group.id)], ["State", (group) => badge(group.tone, group.state)],
+    ["Leader", (group) => group.leader ? `node ${group.leader.node}` : NONE], ["Replicas on nodes", replicas],
+    ["Term", (group) => count(group.leader?.term), "number"], ["Applied", (group) => count(group.leader?.applied), "number"],
+    ...RATES, loadColumn(cluster.groups),
+  ], troubledFirst));
+}
+
+export const hot = ({ keys }) => card("Hot keys", quiet("Means of the last minutes, estimated from samples"),
+  keyTable(keys.slice(0, PAGE_ROWS), ["Group", (row) => row.group, "number"], loadColumn(keys)));
+
+export const slow = (cluster) => card("Slow operations", quiet("The latest that took a node 100 ms or more"),
+  slowTable(cluster.slow.slice(0, PAGE_ROWS),
+    ["Outcome", (row) => badge(row.outcome === "OK" ? "good" : "warn", row.outcome.toLowerCase().replaceAll("_", " "))],
+    ["Node", (row) => row.node, "number"]));

@@ -1,0 +1,56 @@
+// Builds elements. Strings always become text, never markup.
+
+export const byId = (id) => document.getElementById(id);
+
+// `name` is a tag and its classes, as in "td.number". A plain object among the parts sets properties.
+export function el(name, ...parts) {
+  const [tag, ...classes] = name.split(".");
+  const element = document.createElement(tag);
+  element.classList.add(...classes);
+  for (const part of parts.flat()) {
+    if (part?.constructor === Object) Object.assign(element, part);
+    else if (part || part === 0) element.append(part);
+  }
+  return element;
+}
+
+export const link = (page, parameters, ...parts) => el("a", { href: `#${page}?${new URLSearchParams(parameters)}` }, ...parts);
+export const badge = (tone, text) => el(`span.badge.${tone}`, text);
+export const quiet = (text) => el("span.quiet", text);
+export const empty = (text) => el("p.empty", text);
+export const card = (title, aside, ...parts) =>
+  el("section.card", { ariaLabel: title }, el("div.heading", el("h2", title), aside), ...parts);
+
+// Each column is [title, function from a row to its cell, "number" to align it right].
+export function table(columns, rows, whenEmpty) {
+  if (rows.length === 0) return empty(whenEmpty);
+  const line = (tag, content) => el("tr", columns.map((column) => el(`${tag}.${column[2] ?? "text"}`, content(column))));
+  return el("div.scroll", el("table", el("thead", line("th", ([title]) => title)),
+    el("tbody", rows.map((row) => line("td", ([, cell]) => cell(row))))));
+}
+
+// Makes the children of `shown` equal to those of `wanted`. Unchanged ones stay, and with them focus, selection and
+// scrolling. Event handlers are not carried over.
+export function update(shown, wanted) {
+  const children = [...wanted.childNodes];
+  while (shown.childNodes.length > children.length) shown.lastChild.remove();
+  children.forEach((child, place) => {
+    const old = shown.childNodes[place];
+    if (!old) shown.append(child);
+    else if (old.cloneNode().isEqualNode(child.cloneNode())) update(old, child);
+    else old.replaceWith(child);
+  });
+}
+
+export function sparkline(values) {
+  const svg = (tag, attributes, ...children) => {
+    const element = document.createElementNS("http://www.w3.org/2000/svg", tag);
+    for (const attribute of Object.entries(attributes)) element.setAttribute(...attribute);
+    element.append(...children);
+    return element;
+  };
+  const top = Math.max(1, ...values);
+  const points = values.length < 2 ? "" : values.map((value, i) => [100 * i / (values.length - 1), 29 - 27 * value / top]);
+  return svg("svg", { viewBox: "0 0 100 30", preserveAspectRatio: "none", "aria-hidden": true },
+    svg("polygon", { points: `0,30 ${points} 100,30` }), svg("polyline", { points }));
+}

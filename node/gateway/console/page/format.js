@@ -1,0 +1,44 @@
+// Numbers and DynamoDB's typed values as text.
+
+export const NONE = "–";
+
+export const count = (number) => number?.toLocaleString("en", { maximumFractionDigits: number < 10 ? 1 : 0 }) ?? NONE;
+export const plural = (number, noun) => `${count(number)} ${noun}${number === 1 ? "" : "s"}`;
+
+function scaled(number, units) {
+  const [unit, size] = Object.entries(units).findLast(([, least], place) => place === 0 || number >= least);
+  return number === undefined ? NONE : `${count(number / size)} ${unit}`;
+}
+export const bytes = (number) => scaled(number, { B: 1, KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30, TiB: 2 ** 40 });
+export const duration = (ms) => scaled(ms, { ms: 1, s: 1e3, min: 6e4, h: 36e5, d: 864e5 });
+
+// Escapes control characters, and those that are invisible or turn the text around.
+const HIDDEN = /[\p{Cc}\p{Bidi_Control}\u200b\u2028\u2029\ufeff]/gu;
+export const visible = (text) => text.replace(HIDDEN, (found) =>
+  ({ "\n": "\\n", "\t": "\\t" })[found] ?? `\\u${found.charCodeAt(0).toString(16).padStart(4, "0")}`);
+
+// A value as indented plain JSON. Numbers keep all their digits.
+export function plain(value, indent = "") {
+  const [[type, content]] = Object.entries(value);
+  const inner = `${indent}  `;
+  const quoted = (text) => visible(JSON.stringify(text));
+  const block = ([open, close], lines) =>
+    lines.length ? `${open}\n${inner}${lines.join(`,\n${inner}`)}\n${indent}${close}` : open + close;
+  switch (type) {
+    case "M": return block("{}", Object.entries(content).map(([name, part]) => `${quoted(name)}: ${plain(part, inner)}`));
+    case "L": return block("[]", content.map((part) => plain(part, inner)));
+    case "SS": case "BS": return block("[]", content.map(quoted));
+    case "NS": return block("[]", content);
+    case "S": case "B": return quoted(content);
+    case "NULL": return "null";
+    default: return String(content);
+  }
+}
+
+export const typed = (item) => JSON.stringify(item, null, 2).split("\n").map(visible).join("\n");
+
+const BRIEF_CHARACTERS = 120;
+export function brief(value) {
+  const text = value.S ? visible(value.S) : plain(value).replace(/\n */g, " ");
+  return text.length > BRIEF_CHARACTERS ? `${text.slice(0, BRIEF_CHARACTERS)}…` : text;
+}

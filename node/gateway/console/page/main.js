@@ -1,0 +1,100 @@
+// Signs in, and shows the page that the address names: #PAGE?PARAMETERS.
+import { connect, mustSignIn, session, signIn, signOut } from "./api.js";
+import * as clusterPages from "./cluster.js";
+import { byId, el, empty, update } from "./dom.js";
+import { items } from "./items.js";
+import { survey } from "./survey.js";
+import { tables } from "./tables.js";
+
+const REFRESH_MS = 2000;
+const DATA_PAGES = new Map(Object.entries({ tables, items }));
+const view = byId("view");
+const form = byId("sign-in");
+let visits = 0;
+
+function complain(text) {
+  byId("problem").textContent = text;
+  byId("problem").hidden = !text;
+}
+
+function go(page, parameters) {
+  history.pushState(null, "", `#${page}?${new URLSearchParams(Object.entries(parameters).filter(([, value]) => value))}`);
+  show();
+}
+
+function leave(why) {
+  signOut();
+  show();
+  complain(why);
+}
+
+// One stay on a page. Answers that arrive after the next has begun are dropped.
+function beginVisit() {
+  const number = ++visits;
+  const current = () => number === visits;
+  const fail = (error) => {
+    if (!current()) return;
+    if (error.badKey) leave("This access key was not accepted. It is wrong, has expired or was revoked.");
+    else complain(error.message);
+  };
+  const attempt = (work) => {
+    if (current()) complain("");
+    return work().catch(fail);
+  };
+  return { current, fail, attempt, go };
+}
+
+async function watch(render, visit) {
+  if (!visit.current()) return;
+  try {
+    const cluster = !document.hidden && await survey();
+    if (cluster && visit.current()) {
+      complain("");
+      update(view, el("div", render(cluster)));
+    }
+  } catch (error) {
+    if (error.denied && visit.current()) {
+      if (!location.hash) return location.replace("#tables");
+      return view.replaceChildren(empty("This access key may not view the cluster. It needs the right --cluster view."));
+    }
+    visit.fail(error);
+  }
+  setTimeout(watch, REFRESH_MS, render, visit);
+}
+
+function show() {
+  const visit = beginVisit();
+  const [asked, query] = location.hash.slice(1).split("?");
+  const page = DATA_PAGES.has(asked) || asked in clusterPages ? asked : "overview";
+  const section = page === "items" ? "#tables" : `#${page}`;
+  for (const tab of byId("pages").children) tab.ariaCurrent = tab.hash === section ? "page" : null;
+  form.hidden = !mustSignIn();
+  view.hidden = byId("pages").hidden = mustSignIn();
+  byId("account").hidden = !session();
+  byId("key-id").textContent = session()?.id;
+  byId("item").close();
+  byId("item-text").replaceChildren();
+  view.replaceChildren();
+  complain("");
+  if (mustSignIn()) return form.key.focus();
+  if (!DATA_PAGES.has(page)) return watch(clusterPages[page], visit);
+  visit.attempt(async () => {
+    const content = await DATA_PAGES.get(page)(Object.fromEntries(new URLSearchParams(query)), visit);
+    if (visit.current()) view.replaceChildren(content);
+  });
+}
+
+form.key.oninput = () => {
+  const [id, secret, token = ""] = form.key.value.trim().split(/\s+/);
+  if (secret) [form.key.value, form.secret.value, form.token.value] = [id, secret, token];
+};
+form.onsubmit = () => {
+  signIn(form.key.value.trim(), form.secret.value.trim(), form.token.value.trim());
+  form.secret.value = form.token.value = "";
+  show();
+};
+document.querySelector("main").addEventListener("submit", (event) => event.preventDefault());
+byId("sign-out").onclick = () => leave("");
+byId("unencrypted").hidden = isSecureContext;
+addEventListener("hashchange", show);
+connect().then(show, (error) => complain(error.message));

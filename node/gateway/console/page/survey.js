@@ -1,0 +1,71 @@
+// Asks for the cluster's state, and adds up what the nodes say.
+import { call } from "./api.js";
+
+const HISTORY_POINTS = 60;
+const BURST_MS = 1000;
+const history = [];
+
+const sum = (rows, field) => rows.reduce((total, row) => total + (row[field] ?? 0), 0);
+export const load = (row) => row.reads + row.writes;
+
+// As in `fastpath cluster hot`: a node that has just started counted for a moment only.
+function addRates(nodes, groups) {
+  const leastMs = Math.min(120000, Math.max(1, ...nodes.map((node) => node.windowMs)));
+  const keys = new Map();
+  for (const node of nodes) {
+    const add = (rates, counted) => {
+      for (const kind of ["reads", "writes"]) rates[kind] += 1000 * counted[kind] / Math.max(node.windowMs, leastMs);
+    };
+    for (const counted of node.counts) {
+      add(groups.get(counted.group), counted);
+      for (const key of counted.keys) {
+        const name = JSON.stringify([key.table, key.key]);
+        if (!keys.has(name)) keys.set(name, { ...key, group: counted.group, reads: 0, writes: 0 });
+        add(keys.get(name), key);
+      }
+    }
+  }
+  return [...keys.values()].sort((a, b) => load(b) - load(a));
+}
+
+function judge(group) {
+  const sound = group.replicas.filter((replica) => !replica.failure);
+  const working = group.voters.filter((voter) => sound.some((replica) => replica.node === voter));
+  const [leader] = sound.filter((replica) => replica.role === "leader").sort((a, b) => b.term - a.term);
+  const [tone, state] = 2 * working.length <= group.voters.length ? ["bad", "no majority"]
+    : !leader ? ["bad", "no leader"]
+    : working.length < group.voters.length ? ["warn", "lacks a replica"] : ["good", "healthy"];
+  return { ...group, working, leader, tone, state };
+}
+
+// Similar slow requests that ended together become one row, with the longest time.
+function inBursts(requests) {
+  const bursts = [];
+  const latest = new Map();
+  for (const request of requests.sort((a, b) => a.ageMs - b.ageMs)) {
+    const kind = JSON.stringify([request.node, request.group, request.operation, request.table, request.outcome]);
+    const burst = latest.get(kind);
+    if (burst && request.ageMs - burst.ageMs < BURST_MS) {
+      Object.assign(burst, { times: burst.times + 1, tookMs: Math.max(burst.tookMs, request.tookMs) });
+    } else {
+      bursts.push({ ...request, times: 1 });
+      latest.set(kind, bursts.at(-1));
+    }
+  }
+  return bursts;
+}
+
+export async function survey() {
+  const cluster = await call("DescribeCluster", {}, "FastpathConsole");
+  const { nodes } = cluster;
+  const ofAllNodes = (list) => nodes.flatMap((node) => node[list].map((row) => ({ ...row, node: node.id })));
+  const groups = new Map(cluster.groups.map((group) => [group.id, { ...group, replicas: [], reads: 0, writes: 0 }]));
+  for (const replica of ofAllNodes("replicas")) groups.get(replica.group).replicas.push(replica);
+  const keys = addRates(nodes, groups);
+  // Load and sizes come from meta's leader. Without one they are unknown, not 0.
+  const known = nodes.some((node) => node.state);
+  const total = known ? { reads: sum(nodes, "reads"), writes: sum(nodes, "writes"), bytes: sum(nodes, "bytes") } : {};
+  if (known && history.push(total) > HISTORY_POINTS) history.shift();
+  const slow = inBursts(ofAllNodes("slow"));
+  return { ...cluster, groups: [...groups.values()].map(judge), keys, slow, total, history };
+}

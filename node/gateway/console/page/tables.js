@@ -1,0 +1,39 @@
+// The list of tables. Every group measures a table that is described, so only one page of them is.
+import { call } from "./api.js";
+import { badge, card, el, link, quiet, table } from "./dom.js";
+import { NONE, bytes, count, plural, visible } from "./format.js";
+
+const PAGE_TABLES = 25;
+
+export const indexesOf = (described) => [...described.GlobalSecondaryIndexes ?? [], ...described.LocalSecondaryIndexes ?? []];
+
+async function allNames(after) {
+  const { TableNames, LastEvaluatedTableName: last } = await call("ListTables", { ExclusiveStartTableName: after });
+  return last ? [...TableNames, ...await allNames(last)] : TableNames;
+}
+
+// One table may fail, for example if it was just deleted.
+const describe = (TableName) =>
+  call("DescribeTable", { TableName }).then((answer) => answer.Table, (error) => ({ TableName, error }));
+
+const COLUMNS = [
+  ["Table", (row) => link("items", { table: row.TableName }, row.TableName)],
+  ["State", ({ error, TableStatus: state }) => error?.denied ? badge("plain", "no rights")
+    : error ? badge("bad", error.message) : badge(state === "ACTIVE" ? "good" : "warn", state.toLowerCase())],
+  ["Key", (row) => row.KeySchema?.map((key) => visible(key.AttributeName)).join(", ") ?? NONE],
+  ["Indexes", (row) => indexesOf(row).map(({ IndexName: index }) =>
+    link("items", { table: row.TableName, index }, badge("plain", index)))],
+  ["Items", (row) => count(row.ItemCount), "number"], ["Size", (row) => bytes(row.TableSizeBytes), "number"],
+];
+
+export async function tables({ name = "", from = 0 }, { go }) {
+  const names = (await allNames()).filter((known) => known.toLowerCase().includes(name.toLowerCase()));
+  const end = Number(from) + PAGE_TABLES;
+  const rows = await Promise.all(names.slice(from, end).map(describe));
+  const search = el("input", { type: "search", placeholder: "Find a table", ariaLabel: "Find a table", value: name });
+  return card("Tables", el("form", { onsubmit: () => go("tables", { name: search.value }) }, search),
+    table(COLUMNS, rows, name ? "No table has such a name." : "There are no tables yet."),
+    el("footer", quiet(`${plural(names.length, "table")}. Large ones are estimated.`),
+      from > 0 && link("tables", { name, from: Math.max(0, from - PAGE_TABLES) }, "Previous"),
+      end < names.length && link("tables", { name, from: end }, "Next")));
+}

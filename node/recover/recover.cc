@@ -1,0 +1,147 @@
+#include "node/recover/recover.h"
+
+#include <CLI/CLI.hpp>
+#include <cstdio>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/time/time.h"
+#include "node/environment/identity.h"
+#include "node/io/clock.h"
+#include "node/recover/new_store.h"
+#include "node/recover/tables.h"
+
+namespace fastpath::node {
+namespace recover {
+namespace {
+
+constexpr raft::NodeId kOnlyNode = 1;
+constexpr char kRecoverFooter[] =
+    R"(Use it only if the lost nodes cannot be started again. Writes that reached none of
+the given folders are lost, although they were acknowledged. So a transaction over
+several groups may be there in part. A backup is older, but shows one moment.
+
+The new cluster has another id, and refuses the old nodes. Start a node on --data,
+and let other nodes join it with empty folders.
+
+Exit codes: 0 ok; 1 nothing was recovered; 2 a wrong command line or folder.)";
+
+struct Order {
+  std::vector<std::string> from;
+  std::string data;
+  bool dry_run = false;
+  bool empty_lost_groups = false;
+};
+
+void PrintSources(const api::Map& map, const Remnants& remnants) {
+  const auto print = [](const std::string& group, const std::string& time,
+                        const std::string& from) {
+    debug::PrintLine(absl::StrFormat("%-5s  %-24s  %s", group, time, from));
+  };
+  print("GROUP", "LAST CHANGE", "FROM");
+  for (const api::GroupDescriptor& group : map.groups()) {
+    const auto found = remnants.find(group.group());
+    if (found == remnants.end()) {
+      print(absl::StrCat(group.group()), "-", "LOST");
+      continue;
+    }
+    const auto time = absl::FromUnixMicros(static_cast<int64_t>(found->second.state.applied.stamp));
+    print(absl::StrCat(group.group()),
+          absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", time, absl::UTCTimeZone()),
+          found->second.folder);
+  }
+  std::fflush(stdout);
+}
+
+// Makes the new node the only member of every group, in the map and in the groups' own rows.
+void TakeOverGroups(const Remnants& remnants, api::Map& map, storage::WriteBatch& batch) {
+  const partition::GroupState& meta = remnants.at(raft::kMetaGroup).state;
+  raft::ReplicaId replica = 0;
+  for (api::GroupDescriptor& group : *map.mutable_groups()) {
+    const raft::Configuration alone{{{++replica, kOnlyNode}}, {}, {}};
+    const auto found = remnants.find(group.group());
+    if (found == remnants.end()) {
+      partition::SetMembers(alone, group);
+      partition::BootstrapGroup(group, meta.applied.stamp, batch, meta.catalog.version());
+      continue;
+    }
+    group = found->second.state.catalog.Descriptor(alone);
+    storage::AppliedRow applied = found->second.state.applied;
+    applied.configuration = alone;
+    batch.Put(storage::AppliedKey(group.group()), storage::EncodeAppliedRow(applied));
+  }
+}
+
+absl::Status WriteCluster(const Remnants& remnants, const std::string& data) {
+  SystemRandom random;
+  const Identity identity{RandomId(random), RandomId(random), kOnlyNode};
+  const partition::Meta& meta = remnants.at(raft::kMetaGroup).state.meta;
+  api::Map map = meta.map();
+  map.set_cluster_id(identity.cluster_id);
+  map.clear_removed_nodes();
+  map.clear_nodes();
+  api::Node& node = *map.add_nodes();  // It reports its addresses when it starts.
+  node.set_id(identity.node);
+  node.set_incarnation(identity.incarnation);
+  storage::WriteBatch changes;
+  TakeOverGroups(remnants, map, changes);
+  const absl::StatusOr<storage::SpaceId> used = ReconcileTables(remnants, map, changes);
+  if (!used.ok()) return used.status();
+  meta.PutAsNewCluster(map, *used, changes);
+  PutIdentity(identity, changes);
+  if (absl::Status written = WriteStore(data, remnants, changes); !written.ok()) return written;
+  debug::PrintLine(absl::StrCat(data, " now holds the only node of the new cluster ",
+                                Hex(identity.cluster_id), "; never start the old nodes again"));
+  return absl::OkStatus();
+}
+
+absl::Status Recover(const Order& order) {
+  if (!order.dry_run) {
+    if (order.data.empty()) return absl::InvalidArgumentError("--data is required");
+    if (absl::Status unused = CheckUnused(order.data); !unused.ok()) return unused;
+  }
+  Survivors survivors;
+  for (const std::string& folder : order.from) {
+    if (absl::Status added = survivors.Add(folder); !added.ok()) return added;
+  }
+  const Remnants& remnants = survivors.newest();
+  if (!remnants.contains(raft::kMetaGroup)) {
+    return absl::DataLossError(
+        "no folder has the meta group (0); give more nodes' folders, or restore a backup");
+  }
+  const api::Map& map = remnants.at(raft::kMetaGroup).state.meta.map();
+  PrintSources(map, remnants);
+  if (std::ssize(remnants) < map.groups_size() && !order.empty_lost_groups) {
+    return absl::DataLossError(
+        "no folder has the groups marked LOST; give more nodes' folders, restore a backup, or give "
+        "their items up with --empty-lost-groups");
+  }
+  return order.dry_run ? absl::OkStatus() : WriteCluster(remnants, order.data);
+}
+
+}  // namespace
+}  // namespace recover
+
+int RunRecover(int argc, const char* const* argv) {
+  recover::Order order;
+  CLI::App app("Makes a new cluster of one node from the rest of a cluster without a majority.",
+               "fastpathd recover");
+  app.footer(recover::kRecoverFooter);
+  app.add_option("--from", order.from, "data folders of stopped nodes; they are only read")
+      ->required();
+  app.add_option("--data", order.data, "folder for the new node; needs room for all groups");
+  app.add_flag("--dry-run", order.dry_run, "show where each group would come from");
+  app.add_flag("--empty-lost-groups", order.empty_lost_groups,
+               "start groups that no folder has without their items");
+  try {
+    app.parse(argc, argv);
+  } catch (const CLI::ParseError& error) {
+    return app.exit(error) == 0 ? 0 : 2;
+  }
+  const absl::Status status = recover::Recover(order);
+  return status.ok() ? 0 : debug::Report(status);
+}
+
+}  // namespace fastpath::node

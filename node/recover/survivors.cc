@@ -1,0 +1,73 @@
+#include "node/recover/survivors.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "node/environment/identity.h"
+
+namespace fastpath::node::recover {
+
+absl::Status Survivors::Add(const std::string& folder) {
+  auto store = debug::StoppedStore::Open(folder);
+  if (!store.ok()) return store.status();
+  stores_.push_back(*std::move(store));
+  auto opened = stores_.back()->OpenEngine();
+  if (!opened.ok()) return opened.status();
+  storage::Engine& engine = *engines_.emplace_back(*std::move(opened));
+  if (absl::Status same = CheckCluster(folder, engine); !same.ok()) return same;
+  debug::Options options;
+  options.replay = options.past_commit = true;
+  const auto groups = debug::LoadGroups(*stores_.back(), &engine, options);
+  if (!groups.ok()) {
+    return absl::DataLossError(absl::StrCat(folder, ": ", groups.status().message()));
+  }
+  for (const debug::GroupState& group : *groups) {
+    const absl::Status status =
+        group.machine.ok() ? Offer(group.group, folder, engine) : group.machine.status();
+    if (status.ok()) continue;
+    const std::string why = absl::StrCat(folder, ", group ", group.group, ": ", status.message());
+    if (!absl::IsDataLoss(status)) return absl::UnavailableError(why);
+    debug::PrintDamage(why);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Survivors::CheckCluster(const std::string& folder, storage::Engine& engine) {
+  absl::StatusOr<std::optional<Identity>> identity;
+  LoadIdentity(&engine, [&](auto loaded) { identity = std::move(loaded); });
+  if (!identity.ok()) return identity.status();
+  const std::string cluster = identity->value_or(Identity()).cluster_id;
+  if (cluster.empty()) return absl::FailedPreconditionError(folder + " never joined a cluster");
+  if (cluster_id_.empty()) cluster_id_ = cluster;
+  if (cluster == cluster_id_) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(folder, " belongs to cluster ", Hex(cluster),
+                                                    ", the folders before it to ",
+                                                    Hex(cluster_id_)));
+}
+
+// The rule of Raft's elections: the log with the higher last term wins, and then the longer one.
+absl::Status Survivors::Offer(raft::GroupId group, const std::string& folder,
+                              storage::Engine& engine) {
+  absl::StatusOr<partition::GroupState> state;
+  partition::LoadGroupState(group, &engine, [&](auto loaded) { state = std::move(loaded); });
+  if (!state.ok()) return state.status();
+  const auto end = [](const partition::GroupState& of) {
+    return std::pair(of.applied.term, of.applied.index);
+  };
+  const auto known = newest_.find(group);
+  if (known == newest_.end() || end(known->second.state) < end(*state)) {
+    newest_.insert_or_assign(group, Remnant{folder, &engine, *std::move(state)});
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::vector<storage::KeyValue>> TakeRows(storage::Engine& engine,
+                                                        storage::KeyRange& range) {
+  absl::StatusOr<storage::ScanResult> page;
+  engine.Scan(range, {}, [&](auto found) { page = std::move(found); });
+  if (!page.ok()) return page.status();
+  if (!page->rows.empty()) range.begin = page->rows.back().first + '\0';
+  return std::move(page->rows);
+}
+
+}  // namespace fastpath::node::recover

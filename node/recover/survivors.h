@@ -1,0 +1,46 @@
+// The newest replica of each group that some stopped nodes' folders hold, with its whole log
+// applied in memory. For `fastpathd recover`.
+//
+// Threads: blocks in the caller's.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "node/debug/debug.h"
+#include "partition/group_state.h"
+
+namespace fastpath::node::recover {
+
+struct Remnant {
+  std::string folder;
+  storage::Engine* engine = nullptr;  // Answers inline. Its writes stay in memory.
+  partition::GroupState state;
+};
+using Remnants = std::map<raft::GroupId, Remnant>;
+
+class Survivors {
+ public:
+  // Damaged replicas are reported and left out. FailedPrecondition: the folder is in use, or
+  // belongs to another cluster than the earlier ones.
+  absl::Status Add(const std::string& folder);
+  Remnants& newest() { return newest_; }
+
+ private:
+  absl::Status CheckCluster(const std::string& folder, storage::Engine& engine);
+  absl::Status Offer(raft::GroupId group, const std::string& folder, storage::Engine& engine);
+
+  std::string cluster_id_;
+  std::vector<std::unique_ptr<debug::StoppedStore>> stores_;  // They hold the folders' locks.
+  std::vector<std::unique_ptr<storage::Engine>> engines_;
+  Remnants newest_;
+};
+
+// Reads the first rows of `range` from a remnant's engine, and takes them out of the range. No
+// rows: the range has ended.
+absl::StatusOr<std::vector<storage::KeyValue>> TakeRows(storage::Engine& engine,
+                                                        storage::KeyRange& range);
+
+}  // namespace fastpath::node::recover

@@ -1,0 +1,93 @@
+#include "node/recover/tables.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+namespace fastpath::node::recover {
+namespace {
+
+using Tables = std::map<storage::SpaceId, api::Table>;
+
+// A dropped table keeps a row in its group, but is not among the catalog's tables.
+absl::Status AddDropped(const Remnant& remnant, std::set<storage::SpaceId>& dropped) {
+  const partition::Catalog& catalog = remnant.state.catalog;
+  const std::string prefix = storage::GroupKey(catalog.group(), storage::GroupRow::kTable);
+  storage::KeyRange range{prefix, prefix + std::string(sizeof(storage::SpaceId), '\xff')};
+  while (true) {
+    const auto rows = TakeRows(*remnant.engine, range);
+    if (!rows.ok() || rows->empty()) return rows.status();
+    for (const auto& [key, value] : *rows) {
+      const auto space = static_cast<storage::SpaceId>(storage::GetBig(key.substr(prefix.size())));
+      if (catalog.FindSpace(space) == nullptr) dropped.insert(space);
+    }
+  }
+}
+
+// A group's row of a table, as meta would have it. `before` has the fields that groups lack.
+api::Table ForMeta(api::Table table, const api::Table& before) {
+  table.set_state(api::UPDATING);
+  table.set_deletion_protection(before.deletion_protection());
+  if (before.has_throughput()) *table.mutable_throughput() = before.throughput();
+  table.clear_ttl_change();
+  table.clear_floors();
+  for (api::Index& index : *table.mutable_indexes()) index.clear_fill_from();
+  return table;
+}
+
+void LearnNewer(const partition::Catalog& catalog, partition::Stamp meta_ended, Tables& tables) {
+  for (const api::Table& table : catalog.tables()) {
+    const auto known = tables.find(table.space());
+    const bool newer = known == tables.end() ? table.created() > meta_ended
+                                             : table.revision() > known->second.revision();
+    if (newer) tables[table.space()] = ForMeta(table, tables[table.space()]);
+  }
+}
+
+void DropOthers(const Remnant& remnant, const Tables& kept, storage::WriteBatch& batch) {
+  for (api::Table table : remnant.state.catalog.tables()) {
+    if (kept.contains(table.space())) continue;
+    table.set_state(api::DELETING);
+    command::Outcome outcome;
+    remnant.state.catalog.SetTable(table, remnant.state.applied.stamp, batch, outcome);
+  }
+}
+
+bool AllGroupsHave(const api::Table& table, const api::Map& map, const Remnants& remnants) {
+  return std::ranges::all_of(map.groups(), [&](const api::GroupDescriptor& group) {
+    if (group.group() == raft::kMetaGroup) return true;
+    const auto remnant = remnants.find(group.group());
+    if (remnant == remnants.end()) return false;
+    const api::Table* known = remnant->second.state.catalog.FindSpace(table.space());
+    return known != nullptr && known->revision() == table.revision();
+  });
+}
+
+}  // namespace
+
+absl::StatusOr<storage::SpaceId> ReconcileTables(const Remnants& remnants, api::Map& map,
+                                                 storage::WriteBatch& batch) {
+  Tables tables;
+  std::set<storage::SpaceId> dropped;
+  for (const api::Table& table : map.tables()) {
+    tables[table.space()] = table;
+    if (table.state() == api::DELETING) dropped.insert(table.space());
+  }
+  for (const auto& [group, remnant] : remnants) {
+    LearnNewer(remnant.state.catalog, remnants.at(raft::kMetaGroup).state.applied.stamp, tables);
+    if (absl::Status read = AddDropped(remnant, dropped); !read.ok()) return read;
+  }
+  for (const storage::SpaceId space : dropped) tables.erase(space);
+  for (const auto& [group, remnant] : remnants) DropOthers(remnant, tables, batch);
+  map.clear_tables();
+  for (auto& [space, table] : tables) {
+    if (table.state() == api::ACTIVE && !AllGroupsHave(table, map, remnants)) {
+      table.set_state(api::UPDATING);
+    }
+    *map.add_tables() = table;
+  }
+  return std::max(dropped.empty() ? 0 : *dropped.rbegin(),
+                  tables.empty() ? 0 : tables.rbegin()->first);
+}
+
+}  // namespace fastpath::node::recover
