@@ -18,12 +18,12 @@ endif()
 find_package(CLI11 REQUIRED)
 find_package(simdjson REQUIRED)
 find_package(ZLIB REQUIRED)
-file(GLOB cli CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/cli/*.cc
+file(GLOB cli CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/cli/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/cli/keys/*.cc
      ${CMAKE_CURRENT_SOURCE_DIR}/cli/cluster/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/cli/import/*.cc)
 list(REMOVE_ITEM cli ${CMAKE_CURRENT_SOURCE_DIR}/cli/main.cc)
 add_library(fastpath_cli STATIC ${cli})
 target_link_libraries(fastpath_cli PUBLIC fastpath_client CLI11::CLI11 simdjson::simdjson
-                      absl::str_format absl::strings PRIVATE ZLIB::ZLIB)
+                      absl::str_format absl::strings absl::time PRIVATE ZLIB::ZLIB)
 fastpath_units(fastpath_cli)
 add_executable(fastpath cli/main.cc)
 target_link_libraries(fastpath PRIVATE fastpath_cli)

@@ -11,6 +11,7 @@
 #include "client/internal/batch.h"
 #include "client/internal/floor.h"
 #include "client/internal/impl.h"
+#include "client/internal/io/key_watch.h"
 #include "client/internal/io/tls/context.h"
 #include "client/internal/loop.h"
 #include "client/internal/micros.h"
@@ -82,6 +83,7 @@ absl::StatusOr<Client> Client::Connect(Options options) {
   options.endpoints = model::SplitList(options.endpoints);
   if (absl::Status status = Validate(options); !status.ok()) return status;
   if (absl::Status status = internal::CompleteTlsFiles(options.tls); !status.ok()) return status;
+  if (absl::Status status = internal::PrepareKey(options); !status.ok()) return status;
   return Client(std::make_shared<Impl>(std::move(options)));
 }
 

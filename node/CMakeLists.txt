@@ -7,7 +7,7 @@ find_package(PkgConfig REQUIRED)
 pkg_check_modules(JEMALLOC IMPORTED_TARGET jemalloc)
 
 # The folders in order: each uses only those before it (tests/style/rules.py).
-set(logic_folders config environment peers replica background shard cluster transactions)
+set(logic_folders config environment peers replica background shard access cluster transactions)
 list(TRANSFORM logic_folders APPEND /*.cc OUTPUT_VARIABLE logic_sources)
 file(GLOB logic CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cc ${logic_sources})
 list(REMOVE_ITEM logic main.cc)
@@ -17,7 +17,7 @@ file(GLOB io CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/io/*.cc)
 add_library(fastpath_node_core STATIC ${logic})
 fastpath_protos(fastpath_node_core peers/peer.proto)
 target_link_libraries(fastpath_node_core PUBLIC fastpath_partition fastpath_storage fastpath_raft
-                      spdlog::spdlog CLI11::CLI11 tomlplusplus::tomlplusplus)
+                      spdlog::spdlog CLI11::CLI11 tomlplusplus::tomlplusplus absl::time)
 fastpath_precompile(fastpath_node_core <spdlog/spdlog.h> [["node/peers/peer.pb.h"]])
 
 # DynamoDB's JSON API: a client inside the node.

@@ -19,6 +19,7 @@
 #include <filesystem>
 #include <fstream>
 #include <memory>
+#include <mutex>
 #include <thread>
 
 #include "absl/strings/str_cat.h"
@@ -58,7 +59,8 @@ constexpr Micros kTlsWatch_us = 1'000'000;
 // Locks the data folder until the process ends, so that no two processes share it.
 absl::Status LockData(const std::string& data) {
   std::error_code error;
-  std::filesystem::create_directories(data, error);
+  // The folder will hold the secrets of access keys.
+  if (std::filesystem::create_directories(data, error)) chmod(data.c_str(), 0700);
   if (error) {
     return absl::UnavailableError(absl::StrCat("cannot create ", data, ": ", error.message()));
   }
@@ -138,17 +140,23 @@ class Process {
     http_->SetConsole(std::bind_front(&Process::ServeConsole, this));
     if (config_.node.http_advertise.empty()) config_.node.http_advertise = *http;
     if (absl::Status status = OpenGateway(); !status.ok()) return status;
-    node_ = std::make_unique<Node>(
-        config_.node,
-        Ports{&clock_, &random_, &executor_, &clients_, &peers_, disk_.get(), engine_.get()},
-        Node::Callbacks{.ready = [this] { Ready(); },
-                        .failed =
-                            [this](const absl::Status&) {
-                              exit_code_ = 1;
-                              executor_.Stop();
-                            },
-                        .removed = [this] { Removed(); },
-                        .restart = [this] { Restart(); }});
+    node_ =
+        std::make_unique<Node>(config_.node,
+                               Ports{&clock_, &random_, &executor_, &clients_, &peers_, disk_.get(),
+                                     engine_.get(), &secrets_},
+                               Node::Callbacks{.ready = [this] { Ready(); },
+                                               .failed =
+                                                   [this](const absl::Status&) {
+                                                     exit_code_ = 1;
+                                                     executor_.Stop();
+                                                   },
+                                               .removed = [this] { Removed(); },
+                                               .restart = [this] { Restart(); },
+                                               .keys =
+                                                   [this](std::shared_ptr<const auth::Keys> keys) {
+                                                     const std::lock_guard lock(keys_mutex_);
+                                                     keys_ = std::move(keys);
+                                                   }});
     return absl::OkStatus();
   }
 
@@ -183,6 +191,10 @@ class Process {
     gateway::GatewayOptions options{.endpoints = {node_->client_address()}, .keys = std::nullopt};
     options.tls = tls_.DiallingFiles();
     if (!config_.gateway.insecure_no_auth) options.keys.emplace(config_.gateway.access_keys);
+    options.cluster_keys = [this] {
+      const std::lock_guard lock(keys_mutex_);
+      return keys_;
+    };
     gateway_->Serve([this, options](client::internal::Ports ports) {
       return Counted(std::make_unique<DynamoDb>(options, ports), &operations_);
     });
@@ -255,6 +267,10 @@ class Process {
   NodeTls tls_{config_};
   SystemClock clock_;
   SystemRandom random_;
+  SecretRandom secrets_;
+  std::mutex keys_mutex_;
+  std::shared_ptr<const auth::Keys>
+      keys_;  // The node sets them, and the gateway's thread reads them.
   AsioExecutor executor_;
   TcpNetwork clients_{&executor_,
                       {.preface = std::string(kClientPreface),

@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "node/access/key_admin.h"
+#include "node/access/key_store.h"
 #include "partition/catalog.h"
 #include "partition/map.h"
 #include "partition/state_machine.h"
@@ -132,17 +134,25 @@ void Node::Build() {
                               transactions_->settler().Settle(group, holders, std::move(done));
                             }});
   directory_ = std::make_unique<Directory>(env, shard_.get());
+  Random* secrets = ports_.secrets != nullptr ? ports_.secrets : ports_.random;
+  keys_ = std::make_unique<KeyStore>(env, shard_.get(), [this] {
+    if (callbacks_.keys) callbacks_.keys(keys_->keys());
+    reporter_->Changed();
+  });
+  key_admin_ = std::make_unique<KeyAdmin>(env, shard_.get(), secrets);
   transactions_ = std::make_unique<Transactions>(env, shard_.get(), directory_.get());
   transact_gets_ = std::make_unique<TransactGets>(env, shard_.get(), &transactions_->calls());
   meta_ = std::make_unique<MetaDriver>(env, shard_.get(), directory_.get());
   traffic_ = std::make_unique<Traffic>(ports_.clock, shard_.get(), directory_.get());
   strays_ = std::make_unique<Strays>(env, shard_.get(), directory_.get());
-  router_ = std::make_unique<Router>(
-      env, shard_.get(), directory_.get(), transactions_.get(), transact_gets_.get(),
-      Router::Management{meta_.get(), traffic_.get(), callbacks_.restart});
-  server_ = std::make_unique<Server>(env, ports_.client_network, router_.get());
-  reporter_ =
-      std::make_unique<Reporter>(env, shard_.get(), directory_.get(), traffic_.get(), &self_);
+  router_ = std::make_unique<Router>(env, shard_.get(), directory_.get(), transactions_.get(),
+                                     transact_gets_.get(),
+                                     Router::Management{meta_.get(), traffic_.get(), keys_.get(),
+                                                        key_admin_.get(), callbacks_.restart});
+  server_ =
+      std::make_unique<Server>(env, ports_.client_network, router_.get(), keys_.get(), secrets);
+  reporter_ = std::make_unique<Reporter>(env, shard_.get(), directory_.get(), traffic_.get(),
+                                         keys_.get(), &self_);
   stream_trim_ = std::make_unique<StreamTrim>(env, &shard_->replicas());
   ports_.engine->SetPersistedListener(lifetime_.Guard(
       [this](raft::GroupId group, raft::Index index) { shard_->Persisted(group, index); }));
@@ -233,6 +243,7 @@ void Node::Joined(const peer::JoinResult& result) {
   directory_->Update(result.map());
   storage::WriteBatch batch;
   PutIdentity(identity_, batch);
+  KeyStore::Put(result.keyring(), batch);
   spdlog::info("cluster_joined cluster={} node={}", Hex(identity_.cluster_id), identity_.node);
   Store(std::move(batch), [this] { Recover(); });
 }
@@ -253,6 +264,11 @@ void Node::Store(storage::WriteBatch batch, std::function<void()> then) {
 }
 
 void Node::Recover() {
+  keys_->Load(
+      [this](absl::Status status) { status.ok() ? RecoverGroups() : Fail(std::move(status)); });
+}
+
+void Node::RecoverGroups() {
   directory_->LoadStored(lifetime_.Guard([this] {
     shard_->Recover(log_->TakeRecovered(), lifetime_.Guard([this](absl::Status status) {
       if (!status.ok()) return Fail(std::move(status));
@@ -267,6 +283,7 @@ void Node::Run() {
   running_ = true;
   shard_->Run();
   reporter_->Start();
+  keys_->Start();
   Tick();
 }
 
@@ -275,11 +292,13 @@ void Node::Tick() {
   server_->Tick();
   transactions_->Tick();
   transport_->Beat();
+  keys_->Tick();
   reporter_->Tick();
   if (now >= next_slow_tick_) {
     next_slow_tick_ = now + kSlowTick_us;
     transport_->Tick();
     meta_->Tick();
+    key_admin_->Tick();
     traffic_->Tick();
     strays_->Tick();
     stream_trim_->Tick();
@@ -319,6 +338,8 @@ void Node::OnCall(raft::NodeId from, const peer::Call& call, Answerer answer) {
     refusal.set_message("this node is starting");
     return std::move(answer)(std::move(refusal));
   }
+  if (call.has_join() || call.has_report())
+    answer = key_admin_->WithKeyring(call, std::move(answer));
   if (call.op_case() == peer::Call::kJoin) return meta_->Join(call.join(), std::move(answer));
   if (from == 0) {
     refusal.set_message("a node outside the cluster may only ask to join");
@@ -327,6 +348,8 @@ void Node::OnCall(raft::NodeId from, const peer::Call& call, Answerer answer) {
   switch (call.op_case()) {
     case peer::Call::kReport:
       return meta_->Report(from, call.report(), std::move(answer));
+    case peer::Call::kAudit:
+      return key_admin_->Record(call.audit(), std::move(answer));
     case peer::Call::kAddReplica:
       return AddReplica(call.add_replica(), std::move(answer));
     case peer::Call::kMembers:

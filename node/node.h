@@ -29,6 +29,10 @@
 #include "node/transactions/transact_get.h"
 #include "node/transactions/transactions.h"
 
+namespace fastpath::auth {
+class Keys;
+}  // namespace fastpath::auth
+
 namespace fastpath::node {
 
 struct Ports {
@@ -39,6 +43,7 @@ struct Ports {
   Network* peer_network = nullptr;
   storage::Disk* disk = nullptr;
   storage::Engine* engine = nullptr;
+  Random* secrets = nullptr;  // Unpredictable. Null: `random`, which will do in a simulation.
 };
 
 class Node {
@@ -50,6 +55,8 @@ class Node {
     // These may be null, and may be called more than once.
     std::function<void()> removed;  // The cluster has removed this node for good.
     std::function<void()> restart;  // An operator asks for it.
+    // The keys that this node accepts from now on; first before `ready`.
+    std::function<void(std::shared_ptr<const auth::Keys>)> keys;
   };
   Node(NodeOptions options, Ports ports, Callbacks callbacks);
   ~Node();
@@ -104,6 +111,7 @@ class Node {
   // Writes and flushes, then calls `then`.
   void Store(storage::WriteBatch batch, std::function<void()> then);
   void Recover();
+  void RecoverGroups();
   void Run();
   void Tick();
   void TickEarly();  // Until Run: ends calls that are overdue.
@@ -143,6 +151,8 @@ class Node {
   std::unique_ptr<storage::RaftLog> log_;
   std::unique_ptr<Shard> shard_;
   std::unique_ptr<Directory> directory_;
+  std::unique_ptr<KeyStore> keys_;
+  std::unique_ptr<KeyAdmin> key_admin_;
   std::unique_ptr<Traffic> traffic_;
   std::unique_ptr<Strays> strays_;
   std::unique_ptr<Transactions> transactions_;

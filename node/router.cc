@@ -1,11 +1,17 @@
 #include "node/router.h"
 
+#include <spdlog/spdlog.h>
+
 #include <algorithm>
 #include <functional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "node/access/audit.h"
+#include "node/access/key_admin.h"
+#include "node/access/pass.h"
 #include "node/config/version.h"
+#include "partition/auth/needs.h"
 #include "partition/known_fields.h"
 #include "partition/meta.h"
 #include "partition/model/changes.h"
@@ -14,6 +20,7 @@ namespace fastpath::node {
 namespace {
 
 constexpr size_t kTableWaiterLimit = 1000;
+constexpr Micros kRestartAudit_us = 1'000'000;
 // A transaction holds its items no longer than this, whatever its client's deadline.
 constexpr Micros kTransactDeadline_us = 10'000'000;
 
@@ -73,7 +80,21 @@ Router::Router(const Environment& environment, Shard* shard, Directory* director
       group_queries_(environment, std::bind_front(&Router::Query, this)),
       started_(environment.clock->Monotonic()) {}
 
-void Router::Serve(const api::Request& request, ReplyDone done) {
+void Router::Serve(const api::Request& request, const std::shared_ptr<Pass>& pass, ReplyDone done) {
+  if (const Pass::Verdict verdict = pass->Judge(request); verdict.code != api::OK) {
+    return Refuse(done, verdict.code, verdict.message);
+  }
+  if (request.read_stream().wait_ms() == 0) return Route(request, *pass, std::move(done));
+  // A long poll must not bring records that were written after its key was revoked.
+  Route(request, *pass,
+        lifetime_.Guard([request, pass, done = std::move(done)](api::Reply& reply) mutable {
+          const Pass::Verdict verdict = pass->Judge(request);
+          verdict.code == api::OK ? std::move(done)(reply)
+                                  : Refuse(done, verdict.code, verdict.message);
+        }));
+}
+
+void Router::Route(const api::Request& request, const Pass& pass, ReplyDone done) {
   management_.traffic->Count(request);
   switch (request.op_case()) {
     case api::Request::kWrite:
@@ -105,11 +126,12 @@ void Router::Serve(const api::Request& request, ReplyDone done) {
       }
       return;
     case api::Request::kCreateTable:
-      return CreateOrDelete(request, std::move(done));
+      return CreateOrDelete(request, pass.AuditOf(request), std::move(done));
     case api::Request::kDeleteTable:
     case api::Request::kUpdateTable:
-      if (TableSpaceOf(request) != 0) return ChangeThat(request, std::move(done));
-      return ChangeNamed(request, std::move(done));
+      if (TableSpaceOf(request) != 0)
+        return ChangeThat(request, pass.AuditOf(request), std::move(done));
+      return ChangeNamed(request, pass.AuditOf(request), std::move(done));
     case api::Request::kDescribeTable:
       return DescribeTable(request.describe_table(), std::move(done));
     case api::Request::kTableSize:
@@ -142,11 +164,12 @@ void Router::Serve(const api::Request& request, ReplyDone done) {
     case api::Request::kCluster:
     case api::Request::kHot:
     case api::Request::kRestart:
-      return Manage(request, std::move(done));
-    case api::Request::kBackup:
-    case api::Request::kSignIn:
+      return Manage(request, pass, std::move(done));
     case api::Request::kKeys:
     case api::Request::kAudit:
+      return Access(request, pass, std::move(done));
+    case api::Request::kBackup:
+    case api::Request::kSignIn:  // The server answers it.
     case api::Request::OP_NOT_SET:
       break;
   }
@@ -240,7 +263,8 @@ Micros Router::DeadlineOf(const api::Request& request) const {
 
 // --------------------------------------------------------------------- tables
 
-void Router::CreateOrDelete(const api::Request& request, ReplyDone done) {
+void Router::CreateOrDelete(const api::Request& request, const api::AuditEntry& audit,
+                            ReplyDone done) {
   if (draining_) return Refuse(done, api::SHUTTING_DOWN, "this node is shutting down");
   Replica* meta = RequireMeta(done);
   if (meta == nullptr) return;
@@ -254,6 +278,7 @@ void Router::CreateOrDelete(const api::Request& request, ReplyDone done) {
   } else {
     *command.mutable_create_table()->mutable_table() = partition::DefinitionOf(asked);
   }
+  AddAudit(*meta, audit, command);
   meta->Propose(
       &command,
       lifetime_.Guard([this, deleting, done = std::move(done)](const Proposed& proposed) mutable {
@@ -268,17 +293,18 @@ Replica* Router::RequireMeta(ReplyDone& done) {
   return nullptr;
 }
 
-void Router::ChangeNamed(const api::Request& request, ReplyDone done) {
-  if (request.has_delete_table()) return CreateOrDelete(request, std::move(done));
-  UpdateTable(request.update_table(), std::move(done));
+void Router::ChangeNamed(const api::Request& request, const api::AuditEntry& audit,
+                         ReplyDone done) {
+  if (request.has_delete_table()) return CreateOrDelete(request, audit, std::move(done));
+  UpdateTable(request.update_table(), audit, std::move(done));
 }
 
 // Changes the table with the given id, never a newer one with the same name. The leader checks the
 // id before it proposes, so the log's commands need not carry it. That is safe: the table is not
 // DELETING in the state applied here, so its removal cannot have been proposed yet (MetaDriver),
 // and it still has its name when this command is applied.
-void Router::ChangeThat(const api::Request& request, ReplyDone done) {
-  FromMeta(std::move(done), [this, request](const Replica&, ReplyDone& done) {
+void Router::ChangeThat(const api::Request& request, const api::AuditEntry& audit, ReplyDone done) {
+  FromMeta(std::move(done), [this, request, audit](const Replica&, ReplyDone& done) {
     const Replica* meta = RequireMeta(done);
     if (meta == nullptr) return;
     const bool deleting = request.has_delete_table();
@@ -288,14 +314,15 @@ void Router::ChangeThat(const api::Request& request, ReplyDone done) {
     if (table == nullptr || table->name() != name) {
       return Refuse(done, api::TABLE_NOT_FOUND, partition::TableNotFoundMessage(name));
     }
-    if (table->state() != api::DELETING) return ChangeNamed(request, std::move(done));
+    if (table->state() != api::DELETING) return ChangeNamed(request, audit, std::move(done));
     if (deleting) return AnswerOnceSettled(*table, deleting, std::move(done));
     Refuse(done, api::TABLE_BUSY, absl::StrCat("Table is being deleted: ", name));
   });
 }
 
 // Answers once meta has the change: a table whose TTL attribute changes is UPDATING.
-void Router::UpdateTable(const api::UpdateTableRequest& update, ReplyDone done) {
+void Router::UpdateTable(const api::UpdateTableRequest& update, const api::AuditEntry& audit,
+                         ReplyDone done) {
   if (draining_) return Refuse(done, api::SHUTTING_DOWN, "this node is shutting down");
   Replica* meta = RequireMeta(done);
   if (meta == nullptr) return;
@@ -303,6 +330,7 @@ void Router::UpdateTable(const api::UpdateTableRequest& update, ReplyDone done) 
   if (!Knows(*meta, VersionOf(update))) return Refuse(done, api::UNIMPLEMENTED, kOlderVersion);
   command::Command command;
   *command.mutable_update_table()->mutable_change() = update;
+  AddAudit(*meta, audit, command);
   meta->Propose(&command,
                 lifetime_.Guard([this, done = std::move(done)](const Proposed& proposed) mutable {
                   TableChanged(proposed, std::move(done));
@@ -417,6 +445,7 @@ void Router::FillStatus(api::StatusResult* status) const {
   status->set_cluster_id(env_.identity->cluster_id);
   status->set_version(kVersion);
   *status->mutable_tls() = env_.metrics->tls;
+  status->set_keys_required(management_.keys->keys()->required());
   status->set_boot(env_.transport->boot());
   status->set_uptime_ms(static_cast<uint64_t>(env_.clock->Monotonic() - started_) / 1000);
   for (const auto& [group, replica] : shard_->replicas()) {
@@ -436,25 +465,58 @@ void Router::Status(ReplyDone done) {
   std::move(done)(reply);
 }
 
-void Router::Manage(const api::Request& request, ReplyDone done) {
+void Router::Manage(const api::Request& request, const Pass& pass, ReplyDone done) {
   if (request.has_cluster()) {
     if (!partition::FullyKnownTree(request.cluster())) {
       return Refuse(done, api::UNIMPLEMENTED, kUnknownField);
     }
     return FromMeta(std::move(done),
-                    [this, asked = request.cluster()](const Replica&, ReplyDone& done) {
-                      management_.meta->Manage(asked, std::move(done));
+                    [this, asked = request.cluster(), audit = pass.AuditOf(request)](
+                        const Replica&, ReplyDone& done) {
+                      management_.meta->Manage(asked, audit, std::move(done));
                     });
   }
   api::Reply reply;
   if (request.has_hot()) {
     *reply.mutable_hot() = management_.traffic->Hot();
+    auth::HideUnreadable(pass.PermitFor(request), *reply.mutable_hot());
   } else if (!management_.restart) {
     return Refuse(done, api::UNIMPLEMENTED, "this node cannot restart itself");
   } else if (request.restart().boot() == env_.transport->boot()) {
-    env_.executor->Post(lifetime_.Guard(management_.restart));
+    Restart(pass.AuditOf(request));
   }
   std::move(done)(reply);
+}
+
+// A restart may be the cure for a meta group without a leader, so it goes ahead without its entry.
+void Router::Restart(api::AuditEntry audit) {
+  spdlog::warn("restart_asked key=\"{}\" from=\"{}\"", audit.key(), audit.from());
+  const raft::NodeId leader = directory_->LeaderOf(raft::kMetaGroup);
+  if (leader == 0) return env_.executor->Post(lifetime_.Guard(management_.restart));
+  absl::StrAppend(audit.mutable_action(), " ", env_.identity->node);
+  peer::Call call;
+  *call.mutable_audit() = std::move(audit);
+  env_.transport->Call(leader, std::move(call), kRestartAudit_us,
+                       lifetime_.Guard([this](const absl::StatusOr<peer::Answer>&) {
+                         env_.executor->Post(lifetime_.Guard(management_.restart));
+                       }));
+}
+
+void Router::Access(const api::Request& request, const Pass& pass, ReplyDone done) {
+  if (request.has_audit()) {
+    return FromMeta(std::move(done),
+                    [after = request.audit().after()](const Replica& meta, ReplyDone& done) {
+                      api::Reply reply;
+                      *reply.mutable_audit() = ReadAudit(meta, after);
+                      std::move(done)(reply);
+                    });
+  }
+  if (!partition::FullyKnownTree(request.keys()))
+    return Refuse(done, api::UNIMPLEMENTED, kUnknownField);
+  FromMeta(std::move(done), [this, asked = request.keys(), audit = pass.AuditOf(request)](
+                                const Replica&, ReplyDone& done) {
+    management_.key_admin->Manage(asked, audit, std::move(done));
+  });
 }
 
 void Router::Transfer(const api::TransferRequest& request, ReplyDone done) {

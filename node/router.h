@@ -1,11 +1,12 @@
 // Passes a client's request to the replica that can serve it, or answers where
 // to send it instead: NOT_LEADER and WRONG_GROUP carry the newest descriptor
-// that this node has, with its leader.
+// that this node has, with its leader. A request without the right gets neither.
 //
 // Threads: the shard's executor.
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -22,12 +23,18 @@
 
 namespace fastpath::node {
 
+class KeyAdmin;
+class KeyStore;
+class Pass;
+
 class Router {
  public:
   // The parts that serve operators.
   struct Management {
     MetaDriver* meta = nullptr;
     Traffic* traffic = nullptr;
+    const KeyStore* keys = nullptr;
+    KeyAdmin* key_admin = nullptr;
     std::function<void()> restart;  // Null: the node cannot restart itself.
   };
   Router(const Environment& environment, Shard* shard, Directory* directory,
@@ -35,7 +42,7 @@ class Router {
 
   // `request` is read during the call only. `done` runs once, maybe inline, or
   // never if the replica is destroyed: then the server answers at the deadline.
-  void Serve(const api::Request& request, ReplyDone done);
+  void Serve(const api::Request& request, const std::shared_ptr<Pass>& pass, ReplyDone done);
   // Meta's state or role changed: table changes that requests wait for may be complete.
   void MetaChanged();
   void StartDraining() { draining_ = true; }  // New writes are refused from now on.
@@ -50,18 +57,20 @@ class Router {
     ReplyDone done;
   };
 
+  void Route(const api::Request& request, const Pass& pass, ReplyDone done);
   void Write(const api::Request& request, ReplyDone done);
   void Query(raft::GroupId group, const api::QueryRequest& query, ReplyDone done);
   void TableSize(const api::Request& request, ReplyDone done);
   void Changes(const api::Request& request, ReplyDone done);  // Streams and owed rows.
   void TransactWrite(const api::Request& request, ReplyDone done);
   Micros DeadlineOf(const api::Request& request) const;
-  void CreateOrDelete(const api::Request& request, ReplyDone done);
-  void UpdateTable(const api::UpdateTableRequest& update, ReplyDone done);
+  void CreateOrDelete(const api::Request& request, const api::AuditEntry& audit, ReplyDone done);
+  void UpdateTable(const api::UpdateTableRequest& update, const api::AuditEntry& audit,
+                   ReplyDone done);
   // DeleteTable and UpdateTable: of the table that has the name now; or only of the one with the
   // given id.
-  void ChangeNamed(const api::Request& request, ReplyDone done);
-  void ChangeThat(const api::Request& request, ReplyDone done);
+  void ChangeNamed(const api::Request& request, const api::AuditEntry& audit, ReplyDone done);
+  void ChangeThat(const api::Request& request, const api::AuditEntry& audit, ReplyDone done);
   void TableChanged(const Proposed& proposed, ReplyDone done);
   void DescribeTable(const api::DescribeTableRequest& describe, ReplyDone done);
   // The local meta replica. If it does not lead, refuses the request and returns null.
@@ -74,7 +83,9 @@ class Router {
   void Map(const api::MapRequest& request, ReplyDone done);
   void KnownMap(uint64_t newer_than, ReplyDone& done) const;
   void Status(ReplyDone done);
-  void Manage(const api::Request& request, ReplyDone done);
+  void Manage(const api::Request& request, const Pass& pass, ReplyDone done);
+  void Restart(api::AuditEntry audit);
+  void Access(const api::Request& request, const Pass& pass, ReplyDone done);
   void Transfer(const api::TransferRequest& request, ReplyDone done);
   // If this node has no replica of the group, refuses the request and returns null.
   Replica* Require(raft::GroupId group, ReplyDone& done);

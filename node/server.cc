@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "node/access/pass.h"
 #include "partition/frame.h"
 
 namespace fastpath::node {
@@ -14,6 +15,8 @@ namespace {
 
 constexpr Micros kDefaultDeadline_us = 10'000'000;
 constexpr Micros kMaxDeadline_us = 60'000'000;
+// A connection without a valid key must not keep one of the limited places.
+constexpr Micros kSignInLimit_us = 10'000'000;
 constexpr size_t kSmallReplyBytes = 1024;
 constexpr size_t kArenaBlockBytes = 256u << 10;
 constexpr size_t kArenaResetBytes = 128u << 10;
@@ -34,10 +37,18 @@ bool MayTakeEffect(Op op) {
 struct Server::Session {
   std::unique_ptr<Connection> connection;
   size_t in_flight = 0;
+  std::shared_ptr<Pass> pass;  // Long polls keep it.
+  Micros accepted = 0;
 };
 
-Server::Server(const Environment& environment, Network* network, Router* router)
-    : env_(environment), network_(network), router_(router), arena_(ArenaOptions()) {}
+Server::Server(const Environment& environment, Network* network, Router* router, KeyStore* keys,
+               Random* secrets)
+    : env_(environment),
+      network_(network),
+      router_(router),
+      keys_(keys),
+      secrets_(secrets),
+      arena_(ArenaOptions()) {}
 
 Server::~Server() = default;
 
@@ -54,6 +65,9 @@ void Server::Accepted(std::unique_ptr<Connection> connection) {
   ++env_.metrics->connections_accepted;
   const uint64_t id = ++last_session_;
   auto session = std::make_unique<Session>();
+  session->pass =
+      std::make_shared<Pass>(Pass::Parts{keys_, env_.clock, secrets_}, connection->peer_address());
+  session->accepted = env_.clock->Monotonic();
   session->connection = std::move(connection);
   Connection* raw = session->connection.get();
   sessions_.emplace(id, std::move(session));
@@ -114,6 +128,10 @@ void Server::OnFrame(uint64_t session_id, std::string_view frame) {
   if (!request->ParseFromArray(frame.data(), static_cast<int>(frame.size()))) {
     return Unreadable(session_id, request->id());
   }
+  if (request->has_sign_in()) {
+    api::Reply reply = session.pass->SignIn(request->sign_in(), session.connection->exporter());
+    return Send(session, request->id(), Op::kAdmin, reply);
+  }
   const Micros now = env_.clock->Monotonic();
   const Micros asked = static_cast<Micros>(request->deadline_ms()) * 1000;
   InFlight taken{
@@ -141,7 +159,7 @@ void Server::OnFrame(uint64_t session_id, std::string_view frame) {
     ++writes_in_flight_;
   }
   requests_.emplace(token, std::move(taken));
-  router_->Serve(*request,
+  router_->Serve(*request, session.pass,
                  lifetime_.Guard([this, token](api::Reply& reply) { Finish(token, reply); }));
 }
 
@@ -225,8 +243,10 @@ void Server::Tick() {
   for (auto it = sessions_.begin(); it != sessions_.end();) {
     const size_t unsent = it->second->connection->buffered_bytes();
     const bool stuck = unsent > hard;
+    const bool stranger =
+        it->second->pass->stranger() && now - it->second->accepted > kSignInLimit_us;
     reply_bytes_ += unsent;
-    it = stuck ? sessions_.erase(it) : std::next(it);
+    it = stuck || stranger ? sessions_.erase(it) : std::next(it);
   }
 }
 

@@ -27,7 +27,8 @@ namespace fastpath::node {
 
 class Server {
  public:
-  Server(const Environment& environment, Network* network, Router* router);
+  Server(const Environment& environment, Network* network, Router* router, KeyStore* keys,
+         Random* secrets);
   ~Server();
 
   absl::StatusOr<std::string> Listen(const std::string& address);
@@ -64,6 +65,8 @@ class Server {
   const Environment env_;
   Network* network_;
   Router* router_;
+  KeyStore* keys_;
+  Random* secrets_;
   google::protobuf::Arena arena_;  // Of the requests being taken in.
   std::map<uint64_t, std::unique_ptr<Session>> sessions_;
   absl::flat_hash_map<uint64_t, InFlight> requests_;

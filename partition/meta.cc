@@ -102,6 +102,8 @@ bool Meta::Understands(const command::Command& command) {
     case command::Command::kIssueReplica:
     case command::Command::kSetDescriptor:
     case command::Command::kPlace:
+    case command::Command::kKeys:
+    case command::Command::kNote:
       return true;
     default:
       return false;
@@ -111,6 +113,7 @@ bool Meta::Understands(const command::Command& command) {
 bool Meta::Apply(const command::Command& command, raft::Index index, storage::WriteBatch& batch,
                  command::Outcome& outcome) {
   bool changed = false;
+  const size_t rows_before = batch.items().size();
   switch (command.op_case()) {
     case command::Command::kCreateTable:
       changed = CreateTable(command.create_table().table(), command.stamp(), batch, outcome);
@@ -136,8 +139,18 @@ bool Meta::Apply(const command::Command& command, raft::Index index, storage::Wr
     case command::Command::kPlace:
       changed = Place(command.place(), command.stamp(), batch, outcome);
       break;
+    case command::Command::kKeys:
+      if (absl::Status valid = access_.Change(command.keys(), command.stamp(), batch);
+          !valid.ok()) {
+        Refuse(outcome, api::INVALID, ToStd(valid.message()));
+      }
+      outcome.set_id(access_.keyring().version());
+      break;
     default:
       break;
+  }
+  if (command.has_audit() && (command.has_note() || batch.items().size() > rows_before)) {
+    access_.Record(command.audit(), command.stamp(), batch);
   }
   if (changed) {
     map_.set_version(index);

@@ -184,6 +184,9 @@ absl::Status Meta::Restore(std::string_view suffix, std::string_view value) {
     return Malformed();
   }
   value.remove_prefix(1);
+  if (MetaAccess::OwnsRow(suffix)) {
+    return access_.Restore(suffix, value);
+  }
   switch (static_cast<Row>(suffix[0])) {
     case Row::kCounters:
       return RestoreCounters(value);

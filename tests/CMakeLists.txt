@@ -64,7 +64,7 @@ function(fastpath_cluster_suite)
 endfunction()
 
 foreach(room linearizability raft storage partition node client gateway bench sim fault cluster package release fuzz
-             tls soak style)
+             tls soak access style)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${room}/CMakeLists.txt)
     add_subdirectory(${room})
   endif()

@@ -27,6 +27,7 @@ Client& Context::client() {
     options.endpoints = endpoints;
     options.tls = tls;
     options.deadline = timeout();
+    options.key_file = key_file;
     absl::StatusOr<Client> connected = Client::Connect(std::move(options));
     if (!connected.ok()) {
       PrintError(std::string(connected.status().message()));

@@ -27,6 +27,7 @@ struct Context {
   double timeout_s = 10;
   bool json = false;
   bool typed = false;
+  std::string key_file;
 
   Dialect dialect() const { return typed ? Dialect::kTyped : Dialect::kPlain; }
   std::chrono::milliseconds timeout() const {

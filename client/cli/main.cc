@@ -45,6 +45,8 @@ int main(int argc, char** argv) {
       ->capture_default_str();
   app.add_flag("--json", context.json, "Print JSON, for programs");
   app.add_flag("--typed", context.typed, "Items in DynamoDB's typed JSON");
+  app.add_option("--key-file", context.key_file,
+                 "File of the access key; without it $FASTPATH_KEY or $FASTPATH_KEY_FILE");
   app.set_version_flag("--version", std::string("fastpath ") + FASTPATH_VERSION);
   app.footer(kFooter);
   app.require_subcommand(1);
@@ -56,6 +58,7 @@ int main(int argc, char** argv) {
   AddImport(app, context, exit);
   AddExport(app, context, exit);
   AddClusterCommands(app, context, exit);
+  AddKeyCommands(app, context, exit);
   AddDebug(app, context, exit);
   try {
     app.parse(argc, argv);

@@ -127,7 +127,8 @@ class Tail {
   bool Outlasts(const Failure& failure) {
     const bool lasting = failure.code == api::TRIMMED || failure.code == api::TABLE_NOT_FOUND ||
                          failure.code == api::STREAM_NOT_FOUND || failure.code == api::INVALID ||
-                         failure.code == api::SHUTTING_DOWN;
+                         failure.code == api::SHUTTING_DOWN ||
+                         failure.code == api::UNAUTHENTICATED || failure.code == api::ACCESS_DENIED;
     if (failure.code == api::TRIMMED)
       Note("changes are missing; --accept-gaps goes on without them");
     if (lasting || arguments_.no_follow) return false;

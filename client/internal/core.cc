@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/internal/micros.h"
 #include "client/internal/op.h"
+#include "partition/auth/keys.h"
 #include "partition/frame.h"
 #include "partition/model/encoded.h"
 
@@ -18,6 +19,7 @@ bool Mutates(const api::Request& request) {
   return request.has_write() || request.has_transact_write() || request.has_create_table() ||
          request.has_delete_table() || request.has_update_table() || request.has_transfer() ||
          request.has_raise_floor() || request.has_settle_owed() || request.has_restart() ||
+         request.keys().change_case() != api::KeysRequest::CHANGE_NOT_SET ||
          (request.cluster().change_case() != api::ClusterRequest::CHANGE_NOT_SET &&
           !request.cluster().dry_run());
 }
@@ -66,6 +68,11 @@ void Core::Call(api::Request request, Target target, Micros timeout, Done done, 
   op.id = next_id_++;
   op.request = std::move(request);
   if (!trace_.empty()) op.request.set_trace(trace_.data(), trace_.size());
+  if (caller_ != nullptr) {
+    *op.request.mutable_caller() = *caller_;
+  } else if (standing_caller_) {
+    *op.request.mutable_caller() = *standing_caller_;
+  }
   op.target = target;
   op.done = std::move(done);
   op.bytes = op.request.ByteSizeLong();
@@ -77,6 +84,7 @@ void Core::Call(api::Request request, Target target, Micros timeout, Done done, 
   op.deadline = DeadlineAfter(timeout);
   op.try_timeout =
       ToMicros(options_.try_timeout) + Micros{op.request.read_stream().wait_ms()} * 1000;
+  if (op.mutates && op.request.has_keys()) op.try_timeout += auth::kKeyChangeWait_us;
   op.pause = pause;
 
   const bool waits = !waiting_.empty() || !HasRoom(op);
@@ -95,9 +103,12 @@ void Core::Call(api::Request request, Target target, Micros timeout, Done done, 
 }
 
 void Core::EndLater(Done done, Answer answer) {
-  ports_.executor->Post([alive = std::weak_ptr<char>(alive_), done = std::move(done),
-                         answer = std::move(answer)]() mutable {
-    if (!alive.expired()) done(std::move(answer));
+  auto caller = caller_ == nullptr ? nullptr : std::make_unique<api::Caller>(*caller_);
+  ports_.executor->Post([this, alive = std::weak_ptr<char>(alive_), done = std::move(done),
+                         answer = std::move(answer), caller = std::move(caller)]() mutable {
+    if (alive.expired()) return;
+    const Acting acting(*this, caller.get());
+    done(std::move(answer));
   });
 }
 
@@ -177,6 +188,7 @@ void Core::Finish(OpId id, Answer answer) {
   }
   if (!stopped_) AdmitWaiting();
   const Tracing tracing(*this, op->request.trace());
+  const Acting acting(*this, op->request.has_caller() ? &op->request.caller() : nullptr);
   op->done(std::move(answer));
 }
 

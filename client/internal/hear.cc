@@ -105,6 +105,7 @@ void Core::Learn(const Op& op, bool current, const api::Reply& reply) {
 
 void Core::OnError(Op& op, api::Reply reply) {
   ErrorClass error = ClassOf(reply.code());
+  if (in_node_ && reply.code() == api::UNAUTHENTICATED) error.again = Again::kLater;
   if (reply.code() == api::SESSION_EXPIRED && RenewSession(op)) return;
   bool give_up = error.again == Again::kNever ||
                  (reply.code() == api::INTERNAL && ++op.internal_errors >= kInternalLimit);

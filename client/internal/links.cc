@@ -1,10 +1,18 @@
 #include "client/internal/links.h"
 
 #include <cassert>
+#include <utility>
 
 #include "client/internal/retry.h"
 
 namespace fastpath::client::internal {
+namespace {
+
+// No operation's frames have these ids (op.h).
+constexpr uint64_t kChallengeFrame = 1;
+constexpr uint64_t kProofFrame = 2;
+
+}  // namespace
 
 Link& Links::At(const std::string& address) {
   std::shared_ptr<Link>& link = links_[address];
@@ -53,6 +61,7 @@ void Links::Dialled(const std::string& address, uint64_t generation,
                               if (!link || link->generation != generation || !link->channel) return;
                               link->heard_at = ports_.clock->Monotonic();
                               link->silent_since = 0;
+                              if (link->signing_in && AnswerChallenge(*link, frame)) return;
                               handlers_.frame(*link, frame);
                             },
                         .on_close =
@@ -62,13 +71,57 @@ void Links::Dialled(const std::string& address, uint64_t generation,
                                 Break(*link, std::string(why.message()));
                               }
                             }});
-  handlers_.opened(*link);
+  credentials_.id.empty() ? handlers_.opened(*link) : AskForChallenge(*link);
+}
+
+void Links::SignInAs(auth::Credentials credentials) {
+  if (credentials == credentials_) return;
+  credentials_ = std::move(credentials);
+  for (const auto& [address, link] : links_) {
+    if (link->state == Link::State::kOpen) AskForChallenge(*link);
+  }
+}
+
+void Links::AskForChallenge(Link& link) {
+  link.state = Link::State::kDialing;
+  link.signing_in = true;
+  if (link.silent_since == 0) link.silent_since = ports_.clock->Monotonic();
+  api::Request request;
+  request.set_id(kChallengeFrame);
+  request.mutable_sign_in();
+  link.channel->Send(request.SerializeAsString());
+}
+
+bool Links::AnswerChallenge(Link& link, std::string_view frame) {
+  api::Reply reply;
+  if (!reply.ParseFromArray(frame.data(), static_cast<int>(frame.size())) ||
+      reply.id() != kChallengeFrame) {
+    link.silent_since = link.heard_at;  // The challenge is still due.
+    return false;
+  }
+  // An older node sends none, and needs none. A longer one could include the exporter of another
+  // connection, on which the proof would then be valid.
+  if (reply.challenge().size() == auth::kChallengeBytes) {
+    api::Request request;
+    request.set_id(kProofFrame);
+    api::SignInRequest& sign_in = *request.mutable_sign_in();
+    sign_in.set_key(credentials_.id);
+    sign_in.set_token(credentials_.token);
+    sign_in.set_proof(
+        auth::Proof(credentials_.secret, reply.challenge(), link.channel->exporter()));
+    link.channel->Send(request.SerializeAsString());
+  }
+  link.signing_in = false;
+  link.state = Link::State::kOpen;
+  handlers_.opened(link);
+  return true;
 }
 
 void Links::Break(Link& link, std::string why) {
   assert(link.state != Link::State::kIdle);
   ++link.generation;
   link.state = Link::State::kIdle;
+  link.signing_in = false;
   link.error = std::move(why);
   link.retry_at = ports_.clock->Monotonic() + RedialMicros(*ports_.random, link.failures++);
   // This may run inside a handler of the channel, so the channel is destroyed later.

@@ -322,6 +322,8 @@ void Core::GoOnWithMap(const std::set<OpId>& waiting, const Answer& answer) {
     if (op == nullptr) continue;
     if (answer.outcome == Outcome::kOk) {
       Try(id);
+    } else if (answer.reply.code() == api::UNAUTHENTICATED) {
+      FinishLater(*op, api::UNAUTHENTICATED, answer.reply.message());
     } else {
       op->map_checks = 0;  // No map arrived.
       RetryLater(*op, Cause::kRoute, answer.reply.message());

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/access/audit.h"
 #include "node/cluster/mover.h"
 #include "node/cluster/overview.h"
 
@@ -83,6 +84,7 @@ void MetaDriver::Join(const peer::Join& join, Answerer answer) {
   command::Command command;
   *command.mutable_register_node()->mutable_node() = RowOf(join.node(), *meta);
   command.mutable_register_node()->mutable_node()->set_id(0);
+  AddAudit(*meta, DescribeJoin(join.node()), command);
   meta->Propose(
       &command,
       lifetime_.Guard([this, answer = std::move(answer)](const Proposed& proposed) mutable {
@@ -267,7 +269,7 @@ void MetaDriver::Place(Replica& meta) {
   if (mover_->Drive(meta)) idle_until_ = 0;
 }
 
-void MetaDriver::Manage(api::ClusterRequest request, ReplyDone done) {
+void MetaDriver::Manage(api::ClusterRequest request, api::AuditEntry audit, ReplyDone done) {
   const auto refuse = [](api::Code code, const std::string& why, ReplyDone& to) {
     api::Reply refusal;
     refusal.set_code(code);
@@ -295,6 +297,7 @@ void MetaDriver::Manage(api::ClusterRequest request, ReplyDone done) {
   if (meta->machine()->version() < partition::kPlaceVersion) {
     return refuse(api::UNIMPLEMENTED, "upgrade all nodes first", done);
   }
+  AddAudit(*meta, std::move(audit), command);
   auto applied = [this, refuse, reply, done = std::move(done)](const Proposed& proposed) mutable {
     if (proposed.code != api::OK) return refuse(proposed.code, proposed.message, done);
     const command::Outcome& outcome = *proposed.outcome;

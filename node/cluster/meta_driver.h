@@ -29,7 +29,7 @@ class MetaDriver {
   void Join(const peer::Join& join, Answerer answer);
   void Report(raft::NodeId from, const peer::Report& report, Answerer answer);
   // An operator's request. The caller has confirmed that this node leads meta.
-  void Manage(api::ClusterRequest request, ReplyDone done);
+  void Manage(api::ClusterRequest request, api::AuditEntry audit, ReplyDone done);
   // Meta's role or state changed.
   void Changed();
   void Tick();

@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "node/access/key_store.h"
+
 namespace fastpath::node {
 namespace {
 
@@ -23,11 +25,12 @@ constexpr Micros kSlowFor_us = 10'000'000;  // After the disk was last seen stal
 }  // namespace
 
 Reporter::Reporter(const Environment& environment, const Shard* shard, Directory* directory,
-                   const Traffic* traffic, const api::Node* self)
+                   const Traffic* traffic, KeyStore* keys, const api::Node* self)
     : env_(environment),
       shard_(shard),
       directory_(directory),
       traffic_(traffic),
+      keys_(keys),
       self_(self),
       watch_(environment, shard) {}
 
@@ -73,6 +76,7 @@ raft::NodeId Reporter::NextTarget() {
 void Reporter::Fill(peer::Report& report) {
   *report.mutable_node() = *self_;
   report.set_zone(env_.options->zone);
+  keys_->Fill(*report.mutable_access());
   const Micros now = env_.clock->Monotonic();
   report.set_map_version(now < next_map_ ? UINT64_MAX : directory_->version());
   report.set_resting(now < rests_until_);
@@ -139,6 +143,7 @@ void Reporter::Answered(absl::StatusOr<peer::Answer> answer) {
     directory_->SetLeader(group.group(), group.leader_node());
   }
   failures_ = 0;
+  keys_->Answered(result);
   informed_ = true;
   next_ = now + kPeriod_us;
   if (again_) Changed();

@@ -1,6 +1,6 @@
 // Reports to the leader of meta, soon after every change and at intervals: this
 // node's addresses and load, and the state of the groups that it leads. The answer
-// brings the map and the leaders of other groups. Meta's leader is found by the
+// brings the map, the access keys and the leaders of other groups. Meta's leader is found by the
 // local replica of meta, the last answer, the other nodes, or the seeds, in this
 // order.
 //
@@ -17,10 +17,12 @@
 
 namespace fastpath::node {
 
+class KeyStore;
+
 class Reporter {
  public:
   Reporter(const Environment& environment, const Shard* shard, Directory* directory,
-           const Traffic* traffic, const api::Node* self);
+           const Traffic* traffic, KeyStore* keys, const api::Node* self);
 
   void Start();
   void Stopping();  // Tells meta to send no more leaders here.
@@ -39,6 +41,7 @@ class Reporter {
   const Shard* shard_;
   Directory* directory_;
   const Traffic* traffic_;
+  KeyStore* keys_;
   const api::Node* self_;
   GroupWatch watch_;
   Micros rests_until_ = 0;

@@ -1,24 +1,16 @@
-// The access keys of DynamoDB's API: ids and their secrets. A key file has one line "ID SECRET" per
-// key; empty lines and lines that begin with # are skipped. It can also be the table that AWS's
-// console saves, with the columns "Access key ID" and "Secret access key". No message contains a
-// secret.
+// Reads the access keys of a node's configuration. Thread-safe: no state.
 #pragma once
 
-#include <map>
 #include <string>
-#include <string_view>
 
 #include "absl/status/status.h"
+#include "partition/auth/key_file.h"
 
 namespace fastpath::node {
 
-using AccessKeys = std::map<std::string, std::string>;
-
-// InvalidArgument: the key is malformed or already in `keys`.
-absl::Status AddAccessKey(const std::string& id, const std::string& secret, AccessKeys& keys);
-
-// `file` names the text in errors.
-absl::Status ParseAccessKeys(std::string_view text, const std::string& file, AccessKeys& keys);
+using auth::AccessKeys;
+using auth::AddAccessKey;
+using auth::ParseAccessKeys;
 
 // Reads and parses a key file. Refuses a file that is open to anyone but its owner.
 absl::Status ReadAccessKeys(const std::string& file, AccessKeys& keys);

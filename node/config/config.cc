@@ -268,6 +268,10 @@ absl::Status CompleteConfig(Config& config) {
     absl::Status read = ReadAccessKeys(gateway.keys_file, gateway.access_keys);
     if (!read.ok()) return read;
   }
+  if (!config.admin_key_file.empty()) {
+    absl::Status read = ReadAccessKeys(config.admin_key_file, config.node.admin_keys);
+    if (!read.ok()) return read;
+  }
   // A key's range applies only to the file, and these two numbers may come from flags.
   if (config.node.groups == 0 || config.node.groups > kDataGroupLimit) {
     return absl::InvalidArgumentError(absl::StrCat("groups: must be from 1 to ", kDataGroupLimit));

@@ -86,6 +86,20 @@ std::vector<ConfigKey> AddressKeys(Config& config) {
   };
 }
 
+std::vector<ConfigKey> AccessSectionKeys(Config& config) {
+  return {
+      {.name = "access.admin_key_file",
+       .flag = "--admin-key-file",
+       .field = &config.admin_key_file,
+       .help =
+           "file of a key with all rights, from \"fastpath key generate\"; the same on all nodes"},
+      {.name = "access.require_keys",
+       .flag = "--require-keys",
+       .field = &config.node.require_keys,
+       .help = "refuse requests without an access key, also before \"fastpath key require\""},
+  };
+}
+
 std::vector<ConfigKey> GatewaySectionKeys(GatewayConfig& gateway) {
   return {
       {.name = "gateway.keys_file",
@@ -285,7 +299,7 @@ struct KeyFieldPrinter {
 std::vector<ConfigKey> KeysOf(Config& config) {
   std::vector<ConfigKey> keys;
   for (const auto& part :
-       {TopLevelKeys(config), AddressKeys(config), TlsKeys(config.tls),
+       {TopLevelKeys(config), AddressKeys(config), TlsKeys(config.tls), AccessSectionKeys(config),
         GatewaySectionKeys(config.gateway), LimitsSectionKeys(config.node.limits),
         EngineAndLogKeys(config), RaftSectionKeys(config.node),
         StreamSectionKeys(config.node.limits), PlacementKeys(config.node)}) {

@@ -103,7 +103,7 @@ absl::Status AddReads(Call& call, std::string_view name, const dom::object& aske
     if (!attributes.ok()) return attributes.status();
     read.push_back(*std::move(attributes));
   }
-  auto table = call.Table(name);
+  auto table = call.Table(name, auth::Right::kRead);
   if (!table.ok()) return table.status();
   size_t place = 0;
   for (const dom::element json : keys) {
@@ -206,13 +206,13 @@ absl::Status AddWrite(Call& call, std::string_view name, const dom::element& jso
     auto item = ReadEncodedItem(*Find(content, "Item"));
     if (!item.ok()) return item.status();
     to.mutable_put()->set_item(*std::move(item));
-    const auto table = call.Table(name);
+    const auto table = call.Table(name, auth::Right::kWrite);
     if (!table.ok()) return table.status();
     if (absl::Status bad = CheckKeyOfBatched(to.put().item(), **table); !bad.ok()) return bad;
   } else {
     auto attributes = ReadItem(*Find(content, "Key"));
     if (!attributes.ok()) return attributes.status();
-    auto table = call.Table(name);
+    auto table = call.Table(name, auth::Right::kWrite);
     if (!table.ok()) return table.status();
     auto key = KeyOf(*attributes, **table);
     if (!key.ok()) return key.status();

@@ -22,7 +22,13 @@ Error ConditionFailed(const Answer& answer) {
 
 }  // namespace
 
-absl::StatusOr<const api::Table*> Call::Table(std::string_view name) {
+absl::Status Call::Require(auth::Right right, std::string_view table) const {
+  if (sender.caller.permit.May(right, table)) return absl::OkStatus();
+  return absl::PermissionDeniedError(auth::Lacks(right, table));
+}
+
+absl::StatusOr<const api::Table*> Call::Table(std::string_view name, auth::Right right) {
+  if (absl::Status denied = Require(right, name); !denied.ok()) return denied;
   tables_.emplace(name);
   const api::Table* table = core.FindTable(name);
   if (table == nullptr || table->state() == api::CREATING || table->state() == api::DELETING) {
@@ -65,6 +71,8 @@ Error ErrorOf(const absl::Status& status) {
       return ValidationError(message);
     case absl::StatusCode::kOutOfRange:
       return SerializationError(message);
+    case absl::StatusCode::kPermissionDenied:
+      return AccessDenied(message);
     case absl::StatusCode::kNotFound:
       return ServiceError("ResourceNotFoundException", message);
     default:
@@ -82,6 +90,8 @@ Error ErrorOf(const Answer& answer) {
     case api::TOO_LARGE:
     case api::UNIMPLEMENTED:
       return ValidationError(message);
+    case api::ACCESS_DENIED:
+      return AccessDenied(message);
     case api::CONDITION_FAILED:
       return ConditionFailed(answer);
     case api::TABLE_NOT_FOUND:

@@ -5,6 +5,7 @@
 // error, by code:
 //   InvalidArgument     ValidationException
 //   OutOfRange          SerializationException
+//   PermissionDenied    AccessDeniedException
 //   NotFound            ResourceNotFoundException. If a table was not found, the gateway first
 //                       asks meta's leader for it and starts the call again.
 //   FailedPrecondition  ValidationException; the call is first started again in the same way,
@@ -64,8 +65,12 @@ class Call {
   Restart restart;
 
   std::string_view Text(std::string_view name) const { return TextOf(parameters, name); }
-  // A table as known here. NotFound: it is not.
-  absl::StatusOr<const api::Table*> Table(std::string_view name);
+  // PermissionDenied if the caller lacks the right. The nodes check each request anyway. This is
+  // for calls that are refused as a whole, or that may turn out to send no change.
+  absl::Status Require(auth::Right right, std::string_view table) const;
+  // A table as known here, after Require. NotFound: it is not known.
+  absl::StatusOr<const api::Table*> Table(std::string_view name,
+                                          auth::Right right = auth::Right::kDescribe);
   // Gives a write the same session in all tries of this call by an SDK, so that it counts once.
   // `place`: from 1, among the writes of this call.
   void Identify(api::Session& session, uint64_t place = 1) const;

@@ -38,6 +38,9 @@ Error UnrecognizedClient() {
   return Make(kCoral, "UnrecognizedClientException",
               "The security token included in the request is invalid.");
 }
+Error AccessDenied(std::string_view message) {
+  return Make(kCoral, "AccessDeniedException", message);
+}
 Error InternalError(std::string_view message) {
   return Make(kService, "InternalServerError", message, 500);
 }

@@ -24,6 +24,7 @@ Error MissingAuthenticationToken();
 Error IncompleteSignature(std::string_view message);
 Error InvalidSignature(std::string_view message);
 Error UnrecognizedClient();
+Error AccessDenied(std::string_view message);
 Error InternalError(std::string_view message);  // 500: an SDK tries again.
 // DynamoDB's own exceptions, by name without name space: "ResourceNotFoundException".
 Error ServiceError(std::string_view name, std::string_view message);

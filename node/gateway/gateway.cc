@@ -11,7 +11,9 @@
 #include "node/gateway/numbers.h"
 #include "node/gateway/operations.h"
 #include "node/gateway/other_services.h"
+#include "node/gateway/rights.h"
 #include "node/gateway/sdk_headers.h"
+#include "partition/auth/keys.h"
 
 namespace fastpath::node::gateway {
 namespace {
@@ -26,6 +28,11 @@ client::Options CoreOptions(const GatewayOptions& options) {
   core.deadline = kDeadline;
   core.max_in_flight = options.requests;
   core.max_waiting = options.requests;
+  // For jobs that start a client of their own.
+  core.key_source = [keys = options.cluster_keys] {
+    const auto key = keys ? keys()->NodeKey() : std::nullopt;
+    return key ? auth::LineOf(*key) : "";
+  };
   return core;
 }
 
@@ -52,8 +59,10 @@ struct Gateway::Impl {
   Impl(GatewayOptions options, client::internal::Ports ports)
       : clock(ports.clock),
         executor(ports.executor),
+        cluster_keys(options.cluster_keys),
         verifier(std::move(options.keys)),
         core(CoreOptions(options), ports) {
+    core.RunInNode();
     LookLater();
   }
   ~Impl() { executor->Cancel(look); }
@@ -65,11 +74,15 @@ struct Gateway::Impl {
                   Done done);
   void LookLater();
   void Look();
+  void FollowKeys();
 
   client::internal::Clock* clock;
   client::internal::Executor* executor;
   client::internal::TimerId look = 0;
+  bool looking = false;
   uint64_t map_version = 0;  // The newest that Look() has found.
+  std::function<std::shared_ptr<const auth::Keys>()> cluster_keys;
+  std::shared_ptr<const auth::Keys> keys_in_use;
   SignatureVerifier verifier;
   Core core;
   dom::parser parser;
@@ -104,9 +117,13 @@ void Gateway::Impl::Serve(const HttpRequest& request, Done done) {
     unknown.message = WhyUnknown(target == nullptr ? "" : *target);
     return done(Render(unknown));
   }
+  FollowKeys();
   auto verified = verifier.Verify(request, clock->Wall());
   if (const Error* error = std::get_if<Error>(&verified)) return done(Render(*error));
   begun.sender.caller = std::get<Caller>(std::move(verified));
+  if (const auto why = WhyDenied(begun.sender.caller.permit, begun.operation->name); !why.empty()) {
+    return done(Render(AccessDenied(why)));
+  }
   if (auto error = Check(parameters, begun.operation->shape())) return done(Render(*error));
   begun.sender.identity = IdentityOf(request, begun.sender.caller);
   if (!begun.sender.identity.empty()) begun.sender.earlier_tries = EarlierTriesOf(request);
@@ -119,6 +136,7 @@ void Gateway::Impl::Serve(const HttpRequest& request, Done done) {
 
 void Gateway::Impl::Run(const std::shared_ptr<const Begun>& begun, dom::element parameters,
                         bool again, Done done) {
+  const Core::Acting acting(core, &begun->sender.caller.forwarded);
   Call call(core, ObjectOf(parameters), begun->sender, std::move(done));
   if (!again) {
     call.restart = [this, begun, alive = std::weak_ptr<char>(alive)](std::set<std::string> tables,
@@ -136,7 +154,20 @@ void Gateway::Impl::Run(const std::shared_ptr<const Begun>& begun, dom::element 
 }
 
 void Gateway::Impl::LookLater() {
-  look = executor->At(clock->Monotonic() + kLook_us, [this] { Look(); });
+  look = executor->At(clock->Monotonic() + kLook_us, [this] {
+    FollowKeys();  // Also while a look waits, perhaps for the nodes' key.
+    if (!std::exchange(looking, true)) Look();
+    LookLater();
+  });
+}
+
+void Gateway::Impl::FollowKeys() {
+  if (!cluster_keys) return;
+  auto keys = cluster_keys();
+  if (keys == keys_in_use) return;
+  if (auto node_key = keys->NodeKey()) core.SignInAs(*std::move(node_key));
+  verifier.UseClusterKeys(keys);
+  keys_in_use = std::move(keys);
 }
 
 // A table may have been deleted and created again with other keys. Servers get the values of keys
@@ -146,7 +177,7 @@ void Gateway::Impl::Look() {
   request.mutable_map()->set_newer_than(map_version);
   core.Call(std::move(request), Target::Any(), 0, [this](const Answer& answer) {
     if (answer.reply.has_map()) map_version = answer.reply.map().version();
-    LookLater();
+    looking = false;
   });
 }
 

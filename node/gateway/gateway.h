@@ -7,6 +7,7 @@
 // Ownership: the ports outlive it. Destroying it drops what is under way.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -25,6 +26,8 @@ struct GatewayOptions {
   std::optional<AccessKeys> keys = AccessKeys();
   size_t requests = 4096;  // Served at once; past it they wait, then are throttled.
   client::TlsFiles tls;    // For jobs that start a client of their own.
+  // Returns the keys that the node accepts now. Any thread may call it. May be null.
+  std::function<std::shared_ptr<const auth::Keys>()> cluster_keys;
 };
 
 // The operation that a request asks for; "unknown" if there is none of this name.

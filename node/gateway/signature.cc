@@ -14,6 +14,7 @@
 #include "absl/strings/str_split.h"
 #include "node/gateway/sigv4.h"
 #include "node/gateway/views.h"
+#include "partition/auth/keys.h"
 
 namespace fastpath::node::gateway {
 namespace {
@@ -140,6 +141,8 @@ std::optional<int64_t> ParseTime(std::string_view text) {
 struct Credential {
   Caller caller;
   std::string_view date, region, service, terminator;
+
+  Scope scope() const { return {date, region, service}; }
 };
 
 std::optional<Credential> Split(std::string_view text) {
@@ -213,21 +216,38 @@ std::string WrongHeaders(const HttpRequest& request, const std::vector<std::stri
   return "";
 }
 
+// Some tools send the token of another login. It must be signed like any header and has no effect.
+std::string_view SessionTokenOf(const HttpRequest& request, const Parameters& query) {
+  const std::string* token = FindHeader(request.headers, "x-amz-security-token");
+  if (token == nullptr) token = FindParameter(query, "X-Amz-Security-Token");
+  return token != nullptr && auth::IsOurToken(*token) ? std::string_view(*token)
+                                                      : std::string_view();
+}
+
+Caller WithAllRights(Caller caller) {
+  caller.permit = auth::Permit::All();
+  caller.forwarded.set_all_rights(true);
+  return caller;
+}
+
 }  // namespace
 
 struct SignatureVerifier::Impl {
   // The caller that a request names, without proof.
   Caller Believe(const HttpRequest& request);
   std::variant<Caller, Error> Check(const HttpRequest& request, const Parameters& query,
-                                    const Claim& claim, int64_t now);
-  bool Matches(const HttpRequest& request, const Parameters& query, const Claim& claim,
-               const Credential& credential, const std::vector<std::string_view>& names,
-               std::string_view time, std::string_view body_hash, const std::string& secret);
+                                    const Claim& claim, int64_t now_us);
+  std::variant<Caller, Error> Identify(const Claim& claim, const Credential& credential,
+                                       std::string_view token, const std::string& to_sign,
+                                       int64_t now_us);
+  bool Matches(const Claim& claim, const Credential& credential, const std::string& to_sign,
+               const std::string& secret);
 
   std::optional<AccessKeys> keys;
+  std::shared_ptr<const auth::Keys> cluster_keys = std::make_shared<const auth::Keys>();
   std::string service;
   Hasher hasher;
-  absl::flat_hash_map<std::string, HmacKey> signing_keys;  // By credential.
+  absl::flat_hash_map<std::string, HmacKey> signing_keys;  // By secret and credential.
 };
 
 SignatureVerifier::SignatureVerifier(std::optional<AccessKeys> keys, std::string service)
@@ -237,8 +257,13 @@ SignatureVerifier::SignatureVerifier(std::optional<AccessKeys> keys, std::string
 }
 SignatureVerifier::~SignatureVerifier() = default;
 
+void SignatureVerifier::UseClusterKeys(std::shared_ptr<const auth::Keys> keys) {
+  impl_->cluster_keys = std::move(keys);
+}
+
 std::variant<Caller, Error> SignatureVerifier::Verify(const HttpRequest& request, int64_t now) {
-  if (!impl_->keys) return impl_->Believe(request);
+  if (!impl_->keys && !impl_->cluster_keys->required())
+    return WithAllRights(impl_->Believe(request));
   const Parameters query = ParseQuery(request.target);
   const std::string* algorithm = FindParameter(query, "X-Amz-Algorithm");
   const std::string* authorization = FindHeader(request.headers, "authorization");
@@ -250,7 +275,7 @@ std::variant<Caller, Error> SignatureVerifier::Verify(const HttpRequest& request
   const Claimed claimed =
       authorization != nullptr ? ReadHeader(request, *authorization) : ReadQuery(query, *algorithm);
   if (const Error* error = std::get_if<Error>(&claimed)) return *error;
-  return impl_->Check(request, query, std::get<Claim>(claimed), now / 1'000'000);
+  return impl_->Check(request, query, std::get<Claim>(claimed), now);
 }
 
 Caller SignatureVerifier::Impl::Believe(const HttpRequest& request) {
@@ -268,7 +293,7 @@ Caller SignatureVerifier::Impl::Believe(const HttpRequest& request) {
 
 std::variant<Caller, Error> SignatureVerifier::Impl::Check(const HttpRequest& request,
                                                            const Parameters& query,
-                                                           const Claim& claim, int64_t now) {
+                                                           const Claim& claim, int64_t now_us) {
   const auto credential = Split(claim.credential);
   if (!credential) {
     return IncompleteSignature(
@@ -287,11 +312,7 @@ std::variant<Caller, Error> SignatureVerifier::Impl::Check(const HttpRequest& re
   if (auto wrong = WrongScope(*credential, service, day, basic); !wrong.empty()) {
     return InvalidSignature(wrong);
   }
-  const auto key = keys->find(credential->caller.access_key);
-  // There are no temporary credentials here. Some tools send a token anyway, perhaps from another
-  // login. It must be signed like any header and has no effect.
-  if (key == keys->end()) return UnrecognizedClient();
-  if (auto wrong = WrongTime(*time, now, claim.valid_seconds); !wrong.empty()) {
+  if (auto wrong = WrongTime(*time, now_us / 1'000'000, claim.valid_seconds); !wrong.empty()) {
     return InvalidSignature(wrong);
   }
   const std::vector<std::string_view> names = SignedHeaders(claim.signed_headers);
@@ -303,26 +324,44 @@ std::variant<Caller, Error> SignatureVerifier::Impl::Check(const HttpRequest& re
     return InvalidSignature(
         "The provided 'x-amz-content-sha256' header does not match what was computed.");
   }
-  if (Matches(request, query, claim, *credential, names, basic, body_hash, key->second)) {
-    return credential->caller;
+  std::string request_hash;
+  AppendHex(hasher.Sha256(CanonicalRequest(request, query, names, body_hash)), request_hash);
+  return Identify(claim, *credential, SessionTokenOf(request, query),
+                  StringToSign(basic, credential->scope(), request_hash), now_us);
+}
+
+// All errors before this step depend on the request alone. For the cluster's keys this step has one
+// error, so a sender cannot tell an unknown id from a wrong, expired or revoked secret.
+std::variant<Caller, Error> SignatureVerifier::Impl::Identify(const Claim& claim,
+                                                              const Credential& credential,
+                                                              std::string_view token,
+                                                              const std::string& to_sign,
+                                                              int64_t now_us) {
+  const auto matches = [&](const std::string& secret) {
+    return Matches(claim, credential, to_sign, secret);
+  };
+  Caller caller = credential.caller;
+  const std::string& id = credential.caller.access_key;
+  if (cluster_keys->required() || cluster_keys->Has(id) || !keys || !keys->contains(id)) {
+    auto proven = cluster_keys->Prove(id, token, static_cast<uint64_t>(now_us), matches);
+    if (!proven) return UnrecognizedClient();
+    caller.permit = std::move(proven->permit);
+    caller.forwarded = std::move(proven->caller);
+    return caller;
   }
+  caller.forwarded.set_key(id);
+  if (matches(keys->at(id))) return WithAllRights(std::move(caller));
   return InvalidSignature(
       "The request signature we calculated does not match the signature you provided. Check your "
       "AWS Secret Access Key and signing method. Consult the service documentation for details.");
 }
 
-bool SignatureVerifier::Impl::Matches(const HttpRequest& request, const Parameters& query,
-                                      const Claim& claim, const Credential& credential,
-                                      const std::vector<std::string_view>& names,
-                                      std::string_view time, std::string_view body_hash,
-                                      const std::string& secret) {
-  const Scope scope{credential.date, credential.region, credential.service};
-  std::string request_hash;
-  AppendHex(hasher.Sha256(CanonicalRequest(request, query, names, body_hash)), request_hash);
-  const std::string to_sign = StringToSign(time, scope, request_hash);
-  const auto cached = signing_keys.find(Absl(claim.credential));
+bool SignatureVerifier::Impl::Matches(const Claim& claim, const Credential& credential,
+                                      const std::string& to_sign, const std::string& secret) {
+  std::string name = absl::StrCat(secret, " ", Absl(claim.credential));
+  const auto cached = signing_keys.find(name);
   HmacKey made;
-  if (cached == signing_keys.end()) made = SigningKey(hasher, secret, scope);
+  if (cached == signing_keys.end()) made = SigningKey(hasher, secret, credential.scope());
   HmacKey& key = cached == signing_keys.end() ? made : cached->second;
   std::string signature;
   AppendHex(hasher.Hmac(key, to_sign), signature);
@@ -333,7 +372,7 @@ bool SignatureVerifier::Impl::Matches(const HttpRequest& request, const Paramete
   // Only keys that proved a signature are cached, so strangers cannot push them out.
   if (cached == signing_keys.end()) {
     if (signing_keys.size() >= kCachedKeys) signing_keys.clear();
-    signing_keys.emplace(std::string(claim.credential), std::move(made));
+    signing_keys.emplace(std::move(name), std::move(made));
   }
   return true;
 }

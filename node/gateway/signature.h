@@ -4,7 +4,7 @@
 //
 // Every request is verified whole: canonical request, body hash, signed headers
 // (host and every x-amz-* header sent must be among them), credential scope, clock. Signing
-// keys are cached by access key, day, region and service. Secrets appear in no
+// keys are cached by secret, day, region and service. Secrets appear in no
 // message. Not thread-safe; no clock, `now` is an argument.
 #pragma once
 
@@ -19,6 +19,10 @@
 #include "node/gateway/http.h"
 #include "partition/auth/permit.h"
 
+namespace fastpath::auth {
+class Keys;
+}  // namespace fastpath::auth
+
 namespace fastpath::node::gateway {
 
 // Access key ids to secret access keys.
@@ -27,16 +31,19 @@ using AccessKeys = std::map<std::string, std::string>;
 struct Caller {
   std::string access_key;
   std::string region;  // Of the credential scope.
-  auth::Permit permit = auth::Permit::All();
+  auth::Permit permit;
+  api::Caller forwarded;  // For the nodes that serve its requests.
 };
 
 class SignatureVerifier {
  public:
-  // `keys` nothing: requests need no signature, and the caller that a request names
-  // is believed. `service`: of the credential scope.
+  // `keys` have all rights. Nothing: requests need no signature, and the caller that a request
+  // names is believed. Both hold only until the cluster requires its own keys. `service`: of the
+  // credential scope.
   explicit SignatureVerifier(std::optional<AccessKeys> keys, std::string service = "dynamodb");
   ~SignatureVerifier();
 
+  void UseClusterKeys(std::shared_ptr<const auth::Keys> keys);
   // `now`: wall clock, microseconds since the Unix epoch.
   std::variant<Caller, Error> Verify(const HttpRequest& request, int64_t now);
 

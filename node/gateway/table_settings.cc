@@ -100,6 +100,9 @@ const Shape& ListTagsOfResourceShape() {
 }
 
 absl::Status UpdateTimeToLive(Call& call) {
+  if (absl::Status denied = call.Require(auth::Right::kManage, call.Text("TableName"));
+      !denied.ok())
+    return denied;
   const std::string name(call.Text("TableName"));
   const dom::object wish = ObjectOf(*Find(call.parameters, "TimeToLiveSpecification"));
   call.core.Call(Describe(name), Target::Group(0), 0,

@@ -313,6 +313,9 @@ absl::Status DescribeTable(Call& call) {
 }
 
 absl::Status UpdateTable(Call& call) {
+  if (absl::Status denied = call.Require(auth::Right::kManage, call.Text("TableName"));
+      !denied.ok())
+    return denied;
   if (absl::Status bad = RefuseUnbuilt(call); !bad.ok()) return bad;
   TableChanges changes;
   if (absl::Status bad = ReadIndexUpdates(call.parameters, changes); !bad.ok()) return bad;

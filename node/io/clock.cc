@@ -1,6 +1,9 @@
 #include "node/io/clock.h"
 
 #include <time.h>
+#include <unistd.h>
+
+#include "partition/require.h"
 
 namespace fastpath::node {
 namespace {
@@ -22,5 +25,11 @@ Micros SystemClock::Monotonic() { return Read(CLOCK_BOOTTIME); }
 Micros SystemClock::Wall() { return Read(CLOCK_REALTIME); }
 
 SystemRandom::SystemRandom() : engine_(Seed()) {}
+
+uint64_t SecretRandom::Next() {
+  uint64_t bits = 0;
+  partition::Require(getentropy(&bits, sizeof(bits)) == 0, "the kernel gives random bytes");
+  return bits;
+}
 
 }  // namespace fastpath::node

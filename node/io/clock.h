@@ -23,4 +23,10 @@ class SystemRandom final : public Random {
   std::mt19937_64 engine_;
 };
 
+// The kernel's generator, for secrets and challenges.
+class SecretRandom final : public Random {
+ public:
+  uint64_t Next() override;
+};
+
 }  // namespace fastpath::node

@@ -106,7 +106,7 @@ std::string InWords(const api::Rights& rights) {
 }
 
 std::string Lacks(Right right, std::string_view table) {
-  static constexpr const char* kVerbs[] = {"describe", "read", "write", "manage"};
+  static constexpr const char* kVerbs[] = {"use", "read", "write", "manage"};
   return absl::StrCat("the access key may not ", kVerbs[static_cast<size_t>(right)], " ",
                       table == "*" ? "all tables" : "the table " + ShownName(table));
 }

@@ -653,6 +653,26 @@ command::Command CommandOfText(const std::string& text) {
   return command;
 }
 
+void MetaKeysStory(Log& log) {
+  for (const char* text : {
+           "keys { create { id: 'b' secret: 's' rights { cluster: ADMIN } } } audit { subject: "
+           "KEYS }",
+           "keys { create { id: 'b' secret: 't' } } audit { action: 'refused' }",
+           "keys { create { id: 'a' secret: 's' rights { read: 'x*' } expires: 5 } }",
+           "keys { limit { id: 'a' rights { write: 'x*y' } } }",
+           "keys { limit { id: 'a' rights { write: 'xyz' } expires: 0 } }",
+           "keys { replace { id: 'a' secret: 't' keep_old_seconds: 60 } }",
+           "keys { require: true }",
+           "keys { require: true } audit { action: 'repeated' }",
+           "keys { revoke: 'b' }",
+           "keys { revoke: 'b' force: true }",
+           "place { pause: true } audit { subject: MEMBERS key: 'a' holder: 'h' from: 'f' }",
+           "note {} audit { action: 'restart' }",
+       }) {
+    log.Append(CommandOfText(text));
+  }
+}
+
 void MetaPlaceStory(Log& log) {
   for (const char* text : {
            "register_node { node { incarnation: 'b' } }",
@@ -716,7 +736,8 @@ const std::vector<Story>& Stories() {
                                                       {"v8_meta", MetaIndexStory},
                                                       {"v9_changes", ChangesStory},
                                                       {"v9_meta", MetaChangesStory},
-                                                      {"v10_meta", MetaPlaceStory}};
+                                                      {"v10_meta", MetaPlaceStory},
+                                                      {"v11_keys_meta", MetaKeysStory}};
   return *stories;
 }
 

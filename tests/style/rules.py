@@ -74,7 +74,8 @@ ROOMS = {
 # Folders of a room in order: each may include only itself and those before it. Files straight in the room,
 # and folders that are not named, come after all of them.
 ORDERS = {
-    "node": ("config", "environment", "peers", "replica", "background", "shard", "cluster", "transactions"),
+    "node": ("config", "environment", "peers", "replica", "background", "shard", "access", "cluster",
+             "transactions"),
     "client/hybrid": ("postgres", "mapping", "join", "projector", "wait", "verify", "setup", "write_behind",
                       "modes", "daemon"),
 }

@@ -264,6 +264,8 @@ Exit WaitUntilReady(Context& context, size_t nodes) {
   std::string why;
   while (true) {
     Result<ClusterView> view = Look(context.client(), Patience(context));
+    if (view.code() == api::UNAUTHENTICATED || view.code() == api::ACCESS_DENIED)
+      return Report(context, view.failure());
     if (view.ok()) {
       size_t wanted = nodes == 0 ? LivingNodes(view->map) : nodes;
       why = WhyNotReady(*view, wanted);

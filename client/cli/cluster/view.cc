@@ -4,6 +4,7 @@
 #include <condition_variable>
 #include <memory>
 #include <mutex>
+#include <optional>
 
 #include "absl/strings/str_cat.h"
 #include "partition/successors.h"
@@ -43,6 +44,7 @@ Result<ClusterView> Look(Client& client, std::chrono::milliseconds patience) {
   std::mutex mutex;
   std::condition_variable changed;
   int due = view.map.nodes_size();
+  std::optional<Failure> denied;
   for (const api::Node& node : view.map.nodes()) {
     client.NodeStatus(node.id(), patience)
         .Then([&, id = node.id()](Result<api::StatusResult> status) {
@@ -53,12 +55,14 @@ Result<ClusterView> Look(Client& client, std::chrono::milliseconds patience) {
           } else {
             view.unreachable[id] = status.ok() ? "another node answers there" : status.message();
           }
+          if (status.code() == api::ACCESS_DENIED) denied = status.failure();
           --due;
           changed.notify_one();
         });
   }
   std::unique_lock lock(mutex);
   changed.wait(lock, [&] { return due == 0; });
+  if (denied) return *denied;
   return view;
 }
 

@@ -160,6 +160,7 @@ absl::StatusOr<PairConfig> ParsePairConfig(std::string_view text, const std::str
       {"unlimited_wal", file.Flag(config.postgres.unlimited_wal)}};
   const std::vector<TomlFile::Field> fastpath = {
       {"endpoints", Addresses(file, config.fastpath.endpoints)},
+      {"key_file", file.Text(config.fastpath.key_file)},
       {"tls_ca_file", file.Text(config.fastpath.tls.ca_file)},
       {"tls_cert_file", file.Text(config.fastpath.tls.cert_file)},
       {"tls_key_file", file.Text(config.fastpath.tls.key_file)},

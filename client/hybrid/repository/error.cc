@@ -37,6 +37,8 @@ ErrorClass ClassOfCode(api::Code code) {
       return ErrorClass::kDeadline;
     case api::TABLE_NOT_FOUND:
     case api::UNIMPLEMENTED:
+    case api::UNAUTHENTICATED:
+    case api::ACCESS_DENIED:
     case api::INTERNAL:
       return ErrorClass::kInternal;
     default:

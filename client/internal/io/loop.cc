@@ -9,6 +9,7 @@
 #include <thread>
 #include <vector>
 
+#include "client/internal/io/key_watch.h"
 #include "client/internal/io/ports.h"
 #include "client/internal/io/tls/context.h"
 
@@ -26,6 +27,7 @@ class AsioLoop : public Loop {
         dialer_(io_,
                 options.tls.ca_file.empty() ? nullptr : std::make_shared<TlsContext>(options.tls)) {
     core_.emplace(std::move(options), Ports{&clock_, &random_, &executor_, &dialer_});
+    key_watch_.emplace(*core_);
     thread_ = std::thread([this] {
       loop_of_thread = this;
       io_.run();
@@ -62,6 +64,7 @@ class AsioLoop : public Loop {
       core_->Stop();
       // After everything that the core has posted.
       asio::post(io_, [this] {
+        key_watch_.reset();
         core_.reset();
         work_.reset();
         io_.stop();
@@ -88,6 +91,7 @@ class AsioLoop : public Loop {
   AsioExecutor executor_;
   TcpDialer dialer_;
   std::optional<Core> core_;
+  std::optional<KeyWatch> key_watch_;
 
   std::mutex mutex_;
   std::vector<Job> jobs_;

@@ -90,6 +90,7 @@ struct BatchCode {
 BatchCode BatchCodeOf(const Error& error) {
   static constexpr BatchCode kCodes[] = {
       {"#ConditionalCheckFailedException", "ConditionalCheckFailed"},
+      {"#AccessDeniedException", "AccessDenied"},
       {"#DuplicateItemException", "DuplicateItem"},
       {"#ResourceNotFoundException", "ResourceNotFound"},
       {"#ValidationException", "ValidationError"},

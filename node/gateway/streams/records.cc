@@ -113,7 +113,8 @@ const Shape& GetRecordsShape() {
 absl::Status GetShardIterator(Call& call) {
   const auto name = ParseStreamArn(call.Text("StreamArn"));
   if (!name.ok()) return name.status();
-  const auto table = call.Table(name->table);
+  const auto table = call.Table(name->table, auth::Right::kRead);
+  if (absl::IsPermissionDenied(table.status())) return table.status();
   if (!table.ok() || !name->Names(**table)) return name->NotFound();
   api::ReadStreamRequest read;
   read.set_table(name->table);
@@ -142,7 +143,8 @@ absl::Status GetShardIterator(Call& call) {
 absl::Status GetRecords(Call& call) {
   auto read = DecodeIterator(call.Text("ShardIterator"));
   if (!read) return absl::InvalidArgumentError("Invalid ShardIterator");
-  const auto table = call.Table(read->table());
+  const auto table = call.Table(read->table(), auth::Right::kRead);
+  if (absl::IsPermissionDenied(table.status())) return table.status();
   if (!table.ok() || (*table)->stream().space() != read->space() ||
       call.core.routing().Group(read->group()) == nullptr) {
     return NoSuchShard();

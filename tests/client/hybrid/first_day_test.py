@@ -70,6 +70,24 @@ class FirstDayTest(unittest.TestCase):
         self.assertEqual((loaded.returncode, loaded.stdout), (0, "orders: 2 rows\n"), loaded.stderr)
         _world.wait_until_equal("orders")
 
+    def test_the_pair_follows_its_key_file_and_loses_no_row_while_refused(self):
+        self.sql("CREATE TABLE keyed (id int PRIMARY KEY); INSERT INTO keyed VALUES (1)")
+        fastpath, key_file = _world.fastpath, _world.folder / "pair.key"
+        rights = [f"--{right}=keyed,fastpath_pair" for right in ("read", "write", "manage")]
+        fastpath.do("key", "create", "pair", *rights, "--out", key_file)
+        daemon = _world.daemon("keyed", '[[mapping]]\nname = "keyed"\nfrom = "public.keyed"\nkey = { id = "{id}" }')
+        text = daemon.config.read_text(encoding="utf-8")
+        daemon.config.write_text(text.replace("[fastpath]", f'[fastpath]\nkey_file = "{key_file}"'), encoding="utf-8")
+        self.addCleanup(_world.end_daemons)
+        daemon.start()
+        _world.wait_until_equal("keyed")
+        fastpath.do("key", "limit", "pair", "--read=*", "--write=fastpath_pair")
+        self.sql("INSERT INTO keyed VALUES (2)")
+        pair.eventually("the daemon names the missing right", lambda: daemon.said("may not write the table"))
+        fastpath.do("key", "replace", "pair", "--keep-old=0", "--out", key_file)
+        fastpath.do("key", "limit", "pair", *rights)
+        _world.wait_until_equal("keyed")
+
     def test_load_needs_no_logical_decoding_and_yields_to_the_pair(self):
         postgres = _world.postgres
         self.sql("CREATE TABLE stock (id int PRIMARY KEY, n int); INSERT INTO stock SELECT i, 0 FROM generate_series(1, 3000) i")

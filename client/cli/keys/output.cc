@@ -1,0 +1,199 @@
+#include "client/cli/keys/output.h"
+
+#include <unistd.h>
+
+#include <cerrno>
+#include <chrono>
+#include <cstdio>
+#include <cstdlib>
+#include <cstring>
+#include <filesystem>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/time/time.h"
+#include "partition/auth/permit.h"
+
+namespace fastpath::client::cli {
+namespace {
+
+std::string UtcText(uint64_t micros) {
+  if (micros == 0) return "-";
+  return absl::FormatTime("%FT%TZ", absl::FromUnixMicros(static_cast<int64_t>(micros)),
+                          absl::UTCTimeZone());
+}
+
+// The parts have only letters, digits and "_-.", so they need no escapes in a shell.
+std::string CredentialsText(const Context& context, const auth::Credentials& key, bool env) {
+  if (env) {
+    return absl::StrCat(
+        "export FASTPATH_KEY='", auth::LineOf(key), "'\nexport AWS_ACCESS_KEY_ID=", key.id,
+        "\nexport AWS_SECRET_ACCESS_KEY=", key.secret,
+        key.token.empty() ? "\nunset AWS_SESSION_TOKEN" : "\nexport AWS_SESSION_TOKEN=", key.token);
+  }
+  if (!context.json) return auth::LineOf(key);
+  // As AWS's SDKs expect it of a `credential_process`.
+  JsonWriter json;
+  json.BeginObject().Name("Version").Number(1);
+  json.Name("AccessKeyId").String(key.id).Name("SecretAccessKey").String(key.secret);
+  if (const auto limits = auth::ParseToken(key.token)) {
+    json.Name("SessionToken")
+        .String(key.token)
+        .Name("Expiration")
+        .String(UtcText(limits->expires()));
+  }
+  return json.EndObject().Take();
+}
+
+// Completes the name, which ends in XXXXXX. Only its owner may read the file.
+bool WritePrivately(std::string& name, const std::string& text) {
+  const int file = mkstemp(name.data());
+  if (file < 0) return false;
+  const bool whole = write(file, text.data(), text.size()) == std::ssize(text) && fsync(file) == 0;
+  close(file);
+  if (!whole) unlink(name.c_str());
+  return whole;
+}
+
+void WriteKeyJson(const api::AccessKey& key, JsonWriter& json) {
+  const auto tables = [&json](const char* name, const auto& patterns) {
+    json.Name(name).BeginArray();
+    for (const std::string& pattern : patterns) json.String(pattern);
+    json.EndArray();
+  };
+  const auto moment = [&json](const char* name, uint64_t micros) {
+    if (micros != 0) json.Name(name).String(UtcText(micros));
+  };
+  json.BeginObject().Name("id").String(key.id());
+  tables("read", key.rights().read());
+  tables("write", key.rights().write());
+  tables("manage", key.rights().manage());
+  json.Name("cluster").String(
+      absl::AsciiStrToLower(api::Rights::Cluster_Name(key.rights().cluster())));
+  moment("created", key.created());
+  moment("expires", key.expires());
+  moment("replaced", key.replaced());
+  moment("old_secret_expires", key.old_secret_expires());
+  json.EndObject();
+}
+
+void PrintKeysJson(const api::KeysResult& result) {
+  JsonWriter json;
+  json.BeginObject().Name("required").Bool(result.required()).Name("keys").BeginArray();
+  for (const api::AccessKey& key : result.keys()) WriteKeyJson(key, json);
+  json.EndArray().Name("nodes_behind").BeginArray();
+  for (const uint32_t node : result.behind()) json.Number(node);
+  json.EndArray().Name("keyless").BeginArray();
+  for (const api::KeysResult::Keyless& last : result.keyless()) {
+    json.BeginObject().Name("node").Number(last.node()).Name("ago_ms").Number(last.ago_ms());
+    json.Name("sender").String(last.sender()).EndObject();
+  }
+  PrintLine(json.EndArray().EndObject().text());
+}
+
+void PrintKeyTable(const api::KeysResult& result) {
+  const uint64_t now = WallMicros();
+  std::vector<std::vector<std::string>> rows = {
+      {"KEY", "SECRET SINCE", "OLD SECRET UNTIL", "EXPIRES", "RIGHTS"}};
+  for (const api::AccessKey& key : result.keys()) {
+    rows.push_back({key.id(), UtcText(key.replaced() != 0 ? key.replaced() : key.created()),
+                    UtcText(key.old_secret_expires() > now ? key.old_secret_expires() : 0),
+                    key.expires() != 0 && key.expires() <= now ? "expired" : UtcText(key.expires()),
+                    auth::InWords(key.rights())});
+  }
+  PrintColumns(rows);
+  if (result.required()) return PrintLine("\nkeys are required");
+  PrintLine(
+      "\nkeys are optional: a client without one has all rights until `fastpath key require`");
+  for (const api::KeysResult::Keyless& last : result.keyless()) {
+    PrintLine(
+        absl::StrCat(last.ago_ms() / 1000, " s ago node ", last.node(), " served ", last.sender()));
+  }
+}
+
+void PrintEntryJson(const api::AuditEntry& entry) {
+  JsonWriter json;
+  json.BeginObject()
+      .Name("sequence")
+      .Number(entry.sequence())
+      .Name("time")
+      .String(UtcText(entry.time()));
+  json.Name("subject").String(
+      absl::AsciiStrToLower(api::AuditEntry::Subject_Name(entry.subject())));
+  json.Name("key").String(entry.key()).Name("holder").String(entry.holder());
+  json.Name("from").String(entry.from()).Name("action").String(entry.action());
+  PrintLine(json.EndObject().text());
+}
+
+std::vector<std::string> EntryRow(const api::AuditEntry& entry) {
+  std::string key = entry.key().empty() ? "-" : entry.key();
+  if (!entry.holder().empty()) absl::StrAppend(&key, " (", entry.holder(), ")");
+  return {absl::StrCat(entry.sequence()), UtcText(entry.time()), key, entry.from(), entry.action()};
+}
+
+}  // namespace
+
+uint64_t WallMicros() {
+  return std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds(1);
+}
+
+Exit HandOut(const Context& context, const auth::Credentials& credentials, const SecretOutput& to,
+             const std::function<Outcome()>& activate) {
+  const std::string text = CredentialsText(context, credentials, to.env);
+  if (to.file.empty()) {
+    if (activate() != Outcome::kRefused) PrintLine(text);
+    return kOk;
+  }
+  std::error_code ignored;
+  const auto kind = std::filesystem::symlink_status(to.file, ignored);
+  const bool replaceable = !std::filesystem::exists(kind) || std::filesystem::is_regular_file(kind);
+  std::string draft = to.file + ".XXXXXX";
+  if (!replaceable || !WritePrivately(draft, text + "\n")) {
+    PrintError(absl::StrCat("cannot write ", to.file, ": ",
+                            replaceable ? std::strerror(errno) : "not a regular file"));
+    return kRefused;
+  }
+  const Outcome outcome = activate();
+  if (outcome == Outcome::kRefused) {
+    unlink(draft.c_str());
+    return kOk;
+  }
+  // After an unknown outcome either secret may be the valid one.
+  if (outcome == Outcome::kOk && std::rename(draft.c_str(), to.file.c_str()) == 0) return kOk;
+  PrintError(absl::StrCat(to.file, " is unchanged; the new secret is in ", draft));
+  return kUnwritten;
+}
+
+void WarnOfNodesBehind(const api::KeysResult& result) {
+  if (result.behind().empty()) return;
+  const std::string nodes = absl::StrJoin(result.behind(), ", ");
+  std::fprintf(stderr, "warning: node %s may go by older keys until it reaches the cluster again\n",
+               nodes.c_str());
+}
+
+Exit ListKeys(Context& context) {
+  const Result<api::KeysResult> result = context.client().ManageKeys().Wait();
+  if (!result.ok()) return Report(context, result.failure());
+  context.json ? PrintKeysJson(*result) : PrintKeyTable(*result);
+  WarnOfNodesBehind(*result);
+  return kOk;
+}
+
+Exit PrintAuditLog(Context& context, uint64_t after) {
+  std::vector<std::vector<std::string>> rows = {{"NUMBER", "TIME", "KEY", "FROM", "ACTION"}};
+  while (true) {
+    const Result<api::AuditResult> page = context.client().AuditLog(after).Wait();
+    if (!page.ok()) return Report(context, page.failure());
+    if (page->entries().empty()) break;
+    for (const api::AuditEntry& entry : page->entries()) {
+      context.json ? PrintEntryJson(entry) : rows.push_back(EntryRow(entry));
+      after = entry.sequence();
+    }
+  }
+  if (!context.json) PrintColumns(rows);
+  return kOk;
+}
+
+}  // namespace fastpath::client::cli

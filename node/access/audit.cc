@@ -1,0 +1,115 @@
+#include "node/access/audit.h"
+
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "node/replica/replica.h"
+#include "partition/auth/keys.h"
+#include "partition/meta_access.h"
+
+namespace fastpath::node {
+namespace {
+
+constexpr size_t kNameLimitBytes = 255;
+constexpr size_t kActionLimitBytes = 1000;
+constexpr int kAuditPageEntries = 1000;
+
+std::string EndInWords(uint64_t expires) {
+  if (expires == 0) return "no end";
+  return absl::FormatTime("until %FT%TZ", absl::FromUnixMicros(static_cast<int64_t>(expires)),
+                          absl::UTCTimeZone());
+}
+
+std::string KeyAction(const api::KeysRequest& request) {
+  const std::string& id = auth::ChangedKey(request);
+  const api::KeysRequest::Limit& limit = request.limit();
+  switch (request.change_case()) {
+    case api::KeysRequest::kCreate:
+      return absl::StrCat("create key ", id, ": ", EndInWords(request.create().expires()), "; ",
+                          auth::InWords(request.create().rights()));
+    case api::KeysRequest::kLimit:
+      return absl::StrCat("limit key ", id, ": ",
+                          limit.has_expires() ? EndInWords(limit.expires()) : "same end", "; ",
+                          limit.has_rights() ? auth::InWords(limit.rights()) : "same rights");
+    case api::KeysRequest::kReplace:
+      return absl::StrCat("replace the secret of key ", id, "; the old one lasts ",
+                          request.replace().keep_old_seconds(), " s");
+    case api::KeysRequest::kRevoke:
+      return absl::StrCat("revoke key ", id);
+    case api::KeysRequest::kRequire:
+      return request.require() ? "require keys" : "make keys optional";
+    case api::KeysRequest::CHANGE_NOT_SET:
+      break;
+  }
+  return "";
+}
+
+std::string TableAction(const api::Request& request) {
+  if (request.has_create_table()) return "create table " + request.create_table().table().name();
+  if (request.has_delete_table()) return "delete table " + request.delete_table().name();
+  if (request.has_cluster())
+    return request.cluster().hold_tables() ? "hold all tables" : "release all tables";
+  api::UpdateTableRequest change = request.update_table();
+  change.clear_name();
+  return absl::StrCat("update table ", request.update_table().name(), ": ",
+                      change.ShortDebugString());
+}
+
+std::string MemberAction(const api::ClusterRequest& request) {
+  if (request.has_pause()) return request.pause() ? "pause balancing" : "resume balancing";
+  const api::NodeSettings::State state = request.set_state().state();
+  std::string action = state == api::NodeSettings::SERVING    ? "undrain node"
+                       : state == api::NodeSettings::DRAINING ? "drain node"
+                                                              : "remove node";
+  for (const uint32_t node : request.set_state().nodes()) absl::StrAppend(&action, " ", node);
+  return action;
+}
+
+api::AuditEntry EntryOf(api::AuditEntry::Subject subject, std::string action) {
+  if (action.size() > kActionLimitBytes) action.replace(kActionLimitBytes, action.size(), "...");
+  for (char& c : action) c = absl::ascii_isprint(c) ? c : '?';
+  api::AuditEntry entry;
+  entry.set_subject(subject);
+  entry.set_action(std::move(action));
+  return entry;
+}
+
+}  // namespace
+
+std::string Printable(std::string_view text) {
+  return absl::CHexEscape(std::string(text.substr(0, kNameLimitBytes)));
+}
+
+api::AuditEntry DescribeChange(const api::Request& request) {
+  if (request.has_keys()) return EntryOf(api::AuditEntry::KEYS, KeyAction(request.keys()));
+  if (request.has_restart()) return EntryOf(api::AuditEntry::MEMBERS, "restart node");
+  if (request.has_cluster() && !request.cluster().has_hold_tables()) {
+    return EntryOf(api::AuditEntry::MEMBERS, MemberAction(request.cluster()));
+  }
+  return EntryOf(api::AuditEntry::TABLES, TableAction(request));
+}
+
+api::AuditEntry DescribeJoin(const api::Node& node) {
+  api::AuditEntry entry = EntryOf(api::AuditEntry::MEMBERS, "join as a new node");
+  entry.set_from(Printable(node.peer_address()));
+  return entry;
+}
+
+void AddAudit(const Replica& meta, api::AuditEntry entry, command::Command& command) {
+  if (meta.machine() == nullptr || meta.machine()->version() < partition::kAccessVersion) return;
+  *command.mutable_audit() = std::move(entry);
+}
+
+api::AuditResult ReadAudit(const Replica& meta, uint64_t after) {
+  api::AuditResult page;
+  for (const auto& entry : meta.machine()->access().audit_log()) {
+    if (page.entries_size() == kAuditPageEntries) break;
+    if (entry->sequence() > after) *page.add_entries() = *entry;
+  }
+  return page;
+}
+
+}  // namespace fastpath::node

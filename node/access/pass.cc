@@ -1,0 +1,104 @@
+#include "node/access/pass.h"
+
+#include <utility>
+
+#include "node/access/audit.h"
+#include "partition/auth/needs.h"
+
+namespace fastpath::node {
+namespace {
+
+constexpr size_t kClaimLimitBytes = auth::kTokenLimitBytes + 256;
+
+Pass::Verdict ByRights(const auth::Permit& permit, const api::Request& request) {
+  std::string why = auth::WhyDenied(permit, request);
+  return {why.empty() ? api::OK : api::ACCESS_DENIED, std::move(why)};
+}
+
+}  // namespace
+
+std::string RandomBytes(Random& random, size_t count) {
+  std::string bytes;
+  while (bytes.size() < count) bytes += RandomId(random);
+  bytes.resize(count);
+  return bytes;
+}
+
+Pass::Pass(Parts parts, std::string address) : parts_(parts), address_(std::move(address)) {}
+
+api::Reply Pass::SignIn(const api::SignInRequest& request, std::string exporter) {
+  api::Reply reply;
+  if (request.key().empty()) {
+    challenge_ = RandomBytes(*parts_.secrets, auth::kChallengeBytes);
+    reply.set_challenge(challenge_);
+    return reply;
+  }
+  claim_ = request.ByteSizeLong() > kClaimLimitBytes
+               ? Claim()
+               : Claim{request, challenge_, std::move(exporter)};
+  challenge_.clear();
+  checked_generation_ = 0;
+  return reply;
+}
+
+// Wrong credentials are refused also while keys are optional: their owner learns it in time.
+void Pass::Check() {
+  const auth::Keys& keys = *parts_.store->keys();
+  checked_generation_ = parts_.store->generation();
+  proven_.reset();
+  if (!claim_) {
+    if (!keys.required()) proven_ = auth::Proven{.permit = auth::Permit::All()};
+  } else if (!claim_->challenge.empty()) {
+    const auto matches = [&claim = *claim_](const std::string& secret) {
+      return auth::SameSecret(auth::Proof(secret, claim.challenge, claim.exporter),
+                              claim.request.proof());
+    };
+    proven_ = keys.Prove(claim_->request.key(), claim_->request.token(), Now(), matches);
+  }
+  known_ = known_ || proven_.has_value();
+}
+
+bool Pass::IsValid() {
+  if (checked_generation_ != parts_.store->generation()) Check();
+  return proven_ && (proven_->until == auth::kNoEnd || Now() < proven_->until);
+}
+
+Pass::Verdict Pass::Judge(const api::Request& request) {
+  if (!parts_.store->ready()) return {api::NOT_READY, "this node is starting"};
+  if (!IsValid()) return {api::UNAUTHENTICATED, auth::kNotAccepted};
+  // A connection without a key has all rights, so it gains nothing by naming a caller.
+  if (request.has_caller() && claim_ && proven_->caller.key() != auth::kNodeKey) {
+    return {api::ACCESS_DENIED, "only a node may act for another caller"};
+  }
+  NoteIfKeyless(request);
+  if (!request.has_caller()) return ByRights(proven_->permit, request);
+  const auto permit = parts_.store->keys()->PermitOf(request.caller(), Now());
+  // To a gateway, UNAUTHENTICATED would mean that its own key is wrong.
+  return permit ? ByRights(*permit, request) : Verdict{api::ACCESS_DENIED, auth::kNotAccepted};
+}
+
+// Gateways read the map before the nodes have a key, and the first key is made without one.
+void Pass::NoteIfKeyless(const api::Request& request) {
+  const api::Caller& caller = request.caller();
+  const bool keyless = request.has_caller()
+                           ? caller.all_rights() && !parts_.store->keys()->Has(caller.key())
+                           : !claim_;
+  if (keyless && !request.has_map() && !request.has_keys())
+    parts_.store->SawKeyless(address_, caller.key());
+}
+
+auth::Permit Pass::PermitFor(const api::Request& request) const {
+  if (!request.has_caller()) return proven_->permit;
+  return parts_.store->keys()->PermitOf(request.caller(), Now()).value_or(auth::Permit());
+}
+
+api::AuditEntry Pass::AuditOf(const api::Request& request) const {
+  const api::Caller& caller = request.has_caller() ? request.caller() : proven_->caller;
+  api::AuditEntry entry = DescribeChange(request);
+  entry.set_key(Printable(caller.key()));
+  entry.set_holder(Printable(caller.temporary().holder()));
+  entry.set_from(request.has_caller() ? "gateway " + address_ : address_);
+  return entry;
+}
+
+}  // namespace fastpath::node

@@ -1,0 +1,65 @@
+// The credentials of one client's connection, which the router asks about every request.
+//
+// The client's proof is kept, and is checked again whenever the node's keys have changed. So a
+// revocation reaches open connections, while a usual request costs no cryptography and no lookup.
+//
+// Threads: the shard's executor.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "node/access/key_store.h"
+#include "partition/auth/keys.h"
+
+namespace fastpath::node {
+
+class Pass {
+ public:
+  // These outlive the pass.
+  struct Parts {
+    KeyStore* store = nullptr;
+    Clock* clock = nullptr;
+    Random* secrets = nullptr;  // Unpredictable.
+  };
+  struct Verdict {
+    api::Code code = api::OK;  // Or NOT_READY, UNAUTHENTICATED, ACCESS_DENIED.
+    std::string message;
+  };
+
+  Pass(Parts parts, std::string address);
+
+  // `exporter`: of the connection's TLS.
+  api::Reply SignIn(const api::SignInRequest& request, std::string exporter);
+  Verdict Judge(const api::Request& request);
+
+  // These two require that Judge has just allowed `request`.
+  auth::Permit PermitFor(const api::Request& request) const;
+  api::AuditEntry AuditOf(const api::Request& request) const;
+  // Keys are required, and no request of this connection has had a valid one.
+  bool stranger() const { return !known_ && parts_.store->keys()->required(); }
+
+ private:
+  struct Claim {
+    api::SignInRequest request;
+    std::string challenge;  // Empty: the claim is void.
+    std::string exporter;
+  };
+
+  uint64_t Now() const { return static_cast<uint64_t>(parts_.clock->Wall()); }
+  bool IsValid();
+  void Check();
+  void NoteIfKeyless(const api::Request& request);
+
+  const Parts parts_;
+  const std::string address_;
+  std::string challenge_;            // Sent, and not answered yet.
+  std::optional<Claim> claim_;       // Nothing: the client has not signed in.
+  uint64_t checked_generation_ = 0;  // Of the keys from which `proven_` follows; 0: none.
+  std::optional<auth::Proven> proven_;
+  bool known_ = false;
+};
+
+std::string RandomBytes(Random& random, size_t count);
+
+}  // namespace fastpath::node

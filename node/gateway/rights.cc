@@ -1,0 +1,51 @@
+#include "node/gateway/rights.h"
+
+#include <algorithm>
+#include <iterator>
+
+namespace fastpath::node::gateway {
+namespace {
+
+// These reach data only by requests that carry their caller, so any valid key may start them.
+constexpr std::string_view kJudgedByNodes[] = {"BatchExecuteStatement",
+                                               "BatchGetItem",
+                                               "BatchWriteItem",
+                                               "CreateTable",
+                                               "DeleteItem",
+                                               "DeleteTable",
+                                               "DescribeContinuousBackups",
+                                               "DescribeEndpoints",
+                                               "DescribeLimits",
+                                               "DescribeStream",
+                                               "DescribeTable",
+                                               "DescribeTimeToLive",
+                                               "ExecuteStatement",
+                                               "ExecuteTransaction",
+                                               "GetItem",
+                                               "GetRecords",
+                                               "GetShardIterator",
+                                               "ListStreams",
+                                               "ListTables",
+                                               "ListTagsOfResource",
+                                               "PutItem",
+                                               "Query",
+                                               "Scan",
+                                               "TagResource",
+                                               "TransactGetItems",
+                                               "TransactWriteItems",
+                                               "UntagResource",
+                                               "UpdateItem",
+                                               "UpdateTable",
+                                               "UpdateTimeToLive"};
+static_assert(std::is_sorted(std::begin(kJudgedByNodes), std::end(kJudgedByNodes)));
+
+}  // namespace
+
+std::string WhyDenied(const auth::Permit& permit, std::string_view operation) {
+  if (std::binary_search(std::begin(kJudgedByNodes), std::end(kJudgedByNodes), operation))
+    return "";
+  const auto level = operation == "DescribeCluster" ? api::Rights::VIEW : api::Rights::ADMIN;
+  return permit.May(level) ? "" : auth::Lacks(level);
+}
+
+}  // namespace fastpath::node::gateway

@@ -1,0 +1,158 @@
+"""The steps of cluster/KEYS.md on three nodes: from an open cluster to required keys under load, and back in after a loss."""
+
+import concurrent.futures
+import json
+import signal
+import subprocess
+import unittest
+
+from callers import BIN, CODE, ID, MESSAGE, Wire, do, error_of, run, sdk, start, write_private
+from node import Node, eventually, folder
+
+OLD_KEY = "old_app secret"
+COUNTER = {"TableName": "shop", "Key": {"id": {"S": "counter"}}}
+READ = "scan { table: 'shop' eventual: true } group: 1"
+
+
+class Load:
+    """An SDK without retries counts through every gateway, and one `fastpath import` writes with a key file."""
+
+    def __init__(self, nodes, key_file):
+        self.rounds, self.stopping = 0, False
+        self.clients = [sdk(node, OLD_KEY) for node in nodes]
+        self.importer = start(nodes[0], None, "--key-file", key_file, "import", "shop", "-", stdin=subprocess.PIPE)
+        self.running = concurrent.futures.ThreadPoolExecutor().submit(self._run)
+
+    def _run(self):
+        while not self.stopping:
+            for client in self.clients:
+                client.update_item(**COUNTER, UpdateExpression="ADD n :one", ExpressionAttributeValues={":one": {"N": "1"}})
+            print(json.dumps({"id": str(self.rounds), "filler": "x" * 20000}), file=self.importer.stdin, flush=True)
+            self.rounds += 1
+
+    def goes_on(self):
+        """Waits until an item that is sent from now on has arrived."""
+        key = {"id": {"S": str(self.rounds + 1)}}
+        eventually("the load goes on", lambda: self.running.result() if self.running.done()
+                   else "Item" in self.clients[0].get_item(TableName="shop", Key=key))
+
+    def stop(self):
+        self.stopping = True
+        self.running.result()
+        self.importer.stdin.close()
+        assert self.importer.wait() == 0
+
+
+class LoneNode(Node):
+    """Its start can skip the wait for a majority."""
+    alone = False
+
+    def _serves(self):
+        return self.alone or super()._serves()
+
+
+def code_once_started(node, key):
+    def answer():
+        try:
+            return Wire(node, key).code("status {}").replace("NOT_READY", "")
+        except ConnectionError:
+            return None
+
+    return eventually("the node answers", answer)
+
+
+class ChangeOverTest(unittest.TestCase):
+    def setUp(self):
+        self.folder = self.enterContext(folder())
+        self.old_keys = write_private(self.folder / "gateway.keys", OLD_KEY)
+        self.nodes = []
+
+    def add_node(self, *arguments):
+        seed = [f"--seed=127.0.0.1:{self.nodes[0].port + 1}"] if self.nodes else []
+        node = LoneNode(BIN, self.folder / f"node{len(self.nodes) + 1}", "--groups=2", *seed, *arguments)
+        self.addCleanup(node.end, signal.SIGKILL)
+        self.nodes.append(node)
+        return node
+
+    def change(self, key, *arguments):
+        """On a busy machine a node may confirm later than the command waits."""
+        code, output, errors = run(self.nodes[0], key, "key", *arguments)
+        self.assertTrue(code == 0 or code == 3 and "may go by older keys" in errors, errors)
+        eventually("all nodes have it", lambda: not json.loads(do(self.nodes[0], key, "--json", "key", "list"))["nodes_behind"])
+        return output
+
+    def test_an_open_cluster_is_closed_under_load(self):
+        first, _, _ = (self.add_node("--gateway-keys", self.old_keys) for _ in range(3))
+        first.wait_for_cluster(3)
+        do(first, None, "table", "create", "shop", "--partition-key", "id:S")
+        keyless = [Wire(node) for node in self.nodes]
+        for node in self.nodes:  # The gateways' connections are older than the first key.
+            sdk(node, OLD_KEY).scan(TableName="shop")
+        admin, key_file = self.change(None, "create", "admin", "--cluster", "admin"), self.folder / "shop.key"
+        self.change(admin, "create", "shop", "--write", "shop", "--out", key_file)
+        self.assertEqual(key_file.stat().st_mode & 0o777, 0o600)
+        load = Load(self.nodes, key_file)
+        self.addCleanup(load.stop)
+        load.goes_on()
+        self.assertEqual([wire.code("status {}") for wire in keyless], ["OK"] * 3)
+        self.assertEqual(Wire(first, "shop wrong").code(READ), "UNAUTHENTICATED")
+        eventually("the old key is noticed", lambda: "the key old_app of a gateway's" in do(first, admin, "key", "list"))
+        self.assertIn("you would be locked out", run(first, None, "key", "require")[2])
+        self.assertIn("a client would be locked out", run(first, admin, "key", "require")[2])
+
+        self.change(admin, "import", self.old_keys, "--read", "shop", "--write", "shop")
+        eventually("no request lacks a key", lambda: all(
+            last["ago_ms"] > 1000 for last in json.loads(do(first, admin, "--json", "key", "list"))["keyless"]))
+        for step in (["require", "--force"], ["replace", "fastpath.nodes"], ["replace", "shop", "--out", key_file]):
+            self.change(admin, *step)
+            load.goes_on()
+        load.stop()
+        client = load.clients[0]
+        self.assertEqual(client.get_item(**COUNTER, ConsistentRead=True)["Item"]["n"], {"N": str(3 * load.rounds)})
+        self.assertEqual(len(do(first, admin, "export", "shop").splitlines()), load.rounds + 1)
+        self.assertEqual(error_of(client.delete_table, TableName="shop")["Code"], "AccessDeniedException")
+        for wire in keyless:  # Two of them would have redirected it.
+            answer = wire.ask("scan { table: 'shop' } group: 1")
+            self.assertEqual((set(answer), answer[CODE]), ({ID, CODE, MESSAGE}, 30))
+
+    def test_a_node_without_meta_keeps_and_catches_up_with_the_keys(self):
+        first = self.add_node("--replication-factor=1")
+        self.assertEqual(Wire(first).code("cluster { pause: true }"), "OK")
+        admin = self.change(None, "create", "admin", "--cluster", "admin")
+        leaked = self.change(admin, "create", "leaked", "--cluster", "view")
+        self.change(admin, "require", "--force")
+        second = self.add_node("--replication-factor=1")
+        self.assertEqual([code_once_started(second, key) for key in (None, leaked)], ["UNAUTHENTICATED", "OK"])
+        second.end(signal.SIGKILL)
+        code, _, errors = run(first, admin, "key", "revoke", "leaked")
+        self.assertEqual(code, 3)
+        self.assertIn("2 may go by older keys", errors)
+        second.start()
+        self.assertEqual(code_once_started(second, leaked), "UNAUTHENTICATED")
+        self.change(admin, "list")
+        self.assertRegex(do(first, admin, "key", "audit"), f":{second.port + 1} +join as a new node")
+        for node in self.nodes:
+            node.end(signal.SIGKILL)
+        second.alone = True
+        second.start()
+        self.assertEqual([code_once_started(second, key) for key in (None, leaked, admin)], ["UNAUTHENTICATED", "UNAUTHENTICATED", "OK"])
+
+    def test_the_last_key_is_lost(self):
+        node = self.add_node("--insecure-no-auth")
+        lost = self.change(None, "create", "admin", "--cluster", "admin")
+        self.change(lost, "require")
+        self.assertEqual(error_of(sdk(node, "any secret").list_tables)["Code"], "UnrecognizedClientException")
+        self.assertIn("last administrator", run(node, lost, "key", "revoke", "admin")[2])
+        rescue = self.folder / "root.key"
+        do(node, None, "key", "generate", "--out", rescue)
+        node.end(signal.SIGKILL)
+        node.arguments += ("--admin-key-file", rescue)
+        node.start()
+        admin = do(node, None, "--key-file", rescue, "key", "replace", "admin", "--keep-old", "0")
+        self.assertEqual([Wire(node, key).code("keys {}") for key in (None, lost, admin)], ["UNAUTHENTICATED", "UNAUTHENTICATED", "OK"])
+        self.change(admin, "require", "--off")
+        self.assertEqual(Wire(node).code("keys {}"), "OK")
+
+
+if __name__ == "__main__":
+    unittest.main(warnings="ignore")

@@ -1,0 +1,24 @@
+// Key files of clients, and tokens of temporary credentials. Accepted credentials print and parse
+// back the same. An accepted token has an end, and never makes an administrator.
+//
+//   input := the text of a key file; it is also taken as the bytes inside a token
+#include "partition/auth/credentials.h"
+
+#include <string>
+
+#include "absl/strings/escaping.h"
+#include "tests/fuzz/fuzz.h"
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  using namespace fastpath;
+  const std::string text(fuzz::AsText(data, size));
+  if (const auto credentials = auth::ParseCredentials(text); credentials.ok()) {
+    FUZZ_CHECK(auth::ParseCredentials(auth::LineOf(*credentials)) == credentials);
+  }
+  if (const auto limits = auth::ParseToken("fp1." + absl::WebSafeBase64Escape(text))) {
+    FUZZ_CHECK(limits->expires() != 0 && limits->rights().cluster() < api::Rights::ADMIN);
+    const auto made = auth::MakeTemporary({"id", "secret"}, *limits);
+    FUZZ_CHECK(made.ok() && auth::ParseCredentials(auth::LineOf(*made)) == made);
+  }
+  return 0;
+}
