@@ -5,6 +5,7 @@ A key is a line "ID SECRET [TOKEN]", or None.
 
 import functools
 import hmac
+import json
 import os
 import pathlib
 import re
@@ -13,8 +14,10 @@ import struct
 import subprocess
 
 import boto3
-import botocore
+import botocore.auth
+import botocore.awsrequest
 import botocore.config
+import botocore.credentials
 
 from node import PATIENCE_S, ROOT
 
@@ -66,6 +69,15 @@ def error_of(call, **parameters):
     return {"Code": "OK"}
 
 
+def post(node, key, target, parameters):
+    """As `error_of`, but without an SDK, which does not know all operations."""
+    request = botocore.awsrequest.AWSRequest("POST", f"http://127.0.0.1:{node.port + 3}/", {"X-Amz-Target": target}, json.dumps(parameters))
+    if key:
+        botocore.auth.SigV4Auth(botocore.credentials.Credentials(*key.split()), "dynamodb", "us-east-1").add_auth(request)
+    answer = json.loads(node.ask("/", 3, "POST", request.data, dict(request.headers))[1])
+    return {"Code": answer.get("__type", "OK").split("#")[-1], "Message": answer.get("message")}
+
+
 @functools.cache
 def encoded(text):
     return subprocess.run([os.environ["PROTOC"], "--encode=fastpath.api.Request", "partition/api.proto"], cwd=ROOT,
@@ -73,7 +85,7 @@ def encoded(text):
 
 
 def fields_of(frame):
-    """A Reply's fields by number."""
+    """A message's fields by number."""
     rest = iter(frame)
 
     def varint():
@@ -82,7 +94,7 @@ def fields_of(frame):
 
     fields = {}
     while tag := varint():
-        value = varint()
+        value = int.from_bytes(bytes(next(rest) for _ in range(8)), "little") if tag & 7 == 1 else varint()
         fields[tag >> 3] = bytes(next(rest) for _ in range(value)) if tag & 7 == 2 else value
     return fields
 

@@ -3,14 +3,16 @@
 import concurrent.futures
 import json
 import signal
+import ssl
 import subprocess
 import unittest
 
-from callers import BIN, CODE, ID, MESSAGE, Wire, do, error_of, run, sdk, start, write_private
-from node import Node, eventually, folder
+from callers import BIN, CODE, ID, MESSAGE, Wire, do, error_of, fields_of, run, sdk, start, write_private
+from node import ROOT, Node, eventually, folder
 
 OLD_KEY = "old_app secret"
 COUNTER = {"TableName": "shop", "Key": {"id": {"S": "counter"}}}
+STATUS, BOOT = 15, 6  # Fields of Reply and StatusResult.
 READ = "scan { table: 'shop' eventual: true } group: 1"
 
 
@@ -150,8 +152,25 @@ class ChangeOverTest(unittest.TestCase):
         node.start()
         admin = do(node, None, "--key-file", rescue, "key", "replace", "admin", "--keep-old", "0")
         self.assertEqual([Wire(node, key).code("keys {}") for key in (None, lost, admin)], ["UNAUTHENTICATED", "UNAUTHENTICATED", "OK"])
+        wire = Wire(node, admin)
+        boot = fields_of(wire.ask("status {}")[STATUS])[BOOT]
+        self.assertEqual(wire.code(f"restart {{ boot: {boot} }}"), "OK")
+        self.assertEqual(wire.stream.read(), b"")
+        self.assertRegex(do(node, admin, "key", "audit"), r"admin +\S+ +restart node 1")
         self.change(admin, "require", "--off")
         self.assertEqual(Wire(node).code("keys {}"), "OK")
+
+    def test_over_tls_a_proof_is_bound_to_its_connection(self):
+        subprocess.run([ROOT / "cluster/make-certs", self.folder / "certs", "node", "n"], check=True, capture_output=True)
+        ca, certificate, private = (str(self.folder / "certs" / name) for name in ("ca.crt", "n.crt", "n.key"))
+        key = "root secret"
+        node = self.add_node("--tls-ca", ca, "--tls-cert", certificate, "--tls-key", private, "--tls-mode=send",
+                             "--require-keys", "--admin-key-file", write_private(self.folder / "root.key", key))
+        do(node, key, "--tls-ca", ca, "table", "create", "shop", "--partition-key", "id:S")
+        self.assertEqual(sdk(node, key, ca=ca).scan(TableName="shop")["Count"], 0)
+        # These proofs lack the exporter, as does one that a relay takes from a client without TLS.
+        self.assertEqual(Wire(node, key).code(READ), "OK")
+        self.assertEqual(Wire(node, key, ssl.create_default_context(cafile=ca)).code(READ), "UNAUTHENTICATED")
 
 
 if __name__ == "__main__":

@@ -6,9 +6,7 @@ import signal
 import subprocess
 import unittest
 
-from botocore import xform_name
-
-from callers import BIN, CODE, ID, MESSAGE, PROTOCOL, Wire, do, error_of, run, sdk, write_private
+from callers import BIN, CODE, ID, MESSAGE, PROTOCOL, Wire, do, error_of, post, run, sdk, write_private
 from node import ROOT, Node, eventually, folder
 
 ROOT_KEY = "root SecretOfTheConfiguredKey"
@@ -70,6 +68,8 @@ NATIVE = {
     "trace: 'a-request-of-a-newer-client'": "admin",
 }
 REFUSAL = {ID: 7, CODE: 30, MESSAGE: b"the access key is missing, wrong, expired or revoked"}
+SERVICES = {"DescribeCluster": "FastpathConsole",
+            **dict.fromkeys(("ListStreams", "DescribeStream", "GetShardIterator", "GetRecords"), "DynamoDBStreams_20120810")}
 ITEM = {"id": {"S": "a"}}
 TABLE = {"TableName": "shop_items"}
 READ = "scan { table: 'shop_items' eventual: true } group: 1"
@@ -112,6 +112,7 @@ def http_calls(table, shard, iterator):
         ("DescribeStream", stream, "read"),
         ("GetShardIterator", {**stream, "ShardId": shard, "ShardIteratorType": "TRIM_HORIZON"}, "read"),
         ("GetRecords", {"ShardIterator": iterator}, "read"),
+        ("DescribeCluster", {}, "view"),
     ]
 
 
@@ -139,10 +140,8 @@ class RightsTest(unittest.TestCase):
         return do(cls.node, ROOT_KEY, *arguments)
 
     def over_http(self, key):
-        tables, streams = sdk(self.node, key), sdk(self.node, key, "dynamodbstreams")
         for name, parameters, needs in self.http:
-            call = getattr(tables, xform_name(name), None) or getattr(streams, xform_name(name))
-            yield name, needs, error_of(call, **parameters)
+            yield name, needs, post(self.node, key, f"{SERVICES.get(name, 'DynamoDB_20120810')}.{name}", parameters)
 
     def check_rights(self, key, rights):
         wire = Wire(self.node, key)

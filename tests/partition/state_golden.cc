@@ -654,6 +654,7 @@ command::Command CommandOfText(const std::string& text) {
 }
 
 void MetaKeysStory(Log& log) {
+  log.version = kAccessVersion;
   for (const char* text : {
            "keys { create { id: 'b' secret: 's' rights { cluster: ADMIN } } } audit { subject: "
            "KEYS }",
