@@ -130,7 +130,8 @@ TEST(PairConfig, AnUnknownKeyIsNamedWithItsPlaceAndTheNearest) {
   EXPECT_EQ(ConfigError("[postgres]\n  ulr = \"\"\n"),
             "pair.toml:2:3: unknown key \"ulr\" in [postgres]: did you mean \"url\"?");
   EXPECT_EQ(ConfigError("[fastpath]\nxyzxyz = 1\n"),
-            "pair.toml:2:1: unknown key \"xyzxyz\" in [fastpath]; there is endpoints, tls_ca_file, "
+            "pair.toml:2:1: unknown key \"xyzxyz\" in [fastpath]; there is endpoints, key_file, "
+            "tls_ca_file, "
             "tls_cert_file, tls_key_file, tls_crl_file");
   EXPECT_EQ(ErrorOfLine("protected = true"),
             "pair.toml:7:1: unknown key \"protected\" in [[mapping]]: did you mean \"protect\"?");
