@@ -245,6 +245,8 @@ start_node() {
     --gateway-listen "127.0.0.1:$(gateway_port "$i")" --gateway-keys "$data/gateway.keys")
   [[ $tls == no ]] || arguments+=(--tls-ca "$data/tls/ca.crt" --tls-crl "$data/tls/ca.crl"
     --tls-cert "$data/tls/node$i.crt" --tls-key "$data/tls/node$i.key")
+  # --bin may name a program from before backups.
+  [[ $("$bin/fastpathd" --help) != *--backup-folder* ]] || arguments+=(--backup-folder "$data/backup")
   # Only the first start of node 1 creates a cluster. Later it joins the others like every node, also if
   # its data was lost.
   if [[ $i == 1 && $formed == no ]]; then

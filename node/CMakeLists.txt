@@ -24,10 +24,10 @@ fastpath_precompile(fastpath_node_core <spdlog/spdlog.h> [["node/peers/peer.pb.h
 find_package(simdjson REQUIRED)
 find_package(OpenSSL REQUIRED COMPONENTS Crypto)
 find_package(ZLIB REQUIRED)
-file(GLOB gateway CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/gateway/*.cc
+file(GLOB gateway CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/gateway/*.cc gateway/backups/*.cc
      ${CMAKE_CURRENT_SOURCE_DIR}/gateway/partiql/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/gateway/streams/*.cc)
 add_library(fastpath_gateway STATIC ${gateway})
-target_link_libraries(fastpath_gateway PUBLIC fastpath_client simdjson::simdjson
+target_link_libraries(fastpath_gateway PUBLIC fastpath_backup
                       PRIVATE OpenSSL::Crypto ZLIB::ZLIB)
 target_sources(fastpath_gateway PRIVATE gateway/console/console.cc gateway/console/describe_cluster.cc)
 fastpath_units(fastpath_gateway)

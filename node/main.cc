@@ -24,10 +24,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/config/config.h"
+#include "node/config/host_port.h"
 #include "node/debug/debug.h"
 #include "node/gateway/console/console.h"
 #include "node/gateway/gateway.h"
 #include "node/io/admin.h"
+#include "node/io/backup_threads.h"
 #include "node/io/clock.h"
 #include "node/io/executor.h"
 #include "node/io/gateway_server.h"
@@ -196,7 +198,9 @@ class Process {
       return keys_;
     };
     gateway_->Serve([this, options](client::internal::Ports ports) {
-      return Counted(std::make_unique<DynamoDb>(options, ports), &operations_);
+      gateway::GatewayOptions own = options;
+      own.backup_workers = NewBackupThreads(config_.gateway.backup_folder, ports.executor);
+      return Counted(std::make_unique<DynamoDb>(std::move(own), ports), &operations_);
     });
   }
 

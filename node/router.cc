@@ -45,6 +45,7 @@ bool Knows(const Replica& meta, uint32_t version) {
 
 // The lowest command version that knows every field that the request sets.
 uint32_t VersionOf(const api::Table& asked) {
+  if (!asked.restoring().empty()) return partition::kBackupVersion;
   if (model::HasOpenStream(asked)) return partition::kStreamVersion;
   if (!asked.indexes().empty()) return partition::kIndexVersion;
   if (asked.has_throughput()) return partition::kThroughputVersion;
@@ -53,6 +54,7 @@ uint32_t VersionOf(const api::Table& asked) {
 }
 
 uint32_t VersionOf(const api::UpdateTableRequest& update) {
+  if (update.has_restored()) return partition::kBackupVersion;
   if (partition::ChangesWrites(update) || update.if_revision() != 0)
     return partition::kStreamVersion;
   if (partition::ChangesIndexes(update)) return partition::kIndexVersion;
@@ -141,6 +143,11 @@ void Router::Route(const api::Request& request, const Pass& pass, ReplyDone done
         replica->VerifyIndex(request.verify_index(), std::move(done));
       }
       return;
+    case api::Request::kBackup:
+      if (Replica* replica = Require(request.backup().group(), done)) {
+        replica->Backup(request.backup(), std::move(done));
+      }
+      return;
     case api::Request::kRaiseFloor:
       if (Replica* replica = Require(request.raise_floor().group(), done)) {
         replica->RaiseFloor(request.raise_floor(), std::move(done));
@@ -168,7 +175,6 @@ void Router::Route(const api::Request& request, const Pass& pass, ReplyDone done
     case api::Request::kKeys:
     case api::Request::kAudit:
       return Access(request, pass, std::move(done));
-    case api::Request::kBackup:
     case api::Request::kSignIn:  // The server answers it.
     case api::Request::OP_NOT_SET:
       break;

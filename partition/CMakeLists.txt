@@ -24,7 +24,7 @@ endif()
 # partition: what the bytes mean once they are in a log and an engine.
 file(GLOB stateful CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc
      ${CMAKE_CURRENT_SOURCE_DIR}/apply/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/read/*.cc
-     ${CMAKE_CURRENT_SOURCE_DIR}/placement/*.cc
+     ${CMAKE_CURRENT_SOURCE_DIR}/placement/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/backup/*.cc
      ${CMAKE_CURRENT_SOURCE_DIR}/txn/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/changes/*.cc)
 list(REMOVE_ITEM stateful ${pure})
 if(stateful)

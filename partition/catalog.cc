@@ -119,7 +119,9 @@ Catalog::Catalog(const api::GroupDescriptor& descriptor, uint32_t version)
 
 const api::Table* Catalog::FindTable(std::string_view name) const {
   auto found = by_name_.find(absl::string_view(name.data(), name.size()));
-  return found == by_name_.end() ? nullptr : &tables_[found->second];
+  if (found == by_name_.end()) return nullptr;
+  const api::Table& table = tables_[found->second];
+  return table.restoring().empty() ? &table : nullptr;
 }
 
 const api::Table* Catalog::FindSpace(storage::SpaceId space) const {

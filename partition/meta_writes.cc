@@ -77,6 +77,8 @@ bool Meta::ChangeWrites(const api::UpdateTableRequest& change, Stamp stamp, api:
     valid = SetStream(change.stream(), now);
   } else if (change.has_write_behind()) {
     SetWriteBehind(change.write_behind(), now);
+  } else if (change.has_restored()) {
+    if (change.restored()) now.clear_restoring();
   } else {
     now.set_read_only(change.read_only());
   }

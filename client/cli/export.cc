@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "absl/strings/str_cat.h"
+#include "client/cli/backup/commands.h"
 #include "client/cli/commands.h"
 #include "client/cli/progress.h"
 
@@ -13,6 +14,7 @@ namespace {
 struct ExportArguments {
   std::string table;
   std::string file = "-";
+  std::string format = "json";
   bool quiet = false;
 };
 
@@ -95,6 +97,9 @@ class Exporter {
 };
 
 Exit Export(Context& context, const ExportArguments& arguments) {
+  if (arguments.format == "dynamodb") {
+    return ExportAsDynamoDb(context, arguments.table, arguments.file, arguments.quiet);
+  }
   if (arguments.file == "-") return Exporter(context, arguments, stdout).Run();
   // A file gets its name once it is whole: one that fails must not cost the last export.
   std::error_code none;
@@ -123,9 +128,15 @@ Exit Export(Context& context, const ExportArguments& arguments) {
 
 void AddExport(CLI::App& app, Context& context, Exit& exit) {
   auto arguments = std::make_shared<ExportArguments>();
-  CLI::App* command = app.add_subcommand("export", "Write a table's items as JSON lines");
+  CLI::App* command =
+      app.add_subcommand("export", "Write a table's items as JSON lines, or as DynamoDB's export");
   command->add_option("table", arguments->table, "The table")->required();
-  command->add_option("file", arguments->file, "Output file; - for standard output")
+  command->add_option("file", arguments->file, "Output file or folder; - for standard output")
+      ->capture_default_str();
+  command
+      ->add_option("--format", arguments->format,
+                   "json: one file; dynamodb: a folder as from an export to S3, of one moment")
+      ->check(CLI::IsMember({"json", "dynamodb"}))
       ->capture_default_str();
   command->add_flag("--quiet", arguments->quiet, "No progress, no summary");
   command->callback([&, arguments] { exit = Export(context, *arguments); });

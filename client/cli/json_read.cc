@@ -122,6 +122,7 @@ struct JsonParser::Impl {
   using Reader = absl::StatusOr<Value> (Impl::*)(od::value&, int);
 
   absl::StatusOr<AttributeMap> Members(od::value& value, Reader read, int depth) {
+    if (depth > model::kDepthLimit) return Fail("nested too deeply");
     od::object object;
     if (error_code error = value.get_object().get(object)) return Fail(error);
     AttributeMap map;
@@ -141,6 +142,7 @@ struct JsonParser::Impl {
   }
 
   absl::StatusOr<std::vector<Value>> Elements(od::value& value, Reader read, int depth) {
+    if (depth > model::kDepthLimit) return Fail("nested too deeply");
     od::array array;
     if (error_code error = value.get_array().get(array)) return Fail(error);
     std::vector<Value> list;
@@ -164,7 +166,6 @@ struct JsonParser::Impl {
   }
 
   absl::StatusOr<Value> Plain(od::value& value, int depth) {
-    if (depth > model::kDepthLimit) return Fail("nested too deeply");
     od::json_type type;
     if (error_code error = value.type().get(type)) return Fail(error);
     switch (type) {
@@ -257,7 +258,6 @@ struct JsonParser::Impl {
   }
 
   absl::StatusOr<Value> Typed(od::value& value, int depth) {
-    if (depth > model::kDepthLimit) return Fail("nested too deeply");
     od::object object;
     if (error_code error = value.get_object().get(object)) {
       if (error != simdjson::INCORRECT_TYPE) return Fail(error);
@@ -328,7 +328,7 @@ absl::StatusOr<model::Item> JsonParser::ParseItem(std::string_view text, Dialect
   od::value value;
   if (error_code error = impl_->document.get_value().get(value)) return impl_->Fail(error);
   absl::StatusOr<AttributeMap> map =
-      impl_->Members(value, dialect == Dialect::kPlain ? &Impl::Plain : &Impl::Typed, 1);
+      impl_->Members(value, dialect == Dialect::kPlain ? &Impl::Plain : &Impl::Typed, 0);
   if (!map.ok()) return map.status();
   if (absl::Status status = impl_->Close(); !status.ok()) return status;
   return map;

@@ -1,6 +1,7 @@
 // `fastpath`: the command line of a Fastpath cluster.
 #include <string>
 
+#include "client/cli/backup/commands.h"
 #include "client/cli/commands.h"
 
 namespace {
@@ -57,6 +58,7 @@ int main(int argc, char** argv) {
   AddStreamCommands(app, context, exit);
   AddImport(app, context, exit);
   AddExport(app, context, exit);
+  AddBackupCommands(app, context, exit);
   AddClusterCommands(app, context, exit);
   AddKeyCommands(app, context, exit);
   AddDebug(app, context, exit);

@@ -5,6 +5,7 @@
 #include "client/cli/commands.h"
 #include "client/cli/schema.h"
 #include "client/cli/write_settings.h"
+#include "partition/model/backup_rows.h"
 #include "partition/model/text_list.h"
 
 namespace fastpath::client::cli {
@@ -19,7 +20,7 @@ void WriteTable(JsonWriter& json, const api::Table& table,
   json.Name("partition_key").String(KeyText(table.partition_key()));
   if (!table.sort_key().name().empty()) json.Name("sort_key").String(KeyText(table.sort_key()));
   if (!table.ttl_attribute().empty()) json.Name("ttl_attribute").String(table.ttl_attribute());
-  json.Name("state").String(api::TableState_Name(table.state()));
+  json.Name("state").String(model::StateName(table));
   if (table.deletion_protection()) json.Name("deletion_protection").Bool(true);
   if (table.throughput().provisioned()) {
     json.Name("throughput").BeginObject();
@@ -108,7 +109,7 @@ Exit List(Context& context) {
   for (const api::Table& table : *tables) {
     rows.push_back({table.name(), KeyText(table.partition_key()), KeyText(table.sort_key()),
                     table.ttl_attribute().empty() ? "-" : table.ttl_attribute(),
-                    api::TableState_Name(table.state())});
+                    model::StateName(table)});
   }
   PrintColumns(rows);
   return kOk;

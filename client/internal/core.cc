@@ -20,6 +20,7 @@ bool Mutates(const api::Request& request) {
          request.has_delete_table() || request.has_update_table() || request.has_transfer() ||
          request.has_raise_floor() || request.has_settle_owed() || request.has_restart() ||
          request.keys().change_case() != api::KeysRequest::CHANGE_NOT_SET ||
+         request.backup().has_load() ||
          (request.cluster().change_case() != api::ClusterRequest::CHANGE_NOT_SET &&
           !request.cluster().dry_run());
 }

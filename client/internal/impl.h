@@ -18,6 +18,7 @@ class Client::Impl {
  public:
   explicit Impl(Options options) : loop_(internal::StartLoop(std::move(options))) {}
   void Stop() { loop_->Stop(); }
+  static std::shared_ptr<Impl> Of(const Client& client) { return client.impl_; }
 
   // `begin(core, done)` starts the operation; `typed(answer)` reads its answer.
   template <class T, class Begin, class Typed>

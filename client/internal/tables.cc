@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/internal/each_group.h"
 #include "client/internal/multi_call.h"
+#include "partition/model/backup_rows.h"
 #include "partition/model/index.h"
 
 namespace fastpath::client::internal {
@@ -162,9 +163,10 @@ class TableWait : public MultiCall<TableWait> {
       return done_(std::move(answer));
     }
     if (there) last_ = answer.reply.table();
-    seen_ = there ? api::TableState_Name(last_.state()) : "not there";
-    const bool active = last_.state() == api::ACTIVE ||
-                        (until_ == Until::kActiveButForIndexes && last_.only_indexes_change());
+    seen_ = there ? model::StateName(last_) : "not there";
+    const bool active = until_ == Until::kActiveButForIndexes
+                            ? last_.state() == api::ACTIVE || last_.only_indexes_change()
+                            : last_.state() == api::ACTIVE && last_.restoring().empty();
     const bool fulfilled = until_ == Until::kGone ? gone : there && active;
     if (!fulfilled) return Look(kWaitPause);
     last_.set_name(name_);

@@ -102,6 +102,10 @@ std::vector<ConfigKey> AccessSectionKeys(Config& config) {
 
 std::vector<ConfigKey> GatewaySectionKeys(GatewayConfig& gateway) {
   return {
+      {.name = "backup.folder",
+       .flag = "--backup-folder",
+       .field = &gateway.backup_folder,
+       .help = "folder for the backups, exports and imports of DynamoDB's API"},
       {.name = "gateway.keys_file",
        .flag = "--gateway-keys",
        .field = &gateway.keys_file,

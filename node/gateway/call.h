@@ -47,6 +47,8 @@ struct Sender {
   int earlier_tries = 0;  // Of that call.
 };
 
+class BackupWorkers;
+
 class Call {
  public:
   using End = absl::AnyInvocable<void(HttpResponse)>;
@@ -58,6 +60,7 @@ class Call {
   const dom::object parameters;  // Of the shape that the operation has.
   const Sender& sender;
   std::optional<Error> refusal;
+  BackupWorkers* backup_workers = nullptr;  // Null: the node has no backup folder.
   // For a read that learns only from a server's answer that its schema may be old: asks meta's
   // leader for these tables and starts the call again. The handler moves it out to keep it. Empty
   // if the call has been started again already.

@@ -57,7 +57,8 @@ struct Begun {
 
 struct Gateway::Impl {
   Impl(GatewayOptions options, client::internal::Ports ports)
-      : clock(ports.clock),
+      : backup_workers(options.backup_workers),
+        clock(ports.clock),
         executor(ports.executor),
         cluster_keys(options.cluster_keys),
         verifier(std::move(options.keys)),
@@ -76,6 +77,7 @@ struct Gateway::Impl {
   void Look();
   void FollowKeys();
 
+  std::shared_ptr<BackupWorkers> backup_workers;
   client::internal::Clock* clock;
   client::internal::Executor* executor;
   client::internal::TimerId look = 0;
@@ -138,6 +140,7 @@ void Gateway::Impl::Run(const std::shared_ptr<const Begun>& begun, dom::element 
                         bool again, Done done) {
   const Core::Acting acting(core, &begun->sender.caller.forwarded);
   Call call(core, ObjectOf(parameters), begun->sender, std::move(done));
+  call.backup_workers = backup_workers.get();
   if (!again) {
     call.restart = [this, begun, alive = std::weak_ptr<char>(alive)](std::set<std::string> tables,
                                                                      Call::End end) {

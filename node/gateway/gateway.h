@@ -20,8 +20,11 @@
 
 namespace fastpath::node::gateway {
 
+class BackupWorkers;
+
 struct GatewayOptions {
-  std::vector<std::string> endpoints;  // Nodes' client addresses; one is enough.
+  std::vector<std::string> endpoints;             // Nodes' client addresses; one is enough.
+  std::shared_ptr<BackupWorkers> backup_workers;  // Null: the node has no backup folder.
   // Nothing: requests need no signature.
   std::optional<AccessKeys> keys = AccessKeys();
   size_t requests = 4096;  // Served at once; past it they wait, then are throttled.

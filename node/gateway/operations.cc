@@ -5,6 +5,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "node/gateway/backups/operations.h"
 #include "node/gateway/console/describe_cluster.h"
 
 namespace fastpath::node::gateway {
@@ -55,11 +56,6 @@ constexpr Operation kStreamOperations[] = {
 
 // Operations of DynamoDB that Fastpath does not have, with the missing feature.
 constexpr std::pair<std::string_view, const char*> kMissing[] = {
-    {"CreateBackup", "backups are"},
-    {"DeleteBackup", "backups are"},
-    {"DescribeBackup", "backups are"},
-    {"ListBackups", "backups are"},
-    {"RestoreTableFromBackup", "backups are"},
     {"RestoreTableToPointInTime", "point-in-time recovery is"},
     {"UpdateContinuousBackups", "point-in-time recovery is"},
     {"CreateGlobalTable", "global tables are"},
@@ -76,12 +72,6 @@ constexpr std::pair<std::string_view, const char*> kMissing[] = {
     {"DescribeContributorInsights", "Contributor Insights is"},
     {"ListContributorInsights", "Contributor Insights is"},
     {"UpdateContributorInsights", "Contributor Insights is"},
-    {"DescribeExport", "exports to S3 are"},
-    {"ExportTableToPointInTime", "exports to S3 are"},
-    {"ListExports", "exports to S3 are"},
-    {"DescribeImport", "imports from S3 are"},
-    {"ImportTable", "imports from S3 are"},
-    {"ListImports", "imports from S3 are"},
     {"DescribeKinesisStreamingDestination", "Kinesis streams are"},
     {"DisableKinesisStreamingDestination", "Kinesis streams are"},
     {"EnableKinesisStreamingDestination", "Kinesis streams are"},
@@ -122,7 +112,8 @@ const Operation* FindOperation(std::string_view target) {
   const auto found = std::lower_bound(
       operations.begin(), operations.end(), name,
       [](const Operation& known, std::string_view asked) { return known.name < asked; });
-  return found != operations.end() && found->name == name ? &*found : nullptr;
+  if (found != operations.end() && found->name == name) return &*found;
+  return service == kTablesService ? backups::FindOperation(name) : nullptr;
 }
 
 }  // namespace fastpath::node::gateway

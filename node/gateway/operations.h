@@ -41,6 +41,7 @@ const Shape& CreateTableShape();
 const Shape& UpdateTableShape();
 const Shape& ListTablesShape();
 const Shape& TableNameOnlyShape();  // DescribeTable, DeleteTable and their like.
+absl::Status ReadNewTable(const dom::object& parameters, api::Table& table);  // Of a CreateTable.
 absl::Status CreateTable(Call& call);
 absl::Status DescribeTable(Call& call);
 absl::Status UpdateTable(Call& call);

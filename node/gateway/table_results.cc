@@ -1,10 +1,8 @@
 #include "node/gateway/table_results.h"
 
-#include <cinttypes>
-#include <cstdio>
-
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/backup/s3_manifests.h"
 #include "node/gateway/streams/names.h"
 #include "node/gateway/table_schema.h"
 
@@ -15,22 +13,6 @@ constexpr char kAccount[] = "000000000000";  // The only one.
 constexpr char kDefaultRegion[] = "us-east-1";
 constexpr std::string_view kTablePart = ":table/";
 constexpr uint64_t kMicrosPerSecond = 1'000'000;
-
-// A UUID that no other table ever has, made from the table's space id, which is never reused.
-std::string TableId(const api::Table& table) {
-  char id[37];
-  std::snprintf(id, sizeof(id), "%08" PRIx32 "-0000-4000-8000-%012" PRIx64, table.space(),
-                table.created() & 0xffffffffffff);
-  return id;
-}
-
-// As the caller declared it; it limits nothing.
-void WriteThroughput(model::JsonWriter& json, const api::Throughput& throughput) {
-  json.Name("ProvisionedThroughput").BeginObject();
-  json.Name("NumberOfDecreasesToday").Number(0);
-  json.Name("ReadCapacityUnits").Number(throughput.read_units());
-  json.Name("WriteCapacityUnits").Number(throughput.write_units()).EndObject();
-}
 
 void WriteBillingMode(model::JsonWriter& json, const api::Table& table) {
   const api::Throughput& throughput = table.throughput();
@@ -93,7 +75,8 @@ void WriteIndexStatus(model::JsonWriter& json, const api::Index& index,
   if (index.state() == api::CREATING) json.Name("Backfilling").Bool(true);
 }
 
-// The list of the local or of the global indexes, unless it is empty.
+// The list of the local or of the global indexes, unless it is empty. Without `arn`: only their
+// definitions.
 void WriteIndexList(model::JsonWriter& json, const api::Table& table, bool local,
                     const std::string& arn, std::string_view status, const MeasuredSizes& sizes) {
   int written = 0;
@@ -105,12 +88,13 @@ void WriteIndexList(model::JsonWriter& json, const api::Table& table, bool local
     json.BeginObject().Name("IndexName").String(index.name());
     WriteKeySchema(json, index);
     WriteIndexProjection(json, index);
-    if (!local) {
-      WriteIndexStatus(json, index, status);
-      WriteThroughput(json, index.throughput());
+    if (!local && !arn.empty()) WriteIndexStatus(json, index, status);
+    if (!local) WriteThroughput(json, index.throughput());
+    if (!arn.empty()) {
+      WriteMeasuredSize(json, sizes, index.name());
+      json.Name("IndexArn").String(absl::StrCat(arn, "/index/", index.name()));
     }
-    WriteMeasuredSize(json, sizes, index.name());
-    json.Name("IndexArn").String(absl::StrCat(arn, "/index/", index.name())).EndObject();
+    json.EndObject();
   }
   if (written > 0) json.EndArray();
 }
@@ -133,6 +117,18 @@ std::string SecondsText(uint64_t micros) {
 
 void WriteTableKeySchema(model::JsonWriter& json, const api::Table& table) {
   WriteKeySchema(json, table);
+}
+
+// As the caller declared it; it limits nothing.
+void WriteThroughput(model::JsonWriter& json, const api::Throughput& throughput) {
+  json.Name("ProvisionedThroughput").BeginObject();
+  json.Name("NumberOfDecreasesToday").Number(0);
+  json.Name("ReadCapacityUnits").Number(throughput.read_units());
+  json.Name("WriteCapacityUnits").Number(throughput.write_units()).EndObject();
+}
+
+void WriteIndexDefinitions(model::JsonWriter& json, const api::Table& table) {
+  for (const bool local : {true, false}) WriteIndexList(json, table, local, "", "", {});
 }
 
 std::string RegionOf(const Call& call) {
@@ -173,7 +169,7 @@ void WriteTable(model::JsonWriter& json, const api::Table& table, const std::str
   WriteMeasuredSize(json, sizes, "");
   for (const bool local : {true, false}) WriteIndexList(json, table, local, arn, status, sizes);
   if (table.has_stream()) WriteLatestStream(json, table.stream(), arn);
-  json.Name("TableId").String(TableId(table));
+  json.Name("TableId").String(client::backup::TableId(table));
   json.Name("DeletionProtectionEnabled").Bool(table.deletion_protection()).EndObject();
 }
 

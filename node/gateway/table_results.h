@@ -28,6 +28,10 @@ void WriteTable(model::JsonWriter& json, const api::Table& table, const std::str
 
 // The member KeySchema.
 void WriteTableKeySchema(model::JsonWriter& json, const api::Table& table);
+// The member ProvisionedThroughput.
+void WriteThroughput(model::JsonWriter& json, const api::Throughput& throughput);
+// The members with the lists of indexes, without their states and sizes.
+void WriteIndexDefinitions(model::JsonWriter& json, const api::Table& table);
 // A time as a JSON number of seconds.
 std::string SecondsText(uint64_t micros);
 

@@ -136,9 +136,9 @@ Shape GlobalIndexShape() {
   return shape;
 }
 
-api::Throughput ReadThroughput(const dom::object& owner) {
+api::Throughput ReadThroughput(const dom::object& owner, const char* member) {
   api::Throughput throughput;
-  if (const auto units = Find(owner, "ProvisionedThroughput")) {
+  if (const auto units = Find(owner, member)) {
     throughput.set_provisioned(true);
     throughput.set_read_units(IntegerOf(ObjectOf(*units), "ReadCapacityUnits"));
     throughput.set_write_units(IntegerOf(ObjectOf(*units), "WriteCapacityUnits"));

@@ -22,7 +22,8 @@ Shape LocalIndexShape();
 Shape GlobalIndexShape();
 
 // The ProvisionedThroughput of a table or index. If it is absent: billed per request.
-api::Throughput ReadThroughput(const dom::object& owner);
+api::Throughput ReadThroughput(const dom::object& owner,
+                               const char* member = "ProvisionedThroughput");
 // A global index has throughput exactly if its table is `provisioned`.
 absl::Status CheckIndexThroughput(const api::Index& index, bool provisioned);
 

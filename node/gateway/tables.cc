@@ -36,29 +36,30 @@ Shape BillingShape() { return OneOf({"PROVISIONED", "PAY_PER_REQUEST"}); }
 Shape ClassShape() { return OneOf({"STANDARD", "STANDARD_INFREQUENT_ACCESS"}); }
 
 // Missing features are refused, never ignored.
-absl::Status RefuseUnbuilt(const Call& call) {
+absl::Status RefuseUnbuilt(const dom::object& parameters) {
   static constexpr std::pair<std::string_view, absl::string_view> kUnbuilt[] = {
       {"ReplicaUpdates", "global tables are not supported"},
       {"ResourcePolicy", "resource policies are not supported"},
       {"OnDemandThroughput", "limits of on-demand throughput are not supported"},
       {"WarmThroughput", "warm throughput is not supported"}};
   for (const auto& [name, why] : kUnbuilt) {
-    if (Find(call.parameters, name)) return model::InvalidParameter(why);
+    if (Find(parameters, name)) return model::InvalidParameter(why);
   }
-  const auto encryption = Find(call.parameters, "SSESpecification");
+  const auto encryption = Find(parameters, "SSESpecification");
   if (encryption && (FlagOf(ObjectOf(*encryption), "Enabled") ||
                      Find(ObjectOf(*encryption), "KMSMasterKeyId").has_value())) {
     return model::InvalidParameter("encryption under keys of KMS is not supported");
   }
-  if (call.Text("TableClass") == "STANDARD_INFREQUENT_ACCESS") {
+  if (TextOf(parameters, "TableClass") == "STANDARD_INFREQUENT_ACCESS") {
     return model::InvalidParameter("the table class STANDARD_INFREQUENT_ACCESS is not supported");
   }
   return absl::OkStatus();
 }
 
 // Sets `stream` if the call has a StreamSpecification.
-absl::Status ReadStreamSpecification(const Call& call, std::optional<api::Stream>& stream) {
-  const auto json = Find(call.parameters, "StreamSpecification");
+absl::Status ReadStreamSpecification(const dom::object& parameters,
+                                     std::optional<api::Stream>& stream) {
+  const auto json = Find(parameters, "StreamSpecification");
   if (!json) return absl::OkStatus();
   stream.emplace().set_closed(!FlagOf(ObjectOf(*json), "StreamEnabled"));
   if (stream->closed()) return absl::OkStatus();
@@ -70,9 +71,9 @@ absl::Status ReadStreamSpecification(const Call& call, std::optional<api::Stream
   return absl::OkStatus();
 }
 
-absl::Status CheckThroughput(const Call& call) {
-  const bool given = Find(call.parameters, "ProvisionedThroughput").has_value();
-  const bool on_demand = call.Text("BillingMode") == "PAY_PER_REQUEST";
+absl::Status CheckThroughput(const dom::object& parameters) {
+  const bool given = Find(parameters, "ProvisionedThroughput").has_value();
+  const bool on_demand = TextOf(parameters, "BillingMode") == "PAY_PER_REQUEST";
   if (given && on_demand) {
     return model::InvalidParameter(
         "Neither ReadCapacityUnits nor WriteCapacityUnits can be specified when BillingMode is "
@@ -103,6 +104,7 @@ HttpResponse Described(const char* member, const api::Table& table, const std::s
 // In DynamoDB a table whose time to live changes is ACTIVE; only DescribeTimeToLive shows the
 // change.
 std::string StatusOf(const api::Table& table) {
+  if (!table.restoring().empty() && table.state() != api::DELETING) return "CREATING";
   if (table.state() != api::UPDATING) return api::TableState_Name(table.state());
   const bool settled =
       std::all_of(table.indexes().begin(), table.indexes().end(),
@@ -268,25 +270,30 @@ const Shape& ListTablesShape() {
   return shape;
 }
 
-absl::Status CreateTable(Call& call) {
-  api::Table table;
-  table.set_name(std::string(call.Text("TableName")));
-  absl::Status bad = RefuseUnbuilt(call);
-  if (bad.ok()) bad = CheckThroughput(call);
+absl::Status ReadNewTable(const dom::object& parameters, api::Table& table) {
+  table.set_name(std::string(TextOf(parameters, "TableName")));
+  absl::Status bad = RefuseUnbuilt(parameters);
+  if (bad.ok()) bad = CheckThroughput(parameters);
   std::optional<api::Stream> stream;
-  if (bad.ok()) bad = ReadStreamSpecification(call, stream);
+  if (bad.ok()) bad = ReadStreamSpecification(parameters, stream);
   if (!bad.ok()) return bad;
   if (stream && !stream->closed()) *table.mutable_stream() = *stream;
-  *table.mutable_throughput() = ReadThroughput(call.parameters);
-  if (bad = ReadTableSchema(call.parameters, table); !bad.ok()) return bad;
-  table.set_deletion_protection(FlagOf(call.parameters, "DeletionProtectionEnabled"));
-  if (const auto tags = Find(call.parameters, "Tags")) {
+  *table.mutable_throughput() = ReadThroughput(parameters);
+  if (bad = ReadTableSchema(parameters, table); !bad.ok()) return bad;
+  table.set_deletion_protection(FlagOf(parameters, "DeletionProtectionEnabled"));
+  if (const auto tags = Find(parameters, "Tags")) {
     for (const dom::element json : ArrayOf(*tags)) {
       api::Tag& tag = *table.add_tags();
       tag.set_key(std::string(TextOf(ObjectOf(json), "Key")));
       tag.set_value(std::string(TextOf(ObjectOf(json), "Value")));
     }
   }
+  return absl::OkStatus();
+}
+
+absl::Status CreateTable(Call& call) {
+  api::Table table;
+  if (absl::Status bad = ReadNewTable(call.parameters, table); !bad.ok()) return bad;
   std::string arn = ArnOf(call, table.name());
   Create(call.core, std::move(table), std::move(arn), call.TakeEnd());
   return absl::OkStatus();
@@ -316,10 +323,11 @@ absl::Status UpdateTable(Call& call) {
   if (absl::Status denied = call.Require(auth::Right::kManage, call.Text("TableName"));
       !denied.ok())
     return denied;
-  if (absl::Status bad = RefuseUnbuilt(call); !bad.ok()) return bad;
+  if (absl::Status bad = RefuseUnbuilt(call.parameters); !bad.ok()) return bad;
   TableChanges changes;
   if (absl::Status bad = ReadIndexUpdates(call.parameters, changes); !bad.ok()) return bad;
-  if (absl::Status bad = ReadStreamSpecification(call, changes.stream); !bad.ok()) return bad;
+  if (absl::Status bad = ReadStreamSpecification(call.parameters, changes.stream); !bad.ok())
+    return bad;
   static constexpr std::string_view kChanges[] = {
       "DeletionProtectionEnabled", "BillingMode",      "ProvisionedThroughput",
       "StreamSpecification",       "SSESpecification", "TableClass"};
@@ -333,7 +341,7 @@ absl::Status UpdateTable(Call& call) {
   }
   // Throughput without a billing mode is allowed whatever the table's mode is.
   if (Find(call.parameters, "BillingMode")) {
-    if (absl::Status bad = CheckThroughput(call); !bad.ok()) return bad;
+    if (absl::Status bad = CheckThroughput(call.parameters); !bad.ok()) return bad;
   }
   // Other parameters that are accepted change nothing.
   changes.throughput = ThroughputOf(call);

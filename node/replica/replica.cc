@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/peers/transport.h"
+#include "node/replica/backups.h"
 
 namespace fastpath::node {
 namespace {
@@ -60,7 +61,11 @@ partition::StateMachine::Listeners Replica::ListenersOf(const std::shared_ptr<Sl
                 if (slot->replica != nullptr)
                   slot->replica->hooks_.expiry_moved(data_key, from, to);
               },
-          .digest = [](raft::Index, uint64_t) {}};
+          .digest = [](raft::Index, uint64_t) {},
+          .pin =
+              [slot](const command::Pin& pin) {
+                if (slot->replica != nullptr) slot->replica->backups().Applied(pin);
+              }};
 }
 
 void Replica::LoadMachine(raft::GroupId group, storage::Engine* engine, std::shared_ptr<Slot> slot,
@@ -97,6 +102,7 @@ void Replica::Pump() {
 }
 
 void Replica::Tick() {
+  if (backups_ != nullptr) backups_->DropExpired();
   if (stopped()) return;
   const Micros now = env_.clock->Monotonic();
   if (now >= raft().next_deadline()) {

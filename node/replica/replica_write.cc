@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "node/replica/backups.h"
 #include "node/replica/refusal.h"
 #include "node/replica/replica.h"
 #include "partition/known_fields.h"
@@ -133,6 +134,7 @@ void Replica::Propose(command::Command* command, ProposedDone done) {
   if (!serving_) {
     return std::move(done)({.code = api::NOT_READY, .message = "the new leader is catching up"});
   }
+  if (backups_ != nullptr && backups_->HoldsBack(*command, done)) return;
   if (env_.disk_full()) {
     if (raft().quiet()) group_.Wake(false);  // Hands over now, not at its long deadline.
     return std::move(done)(
@@ -201,6 +203,7 @@ void Replica::DropOverwritten(raft::Index through) {
 void Replica::FailProposals(api::Code code, const std::string& why) {
   auto failed = std::exchange(proposals_, {});
   for (Proposal& proposal : failed) std::move(proposal.done)({.code = code, .message = why});
+  if (backups_ != nullptr) backups_->Release();  // The replica does not serve, so they are refused.
 }
 
 // -------------------------------------------------------------------- replies

@@ -237,6 +237,11 @@ void Applier::Commit() {
 }
 
 void Applier::TellListeners(bool catalog_changed) {
+  const ChunkStep& last = chunk_->steps.back();  // A Pin ends its chunk.
+  if (listeners_.pin && last.command != nullptr && last.command->has_pin() &&
+      last.outcome->code() == api::OK) {
+    listeners_.pin(last.command->pin());
+  }
   if (listeners_.expiry_moved) {
     for (const Cell& cell : chunk_->overlay.cells()) {
       const Cell::ExpiryMove expiry = cell.expiry_move();

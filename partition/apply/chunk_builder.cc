@@ -12,6 +12,7 @@
 #include "partition/apply/transact_steps.h"
 #include "partition/apply/write.h"
 #include "partition/apply/write_behind.h"
+#include "partition/backup/steps.h"
 #include "partition/command_version.h"
 #include "partition/known_fields.h"
 #include "partition/require.h"
@@ -120,6 +121,8 @@ absl::Status AddCommand(const GroupState& state, Chunk& chunk, const raft::Entry
     *last_of_chunk = !step.command->drop_fences().through().empty();
   } else if (step.command->has_settle_owed()) {
     LocateReceipts(state, chunk, step);
+  } else if (step.command->has_load_rows()) {
+    LocateLoad(state, chunk, step);
   } else {
     *last_of_chunk = !step.command->has_time() && !step.command->has_trim_stream();
   }

@@ -12,6 +12,7 @@
 #include "partition/apply/transact_tokens.h"
 #include "partition/apply/write_behind.h"
 #include "partition/apply/write_step.h"
+#include "partition/backup/steps.h"
 #include "partition/limits.h"
 #include "partition/require.h"
 
@@ -50,6 +51,11 @@ absl::Status EvaluateCommand(GroupState& state, Chunk& chunk, ChunkStep& step) {
       return EvaluateDropFences(state, chunk, step);
     case command::Command::kSettleOwed:
       return EvaluateReceipts(state, chunk, step);
+    case command::Command::kLoadRows:
+      return EvaluateLoad(state, chunk, step);
+    case command::Command::kPin:
+      EvaluatePin(state, chunk, step);
+      break;
     case command::Command::kTrimStream:
       EvaluateTrimStream(state, chunk, command.trim_stream());
       break;

@@ -27,13 +27,6 @@ void SetOwedRow(const GroupState& state, Chunk& chunk, Cell& row, const api::Owe
   chunk.NoteWork(row.bytes(), nullptr);
 }
 
-// A row that was set aside starts to wait anew.
-api::Owed MergedOwed(const api::Owed& known, api::Owed change, Stamp stamp) {
-  KeepOlder(known, change);
-  change.set_since(known.since() != 0 && known.refusal().empty() ? known.since() : stamp);
-  return change;
-}
-
 absl::Status TakeReceipt(const GroupState& state, Chunk& chunk, const api::Receipt& receipt,
                          Cell& row) {
   const absl::StatusOr<api::Owed> known = DecodeOwed(row.Encoded());
@@ -86,6 +79,16 @@ absl::Status Owe(const GroupState& state, Chunk& chunk, api::Owed change, Stamp 
   if (!known.ok()) return known.status();
   const api::Owed now = MergedOwed(*known, std::move(change), stamp);
   SetOwedRow(state, chunk, row, *known, &now, stamp);
+  return absl::OkStatus();
+}
+
+absl::Status RestoreOwed(const GroupState& state, Chunk& chunk, api::Owed saved, Cell& row) {
+  const absl::StatusOr<api::Owed> known = DecodeOwed(row.EncodedIfPresent());
+  if (!known.ok()) return known.status();
+  const Stamp version = saved.version();
+  saved.clear_key();
+  saved.clear_version();
+  SetOwedRow(state, chunk, row, *known, &saved, version);
   return absl::OkStatus();
 }
 

@@ -19,6 +19,9 @@ absl::StatusOr<std::optional<api::Owed>> TryOwing(const GroupState& state, const
                                                   command::Outcome& outcome);
 // Adds such a change to the row.
 absl::Status Owe(const GroupState& state, Chunk& chunk, api::Owed change, Stamp stamp, Cell& row);
+// Sets a row from a backup. It keeps its version, so the other store skips it if it has a newer
+// one.
+absl::Status RestoreOwed(const GroupState& state, Chunk& chunk, api::Owed saved, Cell& row);
 
 void LocateReceipts(const GroupState& state, Chunk& chunk, ChunkStep& step);
 absl::Status EvaluateReceipts(const GroupState& state, Chunk& chunk, ChunkStep& step);

@@ -73,4 +73,10 @@ void KeepOlder(const api::Owed& older, api::Owed& newer) {
   SetRemoved(NamesOfBoth(model::NamesOf(older.removed()), removed), newer);
 }
 
+api::Owed MergedOwed(const api::Owed& known, api::Owed change, uint64_t stamp) {
+  KeepOlder(known, change);
+  change.set_since(known.since() != 0 && known.refusal().empty() ? known.since() : stamp);
+  return change;
+}
+
 }  // namespace fastpath::partition

@@ -36,5 +36,7 @@ std::optional<api::Owed> OwedBy(const api::WriteBehind& settings, std::string_vi
                                 std::string_view after);
 // Adds the values and removals of `older` for attributes that `newer` does not mention.
 void KeepOlder(const api::Owed& older, api::Owed& newer);
+// The row after a change at `stamp`. A row that was set aside starts to wait anew.
+api::Owed MergedOwed(const api::Owed& known, api::Owed change, uint64_t stamp);
 
 }  // namespace fastpath::partition

@@ -120,6 +120,9 @@ absl::Status ValidateTable(const api::Table& table) {
   if (table.write_behind().limit_bytes() > kOwedLimitBytes) {
     return InvalidParameter("the limit of write-behind is at most 1 TiB");
   }
+  if (table.restoring().size() > kTableNameMaxBytes) {
+    return InvalidParameter("the name of the backup that is restored is too long");
+  }
   if (table.ttl_attribute().empty()) return absl::OkStatus();
   return CheckAttributeName("the TTL attribute's name", table.ttl_attribute());
 }

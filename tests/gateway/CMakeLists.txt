@@ -27,11 +27,12 @@ gateway_python(indexes index_tables index_reads index_writes pynamodb_forms)
 gateway_python(frame errors authentication aws_env)
 gateway_python(partiql partiql_select partiql_writes)
 gateway_python(streams streams stream_commands paused_writes)
+gateway_python(backups backup_commands backup_api backup_bank)
 gateway_python(faults retry_once kill_leader)
 gateway_suite(gateway_javascript ${CMAKE_CURRENT_SOURCE_DIR}/javascript/run.py
               ${CMAKE_CURRENT_BINARY_DIR}/javascript)
 # They kill nodes and wait for them.
-fastpath_cluster_suite(gateway_python_faults gateway_javascript)
+fastpath_cluster_suite(gateway_python_backups gateway_python_faults gateway_javascript)
 
 file(GLOB files CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/python python/test_*.py)
 get_property(named GLOBAL PROPERTY FASTPATH_GATEWAY_TESTS)

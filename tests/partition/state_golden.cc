@@ -12,6 +12,8 @@
 
 #include "absl/strings/escaping.h"
 #include "google/protobuf/text_format.h"
+#include "partition/fence.h"
+#include "partition/model/codec.h"
 #include "partition/model/key.h"
 #include "partition/txn/tokens.h"
 #include "tests/partition/changes/fixture.h"
@@ -579,6 +581,35 @@ void ChangesStory(Log& log) {
   log.DropTable(kSpace);
 }
 
+void BackupStory(Log& log) {
+  api::Table table = WatchedTable();
+  table.set_restoring("backup");
+  log.SetTable(table);
+  command::Command load;
+  load.mutable_load_rows()->set_space(kSpace);
+  api::BackupRows& rows = *load.mutable_load_rows()->mutable_rows();
+  rows.add_items(model::EncodeItem(I({{"pk", S("a")}, {"ttl", N(kStartSeconds + 9)}})));
+  *rows.add_owed()->mutable_key() = K(S("a"));
+  rows.mutable_owed(0)->set_version(5);
+  rows.mutable_owed(0)->add_removed("draft");
+  *rows.add_fences()->mutable_key() = K(S("a"));
+  rows.mutable_fences(0)->set_source("pg");
+  log.Append(load);  // The fence is malformed.
+  rows.mutable_fences(0)->set_fence(EncodeFence({.position = "1"}));
+  log.Append(load);
+  log.Append(load);
+  table.set_revision(2);
+  table.clear_restoring();
+  log.SetTable(table);
+  log.Append(load);  // Too late.
+  command::Command pin;
+  pin.mutable_pin()->set_name("backup");
+  pin.mutable_pin()->set_stamp(log.stamp);
+  log.Noop();
+  log.Append(pin);
+  log.Append(pin);  // Another command lies between.
+}
+
 void MetaChangesStory(Log& log) {
   command::Command command;
   *command.mutable_create_table()->mutable_table() = WatchedTable();
@@ -735,6 +766,7 @@ const std::vector<Story>& Stories() {
                                                       {"v7_meta", MetaProjections},
                                                       {"v8_indexes", IndexStory},
                                                       {"v8_meta", MetaIndexStory},
+                                                      {"v12_backups", BackupStory},
                                                       {"v9_changes", ChangesStory},
                                                       {"v9_meta", MetaChangesStory},
                                                       {"v10_meta", MetaPlaceStory},

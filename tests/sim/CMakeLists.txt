@@ -27,3 +27,4 @@ fastpath_test(sim_random random_test.cc TIMEOUT 600)
 fastpath_test(sim_indexes index_changes_test.cc index_faults_test.cc index_queries_test.cc TIMEOUT 600)
 
 add_subdirectory(balance)
+add_subdirectory(backup)

@@ -46,11 +46,11 @@ ROOMS = {
     "pure": dict(rooms=(), libraries=("absl", "protobuf", "openssl")),
     "storage": dict(rooms=("raft",), libraries=("absl", "protobuf", "rocksdb", "posix", "instructions")),
     "partition": dict(rooms=("pure", "raft", "storage"), libraries=("absl", "protobuf")),
-    "node/io": dict(rooms=("node", "node/gateway", "client/internal", "client/internal/io",
+    "node/io": dict(rooms=("node", "node/gateway", "client", "client/internal", "client/internal/io",
                            "client/internal/io/tls", "partition", "pure", "storage", "raft"),
                     libraries=("absl", "protobuf", "asio", "beast", "spdlog", "prometheus", "posix")),
     # A client inside the node: node/README.md says why.
-    "node/gateway": dict(rooms=("client", "client/internal", "partition", "pure", "raft"),
+    "node/gateway": dict(rooms=("client", "client/backup", "client/cli", "client/internal", "partition", "pure", "raft"),
                          libraries=("absl", "protobuf", "simdjson", "openssl", "beast", "zlib")),
     "node": dict(rooms=("node/io", "node/gateway", "client/internal", "partition", "pure", "storage", "raft"),
                  libraries=("absl", "protobuf", "toml", "spdlog", "cli11", "posix")),
@@ -59,7 +59,10 @@ ROOMS = {
                                libraries=("absl", "protobuf", "asio", "posix")),
     "client/internal": dict(rooms=("client", "client/internal/io", "pure"),
                             libraries=("absl", "protobuf")),
-    "client/cli": dict(rooms=("client", "pure"),
+    # Of client/cli, this room and the gateway can link only the readers of JSON and CSV.
+    "client/backup": dict(rooms=("client", "client/internal", "client/cli", "pure"),
+                          libraries=("absl", "protobuf", "openssl", "zlib", "posix")),
+    "client/cli": dict(rooms=("client", "client/backup", "pure"),
                        libraries=("absl", "protobuf", "simdjson", "cli11", "zlib", "posix")),
     "client/hybrid/example": dict(rooms=("client/hybrid", "client", "pure"),
                                   libraries=("absl", "httplib", "openssl", "cli11", "posix")),
@@ -116,6 +119,7 @@ DECLARED = [(re.compile(names), includes) for names, includes in [
 ]]
 # The includes of generated headers.
 GENERATED = {"partition/command.pb.h": ("partition/api.pb.h",),
+             "client/backup/manifest.pb.h": ("partition/api.pb.h",),
              "node/peers/peer.pb.h": ("partition/api.pb.h", "partition/command.pb.h"),
              "readme_example.h": ("client/client.h",),
              "subscription_example.h": ("client/streams/subscription.h",),

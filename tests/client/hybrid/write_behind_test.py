@@ -70,6 +70,30 @@ class WriteBehind(drafts.Case):
         finally:
             self.sql("COMMIT PREPARED 'held'")
 
+    def test_a_restored_backup_pays_its_drafts_spares_newer_ones_and_follows_again(self):
+        self.begin("saved")
+        self.daemon.end()
+        self.save(1, draft="owed")
+        self.save(2, draft="old")
+        fastpath, tables = self.world.fastpath, ("saved", "fastpath_pair")
+        fastpath.do("backup", "create", fastpath.folder / "saved", *(f"--table={table}" for table in tables))
+        self.save(2, draft="newer")
+        self.sql("UPDATE saved SET title = 'second' WHERE id = 3; DELETE FROM saved WHERE id = 4")
+        with self.transaction("SELECT FROM saved WHERE id = 1 FOR UPDATE"):  # Its draft stays owed.
+            self.daemon.start()
+            self.projected()
+            pair.eventually("the newer draft is written", lambda: "newer" in self.row(2))
+            self.daemon.end()
+        for table in tables:
+            fastpath.do("table", "delete", table)
+        fastpath.do("backup", "restore", fastpath.folder / "saved")
+        self.assertIsNotNone(self.item(4))
+        self.daemon.start()
+        pair.eventually("the deleted row is gone", lambda: self.item(4) is None)
+        self.drain()
+        self.assertEqual([self.row(key, "body").strip() for key in (1, 2)], ["owed", "newer"])
+        self.assertEqual(self.item(3)["title"], {"S": "second"})
+
     def test_each_attribute_flows_one_way_and_triggers_make_no_loop(self):
         self.begin("notes", DRAFTS + 'exists = "stored"\nprotect = true', """
             ALTER TABLE notes ADD writes int DEFAULT 0;

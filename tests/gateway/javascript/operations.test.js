@@ -115,7 +115,7 @@ describe('tables', () => {
     );
   });
 
-  it('have no backups, the account has limits, the node an address', async () => {
+  it('have no continuous backups, the account has limits, the node an address', async () => {
     const backups = await send(new ddb.DescribeContinuousBackupsCommand({ TableName: hash }));
     assert.equal(backups.ContinuousBackupsDescription.ContinuousBackupsStatus, 'DISABLED');
     assert.ok((await send(new ddb.DescribeLimitsCommand({}))).TableMaxReadCapacityUnits > 0);
@@ -442,7 +442,7 @@ describe('transactions', () => {
 
 describe('what is not built', () => {
   it('is no operation', async () => {
-    await assert.rejects(send(new ddb.CreateBackupCommand({ TableName: hash, BackupName: 'abc' })), {
+    await assert.rejects(send(new ddb.ListGlobalTablesCommand({})), {
       name: 'UnknownOperationException',
     });
   });

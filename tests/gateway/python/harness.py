@@ -56,8 +56,8 @@ def _free_base_port():
 class Cluster:
     """Three nodes of cluster/up. One thread starts and stops them; any may call the rest."""
 
-    def __init__(self, bin_folder, below):
-        self.bin = bin_folder
+    def __init__(self, bin_folder, below, shape=("--nodes", str(NODES))):
+        self.bin, self._shape = bin_folder, shape
         self.data = pathlib.Path(tempfile.mkdtemp(prefix="gateway_", dir=below))
         # Ends the nodes when this process is gone, also by kill -9.
         self._keeper = subprocess.Popen(
@@ -85,7 +85,7 @@ class Cluster:
     def up(self):
         """Starts the nodes that do not run, and waits until they serve."""
         return subprocess.run(
-            [ROOT / "cluster/up", "--bin", self.bin, "--data", self.data, "--nodes", str(NODES),
+            [ROOT / "cluster/up", "--bin", self.bin, "--data", self.data, *self._shape,
              "--base-port", str(self.base_port)], capture_output=True, text=True, check=False)
 
     def port(self, node):

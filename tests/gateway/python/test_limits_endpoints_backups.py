@@ -46,11 +46,9 @@ class Backups(GatewayTest):
 
 class NotBuilt(GatewayTest):
     @cases(
-        create_backup=("CreateBackup", {"TableName": "abc", "BackupName": "abc"}), list_backups=("ListBackups", {}),
-        restore=("RestoreTableFromBackup", {}), point_in_time=("UpdateContinuousBackups", {"TableName": "abc"}),
+        restore=("RestoreTableToPointInTime", {}), point_in_time=("UpdateContinuousBackups", {"TableName": "abc"}),
         global_table=("CreateGlobalTable", {"GlobalTableName": "abc", "ReplicationGroup": []}),
         list_global=("ListGlobalTables", {}),
-        export=("ExportTableToPointInTime", {}), imports=("ImportTable", {}),
         kinesis=("EnableKinesisStreamingDestination", {}),
         insights=("UpdateContributorInsights", {}), scaling=("DescribeTableReplicaAutoScaling", {}),
         policy=("PutResourcePolicy", {}))

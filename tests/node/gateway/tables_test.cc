@@ -129,8 +129,7 @@ TEST_F(TablesTest, MembersThatAreNotKnownAreRefusedByName) {
 }
 
 TEST_F(TablesTest, OperationsThatAreNotBuiltNameTheFeature) {
-  EXPECT_THAT(Ask("CreateBackup", "{}").body,
-              HasSubstr(R"("message":"CreateBackup: backups are not supported.")"));
+  EXPECT_THAT(Ask("ListBackups", "{}").body, HasSubstr("This node has no folder for backups"));
   EXPECT_THAT(Ask("UpdateContinuousBackups", "{}").body,
               HasSubstr("point-in-time recovery is not supported."));
   EXPECT_THAT(Ask("FooBar", "{}").body, HasSubstr(R"(There is no operation \"FooBar\".)"));

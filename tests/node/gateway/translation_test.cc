@@ -112,7 +112,8 @@ TEST_F(GatewayTest, WhatCameFirstIsTold) {
   EXPECT_EQ(TypeOf(*Send(*gateway, rubbish)), "SerializationException");
   EXPECT_EQ(TypeOf(*Send(*gateway, RequestOf("PutItem", "[]"))), "SerializationException");
   EXPECT_EQ(TypeOf(*Send(*gateway, RequestOf("PutItem", ""))), "SerializationException");
-  EXPECT_EQ(TypeOf(*Send(*gateway, RequestOf("CreateBackup", "{}"))), "UnknownOperationException");
+  EXPECT_EQ(TypeOf(*Send(*gateway, RequestOf("ListGlobalTables", "{}"))),
+            "UnknownOperationException");
   EXPECT_EQ(TypeOf(*Send(*gateway, RequestOf("PutItem", R"({"TableName":7})"))),
             "SerializationException");
   EXPECT_EQ(TypeOf(*Send(*gateway, RequestOf("PutItem", R"({"TableName":"none"})"))),

@@ -1,0 +1,29 @@
+"""backup_tables.py RESULTS: the table of bench/backup, from its lines of JSON."""
+
+import statistics
+import sys
+from collections.abc import Iterator
+
+from index_tables import Runs, cell, header, median, read_shapes, row, verdict
+
+SPEEDS = {"export": ("`fastpath export`, into no file", 0), "backup": ("backup", 50_000),
+          "unlimited": ("backup with `--rate 0`", 0), "loaded": ("backup under full load", 0),
+          "restore": ("restore, with its verification", 20_000)}
+P99_GOAL_FACTOR = 2
+
+
+def table(runs: Runs) -> Iterator[str]:
+    yield header("figure", "per second (p50 / p99 ms)", "ratio", "goal")
+    for name, (label, goal) in SPEEDS.items():
+        speed = statistics.median(runs[name])
+        yield row(label, f"{speed:,.0f}", f"{speed / statistics.median(runs['export']):.2f}",
+                  verdict(f"{goal:,}", speed >= goal) if goal else "")
+    for name in ("writes", "reads"):
+        factor = median(runs, f"{name}-backup", "p99_ms") / median(runs, name, "p99_ms")
+        yield row(name, cell(runs, name), "", "")
+        yield row(f"{name} during backups", cell(runs, f"{name}-backup"), f"p99 {factor:.2f}",
+                  verdict(P99_GOAL_FACTOR, factor <= P99_GOAL_FACTOR))
+
+
+if __name__ == "__main__":
+    print("\n".join(table(*read_shapes(sys.argv[1]).values())))

@@ -1,0 +1,219 @@
+#include "client/backup/cut.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+
+namespace fastpath::client::backup {
+namespace {
+
+// Writes wait for the slowest group, but no longer than the hold. It grows after several failed
+// tries, for clusters that are slow or have many groups.
+constexpr uint32_t kFirstHold_ms = 200;
+constexpr uint32_t kLongestHold_ms = 2000;
+constexpr int kTriesPerHold = 3;
+constexpr Micros kStepTimeout_us = 3 * kSecond_us;
+
+using FillStep = std::function<void(const SavedGroup&, api::BackupRequest&)>;
+
+std::vector<Cluster::Pending> SendToGroups(Cluster& cluster, const Manifest& manifest,
+                                           Micros timeout, const FillStep& fill) {
+  std::vector<Cluster::Pending> sent;
+  for (const SavedGroup& group : manifest.groups()) {
+    api::BackupRequest step;
+    step.set_group(group.group());
+    step.set_pin(manifest.id());
+    fill(group, step);
+    sent.push_back(cluster.SendToLeader(std::move(step), timeout));
+  }
+  return sent;
+}
+
+// Waits for all groups. The results are in the manifest's order.
+absl::StatusOr<std::vector<api::BackupResult>> AskGroups(Cluster& cluster, const Manifest& manifest,
+                                                         Micros timeout, const FillStep& fill) {
+  absl::Status status;
+  std::vector<api::BackupResult> results;
+  for (const Cluster::Pending& pending : SendToGroups(cluster, manifest, timeout, fill)) {
+    const Answer answer = pending();
+    const uint32_t group = manifest.groups(static_cast<int>(results.size())).group();
+    status.Update(StatusOf(answer, absl::StrCat("pin group ", group)));
+    results.push_back(answer.reply.backup());
+  }
+  if (!status.ok()) return status;
+  return results;
+}
+
+// The selected tables that clients can use: their names, spaces and revisions.
+using Revisions = std::map<std::string, std::pair<uint32_t, uint64_t>>;
+Revisions SelectedOf(const api::Map& map, const Manifest& manifest) {
+  const auto& names = manifest.selection();
+  Revisions selected;
+  for (const api::Table& table : map.tables()) {
+    const bool usable = table.state() == api::ACTIVE || table.state() == api::UPDATING;
+    if (usable && table.restoring().empty() &&
+        (names.empty() || std::binary_search(names.begin(), names.end(), table.name()))) {
+      selected[table.name()] = {table.space(), table.revision()};
+    }
+  }
+  return selected;
+}
+
+absl::Status TablesChanged() {
+  return absl::AbortedError("tables were created, changed or deleted while the backup began");
+}
+
+absl::Status ListParts(Cluster& cluster, const api::Map& map, Manifest& manifest) {
+  manifest.clear_groups();
+  manifest.clear_tables();
+  for (const api::GroupDescriptor& group : map.groups()) {
+    if (group.first_bucket() <= group.last_bucket())
+      manifest.add_groups()->set_group(group.group());
+  }
+  const Revisions selected = SelectedOf(map, manifest);
+  for (const std::string& name : manifest.selection()) {
+    if (!selected.contains(name)) return absl::NotFoundError("there is no usable table " + name);
+  }
+  for (const auto& [name, revision] : selected) {
+    absl::StatusOr<api::Table> table = cluster.Describe(name, kStepTimeout_us);
+    if (!table.ok()) return absl::IsNotFound(table.status()) ? TablesChanged() : table.status();
+    *manifest.add_tables()->mutable_table() = *std::move(table);
+  }
+  return absl::OkStatus();
+}
+
+// No Pin is sent before every Hold is answered, and a Pin succeeds only directly after its Hold. So
+// between the two rounds every group had exactly the state that it pins.
+absl::Status HoldAndPin(Cluster& cluster, uint32_t hold_ms, Manifest& manifest) {
+  const auto hold = [&](uint32_t limit_ms, Micros timeout) {
+    return AskGroups(cluster, manifest, timeout, [&](const SavedGroup&, api::BackupRequest& step) {
+      step.mutable_hold()->set_limit_ms(limit_ms);
+    });
+  };
+  // A first round holds nothing. So no write waits while a leader is found or a group wakes.
+  auto held = hold(0, kStepTimeout_us);
+  if (held.ok()) held = hold(hold_ms, Micros{hold_ms} * 1000);
+  if (!held.ok()) return held.status();
+  for (int i = 0; i < manifest.groups_size(); ++i) {
+    manifest.mutable_groups(i)->set_stamp((*held)[i].stamp());
+    manifest.set_moment(std::max(manifest.moment(), (*held)[i].stamp()));
+  }
+  const auto pinned = AskGroups(cluster, manifest, kStepTimeout_us,
+                                [](const SavedGroup& group, api::BackupRequest& step) {
+                                  step.mutable_take()->set_stamp(group.stamp());
+                                  step.mutable_take()->set_keep_seconds(kPinLife_s);
+                                });
+  if (!pinned.ok()) return pinned.status();
+  std::set<std::string> committed;
+  for (const api::BackupResult& home : *pinned) {
+    committed.insert(home.committed().begin(), home.committed().end());
+  }
+  for (int i = 0; i < manifest.groups_size(); ++i) {
+    for (const std::string& holder : (*pinned)[i].holders()) {
+      if (committed.contains(holder)) manifest.mutable_groups(i)->add_committed(holder);
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status TryCut(Cluster& cluster, uint32_t hold_ms, Manifest& manifest) {
+  const absl::StatusOr<api::Map> before = cluster.LeadersMap(kStepTimeout_us);
+  absl::Status status = before.ok() ? ListParts(cluster, *before, manifest) : before.status();
+  if (!status.ok()) return status;
+  status = HoldAndPin(cluster, hold_ms, manifest);
+  if (status.ok()) {
+    const absl::StatusOr<api::Map> after = cluster.LeadersMap(kStepTimeout_us);
+    if (after.ok() && SelectedOf(*after, manifest) == SelectedOf(*before, manifest)) return status;
+    status = after.ok() ? TablesChanged() : after.status();
+  }
+  DropPins(cluster, manifest);
+  return status;
+}
+
+api::Request PageRequest(const Manifest& manifest) {
+  const Cursor& next = manifest.next();
+  const SavedGroup& group = manifest.groups(static_cast<int>(next.group()));
+  const api::Table& table = manifest.tables(static_cast<int>(next.table())).table();
+  api::Request request;
+  request.mutable_backup()->set_group(group.group());
+  request.mutable_backup()->set_pin(manifest.id());
+  request.mutable_backup()->set_table(table.name());
+  api::BackupRequest::Read& read = *request.mutable_backup()->mutable_read();
+  read.set_stamp(group.stamp());
+  read.set_space(table.space());
+  read.set_rows(next.kind());
+  read.set_after(next.after());
+  *read.mutable_committed() = group.committed();
+  return request;
+}
+
+std::vector<Target> VotersOf(const api::Map& map, uint32_t group) {
+  std::vector<Target> voters;
+  for (const api::GroupDescriptor& known : map.groups()) {
+    if (known.group() != group) continue;
+    for (const api::Member& voter : known.voters()) voters.push_back(Target::Node(voter.node()));
+  }
+  return voters;
+}
+
+}  // namespace
+
+absl::Status TakeCut(Cluster& cluster, Micros patience, Manifest& manifest) {
+  const Micros deadline = cluster.Monotonic() + patience;
+  uint32_t hold_ms = kFirstHold_ms;
+  for (int tries = 1;; ++tries) {
+    absl::Status status = TryCut(cluster, hold_ms, manifest);
+    const bool passing = absl::IsAborted(status) || absl::IsUnavailable(status);
+    if (!passing || cluster.Monotonic() >= deadline) return status;
+    status = cluster.Sleep(static_cast<Micros>(hold_ms + cluster.Random() % hold_ms) * 1000);
+    if (!status.ok()) return status;
+    if (tries % kTriesPerHold == 0) hold_ms = std::min(2 * hold_ms, kLongestHold_ms);
+  }
+}
+
+void KeepPins(Cluster& cluster, const Manifest& manifest) {
+  SendToGroups(cluster, manifest, kStepTimeout_us, [](const SavedGroup&, api::BackupRequest& step) {
+    step.mutable_keep()->set_seconds(kPinLife_s);
+  });
+}
+
+void DropPins(Cluster& cluster, const Manifest& manifest) {
+  AskGroups(cluster, manifest, kStepTimeout_us, [](const SavedGroup&, api::BackupRequest& step) {
+    step.mutable_keep();
+  }).IgnoreError();
+}
+
+absl::StatusOr<api::BackupResult> PinReader::Read(const Manifest& manifest) {
+  const api::Request request = PageRequest(manifest);
+  const uint32_t group = request.backup().group();
+  const Micros deadline = cluster_.Monotonic() + kPatience_us;
+  std::vector<Target> sources = {sources_.try_emplace(group, Target::Group(group)).first->second};
+  for (bool all = false;; all = true) {
+    absl::Status status;
+    size_t lost = 0;
+    for (const Target& source : sources) {
+      Answer answer = cluster_.Send(request, source, kStepTimeout_us)();
+      if (answer.outcome == Outcome::kOk) {
+        sources_[group] = source;
+        return std::move(*answer.reply.mutable_backup());
+      }
+      status = StatusOf(answer, absl::StrCat("read group ", group));
+      if (!absl::IsAborted(status) && !absl::IsUnavailable(status)) return status;
+      lost += absl::IsAborted(status) ? 1 : 0;
+    }
+    const bool late = cluster_.Monotonic() >= deadline;
+    if (all && (lost == sources.size() || (late && lost > 0))) {
+      return absl::AbortedError(absl::StrCat("no replica of group ", group, " has the pin"));
+    }
+    if (late) return status;
+    if (all && !(status = cluster_.Sleep(kSecond_us / 10)).ok()) return status;
+    const absl::StatusOr<api::Map> map = cluster_.LeadersMap(kPatience_us);
+    if (!map.ok()) return map.status();
+    sources = VotersOf(*map, group);
+  }
+}
+
+}  // namespace fastpath::client::backup

@@ -1,0 +1,163 @@
+#include "client/backup/folder.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/time/time.h"
+#include "client/backup/row_file.h"
+#include "partition/model/key.h"
+
+namespace fastpath::client::backup {
+namespace {
+
+constexpr size_t kIdDigits = 14;
+constexpr size_t kIdBytes = 23;
+
+bool IsSound(const SavedFile& file) {
+  const std::string& name = file.name();
+  return RowKind::Rows_IsValid(file.kind()) && !name.empty() && name[0] != '/' &&
+         name.find("..") == std::string::npos &&
+         name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-./") == std::string::npos;
+}
+
+}  // namespace
+
+std::string NewId(Cluster& cluster) {
+  return absl::StrFormat("%014d-%08x", cluster.Wall() / 1000,
+                         static_cast<uint32_t>(cluster.Random()));
+}
+
+bool IsId(std::string_view name) {
+  return name.size() == kIdBytes && name.find_first_not_of("0123456789") == kIdDigits &&
+         name[kIdDigits] == '-' && name.find_last_not_of("0123456789abcdef") == kIdDigits;
+}
+
+std::string TimeText(uint64_t micros) {
+  return absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ",
+                          absl::FromUnixMicros(static_cast<int64_t>(micros)), absl::UTCTimeZone());
+}
+
+absl::Status CheckManifest(const Manifest& manifest) {
+  if (manifest.format() != kManifestFormat) {
+    return absl::DataLossError(absl::StrCat("format ", manifest.format(), " is not known"));
+  }
+  const Cursor& next = manifest.next();
+  if (!IsId(manifest.id()) || !RowKind::Rows_IsValid(next.kind()) ||
+      next.group() >= static_cast<uint32_t>(manifest.groups_size()) ||
+      next.table() > static_cast<uint32_t>(manifest.tables_size())) {
+    return absl::DataLossError("its id or cursor is malformed");
+  }
+  std::set<std::string> names;
+  for (const SavedTable& saved : manifest.tables()) {
+    if (absl::Status valid = model::ValidateTable(saved.table()); !valid.ok()) return valid;
+    if (!names.insert(saved.table().name()).second ||
+        !std::all_of(saved.files().begin(), saved.files().end(), IsSound) ||
+        !std::all_of(saved.manifests().begin(), saved.manifests().end(), IsSound)) {
+      return absl::DataLossError("it lists wrong files for table " + saved.table().name());
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<Manifest> ReadManifest(const FilePath& backup) {
+  Manifest manifest;
+  if (absl::Status read = ReadSealed(backup / kManifestName, manifest); !read.ok()) return read;
+  if (absl::Status sound = CheckManifest(manifest); !sound.ok()) {
+    return Damaged(backup / kManifestName, sound.message());
+  }
+  return manifest;
+}
+
+FilePath FolderOf(const FilePath& backup, const Manifest& manifest, const SavedTable& table) {
+  return manifest.has_place() ? backup : backup / "tables" / table.table().name();
+}
+
+void Totals::Add(const SavedTable& table) {
+  for (const SavedFile& file : table.files()) {
+    if (file.kind() == RowKind::ITEMS) items += file.rows();
+    item_bytes += file.item_bytes();
+    rows += file.rows();
+    bytes += file.bytes();
+  }
+}
+
+Totals TotalsOf(const Manifest& manifest) {
+  Totals totals;
+  for (const SavedTable& table : manifest.tables()) totals.Add(table);
+  return totals;
+}
+
+bool SameSeries(const Manifest& a, const Manifest& b) {
+  return a.cluster_id() == b.cluster_id() && a.has_place() == b.has_place() &&
+         std::equal(a.selection().begin(), a.selection().end(), b.selection().begin(),
+                    b.selection().end());
+}
+
+absl::StatusOr<std::vector<Listed>> ListBackups(const FilePath& folder) {
+  const auto names = NamesIn(folder);
+  if (!names.ok()) return names.status();
+  std::vector<Listed> all;
+  for (const std::string& name : *names) {
+    if (!IsId(name)) continue;
+    Listed listed{folder / name, ReadManifest(folder / name)};
+    std::error_code none;
+    const bool only_begun = absl::IsNotFound(listed.manifest.status()) &&
+                            !std::filesystem::exists(listed.path / "tables", none);
+    if (!only_begun) all.push_back(std::move(listed));
+  }
+  return all;
+}
+
+absl::StatusOr<FilePath> ChooseBackup(const FilePath& path) {
+  std::error_code none;
+  if (std::filesystem::exists(path / kManifestName, none)) return path;
+  const auto all = ListBackups(path);
+  if (!all.ok()) return all.status();
+  const Listed* newest = nullptr;
+  for (auto listed = all->rbegin(); listed != all->rend(); ++listed) {
+    if (newest == nullptr && !listed->manifest.ok()) return listed->manifest.status();
+    if (!listed->complete()) continue;
+    if (newest == nullptr) newest = &*listed;
+    if (!SameSeries(*newest->manifest, *listed->manifest)) {
+      return absl::FailedPreconditionError(
+          absl::StrCat(path.string(), " has backups of different clusters or tables: name one, as ",
+                       newest->path.string()));
+    }
+  }
+  if (newest != nullptr) return newest->path;
+  return absl::NotFoundError(
+      absl::StrCat(path.string(), " has neither ", kManifestName, " nor a complete backup"));
+}
+
+// The backup loses its name first, so a crash leaves nothing that looks whole.
+absl::Status DeleteBackup(const FilePath& backup) {
+  const FilePath doomed = backup.string() + ".deleted";
+  std::error_code failed;
+  {
+    const absl::StatusOr<File> lock = LockFolder(backup, Access::kWrite);
+    if (!lock.ok()) return lock.status();
+    std::filesystem::rename(backup, doomed, failed);
+  }
+  return RemoveAll(failed ? backup : doomed);
+}
+
+absl::StatusOr<std::vector<FilePath>> DeleteOldBackups(const FilePath& folder, const Manifest& made,
+                                                       size_t keep) {
+  const auto all = ListBackups(folder);
+  if (!all.ok()) return all.status();
+  std::vector<FilePath> deleted;
+  size_t kept = 1;
+  for (auto old = all->rbegin(); old != all->rend(); ++old) {
+    if (!old->complete() || !SameSeries(made, *old->manifest)) continue;
+    if (old->manifest->id() == made.id() || ++kept <= keep) continue;
+    const absl::Status status = DeleteBackup(old->path);
+    if (status.ok()) deleted.push_back(old->path);
+    if (!status.ok() && !absl::IsAborted(status)) return status;
+  }
+  return deleted;
+}
+
+}  // namespace fastpath::client::backup

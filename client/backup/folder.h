@@ -1,0 +1,61 @@
+// Backups on disk: their names and manifests, and a folder that holds several (cluster/BACKUP.md
+// "Files").
+//
+// Threads: any.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/backup/cluster.h"
+#include "client/backup/disk.h"
+#include "client/backup/manifest.pb.h"
+
+namespace fastpath::client::backup {
+
+inline constexpr uint32_t kManifestFormat = 1;
+inline constexpr char kManifestName[] = "backup.json";
+inline constexpr char kExportsFolder[] = "AWSDynamoDB";
+inline constexpr char kOtherRowsSuffix[] = ".rows.gz";  // Of files with fences or owed rows.
+
+// As DynamoDB's: 14 digits of milliseconds, a dash, and 8 hexadecimal digits.
+std::string NewId(Cluster& cluster);
+bool IsId(std::string_view name);
+std::string TimeText(uint64_t micros);  // "2026-12-25T12:00:00.000Z"
+
+// Checks all that readers rely on, also that no name leads out of the backup's folder.
+absl::Status CheckManifest(const Manifest& manifest);
+absl::StatusOr<Manifest> ReadManifest(const FilePath& backup);
+FilePath FolderOf(const FilePath& backup, const Manifest& manifest, const SavedTable& table);
+
+struct Totals {
+  uint64_t items = 0;
+  uint64_t item_bytes = 0;
+  uint64_t rows = 0;   // With fences and owed rows.
+  uint64_t bytes = 0;  // Of their files.
+  void Add(const SavedTable& table);
+};
+Totals TotalsOf(const Manifest& manifest);
+
+// Whether both are of the same cluster and the same selection of tables.
+bool SameSeries(const Manifest& a, const Manifest& b);
+
+struct Listed {
+  FilePath path;
+  absl::StatusOr<Manifest> manifest;
+  bool complete() const { return manifest.ok() && !manifest->has_next(); }
+};
+absl::StatusOr<std::vector<Listed>> ListBackups(const FilePath& folder);  // The oldest first.
+// `path` if it is a backup, otherwise the newest complete one in it. That is refused if a newer one
+// is unreadable, or if the folder has several series.
+absl::StatusOr<FilePath> ChooseBackup(const FilePath& path);
+
+// Aborted: it is being written or read.
+absl::Status DeleteBackup(const FilePath& backup);
+// Deletes the complete backups of a series, except `made` and the `keep` - 1 newest others. Skips
+// those in use. Returns the deleted ones.
+absl::StatusOr<std::vector<FilePath>> DeleteOldBackups(const FilePath& folder, const Manifest& made,
+                                                       size_t keep);
+
+}  // namespace fastpath::client::backup

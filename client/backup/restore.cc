@@ -1,0 +1,139 @@
+#include "client/backup/restore.h"
+
+#include <deque>
+#include <set>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "client/backup/new_table.h"
+#include "client/backup/row_file.h"
+#include "partition/model/backup_rows.h"
+
+namespace fastpath::client::backup {
+namespace {
+
+// Reads tables of a backup one after the other, and reports the progress over all.
+class Pass {
+ public:
+  Pass(const OpenBackup& backup, const std::vector<Restored>& tables, const OnProgress& progress)
+      : backup_(backup), progress_(progress) {
+    for (const Restored& table : tables) all_.Add(*table.saved);
+  }
+
+  absl::Status Read(const SavedTable& saved,
+                    const std::function<absl::Status(api::BackupRows&)>& take) {
+    const FilePath folder = FolderOf(backup_.path, backup_.manifest, saved);
+    for (const SavedFile& file : saved.manifests()) {
+      const absl::StatusOr<std::string> text = ReadSmallFile(folder / file.name());
+      if (!text.ok()) return absl::DataLossError(text.status().message());
+      if (Md5().Add(*text).Finish() != file.md5()) {
+        return Damaged(folder / file.name(), "its checksum is not the manifest's");
+      }
+    }
+    for (const SavedFile& file : saved.files()) {
+      absl::Status status = ReadRowFile(folder, file, [&](api::BackupRows& rows) {
+        done_.items += static_cast<uint64_t>(rows.items_size());
+        done_.rows += static_cast<uint64_t>(model::CountRows(rows));
+        progress_(done_.items,
+                  static_cast<double>(done_.rows) / static_cast<double>(all_.rows + 1));
+        return take(rows);
+      });
+      if (!status.ok()) return status;
+    }
+    return absl::OkStatus();
+  }
+
+ private:
+  const OpenBackup& backup_;
+  const OnProgress& progress_;
+  Totals all_, done_;
+};
+
+// Gives each table its `restoring`. Only a restore of the same rows and settings may go on with it.
+absl::Status Claim(const api::Map& map, const Manifest& manifest, std::vector<Restored>& tables) {
+  std::set<std::string> names;
+  for (auto& [saved, wanted] : tables) {
+    const std::string contents =
+        Md5().Add(saved->SerializeAsString()).Add(wanted.SerializeAsString()).Finish();
+    wanted.set_restoring(absl::StrCat(manifest.id(), "/", absl::BytesToHexString(contents)));
+    if (!names.insert(wanted.name()).second) {
+      return absl::InvalidArgumentError("two tables would be named " + wanted.name());
+    }
+    absl::Status status = model::ValidateTable(wanted);
+    if (status.ok()) status = CheckNameIsFree(map, wanted);
+    if (!status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Fill(Pass& pass, const Restored& table, NewTable& made) {
+  const absl::Status status = pass.Read(*table.saved, [&](api::BackupRows& rows) {
+    if (table.wanted.fence_space() == 0) rows.clear_fences();
+    if (!table.wanted.has_write_behind()) rows.clear_owed();
+    return made.Add(rows);
+  });
+  return status.ok() ? made.Finish() : status;
+}
+
+}  // namespace
+
+absl::StatusOr<OpenBackup> OpenBackup::At(const FilePath& path) {
+  OpenBackup backup{path};
+  if (auto lock = LockFolder(path, Access::kRead); lock.ok()) backup.lock.emplace(*std::move(lock));
+  absl::StatusOr<Manifest> manifest = ReadManifest(path);
+  if (!manifest.ok()) return manifest.status();
+  if (manifest->has_next()) return absl::FailedPreconditionError(path.string() + " is unfinished");
+  backup.manifest = *std::move(manifest);
+  return backup;
+}
+
+std::vector<Restored> AllTablesOf(const Manifest& manifest) {
+  std::vector<Restored> tables;
+  for (const SavedTable& saved : manifest.tables()) tables.push_back({&saved, saved.table()});
+  return tables;
+}
+
+api::Table PlainCopy(const api::Table& table) {
+  api::Table plain;
+  plain.set_name(table.name());
+  *plain.mutable_partition_key() = table.partition_key();
+  *plain.mutable_sort_key() = table.sort_key();
+  *plain.mutable_indexes() = table.indexes();
+  *plain.mutable_throughput() = table.throughput();
+  return plain;
+}
+
+absl::Status Verify(const OpenBackup& backup, const std::vector<Restored>& tables,
+                    const OnProgress& progress) {
+  Pass pass(backup, tables, progress);
+  for (const Restored& table : tables) {
+    absl::Status status = pass.Read(*table.saved, [&](const api::BackupRows& rows) {
+      return model::KeysOfRows(table.saved->table(), rows).status();
+    });
+    if (!status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Restore(Cluster& cluster, const OpenBackup& backup, std::vector<Restored> tables,
+                     const RestoreOptions& options) {
+  const absl::StatusOr<api::Map> map = cluster.LeadersMap(0);
+  absl::Status status = map.ok() ? Claim(*map, backup.manifest, tables) : map.status();
+  if (status.ok() && options.verify_first) status = Verify(backup, tables, options.verifying);
+  // All names are taken first, so that no application creates one of the tables meanwhile.
+  std::deque<NewTable> made;
+  for (size_t i = 0; status.ok() && i < tables.size(); ++i) {
+    status = made.emplace_back(cluster, tables[i].wanted, options.bytes_per_second).Create(*map);
+    if (status.ok()) options.created(made.back().table());
+  }
+  Pass pass(backup, tables, options.loading);
+  for (size_t i = 0; status.ok() && i < tables.size(); ++i) status = Fill(pass, tables[i], made[i]);
+  for (NewTable& table : made) {
+    if (absl::IsDataLoss(status)) table.Discard();
+    if (status.ok()) status = table.Open();
+  }
+  return status;
+}
+
+}  // namespace fastpath::client::backup

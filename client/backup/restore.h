@@ -1,0 +1,53 @@
+// Reads a complete backup: to check it, and to restore its tables.
+//
+// Threads: the job's; the callbacks run there.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/backup/folder.h"
+
+namespace fastpath::client::backup {
+
+// A backup that is not deleted while this lives.
+struct OpenBackup {
+  // FailedPrecondition: it is not complete.
+  static absl::StatusOr<OpenBackup> At(const FilePath& path);
+
+  FilePath path;
+  Manifest manifest;
+  std::optional<File> lock;  // A copy may lack the file, or be on a file system without locks.
+};
+
+// One table of a restore.
+struct Restored {
+  const SavedTable* saved = nullptr;  // In the backup's manifest.
+  // The saved table, maybe with another name or fewer settings. It gets fences and owed rows only
+  // if it keeps their settings.
+  api::Table wanted;
+};
+std::vector<Restored> AllTablesOf(const Manifest& manifest);
+// Keeps only the name, keys, indexes and throughput, as DynamoDB's restore does.
+api::Table PlainCopy(const api::Table& table);
+
+// Reads every file of these tables, and checks every row. DataLoss names the first damaged file.
+absl::Status Verify(const OpenBackup& backup, const std::vector<Restored>& tables,
+                    const OnProgress& progress);
+
+struct RestoreOptions {
+  uint64_t bytes_per_second = 0;
+  // Without it, damage is found while the tables are filled. They are then deleted unopened.
+  bool verify_first = true;
+  OnProgress verifying = [](uint64_t, double) {};
+  std::function<void(const api::Table&)> created = [](const api::Table&) {};
+  OnProgress loading = [](uint64_t, double) {};
+};
+// No table is opened before all are full. AlreadyExists: a name is taken. After Unavailable or
+// Cancelled, or a crash, the same call completes the tables.
+absl::Status Restore(Cluster& cluster, const OpenBackup& backup, std::vector<Restored> tables,
+                     const RestoreOptions& options);
+
+}  // namespace fastpath::client::backup

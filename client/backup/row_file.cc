@@ -1,0 +1,133 @@
+#include "client/backup/row_file.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+#include <zlib.h>
+
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "client/cli/import/input.h"
+#include "partition/model/backup_rows.h"
+#include "partition/model/codec.h"
+
+namespace fastpath::client::backup {
+namespace {
+
+constexpr std::string_view kItemHead = R"({"Item":)";
+constexpr size_t kLineLimitBytes = 64u << 20;  // A list of numbers such as 1E125 grows a lot.
+constexpr size_t kWriteBytes = 256u << 10;
+constexpr int kGzipWindow = 15 + 16;
+
+void EndDeflate(z_stream* stream) {
+  deflateEnd(stream);
+  delete stream;
+}
+
+}  // namespace
+
+RowWriter::RowWriter(File file, SavedFile about)
+    : file_(std::move(file)), about_(std::move(about)), stream_(new z_stream{}, EndDeflate) {
+  // If this fails, so does the first deflate.
+  deflateInit2(stream_.get(), Z_BEST_SPEED, Z_DEFLATED, kGzipWindow, 8, Z_DEFAULT_STRATEGY);
+}
+
+absl::Status RowWriter::Add(const api::BackupRows& rows) {
+  about_.set_rows(about_.rows() + static_cast<uint64_t>(model::CountRows(rows)));
+  if (about_.kind() != RowKind::ITEMS) {
+    return Compress(absl::Base64Escape(rows.SerializeAsString()) + "\n", false);
+  }
+  std::string text;
+  for (const std::string& encoded : rows.items()) {
+    const absl::StatusOr<model::Item> item = model::DecodeItem(encoded);
+    if (!item.ok()) return absl::DataLossError("a replica has sent an item that does not decode");
+    about_.set_item_bytes(about_.item_bytes() + model::ItemSizeBytes(*item));
+    text.append(kItemHead).append(model::JsonWriter().Item(*item, model::Dialect::kTyped).text());
+    text.append("}\n");
+  }
+  return Compress(text, false);
+}
+
+absl::Status RowWriter::Compress(std::string_view text, bool last) {
+  stream_->next_in = reinterpret_cast<Bytef*>(const_cast<char*>(text.data()));
+  stream_->avail_in = static_cast<uInt>(text.size());
+  do {
+    char piece[16384];
+    stream_->next_out = reinterpret_cast<Bytef*>(piece);
+    stream_->avail_out = sizeof(piece);
+    if (deflate(stream_.get(), last ? Z_FINISH : Z_NO_FLUSH) == Z_STREAM_ERROR) {
+      return absl::InternalError("cannot compress " + about_.name());
+    }
+    packed_.append(piece, sizeof(piece) - stream_->avail_out);
+  } while (stream_->avail_out == 0);
+  if (!last && packed_.size() < kWriteBytes) return absl::OkStatus();
+  md5_.Add(packed_);
+  about_.set_bytes(about_.bytes() + packed_.size());
+  return file_.Write(std::exchange(packed_, {}));
+}
+
+absl::StatusOr<SavedFile> RowWriter::Finish() {
+  absl::Status status = Compress("", true);
+  if (status.ok()) status = file_.Sync();
+  if (!status.ok()) return status;
+  about_.set_md5(md5_.Finish());
+  return about_;
+}
+
+absl::Status ParseRowLine(std::string_view line, RowKind::Rows kind, cli::JsonParser& parser,
+                          api::BackupRows& rows) {
+  rows.Clear();
+  if (kind != RowKind::ITEMS) {
+    std::string bytes;
+    const bool parsed =
+        absl::Base64Unescape({line.data(), line.size()}, &bytes) && rows.ParseFromString(bytes) &&
+        model::CountRows(rows) == (kind == RowKind::OWED ? rows.owed_size() : rows.fences_size());
+    return parsed ? absl::OkStatus() : absl::InvalidArgumentError("the rows do not decode");
+  }
+  if (!line.starts_with(kItemHead) || !line.ends_with('}')) {
+    return absl::InvalidArgumentError("it is not an item");
+  }
+  line.remove_prefix(kItemHead.size());
+  line.remove_suffix(1);
+  const absl::StatusOr<model::Item> item = parser.ParseItem(line, model::Dialect::kTyped);
+  if (item.ok()) rows.add_items(model::EncodeItem(*item));
+  return item.status();
+}
+
+absl::Status ReadRowFile(const FilePath& table_folder, const SavedFile& about,
+                         const std::function<absl::Status(api::BackupRows&)>& take) {
+  const FilePath path = table_folder / about.name();
+  const absl::StatusOr<File> file = File::Open(path, O_RDONLY | O_NONBLOCK);
+  if (!file.ok()) return absl::DataLossError(file.status().message());
+  Md5 md5;
+  cli::Input input(
+      [&](char* to, size_t bytes) {
+        const ssize_t got = read(file->fd(), to, bytes);
+        if (got > 0) md5.Add({to, static_cast<size_t>(got)});
+        return got;
+      },
+      "");
+  cli::JsonParser parser;
+  api::BackupRows rows;
+  uint64_t count = 0;
+  while (input.rest().size() <= kLineLimitBytes && input.More()) {
+    for (size_t end; (end = input.rest().find('\n')) != std::string_view::npos;) {
+      absl::Status status = ParseRowLine(input.rest().substr(0, end), about.kind(), parser, rows);
+      count += static_cast<uint64_t>(model::CountRows(rows));
+      if (status.ok()) status = take(rows);
+      if (absl::IsInvalidArgument(status)) {
+        return Damaged(path, absl::StrCat("line ", input.line(), ": ", status.message()));
+      }
+      if (!status.ok()) return status;
+      input.Take(end + 1);
+    }
+  }
+  if (!input.status().ok()) return Damaged(path, input.status().message());
+  if (!input.rest().empty()) return Damaged(path, "a line has no end");
+  if (md5.Finish() != about.md5()) return Damaged(path, "its checksum is not the manifest's");
+  if (count == about.rows()) return absl::OkStatus();
+  return Damaged(path, absl::StrCat("it has ", count, " rows instead of ", about.rows()));
+}
+
+}  // namespace fastpath::client::backup

@@ -1,0 +1,51 @@
+// A file with rows of one kind of one table, compressed by gzip. Never-change:
+//
+//   items          := ( '{"Item":' DynamoDB's JSON '}' newline )*
+//   fences or owed := ( base64(api.BackupRows) newline )*
+//
+// Threads: the job's.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string_view>
+
+#include "client/backup/disk.h"
+#include "client/backup/manifest.pb.h"
+#include "client/cli/json.h"
+#include "partition/api.pb.h"
+
+struct z_stream_s;
+
+namespace fastpath::client::backup {
+
+using RowKind = api::BackupRequest::Read;
+
+class RowWriter {
+ public:
+  // `about` has the file's name and kind.
+  RowWriter(File file, SavedFile about);
+
+  absl::Status Add(const api::BackupRows& rows);
+  absl::StatusOr<SavedFile> Finish();  // Makes the contents durable.
+
+ private:
+  absl::Status Compress(std::string_view text, bool last);
+
+  File file_;
+  SavedFile about_;
+  std::shared_ptr<z_stream_s> stream_;
+  Md5 md5_;
+  std::string packed_;  // Not written yet.
+};
+
+// Replaces `rows` by those of one line.
+absl::Status ParseRowLine(std::string_view line, RowKind::Rows kind, cli::JsonParser& parser,
+                          api::BackupRows& rows);
+
+// Passes on each line's rows, and then compares the file with `about`. DataLoss: it is damaged, or
+// `take` has returned InvalidArgument.
+absl::Status ReadRowFile(const FilePath& table_folder, const SavedFile& about,
+                         const std::function<absl::Status(api::BackupRows&)>& take);
+
+}  // namespace fastpath::client::backup

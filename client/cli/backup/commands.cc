@@ -1,0 +1,352 @@
+#include "client/cli/backup/commands.h"
+
+#include <algorithm>
+#include <cstdio>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
+#include "absl/time/time.h"
+#include "client/backup/create.h"
+#include "client/backup/restore.h"
+#include "client/cli/progress.h"
+
+namespace fastpath::client::cli {
+namespace {
+
+using backup::FilePath;
+using backup::Manifest;
+using backup::Micros;
+
+constexpr double kMegabyte = 1e6;
+constexpr uint64_t kProgressSteps = 1'000'000;
+constexpr double kLogEvery_s = 10;
+constexpr Micros kRetryAfter_us = 60 * backup::kSecond_us;  // A scheduled backup that has failed.
+
+struct BackupArguments {
+  std::string path;
+  std::vector<std::string> tables;
+  double create_rate = backup::kBackupBytesPerSecond / kMegabyte;
+  double restore_rate = 0;
+  std::string every;
+  size_t keep = 0;
+  bool plain = false;
+  bool quiet = false;
+};
+
+// A bar on a terminal. Elsewhere, a line from time to time.
+class BackupProgress {
+ public:
+  explicit BackupProgress(bool quiet) : quiet_(quiet) {}
+
+  backup::OnProgress Of(const char* work) {
+    return [this, work](uint64_t items, double share) {
+      if (std::exchange(work_, work) != work) {
+        bar_.emplace(work, kProgressSteps, quiet_);
+        log_at_s_ = kLogEvery_s;
+      }
+      bar_->Watch(items, static_cast<uint64_t>(share * kProgressSteps));
+      if (quiet_ || bar_->visible() || bar_->elapsed_s() < log_at_s_) return;
+      log_at_s_ = bar_->elapsed_s() + kLogEvery_s;
+      Remark(absl::StrFormat("%s: %.0f%%, %s items", work, share * 100, Thousands(items)));
+    };
+  }
+  void Remark(const std::string& text) {
+    Clear();
+    if (!quiet_) std::fputs((text + "\n").c_str(), stderr);
+  }
+  void Clear() {
+    if (bar_) bar_->Clear();
+  }
+
+ private:
+  const bool quiet_;
+  const char* work_ = nullptr;
+  std::optional<Progress> bar_;
+  double log_at_s_ = 0;
+};
+
+Exit BackupFailed(const absl::Status& why, const char* advice = "") {
+  PrintError(absl::StrCat(why.message(), advice));
+  return absl::IsUnavailable(why) ? kUnreachable : kRefused;
+}
+
+std::string Megabytes(uint64_t bytes) {
+  return absl::StrFormat("%.1f MB", static_cast<double>(bytes) / kMegabyte);
+}
+
+backup::Totals TotalsOf(const std::vector<backup::Restored>& tables) {
+  backup::Totals totals;
+  for (const backup::Restored& table : tables) totals.Add(*table.saved);
+  return totals;
+}
+
+void AddMembers(JsonWriter& json, const Manifest& manifest,
+                const std::vector<backup::Restored>& tables) {
+  json.Name("id").String(manifest.id()).Name("moment").String(backup::TimeText(manifest.moment()));
+  json.Name("cluster").String(absl::BytesToHexString(manifest.cluster_id()));
+  json.Name("items").Number(TotalsOf(tables).items).Name("bytes").Number(TotalsOf(tables).bytes);
+  json.Name("tables").BeginArray();
+  for (const backup::Restored& table : tables) json.String(table.wanted.name());
+  json.EndArray();
+}
+
+void PrintDone(const Context& context, const BackupArguments& arguments, const char* verb,
+               const FilePath& path, const Manifest& manifest,
+               const std::vector<backup::Restored>& tables) {
+  if (context.json) {
+    JsonWriter json;
+    AddMembers(json.BeginObject().Name("path").String(path.string()), manifest, tables);
+    PrintLine(json.EndObject().text());
+  } else if (!arguments.quiet) {
+    const backup::Totals totals = TotalsOf(tables);
+    PrintLine(absl::StrCat(verb, " ", path.string(), ": ", tables.size(),
+                           tables.size() == 1 ? " table, " : " tables, ", Thousands(totals.items),
+                           " items, ", Megabytes(totals.bytes), ", as of ",
+                           backup::TimeText(manifest.moment())));
+  }
+  std::fflush(stdout);
+}
+
+// No backup is deleted before the new one has been read back.
+absl::Status Retain(const FilePath& made, const BackupArguments& arguments) {
+  BackupProgress progress(arguments.quiet);
+  const auto opened = backup::OpenBackup::At(made);
+  if (!opened.ok()) return opened.status();
+  absl::Status sound =
+      backup::Verify(*opened, backup::AllTablesOf(opened->manifest), progress.Of("verifying"));
+  if (!sound.ok()) return sound;
+  const auto deleted = backup::DeleteOldBackups(arguments.path, opened->manifest, arguments.keep);
+  if (!deleted.ok()) return deleted.status();
+  for (const FilePath& old : *deleted) progress.Remark("deleted " + old.string());
+  return absl::OkStatus();
+}
+
+Exit CreateOnce(Context& context, const BackupArguments& arguments,
+                std::optional<backup::ExportPlace> place = std::nullopt) {
+  backup::ThreadCluster cluster(context.client());
+  BackupProgress progress(arguments.quiet);
+  const auto made = backup::CreateBackup(
+      cluster, arguments.path,
+      {.tables = arguments.tables,
+       .place = std::move(place),
+       .bytes_per_second = static_cast<uint64_t>(arguments.create_rate * kMegabyte),
+       .remark = [&](const std::string& text) { progress.Remark(text); },
+       .progress = progress.Of("copying")});
+  progress.Clear();
+  if (!made.ok()) return BackupFailed(made.status());
+  const FilePath path = FilePath(arguments.path) / made->id();
+  const absl::Status retained = arguments.keep > 0 ? Retain(path, arguments) : absl::OkStatus();
+  if (!retained.ok()) return BackupFailed(retained);
+  PrintDone(context, arguments, "created", path, *made, backup::AllTablesOf(*made));
+  return kOk;
+}
+
+// The moment of the series' newest backup, or 0.
+Micros LastMoment(backup::Cluster& cluster, const BackupArguments& arguments) {
+  const auto series = backup::NewSeries(cluster, arguments.tables);
+  const auto all = backup::ListBackups(arguments.path);
+  if (!series.ok() || !all.ok()) return 0;
+  uint64_t last = 0;
+  for (const backup::Listed& old : *all) {
+    if (!old.complete() || !backup::SameSeries(*series, *old.manifest)) continue;
+    last = std::max(last, old.manifest->moment());
+  }
+  return static_cast<Micros>(last);
+}
+
+// A restart keeps the schedule. Otherwise a program that crashes often would replace all old
+// backups by new ones.
+Exit CreateBackups(Context& context, const BackupArguments& arguments) {
+  if (arguments.every.empty()) return CreateOnce(context, arguments);
+  absl::Duration every;
+  if (!absl::ParseDuration(arguments.every, &every) || every < absl::Seconds(1) ||
+      every > absl::Hours(366 * 24)) {
+    PrintError("--every: give a time from a second to a year, such as 30m or 24h");
+    return kUsage;
+  }
+  if (absl::Status made = backup::MakeFolder(arguments.path); !made.ok()) return BackupFailed(made);
+  const Micros period = absl::ToInt64Microseconds(every);
+  backup::ThreadCluster cluster(context.client());
+  Micros pause = std::min(period, LastMoment(cluster, arguments) + period - cluster.Wall());
+  while (true) {
+    const auto next = static_cast<uint64_t>(cluster.Wall() + std::max<Micros>(pause, 0));
+    BackupProgress(arguments.quiet).Remark("the next backup begins at " + backup::TimeText(next));
+    cluster.Sleep(pause).IgnoreError();
+    const Micros due = cluster.Monotonic() + period;
+    const bool made = CreateOnce(context, arguments) == kOk;
+    pause = made ? due - cluster.Monotonic() : std::min(period, kRetryAfter_us);
+  }
+}
+
+const char* StateOf(const backup::Listed& listed) {
+  if (listed.complete()) return "complete";
+  if (backup::IsBeingWritten(listed.path)) return "running";
+  return listed.manifest.ok() ? "interrupted" : "damaged";
+}
+
+Exit PrintBackups(Context& context, const BackupArguments& arguments) {
+  const auto all = backup::ListBackups(arguments.path);
+  if (!all.ok()) return BackupFailed(all.status());
+  std::vector<std::vector<std::string>> rows = {
+      {"BACKUP", "STATE", "MOMENT", "CLUSTER", "ITEMS", "SIZE", "TABLES"}};
+  JsonWriter json;
+  json.BeginArray();
+  for (const backup::Listed& listed : *all) {
+    std::vector<std::string> row = {listed.path.filename(), StateOf(listed)};
+    json.BeginObject().Name("path").String(listed.path.string()).Name("state").String(row[1]);
+    if (listed.manifest.ok()) {
+      const Manifest& manifest = *listed.manifest;
+      const backup::Totals totals = backup::TotalsOf(manifest);
+      AddMembers(json, manifest, backup::AllTablesOf(manifest));
+      row.insert(row.end(),
+                 {backup::TimeText(manifest.moment()),
+                  absl::BytesToHexString(manifest.cluster_id().substr(0, 4)),
+                  Thousands(totals.items), Megabytes(totals.bytes),
+                  manifest.selection().empty() ? absl::StrCat("all (", manifest.tables_size(), ")")
+                                               : absl::StrJoin(manifest.selection(), ",")});
+    }
+    json.EndObject();
+    rows.push_back(std::move(row));
+  }
+  context.json ? PrintLine(json.EndArray().text()) : PrintColumns(rows);
+  return kOk;
+}
+
+absl::StatusOr<backup::OpenBackup> OpenChosen(const std::string& path) {
+  const absl::StatusOr<FilePath> chosen = backup::ChooseBackup(path);
+  if (!chosen.ok()) return chosen.status();
+  return backup::OpenBackup::At(*chosen);
+}
+
+Exit VerifyBackup(Context& context, const BackupArguments& arguments) {
+  const auto opened = OpenChosen(arguments.path);
+  if (!opened.ok()) return BackupFailed(opened.status());
+  const auto tables = backup::AllTablesOf(opened->manifest);
+  const absl::Status sound =
+      backup::Verify(*opened, tables, BackupProgress(arguments.quiet).Of("verifying"));
+  if (!sound.ok()) return BackupFailed(sound);
+  PrintDone(context, arguments, "verified", opened->path, opened->manifest, tables);
+  return kOk;
+}
+
+absl::StatusOr<std::vector<backup::Restored>> ChooseTables(const Manifest& manifest,
+                                                           const BackupArguments& arguments) {
+  const std::vector<backup::Restored> all = backup::AllTablesOf(manifest);
+  std::vector<backup::Restored> chosen;
+  if (arguments.tables.empty()) chosen = all;
+  for (const std::string& text : arguments.tables) {
+    const std::string name = text.substr(0, text.find('='));
+    const auto found = std::find_if(all.begin(), all.end(),
+                                    [&](const auto& table) { return table.wanted.name() == name; });
+    if (found == all.end()) return absl::NotFoundError("the backup has no table " + name);
+    chosen.push_back(*found);
+    if (name != text) chosen.back().wanted.set_name(text.substr(name.size() + 1));
+  }
+  for (backup::Restored& table : chosen) {
+    if (arguments.plain) table.wanted = backup::PlainCopy(table.wanted);
+  }
+  return chosen;
+}
+
+Exit RestoreBackup(Context& context, const BackupArguments& arguments) {
+  const auto opened = OpenChosen(arguments.path);
+  if (!opened.ok()) return BackupFailed(opened.status());
+  const auto tables = ChooseTables(opened->manifest, arguments);
+  if (!tables.ok()) return BackupFailed(tables.status());
+  backup::ThreadCluster cluster(context.client());
+  BackupProgress progress(arguments.quiet);
+  bool begun = false;
+  const absl::Status status = backup::Restore(
+      cluster, *opened, *tables,
+      {.bytes_per_second = static_cast<uint64_t>(arguments.restore_rate * kMegabyte),
+       .verifying = progress.Of("verifying"),
+       .created = [&](const api::Table&) { begun = true; },
+       .loading = progress.Of("restoring")});
+  progress.Clear();
+  if (status.ok()) {
+    PrintDone(context, arguments, "restored", opened->path, opened->manifest, *tables);
+    return kOk;
+  }
+  if (begun && !absl::IsDataLoss(status)) {
+    BackupFailed(status, ". Repeat the command for the tables that are RESTORING, or delete them");
+    return kUnknown;
+  }
+  return BackupFailed(status, absl::IsAlreadyExists(status)
+                                  ? ": delete it, or choose tables and names by --table NAME=NEW"
+                                  : "");
+}
+
+void AddRateOption(CLI::App& command, double& rate) {
+  command.add_option("--rate", rate, "Megabytes of items a second at most; 0: no limit")
+      ->check((CLI::Range(0.01, 1e6) | CLI::Range(0.0, 0.0)).description(""))
+      ->capture_default_str();
+}
+
+constexpr char kBackupFooter[] =
+    R"(A backup shows all its tables at one moment, while clients go on.
+If create or restore is interrupted, run the same command again.
+
+Examples:
+  fastpath backup create /srv/backups
+  fastpath backup create /srv/backups --every 6h --keep 28
+  fastpath backup restore /srv/backups --table orders=orders_before)";
+
+}  // namespace
+
+Exit ExportAsDynamoDb(Context& context, const std::string& table, const std::string& folder,
+                      bool quiet) {
+  if (folder == "-" || folder.empty()) {
+    PrintError("--format dynamodb writes several files: name a folder");
+    return kUsage;
+  }
+  return CreateOnce(
+      context,
+      {.path = FilePath(folder) / backup::kExportsFolder, .tables = {table}, .quiet = quiet},
+      backup::ExportPlace());
+}
+
+void AddBackupCommands(CLI::App& app, Context& context, Exit& exit) {
+  CLI::App* family = app.add_subcommand("backup", "Make, list, verify and restore backups");
+  family->require_subcommand(1)->footer(kBackupFooter);
+  auto arguments = std::make_shared<BackupArguments>();
+  const auto add = [&](const char* name, const char* help, const char* path_help,
+                       Exit (*run)(Context&, const BackupArguments&)) -> CLI::App& {
+    CLI::App& command = *family->add_subcommand(name, help);
+    command.add_option("path", arguments->path, path_help)
+        ->required()
+        ->check([](const std::string& path) { return path.empty() ? "it is empty" : ""; });
+    command.callback([&context, &exit, arguments, run] { exit = run(context, *arguments); });
+    return command;
+  };
+  const char* many = "The folder of the backups";
+  const char* one = "A backup, or a folder of backups: then its newest";
+
+  CLI::App& create = add("create", "Copy tables into a folder", many, CreateBackups);
+  create.add_option("--table", arguments->tables, "Only this table; may be repeated")
+      ->allow_extra_args(false);
+  AddRateOption(create, arguments->create_rate);
+  create.add_option("--every", arguments->every, "Keep running, and make one every 30m, 24h, ...");
+  create.add_option("--keep", arguments->keep, "Verify it, then delete all but so many backups")
+      ->check(CLI::Range(1, 1'000'000));
+
+  add("list", "List the backups in a folder", many, PrintBackups);
+  CLI::App& verify = add("verify", "Check every row of a backup", one, VerifyBackup);
+
+  CLI::App& restore = add("restore", "Verify a backup and create its tables", one, RestoreBackup);
+  restore.add_option("--table", arguments->tables, "Only NAME, or NAME=NEW; may be repeated")
+      ->allow_extra_args(false);
+  restore.add_flag("--plain", arguments->plain,
+                   "Only items and indexes: no expiry, stream, tags, protection or pairing");
+  AddRateOption(restore, arguments->restore_rate);
+  for (CLI::App* command : {&create, &verify, &restore}) {
+    command->add_flag("--quiet", arguments->quiet, "No progress, no summary");
+  }
+}
+
+}  // namespace fastpath::client::cli

@@ -1,0 +1,206 @@
+// CreateBackup, DescribeBackup, ListBackups, DeleteBackup, RestoreTableFromBackup.
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+#include "client/backup/restore.h"
+#include "client/backup/s3_manifests.h"
+#include "node/gateway/backups/jobs.h"
+#include "node/gateway/table_results.h"
+#include "node/gateway/table_schema.h"
+#include "partition/model/changes.h"
+#include "partition/model/index.h"
+
+namespace fastpath::node::gateway::backups {
+namespace {
+
+constexpr int64_t kBackupsPageLimit = 100;
+// The caller waits while a backup is verified. A larger one is checked as it is loaded.
+constexpr uint64_t kVerifiedFirstLimitBytes = 128u << 20;
+
+FilePath BackupsFolder(const Task& task) { return task.folder / "backups"; }
+
+// DynamoDB has no status for a backup that has failed.
+std::string BackupStatusOf(const Job& job) {
+  if (!job.failure().empty()) return "DELETED";
+  return job.ended() == 0 ? "CREATING" : "AVAILABLE";
+}
+
+uint64_t MomentOf(const Job& job) { return job.moment() != 0 ? job.moment() : job.started(); }
+
+void WriteDetails(JsonWriter& json, const Jobs& jobs, const Job& job, const std::string& status) {
+  json.Name("BackupArn").String(jobs.ArnOf(job));
+  WriteParameters(json, job, {"BackupName"});
+  json.Name("BackupSizeBytes").Number(job.bytes()).Name("BackupStatus").String(status);
+  json.Name("BackupType").String("USER");
+  json.Name("BackupCreationDateTime").Raw(SecondsText(MomentOf(job)));
+}
+
+void WriteSourceNames(JsonWriter& json, const Task& task, const api::Table& table) {
+  json.Name("TableName").String(table.name()).Name("TableArn").String(task.ArnOf(table));
+  json.Name("TableId").String(backup::TableId(table));
+}
+
+void WriteFeatures(JsonWriter& json, const api::Table& table) {
+  WriteIndexDefinitions(json, table);
+  if (model::HasOpenStream(table)) {
+    json.Name("StreamDescription").BeginObject().Name("StreamEnabled").Bool(true);
+    json.Name("StreamViewType").String(api::Stream::View_Name(table.stream().view())).EndObject();
+  }
+  if (!table.ttl_attribute().empty()) {
+    json.Name("TimeToLiveDescription").BeginObject().Name("TimeToLiveStatus").String("ENABLED");
+    json.Name("AttributeName").String(table.ttl_attribute()).EndObject();
+  }
+}
+
+void AnswerBackup(Task& task, const Jobs& jobs, const Job& job, const std::string& status) {
+  const api::Table& table = job.table();
+  JsonWriter json;
+  json.BeginObject().Name("BackupDescription").BeginObject();
+  WriteDetails(json.Name("BackupDetails").BeginObject(), jobs, job, status);
+  WriteSourceNames(json.EndObject().Name("SourceTableDetails").BeginObject(), task, table);
+  WriteTableKeySchema(json, table);
+  json.Name("TableSizeBytes").Number(job.bytes()).Name("ItemCount").Number(job.items());
+  json.Name("TableCreationDateTime").Raw(SecondsText(table.created()));
+  WriteThroughput(json, table.throughput());
+  json.Name("BillingMode")
+      .String(table.throughput().provisioned() ? "PROVISIONED" : "PAY_PER_REQUEST");
+  WriteFeatures(json.EndObject().Name("SourceTableFeatureDetails").BeginObject(), table);
+  task.Answer(json.EndObject().EndObject());
+}
+
+void AnswerCreated(Task& task, const Jobs& jobs, const Job& job) {
+  JsonWriter json;
+  json.BeginObject().Name("BackupDetails").BeginObject();
+  WriteDetails(json, jobs, job, BackupStatusOf(job));
+  task.Answer(json.EndObject());
+}
+
+Refusal FindEnded(const Jobs& jobs, Job& job) {
+  if (Refusal refusal = jobs.Find(job)) return refusal;
+  if (BackupStatusOf(job) != "CREATING") return std::nullopt;
+  return ServiceError("BackupInUseException", "The backup is being created");
+}
+
+double BoundOf(const Task& task, const char* name, double otherwise) {
+  const auto bound = Find(task.parameters, name);
+  return bound ? bound->get_double().value_unsafe() : otherwise;
+}
+
+// The list names the indexes of its kind that stay.
+absl::Status OverrideIndexes(const Task& task, bool local, api::Table& table) {
+  const auto list =
+      Find(task.parameters, local ? "LocalSecondaryIndexOverride" : "GlobalSecondaryIndexOverride");
+  if (!list) return absl::OkStatus();
+  const api::Table saved = table;
+  table.clear_indexes();
+  for (const api::Index& index : saved.indexes()) {
+    if (index.local() != local) *table.add_indexes() = index;
+  }
+  for (const dom::element json : ArrayOf(*list)) {
+    api::Index& index = *table.add_indexes();
+    index.set_local(local);
+    absl::Status read = ReadIndexDefinition(ObjectOf(json), KeyAttributesOf(saved), index);
+    if (!read.ok()) return read;
+    const api::Index* known = model::FindIndex(saved, index.name());
+    if (known == nullptr || !model::SameIndex(*known, index)) {
+      return absl::InvalidArgumentError("The backup has no such index: " + index.name());
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Override(const Task& task, api::Table& table) {
+  table.set_name(task.Text("TargetTableName"));
+  const std::string billing = task.Text("BillingModeOverride");
+  if (billing == "PAY_PER_REQUEST") {
+    table.clear_throughput();
+    for (api::Index& index : *table.mutable_indexes()) index.clear_throughput();
+  }
+  const api::Throughput units = ReadThroughput(task.parameters, "ProvisionedThroughputOverride");
+  if (units.provisioned()) *table.mutable_throughput() = units;
+  if (!billing.empty() && table.throughput().provisioned() != (billing == "PROVISIONED")) {
+    return absl::InvalidArgumentError(
+        "ProvisionedThroughputOverride goes with the BillingModeOverride PROVISIONED");
+  }
+  const absl::Status status = OverrideIndexes(task, /*local=*/true, table);
+  return status.ok() ? OverrideIndexes(task, /*local=*/false, table) : status;
+}
+
+}  // namespace
+
+Refusal CreateBackup(Task& task) {
+  return Jobs(task, "Backup")
+      .RunCopy(TableNameOf(task.Text("TableName")), AnswerCreated, BackupsFolder(task), {});
+}
+
+Refusal DescribeBackup(Task& task) {
+  const Jobs jobs(task, "Backup");
+  Job job;
+  Refusal refusal = jobs.Find(job);
+  if (!refusal) AnswerBackup(task, jobs, job, BackupStatusOf(job));
+  return refusal;
+}
+
+Refusal ListBackups(Task& task) {
+  const Jobs jobs(task, "Backup");
+  const std::string start = task.Text("ExclusiveStartBackupArn"), type = task.Text("BackupType");
+  const std::string after = start.substr(start.rfind('/') + 1);
+  if (!start.empty() && !backup::IsId(after))
+    return ValidationError("Invalid backup ARN: " + start);
+  std::vector<Job> all = jobs.List(task.Text("TableName"), after);
+  const double from = BoundOf(task, "TimeRangeLowerBound", 0);
+  const double to = BoundOf(task, "TimeRangeUpperBound", std::numeric_limits<double>::max());
+  std::erase_if(all, [&](const Job& job) {
+    const double made = std::stod(SecondsText(MomentOf(job)));
+    return made < from || made >= to || type == "SYSTEM" || type == "AWS_BACKUP";
+  });
+  const size_t shown =
+      std::min<size_t>(all.size(), IntegerOf(task.parameters, "Limit", kBackupsPageLimit));
+  JsonWriter json;
+  json.BeginObject().Name("BackupSummaries").BeginArray();
+  for (size_t i = 0; i < shown; ++i) {
+    WriteSourceNames(json.BeginObject(), task, all[i].table());
+    WriteDetails(json, jobs, all[i], BackupStatusOf(all[i]));
+    json.EndObject();
+  }
+  json.EndArray();
+  if (shown < all.size()) json.Name("LastEvaluatedBackupArn").String(jobs.ArnOf(all[shown - 1]));
+  task.Answer(json);
+  return std::nullopt;
+}
+
+Refusal DeleteBackup(Task& task) {
+  const Jobs jobs(task, "Backup");
+  Job job;
+  if (Refusal refusal = FindEnded(jobs, job)) return refusal;
+  absl::Status status = backup::DeleteBackup(BackupsFolder(task) / job.id());
+  if (status.ok()) status = jobs.Remove(job);
+  if (status.ok()) AnswerBackup(task, jobs, job, "DELETED");
+  return RefusalOf(status, "BackupNotFoundException", "BackupInUseException");
+}
+
+Refusal RestoreTableFromBackup(Task& task) {
+  Job job;
+  if (Refusal refusal = FindEnded(Jobs(task, "Backup"), job)) return refusal;
+  const auto opened = backup::OpenBackup::At(BackupsFolder(task) / job.id());
+  if (!opened.ok()) return RefusalOf(opened.status(), "BackupNotFoundException");
+  std::vector<backup::Restored> tables = backup::AllTablesOf(opened->manifest);
+  if (tables.size() != 1) return ValidationError("The backup is not that of one table");
+  tables[0].wanted = backup::PlainCopy(tables[0].wanted);
+  if (Refusal refusal = RefusalOf(Override(task, tables[0].wanted))) return refusal;
+  const auto created = [&](const api::Table& table) {
+    JsonWriter json;
+    WriteTable(json.BeginObject().Name("TableDescription"), table, task.ArnOf(table), "CREATING",
+               {});
+    task.Answer(json);
+  };
+  const absl::Status status = backup::Restore(
+      task.cluster, *opened, std::move(tables),
+      {.verify_first = job.bytes() <= kVerifiedFirstLimitBytes, .created = created});
+  if (!absl::IsAlreadyExists(status)) return RefusalOf(status);
+  return ServiceError("TableAlreadyExistsException",
+                      "Table already exists: " + task.Text("TargetTableName"));
+}
+
+}  // namespace fastpath::node::gateway::backups

@@ -1,0 +1,81 @@
+#include "node/gateway/backups/buckets.h"
+
+#include <algorithm>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "client/backup/folder.h"
+
+namespace fastpath::node::gateway::backups {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr size_t kObjectsLimit = 50'000;  // Of one import, as in DynamoDB.
+constexpr size_t kKeyPartLimitBytes = 255;
+
+bool IsBucketName(const std::string& name) {
+  return !name.empty() && absl::ascii_isalnum(static_cast<unsigned char>(name[0])) &&
+         std::all_of(name.begin(), name.end(), [](unsigned char c) {
+           return absl::ascii_isalnum(c) || c == '.' || c == '-' || c == '_';
+         });
+}
+
+bool IsAboutData(const std::string& name) {
+  return name.starts_with("manifest-summary.") || name.starts_with("manifest-files.") ||
+         name == client::backup::kLockName || name.ends_with(client::backup::kOtherRowsSuffix);
+}
+
+absl::Status BadKey(const std::string& key, const std::string& why) {
+  return absl::InvalidArgumentError(absl::StrCat("S3 key \"", absl::CHexEscape(key), "\": ", why));
+}
+
+}  // namespace
+
+absl::StatusOr<fs::path> ObjectPath(const fs::path& folder, const std::string& bucket,
+                                    const std::string& key) {
+  if (!IsBucketName(bucket)) return absl::InvalidArgumentError("Invalid S3Bucket: " + bucket);
+  if (key.starts_with('/') || std::any_of(key.begin(), key.end(), absl::ascii_iscntrl)) {
+    return BadKey(key, "it begins with a slash or has a control character");
+  }
+  fs::path path = folder;
+  for (const fs::path& part : fs::path("buckets") / bucket / key) {
+    if (part == "." || part == ".." || part.native().size() > kKeyPartLimitBytes) {
+      return BadKey(key, "a part is \".\", \"..\" or longer than 255 bytes");
+    }
+    std::error_code none;
+    if (fs::is_symlink(path /= part, none)) return BadKey(key, "it leads through a symbolic link");
+  }
+  return path;
+}
+
+absl::StatusOr<std::vector<fs::path>> DataObjects(const fs::path& folder, const std::string& bucket,
+                                                  const std::string& prefix) {
+  const absl::StatusOr<fs::path> begin = ObjectPath(folder, bucket, prefix);
+  if (!begin.ok()) return begin.status();
+  std::vector<fs::path> files;
+  std::error_code failed;
+  for (fs::recursive_directory_iterator at(begin->parent_path(), failed), end; !failed && at != end;
+       at.increment(failed)) {
+    const fs::file_status kind = at->symlink_status(failed);
+    const std::string name = at->path().filename();
+    client::backup::Manifest ours;
+    if (!at->path().native().starts_with(begin->native())) {
+      at.disable_recursion_pending();
+    } else if (!fs::is_regular_file(kind)) {
+      if (!fs::is_directory(kind)) return BadKey(name, "it is not a regular file");
+    } else if (name == client::backup::kManifestName && ReadSealed(at->path(), ours).ok()) {
+      if (ours.has_next()) return BadKey(prefix, "it has an export that is unfinished");
+    } else if (!IsAboutData(name)) {
+      files.push_back(at->path());
+    }
+    if (files.size() > kObjectsLimit) return BadKey(prefix, "it has more than 50,000 objects");
+  }
+  if (failed) return BadKey(prefix, failed.message());
+  if (files.empty()) return BadKey(prefix, "no object of the bucket has this prefix");
+  std::sort(files.begin(), files.end());
+  return files;
+}
+
+}  // namespace fastpath::node::gateway::backups

@@ -1,0 +1,40 @@
+// Reads CSV as DynamoDB's ImportTable does. Nothing is guessed: the keys of the table and its
+// indexes have their types, all other columns are strings, and an empty cell is no attribute.
+//
+// Threads: one at a time. Ownership: the input outlives it.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/cli/import/csv_column.h"
+#include "client/cli/import/csv_row.h"
+#include "client/cli/import/input.h"
+#include "client/cli/import/record.h"
+#include "node/gateway/table_schema.h"
+
+namespace fastpath::node::gateway::backups {
+
+class CsvObject : public client::cli::Reader {
+ public:
+  // Without `header`, the first row is the header.
+  CsvObject(client::cli::Input& input, const api::Table& table, char delimiter,
+            const std::vector<std::string>& header);
+
+  std::optional<client::cli::Record> Next() override;
+  std::string About() const override { return ""; }
+
+ private:
+  void NameColumns(const std::vector<std::string>& header);
+  absl::StatusOr<model::Item> ItemOf(client::cli::CsvRow row);
+
+  client::cli::Input& input_;
+  const KeyAttributes keys_;
+  const client::cli::CsvStyle style_;
+  std::vector<client::cli::Column> columns_;
+  client::cli::JsonParser parser_;
+  bool ended_ = false;
+};
+
+}  // namespace fastpath::node::gateway::backups

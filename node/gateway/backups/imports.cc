@@ -1,0 +1,140 @@
+// ImportTable, DescribeImport, ListImports.
+#include <memory>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "client/backup/new_table.h"
+#include "client/backup/s3_manifests.h"
+#include "client/cli/import/json_reader.h"
+#include "node/gateway/backups/buckets.h"
+#include "node/gateway/backups/csv_objects.h"
+#include "node/gateway/backups/jobs.h"
+#include "node/gateway/operations.h"
+#include "partition/model/codec.h"
+#include "partition/model/index.h"
+
+namespace fastpath::node::gateway::backups {
+namespace {
+
+namespace cli = client::cli;
+
+void WriteImportSummary(JsonWriter& json, const Task& task, const Jobs& jobs, const Job& job) {
+  json.Name("ImportArn").String(jobs.ArnOf(job)).Name("ImportStatus").String(StatusOf(job));
+  json.Name("TableArn").String(task.ArnOf(job.table()));
+  WriteParameters(json, job, {"S3BucketSource", "InputFormat"});
+  WriteCourse(json, job);
+}
+
+void AnswerImport(Task& task, const Jobs& jobs, const Job& job) {
+  JsonWriter json;
+  json.BeginObject().Name("ImportTableDescription").BeginObject();
+  WriteImportSummary(json, task, jobs, job);
+  WriteParameters(
+      json, job,
+      {"ClientToken", "InputFormatOptions", "InputCompressionType", "TableCreationParameters"});
+  json.Name("TableId").String(backup::TableId(job.table()));
+  json.Name("ProcessedSizeBytes").Number(job.bytes()).Name("ErrorCount").Number(job.errors());
+  json.Name("ProcessedItemCount").Number(job.items() + job.errors());
+  task.Answer(json.Name("ImportedItemCount").Number(job.items()).EndObject());
+}
+
+std::unique_ptr<cli::Reader> ReaderOf(const Task& task, const api::Table& table,
+                                      cli::Input& input) {
+  if (task.Text("InputFormat") != "CSV") {
+    return std::make_unique<cli::JsonReader>(input, table, model::Dialect::kTyped, false);
+  }
+  const auto options = Find(task.parameters, "InputFormatOptions");
+  const auto csv = options ? Find(ObjectOf(*options), "Csv") : std::nullopt;
+  const std::string_view delimiter = csv ? TextOf(ObjectOf(*csv), "Delimiter") : "";
+  std::vector<std::string> header;
+  if (const auto names = csv ? Find(ObjectOf(*csv), "HeaderList") : std::nullopt) {
+    for (const dom::element name : ArrayOf(*names)) {
+      header.emplace_back(name.is_string() ? ViewOf(name) : "");
+    }
+  }
+  return std::make_unique<CsvObject>(input, table, delimiter.empty() ? ',' : delimiter[0], header);
+}
+
+absl::Status AddItem(backup::NewTable& made, const absl::StatusOr<model::Item>& item) {
+  if (!item.ok()) return absl::InvalidArgumentError(item.status().message());
+  api::BackupRows rows;
+  rows.add_items(model::EncodeItem(*item));
+  absl::Status valid = model::ValidateItem(rows.items(0));
+  if (valid.ok()) valid = model::CheckIndexKeys(made.table(), rows.items(0));
+  return valid.ok() ? made.Add(rows) : valid;
+}
+
+// As in DynamoDB, an invalid item is skipped and makes the import FAILED, but the table stays.
+absl::Status ImportObject(const Task& task, const FilePath& path, backup::NewTable& made,
+                          Job& job) {
+  const auto input = cli::Input::Open(path, "");
+  if (!input.ok()) return input.status();
+  const std::unique_ptr<cli::Reader> reader = ReaderOf(task, made.table(), **input);
+  while (const std::optional<cli::Record> record = reader->Next()) {
+    job.set_bytes(job.bytes() + record->bytes);
+    absl::Status added = AddItem(made, record->item);
+    if (added.ok()) {
+      job.set_items(job.items() + 1);
+      continue;
+    }
+    if (!absl::IsInvalidArgument(added)) return added;
+    if (absl::Status going = task.cluster.Sleep(0); !going.ok()) return going;
+    job.set_errors(job.errors() + 1);
+    if (job.errors() > 1) continue;
+    job.set_failure_code("ItemValidationError");
+    job.set_failure(absl::CHexEscape(
+        absl::StrCat(path.filename().string(), ", line ", record->line, ": ", added.message())));
+  }
+  const absl::Status& read = (*input)->status();
+  return read.ok() ? read : backup::Damaged(path.filename(), read.message());
+}
+
+absl::Status RunImport(Task& task, api::Table table, Job& job, const std::function<void()>& begun) {
+  const dom::object source = ObjectOf(*Find(task.parameters, "S3BucketSource"));
+  const auto files = DataObjects(task.folder, std::string(TextOf(source, "S3Bucket")),
+                                 std::string(TextOf(source, "S3KeyPrefix")));
+  if (!files.ok()) return files.status();
+  table.set_restoring(job.id());
+  backup::NewTable made(task.cluster, table, 0);
+  const absl::StatusOr<api::Map> map = task.cluster.LeadersMap(0);
+  absl::Status status = map.ok() ? made.Create(*map) : map.status();
+  if (!status.ok()) return status;
+  *job.mutable_table() = made.table();
+  begun();
+  for (const FilePath& path : *files) {
+    if (status.ok()) status = ImportObject(task, path, made, job);
+  }
+  if (status.ok()) status = made.Finish();
+  if (status.ok()) return made.Open();
+  made.Discard();
+  job.clear_items();
+  return status;
+}
+
+}  // namespace
+
+Refusal ImportTable(Task& task) {
+  api::Table table;
+  const dom::object definition = ObjectOf(*Find(task.parameters, "TableCreationParameters"));
+  if (Refusal refusal = RefusalOf(ReadNewTable(definition, table))) return refusal;
+  return Jobs(task, "Import").Run(table.name(), AnswerImport, [&](Job& job, const auto& begun) {
+    return RunImport(task, table, job, begun);
+  });
+}
+
+Refusal DescribeImport(Task& task) {
+  const Jobs jobs(task, "Import");
+  Job job;
+  Refusal refusal = jobs.Find(job);
+  if (!refusal) AnswerImport(task, jobs, job);
+  return refusal;
+}
+
+Refusal ListImports(Task& task) {
+  const Jobs jobs(task, "Import");
+  return jobs.AnswerPage("ImportSummaryList", "PageSize", [&](JsonWriter& json, const Job& job) {
+    WriteImportSummary(json, task, jobs, job);
+  });
+}
+
+}  // namespace fastpath::node::gateway::backups

@@ -1,0 +1,59 @@
+// The records of backups, exports and imports: FOLDER/jobs/KIND/ID/job.json. Nodes that share the
+// folder see the same jobs. A job runs while its worker holds the lock of that folder.
+//
+// Threads: the task's. Ownership: the task outlives it.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/backup/create.h"
+#include "node/gateway/backups/task.h"
+
+namespace fastpath::node::gateway::backups {
+
+class Jobs {
+ public:
+  using Describe = void (*)(Task&, const Jobs&, const Job&);  // Answers the task.
+  // `kind`: "Backup", "Export" or "Import".
+  Jobs(Task& task, std::string kind);
+
+  std::string ArnOf(const Job& job) const;
+  Refusal Find(Job& job) const;  // By the task's parameter BackupArn, ExportArn or ImportArn.
+  // The newest first, beginning after the id `after`. `table` is a name or an ARN. Both may be
+  // empty.
+  std::vector<Job> List(const std::string& table = "", const std::string& after = "") const;
+  // Answers ListExports or ListImports. `write` adds the members of one summary.
+  Refusal AnswerPage(const char* member, const char* size_parameter,
+                     const std::function<void(JsonWriter&, const Job&)>& write) const;
+  absl::Status Remove(const Job& job) const;
+
+  // Records a new job and runs `work`, which calls `begun` as soon as the caller may be answered. A
+  // job that fails before that leaves no record. A repeated call gets the earlier job instead.
+  using Work = std::function<absl::Status(Job& job, const std::function<void()>& begun)>;
+  Refusal Run(const std::string& table, Describe describe, const Work& work) const;
+  // Runs a backup or export into `folder`, and answers when its moment is fixed.
+  Refusal RunCopy(const std::string& table, Describe describe, const FilePath& folder,
+                  std::optional<backup::ExportPlace> place) const;
+
+ private:
+  std::optional<Job> Read(const std::string& id) const;
+  absl::Status Save(const Job& job) const;
+  Refusal Enter(Job& job, std::optional<backup::File>& lock) const;
+
+  Task& task_;
+  const std::string kind_;
+  const FilePath folder_;
+};
+
+std::string TableNameOf(const std::string& name_or_arn);
+const char* StatusOf(const Job& job);  // IN_PROGRESS, COMPLETED or FAILED.
+// StartTime, EndTime, FailureCode and FailureMessage.
+void WriteCourse(JsonWriter& json, const Job& job);
+// Those of these parameters that the job's call had.
+void WriteParameters(JsonWriter& json, const Job& job, const std::vector<std::string>& names);
+std::string ParameterOf(const Job& job, const char* name);  // A text, or "".
+
+}  // namespace fastpath::node::gateway::backups

@@ -1,0 +1,178 @@
+#include "node/gateway/backups/operations.h"
+
+#include "node/gateway/backups/task.h"
+#include "node/gateway/operations.h"
+#include "node/gateway/table_results.h"
+#include "node/gateway/table_schema.h"
+
+namespace fastpath::node::gateway::backups {
+namespace {
+
+constexpr size_t kParametersLimitBytes = 64u << 10;  // A job's record keeps them.
+constexpr bool kCopies = true;
+
+// Names the caller in a job's requests, for the audit log. The call was judged at its start, so a
+// job outlasts temporary credentials.
+class CallersCluster final : public backup::Cluster {
+ public:
+  CallersCluster(Cluster& nodes, api::Caller caller) : nodes_(nodes), caller_(std::move(caller)) {
+    caller_.set_all_rights(true);
+    if (caller_.has_temporary()) caller_.mutable_temporary()->set_expires(UINT64_MAX);
+  }
+  Pending Begin(Start start) override {
+    return nodes_.Begin(
+        [caller = caller_, start = std::move(start)](Core& core, Core::Done done) mutable {
+          const Core::Acting acting(core, &caller);
+          start(core, std::move(done));
+        });
+  }
+  Micros Monotonic() override { return nodes_.Monotonic(); }
+  Micros Wall() override { return nodes_.Wall(); }
+  uint64_t Random() override { return nodes_.Random(); }
+  absl::Status Sleep(Micros time) override { return nodes_.Sleep(time); }
+
+ private:
+  Cluster& nodes_;
+  api::Caller caller_;
+};
+
+absl::Status StartTask(Call& call, Refusal (*handler)(Task&), bool copies) {
+  if (call.backup_workers == nullptr) {
+    return absl::InvalidArgumentError(
+        "This node has no folder for backups, exports and imports: set `folder` in [backup]");
+  }
+  const std::string text = simdjson::minify(call.parameters);
+  if (text.size() > kParametersLimitBytes) {
+    return absl::InvalidArgumentError("The request is larger than 64 KiB");
+  }
+  const auto work = [handler, text, arn_prefix = ArnOf(call, ""), sender = call.sender](
+                        const std::string& folder, backup::Cluster& nodes,
+                        BackupWorkers::Respond respond) -> std::string {
+    dom::parser parser;
+    CallersCluster cluster(nodes, sender.caller.forwarded);
+    Task task{folder, cluster, {}, arn_prefix, sender.identity, std::move(respond)};
+    const Refusal refusal = parser.parse(text).get(task.parameters) == simdjson::SUCCESS
+                                ? handler(task)
+                                : InternalError("the request does not parse again");
+    if (!refusal) return "";
+    if (!task.respond) return refusal->message;
+    task.respond(Render(*refusal));
+    return "";
+  };
+  call.backup_workers->Start(call.core.options(), copies, work, call.TakeEnd());
+  return absl::OkStatus();
+}
+
+template <Shape (*shape)(), Refusal (*handler)(Task&), bool copies = false>
+constexpr Operation OnWorker(std::string_view name) {
+  return {name,
+          []() -> const Shape& {
+            static const Shape made = shape().Closed();
+            return made;
+          },
+          [](Call& call) { return StartTask(call, handler, copies); }};
+}
+
+Shape ArnShape() { return Text().Between(37, 1024); }
+Shape BackupArnOnly() { return Structure({{"BackupArn", ArnShape().Required()}}); }
+Shape ExportArnOnly() { return Structure({{"ExportArn", ArnShape().Required()}}); }
+Shape ImportArnOnly() { return Structure({{"ImportArn", ArnShape().Required()}}); }
+
+Shape CreateShape() {
+  return Structure(
+      {{"TableName", Text().Required().Between(1, 1024)}, {"BackupName", TableName()}});
+}
+
+Shape BackupListShape() {
+  return Structure({{"TableName", Text().Between(1, 1024)},
+                    {"Limit", Integer().Between(1, 100)},
+                    {"TimeRangeLowerBound", Double()},
+                    {"TimeRangeUpperBound", Double()},
+                    {"ExclusiveStartBackupArn", ArnShape()},
+                    {"BackupType", OneOf({"USER", "SYSTEM", "AWS_BACKUP", "ALL"})}});
+}
+
+Shape RestoreShape() {
+  return Structure({{"TargetTableName", TableName()},
+                    {"BackupArn", ArnShape().Required()},
+                    {"BillingModeOverride", OneOf({"PROVISIONED", "PAY_PER_REQUEST"})},
+                    {"GlobalSecondaryIndexOverride", ListOf(GlobalIndexShape())},
+                    {"LocalSecondaryIndexOverride", ListOf(LocalIndexShape())},
+                    {"ProvisionedThroughputOverride", ThroughputShape()}});
+}
+
+Shape ExportShape() {
+  return Structure({{"TableArn", Text().Required().Between(1, 1024)},
+                    {"ExportTime", Double()},
+                    {"ClientToken", Text()},
+                    {"S3Bucket", Text().Required().Between(1, 255)},
+                    {"S3BucketOwner", Text()},
+                    {"S3Prefix", Text().Between(0, 1024)},
+                    {"ExportFormat", OneOf({"DYNAMODB_JSON"})},
+                    {"ExportType", OneOf({"FULL_EXPORT"})}});
+}
+
+Shape ImportShape() {
+  const Shape csv = Structure({{"Delimiter", OneOf({",", ";", ":", "|", "\t", " "})},
+                               {"HeaderList", ListOf(Text().AtLeast(1)).Between(1, 255)}});
+  return Structure({{"ClientToken", Text()},
+                    {"S3BucketSource", Structure({{"S3BucketOwner", Text()},
+                                                  {"S3Bucket", Text().Required().Between(1, 255)},
+                                                  {"S3KeyPrefix", Text().Between(0, 1024)}})
+                                           .Required()},
+                    {"InputFormat", OneOf({"DYNAMODB_JSON", "CSV"}).Required()},
+                    {"InputFormatOptions", Structure({{"Csv", csv}})},
+                    {"InputCompressionType", OneOf({"GZIP", "NONE"})},
+                    {"TableCreationParameters", Shape(CreateTableShape()).Required()}});
+}
+
+Shape PagedShape(const char* size) {
+  return Structure({{"TableArn", Text()}, {size, Integer().Between(1, 25)}, {"NextToken", Text()}});
+}
+Shape ExportListShape() { return PagedShape("MaxResults"); }
+Shape ImportListShape() { return PagedShape("PageSize"); }
+
+constexpr Operation kBackupOperations[] = {
+    OnWorker<CreateShape, CreateBackup, kCopies>("CreateBackup"),
+    OnWorker<BackupArnOnly, DescribeBackup>("DescribeBackup"),
+    OnWorker<BackupListShape, ListBackups>("ListBackups"),
+    OnWorker<BackupArnOnly, DeleteBackup>("DeleteBackup"),
+    OnWorker<RestoreShape, RestoreTableFromBackup, kCopies>("RestoreTableFromBackup"),
+    OnWorker<ExportShape, ExportTableToPointInTime, kCopies>("ExportTableToPointInTime"),
+    OnWorker<ExportArnOnly, DescribeExport>("DescribeExport"),
+    OnWorker<ExportListShape, ListExports>("ListExports"),
+    OnWorker<ImportShape, ImportTable, kCopies>("ImportTable"),
+    OnWorker<ImportArnOnly, DescribeImport>("DescribeImport"),
+    OnWorker<ImportListShape, ListImports>("ListImports"),
+};
+
+}  // namespace
+
+const Operation* FindOperation(std::string_view name) {
+  for (const Operation& operation : kBackupOperations) {
+    if (operation.name == name) return &operation;
+  }
+  return nullptr;
+}
+
+Refusal RefusalOf(const absl::Status& status, const char* missing, const char* busy) {
+  const std::string message(status.message());
+  switch (status.code()) {
+    case absl::StatusCode::kOk:
+      return std::nullopt;
+    case absl::StatusCode::kNotFound:
+      return ServiceError(missing, message);
+    case absl::StatusCode::kAborted:
+      return ServiceError(busy, message);
+    case absl::StatusCode::kAlreadyExists:
+      return ServiceError("ResourceInUseException", message);
+    case absl::StatusCode::kInvalidArgument:
+    case absl::StatusCode::kFailedPrecondition:
+    case absl::StatusCode::kDataLoss:
+      return ValidationError(message);
+    default:
+      return InternalError(message);
+  }
+}
+
+}  // namespace fastpath::node::gateway::backups

@@ -1,0 +1,71 @@
+// A backup's manifest and the lines of its files, and the CSV of ImportTable.
+//
+//   input := u8(modulo 4: items, fences, owed rows, CSV) text | manifest as JSON
+#include <string>
+
+#include "absl/strings/escaping.h"
+#include "client/backup/folder.h"
+#include "client/backup/row_file.h"
+#include "node/gateway/backups/csv_objects.h"
+#include "partition/model/backup_rows.h"
+#include "tests/fuzz/fuzz.h"
+
+namespace fastpath::fuzz {
+namespace {
+
+namespace backup = client::backup;
+
+void CheckManifest(const std::string& json) {
+  backup::Manifest manifest;
+  backup::Unseal(json, manifest).IgnoreError();
+  const std::string sealed = R"({"md5":")" +
+                             absl::BytesToHexString(backup::Md5().Add(json).Finish()) +
+                             R"(","contents":)" + json + "}\n";
+  if (!backup::Unseal(sealed, manifest).ok() || !backup::CheckManifest(manifest).ok()) return;
+  for (const backup::SavedTable& table : manifest.tables()) {
+    for (const backup::SavedFile& file : table.files()) {
+      const auto path = backup::FolderOf("/backup", manifest, table) / file.name();
+      FUZZ_CHECK(path.lexically_normal().native().starts_with("/backup/"));
+    }
+  }
+}
+
+void CheckCsv(const api::Table& table, std::string_view text) {
+  size_t most = text.size();
+  if (client::cli::Gunzip::Is(text)) return;
+  client::cli::Input input(
+      [&](char* to, size_t) { return static_cast<ssize_t>(TakeUpTo(text, 7).copy(to, 7)); }, "");
+  node::gateway::backups::CsvObject reader(input, table, ',', {});
+  while (reader.Next()) FUZZ_CHECK(most-- > 0);
+}
+
+void CheckRows(uint8_t kind, std::string_view text) {
+  api::Table table;
+  table.mutable_partition_key()->set_name("id");
+  table.mutable_partition_key()->set_type(api::N);
+  table.set_fence_space(2);
+  table.mutable_write_behind();
+  if (!backup::RowKind::Rows_IsValid(kind)) return CheckCsv(table, text);
+  client::cli::JsonParser parser;
+  api::BackupRows rows;
+  if (!backup::ParseRowLine(text, static_cast<backup::RowKind::Rows>(kind), parser, rows).ok())
+    return;
+  const auto keys = model::KeysOfRows(table, rows);
+  FUZZ_CHECK(keys.ok() ? std::ssize(*keys) == model::CountRows(rows)
+                       : absl::IsInvalidArgument(keys.status()));
+}
+
+}  // namespace
+}  // namespace fastpath::fuzz
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  using namespace fastpath::fuzz;
+  std::string_view in = AsText(data, size);
+  if (in.starts_with('{')) {
+    CheckManifest(std::string(in));
+  } else {
+    const uint8_t kind = TakeByte(in) % 4;
+    CheckRows(kind, in);
+  }
+  return 0;
+}

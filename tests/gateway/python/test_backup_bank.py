@@ -1,0 +1,83 @@
+"""Backups under transfers and kills; each is restored and must have the bank's sum.
+
+FASTPATH_BANK_BACKUPS sets their number.
+"""
+
+import contextlib
+import os
+import random
+import subprocess
+import threading
+import time
+
+from botocore.exceptions import BotoCoreError, ClientError
+
+from harness import NODES, GatewayTest, client, cluster, item, wait_for
+from saved import do, filled, items_of, new_folder, said
+
+ACCOUNTS = 200  # In each of two tables.
+OPENING = 1000
+
+
+class Bank(GatewayTest):
+    def transfer(self, node):
+        db = client(node, retries={"max_attempts": 0})
+        while not self.closed.is_set():
+            amounts = [random.randint(-50, 50) for _ in range(5)]
+            updates = [{"Update": dict(TableName=random.choice(self.tables), Key=item(p=str(account)),
+                                       UpdateExpression="ADD n :n, moves :one",
+                                       ExpressionAttributeValues=item({":n": amount, ":one": 1}))}
+                       for account, amount in zip(random.sample(range(ACCOUNTS), 6), [*amounts, -sum(amounts)])]
+            try:
+                db.transact_write_items(TransactItems=updates)
+                self.acknowledged[node] += len(updates)
+            except (BotoCoreError, ClientError):
+                time.sleep(0.02)
+
+    @contextlib.contextmanager
+    def tellers(self):
+        self.closed, self.acknowledged = threading.Event(), [0] * NODES
+        threads = [threading.Thread(target=self.transfer, args=(node,)) for node in range(NODES)]
+        for thread in threads:
+            thread.start()
+        try:
+            yield
+        finally:
+            self.closed.set()
+            for thread in threads:
+                thread.join()
+
+    def back_up(self, folder, turn):
+        """In turn, kills nothing, the backup or a node."""
+        create = ["backup", "create", folder, "--keep", "2", "--quiet", *(f"--table={name}" for name in self.tables)]
+        with subprocess.Popen(cluster().command(*create, "--rate", "0.03")) as backup:
+            time.sleep(random.random() ** 2 * 0.4)
+            if turn == 1:
+                backup.kill()
+            if turn == 2:
+                cluster().kill(random.randrange(NODES))
+                self.assertEqual(cluster().up().returncode, 0)
+        if turn == 1:
+            do(*create)
+        else:
+            self.assertEqual(backup.returncode, 0)
+
+    def test_every_backup_has_the_sum(self):
+        accounts = [item(p=str(account), n=OPENING, moves=0) for account in range(ACCOUNTS)]
+        self.tables, folder = [filled(accounts), filled(accounts)], new_folder()
+        backups, moves, unresolved = int(os.environ.get("FASTPATH_BANK_BACKUPS", "3")), 0, 0
+        with self.tellers():
+            for number in range(backups):
+                before = sum(self.acknowledged)
+                wait_for(lambda: sum(self.acknowledged) > before)
+                self.back_up(folder, number % 3)
+                made = said("backup", "restore", folder, *(f"--table={name}={name}.copy" for name in self.tables))
+                unresolved += '"committed"' in (folder / made["id"] / "backup.json").read_text()
+                restored = [account for name in made["tables"] for account in items_of(name)]
+                total, moves = (sum(int(account[name]["N"]) for account in restored) for name in ("n", "moves"))
+                self.assertEqual((len(restored), total, moves % 6), (2 * ACCOUNTS, 2 * ACCOUNTS * OPENING, 0))
+                self.assertGreater(moves, before, "an acknowledged transfer is missing")
+                for name in made["tables"]:
+                    do("table", "delete", name)
+        print(f"{backups} backups restored, each with the sum; {moves // 6} transfers; "
+              f"{unresolved} backups completed a transaction")

@@ -1,0 +1,214 @@
+// Holds, pins and loads step by step, and the rows of a table that pairs with another store.
+#include "absl/strings/str_cat.h"
+#include "tests/sim/backup/site.h"
+
+namespace fastpath::sim {
+namespace {
+
+Scenario WithGroups(uint32_t groups) {
+  Scenario scenario = Roomy(1);
+  scenario.groups = groups;
+  return scenario;
+}
+
+class BackupPins : public ::testing::Test {
+ protected:
+  void SetUp() override { site.simulation.RunFor(15 * kSecond); }  // Until the leaders stay.
+
+  static api::Request Step(const std::string& pin) {
+    api::Request request;
+    request.mutable_backup()->set_group(1);
+    request.mutable_backup()->set_pin(pin);
+    request.mutable_backup()->set_table(kTable);
+    return request;
+  }
+  api::Reply Hold(const std::string& pin, uint32_t limit_ms = 2000) {
+    api::Request request = Step(pin);
+    request.mutable_backup()->mutable_hold()->set_limit_ms(limit_ms);
+    return site.Ask(request, Target::Group(1));
+  }
+  api::Code Take(const std::string& pin, const api::Reply& held) {
+    api::Request request = Step(pin);
+    request.mutable_backup()->mutable_take()->set_stamp(held.backup().stamp());
+    request.mutable_backup()->mutable_take()->set_keep_seconds(20);
+    return site.Ask(request, Target::Group(1)).code();
+  }
+  api::Reply Read(const std::string& pin, const api::Reply& held, uint32_t node,
+                  const std::string& after = "") {
+    api::Request request = Step(pin);
+    request.mutable_backup()->mutable_read()->set_stamp(held.backup().stamp());
+    request.mutable_backup()->mutable_read()->set_space(site.Describe(kTable, 0)->space());
+    request.mutable_backup()->mutable_read()->set_after(after);
+    return site.Ask(request, Target::Node(node));
+  }
+  backup::FilePath BackUp(backup::CreateOptions options = {}) {
+    if (options.tables.empty()) options.tables = {kTable};
+    return site.folder / backup::CreateBackup(site, site.folder, options).value().id();
+  }
+  // The node has persisted its state, so it does not apply the pin again.
+  void RestartWithoutPins(size_t node) {
+    for (int i = 0; i < 200; ++i) site.Ask(Put("a", "later"));
+    site.simulation.cluster().Stop(node);
+    site.simulation.RunFor(10 * kSecond);
+    site.simulation.cluster().Start(node);
+    site.simulation.RunFor(3 * kSecond);
+  }
+
+  Site site{WithGroups(1)};
+};
+
+api::Request ProjectRow(const std::string& key, const std::string& position, bool gone = false) {
+  api::Request request;
+  request.mutable_write()->set_table(kTable);
+  api::Project& row = *request.mutable_write()->mutable_project();
+  *row.mutable_key() = Delete(key).write().delete_().key();
+  row.set_source("pg");
+  row.set_position(position);
+  row.add_owned("title");
+  row.set_gone(gone);
+  return request;
+}
+
+TEST_F(BackupPins, WritesWaitForThePinAndEveryReplicaHasIt) {
+  site.Ask(Put("a", "old"));
+  const api::Reply held = Hold("p");
+  const auto write = site.Send(Put("a", "new"), Target::Key(), 0);
+  site.simulation.RunFor(kSecond);
+  EXPECT_EQ(Content(site.Ask(Get(kTable, "a", false)).get().item()), "old");
+  EXPECT_EQ(Hold("other").code(), api::TABLE_BUSY);
+  EXPECT_EQ(Take("p", held), api::OK);
+  EXPECT_TRUE(Ok(write()));
+  EXPECT_EQ(Take("p", held), api::OK);  // A retry.
+  for (uint32_t node = 1; node <= 3; ++node) {
+    const api::BackupRows rows = Read("p", held, node).backup().rows();
+    ASSERT_EQ(rows.items_size(), 1);
+    EXPECT_EQ(Content(rows.items(0)), "old");
+  }
+  EXPECT_EQ(Read("p", held, 1, "r\x02").code(), api::INVALID);
+}
+
+TEST_F(BackupPins, AWriteAfterTheHoldsEndVoidsThePin) {
+  const api::Reply held = Hold("p", 200);
+  EXPECT_EQ(site.Ask(Put("a", "new")).code(), api::OK);
+  EXPECT_EQ(Take("p", held), api::CONDITION_FAILED);
+  EXPECT_EQ(Read("p", held, 1).code(), api::CONDITION_FAILED);
+}
+
+TEST_F(BackupPins, AWriteUnderTheNextLeaderVoidsThePin) {
+  const api::Reply held = Hold("p");
+  const auto write = site.Send(Increment("a", 1), Target::Key(), 0);
+  site.simulation.RunFor(kSecond / 10);
+  site.simulation.cluster().Stop(*LeaderOf(site.simulation, 1));
+  EXPECT_TRUE(Ok(write()));
+  EXPECT_EQ(Take("p", held), api::CONDITION_FAILED);
+  EXPECT_EQ(CountOf(site.ItemsOf(kTable)["a"], "n"), 1);
+}
+
+TEST_F(BackupPins, PinsAreFewAndExpire) {
+  api::Reply held;
+  for (const char* pin : {"a", "b", "c", "d"}) EXPECT_EQ(Take(pin, held = Hold(pin)), api::OK);
+  EXPECT_EQ(Hold("e").code(), api::TABLE_BUSY);
+  site.simulation.RunFor(25 * kSecond);
+  for (uint32_t node = 1; node <= 3; ++node) {
+    EXPECT_EQ(Read("d", held, node).code(), api::CONDITION_FAILED);
+  }
+  EXPECT_EQ(Hold("e", 2001).code(), api::INVALID);
+  EXPECT_EQ(Hold("e").code(), api::OK);
+}
+
+TEST_F(BackupPins, OneReplicaKeepsTheMomentAndWithoutAnyTheBackupStartsOver) {
+  for (const size_t restarted : {2, 3}) {
+    site.Ask(Put("a", "first"));
+    int cuts = 0;
+    const auto path = BackUp({.pinned = [&](const backup::Manifest&) {
+      if (++cuts > 1) return;
+      for (size_t node = 0; node < restarted; ++node) RestartWithoutPins(node);
+    }});
+    const std::string copy = absl::StrCat("copy", restarted);
+    ASSERT_EQ(site.RestoreAs(path, copy), absl::OkStatus());
+    EXPECT_EQ(Content(site.ItemsOf(copy)["a"]), restarted == 2 ? "first" : "later");
+  }
+}
+
+TEST_F(BackupPins, ASlowBackupKeepsItsPinsAlive) {
+  for (int i = 0; i < 4; ++i) site.Ask(Put(absl::StrCat(i), std::string(200'000, 'x')));
+  const Micros began = site.Monotonic();
+  BackUp({.bytes_per_second = 900, .fresh_starts = 0});
+  EXPECT_GT(site.Monotonic() - began, 880 * kSecond);
+}
+
+TEST_F(BackupPins, ATableIsClosedUntilItIsFullAndThenTakesNoLoad) {
+  site.Ask(Put("a", "saved"));
+  Site other(WithGroups(1));
+  api::Request load = Step(""), put = Put("a", "newer");
+  load.mutable_backup()->set_table("copy");
+  put.mutable_write()->set_table("copy");
+  api::BackupRows& rows = *load.mutable_backup()->mutable_load()->mutable_rows();
+  const auto created = [&](const api::Table& table) {
+    EXPECT_EQ(other.Ask(put).code(), api::TABLE_NOT_FOUND);
+    EXPECT_EQ(other.Ask(Get("copy", "a", false)).code(), api::TABLE_NOT_FOUND);
+    load.mutable_backup()->mutable_load()->set_space(table.space());
+    rows.add_items("no item");
+    EXPECT_EQ(other.Ask(load, Target::Group(1)).code(), api::INVALID);
+    rows.set_items(0, Put("a", "saved").write().put().item());
+    EXPECT_EQ(other.Ask(load, Target::Group(1)).code(), api::OK);
+  };
+  ASSERT_EQ(other.RestoreAs(BackUp(), "copy", {.created = created}), absl::OkStatus());
+  EXPECT_EQ(other.Ask(put).code(), api::OK);
+  EXPECT_EQ(other.Ask(load, Target::Group(1)).code(), api::TABLE_NOT_FOUND);
+  EXPECT_EQ(Content(other.ItemsOf("copy")["a"]), "newer");
+}
+
+TEST_F(BackupPins, RestoredItemsExpireAtTheirTime) {
+  const int64_t now_s = site.Wall() / kSecond;
+  site.Ask(PutExpiring("past", now_s - 1));
+  site.Ask(PutExpiring("soon", now_s + 20));
+  const auto path = BackUp({.tables = {kExpiringTable}});
+  EXPECT_EQ(backup::TotalsOf(*backup::ReadManifest(path)).items, 1u);
+  ASSERT_EQ(site.RestoreAs(path, "copy"), absl::OkStatus());
+  EXPECT_EQ(site.ItemsOf("copy").size(), 1u);
+  site.simulation.RunFor(30 * kSecond);
+  EXPECT_EQ(site.ItemsOf("copy").size(), 0u);
+}
+
+TEST_F(BackupPins, FencesFloorsAndOwedRowsMoveToAClusterOfAnotherSize) {
+  api::UpdateTableRequest change;
+  change.mutable_projection()->add_protect("title");
+  site.Change(change);
+  change.mutable_write_behind()->add_attributes("v");
+  site.Change(change);
+  ASSERT_EQ(site.Ask(ProjectRow("live", "5")).code(), api::OK);
+  ASSERT_EQ(site.Ask(ProjectRow("gone", "5", true)).code(), api::OK);
+  api::Request request;
+  request.mutable_raise_floor()->set_table(kTable);
+  request.mutable_raise_floor()->set_group(1);
+  request.mutable_raise_floor()->set_source("pg");
+  request.mutable_raise_floor()->set_position("3");
+  ASSERT_EQ(site.Ask(request, Target::Group(1)).code(), api::OK);
+  for (int i = 0; i < 10; ++i) site.Ask(Put(absl::StrCat("draft", i), "text"));
+  site.Ask(Delete("draft0"));
+  change.mutable_write_behind()->Clear();  // The rows stay owed.
+  site.Change(change);
+  change.set_read_only(true);
+  site.Change(change);
+
+  Site other(WithGroups(3));
+  request.mutable_delete_table()->set_name(kTable);
+  ASSERT_EQ(other.Ask(request, Target::Group(0)).code(), api::OK);
+  ASSERT_EQ(other.RestoreAs(BackUp(), kTable), absl::OkStatus());
+  EXPECT_EQ(other.ItemsOf(kTable), site.ItemsOf(kTable));
+  auto owed = other.OwedOf(kTable);
+  EXPECT_EQ(owed.size(), 10u);
+  for (const auto& [key, row] : site.OwedOf(kTable)) {
+    EXPECT_EQ(owed[key].DebugString(), row.DebugString());
+  }
+  EXPECT_EQ(other.Describe(kTable, 0)->protected_attributes_size(), 1);
+  EXPECT_EQ(other.Ask(Put("a", "b")).code(), api::READ_ONLY);
+  EXPECT_EQ(other.Ask(ProjectRow("live", "4")).code(), api::STALE);
+  EXPECT_EQ(other.Ask(ProjectRow("gone", "4")).code(), api::STALE);
+  EXPECT_EQ(other.Ask(ProjectRow("never", "3")).code(), api::TOO_OLD);
+  EXPECT_EQ(other.Ask(ProjectRow("live", "6")).code(), api::OK);
+}
+
+}  // namespace
+}  // namespace fastpath::sim

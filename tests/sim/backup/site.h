@@ -1,0 +1,115 @@
+// A simulated cluster on which the real backup and restore run. While they wait, its time advances.
+//
+// Threads: one.
+#pragma once
+
+#include <gtest/gtest.h>
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "client/backup/create.h"
+#include "client/backup/restore.h"
+#include "partition/model/codec.h"
+#include "tests/sim/bank.h"
+#include "tests/support/temp_directory.h"
+
+namespace fastpath::sim {
+
+namespace backup = client::backup;
+using backup::Answer;
+using backup::Target;
+
+class Site final : public backup::Cluster {
+ public:
+  explicit Site(const Scenario& scenario)
+      : simulation(scenario),
+        host(&simulation.loop(), &simulation.fabric(), "backup", scenario.seed + 77,
+             simulation.cluster().client_endpoints(), backup::kPatience_us) {
+    StartCluster(simulation);
+  }
+
+  Pending Begin(Start start) override {
+    before_call();
+    auto answer = std::make_shared<std::optional<Answer>>();
+    start(host.core(), [answer](Answer got) { *answer = std::move(got); });
+    return [this, answer] {
+      simulation.loop().RunUntil([&] { return answer->has_value(); });
+      return answer->value();
+    };
+  }
+  Micros Monotonic() override { return host.Now(); }
+  Micros Wall() override { return host.Wall(); }
+  uint64_t Random() override { return host.random().Next(); }
+  absl::Status Sleep(Micros time) override {
+    simulation.RunFor(time);
+    return absl::OkStatus();
+  }
+
+  api::Reply Ask(api::Request request, Target target = Target::Key()) {
+    return Send(std::move(request), target, 0)().reply;
+  }
+
+  // Restores the backup's first table under this name.
+  absl::Status RestoreAs(const backup::FilePath& path, const std::string& name,
+                         const backup::RestoreOptions& options = {}) {
+    const auto opened = backup::OpenBackup::At(path);
+    if (!opened.ok()) return opened.status();
+    backup::Restored table = backup::AllTablesOf(opened->manifest).at(0);
+    table.wanted.set_name(name);
+    return backup::Restore(*this, *opened, {table}, options);
+  }
+
+  // Encoded items by their keys, from a strong scan.
+  std::map<std::string, std::string> ItemsOf(const std::string& table) {
+    std::map<std::string, std::string> items;
+    api::Request request;
+    request.mutable_scan()->set_table(table);
+    do {
+      const api::Reply reply = Ask(request);
+      EXPECT_TRUE(reply.code() == api::OK && !reply.page().more()) << reply.message();
+      for (const std::string& item : reply.page().items()) {
+        items[model::DecodeItem(item)->Find("k")->text()] = item;
+      }
+      request.mutable_scan()->set_start_hash(reply.page().next_hash());
+    } while (request.scan().start_hash() != 0);
+    return items;
+  }
+
+  void Change(api::UpdateTableRequest change) {
+    change.set_name(kTable);
+    api::Request request;
+    *request.mutable_update_table() = std::move(change);
+    ASSERT_EQ(Ask(request, Target::Group(0)).code(), api::OK);
+    while (Describe(kTable, 0)->state() != api::ACTIVE) simulation.RunFor(kSecond / 10);
+  }
+
+  // The owed rows of all groups, by their keys.
+  std::map<std::string, api::Owed> OwedOf(const std::string& table) {
+    std::map<std::string, api::Owed> rows;
+    for (uint32_t group = 1; group <= simulation.scenario().groups; ++group) {
+      api::Request request;
+      request.mutable_read_owed()->set_table(table);
+      request.mutable_read_owed()->set_group(group);
+      request.mutable_read_owed()->set_rows(api::ReadOwedRequest::ALL);
+      const api::ReadOwedResult page = Ask(request, Target::Group(group)).read_owed();
+      EXPECT_EQ(page.waiting() + page.aside(), static_cast<uint64_t>(page.rows_size()));
+      for (const api::Owed& row : page.rows()) {
+        rows[model::DecodeValue(row.key().partition())->text()] = row;
+      }
+    }
+    return rows;
+  }
+
+  Simulation simulation;
+  ClientHost host;
+  const testing::TempDirectory temporary;
+  const backup::FilePath folder = temporary.path();
+  std::function<void()> before_call = [] {};
+};
+
+}  // namespace fastpath::sim
