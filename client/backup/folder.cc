@@ -15,6 +15,7 @@ namespace {
 
 constexpr size_t kIdDigits = 14;
 constexpr size_t kIdBytes = 23;
+constexpr char kDeletedSuffix[] = ".deleted";
 
 bool IsSound(const SavedFile& file) {
   const std::string& name = file.name();
@@ -134,7 +135,7 @@ absl::StatusOr<FilePath> ChooseBackup(const FilePath& path) {
 
 // The backup loses its name first, so a crash leaves nothing that looks whole.
 absl::Status DeleteBackup(const FilePath& backup) {
-  const FilePath doomed = backup.string() + ".deleted";
+  const FilePath doomed = backup.string() + kDeletedSuffix;
   std::error_code failed;
   {
     const absl::StatusOr<File> lock = LockFolder(backup, Access::kWrite);
@@ -148,6 +149,10 @@ absl::StatusOr<std::vector<FilePath>> DeleteOldBackups(const FilePath& folder, c
                                                        size_t keep) {
   const auto all = ListBackups(folder);
   if (!all.ok()) return all.status();
+  for (const std::string& name : NamesIn(folder).value_or(std::vector<std::string>())) {
+    const std::string id = name.substr(0, kIdBytes);
+    if (IsId(id) && name == id + kDeletedSuffix) RemoveAll(folder / name).IgnoreError();
+  }
   std::vector<FilePath> deleted;
   size_t kept = 1;
   for (auto old = all->rbegin(); old != all->rend(); ++old) {

@@ -18,20 +18,47 @@ namespace {
 constexpr std::string_view kItemHead = R"({"Item":)";
 constexpr size_t kLineLimitBytes = 64u << 20;  // A list of numbers such as 1E125 grows a lot.
 constexpr size_t kWriteBytes = 256u << 10;
+constexpr size_t kSampleBytes = 16u << 10;
 constexpr int kGzipWindow = 15 + 16;
 
-void EndDeflate(z_stream* stream) {
-  deflateEnd(stream);
-  delete stream;
+// If this fails, so does the first deflate.
+std::shared_ptr<z_stream> NewDeflate(int strategy) {
+  std::shared_ptr<z_stream> stream(new z_stream{}, [](z_stream* ended) {
+    deflateEnd(ended);
+    delete ended;
+  });
+  deflateInit2(stream.get(), Z_BEST_SPEED, Z_DEFLATED, kGzipWindow, 8, strategy);
+  return stream;
+}
+
+bool Deflate(z_stream& stream, std::string_view text, bool last, std::string& packed) {
+  stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(text.data()));
+  stream.avail_in = static_cast<uInt>(text.size());
+  do {
+    char piece[16384];
+    stream.next_out = reinterpret_cast<Bytef*>(piece);
+    stream.avail_out = sizeof(piece);
+    if (deflate(&stream, last ? Z_FINISH : Z_NO_FLUSH) == Z_STREAM_ERROR) return false;
+    packed.append(piece, sizeof(piece) - stream.avail_out);
+  } while (stream.avail_out == 0);
+  return true;
+}
+
+// The search for repeats is slowest where it finds none, as in encrypted or compressed values. It
+// is left out unless it saves a fifth of a sample.
+int StrategyFor(std::string_view text) {
+  const std::string_view sample = text.substr(0, kSampleBytes);
+  std::string searched, unsearched;
+  Deflate(*NewDeflate(Z_DEFAULT_STRATEGY), sample, true, searched);
+  Deflate(*NewDeflate(Z_HUFFMAN_ONLY), sample, true, unsearched);
+  const bool pays = sample.size() < kSampleBytes || 5 * searched.size() < 4 * unsearched.size();
+  return pays ? Z_DEFAULT_STRATEGY : Z_HUFFMAN_ONLY;
 }
 
 }  // namespace
 
 RowWriter::RowWriter(File file, SavedFile about)
-    : file_(std::move(file)), about_(std::move(about)), stream_(new z_stream{}, EndDeflate) {
-  // If this fails, so does the first deflate.
-  deflateInit2(stream_.get(), Z_BEST_SPEED, Z_DEFLATED, kGzipWindow, 8, Z_DEFAULT_STRATEGY);
-}
+    : file_(std::move(file)), about_(std::move(about)) {}
 
 absl::Status RowWriter::Add(const api::BackupRows& rows) {
   about_.set_rows(about_.rows() + static_cast<uint64_t>(model::CountRows(rows)));
@@ -50,17 +77,10 @@ absl::Status RowWriter::Add(const api::BackupRows& rows) {
 }
 
 absl::Status RowWriter::Compress(std::string_view text, bool last) {
-  stream_->next_in = reinterpret_cast<Bytef*>(const_cast<char*>(text.data()));
-  stream_->avail_in = static_cast<uInt>(text.size());
-  do {
-    char piece[16384];
-    stream_->next_out = reinterpret_cast<Bytef*>(piece);
-    stream_->avail_out = sizeof(piece);
-    if (deflate(stream_.get(), last ? Z_FINISH : Z_NO_FLUSH) == Z_STREAM_ERROR) {
-      return absl::InternalError("cannot compress " + about_.name());
-    }
-    packed_.append(piece, sizeof(piece) - stream_->avail_out);
-  } while (stream_->avail_out == 0);
+  if (stream_ == nullptr) stream_ = NewDeflate(StrategyFor(text));
+  if (!Deflate(*stream_, text, last, packed_)) {
+    return absl::InternalError("cannot compress " + about_.name());
+  }
   if (!last && packed_.size() < kWriteBytes) return absl::OkStatus();
   md5_.Add(packed_);
   about_.set_bytes(about_.bytes() + packed_.size());

@@ -1,5 +1,6 @@
 """`fastpath backup` and `fastpath export --format dynamodb`."""
 
+import base64
 import contextlib
 import gzip
 import hashlib
@@ -19,6 +20,10 @@ EVERY_TYPE = {"p": {"S": "\ufeffevery\n\0\"type\u2028\U0001f600"}, "Item": {"M":
               "wide": {"N": "-1234567890123456789012345678901234567.8"}, "tiny": {"N": "1E-130"},
               "l": {"L": [{"NULL": True}, {"BOOL": False}, {"L": []}, {"B": ""}]}, "ss": {"SS": ["", "a"]},
               "ns": {"NS": ["1", "9E+125"]}, "bs": {"BS": ["AA=="]}}
+
+
+def noise(key):
+    return {"p": {"S": key}, "v": {"B": base64.b64encode(os.urandom(20_000)).decode()}}
 
 
 def back_up(table, folder=None, *options):
@@ -132,12 +137,14 @@ class BackupCommands(GatewayTest):
             for _ in range(2):
                 self.assertEqual(json.loads(schedule.stdout.readline())["items"], 3)
         self.assertFalse(first.exists())
+        first.with_suffix(".deleted").mkdir(exist_ok=True)  # As after a crash.
         last = [back_up(table, folder, "--keep", "2") for _ in range(2)]
         self.assertEqual([each["path"] for each in said("backup", "list", folder)], list(map(str, [others, *last])))
+        self.assertFalse(first.with_suffix(".deleted").exists())
         do("backup", "verify", renamed)
 
     def test_exports_and_backups_are_in_dynamodbs_format(self):
-        table, folder = filled(numbered(100) + [EVERY_TYPE]), new_folder()
+        table, folder = filled([noise(str(i)) for i in range(40)] + [EVERY_TYPE]), new_folder()
         export = said("export", table, folder, "--format", "dynamodb")["id"]
         self.assertEqual(read_export(folder, f"AWSDynamoDB/{export}/manifest-summary.json"), items_of(table))
         backup = back_up(table)

@@ -84,7 +84,8 @@ TEST_F(BackupPins, WritesWaitForThePinAndEveryReplicaHasIt) {
     ASSERT_EQ(rows.items_size(), 1);
     EXPECT_EQ(Content(rows.items(0)), "old");
   }
-  EXPECT_EQ(Read("p", held, 1, "r\x02").code(), api::INVALID);
+  const uint32_t leader = site.simulation.cluster().StatusOf(*LeaderOf(site.simulation, 1)).node();
+  EXPECT_EQ(Read("p", held, leader, "r\x02").code(), api::INVALID);
 }
 
 TEST_F(BackupPins, AWriteAfterTheHoldsEndVoidsThePin) {
