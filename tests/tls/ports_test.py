@@ -1,6 +1,7 @@
 """One node: the callers that each port admits, and the configurations with which a node starts."""
 
 import contextlib
+import hmac
 import json
 import os
 import re
@@ -10,7 +11,7 @@ import ssl
 import time
 
 import wire
-from nodes import PORTS, ROOT, Case, main, output, run, until
+from nodes import PORTS, ROOT, Authority, Case, main, output, run, until
 
 FIRST_WORDS = {"client": wire.CLIENT_PREFACE + wire.MAP_REQUEST, "peer": wire.PEER_PREFACE + wire.frame(wire.HELLO),
                "http": b"GET /health HTTP/1.0\r\n\r\n", "gateway": b"GET /healthz HTTP/1.0\r\n\r\n"}
@@ -154,6 +155,29 @@ class Ports(Case):
         self.assertNotIn("not require TLS", node.start().ready().log())
         self.assertEqual(node.status(self.ours.ca)["warnings"][1:], ["node 1's certificate expires within 3 day(s)"])
         self.assertNotIn("exposed", self.one.log())
+
+    def test_a_proof_from_a_plain_connection_is_worthless_inside_tls(self):
+        node = self.node({**self.ours.settings(self.files), "tls.mode": "send"}).start().ready()
+        key = self.folder / "admin.key"
+        output(node.fastpath("key", "create", "admin", "--cluster", "admin", "--out", key))
+        output(node.fastpath("--key-file", key, "key", "require", ca=self.ours.ca))
+        name, secret = key.read_bytes().split()
+        for context, code in ((None, None), (self.ours.context(), wire.UNAUTHENTICATED)):
+            with node.connect("client", context) as connection:
+                asked = wire.ask(connection, wire.CLIENT_PREFACE + wire.frame(wire.encode({1: 1, 50: {}})))
+                proof = hmac.digest(secret, b"fastpath sign-in\n" + wire.decode(asked)[50], "sha256")
+                wire.ask(connection, wire.frame(wire.encode({1: 2, 50: {1: name, 3: proof}})))
+                self.assertEqual(wire.decode(wire.ask(connection, wire.MAP_REQUEST)).get(2), code)
+
+    def test_an_intermediate_authority_is_trusted_without_its_root(self):
+        middle, root = Authority(self.folder / "middle"), self.theirs
+        files, revoked = middle("node", "a"), middle("node", "b")
+        middle("revoke", "b")
+        middle.ca.write_text(output(run("openssl", "x509", "-in", middle.ca, "-CA", root.ca, "-CAkey", root.folder / "ca.key")))
+        node = self.node(middle.settings(files)).start().ready()
+        output(node.fastpath("table", "list", ca=middle.ca))
+        self.node(middle.settings(revoked)).start().logs("certificate revoked")
+        self.node(middle.settings(self.bad["unknown authority"])).start().logs("unknown authority")
 
     def test_make_certs_keeps_keys_and_hosts_and_refuses_bad_names(self):
         certificate, key = self.theirs("node", "db", "db.example.com")

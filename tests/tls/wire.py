@@ -3,6 +3,7 @@
 import io
 
 CLIENT_PREFACE, PEER_PREFACE = b"FPCLI\0\0\1", b"FPPEER\0\1"
+UNAUTHENTICATED = 30
 HELLO, CALL = b"\1", b"\4"
 
 
