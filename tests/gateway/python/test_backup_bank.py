@@ -50,7 +50,8 @@ class Bank(GatewayTest):
     def back_up(self, folder, turn):
         """In turn, kills nothing, the backup or a node."""
         create = ["backup", "create", folder, "--keep", "2", "--quiet", *(f"--table={name}" for name in self.tables)]
-        with subprocess.Popen(cluster().command(*create, "--rate", "0.03")) as backup:
+        # The command's one endpoint may be the node that is killed, and it takes its time to start.
+        with subprocess.Popen(cluster().command("--timeout", "120", *create, "--rate", "0.03")) as backup:
             time.sleep(random.random() ** 2 * 0.4)
             if turn == 1:
                 backup.kill()
