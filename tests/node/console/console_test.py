@@ -1,0 +1,68 @@
+"""The console: its page in Chromium (page.test.js), and its port without a browser."""
+
+import json
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+import sys
+import unittest
+
+HERE = pathlib.Path(__file__).resolve().parent
+sys.path += [str(HERE.parents[1] / name) for name in ("release", "support")]
+import npm  # noqa: E402
+from node import ROOT, Node, folder  # noqa: E402
+
+BIN = pathlib.Path(os.environ["FASTPATH_BIN"]).resolve()
+PACKAGES = pathlib.Path("console_javascript").resolve()
+
+
+def call(node, target="FastpathConsole.DescribeCluster", body="{}", **headers):
+    return node.ask("/console/api", method="POST", body=body, headers={"X-Amz-Target": target, **headers})
+
+
+class Console(unittest.TestCase):
+    def setUp(self):
+        self.folder = self.enterContext(folder())
+
+    def start(self, name, *arguments):
+        node = Node(BIN, self.folder / name, "--memory-share=1/8", *arguments)
+        self.addCleanup(node.end, signal.SIGKILL)
+        return node
+
+    def test_the_page(self):
+        npm.install(HERE, PACKAGES)
+        for file in (HERE / "page.test.js", ROOT / "node/gateway/console/page/sha256.js"):
+            shutil.copy(file, PACKAGES)
+        key = self.folder / "admin.key"
+        key.touch(0o600)
+        key.write_bytes(subprocess.check_output([BIN / "fastpath", "key", "generate"]))
+        subprocess.run([ROOT / "cluster/make-certs", self.folder, "node", "node"], check=True, capture_output=True)
+        flags = ["--admin-key-file", key, "--require-keys", "--tls-mode=accept", "--tls-ca", self.folder / "ca.crt",
+                 "--tls-cert", self.folder / "node.crt", "--tls-key", self.folder / "node.key"]
+        first = self.start("1", "--zone=rack-1", *flags)
+        others = [self.start(name, f"--zone=rack-{name}", f"--seed=127.0.0.1:{first.port + 1}", *flags) for name in "23"]
+        self.assertIn("MissingAuthenticationToken", call(first)[1])
+        subprocess.run(["node", PACKAGES / "page.test.js"], check=True, env={
+            **os.environ, "FASTPATH_BIN": BIN, "FASTPATH_ENDPOINTS": first.endpoint, "FASTPATH_KEY_FILE": key,
+            "CHROMIUM": shutil.which("chromium"), "CONSOLE": f"127.0.0.1:{first.port + 2}",
+            "PIDS": json.dumps([node.process.pid for node in (first, *others)])})
+
+    def test_a_node_without_keys_only_reads_and_only_for_this_machine(self):
+        node = self.start("1", "--insecure-no-auth", "--groups=1")
+        self.assertFalse(json.loads(node.ask("/console/settings")[1])["needsKey"])
+        self.assertEqual(len(json.loads(call(node)[1])["groups"]), 2)
+        self.assertEqual(call(node, body=" " * 60000 + "{}")[0], 200)
+        self.assertEqual(call(node, body=iter([b"{", b"}"]))[0], 200)
+        self.assertEqual(call(node, body="{")[0], 400)
+        self.assertEqual(call(node, body=None, **{"Content-Length": "70000"})[0], 413)
+        self.assertEqual(call(node, Host="localhost.example:7402")[0], 403)
+        self.assertEqual(call(node, "DynamoDB_20120810.DeleteTable")[0], 403)
+        self.assertEqual(node.ask("/console/api", method="OPTIONS")[0], 405)
+        for path in ("/console/", "/console/api", "/console/../LOCK"):
+            self.assertEqual(node.ask(path)[0], 404, path)
+
+
+if __name__ == "__main__":
+    unittest.main()

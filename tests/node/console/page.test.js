@@ -1,0 +1,218 @@
+// Clicks through the console in Chromium, as a person would. console_test.py starts the three nodes.
+// With FASTPATH_PICTURES=FOLDER it also takes pictures; overview.png is the one in the README.
+import assert from "node:assert/strict";
+import { execFile, execFileSync } from "node:child_process";
+import { createHmac } from "node:crypto";
+import { test } from "node:test";
+import { promisify } from "node:util";
+import { chromium } from "playwright-core";
+import { hex, hmac } from "./sha256.js";
+
+const { CHROMIUM, CONSOLE, FASTPATH_BIN, FASTPATH_PICTURES, PIDS } = process.env;
+const [FIRST, SECOND, THIRD] = JSON.parse(PIDS);
+const MARKUP = "<img src=x onerror=alert(1)>\"'&amp;#?</td>é";
+const DIGITS = "12345678901234567890123456789012345678";
+
+const command = (words) => [`${FASTPATH_BIN}/fastpath`, `--timeout 60 ${words}`.split(" ")];
+const fastpath = (words, input) => execFileSync(...command(words), { input, encoding: "utf8", stdio: "pipe" }).trim();
+const lines = (length, item) => Array.from({ length }, (_, i) => JSON.stringify(item(i))).join("\n");
+const order = (i) => ({ customer: ["ada", "grace", "ada", "edsger", "ada", "grace"][i % 6], number: 1000 + i,
+  stage: i % 10 ? "shipped" : "open", total: 19.5 + i, lines: [{ sku: "lamp-1", count: 1 + i % 3 }] });
+
+let page;
+const sees = (place, hasText) => page.locator(place, { hasText }).first().waitFor();
+const press = (name, role = "button") => page.getByRole(role, { name, exact: true }).first().click();
+const follow = (name) => press(name, "link");
+const column = (number) => page.locator(`td:nth-child(${number})`).allTextContents();
+const picture = (name) => FASTPATH_PICTURES && page.screenshot({ path: `${FASTPATH_PICTURES}/${name}.png`, fullPage: true });
+
+async function signIn(line) {
+  await page.getByLabel("Access key ID").fill(line);
+  await press("Sign in");
+}
+
+function fill() {
+  fastpath("cluster wait --nodes 3");
+  fastpath("table create orders --partition-key customer:S --sort-key number:N --global-index by_stage=stage:S,total:N");
+  fastpath("table create sessions --partition-key id:S");
+  fastpath("import orders -", lines(60, order));
+  return fastpath("key create viewer --read * --cluster view");
+}
+
+const steps = {
+  async "a wrong secret is refused"(key) {
+    await signIn(`${key.split(" ")[0]} wrong`);
+    await sees("#problem", "not accepted");
+    await picture("sign-in");
+  },
+  async "the overview shows nodes and groups, also after a reload"(key) {
+    await signIn(key);
+    await sees("[aria-label=Cluster]", "Healthy");
+    await page.reload();
+    await sees("[aria-label=Nodes] tr", /^3serving127.*rack-317/);
+    assert.equal(await page.locator(".heat a").count(), 17);
+    assert.ok(!(await page.evaluate(() => JSON.stringify([sessionStorage, localStorage]))).includes(key.split(" ")[1]));
+  },
+  async "writes that wait for paused nodes show as load and as slow"() {
+    const slow = page.locator("[aria-label='Slow operations'] tr", { hasText: /^writesessions/ });
+    const loaded = page.locator("[aria-label='Writes a second'] strong", { hasText: /[1-9]/ });
+    for (let tries = 0; !(await slow.count() && await loaded.count()); tries++) {
+      assert.ok(tries < 200);
+      const writing = promisify(execFile)(...command("import sessions -"));
+      writing.child.stdin.end(lines(300, (i) => ({ id: `user-${i % 60}` })));
+      while (writing.child.exitCode === null) {
+        for (const [signal, ms] of [["SIGSTOP", 200], ["SIGCONT", 30]]) {
+          for (const pid of [SECOND, THIRD]) process.kill(pid, signal);
+          await page.waitForTimeout(ms);
+        }
+      }
+      await writing;
+    }
+    for (const until = Date.now() + 20000; FASTPATH_PICTURES && Date.now() < until;) {
+      fastpath("import sessions -", lines(300, (i) => ({ id: `user-${i}` })));
+      fastpath("import orders -", lines(60, order));
+      fastpath("item batch-get", lines(100, (i) => `user-${i}`).replace(/^/gm, "sessions "));
+    }
+    await picture("overview");
+    await follow("Slow operations");
+    await sees("tr", /^writesessionsok/);
+  },
+  async "tables have their sizes"() {
+    await follow("Tables");
+    await sees("tr", /^ordersactivecustomer, numberby_stage60[\d.]+ KiB$/);
+    await picture("tables");
+    await page.getByLabel("Find a table").fill("ORD");
+    await page.keyboard.press("Enter");
+    await sees("footer", "1 table.");
+  },
+  async "the pages of a scan have every item once"() {
+    await follow("orders");
+    const numbers = [];
+    for (const [number, button] of ["Next", "Next", "Previous"].entries()) {
+      await sees("footer", `Page ${number + 1}`);
+      numbers.push(...await column(2));
+      await press(button);
+    }
+    await sees("footer", "Page 2");
+    assert.deepEqual(numbers.sort(), lines(60, (i) => 1000 + i).split("\n"));
+  },
+  async "items are found by key"() {
+    await page.getByLabel("Partition key").fill("edsger");
+    await page.getByLabel("Sort key").fill("many");
+    await press("Find");
+    await sees("#problem", /num/i);
+    await page.getByLabel("Sort key").fill("1045");
+    await page.getByLabel("Comparison").selectOption("≥");
+    await page.getByLabel("Order", { exact: true }).selectOption("Descending");
+    await press("Find");
+    await sees("footer", "3 items");
+    assert.deepEqual(await column(2), ["1057", "1051", "1045"]);
+  },
+  async "and by index"() {
+    await page.getByLabel("Index").selectOption("by_stage");
+    await page.getByLabel("Partition key: stage").fill("open");
+    await press("Find");
+    await sees("footer", "6 items");
+    assert.deepEqual(await column(2), ["19.5", "29.5", "39.5", "49.5", "59.5", "69.5"]);
+    await picture("items");
+  },
+  async "stored markup stays text, from the hot key to the item"() {
+    const item = { id: { S: MARKUP }, [MARKUP]: { L: [{ S: "a\u202eb\0" }, { NULL: true }, { BS: ["AP8="] }] },
+      ["__proto__"]: { M: { innerHTML: { S: MARKUP } } }, constructor: { N: DIGITS } };
+    fastpath("--typed import sessions -", lines(FASTPATH_PICTURES ? 2000 : 100, () => item));
+    await follow("Hot keys");
+    await sees("td", MARKUP);
+    await picture("hot");
+    await follow(MARKUP);
+    await sees("th", MARKUP);
+    await press(MARKUP);
+    await sees("#item-text", `"constructor": ${DIGITS}`);
+    await sees("#item-text", "a\\u202eb\\u0000");
+    await picture("item");
+    await page.getByLabel("With types").check();
+    assert.deepEqual(JSON.parse(await page.textContent("#item-text")), item);
+    assert.equal(await page.locator("main img, dialog img").count(), 0);
+    await assert.rejects(page.evaluate(() => document.body.innerHTML = "<b>"), /TrustedHTML/);
+    await press("Close");
+  },
+  async "a key's rights apply, until it is revoked"() {
+    await press("Sign out");
+    assert.ok(!(await page.textContent("body")).includes("onerror"));
+    await signIn(fastpath("key create clerk --read orders"));
+    await sees("#problem", /not authorized|may not/);
+    await follow("Overview");
+    await sees("#view", "may not view the cluster");
+    await follow("Tables");
+    await sees("tr", "sessionsno rights");
+    await follow("orders");
+    await sees("footer", "25 items");
+    fastpath("key revoke clerk");
+    for (let tries = 0; !await page.isVisible("#sign-in"); tries++) {
+      assert.ok(tries < 200);
+      await page.reload();
+      await page.locator("#sign-in:visible, footer, #problem:visible").first().waitFor();
+    }
+  },
+  async "temporary credentials see only the hot keys of their tables"() {
+    fastpath("import orders -", lines(60, order));
+    await signIn(fastpath("key temporary --read orders --cluster view"));
+    await follow("Hot keys");
+    await sees("tr", /^ordersada/);
+    assert.deepEqual([...new Set(await column(1))], ["orders"]);
+  },
+  async "the page works over TLS, and fits a phone"(key) {
+    await page.setViewportSize({ width: 375, height: 700 });
+    await page.emulateMedia({ colorScheme: "dark" });
+    await page.goto(`https://${CONSOLE}/`);
+    await signIn(key);
+    await sees("[aria-label=Nodes]", "rack-1");
+    assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 375);
+    await picture("phone");
+    await page.setViewportSize({ width: 1280, height: 600 });
+  },
+  async "lost nodes show, down to the last"() {
+    process.kill(THIRD, "SIGKILL");
+    await follow("Groups");
+    await sees("tr", /lacks a replica.*3: no answer/);
+    await picture("groups");
+    process.kill(SECOND, "SIGKILL");
+    await follow("Overview");
+    await sees("[aria-label=Cluster]", "17 groups cannot take writes");
+    await picture("unavailable");
+    process.kill(FIRST, "SIGKILL");
+    await follow("Tables");
+    await sees("#problem", "does not answer");
+  },
+};
+
+test("the page's HMAC is Node's, at every length around a block", () => {
+  for (let length = 0; length < 200; length++) {
+    const [key, text] = ["k".repeat(length), "é".padEnd(length, "t")];
+    assert.equal(hex(hmac(key, text)), createHmac("sha256", key).update(text).digest("hex"));
+  }
+});
+
+test("the console", async () => {
+  const key = fill();
+  // The browser reaches nothing but the node.
+  const browser = await chromium.launch({ executablePath: CHROMIUM,
+    args: ["--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--disable-gpu"] });
+  const wrong = [];
+  try {
+    page = await browser.newPage({ viewport: { width: 1280, height: 600 }, ignoreHTTPSErrors: true });
+    page.setDefaultTimeout(60000);
+    for (const event of ["pageerror", "dialog"]) page.on(event, (what) => wrong.push(what));
+    page.on("request", (request) => {
+      const sent = JSON.stringify([request.url(), request.headers(), request.postData()]);
+      if (new URL(request.url()).host !== CONSOLE || sent.includes(key.split(" ")[1])) wrong.push(sent);
+    });
+    await page.goto(`http://${CONSOLE}/`);
+    for (const [name, step] of Object.entries(steps)) {
+      console.log(name);
+      await step(key).catch(async (error) => assert.fail(`${error.stack}\n${wrong}\n${await page.innerText("body")}`));
+    }
+    assert.deepEqual(wrong, []);
+  } finally {
+    await browser.close();
+  }
+});
