@@ -16,6 +16,11 @@ if(TARGET fastpathd AND TARGET fastpath)
   fastpath_cluster_suite(cluster_up_down cluster_walkthrough cluster_with_postgres)
   set_tests_properties(cluster_up_down cluster_walkthrough cluster_with_postgres
                        PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb")
+  add_test(NAME cluster_deployment
+           COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/deployment/deployment_test.py)
+  fastpath_cluster_suite(cluster_deployment)
+  set_tests_properties(cluster_deployment PROPERTIES TIMEOUT 600 LABELS "slow;rocksdb"
+                       ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
   add_test(NAME cluster_metrics COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/monitoring/metrics_test.sh
            ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:fastpathd>)
   fastpath_cluster_suite(cluster_metrics)

@@ -25,7 +25,7 @@ for file in /usr/share/man/man8/fastpathd.8.gz /usr/share/man/man1/fastpath.1.gz
   [[ -f $file ]] || fail "there is no $file"
 done
 [[ -z $(dpkg -V fastpath-server fastpath) ]] || fail 'dpkg -V finds differences'
-! find / -xdev -user fastpath -not -path '/var/lib/fastpath*' | grep . || fail 'files of the user'
+! find / -xdev -user fastpath -not -path '/var/lib/fastpath*' -not -path '/etc/fastpath/*.key' | grep . || fail 'files of the user'
 
 step 'the pair with PostgreSQL'
 apt install /test/fastpath-pair_*.deb

@@ -12,7 +12,11 @@ item_is_there() { expect_said '"stock": 2' fastpath item get books --key '"a1"';
 
 step 'it starts, as its own user, within its limits'
 quietly systemctl enable --now fastpathd
+# shellcheck source=/dev/null
+source /etc/fastpath/client.env
 serving || fail 'it does not serve'
+! env -u FASTPATH_TLS_CA fastpath --timeout 1 table list || fail 'it serves without TLS'
+! env -u FASTPATH_KEY_FILE fastpath table list || fail 'it serves without a key'
 pid=$(of MainPID)
 expect_said fastpath stat -c %U "/proc/$pid"
 limit=$(awk '/^Max open files/ { print ($5 < 81920 ? $5 : 81920) }' /proc/1/limits) # This machine's own.
@@ -88,7 +92,7 @@ left=$(find / -xdev -name '*fastpath*' -not -path '/test/*' -not -path '/var/cac
 step 'purged where the data has a disk of its own'
 mkdir /var/lib/fastpath
 mount -t tmpfs tmpfs /var/lib/fastpath
-quietly dpkg -i /test/fastpath-server_*.deb
+quietly dpkg -i /test/fastpath_*.deb /test/fastpath-server_*.deb
 touch /var/lib/fastpath/data
 quietly dpkg --purge fastpath-server
 ! getent passwd fastpath || fail 'the user stayed'

@@ -1,0 +1,93 @@
+"""`fastpathd recover` on replicas that ended at different times, and on wrong folders.
+
+Each group has one replica here. So an early copy of one node and a late copy of the other put some groups behind.
+"""
+
+import json
+import shutil
+import signal
+
+from place import BIN, Node
+
+ITEMS = 60
+
+
+def start(place, name, *arguments):
+    node = Node(BIN, place.folder / name, "--groups=3", "--replication-factor=1", "--memory-share=1/16",
+                "--config", place.folder / "node.toml", *arguments)
+    place.callback(node.end, signal.SIGKILL)
+    place.environment["FASTPATH_ENDPOINTS"] = node.endpoint
+    return node
+
+
+def create(place, table):
+    place.fastpath(f"table create {table} --partition-key id:N")
+    place.fastpath(f"import {table} items.jsonl")
+
+
+def copy_as_after_a_crash(place, nodes, suffix):
+    for name, node in nodes.items():
+        node.process.send_signal(signal.SIGSTOP)
+        shutil.copytree(node.data, place.folder / f"{name}_{suffix}")
+        node.process.send_signal(signal.SIGCONT)
+
+
+def make_copies(place):
+    (place.folder / "node.toml").write_text("[log]\nsegment_bytes = 1048576\n")
+    (place.folder / "items.jsonl").write_text("".join(f'{{"id":{number},"kind":"x"}}\n' for number in range(ITEMS)))
+    first = start(place, "first")
+    second = start(place, "second", f"--seed=127.0.0.1:{first.port + 1}")
+    place.fastpath(f"cluster add {second.endpoint}")
+    on_first = place.status()["groups"][0]["leader_node"] == 1
+    nodes = dict(zip(("meta", "other") if on_first else ("other", "meta"), (first, second)))
+    for table in ("indexed", "deleted", "renewed"):
+        create(place, table)
+    assert "in use" in place.sh("fastpathd recover --from first --data none", code=2)
+    copy_as_after_a_crash(place, nodes, "early")
+    place.fastpath("table add-index indexed by_kind --partition-key kind:S")
+    for table in ("deleted", "renewed"):
+        place.fastpath(f"table delete {table}")
+    place.fastpath("table create renewed --partition-key id:N")
+    create(place, "later")
+    copy_as_after_a_crash(place, nodes, "late")
+    for node in nodes.values():
+        node.end(signal.SIGKILL)
+
+
+def recovered(place, name, sources):
+    """The numbers of items in the tables `indexed` and `later`. Every table must work in every group."""
+    place.sh(f"fastpathd recover --data {name} --from {sources}")
+    node = start(place, name)
+    tables = sorted(table["name"] for table in json.loads(place.fastpath("--json table list")))
+    assert tables == ["indexed", "later", "renewed"], (name, tables)
+    for table in tables:
+        place.fastpath(f"table wait {table}")
+    assert node.items("renewed") == [], name
+    counts = len(node.items("indexed")), len(node.items("later"))
+    assert len(place.fastpath("item scan indexed --index by_kind").splitlines()) == counts[0], name
+    place.fastpath("import later items.jsonl")
+    create(place, "deleted")
+    node.end(signal.SIGKILL)
+    return counts
+
+
+def the_newest_replicas_and_tables_win(place):
+    make_copies(place)
+    checksums = "find ./*_early ./*_late -type f | sort | xargs cksum"
+    before = place.sh(checksums)
+    assert recovered(place, "whole", "meta_early other_late meta_late other_early") == (ITEMS, ITEMS)
+    meta_behind = recovered(place, "meta_behind", "meta_early other_late")
+    groups_behind = recovered(place, "groups_behind", "meta_late other_early")
+    kept = groups_behind[1]
+    assert 0 < kept < ITEMS and (meta_behind, groups_behind) == ((ITEMS, ITEMS - kept), (ITEMS, kept))
+    assert recovered(place, "half", "meta_late --empty-lost-groups") == (kept, kept)
+    for code, message, arguments in (
+            (1, "--empty-lost-groups", "meta_late --data none"), (1, "meta group", "other_late --data none"),
+            (2, "belongs to cluster", "meta_late whole --data none"), (2, "holds no store", "nowhere --data none"),
+            (2, "exists", "meta_late other_late --data meta_late"), (2, "--data", "meta_late other_late"),
+            (0, "other_late", "meta_late other_late --data none --dry-run")):
+        assert message in place.sh(f"fastpathd recover --from {arguments}", code=code), arguments
+    assert not (place.folder / "none").exists() and place.sh(checksums) == before
+
+
+SCENARIOS = [the_newest_replicas_and_tables_win]

@@ -1,0 +1,128 @@
+"""Runs the commands of RUNBOOK.md as they stand, on machines that the package's postinst and unit set up.
+
+A machine is a folder and a loopback address. stand_ins/ has its ssh, systemctl and dpkg.
+"""
+
+import json
+
+from place import ROOT, commands_of, eventually, new_address
+
+DATA = "var/lib/fastpath"
+INSTALL = 'ssh "$HOST" "dpkg --force-confold --install packages/*.deb"'
+
+
+def kill(place, *hosts):
+    for host in hosts:
+        place.sh(f"ssh {host} systemctl kill --signal=KILL fastpathd")
+
+
+def unpack(place, host, seeds):
+    for folder in ("etc/fastpath", "etc/default", "run/systemd/system"):
+        (place.folder / host / folder).mkdir(parents=True)
+    packaged = (ROOT / "cluster/package/fastpathd.toml").read_text() + "[log]\nsegment_bytes = 1048576\n"
+    (place.folder / host / "etc/fastpath/fastpathd.toml").write_text(
+        f"groups = 3\nseeds = {json.dumps([f'{seed}:7401' for seed in seeds if seed != host])}\n"
+        f"bootstrap = {json.dumps(host == seeds[0])}\n" + packaged.replace("127.0.0.1", host).replace(f"/{DATA}", DATA))
+    place.callback(kill, place, host)
+
+
+def prepare(place, seeds, host=None):
+    host = host or new_address()
+    unpack(place, host, seeds)
+    place.sh(INSTALL, HOST=host)
+    place.sh(commands_of("DEPLOYING.md", "A cluster of several machines"),
+             cwd=place.folder / seeds[0] / "etc/fastpath", NEW=host, ETC="etc/fastpath")
+    return host
+
+
+def prepare_cluster(place, size):
+    hosts = [new_address() for _ in range(size)]
+    for host in hosts:
+        prepare(place, hosts, host)
+    first = place.folder / hosts[0]
+    for name in ("FASTPATH_TLS_CA", "FASTPATH_KEY_FILE"):
+        place.environment[name] = str(first) + place.sh(f'. etc/fastpath/client.env; printf %s "${name}"', cwd=first)
+    place.environment["FASTPATH_ENDPOINTS"] = ",".join(f"{host}:7400" for host in hosts)
+    return hosts
+
+
+def start_cluster(place):
+    hosts = prepare_cluster(place, 3)
+    for host in hosts:
+        place.sh(f"ssh {host} systemctl start fastpathd")
+    place.create_ledger(3)
+    return hosts
+
+
+def follow(place, heading, **variables):
+    place.sh(commands_of("RUNBOOK.md", heading), DATA=DATA, BACKUPS="backups", **variables)
+
+
+def expect_replicas_on(place, *hosts):
+    def holders():
+        status = place.status()
+        hosts_by_id = {node["id"]: node["client_address"].split(":")[0] for node in status["nodes"]}
+        return {hosts_by_id[replica["node"]] for group in status["groups"] for replica in group["replicas"]}
+    eventually(f"the replicas are on {hosts}", lambda: holders() == set(hosts))
+
+
+def grow_shrink_and_lose_a_node(place):
+    a, b, c = hosts = start_cluster(place)
+    place.sh("env -u FASTPATH_KEY_FILE fastpath table list", code=1)
+    place.sh("! env -u FASTPATH_TLS_CA fastpath --timeout 1 table list")
+    d, e = prepare(place, hosts), prepare(place, hosts)
+    with place.writing():
+        follow(place, "Grow", NEW=d)
+        expect_replicas_on(place, a, b, c, d)
+        follow(place, "Shrink", NODE=c)
+        expect_replicas_on(place, a, b, d)
+        kill(place, b)
+        follow(place, "Lost node", LOST=b, NEW=e)
+        expect_replicas_on(place, a, d, e)
+
+
+def upgrade_and_lose_everything(place):
+    hosts = start_cluster(place)
+    follow(place, "Upgrade")
+    place.check_ledger()
+    for host in hosts:
+        log = place.folder / host / "node.log"
+        eventually("each node has started twice", lambda: log.read_text().count("fastpathd ready") == 2)
+    kill(place, *hosts)
+    follow(place, "Lost everything", ALL=" ".join(prepare_cluster(place, 2)))
+    place.write()
+    place.check_ledger()
+
+
+def lose_the_majority(place):
+    a, b, c = start_cluster(place)
+    kill(place, b)
+    reader = place.fastpath("key create reader --read ledger").strip()
+    place.write(12)  # With one node down, a write is on both others.
+    place.check_ledger()
+    kill(place, c)
+    follow(place, "Lost majority", SURVIVOR=a)
+    place.check_ledger()
+    place.sh("env -u FASTPATH_KEY_FILE fastpath item get ledger --key 1", FASTPATH_KEY=reader)
+    place.environment["FASTPATH_ENDPOINTS"] = f"{a}:7400"
+    place.sh(f"ssh {c} systemctl start fastpathd")  # Against the advice. It must not get in.
+    d = prepare(place, [a])
+    with place.writing():
+        follow(place, "Grow", NEW=d)
+    expect_replicas_on(place, a, d)
+    place.fastpath("cluster digest")
+
+
+def an_older_installation_stays_without_tls(place):
+    host = new_address()
+    unpack(place, host, [host])
+    (place.folder / host / "installed").write_text("0.0.1")
+    place.environment["FASTPATH_ENDPOINTS"] = f"{host}:7400"
+    place.sh(f'{INSTALL}; ssh "$HOST" systemctl start fastpathd', HOST=host)
+    place.create_ledger(1)
+    place.sh(INSTALL, HOST=host)
+    place.check_ledger()
+
+
+SCENARIOS = [grow_shrink_and_lose_a_node, upgrade_and_lose_everything, lose_the_majority,
+             an_older_installation_stays_without_tls]
