@@ -70,6 +70,7 @@ NATIVE = {
 REFUSAL = {ID: 7, CODE: 30, MESSAGE: b"the access key is missing, wrong, expired or revoked"}
 SERVICES = {"DescribeCluster": "FastpathConsole",
             **dict.fromkeys(("ListStreams", "DescribeStream", "GetShardIterator", "GetRecords"), "DynamoDBStreams_20120810")}
+BACKUP_CALLS = re.findall(r'OnWorker<[^>]+>\(\s*"(\w+)"', (ROOT / "node/gateway/backups/operations.cc").read_text(encoding="utf-8"))
 ITEM = {"id": {"S": "a"}}
 TABLE = {"TableName": "shop_items"}
 READ = "scan { table: 'shop_items' eventual: true } group: 1"
@@ -113,6 +114,7 @@ def http_calls(table, shard, iterator):
         ("GetShardIterator", {**stream, "ShardId": shard, "ShardIteratorType": "TRIM_HORIZON"}, "read"),
         ("GetRecords", {"ShardIterator": iterator}, "read"),
         ("DescribeCluster", {}, "view"),
+        *((name, {}, "admin") for name in BACKUP_CALLS),
     ]
 
 
@@ -155,7 +157,8 @@ class RightsTest(unittest.TestCase):
         kinds = re.findall(r"(\w+) = \d+;", re.search(r"^message Request \{.*?oneof op \{(.*?)\}", PROTOCOL, re.S | re.M)[1])
         self.assertEqual({request.split()[0] for request in NATIVE} - {"trace:"}, set(kinds) - {"sign_in"})
         source = (ROOT / "node/gateway/operations.cc").read_text(encoding="utf-8")
-        self.assertEqual({name for name, _, _ in self.http}, set(re.findall(r'\{"(\w+)",\s+[\w:]+Shape,', source)))
+        self.assertIn("CreateBackup", BACKUP_CALLS)
+        self.assertEqual({name for name, _, _ in self.http} - set(BACKUP_CALLS), set(re.findall(r'\{"(\w+)",\s+[\w:]+Shape,', source)))
 
     def test_each_request_needs_exactly_its_rights(self):
         for name, (_, rights) in KEYS.items():
