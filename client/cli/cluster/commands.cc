@@ -78,13 +78,12 @@ void PrintStatusJson(const ClusterView& view, const Result<api::ClusterResult>& 
 
 void PrintNodes(const ClusterView& view) {
   std::vector<std::vector<std::string>> rows = {
-      {"NODE", "CLIENTS", "PEERS", "HTTP", "TLS", "VERSION", "UPTIME", "STATE"}};
+      {"NODE", "CLIENTS", "PEERS", "HTTP", "VERSION", "UPTIME", "STATE"}};
   for (const api::Node& node : view.map.nodes()) {
     auto status = view.nodes.find(node.id());
     bool up = status != view.nodes.end();
     rows.push_back({absl::StrCat(node.id()), node.client_address(), node.peer_address(),
-                    node.http_address(), up ? TlsModeOf(status->second) : "-",
-                    up ? status->second.version() : "-",
+                    node.http_address(), up ? status->second.version() : "-",
                     up ? absl::StrCat(status->second.uptime_ms() / 1000, "s") : "-",
                     up                                      ? "up"
                     : partition::IsReplaced(view.map, node) ? "replaced"
