@@ -9,6 +9,8 @@ add_library(fastpath::client ALIAS fastpath_client)
 target_link_libraries(fastpath_client PUBLIC fastpath_model Threads::Threads absl::any_invocable
                       absl::flat_hash_map absl::status absl::statusor absl::strings PRIVATE OpenSSL::SSL)
 fastpath_units(fastpath_client)
+# Simulations link their own loop, so the real one must be an object file by itself.
+set_source_files_properties(internal/io/loop.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 if(FASTPATH_CLIENT_ONLY)
   return()
