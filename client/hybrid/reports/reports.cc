@@ -82,8 +82,7 @@ Expected<Report> Reports::Run(const ReportQuery& query, const ReportOptions& opt
   };
   const auto accept = [&](const Cached& entry) {
     const auto& kept = *static_cast<const KeptReport*>(entry.value.get());
-    return age_of(entry) < options.max_age &&
-           kept.result.basis.position >= options.after.position &&
+    return age_of(entry) < options.max_age && kept.result.basis.Includes(options.after.position) &&
            IsCurrent(kept, age_of(entry), changes.get());
   };
   bool ran = false;

@@ -101,6 +101,7 @@ Expected<ReportResult> ResultOf(const absl::StatusOr<std::vector<Rows>>& steps, 
   for (int i = 0; i < tables.size(); ++i) {
     if (tables.null(i, 2)) {
       result.unwatched.emplace_back(tables.text(i, 1));
+      result.basis.had_unwatched_writers |= written.contains(tables.text(i, 0));
     } else {
       watched.insert(NumberOf<uint32_t>(tables.text(i, 2)));
       result.basis.had_writers |= written.contains(tables.text(i, 0));

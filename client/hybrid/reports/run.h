@@ -31,6 +31,13 @@ struct ReportBasis {
   // The exception: a transaction was writing a watched table. Its commit may lie before `position`
   // without being visible yet, for example while it waits for a synchronous standby.
   bool had_writers = false;
+  bool had_unwatched_writers = false;  // The same for the other tables that it read.
+
+  // Whether the rows have the commit of a writer that then saw the log at `after`. At an equal
+  // position, that commit may not have been visible yet.
+  bool Includes(Lsn after) const {
+    return position > after || (position == after && !had_writers && !had_unwatched_writers);
+  }
 };
 
 struct ReportResult {

@@ -23,6 +23,7 @@ CREATE TABLE events_low PARTITION OF events FOR VALUES FROM (0) TO (100) PARTITI
 CREATE TABLE events_lowest PARTITION OF events_low DEFAULT;
 CREATE TABLE notes (id serial PRIMARY KEY);
 CREATE TABLE unpublished (n int);
+CREATE TABLE unwatched (n int);
 CREATE ROLE ann; CREATE ROLE "b'ob";
 CREATE TABLE secrets AS SELECT unnest(ARRAY['ann', 'b''ob']) AS owner;
 ALTER TABLE secrets ENABLE ROW LEVEL SECURITY;
@@ -177,16 +178,24 @@ class ReportsTest(unittest.TestCase):
         def standbys(names):
             postgres.run(f"ALTER SYSTEM SET synchronous_standby_names = '{names}'; SELECT pg_reload_conf(); "
                          "SELECT pg_sleep(0.1); CHECKPOINT")  # The checkpointer is the process that applies this setting.
-        before = self.reports.keep(TOTAL)
-        writer = threading.Thread(target=postgres.run, args=[RAISE])
+        count = "SELECT count(*) FROM unwatched"
+        before, counted = self.reports.keep(TOTAL), self.reports.rows(count)
+        with_token = Runner(self)
+        writer = threading.Thread(target=postgres.run, args=[f"BEGIN; {RAISE}; INSERT INTO unwatched VALUES (1); COMMIT"])
         standbys("absent")
         try:
             writer.start()
             eventually("the commit waits", lambda: postgres.run("SELECT 1 FROM pg_stat_activity WHERE wait_event = 'SyncRep'"))
+            position = postgres.run("SELECT pg_current_wal_insert_lsn()")
             self.assertEqual(self.reports.rows(TOTAL, max_age_ms=0), before)
+            self.assertEqual([with_token.rows(TOTAL), with_token.rows(count)], [before, counted])
+            quiet = position == postgres.run("SELECT pg_current_wal_insert_lsn()")
         finally:
             standbys("")
             writer.join()
+        token = position if quiet else postgres.run("SELECT pg_current_wal_insert_lsn()")
+        self.assertNotEqual(with_token.rows(count, after=token), counted)
+        self.assertNotEqual(with_token.rows(TOTAL, after=token), before)
         self.assertNotEqual(self.reports.rows(TOTAL, later_ms=1000), before)
 
     def test_a_replica_serves_unless_it_lags_or_is_down(self):
