@@ -24,14 +24,15 @@ constexpr int kQueuedRowsLimit = 2;      // Skipped rows per batch that wait bri
 
 enum class Blame : uint8_t { kRow, kLock, kServer };
 
-// Triggers can raise any code, so the unknown ones count as a row's fault.
+// Triggers can raise any code, so the unknown ones count as a row's fault. So do classes 55 (state
+// of an object) and XX (internal): triggers and extensions use them to refuse single rows.
 Blame BlameFor(const absl::Status& error) {
   if (absl::IsInvalidArgument(error)) return Blame::kRow;
   const std::string state = SqlState(error);
   if (state.empty()) return Blame::kServer;
   if (state == "55P03" || state.starts_with("40")) return Blame::kLock;
-  // Connection, read-only, resources, state of an object, operator, system, internal.
-  for (const char* const kind : {"08", "25", "53", "55", "57", "58", "XX"}) {
+  // Connection, read-only, resources, operator, system.
+  for (const char* const kind : {"08", "25", "53", "57", "58"}) {
     if (state.starts_with(kind)) return Blame::kServer;
   }
   return Blame::kRow;

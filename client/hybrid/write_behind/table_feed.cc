@@ -6,6 +6,7 @@
 #include <future>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/texts.h"
@@ -144,6 +145,10 @@ absl::Status TableFeed::Write(std::vector<GroupPage>& pages) {
   }
   for (size_t writer = 0; writer < writers_.size(); ++writer) {
     if (rows[writer].empty()) continue;
+    // CommitRows gives up after some waits for locks. Those rows must not always come first.
+    const size_t first = random_() % rows[writer].size();
+    absl::c_rotate(rows[writer], rows[writer].begin() + first);
+    absl::c_rotate(outcomes[writer], outcomes[writer].begin() + first);
     auto committed = CommitRows(*links_.postgres, writers_[writer], led_, rows[writer]);
     if (!committed.ok()) return committed.status();
     for (size_t i = 0; i < committed->size(); ++i)

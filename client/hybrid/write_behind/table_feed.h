@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <random>
 #include <string>
 #include <vector>
 
@@ -80,6 +81,7 @@ class TableFeed {
   Led led_ = Led::kDrafts;
   // When `writers_` were read from PostgreSQL's catalogue. Nothing: read them again.
   std::optional<std::chrono::steady_clock::time_point> prepared_;
+  std::minstd_rand random_;
 };
 
 }  // namespace fastpath::hybrid

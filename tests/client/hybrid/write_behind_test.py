@@ -199,6 +199,18 @@ class WriteBehind(drafts.Case):
         self.drain()
         self.assertEqual(self.row(1), "edited|newer|")
 
+    def test_many_rows_that_wait_for_locks_starve_no_others(self):
+        self.begin("crowded")
+        self.daemon.end()
+        for key in range(1, 41):
+            self.save(key, draft="saved")
+        # An uncommitted first claim is a lock that cannot be skipped.
+        with self.transaction("SELECT count(fastpath_pair.claim('crowded', ARRAY[n::text], 1)) FROM generate_series(1, 12) n"):
+            self.daemon.start()
+            pair.eventually("the free rows are written", lambda: self.sql("SELECT count(body) FROM crowded") == "28")
+        self.drain()
+        self.assertEqual(self.sql("SELECT count(body) FROM crowded"), "40")
+
     def test_an_error_of_the_whole_table_sets_nothing_aside(self):
         self.begin("altered")
         self.save(1, draft="before")

@@ -6,6 +6,7 @@
 #include <cstdlib>
 
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/repository/internal/draft.h"
 #include "client/hybrid/write_behind/commit_rows.h"
 
 namespace fastpath::hybrid {
@@ -85,6 +86,31 @@ TEST_F(OwedRowsTest, DraftsNeitherInsertNorDeleteRows) {
   Commit({.key = draft.key, .version = 3, .removed = {"draft", "title"}, .deleted = true},
          Led::kDrafts);
   EXPECT_EQ(Content(), "(1,t,)");
+}
+
+TEST_F(OwedRowsTest, ATriggerThatRefusesOneRowHoldsUpNoOther) {
+  Sql("CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS"
+      " $$ BEGIN RAISE 'locked' USING ERRCODE = TG_ARGV[0]; END $$");
+  for (const std::string code : {"P0001", "55000", "XX000"}) {
+    Make("id int PRIMARY KEY");
+    Sql("CREATE TRIGGER refuse BEFORE INSERT ON \"o'dd\" FOR EACH ROW WHEN (NEW.id = 1)"
+        " EXECUTE FUNCTION refuse('" +
+        code + "')");
+    const OwedRow refused{.key = Key("odd", 1), .version = 1};
+    const OwedRow other{.key = Key("odd", 2), .version = 1};
+    const auto outcomes = CommitRows(*postgres_, *table_, Led::kRows, {&refused, &other});
+    ASSERT_EQ(outcomes.status(), absl::OkStatus()) << code;
+    EXPECT_EQ(outcomes->front().kind, Kind::kRefused);
+    EXPECT_EQ(Content(), "(2)");
+  }
+}
+
+TEST_F(OwedRowsTest, APublishTakesNoDraftFromAnItemThatIsOlderThanTheOwedRow) {
+  Make("id int PRIMARY KEY, a text, b text", "write_behind = { a = 'a', b = 'b' }");
+  const OwedRow owed{.key = Key("odd", 1), .version = 30, .values = MakeItem({{"b", "new"}})};
+  const auto columns = repository::ColumnsOf(*table_, {MakeItem({{"a", "removed"}}), 10, owed});
+  EXPECT_FALSE(columns->contains(table_->Find("a")->column));
+  EXPECT_TRUE(columns->contains(table_->Find("b")->column));
 }
 
 TEST_F(OwedRowsTest, AClaimOnlyRaises) {

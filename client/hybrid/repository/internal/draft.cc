@@ -62,7 +62,10 @@ Expected<Assignments> ColumnsOf(const EntityTable& table, const Draft& draft) {
       continue;
     }
     const client::Value* value = draft.owed ? draft.owed->values.Find(field.attribute) : nullptr;
-    if (value == nullptr) value = draft.item.Find(field.attribute);
+    // A newer owed row has all drafts of its item. The item that was read may have removed ones.
+    if (value == nullptr && draft.owed_version() <= draft.item_version) {
+      value = draft.item.Find(field.attribute);
+    }
     if (value == nullptr) continue;
     absl::StatusOr<Datum> datum = table.ToDatum(field, *value);
     if (!datum.ok()) return ErrorOf(datum.status());
