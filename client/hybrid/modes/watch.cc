@@ -30,10 +30,12 @@ bool IsEqual(const BoundMapping& mapping, const client::Key& key,
 
 }  // namespace
 
-ModeWatch::ModeWatch(client::Client& client, std::string pair, OnChange on_change)
+ModeWatch::ModeWatch(client::Client& client, std::string pair, OnChange on_change,
+                     std::chrono::milliseconds look_every)
     : client_(client),
       pair_(std::move(pair)),
       on_change_(std::move(on_change)),
+      look_every_(look_every),
       thread_([this] { Run(); }) {}
 
 ModeWatch::~ModeWatch() {
@@ -80,7 +82,7 @@ void ModeWatch::Sample(const Mapping& mapping, const client::Key& key) {
 void ModeWatch::Run() {
   for (bool last = false; !last;) {
     std::unique_lock lock(mutex_);
-    last = ended_.wait_for(lock, kLookEvery, [this] { return stop_; });
+    last = ended_.wait_for(lock, look_every_, [this] { return stop_; });
     const auto waiting = std::exchange(waiting_, {});
     const auto samples = std::exchange(samples_, {});
     waiting_bytes_ = 0;

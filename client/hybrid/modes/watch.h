@@ -27,7 +27,6 @@ namespace fastpath::hybrid {
 
 class ModeWatch {
  public:
-  static constexpr std::chrono::milliseconds kLookEvery{200};
   static constexpr size_t kWaitingLimitBytes = 8u << 20;  // Further reads are not compared.
   static constexpr size_t kSamplesLimit = 20;  // For each entity and look, to spare PostgreSQL.
 
@@ -35,7 +34,8 @@ class ModeWatch {
   using OnChange = std::function<void(const Modes&)>;
 
   // `pair`: the name of the replication slot. Call Refresh to learn the first modes at once.
-  ModeWatch(client::Client& client, std::string pair, OnChange on_change);
+  ModeWatch(client::Client& client, std::string pair, OnChange on_change,
+            std::chrono::milliseconds look_every);
   ~ModeWatch();  // Compares the reads that still wait.
 
   // Reads the modes now. If they have changed, `on_change` has run when it returns.
@@ -59,6 +59,7 @@ class ModeWatch {
   client::Client& client_;
   const std::string pair_;
   const OnChange on_change_;
+  const std::chrono::milliseconds look_every_;
   std::mutex telling_;            // Guards the next two, and is held while `on_change_` runs.
   std::optional<uint64_t> told_;  // A revision.
   std::chrono::steady_clock::time_point told_at_;

@@ -31,7 +31,7 @@ using EntityPtr = std::shared_ptr<const Entity>;
 // A forged token can make a read slow, but not wrong.
 struct WriteToken {
   std::string entity;         // The entity's name and key, encoded. Empty: no write.
-  uint64_t version = 0;       // The row version after a write to PostgreSQL.
+  uint64_t version = 0;       // The row version after the write. 0 for most autosaves.
   uint64_t item_version = 0;  // The item's version after a write to Fastpath.
   Lsn position = 0;           // PostgreSQL's log position after the commit, as for PairWaiter.
   bool deleted = false;

@@ -45,6 +45,9 @@ struct RepositoryOptions {
   std::chrono::milliseconds deadline = std::chrono::seconds(5);  // For calls that set none.
   std::function<Instant()> clock = nullptr;  // For ages and the stream's lag. Null: steady time.
   SpanObserver observer = nullptr;
+  // How often the modes are read, and compared reads are handed in. Writes and reads with a token
+  // do not depend on it.
+  std::chrono::milliseconds modes_every{200};
 };
 
 struct ReadOptions {

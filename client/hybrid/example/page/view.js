@@ -29,7 +29,7 @@ export function showProposal(proposal) {
   $("nothing").hidden = Boolean(proposal);
   if (!proposal) return;
   $("title").value = proposal.title;
-  $("state").textContent = `${proposal.state}, version ${proposal.version}`;
+  $("state").textContent = proposal.state;
   $("published").textContent = proposal.published ?? "";
 }
 

@@ -83,7 +83,9 @@ Done EntityTypes::Open() {
     if (Done bound = Bind(*type, modes->Of(name).mode, postgres); !bound.ok()) return bound;
   }
   Adopt(*modes);
-  modes_.emplace(stores_.fastpath, pair, [this](const Modes& now) { Adopt(now); });
+  modes_.emplace(
+      stores_.fastpath, pair, [this](const Modes& now) { Adopt(now); },
+      stores_.options.modes_every);
   for (const auto& [name, type] : types_) type->modes = &*modes_;
   return client::Nothing();
 }

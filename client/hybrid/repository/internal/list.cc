@@ -47,7 +47,16 @@ Expected<bool> IsProjected(Request request, const WriteToken& token) {
          Covers(ParseLsn(record.Text("confirmed")).value_or(0), token.position);
 }
 
-Done AwaitProjected(const Request& request, const WriteToken& token) {
+Expected<Lsn> PositionNow(const Request& request) {
+  const auto rows = Await(request.stores.row_gets, [&] {
+    return request.stores.pool.Read({{"SELECT pg_catalog.pg_current_wal_insert_lsn()"}},
+                                    "read the position of PostgreSQL's log", request.until);
+  });
+  if (!rows.ok()) return rows.error();
+  return ParseLsn(rows->front().text(0, 0)).value_or(0);
+}
+
+Done AwaitProjected(const Request& request, WriteToken token) {
   if (token.version == 0 || FastpathLeads(request.mode)) return client::Nothing();
   // A deleted row needs no wait: its item is checked if the query finds it.
   if (token.deleted && KeyOfMapped(request.type.mapping, token.entity)) return client::Nothing();
@@ -55,6 +64,11 @@ Done AwaitProjected(const Request& request, const WriteToken& token) {
     const Expected<bool> projected = IsProjected(request, token);
     if (!projected.ok()) return projected.error();
     if (*projected) return client::Nothing();
+    if (token.position == 0) {  // The token names a row that was only read, as after a conflict.
+      const Expected<Lsn> now = PositionNow(request);
+      if (!now.ok()) return now.error();
+      token.position = *now;
+    }
     if (SteadyNow() + pause >= request.until) {
       return Error{ErrorClass::kDeadline,
                    "the token's write has not reached Fastpath in time: check fastpath-pair"};

@@ -108,6 +108,9 @@ Expected<Repository> Repository::Open(const std::string& pair_file, RepositoryOp
 
 Expected<Repository> Repository::Open(PairConfig config, RepositoryOptions options) {
   if (options.connections == 0) return Error{ErrorClass::kInvalid, "`connections` must not be 0"};
+  if (options.modes_every.count() <= 0) {
+    return Error{ErrorClass::kInvalid, "`modes_every` must be above 0"};
+  }
   client::Options to_fastpath = config.fastpath;
   to_fastpath.deadline = options.deadline;
   absl::StatusOr<client::Client> client = client::Client::Connect(to_fastpath);
@@ -165,6 +168,7 @@ Expected<Listed> Repository::Query(const std::string& entity, const client::Lite
     type = (*type)->Invalid("a partition key is a string, a number or bytes");
   }
   const auto list = [&](Request& request) -> Expected<Listed> {
+    if (!options.after.entity.empty()) CatchUp(request);  // The writer may have had a newer mode.
     EntityType& shape = *request.type.shape;
     Request shaped{
         request.stores, shape, request.mode, {shape.mapping.into, partition}, request.until};

@@ -67,8 +67,9 @@ Statement RowSql::Probe(uint64_t seen) const {
   return statement;
 }
 
-// A row's first version is its transaction's id. That is above every version of an earlier row with
-// this key, so old tokens, cached entries and editors cannot take one row for the other.
+// A row's first version is the time in microseconds, as in EditItem. That is above every version of
+// an earlier row with this key, so old tokens, cached entries and editors cannot take one row for
+// the other. A transaction's id would not do: ids begin anew in a restored database.
 Statement RowSql::Insert(const Assignments& values) const {
   Statement statement;
   std::vector<std::string> names;
@@ -84,7 +85,7 @@ Statement RowSql::Insert(const Assignments& values) const {
   }
   if (!table_->mapping().row_version.empty()) {
     names.push_back(VersionName());
-    inputs.emplace_back("pg_catalog.pg_current_xact_id()::text::bigint");
+    inputs.emplace_back("(extract(epoch FROM pg_catalog.clock_timestamp()) * 1000000)::bigint");
   }
   statement.sql = absl::StrCat("INSERT INTO ", QuotedTable(table_->relation()), " (",
                                absl::StrJoin(names, ", "), ") OVERRIDING SYSTEM VALUE VALUES (",

@@ -20,10 +20,22 @@ bool IsDraft(const EntityType& type, const std::string& name) {
                         [&](const AttributeRule& rule) { return rule.attribute == name; });
 }
 
+// A new row's version is a time in microseconds.
+bool HasNarrowVersion(const EntityType& type) {
+  const EntityTable::Field* const version =
+      type.table ? type.table->Find(type.version_attribute) : nullptr;
+  const uint32_t width =
+      version ? type.table->relation().columns[version->column].type : oid::kInt8;
+  return width == oid::kInt2 || width == oid::kInt4;
+}
+
 Done CheckWritable(const Request& request, uint64_t seen, bool may_create) {
   const EntityType& type = request.type;
   if (type.mapping.query) return type.Invalid("it comes from a query: write to the query's tables");
   if (seen == kNewRow && !may_create) return type.Invalid("only Save takes kNewRow");
+  if (seen == kNewRow && HasNarrowVersion(type)) {
+    return type.Invalid("to create rows, the row_version column must be a bigint");
+  }
   if (seen < kNewRow && type.version_attribute.empty()) {
     return type.Invalid("the mapping has no row_version: add one, or pass kAnyVersion");
   }

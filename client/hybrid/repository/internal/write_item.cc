@@ -1,4 +1,5 @@
 // Writes to Fastpath: drafts, and all writes of an entity that Fastpath leads.
+#include "client/hybrid/postgres/times.h"
 #include "client/hybrid/repository/internal/read.h"
 #include "client/hybrid/repository/internal/write.h"
 
@@ -122,14 +123,19 @@ Expected<Saved> EditItem(Request& request, const client::Item& changes, uint64_t
   for (const auto& [target, source] : copy) {
     update.Set(PathOf(target), client::IfNotExists(PathOf(source), client::Value::Null()));
   }
-  if (!type.version_attribute.empty()) update.Add(PathOf(type.version_attribute), 1);
+  if (!type.version_attribute.empty()) {  // RowSql::Insert explains the first version.
+    update.Add(PathOf(type.version_attribute), seen == kNewRow ? NowUs() : 1);
+  }
   if (!type.mapping.exists.empty()) update.Set(PathOf(type.mapping.exists), true);
   if (seen == kNewRow && type.table) {
     const Expected<RowSql> row = request.Sql();
     if (!row.ok()) return row.error();
     for (const auto& [name, value] : row->KeyAttributes()) update.Set(PathOf(name), value);
   }
-  return ApplyToLeader(request, update, seen);
+  Expected<Saved> saved = ApplyToLeader(request, update, seen);
+  // A reader that has missed the change of the leader must not take the old row for this write.
+  if (saved.ok()) saved->token.version = std::max<uint64_t>(saved->version, 1);
+  return saved;
 }
 
 Expected<Saved> DeleteItem(Request& request, uint64_t seen) {

@@ -89,12 +89,6 @@ class RowWrite {
 }  // namespace
 
 Expected<Saved> InsertRow(Request& request, const Assignments& values, bool sets_drafts) {
-  const EntityTable& table = *request.type.table;
-  const EntityTable::Field* const version = table.Find(request.type.version_attribute);
-  const uint32_t width = version ? table.relation().columns[version->column].type : oid::kInt8;
-  if (width == oid::kInt2 || width == oid::kInt4) {
-    return request.type.Invalid("to create rows, the row_version column must be a bigint");
-  }
   RowWrite write(request, "create");
   Done step = write.Begin(RowWrite::Drafts::kLock);
   if (step.ok()) step = write.Change(write.sql().Insert(values), kNewRow);

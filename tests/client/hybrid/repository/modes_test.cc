@@ -9,9 +9,11 @@ void UseEveryCall(Process& writer, Process& reader, int id) {
   const Key key("moving", id);
   Saved saved = Must(writer->Save(key, Title("doomed"), kNewRow));
   EXPECT_THAT(reader.Read(key, "title", {saved.token}), HasSubstr("doomed"));
-  saved = Must(writer->Delete(key, saved.version));
+  const uint64_t doomed = saved.version;
+  saved = Must(writer->Delete(key, doomed));
   EXPECT_THAT(reader.Read(key, "title", {saved.token}), HasSubstr("nothing"));
   const uint64_t first = Must(writer->Save(key, MakeItem({{"state", "open"}}), kNewRow)).version;
+  EXPECT_THAT(reader->Save(key, Title("of the old one"), doomed), Fails(ErrorClass::kConflict, ""));
   saved = Must(writer->Save(key, DraftOf("text"), first));
   EXPECT_THAT(reader.Read(key, "draft", {saved.token}), HasSubstr("text"));
   saved = Must(writer->Publish(key, Title("done"), first, {.copy = {{"body", "draft"}}}));
@@ -45,6 +47,34 @@ TEST(RepositoryModes, AnApplicationMovesWhileItRuns) {
   Ask("command mode moving fastpath-only --confirm moving");
   Process alone("moving", {.postgres_url = "not an address"});
   UseEveryCall(alone, reader, 4);
+}
+
+TEST(RepositoryModes, ATokenHoldsInAProcessThatMissedTheMove) {
+  Process writer("missed");
+  const Key key = writer.Insert("missed", 1);
+  Process getter("missed", {.modes_every = 1h});
+  Process lister("missed", {.modes_every = 1h});
+  const auto listed = [&](const WriteToken& token) {
+    return Must(lister->Query("missed", 1, {}, {token})).page->entities.at(0)->Text("title");
+  };
+  Ask("command mode missed fastpath --compared-reads 0");
+  WriteToken token;
+  {
+    const PausedPair paused;
+    token = Must(writer->Save(key, Title("second"), kAnyVersion)).token;
+    getter.Read(key, "title");  // Its cache now has the old row.
+    EXPECT_THAT(getter.Read(key, "title", {token}), HasSubstr("second"));
+    EXPECT_EQ(listed(token), "second");
+  }
+  Ask("command mode missed fastpath-reads --compared-reads 0");
+  {
+    const PausedPair paused;
+    token = Must(writer->Save(key, Title("third"), kAnyVersion)).token;
+    EXPECT_THAT(getter.Read(key, "title", {token}), HasSubstr("third"));
+    EXPECT_THAT(lister->Query("missed", 1, {}, {.after = token, .deadline = 50ms}),
+                Fails(ErrorClass::kDeadline, ""));
+  }
+  EXPECT_EQ(listed(token), "third");
 }
 
 TEST(RepositoryModes, ReadsFollowTheShape) {

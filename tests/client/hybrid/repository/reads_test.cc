@@ -99,6 +99,40 @@ TEST(Reads, ATokenReadsItsWriteInAnotherProcess) {
   EXPECT_EQ(reader.Read(key, "title", {token, 0ms}), "again from fastpath");
 }
 
+TEST(Reads, ATokenTellsANewRowFromADeletedOneOfAnotherDatabase) {
+  Process writer("notes");
+  Process reader("notes");
+  const Key key("notes", 7);
+  writer.Sql("INSERT INTO notes VALUES (7, 'first', 1000000000000)");
+  writer.AwaitItem(key, "first");
+  const PausedPair paused;
+  Must(writer->Delete(key, kAnyVersion));
+  const WriteToken token = Must(writer->Save(key, Title("again"), kNewRow)).token;
+  EXPECT_EQ(reader.Read(key, "title", {token}), "again from postgres");
+}
+
+TEST(Reads, AQueryTakesTheTokenOfAConflict) {
+  Process app("notes");
+  const Key key = app.Insert("notes", 8);
+  const WriteToken token = Must(WriteToken::Parse(app->Save(key, Title("x"), 99).error().token));
+  const ReadOptions options{.after = token, .deadline = 30s};
+  EXPECT_EQ(Must(app->Query("cards", 8, {}, options)).page->entities.at(0)->Text("title"), "FIRST");
+  app.Sql("DELETE FROM notes WHERE id = 8");
+  app.AwaitItem(key, "");
+  EXPECT_THAT(Must(app->Query("notes", 8, {}, options)).page->entities, testing::IsEmpty());
+}
+
+TEST(Reads, ColdMissesOfAQueryCauseOneRead) {
+  Process app("notes");
+  app.Insert("notes", 9);
+  PassWithoutLag(app, "notes", 1ms);  // The insert's bust has arrived.
+  app.After("fastpath query", [&] {
+    Eventually("all wait", [&] { return app.HasMetric("cache_waiting{cache=\"queries\"} 49"); });
+  });
+  InThreads(50, [&](int) { EXPECT_EQ(Must(app->Query("notes", 9)).page->entities.size(), 1); });
+  EXPECT_EQ(app.Calls(Store::kFastpath, "query"), 1);
+}
+
 TEST(Reads, AnItemWithoutTheMarkIsRefilledOrIgnored) {
   Process app("notes");
   const PausedPair paused;

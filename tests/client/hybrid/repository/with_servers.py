@@ -21,6 +21,7 @@ PLAIN = ("notes", "unfollowed", "shaped")
 TABLES = "".join(f"CREATE TABLE {name} (id bigint PRIMARY KEY, title text, version bigint NOT NULL DEFAULT 1);"
                  for name in (*PLAIN, "sketch")) + """
 CREATE TABLE moving (LIKE proposals INCLUDING ALL);
+CREATE TABLE missed (LIKE proposals INCLUDING ALL);
 CREATE TABLE lines (owner uuid, n int, "odd"".name" jsonb, colour text, PRIMARY KEY (owner, n));
 CREATE TABLE audit (what text UNIQUE DEFERRABLE INITIALLY DEFERRED);
 """
@@ -31,7 +32,7 @@ from = "public.{name}"
 key = {{ id = "{{id}}" }}
 row_version = "version"
 exists = "has_row"
-""" for name in (*PLAIN, "moving")) + """write_behind = { draft = "draft" }
+""" + ("" if name in PLAIN else 'write_behind = { draft = "draft" }') for name in (*PLAIN, "moving", "missed")) + """
 [[mapping]]
 name = "shaped_v2"
 from = "public.shaped"
