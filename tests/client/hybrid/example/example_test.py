@@ -54,7 +54,8 @@ class RecipesTest(unittest.TestCase):
                   cwd=PACKAGES)
         stack.start()
         stack.fastpath(*re.search(r"table create .*", manual)[0].split())
-        run_in_node("recipes.test.js", PAIR_URL=f"http://127.0.0.1:{stack.port + 5}", PAIR_PID=str(stack.pid("pair")))
+        run_in_node("recipes.test.js", PAIR_URL=f"http://127.0.0.1:{stack.port + 5}", PAIR_PID=str(stack.pid("pair")),
+                    NODE_PID=str(stack.pid("node1")))
 
 
 class ServiceTest(unittest.TestCase):

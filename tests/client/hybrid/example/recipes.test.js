@@ -25,14 +25,15 @@ async function projectedRow() {
   return key;
 }
 
-async function withoutDaemon(work) {
-  process.kill(Number(process.env.PAIR_PID), "SIGSTOP");
+async function whileFrozen(pid, work) {
+  process.kill(Number(pid), "SIGSTOP");
   try {
     await work();
   } finally {
-    process.kill(Number(process.env.PAIR_PID), "SIGCONT");
+    process.kill(Number(pid), "SIGCONT");
   }
 }
+const withoutDaemon = (work) => whileFrozen(process.env.PAIR_PID, work);
 
 test("read asks PostgreSQL for a row that has not arrived", () => withoutDaemon(async () => {
   assert.deepEqual(await read(await insert()), { title: "Title", state: "draft", published: "", draft: "first", version: 1 });
@@ -136,3 +137,6 @@ test("allow passes exactly the limit in each window", async (context) => {
   now += 15000;
   assert.ok((await allow("ada", 10, 60)).allowed);
 });
+
+test("a frozen node ends a call with an error", () => whileFrozen(process.env.NODE_PID, () => assert.rejects(
+  Promise.race([read({ team: "demo", id: "none" }), pause(60000, undefined, { ref: false })]), { name: "TimeoutError" })));
