@@ -62,7 +62,8 @@ std::optional<api::Owed> OwedBy(const api::WriteBehind& settings, std::string_vi
   owed.set_values(model::WithValues({}, after, names));
   owed.set_deleted(after.empty());
   const AttributeNames lacked = model::NamesWithout(names, NamesIn(before));
-  SetRemoved(owed.deleted() ? names : model::NamesWithout(names, lacked), owed);
+  // The row of an expired item is still there. A new item must not inherit its columns.
+  SetRemoved(owed.deleted() || item_owed ? names : model::NamesWithout(names, lacked), owed);
   return owed;
 }
 

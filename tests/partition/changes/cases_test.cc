@@ -227,6 +227,16 @@ TEST_F(Changes, ATableThatLeadsOwesItsItemsAndTakesNoRows) {
   EXPECT_TRUE(OnlyOwed().deleted());
 }
 
+TEST_F(Changes, AWholeItemOwesNothingOfAnExpiredOne) {
+  table_.mutable_write_behind()->set_items(true);
+  Revise();
+  PutExpiring("a");
+  Expire();
+  Draft("a", "2");
+  EXPECT_THAT(OnlyOwed().removed(), ElementsAre("note"));
+  EXPECT_THAT(OnlyOwed().values(), ::testing::Not(HasSubstr("note")));
+}
+
 TEST_F(Changes, AReadOnlyTableFinishesWhatHasBegun) {
   command::Write early = UpdateOf(S("early"), Add("n", 1));
   *early.mutable_session() = group_.log.NextSession(3);
