@@ -52,9 +52,11 @@ void Feed::Add(uint32_t shard, std::optional<ShardPosition> position, uint64_t f
 }
 
 void Feed::Remove(uint32_t shard) {
+  const bool had_ended = shards_.at(shard).ended;
   caught_up_times_.erase(caught_up_times_.find(shards_.at(shard).caught_up_at));
   shards_.erase(shard);
   std::erase_if(ready_, [shard](const StreamBatch& batch) { return batch.shard == shard; });
+  if (!had_ended) EndIfAllHave();
 }
 
 void Feed::Pause(uint32_t shard, bool paused) {
@@ -190,9 +192,12 @@ void Feed::Advance(uint32_t id) {
   shard.ended = options_.until_now ? at_goal : shard.closed && at_newest;
   if (!shard.ended) return Read(id);
   if (!options_.until_now) ReadLater(id);  // A new stream may be opened.
-  if (had_ended) return;
-  end_due_ = std::all_of(shards_.begin(), shards_.end(),
-                         [](const auto& each) { return each.second.ended; });
+  if (!had_ended) EndIfAllHave();
+}
+
+void Feed::EndIfAllHave() {
+  end_due_ = !shards_.empty() && std::all_of(shards_.begin(), shards_.end(),
+                                             [](const auto& each) { return each.second.ended; });
   Serve();
 }
 

@@ -92,6 +92,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   void OnRead(uint32_t id, bool past_gap, int64_t sent, Result<StreamPage> page);
   Failure GapFailure(uint32_t id, const StreamPage& page) const;
   void Advance(uint32_t id);
+  void EndIfAllHave();
   void SetCaughtUp(Shard& shard, int64_t time);
   std::optional<Result<StreamBatch>> Take();
   void Serve();

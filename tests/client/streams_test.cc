@@ -8,6 +8,7 @@
 
 #include "client/internal/operations.h"
 #include "client/streams/assignment.h"
+#include "client/streams/feed.h"
 #include "client/streams/group_rows.h"
 #include "client/streams/reader.h"
 #include "client/streams/subscription.h"
@@ -347,6 +348,28 @@ TEST(Subscribing, ABatchThatIsNotDoneKeepsItsShardUntilTheLeaseEnds) {
   EXPECT_EQ(world.ledger.repeats, kKeys);
   EXPECT_THAT(world.Shares(), UnorderedElementsAre(3, 2));
   EXPECT_FALSE(stuck.worker->Holds(batch)) << "under its new lease";
+}
+
+TEST(Subscribing, AWorkerThatGivesAwayItsLastOpenShardLearnsOfTheEnd) {
+  World world(4);
+  world.WriteEachKey();
+  ASSERT_TRUE(world.Run(world.admin.CloseStream(kCounters)).ok());
+  const auto feed = std::make_shared<internal::Feed>(
+      world.admin, kCounters, ReaderOptions().FromOldest(), std::make_shared<LogClock>());
+  for (const uint32_t shard : {1, 2}) feed->Add(shard);
+  feed->Pause(2, true);
+  bool ended = false;
+  std::function<void(Result<StreamBatch>)> handle = [&](Result<StreamBatch> batch) {
+    if (!batch.ok() || (ended = batch->end)) return;
+    feed->Done(batch->shard, batch->ticket);
+    feed->Next(handle);
+  };
+  feed->Next(handle);
+  world.RunFor(3 * kSecond);
+  EXPECT_FALSE(ended);
+  feed->Remove(2);
+  EXPECT_TRUE(world.Eventually([&] { return ended; }));
+  feed->Close();
 }
 
 TEST(Subscribing, AWorkerWithoutLeaseReturnsNoPageThatItHasRead) {
