@@ -65,6 +65,17 @@ TEST_F(CliTest, AFolderIsNoArgument) {
   EXPECT_THAT(run.out, HasSubstr("cannot read /tmp"));
 }
 
+TEST_F(CliTest, AMoveThatCannotAdvanceEndsTheWait) {
+  server.Intercept([](const api::Request& request, api::Reply& reply) {
+    if (!request.has_cluster()) return false;
+    reply.mutable_cluster()->add_moves()->set_copied_bytes(7);
+    reply.mutable_cluster()->set_waits_for("group 3 has no leader");
+    return true;
+  });
+  EXPECT_THAT(Fastpath("cluster balance", "timeout 60").out,
+              HasSubstr("not done: group 3 has no leader"));
+}
+
 TEST_F(CliTest, ItemsGoInAndOut) {
   CreateTable();
   EXPECT_EQ(Fastpath(R"(item put books '{"id":"a","n":12345678901234567890}')").code, 0);

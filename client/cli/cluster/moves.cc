@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <memory>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/numbers.h"
@@ -51,8 +52,16 @@ bool Reached(const api::ClusterRequest::SetState& asked, const api::ClusterResul
   });
 }
 
+// Changes while any move advances.
+std::pair<int, uint64_t> HeadwayOf(const api::ClusterResult& result) {
+  uint64_t copied = 0;
+  for (const auto& status : result.moves()) copied += status.copied_bytes();
+  return {result.moves_size(), copied};
+}
+
 // Why the change will not be reached as things stand, or "".
-std::string Obstacle(const api::ClusterRequest::SetState& asked, const api::ClusterResult& now) {
+std::string Obstacle(const api::ClusterRequest::SetState& asked, const api::ClusterResult& now,
+                     bool moves_advance) {
   for (const uint32_t node : asked.nodes()) {
     const api::ClusterResult::NodeStatus* share = ShareOf(now, node);
     if (share == nullptr) continue;
@@ -63,7 +72,7 @@ std::string Obstacle(const api::ClusterRequest::SetState& asked, const api::Clus
       return absl::StrCat("node ", node, " does not answer");
     }
   }
-  return now.moves().empty() ? now.waits_for() : "";
+  return moves_advance ? "" : now.waits_for();
 }
 
 // Moves may take hours, so --timeout only limits the time in which nothing can move.
@@ -72,9 +81,11 @@ Exit WatchMoves(Context& context, const api::ClusterRequest::SetState& asked,
   auto unhindered = std::chrono::steady_clock::now();
   auto next_line = unhindered;
   std::string line;
+  auto headway = HeadwayOf(result);
   while (true) {
     const auto now = std::chrono::steady_clock::now();
-    const std::string obstacle = Obstacle(asked, result);
+    const bool advance = std::exchange(headway, HeadwayOf(result)) != HeadwayOf(result);
+    const std::string obstacle = Obstacle(asked, result, advance);
     const bool may_end = obstacle.empty() || asked.state() != api::NodeSettings::SERVING;
     if (may_end && Reached(asked, result)) return kOk;
     if (obstacle.empty()) unhindered = now;

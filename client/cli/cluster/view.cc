@@ -49,13 +49,13 @@ Result<ClusterView> Look(Client& client, std::chrono::milliseconds patience) {
     client.NodeStatus(node.id(), patience)
         .Then([&, id = node.id()](Result<api::StatusResult> status) {
           std::lock_guard lock(mutex);
+          if (status.code() == api::ACCESS_DENIED) denied = status.failure();
           // At the address of one that was replaced another answers.
           if (status.ok() && status->node() == id) {
             view.nodes[id] = *std::move(status);
           } else {
             view.unreachable[id] = status.ok() ? "another node answers there" : status.message();
           }
-          if (status.code() == api::ACCESS_DENIED) denied = status.failure();
           --due;
           changed.notify_one();
         });
