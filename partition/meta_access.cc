@@ -84,6 +84,13 @@ bool HasLastingAdmin(const command::Keyring& keyring) {
   });
 }
 
+void NoteWhetherRevoked(const std::string& id, bool revoked, command::Keyring& keyring) {
+  auto& ids = *keyring.mutable_revoked();
+  ids.erase(std::remove(ids.begin(), ids.end(), id), ids.end());
+  if (revoked) ids.Add(std::string(id));
+  if (ids.size() > kAccessKeysLimit) ids.erase(ids.begin());
+}
+
 // Changes one key of `keyring`, and writes its row. False: it is as the request wants it.
 absl::StatusOr<bool> ChangeKey(const api::KeysRequest& request, Stamp stamp,
                                command::Keyring& keyring, storage::WriteBatch& batch) {
@@ -104,6 +111,7 @@ absl::StatusOr<bool> ChangeKey(const api::KeysRequest& request, Stamp stamp,
                      " access keys; temporary credentials have no limit"));
   }
   if (!request.has_revoke()) *keys.Add() = key;
+  NoteWhetherRevoked(id, request.has_revoke(), keyring);
   if (needs_admin && !HasLastingAdmin(keyring)) {
     return absl::InvalidArgumentError(absl::StrCat(
         id, " is the last administrator's key without an end: create another one, or use force"));
@@ -131,6 +139,7 @@ absl::Status MetaAccess::Change(const api::KeysRequest& request, Stamp stamp,
   command::Keyring head;
   head.set_version(next->version());
   head.set_required(next->required());
+  *head.mutable_revoked() = next->revoked();
   batch.Put(AccessRowKey(kKeyringRow), AccessRowValue(head));
   keyring_ = std::move(next);
   return absl::OkStatus();

@@ -73,8 +73,13 @@ Pass::Verdict Pass::Judge(const api::Request& request) {
   NoteIfKeyless(request);
   if (!request.has_caller()) return ByRights(proven_->permit, request);
   const auto permit = parts_.store->keys()->PermitOf(request.caller(), Now());
+  if (permit) return ByRights(*permit, request);
+  // The gateway has checked the key, so it has learned of it before this node.
+  if (!parts_.store->keys()->Has(request.caller().key())) {
+    return {api::NOT_READY, "this node does not have the caller's key yet"};
+  }
   // To a gateway, UNAUTHENTICATED would mean that its own key is wrong.
-  return permit ? ByRights(*permit, request) : Verdict{api::ACCESS_DENIED, auth::kNotAccepted};
+  return {api::ACCESS_DENIED, auth::kNotAccepted};
 }
 
 // Gateways read the map before the nodes have a key, and the first key is made without one.

@@ -13,6 +13,7 @@ const std::string& ChangedKey(const api::KeysRequest& request) {
 
 Keys::Keys(const command::Keyring& keyring, const AccessKeys& admin_keys, bool require)
     : required_(require || keyring.required()) {
+  for (const std::string& id : keyring.revoked()) keys_.try_emplace(id);
   for (const api::AccessKey& key : keyring.keys()) {
     const uint64_t until = key.expires() == 0 ? kNoEnd : key.expires();
     Key& known = keys_[key.id()];

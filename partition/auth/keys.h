@@ -40,7 +40,7 @@ class Keys {
   Keys(const command::Keyring& keyring, const AccessKeys& admin_keys, bool require);
 
   bool required() const { return required_; }
-  bool Has(const std::string& id) const { return keys_.contains(id); }
+  bool Has(const std::string& id) const { return keys_.contains(id); }  // Or has revoked it.
   std::optional<Credentials> NodeKey() const;  // A cluster without keys has none.
 
   // `matches` checks the caller's proof against one secret. Every refusal calls it twice, also for

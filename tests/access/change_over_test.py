@@ -105,7 +105,8 @@ class ChangeOverTest(unittest.TestCase):
         self.change(admin, "import", self.old_keys, "--read", "shop", "--write", "shop")
         eventually("no request lacks a key", lambda: all(
             last["ago_ms"] > 1000 for last in json.loads(do(first, admin, "--json", "key", "list"))["keyless"]))
-        for step in (["require", "--force"], ["replace", "fastpath.nodes"], ["replace", "shop", "--out", key_file]):
+        for step in (["require", "--force"], ["replace", "fastpath.nodes", "--keep-old", "0"],
+                     ["replace", "shop", "--out", key_file]):
             self.change(admin, *step)
             load.goes_on()
         load.stop()
@@ -116,6 +117,25 @@ class ChangeOverTest(unittest.TestCase):
         for wire in keyless:  # Two of them would have redirected it.
             answer = wire.ask("scan { table: 'shop' } group: 1")
             self.assertEqual((set(answer), answer[CODE]), ({ID, CODE, MESSAGE}, 30))
+
+    def test_a_gateway_that_learns_of_a_key_first_is_told_to_try_again(self):
+        wire, request = Wire(self.add_node()), "caller { key: 'late' } status {}"
+        self.assertEqual(wire.code(request), "NOT_READY")
+        self.change(None, "create", "late", "--cluster", "view")
+        self.assertEqual(wire.code(request), "OK")
+        self.change(None, "revoke", "late")
+        self.assertEqual(wire.code(request), "ACCESS_DENIED")
+
+    def test_an_imported_key_that_is_revoked_does_not_get_its_old_rights_back(self):
+        node = self.add_node("--gateway-keys", self.old_keys)
+        self.change(None, "import", self.old_keys, "--read", "shop")
+        self.change(None, "revoke", "old_app")
+        for _ in range(2):
+            self.assertEqual(error_of(sdk(node, OLD_KEY).list_tables)["Code"], "UnrecognizedClientException")
+            node.end(signal.SIGKILL)
+            node.start()
+        self.change(None, "import", self.old_keys, "--read", "shop")
+        self.assertEqual(sdk(node, OLD_KEY).list_tables()["TableNames"], [])
 
     def test_a_node_without_meta_keeps_and_catches_up_with_the_keys(self):
         first = self.add_node("--replication-factor=1")

@@ -67,6 +67,7 @@ NATIVE = {
     "audit {}": "admin",
     "trace: 'a-request-of-a-newer-client'": "admin",
 }
+UNSIGNED = "Request must contain either a valid (registered) AWS access key ID or X.509 certificate."
 REFUSAL = {ID: 7, CODE: 30, MESSAGE: b"the access key is missing, wrong, expired or revoked"}
 SERVICES = {"DescribeCluster": "FastpathConsole",
             **dict.fromkeys(("ListStreams", "DescribeStream", "GetShardIterator", "GetRecords"), "DynamoDBStreams_20120810")}
@@ -189,7 +190,7 @@ class RightsTest(unittest.TestCase):
                 self.assertEqual([request for request in NATIVE if wire.ask(request) != REFUSAL], [])
                 errors = {(error["Code"], error.get("Message")) for _, _, error in self.over_http(key)}
                 self.assertEqual(errors, {("UnrecognizedClientException", "The security token included in the request is invalid.") if key
-                                          else ("MissingAuthenticationTokenException", "Request is missing Authentication Token")})
+                                          else ("MissingAuthenticationTokenException", UNSIGNED)})
                 self.assertEqual(run(self.node, key, "item", "put", "other", '{"id":"a"}'),
                                  (1, "", f"error: refused: UNAUTHENTICATED: {REFUSAL[MESSAGE].decode()}\n"))
 
