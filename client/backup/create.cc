@@ -89,11 +89,13 @@ class Copy {
     const absl::StatusOr<api::BackupResult> page = reader_.Read(manifest_);
     absl::Status status = page.status();
     if (status.ok() && !writer_) status = OpenFile();
-    if (status.ok() && model::CountRows(page->rows()) > 0) status = writer_->Add(page->rows());
     if (!status.ok()) return status;
     SavedTable& saved = table();
     for (const api::Floor& floor : page->floors()) NoteFloor(floor, *saved.mutable_table());
-    if (Advance(page->after()) || cluster_.Monotonic() >= close_at_) status = CloseFile(saved);
+    const bool last = Advance(page->after());
+    if (!last) reader_.ReadAhead(manifest_);  // The node reads while this page is compressed.
+    if (model::CountRows(page->rows()) > 0) status = writer_->Add(page->rows());
+    if (status.ok() && (last || cluster_.Monotonic() >= close_at_)) status = CloseFile(saved);
     items_ += static_cast<uint64_t>(page->rows().items_size());
     options_.progress(items_, static_cast<double>(items_) /
                                   static_cast<double>(std::max(expected_items_, items_ + 1)));

@@ -186,16 +186,27 @@ void DropPins(Cluster& cluster, const Manifest& manifest) {
   }).IgnoreError();
 }
 
+Target& PinReader::SourceOf(uint32_t group) {
+  return sources_.try_emplace(group, Target::Group(group)).first->second;
+}
+
+void PinReader::ReadAhead(const Manifest& manifest) {
+  api::Request request = PageRequest(manifest);
+  const Target source = SourceOf(request.backup().group());
+  ahead_ = cluster_.Send(std::move(request), source, kStepTimeout_us);
+}
+
 absl::StatusOr<api::BackupResult> PinReader::Read(const Manifest& manifest) {
   const api::Request request = PageRequest(manifest);
   const uint32_t group = request.backup().group();
   const Micros deadline = cluster_.Monotonic() + kPatience_us;
-  std::vector<Target> sources = {sources_.try_emplace(group, Target::Group(group)).first->second};
+  std::vector<Target> sources = {SourceOf(group)};
   for (bool all = false;; all = true) {
     absl::Status status;
     size_t lost = 0;
     for (const Target& source : sources) {
-      Answer answer = cluster_.Send(request, source, kStepTimeout_us)();
+      if (!ahead_) ahead_ = cluster_.Send(request, source, kStepTimeout_us);
+      Answer answer = std::exchange(ahead_, nullptr)();
       if (answer.outcome == Outcome::kOk) {
         sources_[group] = source;
         return std::move(*answer.reply.mutable_backup());

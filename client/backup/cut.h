@@ -28,9 +28,14 @@ class PinReader {
 
   // The page at the manifest's cursor. Aborted: no replica that answers has the pin.
   absl::StatusOr<api::BackupResult> Read(const Manifest& manifest);
+  // Asks for that page already. The cursor must not change until Read.
+  void ReadAhead(const Manifest& manifest);
 
  private:
+  Target& SourceOf(uint32_t group);
+
   Cluster& cluster_;
+  Cluster::Pending ahead_;
   std::map<uint32_t, Target> sources_;  // By group, if not the leader.
 };
 

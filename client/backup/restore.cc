@@ -127,6 +127,7 @@ absl::Status Restore(Cluster& cluster, const OpenBackup& backup, std::vector<Res
     status = made.emplace_back(cluster, tables[i].wanted, options.bytes_per_second).Create(*map);
     if (status.ok()) options.created(made.back().table());
   }
+  if (status.ok() && !options.verify_first) status = Verify(backup, tables, options.verifying);
   Pass pass(backup, tables, options.loading);
   for (size_t i = 0; status.ok() && i < tables.size(); ++i) status = Fill(pass, tables[i], made[i]);
   for (NewTable& table : made) {

@@ -39,7 +39,8 @@ absl::Status Verify(const OpenBackup& backup, const std::vector<Restored>& table
 
 struct RestoreOptions {
   uint64_t bytes_per_second = 0;
-  // Without it, damage is found while the tables are filled. They are then deleted unopened.
+  // Otherwise the tables are created first, and deleted again if the backup is damaged. No row is
+  // written before all are verified.
   bool verify_first = true;
   OnProgress verifying = [](uint64_t, double) {};
   std::function<void(const api::Table&)> created = [](const api::Table&) {};

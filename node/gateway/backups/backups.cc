@@ -15,7 +15,7 @@ namespace fastpath::node::gateway::backups {
 namespace {
 
 constexpr int64_t kBackupsPageLimit = 100;
-// The caller waits while a backup is verified. A larger one is checked as it is loaded.
+// The caller waits while a backup is verified. A larger one is verified after the answer.
 constexpr uint64_t kVerifiedFirstLimitBytes = 128u << 20;
 
 FilePath BackupsFolder(const Task& task) { return task.folder / "backups"; }

@@ -1,6 +1,7 @@
 #include "node/gateway/backups/buckets.h"
 
 #include <algorithm>
+#include <set>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
@@ -31,6 +32,25 @@ absl::Status BadKey(const std::string& key, const std::string& why) {
   return absl::InvalidArgumentError(absl::StrCat("S3 key \"", absl::CHexEscape(key), "\": ", why));
 }
 
+// If `export_folder` has an export of ours, its files of items below `begin` must all be there, and
+// whole. A file that is missing, or cut between two parts, would otherwise go unnoticed.
+absl::Status CheckExport(const fs::path& export_folder, const fs::path& begin,
+                         const std::string& prefix) {
+  const absl::StatusOr<client::backup::Manifest> ours = client::backup::ReadManifest(export_folder);
+  if (!ours.ok()) return absl::OkStatus();
+  if (ours->has_next()) return BadKey(prefix, "it has an export that is unfinished");
+  for (const client::backup::SavedTable& table : ours->tables()) {
+    for (const client::backup::SavedFile& file : table.files()) {
+      const fs::path path = FolderOf(export_folder, *ours, table) / file.name();
+      if (IsAboutData(path.filename()) || !path.native().starts_with(begin.native())) continue;
+      std::error_code missing;
+      if (fs::file_size(path, missing) == file.bytes()) continue;
+      return BadKey(prefix, absl::StrCat(file.name(), " of its export is missing or cut off"));
+    }
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::StatusOr<fs::path> ObjectPath(const fs::path& folder, const std::string& bucket,
@@ -55,6 +75,7 @@ absl::StatusOr<std::vector<fs::path>> DataObjects(const fs::path& folder, const 
   const absl::StatusOr<fs::path> begin = ObjectPath(folder, bucket, prefix);
   if (!begin.ok()) return begin.status();
   std::vector<fs::path> files;
+  std::set<fs::path> exports;  // Folders that may have a manifest.
   std::error_code failed;
   for (fs::recursive_directory_iterator at(begin->parent_path(), failed), end; !failed && at != end;
        at.increment(failed)) {
@@ -66,13 +87,18 @@ absl::StatusOr<std::vector<fs::path>> DataObjects(const fs::path& folder, const 
     } else if (!fs::is_regular_file(kind)) {
       if (!fs::is_directory(kind)) return BadKey(name, "it is not a regular file");
     } else if (name == client::backup::kManifestName && ReadSealed(at->path(), ours).ok()) {
-      if (ours.has_next()) return BadKey(prefix, "it has an export that is unfinished");
+      exports.insert(at->path().parent_path());
     } else if (!IsAboutData(name)) {
       files.push_back(at->path());
+      const fs::path parent = at->path().parent_path();
+      if (parent.filename() == "data") exports.insert(parent.parent_path());
     }
     if (files.size() > kObjectsLimit) return BadKey(prefix, "it has more than 50,000 objects");
   }
   if (failed) return BadKey(prefix, failed.message());
+  for (const fs::path& each : exports) {
+    if (absl::Status whole = CheckExport(each, *begin, prefix); !whole.ok()) return whole;
+  }
   if (files.empty()) return BadKey(prefix, "no object of the bucket has this prefix");
   std::sort(files.begin(), files.end());
   return files;

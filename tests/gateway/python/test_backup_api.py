@@ -141,6 +141,17 @@ class ExportsAndImports(GatewayTest):
         with self.refused("ResourceNotFoundException"):
             self.db.describe_table(TableName=self.copy)
 
+    def test_an_export_that_lacks_data_is_not_imported(self):
+        manifest = self.export(filled(numbered(100)), S3Prefix="a")["ExportManifest"]
+        data = manifest.rsplit("/", 1)[0] + "/data/"
+        [file] = (bucket_path(self.bucket) / data).iterdir()
+        file.with_name("other.json").write_text(json.dumps({"Item": item(p="a", n=1)}))
+        for damage in (lambda: file.write_bytes(b""), file.unlink):
+            damage()
+            for prefix in ("a/", data):
+                with self.invalid(re.compile("missing or cut off")):
+                    self.load(prefix)
+
     def test_nothing_outside_the_folder_is_read_or_written(self):
         outside, inside = new_folder(), self.bucket
         (outside / "items.json").write_text(json.dumps({"Item": item(p="a", n=1)}))

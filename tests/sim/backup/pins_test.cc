@@ -1,4 +1,6 @@
 // Holds, pins and loads step by step, and the rows of a table that pairs with another store.
+#include <fstream>
+
 #include "absl/strings/str_cat.h"
 #include "tests/sim/backup/site.h"
 
@@ -209,6 +211,19 @@ TEST_F(BackupPins, FencesFloorsAndOwedRowsMoveToAClusterOfAnotherSize) {
   EXPECT_EQ(other.Ask(ProjectRow("gone", "4")).code(), api::STALE);
   EXPECT_EQ(other.Ask(ProjectRow("never", "3")).code(), api::TOO_OLD);
   EXPECT_EQ(other.Ask(ProjectRow("live", "6")).code(), api::OK);
+}
+
+TEST_F(BackupPins, NoRowOfADamagedBackupIsWrittenAlsoIfItsTableIsCreatedFirst) {
+  for (int i = 0; i < 20; ++i) site.Ask(Put(absl::StrCat("key", i), "value"));
+  const backup::FilePath path = BackUp();
+  std::ofstream(path / "tables" / kTable / "data/000001.json.gz", std::ios::app) << '\0';
+  uint64_t loaded = 0;
+  const auto count = [&](uint64_t items, double) { loaded = items; };
+  EXPECT_TRUE(
+      absl::IsDataLoss(site.RestoreAs(path, "copy", {.verify_first = false, .loading = count})));
+  EXPECT_EQ(loaded, 0u);
+  site.simulation.RunFor(5 * kSecond);
+  EXPECT_TRUE(absl::IsNotFound(site.Describe("copy", 0).status()));
 }
 
 }  // namespace
