@@ -430,11 +430,10 @@ void Node::MoveLeader(const peer::MoveLeader& move, Answerer answer) {
   if (replica == nullptr || !replica->leader()) {
     return AnswerCall(answer, peer::NOT_LEADER, "not the group's leader");
   }
-  // Balance can wait. The next leader would start a snapshot under way from its beginning. And
-  // during a transfer to a replica that does not answer, writes are refused.
+  // Balance can wait. The next leader would start a snapshot under way from its beginning, and may
+  // be unable to send one. A replica that has not answered this leader yet may need one too.
   for (const raft::Raft::Progress& progress : replica->raft().progress()) {
-    const bool target = progress.member.node == move.to_node();
-    if (progress.active ? progress.needs_snapshot : target) {
+    if (!progress.active || progress.needs_snapshot) {
       return AnswerCall(answer, peer::REFUSED,
                         "a replica does not answer, or is receiving a snapshot");
     }

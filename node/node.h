@@ -14,6 +14,8 @@
 #include <string>
 #include <utility>
 
+#include "node/access/key_admin.h"
+#include "node/access/key_store.h"
 #include "node/background/stream_trim.h"
 #include "node/cluster/directory.h"
 #include "node/cluster/joiner.h"

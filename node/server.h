@@ -17,6 +17,7 @@
 #include <string>
 
 #include "absl/container/flat_hash_map.h"
+#include "node/access/key_store.h"
 #include "node/environment/environment.h"
 #include "node/environment/lifetime.h"
 #include "node/router.h"

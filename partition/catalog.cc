@@ -77,6 +77,15 @@ bool SpaceBefore(const api::Table& table, storage::SpaceId space) { return table
 
 }  // namespace
 
+std::vector<storage::SpaceId> SpacesIn(const api::Map& map) {
+  std::set<storage::SpaceId> spaces;
+  for (const api::Table& table : map.tables()) {
+    spaces.insert(table.space());
+    for (const storage::SpaceId other : OtherSpaces(table)) spaces.insert(other);
+  }
+  return {spaces.begin(), spaces.end()};
+}
+
 storage::BucketRange BucketsOf(const api::GroupDescriptor& descriptor) {
   if (descriptor.first_bucket() > descriptor.last_bucket()) {
     return {.empty = true};

@@ -118,6 +118,9 @@ class Catalog {
   absl::flat_hash_map<storage::SpaceId, storage::SpaceId> owners_;
 };
 
+// The spaces of all tables of the map, ascending.
+std::vector<storage::SpaceId> SpacesIn(const api::Map& map);
+
 // Conversions between the descriptor's fields and the storage room's range.
 storage::BucketRange BucketsOf(const api::GroupDescriptor& descriptor);
 void SetMembers(const raft::Configuration& configuration, api::GroupDescriptor& descriptor);

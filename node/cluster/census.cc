@@ -148,6 +148,13 @@ placement::Group Census::Describe(const api::GroupDescriptor& descriptor,
   if (!layout.node(reported.leader).live) return out;
   out.leader = reported.leader;
   out.steady = reported.epoch == descriptor.epoch() && !reported.news.changing();
+  // During an upgrade, a group can be ahead of meta. An older program could not load its state.
+  if (layout.upgrading) {
+    for (const auto& [node, described] : layout.nodes) {
+      const uint32_t version = described.live ? VersionOf(node) : 0;
+      if (version != 0 && version < reported.news.version()) out.barred.push_back(node);
+    }
+  }
   const Micros patience = env_.options->balance.replace_after;
   for (const peer::GroupNews::Silence& silence : reported.news.silent()) {
     if (silence.ms() < kSilentFrom_ms) continue;

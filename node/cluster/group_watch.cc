@@ -44,6 +44,7 @@ peer::GroupNews GroupWatch::NewsOf(const Replica& replica) {
   peer::GroupNews news;
   news.set_changing(replica.changing_members());
   news.set_bytes(watched.bytes);
+  news.set_version(replica.machine()->version());
   news.set_copied_bytes(shard_->snapshots_out().CopiedBytes(replica.group()));
   for (const raft::Raft::Progress& progress : replica.raft().progress()) {
     if (!progress.voter) news.set_learner_match(progress.match);

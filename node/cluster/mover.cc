@@ -17,8 +17,10 @@ constexpr Micros kSettleIn_us = 1'500'000;  // A new leader first waits for repo
 // A move is given up after so long without headway. An install alone may take a minute.
 constexpr Micros kStalled_us = 90'000'000;
 constexpr Micros kBarred_us = 60'000'000;
+constexpr int kRestartsLimit = 3;  // A copy that begins anew more often makes no headway either.
 constexpr Micros kAskTimeout_us = 5'000'000;
 constexpr Micros kAskPause_us = 100'000;
+constexpr Micros kAskLasts_us = kAskTimeout_us + 3'000'000;  // With the work of its receiver.
 constexpr Micros kTransferWait_us = 2'000'000;
 constexpr size_t kTransfersAtOnce = 256;
 // While replicas move, leaders would soon be uneven again.
@@ -48,6 +50,7 @@ Mover::Mover(const Environment& environment, const Directory* directory, const C
 
 placement::Layout Mover::LayoutOf(const Replica& meta) const {
   placement::Layout layout = census_->LayoutOf(*meta.machine());
+  for (auto& [id, node] : layout.nodes) node.slow |= node.live && meta.ClockIsOff(id);
   for (placement::Group& group : layout.groups) {
     for (const auto* moves : {&unrecorded_, &meta.machine()->placement().moves}) {
       if (moves->contains(group.id)) group.move = moves->at(group.id);
@@ -75,6 +78,7 @@ bool Mover::Drive(Replica& meta) {
   const auto over = [now](const auto& entry) { return entry.second <= now; };
   std::erase_if(barred_, over);
   std::erase_if(pinned_, over);
+  std::erase_if(invited_, over);
   std::erase_if(transfers_, [&](const auto& entry) {
     return entry.second.second <= now || census_->group(entry.first).leader == entry.second.first;
   });
@@ -123,8 +127,10 @@ void Mover::RecordNodes(Replica& meta, const placement::Layout& layout,
     place.mutable_set_zone()->set_zone(node.zone);
     Record(meta, place);
   }
-  if (remove.empty()) return;
-  place.mutable_set_state()->mutable_nodes()->Add(remove.begin(), remove.end());
+  for (const raft::NodeId node : remove) {
+    if (!invited_.contains(node)) place.mutable_set_state()->add_nodes(node);
+  }
+  if (!place.has_set_state()) return;
   place.mutable_set_state()->set_state(api::NodeSettings::REMOVED);
   Record(meta, place);
 }
@@ -147,6 +153,7 @@ void Mover::Begin(Replica& meta, const api::Move& move) {
 void Mover::End(Replica& meta, const api::Move& move, bool finished) {
   LogMove(finished ? "move_finished" : "move_cancelled", move);
   ++(finished ? env_.metrics->moves_finished : env_.metrics->moves_cancelled);
+  if (!finished) invited_[move.to()] = env_.clock->Monotonic() + kAskLasts_us;
   if (unrecorded_.erase(move.group()) > 0) return wake_();
   command::Place place;
   *place.mutable_end_move() = move;
@@ -158,11 +165,15 @@ void Mover::End(Replica& meta, const api::Move& move, bool finished) {
 void Mover::WatchHeadway(const api::Move& move) {
   const Micros now = env_.clock->Monotonic();
   const Census::OfGroup& group = census_->group(move.group());
-  const Headway seen{group.epoch + group.news.copied_bytes() + group.news.learner_match(), now};
-  Headway& known = headway_.try_emplace(move.group(), seen).first->second;
+  const uint64_t copied = group.news.copied_bytes();
+  const uint64_t mark = group.epoch + copied + group.news.learner_match();
+  Headway& known = headway_.try_emplace(move.group(), Headway{mark, now}).first->second;
   // A leader with an older program reports no sizes, and no headway either.
-  if (seen.mark != known.mark || group.news.bytes() == 0) known = seen;
-  if (now - known.at > kStalled_us) barred_[{move.group(), move.to()}] = now + kBarred_us;
+  if (std::exchange(known.mark, mark) != mark || group.news.bytes() == 0) known.at = now;
+  if (copied < std::exchange(known.copied_bytes, copied)) ++known.restarts;
+  if (now - known.at > kStalled_us || (known.restarts > kRestartsLimit && copied > 0)) {
+    barred_[{move.group(), move.to()}] = now + kBarred_us;
+  }
   if (move.reason() == api::Move::BALANCE) moved_at_ = now;
 }
 

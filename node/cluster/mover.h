@@ -37,6 +37,8 @@ class Mover {
   struct Headway {
     uint64_t mark = 0;
     Micros at = 0;
+    uint64_t copied_bytes = 0;
+    int restarts = 0;  // Of the copy.
   };
 
   bool Loaded() const;
@@ -67,6 +69,8 @@ class Mover {
   std::map<std::pair<raft::GroupId, raft::NodeId>, Micros> barred_;     // Until when.
   std::map<raft::GroupId, std::pair<raft::NodeId, Micros>> transfers_;  // Target, and until when.
   std::map<raft::GroupId, Micros> pinned_;  // Its leader refused to hand over; until when.
+  // Targets of cancelled moves. A group's leader may still add them; until when.
+  std::map<raft::NodeId, Micros> invited_;
   Micros next_moves_ = 0;
   Micros next_transfers_ = 0;
   Micros moved_at_ = 0;  // When a replica was last seen moving for balance.

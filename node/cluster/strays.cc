@@ -20,17 +20,22 @@ void Strays::Tick() {
   map_version_ = directory_->version();
   for (const auto& [group, replica] : shard_->replicas()) {
     // A replica without a state is most often newer than the map.
-    if ((due || replica->machine() != nullptr) && directory_->Omits(*replica)) Ask(*replica);
+    if ((due || replica->machine() != nullptr) && directory_->Omits(*replica)) {
+      Ask(group, replica->id());
+    }
+  }
+  for (const auto& [group, why] : shard_->refused()) {
+    const api::GroupDescriptor* known = FindGroup(directory_->Base(), group);
+    if (known != nullptr && !partition::HasMemberOn(*known, env_.identity->node)) Ask(group, 0);
   }
 }
 
-void Strays::Ask(const Replica& replica) {
-  const raft::GroupId group = replica.group();
+void Strays::Ask(raft::GroupId group, raft::ReplicaId id) {
   const raft::NodeId leader = directory_->LeaderOf(group);
   if (leader == 0 || !asking_.insert(group).second) return;
   peer::Call call;
   call.mutable_members()->set_group(group);
-  auto answered = [this, group, id = replica.id()](absl::StatusOr<peer::Answer> answer) {
+  auto answered = [this, group, id](absl::StatusOr<peer::Answer> answer) {
     asking_.erase(group);
     if (answer.ok() && answer->has_members()) Judge(id, answer->members());
   };
@@ -39,11 +44,12 @@ void Strays::Ask(const Replica& replica) {
 
 // A replica's first state names it as a member, and an id that has left never returns. So members
 // that are at least as new as its state prove its removal. A replica without a state was never a
-// voter.
+// voter. A refused one has not changed since the start, so every answer is new enough.
 void Strays::Judge(raft::ReplicaId id, const api::GroupDescriptor& members) {
+  if (partition::HasMemberOn(members, env_.identity->node)) return;
+  if (id == 0) return shard_->DestroyRefused(members, directory_->Base());
   const Replica* replica = shard_->Find(members.group());
   if (replica == nullptr || replica->id() != id) return;
-  if (partition::HasMemberOn(members, env_.identity->node)) return;
   if (replica->machine() != nullptr && members.epoch() < replica->Descriptor().epoch()) return;
   shard_->Destroy(members.group());
 }

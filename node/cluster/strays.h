@@ -23,7 +23,7 @@ class Strays {
   void Answer(const peer::Members& question, Answerer answer);
 
  private:
-  void Ask(const Replica& replica);
+  void Ask(raft::GroupId group, raft::ReplicaId id);  // 0: the replica was refused at the start.
   void Judge(raft::ReplicaId id, const api::GroupDescriptor& members);
 
   const Environment env_;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "client/internal/tables.h"
+#include "node/gateway/backups/workers.h"
 #include "node/gateway/call.h"
 #include "node/gateway/numbers.h"
 #include "node/gateway/operations.h"

@@ -258,6 +258,11 @@ bool Replica::MayLead(int64_t offset_us) const {
   return fastpath::MayLead(OwnOffset_us() + offset_us, 0);
 }
 
+bool Replica::ClockIsOff(raft::NodeId node) const {
+  const auto offset = env_.transport->ClockOffset_us(node);
+  return offset && !MayLead(*offset);
+}
+
 void Replica::HandOverIfSkewed() {
   const Micros now = env_.clock->Monotonic();
   if (now < next_hand_over_) return;
@@ -282,8 +287,7 @@ partition::Stamp Replica::LogNow() const {
 absl::Status Replica::TransferTo(raft::NodeId node) {
   for (const raft::Member& voter : raft().configuration().voters) {
     if (voter.node != node) continue;
-    const auto offset = env_.transport->ClockOffset_us(node);
-    if (offset && !MayLead(*offset)) {
+    if (ClockIsOff(node)) {
       return absl::FailedPreconditionError(absl::StrCat("the clock of node ", node, " is off"));
     }
     if (env_.transport->DiskFull(node)) {

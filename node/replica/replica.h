@@ -162,6 +162,7 @@ class Replica final : public raft::StateMachine {
   // Leads, has applied everything that was in its log at its election, and takes writes.
   bool serving() const { return serving_; }
   absl::Status TransferTo(raft::NodeId node);
+  bool ClockIsOff(raft::NodeId node) const;  // Another node's, so that it may not lead.
   // Hands leadership to the voter best able to lead, with space on its disk if any has. False: no
   // voter is able.
   bool StepAside();

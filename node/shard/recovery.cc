@@ -184,7 +184,7 @@ struct Shard::Recovery : std::enable_shared_from_this<Shard::Recovery> {
       newest = std::max(newest, voter.replica);
     }
     if (newest == 0) return absl::DataLossError("the group's state names no voter");
-    shard->Erase(group, newest, &machine);
+    shard->Erase(group, newest, machine.ranges());
     return absl::OkStatus();
   }
 
@@ -195,7 +195,7 @@ struct Shard::Recovery : std::enable_shared_from_this<Shard::Recovery> {
       if (destroyed == shard->destroyed_.end()) {
         shard->unborn_[group] = recovered.hard_state;
       } else if (!empty) {  // The node ended before the log had forgotten the replica.
-        shard->Erase(group, destroyed->second, nullptr);
+        shard->Erase(group, destroyed->second, {});
       }
     }
     done(absl::OkStatus());

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "node/environment/apply_policy.h"
+#include "partition/catalog.h"
 #include "partition/map.h"
 #include "storage/keys.h"
 
@@ -430,19 +431,31 @@ void Shard::Destroy(raft::GroupId group) {
   replicas_.erase(found);
   // A replica without a state has promised nothing. Its id may still be added, if the entry that
   // first added it was never committed.
-  Erase(group, replica->id() - (replica->machine() == nullptr ? 1 : 0), replica->machine());
+  if (replica->machine() == nullptr) {
+    Erase(group, replica->id() - 1, {});
+  } else {
+    Erase(group, replica->id(), replica->machine()->ranges());
+  }
   PostChanged(group);
 }
 
-void Shard::Erase(raft::GroupId group, raft::ReplicaId id, const partition::StateMachine* machine) {
+// The voter that replaced it has a higher id.
+void Shard::DestroyRefused(const api::GroupDescriptor& members, const api::Map& map) {
+  const raft::GroupId group = members.group();
+  if (refused_.erase(group) == 0) return;
+  raft::ReplicaId newest = 0;
+  for (const api::Member& voter : members.voters()) newest = std::max(newest, voter.replica());
+  Erase(group, newest,
+        storage::Ranges(group, partition::BucketsOf(members), partition::SpacesIn(map)));
+}
+
+void Shard::Erase(raft::GroupId group, raft::ReplicaId id, std::vector<storage::KeyRange> ranges) {
   destroyed_[group] = id;
   destroying_.insert(group);
   spdlog::info("replica_destroyed group={} replica={}", group, id);
   storage::WriteBatch batch;
   batch.Put(DestroyedKey(group), EncodeDestroyed(id));
-  if (machine != nullptr) {
-    for (storage::KeyRange& range : machine->ranges()) batch.DeleteRange(std::move(range));
-  }
+  for (storage::KeyRange& range : ranges) batch.DeleteRange(std::move(range));
   WriteDestroyed(group, std::move(batch));
 }
 

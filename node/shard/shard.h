@@ -64,6 +64,9 @@ class Shard {
   // Requires proof that the replica is no member any more. Does nothing while it installs a
   // snapshot.
   void Destroy(raft::GroupId group);
+  // The same for a group that was refused at the start. Its state cannot tell its ranges and its
+  // replica's id, so they follow from the proven members and the map.
+  void DestroyRefused(const api::GroupDescriptor& members, const api::Map& map);
 
   SnapshotReceiver& snapshots_in() { return snapshots_in_; }
   const SnapshotSender& snapshots_out() const { return snapshots_out_; }
@@ -102,9 +105,8 @@ class Shard {
   void WatchLog(Micros now);
   void FlushEngineIfLogIsLong();
   raft::CatchupLimits ForLaggards() const;
-  // Deletes the rows and the log, and refuses replica ids up to `id` for good. `machine` may be
-  // null.
-  void Erase(raft::GroupId group, raft::ReplicaId id, const partition::StateMachine* machine);
+  // Deletes the rows and the log, and refuses replica ids up to `id` for good.
+  void Erase(raft::GroupId group, raft::ReplicaId id, std::vector<storage::KeyRange> ranges);
   void WriteDestroyed(raft::GroupId group, storage::WriteBatch batch);
   void PostChanged(raft::GroupId group);
 

@@ -49,7 +49,9 @@ void SnapshotSender::StartNext() {
     const auto [group, offer] = waiting_.front();
     waiting_.pop_front();
     const uint64_t id = ++last_transfer_;
-    transfers_.emplace(id, Transfer{.group = group, .offer = offer});
+    // A busy group's log can move on faster than a throttled copy.
+    const bool hurries = copied_to_[group] == offer.to;
+    transfers_.emplace(id, Transfer{.group = group, .offer = offer, .hurries = hurries});
     Begin(id);
   }
 }
@@ -132,13 +134,14 @@ void SnapshotSender::ChunkRead(uint64_t id, absl::StatusOr<std::string> chunk) {
   const uint64_t bytes = chunk->size();
   transfer.bytes += bytes;
   transfer.read_all = bytes == 0;
+  if (transfer.read_all) copied_to_[transfer.group] = transfer.offer.to;
   if (bytes > 0) SendChunk(id, *std::move(chunk), false);
   auto go_on = lifetime_.Guard([this, id] {
     if (transfers_.contains(id)) transfers_.at(id).reading = false;
     Fill(id);
   });
   // Posted: the answer may be inline, and a large state must not recurse.
-  if (!MayWait(*replica)) return env_.executor->Post(std::move(go_on));
+  if (transfer.hurries || !MayWait(*replica)) return env_.executor->Post(std::move(go_on));
   const auto cost = static_cast<Micros>(bytes * 1'000'000 / env_.options->balance.bytes_per_second);
   paid_until_ = std::max(paid_until_ + cost, env_.clock->Monotonic());
   env_.executor->At(paid_until_, std::move(go_on));

@@ -40,6 +40,7 @@ class SnapshotSender {
     bool reading = false;  // Or resting after a read.
     bool read_all = false;
     bool finishing = false;
+    bool hurries = false;  // The last copy to this replica was in vain.
     std::unique_ptr<storage::SnapshotReader> reader;
   };
 
@@ -57,6 +58,7 @@ class SnapshotSender {
   FindReplica find_;
   std::deque<std::pair<raft::GroupId, raft::SnapshotOffer>> waiting_;
   std::map<uint64_t, Transfer> transfers_;
+  std::map<raft::GroupId, raft::ReplicaId> copied_to_;  // The receiver of the last whole copy.
   uint64_t last_transfer_ = 0;
   uint64_t sent_ = 0;
   Micros paid_until_ = 0;  // The throttled chunks so far have used the time until then.

@@ -27,7 +27,7 @@ struct Node {
   bool gone = false;     // It is silent, and has a successor (partition/successors.h).
   bool unfit = false;    // Its disk is full, or its program is too old.
   bool resting = false;  // It has just started or is stopping, so it cannot take over leaders.
-  bool slow = false;     // Its disk has stalled lately.
+  bool slow = false;     // Its disk has stalled lately, or its clock is off.
 
   bool leaving() const { return state != api::NodeSettings::SERVING; }
   bool takes_replicas() const { return live && !unfit && !leaving(); }

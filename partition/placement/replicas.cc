@@ -178,7 +178,8 @@ class ReplicaPlanner {
       for (const uint32_t learner : group.learners) {
         if (learner != to) return Drop(group, learner);
       }
-      if (lost != 0 && group.voters.size() > layout_.replication_factor) return Drop(group, lost);
+      const bool spare = group.voters.size() > layout_.replication_factor;
+      if (lost != 0 && to == 0 && spare) return Drop(group, lost);
       if (to == 0 || !Begin(group, lost, to, api::Move::REPAIR)) return;
       group.barred.push_back(lost);
     }

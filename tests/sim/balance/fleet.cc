@@ -110,7 +110,8 @@ void Fleet::Watch() {
     }
   }
   for (size_t i = 0; i < cluster().size() && !broken_; ++i) {
-    if (cluster().up(i) && cluster().healthy(i)) CheckVoters(*cluster().process(i));
+    if (i != excused_ && cluster().up(i) && cluster().healthy(i))
+      CheckVoters(*cluster().process(i));
   }
   const Micros pause = 5'000 * Micros{scenario().groups + 4};
   timer_.At(loop().Now() + pause, [this] { Watch(); });

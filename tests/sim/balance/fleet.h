@@ -20,7 +20,8 @@ class Fleet : public Simulation {
 
   void Join(size_t machine);
   void Lose(size_t machine);
-  uint32_t IdOf(size_t machine);  // Waits until it has one.
+  void Excuse(size_t machine) { excused_ = machine; }  // It may lack replicas that groups count on.
+  uint32_t IdOf(size_t machine);                       // Waits until it has one.
 
   api::Reply Manage(const api::ClusterRequest& request = {});
   api::Reply SetState(uint32_t node, api::NodeSettings::State state, bool dry_run = false);
@@ -42,6 +43,7 @@ class Fleet : public Simulation {
   std::map<uint32_t, std::pair<raft::Index, raft::Configuration>> newest_;
   std::map<size_t, uint32_t> ids_;
   bool broken_ = false;
+  size_t excused_ = SIZE_MAX;
 };
 
 }  // namespace fastpath::sim

@@ -238,6 +238,115 @@ TEST(Moves, NothingMovesUntilTheLastNodeIsUpgraded) {
   ExpectAllIsWell(simulation);
 }
 
+// Whether the machine has a voter of the group.
+bool Votes(Fleet& fleet, size_t machine, uint32_t group) {
+  const uint32_t id = fleet.IdOf(machine);
+  return std::ranges::count(fleet.MembersOf(group).voters, id, &raft::Member::node) > 0;
+}
+
+size_t MachineWithout(Fleet& fleet, uint32_t group) {
+  size_t machine = 0;
+  while (Votes(fleet, machine, group)) ++machine;
+  return machine;
+}
+
+TEST(Moves, ARepairPutsNoNewStateOnANodeWithAnOldProgram) {
+  Scenario scenario = Machines(4, 4);
+  scenario.replace_after = 5 * kSecond;
+  Fleet fleet(scenario, 4, partition::kPlaceVersion);
+  fleet.Settle(4);
+  uint32_t group = 1;
+  while (group <= 4 && MachineWithout(fleet, group) == MachineWithout(fleet, 0)) ++group;
+  ASSERT_LE(group, 4u);
+  const size_t old = MachineWithout(fleet, group);  // It keeps meta at the old version.
+  const auto upgrade = [&](size_t machine) {
+    fleet.cluster().Kill(machine, Death::kProcess);
+    fleet.cluster().UseProgram(machine, partition::kCommandVersion);
+    fleet.cluster().Start(machine);
+    fleet.RunFor(4 * kSecond);
+  };
+  for (size_t i = 1; i < 4; ++i) upgrade((old + i) % 4);
+  fleet.RunFor(10 * kSecond);
+  fleet.Lose(MachineWithout(fleet, 0));
+  fleet.RunFor(20 * kSecond);
+  EXPECT_EQ(fleet.cluster().process(old)->shard().Find(group), nullptr);
+  upgrade(old);
+  fleet.Settle(3);
+  ExpectConsistent(fleet);
+}
+
+TEST(Moves, ANodeWhoseClockIsOffKeepsNoLeaderMoving) {
+  Fleet fleet(Machines(5, 10), 5);
+  fleet.Settle(5);
+  fleet.cluster().SetClock(4, 2 * kSecond);
+  fleet.RunFor(10 * kSecond);
+  fleet.Settle(5, 30 * kSecond);
+  const uint64_t elections = fleet.Sum(&node::Metrics::elections_won);
+  fleet.RunFor(20 * kSecond);
+  EXPECT_EQ(fleet.Sum(&node::Metrics::elections_won), elections);
+  fleet.cluster().SetClock(4, 0);
+  fleet.RunFor(5 * kSecond);
+  Fleet::ExpectEven(fleet.Settle(5));
+}
+
+TEST(Moves, ACorruptReplicaIsRepairedElsewhereAndThenMakesRoom) {
+  Scenario scenario = Machines(4, 1);
+  scenario.replace_after = 5 * kSecond;
+  scenario.flush_after_batches = 1;
+  Fleet fleet(scenario, 4);
+  fleet.Settle(4);
+  ASSERT_TRUE(Ok(PutOnce(fleet, "kept")));
+  fleet.RunFor(3 * kSecond);
+  const size_t harmed = (MachineWithout(fleet, 1) + 1) % 4;
+  SimCluster& cluster = fleet.cluster();
+  fleet.Excuse(harmed);
+  cluster.Kill(harmed, Death::kProcess);
+  cluster.store(harmed).set_damage([](const std::string& key) {
+    return key == storage::GroupKey(1, storage::GroupRow::kDescriptor);
+  });
+  cluster.Start(harmed);
+  ASSERT_TRUE(fleet.WaitFor(
+      [&] {
+        return cluster.process(harmed)->built() &&
+               !cluster.process(harmed)->shard().refused().empty();
+      },
+      kPatience));
+  cluster.store(harmed).set_damage(nullptr);
+  cluster.TakeFailures();
+  EXPECT_TRUE(fleet.WaitFor([&] { return cluster.ItemsBeyond(harmed, {}) == 0; }, 60 * kSecond));
+  fleet.Lose((harmed + 1) % 4);
+  fleet.Settle(3);
+  EXPECT_TRUE(Votes(fleet, harmed, 1));
+  ExpectConsistent(fleet);
+}
+
+TEST(Moves, ANodeIsNotRemovedWhileALeaderMayStillAddIt) {
+  Scenario scenario = Machines(3, 3);
+  scenario.replication_factor = 1;
+  Fleet fleet(scenario, 1);
+  fleet.Join(1);
+  fleet.Settle(2);
+  api::ClusterRequest pause;
+  pause.set_pause(true);
+  ASSERT_EQ(fleet.Manage(pause).code(), api::OK);
+  fleet.Join(2);
+  fleet.Settle(3);
+  const uint32_t source = fleet.IdOf(1 - *LeaderOf(fleet, 0));
+  const uint32_t target = fleet.IdOf(2);
+  Micros asked = 0;
+  LoseCalls(fleet, [&](const peer::Call& call) {
+    if (call.has_add_replica() && asked == 0) asked = fleet.loop().Now();
+    return asked != 0 && fleet.loop().Now() < asked + kSecond &&
+           call.report().node().id() == source;
+  });
+  ASSERT_EQ(fleet.SetState(source, State::DRAINING).code(), api::OK);
+  ASSERT_TRUE(fleet.loop().RunUntil([&] { return asked != 0; }));
+  ASSERT_EQ(fleet.SetState(target, State::REMOVING).code(), api::OK);
+  EXPECT_EQ(fleet.Settle(2).nodes_size(), 2);
+  fleet.fabric().Meddle(nullptr);
+  ExpectConsistent(fleet);
+}
+
 // Four nodes and one data group, whose copy takes 200 s. One of its followers is being drained.
 class SlowMove : public ::testing::Test {
  protected:
@@ -303,6 +412,23 @@ TEST_F(SlowMove, IsGivenUpIfItMakesNoHeadway) {
   EXPECT_EQ(fleet.cluster().process(3)->shard().Find(1), nullptr);
   fleet.fabric().Meddle(nullptr);
   fleet.Settle(4, 300 * kSecond);
+  ExpectConsistent(fleet);
+}
+
+TEST_F(SlowMove, IsGivenUpIfItsCopyBeginsAnewAgainAndAgain) {
+  LoseCalls(fleet, [](const peer::Call& call) { return call.snapshot_chunk().sequence() >= 3; });
+  EXPECT_TRUE(fleet.WaitFor([&] { return fleet.MembersOf(1).learners.empty(); }, 400 * kSecond));
+  EXPECT_GT(fleet.Sum(&node::Metrics::moves_cancelled), 0u);
+}
+
+TEST_F(SlowMove, HurriesAfterAWholeCopyWasInVain) {
+  bool lost = false;
+  LoseCalls(fleet, [&](const peer::Call& call) {
+    return call.snapshot_chunk().last() && !std::exchange(lost, true);
+  });
+  ASSERT_TRUE(fleet.WaitFor([&] { return lost; }, 300 * kSecond));
+  fleet.Settle(4, 100 * kSecond);
+  fleet.fabric().Meddle(nullptr);
   ExpectConsistent(fleet);
 }
 

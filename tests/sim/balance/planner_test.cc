@@ -158,6 +158,14 @@ TEST_F(Planner, ASilentVoterHoldsBalanceBackUntilItIsLost) {
   EXPECT_THAT(Next().drop, IsEmpty()) << "a group never shrinks";
 }
 
+TEST_F(Planner, ALeaderWithALowerReplicationFactorShrinksNoGroup) {
+  Make(6, 1, {1, 2, 3, 4, 5});
+  layout.groups[0].silent = layout.groups[0].lost = {2};
+  EXPECT_THAT(Next().drop, IsEmpty());
+  ASSERT_EQ(Next().begin.size(), 1u);
+  EXPECT_EQ(Next().begin[0].ShortDebugString(), "from: 2 to: 6 reason: REPAIR");
+}
+
 TEST_F(Planner, ARepairTakesOverTheLearnerOfAMoveThatIsInItsWay) {
   Make(5, 1);
   Group& group = layout.groups[0];
