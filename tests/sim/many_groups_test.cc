@@ -72,18 +72,25 @@ TEST(ManyGroups, AWriteToAGroupAsleepCostsEightMessages) {
   EXPECT_LE(sent, 8u * kWrites + repeats);
 }
 
+void ReadWithoutEnd(client::internal::Core& core, const std::string& key) {
+  core.Call(Get(kTable, key, /*eventual=*/false), client::internal::Target::Key(), 5 * kSecond,
+            [&core, key](const client::internal::Answer& answer) {
+              if (Ok(answer)) ReadWithoutEnd(core, key);
+            });
+}
+
 // A read must not wait while the followers of 200 groups apply. Without slices, one tick here
 // applies 103 batches before any other task runs.
 TEST(ManyGroups, WhereSomebodyReadsNoTickIsDoneInOneGo) {
   Simulation simulation(Many(4));
   StartCluster(simulation);
+  simulation.RunFor(10 * kSecond);  // Until the leaders stay.
   const auto written = std::make_shared<uint32_t>(0);
   simulation.Await(
       [&](client::internal::Core& core, client::internal::Core::Done done) {
         for (uint32_t i = 0; i < kManyGroups; ++i) {
           const std::string key = absl::StrCat("key", i);
-          core.Call(Get(kTable, key, /*eventual=*/false), client::internal::Target::Key(),
-                    5 * kSecond, [](client::internal::Answer) {});
+          if (i < 20) ReadWithoutEnd(core, key);  // So every tick of every node meets reads.
           core.Call(Put(key, "value"), client::internal::Target::Key(), 5 * kSecond,
                     [written](client::internal::Answer answer) { *written += Ok(answer) ? 1 : 0; });
         }
