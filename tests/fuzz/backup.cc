@@ -1,11 +1,14 @@
-// A backup's manifest and the lines of its files, and the CSV of ImportTable.
+// A backup's manifest and the lines of its files; the record of a job, the names of objects, and
+// the CSV of ImportTable.
 //
-//   input := u8(modulo 4: items, fences, owed rows, CSV) text | manifest as JSON
+//   input := u8(modulo 4: items, fences, owed rows, CSV) text | manifest or job as JSON
+//          | "/" bucket "/" key
 #include <string>
 
 #include "absl/strings/escaping.h"
 #include "client/backup/folder.h"
 #include "client/backup/row_file.h"
+#include "node/gateway/backups/buckets.h"
 #include "node/gateway/backups/csv_objects.h"
 #include "partition/model/backup_rows.h"
 #include "tests/fuzz/fuzz.h"
@@ -21,6 +24,8 @@ void CheckManifest(const std::string& json) {
   const std::string sealed = R"({"md5":")" +
                              absl::BytesToHexString(backup::Md5().Add(json).Finish()) +
                              R"(","contents":)" + json + "}\n";
+  backup::Job job;
+  backup::Unseal(sealed, job).IgnoreError();
   if (!backup::Unseal(sealed, manifest).ok() || !backup::CheckManifest(manifest).ok()) return;
   for (const backup::SavedTable& table : manifest.tables()) {
     for (const backup::SavedFile& file : table.files()) {
@@ -28,6 +33,14 @@ void CheckManifest(const std::string& json) {
       FUZZ_CHECK(path.lexically_normal().native().starts_with("/backup/"));
     }
   }
+}
+
+void CheckObjectName(std::string_view name) {
+  const std::string bucket(TakeUpTo(name, name.find('/')));
+  TakeByte(name);
+  const auto path = node::gateway::backups::ObjectPath("/dev/null", bucket, std::string(name));
+  FUZZ_CHECK(!path.ok() ||
+             path->lexically_normal().native().starts_with("/dev/null/buckets/" + bucket + "/"));
 }
 
 void CheckCsv(const api::Table& table, std::string_view text) {
@@ -63,6 +76,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   std::string_view in = AsText(data, size);
   if (in.starts_with('{')) {
     CheckManifest(std::string(in));
+  } else if (in.starts_with('/')) {
+    CheckObjectName(in.substr(1));
   } else {
     const uint8_t kind = TakeByte(in) % 4;
     CheckRows(kind, in);

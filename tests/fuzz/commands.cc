@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "google/protobuf/stubs/logging.h"
+#include "partition/backup/pinned.h"
 #include "partition/model/project.h"
 #include "partition/read/page.h"
 #include "partition/txn/locks.h"
@@ -88,6 +89,7 @@ class Run {
   bool Write(const api::WriteRequest& request);
   bool Transact(const api::TransactWriteRequest& request);
   void Look(const api::TransactGetRequest& request);
+  void ReadPin(const api::BackupRequest& request);
   void Crash(bool flush);
 
   std::unique_ptr<Replica> one_;
@@ -150,6 +152,19 @@ void Run::Look(const api::TransactGetRequest& request) {
   }
 }
 
+void Run::ReadPin(const api::BackupRequest& request) {
+  if (!request.has_read()) return;
+  std::optional<absl::StatusOr<partition::PinnedPage>> page;
+  partition::ReadPinned(std::make_shared<const partition::Pinned>(one_->machine().state(),
+                                                                  one_->engine(), log_.stamp),
+                        request, [&](auto got) { page = std::move(got); });
+  one_->Wait([&] { return page.has_value(); });
+  FUZZ_CHECK(page->ok());
+  for (const std::string& item : (*page)->result.rows().items()) {
+    FUZZ_CHECK(model::ValidateItem(item).ok());
+  }
+}
+
 void Run::Crash(bool flush) {
   if (flush) one_->Flush();
   one_->Crash();
@@ -196,6 +211,9 @@ bool Run::Take(const Event& event) {
       return Transact(event.transact());
     case Event::kTransactGet:
       Look(event.transact_get());
+      return true;
+    case Event::kReadPinned:
+      ReadPin(event.read_pinned());
       return true;
     case Event::kCrash:
       Crash(event.crash());

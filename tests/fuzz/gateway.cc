@@ -6,6 +6,7 @@
 
 #include <iterator>
 
+#include "node/gateway/backups/workers.h"
 #include "node/gateway/values.h"
 #include "partition/model/codec.h"
 #include "tests/client/sim.h"
@@ -41,9 +42,40 @@ constexpr const char* kOperations[] = {"PutItem",
                                        "DescribeContinuousBackups",
                                        "ExecuteStatement",
                                        "BatchExecuteStatement",
-                                       "ExecuteTransaction"};
+                                       "ExecuteTransaction",
+                                       "CreateBackup",
+                                       "DescribeBackup",
+                                       "ListBackups",
+                                       "DeleteBackup",
+                                       "RestoreTableFromBackup",
+                                       "ExportTableToPointInTime",
+                                       "DescribeExport",
+                                       "ListExports",
+                                       "ImportTable",
+                                       "DescribeImport",
+                                       "ListImports",
+                                       "DynamoDBStreams_20120810.ListStreams",
+                                       "DynamoDBStreams_20120810.DescribeStream",
+                                       "DynamoDBStreams_20120810.GetShardIterator",
+                                       "DynamoDBStreams_20120810.GetRecords",
+                                       "FastpathConsole.DescribeCluster"};
 
 constexpr client::internal::Micros kPatience = 60'000'000;
+
+// Runs a call's work at once, on a cluster that is stopping and in a folder that cannot be made.
+class InlineWorkers final : public BackupWorkers, client::backup::Cluster {
+  void Start(const client::Options&, bool, Work work,
+             absl::AnyInvocable<void(HttpResponse)> end) override {
+    work("/dev/null/backups", *this, [&](HttpResponse response) { end(std::move(response)); });
+  }
+  Pending Begin(Cluster::Start) override {
+    return [] { return client::internal::Refused(api::SHUTTING_DOWN, "stopping"); };
+  }
+  client::internal::Micros Monotonic() override { return 1; }
+  client::internal::Micros Wall() override { return 1'700'000'000'000'000; }
+  uint64_t Random() override { return 1; }
+  absl::Status Sleep(client::internal::Micros) override { return absl::CancelledError("stopping"); }
+};
 
 void CheckJson(const std::string& text) {
   dom::parser parser;
@@ -72,17 +104,21 @@ void CheckPut(const api::Request& request) {
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace fastpath::fuzz;
   std::string_view in = AsText(data, size);
-  const char* operation = kOperations[TakeByte(in) % std::size(kOperations)];
+  std::string target = kOperations[TakeByte(in) % std::size(kOperations)];
+  if (target.find('.') == std::string::npos) target.insert(0, "DynamoDB_20120810.");
   fastpath::client::internal::SimWorld world;
   world.map.mutable_tables(0)->set_name("things");
+  auto& stream = *world.map.mutable_tables(0)->mutable_stream();
+  stream.set_space(9);
+  stream.set_view(fastpath::api::Stream::NEW_IMAGE);
   GatewayOptions options;
   options.endpoints = {"node1:1"};
   options.keys = std::nullopt;
+  options.backup_workers = std::make_shared<InlineWorkers>();
   Gateway gateway(std::move(options), world.ports());
   HttpRequest request;
   request.method = "POST";
-  request.headers = {{"x-amz-target", std::string("DynamoDB_20120810.") + operation},
-                     {"amz-sdk-invocation-id", "1"}};
+  request.headers = {{"x-amz-target", target}, {"amz-sdk-invocation-id", "1"}};
   request.body = in;
   int answers = 0;
   gateway.Serve(request, [&](HttpResponse response) {

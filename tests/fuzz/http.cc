@@ -1,11 +1,12 @@
 // HTTP on one connection. Any input gives the same requests and answers, whether it arrives whole,
 // byte by byte or in two pieces. Buffered data is bounded by the input and the limits. A refused
-// connection accepts no more input.
+// connection accepts no more input. The console answers for any path of its own.
 //
 //   input := cut(2 bytes) bytes
 #include <string>
 #include <vector>
 
+#include "node/gateway/console/console.h"
 #include "node/gateway/http_stream.h"
 #include "node/gateway/own_answers.h"
 #include "tests/fuzz/fuzz.h"
@@ -73,6 +74,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   std::string_view in = fuzz::AsText(data, size);
   size_t cut = fuzz::TakeShort(in);
   cut = std::min(cut, in.size());
+  const HttpRequest page{.method = "GET", .target = "/console/" + std::string(in.substr(0, cut))};
+  FUZZ_CHECK(console::OwnAnswer(page, console::Api::kOpen, 0).has_value());
   const std::string whole = Hear(environment, {in});
   FUZZ_CHECK(Hear(environment, {in.substr(0, cut), in.substr(cut)}) == whole);
   if (in.size() > 4096) return 0;

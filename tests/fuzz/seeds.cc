@@ -5,6 +5,7 @@
 #include <iostream>
 #include <string>
 
+#include "google/protobuf/text_format.h"
 #include "node/peers/peer_link.h"
 #include "partition/frame.h"
 #include "partition/session.h"
@@ -322,12 +323,42 @@ Story Meta() {
   return story;
 }
 
+Story StoryOf(const std::string& text) {
+  Story story;
+  if (!google::protobuf::TextFormat::ParseFromString(text, &story)) std::abort();
+  return story;
+}
+
+Story Backups() {
+  Story story = Writes();
+  story.MergeFrom(StoryOf(R"(
+      events { command { pin { name: 'p' keep_seconds: 60 } } }
+      events { read_pinned { table: 'items' read { space: 7 } } }
+      events { read_pinned { table: 'pairs' read { space: 8 rows: OWED after: 'a' } } }
+      events { command { load_rows { space: 7 } } })"));
+  auto& load = *story.mutable_events()->rbegin()->mutable_command()->mutable_load_rows();
+  load.mutable_rows()->add_items(model::EncodeItem(EveryType()));
+  return story;
+}
+
+Story AccessKeys() {
+  return StoryOf(R"(meta: true
+      events { command { keys { create { id: 'a' secret: 'one' rights { cluster: ADMIN } } } } }
+      events { command { keys { create { id: 'b' secret: 'two' rights { read: 'x*' } } } } }
+      events { command { keys { replace { id: 'b' secret: 'new' keep_old_seconds: 5 } } } }
+      events { command { keys { require: true } } }
+      events { command { keys { revoke: 'b' } } }
+      events { crash: true })");
+}
+
 void Commands() {
   Seed("commands", "writes", Writes().SerializeAsString());
   Seed("commands", "expiry", Expiry().SerializeAsString());
   Seed("commands", "meta", Meta().SerializeAsString());
   Seed("commands", "transactions", Transactions().SerializeAsString());
   Seed("commands", "projections", Projections().SerializeAsString());
+  Seed("commands", "backups", Backups().SerializeAsString());
+  Seed("commands", "access_keys", AccessKeys().SerializeAsString());
   Story raw;
   raw.add_events()->set_entry(Expiry().events(2).command().SerializeAsString());
   Seed("commands", "raw_entry", raw.SerializeAsString());

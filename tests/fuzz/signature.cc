@@ -1,12 +1,14 @@
 // Signatures. Arbitrary Authorization headers, targets and dates are refused, and the error reveals
 // no secret. The same request with a correct signature is accepted and has the same canonical form.
 //
-//   input := lines "target", "authorization", "x-amz-date", "date", then the body
+//   input := lines "target", "authorization", "x-amz-date", "date", then the body, which is also
+//            a session token
 #include "node/gateway/signature.h"
 
 #include <string>
 
 #include "node/gateway/sigv4.h"
+#include "partition/auth/keys.h"
 #include "tests/fuzz/fuzz.h"
 
 namespace {
@@ -69,5 +71,12 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   CheckRefused(verifier, request);
   FUZZ_CHECK(std::holds_alternative<Caller>(open.Verify(request, kNow)));
   CheckSigned(verifier, request);
+  static SignatureVerifier closed(std::nullopt);
+  static const auto cluster_keys = std::make_shared<const auth::Keys>(
+      command::Keyring(), AccessKeys{{"AKIDEXAMPLE", kSecret}}, /*require=*/true);
+  closed.UseClusterKeys(cluster_keys);
+  CheckSigned(closed, request);
+  request.headers.emplace_back("x-amz-security-token", in);
+  CheckRefused(closed, request);
   return 0;
 }
