@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Runs the simulation and real faults for hours, in short rounds that add up over any number of starts.
 
-You can interrupt it at any time: only the current round is lost. Build first, with tests/run.
+You can interrupt it at any time: only the current round is lost. Several may run at once. Build first, with tests/run.
+Commit the ledger, so that the hours of different machines add up.
 Exit codes: 0 the goals are reached; 1 a failure is open; 2 it cannot run; 3 hours are still missing.
 """
 
@@ -17,6 +18,7 @@ import signal
 import subprocess
 import sys
 import time
+from collections.abc import Iterator
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SIMULATION = "sim_random"
@@ -38,27 +40,46 @@ class Round:
 
 
 class Ledger:
-    """All rounds so far, numbered from 0. A failed one has a log beside the ledger."""
+    """All rounds so far, numbered from 0. The passed ones of a suite and commit count as one."""
 
-    def __init__(self, folder: pathlib.Path) -> None:
-        self.file = folder / "ledger.json"
-        self.rounds = [Round(**row) for row in json.loads(self.file.read_bytes())] if self.file.exists() else []
+    def __init__(self, file: pathlib.Path) -> None:
+        self.file = file
+        lines = file.read_text(encoding="utf-8").splitlines() if file.exists() else []
+        self.rounds = [Round(**json.loads(line)) for line in lines]
+
+    def add(self, done: Round) -> None:
+        for known in self.rounds:
+            if done.passed and known.passed and (known.suite, known.commit) == (done.suite, done.commit):
+                known.seconds = round(known.seconds + done.seconds, 3)
+                return
+        self.rounds.append(done)
 
     def save(self) -> None:
         with open(self.file.with_suffix(".new"), "w", encoding="utf-8") as new:
-            json.dump([dataclasses.asdict(done) for done in self.rounds], new, indent=1)
+            new.writelines(json.dumps(dataclasses.asdict(done)) + "\n" for done in self.rounds)
             new.flush()
             os.fsync(new)
         os.replace(new.name, self.file)
-
-    def log_of(self, number: int) -> pathlib.Path:
-        return self.file.with_name(f"round-{number}.log")
 
     def hours(self, simulated: bool) -> float:
         return sum(done.seconds for done in self.rounds if (done.suite == SIMULATION) == simulated) / 3600
 
     def open_failures(self) -> list[int]:
         return [number for number, done in enumerate(self.rounds) if not done.passed and not done.mended]
+
+
+@contextlib.contextmanager
+def changed_ledger(options: argparse.Namespace) -> Iterator[Ledger]:
+    """Other runs wait until it is saved."""
+    with open(options.folder / "lock", "wb") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        ledger = Ledger(options.ledger)
+        yield ledger
+        ledger.save()
+
+
+def log_of(number: int, options: argparse.Namespace) -> pathlib.Path:
+    return options.folder / f"round-{number}.log"
 
 
 def execute(suite: str, log: pathlib.Path, options: argparse.Namespace) -> bool:
@@ -80,8 +101,7 @@ def execute(suite: str, log: pathlib.Path, options: argparse.Namespace) -> bool:
 
 
 def run_round(suite: str, log: pathlib.Path, options: argparse.Namespace) -> Round:
-    commit = subprocess.run(["git", "-C", ROOT, "describe", "--always", "--dirty"],
-                            capture_output=True, text=True, check=False).stdout.strip()
+    commit = subprocess.run(["git", "-C", ROOT, "describe", "--always"], capture_output=True, text=True, check=False).stdout.strip()
     passed = execute(suite, log, options)
     said = log.read_text(encoding="utf-8", errors="replace")
     if suite == SIMULATION:
@@ -89,7 +109,6 @@ def run_round(suite: str, log: pathlib.Path, options: argparse.Namespace) -> Rou
     else:  # Skipped tests do not count.
         seconds = sum(map(int, re.findall(r"\[ +OK \] .*\((\d+) ms\)", said))) / 1000
     if passed and seconds > 0:
-        log.unlink()
         return Round(suite, commit, True, seconds)
     seed = re.search(r"FASTPATH_SEED=(\d+)", said)
     return Round(suite, commit, False, 0, seed[1] if seed else "")
@@ -103,7 +122,8 @@ def next_suite(ledger: Ledger, options: argparse.Namespace) -> str | None:
         return None
     if simulated <= real:
         return SIMULATION
-    return min(FAULTS, key=lambda suite: sum(done.suite == suite for done in ledger.rounds))
+    return min(FAULTS, key=lambda suite: sum(done.seconds if done.passed else options.round_seconds
+                                             for done in ledger.rounds if done.suite == suite))
 
 
 def progress(ledger: Ledger, options: argparse.Namespace) -> str:
@@ -111,12 +131,18 @@ def progress(ledger: Ledger, options: argparse.Namespace) -> str:
             f"{ledger.hours(False):.3f} of {options.fault_hours:g} hours of real faults")
 
 
-def soak(ledger: Ledger, options: argparse.Namespace) -> None:
+def soak(options: argparse.Namespace) -> None:
+    ledger, log = Ledger(options.ledger), options.folder / f"running-{os.getpid()}.log"
     until = time.monotonic() + 60 * options.minutes
     while (suite := next_suite(ledger, options)) and len(ledger.open_failures()) < OPEN_FAILURES_LIMIT:
-        done = run_round(suite, ledger.log_of(len(ledger.rounds)), options)
-        ledger.rounds.append(done)
-        ledger.save()
+        try:
+            done = run_round(suite, log, options)
+            with changed_ledger(options) as ledger:
+                if not done.passed:
+                    log.rename(log_of(len(ledger.rounds), options))
+                ledger.add(done)
+        finally:
+            log.unlink(missing_ok=True)
         print(f"{suite} {'passed' if done.passed else 'FAILED'}; {progress(ledger, options)}", flush=True)
         if time.monotonic() >= until:
             return
@@ -126,15 +152,14 @@ def mend(ledger: Ledger, number: str, note: str) -> None:
     if number not in map(str, ledger.open_failures()) or not note:
         raise ValueError("--mended needs the round of an open failure, and a note")
     ledger.rounds[int(number)].mended = note
-    ledger.save()
 
 
 def report(ledger: Ledger, options: argparse.Namespace) -> int:
-    print(f"in all: {progress(ledger, options)}; rounds: {len(ledger.rounds)}")
+    print(f"in all: {progress(ledger, options)}")
     for number, done in enumerate(ledger.rounds):
         if not done.passed:
             seed = f"FASTPATH_SEED={done.seed} " if done.seed else ""
-            state = f"mended: {done.mended}" if done.mended else f"OPEN, see {ledger.log_of(number)}"
+            state = f"mended: {done.mended}" if done.mended else f"OPEN, see {log_of(number, options)}"
             print(f"round {number} failed at {done.commit}: {seed}{options.bin / done.suite}\n  {state}")
     return 1 if ledger.open_failures() else 3 if next_suite(ledger, options) else 0
 
@@ -145,7 +170,8 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--fault-hours", type=float, default=3, help="the goal (3)")
     parser.add_argument("--minutes", type=float, default=float("inf"), help="begin no further round after this time")
     parser.add_argument("--round-seconds", type=int, default=60, help="length of a round of the simulation (60)")
-    parser.add_argument("--folder", type=pathlib.Path, default=ROOT / ".build/soak", help="for the ledger and logs")
+    parser.add_argument("--folder", type=pathlib.Path, default=ROOT / ".build/soak", help="for logs and data")
+    parser.add_argument("--ledger", type=pathlib.Path, default=ROOT / "tests/soak/ledger.jsonl", help="the rounds so far")
     parser.add_argument("--bin", type=pathlib.Path, default=ROOT / ".build/release/bin", help="the built suites")
     parser.add_argument("--status", action="store_true", help="only show the hours and failures")
     parser.add_argument("--mended", nargs=2, metavar=("ROUND", "NOTE"), help="close a failure, and say how")
@@ -156,16 +182,13 @@ def main(options: argparse.Namespace) -> int:
     if not options.status:
         signal.signal(signal.SIGTERM, signal.default_int_handler)
         options.folder.mkdir(parents=True, exist_ok=True)
-        with open(options.folder / "lock", "wb") as lock, contextlib.suppress(KeyboardInterrupt):
-            try:
-                fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            except BlockingIOError:
-                raise ValueError(f"another run uses {options.folder}") from None
-            if options.mended:
-                mend(Ledger(options.folder), *options.mended)
-            else:
-                soak(Ledger(options.folder), options)
-    return report(Ledger(options.folder), options)
+        if options.mended:
+            with changed_ledger(options) as ledger:
+                mend(ledger, *options.mended)
+        else:
+            with contextlib.suppress(KeyboardInterrupt):
+                soak(options)
+    return report(Ledger(options.ledger), options)
 
 
 if __name__ == "__main__":

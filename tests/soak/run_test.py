@@ -1,5 +1,6 @@
 """The bookkeeping of run.py, with scripts in place of the suites."""
 
+import concurrent.futures
 import pathlib
 import subprocess
 import sys
@@ -17,7 +18,8 @@ class Soak(unittest.TestCase):
 
     def expect(self, code, text, *arguments):
         done = subprocess.run([sys.executable, pathlib.Path(__file__).with_name("run.py"), "--bin", self.folder,
-                               "--folder", self.folder, "--simulated-hours=2", "--fault-hours=0", *arguments],
+                               "--folder", self.folder, "--ledger", self.folder / "ledger",
+                               "--simulated-hours=2", "--fault-hours=0", *arguments],
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         self.assertIn(text, done.stdout)
         self.assertEqual(done.returncode, code)
@@ -28,7 +30,14 @@ class Soak(unittest.TestCase):
         self.suite("sim_random", "echo 9 runs, 3600 simulated seconds; kill $PPID; sleep 5")
         self.expect(3, "in all: 1.00 of 2")
         self.suite("sim_random", "echo 9 runs, 1800 simulated seconds")
-        self.expect(0, "rounds: 3")
+        self.expect(0, "in all: 2.00 of 2")
+        self.assertEqual(len((self.folder / "ledger").read_text().splitlines()), 1)
+
+    def test_hours_of_runs_at_the_same_time_add_up(self):
+        self.suite("sim_random", "touch began-$$; until [ $(ls began-* | wc -l) = 2 ]; do sleep 0.01; done; echo 1800 simulated seconds")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            list(pool.map(lambda _: self.expect(3, "passed", "--minutes=0"), range(2)))
+        self.expect(3, "in all: 1.00 of 2", "--status")
 
     def test_a_failing_seed_stays_open_until_it_is_mended(self):
         self.suite("sim_random", "echo FASTPATH_SEED=4711 shows it again, 3600 simulated seconds; exit 1")
