@@ -95,14 +95,18 @@ quietly() {
   fi
 }
 
+# share_objects FOLDER: with ccache, builds below it share compiled objects with this user's other builds.
+share_objects() {
+  export CCACHE_BASEDIR=$1 CCACHE_NOHASHDIR=1
+  export CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime
+}
+
 # build PRESET [TARGET...]: configures and builds; without TARGET all targets. It runs in a subshell, so the
 # caller's folder stays the same.
 build() (
   local preset=$1
   shift
-  # With ccache all checkouts of this user share compiled objects.
-  export CCACHE_BASEDIR=$root CCACHE_NOHASHDIR=1
-  export CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime
+  share_objects "$root"
   cd "$root" || die "cannot enter $root"
   quietly ".build/$preset-configure.log" cmake --preset "$preset"
   say "building ($preset)"

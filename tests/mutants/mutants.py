@@ -133,7 +133,7 @@ class Suites:
         test = self.tests[suite]
         properties = {each["name"]: each["value"] for each in test["properties"]}
         environment = dict(os.environ, GTEST_FAIL_FAST="1", GTEST_FILTER=tests or "*",
-                           FASTPATH_MUTANT=mutant,
+                           FASTPATH_MUTANT=mutant, FASTPATH_SIM_SECONDS="60",
                            **dict(each.split("=", 1) for each in properties.get("ENVIRONMENT", [])))
         log = self.logs / f"{mutant or 'none'}-{suite}.log"
         begin = time.monotonic()

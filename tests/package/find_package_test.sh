@@ -5,9 +5,7 @@ set -euo pipefail
 # shellcheck source=tests/cluster/lib.sh
 source "$(dirname "${BASH_SOURCE[0]}")/../cluster/lib.sh"
 build=$3 cmake=$4
-# With ccache, runs in different folders share the objects of unchanged sources.
-export CCACHE_BASEDIR=$work CCACHE_NOHASHDIR=1
-export CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime
+share_objects "$work"
 
 step 'install'
 "$cmake" --install "$build" --prefix "$work/prefix" --component dev >/dev/null

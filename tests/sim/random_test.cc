@@ -1,4 +1,4 @@
-// Fresh seeds for a minute. A failure prints its seed and scenario; set
+// Fresh seeds for 20 s. A failure prints its seed and scenario; set
 // FASTPATH_SEED to run that one again, FASTPATH_SIM_SECONDS for another length.
 #include <gtest/gtest.h>
 #include <inttypes.h>
@@ -58,7 +58,7 @@ bool RunOne(uint64_t seed, Totals& totals) {
   return report.ok();
 }
 
-TEST(Random, FreshSeedsForAMinute) {
+TEST(Random, FreshSeeds) {
   Totals totals;
   if (const char* given = std::getenv("FASTPATH_SEED")) {
     RunOne(std::strtoull(given, nullptr, 10), totals);
@@ -66,7 +66,7 @@ TEST(Random, FreshSeedsForAMinute) {
   }
   const char* seconds = std::getenv("FASTPATH_SIM_SECONDS");
   const auto start = std::chrono::steady_clock::now();
-  const auto length = std::chrono::seconds(seconds == nullptr ? 60 : std::atoi(seconds));
+  const auto length = std::chrono::seconds(seconds == nullptr ? 20 : std::atoi(seconds));
   const uint64_t first = static_cast<uint64_t>(std::chrono::system_clock::now().time_since_epoch() /
                                                std::chrono::microseconds(1));
   std::cout << "first seed " << first << std::endl;

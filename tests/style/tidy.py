@@ -1,6 +1,9 @@
 #!/usr/bin/env python3
 """Runs clang-tidy on the C++ files that changed since the commit in tidy_since.txt.
 
+It also shows that a changed header compiles alone. A header with a source is that source's first include; any other
+one is parsed by itself.
+
 A pass over all files takes too long for every test run. After a clean pass with --all on a committed
 tree, this script writes that commit into tidy_since.txt; commit the file then.
 
@@ -60,16 +63,16 @@ def all_jobs(tree: style.Tree, build: Path) -> list[Job]:
     return list(jobs.values())
 
 
-def sources_for(tree: style.Tree, changed: set[str], built: set[str]) -> set[str]:
-    """The changed sources, and for each changed header one source that includes it."""
+def jobs_for(tree: style.Tree, changed: set[str], built: list[Job]) -> list[Job]:
+    """The changed sources and those of changed headers; each other changed header alone, with the flags of a user."""
+    chosen = {re.sub(r"\.h$", ".cc", path) for path in changed}
+    jobs = [Job(job.flags, sources) for job in built if (sources := [path for path in job.sources if path in chosen])]
     includes = {path: names.includes_of(tree.text(path)) for path in tree.sources()}
-    reached = {path: names.reach(path, includes) for path in built}
-    chosen = changed & built
+    reached = [(job, {name for path in job.sources for name in names.reach(path, includes)}) for job in built]
     for header in sorted(changed.intersection(tree.sources(".h"))):
-        users = sorted(path for path in built if header in reached[path])
-        if chosen.isdisjoint(users):
-            chosen.update(users[:1])
-    return chosen
+        if header[:-len(".h")] + ".cc" not in includes:
+            jobs += [Job(job.flags, [header]) for job, headers in reached if header in headers][:1]
+    return jobs
 
 
 def run(tree: style.Tree, job: Job) -> str:
@@ -83,15 +86,13 @@ def run(tree: style.Tree, job: Job) -> str:
 
 
 def check(tree: style.Tree, build: Path, changed: set[str]) -> bool:
-    jobs = all_jobs(tree, build)
-    chosen = sources_for(tree, changed, {path for job in jobs for path in job.sources})
-    jobs = [Job(job.flags, sources) for job in jobs if (sources := [path for path in job.sources if path in chosen])]
+    jobs = jobs_for(tree, changed, all_jobs(tree, build))
     failed = 0
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         for number, (job, findings) in enumerate(zip(jobs, pool.map(lambda job: run(tree, job), jobs)), 1):
             print(f"[{number}/{len(jobs)}] {os.path.commonpath(job.sources)}\n{findings}", end="", flush=True)
             failed += bool(findings)
-    print(f"tidy: {len(chosen)} sources in {len(jobs)} units, {failed} units with findings")
+    print(f"tidy: {sum(len(job.sources) for job in jobs)} files in {len(jobs)} units, {failed} units with findings")
     return failed == 0
 
 
