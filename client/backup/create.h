@@ -12,7 +12,7 @@
 
 namespace fastpath::client::backup {
 
-inline constexpr uint64_t kBackupBytesPerSecond = 20'000'000;
+inline constexpr uint64_t kBackupBytesPerSecond = 16'000'000;
 
 struct CreateOptions {
   std::vector<std::string> tables;   // Empty: all.

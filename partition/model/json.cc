@@ -1,5 +1,6 @@
 #include "partition/model/json.h"
 
+#include <algorithm>
 #include <cstdio>
 
 #include "absl/strings/escaping.h"
@@ -7,34 +8,26 @@
 namespace fastpath::model {
 namespace {
 
+void AppendEscaped(std::string& out, char c) {
+  constexpr std::string_view kNamed = "\"\\\n\r\t";
+  if (const size_t named = kNamed.find(c); named != std::string_view::npos) {
+    out.append({'\\', "\"\\nrt"[named]});
+    return;
+  }
+  char escaped[8];
+  std::snprintf(escaped, sizeof(escaped), "\\u%04x", static_cast<unsigned>(c));
+  out += escaped;
+}
+
+// Most texts need no escape, so they are copied in one piece.
 void AppendQuoted(std::string& out, std::string_view text) {
+  const auto is_special = [](unsigned char c) { return c < 0x20 || c == '"' || c == '\\'; };
   out += '"';
-  for (char c : text) {
-    switch (c) {
-      case '"':
-        out += "\\\"";
-        break;
-      case '\\':
-        out += "\\\\";
-        break;
-      case '\n':
-        out += "\\n";
-        break;
-      case '\r':
-        out += "\\r";
-        break;
-      case '\t':
-        out += "\\t";
-        break;
-      default:
-        if (static_cast<unsigned char>(c) < 0x20) {
-          char escaped[8];
-          std::snprintf(escaped, sizeof(escaped), "\\u%04x", static_cast<unsigned>(c));
-          out += escaped;
-        } else {
-          out += c;
-        }
-    }
+  for (auto next = text.begin(); next != text.end();) {
+    const auto special = std::find_if(next, text.end(), is_special);
+    out.append(next, special);
+    next = special;
+    if (next != text.end()) AppendEscaped(out, *next++);
   }
   out += '"';
 }
