@@ -368,7 +368,7 @@ void Router::FromMeta(ReplyDone done, MetaAnswer answer) {
 }
 
 void Router::DescribeTable(const api::DescribeTableRequest& describe, ReplyDone done) {
-  FromMeta(std::move(done), [this, name = describe.name()](const Replica& meta, ReplyDone& done) {
+  FromMeta(std::move(done), [name = describe.name()](const Replica& meta, ReplyDone& done) {
     for (const api::Table& table : meta.machine()->map().tables()) {
       if (table.name() != name) continue;
       api::Reply reply;

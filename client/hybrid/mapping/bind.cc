@@ -2,9 +2,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/mapping/mapping.h"
 #include "client/hybrid/mapping/suggest.h"
+#include "partition/model/encoded.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -134,6 +136,10 @@ class BoundMapping::Binder {
   }
 
   absl::Status Add(const AttributeRule& rule) {
+    if (!model::IsUtf8(rule.attribute)) {
+      return Refuse(rule.place, absl::StrCat("the name of column \"", absl::CHexEscape(rule.column),
+                                             "\" is not UTF-8: rename the column"));
+    }
     const absl::StatusOr<size_t> index = Find(rule.column, rule.place);
     if (!index.ok()) return index.status();
     const char* remedy = mapping().attributes
