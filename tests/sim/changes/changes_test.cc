@@ -289,10 +289,14 @@ TEST(Streams, ADeposedLeaderDoesNotSayThatNothingHappened) {
   StartWatched(simulation, {"stream {}"});
   const size_t old = LeaderOf(simulation, 1).value();
   const uint32_t id = simulation.cluster().StatusOf(old).node();
-  simulation.cluster().Kill(old, Death::kProcess);
+  for (const size_t other : {(old + 1) % 3, (old + 2) % 3}) {
+    simulation.fabric().Block(simulation.cluster().host(old), simulation.cluster().host(other));
+    simulation.fabric().Block(simulation.cluster().host(other), simulation.cluster().host(old));
+  }
   EXPECT_TRUE(Ok(simulation.Ask(WatchedPut("a", "1"), Target::Key(), kPatience)));
-  for (size_t node = 0; node < 3; ++node) simulation.cluster().Kill(node, Death::kProcess);
-  simulation.cluster().Start(old);
+  for (const size_t other : {(old + 1) % 3, (old + 2) % 3}) {
+    simulation.cluster().Kill(other, Death::kProcess);
+  }
   EXPECT_FALSE(Ok(simulation.Ask(StreamRead(1, 0), Target::Node(id), 5 * kSecond)));
   ExpectConsistent(simulation);
 }
