@@ -21,29 +21,29 @@ void Node::Shutdown(std::function<void()> done) {
   if (!running_ || failed_) return drained_();
   router_->StartDraining();
   reporter_->Stopping();
-  Drain(ports_.clock->Monotonic() + kHandOver_us);
+  const Micros now = ports_.clock->Monotonic();
+  Drain(now + kHandOver_us, now);
 }
 
-// Asks again at every poll: a transfer may be refused, or leadership may return.
-void Node::Drain(Micros give_up) {
-  const Micros now = ports_.clock->Monotonic();
+// False: this node leads no group that another voter could lead.
+bool Node::HandOver() {
   bool leads = false;
   for (const auto& [group, replica] : shard_->replicas()) {
     if (!replica->leader() || replica->stopped()) continue;
-    if (replica->raft().configuration().voters.size() < 2) continue;  // No other voter.
+    if (replica->raft().configuration().voters.size() < 2) continue;
     leads = true;
     replica->StepAside();
   }
-  if (!leads || now >= give_up) return WaitForAnswers(now + kAnswers_us);
-  ports_.executor->At(now + kPoll_us, lifetime_.Guard([this, give_up] { Drain(give_up); }));
+  return leads;
 }
 
-void Node::WaitForAnswers(Micros give_up) {
+// Asks again at every poll: a transfer may be refused, and leadership may return until meta has
+// heard that this node stops.
+void Node::Drain(Micros give_up, Micros led_at) {
   const Micros now = ports_.clock->Monotonic();
-  const bool settled = now >= give_up - kAnswers_us + kSettle_us;
-  if ((server_->in_flight() > 0 || !settled) && now < give_up) {
-    ports_.executor->At(now + kPoll_us,
-                        lifetime_.Guard([this, give_up] { WaitForAnswers(give_up); }));
+  if (now < give_up && HandOver()) led_at = now;
+  if (now < led_at + (server_->in_flight() > 0 ? kAnswers_us : kSettle_us)) {
+    ports_.executor->At(now + kPoll_us, lifetime_.Guard([=, this] { Drain(give_up, led_at); }));
     return;
   }
   auto drained = lifetime_.Guard([this](absl::Status) {

@@ -131,8 +131,8 @@ class Node {
   void AwaitWalks(const Awaited& awaited, Awaiter awaiter);
   void AnswerWalked(raft::GroupId group);
 
-  void Drain(Micros give_up);
-  void WaitForAnswers(Micros give_up);
+  bool HandOver();
+  void Drain(Micros give_up, Micros led_at);
 
   const NodeOptions options_;
   const Ports ports_;
