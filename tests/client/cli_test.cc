@@ -76,6 +76,20 @@ TEST_F(CliTest, AMoveThatCannotAdvanceEndsTheWait) {
               HasSubstr("not done: group 3 has no leader"));
 }
 
+// Otherwise a `remove` right after it is refused for lack of nodes.
+TEST_F(CliTest, AddWithoutWaitingStillWaitsUntilMetaHasHeardTheNode) {
+  std::atomic<int> asked = 0;
+  server.Intercept([&](const api::Request& request, api::Reply& reply) {
+    if (!request.has_cluster()) return false;
+    api::ClusterResult::NodeStatus& node = *reply.mutable_cluster()->add_nodes();
+    node.mutable_settings()->set_node(5);
+    node.set_live(++asked >= 3);
+    return true;
+  });
+  EXPECT_EQ(Fastpath("cluster add --no-wait 5", "timeout 60").code, 0);
+  EXPECT_EQ(asked, 3);
+}
+
 TEST_F(CliTest, ItemsGoInAndOut) {
   CreateTable();
   EXPECT_EQ(Fastpath(R"(item put books '{"id":"a","n":12345678901234567890}')").code, 0);

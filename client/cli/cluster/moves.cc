@@ -52,6 +52,13 @@ bool Reached(const api::ClusterRequest::SetState& asked, const api::ClusterResul
   });
 }
 
+bool AllAnswer(const api::ClusterRequest::SetState& asked, const api::ClusterResult& now) {
+  return std::all_of(asked.nodes().begin(), asked.nodes().end(), [&](uint32_t node) {
+    const api::ClusterResult::NodeStatus* share = ShareOf(now, node);
+    return share == nullptr || share->live();
+  });
+}
+
 // Changes while any move advances.
 std::pair<int, uint64_t> HeadwayOf(const api::ClusterResult& result) {
   uint64_t copied = 0;
@@ -75,8 +82,9 @@ std::string Obstacle(const api::ClusterRequest::SetState& asked, const api::Clus
   return moves_advance ? "" : now.waits_for();
 }
 
-// Moves may take hours, so --timeout only limits the time in which nothing can move.
-Exit WatchMoves(Context& context, const api::ClusterRequest::SetState& asked,
+// Moves may take hours, so --timeout only limits the time in which nothing can move. With `no_wait`
+// it only waits until added nodes answer: before that, the next command could not count on them.
+Exit WatchMoves(Context& context, const api::ClusterRequest::SetState& asked, bool no_wait,
                 api::ClusterResult& result) {
   auto unhindered = std::chrono::steady_clock::now();
   auto next_line = unhindered;
@@ -87,7 +95,7 @@ Exit WatchMoves(Context& context, const api::ClusterRequest::SetState& asked,
     const bool advance = std::exchange(headway, HeadwayOf(result)) != HeadwayOf(result);
     const std::string obstacle = Obstacle(asked, result, advance);
     const bool may_end = obstacle.empty() || asked.state() != api::NodeSettings::SERVING;
-    if (may_end && Reached(asked, result)) return kOk;
+    if (no_wait ? AllAnswer(asked, result) : may_end && Reached(asked, result)) return kOk;
     if (obstacle.empty()) unhindered = now;
     if (now - unhindered > context.timeout()) {
       PrintError(absl::StrCat("not done: ", obstacle, "; the cluster goes on when it can"));
@@ -110,10 +118,11 @@ Exit ChangeCluster(Context& context, api::ClusterRequest request, const MoveOpti
   Result<api::ClusterResult> answer = context.client().ManageCluster(request).Wait();
   if (!answer.ok()) return Report(context, answer.failure());
   api::ClusterResult result = *std::move(answer);
-  if (!options.dry_run && !options.no_wait && !options.pause) {
-    if (const Exit exit = WatchMoves(context, request.set_state(), result); exit != kOk)
-      return exit;
-    std::this_thread::sleep_for(kMapSpreads);
+  const bool adds = request.set_state().state() == api::NodeSettings::SERVING;
+  if (!options.dry_run && !options.pause && (adds || !options.no_wait)) {
+    const Exit exit = WatchMoves(context, request.set_state(), options.no_wait, result);
+    if (exit != kOk) return exit;
+    if (!options.no_wait) std::this_thread::sleep_for(kMapSpreads);
   }
   if (context.json) {
     JsonWriter json;
