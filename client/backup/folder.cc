@@ -145,24 +145,25 @@ absl::Status DeleteBackup(const FilePath& backup) {
   return RemoveAll(failed ? backup : doomed);
 }
 
-absl::StatusOr<std::vector<FilePath>> DeleteOldBackups(const FilePath& folder, const Manifest& made,
-                                                       size_t keep) {
+absl::Status DeleteOldBackups(const FilePath& folder, const Manifest& made, size_t keep,
+                              absl::FunctionRef<void(const FilePath&)> deleted) {
   const auto all = ListBackups(folder);
   if (!all.ok()) return all.status();
   for (const std::string& name : NamesIn(folder).value_or(std::vector<std::string>())) {
     const std::string id = name.substr(0, kIdBytes);
     if (IsId(id) && name == id + kDeletedSuffix) RemoveAll(folder / name).IgnoreError();
   }
-  std::vector<FilePath> deleted;
+  absl::Status failure;
   size_t kept = 1;
   for (auto old = all->rbegin(); old != all->rend(); ++old) {
     if (!old->complete() || !SameSeries(made, *old->manifest)) continue;
     if (old->manifest->id() == made.id() || ++kept <= keep) continue;
+    if (old->manifest->moment() > made.moment()) continue;
     const absl::Status status = DeleteBackup(old->path);
-    if (status.ok()) deleted.push_back(old->path);
-    if (!status.ok() && !absl::IsAborted(status)) return status;
+    if (status.ok()) deleted(old->path);
+    if (!absl::IsAborted(status)) failure.Update(status);
   }
-  return deleted;
+  return failure;
 }
 
 }  // namespace fastpath::client::backup

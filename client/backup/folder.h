@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "client/backup/cluster.h"
 #include "client/backup/disk.h"
 #include "client/backup/manifest.pb.h"
@@ -53,9 +54,9 @@ absl::StatusOr<FilePath> ChooseBackup(const FilePath& path);
 
 // Aborted: it is being written or read.
 absl::Status DeleteBackup(const FilePath& backup);
-// Deletes the complete backups of a series, except `made` and the `keep` - 1 newest others. Skips
-// those in use. Returns the deleted ones.
-absl::StatusOr<std::vector<FilePath>> DeleteOldBackups(const FilePath& folder, const Manifest& made,
-                                                       size_t keep);
+// Deletes the complete backups of a series that are older than `made`, except those among the
+// `keep` - 1 newest others. Skips those in use. Goes on after a failure, and returns the first.
+absl::Status DeleteOldBackups(const FilePath& folder, const Manifest& made, size_t keep,
+                              absl::FunctionRef<void(const FilePath&)> deleted);
 
 }  // namespace fastpath::client::backup

@@ -113,18 +113,22 @@ void PrintDone(const Context& context, const BackupArguments& arguments, const c
   std::fflush(stdout);
 }
 
-// No backup is deleted before the new one has been read back.
-absl::Status Retain(const FilePath& made, const BackupArguments& arguments) {
-  BackupProgress progress(arguments.quiet);
+absl::Status ReadBack(const FilePath& made, BackupProgress& progress) {
   const auto opened = backup::OpenBackup::At(made);
   if (!opened.ok()) return opened.status();
-  absl::Status sound =
-      backup::Verify(*opened, backup::AllTablesOf(opened->manifest), progress.Of("verifying"));
-  if (!sound.ok()) return sound;
-  const auto deleted = backup::DeleteOldBackups(arguments.path, opened->manifest, arguments.keep);
-  if (!deleted.ok()) return deleted.status();
-  for (const FilePath& old : *deleted) progress.Remark("deleted " + old.string());
-  return absl::OkStatus();
+  return backup::Verify(*opened, backup::AllTablesOf(opened->manifest), progress.Of("verifying"));
+}
+
+// No backup is deleted before the new one has been read back. If that fails, the new one is
+// deleted: later it would count among the kept ones.
+absl::Status Retain(const FilePath& path, const backup::Manifest& made,
+                    const BackupArguments& arguments) {
+  BackupProgress progress(arguments.quiet);
+  const auto deleted = [&](const FilePath& gone) { progress.Remark("deleted " + gone.string()); };
+  absl::Status sound = ReadBack(path, progress);
+  if (sound.ok()) return backup::DeleteOldBackups(arguments.path, made, arguments.keep, deleted);
+  if (backup::DeleteBackup(path).ok()) deleted(path);
+  return sound;
 }
 
 Exit CreateOnce(Context& context, const BackupArguments& arguments,
@@ -141,7 +145,8 @@ Exit CreateOnce(Context& context, const BackupArguments& arguments,
   progress.Clear();
   if (!made.ok()) return BackupFailed(made.status());
   const FilePath path = FilePath(arguments.path) / made->id();
-  const absl::Status retained = arguments.keep > 0 ? Retain(path, arguments) : absl::OkStatus();
+  const absl::Status retained =
+      arguments.keep > 0 ? Retain(path, *made, arguments) : absl::OkStatus();
   if (!retained.ok()) return BackupFailed(retained);
   PrintDone(context, arguments, "created", path, *made, backup::AllTablesOf(*made));
   return kOk;
@@ -160,8 +165,8 @@ Micros LastMoment(backup::Cluster& cluster, const BackupArguments& arguments) {
   return static_cast<Micros>(last);
 }
 
-// A restart keeps the schedule. Otherwise a program that crashes often would replace all old
-// backups by new ones.
+// After a restart or a failure, the newest backup says when the next is due. Otherwise a program
+// that crashes or fails often would replace all old backups by new ones.
 Exit CreateBackups(Context& context, const BackupArguments& arguments) {
   if (arguments.every.empty()) return CreateOnce(context, arguments);
   absl::Duration every;
@@ -173,14 +178,18 @@ Exit CreateBackups(Context& context, const BackupArguments& arguments) {
   if (absl::Status made = backup::MakeFolder(arguments.path); !made.ok()) return BackupFailed(made);
   const Micros period = absl::ToInt64Microseconds(every);
   backup::ThreadCluster cluster(context.client());
-  Micros pause = std::min(period, LastMoment(cluster, arguments) + period - cluster.Wall());
+  const auto until_due = [&] {
+    return std::min(period, LastMoment(cluster, arguments) + period - cluster.Wall());
+  };
+  Micros pause = until_due();
   while (true) {
     const auto next = static_cast<uint64_t>(cluster.Wall() + std::max<Micros>(pause, 0));
     BackupProgress(arguments.quiet).Remark("the next backup begins at " + backup::TimeText(next));
     cluster.Sleep(pause).IgnoreError();
     const Micros due = cluster.Monotonic() + period;
     const bool made = CreateOnce(context, arguments) == kOk;
-    pause = made ? due - cluster.Monotonic() : std::min(period, kRetryAfter_us);
+    pause =
+        made ? due - cluster.Monotonic() : std::max(until_due(), std::min(period, kRetryAfter_us));
   }
 }
 

@@ -30,6 +30,16 @@ def back_up(table, folder=None, *options):
     return pathlib.Path(said("backup", "create", folder or new_folder(), "--table", table, *options)["path"])
 
 
+def rewrite_manifest(backup, pattern, replacement):
+    manifest = backup / "backup.json"
+    contents = re.sub(pattern, replacement, json.dumps(json.loads(manifest.read_text())["contents"]))
+    manifest.write_text(f'{{"md5":"{hashlib.md5(contents.encode()).hexdigest()}","contents":{contents}}}\n')
+
+
+def paths_in(folder):
+    return [pathlib.Path(each["path"]) for each in said("backup", "list", folder)]
+
+
 @contextlib.contextmanager
 def killed_at_the_end(*arguments):
     with subprocess.Popen(cluster().command(*arguments), stdout=subprocess.PIPE, stderr=subprocess.PIPE,
@@ -38,6 +48,13 @@ def killed_at_the_end(*arguments):
             yield process
         finally:
             process.kill()
+
+
+def interrupt(table, folder):
+    """Kills a backup when it has a whole file, and returns its path."""
+    with killed_at_the_end("backup", "create", folder, "--table", table, "--rate", "0.1"):
+        wait_for(lambda: any(each["state"] == "running" and each.get("items") for each in said("backup", "list", folder)))
+    return paths_in(folder)[-1]
 
 
 class BackupCommands(GatewayTest):
@@ -97,17 +114,14 @@ class BackupCommands(GatewayTest):
         self.check_fails(restore, "exists already")
 
     def test_a_manifest_names_no_file_outside_its_backup(self):
-        manifest = back_up(filled([])) / "backup.json"
-        contents = json.dumps(json.loads(manifest.read_text())["contents"]).replace("data/", "../../../")
-        manifest.write_text(f'{{"md5":"{hashlib.md5(contents.encode()).hexdigest()}","contents":{contents}}}\n')
-        self.check_fails(["backup", "verify", manifest.parent], "wrong files")
+        backup = back_up(filled([]))
+        rewrite_manifest(backup, "data/", "../../../")
+        self.check_fails(["backup", "verify", backup], "wrong files")
 
     def test_a_killed_backup_and_a_killed_restore_go_on(self):
         items, folder = numbered(2000, 1000), new_folder()
         table = filled(items)
-        with killed_at_the_end("backup", "create", folder, "--table", table, "--rate", "0.1"):
-            wait_for(lambda: any(each.get("items") for each in said("backup", "list", folder)))
-            self.assertEqual(said("backup", "list", folder)[0]["state"], "running")
+        interrupt(table, folder)
         (begun,) = said("backup", "list", folder)
         self.assertEqual(begun["state"], "interrupted")
         self.check_fails(["backup", "restore", begun["path"]], "unfinished")
@@ -139,9 +153,43 @@ class BackupCommands(GatewayTest):
         self.assertFalse(first.exists())
         first.with_suffix(".deleted").mkdir(exist_ok=True)  # As after a crash.
         last = [back_up(table, folder, "--keep", "2") for _ in range(2)]
-        self.assertEqual([each["path"] for each in said("backup", "list", folder)], list(map(str, [others, *last])))
+        self.assertEqual(paths_in(folder), [others, *last])
         self.assertFalse(first.with_suffix(".deleted").exists())
         do("backup", "verify", renamed)
+
+    def test_a_backup_that_cannot_be_deleted_neither_hurries_the_schedule_nor_shields_older_ones(self):
+        table, folder = filled([]), new_folder()
+        older, stuck = back_up(table, folder), back_up(table, folder)
+        for backup in (older, stuck):
+            rewrite_manifest(backup, r'"moment": "\d+"', '"moment": "1000000"')
+        (stuck / "_started").unlink()
+        (stuck / "_started").mkdir()
+        with killed_at_the_end("backup", "create", folder, "--table", table, "--keep", "1", "--every", "8000h") as schedule:
+            lines = iter(schedule.stderr)
+            next(lines)
+            said_until_the_next = [next(lines)]
+            while "the next backup begins" not in said_until_the_next[-1]:
+                said_until_the_next.append(next(lines))
+        made = said("backup", "list", folder)[-1]
+        self.assertNotIn(made["moment"][:7], said_until_the_next[-1])
+        self.assertIn(str(stuck), "".join(said_until_the_next))
+        self.assertEqual(paths_in(folder), [stuck, pathlib.Path(made["path"])])
+        self.check_fails(["backup", "create", folder, "--table", table, "--keep", "1"], str(stuck))
+
+    def test_a_backup_displaces_no_newer_one(self):
+        table, folder = filled(numbered(2000, 1000)), new_folder()
+        slow = interrupt(table, folder)
+        newer = pathlib.Path(shutil.move(back_up(table), folder))
+        self.assertEqual(back_up(table, folder, "--keep", "1"), slow)
+        self.assertEqual(paths_in(folder), [slow, newer])
+
+    def test_a_backup_that_does_not_read_back_is_never_among_the_kept_ones(self):
+        table, folder = filled(numbered(2000, 1000)), new_folder()
+        good = back_up(table, folder)
+        (interrupt(table, folder) / "tables" / table / "data/000001.json.gz").write_bytes(b"")
+        self.check_fails(["backup", "create", folder, "--table", table, "--keep", "2"], "000001.json.gz")
+        last = back_up(table, folder, "--keep", "2")
+        self.assertEqual(paths_in(folder), [good, last])
 
     def test_exports_and_backups_are_in_dynamodbs_format(self):
         table, folder = filled([noise(str(i)) for i in range(40)] + [EVERY_TYPE]), new_folder()
