@@ -5,6 +5,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "client/backup/export_listing.h"
 #include "client/backup/row_file.h"
 #include "partition/model/json.h"
 
@@ -44,7 +45,7 @@ std::string SummaryManifest(const Manifest& manifest, const SavedTable& table,
   json.Name("s3Bucket").String(place.bucket()).Name("s3Prefix");
   place.prefix().empty() ? json.Raw("null") : json.String(place.prefix());
   json.Name("s3SseAlgorithm").Raw("null").Name("s3SseKmsKeyId").Raw("null");
-  json.Name("manifestFilesS3Key").String(key + "/manifest-files.json");
+  json.Name("manifestFilesS3Key").String(key + "/" + kFilesManifestName);
   json.Name("billedSizeBytes").Number(totals.item_bytes).Name("itemCount").Number(totals.items);
   json.Name("outputFormat").String("DYNAMODB_JSON").Name("exportType").String("FULL_EXPORT");
   return json.EndObject().Take();
@@ -73,9 +74,9 @@ absl::Status WriteS3Manifests(const FilePath& backup, const Manifest& manifest, 
     status.Update(ReplaceFile(FolderOf(backup, manifest, table) / name, text));
     return absl::Base64Escape(file.md5());
   };
-  write("manifest-files.checksum", write("manifest-files.json", FilesManifest(table, key)));
+  write("manifest-files.checksum", write(kFilesManifestName, FilesManifest(table, key)));
   write("manifest-summary.checksum",
-        write("manifest-summary.json", SummaryManifest(manifest, table, key)));
+        write(kSummaryManifestName, SummaryManifest(manifest, table, key)));
   return status;
 }
 

@@ -704,6 +704,12 @@ TEST_F(CliTest, ImportReadsAnExportsFolder) {
   EXPECT_EQ(run.code, 0) << run.out;
   EXPECT_THAT(run.out, HasSubstr("imported 2 items"));
   EXPECT_EQ(Fastpath(R"(item get books --key '"c"')").code, 1);
+  // The manifest has lost lines.
+  SavedAs(folder + "manifest-summary.json", R"({"itemCount":5})");
+  run = Fastpath("import books " + top);
+  EXPECT_EQ(run.code, 1);
+  EXPECT_THAT(run.out, HasSubstr("its files have 2 items, and manifest-summary.json says 5"));
+  SavedAs(folder + "manifest-summary.json", R"({"itemCount":2})");
   // Some of the export's items are missing.
   SavedAs(folder + "data/a.json", "{\"Item\":{\"id\":{\"S\":\"a\"}}}\n");
   run = Fastpath("import books " + top);

@@ -1,11 +1,12 @@
-// A backup's manifest and the lines of its files; the record of a job, the names of objects, and
-// the CSV of ImportTable.
+// A backup's manifest and the lines of its files; DynamoDB's manifests; the record of a job, the
+// names of objects, and the CSV of ImportTable.
 //
 //   input := u8(modulo 4: items, fences, owed rows, CSV) text | manifest or job as JSON
-//          | "/" bucket "/" key
+//          | "/" bucket "/" key | "#" manifest-files.json ["#" manifest-summary.json]
 #include <string>
 
 #include "absl/strings/escaping.h"
+#include "client/backup/export_listing.h"
 #include "client/backup/folder.h"
 #include "client/backup/row_file.h"
 #include "node/gateway/backups/buckets.h"
@@ -32,6 +33,19 @@ void CheckManifest(const std::string& json) {
       const auto path = backup::FolderOf("/backup", manifest, table) / file.name();
       FUZZ_CHECK(path.lexically_normal().native().starts_with("/backup/"));
     }
+  }
+}
+
+void CheckListing(std::string_view text) {
+  const std::string_view files = TakeUpTo(text, text.find('#'));
+  const auto listed = backup::ParseExportListing(
+      files, text.empty() ? std::nullopt : std::optional(text.substr(1)));
+  if (!listed.ok()) {
+    FUZZ_CHECK(std::string(listed.status().message()).starts_with("manifest-"));
+    return;
+  }
+  for (const backup::ExportedFile& file : *listed) {
+    FUZZ_CHECK(("/export" / file.path).lexically_normal().parent_path() == "/export");
   }
 }
 
@@ -76,6 +90,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   std::string_view in = AsText(data, size);
   if (in.starts_with('{')) {
     CheckManifest(std::string(in));
+  } else if (in.starts_with('#')) {
+    CheckListing(in.substr(1));
   } else if (in.starts_with('/')) {
     CheckObjectName(in.substr(1));
   } else {

@@ -2,22 +2,16 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <memory>
 #include <utility>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "client/cli/import/input.h"
-#include "client/cli/json.h"
-#include "client/cli/json_cut.h"
+#include "client/backup/export_listing.h"
 
 namespace fastpath::client::cli {
 namespace {
 
 namespace fs = std::filesystem;
-
-constexpr char kManifest[] = "manifest-files.json";
-constexpr size_t kManifestBytes = 256u << 20;
 
 bool IsData(const fs::path& path) {
   std::string name = path.filename().string();
@@ -41,67 +35,19 @@ ImportFile FileAt(const fs::path& path) {
   return file;
 }
 
-absl::StatusOr<std::string> ReadAll(const fs::path& path) {
-  auto input = Input::Open(path.string(), "");
-  if (!input.ok()) return input.status();
-  while ((*input)->rest().size() < kManifestBytes && (*input)->More()) {
-  }
-  if (!(*input)->status().ok()) return Wrong(path, std::string((*input)->status().message()));
-  return std::string((*input)->rest());
-}
-
-// A text or number of a manifest's object; empty if it is not there.
-std::string TextOf(const model::Item& object, std::string_view name) {
-  const model::Value* value = object.Find(name);
-  if (value == nullptr) return "";
-  if (value->is(model::Type::kNumber)) return value->number().ToString();
-  return value->is(model::Type::kString) ? value->text() : "";
-}
-
-// Refuses an export that a table cannot be filled with.
-absl::Status CheckSummary(const fs::path& path) {
-  const auto text = ReadAll(path);
-  if (!text.ok()) return absl::OkStatus();  // People copy the data without it.
-  const auto summary = JsonParser().ParseItem(*text, Dialect::kPlain);
-  if (!summary.ok()) return Wrong(path, std::string(summary.status().message()));
-  if (TextOf(*summary, "outputFormat") == "ION") {
-    return Wrong(path, "the export is in Amazon Ion: export the table in DynamoDB JSON");
-  }
-  if (TextOf(*summary, "exportType") == "INCREMENTAL_EXPORT") {
-    return Wrong(path,
-                 "the export is an incremental one, which holds changes: import reads a "
-                 "full export");
-  }
-  return absl::OkStatus();
-}
-
-// Lines {"itemCount":8,"dataFileS3Key":"prefix/AWSDynamoDB/ID/data/NAME.json.gz",...}.
-absl::Status ReadManifest(const fs::path& path, ImportFiles& files) {
-  if (absl::Status bad = CheckSummary(path.parent_path() / "manifest-summary.json"); !bad.ok()) {
-    return bad;
-  }
-  const auto text = ReadAll(path);
-  if (!text.ok()) return text.status();
-  JsonParser parser;
-  for (std::string_view rest = *text; rest.remove_prefix(CountSpace(rest)), !rest.empty();) {
-    const std::string_view line = rest.substr(0, CutJson(rest).end);
-    rest.remove_prefix(line.size());
-    const auto entry = parser.ParseItem(line, Dialect::kPlain);
-    if (!entry.ok()) return Wrong(path, std::string(entry.status().message()));
-    const std::string name = fs::path(TextOf(*entry, "dataFileS3Key")).filename().string();
-    if (name.empty()) return Wrong(path, "it has a line without dataFileS3Key");
-    fs::path data = path.parent_path() / "data" / name;
-    if (!fs::exists(data)) data = path.parent_path() / name;
-    if (!fs::exists(data)) {
-      return Wrong(path, absl::StrCat("it lists ", name, ", which is not there: copy the whole ",
-                                      "export, and begin again"));
+absl::Status AddExport(const fs::path& manifest, ImportFiles& files) {
+  const auto exported = backup::ReadExportListing(manifest.parent_path());
+  if (!exported.ok())
+    return Wrong(manifest.parent_path(), std::string(exported.status().message()));
+  for (const backup::ExportedFile& file : *exported) {
+    std::error_code none;
+    if (!fs::exists(file.path, none)) {
+      return Wrong(manifest,
+                   absl::StrCat("it lists ", file.path.filename().string(),
+                                ", which is not there: copy the whole export, and begin again"));
     }
-    files.list.push_back(FileAt(data));
-    int64_t items = 0;
-    const model::Value* count = entry->Find("itemCount");
-    if (count != nullptr && count->is(model::Type::kNumber) && count->number().ToInt64(items)) {
-      files.list.back().items = static_cast<uint64_t>(items);
-    }
+    files.list.push_back(FileAt(file.path));
+    files.list.back().items = file.items;
   }
   return absl::OkStatus();
 }
@@ -111,12 +57,12 @@ absl::Status AddFolder(const fs::path& folder, ImportFiles& files) {
   std::vector<fs::path> manifests, data, others;
   for (fs::recursive_directory_iterator at(folder, failed), end; !failed && at != end;
        at.increment(failed)) {
-    if (at->path().filename() == kManifest) manifests.push_back(at->path());
+    if (at->path().filename() == backup::kFilesManifestName) manifests.push_back(at->path());
     if (at.depth() > 0 || at->is_directory(failed)) continue;
     (IsData(at->path()) ? data : others).push_back(at->path());
   }
   if (failed) return Wrong(folder, absl::StrCat("it cannot be read: ", failed.message()));
-  if (manifests.size() == 1) return ReadManifest(manifests[0], files);
+  if (manifests.size() == 1) return AddExport(manifests[0], files);
   if (manifests.size() > 1) {
     return Wrong(folder, absl::StrCat("it holds several exports; name one of them, as ",
                                       manifests[0].parent_path().string()));

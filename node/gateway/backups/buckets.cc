@@ -6,6 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "client/backup/export_listing.h"
 #include "client/backup/folder.h"
 
 namespace fastpath::node::gateway::backups {
@@ -32,20 +33,47 @@ absl::Status BadKey(const std::string& key, const std::string& why) {
   return absl::InvalidArgumentError(absl::StrCat("S3 key \"", absl::CHexEscape(key), "\": ", why));
 }
 
-// If `export_folder` has an export of ours, its files of items below `begin` must all be there, and
-// whole. A file that is missing, or cut between two parts, would otherwise go unnoticed.
+absl::Status NotWhole(const std::string& prefix, const fs::path& file) {
+  return BadKey(prefix, absl::StrCat(absl::CHexEscape(file.filename().string()),
+                                     " of its export is missing or cut off"));
+}
+
+// DynamoDB's manifest has no sizes. Any other cut than to nothing shows when the file is unpacked.
+absl::Status CheckForeignExport(const fs::path& export_folder, const fs::path& begin,
+                                const std::string& prefix) {
+  const fs::path manifest = export_folder / client::backup::kFilesManifestName;
+  std::error_code none;
+  if (!fs::exists(manifest, none)) return absl::OkStatus();
+  for (const fs::path& path : {manifest, export_folder / client::backup::kSummaryManifestName}) {
+    const fs::file_status kind = fs::symlink_status(path, none);
+    if (fs::exists(kind) && !fs::is_regular_file(kind)) {
+      return BadKey(path.filename(), "it is not a regular file");
+    }
+  }
+  const auto files = client::backup::ReadExportListing(export_folder);
+  if (!files.ok()) return BadKey(prefix, absl::CHexEscape(files.status().message()));
+  for (const client::backup::ExportedFile& file : *files) {
+    if (!file.path.native().starts_with(begin.native())) continue;
+    std::error_code missing;
+    const bool empty = fs::file_size(file.path, missing) == 0;
+    if (missing || (empty && file.items > 0u)) return NotWhole(prefix, file.path);
+  }
+  return absl::OkStatus();
+}
+
+// If `export_folder` has an export, its files of items below `begin` must all be there, and whole.
+// A file that is missing, or cut between two parts, would otherwise go unnoticed.
 absl::Status CheckExport(const fs::path& export_folder, const fs::path& begin,
                          const std::string& prefix) {
   const absl::StatusOr<client::backup::Manifest> ours = client::backup::ReadManifest(export_folder);
-  if (!ours.ok()) return absl::OkStatus();
+  if (!ours.ok()) return CheckForeignExport(export_folder, begin, prefix);
   if (ours->has_next()) return BadKey(prefix, "it has an export that is unfinished");
   for (const client::backup::SavedTable& table : ours->tables()) {
     for (const client::backup::SavedFile& file : table.files()) {
       const fs::path path = FolderOf(export_folder, *ours, table) / file.name();
       if (IsAboutData(path.filename()) || !path.native().starts_with(begin.native())) continue;
       std::error_code missing;
-      if (fs::file_size(path, missing) == file.bytes()) continue;
-      return BadKey(prefix, absl::StrCat(file.name(), " of its export is missing or cut off"));
+      if (fs::file_size(path, missing) != file.bytes()) return NotWhole(prefix, path);
     }
   }
   return absl::OkStatus();
@@ -86,7 +114,8 @@ absl::StatusOr<std::vector<fs::path>> DataObjects(const fs::path& folder, const 
       at.disable_recursion_pending();
     } else if (!fs::is_regular_file(kind)) {
       if (!fs::is_directory(kind)) return BadKey(name, "it is not a regular file");
-    } else if (name == client::backup::kManifestName && ReadSealed(at->path(), ours).ok()) {
+    } else if (name == client::backup::kFilesManifestName ||
+               (name == client::backup::kManifestName && ReadSealed(at->path(), ours).ok())) {
       exports.insert(at->path().parent_path());
     } else if (!IsAboutData(name)) {
       files.push_back(at->path());

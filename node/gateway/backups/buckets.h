@@ -17,7 +17,7 @@ absl::StatusOr<std::filesystem::path> ObjectPath(const std::filesystem::path& fo
                                                  const std::string& bucket, const std::string& key);
 
 // The files whose keys begin with `prefix`, ascending, without the manifests of exports. Also
-// InvalidArgument: there is none, one is not a regular file, or an export of ours is not whole.
+// InvalidArgument: there is none, one is not a regular file, or an export is not whole.
 absl::StatusOr<std::vector<std::filesystem::path>> DataObjects(const std::filesystem::path& folder,
                                                                const std::string& bucket,
                                                                const std::string& prefix);

@@ -141,16 +141,25 @@ class ExportsAndImports(GatewayTest):
         with self.refused("ResourceNotFoundException"):
             self.db.describe_table(TableName=self.copy)
 
-    def test_an_export_that_lacks_data_is_not_imported(self):
+    @cases(ours=(False,), of_aws=(True,))
+    def test_an_export_that_lacks_data_is_not_imported(self, of_aws):
         manifest = self.export(filled(numbered(100)), S3Prefix="a")["ExportManifest"]
         data = manifest.rsplit("/", 1)[0] + "/data/"
         [file] = (bucket_path(self.bucket) / data).iterdir()
+        if of_aws:
+            (file.parent.parent / "backup.json").unlink()
         file.with_name("other.json").write_text(json.dumps({"Item": item(p="a", n=1)}))
         for damage in (lambda: file.write_bytes(b""), file.unlink):
             damage()
             for prefix in ("a/", data):
                 with self.invalid(re.compile("missing or cut off")):
                     self.load(prefix)
+
+    def test_an_export_of_aws_is_imported(self):
+        manifest = bucket_path(self.bucket) / self.export(filled(numbered(100)))["ExportManifest"]
+        manifest.with_name("backup.json").unlink()
+        self.assertEqual(self.load("", InputCompressionType="GZIP")["ImportStatus"], "COMPLETED")
+        self.assertEqual(items_of(self.copy), numbered(100))
 
     def test_nothing_outside_the_folder_is_read_or_written(self):
         outside, inside = new_folder(), self.bucket

@@ -1,0 +1,32 @@
+// Reads which files an export in DynamoDB's format has, whoever made it.
+//
+// Threads: any.
+#pragma once
+
+#include <cstdint>
+#include <filesystem>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+
+namespace fastpath::client::backup {
+
+inline constexpr char kFilesManifestName[] = "manifest-files.json";
+inline constexpr char kSummaryManifestName[] = "manifest-summary.json";
+
+struct ExportedFile {
+  std::filesystem::path path;
+  std::optional<uint64_t> items;
+};
+
+// From the texts of the two manifests. Each path is a bare name. InvalidArgument, which begins with
+// a manifest's name: it is damaged, or the export cannot fill a table.
+absl::StatusOr<std::vector<ExportedFile>> ParseExportListing(
+    std::string_view files, std::optional<std::string_view> summary);
+
+// The same from the manifests in `folder`, with paths below it. The files may be missing.
+absl::StatusOr<std::vector<ExportedFile>> ReadExportListing(const std::filesystem::path& folder);
+
+}  // namespace fastpath::client::backup
