@@ -38,7 +38,7 @@ struct Server::Session {
   std::unique_ptr<Connection> connection;
   size_t in_flight = 0;
   std::shared_ptr<Pass> pass;  // Long polls keep it.
-  Micros accepted = 0;
+  Micros welcome = 0;          // When it was accepted, or last seen not to be a stranger.
 };
 
 Server::Server(const Environment& environment, Network* network, Router* router, KeyStore* keys,
@@ -67,7 +67,7 @@ void Server::Accepted(std::unique_ptr<Connection> connection) {
   auto session = std::make_unique<Session>();
   session->pass =
       std::make_shared<Pass>(Pass::Parts{keys_, env_.clock, secrets_}, connection->peer_address());
-  session->accepted = env_.clock->Monotonic();
+  session->welcome = env_.clock->Monotonic();
   session->connection = std::move(connection);
   Connection* raw = session->connection.get();
   sessions_.emplace(id, std::move(session));
@@ -241,10 +241,11 @@ void Server::Tick() {
   const size_t hard = env_.options->limits.reply_hard_bytes;
   reply_bytes_ = 0;
   for (auto it = sessions_.begin(); it != sessions_.end();) {
-    const size_t unsent = it->second->connection->buffered_bytes();
+    Session& session = *it->second;
+    const size_t unsent = session.connection->buffered_bytes();
     const bool stuck = unsent > hard;
-    const bool stranger =
-        it->second->pass->stranger() && now - it->second->accepted > kSignInLimit_us;
+    if (!session.pass->IsStranger()) session.welcome = now;
+    const bool stranger = now - session.welcome > kSignInLimit_us && session.in_flight == 0;
     reply_bytes_ += unsent;
     it = stuck || stranger ? sessions_.erase(it) : std::next(it);
   }

@@ -14,8 +14,9 @@ namespace fastpath::node {
 namespace {
 
 constexpr size_t kNameLimitBytes = 255;
-constexpr size_t kActionLimitBytes = 1000;
+constexpr size_t kActionLimitBytes = 2500;  // Has room for a key's longest rights.
 constexpr int kAuditPageEntries = 1000;
+constexpr size_t kAuditPageBytes = 1u << 20;
 
 std::string EndInWords(uint64_t expires) {
   if (expires == 0) return "no end";
@@ -105,9 +106,10 @@ void AddAudit(const Replica& meta, api::AuditEntry entry, command::Command& comm
 
 api::AuditResult ReadAudit(const Replica& meta, uint64_t after) {
   api::AuditResult page;
+  size_t bytes = 0;
   for (const auto& entry : meta.machine()->access().audit_log()) {
-    if (page.entries_size() == kAuditPageEntries) break;
-    if (entry->sequence() > after) *page.add_entries() = *entry;
+    if (page.entries_size() == kAuditPageEntries || bytes >= kAuditPageBytes) break;
+    if (entry->sequence() > after) bytes += (*page.add_entries() = *entry).ByteSizeLong();
   }
   return page;
 }

@@ -55,7 +55,6 @@ void Pass::Check() {
     };
     proven_ = keys.Prove(claim_->request.key(), claim_->request.token(), Now(), matches);
   }
-  known_ = known_ || proven_.has_value();
 }
 
 bool Pass::IsValid() {

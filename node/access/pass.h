@@ -36,8 +36,8 @@ class Pass {
   // These two require that Judge has just allowed `request`.
   auth::Permit PermitFor(const api::Request& request) const;
   api::AuditEntry AuditOf(const api::Request& request) const;
-  // Keys are required, and no request of this connection has had a valid one.
-  bool stranger() const { return !known_ && parts_.store->keys()->required(); }
+  // Keys are required, and this connection has no valid one now.
+  bool IsStranger() { return parts_.store->keys()->required() && !IsValid(); }
 
  private:
   struct Claim {
@@ -57,7 +57,6 @@ class Pass {
   std::optional<Claim> claim_;       // Nothing: the client has not signed in.
   uint64_t checked_generation_ = 0;  // Of the keys from which `proven_` follows; 0: none.
   std::optional<auth::Proven> proven_;
-  bool known_ = false;
 };
 
 std::string RandomBytes(Random& random, size_t count);

@@ -83,6 +83,11 @@ class ChangeOverTest(unittest.TestCase):
         eventually("all nodes have it", lambda: not json.loads(do(self.nodes[0], key, "--json", "key", "list"))["nodes_behind"])
         return output
 
+    def check_is_refused(self, wire):
+        """A follower would redirect this request, and so tell about the cluster."""
+        answer = wire.ask("scan { table: 'shop' } group: 1")
+        self.assertEqual((set(answer), answer[CODE]), ({ID, CODE, MESSAGE}, 30))
+
     def test_an_open_cluster_is_closed_under_load(self):
         first, _, _ = (self.add_node("--gateway-keys", self.old_keys) for _ in range(3))
         first.wait_for_cluster(3)
@@ -105,18 +110,23 @@ class ChangeOverTest(unittest.TestCase):
         self.change(admin, "import", self.old_keys, "--read", "shop", "--write", "shop")
         eventually("no request lacks a key", lambda: all(
             last["ago_ms"] > 1000 for last in json.loads(do(first, admin, "--json", "key", "list"))["keyless"]))
-        for step in (["require", "--force"], ["replace", "fastpath.nodes", "--keep-old", "0"],
-                     ["replace", "shop", "--out", key_file]):
-            self.change(admin, *step)
+        self.change(admin, "require", "--force")
+        for wire in keyless:
+            self.check_is_refused(wire)
+        for step in (["replace", "fastpath.nodes", "--keep-old", "0"], ["replace", "shop", "--out", key_file]):
             load.goes_on()
+            self.change(admin, *step)
+        load.goes_on()
         load.stop()
         client = load.clients[0]
         self.assertEqual(client.get_item(**COUNTER, ConsistentRead=True)["Item"]["n"], {"N": str(3 * load.rounds)})
         self.assertEqual(len(do(first, admin, "export", "shop").splitlines()), load.rounds + 1)
         self.assertEqual(error_of(client.delete_table, TableName="shop")["Code"], "AccessDeniedException")
-        for wire in keyless:  # Two of them would have redirected it.
-            answer = wire.ask("scan { table: 'shop' } group: 1")
-            self.assertEqual((set(answer), answer[CODE]), ({ID, CODE, MESSAGE}, 30))
+        expired = self.change(admin, "create", "expired", "--read", "shop", "--expires", "0")
+        self.change(admin, "revoke", "old_app")
+        for node in self.nodes:
+            for key in (None, "admin wrong", expired, OLD_KEY):
+                self.check_is_refused(Wire(node, key))
 
     def test_a_gateway_that_learns_of_a_key_first_is_told_to_try_again(self):
         wire, request = Wire(self.add_node()), "caller { key: 'late' } status {}"
@@ -152,7 +162,12 @@ class ChangeOverTest(unittest.TestCase):
         second.start()
         self.assertEqual(code_once_started(second, leaked), "UNAUTHENTICATED")
         self.change(admin, "list")
-        self.assertRegex(do(first, admin, "key", "audit"), f":{second.port + 1} +join as a new node")
+        for state in ("DRAINING", "SERVING"):
+            self.assertEqual(Wire(first, admin).code(f"cluster {{ set_state {{ nodes: 2 state: {state} }} }}"), "OK")
+        audit = do(first, admin, "key", "audit")
+        self.assertRegex(audit, f":{second.port + 1} +join as a new node")
+        for action in ("require keys", "drain node 2", "undrain node 2"):
+            self.assertRegex(audit, rf"admin +\S+ +{action}")
         for node in self.nodes:
             node.end(signal.SIGKILL)
         second.alone = True

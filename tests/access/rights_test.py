@@ -126,6 +126,7 @@ class RightsTest(unittest.TestCase):
     def setUpClass(cls):
         cls.folder = cls.enterClassContext(folder())
         cls.node = Node(BIN, cls.folder / "node", "--groups=1", "--require-keys", "--log-level=trace",
+                        "--backup-folder", cls.folder / "backup",
                         "--admin-key-file", write_private(cls.folder / "root.key", ROOT_KEY),
                         "--gateway-keys", write_private(cls.folder / "gateway.keys", "of_gateway secret"))
         cls.addClassCleanup(cls.node.end, signal.SIGKILL)
@@ -141,6 +142,9 @@ class RightsTest(unittest.TestCase):
     @classmethod
     def root(cls, *arguments):
         return do(cls.node, ROOT_KEY, *arguments)
+
+    def audit_log(self, after=0):
+        return [json.loads(line) for line in self.root("--json", "key", "audit", "--after", str(after)).splitlines()]
 
     def over_http(self, key):
         for name, parameters, needs in self.http:
@@ -273,10 +277,7 @@ class RightsTest(unittest.TestCase):
         self.assertIn('lacks the right "cluster view"', run(self.node, self.keys["reader"], "cluster", "status")[2])
 
     def test_the_audit_log_names_the_key_of_each_change(self):
-        def entries(*options):
-            return [json.loads(line) for line in self.root("--json", "key", "audit", *options).splitlines()]
-
-        last = entries()[-1]["sequence"]
+        last = self.audit_log()[-1]["sequence"]
         key = do(self.node, self.keys["admin"], "key", "create", "audited", "--manage", "log_*")
         do(self.node, key, "table", "create", "log_a", "--partition-key", "id:S")
         self.assertEqual(run(self.node, key, "table", "create", "log_a", "--partition-key", "id:S")[0], 1)
@@ -285,12 +286,43 @@ class RightsTest(unittest.TestCase):
         client.delete_table(TableName="log_a")
         self.assertEqual(Wire(self.node, self.keys["operator"]).code("cluster { pause: true }"), "OK")
         self.assertEqual([(e["subject"], e["key"], e["holder"], e["from"].split(":")[0], e["action"])
-                          for e in entries("--after", str(last))], [
+                          for e in self.audit_log(last)], [
             ("keys", "admin", "", "127.0.0.1", "create key audited: no end; manage log_*"),
             ("tables", "audited", "", "127.0.0.1", "create table log_a"),
             ("tables", "audited", "ana", "gateway 127.0.0.1", r'update table log_a: tag { tags { key: "k" value: "\303\251" } }'),
             ("tables", "audited", "ana", "gateway 127.0.0.1", "delete table log_a"),
             ("members", "operator", "", "127.0.0.1", "pause balancing")])
+
+    def test_the_audit_log_has_the_whole_life_of_a_key_with_all_its_rights(self):
+        last = self.audit_log()[-1]["sequence"]
+        tables = [f"table_with_number_{i:02}" for i in range(90)]
+        self.root("key", "create", "wide", "--read", ",".join(tables), "--cluster", "admin")
+        self.root("key", "limit", "wide", "--write", "a*")
+        self.root("key", "replace", "wide", "--keep-old", "5s")
+        self.root("key", "revoke", "wide")
+        self.assertEqual([entry["action"] for entry in self.audit_log(last)], [
+            f"create key wide: no end; read {', '.join(tables)}; cluster admin", "limit key wide: same end; write a*",
+            "replace the secret of key wide; the old one lasts 5 s", "revoke key wide"])
+
+    def test_a_job_of_the_node_runs_for_an_administrator_and_in_its_name(self):
+        client = sdk(self.node, self.keys["admin"])
+        arn = client.create_backup(TableName="other", BackupName="nightly")["BackupDetails"]["BackupArn"]
+        eventually("the backup is made", lambda: client.describe_backup(BackupArn=arn)[
+            "BackupDescription"]["BackupDetails"]["BackupStatus"] == "AVAILABLE")
+        client.restore_table_from_backup(TargetTableName="restored", BackupArn=arn)
+        eventually("the table is restored", lambda: client.describe_table(TableName="restored")["Table"]["TableStatus"] == "ACTIVE")
+        self.assertEqual([entry["key"] for entry in self.audit_log() if entry["action"] == "create table restored"], ["admin"])
+
+    def test_a_connection_is_closed_once_it_has_long_had_no_valid_key(self):
+        valid, unused = Wire(self.node, ROOT_KEY), Wire(self.node, ROOT_KEY)
+        revoked = Wire(self.node, self.root("key", "create", "leaked", "--read", "*"))
+        self.assertEqual((valid.code(READ), revoked.code(READ)), ("OK", "OK"))
+        run_out = Wire(self.node, self.root("key", "temporary", "--read", "*", "--for", "2s"))
+        eventually("the credentials run out", lambda: run_out.ask(READ) == REFUSAL)
+        self.root("key", "revoke", "leaked")
+        for wire in (Wire(self.node), revoked, run_out):
+            self.assertEqual(wire.stream.read(), b"")
+        self.assertEqual((valid.code(READ), unused.code(READ)), ("OK", "OK"))
 
     def test_no_secret_is_in_an_answer_a_log_or_debug_output(self):
         keys = [*self.keys.values(), ROOT_KEY, self.root("key", "create", "twice", "--read", "a*"), self.root("key", "replace", "twice")]

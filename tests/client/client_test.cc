@@ -4,9 +4,11 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <coroutine>
 #include <future>
 #include <latch>
+#include <mutex>
 #include <thread>
 
 #include "client/task.h"
@@ -386,6 +388,34 @@ TEST(ClientConnect, OneClientEndsOnAnothersThread) {
   });
   ended.get_future().wait();
   EXPECT_FALSE(other.has_value());
+}
+
+TEST(ClientKeys, AKeyInTheOptionsSignsInAndAKeySourceIsAskedAgain) {
+  FakeServer server;
+  std::mutex mutex;
+  std::string signed_in;
+  server.Intercept([&](const api::Request& request, api::Reply& reply) {
+    if (!request.has_sign_in()) return false;
+    const std::lock_guard lock(mutex);
+    signed_in = request.sign_in().key();
+    reply.set_challenge(std::string(32, 'c'));
+    return true;
+  });
+  const auto key_of = [&](Client& client) {
+    EXPECT_TRUE(client.DescribeTable("none").Wait().outcome() != Outcome::kOk);
+    const std::lock_guard lock(mutex);
+    return signed_in;
+  };
+  Options options{.endpoints = {server.address()}};
+  std::atomic<bool> replaced = false;
+  options.key_source = [&] { return replaced ? "second secret" : "first secret"; };
+  auto asking = Client::Connect(options);
+  EXPECT_EQ(key_of(*asking), "first");
+  replaced = true;
+  while (key_of(*asking) != "second") ASSERT_TRUE(asking->Sleep(Milliseconds(20)).Wait().ok());
+  options.access_key = "fixed secret";
+  auto fixed = Client::Connect(options);
+  EXPECT_EQ(key_of(*fixed), "fixed");
 }
 
 TEST(ClientDeath, WaitingOnTheClientsThreadAborts) {
