@@ -63,7 +63,7 @@ const keyTable = (keys, ...more) => table([
   ["Table", (row) => row.table],
   ["Partition key", (row) => link("items", { table: row.table, key: Object.values(row.key)[0] }, brief(row.key))],
   ...RATES, ...more,
-], keys, "No requests in the last minutes to tables that you may read.");
+], keys, "None of the busiest keys of the last minutes is in a table that you may read.");
 
 const slowTable = (slow, ...more) => table([
   ["Operation", (row) => row.operation.replace("_", " ")], ["Table", (row) => visible(row.table) || NONE], ...more,
