@@ -1,4 +1,5 @@
 // Holds, pins and loads step by step, and the rows of a table that pairs with another store.
+#include <algorithm>
 #include <fstream>
 
 #include "absl/strings/str_cat.h"
@@ -138,6 +139,32 @@ TEST_F(BackupPins, ASlowBackupKeepsItsPinsAlive) {
   const Micros began = site.Monotonic();
   BackUp({.bytes_per_second = 900, .fresh_starts = 0});
   EXPECT_GT(site.Monotonic() - began, 880 * kSecond);
+}
+
+TEST_F(BackupPins, BackupAndRestoreKeepToTheirRatesAndTellTheirProgress) {
+  for (int i = 0; i < 40; ++i) site.Ask(Put(absl::StrCat(i), std::string(100'000, 'x')));
+  std::vector<double> shares;
+  uint64_t items = 0;
+  const auto note = [&](uint64_t so_far, double share) {
+    items = so_far;
+    shares.push_back(share);
+  };
+  Micros began = site.Monotonic();
+  const auto expect_took = [&](double seconds) {
+    const Micros took = site.Monotonic() - std::exchange(began, site.Monotonic());
+    EXPECT_NEAR(static_cast<double>(took) / kSecond, seconds, seconds / 20);
+    EXPECT_EQ(std::exchange(items, 0), 40u);
+    ASSERT_GE(shares.size(), 3u);
+    EXPECT_TRUE(std::is_sorted(shares.begin(), shares.end()));
+    EXPECT_LT(shares.front(), 0.5);
+    EXPECT_NEAR(shares.back(), 0.95, 0.05);
+    shares.clear();
+  };
+  const auto path = BackUp({.bytes_per_second = 100'000, .progress = note});
+  expect_took(40);
+  ASSERT_EQ(site.RestoreAs(path, "copy", {.bytes_per_second = 50'000, .loading = note}),
+            absl::OkStatus());
+  expect_took(80);
 }
 
 TEST_F(BackupPins, ATableIsClosedUntilItIsFullAndThenTakesNoLoad) {
