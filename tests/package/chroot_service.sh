@@ -85,8 +85,9 @@ quietly dpkg --purge fastpath-server fastpath libfastpath-client-dev
 ! getent passwd fastpath || fail 'the user stayed'
 ! getent group fastpath || fail 'the group stayed'
 ! systemctl cat fastpathd 2>/dev/null || fail 'systemd still knows the unit'
+# PostgreSQL has a file of that name, and keeps the pair's slot until its administrator drops it.
 left=$(find / -xdev -name '*fastpath*' -not -path '/test/*' -not -path '/var/cache/apt/*' \
-  -not -path '/var/log/*' -not -path '/tmp/*')
+  -not -path '/var/log/*' -not -path '/tmp/*' -not -path '*/postgresql/*')
 [[ -z $left ]] || fail "left behind: $left"
 
 step 'purged where the data has a disk of its own'
