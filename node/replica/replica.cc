@@ -191,6 +191,7 @@ void Replica::AfterApply() {
   DropOverwritten(applied.index);
   if (leader() && !serving_ && applied.index >= ready_index_ && raft().committed_in_term()) {
     const Micros now = env_.clock->Monotonic();
+    RefreshClock(now);  // The votes may have brought the first clocks of other nodes.
     log_clock_.BecomeLeader(now, MedianWall(now));
     serving_ = true;
     hooks_.changed();
@@ -241,13 +242,18 @@ void Replica::RefreshClock(Micros now) const {
   add(members.voters);
   const bool sure = offsets.size() == members.voters.size();
   clock_due_ = now + (sure ? kClockAge_us : kUnsureClockAge_us);
-  const int64_t median_offset_us = offsets.empty() ? 0 : fastpath::MedianWall(std::move(offsets));
-  median_ahead_us_ = env_.clock->Wall() + median_offset_us - now;
+  if (offsets.empty()) offsets.push_back(0);
+  const int64_t own_ahead_us = env_.clock->Wall() - now;
+  median_ahead_us_ = own_ahead_us + fastpath::MedianWall(offsets);
+  // Most of the known clocks may be wrong ones, and log time never goes back.
+  const int64_t earliest = *std::min_element(offsets.begin(), offsets.end());
+  offsets.resize(std::max(offsets.size(), members.voters.size()), earliest);
+  cautious_ahead_us_ = own_ahead_us + fastpath::MedianWall(std::move(offsets));
 }
 
 int64_t Replica::MedianWall(Micros now) const {
   if (now >= clock_due_) RefreshClock(now);
-  return now + median_ahead_us_;
+  return now + cautious_ahead_us_;
 }
 
 int64_t Replica::OwnOffset_us() const {

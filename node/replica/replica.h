@@ -253,7 +253,7 @@ class Replica final : public raft::StateMachine {
   // Whether a node whose clock is `offset_us` ahead of ours may lead.
   bool MayLead(int64_t offset_us) const;
   void HandOverIfSkewed();
-  int64_t MedianWall(Micros now) const;
+  int64_t MedianWall(Micros now) const;  // The cautious one, which log time follows.
 
   // Whether a majority of the members answers and has disk space. Requires leadership.
   bool MajorityHasSpace() const;
@@ -332,6 +332,7 @@ class Replica final : public raft::StateMachine {
   // The median wall clock minus our monotonic one, so that a jump of our wall
   // clock does not move it. Looked up again at use, if it is old.
   mutable int64_t median_ahead_us_ = 0;
+  mutable int64_t cautious_ahead_us_ = 0;  // The same if unknown clocks count as the earliest.
   mutable Micros clock_due_ = INT64_MIN;
   Micros next_hand_over_ = 0;
   Micros next_damage_hand_over_ = 0;

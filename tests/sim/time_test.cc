@@ -301,6 +301,47 @@ TEST(Time, Case30_AJumpBetweenElectionAndServiceDoesNotEnterTheLog) {
   });
 }
 
+// The leader restarts with a wrong clock, and campaigns while it knows no other. Then a bare
+// majority votes, in which only one clock is right. True if that node was elected.
+bool ElectAfterARestart(uint64_t seed, uint32_t replicas) {
+  Scenario scenario = Roomy(seed);
+  scenario.groups = 1;
+  scenario.nodes = scenario.replication_factor = replicas;
+  Simulation simulation(scenario);
+  StartCluster(simulation);
+  simulation.RunFor(15 * kSecond);  // Until the leaders stay.
+  SimCluster& cluster = simulation.cluster();
+  const size_t first = LeaderOf(simulation, 1).value_or(0), majority = replicas / 2 + 1;
+  const auto node = [&](size_t i) { return (first + i) % replicas; };
+  for (size_t i = 1; i < replicas; ++i) {
+    i < majority ? cluster.Pause(node(i)) : cluster.Kill(node(i), Death::kProcess);
+  }
+  cluster.Kill(first, Death::kProcess);
+  simulation.RunFor(5 * kSecond);
+  for (size_t i = 0; i + 1 < majority; ++i) cluster.SetClock(node(i), kTenMinutes);
+  cluster.Start(first);
+  const auto campaigns = [&] {
+    const api::StatusResult status = cluster.StatusOf(first);
+    return status.replicas_size() == 2 && status.replicas(1).role() != "follower";
+  };
+  for (int ms = 0; ms < 10'000 && !campaigns(); ++ms) simulation.RunFor(kSecond / 1000);
+  for (size_t i = 1; i < majority; ++i) cluster.Resume(node(i));
+  simulation.RunFor(kSecond / 20);
+  const bool elected = LeaderOf(simulation, 1) == first;
+  EXPECT_NEAR(Stamp(simulation), TrueTime(simulation), 500'000) << replicas << " replicas";
+  for (size_t i = majority; i < replicas; ++i) cluster.Start(node(i));
+  ExpectConsistent(simulation);
+  return elected;
+}
+
+TEST(Time, Case30_ARestartedLeaderBelievesOnlyWhatAMajorityOfClocksHasReached) {
+  for (const uint32_t replicas : {5, 3}) {
+    size_t elected = 0;
+    ForEachSeed(kSeeds, [&](uint64_t seed) { elected += ElectAfterARestart(seed, replicas); });
+    EXPECT_GT(elected, 0u);
+  }
+}
+
 // Whether the node has all replicas it can get, and each has applied something.
 bool AppliesAll(Simulation& simulation, size_t node, uint32_t groups) {
   const api::StatusResult status = simulation.cluster().StatusOf(node);
