@@ -4,6 +4,8 @@
 #include <gtest/gtest.h>
 #include <signal.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include <fstream>
 #include <random>
@@ -209,6 +211,22 @@ TEST_F(BadInput, CommandLineMistakes) {
     EXPECT_GT(command.code, 0) << arguments[0];
     EXPECT_FALSE(command.output.empty()) << arguments[0];
   }
+}
+
+// A node that is killed must find its ports free, also while other suites run.
+TEST(FreePorts, AnotherProcessDoesNotGetTheSameOne) {
+  FreePort();  // The child then goes on from the same number.
+  int to_child[2];
+  ASSERT_EQ(pipe(to_child), 0);
+  int port = 0;
+  const pid_t child = fork();
+  if (child == 0) _exit(read(to_child[0], &port, sizeof(port)) > 0 && FreePort() != port ? 0 : 1);
+  port = FreePort();
+  ASSERT_GT(write(to_child[1], &port, sizeof(port)), 0);
+  int status = -1;
+  waitpid(child, &status, 0);
+  EXPECT_EQ(status, 0);
+  for (const int end : to_child) close(end);
 }
 
 // ----- mistakes at a node's start: it must end with an error, not run on.

@@ -8,6 +8,7 @@
 #include <signal.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -150,11 +151,23 @@ bool PortIsFree(int port) {
   return free;
 }
 
+// Other programs of these tests do not get the port until this one ends: a socket in the abstract
+// namespace holds its name.
+static bool Reserve(int port) {
+  const int holder = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+  if (holder < 0) Die("socket");
+  sockaddr_un name{.sun_family = AF_UNIX};
+  std::snprintf(name.sun_path + 1, sizeof(name.sun_path) - 1, "fastpath-test-port-%d", port);
+  if (bind(holder, reinterpret_cast<sockaddr*>(&name), sizeof(name)) == 0) return true;
+  close(holder);
+  return false;
+}
+
 int FreePort() {
   // Below the range from which outgoing connections take theirs: a node must
   // find its port free again when it comes back.
   static int next = 10000 + static_cast<int>(getpid() % 2000) * 10;
-  while (!PortIsFree(next)) ++next;
+  while (!Reserve(next) || !PortIsFree(next)) ++next;
   return next++;
 }
 

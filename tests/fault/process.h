@@ -57,7 +57,7 @@ class TemporaryFolder {
 };
 
 bool PortIsFree(int port);  // On loopback, for a listener that reuses addresses.
-// A port that nothing listens on now and that this program was not given before.
+// A port that nothing listens on now and that no running test was given before.
 int FreePort();
 
 std::string ReadFile(const std::string& path);  // Empty if it cannot be read.
