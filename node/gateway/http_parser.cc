@@ -43,6 +43,19 @@ bool NamesAVersion(std::string_view head) {
          word[6] == '.' && absl::ascii_isdigit(word[7]);
 }
 
+// Whether a chunk's line ends inside a quoted extension. Beast would read on beyond it, and count
+// the chunk's size anew with every further read. `bytes` may begin with the previous chunk's CRLF.
+bool EndsInQuotes(std::string_view bytes) {
+  const size_t end = bytes.find("\r\n", 1);
+  if (end == std::string_view::npos) return false;
+  bool quoted = false;
+  for (size_t at = 0; at < end; ++at) {
+    if (bytes[at] == '"') quoted = !quoted;
+    if (bytes[at] == '\\' && quoted) ++at;
+  }
+  return quoted;
+}
+
 // The parts of a request that are parsed so far.
 struct Reading {
   explicit Reading(const HttpLimits* limits_in) : limits(limits_in) {}
@@ -260,9 +273,13 @@ size_t HttpParser::Impl::TakeBody(std::string_view bytes) {
   size_t taken = 0;
   const bool chunked = message->chunked();
   while (!done && refused == 0 && taken < bytes.size()) {
-    const std::string_view rest = bytes.substr(taken);
     const bool line = chunked && message->chunk_left == 0;
+    const std::string_view rest = bytes.substr(taken, line ? kChunkLineBytes + 1 : bytes.size());
     if (line && rest.size() < kLeastChunkBytes) break;
+    if (line && EndsInQuotes(rest)) {
+      Refuse(400, "bad request");
+      break;
+    }
     error_code error;
     const size_t used = message->put(boost::asio::const_buffer(rest.data(), rest.size()), error);
     const bool more = error == http::error::need_more;

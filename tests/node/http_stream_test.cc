@@ -437,6 +437,8 @@ TEST_F(HttpStreamTest, BadChunksAreRefused) {
     ExpectRefused(RawPost(chunked, body), 400);
   }
   ExpectRefused(RawPost(chunked, "5;a=" + std::string(300, 'b') + "\r\nhello\r\n0\r\n\r\n"), 400);
+  ExpectRefused(RawPost(chunked, "5;a=\"b\\\"\r\nhello\r\n0\r\n\r\n"), 400);  // An open quote.
+  EXPECT_EQ(HearCut(RawPost(chunked, "1;a=\"b\\\"\"\r\nx\r\n0\r\n\r\n")).requests.size(), 1u);
   ExpectRefused(RawPost(chunked, std::string(5000, '0') + "5\r\nhello\r\n0\r\n\r\n"), 400);
   ExpectRefused(RawPost(chunked, "0\r\nA: " + std::string(5000, 'b') + "\r\n\r\n"), 400);
 }
