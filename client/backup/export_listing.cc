@@ -20,7 +20,10 @@ absl::Status WrongListing(const char* name, absl::string_view what) {
 absl::StatusOr<std::string> ListingText(const std::filesystem::path& path) {
   auto input = cli::Input::Open(path.string(), "");
   if (!input.ok()) return input.status();
-  while ((*input)->rest().size() < kListingLimitBytes && (*input)->More()) {
+  while ((*input)->More()) {
+    if ((*input)->rest().size() > kListingLimitBytes) {
+      return absl::InvalidArgumentError("it has more than 256 MiB");
+    }
   }
   if (!(*input)->status().ok()) return (*input)->status();
   return std::string((*input)->rest());
@@ -68,6 +71,12 @@ absl::Status CheckSummary(std::string_view text, const std::vector<ExportedFile>
 
 }  // namespace
 
+absl::Status CheckItemCount(std::optional<uint64_t> listed, uint64_t read) {
+  if (listed.value_or(read) == read) return absl::OkStatus();
+  return absl::DataLossError(
+      absl::StrCat("it has ", read, " items, and the export's manifest says ", *listed));
+}
+
 // Lines {"itemCount":8,"dataFileS3Key":"prefix/AWSDynamoDB/ID/data/NAME.json.gz",...}.
 absl::StatusOr<std::vector<ExportedFile>> ParseExportListing(
     std::string_view files, std::optional<std::string_view> summary) {
@@ -93,13 +102,17 @@ absl::StatusOr<std::vector<ExportedFile>> ParseExportListing(
 absl::StatusOr<std::vector<ExportedFile>> ReadExportListing(const std::filesystem::path& folder) {
   const auto files = ListingText(folder / kFilesManifestName);
   if (!files.ok()) return WrongListing(kFilesManifestName, files.status().message());
-  const auto summary = ListingText(folder / kSummaryManifestName);  // People copy data without it.
+  const auto summary = ListingText(folder / kSummaryManifestName);
+  std::error_code none;
+  // People copy data without the summary.
+  if (!summary.ok() && std::filesystem::exists(folder / kSummaryManifestName, none)) {
+    return WrongListing(kSummaryManifestName, summary.status().message());
+  }
   auto listed = summary.ok() ? ParseExportListing(*files, *summary)
                              : ParseExportListing(*files, std::nullopt);
   if (!listed.ok()) return listed;
   for (ExportedFile& file : *listed) {
     const std::filesystem::path usual = folder / "data" / file.path, beside = folder / file.path;
-    std::error_code none;
     const bool moved =
         !std::filesystem::exists(usual, none) && std::filesystem::exists(beside, none);
     file.path = moved ? beside : usual;

@@ -21,6 +21,9 @@ struct ExportedFile {
   std::optional<uint64_t> items;
 };
 
+// DataLoss: `read` is not the `items` of a file. Nothing else shows a cut between two items.
+absl::Status CheckItemCount(std::optional<uint64_t> listed, uint64_t read);
+
 // From the texts of the two manifests. Each path is a bare name. InvalidArgument, which begins with
 // a manifest's name: it is damaged, or the export cannot fill a table.
 absl::StatusOr<std::vector<ExportedFile>> ParseExportListing(

@@ -709,7 +709,13 @@ TEST_F(CliTest, ImportReadsAnExportsFolder) {
   run = Fastpath("import books " + top);
   EXPECT_EQ(run.code, 1);
   EXPECT_THAT(run.out, HasSubstr("its files have 2 items, and manifest-summary.json says 5"));
-  SavedAs(folder + "manifest-summary.json", R"({"itemCount":2})");
+  // A summary that cannot be read is not a missing one.
+  SavedAs(folder + "manifest-summary.json", "\x1f\x8b\x08");
+  run = Fastpath("import books " + top);
+  EXPECT_EQ(run.code, 1);
+  EXPECT_THAT(run.out, HasSubstr("manifest-summary.json: the compressed file ends too early"));
+  std::filesystem::remove(testing::TempDir() + "/" + folder + "manifest-summary.json");
+  EXPECT_EQ(Fastpath("import books " + top).code, 0);
   // Some of the export's items are missing.
   SavedAs(folder + "data/a.json", "{\"Item\":{\"id\":{\"S\":\"a\"}}}\n");
   run = Fastpath("import books " + top);

@@ -6,6 +6,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/backup/export_listing.h"
 #include "client/cli/commands.h"
 #include "client/cli/import/csv_reader.h"
 #include "client/cli/import/files.h"
@@ -114,10 +115,8 @@ class Import {
     bytes_ += (*input)->bytes_read();
     if (importer_.stopping()) return;
     importer_.Remark(reader->Remark());
-    if (file.items && *file.items != records) {
-      importer_.Fail((*input)->line(), absl::StrCat("it has ", records, " items, and the export's ",
-                                                    "manifest says ", *file.items));
-    }
+    const absl::Status whole = backup::CheckItemCount(file.items, records);
+    if (!whole.ok()) importer_.Fail((*input)->line(), std::string(whole.message()));
   }
 
   Context& context_;

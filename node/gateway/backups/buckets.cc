@@ -1,18 +1,21 @@
 #include "node/gateway/backups/buckets.h"
 
 #include <algorithm>
+#include <map>
+#include <optional>
 #include <set>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "client/backup/export_listing.h"
 #include "client/backup/folder.h"
 
 namespace fastpath::node::gateway::backups {
 namespace {
 
 namespace fs = std::filesystem;
+
+using Objects = std::map<fs::path, std::optional<uint64_t>>;  // With their numbers of items.
 
 constexpr size_t kObjectsLimit = 50'000;  // Of one import, as in DynamoDB.
 constexpr size_t kKeyPartLimitBytes = 255;
@@ -38,9 +41,9 @@ absl::Status NotWhole(const std::string& prefix, const fs::path& file) {
                                      " of its export is missing or cut off"));
 }
 
-// DynamoDB's manifest has no sizes. Any other cut than to nothing shows when the file is unpacked.
+// DynamoDB's manifest has no sizes, so its numbers of items go to `objects`, for the reader.
 absl::Status CheckForeignExport(const fs::path& export_folder, const fs::path& begin,
-                                const std::string& prefix) {
+                                const std::string& prefix, Objects& objects) {
   const fs::path manifest = export_folder / client::backup::kFilesManifestName;
   std::error_code none;
   if (!fs::exists(manifest, none)) return absl::OkStatus();
@@ -57,6 +60,9 @@ absl::Status CheckForeignExport(const fs::path& export_folder, const fs::path& b
     std::error_code missing;
     const bool empty = fs::file_size(file.path, missing) == 0;
     if (missing || (empty && file.items > 0u)) return NotWhole(prefix, file.path);
+    if (const auto object = objects.find(file.path); object != objects.end()) {
+      object->second = file.items;
+    }
   }
   return absl::OkStatus();
 }
@@ -64,9 +70,9 @@ absl::Status CheckForeignExport(const fs::path& export_folder, const fs::path& b
 // If `export_folder` has an export, its files of items below `begin` must all be there, and whole.
 // A file that is missing, or cut between two parts, would otherwise go unnoticed.
 absl::Status CheckExport(const fs::path& export_folder, const fs::path& begin,
-                         const std::string& prefix) {
+                         const std::string& prefix, Objects& objects) {
   const absl::StatusOr<client::backup::Manifest> ours = client::backup::ReadManifest(export_folder);
-  if (!ours.ok()) return CheckForeignExport(export_folder, begin, prefix);
+  if (!ours.ok()) return CheckForeignExport(export_folder, begin, prefix, objects);
   if (ours->has_next()) return BadKey(prefix, "it has an export that is unfinished");
   for (const client::backup::SavedTable& table : ours->tables()) {
     for (const client::backup::SavedFile& file : table.files()) {
@@ -98,11 +104,12 @@ absl::StatusOr<fs::path> ObjectPath(const fs::path& folder, const std::string& b
   return path;
 }
 
-absl::StatusOr<std::vector<fs::path>> DataObjects(const fs::path& folder, const std::string& bucket,
-                                                  const std::string& prefix) {
+absl::StatusOr<std::vector<client::backup::ExportedFile>> DataObjects(const fs::path& folder,
+                                                                      const std::string& bucket,
+                                                                      const std::string& prefix) {
   const absl::StatusOr<fs::path> begin = ObjectPath(folder, bucket, prefix);
   if (!begin.ok()) return begin.status();
-  std::vector<fs::path> files;
+  Objects objects;
   std::set<fs::path> exports;  // Folders that may have a manifest.
   std::error_code failed;
   for (fs::recursive_directory_iterator at(begin->parent_path(), failed), end; !failed && at != end;
@@ -118,18 +125,20 @@ absl::StatusOr<std::vector<fs::path>> DataObjects(const fs::path& folder, const 
                (name == client::backup::kManifestName && ReadSealed(at->path(), ours).ok())) {
       exports.insert(at->path().parent_path());
     } else if (!IsAboutData(name)) {
-      files.push_back(at->path());
+      objects.try_emplace(at->path());
       const fs::path parent = at->path().parent_path();
       if (parent.filename() == "data") exports.insert(parent.parent_path());
     }
-    if (files.size() > kObjectsLimit) return BadKey(prefix, "it has more than 50,000 objects");
+    if (objects.size() > kObjectsLimit) return BadKey(prefix, "it has more than 50,000 objects");
   }
   if (failed) return BadKey(prefix, failed.message());
   for (const fs::path& each : exports) {
-    if (absl::Status whole = CheckExport(each, *begin, prefix); !whole.ok()) return whole;
+    if (absl::Status whole = CheckExport(each, *begin, prefix, objects); !whole.ok()) return whole;
   }
-  if (files.empty()) return BadKey(prefix, "no object of the bucket has this prefix");
-  std::sort(files.begin(), files.end());
+  if (objects.empty()) return BadKey(prefix, "no object of the bucket has this prefix");
+  std::vector<client::backup::ExportedFile> files;
+  files.reserve(objects.size());
+  for (const auto& [path, items] : objects) files.push_back({path, items});
   return files;
 }
 

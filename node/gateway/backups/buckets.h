@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "client/backup/export_listing.h"
 
 namespace fastpath::node::gateway::backups {
 
@@ -17,9 +18,9 @@ absl::StatusOr<std::filesystem::path> ObjectPath(const std::filesystem::path& fo
                                                  const std::string& bucket, const std::string& key);
 
 // The files whose keys begin with `prefix`, ascending, without the manifests of exports. Also
-// InvalidArgument: there is none, one is not a regular file, or an export is not whole.
-absl::StatusOr<std::vector<std::filesystem::path>> DataObjects(const std::filesystem::path& folder,
-                                                               const std::string& bucket,
-                                                               const std::string& prefix);
+// InvalidArgument: there is none, one is not a regular file, or an export lacks a file. The reader
+// must still compare the number of items, where an export's manifest gives it.
+absl::StatusOr<std::vector<client::backup::ExportedFile>> DataObjects(
+    const std::filesystem::path& folder, const std::string& bucket, const std::string& prefix);
 
 }  // namespace fastpath::node::gateway::backups

@@ -1,7 +1,6 @@
 // ImportTable, DescribeImport, ListImports.
 #include <memory>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "client/backup/new_table.h"
 #include "client/backup/s3_manifests.h"
@@ -65,12 +64,14 @@ absl::Status AddItem(backup::NewTable& made, const absl::StatusOr<model::Item>& 
 }
 
 // As in DynamoDB, an invalid item is skipped and makes the import FAILED, but the table stays.
-absl::Status ImportObject(const Task& task, const FilePath& path, backup::NewTable& made,
-                          Job& job) {
-  const auto input = cli::Input::Open(path, "");
+absl::Status ImportObject(const Task& task, const backup::ExportedFile& file,
+                          backup::NewTable& made, Job& job) {
+  const auto input = cli::Input::Open(file.path, "");
   if (!input.ok()) return input.status();
   const std::unique_ptr<cli::Reader> reader = ReaderOf(task, made.table(), **input);
+  uint64_t records = 0;
   while (const std::optional<cli::Record> record = reader->Next()) {
+    ++records;
     job.set_bytes(job.bytes() + record->bytes);
     absl::Status added = AddItem(made, record->item);
     if (added.ok()) {
@@ -81,12 +82,13 @@ absl::Status ImportObject(const Task& task, const FilePath& path, backup::NewTab
     if (absl::Status going = task.cluster.Sleep(0); !going.ok()) return going;
     job.set_errors(job.errors() + 1);
     if (job.errors() > 1) continue;
-    job.set_failure_code("ItemValidationError");
-    job.set_failure(absl::CHexEscape(
-        absl::StrCat(path.filename().string(), ", line ", record->line, ": ", added.message())));
+    SetFailure(job, "ItemValidationError",
+               absl::StrCat(file.path.filename().string(), ", line ", record->line, ": ",
+                            added.message()));
   }
-  const absl::Status& read = (*input)->status();
-  return read.ok() ? read : backup::Damaged(path.filename(), read.message());
+  absl::Status read = (*input)->status();
+  read.Update(backup::CheckItemCount(file.items, records));
+  return read.ok() ? read : backup::Damaged(file.path.filename(), read.message());
 }
 
 absl::Status RunImport(Task& task, api::Table table, Job& job, const std::function<void()>& begun) {
@@ -101,8 +103,8 @@ absl::Status RunImport(Task& task, api::Table table, Job& job, const std::functi
   if (!status.ok()) return status;
   *job.mutable_table() = made.table();
   begun();
-  for (const FilePath& path : *files) {
-    if (status.ok()) status = ImportObject(task, path, made, job);
+  for (const backup::ExportedFile& file : *files) {
+    if (status.ok()) status = ImportObject(task, file, made, job);
   }
   if (status.ok()) status = made.Finish();
   if (status.ok()) return made.Open();

@@ -7,6 +7,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "node/gateway/table_results.h"
+#include "partition/model/encoded.h"
 
 namespace fastpath::node::gateway::backups {
 namespace {
@@ -153,10 +154,7 @@ Refusal Jobs::Run(const std::string& table, Describe describe, const Work& work)
     return RefusalOf(status);
   }
   job.set_ended(static_cast<uint64_t>(task_.cluster.Wall()));
-  if (!status.ok()) {
-    job.set_failure_code("InternalServerError");
-    job.set_failure(absl::CHexEscape(status.message()));
-  }
+  if (!status.ok()) SetFailure(job, "InternalServerError", std::string(status.message()));
   status.Update(Save(job));
   return RefusalOf(status);
 }
@@ -191,6 +189,11 @@ std::string TableNameOf(const std::string& name_or_arn) {
 const char* StatusOf(const Job& job) {
   if (job.ended() == 0 && job.failure().empty()) return "IN_PROGRESS";
   return job.failure().empty() ? "COMPLETED" : "FAILED";
+}
+
+void SetFailure(Job& job, const char* code, const std::string& message) {
+  job.set_failure_code(code);
+  job.set_failure(model::IsUtf8(message) ? message : absl::CHexEscape(message));
 }
 
 void WriteCourse(JsonWriter& json, const Job& job) {

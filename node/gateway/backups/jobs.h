@@ -50,6 +50,8 @@ class Jobs {
 
 std::string TableNameOf(const std::string& name_or_arn);
 const char* StatusOf(const Job& job);  // IN_PROGRESS, COMPLETED or FAILED.
+// A message that is not UTF-8, as a file's name may be, is escaped.
+void SetFailure(Job& job, const char* code, const std::string& message);
 // StartTime, EndTime, FailureCode and FailureMessage.
 void WriteCourse(JsonWriter& json, const Job& job);
 // Those of these parameters that the job's call had.

@@ -134,6 +134,11 @@ class ExportsAndImports(GatewayTest):
                          ("FAILED", "ItemValidationError", 1))
         self.assertEqual(items_of(self.copy), [item(p="a", n=1, v="007"), item(p="b", n=2), item(p="d", n=4, v="x|\ny")])
 
+    @cases(utf8=("Bücher's", "Bücher's"), other_bytes=("B\udcfcro", r"B\xfcro"))
+    def test_a_failure_names_its_file(self, name, shown):
+        (bucket_path(self.bucket) / name).write_text('{"Item": {}}')
+        self.assertIn(f"{shown}, line 1: ", self.load("")["FailureMessage"])
+
     def test_a_file_that_is_cut_off_leaves_no_table(self):
         lines = "\n".join(json.dumps({"Item": each}) for each in numbered(100))
         (bucket_path(self.bucket) / "cut.json.gz").write_bytes(gzip.compress(lines.encode())[:-20])
@@ -154,6 +159,18 @@ class ExportsAndImports(GatewayTest):
             for prefix in ("a/", data):
                 with self.invalid(re.compile("missing or cut off")):
                     self.load(prefix)
+
+    @cases(plain=(bytes,), gzip=(gzip.compress,))
+    def test_an_export_of_aws_that_is_cut_between_items_leaves_no_table(self, pack):
+        manifest = bucket_path(self.bucket) / self.export(filled(numbered(100)))["ExportManifest"]
+        manifest.with_name("backup.json").unlink()
+        [file] = manifest.with_name("data").iterdir()
+        file.write_bytes(pack(b"".join(gzip.decompress(file.read_bytes()).splitlines(True)[:60])))
+        loaded = self.load("")
+        self.assertEqual(loaded["ImportStatus"], "FAILED")
+        self.assertIn("it has 60 items, and the export's manifest says 100", loaded["FailureMessage"])
+        with self.refused("ResourceNotFoundException"):
+            self.db.describe_table(TableName=self.copy)
 
     def test_an_export_of_aws_is_imported(self):
         manifest = bucket_path(self.bucket) / self.export(filled(numbered(100)))["ExportManifest"]
