@@ -7,6 +7,7 @@
 
 #include "google/protobuf/stubs/logging.h"
 #include "partition/backup/pinned.h"
+#include "partition/known_fields.h"
 #include "partition/model/project.h"
 #include "partition/read/page.h"
 #include "partition/txn/locks.h"
@@ -153,7 +154,7 @@ void Run::Look(const api::TransactGetRequest& request) {
 }
 
 void Run::ReadPin(const api::BackupRequest& request) {
-  if (!request.has_read()) return;
+  if (!request.has_read() || !partition::FullyKnownTree(request)) return;  // As a node does.
   std::optional<absl::StatusOr<partition::PinnedPage>> page;
   partition::ReadPinned(std::make_shared<const partition::Pinned>(one_->machine().state(),
                                                                   one_->engine(), log_.stamp),

@@ -37,11 +37,13 @@ class BackupPins : public ::testing::Test {
     return site.Ask(request, Target::Group(1)).code();
   }
   api::Reply Read(const std::string& pin, const api::Reply& held, uint32_t node,
-                  const std::string& after = "") {
+                  const std::string& after = "", int rows = api::BackupRequest::Read::ITEMS) {
     api::Request request = Step(pin);
     request.mutable_backup()->mutable_read()->set_stamp(held.backup().stamp());
     request.mutable_backup()->mutable_read()->set_space(site.Describe(kTable, 0)->space());
     request.mutable_backup()->mutable_read()->set_after(after);
+    request.mutable_backup()->mutable_read()->set_rows(
+        static_cast<api::BackupRequest::Read::Rows>(rows));
     return site.Ask(request, Target::Node(node));
   }
   backup::FilePath BackUp(backup::CreateOptions options = {}) {
@@ -89,6 +91,16 @@ TEST_F(BackupPins, WritesWaitForThePinAndEveryReplicaHasIt) {
   }
   const uint32_t leader = site.simulation.cluster().StatusOf(*LeaderOf(site.simulation, 1)).node();
   EXPECT_EQ(Read("p", held, leader, "r\x02").code(), api::INVALID);
+}
+
+// Items that were read as another kind of rows would look damaged, and stop the replica.
+TEST_F(BackupPins, AnUnknownKindOfRowsIsRefused) {
+  site.Ask(Put("a", "old"));
+  const api::Reply held = Hold("p");
+  ASSERT_EQ(Take("p", held), api::OK);
+  site.simulation.RunFor(kSecond);
+  EXPECT_EQ(Read("p", held, 1, "", 6).code(), api::UNIMPLEMENTED);
+  EXPECT_EQ(Read("p", held, 1).backup().rows().items_size(), 1);
 }
 
 TEST_F(BackupPins, AWriteAfterTheHoldsEndVoidsThePin) {
