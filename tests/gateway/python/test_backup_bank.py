@@ -1,6 +1,7 @@
 """Backups under transfers and kills; each is restored and must have the bank's sum.
 
-FASTPATH_BANK_BACKUPS sets their number.
+FASTPATH_BANK_BACKUPS sets their number. With FASTPATH_BANK_LOAD=N, fastpath-bench also keeps N
+transactions in flight, on another table of the same groups.
 """
 
 import contextlib
@@ -47,6 +48,18 @@ class Bank(GatewayTest):
             for thread in threads:
                 thread.join()
 
+    @contextlib.contextmanager
+    def full_load(self, in_flight):
+        command = [f"{cluster().bin}/fastpath-bench", "--endpoints", f"127.0.0.1:{cluster().base_port}",
+                   "--work", "transact", "--in-flight", in_flight, "--keys", "10000", "--seconds", "86400"]
+        subprocess.run([*command, "--prepare", "only"], check=True)
+        with subprocess.Popen([*command, "--prepare", "no"]) as load:
+            try:
+                yield
+                self.assertIsNone(load.poll(), "the load ended early")
+            finally:
+                load.kill()
+
     def back_up(self, folder, turn):
         """In turn, kills nothing, the backup or a node."""
         create = ["backup", "create", folder, "--keep", "2", "--quiet", *(f"--table={name}" for name in self.tables)]
@@ -67,7 +80,8 @@ class Bank(GatewayTest):
         accounts = [item(p=str(account), n=OPENING, moves=0) for account in range(ACCOUNTS)]
         self.tables, folder = [filled(accounts), filled(accounts)], new_folder()
         backups, moves, unresolved = int(os.environ.get("FASTPATH_BANK_BACKUPS", "3")), 0, 0
-        with self.tellers():
+        in_flight = os.environ.get("FASTPATH_BANK_LOAD")
+        with self.full_load(in_flight) if in_flight else contextlib.nullcontext(), self.tellers():
             for number in range(backups):
                 before = sum(self.acknowledged)
                 wait_for(lambda: sum(self.acknowledged) > before)
