@@ -205,11 +205,17 @@ start_time() {
   say "${fields[19]}"
 }
 
-# has_ended PID: whether the process is gone, or a zombie.
+# has_ended PID: whether the process is gone, or a zombie. A killed process looks like a zombie while its
+# other threads still have its ports and locks, so this waits up to 30 s for them.
 has_ended() {
-  local stat
-  stat=$(cat "/proc/$1/stat" 2>/dev/null) || return 0
-  [[ ${stat##*) } == [ZX]* ]]
+  local stat fields deadline=$((SECONDS + 30))
+  while stat=$(cat "/proc/$1/stat" 2>/dev/null); do
+    read -ra fields <<<"${stat##*) }"
+    [[ ${fields[0]} == [ZX] ]] && ((SECONDS < deadline)) || return 1
+    ((fields[17] > 1)) || break
+    sleep 0.01
+  done
+  return 0
 }
 
 # pid_in FILE ARGUMENT: prints the pid in the file if that process still runs. Another process may have the

@@ -60,6 +60,15 @@ kill "$parent" "$nameless"
 [[ -z $ended ]] || fail 'one that has ended counts as running'
 rm -r "$data"
 
+step 'a process has not ended while it has threads'
+# As after kill -9: its first thread is a zombie, and another one still has its files and ports.
+python3 -c 'import ctypes, sys, threading
+threading.Timer(1, open, (sys.argv[1], "w")).start()
+ctypes.CDLL(None).pthread_exit(None)' "$work/last thread" &
+dying=$!
+until has_ended "$dying"; do sleep 0.01; done
+[[ -e "$work/last thread" ]] || fail 'it counts as ended before its last thread has'
+
 step 'a node that someone else runs'
 as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 mkdir -p "$data/run"

@@ -70,7 +70,8 @@ class Bank(GatewayTest):
                 backup.kill()
             if turn == 2:
                 cluster().kill(random.randrange(NODES))
-                self.assertEqual(cluster().up().returncode, 0)
+                started = cluster().up()
+                self.assertEqual(started.returncode, 0, started.stderr)
         if turn == 1:
             do(*create)
         else:
