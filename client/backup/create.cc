@@ -155,10 +155,22 @@ class Copy {
   uint64_t expected_items_ = 0;
 };
 
+// A backup that was killed before its first manifest may have pins. One with its id replaces them.
+// Only the folder's newest id is taken again, so that ids stay in the order of their moments.
+std::string BegunOrNewId(Cluster& cluster, const FilePath& folder) {
+  std::string newest;
+  for (const std::string& name : NamesIn(folder).value_or(std::vector<std::string>())) {
+    if (IsId(name)) newest = std::max(newest, name);
+  }
+  if (newest.empty()) return NewId(cluster);
+  const Listed last{folder / newest, ReadManifest(folder / newest)};
+  return last.only_begun() && !IsBeingWritten(last.path) ? newest : NewId(cluster);
+}
+
 // The id of an interrupted backup of this series, or else a new one. Deletes interrupted backups
 // whose pins have expired.
 std::string ResumedOrNewId(Cluster& cluster, const FilePath& folder, const Manifest& wanted) {
-  std::string id = NewId(cluster);
+  std::string id = BegunOrNewId(cluster, folder);
   for (const Listed& old : ListBackups(folder).value_or(std::vector<Listed>())) {
     if (!old.manifest.ok() || !SameSeries(wanted, *old.manifest) || IsBeingWritten(old.path))
       continue;
@@ -230,6 +242,7 @@ absl::StatusOr<Manifest> CreateBackup(Cluster& cluster, const FilePath& folder,
   const absl::StatusOr<File> lock = LockFolder(backup, Access::kWrite);
   if (!lock.ok()) return lock.status();
   if (absl::StatusOr<Manifest> begun = ReadManifest(backup); begun.ok()) {
+    if (!SameSeries(manifest, *begun)) return absl::AbortedError(backup.string() + " is in use");
     if (!begun->has_next()) return begun;  // Another process has resumed it meanwhile.
     manifest = *std::move(begun);
     options.remark(absl::StrCat("resuming the backup of ", TimeText(manifest.moment()), " after ",

@@ -97,6 +97,11 @@ bool SameSeries(const Manifest& a, const Manifest& b) {
                     b.selection().end());
 }
 
+bool Listed::only_begun() const {
+  std::error_code none;
+  return absl::IsNotFound(manifest.status()) && !std::filesystem::exists(path / "tables", none);
+}
+
 absl::StatusOr<std::vector<Listed>> ListBackups(const FilePath& folder) {
   const auto names = NamesIn(folder);
   if (!names.ok()) return names.status();
@@ -104,10 +109,7 @@ absl::StatusOr<std::vector<Listed>> ListBackups(const FilePath& folder) {
   for (const std::string& name : *names) {
     if (!IsId(name)) continue;
     Listed listed{folder / name, ReadManifest(folder / name)};
-    std::error_code none;
-    const bool only_begun = absl::IsNotFound(listed.manifest.status()) &&
-                            !std::filesystem::exists(listed.path / "tables", none);
-    if (!only_begun) all.push_back(std::move(listed));
+    if (!listed.only_begun()) all.push_back(std::move(listed));
   }
   return all;
 }

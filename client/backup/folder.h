@@ -46,6 +46,7 @@ struct Listed {
   FilePath path;
   absl::StatusOr<Manifest> manifest;
   bool complete() const { return manifest.ok() && !manifest->has_next(); }
+  bool only_begun() const;  // It has not saved its first manifest yet.
 };
 absl::StatusOr<std::vector<Listed>> ListBackups(const FilePath& folder);  // The oldest first.
 // `path` if it is a backup, otherwise the newest complete one in it. That is refused if a newer one

@@ -146,6 +146,19 @@ TEST_F(BackupPins, OneReplicaKeepsTheMomentAndWithoutAnyTheBackupStartsOver) {
   }
 }
 
+TEST_F(BackupPins, BackupsKilledBeforeTheirFirstManifestLeaveNoPins) {
+  for (int killed = 0; killed < 5; ++killed) {
+    const std::string id = backup::NewId(site);
+    ASSERT_EQ(backup::MakeFolder(site.folder / id), absl::OkStatus());
+    const api::Reply held = Hold(id);
+    ASSERT_EQ(Take(id, held), api::OK);
+    ASSERT_EQ(backup::CreateBackup(site, site.folder, {}).status(), absl::OkStatus());
+    site.simulation.RunFor(kSecond);
+    ASSERT_EQ(Read(id, held, 1).code(), api::CONDITION_FAILED);
+  }
+  EXPECT_EQ(backup::NamesIn(site.folder)->size(), 5u);
+}
+
 TEST_F(BackupPins, ASlowBackupKeepsItsPinsAlive) {
   for (int i = 0; i < 4; ++i) site.Ask(Put(absl::StrCat(i), std::string(200'000, 'x')));
   const Micros began = site.Monotonic();
