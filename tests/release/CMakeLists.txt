@@ -7,17 +7,22 @@ endif()
 foreach(source 2026-12-22/program.cc)
   get_filename_component(day ${source} DIRECTORY)
   add_executable(release_program_${day} ${source})
-  target_link_libraries(release_program_${day} PRIVATE fastpath_client)
   target_compile_options(release_program_${day} PRIVATE -O0)
 endforeach()
+target_link_libraries(release_program_2026-12-22 PRIVATE fastpath_client)
+
+add_library(release_shifted_clock MODULE shifted_clock.cc)
+target_link_libraries(release_shifted_clock PRIVATE ${CMAKE_DL_LIBS})
 
 function(release_suite name)
   add_test(NAME release_${name} COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py
                                         $<TARGET_FILE_DIR:fastpathd> ${ARGN})
-  set_tests_properties(release_${name} PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb")
+  set_tests_properties(release_${name} PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb"
+                       ENVIRONMENT "PROTOC=$<TARGET_FILE:protobuf::protoc>")
 endfunction()
 
-release_suite(data)
+release_suite(data $<TARGET_FILE:release_shifted_clock>)
+release_suite(pair)
 release_suite(client ${PROJECT_BINARY_DIR}/cluster/package/cmake_install.cmake)
-release_suite(protocol $<TARGET_FILE:protobuf::protoc>)
+release_suite(protocol)
 release_suite(names)

@@ -4,7 +4,7 @@
 usage: client_test.py BIN INSTALL_SCRIPT
 
 The build compiles each release's program.cc. This test runs it, and checks that CMake's install script still names
-each header that it includes.
+each header that it includes. A release with a pair.toml also gets PostgreSQL and a daemon.
 """
 
 import pathlib
@@ -13,6 +13,7 @@ import signal
 import subprocess
 import sys
 
+from daemon import Daemon, start_postgres
 from node import Node, folder, releases
 
 
@@ -20,11 +21,17 @@ def main():
     programs = pathlib.Path(sys.argv[1])
     installed = pathlib.Path(sys.argv[2]).read_text(encoding="utf-8")
     for release in releases():
-        for header in re.findall(r'#include "(.*)"', (release / "program.cc").read_text(encoding="utf-8")):
+        for header in re.findall(r'#include "((?:client|partition)/.*)"', (release / "program.cc").read_text(encoding="utf-8")):
             assert f'/{header}"' in installed, f"{header} is no longer installed"
         with folder() as below:
             node = Node(programs, below / "node", "--groups=2")
-            subprocess.run([programs / f"release_program_{release.name}", node.endpoint], check=True)
+            command = [programs / f"release_program_{release.name}", node.endpoint]
+            if (release / "pair.toml").exists():
+                with start_postgres(release, below) as postgres, Daemon(release, node, postgres) as daemon:
+                    daemon.catch_up()
+                    subprocess.run([*command, daemon.config], check=True)
+            else:
+                subprocess.run(command, check=True)
             node.end(signal.SIGKILL)
         print(f"{release.name}: program.cc")
 

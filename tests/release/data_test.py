@@ -1,50 +1,75 @@
 #!/usr/bin/env python3
-"""Data of a release opens.
+"""Data of a release opens, and its backup restores.
 
-usage: data_test.py BIN
+usage: data_test.py BIN SHIFTED_CLOCK
 
 Each release has two archives of one node's folder: stopped.tar.xz after a clean stop, killed.tar.xz after
-kill -9. A node of today starts on each and finds exactly the tables of tables.json and the items of items/, takes
-writes, and finds all of it again after another kill. Then it gets two more nodes, which copy what it has, and leaves.
+kill -9. A node of today starts on each and finds exactly the recorded state, takes writes, and finds all of it again
+after another kill. Then it gets two more nodes, which copy what it has, and leaves.
+
+A new cluster restores backup.tar.xz, and finds the same state, without stream records and access keys.
 """
 
 import json
 import pathlib
 import signal
 import sys
-import tarfile
+import time
 
-from node import Node, folder, releases
+from frames import Connection
+from node import Node, check_answer, contains, folder, json_lines, releases, unpack
 
 
 class Expected:
-    def __init__(self, release):
+    """The recorded state. The first release has only tables and items."""
+
+    def __init__(self, release, restored=False):
+        self.release, self.written = release, False
         self.tables = json.loads((release / "tables.json").read_text(encoding="utf-8"))
         self.items = {path.stem: path.read_text(encoding="utf-8").splitlines()
                       for path in (release / "items").iterdir()}
+        self.keys, self.answers, self.frames, self.variables = {}, [], [], {}
+        if (release / "recording.json").exists():
+            recording = json.loads((release / "recording.json").read_text(encoding="utf-8"))
+            for table in self.tables.values():
+                if restored and table.get("stream", {}).get("closed"):  # A restore leaves a closed stream out.
+                    del table["stream"]
+            self.keys = recording["keys"]
+            self.answers = [answer for answer in json_lines((release / "answers.jsonl").read_text(encoding="utf-8"))
+                            if answer.get("in_backup") or not restored]
+            self.frames = [release / "stored.txt"] if restored else [release / "sign_in.txt", release / "stored.txt"]
+            self.variables = {"LD_PRELOAD": sys.argv[2], "RELEASE_CLOCK_SHIFT_S": str(recording["ended_s"] - int(time.time())),
+                              "FASTPATH_KEY": "" if restored else self.keys["admin"]}
 
     def check(self, node):
-        """Compares all tables and items. `table describe` may have gained fields since the release."""
+        """Compares all of the state. Commands may print more fields than at the release."""
+        tables = node.tables()
+        assert set(tables) == set(self.tables), f"tables: {sorted(tables)}"
         for name, table in self.tables.items():
-            now = node.tables()[name]
-            assert table == {key: now.get(key) for key in table}, f"table {name}: {now}"
-        assert set(node.tables()) == set(self.tables)
+            assert contains(tables[name], table), f"table {name}: {tables[name]}"
         for table, items in self.items.items():
             assert node.items(table) == sorted(items), f"items of {table}: {node.items(table)}"
+        for answer in self.answers:
+            key = {"FASTPATH_KEY": self.keys[answer["key"]]} if "key" in answer else {}
+            check_answer(answer, node.run(*answer["run"], **key), more=self.written and answer.get("grows", False))
+        connection = Connection(node, self.release / "schema.txt")
+        for frames in self.frames:
+            connection.check_file(frames)
 
     def write(self, node):
-        """Changes one item of each table."""
+        """Changes one item of each table that takes writes."""
+        self.written = True
         for table, items in self.items.items():
-            item = {**json.loads(items[0]), "written": {"S": "today"}}
-            items[0] = json.dumps(item, sort_keys=True, separators=(",", ":"), ensure_ascii=False)
-            node.fastpath("--typed", "item", "put", table, items[0], "--if-exists")
+            if items and not self.tables[table].get("read_only"):
+                item = {**json.loads(items[0]), "written": {"S": "today"}}
+                items[0] = json.dumps(item, sort_keys=True, separators=(",", ":"), ensure_ascii=False)
+                node.fastpath("--typed", "item", "put", table, items[0], "--if-exists")
 
 
 def check(programs, release, archive, below):
-    with tarfile.open(release / archive) as packed:
-        packed.extractall(below)
-    node = Node(programs, below / "node1")
+    unpack(release / archive, below)
     expected = Expected(release)
+    node = Node(programs, below / "node1", **expected.variables)
     expected.check(node)
     expected.write(node)
     expected.check(node)
@@ -56,14 +81,25 @@ def check(programs, release, archive, below):
 
 def check_replacement(programs, node, expected, below):
     """Nodes that join receive all the data."""
-    others = [Node(programs, below / f"node{number}", f"--seed=127.0.0.1:{node.port + 1}") for number in (2, 3)]
+    others = [Node(programs, below / f"node{number}", f"--seed=127.0.0.1:{node.port + 1}", **expected.variables) for number in (2, 3)]
     node.wait_for_cluster(3)
     node.end()
+    expected.frames = []  # They name the groups' first epoch, and need one node that leads all groups.
     expected.check(others[0])
     expected.write(others[1])
     expected.check(others[0])
     for other in others:
         other.end(signal.SIGKILL)
+
+
+def check_backup(programs, release, below):
+    unpack(release / "backup.tar.xz", below)
+    expected = Expected(release, restored=True)
+    node = Node(programs, below / "node", "--groups=2", **expected.variables)
+    node.fastpath("backup", "verify", below / "backups")
+    node.fastpath("backup", "restore", below / "backups")
+    expected.check(node)
+    node.end(signal.SIGKILL)
 
 
 def main():
@@ -77,6 +113,10 @@ def main():
                 else:
                     node.end()
             print(f"{release.name}: {archive}")
+        if (release / "backup.tar.xz").exists():
+            with folder() as below:
+                check_backup(programs, release, below)
+            print(f"{release.name}: backup.tar.xz")
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Commands, flags, configuration keys, environment variables, routes, operations and metrics of a release still exist.
+"""Commands, flags, exit codes, configuration keys, variables, routes, operations and metrics of a release still exist.
 
 usage: names_test.py BIN
 
@@ -12,10 +12,12 @@ import pathlib
 import pty
 import re
 import signal
+import socket
+import string
 import subprocess
 import sys
 
-from node import PATIENCE_S, ROOT, Node, eventually, folder, lines_of, releases
+from node import PATIENCE_S, ROOT, Node, check_metric, contains, eventually, folder, lines_of, releases
 
 
 def run(node, command, **variables):
@@ -32,7 +34,7 @@ def check_script(node, script, words):
     if words:
         arguments = " ".join(words).replace("=", " 1").split()
         said = run(node, [script, *arguments, "--help"])
-        assert said.startswith(f"usage: {script}"), said
+        assert said.startswith((f"usage: {script}", f"usage: {os.path.basename(script)}")), said
 
 
 def check_command(node, line):
@@ -45,7 +47,7 @@ def check_command(node, line):
     usage = re.search(rf"^Usage: .*\b{command[-1]} \[OPTIONS\](.*)", text, re.M)
     assert usage, f"{' '.join(command)} is gone:\n{text}"
     flags = {name + ("=" if value else "")
-             for names, value in re.findall(r"^  (-\S+)( [A-Z]{3})?", text, re.M) for name in names.split(",")}
+             for names, value in re.findall(r"^  (-\S+)( [A-Z]+\b)?", text, re.M) for name in names.split(",")}
     lost = {word for word in words if word.startswith("-")} - flags
     assert not lost, f"{' '.join(command)} lacks {lost}"
     then = [word for word in words if not word.startswith("-")]
@@ -85,41 +87,70 @@ def check_route(node, line):
     assert status == 200 and all(word in text for word in words), f"{line}: {status} {text}"
 
 
-def contains(got, expected):
-    """Whether two JSON values are equal, apart from additional members of objects in `got`."""
-    if isinstance(expected, dict):
-        return all(name in got and contains(got[name], value) for name, value in expected.items())
-    return got == expected
+def check_exit(node, line):
+    code, command = (part.strip() for part in line.split("|"))
+    program, *arguments = command.split()
+    # Bound but not listening: connections are refused, and no other program can get the port.
+    with socket.socket() as closed, open("/dev/full", "wb") as full:
+        closed.bind(("127.0.0.1", 0))
+        words = {"endpoint": node.endpoint, "closed": f"127.0.0.1:{closed.getsockname()[1]}", "missing": node.data.parent / "missing"}
+        done = subprocess.run([node.programs / program, *(word.format(**words) for word in arguments if word != ">/dev/full")],
+                              stdout=full if ">/dev/full" in arguments else subprocess.DEVNULL, stderr=subprocess.PIPE,
+                              text=True, timeout=PATIENCE_S, check=False)
+    assert done.returncode == int(code), f"{command} ended with {done.returncode}: {done.stderr}"
 
 
-def check_operation(node, line):
-    def call(operation, body):
-        headers = {"X-Amz-Target": f"DynamoDB_20120810.{operation}", "Content-Type": "application/x-amz-json-1.0"}
-        status, text = node.ask("/", 3, "POST", body, headers)
-        assert status == 200, f"{operation}: {status} {text}"
-        return json.loads(text)
+class Operations:
+    """Calls the lines of operations.txt, and remembers the texts that they name by $."""
 
-    operation, request, expected = line.split()
-    if "ARN" in request:
-        request = request.replace("ARN", call("DescribeTable", '{"TableName":"books"}')["Table"]["TableArn"])
-    answer = call(operation, request)
-    assert contains(answer, json.loads(expected)), f"{operation}: {answer}"
-    if operation in ("CreateTable", "UpdateTimeToLive"):
-        node.fastpath("--timeout", str(PATIENCE_S), "table", "wait", "books")
+    def __init__(self):
+        self.named = {}
+
+    def remember(self, got, expected):
+        """Returns `expected` with the text from `got` in place of each $name."""
+        if isinstance(expected, dict) and isinstance(got, dict):
+            return {name: self.remember(got.get(name), value) for name, value in expected.items()}
+        if isinstance(expected, list) and isinstance(got, list) and len(got) == len(expected):
+            return list(map(self.remember, got, expected))
+        if isinstance(expected, str) and expected.startswith("$") and isinstance(got, str):
+            self.named[expected[1:]] = got
+            return got
+        return expected
+
+    def check(self, node, line):
+        def call(operation, body):
+            target = operation if "." in operation else f"DynamoDB_20120810.{operation}"
+            status, text = node.ask("/", 3, "POST", body, {"X-Amz-Target": target, "Content-Type": "application/x-amz-json-1.0"})
+            assert status == 200, f"{operation}: {status} {text}"
+            return json.loads(text)
+
+        def fits(answer):
+            return contains(answer, self.remember(answer, json.loads(expected)))
+
+        operation, request, expected = line.split()
+        if "ARN" in request:
+            request = request.replace("ARN", call("DescribeTable", '{"TableName":"books"}')["Table"]["TableArn"])
+        request = string.Template(request).substitute(self.named)
+        if operation in ("DescribeBackup", "DescribeExport", "DescribeImport", "DescribeTable"):  # They show the progress of jobs.
+            eventually(line, lambda: fits(call(operation, request)))
+        else:
+            answer = call(operation, request)
+            assert fits(answer), f"{operation}: {answer}"
+        if operation in ("CreateTable", "UpdateTimeToLive"):
+            node.fastpath("--timeout", str(PATIENCE_S), "table", "wait", json.loads(request)["TableName"])
 
 
-def check_metric(node, line):
-    name, kind, *labels = line.split()
-    text = node.ask("/metrics")[1]
-    assert f"# TYPE {name} {kind}\n" in text, f"there is no {kind} {name}"
-    for label in labels:
-        assert re.search(rf"^{name}(_count)?{{(.*,)?{label}", text, re.M), f"{name} lacks the label {label}"
+def check_node_metric(node, line):
+    check_metric(node.ask("/metrics")[1], line)
 
 
 def start_configured(programs, release, below):
     """Starts a node on the release's configuration. The node refuses to start if it does not know a key."""
     config = below / "config.toml"
-    config.write_bytes((release / "config.toml").read_bytes())
+    text = (release / "config.toml").read_text(encoding="utf-8")
+    if "$tls" in text:
+        subprocess.run([ROOT / "cluster/make-certs", below / "tls", "node", "node"], stdout=subprocess.DEVNULL, check=True)
+    config.write_text(string.Template(text).substitute(tls=below / "tls"), encoding="utf-8")
     config.chmod(0o600)
     node = Node(programs, below / "configured", "--config", config)
     eventually("the node has the configured groups", lambda: len(json.loads(node.ask("/status")[1])["replicas"]) == 3)
@@ -131,11 +162,13 @@ def main():
     for release in releases():
         with folder() as below:
             configured = start_configured(programs, release, below)
-            unsigned = Node(programs, below / "unsigned", "--groups=2", "--insecure-no-auth")
+            unsigned = Node(programs, below / "unsigned", "--groups=2", "--insecure-no-auth", "--backup-folder", below / "backup")
             # Metrics come last, because some appear only after requests.
             for name, check, node in (("commands", check_command, configured), ("variables", check_variable, configured),
-                                      ("routes", check_route, configured), ("operations", check_operation, unsigned),
-                                      ("metrics", check_metric, unsigned)):
+                                      ("routes", check_route, configured), ("operations", Operations().check, unsigned),
+                                      ("exits", check_exit, unsigned), ("metrics", check_node_metric, unsigned)):
+                if name == "exits" and not (release / "exits.txt").exists():
+                    continue
                 lines = lines_of(release / f"{name}.txt")
                 for line in lines:
                     check(node, line)

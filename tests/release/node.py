@@ -11,6 +11,7 @@ import shutil
 import signal
 import socket
 import subprocess
+import tarfile
 import tempfile
 import time
 
@@ -28,6 +29,54 @@ def lines_of(path):
     """The entries of a list. Skips comments and empty lines; an indented line continues the one before."""
     lines = re.sub(r"\n +", " ", path.read_text(encoding="utf-8")).splitlines()
     return [line for line in lines if line and not line.startswith("#")]
+
+
+def json_lines(text):
+    return [json.loads(line) for line in text.splitlines()]
+
+
+def contains(got, expected):
+    """Whether two JSON values are equal, apart from additional members of objects in `got`. {} stands for any value."""
+    if isinstance(expected, dict):
+        return all(isinstance(got, dict) and name in got and contains(got[name], value) for name, value in expected.items())
+    if isinstance(expected, list):
+        return isinstance(got, list) and len(got) == len(expected) and all(map(contains, got, expected))
+    return got == expected
+
+
+def check_answer(answer, done, more=False):
+    """Compares an ended command with a line of answers.jsonl. The order of its lines is free. `more` allows further ones."""
+    what = f"{' '.join(answer['run'])} ended with {done.returncode}:\n{done.stdout}{done.stderr}"
+    assert done.returncode == answer["exit"], what
+    if "prints" in answer:
+        printed = json_lines(done.stdout)
+        for line in answer["prints"]:
+            assert any(contains(each, line) for each in printed), f"{what}\nlacks {line}"
+        assert more or len(printed) == len(answer["prints"]), what
+
+
+def check_metric(text, line):
+    """Looks for a line of metrics.txt in the text of /metrics."""
+    name, kind, *labels = line.split()
+    assert f"# TYPE {name} {kind}\n" in text, f"there is no {kind} {name}"
+    for label in labels:
+        assert re.search(rf"^{name}(_count)?{{(.*,)?{label}", text, re.M), f"{name} lacks the label {label}"
+
+
+def unpack(archive, below):
+    with tarfile.open(archive) as packed:
+        packed.extractall(below)
+
+
+def ask(port, path, method="GET", body=None, headers=None):
+    """Sends an HTTP request and returns status and body."""
+    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=PATIENCE_S + 10)
+    try:
+        connection.request(method, path, body, headers or {})
+        answer = connection.getresponse()
+        return answer.status, answer.read().decode()
+    finally:
+        connection.close()
 
 
 def free_ports(count):
@@ -67,9 +116,13 @@ def eventually(what, holds):
 
 
 class Node:
-    """`data` is its folder. `port` is for clients; peers, HTTP and the gateway have the next three."""
+    """`data` is its folder. `port` is for clients; peers, HTTP and the gateway have the next three.
 
-    def __init__(self, programs, data, *arguments):
+    `variables` are added to the environment of the node and of its commands.
+    """
+
+    def __init__(self, programs, data, *arguments, **variables):
+        self.variables = variables
         self.programs, self.data, self.arguments = pathlib.Path(programs), pathlib.Path(data), arguments
         self.port = free_ports(4)
         self.endpoint = f"127.0.0.1:{self.port}"
@@ -82,7 +135,7 @@ class Node:
             self.process = subprocess.Popen(
                 ["setpriv", "--pdeathsig=KILL", self.programs / "fastpathd", "--data", self.data, *listens,
                  *self.arguments],
-                stdout=log, stderr=log, stdin=subprocess.DEVNULL)
+                env={**os.environ, **self.variables}, stdout=log, stderr=log, stdin=subprocess.DEVNULL)
         eventually("the node serves", self._serves)
 
     def _serves(self):
@@ -95,24 +148,22 @@ class Node:
 
     def ask(self, path, place=2, method="GET", body=None, headers=None):
         """Sends an HTTP request and returns status and body. With `place` 3 it goes to the gateway."""
-        connection = http.client.HTTPConnection("127.0.0.1", self.port + place, timeout=30)
-        try:
-            connection.request(method, path, body, headers or {})
-            answer = connection.getresponse()
-            return answer.status, answer.read().decode()
-        finally:
-            connection.close()
+        return ask(self.port + place, path, method, body, headers)
 
     def end(self, how=signal.SIGTERM):
         self.process.send_signal(how)
         self.process.wait()
 
+    def run(self, *arguments, **variables):
+        """Runs `fastpath` against this node and returns the ended process."""
+        return subprocess.run([self.programs / "fastpath", "--endpoints", self.endpoint, *arguments],
+                              env={**os.environ, **self.variables, **variables}, capture_output=True, text=True, check=False)
+
     def fastpath(self, *arguments):
-        """Runs `fastpath` against this node and returns its output."""
-        done = subprocess.run([self.programs / "fastpath", "--endpoints", self.endpoint, *arguments],
-                              capture_output=True, text=True, check=False)
+        """Like `run`, for a command that must succeed. Returns its output."""
+        done = self.run(*arguments)
         if done.returncode != 0:
-            raise AssertionError(f"fastpath {' '.join(arguments)}: {done.stderr}")
+            raise AssertionError(f"fastpath {' '.join(map(str, arguments))}: {done.stderr}")
         return done.stdout
 
     def wait_for_cluster(self, nodes):

@@ -1,0 +1,117 @@
+#!/usr/bin/env python3
+"""Today's fastpath-pair takes over from the pair of a release.
+
+usage: pair_test.py BIN
+
+After an upgrade, on the data of killed.tar.xz, the daemon must go on where it was, without copying a row. After a restore of
+backup.tar.xz beside another server, it must copy all rows in a new generation. pair.json says what else must hold.
+"""
+
+import json
+import pathlib
+import signal
+import sys
+
+from daemon import Daemon, start_postgres
+from node import PATIENCE_S, Node, ask, check_answer, check_metric, eventually, folder, json_lines, lines_of, releases, unpack
+
+SLOT = "shop"  # As in each pair.toml. It is also the key of the pair's item.
+
+
+def state_of(node):
+    """The items of the table fastpath_pair, by key."""
+    return {item["key"]["S"]: item for item in json_lines("\n".join(node.items("fastpath_pair")))}
+
+
+def copies_of(state):
+    """The generation of the pair, and the id of each mapping's latest copy."""
+    return state[SLOT]["generation"], {key: item.get("run") for key, item in state.items() if "/mapping/" in key}
+
+
+def adopt(node, postgres):
+    """Makes the new server stand for the recorded one, whose files are too large to keep.
+
+    Only two attributes of the state change: the server's id, and the position of its slot.
+    """
+    confirmed = state_of(node)[SLOT]["confirmed"]["S"]
+    while postgres.run(f"SELECT pg_switch_wal() > '{confirmed}'") != "t":
+        postgres.run("SELECT pg_logical_emit_message(true, '', '')")
+    position = postgres.run(f"SELECT lsn FROM pg_create_logical_replication_slot('{SLOT}', 'pgoutput')")
+    system = postgres.run("SELECT system_identifier FROM pg_control_system()")
+    node.fastpath("item", "update", "fastpath_pair", "--key", json.dumps(SLOT), "--if-exists",
+                  "--set", f'system="{system}"', "--set", f'confirmed="{position}"')
+
+
+def check_both_stores(node, postgres, daemon, expected):
+    for sql in expected["owed_rows_arrived"]:
+        eventually(sql, lambda: postgres.run(sql) == "t")
+    for answer in expected["items"]:
+        check_answer(answer, node.run(*answer["run"]))
+    for name, value in expected["metrics"].items():
+        eventually(f"fastpath_pair_{name} is {value}", lambda: daemon.metric(name) == value)
+
+
+def check_names(release, daemon):
+    for line in lines_of(release / "pair_routes.txt"):
+        code, path, *words = line.split()
+        # On a busy machine the daemon can lag, and then it refuses some requests for a moment.
+        text = eventually(line, lambda: (answer := ask(daemon.port, path))[0] == int(code) and answer)[1]
+        assert all(word in text for word in words), f"{line}: {text}"
+    text = ask(daemon.port, "/metrics")[1]
+    for line in lines_of(release / "pair_metrics.txt"):
+        check_metric(text, line)
+
+
+def check_upgrade(programs, release, expected, postgres, below):
+    keys = json.loads((release / "recording.json").read_text(encoding="utf-8"))["keys"]
+    unpack(release / "killed.tar.xz", below)
+    node = Node(programs, below / "node1", FASTPATH_KEY=keys["admin"])
+    before = copies_of(state_of(node))
+    postgres.run((release / "postgres.sql").read_text(encoding="utf-8"))
+    adopt(node, postgres)
+    postgres.run(expected["while_stopped"])
+    with Daemon(release, node, postgres, keys["pair"]) as daemon:
+        daemon.catch_up()
+        assert copies_of(state_of(node)) == before and daemon.metric("rows_copied_total") == 0, "rows were copied again"
+        check_both_stores(node, postgres, daemon, expected)
+        check_names(release, daemon)
+        for answer in expected["commands"]:
+            check_answer(answer, daemon.run(*answer["run"]))
+        for sql in expected["true_at_the_end"]:
+            assert postgres.run(sql) == "t", sql
+    node.end(signal.SIGKILL)
+
+
+def check_restore(programs, release, expected, postgres, below):
+    # Cheaper than a second server. The restored state has the id of the recorded server, so this one counts as another.
+    postgres.run(f"SELECT pg_terminate_backend(active_pid, {PATIENCE_S * 1000}) FROM pg_replication_slots WHERE active;"
+                 f"SELECT pg_drop_replication_slot('{SLOT}'); \\c template1 \n"
+                 "DROP DATABASE postgres WITH (FORCE); CREATE DATABASE postgres TEMPLATE template0")
+    for script in ("schema.sql", "postgres.sql"):
+        postgres.run((release / script).read_text(encoding="utf-8"))
+    postgres.run(expected["while_stopped"])
+    unpack(release / "backup.tar.xz", below)
+    node = Node(programs, below / "restored", "--groups=3")
+    node.fastpath("backup", "restore", below / "backups")
+    generation = int(state_of(node)[SLOT]["generation"]["N"])
+    with Daemon(release, node, postgres) as daemon:
+        daemon.catch_up()
+        assert daemon.metric("generation") > generation and daemon.metric("rows_copied_total") > 0, "no rows were copied"
+        check_both_stores(node, postgres, daemon, expected)
+    node.end(signal.SIGKILL)
+
+
+def main():
+    programs = pathlib.Path(sys.argv[1])
+    for release in releases():
+        if not (release / "pair.json").exists():
+            continue
+        expected = json.loads((release / "pair.json").read_text(encoding="utf-8"))
+        with folder() as below, start_postgres(release, below) as postgres:
+            for check in (check_upgrade, check_restore):
+                check(programs, release, expected, postgres, below)
+                print(f"{release.name}: {check.__name__}")
+
+
+if __name__ == "__main__":
+    main()

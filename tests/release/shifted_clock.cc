@@ -1,0 +1,18 @@
+// Preloaded into a program (LD_PRELOAD), adds $RELEASE_CLOCK_SHIFT_S seconds to its wall clock.
+// The data suite sets the clock back to the day of a release, because a stream keeps its records
+// for at most seven days. The monotonic clock stays as it is.
+#include <dlfcn.h>
+#include <time.h>
+
+#include <cstdlib>
+
+extern "C" int clock_gettime(clockid_t clock, timespec* now) noexcept {
+  using Read = int (*)(clockid_t, timespec*);
+  static const auto read = reinterpret_cast<Read>(dlsym(RTLD_NEXT, "clock_gettime"));
+  static const char* const shift_s = std::getenv("RELEASE_CLOCK_SHIFT_S");
+  const int result = read(clock, now);
+  if (result == 0 && clock == CLOCK_REALTIME && shift_s != nullptr) {
+    now->tv_sec += std::strtol(shift_s, nullptr, 10);
+  }
+  return result;
+}
