@@ -1,0 +1,144 @@
+#!/usr/bin/env python3
+"""Records the data of a new release with its programs: README.md, "Adding a release".
+
+usage: record.py BIN RELEASE_FOLDER
+
+The folder needs schema.txt, schema.sql, pair.toml and fill.py. Never run it on a release that is already recorded.
+"""
+
+import json
+import pathlib
+import re
+import runpy
+import shutil
+import signal
+import struct
+import subprocess
+import sys
+import tarfile
+import textwrap
+import time
+
+from daemon import Daemon, harness, start_postgres
+from frames import Connection, protoc
+from node import ROOT, Node, folder, json_lines
+
+# Members of the commands' output that change with time, with the tests' writes or by a restore, or that are only for people.
+CHANGING = ("bytes", "created", "space", "keyless", "action")
+NOT_AFTER = str(2**56 - 1)
+
+
+def encode(schema, request):
+    """A request in protobuf's text format, as a frame of frames.txt."""
+    secret = re.search(r"PROOF\(.*\)", request)
+    text = re.sub(r"PROOF\(.*\)", f'"{"P" * 32}"', request).replace("NOT_AFTER", NOT_AFTER).replace("NEW_CLIENT", f'"{"C" * 16}"')
+    body = protoc(f"-I{ROOT}", "--encode=fastpath.api.Request", schema, given=text.encode())
+    digits = body.hex().replace("ffffffffffffff7f", " NOT_AFTER ").replace("43" * 16, " NEW_CLIENT ").replace("50" * 32, " PROOF ")
+    parts = [part for word in digits.split() for part in textwrap.wrap(word, 32)]
+    return " ".join([struct.pack("<I", len(body)).hex(), *parts]).replace("PROOF", secret[0] if secret else "")
+
+
+def text_of(reply, free):
+    """The reverse of frames.parse, with * for the fields named in `free`."""
+    return " ".join(f"{name}: *" if name in free else f"{name} {{ {text_of(value, free)} }}" if isinstance(value, dict)
+                    else f"{name}: {value}" for name, values in reply.items() for value in values)
+
+
+def record_frame(connection, title, request, free=("challenge", "bytes")):
+    """Sends a request, and returns its entry for a file of frames."""
+    def wrapped(text, first, later):
+        return textwrap.fill(text, 120, initial_indent=first, subsequent_indent=later, break_long_words=False, break_on_hyphens=False)
+
+    frame = encode(connection.schema, request)
+    return "\n".join([f"\n# {title}", wrapped(request, "#   ", "#   "), wrapped(frame, "send  ", " " * 6),
+                      wrapped(text_of(connection.ask(frame), free), "reply ", " " * 6), ""])
+
+
+def lasting(value):
+    if isinstance(value, dict):
+        return {name: lasting(each) for name, each in value.items() if name not in CHANGING}
+    return [lasting(each) for each in value] if isinstance(value, list) else value
+
+
+def pack(archive, data):
+    with tarfile.open(archive, "w:xz") as packed:
+        packed.add(data, data.name)
+
+
+def record_answers(release, node, fill, keys):
+    tables = node.tables()
+    lines = [f"  {json.dumps(name)}: {json.dumps(lasting(table))}" for name, table in tables.items()]
+    (release / "tables.json").write_text("{\n" + ",\n".join(lines) + "\n}\n", encoding="utf-8")
+    shutil.rmtree(release / "items", ignore_errors=True)
+    (release / "items").mkdir()
+    for table in tables:
+        (release / f"items/{table}.jsonl").write_text("".join(f"{item}\n" for item in node.items(table)), encoding="utf-8")
+    with open(release / "answers.jsonl", "w", encoding="utf-8") as out:
+        for answer in fill["ANSWERS"]:
+            command = ["--json", *answer["run"].split()]
+            done = node.run(*command, FASTPATH_KEY=keys[answer.get("key", "admin")])
+            printed = {"prints": lasting(json_lines(done.stdout))} if done.returncode == 0 else {}
+            print(json.dumps({**answer, "run": command, "exit": done.returncode, **printed}), file=out)
+
+
+def record_frames(release, node, fill, keys):
+    connection = Connection(node, release / "schema.txt")
+    name, secret = keys["admin"].split()
+    sign_in = [("Ask for a challenge.", "sign_in { }"), ("Answer it.", f'sign_in {{ key: "{name}" proof: PROOF({secret}) }}')]
+    for file, about, requests in (("sign_in.txt", "Signs in with a recorded key, before stored.txt", sign_in),
+                                  ("stored.txt", "Shows the recorded fences, floors and owed rows", fill["STORED"])):
+        entries = [record_frame(connection, title, f"id: {number} deadline_ms: 60000 {request}")
+                   for number, (title, request) in enumerate(requests, 1)]
+        (release / file).write_text(f"# {about}. The format is that of frames.txt.\n{''.join(entries)}", encoding="utf-8")
+
+
+def record_postgres(release, postgres, below):
+    """Dumps the rows, and all objects that the pair has made."""
+    def run(program, *arguments):
+        return subprocess.run([harness.PG_BIN / program, *arguments], stdout=subprocess.PIPE, text=True, check=True).stdout
+
+    run("pg_dump", "-h", "127.0.0.1", "-p", str(postgres.port), "-U", "pair", "-Fc", "-f", below / "dump", "postgres")
+    of_schema = re.compile(r" (TABLE|TYPE|CONSTRAINT|TABLE ATTACH|INDEX ATTACH) public ")
+    wanted = [line for line in run("pg_restore", "-l", below / "dump").splitlines()
+              if "PUBLICATION" in line or not of_schema.search(line)]
+    (below / "list").write_text("\n".join(wanted), encoding="utf-8")
+    sql = run("pg_restore", "--no-owner", "-L", below / "list", "-f", "-", below / "dump")
+    sql = re.sub(r"^(--.*|\\(un)?restrict .*|)\n", "", sql, flags=re.M)
+    (release / "postgres.sql").write_text(f"-- The rows and the pair's objects, from pg_dump. Run it after schema.sql.\n{sql}",
+                                          encoding="utf-8")
+
+
+def main():
+    programs, release = (pathlib.Path(argument).resolve() for argument in sys.argv[1:])
+    fill = runpy.run_path(release / "fill.py")
+    with folder() as below, start_postgres(release, below) as postgres:
+        (below / "small.toml").write_text("[log]\nsegment_bytes = 1048576\n", encoding="utf-8")
+        node = Node(programs, below / "node1", "--groups=2", "--config", below / "small.toml")
+        connection = Connection(node, release / "schema.txt")
+
+        def send(request):
+            reply = connection.ask(encode(connection.schema, request))
+            assert "code" not in reply, f"{request}: {reply}"
+
+        fill["fill_tables"](node, send)
+        # After this restart the engine has the tables. The killed node has all later changes only in its log.
+        node.end()
+        node.start()
+        keys = fill["make_keys"](node)
+        fill["fill_pair"](node, postgres, Daemon(release, node, postgres, keys["pair"]))
+        node.fastpath("backup", "create", below / "backups")
+        record_answers(release, node, fill, keys)
+        record_frames(release, node, fill, keys)
+        record_postgres(release, postgres, below)
+        pack(release / "backup.tar.xz", below / "backups")
+        node.end(signal.SIGKILL)
+        pack(release / "killed.tar.xz", node.data)
+        node.start()
+        node.end()
+        pack(release / "stopped.tar.xz", node.data)
+    recording = {"note": "These keys are only for this recorded data.", "keys": keys, "ended_s": int(time.time()) + 1}
+    (release / "recording.json").write_text(json.dumps(recording, indent=2) + "\n", encoding="utf-8")
+
+
+if __name__ == "__main__":
+    main()
