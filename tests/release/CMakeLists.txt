@@ -4,12 +4,13 @@ if(NOT TARGET fastpathd OR NOT TARGET fastpath)
 endif()
 
 # No precompiled header: the program must compile with its own includes, as a user's program does.
-foreach(source 2026-12-22/program.cc)
+foreach(source 2026-12-22/program.cc 2026-12-26/program.cc)
   get_filename_component(day ${source} DIRECTORY)
   add_executable(release_program_${day} ${source})
   target_compile_options(release_program_${day} PRIVATE -O0)
 endforeach()
 target_link_libraries(release_program_2026-12-22 PRIVATE fastpath_client)
+target_link_libraries(release_program_2026-12-26 PRIVATE fastpath_hybrid)
 
 add_library(release_shifted_clock MODULE shifted_clock.cc)
 target_link_libraries(release_shifted_clock PRIVATE ${CMAKE_DL_LIBS})
