@@ -32,6 +32,8 @@ def parse(text):
         while (name := next(tokens, "}")) != "}":
             value = next(tokens)
             fields.setdefault(name, []).append(message() if value == "{" else value)
+        if "answered" in fields:  # Groups answer in any order.
+            fields["answered"].sort(key=lambda each: each["group"])
         return {name: values for name, values in fields.items() if not name.isdigit()}
 
     return message()
