@@ -2,6 +2,7 @@
 #include <string>
 
 #include "client/hybrid/commands/commands.h"
+#include "client/hybrid/commands/log.h"
 
 namespace {
 
@@ -14,6 +15,7 @@ constexpr char kFooter[] = R"(Exit codes:
 
 int main(int argc, char** argv) {
   using namespace fastpath::hybrid;
+  OpenLog();
   CLI::App app("Pairs PostgreSQL with Fastpath: committed rows become items in Fastpath.",
                "fastpath-pair");
   Exit exit = kOk;
@@ -28,6 +30,7 @@ int main(int argc, char** argv) {
   AddVerify(app, exit);
   AddWait(app, exit);
   AddOwed(app, exit);
+  AddSetAside(app, exit);
   AddMode(app, exit);
   AddShape(app, exit);
   AddReadOnly(app, exit);

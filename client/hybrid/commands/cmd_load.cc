@@ -1,5 +1,3 @@
-#include <spdlog/sinks/stdout_sinks.h>
-#include <spdlog/spdlog.h>
 #include <unistd.h>
 
 #include <atomic>
@@ -41,7 +39,6 @@ Exit RunLoad(const LoadCommand& command) {
   if (!mappings) return kUsage;
   absl::StatusOr<client::Client> client = client::Client::Connect(config->fastpath);
   if (!client.ok()) return Refused(client.status());
-  spdlog::set_default_logger(spdlog::stderr_logger_mt("fastpath-pair"));
   const std::atomic<bool> stop{false};  // A signal ends the program; `load` can be repeated.
   Loader loader(*config, *std::move(client), stop);
   for (const Mapping& mapping : *mappings) {

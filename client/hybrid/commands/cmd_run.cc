@@ -1,4 +1,3 @@
-#include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
 
 #include <csignal>
@@ -23,7 +22,6 @@ Exit RunDaemon(const RunOptions& options) {
   Exit exit = kOk;
   std::optional<PairConfig> config = ReadConfig(options.config, exit);
   if (!config) return exit;
-  spdlog::set_default_logger(spdlog::stderr_logger_mt("fastpath-pair"));
   spdlog::set_pattern("%Y-%m-%dT%H:%M:%S.%e%z level=%l %v");
   spdlog::set_level(spdlog::level::from_str(options.log_level));
   spdlog::flush_on(spdlog::level::info);

@@ -28,6 +28,7 @@ void AddBackfill(CLI::App& app, Exit& exit);
 void AddVerify(CLI::App& app, Exit& exit);
 void AddWait(CLI::App& app, Exit& exit);
 void AddOwed(CLI::App& app, Exit& exit);
+void AddSetAside(CLI::App& app, Exit& exit);
 void AddMode(CLI::App& app, Exit& exit);
 void AddShape(CLI::App& app, Exit& exit);
 void AddReadOnly(CLI::App& app, Exit& exit);

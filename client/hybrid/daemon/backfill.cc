@@ -13,6 +13,7 @@
 #include "client/hybrid/join/source.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/times.h"
+#include "client/hybrid/projector/query_rows.h"
 #include "client/hybrid/projector/sweep.h"
 
 namespace fastpath::hybrid {
@@ -46,6 +47,7 @@ struct Backfill::Session {
   std::optional<Postgres> postgres;
   SourceTable table;
   BindingPtr binding;
+  std::shared_ptr<const JoinPlan> plan;  // Null: there is no query.
   Position position;
   Clock::time_point begun = Clock::now();
   uint64_t rows = 0;
@@ -112,6 +114,10 @@ absl::Status Backfill::Do(Mappings::Job job) {
     absl::Status status =
         Sweep(client_, projector_, job.binding->mapping, *job.record.sweep, counters_, stop_);
     if (!status.ok()) return status;
+  } else {
+    const Position begun{options_.generation, job.record.begun, 0};
+    absl::Status status = DropNotes(projector_, job.name(), begun, stop_);
+    if (!status.ok()) return status;
   }
   absl::Status status = mappings_.Finish(job.name(), job.record);
   if (status.ok()) {
@@ -139,6 +145,10 @@ absl::Status Backfill::Open(Mappings::Job& job, Session& session) {
   absl::StatusOr<BindingPtr> binding = mappings_.Bind(job.name(), source->rows.relation);
   if (!binding.ok()) return binding.status();
   if (absl::Status status = ReadInOrder(*postgres); !status.ok()) return status;
+  session.plan = source->plan;
+  if (session.plan) {
+    if (absl::Status status = ExpectFailingRows(*postgres); !status.ok()) return status;
+  }
   session.position = {options_.generation, *position, 0};
   session.binding = *std::move(binding);
   session.table = std::move(source->rows);
@@ -203,8 +213,11 @@ absl::Status Backfill::CopyPage(Session& session, Page& page) {
   if (!table.key.empty()) absl::StrAppend(&sql, After(postgres, table, session.last));
   absl::Status status =
       postgres.BeginRows(sql, absl::StrCat("read the rows of ", table.QuotedName()));
+  const CopyRows rows = RowsOf(session, page);
   while (status.ok()) {
     const absl::StatusOr<std::optional<Rows>> row = postgres.NextRow();
+    if (!row.ok() && session.plan && RowIsAtFault(row.status()))
+      return CopyPastFailures(session, page);
     if (!row.ok()) return row.status();
     if (!*row) break;
     ++page.rows;
@@ -213,7 +226,7 @@ absl::Status Backfill::CopyPage(Session& session, Page& page) {
     Row values = RowOf(**row, 0);
     page.last.clear();
     for (const size_t place : table.key) page.last.push_back(values[place].text);
-    status = SubmitRow(session, std::move(values), page);
+    status = rows.Submit(std::move(values));
   }
   page.mark = projector_.Mark();
   session.finished = table.key.empty() || page.rows < kCopyPageRows;
@@ -221,27 +234,22 @@ absl::Status Backfill::CopyPage(Session& session, Page& page) {
   return status;
 }
 
-absl::Status Backfill::SubmitRow(const Session& session, Row row, Page& page) {
-  if (absl::Status status = WaitForRoom(projector_, stop_); !status.ok()) return status;
-  RowChange change;
-  change.relation = session.table.relation.id;
-  change.now = std::move(row);
-  const BoundMapping& mapping = session.binding->mapping;
-  absl::StatusOr<std::vector<client::Projection>> rows =
-      mapping.Projections(change, session.position);
-  std::vector<std::string> names = mapping.RowNames(change);
-  const auto done = [too_old = page.too_old](Projector::End end) {
-    if (end == Projector::End::kTooOld) *too_old = true;
-  };
-  if (absl::IsInvalidArgument(rows.status())) {
-    projector_.SetAside(
-        {session.binding->name(), names.front(), session.position, Words(rows.status())}, done);
-    return absl::OkStatus();
-  }
-  if (!rows.ok()) return rows.status();
-  for (client::Projection& each : *rows) {
-    projector_.Submit({{.row = std::move(each), .names = names}}, done);
-  }
+CopyRows Backfill::RowsOf(const Session& session, const Page& page) {
+  return {projector_, session.binding, session.position, stop_,
+          [too_old = page.too_old](Projector::End end) {
+            if (end == Projector::End::kTooOld) *too_old = true;
+          }};
+}
+
+// The mapping's query has failed for a row of this page.
+absl::Status Backfill::CopyPastFailures(Session& session, Page& page) {
+  const absl::StatusOr<CopyRows::Page> read =
+      RowsOf(session, page).PastFailures(*session.postgres, *session.plan, session.last);
+  if (!read.ok()) return read.status();
+  page.rows = read->rows;
+  page.mark = projector_.Mark();
+  session.last = page.last = read->last;
+  session.finished = read->last.empty();
   return absl::OkStatus();
 }
 

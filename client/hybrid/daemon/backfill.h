@@ -28,6 +28,7 @@
 #include "client/hybrid/daemon/mappings.h"
 #include "client/hybrid/postgres/catalog.h"
 #include "client/hybrid/postgres/postgres.h"
+#include "client/hybrid/projector/copy_rows.h"
 #include "client/hybrid/projector/counters.h"
 #include "client/hybrid/projector/projector.h"
 #include "client/hybrid/projector/slot.h"
@@ -59,7 +60,8 @@ class Backfill {
   absl::Status CopyPage(Session& session, Page& page);
   // Saves the progress once the page's rows are in Fastpath.
   absl::Status SavePage(Mappings::Job& job, Page& page);
-  absl::Status SubmitRow(const Session& session, Row row, Page& page);
+  CopyRows RowsOf(const Session& session, const Page& page);
+  absl::Status CopyPastFailures(Session& session, Page& page);
   void RaiseFloors();
   void Throttle(const Session& session) const;
   void Say(const Mappings::Job& job, const Session& session);

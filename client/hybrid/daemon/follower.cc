@@ -287,15 +287,14 @@ absl::Status Follower::Project(const BindingPtr& binding, const RowChange& chang
     absl::Status status = SetAside(binding, names.front(), std::string(rows.status().message()));
     if (!status.ok()) return status;
     rows = mapping.Departures(change, position_);
-    names.clear();
+    names.erase(names.begin());  // A note under the row's former key goes.
   }
   if (!rows.ok()) return rows.status();
   std::vector<Change> changes;
   for (client::Projection& row : *rows) {
     changes.push_back({.row = std::move(row), .in_turn = true});
     if (changes.back().row.left_out.empty()) continue;
-    changes.back().partial =
-        std::make_shared<PartialRow>(PartialRow{binding, change.now, begin_.transaction});
+    changes.back().partial = PartialRowOf(binding, change, begin_.transaction);
   }
   if (changes.empty()) return Forget(binding, std::move(names));
   changes.back().names = std::move(names);

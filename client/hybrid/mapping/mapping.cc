@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "partition/model/codec.h"
+#include "partition/model/encoded.h"
 #include "partition/model/key.h"
 
 namespace fastpath::hybrid {
@@ -156,8 +157,10 @@ absl::Status BoundMapping::SetValues(const RowView& row, Projection& projection)
     absl::StatusOr<Value> value = attribute.source.reader.Read(datum.text);
     absl::Status status = value.ok() ? CheckNested(*value) : value.status();
     if (!status.ok()) {
-      return Refuse(row, absl::StrCat("column \"", columns_[attribute.source.column], "\": ",
-                                      status.message(), "; as = \"string\" would keep its text"));
+      const char* const remedy =
+          model::IsUtf8(datum.text) ? "; as = \"string\" would keep its text" : "";
+      return Refuse(row, absl::StrCat("column \"", columns_[attribute.source.column],
+                                      "\": ", status.message(), remedy));
     }
     entries.emplace_back(attribute.name, *std::move(value));
   }

@@ -5,8 +5,9 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <fstream>
-#include <map>
+#include <cstdio>
+#include <future>
+#include <thread>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -14,6 +15,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "client/hybrid/postgres/postgres_advice.h"
+#include "client/hybrid/postgres/settings.h"
+#include "client/hybrid/postgres/silence.h"
+#include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/times.h"
 
 namespace fastpath::hybrid {
@@ -21,69 +25,11 @@ namespace {
 
 constexpr char kSqlState[] = "fastpath.dev/sqlstate";
 
-// The text of values depends on these settings. They override `options` of the url.
-constexpr char kSettings[] =
-    " -c datestyle=ISO -c intervalstyle=iso_8601 -c extra_float_digits=3 -c bytea_output=hex"
-    " -c timezone=UTC -c row_security=off -c standard_conforming_strings=on"
-    " -c idle_in_transaction_session_timeout=0 -c statement_timeout=0";
-// If the connection is dead, PostgreSQL frees the slot after this time.
-constexpr char kReplicationSettings[] = " -c wal_sender_timeout=10s";
-
-using Settings = std::map<std::string, std::string>;
-
-absl::StatusOr<Settings> ParseUrl(const std::string& url) {
-  char* error = nullptr;
-  PQconninfoOption* const options = PQconninfoParse(url.c_str(), &error);
-  if (options == nullptr) {
-    // libpq's message repeats a part of the url, which may be a password. So it is not shown.
-    PQfreemem(error);
-    return absl::InvalidArgumentError(
-        "[postgres] url is not a libpq connection string: write \"host=... dbname=... user=...\" "
-        "or "
-        "\"postgresql://user@host/dbname\"");
-  }
-  Settings settings;
-  for (const PQconninfoOption* each = options; each->keyword != nullptr; ++each) {
-    if (each->val != nullptr) settings[each->keyword] = each->val;
-  }
-  PQconninfoFree(options);
-  return settings;
-}
-
-absl::StatusOr<std::string> ReadPassword(const std::string& path) {
-  std::ifstream file(path);
-  std::string line;
-  if (!std::getline(file, line) && !file.eof()) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("cannot read the password file ", path,
-                     ": it must exist, and be readable by the user of this process"));
-  }
-  return std::string(absl::StripTrailingAsciiWhitespace(line));
-}
-
-absl::StatusOr<Settings> SettingsFor(const PostgresOptions& options, Link link) {
-  absl::StatusOr<Settings> settings = ParseUrl(options.url);
-  if (!settings.ok()) return settings;
-  if (!options.password_file.empty()) {
-    absl::StatusOr<std::string> password = ReadPassword(options.password_file);
-    if (!password.ok()) return password.status();
-    (*settings)["password"] = *std::move(password);
-  }
-  (*settings)["application_name"] = "fastpath-pair";
-  (*settings)["client_encoding"] = "UTF8";
-  (*settings)["options"] += kSettings;
-  if (link == Link::kReplication) {
-    (*settings)["replication"] = "database";
-    (*settings)["options"] += kReplicationSettings;
-  }
-  settings->try_emplace("connect_timeout", "5");
-  // Chooses the primary if there are several hosts.
-  settings->try_emplace("target_session_attrs", options.standby ? "standby" : "read-write");
-  settings->try_emplace("keepalives_idle", "10");
-  settings->try_emplace("keepalives_interval", "5");
-  settings->try_emplace("keepalives_count", "3");
-  return settings;
-}
+constexpr char kTargetKeyword[] = "target_session_attrs";
+constexpr std::chrono::seconds kGreetingLimit{5};  // For the statements that follow a connect.
+constexpr std::chrono::seconds kLastWordLimit{1};  // For the error after a stream's end.
+constexpr std::chrono::milliseconds kCancelLimit{500};
+constexpr int kCancelThreadsLimit = 64;
 
 std::string Where(const pg_conn* connection) {
   const auto text = [](const char* value) { return value == nullptr ? "" : value; };
@@ -91,12 +37,31 @@ std::string Where(const pg_conn* connection) {
                       text(PQdb(connection)), ", role ", text(PQuser(connection)));
 }
 
-// libpq's messages end with a line break, and some have several lines.
+// libpq's messages end with a line break, and some have several lines. They may quote a row.
 std::string OneLine(const std::string& message) {
   std::string line =
       absl::StrReplaceAll(absl::StripAsciiWhitespace(message), {{"\n", "; "}, {"\t", " "}});
   if (line.ends_with('.')) line.pop_back();  // More follows.
-  return line;
+  return Printable(line);
+}
+
+void PrintNotice(void* /*unused*/, const char* notice) {
+  std::fprintf(stderr, "%s\n", OneLine(notice).c_str());
+}
+
+bool HasParameter(const pg_conn* connection, const char* parameter, std::string_view value) {
+  const char* const reported = PQparameterStatus(connection, parameter);
+  return reported != nullptr && reported == value;
+}
+
+// Whether the role or the address has made the session read-only. A whole server that is read-only
+// may be a former primary.
+bool OnlySessionIsReadOnly(Postgres& postgres) {
+  const absl::StatusOr<Rows> rows = postgres.Query(
+      "SELECT FROM pg_catalog.pg_settings WHERE name = 'default_transaction_read_only' "
+      "AND source IN ('user', 'database user', 'client')",
+      "connect", kGreetingLimit);
+  return rows.ok() && rows->size() == 1;
 }
 
 std::string ErrorText(const std::string& trying, const std::string& where, const std::string& state,
@@ -132,6 +97,7 @@ Column Rows::column(int column) const {
 }
 
 void Postgres::Finish::operator()(pg_conn* connection) const { PQfinish(connection); }
+void Postgres::Finish::operator()(Silence* silence) const { delete silence; }
 
 Postgres::Postgres(pg_conn* connection, const PostgresOptions& options)
     : connection_(connection),
@@ -140,21 +106,50 @@ Postgres::Postgres(pg_conn* connection, const PostgresOptions& options)
       stop_(options.stop) {}
 
 absl::StatusOr<Postgres> Postgres::Connect(const PostgresOptions& options, Link link) {
-  const absl::StatusOr<Settings> settings = SettingsFor(options, link);
+  absl::StatusOr<Settings> settings = SettingsFor(options, link);
   if (!settings.ok()) return settings.status();
-  std::vector<const char*> names;
-  std::vector<const char*> values;
-  for (const auto& [name, value] : *settings) {
-    names.push_back(name.c_str());
-    values.push_back(value.c_str());
-  }
-  names.push_back(nullptr);
-  values.push_back(nullptr);
-  Postgres made(PQconnectdbParams(names.data(), values.data(), 0), options);
-  if (PQstatus(made.raw()) != CONNECTION_OK) {
-    return made.Broken(link == Link::kReplication ? "connect for replication" : "connect");
-  }
+  const std::string trying = link == Link::kReplication ? "connect for replication" : "connect";
+  const auto open = [&](const Settings& chosen) {
+    return Postgres(ConnectNow(chosen), options).Greet(options, trying);
+  };
+  if (settings->contains(kTargetKeyword)) return open(*settings);  // The user chooses the host.
+  const auto open_a = [&](const char* target) {
+    (*settings)[kTargetKeyword] = target;
+    Settings ordered = *settings;
+    PutLastHostFirst(ordered);
+    absl::StatusOr<Postgres> made = open(ordered);
+    if (made.ok()) RememberHost(*settings, made->raw());
+    return made;
+  };
+  if (options.standby) return open_a("standby");
+  absl::StatusOr<Postgres> made = open_a("primary");
+  const bool refuses_writes = made.ok() &&
+                              HasParameter(made->raw(), "default_transaction_read_only", "on") &&
+                              !OnlySessionIsReadOnly(*made);
+  if (refuses_writes) return open_a("read-write");
   return made;
+}
+
+absl::StatusOr<Postgres> Postgres::Greet(const PostgresOptions& options,
+                                         const std::string& trying) && {
+  if (PQstatus(raw()) != CONNECTION_OK || PQsetnonblocking(raw(), 1) != 0) return Broken(trying);
+  PQsetNoticeProcessor(raw(), PrintNotice, nullptr);
+  // Such a database holds any bytes. Asked for UTF-8, it fails the whole statement, or the stream,
+  // at the first value that is not.
+  const bool any_bytes = HasParameter(raw(), "server_encoding", "SQL_ASCII");
+  const absl::StatusOr<Rows> session = Query(
+      absl::StrCat(any_bytes ? "SET client_encoding = 'SQL_ASCII'; " : "",
+                   "SELECT pg_catalog.pg_backend_pid(), pg_catalog.pg_postmaster_start_time()"),
+      trying, kGreetingLimit);
+  if (absl::IsDeadlineExceeded(session.status())) {
+    return absl::UnavailableError(session.status().message());
+  }
+  if (!session.ok()) return session.status();
+  const int process = NumberOf<int>(session->text(0, 0));
+  const bool pooled = process != PQbackendPID(raw());
+  silence_.reset(
+      new Silence({pooled ? 0 : process, std::string(session->text(0, 1)), options.standby}));
+  return std::move(*this);
 }
 
 absl::Status Postgres::Broken(const std::string& trying) const {
@@ -177,17 +172,46 @@ absl::Status Postgres::Refused(const pg_result* result, const std::string& tryin
 }
 
 absl::Status Postgres::Ended(const std::string& trying) {
+  const auto until = Clock::now() + kLastWordLimit;
+  while (PQisBusy(raw()) != 0) {
+    if (Clock::now() >= until || !Listen(trying, kSlice).ok()) return Broken(trying);
+  }
   pg_result* const last = PQgetResult(raw());
   const Rows rows(last);
   return PQresultStatus(last) == PGRES_FATAL_ERROR ? Refused(last, trying) : Broken(trying);
 }
 
+// PQcancel waits until the server closes the request's connection, and a silent server never does.
+// So it runs on a thread that can be left behind. If it fails, closing the connection is enough.
 void Postgres::Cancel() {
-  PGcancel* const cancel = PQgetCancel(raw());
+  static std::atomic<int> threads{0};
+  PGcancel* const cancel = threads < kCancelThreadsLimit ? PQgetCancel(raw()) : nullptr;
   if (cancel == nullptr) return;
-  char error[256];
-  PQcancel(cancel, error, sizeof error);  // If it fails, closing the connection is enough.
-  PQfreeCancel(cancel);
+  ++threads;
+  std::packaged_task<void()> request([cancel] {
+    char error[256];
+    PQcancel(cancel, error, sizeof error);
+    PQfreeCancel(cancel);
+    --threads;
+  });
+  const std::future<void> sent = request.get_future();
+  std::thread(std::move(request)).detach();
+  sent.wait_for(kCancelLimit);
+}
+
+absl::Status Postgres::Listen(const std::string& trying, std::chrono::milliseconds limit) {
+  const int unsent = PQflush(raw());
+  if (unsent < 0 || PQsocket(raw()) < 0) return Broken(trying);
+  pollfd socket{PQsocket(raw()), static_cast<int16_t>(POLLIN | (unsent > 0 ? POLLOUT : 0)), 0};
+  const int ready = poll(&socket, 1, static_cast<int>(std::min(limit, kSlice).count()));
+  if ((ready < 0 && errno != EINTR) || PQconsumeInput(raw()) == 0) return Broken(trying);
+  if (silence_ == nullptr) return absl::OkStatus();
+  if (ready > 0) {
+    silence_->Heard();
+  } else if (const char* const why = silence_->Waited(raw())) {
+    return absl::UnavailableError(ErrorText(trying, where_, "", why));
+  }
+  return absl::OkStatus();
 }
 
 absl::StatusOr<pg_result*> Postgres::NextResult(const std::string& trying,
@@ -200,11 +224,7 @@ absl::StatusOr<pg_result*> Postgres::NextResult(const std::string& trying,
       return absl::DeadlineExceededError(
           ErrorText(trying, where_, "", "it took longer than its time limit"));
     }
-    pollfd readable{PQsocket(raw()), POLLIN, 0};
-    if (poll(&readable, 1, static_cast<int>(kSlice.count())) < 0 && errno != EINTR) {
-      return Broken(trying);
-    }
-    if (PQconsumeInput(raw()) == 0) return Broken(trying);
+    if (absl::Status status = Listen(trying, kSlice); !status.ok()) return status;
   }
   return PQgetResult(raw());
 }
@@ -220,7 +240,10 @@ absl::StatusOr<Rows> Postgres::Query(const std::string& sql, const std::string& 
     if (*result == nullptr) return answer ? *std::move(answer) : Broken(trying);
     const Rows rows(*result);
     const ExecStatusType status = PQresultStatus(*result);
-    if (status == PGRES_COPY_BOTH) return rows;
+    if (status == PGRES_COPY_BOTH) {
+      silence_->ExpectStream();
+      return rows;
+    }
     if (status == PGRES_TUPLES_OK || status == PGRES_COMMAND_OK) {
       answer = rows;
     } else {

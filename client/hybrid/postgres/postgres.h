@@ -4,11 +4,17 @@
 //
 // Error messages are for people: the attempt, the server and database, PostgreSQL's message, and a
 // remedy if one is known. They never contain a password.
-//   Unavailable         the connection could not be made, or broke: trying again may help
+//   Unavailable         the connection could not be made, broke, or went silent: trying again
+//                       may help
 //   DeadlineExceeded    the statement took longer than its limit
 //   Cancelled           `stop` was set meanwhile
 //   FailedPrecondition  everything else that PostgreSQL refused; see SqlState
 // After one of the first three the connection cannot be used any more.
+//
+// A call notices within about 10 seconds that the server, or the way to it, has gone silent. A
+// statement on which the server works may take until its limit.
+//
+// Texts are UTF-8, except in a SQL_ASCII database: there they are the bytes that it holds.
 //
 // Threads: a connection is used by one thread at a time.
 #pragma once
@@ -62,6 +68,8 @@ enum class Link {
   kReplication,  // Also takes queries.
 };
 
+class Silence;
+
 class Postgres {
  public:
   static absl::StatusOr<Postgres> Connect(const PostgresOptions& options,
@@ -84,6 +92,9 @@ class Postgres {
   // "127.0.0.1:5432, database shop, role fastpath"
   const std::string& where() const { return where_; }
   pg_conn* raw() const { return connection_.get(); }
+  // For callers that use raw(), which is in libpq's nonblocking mode. Sends what is left to send,
+  // waits for input for `limit` or 100 ms, whichever is less, and gives it to libpq.
+  absl::Status Listen(const std::string& trying, std::chrono::milliseconds limit);
   // The connection's last error.
   absl::Status Broken(const std::string& trying) const;
   // The error in a result.
@@ -94,15 +105,19 @@ class Postgres {
  private:
   struct Finish {
     void operator()(pg_conn* connection) const;
+    void operator()(Silence* silence) const;
   };
   using Clock = std::chrono::steady_clock;
 
   Postgres(pg_conn* connection, const PostgresOptions& options);
+  // Prepares a connection that libpq has just tried to make.
+  absl::StatusOr<Postgres> Greet(const PostgresOptions& options, const std::string& trying) &&;
   // Waits for the next result of the statement under way; null: it has ended.
   absl::StatusOr<pg_result*> NextResult(const std::string& trying, Clock::time_point until);
   void Cancel();
 
   std::unique_ptr<pg_conn, Finish> connection_;
+  std::unique_ptr<Silence, Finish> silence_;  // Null until Greet has ended.
   std::string where_;
   std::string trying_;  // Of the rows that are being read.
   std::chrono::milliseconds statement_limit_;

@@ -1,9 +1,7 @@
 #include "client/hybrid/postgres/stream.h"
 
 #include <libpq-fe.h>
-#include <poll.h>
 
-#include <cerrno>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -17,6 +15,8 @@ constexpr char kReading[] = "read the replication stream";
 constexpr int64_t kPostgresEpochUs = 946'684'800'000'000;  // 2000-01-01, since 1970.
 constexpr size_t kDataHeaderBytes = 25;
 constexpr size_t kKeepaliveBytes = 18;
+// A server that gets acknowledgements and has no changes sends nothing unless it is asked.
+constexpr std::chrono::seconds kAskForReplyAfter{1};
 
 uint64_t BigEndianAt(std::string_view bytes, size_t offset) {
   uint64_t number = 0;
@@ -42,11 +42,12 @@ absl::StatusOr<Arrival> ParseArrival(std::string_view bytes) {
                    " bytes that is neither data nor a keepalive: is this PostgreSQL 14 or later?"));
 }
 
-std::string StatusMessage(Lsn confirmed, int64_t now_us) {
+std::string StatusMessage(Lsn confirmed, int64_t now_us, bool flushed, bool reply_wanted) {
   std::string message = "r";
-  for (int i = 0; i < 3; ++i) AppendNumber(message, confirmed);
+  AppendNumber(message, confirmed);
+  for (int i = 0; i < 2; ++i) AppendNumber(message, flushed ? confirmed : 0);
   AppendNumber(message, static_cast<uint64_t>(now_us - kPostgresEpochUs));
-  message.push_back(0);
+  message.push_back(reply_wanted ? 1 : 0);
   return message;
 }
 
@@ -62,7 +63,6 @@ absl::StatusOr<Stream> Stream::Start(const PostgresOptions& options, const std::
                    " LOGICAL 0/0 (proto_version '1', publication_names '", names, "')"),
       absl::StrCat("start the stream of the replication slot ", slot));
   if (!started.ok()) return started.status();
-  PQsetnonblocking(postgres->raw(), 1);
   return Stream(*std::move(postgres));
 }
 
@@ -74,20 +74,27 @@ absl::StatusOr<Arrival> Stream::Next(std::chrono::milliseconds limit) {
     if (size > 0) {
       absl::StatusOr<Arrival> arrival = ParseArrival({buffer, static_cast<size_t>(size)});
       PQfreemem(buffer);
+      quiet_since_ = Clock::now();
       return arrival;
     }
     if (size < 0) return postgres_.Ended(kReading);
     if (waited) return Quiet{};
-    pollfd readable{PQsocket(connection), POLLIN, 0};
-    if (poll(&readable, 1, static_cast<int>(limit.count())) < 0 && errno != EINTR) {
-      return postgres_.Broken(kReading);
+    if (Clock::now() - quiet_since_ >= kAskForReplyAfter) {
+      quiet_since_ = Clock::now();
+      if (absl::Status status = SendStatus(/*reply_wanted=*/true); !status.ok()) return status;
     }
-    if (PQconsumeInput(connection) == 0) return postgres_.Broken(kReading);
+    if (absl::Status status = postgres_.Listen(kReading, limit); !status.ok()) return status;
   }
 }
 
-absl::Status Stream::Acknowledge(Lsn confirmed) {
-  const std::string message = StatusMessage(confirmed, NowUs());
+absl::Status Stream::Acknowledge(Lsn confirmed, bool flushed) {
+  confirmed_ = confirmed;
+  flushed_ = flushed;
+  return SendStatus(/*reply_wanted=*/false);
+}
+
+absl::Status Stream::SendStatus(bool reply_wanted) {
+  const std::string message = StatusMessage(confirmed_, NowUs(), flushed_, reply_wanted);
   // 0: the server does not read now. The next acknowledgement replaces this one.
   if (PQputCopyData(postgres_.raw(), message.data(), static_cast<int>(message.size())) < 0 ||
       PQflush(postgres_.raw()) < 0) {

@@ -35,7 +35,9 @@ using Arrival = std::variant<Quiet, Keepalive, Data>;
 
 // DataLoss: an unknown message.
 absl::StatusOr<Arrival> ParseArrival(std::string_view bytes);
-std::string StatusMessage(Lsn confirmed, int64_t now_us);
+// Without `flushed` the position counts only as written.
+std::string StatusMessage(Lsn confirmed, int64_t now_us, bool flushed = true,
+                          bool reply_wanted = false);
 
 class Stream {
  public:
@@ -44,18 +46,26 @@ class Stream {
   static absl::StatusOr<Stream> Start(const PostgresOptions& options, const std::string& slot,
                                       const std::string& publication);
 
-  // Waits for at most `limit`.
+  // Waits for at most `limit`, and may return Quiet earlier. While nothing comes it asks the server
+  // for keepalives. Unavailable: the connection broke, or went silent (silence.h).
   absl::StatusOr<Arrival> Next(std::chrono::milliseconds limit);
   // The server will not send again what ends at or before `confirmed`. Requires a position that
-  // came on this connection, or 0.
-  absl::Status Acknowledge(Lsn confirmed);
+  // came on this connection, or 0. Without `flushed` the server only learns the position as
+  // written: the slot stays where it is, and no commit that waits for a standby is released.
+  absl::Status Acknowledge(Lsn confirmed, bool flushed = true);
   // Ends the stream in order, so that the slot is free at once.
   void End();
 
  private:
+  using Clock = std::chrono::steady_clock;
+
   explicit Stream(Postgres postgres) : postgres_(std::move(postgres)) {}
+  absl::Status SendStatus(bool reply_wanted);
 
   Postgres postgres_;
+  Lsn confirmed_ = 0;  // With `flushed_`: of the last Acknowledge.
+  bool flushed_ = true;
+  Clock::time_point quiet_since_ = Clock::now();  // The last arrival, or request for one.
 };
 
 }  // namespace fastpath::hybrid

@@ -23,8 +23,10 @@ absl::StatusOr<Value> ReadNumber(std::string_view text) {
   return Value::Num(*number);
 }
 
+absl::Status NotUtf8() { return absl::InvalidArgumentError("the text is not UTF-8"); }
+
 absl::StatusOr<Value> ReadText(std::string_view text) {
-  if (!model::IsUtf8(text)) return absl::InvalidArgumentError("the text is not UTF-8");
+  if (!model::IsUtf8(text)) return NotUtf8();
   return Value::String(std::string(text));
 }
 
@@ -158,7 +160,7 @@ absl::StatusOr<Value> ValueReader::Read(std::string_view text) const {
     case Kind::kBytes:
       return ReadBytes(text);
     case Kind::kJson:
-      return ParseJson(text);
+      return model::IsUtf8(text) ? ParseJson(text) : NotUtf8();
     case Kind::kArray:
       break;
   }

@@ -6,111 +6,170 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/projector/notes.h"
 
 namespace fastpath::hybrid {
 namespace {
 
 constexpr size_t kAsidesLimit = 100'000;
+constexpr size_t kReasonLimitBytes = 2000;  // A reason may quote a value of any size.
 
 }  // namespace
 
 absl::Status Asides::Open() {
-  const absl::StatusOr<std::vector<std::string>> names = records_.ListAside();
-  if (!names.ok()) return names.status();
-  std::lock_guard lock(mutex_);
-  for (const std::string& name : *names) entries_.try_emplace(name);
-  counters_.held = entries_.size();
+  std::unique_lock lock(mutex_);
+  const uint64_t begun = writes_;
+  lock.unlock();
+  absl::flat_hash_map<Name, Position> notes;
+  const absl::Status status = ReadNotes(client_, records_.pair(), [&](Aside note) {
+    notes.emplace(Name(std::move(note.mapping), std::move(note.row)), note.position);
+  });
+  if (!status.ok()) return status;
+  lock.lock();
+  absl::erase_if(entries_, [&](const auto& each) {
+    const auto& [name, entry] = each;
+    return entry.writing == 0 && entry.written <= begun && !notes.contains(name);
+  });
+  for (const auto& [name, position] : notes) {
+    Entry& entry = entries_[name];
+    entry.noted = std::max(entry.noted, position);
+    entry.admitted = true;
+  }
+  counters_.held = admitted_ = static_cast<size_t>(std::count_if(
+      entries_.begin(), entries_.end(), [](const auto& each) { return each.second.admitted; }));
   return absl::OkStatus();
 }
 
+bool Asides::Has(const std::string& mapping, const std::vector<std::string>& names) {
+  std::lock_guard lock(mutex_);
+  return !entries_.empty() && std::any_of(names.begin(), names.end(), [&](const std::string& row) {
+    return entries_.contains(Name(mapping, NotedRow(row)));
+  });
+}
+
+std::vector<Aside> Asides::Before(const std::string& mapping, const Position& before) {
+  std::vector<Aside> notes;
+  std::lock_guard lock(mutex_);
+  for (const auto& [name, entry] : entries_) {
+    if (name.first != mapping || entry.noted >= before) continue;
+    notes.push_back({mapping, name.second, entry.noted, {}});
+  }
+  return notes;
+}
+
+// ------------------------------------------------------------------ writing notes
+
 void Asides::Put(Aside aside, Then then) {
-  const std::string name = records_.AsideName(aside.mapping, aside.row);
+  const Name name(aside.mapping, NotedRow(aside.row));
+  aside.row = name.second;
+  aside.reason = AsUtf8(aside.reason.substr(0, kReasonLimitBytes));
+  {
+    std::lock_guard lock(mutex_);
+    Entry& entry = entries_[name];
+    entry.noted = std::max(entry.noted, aside.position);
+    ++entry.writing;
+  }
+  Admit(name, std::move(aside), std::move(then));
+}
+
+void Asides::Admit(const Name& name, Aside aside, Then then) {
   bool room = false;
   {
     std::lock_guard lock(mutex_);
-    room = entries_.size() < kAsidesLimit || entries_.contains(name);
-    if (room) entries_[name].writing = true;
-    counters_.held = entries_.size();
+    Entry& entry = entries_.at(name);
+    room = entry.admitted || admitted_ < kAsidesLimit;
+    if (room && !std::exchange(entry.admitted, true)) counters_.held = ++admitted_;
   }
-  if (room) return Write(std::move(aside), std::move(then));
+  if (room) return Write(name, std::move(aside), std::move(then));
   // Losing a row would be worse than being late: the stream waits until a person has made room.
   const client::Failure full{client::Outcome::kRefused, api::TOO_LARGE,
                              absl::StrCat(kAsidesLimit, " rows are set aside already; the next is ",
                                           aside.mapping, " ", aside.row, ": ", aside.reason)};
-  retries_.Later(full, [this, aside = std::move(aside), then = std::move(then)]() mutable {
-    Put(std::move(aside), std::move(then));
+  retries_.Later(full, [this, name, aside = std::move(aside), then = std::move(then)]() mutable {
+    Admit(name, std::move(aside), std::move(then));
   });
 }
 
-void Asides::Write(Aside aside, Then then) {
+void Asides::Write(const Name& name, Aside aside, Then then) {
   client::Operation<client::WriteAnswer> write = records_.SetAside(aside);
-  std::move(write).Then([this, aside = std::move(aside), then = std::move(then)](
+  std::move(write).Then([this, name, aside = std::move(aside), then = std::move(then)](
                             client::Result<client::WriteAnswer> result) mutable {
     if (retries_.closed()) return;
     if (!result.ok() && result.code() != api::CONDITION_FAILED) {
-      return retries_.Later(result.failure(),
-                            [this, aside = std::move(aside), then = std::move(then)]() mutable {
-                              Write(std::move(aside), std::move(then));
-                            });
+      return retries_.Later(result.failure(), [this, name, aside = std::move(aside),
+                                               then = std::move(then)]() mutable {
+        Write(name, std::move(aside), std::move(then));
+      });
     }
     if (result.ok()) {
       ++counters_.set_aside;
-      spdlog::error("row_set_aside mapping={} row=\"{}\" reason=\"{}\"", aside.mapping, aside.row,
-                    aside.reason);
+      spdlog::error("row_set_aside mapping={} row={} reason={}", aside.mapping, InQuotes(aside.row),
+                    InQuotes(aside.reason));
     }
-    const std::string name = records_.AsideName(aside.mapping, aside.row);
-    Position settled;
-    {
-      std::lock_guard lock(mutex_);
-      Entry& entry = entries_[name];
-      settled = std::exchange(entry, {}).settled;
-    }
-    if (settled <= aside.position) return then();
-    Clear({name}, settled, std::move(then));
+    OnWritten(name, std::move(then));
   });
 }
 
+// A deletion could overtake a write of the note. So the last Put does it for a Settle that came
+// meanwhile.
+void Asides::OnWritten(const Name& name, Then then) {
+  std::unique_lock lock(mutex_);
+  Entry& entry = entries_.at(name);
+  entry.written = ++writes_;
+  const bool outdated = --entry.writing == 0 && entry.noted < entry.settled;
+  const Position settled = entry.settled;
+  lock.unlock();
+  outdated ? Clear({name}, settled, std::move(then)) : then();
+}
+
+// ----------------------------------------------------------------- removing notes
+
 void Asides::Settle(const std::string& mapping, const std::vector<std::string>& names,
                     const Position& position, Then then) {
-  std::vector<std::string> found;
+  std::vector<Name> found;
   {
     std::lock_guard lock(mutex_);
     for (const std::string& row : names) {
       if (entries_.empty()) break;
-      std::string name = records_.AsideName(mapping, row);
-      const auto entry = entries_.find(name);
-      if (entry == entries_.end()) continue;
-      if (entry->second.writing) {
-        entry->second.settled = std::max(entry->second.settled, position);
-      } else {
-        found.push_back(std::move(name));
-      }
+      const auto place = entries_.find(Name(mapping, NotedRow(row)));
+      if (place == entries_.end()) continue;
+      Entry& entry = place->second;
+      entry.settled = std::max(entry.settled, position);
+      if (entry.writing == 0 && entry.noted < position) found.push_back(place->first);
     }
   }
   Clear(std::move(found), position, std::move(then));
 }
 
-void Asides::Clear(std::vector<std::string> names, const Position& position, Then then) {
+void Asides::Clear(std::vector<Name> names, const Position& position, Then then) {
   if (names.empty()) return then();
-  client::Operation<client::WriteAnswer> clear = records_.Clear(names.back(), position);
-  std::move(clear).Then([this, names = std::move(names), position, then = std::move(then)](
-                            client::Result<client::WriteAnswer> result) mutable {
-    if (retries_.closed()) return;
-    if (!result.ok() && result.code() != api::CONDITION_FAILED) {
-      return retries_.Later(result.failure(), [this, names = std::move(names), position,
-                                               then = std::move(then)]() mutable {
+  const std::string key = records_.AsideName(names.back().first, names.back().second);
+  records_.Clear(key, position)
+      .Then([this, key, names = std::move(names), position,
+             then = std::move(then)](client::Result<client::WriteAnswer> result) mutable {
+        if (retries_.closed()) return;
+        if (!result.ok() && result.code() != api::CONDITION_FAILED) {
+          return retries_.Later(result.failure(), [this, names = std::move(names), position,
+                                                   then = std::move(then)]() mutable {
+            Clear(std::move(names), position, std::move(then));
+          });
+        }
+        if (result.ok()) spdlog::info("row_taken_again name={}", InQuotes(key));
+        OnCleared(names.back(), position);
+        names.pop_back();
         Clear(std::move(names), position, std::move(then));
       });
-    }
-    if (result.ok()) {
-      spdlog::info("row_taken_again name=\"{}\"", names.back());
-      std::lock_guard lock(mutex_);
-      entries_.erase(names.back());
-      counters_.held = entries_.size();
-    }
-    names.pop_back();
-    Clear(std::move(names), position, std::move(then));
-  });
+}
+
+// The row may have been set aside again while its old note was being deleted.
+void Asides::OnCleared(const Name& name, const Position& position) {
+  std::lock_guard lock(mutex_);
+  const auto place = entries_.find(name);
+  if (place == entries_.end() || place->second.writing > 0 || place->second.noted >= position)
+    return;
+  entries_.erase(place);
+  counters_.held = --admitted_;
 }
 
 }  // namespace fastpath::hybrid

@@ -2,13 +2,17 @@
 // Fastpath cannot hold"). The table `fastpath_pair` has a note of each. This class also keeps their
 // names in memory, so that it knows which changes have to remove a note.
 //
+// Put and Settle of one row may overlap in any order. The call with the later position decides, and
+// at equal positions the note stays.
+//
 // Threads: any. Ownership: as Projector's.
 #pragma once
 
 #include <cstddef>
-#include <memory>
+#include <cstdint>
 #include <mutex>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
@@ -22,32 +26,47 @@ namespace fastpath::hybrid {
 class Asides {
  public:
   using Then = Timer::Work;
-  Asides(Records& records, Retries& retries, Counters& counters)
-      : records_(records), retries_(retries), counters_(counters) {}
+  Asides(client::Client& client, Records& records, Retries& retries, Counters& counters)
+      : client_(client), records_(records), retries_(retries), counters_(counters) {}
 
-  // Reads the notes that exist.
+  // Reads the notes that exist. Call it again after another daemon may have changed them.
   absl::Status Open();
-  // Writes a note. `then` runs once it is durable.
+  // Writes a note. `then` runs once it is durable. Has() is true at once.
   void Put(Aside aside, Then then);
-  // Fastpath has taken a change of the row at `position`: removes older notes of the row. `names`:
-  // as BoundMapping::RowNames gives them.
+  // Fastpath has the whole row as of `position`, or its deletion: removes older notes of the row.
+  // `names`: as BoundMapping::RowNames gives them.
   void Settle(const std::string& mapping, const std::vector<std::string>& names,
               const Position& position, Then then);
 
+  // Whether a row is set aside under one of these names.
+  bool Has(const std::string& mapping, const std::vector<std::string>& names);
+  // The mapping's notes that are older than `before`, without reasons.
+  std::vector<Aside> Before(const std::string& mapping, const Position& before);
+
  private:
+  using Name = std::pair<std::string, std::string>;  // The mapping, and NotedRow.
   struct Entry {
-    bool writing = false;
-    Position settled;  // Of the latest Settle while the note was being written.
+    Position noted;         // Of the latest Put.
+    Position settled;       // Of the latest Settle.
+    size_t writing = 0;     // Calls of Put that have not ended.
+    bool admitted = false;  // It counts against the limit, and its note may be written.
+    uint64_t written = 0;   // `writes_` when the last Put ended.
   };
 
-  void Write(Aside aside, Then then);
-  void Clear(std::vector<std::string> names, const Position& position, Then then);
+  void Admit(const Name& name, Aside aside, Then then);
+  void Write(const Name& name, Aside aside, Then then);
+  void OnWritten(const Name& name, Then then);
+  void Clear(std::vector<Name> names, const Position& position, Then then);
+  void OnCleared(const Name& name, const Position& position);
 
+  client::Client& client_;
   Records& records_;
   Retries& retries_;
   Counters& counters_;
   std::mutex mutex_;
-  absl::flat_hash_map<std::string, Entry> entries_;  // By Records::AsideName.
+  absl::flat_hash_map<Name, Entry> entries_;
+  size_t admitted_ = 0;  // The other entries wait for room; the projector limits their number.
+  uint64_t writes_ = 0;
 };
 
 }  // namespace fastpath::hybrid

@@ -1,14 +1,14 @@
 #include "client/hybrid/projector/join_reader.h"
 
 #include <algorithm>
-#include <array>
 #include <memory>
-#include <string_view>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/join/sql.h"
+#include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/times.h"
+#include "client/hybrid/projector/query_rows.h"
 #include "client/hybrid/projector/reread.h"
 #include "partition/model/key.h"
 
@@ -32,32 +32,11 @@ PostgresOptions Options(PostgresOptions options, const std::atomic<bool>& stop) 
   return options;
 }
 
-// The query fails because of a value in a row, such as a division by zero.
-bool RowIsAtFault(const absl::Status& status) {
-  static constexpr std::array<std::string_view, 5> kClasses = {"21", "22", "38", "39", "P0"};
-  const std::string state = SqlState(status);
-  return std::any_of(kClasses.begin(), kClasses.end(),
-                     [&](std::string_view code) { return state.starts_with(code); });
-}
-
 std::string KeyText(const client::Key& key) {
   std::string text;
   model::AppendKeyPart(text, key.partition);
   if (key.sort) model::AppendKeyPart(text, *key.sort);
   return text;
-}
-
-// The query has no row with this key any more.
-RowChange DeletionOf(const JoinPlan& plan, const Texts& key) {
-  RowChange change;
-  change.kind = RowChange::Kind::kDelete;
-  change.relation = plan.result.id;
-  change.old_is_key = true;
-  change.old.emplace(plan.result.columns.size());
-  for (size_t i = 0; i < key.size(); ++i) {
-    (*change.old)[plan.key_places[i]] = Datum::Of(key[i]);
-  }
-  return change;
 }
 
 }  // namespace
@@ -238,17 +217,13 @@ absl::Status JoinReader::FindKeys(const Batch& batch, size_t table, const std::v
 }
 
 absl::Status JoinReader::ReadRows(const Batch& batch, const std::vector<Texts>& keys) {
-  const absl::StatusOr<Rows> rows =
-      rows_->Query(SqlOfResult(batch.plan(), keys),
-                   absl::StrCat("run the query of mapping \"", batch.binding->name(), "\""));
-  if (rows.ok()) return Write(batch, keys, *rows);
-  if (!RowIsAtFault(rows.status())) return rows.status();
-  if (keys.size() == 1) {
-    return SetAside(batch, DeletionOf(batch.plan(), keys[0]), std::string(rows.status().message()));
-  }
-  const auto middle = keys.begin() + static_cast<ptrdiff_t>(keys.size() / 2);
-  absl::Status status = ReadRows(batch, {keys.begin(), middle});
-  return status.ok() ? ReadRows(batch, {middle, keys.end()}) : status;
+  const auto take = [&](const std::vector<Texts>& some, const Rows& rows) {
+    return Write(batch, some, rows);
+  };
+  const auto fail = [&](const Texts& key, const absl::Status& why) {
+    return SetAside(batch, DeletionOf(batch.plan(), key), Words(why));
+  };
+  return QueryRows{batch.plan(), batch.binding->name(), take, fail}.Read(*rows_, keys);
 }
 
 // ----------------------------------------------------------------------- writing

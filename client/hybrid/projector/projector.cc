@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/fold.h"
 #include "partition/model/codec.h"
 #include "partition/model/key.h"
@@ -42,20 +43,35 @@ Position PositionOf(const client::Projection& row) {
   return Position::Decode(row.position).value_or(Position{});
 }
 
+// Gives a change the values that the stream left out. `read`: the row as it is now.
+void FillIn(Change& change, const client::Projection& read) {
+  const PartialRow& partial = *change.partial;
+  std::vector<client::Item::Change> values;
+  for (const BoundMapping::BoundAttribute& attribute : partial.binding->mapping.attributes()) {
+    if (partial.row[attribute.source.column].kind != Datum::Kind::kUnchanged) continue;
+    const client::Value* const value = read.values.Find(attribute.name);
+    values.emplace_back(attribute.name, value == nullptr ? std::nullopt : std::optional(*value));
+  }
+  change.row.values.Apply(std::move(values));
+  change.row.left_out.clear();
+}
+
 }  // namespace
 
 bool Join(const Change& older, Change& newer) {
   if (!Fold(older.row, newer.row)) return false;
-  if (newer.row.left_out.empty()) newer.partial = nullptr;
-  for (const std::string& name : older.names) {
-    const auto& names = newer.names;
-    if (std::find(names.begin(), names.end(), name) == names.end()) newer.names.push_back(name);
+  newer.former.insert(newer.former.end(), older.former.begin(), older.former.end());
+  for (size_t i = 0; i < older.names.size(); ++i) {
+    if (i == 0 && !newer.names.empty() && newer.names[0] == older.names[0]) continue;
+    newer.former.emplace_back(older.names[i], PositionOf(older.row));
   }
   return true;
 }
 
 struct Projector::Work {
   std::vector<Change> changes;
+  std::vector<size_t> to_write;    // Indexes of changes. The others have ended without a write.
+  std::vector<size_t> read_first;  // Indexes of changes whose row was set aside.
   std::vector<Done> done;
   Lanes::Unit unit = 0;
   size_t rows = 0;  // Submitted row changes, also merged ones.
@@ -71,7 +87,7 @@ Projector::Projector(client::Client& client, Records& records, Rereader& rereade
       rereader_(rereader),
       counters_(counters),
       retries_(counters),
-      asides_(records, retries_, counters) {}
+      asides_(client, records, retries_, counters) {}
 
 // ------------------------------------------------------------- what is under way
 
@@ -179,10 +195,17 @@ void Projector::EndOne(const WorkPtr& work) {
 
 // --------------------------------------------------------------------- writing
 
-void Projector::Run(const WorkPtr& work) {
+void Projector::Run(const WorkPtr& work, size_t index) {
   if (retries_.closed()) return;
-  if (work->changes.size() == 1) return RunOne(work, 0);
-  RunTogether(work);
+  for (; index < work->changes.size(); ++index) {
+    const Change& change = work->changes[index];
+    if (change.partial != nullptr && asides_.Has(change.row.source, change.names)) {
+      return ReadFirst(work, index);
+    }
+    work->to_write.push_back(index);
+  }
+  if (work->to_write.size() == 1) RunOne(work, work->to_write[0]);
+  if (work->to_write.size() > 1) RunTogether(work);
 }
 
 void Projector::RunOne(const WorkPtr& work, size_t index) {
@@ -194,17 +217,19 @@ void Projector::RunOne(const WorkPtr& work, size_t index) {
 
 void Projector::RunTogether(const WorkPtr& work) {
   client::TransactWrite transaction;
-  for (const Change& change : work->changes) transaction.Project(change.row);
+  for (const size_t index : work->to_write) transaction.Project(work->changes[index].row);
   client_.TransactWrite(std::move(transaction), client::TransactOptions().RetryConflicts())
       .Then([this, work](Result<client::TransactWriteAnswer> result) {
         if (result.ok()) {
-          for (size_t i = 0; i < work->changes.size(); ++i) {
+          for (size_t i = 0; i < work->to_write.size(); ++i) {
+            const size_t index = work->to_write[i];
             const auto answer = result->projected.find(i);
             // The transaction did not answer for this row. Sent again, it tells missing values.
-            answer == result->projected.end() ? RunOne(work, i) : OnAnswer(work, i, answer->second);
+            answer == result->projected.end() ? RunOne(work, index)
+                                              : OnAnswer(work, index, answer->second);
           }
         } else if (RowsAreAtFault(result.failure())) {  // The good rows appear one by one.
-          for (size_t i = 0; i < work->changes.size(); ++i) RunOne(work, i);
+          for (const size_t index : work->to_write) RunOne(work, index);
         } else if (!retries_.closed()) {
           retries_.Later(result.failure(), [this, work] { RunTogether(work); });
         }
@@ -215,12 +240,13 @@ void Projector::OnAnswer(const WorkPtr& work, size_t index, const ProjectAnswer&
   if (retries_.closed()) return;
   if (answer.stale) ++counters_.stale;
   if (answer.too_old) work->end = End::kTooOld;
-  if (!answer.missing.empty() && work->changes[index].partial != nullptr) {
-    ReadAgain(work, index);
-  } else {
-    Settle(work, index);
-  }
-  Release(work);
+  const Change& change = work->changes[index];
+  // An earlier stream may have written this change without the values that it has now.
+  const bool ignored =
+      answer.stale && std::count(work->read_first.begin(), work->read_first.end(), index) > 0;
+  if (change.partial != nullptr && (ignored || !answer.missing.empty()))
+    return ReadAgain(work, index);
+  Settle(work, index, /*whole=*/change.row.left_out.empty());
 }
 
 void Projector::OnFailure(const WorkPtr& work, size_t index, const client::Failure& failure) {
@@ -230,7 +256,7 @@ void Projector::OnFailure(const WorkPtr& work, size_t index, const client::Failu
     answer.too_old = true;
     OnAnswer(work, index, answer);
   } else if (Refuses(failure.code)) {
-    Refuse(work, index, failure.message, [this, work] { Release(work); });
+    Refuse(work, index, failure.message);
   } else {
     retries_.Later(failure, [this, work, index] { RunOne(work, index); });
   }
@@ -238,27 +264,49 @@ void Projector::OnFailure(const WorkPtr& work, size_t index, const client::Failu
 
 // ---------------------------------------------------------------- missing values
 
+void Projector::ReadFirst(const WorkPtr& work, size_t index) {
+  ++counters_.reread;
+  const Change& change = work->changes[index];
+  rereader_.Read(change.partial, PositionOf(change.row),
+                 [this, work, index](absl::StatusOr<std::optional<client::Projection>> row) {
+                   if (retries_.closed()) return;
+                   if (row.ok() && *row) {
+                     FillIn(work->changes[index], **row);
+                     work->to_write.push_back(index);
+                     work->read_first.push_back(index);
+                   } else {
+                     OnNotRead(work, index, row.status());
+                   }
+                   Run(work, index + 1);
+                 });
+}
+
+// The result takes the position just before the change. There the item's fence lets it set the
+// left-out attributes and nothing else.
 void Projector::ReadAgain(const WorkPtr& work, size_t index) {
   ++counters_.reread;
   const Change& change = work->changes[index];
-  rereader_.Read(change.partial, change.row,
+  Position position = PositionOf(change.row);
+  --position.ordinal;
+  rereader_.Read(change.partial, position,
                  [this, work, index](absl::StatusOr<std::optional<client::Projection>> row) {
                    if (retries_.closed()) return;
-                   if (!row.ok()) {  // No item can hold the missing value.
-                     Refuse(work, index, std::string(row.status().message()), [] {});
-                   } else if (*row) {
-                     Complete(work, index, **std::move(row));
-                   } else {
-                     Settle(work, index);
-                   }
+                   if (row.ok() && *row) return Complete(work, index, **std::move(row));
+                   OnNotRead(work, index, row.status());
                  });
+}
+
+// If the row is gone, a later change tells so. If the read was given up, this change comes again.
+void Projector::OnNotRead(const WorkPtr& work, size_t index, const absl::Status& status) {
+  if (status.ok() || absl::IsCancelled(status)) return Settle(work, index, /*whole=*/false);
+  Refuse(work, index, Words(status));
 }
 
 void Projector::Complete(const WorkPtr& work, size_t index, client::Projection row) {
   client_.Project(row).Then([this, work, index, row](Result<ProjectAnswer> result) mutable {
     if (retries_.closed()) return;
-    if (result.ok() || result.code() == api::TOO_OLD) return Settle(work, index);
-    if (Refuses(result.code())) return Refuse(work, index, result.message(), [] {});
+    if (result.ok() || result.code() == api::TOO_OLD) return Settle(work, index, /*whole=*/true);
+    if (Refuses(result.code())) return Refuse(work, index, result.message());
     retries_.Later(result.failure(), [this, work, index, row = std::move(row)]() mutable {
       Complete(work, index, std::move(row));
     });
@@ -279,27 +327,54 @@ void Projector::SetAside(Aside aside, Done done) {
   asides_.Put(std::move(aside), [this, work = AddAlone(std::move(done))] { EndOne(work); });
 }
 
+void Projector::SetCopiedAside(Aside aside, PartialRowPtr key, Done done) {
+  Position after = aside.position;  // After the snapshot, and before every change that it lacks.
+  ++after.ordinal;
+  auto on_row = [this, work = AddAlone(std::move(done)), mapping = aside.mapping, name = aside.row,
+                 after](absl::StatusOr<std::optional<client::Projection>> row) {
+    if (retries_.closed()) return;
+    if (!row.ok()) return EndOne(work);
+    Done end = [this, work](End how) {
+      work->end = how;
+      EndOne(work);
+    };
+    if (!*row) return Forget(mapping, {name}, after, std::move(end));
+    Submit({{.row = **std::move(row), .names = {name}}}, std::move(end));
+  };
+  asides_.Put(std::move(aside), [this, key = std::move(key), after, on_row = std::move(on_row)] {
+    rereader_.Read(key, after, on_row);
+  });
+}
+
 void Projector::Forget(const std::string& mapping, const std::vector<std::string>& names,
                        const Position& position, Done done) {
   asides_.Settle(mapping, names, position,
                  [this, work = AddAlone(std::move(done))] { EndOne(work); });
 }
 
-void Projector::Refuse(const WorkPtr& work, size_t index, const std::string& reason,
-                       Timer::Work then) {
+void Projector::Refuse(const WorkPtr& work, size_t index, const std::string& reason) {
   const Change& change = work->changes[index];
   const std::string row = change.names.empty() ? LaneOf(change.row) : change.names.front();
   asides_.Put({change.row.source, row, PositionOf(change.row), reason},
-              [this, work, then = std::move(then)]() mutable {
-                EndOne(work);
-                then();
-              });
+              [this, work, index] { Settle(work, index, /*whole=*/false); });
 }
 
-void Projector::Settle(const WorkPtr& work, size_t index) {
-  const Change& change = work->changes[index];
-  asides_.Settle(change.row.source, change.names, PositionOf(change.row),
-                 [this, work] { EndOne(work); });
+// The next change of the item runs only now. Otherwise it could end before this one writes a note,
+// and the note would stay.
+void Projector::Settle(const WorkPtr& work, size_t index, bool whole) {
+  Change& change = work->changes[index];
+  if (!change.former.empty()) {
+    const auto [name, position] = std::move(change.former.back());
+    change.former.pop_back();
+    return asides_.Settle(change.row.source, {name}, position,
+                          [this, work, index, whole] { Settle(work, index, whole); });
+  }
+  // The other names are former keys of the row. Their notes go in any case.
+  if (!whole && !change.names.empty()) change.names.erase(change.names.begin());
+  asides_.Settle(change.row.source, change.names, PositionOf(change.row), [this, work] {
+    EndOne(work);
+    Release(work);
+  });
 }
 
 }  // namespace fastpath::hybrid

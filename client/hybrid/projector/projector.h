@@ -8,6 +8,9 @@
 //                             change has ended as kTooOld
 //   anything else             tries again after a pause
 //
+// The item of a row that is set aside may have old values. So a change of such a row that leaves
+// values out first reads them again, and only a whole row removes a note.
+//
 // Threads: any. Ownership: Close comes first, then the client ends, then this.
 #pragma once
 
@@ -18,6 +21,7 @@
 #include <memory>
 #include <mutex>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/container/btree_set.h"
@@ -38,10 +42,13 @@ namespace fastpath::hybrid {
 struct Change {
   client::Projection row;
   std::vector<std::string> names;  // From BoundMapping::RowNames. Empty: no note can exist.
-  PartialRowPtr partial;           // If values are left out.
+  PartialRowPtr partial;  // If the stream left values out, also if Join has found them since.
   // All earlier changes of the row were submitted before this one. So it can be merged with a
   // change that still waits.
   bool in_turn = false;
+  // Names that the row gave up in changes that Join has merged into this one. Another row may have
+  // such a name since its position.
+  std::vector<std::pair<std::string, Position>> former = {};
 };
 // Merges `older` into `newer`. False: they cannot be merged, and nothing changed.
 bool Join(const Change& older, Change& newer);
@@ -65,9 +72,17 @@ class Projector {
   void Submit(std::vector<Change> changes, Done done);
   // Sets a row aside of which no item could be made.
   void SetAside(Aside aside, Done done);
+  // The same for a row of a copy. The stream may have passed a later change of the row before the
+  // note was there, so this looks at the row once more. `key`: from KeyOfRow.
+  void SetCopiedAside(Aside aside, PartialRowPtr key, Done done);
   // The row is deleted, and has no item: removes notes of the row.
   void Forget(const std::string& mapping, const std::vector<std::string>& names,
               const Position& position, Done done);
+
+  // The mapping's notes that are older than `before`, without reasons.
+  std::vector<Aside> NotesBefore(const std::string& mapping, const Position& before) {
+    return asides_.Before(mapping, before);
+  }
 
   // The stream has ended: gives up reading its left-out values. The next stream repeats its
   // changes.
@@ -87,16 +102,20 @@ class Projector {
   WorkPtr AddAlone(Done done);  // Without changes.
   // Merges the change into the last one of its item, if that still waits.
   bool JoinLocked(const std::string& lane, Change& change, size_t bytes, Done& done);
-  void Run(const WorkPtr& work);
+  // Prepares the changes from `index` on, and then writes all that are left.
+  void Run(const WorkPtr& work, size_t index = 0);
+  void ReadFirst(const WorkPtr& work, size_t index);
   void RunTogether(const WorkPtr& work);
   void RunOne(const WorkPtr& work, size_t index);
   void OnAnswer(const WorkPtr& work, size_t index, const client::ProjectAnswer& answer);
   void OnFailure(const WorkPtr& work, size_t index, const client::Failure& failure);
   void ReadAgain(const WorkPtr& work, size_t index);
   void Complete(const WorkPtr& work, size_t index, client::Projection row);
-  // Sets the row aside. Afterwards the change has ended, and `then` runs.
-  void Refuse(const WorkPtr& work, size_t index, const std::string& reason, Timer::Work then);
-  void Settle(const WorkPtr& work, size_t index);
+  // These three end a change. Refuse sets the row aside.
+  void Refuse(const WorkPtr& work, size_t index, const std::string& reason);
+  // `whole`: Fastpath has all values of the row, or its deletion.
+  void Settle(const WorkPtr& work, size_t index, bool whole);
+  void OnNotRead(const WorkPtr& work, size_t index, const absl::Status& status);
   // Lets the next changes of these items run.
   void Release(const WorkPtr& work);
   void EndOne(const WorkPtr& work);

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "client/item.h"
+#include "partition/model/encoded.h"
 
 namespace fastpath::hybrid {
 
@@ -40,14 +41,18 @@ inline std::vector<std::string> TextsAt(const client::Item& item, const char* na
   const client::Value* const value = item.Find(name);
   if (value == nullptr || !value->is(model::Type::kList)) return texts;
   for (const client::Value& each : value->list()) {
-    if (each.is(model::Type::kString)) texts.push_back(each.text());
+    if (each.is(model::Type::kString) || each.is(model::Type::kBinary))
+      texts.push_back(each.text());
   }
   return texts;
 }
 
+// Keys and labels of a SQL_ASCII database need not be UTF-8. Such a text is stored as bytes.
 inline client::Literal TextList(const std::vector<std::string>& texts) {
   std::vector<client::Value> list;
-  for (const std::string& text : texts) list.push_back(client::Value::String(text));
+  for (const std::string& text : texts) {
+    list.push_back(model::IsUtf8(text) ? client::Value::String(text) : client::Value::Binary(text));
+  }
   return client::Value::List(std::move(list));
 }
 

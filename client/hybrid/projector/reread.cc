@@ -1,7 +1,7 @@
 #include "client/hybrid/projector/reread.h"
 
-#include <spdlog/spdlog.h>
-
+#include <algorithm>
+#include <array>
 #include <charconv>
 #include <chrono>
 #include <utility>
@@ -23,8 +23,50 @@ uint64_t TakeNumber(std::string_view& text) {
   return number;
 }
 
-bool SameKey(const client::Key& a, const client::Key& b) {
-  return a.table == b.table && a.partition == b.partition && a.sort == b.sort;
+bool IsOfKey(const Binding& binding, size_t column) {
+  const std::string& name = binding.relation.columns[column].name;
+  const std::vector<KeyRule>& key = binding.mapping.mapping().key;
+  return std::any_of(key.begin(), key.end(), [&](const KeyRule& rule) {
+    const std::vector<std::string>& names = rule.columns.columns();
+    return std::find(names.begin(), names.end(), name) != names.end();
+  });
+}
+
+// The role may have no right to read the others, and they may have been dropped since.
+std::vector<size_t> MappedColumns(const Binding& binding) {
+  const auto& attributes = binding.mapping.attributes();
+  std::vector<size_t> columns;
+  for (size_t i = 0; i < binding.relation.columns.size(); ++i) {
+    const auto reads = [i](const auto& attribute) { return attribute.source.column == i; };
+    if (IsOfKey(binding, i) || std::any_of(attributes.begin(), attributes.end(), reads)) {
+      columns.push_back(i);
+    }
+  }
+  return columns;
+}
+
+// By the mapping's key. The replica identity may be the whole row: then its other values may have
+// changed since, or have no operator =.
+std::string WhereRow(const Postgres& postgres, const PartialRow& partial) {
+  std::string where = "true";
+  for (size_t i = 0; i < partial.row.size(); ++i) {
+    if (!IsOfKey(*partial.binding, i)) continue;
+    const Datum& datum = partial.row[i];
+    absl::StrAppend(
+        &where, " AND ", Postgres::QuoteName(partial.binding->relation.columns[i].name),
+        datum.kind == Datum::Kind::kText ? " = " + postgres.Quote(datum.text) : " IS NULL");
+  }
+  return where;
+}
+
+// The refusal is about the moment: a broken connection, a deadlock, a lack of resources, a lock, or
+// a cancelled statement.
+bool RefusalMayPass(const absl::Status& status) {
+  static constexpr std::array<std::string_view, 5> kStates = {"08", "40", "53", "55P03", "57"};
+  const std::string state = SqlState(status);
+  return state.empty() || std::any_of(kStates.begin(), kStates.end(), [&](std::string_view code) {
+           return state.starts_with(code);
+         });
 }
 
 }  // namespace
@@ -40,15 +82,22 @@ bool Sees(std::string_view snapshot, uint32_t transaction) {
   return true;
 }
 
-std::string WhereRow(const Postgres& postgres, const Relation& relation, const Row& row) {
-  std::string where;
-  for (size_t i = 0; i < relation.columns.size(); ++i) {
-    if (!relation.columns[i].key || row[i].kind != Datum::Kind::kText) continue;
-    absl::StrAppend(&where, where.empty() ? "" : " AND ", "t.",
-                    Postgres::QuoteName(relation.columns[i].name), " = ",
-                    postgres.Quote(row[i].text));
+PartialRowPtr PartialRowOf(BindingPtr binding, const RowChange& change, uint32_t transaction) {
+  Row row = change.now;
+  // A large value of the key is in the old row.
+  for (size_t i = 0; change.old && i < row.size(); ++i) {
+    const Datum& old = (*change.old)[i];
+    if (row[i].kind == Datum::Kind::kUnchanged && old.kind == Datum::Kind::kText) row[i] = old;
   }
-  return where.empty() ? "false" : where;
+  return std::make_shared<PartialRow>(PartialRow{std::move(binding), std::move(row), transaction});
+}
+
+PartialRowPtr KeyOfRow(BindingPtr binding, const Row& row) {
+  Row key(row.size(), Datum::Unchanged());
+  for (size_t i = 0; i < row.size(); ++i) {
+    if (IsOfKey(*binding, i)) key[i] = row[i];
+  }
+  return std::make_shared<PartialRow>(PartialRow{std::move(binding), std::move(key)});
 }
 
 Rereader::Rereader(const PostgresOptions& postgres)
@@ -68,10 +117,10 @@ void Rereader::Stop() {
   if (thread_.joinable()) thread_.join();
 }
 
-void Rereader::Read(PartialRowPtr row, const client::Projection& told, Done done) {
+void Rereader::Read(PartialRowPtr row, const Position& position, Done done) {
   {
     std::lock_guard lock(mutex_);
-    requests_.push_back({std::move(row), told.key, told.position, std::move(done), round_});
+    requests_.push_back({std::move(row), position, std::move(done), round_});
   }
   changed_.notify_one();
 }
@@ -90,8 +139,11 @@ void Rereader::Run() {
     requests_.pop_front();
     const bool given_up = request.round != round_;
     lock.unlock();
-    if (given_up) request.done(std::nullopt);
-    const bool answered = given_up || Answer(request);
+    const absl::Status cancelled = absl::CancelledError("the row was not read again");
+    auto answer = given_up ? cancelled : Answer(request);
+    if (absl::IsUnavailable(answer.status()) && request.row->transaction == 0) answer = cancelled;
+    const bool answered = !absl::IsUnavailable(answer.status());
+    if (answered) request.done(std::move(answer));
     lock.lock();
     if (answered) continue;
     requests_.push_back(std::move(request));
@@ -99,44 +151,53 @@ void Rereader::Run() {
   }
 }
 
-bool Rereader::Answer(Request& request) {
+// One statement, so that row and snapshot belong together. It returns a row in any case: the
+// snapshot, whether the row was found, and the columns.
+absl::StatusOr<Rows> Rereader::Select(const PartialRow& row, const std::vector<size_t>& columns) {
   if (!postgres_) {
     absl::StatusOr<Postgres> made = Postgres::Connect(options_);
-    if (!made.ok()) return false;  // The stream's own connection logs the error.
+    // The stream's own connection logs the error.
+    if (!made.ok()) return absl::UnavailableError(made.status().message());
     postgres_ = *std::move(made);
   }
-  const Relation& relation = request.row->binding->relation;
-  // One statement, so that row and snapshot belong together. It returns a row in any case.
-  const absl::StatusOr<Rows> rows = postgres_->Query(
-      absl::StrCat("SELECT pg_catalog.pg_current_snapshot(), t.* FROM (SELECT) one LEFT JOIN ",
-                   "(SELECT true AS fastpath_found, ", QuotedColumns(relation), " FROM ",
-                   QuotedTable(relation), ") t ON ",
-                   WhereRow(*postgres_, relation, request.row->row), " LIMIT 1"),
-      "read a row again");
-  if (!rows.ok()) {
-    postgres_.reset();
-    // A column or the table is gone. The stream will bring that change.
-    if (absl::IsFailedPrecondition(rows.status())) {
-      spdlog::warn("row_not_read_again mapping={} reason=\"{}\"", request.row->binding->name(),
-                   std::string(rows.status().message()));
-      request.done(std::nullopt);
-      return true;
-    }
-    return false;
+  const Relation& relation = row.binding->relation;
+  std::string sql =
+      "SELECT pg_catalog.pg_current_snapshot(), t.* FROM (SELECT) one LEFT JOIN (SELECT true";
+  for (const size_t i : columns) {
+    absl::StrAppend(&sql, ", ", Postgres::QuoteName(relation.columns[i].name));
   }
-  if (!Sees(rows->text(0, 0), request.row->transaction)) return false;
-  if (rows->null(0, 1)) return request.done(std::nullopt), true;
-  Position position = *Position::Decode(request.position);
-  --position.ordinal;
+  absl::StrAppend(&sql, " FROM ", QuotedTable(relation), " WHERE ", WhereRow(*postgres_, row),
+                  " LIMIT 1) t ON true");
+  absl::StatusOr<Rows> rows = postgres_->Query(sql, "read the row again");
+  if (rows.ok() || !RefusalMayPass(rows.status())) return rows;
+  postgres_.reset();
+  return absl::UnavailableError(rows.status().message());
+}
+
+absl::StatusOr<std::optional<client::Projection>> Rereader::Answer(const Request& request) {
+  const PartialRow& partial = *request.row;
+  const std::vector<size_t> columns = MappedColumns(*partial.binding);
+  const absl::StatusOr<Rows> rows = Select(partial, columns);
+  if (!rows.ok()) return rows.status();
+  if (partial.transaction != 0 && !Sees(rows->text(0, 0), partial.transaction)) {
+    return absl::UnavailableError("queries do not see the change yet");
+  }
+  if (rows->null(0, 1)) return std::nullopt;
+  Row values = RowOf(*rows, 0, 2);
   RowChange change;
-  change.relation = relation.id;
-  change.now = RowOf(*rows, 0, 2);
+  change.relation = partial.binding->relation.id;
+  change.now.resize(partial.row.size());
+  for (size_t i = 0; i < columns.size(); ++i) change.now[columns[i]] = std::move(values[i]);
+  const BoundMapping& mapping = partial.binding->mapping;
   absl::StatusOr<std::vector<client::Projection>> made =
-      request.row->binding->mapping.Projections(change, position);
-  if (!made.ok()) return request.done(made.status()), true;
-  const bool same = made->size() == 1 && SameKey(made->front().key, request.key);
-  request.done(same ? std::optional(std::move(made->front())) : std::nullopt);
-  return true;
+      mapping.Projections(change, request.position);
+  if (!made.ok()) return made.status();
+  // PostgreSQL may find a row whose key is equal for it, and has another text.
+  const absl::StatusOr<client::Key> key = mapping.KeyOf(partial.row);
+  const client::Key& found = made->front().key;
+  if (!key.ok() || key->partition != found.partition || key->sort != found.sort)
+    return std::nullopt;
+  return std::move(made->front());
 }
 
 }  // namespace fastpath::hybrid

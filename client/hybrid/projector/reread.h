@@ -1,9 +1,9 @@
-// The stream leaves out large values that a change did not touch. If the item lacks such a value,
-// because it had expired, was deleted, or is not copied yet, this class reads the row again.
+// The stream leaves out large values that a change did not touch. This class reads the row again if
+// the item lacks such a value, because it had expired, was deleted, or is not copied yet. It also
+// does so if the row is set aside: then the item's value may be an old one.
 //
-// It reads in a snapshot that has the change. So it gets the missing value, or a newer one whose
-// own change is still to come. The result takes the position just before the change. There the
-// item's fence lets it set the missing attributes and nothing else.
+// It reads in a snapshot that has the change. So it gets the left-out value, or a newer one whose
+// own change is still to come.
 //
 // Threads: Read on any; answers come on the reader's own thread. Memory grows with the requests.
 #pragma once
@@ -17,6 +17,7 @@
 #include <string>
 #include <string_view>
 #include <thread>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
@@ -26,25 +27,29 @@
 
 namespace fastpath::hybrid {
 
-// A change that left values out.
+// A row of which some values are unknown.
 struct PartialRow {
   BindingPtr binding;
-  Row row;
-  uint32_t transaction = 0;
+  Row row;                   // Datum::Kind::kUnchanged for each unknown value.
+  uint32_t transaction = 0;  // That changed it. 0: it is a row of a copy.
 };
 using PartialRowPtr = std::shared_ptr<const PartialRow>;
+
+// For a change that left values out.
+PartialRowPtr PartialRowOf(BindingPtr binding, const RowChange& change, uint32_t transaction);
+// For a row of a copy: keeps only its key.
+PartialRowPtr KeyOfRow(BindingPtr binding, const Row& row);
 
 // Whether the snapshot shows what the transaction did. `snapshot`: as pg_current_snapshot() prints
 // it, "xmin:xmax:xip,xip". `transaction`: the lower 32 bits of its number, as the stream has them.
 bool Sees(std::string_view snapshot, uint32_t transaction);
 
-// An SQL condition for the row with the same identity: "id" = '7' AND ...
-std::string WhereRow(const Postgres& postgres, const Relation& relation, const Row& row);
-
 class Rereader {
  public:
   // Nothing: the row is gone or has another key, and the stream will bring that change.
-  // InvalidArgument: no item can hold it.
+  //   Cancelled           the request was given up
+  //   InvalidArgument     no item can hold the row
+  //   FailedPrecondition  PostgreSQL refuses to read it
   using Done = absl::AnyInvocable<void(absl::StatusOr<std::optional<client::Projection>>)>;
 
   explicit Rereader(const PostgresOptions& postgres);
@@ -52,24 +57,24 @@ class Rereader {
   // Open requests are never answered.
   void Stop();
 
-  // Answers all open requests with nothing. The next stream repeats their changes. After a failover
+  // Gives up all open requests. The next stream repeats their changes. After a failover
   // PostgreSQL may not have their transactions at all.
   void GiveUp();
 
-  // `told`: the write that the change became.
-  void Read(PartialRowPtr row, const client::Projection& told, Done done);
+  // The result gets `position`. Tries until PostgreSQL answers; for a row of a copy only once.
+  void Read(PartialRowPtr row, const Position& position, Done done);
 
  private:
   struct Request {
     PartialRowPtr row;
-    client::Key key;
-    std::string position;
+    Position position;
     Done done;
     uint64_t round = 0;
   };
   void Run();
-  // False: try again later.
-  bool Answer(Request& request);
+  // Unavailable: try again later.
+  absl::StatusOr<std::optional<client::Projection>> Answer(const Request& request);
+  absl::StatusOr<Rows> Select(const PartialRow& row, const std::vector<size_t>& columns);
 
   const PostgresOptions options_;
   std::optional<Postgres> postgres_;

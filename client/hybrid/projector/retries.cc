@@ -4,6 +4,8 @@
 
 #include <utility>
 
+#include "client/hybrid/postgres/texts.h"
+
 namespace fastpath::hybrid {
 namespace {
 
@@ -19,8 +21,8 @@ void Retries::Later(const client::Failure& failure, Timer::Work again) {
   const auto now = std::chrono::steady_clock::now();
   if (now - said_ >= kLogRetriesEvery) {
     said_ = now;
-    spdlog::warn("waits_for_fastpath code={} reason=\"{}\"", api::Code_Name(failure.code),
-                 failure.message);
+    spdlog::warn("waits_for_fastpath code={} reason={}", api::Code_Name(failure.code),
+                 InQuotes(failure.message));
   }
   timer_->After(kRetryPause, std::move(again));
 }

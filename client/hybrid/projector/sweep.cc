@@ -74,7 +74,23 @@ absl::Status Sweep(client::Client& client, Projector& projector, const BoundMapp
       projector.Submit({{.row = *std::move(row)}}, [](Projector::End) {});
     }
   }
+  return DropNotes(projector, rules.name, position, stop);
+}
+
+absl::Status DropNotes(Projector& projector, const std::string& mapping, const Position& before,
+                       const std::atomic<bool>& stop) {
+  if (absl::Status status = WaitForAll(projector, stop); !status.ok()) return status;
+  for (Aside& note : projector.NotesBefore(mapping, before)) {
+    if (absl::Status status = WaitForRoom(projector, stop); !status.ok()) return status;
+    ++note.position.ordinal;  // A note that is written meanwhile stays.
+    projector.Forget(mapping, {note.row}, note.position, [](Projector::End) {});
+  }
   return WaitForAll(projector, stop);
+}
+
+absl::Status DropAllNotes(Projector& projector, const std::string& mapping,
+                          const std::atomic<bool>& stop) {
+  return DropNotes(projector, mapping, {UINT32_MAX, UINT64_MAX, UINT64_MAX}, stop);
 }
 
 }  // namespace fastpath::hybrid

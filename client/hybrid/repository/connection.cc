@@ -3,7 +3,7 @@
 #include <libpq-fe.h>
 #include <poll.h>
 
-#include <cerrno>
+#include <algorithm>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
@@ -49,9 +49,7 @@ bool HasZeroByte(const Statement& statement) {
 absl::StatusOr<Connection> Connection::Open(const PostgresOptions& options) {
   absl::StatusOr<Postgres> postgres = Postgres::Connect(options);
   if (!postgres.ok()) return postgres.status();
-  if (PQsetnonblocking(postgres->raw(), 1) != 0 || PQenterPipelineMode(postgres->raw()) != 1) {
-    return postgres->Broken("connect");
-  }
+  if (PQenterPipelineMode(postgres->raw()) != 1) return postgres->Broken("connect");
   // A library does not print on the application's stderr.
   PQsetNoticeProcessor(
       postgres->raw(), [](void*, const char*) {}, nullptr);
@@ -92,16 +90,13 @@ bool Connection::Send(const Statement& statement, bool wanted, std::vector<Await
 absl::StatusOr<pg_result*> Connection::Next(const std::string& trying, Instant until) {
   pg_conn* const raw = postgres_.raw();
   while (true) {
-    const int unsent = PQflush(raw);
-    if (unsent < 0) return postgres_.Broken(trying);
     if (PQisBusy(raw) == 0) return PQgetResult(raw);
     if (SteadyNow() >= until) {
       return absl::DeadlineExceededError(absl::StrCat(
           "cannot ", trying, " (PostgreSQL at ", postgres_.where(), "): the deadline has passed"));
     }
-    pollfd socket{PQsocket(raw), static_cast<int16_t>(POLLIN | (unsent > 0 ? POLLOUT : 0)), 0};
-    const int ready = poll(&socket, 1, static_cast<int>(TimeLeft(until).count()));
-    if ((ready < 0 && errno != EINTR) || PQconsumeInput(raw) == 0) return postgres_.Broken(trying);
+    if (absl::Status status = postgres_.Listen(trying, TimeLeft(until)); !status.ok())
+      return status;
   }
 }
 

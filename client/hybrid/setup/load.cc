@@ -9,6 +9,8 @@
 #include "client/hybrid/join/source.h"
 #include "client/hybrid/postgres/catalog.h"
 #include "client/hybrid/projector/binding.h"
+#include "client/hybrid/projector/copy_rows.h"
+#include "client/hybrid/projector/query_rows.h"
 #include "client/hybrid/projector/sweep.h"
 #include "client/hybrid/projector/targets.h"
 
@@ -22,6 +24,7 @@ constexpr std::chrono::seconds kLoadProgressEvery{1};
 struct Loader::Source {
   std::optional<Postgres> postgres;
   BindingPtr binding;
+  std::shared_ptr<const JoinPlan> plan;  // Null: there is no query.
   Position position;
   bool again = false;  // The table had items before.
   Loaded loaded;
@@ -47,16 +50,17 @@ Loader::~Loader() {
 absl::StatusOr<Loaded> Loader::Load(const Mapping& mapping,
                                     std::function<void(const Loaded&)> tell) {
   Source source;
-  const uint64_t before = counters_.set_aside;
   absl::Status status = Open(mapping, source);
   if (status.ok()) status = Copy(source, tell);
   if (status.ok()) status = WaitForAll(projector_, stop_);
   if (status.ok() && source.again) {
     status =
         Sweep(*client_, projector_, source.binding->mapping, source.position, counters_, stop_);
+  } else if (status.ok()) {
+    status = DropNotes(projector_, mapping.name, source.position, stop_);
   }
   if (!status.ok()) return status;
-  source.loaded.set_aside = counters_.set_aside - before;
+  source.loaded.set_aside = projector_.NotesBefore(mapping.name, {1}).size();  // Of generation 0.
   return source.loaded;
 }
 
@@ -92,6 +96,8 @@ absl::Status Loader::Open(const Mapping& mapping, Source& source) {
   if (!bound.ok()) return bound.status();
   source.binding = std::make_shared<Binding>(Binding{*std::move(bound), table.relation});
   source.loaded.expected = table.rows;
+  source.plan = read->plan;
+  if (absl::Status status = ExpectFailingRows(*postgres); !status.ok()) return status;
   source.postgres = *std::move(postgres);
   if (absl::Status status = PrepareTarget(*client_, {source.binding}); !status.ok()) return status;
   const absl::StatusOr<bool> again = HasItems(*client_, mapping.into);
@@ -104,13 +110,15 @@ absl::Status Loader::Copy(Source& source, const std::function<void(const Loaded&
   absl::Status status = source.postgres->BeginRows(
       absl::StrCat("SELECT ", QuotedColumns(relation), " FROM ", QuotedTable(relation)),
       absl::StrCat("read the rows of ", QuotedTable(relation)));
+  const CopyRows rows{projector_, source.binding, source.position, stop_};
   auto told = std::chrono::steady_clock::now();
   while (status.ok()) {
     const absl::StatusOr<std::optional<Rows>> row = source.postgres->NextRow();
+    if (!row.ok() && source.plan && RowIsAtFault(row.status())) return CopyPastFailures(source);
     if (!row.ok()) return row.status();
     if (!*row) return absl::OkStatus();
     ++source.loaded.rows;
-    status = Submit(source, RowOf(**row, 0));
+    status = rows.Submit(RowOf(**row, 0));
     if (std::chrono::steady_clock::now() - told < kLoadProgressEvery) continue;
     told = std::chrono::steady_clock::now();
     tell(source.loaded);
@@ -118,25 +126,17 @@ absl::Status Loader::Copy(Source& source, const std::function<void(const Loaded&
   return status;
 }
 
-absl::Status Loader::Submit(const Source& source, Row row) {
-  if (absl::Status status = WaitForRoom(projector_, stop_); !status.ok()) return status;
-  RowChange change;
-  change.relation = source.binding->relation.id;
-  change.now = std::move(row);
-  const BoundMapping& mapping = source.binding->mapping;
-  std::vector<std::string> names = mapping.RowNames(change);
-  absl::StatusOr<std::vector<client::Projection>> rows =
-      mapping.Projections(change, source.position);
-  if (absl::IsInvalidArgument(rows.status())) {
-    projector_.SetAside({source.binding->name(), names.front(), source.position,
-                         std::string(rows.status().message())},
-                        [](Projector::End) {});
-    return absl::OkStatus();
-  }
-  if (!rows.ok()) return rows.status();
-  for (client::Projection& each : *rows) {
-    projector_.Submit({{.row = std::move(each), .names = names}}, [](Projector::End) {});
-  }
+// The mapping's query has failed for a row. Begins again, because its rows came in no order.
+absl::Status Loader::CopyPastFailures(Source& source) {
+  const CopyRows rows{projector_, source.binding, source.position, stop_};
+  source.loaded.rows = 0;
+  Texts last;
+  do {
+    const auto page = rows.PastFailures(*source.postgres, *source.plan, last);
+    if (!page.ok()) return page.status();
+    source.loaded.rows += static_cast<uint64_t>(page->rows);
+    last = page->last;
+  } while (!last.empty());
   return absl::OkStatus();
 }
 

@@ -46,7 +46,7 @@ class Loader {
 
   absl::Status Open(const Mapping& mapping, Source& source);
   absl::Status Copy(Source& source, const std::function<void(const Loaded&)>& tell);
-  absl::Status Submit(const Source& source, Row row);
+  absl::Status CopyPastFailures(Source& source);
 
   const std::atomic<bool>& stop_;
   const PostgresOptions postgres_;

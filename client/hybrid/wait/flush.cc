@@ -17,7 +17,10 @@ constexpr std::chrono::seconds kAfterFailure{1};
 }  // namespace
 
 WaitFlush::WaitFlush(const PostgresOptions& postgres, const WaitRoom& room)
-    : options_(postgres), room_(room), thread_([this] { Run(); }) {}
+    : options_(postgres), room_(room) {
+  options_.stop = &stop_;  // A silent server must not delay the end of the stream.
+  thread_ = std::thread([this] { Run(); });
+}
 
 WaitFlush::~WaitFlush() {
   {
@@ -32,12 +35,12 @@ void WaitFlush::Run() {
   std::optional<Lsn> last;
   std::chrono::milliseconds pause = kLookEvery;
   std::unique_lock lock(mutex_);
-  while (!ended_.wait_for(lock, pause, [this] { return stop_; })) {
+  while (!ended_.wait_for(lock, pause, [this] { return stop_.load(); })) {
     lock.unlock();
     pause = kLookEvery;
     const std::optional<Lsn> first = room_.first();
     if (first && first == last) {
-      if (const absl::Status status = WriteUpTo(*first); !status.ok()) {
+      if (const absl::Status status = WriteUpTo(*first); !status.ok() && !stop_) {
         spdlog::warn("log_not_written reason=\"{}\"", std::string(status.message()));
         postgres_.reset();
         pause = kAfterFailure;

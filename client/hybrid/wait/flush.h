@@ -8,6 +8,7 @@
 // Threads: one of its own. Ownership: the room outlives it.
 #pragma once
 
+#include <atomic>
 #include <condition_variable>
 #include <mutex>
 #include <optional>
@@ -29,12 +30,12 @@ class WaitFlush {
   void Run();
   absl::Status WriteUpTo(Lsn position);
 
-  const PostgresOptions options_;
+  PostgresOptions options_;
   const WaitRoom& room_;
   std::optional<Postgres> postgres_;  // Once it was needed.
   std::mutex mutex_;
   std::condition_variable ended_;
-  bool stop_ = false;
+  std::atomic<bool> stop_{false};
   std::thread thread_;  // The last: it uses the others.
 };
 

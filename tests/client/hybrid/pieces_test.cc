@@ -6,9 +6,11 @@
 #include "client/hybrid/daemon/status_page.h"
 #include "client/hybrid/postgres/postgres_advice.h"
 #include "client/hybrid/postgres/stream.h"
+#include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/counters.h"
 #include "client/hybrid/projector/fold.h"
 #include "client/hybrid/projector/lanes.h"
+#include "client/hybrid/projector/notes.h"
 #include "client/hybrid/projector/reread.h"
 
 namespace fastpath::hybrid {
@@ -105,12 +107,37 @@ TEST(Stream, TheStatusTellsOnePositionThreeTimes) {
   EXPECT_EQ(message, "r" + position + position + position + std::string("\0\0\0\0\0\0\0\7\0", 9));
 }
 
+TEST(Stream, AStatusCanTellAPositionAsOnlyWrittenAndAskForAReply) {
+  EXPECT_EQ(StatusMessage(2, 946'684'800'000'000, /*flushed=*/false, /*reply_wanted=*/true),
+            std::string("r\0\0\0\0\0\0\0\2", 9) + std::string(24, '\0') + "\1");
+}
+
+TEST(Texts, EscapesKeepCharactersAndLeaveOneLineOfUtf8) {
+  EXPECT_EQ(AsUtf8("gr\xc3\xbc\n\xe9\xe2\x82"), "gr\xc3\xbc\n\\xe9\\xe2\\x82");
+  EXPECT_EQ(Printable("\xe2\x82\xac\n\r\x1b\x7f"), "\xe2\x82\xac\\n\\x0d\\x1b\\x7f");
+  EXPECT_EQ(Printable("\xc2\x85 \xe2\x80\xa8"), "\\xc2\\x85 \\xe2\\x80\\xa8");
+  EXPECT_EQ(InQuotes("\\\" x=\n"), R"("\\\" x=\n")");
+}
+
+TEST(Notes, RowsThatAreNotUtf8GetNamesOfTheirOwn) {
+  EXPECT_EQ(NotedRow("id=\\xe9"), "id=\\xe9");
+  EXPECT_THAT(NotedRow("id=\xe9"), testing::StartsWith("id=\\xe9 #"));
+  const std::string longest = NotedRow(std::string(5000, '\xff'));
+  EXPECT_NE(longest, NotedRow(std::string(5001, '\xff')));
+  EXPECT_EQ(NotedRow(longest), longest);
+}
+
 TEST(Advice, KnowsWhatPeopleMeetFirst) {
   EXPECT_THAT(Advice("", "connection to server at \"x\" failed: Connection refused"),
               HasSubstr("is PostgreSQL running"));
   EXPECT_THAT(Advice("55000", "logical decoding requires wal_level >= logical"),
               HasSubstr("wal_level = logical"));
   EXPECT_THAT(Advice("42501", "permission denied for table orders"), HasSubstr("GRANT SELECT"));
+  for (const char* words : {"FATAL:  must be superuser or replication role to start walsender",
+                            "FATAL:  permission denied to start WAL sender",
+                            "permission denied to use replication slots"}) {
+    EXPECT_THAT(Advice("42501", words), HasSubstr("ALTER ROLE name REPLICATION"));
+  }
   EXPECT_EQ(Advice("XX000", "something else"), "");
 }
 

@@ -1,0 +1,31 @@
+// The parameters that libpq gets for a connection: those of the user's address, and the pair's own.
+//
+// Thread-safe.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "client/hybrid/postgres/postgres.h"
+
+namespace fastpath::hybrid {
+
+using Settings = std::map<std::string, std::string>;  // By libpq's keywords.
+
+// The result has `target_session_attrs` only if the address has it.
+absl::StatusOr<Settings> SettingsFor(const PostgresOptions& options, Link link);
+// For an ordinary connection to the same address as `connection`, with the same role.
+Settings SettingsLike(pg_conn* connection);
+
+// Both return a connection also if they fail. The caller frees it with PQfinish.
+pg_conn* ConnectNow(const Settings& settings);
+pg_conn* BeginToConnect(const Settings& settings);  // Does not block; PQconnectPoll goes on.
+
+// libpq tries several hosts in their order, and a silent one costs each new connection its
+// connect_timeout. So the process remembers the host that served last, and tries it first.
+void PutLastHostFirst(Settings& settings);
+// `settings`: as they were before PutLastHostFirst.
+void RememberHost(const Settings& settings, const pg_conn* connection);
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,30 @@
+// Reads the notes of the rows that are set aside, for people and for Asides. records.h has their
+// format.
+//
+// Threads: any; calls block.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+#include "client/client.h"
+#include "client/hybrid/projector/records.h"
+
+namespace fastpath::hybrid {
+
+// A row's name (BoundMapping::RowNames) as its note has it. A name that is not UTF-8 gets escapes
+// and a hash, so that it stays different from all others. All other names of rows stay as they are.
+std::string NotedRow(const std::string& row);
+
+// Calls `take` for each note of the pair, in no order. A pair that never ran has none.
+absl::Status ReadNotes(client::Client& client, const std::string& pair,
+                       absl::FunctionRef<void(Aside)> take);
+
+// The number of rows that are set aside, by mapping. Mappings without any are missing.
+absl::StatusOr<std::map<std::string, uint64_t>> CountNotes(client::Client& client,
+                                                           const std::string& pair);
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,37 @@
+// Runs a mapping's query for some rows of its root, so that a row for which it fails, for example
+// by a division by zero, stops no other row.
+//
+// Threads: as the connection's.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "client/hybrid/join/plan.h"
+#include "client/hybrid/join/sql.h"
+#include "client/hybrid/postgres/postgres.h"
+
+namespace fastpath::hybrid {
+
+// Whether a query has failed because of a value in a row.
+bool RowIsAtFault(const absl::Status& status);
+
+// The change that says: the query has no row with this key.
+RowChange DeletionOf(const JoinPlan& plan, const Texts& key);
+
+struct QueryRows {
+  const JoinPlan& plan;
+  const std::string& mapping;
+  // Gets the result for some of the keys.
+  absl::FunctionRef<absl::Status(const std::vector<Texts>& keys, const Rows& rows)> take;
+  // Gets each key for which the query fails.
+  absl::FunctionRef<absl::Status(const Texts& key, const absl::Status& why)> fail;
+  const char* after_failure = nullptr;  // A statement that lets an open transaction go on.
+
+  // Halves the keys until those that fail are alone. Requires at least one key.
+  absl::Status Read(Postgres& postgres, const std::vector<Texts>& keys) const;
+};
+
+}  // namespace fastpath::hybrid
