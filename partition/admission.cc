@@ -9,6 +9,7 @@
 #include "partition/model/changes.h"
 #include "partition/model/codec.h"
 #include "partition/model/project.h"
+#include "partition/model/seed.h"
 #include "partition/session.h"
 #include "partition/state_machine.h"
 
@@ -141,6 +142,9 @@ std::optional<Refusal> AdmitTransactOperation(const api::Table& table,
     *out->mutable_check() = item.check();
     return CheckCondition(true, item.check().condition());
   }
+  if (model::IsSeed(item.project())) {
+    return Invalid("a transaction takes no seed");
+  }
   if (auto refusal = AdmitOperation(table, item, out)) {
     return refusal;
   }
@@ -232,6 +236,9 @@ std::optional<Refusal> AdmitWrite(const Catalog& catalog, const api::WriteReques
   }
   if (request.has_project() && catalog.version() < kProjectVersion) {
     return NotYet();
+  }
+  if (model::IsSeed(request.project()) && catalog.version() < kSeedVersion) {
+    return Refusal{api::NOT_READY, "the group's command version does not know seeds yet"};
   }
   const api::Table* table = nullptr;
   if (auto refusal = FindActiveTable(catalog, request.table(), &table)) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "partition/expression/evaluate.h"
+#include "partition/model/seed.h"
 
 namespace fastpath::partition {
 
@@ -140,6 +141,9 @@ bool OfItsVersion(const command::Command& command) {
     return false;
   }
   if (command.version() < kPlaceVersion && command.has_place()) {
+    return false;
+  }
+  if (command.version() < kSeedVersion && model::IsSeed(command.write().project())) {
     return false;
   }
   if (command.version() < kBackupVersion && !HasNoBackups(command)) {

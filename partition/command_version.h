@@ -11,7 +11,7 @@
 namespace fastpath::partition {
 
 // The highest command version this binary can apply and propose.
-inline constexpr uint32_t kCommandVersion = 12;
+inline constexpr uint32_t kCommandVersion = 13;
 // Adds Purge.
 inline constexpr uint32_t kPurgeVersion = 2;
 // Writes report their capacity on request.
@@ -43,6 +43,8 @@ inline constexpr uint32_t kPlaceVersion = 10;
 inline constexpr uint32_t kAccessVersion = 11;
 // Adds backups: Pin, LoadRows and tables that are being restored.
 inline constexpr uint32_t kBackupVersion = 12;
+// Adds seeds: a Project of the source model::kSeedSource.
+inline constexpr uint32_t kSeedVersion = 13;
 
 // Whether the change is about an index.
 bool ChangesIndexes(const api::UpdateTableRequest& change);

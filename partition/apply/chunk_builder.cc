@@ -15,6 +15,7 @@
 #include "partition/backup/steps.h"
 #include "partition/command_version.h"
 #include "partition/known_fields.h"
+#include "partition/model/seed.h"
 #include "partition/require.h"
 #include "raft/codec.h"
 
@@ -57,7 +58,8 @@ void LocateItem(const GroupState& state, Chunk& chunk, ChunkStep& step,
     step.cell = chunk.TouchItem(
         *step.table, storage::DataKey(step.table->space(), key->hash, key->partition, key->sort),
         ask);
-    if (step.command == nullptr || !step.command->write().has_project()) {
+    if (step.command == nullptr || !step.command->write().has_project() ||
+        model::IsSeed(step.command->write().project())) {
       step.owed = chunk.TouchOwed(*step.table, *key);
     }
   }

@@ -4,11 +4,13 @@
 
 #include "absl/strings/str_cat.h"
 #include "partition/apply/once.h"
+#include "partition/apply/seed.h"
 #include "partition/apply/stream.h"
 #include "partition/apply/write.h"
 #include "partition/apply/write_behind.h"
 #include "partition/limits.h"
 #include "partition/model/changes.h"
+#include "partition/model/seed.h"
 
 namespace fastpath::partition {
 namespace {
@@ -39,7 +41,15 @@ bool RefuseWrite(const GroupState& state, const Chunk& chunk, ChunkStep& step) {
   return outcome.code() != api::OK;
 }
 
+bool IsSeedStep(const ChunkStep& step) {
+  return step.fence != nullptr && model::IsSeed(step.command->write().project());
+}
+
 absl::Status ExecuteOn(ChunkStep& step, Cell& cell) {
+  if (IsSeedStep(step)) {
+    return ExecuteSeed(*step.table, step.command->write().project(), step.stamp, cell, step.owed,
+                       *step.outcome);
+  }
   if (step.put.has_value()) {
     ExecutePut(*step.table, step.put->item, step.stamp, cell, *step.outcome);
     return absl::OkStatus();
@@ -54,7 +64,7 @@ absl::Status ExecuteWatched(const GroupState& state, Chunk& chunk, ChunkStep& st
   Cell after{std::string()};
   after.Borrow(*step.cell);
   if (absl::Status tried = ExecuteOn(step, after); !tried.ok() || !after.changed()) return tried;
-  if (step.owed != nullptr) {
+  if (step.owed != nullptr && !IsSeedStep(step)) {
     auto change = TryOwing(state, chunk, *step.table, step.stamp, *step.cell, after, *step.owed,
                            *step.outcome);
     if (!change.ok() || step.outcome->code() != api::OK) return change.status();

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "partition/model/codec.h"
 #include "partition/model/encoded.h"
+#include "partition/model/seed.h"
 
 namespace fastpath::model {
 namespace {
@@ -71,6 +72,13 @@ absl::Status CheckNoKeys(const api::Table& table, absl::string_view field, const
   return absl::OkStatus();
 }
 
+absl::Status CheckSeed(const api::Project& seed) {
+  if (seed.position().size() != sizeof(uint64_t)) {
+    return InvalidField("position", "a seed has the item's version here, in 8 bytes");
+  }
+  return seed.left_out().empty() ? absl::OkStatus() : InvalidField("left_out", "a seed has none");
+}
+
 }  // namespace
 
 absl::Status ValidateSource(std::string_view source) {
@@ -92,7 +100,7 @@ absl::Status ValidatePosition(std::string_view position) {
 
 absl::Status ValidateProject(const api::Project& project) {
   AttributeNames owned, left_out;
-  absl::Status status = ValidateSource(project.source());
+  absl::Status status = IsSeed(project) ? CheckSeed(project) : ValidateSource(project.source());
   if (status.ok()) status = ValidatePosition(project.position());
   if (status.ok()) status = Check("owned", project.owned(), owned);
   if (status.ok()) status = Check("left_out", project.left_out(), left_out);

@@ -581,6 +581,27 @@ void ChangesStory(Log& log) {
   log.DropTable(kSpace);
 }
 
+void SeedStory(Log& log) {
+  log.version = kSeedVersion;
+  api::Table table = WatchedTable();
+  log.SetTable(table);
+  const model::Item both = I({{"draft", N(5000)}, {"note", S("seed")}});
+  log.Append(SeedOf(model::kSeedAnyVersion, both));  // There is no item.
+  log.Append(Row{1}.Write());
+  const Stamp projected = log.stamp;
+  log.Append(SeedOf(projected, I({{"draft", N(1)}})));
+  log.Append(SeedOf(projected, both));  // The item has changed.
+  log.Append(PutOf(I({{"pk", S("a")}})));
+  const Stamp removed = log.stamp;
+  log.Append(SeedOf(model::kSeedAnyVersion, both));  // The removal is owed.
+  const Stamp seeded = log.stamp;
+  log.Append(ReceiptOf(K(S("a")), removed));
+  table.set_revision(2);
+  table.set_read_only(true);
+  log.SetTable(table);
+  log.Append(SeedOf(seeded, {}, /*gone=*/true));
+}
+
 void BackupStory(Log& log) {
   api::Table table = WatchedTable();
   table.set_restoring("backup");
@@ -767,6 +788,7 @@ const std::vector<Story>& Stories() {
                                                       {"v8_indexes", IndexStory},
                                                       {"v8_meta", MetaIndexStory},
                                                       {"v12_backups", BackupStory},
+                                                      {"v13_seeds", SeedStory},
                                                       {"v9_changes", ChangesStory},
                                                       {"v9_meta", MetaChangesStory},
                                                       {"v10_meta", MetaPlaceStory},

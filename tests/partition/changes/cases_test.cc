@@ -212,6 +212,46 @@ TEST_F(Changes, AProjectedRowLeavesDraftsAlone) {
   EXPECT_EQ(OnlyOwed().version(), drafted);
 }
 
+TEST_F(Changes, ASeedNeedsTheItemsVersionAndOwesNothing) {
+  const model::Item seeds = I({{"draft", S("seed")}});
+  EXPECT_EQ(group_.Run(SeedOf(model::kSeedAnyVersion, seeds)).code(), api::STALE);
+  const Stamp projected = group_.Run(Row{1}.Write()).write().version();
+  EXPECT_EQ(group_.Run(SeedOf(projected - 1, seeds)).code(), api::STALE);
+  const Stamp seeded = group_.Run(SeedOf(projected, seeds)).write().version();
+  EXPECT_EQ(group_.Item("a"), I({{"pk", S("a")}, {"draft", S("seed")}}));
+  group_.Run(SeedOf(seeded, {}, /*gone=*/true));
+  EXPECT_THAT(News(),
+              ElementsAre(HasSubstr("INSERT"), HasSubstr("fastpath:seed"), HasSubstr("REMOVE")));
+  EXPECT_THAT(OwedOf(replica_).rows(), IsEmpty());
+}
+
+TEST_F(Changes, ASeedOfAnyVersionLeavesPresentAndOwedDraftsAlone) {
+  const command::Write seed =
+      SeedOf(model::kSeedAnyVersion, I({{"draft", S("seed")}, {"note", S("seed")}}));
+  Draft("a", "mine");
+  group_.Run(PutOf(I({{"pk", S("a")}})));
+  group_.Run(seed);
+  EXPECT_EQ(group_.Item("a"), I({{"pk", S("a")}, {"note", S("seed")}}));
+  Draft("a", "mine");
+  group_.Run(ReceiptOf(K(S("a")), OnlyOwed().version()));
+  group_.Run(seed);
+  EXPECT_EQ(group_.Item("a"), I({{"pk", S("a")}, {"draft", S("mine")}, {"note", S("seed")}}));
+}
+
+TEST_F(Changes, ASeedNeedsItsCommandVersionAndNoTransaction) {
+  command::Command command;
+  *command.mutable_write() = SeedOf(1, {});
+  command.set_version(kSeedVersion - 1);
+  EXPECT_FALSE(OfItsVersion(command));
+  api::TransactWriteRequest transaction;
+  *transaction.mutable_session() = group_.log.NextSession();
+  transaction.add_items()->set_table(kTable);
+  *transaction.mutable_items(0)->mutable_project() = command.write().project();
+  StateMachine::AdmittedTransact begun;
+  EXPECT_THAT(replica_.machine().AdmitTransact(transaction, &begun).value().message,
+              HasSubstr("no seed"));
+}
+
 TEST_F(Changes, ATableThatLeadsOwesItsItemsAndTakesNoRows) {
   table_.mutable_write_behind()->set_items(true);
   Revise();

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "partition/model/seed.h"
 #include "tests/partition/project_fixture.h"
 
 namespace fastpath::partition::testing {
@@ -21,6 +22,16 @@ inline api::Table WatchedTable(uint64_t revision = 1) {
   table.mutable_write_behind()->add_attributes("draft");
   table.mutable_write_behind()->add_attributes("note");
   return table;
+}
+
+// A seed for both drafts of the item "a".
+inline command::Write SeedOf(Stamp version, model::Item values, bool gone = false) {
+  return Row{.position = version,
+             .values = std::move(values),
+             .gone = gone,
+             .owned = {"draft", "note"},
+             .source = model::kSeedSource}
+      .Write();
 }
 
 inline command::Command TrimOf(uint64_t through, uint64_t offset) {
