@@ -6,11 +6,13 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "client/hybrid/modes/compared.h"
 #include "client/hybrid/modes/guards.h"
 #include "client/hybrid/modes/handover.h"
 #include "client/hybrid/modes/move_checks.h"
 #include "client/hybrid/write_behind/backlog.h"
+#include "client/hybrid/write_behind/new_columns.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -33,6 +35,9 @@ class Move {
     }
     if (before.next == before.mode) return Finish();
     if (before.next && request_.to == before.mode) return Cancel();
+    if (before.mode == Mode::kFastpath && !before.next) {
+      if (absl::Status status = TakeNewColumns(); !status.ok()) return status;
+    }
     return led && request_.to != before.mode ? ChangeLeader() : KeepLeader();
   }
 
@@ -55,6 +60,22 @@ class Move {
     if (next) entity.shape.clear();  // CheckMove has found that it is retired.
     if (entity.shape.empty()) entity.table = mapping_.into;
     return session_.Save(mapping_.name, std::move(entity));
+  }
+
+  // The daemon reports new columns until Enforce, so their values are written before it. The second
+  // round is for values that programs wrote in between.
+  absl::Status TakeNewColumns() {
+    const absl::StatusOr<api::Table> target = session_.Describe(mapping_.into);
+    if (!target.ok()) return target.status();
+    const std::vector<std::string> names = NewAttributes(*table_, *target);
+    if (names.empty()) return absl::OkStatus();
+    session_.Say(absl::StrCat("writing new columns behind: ", absl::StrJoin(names, ", ")));
+    const auto write = [&] {
+      return WriteAttributes(session_.client(), session_.postgres(), *table_, names);
+    };
+    absl::Status status = write();
+    if (status.ok()) status = Enforce();
+    return status.ok() ? write() : status;
   }
 
   absl::Status KeepLeader() {

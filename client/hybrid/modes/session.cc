@@ -18,6 +18,22 @@ PostgresOptions ServerOf(const PairConfig& config) {
   return {.url = config.postgres.url, .password_file = config.postgres.password_file};
 }
 
+// Commits a mark, and returns a quoted position behind it that the stream will reach. The result of
+// pg_logical_emit_message is not used: Aurora is reported to return another position there.
+absl::StatusOr<std::string> MarkEnd(Postgres& postgres) {
+  const std::string mark = "SELECT pg_catalog.pg_logical_emit_message(true, 'fastpath', '')";
+  absl::StatusOr<Rows> rows = postgres.Query(mark, "mark the end of the log");
+  if (rows.ok())
+    rows = postgres.Query("SELECT pg_catalog.pg_current_wal_insert_lsn()", "read the log's end");
+  if (!rows.ok()) return rows.status();
+  std::string end = postgres.Quote(rows->text(0, 0));
+  // The position may count what open transactions have added in memory. A commit writes that out.
+  rows = postgres.Query(absl::StrCat(mark, " WHERE pg_catalog.pg_current_wal_flush_lsn() < ", end),
+                        "make the server write its log");
+  if (!rows.ok()) return rows.status();
+  return end;
+}
+
 }  // namespace
 
 absl::StatusOr<ModeSession> ModeSession::Open(client::Client& client, ModeSessionOptions options) {
@@ -144,13 +160,11 @@ absl::Status ModeSession::AwaitCopy(const std::string& mapping) {
 
 // Asks the slot and not the pair's record, whose position may be from before a failover.
 absl::Status ModeSession::DrainProjector() {
-  const absl::StatusOr<Rows> mark = postgres_.Query(
-      "SELECT pg_catalog.pg_logical_emit_message(true, 'fastpath', '')", "mark the end of the log");
-  if (!mark.ok()) return mark.status();
+  const absl::StatusOr<std::string> end = MarkEnd(postgres_);
+  if (!end.ok()) return end.status();
   const std::string sql =
       absl::StrCat("SELECT FROM pg_catalog.pg_replication_slots WHERE active AND slot_name = ",
-                   postgres_.Quote(records_.pair()),
-                   " AND confirmed_flush_lsn >= ", postgres_.Quote(mark->text(0, 0)));
+                   postgres_.Quote(records_.pair()), " AND confirmed_flush_lsn >= ", *end);
   return Await([&] {
     const absl::StatusOr<Rows> reached = postgres_.Query(sql, "look at the replication slot");
     if (!reached.ok() || reached->size() > 0) return reached.status();

@@ -16,6 +16,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kFindTablesEvery{500};
 constexpr std::chrono::milliseconds kPauseAfterError{500};
+constexpr std::chrono::seconds kCheckColumnsEvery{5};
 constexpr std::chrono::seconds kLogErrorsEvery{10};
 constexpr std::chrono::seconds kRetryPauseLimit{60};
 
@@ -72,11 +73,14 @@ void Consolidator::FindTables() {
   if (groups.empty()) return;
   groups_ = std::move(groups);
   for (Schedule& table : tables_) {
-    table.may_owe =
-        std::any_of(map->tables().begin(), map->tables().end(), [&](const api::Table& each) {
+    const auto found =
+        std::find_if(map->tables().begin(), map->tables().end(), [&](const api::Table& each) {
           return each.has_write_behind() && !each.write_behind().unfed() &&
                  each.name() == table.feed.table();
         });
+    table.may_owe = found != map->tables().end();
+    table.led = table.may_owe && found->write_behind().items();
+    table.lacks_columns &= table.led;
   }
 }
 
@@ -94,9 +98,22 @@ Consolidator::Clock::time_point Consolidator::Serve(Schedule& table) {
     if (!table.pass.done()) return now;
   }
   if (table.pass_failed) return table.pass_due;
-  links_.metrics.NoteFailing(table.feed.table(), false);
+  CheckColumns(table);
+  links_.metrics.NoteFailing(table.feed.table(), table.lacks_columns);
   Retry(table);
   return table.retry.done() ? table.pass_due : now;
+}
+
+// A write to the attribute of a new column owes nothing, so no pass would notice the column.
+void Consolidator::CheckColumns(Schedule& table) {
+  if (!table.led || Clock::now() < table.columns_due) return;
+  const absl::Status status = table.feed.CheckColumns();
+  table.columns_due = Clock::now() + kCheckColumnsEvery;
+  if (!status.ok() && !absl::IsFailedPrecondition(status)) return;
+  table.lacks_columns = !status.ok();
+  if (status.ok() || Clock::now() - table.logged < kLogErrorsEvery) return;
+  table.logged = Clock::now();
+  spdlog::error("columns_not_written table={} reason=\"{}\"", table.feed.table(), Words(status));
 }
 
 // The cause of a refusal can go away: a missing row or parent is inserted, a constraint is dropped.

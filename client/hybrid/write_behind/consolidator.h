@@ -31,6 +31,9 @@ class Consolidator {
     TableFeed feed;
     std::chrono::milliseconds every;
     bool may_owe = false;
+    bool led = false;  // Fastpath leads its whole rows.
+    bool lacks_columns = false;
+    Clock::time_point columns_due = {};
     FeedPass pass = {};  // Through the waiting rows.
     Clock::time_point pass_due = {};
     bool pass_failed = false;
@@ -45,6 +48,7 @@ class Consolidator {
   void FindTables();
   // Makes at most one step of each pass. Returns when the next one is due.
   Clock::time_point Serve(Schedule& table);
+  void CheckColumns(Schedule& table);
   void Retry(Schedule& table);
   void Step(Schedule& table, FeedPass& pass);
 

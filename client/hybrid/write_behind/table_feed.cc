@@ -3,16 +3,18 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
-#include <future>
 #include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/projector/records.h"
 #include "client/hybrid/write_behind/commit_rows.h"
+#include "client/hybrid/write_behind/launch.h"
+#include "client/hybrid/write_behind/new_columns.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -24,19 +26,6 @@ constexpr uint32_t kStepPageRows = 250;
 // A row that is refused again costs about two transactions, so these steps have one short page.
 constexpr uint32_t kRetryPageRows = 32;
 constexpr std::chrono::seconds kCatalogueAgeLimit{10};
-
-template <class T>
-using Pending = std::future<client::Result<T>>;
-
-template <class T>
-Pending<T> Launch(client::Operation<T> call) {
-  std::promise<client::Result<T>> promise;
-  Pending<T> pending = promise.get_future();
-  std::move(call).Then([promise = std::move(promise)](client::Result<T> result) mutable {
-    promise.set_value(std::move(result));
-  });
-  return pending;
-}
 
 uint64_t OlderOf(uint64_t oldest_us, const client::OwedRow& row) {
   return oldest_us == 0 ? row.since : std::min(oldest_us, row.since);
@@ -100,7 +89,8 @@ absl::Status TableFeed::Prepare() {
   const Led led =
       table->write_behind().items() || table->write_behind().unfed() ? Led::kRows : Led::kDrafts;
   const auto now = std::chrono::steady_clock::now();
-  if (prepared_ && led == led_ && now - *prepared_ < kCatalogueAgeLimit) return absl::OkStatus();
+  const bool same = led == led_ && table->revision() == target_.revision();
+  if (prepared_ && same && now - *prepared_ < kCatalogueAgeLimit) return absl::OkStatus();
   writers_.clear();
   for (const Mapping& mapping : mappings_) {
     if (led == Led::kDrafts && mapping.write_behind.empty()) continue;
@@ -114,7 +104,22 @@ absl::Status TableFeed::Prepare() {
         "Fastpath leads the table, so it can have only one mapping");
   }
   led_ = led;
+  target_ = *table;
   prepared_ = now;
+  return absl::OkStatus();
+}
+
+absl::Status TableFeed::CheckColumns() {
+  prepared_.reset();
+  if (absl::Status status = Prepare(); !status.ok()) return links_.postgres.reset(), status;
+  for (const EntityTable& writer : writers_) {
+    const std::vector<std::string> names = NewAttributes(writer, target_);
+    if (names.empty()) continue;
+    return absl::FailedPreconditionError(
+        absl::StrCat("new columns are not written behind (", absl::StrJoin(names, ", "),
+                     "): run `fastpath-pair mode ", writer.mapping().name,
+                     " fastpath`, or name them in `leave`"));
+  }
   return absl::OkStatus();
 }
 

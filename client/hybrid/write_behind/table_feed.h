@@ -58,6 +58,8 @@ class TableFeed {
   const std::string& table() const { return table_; }
   // Requires a pass that is not done. A group that fails leaves the pass.
   absl::Status Step(FeedPass& pass);
+  // For a table that Fastpath leads. FailedPrecondition: some of its columns are not written.
+  absl::Status CheckColumns();
 
  private:
   struct GroupPage {
@@ -79,6 +81,7 @@ class TableFeed {
   std::vector<Mapping> mappings_;
   std::vector<EntityTable> writers_;
   Led led_ = Led::kDrafts;
+  api::Table target_;  // As it was when `writers_` were read.
   // When `writers_` were read from PostgreSQL's catalogue. Nothing: read them again.
   std::optional<std::chrono::steady_clock::time_point> prepared_;
   std::minstd_rand random_;

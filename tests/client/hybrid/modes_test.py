@@ -153,6 +153,33 @@ class ModesTest(unittest.TestCase):
         self.daemon.do("drop", "--forget")
         self.refuses("Fastpath leads the table whole", "load")
 
+    def test_a_column_added_while_fastpath_leads_is_reported_until_it_is_written(self):
+        self.begin("grown", "CREATE TABLE @ (id int PRIMARY KEY, n int); INSERT INTO @ VALUES (1, 0), (2, 0), (3, 0)")
+        self.mode("fastpath", *AT_ONCE)
+        self.sql("ALTER TABLE @ ADD colour text")
+        self.assertIsNone(self.set(1, "colour", "red"))
+        pair.eventually("it is reported", lambda: self.daemon.said("new columns are not written behind (colour)"))
+        self.mode("fastpath")
+        self.assertIsNone(self.set(2, "colour", "blue"))
+        self.daemon.do("owed", "--wait")
+        self.assertEqual(self.sql("SELECT id, colour FROM @ ORDER BY id").split(), ["1|red", "2|blue", "3|"])
+        self.assertEqual(self.psql("UPDATE @ SET colour = 'green'"), "55000")
+        self.sql("ALTER TABLE @ ADD size int")
+        self.assertIsNone(self.set(3, "size", 7))
+        self.mode("fastpath-reads", *AT_ONCE)
+        self.assertEqual(self.sql("SELECT size FROM @ WHERE id = 3"), "7")
+
+    def test_a_move_does_not_trust_the_position_that_its_mark_returns(self):
+        self.begin("marked")
+        self.sql("""DO $$ DECLARE f regprocedure; BEGIN
+                      FOR f IN SELECT oid FROM pg_proc WHERE proname = 'pg_logical_emit_message' LOOP
+                        EXECUTE format('ALTER FUNCTION %s RENAME TO real_emit', f); END LOOP; END $$;
+                    CREATE FUNCTION pg_catalog.pg_logical_emit_message(bool, text, text) RETURNS pg_lsn LANGUAGE sql
+                      AS $$ SELECT real_emit($1, $2, $3) + 1e12 $$""")
+        self.addCleanup(self.sql, "CREATE OR REPLACE FUNCTION pg_catalog.pg_logical_emit_message(bool, text, text) RETURNS pg_lsn "
+                                  "LANGUAGE sql AS 'SELECT real_emit($1, $2, $3)'")
+        self.mode("fastpath", *AT_ONCE)
+
     def test_a_move_that_is_killed_at_each_step_loses_nothing(self):
         self.begin("killed")
         self.mode("fastpath-reads")
