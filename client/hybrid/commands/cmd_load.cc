@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/commands/commands.h"
 #include "client/hybrid/setup/load.h"
+#include "client/hybrid/write_behind/seeder.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -40,7 +41,9 @@ Exit RunLoad(const LoadCommand& command) {
   absl::StatusOr<client::Client> client = client::Client::Connect(config->fastpath);
   if (!client.ok()) return Refused(client.status());
   const std::atomic<bool> stop{false};  // A signal ends the program; `load` can be repeated.
-  Loader loader(*config, *std::move(client), stop);
+  Loader loader(*config, *std::move(client), stop, [&](client::Client& connected) {
+    return std::make_unique<Seeder>(*config, connected);
+  });
   for (const Mapping& mapping : *mappings) {
     const absl::StatusOr<Loaded> loaded =
         loader.Load(mapping, [&mapping](const Loaded& so_far) { Tell(mapping.name, so_far); });

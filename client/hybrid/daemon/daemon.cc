@@ -84,7 +84,8 @@ Daemon::Daemon(DaemonOptions options, client::Client client, const std::atomic<b
       client_(std::move(client)),
       records_(*client_, options_.config.postgres.slot),
       rereader_(postgres_),
-      projector_(*client_, records_, rereader_, counters_) {}
+      seeder_(options_.config, *client_),
+      projector_(*client_, records_, rereader_, counters_, &seeder_) {}
 
 // The client's thread calls the projector, so the client has to end before the projector.
 Daemon::~Daemon() {
@@ -92,6 +93,7 @@ Daemon::~Daemon() {
   holder_.reset();
   projector_.Close();
   rereader_.Stop();
+  seeder_.Stop();
   client_.reset();
 }
 

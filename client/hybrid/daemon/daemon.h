@@ -25,6 +25,7 @@
 #include "client/hybrid/projector/slot.h"
 #include "client/hybrid/wait/room.h"
 #include "client/hybrid/write_behind/owed_metrics.h"
+#include "client/hybrid/write_behind/seeder.h"
 
 namespace fastpath::hybrid {
 
@@ -59,6 +60,7 @@ class Daemon {
   std::optional<client::Client> client_;
   Records records_;
   Rereader rereader_;
+  Seeder seeder_;
   Projector projector_;
   std::unique_ptr<Holder> holder_;
   OwedMetrics owed_;

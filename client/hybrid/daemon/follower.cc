@@ -290,9 +290,12 @@ absl::Status Follower::Project(const BindingPtr& binding, const RowChange& chang
     names.erase(names.begin());  // A note under the row's former key goes.
   }
   if (!rows.ok()) return rows.status();
+  // Two rows: the key has changed.
+  const SeedCause cause{begin_.transaction,
+                        change.kind == RowChange::Kind::kInsert || rows->size() == 2};
   std::vector<Change> changes;
   for (client::Projection& row : *rows) {
-    changes.push_back({.row = std::move(row), .in_turn = true});
+    changes.push_back({.row = std::move(row), .in_turn = true, .cause = cause});
     if (changes.back().row.left_out.empty()) continue;
     changes.back().partial = PartialRowOf(binding, change, begin_.transaction);
   }

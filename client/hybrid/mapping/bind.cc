@@ -4,6 +4,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "client/hybrid/mapping/mapping.h"
 #include "client/hybrid/mapping/suggest.h"
 #include "partition/model/encoded.h"
@@ -12,6 +13,10 @@ namespace fastpath::hybrid {
 namespace {
 
 constexpr size_t kOwnedLimit = 1000;  // Attributes that one projection may own.
+// Not FULL: it does not reach partitions, makes no key unique, and can make UPDATEs fail.
+constexpr char kIdentityByIndex[] =
+    "make the key's columns NOT NULL, give them a unique index that is not DEFERRABLE, and name it "
+    "in ALTER TABLE ... REPLICA IDENTITY USING INDEX, also for each partition";
 
 }  // namespace
 
@@ -30,6 +35,7 @@ class BoundMapping::Binder {
     const absl::Status bad = mapping().attributes ? BindListed() : BindAll();
     if (!bad.ok()) return bad;
     if (absl::Status wrong = CheckRowVersion(); !wrong.ok()) return wrong;
+    if (absl::Status wrong = CheckSeeds(); !wrong.ok()) return wrong;
     std::vector<BoundAttribute>& attributes = bound_.attributes_;
     std::vector<std::string>& owned = bound_.owned_;
     for (const BoundAttribute& attribute : attributes) owned.push_back(attribute.name);
@@ -57,10 +63,35 @@ class BoundMapping::Binder {
     const std::vector<std::string>& columns = bound_.columns_;
     const auto found = std::find(columns.begin(), columns.end(), name);
     if (found != columns.end()) return static_cast<size_t>(found - columns.begin());
-    const bool query = !relation_.query.empty();
-    return Refuse(place, absl::StrCat(query ? "the query gives" : absl::StrCat(Table(), " sends"),
-                                      " no column \"", name, "\"", Suggest(name, columns),
-                                      query ? "" : " (generated columns are never sent)"));
+    if (!relation_.query.empty()) {
+      return Refuse(
+          place, absl::StrCat("the query gives no column \"", name, "\"", Suggest(name, columns)));
+    }
+    return Refuse(place, absl::StrCat(Table(), " sends no column \"", name,
+                                      "\" (it is misspelled, renamed, dropped or generated)",
+                                      Suggest(name, columns)));
+  }
+
+  // Only a column of the replica identity can replace a missing one, however similar others are.
+  absl::StatusOr<size_t> FindOfKey(const std::string& name, const KeyRule& rule) const {
+    absl::StatusOr<size_t> found = Find(name, rule.place);
+    if (found.ok() || !relation_.query.empty()) return found;
+    std::vector<std::string> unused;
+    for (const Column& column : relation_.columns) {
+      const bool used =
+          std::any_of(mapping().key.begin(), mapping().key.end(), [&](const KeyRule& each) {
+            const std::vector<std::string>& names = each.columns.columns();
+            return std::find(names.begin(), names.end(), column.name) != names.end();
+          });
+      if (column.key && !used) unused.push_back(absl::StrCat("{", column.name, "}"));
+    }
+    if (unused.empty()) return found;
+    return Refuse(
+        rule.place,
+        absl::StrCat(
+            Table(), " sends no column \"", name, "\". If it is renamed or misspelled, write ",
+            relation_.identity == 'f' ? "the right name" : absl::StrJoin(unused, " or "),
+            " in place of {", name, "}, and keep the attribute's name \"", rule.attribute, "\""));
   }
 
   // If the type does not have that form, `remedy` is appended to the error.
@@ -78,7 +109,7 @@ class BoundMapping::Binder {
     for (const KeyRule& rule : mapping().key) {
       std::vector<Source>& sources = bound_.key_.emplace_back();
       for (const std::string& name : rule.columns.columns()) {
-        const absl::StatusOr<size_t> index = Find(name, rule.place);
+        const absl::StatusOr<size_t> index = FindOfKey(name, rule);
         if (!index.ok()) return index.status();
         absl::StatusOr<Source> source = Read(*index, Form::kNatural, rule.place, "");
         if (!source.ok()) return source.status();
@@ -114,8 +145,9 @@ class BoundMapping::Binder {
     if (relation_.identity == 'n' || std::none_of(columns.begin(), columns.end(), is_key)) {
       return Refuse(mapping().place,
                     absl::StrCat(Table(),
-                                 " has no replica identity: give it a primary key, or "
-                                 "ALTER TABLE ... REPLICA IDENTITY FULL"));
+                                 " has no replica identity: give it a primary key that is not "
+                                 "DEFERRABLE, with REPLICA IDENTITY DEFAULT; or ",
+                                 kIdentityByIndex));
     }
     for (size_t i = 0; i < columns.size(); ++i) {
       if (InKey(i) && !columns[i].key) {
@@ -123,8 +155,8 @@ class BoundMapping::Binder {
             mapping().key[0].place,
             absl::StrCat("column \"", columns[i].name, "\" is not in the replica identity of ",
                          Table(), ", which is the primary key unless it was set, so that ",
-                         "a DELETE would not identify the item: leave it out of the ",
-                         "key, or ALTER TABLE ... REPLICA IDENTITY FULL"));
+                         "a DELETE would not identify the item: leave it out of the key; or ",
+                         kIdentityByIndex));
       }
       if (!InKey(i) && columns[i].key && relation_.identity != 'f') {
         return Refuse(mapping().key[0].place,
@@ -191,6 +223,17 @@ class BoundMapping::Binder {
         absl::StrCat(
             "row_version \"", name,
             "\" must be an integer column outside the key that becomes a number attribute"));
+  }
+
+  absl::Status CheckSeeds() const {
+    if (!mapping().Seeds()) return absl::OkStatus();
+    for (const AttributeRule& rule : mapping().write_behind) {
+      const absl::StatusOr<size_t> index = Find(rule.column, rule.place);
+      if (!index.ok()) return index.status();
+      const auto source = Read(*index, rule.form, rule.place, "; as = \"string\" takes its text");
+      if (!source.ok()) return source.status();
+    }
+    return absl::OkStatus();
   }
 
   absl::Status BindListed() {

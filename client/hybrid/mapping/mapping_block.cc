@@ -300,6 +300,7 @@ absl::StatusOr<Mapping> ReadMappingBlock(const TomlFile& file, const toml::table
        {"as", Forms(file, mapping.as)},
        {"ttl", Ttl(file, mapping)},
        {"write_behind", Attributes(file, drafts)},
+       {"seed_drafts", file.Flag(mapping.seed_drafts)},
        {"write_every_ms", Duration(file, kWriteEveryMinMs, mapping.write_every)},
        {"owed_limit_bytes", file.Integer(1, model::kOwedLimitBytes, mapping.owed_limit_bytes)},
        {"exists", NonEmptyName(file, mapping.exists)},

@@ -62,6 +62,7 @@ struct Mapping {
   // The drafts: attributes that Fastpath leads. They are written to their columns, never projected.
   std::vector<AttributeRule> write_behind;
   std::vector<std::string> drafts_of_table;  // Of all mappings with this `into`: sorted, each once.
+  bool seed_drafts = false;  // Drafts that an item lacks get the values of their columns.
   std::chrono::milliseconds write_every{500};
   uint64_t owed_limit_bytes = 0;  // 0: the store's default.
 
@@ -72,6 +73,7 @@ struct Mapping {
   CacheTimes cache;
 
   const std::string& ttl_attribute() const { return ttl ? ttl->attribute : expires; }
+  bool Seeds() const { return seed_drafts && !write_behind.empty(); }
   bool WritesColumnBehind(std::string_view column) const;
 };
 

@@ -67,6 +67,10 @@ std::string Shape(const Mapping& mapping, const Relation& relation) {
   for (const AttributeRule& rule : mapping.as) AddRule(text, rule);
   if (mapping.ttl) AddRule(text, *mapping.ttl);
   if (!mapping.exists.empty()) Add(text, "exists " + mapping.exists);
+  if (mapping.Seeds()) {
+    Add(text, "seeds");
+    for (const AttributeRule& rule : mapping.write_behind) AddRule(text, rule);
+  }
 
   std::vector<std::string> columns;
   for (const Column& column : relation.columns) {

@@ -60,6 +60,7 @@ void FillIn(Change& change, const client::Projection& read) {
 
 bool Join(const Change& older, Change& newer) {
   if (!Fold(older.row, newer.row)) return false;
+  newer.cause.inserted |= older.cause.inserted;
   newer.former.insert(newer.former.end(), older.former.begin(), older.former.end());
   for (size_t i = 0; i < older.names.size(); ++i) {
     if (i == 0 && !newer.names.empty() && newer.names[0] == older.names[0]) continue;
@@ -82,10 +83,11 @@ struct Projector::Work {
 };
 
 Projector::Projector(client::Client& client, Records& records, Rereader& rereader,
-                     Counters& counters)
+                     Counters& counters, Seeds* seeds)
     : client_(client),
       rereader_(rereader),
       counters_(counters),
+      seeds_(seeds),
       retries_(counters),
       asides_(client, records, retries_, counters) {}
 
@@ -97,6 +99,11 @@ bool Projector::WaitForRoom(std::chrono::milliseconds limit) {
   // Once full, waits for more room than one row needs, so that the next rows leave together.
   return changed_.wait_for(
       lock, limit, [&] { return rows_ < kRowsLimit / 4 * 3 && bytes_ < kBytesLimit / 4 * 3; });
+}
+
+void Projector::EndStream() {
+  rereader_.GiveUp();
+  if (seeds_ != nullptr) seeds_->GiveUp();
 }
 
 uint64_t Projector::ended() {
@@ -246,7 +253,8 @@ void Projector::OnAnswer(const WorkPtr& work, size_t index, const ProjectAnswer&
       answer.stale && std::count(work->read_first.begin(), work->read_first.end(), index) > 0;
   if (change.partial != nullptr && (ignored || !answer.missing.empty()))
     return ReadAgain(work, index);
-  Settle(work, index, /*whole=*/change.row.left_out.empty());
+  const bool whole = change.row.left_out.empty();
+  answer.too_old ? Settle(work, index, whole) : Seed(work, index, whole);
 }
 
 void Projector::OnFailure(const WorkPtr& work, size_t index, const client::Failure& failure) {
@@ -305,7 +313,7 @@ void Projector::OnNotRead(const WorkPtr& work, size_t index, const absl::Status&
 void Projector::Complete(const WorkPtr& work, size_t index, client::Projection row) {
   client_.Project(row).Then([this, work, index, row](Result<ProjectAnswer> result) mutable {
     if (retries_.closed()) return;
-    if (result.ok() || result.code() == api::TOO_OLD) return Settle(work, index, /*whole=*/true);
+    if (result.ok() || result.code() == api::TOO_OLD) return Seed(work, index, /*whole=*/true);
     if (Refuses(result.code())) return Refuse(work, index, result.message());
     retries_.Later(result.failure(), [this, work, index, row = std::move(row)]() mutable {
       Complete(work, index, std::move(row));
@@ -357,6 +365,17 @@ void Projector::Refuse(const WorkPtr& work, size_t index, const std::string& rea
   const std::string row = change.names.empty() ? LaneOf(change.row) : change.names.front();
   asides_.Put({change.row.source, row, PositionOf(change.row), reason},
               [this, work, index] { Settle(work, index, /*whole=*/false); });
+}
+
+void Projector::Seed(const WorkPtr& work, size_t index, bool whole) {
+  const Change& change = work->changes[index];
+  if (seeds_ == nullptr || !seeds_->Wants(change.row.source)) return Settle(work, index, whole);
+  seeds_->Add({change.row.source, change.row.key, change.row.gone, change.cause,
+               [this, work, index, whole](const absl::Status& refusal) {
+                 if (retries_.closed()) return;
+                 if (refusal.ok()) return Settle(work, index, whole);
+                 Refuse(work, index, "its drafts are not seeded: " + Words(refusal));
+               }});
 }
 
 // The next change of the item runs only now. Otherwise it could end before this one writes a note,

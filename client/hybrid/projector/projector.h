@@ -1,7 +1,7 @@
 // Writes row changes to Fastpath: many at once, and those of one item in turn. It repeats a write
 // until the outcome is certain. Fences make repeated and late writes harmless. Fastpath's answers:
 //
-//   written, or STALE         the change has ended
+//   written, or STALE         the change has ended, after its seeds (seeds.h)
 //   values missing            reads the row again (reread.h), and writes the missing values
 //   TOO_LARGE, INVALID        sets the row aside (asides.h); the change has ended
 //   TOO_OLD                   Fastpath has forgotten whether the row was deleted since. The
@@ -35,6 +35,7 @@
 #include "client/hybrid/projector/records.h"
 #include "client/hybrid/projector/reread.h"
 #include "client/hybrid/projector/retries.h"
+#include "client/hybrid/projector/seeds.h"
 #include "client/project.h"
 
 namespace fastpath::hybrid {
@@ -49,6 +50,7 @@ struct Change {
   // Names that the row gave up in changes that Join has merged into this one. Another row may have
   // such a name since its position.
   std::vector<std::pair<std::string, Position>> former = {};
+  SeedCause cause = {};
 };
 // Merges `older` into `newer`. False: they cannot be merged, and nothing changed.
 bool Join(const Change& older, Change& newer);
@@ -58,7 +60,8 @@ class Projector {
   enum class End : uint8_t { kDone, kTooOld };
   using Done = absl::AnyInvocable<void(End)>;
 
-  Projector(client::Client& client, Records& records, Rereader& rereader, Counters& counters);
+  Projector(client::Client& client, Records& records, Rereader& rereader, Counters& counters,
+            Seeds* seeds = nullptr);
 
   // Reads which rows are set aside.
   absl::Status Open() { return asides_.Open(); }
@@ -84,9 +87,9 @@ class Projector {
     return asides_.Before(mapping, before);
   }
 
-  // The stream has ended: gives up reading its left-out values. The next stream repeats its
-  // changes.
-  void EndStream() { rereader_.GiveUp(); }
+  // The stream has ended: gives up reading its left-out values and its seeds. The next stream
+  // repeats its changes.
+  void EndStream();
 
   // The number of ended writes. It grows while Fastpath takes writes.
   uint64_t ended();
@@ -115,6 +118,8 @@ class Projector {
   void Refuse(const WorkPtr& work, size_t index, const std::string& reason);
   // `whole`: Fastpath has all values of the row, or its deletion.
   void Settle(const WorkPtr& work, size_t index, bool whole);
+  // Seeds the item's drafts (seeds.h), then settles.
+  void Seed(const WorkPtr& work, size_t index, bool whole);
   void OnNotRead(const WorkPtr& work, size_t index, const absl::Status& status);
   // Lets the next changes of these items run.
   void Release(const WorkPtr& work);
@@ -123,6 +128,7 @@ class Projector {
   client::Client& client_;
   Rereader& rereader_;
   Counters& counters_;
+  Seeds* const seeds_;  // May be null.
   Retries retries_;
   Asides asides_;
 

@@ -30,7 +30,8 @@ struct Loader::Source {
   Loaded loaded;
 };
 
-Loader::Loader(const PairConfig& config, client::Client client, const std::atomic<bool>& stop)
+Loader::Loader(const PairConfig& config, client::Client client, const std::atomic<bool>& stop,
+               const MakeSeeds& make_seeds)
     : stop_(stop),
       postgres_{.url = config.postgres.url,
                 .password_file = config.postgres.password_file,
@@ -38,12 +39,14 @@ Loader::Loader(const PairConfig& config, client::Client client, const std::atomi
       client_(std::move(client)),
       records_(*client_, config.postgres.slot),
       rereader_(postgres_),
-      projector_(*client_, records_, rereader_, counters_) {}
+      seeds_(make_seeds(*client_)),
+      projector_(*client_, records_, rereader_, counters_, seeds_.get()) {}
 
 // The client's thread calls the projector, so the client has to end before the projector.
 Loader::~Loader() {
   projector_.Close();
   rereader_.Stop();
+  seeds_->Stop();
   client_.reset();
 }
 

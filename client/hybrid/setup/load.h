@@ -10,6 +10,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 
 #include "absl/status/status.h"
@@ -33,7 +34,10 @@ struct Loaded {
 
 class Loader {
  public:
-  Loader(const PairConfig& config, client::Client client, const std::atomic<bool>& stop);
+  using MakeSeeds = std::function<std::unique_ptr<Seeds>(client::Client&)>;
+
+  Loader(const PairConfig& config, client::Client client, const std::atomic<bool>& stop,
+         const MakeSeeds& make_seeds);
   ~Loader();
 
   // Copies all rows of the mapping's table, as of one moment, and removes items whose rows are gone
@@ -54,6 +58,7 @@ class Loader {
   std::optional<client::Client> client_;
   Records records_;
   Rereader rereader_;
+  const std::unique_ptr<Seeds> seeds_;
   Projector projector_;
 };
 

@@ -66,6 +66,13 @@ absl::Status CheckDrafts(Postgres& postgres, const std::vector<Mapping>& mapping
   const std::string role(facts->text(0, 0));
   for (const Mapping& mapping : mappings) {
     if (mapping.write_behind.empty()) continue;
+    if (!mapping.seed_drafts) {
+      found.notes.push_back(absl::StrCat("the drafts of ", mapping.name,
+                                         " do not start from their columns, so `ADD ",
+                                         mapping.write_behind.front().attribute,
+                                         " 1` on an item without the draft writes 1 over the "
+                                         "column's value: add seed_drafts = true to the mapping"));
+    }
     if (absl::Status status = CheckDraftColumns(postgres, mapping, role, found); !status.ok())
       return status;
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 
 namespace fastpath::hybrid {
 
@@ -64,6 +65,13 @@ std::string RowStatements::Lock(const List& rows, IfLocked if_locked) const {
   // The join tells a locked row from a missing one.
   return absl::StrCat("SELECT owed.place, EXISTS (SELECT FROM ", table_, " free WHERE ",
                       SameKey("free"), " FOR NO KEY UPDATE SKIP LOCKED)", found);
+}
+
+std::string RowStatements::Select(const List& rows) const {
+  std::vector<std::string> names(relation_.columns.size(), "NULL");
+  for (size_t i = keys_; i < columns_.size(); ++i) names[columns_[i]] = "had." + NameOf(i);
+  return absl::StrCat("SELECT owed.place, ", absl::StrJoin(names, ", "), " FROM ",
+                      Values(rows, keys_), " JOIN ", table_, " had ON ", SameKey("had"));
 }
 
 std::string RowStatements::Update(const List& rows) const {

@@ -20,6 +20,9 @@ class RowStatements {
 
   // For each row that exists: its place in the list, whether it got the lock, and its key columns.
   std::string Lock(const List& rows, IfLocked if_locked) const;
+  // For each row that exists: its place in the list, then all columns of the relation. Only the
+  // written ones have their values.
+  std::string Select(const List& rows) const;
   std::string Update(const List& rows) const;  // Requires has_values().
   std::string Insert(const List& rows) const;
   std::string Delete(const List& rows) const;

@@ -296,8 +296,8 @@ TEST(Mapping, AChangeOfAnotherShapeIsDataLoss) {
 
 TEST(Bind, ErrorsHaveTheFilesPlace) {
   EXPECT_EQ(BindError("key = { id = \"{ids}\" }\n"),
-            "f:6:9: mapping \"orders\": public.orders sends no column \"ids\": did you mean "
-            "\"id\"? (generated columns are never sent)");
+            "f:6:9: mapping \"orders\": public.orders sends no column \"ids\". If it is renamed or "
+            "misspelled, write {id} in place of {ids}, and keep the attribute's name \"id\"");
   EXPECT_THAT(BindError("key = { id = \"{id}\" }\nattributes = { a = \"b\" }\n"),
               StartsWith("f:7:16: mapping \"orders\": public.orders sends no column \"b\""));
   EXPECT_THAT(BindError("key = { id = \"{id}\" }\nleave = [\"nte\"]\n"),
@@ -305,6 +305,23 @@ TEST(Bind, ErrorsHaveTheFilesPlace) {
   EXPECT_THAT(
       BindError("key = { id = \"{id}\" }\nttl = { attribute = \"t\", column = \"note\" }\n"),
       HasSubstr("cannot be an expiry time"));
+}
+
+TEST(Bind, ARenamedKeyColumnGetsItsNewNameAsTheOnlyHint) {
+  Relation renamed = Orders();
+  renamed.columns[0].name = "order_number";
+  renamed.columns[1].name = "uid";
+  const std::string error = BindError(kPlain, renamed);
+  EXPECT_THAT(error, HasSubstr("write {order_number} in place of {id}"));
+  EXPECT_THAT(error, ::testing::Not(::testing::ContainsRegex("uid|generated")));
+}
+
+TEST(Bind, NoErrorAdvisesFullIdentity) {
+  for (const std::string& error :
+       {BindError("key = { id = \"{region}#{id}\" }\n"), BindError(kPlain, Orders('n'))}) {
+    EXPECT_THAT(error, HasSubstr("REPLICA IDENTITY USING INDEX"));
+    EXPECT_THAT(error, ::testing::Not(HasSubstr("FULL")));
+  }
 }
 
 TEST(Bind, TheKeyIsTheReplicaIdentity) {

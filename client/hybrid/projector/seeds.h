@@ -1,0 +1,44 @@
+// The step after a row is written, for mappings with `seed_drafts`: the item's drafts get the
+// values of their columns. write_behind/seeder.h implements it.
+//
+// Threads: any. No method but Stop blocks.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "client/item.h"
+
+namespace fastpath::hybrid {
+
+// What the stream tells of a change. The defaults are for the row of a copy.
+struct SeedCause {
+  uint32_t transaction = 0;  // Queries must see it first. 0: they do.
+  bool inserted = false;     // The row is new, so its item may have the drafts of an earlier one.
+};
+
+class Seeds {
+ public:
+  struct Request {
+    std::string mapping;
+    client::Key key;
+    bool gone = false;  // The row was deleted.
+    SeedCause cause;
+    // Called once, on any thread, unless Stop comes first. An error says why the item can have no
+    // seeds; failures that may pass are tried again.
+    absl::AnyInvocable<void(absl::Status)> done;
+  };
+
+  virtual ~Seeds() = default;
+  virtual bool Wants(const std::string& mapping) = 0;
+  // The caller limits the number of open requests.
+  virtual void Add(Request request) = 0;
+  // Ends the stream's open requests without seeds. The next stream repeats their changes.
+  virtual void GiveUp() = 0;
+  // Call it before the client ends.
+  virtual void Stop() = 0;
+};
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,229 @@
+#include "client/hybrid/write_behind/seed_items.h"
+
+#include <string>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/projector/records.h"
+#include "client/hybrid/projector/reread.h"
+#include "client/hybrid/write_behind/launch.h"
+#include "client/hybrid/write_behind/row_statements.h"
+#include "partition/model/seed.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+// Below the time after which PostgreSQL ends an idle transaction of ours, and with it its locks.
+constexpr std::chrono::milliseconds kSeedCallLimit{3000};
+
+// Whether writing `draft` behind gives a column that reads as `column`. Null: the column is NULL.
+bool GivesColumn(const EntityTable::Field& field, const client::Value& draft,
+                 const client::Value* column) {
+  const absl::StatusOr<Datum> datum = field.reader.ToDatum(draft);
+  if (!datum.ok()) return false;
+  if (datum->kind != Datum::Kind::kText) return column == nullptr;
+  const absl::StatusOr<client::Value> value = field.reader.Read(datum->text);
+  return value.ok() && column != nullptr && *value == *column;
+}
+
+// One call of SeedItems. Each step decides some items, and leaves the others in `open_`.
+class Seeding {
+ public:
+  Seeding(client::Client& client, Postgres& postgres, SeedTable& table, SeedGuard guard,
+          const std::vector<const Seeds::Request*>& requests)
+      : client_(client),
+        postgres_(postgres),
+        table_(table.table),
+        types_(table.types),
+        guard_(guard),
+        outcomes_(requests.size()) {
+    for (size_t i = 0; i < requests.size(); ++i) open_.push_back({requests[i], &outcomes_[i]});
+  }
+
+  absl::StatusOr<std::vector<SeedOutcome>> Run() && {
+    for (const auto step : {&Seeding::ReadItems, &Seeding::ReadOwed, &Seeding::KeepSeen,
+                            &Seeding::Lock, &Seeding::ReadRows, &Seeding::Write}) {
+      if (open_.empty()) break;
+      if (absl::Status status = (this->*step)(); !status.ok()) return status;
+      std::erase_if(open_, [](const Open& item) { return item.fields.empty(); });
+    }
+    if (!locked_) return std::move(outcomes_);
+    const absl::StatusOr<Rows> ended = postgres_.Query("ROLLBACK", "unlock the versions of drafts");
+    if (!ended.ok()) return ended.status();
+    return std::move(outcomes_);
+  }
+
+ private:
+  struct Open {
+    const Seeds::Request* request;
+    SeedOutcome* outcome;
+    Row key = {};
+    client::Item drafts = {};
+    uint64_t version = 0;
+    std::vector<const EntityTable::Field*> fields = {};  // The drafts that may need a change.
+    std::optional<Row> row = {};
+  };
+
+  void ChooseFields(Open& item) const {
+    const absl::StatusOr<std::vector<std::string>> texts = table_.KeyTexts(item.request->key);
+    if (!texts.ok()) return;  // The item of another mapping.
+    item.key.resize(table_.relation().columns.size());
+    for (size_t i = 0; i < texts->size(); ++i)
+      item.key[table_.key_columns()[i]] = Datum::Of((*texts)[i]);
+    const bool gone = item.request->gone;
+    const bool replaces =
+        guard_ == SeedGuard::kItemVersion && (gone || item.request->cause.inserted);
+    for (const EntityTable::Field& field : table_.fields()) {
+      const bool present = item.drafts.Find(field.attribute) != nullptr;
+      if (field.draft && (present ? replaces : !gone)) item.fields.push_back(&field);
+    }
+  }
+
+  absl::Status ReadItems() {
+    std::vector<client::Path> drafts;
+    for (const AttributeRule& rule : table_.mapping().write_behind)
+      drafts.push_back(client::Path{client::Path::Step(rule.attribute)});
+    client::GetOptions options;
+    options.Projection(drafts).Deadline(kSeedCallLimit);
+    std::vector<Pending<client::GetAnswer>> reads;
+    for (const Open& item : open_) reads.push_back(Launch(client_.Get(item.request->key, options)));
+    for (size_t i = 0; i < open_.size(); ++i) {
+      client::Result<client::GetAnswer> got = reads[i].get();
+      if (!got.ok()) return Later(got.failure(), "read the drafts of an item");
+      if (!got->item) continue;
+      open_[i].drafts = *std::move(got->item);
+      open_[i].version = got->version;
+      ChooseFields(open_[i]);
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status ReadOwed() {
+    std::vector<Pending<std::optional<client::OwedRow>>> reads;
+    for (const Open& item : open_)
+      reads.push_back(Launch(client_.GetOwed(item.request->key, kSeedCallLimit)));
+    for (size_t i = 0; i < open_.size(); ++i) {
+      const client::Result<std::optional<client::OwedRow>> owed = reads[i].get();
+      if (!owed.ok()) return Later(owed.failure(), "read an owed row");
+      if (!*owed) continue;
+      std::erase_if(open_[i].fields, [&](const EntityTable::Field* field) {
+        return (*owed)->values.Find(field->attribute) != nullptr ||
+               absl::c_linear_search((*owed)->removed, field->attribute);
+      });
+    }
+    return absl::OkStatus();
+  }
+
+  // A commit can be in the stream before queries see it.
+  absl::Status KeepSeen() {
+    const absl::StatusOr<Rows> now =
+        postgres_.Query("SELECT pg_catalog.pg_current_snapshot()", "look at open transactions");
+    if (!now.ok()) return now.status();
+    for (Open& item : open_) {
+      const uint32_t transaction = item.request->cause.transaction;
+      if (transaction == 0 || Sees(now->text(0, 0), transaction)) continue;
+      item.outcome->kind = SeedOutcome::Kind::kUnseen;
+      item.fields.clear();
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Lock() {
+    if (guard_ != SeedGuard::kLock) return absl::OkStatus();
+    const absl::StatusOr<bool> written_behind = HasVersions(postgres_);
+    if (!written_behind.ok() || !*written_behind) return written_behind.status();
+    std::vector<client::OwedRow> items;
+    for (const Open& item : open_) items.push_back({.key = item.request->key});
+    OwedRows rows;
+    for (const client::OwedRow& item : items) rows.push_back(&item);
+    locked_ = true;
+    const absl::Status begun = postgres_.Query("BEGIN", "lock the versions of drafts").status();
+    return begun.ok() ? LockVersions(postgres_, rows, IfLocked::kWait).status() : begun;
+  }
+
+  absl::Status ReadRows() {
+    const RowStatements statements(postgres_, table_, Led::kDrafts);
+    RowStatements::List keys;
+    for (const Open& item : open_) keys.push_back(&item.key);
+    const absl::StatusOr<Rows> rows = postgres_.Query(
+        statements.Select(keys), absl::StrCat("read the drafts of ", table_.mapping().name));
+    if (!rows.ok()) return rows.status();
+    std::vector<uint32_t> types;
+    for (int i = 0; i < rows->columns(); ++i) types.push_back(rows->column(i).type);
+    if (!types_.empty() && types != types_) return absl::AbortedError("a column has another type");
+    types_ = std::move(types);
+    for (int i = 0; i < rows->size(); ++i)
+      open_[NumberOf<size_t>(rows->text(i, 0))].row = RowOf(*rows, i, 1);
+    return absl::OkStatus();
+  }
+
+  // Without `owned` if nothing has to change. A later change of the row brings its own request.
+  client::Projection SeedOf(const Open& item) const {
+    const bool exact = guard_ == SeedGuard::kItemVersion;
+    client::Projection seed{item.request->key, model::kSeedSource,
+                            model::SeedPosition(exact ? item.version : model::kSeedAnyVersion)};
+    seed.gone = item.request->gone;
+    if (item.row.has_value() == seed.gone) return seed;
+    const absl::StatusOr<client::Item> columns =
+        seed.gone ? client::Item() : table_.DraftsOf(*item.row);
+    if (!columns.ok()) return item.outcome->refusal = columns.status(), seed;
+    for (const EntityTable::Field* const field : item.fields) {
+      const client::Value* const column = columns->Find(field->attribute);
+      const client::Value* const draft = item.drafts.Find(field->attribute);
+      if (draft == nullptr ? column == nullptr : !seed.gone && GivesColumn(*field, *draft, column))
+        continue;
+      seed.owned.push_back(field->attribute);
+      if (column != nullptr) seed.values.Set(field->attribute, *column);
+    }
+    return seed;
+  }
+
+  absl::Status Write() {
+    std::vector<std::pair<SeedOutcome*, Pending<client::ProjectAnswer>>> writes;
+    for (const Open& item : open_) {
+      const client::Projection seed = SeedOf(item);
+      if (seed.owned.empty()) continue;
+      writes.emplace_back(item.outcome, Launch(client_.Project(seed, kSeedCallLimit)));
+    }
+    for (auto& [outcome, write] : writes) {
+      const client::Result<client::ProjectAnswer> answer = write.get();
+      if (answer.ok()) {
+        if (answer->stale && guard_ == SeedGuard::kItemVersion)
+          outcome->kind = SeedOutcome::Kind::kChanged;
+      } else if (answer.code() == api::INVALID && absl::StartsWith(answer.message(), "source:")) {
+        return absl::UnavailableError("a node of Fastpath does not know seeds: upgrade all nodes");
+      } else if (answer.code() == api::INVALID || answer.code() == api::TOO_LARGE) {
+        outcome->refusal = absl::InvalidArgumentError(answer.message());
+      } else {
+        return Later(answer.failure(), "seed drafts");
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  static absl::Status Later(const client::Failure& failure, const std::string& trying) {
+    return absl::UnavailableError(ToStatus(failure, trying).message());
+  }
+
+  client::Client& client_;
+  Postgres& postgres_;
+  const EntityTable& table_;
+  std::vector<uint32_t>& types_;
+  const SeedGuard guard_;
+  std::vector<SeedOutcome> outcomes_;
+  std::vector<Open> open_;
+  bool locked_ = false;
+};
+
+}  // namespace
+
+absl::StatusOr<std::vector<SeedOutcome>> SeedItems(
+    client::Client& client, Postgres& postgres, SeedTable& table, SeedGuard guard,
+    const std::vector<const Seeds::Request*>& requests) {
+  return Seeding(client, postgres, table, guard, requests).Run();
+}
+
+}  // namespace fastpath::hybrid

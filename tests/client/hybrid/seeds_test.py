@@ -1,0 +1,159 @@
+"""With `seed_drafts`, drafts start from their columns, and never replace what a program did."""
+
+import itertools
+import threading
+
+import both_stores
+import drafts
+import pair
+
+BEHIND = 'write_behind = { views = "views", note = "note" }\nwrite_every_ms = 20\n'
+SEEDS = BEHIND + "seed_drafts = true\n"
+
+
+class Seeds(drafts.Case):
+    def make(self, name, rules=SEEDS, rows=3):
+        """A table and its daemon, which is not started yet. @ stands for the table's name."""
+        self.name = name
+        self.sql("CREATE TABLE @ (id int PRIMARY KEY, title text, views numeric, note text);"
+                 f"INSERT INTO @ SELECT n, 'first', 5000 FROM generate_series(1, {rows}) n")
+        self.daemon = self.world.daemon(name, f'[[mapping]]\nname = "{name}"\nfrom = "{name}"\nkey = {{ id = "{{id}}" }}\n{rules}')
+        listen = f'listen = "127.0.0.1:{next(self.world.ports)}"'
+        self.edit_config('listen = ""', listen)
+        self.table = both_stores.dynamodb(self.world.fastpath).Table(name)
+
+    def begin(self, *arguments, **options):
+        self.make(*arguments, **options)
+        self.start()
+
+    def sql(self, text):
+        return super().sql(text.replace("@", self.name))
+
+    def edit_config(self, old, new):
+        self.daemon.config.write_text(self.daemon.config.read_text(encoding="utf-8").replace(old, new), encoding="utf-8")
+
+    def start(self):
+        self.daemon.start()
+        self.wait()
+
+    def wait(self):
+        pair.eventually("Fastpath has all commits", lambda: self.daemon.run("wait").returncode == 0)
+
+    def drain(self):
+        self.daemon.do("owed", "--wait", "--timeout", str(pair.PATIENCE_S))
+
+    def update(self, key, expression, **values):
+        """#v stands for `views`, which is a reserved word."""
+        named = {"ExpressionAttributeValues": {f":{name}": value for name, value in values.items()}} if values else {}
+        self.table.update_item(Key={"id": key}, UpdateExpression=expression, ExpressionAttributeNames={"#v": "views"}, **named)
+
+    def item(self, key):
+        return self.table.get_item(Key={"id": key}, ConsistentRead=True).get("Item")
+
+    def assert_equal_stores(self):
+        self.assertEqual(self.world.fastpath.items(self.name), self.world.postgres.rows(self.name))
+
+    def test_a_counter_goes_on_from_its_column_and_nothing_is_written_back(self):
+        self.begin("counted", rows=600)
+        self.assert_equal_stores()
+        self.sql("INSERT INTO @ VALUES (601, 'late', 70, repeat('long', 50000)); UPDATE @ SET note = 'by SQL' WHERE id = 2")
+        self.wait()
+        self.assert_equal_stores()
+        self.drain()
+        self.assertEqual(self.sql("SELECT count(*) FROM fastpath_pair.versions WHERE target = '@'"), "0")
+        for key in (1, 601):
+            self.update(key, "ADD #v :one", one=1)
+        self.drain()
+        self.assertEqual(self.sql("SELECT views FROM @ WHERE id IN (1, 601) ORDER BY id").split(), ["5001", "71"])
+
+    def test_asking_later_seeds_only_absent_drafts(self):
+        self.begin("later", BEHIND)
+        checked = self.daemon.run("check")
+        self.assertEqual(checked.returncode, 0, checked.stdout)
+        self.assertIn("add seed_drafts = true", checked.stdout)
+        self.assertNotIn("views", self.item(1))
+        self.update(2, "SET #v = :v", v=7)
+        self.drain()
+        self.daemon.end()
+        self.sql("UPDATE @ SET views = 8 WHERE id = 2")
+        self.edit_config(BEHIND, SEEDS)
+        self.assertNotIn("seed_drafts", self.daemon.run("check").stdout)
+        self.start()
+        self.assertEqual([self.item(key)["views"] for key in (1, 2, 3)], [5000, 7, 5000])
+
+    def test_a_late_row_does_not_bring_a_removed_draft_back(self):
+        self.begin("removed")
+        self.daemon.end()
+        self.sql("UPDATE @ SET title = 'second'; INSERT INTO @ VALUES (4, 'second', 5000)")
+        self.update(4, "SET #v = :v", v=1)
+        for key in (1, 4):
+            self.update(key, "REMOVE #v")
+        self.daemon.do("owed", "--write")
+        self.update(2, "REMOVE #v")
+        self.update(3, "SET #v = :v", v=3)
+        # The lock keeps these two owed.
+        self.sql("BEGIN; SELECT FROM @ WHERE id IN (2, 3) FOR UPDATE; PREPARE TRANSACTION 'held'")
+        try:
+            self.start()
+            self.assertEqual([self.item(key).get("views") for key in (1, 2, 3, 4)], [None, None, 3, None])
+        finally:
+            self.sql("COMMIT PREPARED 'held'")
+        self.drain()
+        self.wait()
+        self.assert_equal_stores()
+
+    def test_drafts_go_with_their_row_unless_they_are_owed(self):
+        self.begin("deleted", rows=5)
+        self.sql("DELETE FROM @ WHERE id = 1; UPDATE @ SET id = 20 WHERE id = 2;"
+                 "BEGIN; DELETE FROM @ WHERE id = 3; INSERT INTO @ VALUES (3, 'again', NULL, 'new'); COMMIT")
+        self.wait()
+        self.assert_equal_stores()
+        self.sql("TRUNCATE @; INSERT INTO @ VALUES (4, 'again', 1)")
+        self.wait()
+        self.assert_equal_stores()
+        self.daemon.end()
+        self.sql("DELETE FROM @")
+        self.update(4, "ADD #v :one", one=1)
+        self.start()
+        self.assertEqual(self.item(4), {"id": 4, "views": 2})
+
+    def test_an_item_that_changes_during_every_try_gets_its_seed(self):
+        self.begin("busy")
+        stop = threading.Event()
+
+        def count():
+            while not stop.is_set():
+                drafts.autosave(client, self.name, 9, seen=next(numbers))
+        client, numbers, writer = drafts.sdk(self.world), itertools.count(), threading.Thread(target=count)
+        # Every try calls this function between its read of the item and its write.
+        self.sql("ALTER FUNCTION pg_current_snapshot RENAME TO real_snapshot;"
+                 "CREATE FUNCTION pg_catalog.pg_current_snapshot() RETURNS pg_snapshot LANGUAGE sql"
+                 " AS 'SELECT real_snapshot() FROM pg_sleep(0.3)'")
+        writer.start()
+        try:
+            self.sql("INSERT INTO @ VALUES (9, 'busy', 5000)")
+            self.wait()
+            self.assertEqual(self.item(9)["views"], 5000)
+        finally:
+            stop.set()
+            writer.join()
+            self.sql("DROP FUNCTION pg_current_snapshot; ALTER FUNCTION real_snapshot RENAME TO pg_current_snapshot")
+
+    def test_a_value_that_no_item_can_hold_is_reported(self):
+        self.begin("unfit")
+        self.sql("INSERT INTO @ VALUES (4, 'a', 'NaN', NULL), (5, 'b', 1, repeat('x', 500000)), (6, 'c', 6, NULL)")
+        self.wait()
+        self.assertEqual(self.item(6)["views"], 6)
+        self.assertEqual(self.daemon.count("its drafts are not seeded"), 2)
+        self.sql("UPDATE @ SET views = 4, note = NULL WHERE id IN (4, 5)")
+        self.wait()
+        self.assert_equal_stores()
+
+    def test_load_seeds(self):
+        self.make("loaded")
+        self.daemon.do("load")
+        self.assert_equal_stores()
+
+
+if __name__ == "__main__":
+    drafts.main()
