@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <set>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/hybrid/mapping/pair_config.h"
@@ -24,9 +26,37 @@ std::string SourceText(const TableInfo& table) {
   return absl::StrCat(part(table.schema), ".", part(table.name));
 }
 
+// "apiKey2" and "API_KEY" both give "_api_key_".
+std::string WordsOfName(const std::string& name) {
+  std::string words = "_";
+  for (size_t i = 0; i < name.size(); ++i) {
+    const bool letter = absl::ascii_isalpha(name[i]);
+    const bool hump = i > 0 && absl::ascii_isupper(name[i]) && absl::ascii_islower(name[i - 1]);
+    if ((hump || !letter) && words.back() != '_') words += '_';
+    if (letter) words += absl::ascii_tolower(name[i]);
+  }
+  return words.back() == '_' ? words : words + "_";
+}
+
+bool IsNamedLikeSecret(const std::string& name) {
+  const std::string words = WordsOfName(name);
+  for (const char* const part : {"password", "passwd", "passphrase"}) {
+    if (absl::StrContains(words, part)) return true;
+  }
+  for (const char* const word :
+       {"pass", "pwd", "secret", "token", "hash", "hashes", "hashed", "salt", "credential", "otp",
+        "totp", "apikey", "api_key", "access_key", "private_key"}) {
+    if (absl::StrContains(words, absl::StrCat("_", word, "_")) ||
+        absl::StrContains(words, absl::StrCat("_", word, "s_")))
+      return true;
+  }
+  return false;
+}
+
 class Writer {
  public:
-  explicit Writer(const TypeTable& types) : types_(types) {}
+  Writer(const TypeTable& types, std::vector<std::string>* warnings)
+      : types_(types), warnings_(warnings) {}
 
   void Add(const TableInfo& table) {
     const std::string why = WhyNot(table);
@@ -38,14 +68,17 @@ class Writer {
     absl::StrAppend(&text_, "\n[[mapping]]\nname = ", TomlText(name),
                     "\nfrom = ", TomlText(SourceText(table)), "\n");
     AddKey(table);
-    AddForms(table);
-    AddComments(table);
+    text_ += "seed_drafts = true\n";
+    const TableInfo rest = LeaveSecrets(table);
+    AddForms(rest);
+    AddComments(rest);
   }
 
   std::string Take() {
     std::string text =
         "# Every column becomes an attribute of its name. `leave = [\"column\"]` leaves one out;\n"
-        "# `attributes = { total = \"total\" }` lists the ones to take instead.\n" +
+        "# `attributes = { total = \"total\" }` lists the ones to take instead.\n"
+        "# With `seed_drafts`, a column that you name in `write_behind` starts from its value.\n" +
         text_;
     if (!left_out_.empty()) text += "\n# Left out:\n" + left_out_;
     return text;
@@ -59,6 +92,7 @@ class Writer {
   // Why the table can have no mapping; empty: it can.
   std::string WhyNot(const TableInfo& table) const {
     if (table.primary_key.empty()) return "it has no primary key";
+    if (!table.obstacle.empty()) return table.obstacle;
     for (const std::string& name : table.primary_key) {
       const auto column = std::find_if(
           table.columns.begin(), table.columns.end(),
@@ -116,6 +150,40 @@ class Writer {
 
   static std::string Braced(const std::string& column) { return absl::StrCat("{", column, "}"); }
 
+  // Flags, times and numbers hold no secret, whatever their name: password_changed_at, token_count.
+  bool LooksSecret(const TableInfo::Column& column) const {
+    if (column.generated || !IsNamedLikeSecret(column.name)) return false;
+    const absl::StatusOr<ValueReader> reader = Read(column);
+    return column.type != oid::kBool &&
+           !(reader.ok() && reader->KeyType() == model::Type::kNumber) &&
+           !ValueReader::Of(types_, column.type, column.modifier, Form::kEpoch).ok();
+  }
+
+  // Returns the table without the columns that it has left out.
+  TableInfo LeaveSecrets(const TableInfo& table) {
+    TableInfo rest = table;
+    std::vector<std::string> left, of_key;
+    std::erase_if(rest.columns, [&](const TableInfo::Column& column) {
+      if (!LooksSecret(column)) return false;
+      const bool in_key =
+          std::count(table.primary_key.begin(), table.primary_key.end(), column.name) > 0;
+      (in_key ? of_key : left).push_back(TomlText(column.name));
+      return !in_key;
+    });
+    Warn(table, "Named like secrets, but copied as part of the key: ", of_key);
+    Warn(table, "Named like secrets, and so left out: ", left);
+    if (!left.empty()) absl::StrAppend(&text_, "leave = [", absl::StrJoin(left, ", "), "]\n");
+    return rest;
+  }
+
+  void Warn(const TableInfo& table, const char* what, const std::vector<std::string>& columns) {
+    if (columns.empty()) return;
+    const std::string line = absl::StrCat(what, absl::StrJoin(columns, ", "));
+    absl::StrAppend(&text_, "# ", line, "\n");
+    if (warnings_ != nullptr)
+      warnings_->push_back(absl::StrCat(TomlText(SourceText(table)), ": ", line));
+  }
+
   void AddForms(const TableInfo& table) {
     std::vector<std::string> forms;
     for (const TableInfo::Column& column : table.columns) {
@@ -145,6 +213,7 @@ class Writer {
   }
 
   const TypeTable& types_;
+  std::vector<std::string>* const warnings_;  // May be null.
   std::set<std::string> names_;
   std::string text_;
   std::string left_out_;
@@ -165,8 +234,9 @@ std::string TomlText(const std::string& text) {
   return quoted + "\"";
 }
 
-std::string WriteMappings(const std::vector<TableInfo>& tables, const TypeTable& types) {
-  Writer writer(types);
+std::string WriteMappings(const std::vector<TableInfo>& tables, const TypeTable& types,
+                          std::vector<std::string>* warnings) {
+  Writer writer(types, warnings);
   for (const TableInfo& table : tables) writer.Add(table);
   return writer.Take();
 }

@@ -22,7 +22,8 @@ struct TableInfo {
   std::string schema;
   std::string name;
   std::vector<Column> columns;
-  std::vector<std::string> primary_key;  // Its columns in order; empty: none.
+  std::vector<std::string> primary_key;  // Or the replica identity's index. Empty: it has neither.
+  std::string obstacle = {};  // Why its changes cannot be followed safely. Empty: they can.
 };
 
 // Quotes a text for TOML, on one line; also for comments.
@@ -30,7 +31,9 @@ std::string TomlText(const std::string& text);
 
 // Returns TOML that ParsePairConfig reads after a section [postgres], with comments for people. It
 // has a mapping for each table that can have one. Columns whose type has no form become texts. At
-// the end it lists the tables without a mapping, and why.
-std::string WriteMappings(const std::vector<TableInfo>& tables, const TypeTable& types = {});
+// the end it lists the tables without a mapping, and why. Columns that are named like secrets are
+// left out; `warnings` gets a line for each table that has some.
+std::string WriteMappings(const std::vector<TableInfo>& tables, const TypeTable& types = {},
+                          std::vector<std::string>* warnings = nullptr);
 
 }  // namespace fastpath::hybrid

@@ -2,6 +2,7 @@
 
 import subprocess
 import sys
+import tomllib
 import unittest
 
 import pair
@@ -69,6 +70,44 @@ class FirstDayTest(unittest.TestCase):
         loaded = run("load", "--config", file)
         self.assertEqual((loaded.returncode, loaded.stdout), (0, "orders: 2 rows\n"), loaded.stderr)
         _world.wait_until_equal("orders")
+
+    def test_init_leaves_out_unsafe_tables_and_secrets(self):
+        self.sql("""
+            CREATE TABLE deferred (id int PRIMARY KEY DEFERRABLE);
+            CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE child (PRIMARY KEY (id)) INHERITS (parent);
+            CREATE UNLOGGED TABLE unlogged (id int PRIMARY KEY);
+            CREATE TABLE nameless (id int PRIMARY KEY); ALTER TABLE nameless REPLICA IDENTITY NOTHING;
+            CREATE TABLE half (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE UNLOGGED TABLE half1 PARTITION OF half DEFAULT;
+            CREATE TABLE mute (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE TABLE mute1 PARTITION OF mute DEFAULT;
+            ALTER TABLE mute REPLICA IDENTITY FULL; ALTER TABLE mute1 REPLICA IDENTITY NOTHING;
+            CREATE TABLE parted (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE TABLE parted1 PARTITION OF parted DEFAULT;
+            CREATE TABLE derived (id int PRIMARY KEY, twice int GENERATED ALWAYS AS (2 * id) STORED);
+            ALTER TABLE derived REPLICA IDENTITY FULL;
+            CREATE TABLE indexed (id int PRIMARY KEY, code text NOT NULL UNIQUE);
+            ALTER TABLE indexed REPLICA IDENTITY USING INDEX indexed_code_key;
+            CREATE TABLE users (id int, name text, password_hash text, "apiKey" bytea, reset_tokens text[], secretary text,
+                                token_count int, password_changed_at timestamptz, PRIMARY KEY (id) INCLUDE (name))""")
+        endpoints = [f"127.0.0.1:{_world.fastpath.port}", f"localhost:{_world.fastpath.port}"]
+        made = run("init", url(), "--endpoints", ",".join(endpoints))
+        self.assertEqual(made.returncode, 0, made.stderr)
+        config = tomllib.loads(made.stdout)
+        self.assertEqual(config["fastpath"]["endpoints"], endpoints)
+        mappings = {each["name"]: each for each in config["mapping"]}
+        reasons = {"deferred": "its primary key is DEFERRABLE", "parent": "other tables inherit from it", "unlogged": "it is unlogged",
+                   "nameless": "it has no replica identity", "half": 'its partition "half1" is unlogged',
+                   "mute": 'its partition "mute1" has no replica identity'}
+        if int(self.sql("SHOW server_version_num")) >= 180000:
+            reasons["derived"] = "it has a generated column in its replica identity"
+        for table, reason in reasons.items():
+            self.assertIn(f'#   "public.{table}": {reason}', made.stdout)
+        self.assertEqual(set(mappings), {"child", "parted", "derived", "indexed", "users"} - set(reasons))
+        self.assertEqual(mappings["users"]["leave"], ["password_hash", "apiKey", "reset_tokens"])
+        self.assertIn("password_hash", made.stderr)
+        self.assertTrue(mappings["users"]["seed_drafts"])
+        (_world.folder / "safe.toml").write_text(made.stdout, encoding="utf-8")
+        loaded = run("load", "--config", _world.folder / "safe.toml")
+        self.assertEqual(loaded.returncode, 0, loaded.stderr)
+        self.assertEqual(run("init", url(), "--endpoints", "no-port").returncode, 2)
 
     def test_the_pair_follows_its_key_file_and_loses_no_row_while_refused(self):
         self.sql("CREATE TABLE keyed (id int PRIMARY KEY); INSERT INTO keyed VALUES (1)")
