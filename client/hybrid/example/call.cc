@@ -1,5 +1,9 @@
 #include "client/hybrid/example/call.h"
 
+#include <algorithm>
+#include <cstdio>
+
+#include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/json_text.h"
@@ -11,6 +15,7 @@ namespace {
 // As in schema.sql. A draft reaches PostgreSQL after it was acknowledged, so the service has to
 // refuse what PostgreSQL would refuse.
 constexpr size_t kTextLimitBytes = 64000;
+constexpr int kTitleLimitCharacters = 100;
 
 bool ReadText(const client::Value* value, std::string& text) {
   if (value == nullptr || !value->is(model::Type::kString)) return false;
@@ -22,6 +27,19 @@ bool ReadText(const client::Value* value, std::string& text) {
 Reply NoText(const char* name) {
   return Refusal(400, absl::StrCat("The body needs \"", name, "\": a UTF-8 text of at most ",
                                    kTextLimitBytes, " bytes, none of them zero."));
+}
+
+bool FitsTitle(const std::string& text) {
+  const auto begins_character = [](char byte) { return (byte & 0xc0) != 0x80; };
+  return !text.empty() &&
+         std::count_if(text.begin(), text.end(), begins_character) <= kTitleLimitCharacters;
+}
+
+// A store's own message names hosts and roles. It goes to the log, and not to the user.
+Reply Logged(const hybrid::Error& error, int status, const char* message) {
+  std::fprintf(stderr, "refused status=%d reason=\"%s\"\n", status,
+               absl::Utf8SafeCEscape(error.message).c_str());
+  return Refusal(status, message);
 }
 
 bool ReadVersion(const client::Value* value, uint64_t& version) {
@@ -39,16 +57,16 @@ Reply Refusal(int status, const std::string& message) {
 
 Reply Refusal(const hybrid::Error& error) {
   using hybrid::ErrorClass;
-  if (error.kind == ErrorClass::kInvalid) return Refusal(400, error.message);
+  if (error.kind == ErrorClass::kInvalid) return Logged(error, 400, "The values were refused.");
   if (error.kind == ErrorClass::kNotFound) return Refusal(404, "There is no such proposal.");
-  if (error.kind == ErrorClass::kInternal) return Refusal(500, error.message);
+  if (error.kind == ErrorClass::kInternal) return Logged(error, 500, "The service has failed.");
   if (error.kind == ErrorClass::kConflict) {
     Reply reply = Refusal(409, "The proposal was changed meanwhile. Check it, and try again.");
     if (error.current) reply.body.Set("proposal", client::Value::Map(error.current->values));
     reply.body.Set("token", client::Value::String(error.token));
     return reply;
   }
-  Reply reply = Refusal(503, error.message);
+  Reply reply = Logged(error, 503, "A store is not available. Try again in a moment.");
   reply.unknown = error.kind == ErrorClass::kUnknown;
   return reply;
 }
@@ -59,6 +77,9 @@ std::optional<Reply> ReadBody(const std::string& json, Needs needs, Call& call) 
     return Refusal(400, "The body is not a JSON object.");
   }
   if (needs.title && !ReadText(body->map().Find("title"), call.title)) return NoText("title");
+  if (needs.title && !FitsTitle(call.title)) {
+    return Refusal(400, absl::StrCat("A title has 1 to ", kTitleLimitCharacters, " characters."));
+  }
   if (needs.draft && !ReadText(body->map().Find("draft"), call.draft)) return NoText("draft");
   if (needs.version && !ReadVersion(body->map().Find("version"), call.version)) {
     return Refusal(400, "The body needs \"version\": the proposal's version as you last saw it.");

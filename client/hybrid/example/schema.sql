@@ -6,7 +6,7 @@ CREATE TABLE proposals (
   state text NOT NULL DEFAULT 'draft' CHECK (state IN ('draft', 'published')),
   editor text NOT NULL,
   published text,
-  draft text CHECK (octet_length(draft) <= 64000),
+  draft text DEFAULT '' CHECK (octet_length(draft) <= 64000),  -- NULL would give no seed.
   version bigint NOT NULL DEFAULT 1,
   PRIMARY KEY (team, id)
 );

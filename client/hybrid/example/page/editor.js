@@ -61,15 +61,24 @@ async function open(id) {
   history.replaceState(null, "", `#${id}`);
 }
 
-const report = async () => showAudit(await call({ name: "audit report", path: "audit" }));
+async function report() {
+  try {
+    showAudit(await call({ name: "audit report", path: "audit" }));
+  } catch (error) {
+    throw new Error(`The audit report cannot be shown. ${error.message}`);
+  }
+}
 
 // Shows the list, with the proposal `id` open. If there is no such proposal, it opens the first.
 async function refresh(id) {
   const { proposals } = await call({ name: "list", path: "proposals" });
   const chosen = proposals.find((each) => each.id === id) ?? proposals[0];
-  if (chosen) await open(chosen.id);
-  else showProposal(proposal = null);
-  showList(proposals, chosen?.id, action(refresh));
+  try {
+    if (chosen) await open(chosen.id);
+    else showProposal(proposal = null);
+  } finally {
+    showList(proposals, proposal?.id, action(refresh));
+  }
   await report();
 }
 

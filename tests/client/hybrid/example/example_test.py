@@ -129,6 +129,22 @@ class ServiceTest(unittest.TestCase):
         stack.sql("UPDATE proposals SET title = 'By SQL', version = version + 1 WHERE id = 'fridays'")
         eventually("all show it", lambda: all("By SQL" in str(self.service.do("GET", path)) for path in paths))
 
+    def test_proposals_are_shown_while_postgresql_is_stopped(self):
+        added = self.service.do("POST", "proposals", {"title": "Never typed in"})["id"]
+        stack.pair("wait")
+        service = stack.service(*NO_LIMITS, copy=1)  # Its cache is empty.
+        self.addCleanup(service.kill)
+        stack.kill("postgres", signal.SIGINT)
+        self.addCleanup(stack.restart)
+        listed = service.send("GET", "proposals")
+        self.assertEqual(listed.status, 200, listed.body)
+        self.assertLessEqual({"bikes", "fridays", added}, {each["id"] for each in listed.body["proposals"]})
+        self.assertEqual(service.send("GET", "proposals/fridays").body["proposal"]["draft"], "Let us try it for three months.")
+        self.assertEqual(service.send("GET", "proposals/fridays/snapshots").status, 200)
+        for refused in (service.send("GET", "audit"), service.send("POST", "proposals", {"title": "a"})):
+            self.assertEqual((refused.status, refused.body), (503, {"error": "A store is not available. Try again in a moment."}))
+        self.assertIn("role fastpath", service.log.read_text(encoding="utf-8"))
+
     def test_the_programs_show_all_metrics_that_alerts_and_dashboards_name(self):
         files = [*ROOT.glob("cluster/monitoring/*_alerts.yml"), *ROOT.glob("cluster/monitoring/*_dashboard.json")]
         named = {name for file in files for name in re.findall(r"\bfastpath_(?:repository|pair)_\w+", file.read_text(encoding="utf-8"))}
