@@ -33,13 +33,16 @@ class BackfillProgress {
     const double seconds =
         std::chrono::duration<double>(std::chrono::steady_clock::now() - begun_).count();
     const double rate = static_cast<double>(record.rows - first_) / (seconds + 0.001);
-    const uint64_t left = record.expected > record.rows ? record.expected - record.rows : 0;
-    const std::string time =
-        rate < 1 ? "" : absl::StrCat(", about ", static_cast<uint64_t>(left / rate), " s left");
+    // The estimate is 0 for a table that was never analysed, and may be too low for any table.
+    const bool known = record.expected > record.rows;
+    std::string line = absl::StrCat(
+        record.rows, known ? absl::StrCat(" of about ", record.expected) : "", " rows");
+    if (known && rate >= 1) {
+      const auto left = static_cast<double>(record.expected - record.rows);
+      absl::StrAppend(&line, ", about ", static_cast<uint64_t>(left / rate), " s left");
+    }
     // On a terminal one line that changes.
-    std::fprintf(stderr, "%s%llu of about %llu rows%s%s", terminal_ ? "\r\033[K" : "",
-                 static_cast<unsigned long long>(record.rows),
-                 static_cast<unsigned long long>(record.expected), time.c_str(),
+    std::fprintf(stderr, "%s%s%s", terminal_ ? "\r\033[K" : "", line.c_str(),
                  terminal_ ? "" : "\n");
   }
   void Begin(const MappingRecord& record) { first_ = record.rows; }

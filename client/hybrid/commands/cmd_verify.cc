@@ -1,3 +1,4 @@
+
 #include <algorithm>
 #include <charconv>
 #include <chrono>
@@ -28,6 +29,7 @@ struct VerifyCommand {
   std::string sample = "100%";
   uint64_t rows_per_second = 0;
   bool repair = false;
+  bool strict = false;
   bool watch = false;
   bool json = false;
 };
@@ -42,18 +44,38 @@ std::string ReadPercent(const std::string& text, double& part) {
   return good ? "" : "write a part of the rows above 0 and up to 100%, such as 1%";
 }
 
-// Verifies all mappings once.
-void VerifyAll(Verifier& verifier, const std::vector<Mapping>& mappings, bool json,
-               VerifyTotals& totals) {
-  VerifyReport report(json);
+// Counts the notes of the named mappings. Without names it counts all.
+absl::StatusOr<uint64_t> CountSetAside(Records& records, const std::vector<std::string>& mappings) {
+  const absl::StatusOr<std::vector<std::string>> notes = records.ListAside();
+  if (!notes.ok()) return notes.status();
+  if (mappings.empty()) return notes->size();
+  return std::ranges::count_if(*notes, [&](const std::string& note) {
+    return std::ranges::any_of(mappings, [&](const std::string& mapping) {
+      return note.starts_with(records.AsideName(mapping, ""));
+    });
+  });
+}
+
+// Verifies all mappings once. Returns whether they pass.
+bool VerifyAll(Verifier& verifier, Records& records, const std::vector<Mapping>& mappings,
+               const VerifyCommand& command) {
+  VerifyReport report(command.json);
+  VerifyTotals totals;
   for (const Mapping& mapping : mappings) {
     const absl::Status status = verifier.Run(mapping, report, totals);
-    if (stop_requested) return;
+    if (stop_requested) return command.watch && totals.failed == 0;
     if (status.ok()) continue;
     PrintError(std::string(status.message()));
     ++totals.failed;
   }
-  if (totals.failed < mappings.size()) report.End(totals);
+  if (totals.failed > 0 && totals.failed == mappings.size()) return false;
+  if (mappings.empty() && !command.strict) return true;
+  const absl::StatusOr<uint64_t> notes = CountSetAside(records, command.mappings);
+  if (!notes.ok()) PrintError(std::string(notes.status().message()));
+  totals.set_aside = notes.value_or(0);
+  report.End(totals);
+  if (command.strict && (!notes.ok() || totals.set_aside > 0 || totals.unfit > 0)) return false;
+  return totals.failed == 0 && totals.differences == totals.repaired;
 }
 
 VerifyOptions OptionsOf(const PairConfig& config, const VerifyCommand& command) {
@@ -94,13 +116,12 @@ Exit RunVerify(const VerifyCommand& command) {
   bool equal = true;
   do {
     Verifier verifier(options, *client, records);
-    VerifyTotals totals;
     const PairConfig projected =
         ProjectedPart(*config, ReadModes(*client, records.pair()).value_or(Modes()));
     if (projected.mappings.empty()) std::fputs("PostgreSQL leads no mapping\n", stderr);
-    VerifyAll(verifier, command.mappings.empty() ? projected.mappings : *mappings, command.json,
-              totals);
-    equal &= totals.failed == 0 && totals.differences == totals.repaired;
+    equal &= VerifyAll(verifier, records, command.mappings.empty() ? projected.mappings : *mappings,
+                       command);
+    verifier.Disconnect();
     if (!command.watch) return equal && !stop_requested ? kOk : kRefused;
     ++options.sample.seed;
     PauseBetweenRounds();
@@ -127,13 +148,16 @@ void AddVerify(CLI::App& app, Exit& exit) {
       })
       ->capture_default_str();
   added->add_flag("--repair", command->repair, "Rewrite differing items from PostgreSQL's rows");
+  added->add_flag("--strict", command->strict, "Also fail while any row is set aside");
   added->add_flag("--watch", command->watch, "Repeat until interrupted");
   added
       ->add_option("--rows-per-second", command->rows_per_second,
                    "Rate limit for comparing; 0: no limit, but 1000 with --watch")
       ->capture_default_str();
   added->add_flag("--json", command->json, "Print one JSON object per line");
-  added->footer("Exit codes: 0 equal, or all repaired; 1 differences, or refused; 2 usage");
+  added->footer(
+      "Exit codes: 0 equal, or all repaired; 1 differences, rows set aside with --strict, or "
+      "refused; 2 usage");
   added->callback([command, &exit] { exit = RunVerify(*command); });
 }
 

@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "client/hybrid/daemon/after_copy.h"
 #include "client/hybrid/daemon/backfill.h"
+#include "client/hybrid/daemon/background_verifier.h"
 #include "client/hybrid/daemon/follower.h"
 #include "client/hybrid/daemon/mappings.h"
 #include "client/hybrid/daemon/mode_keeper.h"
@@ -224,7 +224,8 @@ absl::Status Daemon::Follow() {
   const Backfill backfill({postgres_, *generation, options_.backfill_rows_per_second}, *client_,
                           mappings, projector_, counters_);
   JoinReader joins(postgres_, projector_, counters_);
-  const AfterCopy after_copy(postgres_, *client_, records_, mappings);
+  const BackgroundVerifier verifier(postgres_, options_.config, *modes, *client_, records_,
+                                    counters_);
   const Refills refills(postgres_, *client_, records_.pair(), mappings, *generation);
   Follower follower({postgres_, options_.config.postgres.slot, options_.config.postgres.publication,
                      *generation, holder_->token(), &watch.end(), &waiting_},

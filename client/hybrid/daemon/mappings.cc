@@ -490,18 +490,6 @@ std::vector<BindingPtr> Mappings::Live() {
   return live;
 }
 
-std::optional<Mappings::Copied> Mappings::Unverified(const std::set<std::string>& but) {
-  std::lock_guard lock(mutex_);
-  for (const Entry& entry : entries_) {
-    const MappingRecord& record = entry.record;
-    const bool live = record.state == State::kLive && !record.sweep && entry.bound != nullptr;
-    if (live && record.verified_s == 0 && !but.contains(record.run)) {
-      return Copied{entry.mapping, record.run};
-    }
-  }
-  return std::nullopt;
-}
-
 absl::StatusOr<std::vector<std::optional<MappingRecord>>> Mappings::ReadRecords() {
   std::vector<std::string> names;
   for (const Entry& entry : entries_) names.push_back(entry.mapping.name);

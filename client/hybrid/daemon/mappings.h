@@ -14,7 +14,6 @@
 #include <memory>
 #include <mutex>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -76,14 +75,6 @@ class Mappings {
   absl::Status Begin(const std::string& name, MappingRecord record);
   absl::Status Save(const std::string& name, MappingRecord& record);
   absl::Status Finish(const std::string& name, const MappingRecord& record);
-
-  // --- for AfterCopy
-  struct Copied {
-    Mapping mapping;
-    std::string run;  // MappingRecord's.
-  };
-  // Finds a live mapping that was not verified since its copy, excluding the given runs.
-  std::optional<Copied> Unverified(const std::set<std::string>& but);
 
   // --- for the metrics
   void Count(Counters& counters);

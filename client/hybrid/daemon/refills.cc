@@ -82,7 +82,7 @@ absl::Status Refills::Serve(const BindingPtr& binding, const std::vector<std::st
   const KeyReader reader(binding);
   while (!keys->empty() && !stop_) {
     const auto first =
-        keys->end() - std::min<std::ptrdiff_t>(std::ssize(*keys), RowPages::kPieceRows);
+        keys->end() - std::min<std::ptrdiff_t>(std::ssize(*keys), client::kBatchGetLimit);
     std::vector<RowKey> piece(first, keys->end());
     keys->erase(first, keys->end());
     absl::StatusOr<FoundRows> rows = RowReader(binding, reader).Find(*postgres, piece);

@@ -106,6 +106,8 @@ std::string MetricsText(const Counters& c, int64_t now_us) {
        c.mappings_differing},
       {"mappings_drifted", "gauge", "Those with missing, extra or mistyped attributes",
        c.mappings_drifted},
+      {"items_repaired_total", "counter", "Items that differed from their rows, and were repaired",
+       c.repaired},
       {"compared_reads_total", "counter", "Reads that were compared in both stores",
        c.compared_reads},
       {"compared_mismatches_total", "counter", "Keys of compared reads that differed",

@@ -14,6 +14,8 @@ namespace fastpath::hybrid {
 namespace {
 
 constexpr size_t kSlotNameBytes = 63;  // PostgreSQL's, also for a publication.
+constexpr uint64_t kVerifyRateLimit = 1'000'000;
+constexpr uint64_t kVerifyPauseLimitS = 31'536'000;  // A year.
 
 absl::Status CheckAddress(const TomlFile& file, const toml::node& node,
                           const std::string& address) {
@@ -166,11 +168,16 @@ absl::StatusOr<PairConfig> ParsePairConfig(std::string_view text, const std::str
       {"tls_key_file", file.Text(config.fastpath.tls.key_file)},
       {"tls_crl_file", file.Text(config.fastpath.tls.crl_file)}};
   const std::vector<TomlFile::Field> http = {{"listen", AddressOrNone(file, config.http.listen)}};
+  const std::vector<TomlFile::Field> verify = {
+      {"rows_per_second", file.Integer(0, kVerifyRateLimit, config.verify.rows_per_second)},
+      {"pause_seconds", file.Integer(1, kVerifyPauseLimitS, config.verify.pause_seconds)},
+      {"repair", file.Flag(config.verify.repair)}};
   const absl::Status taken =
       file.Take(*table, "the file",
                 {{"postgres", Section(file, "[postgres]", postgres), "a section [postgres]"},
                  {"fastpath", Section(file, "[fastpath]", fastpath)},
                  {"http", Section(file, "[http]", http)},
+                 {"verify", Section(file, "[verify]", verify)},
                  {"mapping", TakeMappings(file, config.mappings)}});
   if (!taken.ok()) return taken;
   return config;

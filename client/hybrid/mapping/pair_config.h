@@ -91,9 +91,18 @@ struct PairConfig {
   struct Http {
     std::string listen = "127.0.0.1:7490";  // Empty: nowhere.
   };
+  // The daemon's verification in the background.
+  struct Verify {
+    uint64_t rows_per_second = 1000;  // Rows and items of all mappings together. 0: it is off.
+    uint64_t pause_seconds = 30;      // Between two rounds of one mapping.
+    bool repair = false;              // Also repairs mappings that are not protected.
+
+    bool operator==(const Verify&) const = default;
+  };
   Postgres postgres;
   client::Options fastpath;
   Http http;
+  Verify verify;
   std::vector<Mapping> mappings;  // Can be empty: `init` adds them.
 };
 

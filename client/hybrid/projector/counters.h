@@ -40,6 +40,7 @@ struct Counters {
   Count mappings_stopped{0};    // Their changes are ignored until a person acts.
   Count mappings_differing{0};  // Their latest verification left differences.
   Count mappings_drifted{0};    // Some of these differences are of shape.
+  Count repaired{0};            // Items that the verification in the background has repaired.
   Count compared_reads{0};
   Count compared_mismatches{0};
   Count entities_paused{0};  // Their leader changes.

@@ -10,6 +10,7 @@
 //                           space: N, labels: L of S, led: L of S, reason: S, whole: BOOL,
 //                           verified: N, differences: N, drifted: BOOL}
 //   PAIR/aside/NAME/ROW    {mapping: S, row: S, position: B, reason: S}
+//   PAIR/verify/NAME       verify/round.h
 //   PAIR/modes             modes/mode.h
 //   PAIR/compare...        modes/compared.h
 //

@@ -1,6 +1,6 @@
 #include "client/hybrid/setup/load.h"
 
-#include <charconv>
+#include <algorithm>
 #include <chrono>
 #include <utility>
 #include <vector>
@@ -8,23 +8,38 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/join/source.h"
 #include "client/hybrid/postgres/catalog.h"
+#include "client/hybrid/postgres/give_way.h"
+#include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/binding.h"
 #include "client/hybrid/projector/copy_rows.h"
 #include "client/hybrid/projector/query_rows.h"
 #include "client/hybrid/projector/sweep.h"
 #include "client/hybrid/projector/targets.h"
+#include "client/hybrid/verify/pages.h"
+#include "client/hybrid/verify/view.h"
 
 namespace fastpath::hybrid {
 namespace {
 
 constexpr std::chrono::seconds kLoadProgressEvery{1};
+constexpr int kFruitlessLoadsLimit = 20;  // Attempts in a row that get no further.
+
+absl::StatusOr<uint64_t> ReadClockUs(Postgres& postgres) {
+  const absl::StatusOr<Rows> rows =
+      postgres.Query("SELECT (1000000 * extract(epoch FROM pg_catalog.clock_timestamp()))::bigint",
+                     "read the server's clock");
+  if (!rows.ok()) return rows.status();
+  return NumberOf<uint64_t>(rows->text(0, 0));
+}
 
 }  // namespace
 
 struct Loader::Source {
-  std::optional<Postgres> postgres;
+  SourceTable table;
   BindingPtr binding;
   std::shared_ptr<const JoinPlan> plan;  // Null: there is no query.
+  std::string kind;                      // The copy can go on as long as this is the same.
+  std::vector<std::string> last;         // As TablePages::last.
   Position position;
   bool again = false;  // The table had items before.
   Loaded loaded;
@@ -53,8 +68,18 @@ Loader::~Loader() {
 absl::StatusOr<Loaded> Loader::Load(const Mapping& mapping,
                                     std::function<void(const Loaded&)> tell) {
   Source source;
-  absl::Status status = Open(mapping, source);
-  if (status.ok()) status = Copy(source, tell);
+  absl::Status status = Open(mapping);
+  if (!status.ok()) return status;
+  uint64_t furthest = 0;
+  int fruitless = 0;
+  while (absl::IsAborted(status = Attempt(mapping, source, tell))) {
+    fruitless = source.loaded.rows > furthest ? 0 : fruitless + 1;
+    furthest = std::max(furthest, source.loaded.rows);
+    if (fruitless < kFruitlessLoadsLimit) continue;
+    return absl::UnavailableError(
+        absl::StrCat("the tables of mapping ", mapping.name,
+                     " are locked or altered again and again: load it later"));
+  }
   if (status.ok()) status = WaitForAll(projector_, stop_);
   if (status.ok() && source.again) {
     status =
@@ -67,7 +92,7 @@ absl::StatusOr<Loaded> Loader::Load(const Mapping& mapping,
   return source.loaded;
 }
 
-absl::Status Loader::Open(const Mapping& mapping, Source& source) {
+absl::Status Loader::Open(const Mapping& mapping) {
   if (absl::Status status = records_.Open(); !status.ok()) return status;
   const auto record = records_.ReadMapping(mapping.name);
   if (!record.ok()) return record.status();
@@ -77,70 +102,94 @@ absl::Status Loader::Open(const Mapping& mapping, Source& source) {
                      ", and has what is newer; `fastpath-pair backfill ", mapping.name,
                      "` copies its rows again"));
   }
-  if (absl::Status status = projector_.Open(); !status.ok()) return status;
+  return projector_.Open();
+}
+
+absl::Status Loader::Attempt(const Mapping& mapping, Source& source, const Tell& tell) {
   absl::StatusOr<Postgres> postgres = Postgres::Connect(postgres_);
   if (!postgres.ok()) return postgres.status();
-  absl::StatusOr<Rows> rows =
-      postgres->Query("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", "begin a snapshot");
-  if (!rows.ok()) return rows.status();
-  rows =
-      postgres->Query("SELECT (1000000 * extract(epoch FROM pg_catalog.clock_timestamp()))::bigint",
-                      "read the server's clock");
-  if (!rows.ok()) return rows.status();
-  const std::string_view clock = rows->text(0, 0);
-  std::from_chars(clock.data(), clock.data() + clock.size(), source.position.commit);
+  const GiveWay give_way(postgres_, *postgres);
+  const absl::StatusOr<TableView> view = ReadView(*postgres, mapping);
+  if (!view.ok()) return view.status();
+  absl::Status status =
+      postgres->Query("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", "begin a snapshot")
+          .status();
+  if (status.ok()) status = BindIn(*postgres, mapping, view->files, source);
+  if (status.ok()) status = Copy(*postgres, source, tell);
+  if (status.ok() || !SqlState(status).empty()) {  // A change of the table may explain the error.
+    absl::Status same = postgres->Query("ROLLBACK", "end a snapshot").status();
+    if (same.ok()) same = CheckView(*postgres, mapping, *view);
+    if (status.ok() || absl::IsAborted(same)) status = same;
+  }
+  return !status.ok() && give_way.gave_way() ? absl::AbortedError("it gave way") : status;
+}
 
-  const absl::StatusOr<MappingSource> read = ReadSource(*postgres, mapping);
+absl::Status Loader::BindIn(Postgres& postgres, const Mapping& mapping, const std::string& files,
+                            Source& source) {
+  const absl::StatusOr<uint64_t> clock = ReadClockUs(postgres);
+  if (!clock.ok()) return clock.status();
+  absl::StatusOr<MappingSource> read = ReadSource(postgres, mapping);
   if (!read.ok()) return read.status();
-  const SourceTable& table = read->rows;
-  const absl::StatusOr<TypeTable> types = ReadTypes(*postgres);
+  const SourceTable& table = source.table = std::move(read->rows);
+  const absl::StatusOr<TypeTable> types = ReadTypes(postgres);
   if (!types.ok()) return types.status();
   absl::StatusOr<BoundMapping> bound = Bind(mapping, table.relation, *types);
   if (!bound.ok()) return bound.status();
   source.binding = std::make_shared<Binding>(Binding{*std::move(bound), table.relation});
-  source.loaded.expected = table.rows;
+  if (absl::Status status = ReadInOrder(postgres); !status.ok()) return status;
   source.plan = read->plan;
-  if (absl::Status status = ExpectFailingRows(*postgres); !status.ok()) return status;
-  source.postgres = *std::move(postgres);
-  if (absl::Status status = PrepareTarget(*client_, {source.binding}); !status.ok()) return status;
+  if (absl::Status status = ExpectFailingRows(postgres); !status.ok()) return status;
+  std::string kind =
+      absl::StrCat(Shape(mapping, table.relation), files, SqlColumns(table.relation, table.key));
+  if (kind == source.kind && !table.key.empty()) return absl::OkStatus();
+
+  // The newer position replaces the rows of an earlier attempt, and the sweep removes the others.
+  absl::Status status = WaitForAll(projector_, stop_);
+  if (status.ok()) status = PrepareTarget(*client_, {source.binding});
+  if (!status.ok()) return status;
   const absl::StatusOr<bool> again = HasItems(*client_, mapping.into);
-  if (again.ok()) source.again = *again;
-  return again.status();
+  if (!again.ok()) return again.status();
+  source.again = *again;
+  source.kind = std::move(kind);
+  source.last.clear();
+  source.position.commit = *clock;
+  source.loaded = {.expected = table.rows};
+  return absl::OkStatus();
 }
 
-absl::Status Loader::Copy(Source& source, const std::function<void(const Loaded&)>& tell) {
-  const Relation& relation = source.binding->relation;
-  absl::Status status = source.postgres->BeginRows(
-      absl::StrCat("SELECT ", QuotedColumns(relation), " FROM ", QuotedTable(relation)),
-      absl::StrCat("read the rows of ", QuotedTable(relation)));
+absl::Status Loader::Copy(Postgres& postgres, Source& source, const Tell& tell) {
+  const KeyReader keys(source.binding);
+  const RowReader reader(source.binding, keys);
+  TablePages pages(postgres, source.table, reader, source.last);
   const CopyRows rows{projector_, source.binding, source.position, stop_};
   auto told = std::chrono::steady_clock::now();
-  while (status.ok()) {
-    const absl::StatusOr<std::optional<Rows>> row = source.postgres->NextRow();
-    if (!row.ok() && source.plan && RowIsAtFault(row.status())) return CopyPastFailures(source);
+  while (!pages.done()) {
+    const absl::StatusOr<std::optional<Rows>> row = pages.Next();
+    if (!row.ok() && source.plan && RowIsAtFault(row.status()))
+      return CopyPastFailures(postgres, source);
     if (!row.ok()) return row.status();
-    if (!*row) return absl::OkStatus();
+    if (!*row) continue;
+    absl::Status status = rows.Submit(RowOf(**row, 0, RowReader::kVersionColumns));
+    if (!status.ok()) return status;
     ++source.loaded.rows;
-    status = rows.Submit(RowOf(**row, 0));
+    source.last = pages.last();
     if (std::chrono::steady_clock::now() - told < kLoadProgressEvery) continue;
     told = std::chrono::steady_clock::now();
     tell(source.loaded);
   }
-  return status;
+  return absl::OkStatus();
 }
 
-// The mapping's query has failed for a row. Begins again, because its rows came in no order.
-absl::Status Loader::CopyPastFailures(Source& source) {
+// The mapping's query has failed for a row after the last one.
+absl::Status Loader::CopyPastFailures(Postgres& postgres, Source& source) {
   const CopyRows rows{projector_, source.binding, source.position, stop_};
-  source.loaded.rows = 0;
-  Texts last;
-  do {
-    const auto page = rows.PastFailures(*source.postgres, *source.plan, last);
+  while (true) {
+    const auto page = rows.PastFailures(postgres, *source.plan, source.last);
     if (!page.ok()) return page.status();
     source.loaded.rows += static_cast<uint64_t>(page->rows);
-    last = page->last;
-  } while (!last.empty());
-  return absl::OkStatus();
+    if (page->last.empty()) return absl::OkStatus();
+    source.last = page->last;
+  }
 }
 
 }  // namespace fastpath::hybrid

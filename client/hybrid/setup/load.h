@@ -4,6 +4,9 @@
 // The rows have positions of generation 0, so every row that the pair brings later is newer. The
 // server's clock orders loads among themselves, so a table can be loaded again.
 //
+// It gives way to sessions that wait for it (postgres/give_way.h), and then goes on after the last
+// key, in a new snapshot. It begins again if the table has no key, or other columns or files.
+//
 // Threads: one.
 #pragma once
 
@@ -12,6 +15,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -28,7 +32,7 @@ namespace fastpath::hybrid {
 
 struct Loaded {
   uint64_t rows = 0;
-  uint64_t expected = 0;   // PostgreSQL's estimate.
+  uint64_t expected = 0;   // PostgreSQL's estimate. 0: it has none.
   uint64_t set_aside = 0;  // Fastpath cannot hold them; the log says why.
 };
 
@@ -40,17 +44,22 @@ class Loader {
          const MakeSeeds& make_seeds);
   ~Loader();
 
-  // Copies all rows of the mapping's table, as of one moment, and removes items whose rows are gone
-  // since the last load. Calls `tell` every second. FailedPrecondition: the pair follows it
-  // already.
+  // Copies all rows of the mapping's table, and removes items whose rows are gone since the last
+  // load. Calls `tell` every second. FailedPrecondition: the pair follows it already.
   absl::StatusOr<Loaded> Load(const Mapping& mapping, std::function<void(const Loaded&)> tell);
 
  private:
-  struct Source;  // The table in its snapshot.
+  struct Source;  // The table, and how far it is copied.
+  using Tell = std::function<void(const Loaded&)>;
 
-  absl::Status Open(const Mapping& mapping, Source& source);
-  absl::Status Copy(Source& source, const std::function<void(const Loaded&)>& tell);
-  absl::Status CopyPastFailures(Source& source);
+  absl::Status Open(const Mapping& mapping);
+  // Copies the remaining rows in one snapshot. Aborted: it gave way, or the table has changed.
+  absl::Status Attempt(const Mapping& mapping, Source& source, const Tell& tell);
+  // Binds the mapping in the snapshot. Begins at the first row unless the copy can go on.
+  absl::Status BindIn(Postgres& postgres, const Mapping& mapping, const std::string& files,
+                      Source& source);
+  absl::Status Copy(Postgres& postgres, Source& source, const Tell& tell);
+  absl::Status CopyPastFailures(Postgres& postgres, Source& source);
 
   const std::atomic<bool>& stop_;
   const PostgresOptions postgres_;

@@ -46,8 +46,16 @@ const char* NameOf(Kind kind) {
       return "type";
     case Kind::kStale:
       return "stale";
+    case Kind::kUnfit:
+      return "unfit";
+    case Kind::kShared:
+      return "shared_key";
   }
   return "";
+}
+
+bool IsOfShape(const Difference& difference) {
+  return !difference.attribute.empty() && difference.kind != Kind::kStale;
 }
 
 std::vector<Difference> Compare(const Mapping& mapping, const std::vector<std::string>& owned,

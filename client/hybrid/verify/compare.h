@@ -24,6 +24,8 @@ struct Difference {
     kExtraAttribute,  // The item has an attribute that is NULL in the row.
     kType,            // An attribute has another type.
     kStale,           // An attribute has another value.
+    kUnfit,           // No item can hold the row, and it is not noted as set aside.
+    kShared,          // Several rows have the item's key.
   };
   Kind kind = Kind::kStale;
   std::string attribute;                  // Empty: the whole item.
@@ -31,6 +33,8 @@ struct Difference {
   std::optional<client::Value> fastpath;  // The item's value.
 };
 const char* NameOf(Difference::Kind kind);  // "missing", "lost_attribute", ...
+// An attribute is missing, extra or of another type.
+bool IsOfShape(const Difference& difference);
 
 // `row`: the item that the mapping makes of the row; null if there is no row. `item`: null if there
 // is none. `now_s`: since 1970. An item that expires about now may exist or not.

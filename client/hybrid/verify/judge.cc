@@ -11,6 +11,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/postgres/give_way.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/projector/slot.h"
 #include "client/hybrid/verify/items.h"
@@ -54,13 +55,15 @@ void RemoveRepeats(std::vector<RowKey>& keys) {
 }  // namespace
 
 VerifyJudge::VerifyJudge(VerifyJudgeOptions options, client::Client& client, Records& records,
-                         const BindingPtr& binding, const RowReader& reader, Tell tell)
+                         const BindingPtr& binding, const RowReader& reader, MappingRecord& copy,
+                         Tell tell)
     : options_(std::move(options)),
       client_(client),
       records_(records),
       binding_(binding),
       reader_(reader),
-      tell_(std::move(tell)) {}
+      tell_(std::move(tell)),
+      copy_(copy) {}
 
 absl::Status VerifyJudge::CheckCopy() {
   const std::string& name = binding_->name();
@@ -89,6 +92,10 @@ absl::Status VerifyJudge::CheckCopy() {
       absl::StrCat("mapping ", name, " was copied anew meanwhile: verify it again"));
 }
 
+absl::Status VerifyJudge::CheckTables(Postgres& postgres) const {
+  return CheckView(postgres, binding_->mapping.mapping(), options_.view);
+}
+
 absl::Status VerifyJudge::Settle(Postgres& postgres, std::vector<RowKey> keys) {
   RemoveRepeats(keys);  // A key may be found through its row and its item.
   milliseconds pause = kFirstLookPause;
@@ -99,7 +106,7 @@ absl::Status VerifyJudge::Settle(Postgres& postgres, std::vector<RowKey> keys) {
   Suspects suspects;
   for (RowKey& key : keys) suspects.push_back({std::move(key), 0, {}});
   for (int i = 0; i < kSnapshots && !suspects.empty(); ++i) {
-    if (absl::Status status = JudgeOnce(suspects); !status.ok()) return status;
+    if (absl::Status status = JudgeOnce(postgres, suspects); !status.ok()) return status;
   }
   undecided_ += suspects.size();
   return absl::OkStatus();
@@ -107,6 +114,7 @@ absl::Status VerifyJudge::Settle(Postgres& postgres, std::vector<RowKey> keys) {
 
 std::vector<Difference> VerifyJudge::Differences(const FoundRow* row,
                                                  const client::BatchItem& item) const {
+  if (row != nullptr && row->shared) return {{Difference::Kind::kShared}};
   if (row != nullptr && !row->fits) return {};  // The item stays as its last good row was.
   return Compare(binding_->mapping.mapping(), binding_->mapping.owned(),
                  row == nullptr ? nullptr : &row->item, item.item ? &*item.item : nullptr, NowS());
@@ -159,6 +167,7 @@ absl::StatusOr<VerifyJudge::Suspects> VerifyJudge::LookBehind(Postgres& postgres
   if (!rows.ok()) return rows.status();
   const auto items = ReadItems(client_, keys);
   if (!items.ok()) return items.status();
+  if (absl::Status status = CheckTables(postgres); !status.ok()) return status;
   Suspects left;
   for (size_t i = 0; i < paid.size(); ++i) {
     const Finding finding{keys[i].item, Differences(RowOfKey(*rows, keys[i]), (*items)[i])};
@@ -171,6 +180,43 @@ absl::StatusOr<VerifyJudge::Suspects> VerifyJudge::LookBehind(Postgres& postgres
     left.push_back(std::move(paid[i]));
   }
   return left;
+}
+
+// ------------------------------------------------------ rows that no item can hold
+
+absl::Status VerifyJudge::RemoveNoted(std::vector<UnfitRow>& rows) {
+  std::vector<UnfitRow> left;
+  for (UnfitRow& row : rows) {
+    const client::Key key(kPairTable, records_.AsideName(binding_->name(), row.name));
+    const auto note = client_.Get(key).Wait();
+    if (!note.ok()) return ToStatus(note.failure(), "read the note of a row");
+    if (!note->item) left.push_back(std::move(row));
+  }
+  rows = std::move(left);
+  return absl::OkStatus();
+}
+
+// A note is written before the row's change is served, and only a later change removes it.
+absl::Status VerifyJudge::SettleUnfit(Postgres& postgres, std::vector<UnfitRow> rows) {
+  absl::Status status = RemoveNoted(rows);
+  if (!status.ok() || rows.empty()) return status;
+  status = WithSnapshot([&](Snapshot&) { return RemoveNoted(rows); });
+  if (!status.ok()) return status;
+  std::vector<Finding> findings;
+  for (const UnfitRow& row : rows) {
+    const absl::StatusOr<bool> unchanged = reader_.IsUnchanged(postgres, row);
+    if (!unchanged.ok()) return unchanged.status();
+    if (!*unchanged) continue;
+    findings.push_back({row.item.value_or(client::Key(kPairTable, row.name)),
+                        {{Difference::Kind::kUnfit}},
+                        false,
+                        row.reason,
+                        row.item ? "" : row.name});
+  }
+  if (status = CheckTables(postgres); !status.ok()) return status;
+  undecided_ += rows.size() - findings.size();
+  for (const Finding& finding : findings) tell_(finding);
+  return absl::OkStatus();
 }
 
 // --------------------------------------------------------------------- snapshots
@@ -192,18 +238,25 @@ absl::Status VerifyJudge::NoteStamps(Suspects& suspects) {
   return status;
 }
 
-absl::StatusOr<VerifyJudge::Snapshot> VerifyJudge::OpenSnapshot() {
+absl::Status VerifyJudge::WithSnapshot(absl::FunctionRef<absl::Status(Snapshot&)> use) {
   static std::atomic<uint64_t> snapshots{0};  // A daemon has several judges.
   absl::StatusOr<Postgres> postgres = Postgres::Connect(options_.postgres, Link::kReplication);
   if (!postgres.ok()) return postgres.status();
   const absl::StatusOr<Rows> begun =
       postgres->Query("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", "begin a snapshot");
   if (!begun.ok()) return begun.status();
+  const GiveWay give_way(options_.postgres, *postgres);
   const absl::StatusOr<Lsn> position = MakeSlot(
       options_.postgres, *postgres, absl::StrCat("fastpath_verify_", getpid(), "_", ++snapshots),
       SlotKind::kSnapshot, kSnapshotLimit);
-  if (!position.ok()) return position.status();
-  return Snapshot{*std::move(postgres), {copy_.generation, *position, 0}};
+  absl::Status status = position.ok() ? WaitUntilServed(*position) : position.status();
+  if (status.ok()) status = CheckCopy();
+  if (status.ok()) {
+    Snapshot snapshot{*postgres, {copy_.generation, *position, 0}};
+    status = use(snapshot);
+  }
+  gave_way_ = give_way.gave_way();
+  return status;
 }
 
 absl::Status VerifyJudge::WaitUntilServed(Lsn position) {
@@ -231,29 +284,28 @@ absl::Status VerifyJudge::WaitUntilServed(Lsn position) {
   }
 }
 
-absl::Status VerifyJudge::JudgeOnce(Suspects& suspects) {
+absl::Status VerifyJudge::JudgeOnce(Postgres& postgres, Suspects& suspects) {
   if (absl::Status status = NoteStamps(suspects); !status.ok()) return status;
-  absl::StatusOr<Snapshot> snapshot = OpenSnapshot();
-  if (!snapshot.ok()) return snapshot.status();
-  absl::Status status = WaitUntilServed(snapshot->position.commit);
-  if (status.ok()) status = CheckCopy();
-  if (!status.ok()) return status;
   Suspects left;
-  status = InPieces(suspects, [&](Suspects piece) {
-    absl::StatusOr<Suspects> open = JudgeIn(*snapshot, std::move(piece));
-    if (!open.ok()) return open.status();
-    std::move(open->begin(), open->end(), std::back_inserter(left));
-    return absl::OkStatus();
+  const absl::Status status = WithSnapshot([&](Snapshot& snapshot) {
+    return InPieces(suspects, [&](Suspects piece) {
+      absl::StatusOr<Suspects> open = JudgeIn(postgres, snapshot, std::move(piece));
+      if (!open.ok()) return open.status();
+      std::move(open->begin(), open->end(), std::back_inserter(left));
+      return absl::OkStatus();
+    });
   });
   suspects = std::move(left);
   return status;
 }
 
-absl::StatusOr<VerifyJudge::Suspects> VerifyJudge::JudgeIn(Snapshot& snapshot, Suspects few) {
+absl::StatusOr<VerifyJudge::Suspects> VerifyJudge::JudgeIn(Postgres& postgres, Snapshot& snapshot,
+                                                           Suspects few) {
   std::vector<RowKey> keys;
   for (const Suspect& suspect : few) keys.push_back(suspect.key);
   const absl::StatusOr<FoundRows> rows = reader_.Find(snapshot.postgres, keys);
   if (!rows.ok()) return rows.status();
+  if (absl::Status status = CheckTables(postgres); !status.ok()) return status;
   const auto items = ReadItems(client_, keys);
   if (!items.ok()) return items.status();
   Suspects left;
@@ -262,6 +314,10 @@ absl::StatusOr<VerifyJudge::Suspects> VerifyJudge::JudgeIn(Snapshot& snapshot, S
     const client::BatchItem& item = (*items)[i];
     Finding finding{few[i].key.item, Differences(row, item), false, {}};
     if (finding.differences.empty()) continue;
+    if (row != nullptr && row->shared) {  // No write could make it right.
+      tell_(finding);
+      continue;
+    }
     bool certain = item.item ? item.version == few[i].stamp : row->version == few[i].row;
     if (certain && options_.repair) {
       const absl::StatusOr<bool> judged = Repair(row, snapshot.position, finding);

@@ -14,6 +14,8 @@
 // If there is no item, it has no version to compare. The row may have been deleted in between. So
 // the item counts as missing only if the next snapshot still has the same row.
 //
+// Nothing is reported or repaired unless the tables are still as they were bound (view.h).
+//
 // Threads: one. Ownership: all that it is given outlives it.
 #pragma once
 
@@ -24,6 +26,7 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "client/client.h"
@@ -31,6 +34,7 @@
 #include "client/hybrid/projector/records.h"
 #include "client/hybrid/verify/compare.h"
 #include "client/hybrid/verify/rows.h"
+#include "client/hybrid/verify/view.h"
 
 namespace fastpath::hybrid {
 
@@ -38,32 +42,37 @@ struct Finding {
   client::Key item;
   std::vector<Difference> differences;
   bool repaired = false;
-  std::string problem;  // Why it could not be repaired.
+  std::string problem;   // Why it could not be repaired.
+  std::string row = {};  // The name of a row that cannot have a key. Then `item` means nothing.
 };
 
 struct VerifyJudgeOptions {
   PostgresOptions postgres;  // With `stop`.
   bool repair = false;
+  TableView view;  // Read before the mapping was bound.
 };
 
 class VerifyJudge {
  public:
   using Tell = absl::AnyInvocable<void(const Finding&)>;
 
+  // `copy`: the mapping's record. If it has no `run`, the first CheckCopy fills it.
   VerifyJudge(VerifyJudgeOptions options, client::Client& client, Records& records,
-              const BindingPtr& binding, const RowReader& reader, Tell tell);
+              const BindingPtr& binding, const RowReader& reader, MappingRecord& copy, Tell tell);
 
-  // Checks that all rows of the mapping are copied, and that no new copy has begun since the first
-  // call. FailedPrecondition: it is not so.
+  // Checks that all rows of the mapping are copied, and that no new copy has begun since `copy`.
+  // FailedPrecondition: it is not so.
   absl::Status CheckCopy();
   // Finds for each key that row and item are equal, or reports it, or counts it as undecided.
   absl::Status Settle(Postgres& postgres, std::vector<RowKey> keys);
   // The same while Fastpath leads. A difference is real if nothing was owed before the row was
   // read, and the item had the same version before and after that.
   absl::Status SettleBehind(Postgres& postgres, std::vector<RowKey> keys);
+  // Reports those of the rows that have no note, although the pair has served their last change.
+  absl::Status SettleUnfit(Postgres& postgres, std::vector<UnfitRow> rows);
 
-  // The mapping's record at the first CheckCopy.
-  const MappingRecord& copy() const { return copy_; }
+  // A snapshot was ended because another session waited for it.
+  bool gave_way() const { return gave_way_; }
   // Rows that changed at every look.
   uint64_t undecided() const { return undecided_; }
 
@@ -74,23 +83,26 @@ class VerifyJudge {
     std::string row;     // If there was no item: the version of the row in the last snapshot.
   };
   struct Snapshot {
-    Postgres postgres;
+    Postgres& postgres;
     Position position;
   };
   using Suspects = std::vector<Suspect>;
 
   absl::Status LookAgain(Postgres& postgres, std::vector<RowKey>& keys);
-  absl::Status JudgeOnce(Suspects& suspects);
+  absl::Status JudgeOnce(Postgres& postgres, Suspects& suspects);
   absl::Status NoteStamps(Suspects& suspects);
-  absl::StatusOr<Snapshot> OpenSnapshot();
+  // Takes a snapshot, waits until the pair has served it, and calls `use`.
+  absl::Status WithSnapshot(absl::FunctionRef<absl::Status(Snapshot&)> use);
+  absl::Status RemoveNoted(std::vector<UnfitRow>& rows);
   absl::Status WaitUntilServed(Lsn position);
   // Returns the suspects that cannot be judged yet. `few`: at most a hundred.
-  absl::StatusOr<Suspects> JudgeIn(Snapshot& snapshot, Suspects few);
+  absl::StatusOr<Suspects> JudgeIn(Postgres& postgres, Snapshot& snapshot, Suspects few);
   // False: Fastpath has something newer than the snapshot.
   absl::StatusOr<bool> Repair(const FoundRow* row, const Position& position, Finding& finding);
   std::vector<Difference> Differences(const FoundRow* row, const client::BatchItem& item) const;
   // Returns those that still differ; with `last`, it tells them.
   absl::StatusOr<Suspects> LookBehind(Postgres& postgres, Suspects few, bool last);
+  absl::Status CheckTables(Postgres& postgres) const;
   absl::Status Pause(std::chrono::milliseconds pause) const;
 
   const VerifyJudgeOptions options_;
@@ -99,7 +111,8 @@ class VerifyJudge {
   const BindingPtr binding_;
   const RowReader& reader_;
   Tell tell_;
-  MappingRecord copy_;
+  MappingRecord& copy_;
+  bool gave_way_ = false;
   uint64_t undecided_ = 0;
 };
 

@@ -3,7 +3,9 @@
 #include <cstdio>
 #include <optional>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "partition/model/json.h"
 
 namespace fastpath::hybrid {
@@ -24,14 +26,6 @@ std::string ValueText(const std::optional<client::Value>& value, Dialect dialect
   return absl::StrCat(text.substr(0, end), "... (", text.size(), " bytes)");
 }
 
-std::string KeyText(const Mapping& mapping, const client::Key& key) {
-  std::string text =
-      absl::StrCat(mapping.key[0].attribute, "=", ValueText(key.partition, Dialect::kPlain));
-  if (!key.sort) return text;
-  return absl::StrCat(text, " ", mapping.key[1].attribute, "=",
-                      ValueText(key.sort, Dialect::kPlain));
-}
-
 // "1 row", "2 rows"
 std::string Count(uint64_t count, const char* noun) {
   return absl::StrCat(count, " ", noun, count == 1 ? "" : "s");
@@ -41,12 +35,26 @@ void Print(const std::string& line) { std::printf("%s\n", line.c_str()); }
 
 }  // namespace
 
+std::string KeyText(const Mapping& mapping, const Finding& finding) {
+  if (!finding.row.empty()) return absl::Utf8SafeCEscape(finding.row);
+  const client::Key& key = finding.item;
+  std::string text =
+      absl::StrCat(mapping.key[0].attribute, "=", ValueText(key.partition, Dialect::kPlain));
+  if (!key.sort) return text;
+  return absl::StrCat(text, " ", mapping.key[1].attribute, "=",
+                      ValueText(key.sort, Dialect::kPlain));
+}
+
 std::string TextOf(const Mapping& mapping, const Finding& finding, const Difference& difference) {
-  std::string text = absl::StrCat(mapping.name, " ", KeyText(mapping, finding.item));
+  std::string text = absl::StrCat(mapping.name, " ", KeyText(mapping, finding));
   if (difference.kind == Kind::kMissing) {
     text += ": the row has no item in Fastpath";
   } else if (difference.kind == Kind::kExtra) {
     text += ": the item's row is gone from PostgreSQL";
+  } else if (difference.kind == Kind::kUnfit) {
+    text += ": no item can hold the row, and it is not noted as set aside";
+  } else if (difference.kind == Kind::kShared) {
+    text += ": several rows have this key, and an item holds only one";
   } else {
     const Dialect dialect = difference.kind == Kind::kType ? Dialect::kTyped : Dialect::kPlain;
     absl::StrAppend(&text, " ", difference.attribute, ": PostgreSQL has ",
@@ -54,18 +62,23 @@ std::string TextOf(const Mapping& mapping, const Finding& finding, const Differe
                     ValueText(difference.fastpath, dialect));
   }
   if (finding.repaired) text += " (repaired)";
-  if (!finding.problem.empty()) absl::StrAppend(&text, " (not repaired: ", finding.problem, ")");
+  if (!finding.problem.empty())
+    absl::StrAppend(&text, " (not repaired: ",
+                    absl::StrReplaceAll(finding.problem, {{"\n", "\\n"}, {"\r", "\\r"}}), ")");
   return text;
 }
 
 std::string JsonOf(const Mapping& mapping, const Finding& finding, const Difference& difference) {
   JsonWriter json;
   json.BeginObject().Name("mapping").String(mapping.name).Name("key").BeginObject();
-  json.Name(mapping.key[0].attribute).Value(finding.item.partition, Dialect::kTyped);
+  if (finding.row.empty()) {
+    json.Name(mapping.key[0].attribute).Value(finding.item.partition, Dialect::kTyped);
+  }
   if (finding.item.sort) {
     json.Name(mapping.key[1].attribute).Value(*finding.item.sort, Dialect::kTyped);
   }
   json.EndObject().Name("kind").String(NameOf(difference.kind));
+  if (!finding.row.empty()) json.Name("row").String(finding.row);
   if (!difference.attribute.empty()) json.Name("attribute").String(difference.attribute);
   if (difference.postgres) json.Name("postgres").Value(*difference.postgres, Dialect::kTyped);
   if (difference.fastpath) json.Name("fastpath").Value(*difference.fastpath, Dialect::kTyped);
@@ -86,6 +99,9 @@ std::string TextOf(const VerifyTotals& totals) {
   if (totals.unfit > 0) {
     absl::StrAppend(&text, "; set aside, as no item can hold them: ", Count(totals.unfit, "row"));
   }
+  if (totals.set_aside > 0 && totals.set_aside != totals.unfit) {
+    absl::StrAppend(&text, "; noted as set aside: ", Count(totals.set_aside, "row"));
+  }
   if (totals.failed > 0) {
     absl::StrAppend(&text, "; not verified: ", Count(totals.failed, "mapping"));
   }
@@ -98,15 +114,14 @@ std::string JsonOf(const VerifyTotals& totals) {
   json.Name("rows").Number(totals.rows).Name("differences").Number(totals.differences);
   json.Name("repaired").Number(totals.repaired).Name("undecided").Number(totals.undecided);
   json.Name("unfit").Number(totals.unfit).Name("failed").Number(totals.failed);
+  json.Name("set_aside").Number(totals.set_aside);
   return json.EndObject().Take();
 }
 
 void VerifyReport::Tell(const Mapping& mapping, const Finding& finding) {
   for (const Difference& difference : finding.differences) {
     if (finding.repaired) ++repaired_;
-    const bool of_shape =
-        !difference.attribute.empty() && difference.kind != Difference::Kind::kStale;
-    if (of_shape && !finding.repaired) ++drifts_;
+    if (IsOfShape(difference) && !finding.repaired) ++drifts_;
     if (++differences_ > kLines && !json_) continue;
     Print(json_ ? JsonOf(mapping, finding, difference) : TextOf(mapping, finding, difference));
   }

@@ -26,8 +26,11 @@ struct VerifyTotals {
   uint64_t undecided = 0;  // Rows that changed at every look.
   uint64_t unfit = 0;      // Rows that no item can hold.
   uint64_t failed = 0;     // Mappings that could not be verified.
+  uint64_t set_aside = 0;  // Rows that have a note in the pair's table.
 };
 
+// The key of the item, or the name of a row that has none. It has no line break.
+std::string KeyText(const Mapping& mapping, const Finding& finding);
 std::string TextOf(const Mapping& mapping, const Finding& finding, const Difference& difference);
 std::string JsonOf(const Mapping& mapping, const Finding& finding, const Difference& difference);
 std::string TextOf(const VerifyTotals& totals);

@@ -1,41 +1,29 @@
 #include "client/hybrid/verify/rows.h"
 
-#include <cmath>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "partition/model/codec.h"
 
 namespace fastpath::hybrid {
 namespace {
-
-constexpr size_t kPageRows = 5000;        // Of one statement, and so of one snapshot.
-constexpr size_t kPieceBytes = 4u << 20;  // The last row may exceed it.
-constexpr uint64_t kHashes = 1u << 30;    // A sample has the keys whose hash is below a limit.
-constexpr int kVersionColumns = 3;
-
-// ("id", "line"), without brackets around a single one.
-template <class Each>
-std::string List(size_t size, Each each) {
-  std::string list;
-  for (size_t i = 0; i < size; ++i) absl::StrAppend(&list, i == 0 ? "" : ", ", each(i));
-  return size == 1 ? list : absl::StrCat("(", list, ")");
-}
-
-std::string Names(const Relation& relation, const std::vector<size_t>& columns) {
-  return List(columns.size(),
-              [&](size_t i) { return Postgres::QuoteName(relation.columns[columns[i]].name); });
-}
-
-std::string Values(const Postgres& postgres, const std::vector<std::string>& texts) {
-  return List(texts.size(), [&](size_t i) { return postgres.Quote(texts[i]); });
-}
 
 // PostgreSQL cannot read the text as a value of the column's type. So no row has it.
 bool IsNoValue(const absl::Status& status) { return SqlState(status).starts_with("22"); }
 
 }  // namespace
+
+std::string SqlColumns(const Relation& relation, const std::vector<size_t>& columns) {
+  return absl::StrJoin(columns, ", ", [&](std::string* out, size_t column) {
+    out->append(Postgres::QuoteName(relation.columns[column].name));
+  });
+}
+
+std::string SqlValues(const Postgres& postgres, const std::vector<std::string>& texts) {
+  return absl::StrJoin(texts, ", ", [&](std::string* out, const std::string& text) {
+    out->append(postgres.Quote(text));
+  });
+}
 
 // Also selects a version of the row: a change moves it, or gives it another xmin.
 std::string RowReader::Select() const {
@@ -69,6 +57,42 @@ absl::StatusOr<std::optional<FoundRow>> RowReader::Read(const Rows& rows, int ro
   return FoundRow{std::move(items->front()), std::move(columns), std::move(version), fits};
 }
 
+UnfitRow RowReader::Unfit(const Postgres& postgres, const Rows& rows, int row) const {
+  const BoundMapping& mapping = binding_->mapping;
+  RowChange change;
+  change.relation = relation().id;
+  change.now = RowOf(rows, row, kVersionColumns);
+  UnfitRow unfit;
+  unfit.name = mapping.RowNames(change).front();
+  unfit.reason = std::string(mapping.Projections(change, {}).status().message());
+  if (absl::StatusOr<client::Key> key = mapping.KeyOf(change.now); key.ok()) {
+    unfit.item = *std::move(key);
+  }
+  const auto version = [&](int column) { return postgres.Quote(rows.text(row, column)); };
+  if (relation().query.empty()) {
+    unfit.unchanged = absl::StrCat("tableoid = ", version(0), " AND ctid = ", version(1),
+                                   " AND xmin = ", version(2));
+    return unfit;
+  }
+  unfit.unchanged = absl::StrCat("pg_catalog.md5(result::text) = ", version(2));
+  for (const size_t column : keys_.columns()) {
+    const Datum& datum = change.now[column];
+    if (datum.kind != Datum::Kind::kText) continue;
+    absl::StrAppend(&unfit.unchanged, " AND ", SqlColumns(relation(), {column}), " = ",
+                    postgres.Quote(datum.text));
+  }
+  return unfit;
+}
+
+absl::StatusOr<bool> RowReader::IsUnchanged(Postgres& postgres, const UnfitRow& row) const {
+  const std::string table = QuotedTable(relation());
+  const absl::StatusOr<Rows> rows =
+      postgres.Query(absl::StrCat("SELECT FROM ", table, " WHERE ", row.unchanged, " LIMIT 1"),
+                     absl::StrCat("read a row of ", table));
+  if (!rows.ok()) return rows.status();
+  return rows->size() > 0;
+}
+
 absl::StatusOr<FoundRows> RowReader::Find(Postgres& postgres, std::vector<RowKey>& keys) const {
   FoundRows found;
   const absl::Status status = Find(postgres, std::span(keys), found);
@@ -80,14 +104,17 @@ absl::Status RowReader::Find(Postgres& postgres, std::span<RowKey> keys, FoundRo
   std::string wanted;
   for (const RowKey& key : keys) {
     if (key.columns.empty()) continue;
-    absl::StrAppend(&wanted, wanted.empty() ? "" : ", ", Values(postgres, key.columns));
+    absl::StrAppend(&wanted, wanted.empty() ? "(" : ", (", SqlValues(postgres, key.columns), ")");
   }
   if (wanted.empty()) return absl::OkStatus();
-  const absl::StatusOr<Rows> rows = postgres.Query(
-      absl::StrCat(Select(), " WHERE ", Names(relation(), keys_.columns()), " IN (", wanted, ")"),
-      absl::StrCat("read rows of ", QuotedTable(relation())));
+  const std::string sql = absl::StrCat(
+      Select(), " WHERE (", SqlColumns(relation(), keys_.columns()), ") IN (", wanted, ")");
+  const std::string trying = absl::StrCat("read rows of ", QuotedTable(relation()));
+  const absl::StatusOr<Rows> rows = postgres.Query(sql, trying);
   if (IsNoValue(rows.status())) {
     if (keys.size() == 1) {
+      // The error may also come from a row that exists, such as a division by zero in a query.
+      if (!IsNoValue(postgres.Query(sql + " LIMIT 0", trying).status())) return rows.status();
       keys[0].columns.clear();
       return absl::OkStatus();
     }
@@ -102,69 +129,11 @@ absl::Status RowReader::Find(Postgres& postgres, std::span<RowKey> keys, FoundRo
     if (!*row) continue;
     std::string key = KeyBytes((*row)->item.key);
     const auto [place, first] = found.emplace(std::move(key), **std::move(row));
-    if (!first) place->second.fits = false;
+    if (first) continue;
+    place->second.fits = false;
+    place->second.shared = true;
   }
   return absl::OkStatus();
-}
-
-// ------------------------------------------------------------------------ pages
-
-std::string RowPages::Where() const {
-  std::string where;
-  if (sample_.part < 1) {
-    absl::StrAppend(&where, " WHERE pg_catalog.hashtextextended(ROW(",
-                    Names(reader_.relation(), reader_.keys().columns()), ")::text, ",
-                    static_cast<int64_t>(sample_.seed >> 1), ") & ", kHashes - 1, " < ",
-                    std::llround(sample_.part * kHashes));
-  }
-  if (last_.empty()) return where;
-  return absl::StrCat(where, where.empty() ? " WHERE " : " AND ",
-                      Names(table_.relation, table_.key), " > ", Values(postgres_, last_));
-}
-
-std::string RowPages::Order() const {
-  if (table_.key.empty()) return "";  // All in one statement.
-  std::string names;
-  for (const size_t column : table_.key) {
-    absl::StrAppend(&names, names.empty() ? "" : ", ",
-                    Postgres::QuoteName(table_.relation.columns[column].name));
-  }
-  return absl::StrCat(" ORDER BY ", names, " LIMIT ", kPageRows);
-}
-
-absl::Status RowPages::BeginPage() {
-  in_page_ = true;
-  page_rows_ = 0;
-  return postgres_.BeginRows(absl::StrCat(reader_.Select(), Where(), Order()),
-                             absl::StrCat("read the rows of ", QuotedTable(table_.relation)));
-}
-
-absl::StatusOr<std::vector<FoundRow>> RowPages::Next() {
-  std::vector<FoundRow> piece;
-  size_t bytes = 0;
-  while (!done_ && piece.size() < kPieceRows && bytes < kPieceBytes) {
-    if (!in_page_) {
-      if (absl::Status status = BeginPage(); !status.ok()) return status;
-    }
-    const absl::StatusOr<std::optional<Rows>> rows = postgres_.NextRow();
-    if (!rows.ok()) return rows.status();
-    if (!*rows) {
-      in_page_ = false;
-      done_ = table_.key.empty() || page_rows_ < kPageRows;
-      continue;
-    }
-    ++page_rows_;
-    last_.clear();
-    for (const size_t column : table_.key) {
-      last_.emplace_back((*rows)->text(0, kVersionColumns + static_cast<int>(column)));
-    }
-    absl::StatusOr<std::optional<FoundRow>> row = reader_.Read(**rows, 0);
-    if (!row.ok()) return row.status();
-    if (!*row) continue;
-    bytes += model::ItemSizeBytes((*row)->item.values);
-    piece.push_back(**std::move(row));
-  }
-  return piece;
 }
 
 }  // namespace fastpath::hybrid

@@ -13,7 +13,6 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "client/hybrid/postgres/catalog.h"
 #include "client/hybrid/postgres/postgres.h"
 #include "client/hybrid/projector/binding.h"
 #include "client/hybrid/verify/key.h"
@@ -26,11 +25,22 @@ struct FoundRow {
   std::string version;               // Every change of the row changes it.
   // False: only the key of `item` counts. No item can hold the row, or several rows share it.
   bool fits = true;
+  bool shared = false;  // Several rows have this key.
 };
 using FoundRows = absl::flat_hash_map<std::string, FoundRow>;  // By KeyBytes.
 
+// A row that no item can hold.
+struct UnfitRow {
+  std::string name;                 // As its note has it.
+  std::optional<client::Key> item;  // Nothing: it cannot even have a key.
+  std::string reason;
+  std::string unchanged;  // A condition in SQL that finds the row until it changes.
+};
+
 class RowReader {
  public:
+  static constexpr int kVersionColumns = 3;  // Select has them before the relation's columns.
+
   RowReader(BindingPtr binding, const KeyReader& keys)
       : binding_(std::move(binding)), keys_(keys) {}
 
@@ -40,6 +50,9 @@ class RowReader {
   // The beginning of a query; and a row of its result. Nothing: the row cannot even have a key.
   std::string Select() const;
   absl::StatusOr<std::optional<FoundRow>> Read(const Rows& rows, int row) const;
+  // Describes a row for which Read gave nothing, or one that does not fit.
+  UnfitRow Unfit(const Postgres& postgres, const Rows& rows, int row) const;
+  absl::StatusOr<bool> IsUnchanged(Postgres& postgres, const UnfitRow& row) const;
 
   // Returns the existing rows of the keys. If PostgreSQL cannot read a key's texts, such as a
   // number that is too large, clears its `columns`, so that it is not asked for again: inside a
@@ -53,36 +66,8 @@ class RowReader {
   const KeyReader& keys_;
 };
 
-// Chooses keys by their hash: `part` of them, and different ones for each `seed`.
-struct Sample {
-  double part = 1;
-  uint64_t seed = 0;
-};
-
-// Reads all rows of a table in the order of its key, in pieces that fit into memory.
-class RowPages {
- public:
-  static constexpr size_t kPieceRows = 100;
-
-  RowPages(Postgres& postgres, SourceTable table, const RowReader& reader, Sample sample)
-      : postgres_(postgres), table_(std::move(table)), reader_(reader), sample_(sample) {}
-
-  // Returns at most kPieceRows. None: the table has ended.
-  absl::StatusOr<std::vector<FoundRow>> Next();
-
- private:
-  absl::Status BeginPage();
-  std::string Where() const;
-  std::string Order() const;
-
-  Postgres& postgres_;
-  const SourceTable table_;
-  const RowReader& reader_;
-  const Sample sample_;
-  std::vector<std::string> last_;  // The key of the latest row.
-  size_t page_rows_ = 0;
-  bool in_page_ = false;
-  bool done_ = false;
-};
+// Lists for SQL, without brackets: `"id", "line"` and `'7', '2'`.
+std::string SqlColumns(const Relation& relation, const std::vector<size_t>& columns);
+std::string SqlValues(const Postgres& postgres, const std::vector<std::string>& texts);
 
 }  // namespace fastpath::hybrid

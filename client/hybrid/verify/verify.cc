@@ -8,18 +8,26 @@
 #include <thread>
 #include <utility>
 
+#include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/join/source.h"
 #include "client/hybrid/postgres/catalog.h"
 #include "client/hybrid/postgres/times.h"
-#include "client/pages.h"
+#include "client/hybrid/verify/items.h"
+#include "client/hybrid/verify/view.h"
+#include "partition/model/codec.h"
+#include "partition/model/key.h"
 
 namespace fastpath::hybrid {
 namespace {
 
 constexpr size_t kManySuspects = 1000;
 constexpr double kSegmentLimit = 1'000'000;  // Of a scan.
+constexpr size_t kPieceBytes = 4u << 20;     // The last row may exceed it.
+constexpr size_t kToldKeysLimit = 100'000;
+constexpr int kFruitlessAttemptsLimit = 20;
+constexpr std::chrono::milliseconds kSlowRead{20};  // For a hundred rows.
 
 absl::StatusOr<BindingPtr> BindTable(Postgres& postgres, const Mapping& mapping,
                                      const SourceTable& table) {
@@ -48,59 +56,194 @@ std::vector<RowKey> RowKeysOf(const RowReader& reader, const std::vector<client:
   return keys;
 }
 
+// Saved keys and places mean the same as long as this text is the same.
+std::string OrderOf(const SourceTable& table, const KeyReader& keys, const TableView& view) {
+  std::string order = absl::StrCat(table.relation.id, table.key.empty() ? view.files : "");
+  for (const std::vector<size_t>* columns : {&table.key, &keys.columns()}) {
+    for (const size_t place : *columns) {
+      const Column& column = table.relation.columns[place];
+      absl::StrAppend(&order, " ", column.name, " ", column.type);
+    }
+    order += ";";
+  }
+  return absl::StrCat(model::XxHash64(order, 0));
+}
+
+struct RowPiece {
+  std::vector<FoundRow> rows;
+  std::vector<UnfitRow> unfit;
+
+  size_t size() const { return rows.size() + unfit.size(); }
+};
+
+// Reads as many rows as one request for items takes, or up to the end of the page.
+absl::StatusOr<RowPiece> ReadPiece(const Postgres& postgres, TablePages& pages,
+                                   const RowReader& reader) {
+  RowPiece piece;
+  size_t bytes = 0;
+  while (piece.size() < client::kBatchGetLimit && bytes < kPieceBytes) {
+    const absl::StatusOr<std::optional<Rows>> next = pages.Next();
+    if (!next.ok()) return next.status();
+    if (!*next) break;
+    absl::StatusOr<std::optional<FoundRow>> row = reader.Read(**next, 0);
+    if (!row.ok()) return row.status();
+    if (*row && (*row)->fits) {
+      bytes += model::ItemSizeBytes((*row)->item.values);
+      piece.rows.push_back(**std::move(row));
+    } else {
+      piece.unfit.push_back(reader.Unfit(postgres, **next, 0));
+    }
+  }
+  return piece;
+}
+
 }  // namespace
 
-absl::Status Verifier::WithWork(const Mapping& mapping, Tell tell, VerifyTotals& totals,
-                                absl::FunctionRef<absl::Status(Work&)> compare) {
+struct Verifier::Pass {
+  const Mapping& mapping;
+  Tell tell;
+  VerifyTotals& totals;
+  bool repair = false;
+  bool at_rest = false;  // Every difference is told at once.
+  Clock::time_point until = Clock::time_point::max();
+  MappingRecord copy = {};
+  VerifyPlace place = {};
+  // Both lie before `place`, and are not judged yet.
+  std::vector<RowKey> suspects = {};
+  std::vector<UnfitRow> unfit = {};
+  absl::flat_hash_set<uint64_t> told = {};  // Hashes of keys.
+  uint64_t unfit_rows = 0;
+  uint64_t seen = 0;  // Rows and items.
+  Clock::time_point begun = Clock::now();
+  Clock::duration slow = {};
+
+  // A second attempt may judge a key again, and a shared key is found through each of its rows.
+  void TellOnce(const Finding& finding) {
+    if (told.insert(model::XxHash64(KeyBytes(finding.item), 0)).second) tell(finding);
+  }
+  void NoteRead(Clock::time_point asked) {
+    if (const auto took = Clock::now() - asked; took > kSlowRead) slow += took;
+  }
+  // Every pass makes some progress, however long it took to begin.
+  bool over() const { return seen > 0 && Clock::now() >= until; }
+};
+
+struct Verifier::Work {
+  Pass& pass;
+  const TableView& view;
+  const SourceTable& table;
+  const BoundMapping& mapping;
+  const RowReader& reader;
+  VerifyJudge& judge;
+  ItemOrigin origin;
+};
+
+absl::Status Verifier::Connect() {
+  if (links_ != nullptr) return absl::OkStatus();
   absl::StatusOr<Postgres> rows = Postgres::Connect(options_.postgres);
   if (!rows.ok()) return rows.status();
   absl::StatusOr<Postgres> looks = Postgres::Connect(options_.postgres);
   if (!looks.ok()) return looks.status();
-  if (absl::Status status = NotePosition(*rows, totals); !status.ok()) return status;
-  absl::StatusOr<MappingSource> source = ReadSource(*rows, mapping);
-  if (!source.ok()) return source.status();
   if (absl::Status status = ReadInOrder(*rows); !status.ok()) return status;
-  const absl::StatusOr<BindingPtr> binding = BindTable(*rows, mapping, source->rows);
-  if (!binding.ok()) return binding.status();
+  links_ = std::make_unique<Links>(options_.postgres, *std::move(rows), *std::move(looks));
+  return absl::OkStatus();
+}
+
+absl::Status Verifier::Attempt(Pass& pass, Comparison compare, bool& again) {
+  Postgres& looks = links_->looks;
+  if (absl::Status status = NotePosition(looks, pass.totals); !status.ok()) return status;
+  const absl::StatusOr<TableView> view = ReadView(looks, pass.mapping);
+  if (!view.ok()) return view.status();
+  const auto failed = [&](absl::Status status) {
+    const bool connected = absl::IsFailedPrecondition(status) || absl::IsDataLoss(status);
+    again |= absl::IsAborted(connected ? CheckView(looks, pass.mapping, *view) : status);
+    return status;
+  };
+  const absl::StatusOr<MappingSource> source = ReadSource(looks, pass.mapping);
+  if (!source.ok()) return failed(source.status());
+  const absl::StatusOr<BindingPtr> binding = BindTable(looks, pass.mapping, source->rows);
+  if (!binding.ok()) return failed(binding.status());
   const KeyReader keys(*binding);
+  if (std::string order = OrderOf(source->rows, keys, *view); order != pass.place.order) {
+    pass.place = {.order = std::move(order)};
+    pass.suspects.clear();
+    pass.unfit.clear();
+    pass.unfit_rows = 0;
+  }
   const RowReader reader(*binding, keys);
-  VerifyJudge judge({options_.postgres, options_.repair}, client_, records_, *binding, reader,
-                    tell);
-  ItemOrigin origin(client_, *binding);
-  Work work{*std::move(rows),
-            *std::move(looks),
-            std::move(source->rows),
-            *binding,
-            &reader,
-            &judge,
-            &origin,
-            {}};
-  absl::Status status = compare(work);
-  totals.undecided += judge.undecided();
-  return status;
+  VerifyJudge judge({options_.postgres, pass.repair, *view}, client_, records_, *binding, reader,
+                    pass.copy, [&pass](const Finding& finding) { pass.TellOnce(finding); });
+  Work work{pass, *view, source->rows, (*binding)->mapping, reader, judge, {client_, *binding}};
+  const absl::Status status = compare(work);
+  pass.totals.undecided += judge.undecided();
+  again = judge.gave_way();
+  return status.ok() ? status : failed(status);
+}
+
+absl::Status Verifier::Persist(Pass& pass, Comparison compare) {
+  for (int fruitless = 1;; ++fruitless) {
+    if (absl::Status status = Connect(); !status.ok()) return status;
+    const uint64_t seen = pass.seen;
+    const std::string order = pass.place.order;
+    bool again = false;
+    absl::Status status = Attempt(pass, compare, again);
+    if (status.ok()) return status;
+    again |= links_->rows_way.gave_way() || links_->looks_way.gave_way();
+    Disconnect();
+    if (!again || absl::IsCancelled(status)) return status;
+    if (pass.seen > seen && pass.place.order == order) fruitless = 0;
+    if (fruitless == kFruitlessAttemptsLimit) {
+      return absl::UnavailableError(
+          absl::StrCat("the tables of mapping ", pass.mapping.name,
+                       " are locked or altered again and again: verify it later"));
+    }
+    std::this_thread::sleep_for(kSlice);
+  }
+}
+
+absl::Status Verifier::CompareAll(Work& work) {
+  absl::Status status = work.pass.at_rest ? absl::OkStatus() : work.judge.CheckCopy();
+  if (status.ok()) status = SettleSome(work, 1);  // Those of an earlier attempt.
+  if (status.ok() && !work.pass.place.rows_done) status = CompareRows(work);
+  if (status.ok() && work.pass.place.rows_done) status = CompareItems(work);
+  return status.ok() ? SettleSome(work, 1) : status;
 }
 
 absl::Status Verifier::Run(const Mapping& mapping, VerifyReport& report, VerifyTotals& totals) {
   const auto tell = [&](const Finding& finding) { report.Tell(mapping, finding); };
-  return WithWork(mapping, tell, totals, [&](Work& work) {
-    const uint64_t others = report.left();
-    const uint64_t drifts = report.drifts();
-    absl::Status status = work.judge->CheckCopy();
-    if (status.ok()) status = CompareRows(work, totals);
-    if (status.ok()) status = CompareItems(work);
-    if (status.ok()) status = SettleSome(work, 1);
-    return status.ok()
-               ? Note(mapping, work.judge->copy(), report.left() - others, report.drifts() > drifts)
-               : status;
-  });
+  const uint64_t others = report.left();
+  const uint64_t drifts = report.drifts();
+  Pass pass{.mapping = mapping, .tell = tell, .totals = totals, .repair = options_.repair};
+  const absl::Status status = Persist(pass, [&](Work& work) { return CompareAll(work); });
+  totals.rows += pass.place.rows;
+  totals.unfit += pass.unfit_rows;
+  if (!status.ok()) return status;
+  return Note(mapping, pass.copy, report.left() - others, report.drifts() > drifts);
+}
+
+absl::Status Verifier::RunTurn(const Mapping& mapping, VerifyTurn& turn, Tell tell) {
+  VerifyTotals totals;
+  Pass pass{.mapping = mapping,
+            .tell = tell,
+            .totals = totals,
+            .repair = turn.repair,
+            .until = Clock::now() + turn.length,
+            .copy = turn.copy,
+            .place = turn.place};
+  absl::Status status = Persist(pass, [&](Work& work) { return CompareAll(work); });
+  turn.slow = pass.slow;
+  if (status.ok()) turn.place = std::move(pass.place);
+  return status;
 }
 
 absl::Status Verifier::RunKeys(const Mapping& mapping, const std::vector<client::Item>& keys,
                                Tell tell, VerifyTotals& totals) {
-  return WithWork(mapping, tell, totals, [&](Work& work) {
-    work.suspects = RowKeysOf(*work.reader, keys);
-    totals.rows += work.suspects.size();
-    const absl::Status status = work.judge->CheckCopy();
+  const uint64_t before = totals.rows;
+  Pass pass{.mapping = mapping, .tell = tell, .totals = totals, .repair = options_.repair};
+  return Persist(pass, [&](Work& work) {
+    pass.suspects = RowKeysOf(work.reader, keys);
+    totals.rows = before + pass.suspects.size();
+    const absl::Status status = work.judge.CheckCopy();
     return status.ok() ? SettleSome(work, 1) : status;
   });
 }
@@ -108,19 +251,22 @@ absl::Status Verifier::RunKeys(const Mapping& mapping, const std::vector<client:
 absl::Status Verifier::RunKeysBehind(Mapping mapping, const std::vector<client::Item>& keys,
                                      Tell tell, VerifyTotals& totals) {
   mapping.exists.clear();  // Programs that write items need not set the mark.
-  return WithWork(mapping, tell, totals, [&](Work& work) {
-    std::vector<RowKey> known = RowKeysOf(*work.reader, keys);
-    totals.rows += known.size();
-    return work.judge->SettleBehind(work.looks, std::move(known));
+  const VerifyTotals before = totals;
+  Pass pass{.mapping = mapping, .tell = tell, .totals = totals};
+  return Persist(pass, [&](Work& work) {
+    std::vector<RowKey> known = RowKeysOf(work.reader, keys);
+    totals.rows = before.rows + known.size();
+    totals.undecided = before.undecided;
+    return work.judge.SettleBehind(links_->looks, std::move(known));
   });
 }
 
 absl::Status Verifier::RunAtRest(const Mapping& mapping, Tell tell, VerifyTotals& totals) {
-  return WithWork(mapping, tell, totals, [&](Work& work) {
-    work.at_rest = &tell;
-    const absl::Status status = CompareRows(work, totals);
-    return status.ok() ? CompareItems(work) : status;
-  });
+  Pass pass{.mapping = mapping, .tell = tell, .totals = totals, .at_rest = true};
+  absl::Status status = Persist(pass, [&](Work& work) { return CompareAll(work); });
+  totals.rows += pass.place.rows;
+  totals.unfit += pass.unfit_rows;
+  return status;
 }
 
 absl::Status Verifier::Note(const Mapping& mapping, const MappingRecord& copy, uint64_t differences,
@@ -136,15 +282,36 @@ absl::Status Verifier::Note(const Mapping& mapping, const MappingRecord& copy, u
 }
 
 absl::Status Verifier::SettleSome(Work& work, size_t many) {
-  if (work.suspects.size() < many) return absl::OkStatus();
-  return work.judge->Settle(work.looks, std::exchange(work.suspects, {}));
+  Pass& pass = work.pass;
+  if (pass.suspects.size() + pass.unfit.size() < many) return absl::OkStatus();
+  absl::Status status = work.judge.Settle(links_->looks, pass.suspects);
+  if (!status.ok()) return status;
+  pass.suspects.clear();
+  status = work.judge.SettleUnfit(links_->looks, pass.unfit);
+  if (!status.ok()) return status;
+  pass.unfit.clear();
+  if (pass.told.size() > kToldKeysLimit) pass.told.clear();
+  return status;
 }
 
-absl::Status Verifier::Throttle(const Work& work) const {
+absl::Status Verifier::TellAtRest(Work& work, const std::vector<Finding>& findings) {
+  if (findings.empty()) return absl::OkStatus();
+  absl::Status status = CheckView(links_->looks, work.pass.mapping, work.view);
+  if (!status.ok()) return status;
+  if (work.pass.told.size() > kToldKeysLimit) work.pass.told.clear();
+  for (const Finding& finding : findings) work.pass.TellOnce(finding);
+  return status;
+}
+
+size_t Verifier::PageSize(size_t limit) const {
+  return options_.rows_per_second == 0 ? limit : std::min<size_t>(limit, options_.rows_per_second);
+}
+
+absl::Status Verifier::Throttle(const Pass& pass) const {
   const auto stopped = [&] { return options_.postgres.stop != nullptr && *options_.postgres.stop; };
   const uint64_t rate = options_.rows_per_second;
   const auto due =
-      work.begun + std::chrono::microseconds(rate == 0 ? 0 : 1'000'000 * work.seen / rate);
+      pass.begun + std::chrono::microseconds(rate == 0 ? 0 : 1'000'000 * pass.seen / rate);
   while (!stopped() && Clock::now() < due) {
     std::this_thread::sleep_for(std::min<Clock::duration>(kSlice, due - Clock::now()));
   }
@@ -153,90 +320,113 @@ absl::Status Verifier::Throttle(const Work& work) const {
 
 // ------------------------------------------------------------- from rows to items
 
-absl::Status Verifier::CompareRows(Work& work, VerifyTotals& totals) {
-  RowPages pages(work.rows, work.table, *work.reader, options_.sample);
-  while (true) {
-    absl::StatusOr<std::vector<FoundRow>> piece = pages.Next();
+absl::Status Verifier::CompareRows(Work& work) {
+  Pass& pass = work.pass;
+  TablePages pages(links_->rows, work.table, work.reader, pass.place.last, options_.sample,
+                   PageSize(TablePages::kPageRows));
+  while (!pages.done() && (pages.in_page() || !pass.over())) {
+    const auto asked = Clock::now();
+    absl::StatusOr<RowPiece> piece = ReadPiece(links_->rows, pages, work.reader);
     if (!piece.ok()) return piece.status();
-    if (piece->empty()) return absl::OkStatus();
-    totals.rows += piece->size();
-    work.seen += piece->size();
-    totals.unfit +=
-        static_cast<uint64_t>(std::erase_if(*piece, [](const FoundRow& row) { return !row.fits; }));
-    absl::Status status = ComparePiece(work, *std::move(piece));
-    if (status.ok()) status = SettleSome(work, kManySuspects);
-    if (status.ok()) status = Throttle(work);
+    pass.NoteRead(asked);
+    const size_t size = piece->size();
+    absl::Status status = ComparePiece(work, std::move(piece->rows));
+    if (!status.ok()) return status;
+    pass.unfit_rows += piece->unfit.size();
+    if (!pass.at_rest)
+      std::move(piece->unfit.begin(), piece->unfit.end(), std::back_inserter(pass.unfit));
+    pass.seen += size;
+    pass.place.rows += size;
+    pass.place.last = pages.last();
+    pass.place.rows_done = pages.done();
+    status = SettleSome(work, kManySuspects);
+    if (status.ok()) status = Throttle(pass);
     if (!status.ok()) return status;
   }
+  return absl::OkStatus();
 }
 
 absl::Status Verifier::ComparePiece(Work& work, std::vector<FoundRow> rows) {
   // In a table without a unique key, several rows may share an item, which is read once.
-  absl::flat_hash_set<std::string> seen;
-  std::erase_if(rows,
-                [&](const FoundRow& row) { return !seen.insert(KeyBytes(row.item.key)).second; });
+  absl::flat_hash_map<std::string, size_t> places;
   std::vector<RowKey> keys;
-  for (FoundRow& row : rows) keys.push_back({row.item.key, std::move(row.columns)});
-  if (keys.empty()) return absl::OkStatus();
+  for (const FoundRow& row : rows) {
+    if (places.emplace(KeyBytes(row.item.key), keys.size()).second)
+      keys.push_back({row.item.key, {}});
+  }
   const auto items = ReadItems(client_, keys);
   if (!items.ok()) return items.status();
-  const BoundMapping& mapping = work.binding->mapping;
-  for (size_t i = 0; i < rows.size(); ++i) {
-    const std::optional<client::Item>& item = (*items)[i].item;
-    std::vector<Difference> differences =
-        Compare(mapping.mapping(), mapping.owned(), &rows[i].item, item ? &*item : nullptr, NowS());
+  std::vector<Finding> findings;
+  for (FoundRow& row : rows) {
+    const std::optional<client::Item>& item = (*items)[places[KeyBytes(row.item.key)]].item;
+    std::vector<Difference> differences = Compare(work.mapping.mapping(), work.mapping.owned(),
+                                                  &row.item, item ? &*item : nullptr, NowS());
     if (differences.empty()) continue;
-    if (work.at_rest != nullptr) {
-      (*work.at_rest)({keys[i].item, std::move(differences)});
+    if (work.pass.at_rest) {
+      findings.push_back({row.item.key, std::move(differences)});
     } else {
-      work.suspects.push_back(std::move(keys[i]));
+      work.pass.suspects.push_back({row.item.key, std::move(row.columns)});
     }
   }
-  return absl::OkStatus();
+  return TellAtRest(work, findings);
 }
 
 // ------------------------------------------------------------- from items to rows
 
 absl::Status Verifier::CompareItems(Work& work) {
-  const BoundMapping& mapping = work.binding->mapping;
+  Pass& pass = work.pass;
   const auto segments =
       static_cast<uint32_t>(std::clamp(std::round(1 / options_.sample.part), 1.0, kSegmentLimit));
-  const auto segment = static_cast<uint32_t>(options_.sample.seed % segments);
-  client::Pages pages(client_, mapping.mapping().into,
-                      client::ScanOptions().Segment(segment, segments));
-  while (!pages.done()) {
-    const client::Result<client::Page> page = pages.Next().Wait();
-    if (!page.ok()) return ToStatus(page.failure(), absl::StrCat("scan ", mapping.mapping().into));
+  client::ScanOptions scan;
+  scan.Segment(static_cast<uint32_t>(options_.sample.seed % segments), segments)
+      .Limit(static_cast<uint32_t>(PageSize(client::kBatchGetLimit)));
+  while (!pass.place.done && !pass.over()) {
+    client::Result<client::Page> page =
+        client_.Scan(pass.mapping.into, scan.StartAfter(pass.place.last_item)).Wait();
+    if (!page.ok()) return ToStatus(page.failure(), absl::StrCat("scan ", pass.mapping.into));
     std::vector<RowKey> keys;
     for (const client::Item& item : page->items) {
-      if (!HasPartOfRow(mapping.mapping(), mapping.owned(), item)) continue;
-      std::optional<RowKey> key = work.reader->keys().Read(item);
-      if (key) keys.push_back(*std::move(key));
-      if (keys.size() < client::kBatchGetLimit) continue;
-      absl::Status status = AddWithoutRow(work, std::exchange(keys, {}));
-      if (!status.ok()) return status;
+      if (!HasPartOfRow(pass.mapping, work.mapping.owned(), item)) continue;
+      if (std::optional<RowKey> key = work.reader.keys().Read(item))
+        keys.push_back(*std::move(key));
     }
-    work.seen += page->items.size();
     absl::Status status = AddWithoutRow(work, std::move(keys));
-    if (status.ok()) status = SettleSome(work, kManySuspects);
-    if (status.ok()) status = Throttle(work);
+    if (!status.ok()) return status;
+    pass.seen += page->items.size();
+    pass.place.last_item = page->last_key;
+    pass.place.done = !page->last_key;
+    status = SettleSome(work, kManySuspects);
+    if (status.ok()) status = Throttle(pass);
     if (!status.ok()) return status;
   }
   return absl::OkStatus();
 }
 
 absl::Status Verifier::AddWithoutRow(Work& work, std::vector<RowKey> keys) {
-  const absl::StatusOr<FoundRows> rows = work.reader->Find(work.looks, keys);
+  const auto asked = Clock::now();
+  const absl::StatusOr<FoundRows> rows = work.reader.Find(links_->looks, keys);
   if (!rows.ok()) return rows.status();
-  std::erase_if(keys, [&](const RowKey& key) { return rows->contains(KeyBytes(key.item)); });
-  if (work.at_rest != nullptr) {
-    const Difference extra{Difference::Kind::kExtra};
-    for (const RowKey& key : keys) (*work.at_rest)({key.item, {extra}});
-    return absl::OkStatus();
+  work.pass.NoteRead(asked);
+  std::vector<RowKey> shared;
+  std::vector<RowKey> gone;
+  for (RowKey& key : keys) {
+    const auto row = rows->find(KeyBytes(key.item));
+    if (row == rows->end()) {
+      gone.push_back(std::move(key));
+    } else if (row->second.shared) {
+      shared.push_back(std::move(key));
+    }
   }
-  absl::StatusOr<std::vector<RowKey>> written = work.origin->Written(std::move(keys));
+  if (work.pass.at_rest) {
+    std::vector<Finding> findings;
+    for (const RowKey& key : gone) findings.push_back({key.item, {{Difference::Kind::kExtra}}});
+    for (const RowKey& key : shared) findings.push_back({key.item, {{Difference::Kind::kShared}}});
+    return TellAtRest(work, findings);
+  }
+  absl::StatusOr<std::vector<RowKey>> written = work.origin.Written(std::move(gone));
   if (!written.ok()) return written.status();
-  std::move(written->begin(), written->end(), std::back_inserter(work.suspects));
+  std::move(written->begin(), written->end(), std::back_inserter(work.pass.suspects));
+  std::move(shared.begin(), shared.end(), std::back_inserter(work.pass.suspects));
   return absl::OkStatus();
 }
 

@@ -4,23 +4,30 @@
 //
 // Memory is bounded: a hundred rows and items at a time, and a thousand keys to be judged.
 //
+// It gives way to sessions that wait for it (postgres/give_way.h). After that, and after a change
+// of the tables (view.h), it binds the mapping again and goes on where it was.
+//
 // Threads: one. Ownership: client and records outlive it.
 #pragma once
 
 #include <chrono>
 #include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "client/client.h"
 #include "client/hybrid/mapping/pair_config.h"
+#include "client/hybrid/postgres/give_way.h"
 #include "client/hybrid/postgres/postgres.h"
 #include "client/hybrid/projector/records.h"
-#include "client/hybrid/verify/items.h"
 #include "client/hybrid/verify/judge.h"
+#include "client/hybrid/verify/pages.h"
 #include "client/hybrid/verify/report.h"
-#include "client/hybrid/verify/rows.h"
 
 namespace fastpath::hybrid {
 
@@ -29,6 +36,26 @@ struct VerifyOptions {
   Sample sample;
   bool repair = false;
   uint64_t rows_per_second = 0;  // 0: no limit.
+};
+
+// How far a comparison has come. It reads the rows first, and then the items.
+struct VerifyPlace {
+  std::string order;              // Names the order of the rows. With another one it begins anew.
+  std::vector<std::string> last;  // As TablePages::last.
+  bool rows_done = false;
+  std::optional<client::Key> last_item;
+  bool done = false;
+  uint64_t rows = 0;  // Read so far.
+};
+
+// A part of a comparison, for a caller that takes turns between mappings.
+struct VerifyTurn {
+  MappingRecord copy;  // The turn fails if another copy has begun.
+  VerifyPlace place;   // After a turn without an error, everything before it is judged.
+  bool repair = false;
+  std::chrono::milliseconds length{};  // After this time it begins no other page.
+  // A result: the time of reads that PostgreSQL answered slowly, for example without an index.
+  std::chrono::steady_clock::duration slow{};
 };
 
 class Verifier {
@@ -53,42 +80,52 @@ class Verifier {
   // Compares everything while neither store changes. It needs no daemon, and also reports items
   // that the mapping never wrote.
   absl::Status RunAtRest(const Mapping& mapping, Tell tell, VerifyTotals& totals);
+  // Goes on from `turn.place`, and saves nothing. The connections stay open for the next turn.
+  absl::Status RunTurn(const Mapping& mapping, VerifyTurn& turn, Tell tell);
+  void Disconnect() { links_.reset(); }
 
  private:
   using Clock = std::chrono::steady_clock;
-  // The state of one run.
-  struct Work {
+  struct Links {
+    Links(const PostgresOptions& options, Postgres for_rows, Postgres for_looks)
+        : rows(std::move(for_rows)),
+          looks(std::move(for_looks)),
+          rows_way(options, rows),
+          looks_way(options, looks) {}
+
     Postgres rows;
     Postgres looks;  // For other queries while `rows` returns rows.
-    SourceTable table;
-    BindingPtr binding;
-    const RowReader* reader = nullptr;
-    VerifyJudge* judge = nullptr;
-    ItemOrigin* origin = nullptr;
-    std::vector<RowKey> suspects;
-    uint64_t seen = 0;  // Rows and items.
-    Clock::time_point begun = Clock::now();
-    const Tell* at_rest = nullptr;  // If set, it gets every difference at once.
+    const GiveWay rows_way;
+    const GiveWay looks_way;
   };
+  struct Pass;  // The state of one call.
+  struct Work;  // The state of one attempt, with one binding.
+  using Comparison = absl::FunctionRef<absl::Status(Work&)>;
 
-  // Connects, binds the mapping, and calls `compare`.
-  absl::Status WithWork(const Mapping& mapping, Tell tell, VerifyTotals& totals,
-                        absl::FunctionRef<absl::Status(Work&)> compare);
-  absl::Status CompareRows(Work& work, VerifyTotals& totals);
+  // Calls `compare`, and calls it again each time that it gave way or the tables changed.
+  absl::Status Persist(Pass& pass, Comparison compare);
+  absl::Status Attempt(Pass& pass, Comparison compare, bool& again);
+  absl::Status Connect();
+  absl::Status CompareAll(Work& work);
+  absl::Status CompareRows(Work& work);
   absl::Status ComparePiece(Work& work, std::vector<FoundRow> rows);
   absl::Status CompareItems(Work& work);
-  // Adds those of the keys to the suspects that have an item, but no row now.
+  // Adds those of the items' keys to the suspects that have no row now, or several.
   absl::Status AddWithoutRow(Work& work, std::vector<RowKey> keys);
+  absl::Status TellAtRest(Work& work, const std::vector<Finding>& findings);
   // Saves the result for the metrics. A sample without differences does not clear earlier ones.
   absl::Status Note(const Mapping& mapping, const MappingRecord& copy, uint64_t differences,
                     bool drifted);
   // Judges the suspects if there are at least `many`.
   absl::Status SettleSome(Work& work, size_t many);
-  absl::Status Throttle(const Work& work) const;
+  // The size of a page: at most `limit`, and what the rate allows in a second.
+  size_t PageSize(size_t limit) const;
+  absl::Status Throttle(const Pass& pass) const;
 
   const VerifyOptions options_;
   client::Client& client_;
   Records& records_;
+  std::unique_ptr<Links> links_;
 };
 
 }  // namespace fastpath::hybrid

@@ -15,7 +15,7 @@ fastpath_test_level(hybrid_write_rows 0)
 
 if(TARGET fastpathd AND TARGET fastpath)
   foreach(suite pair failures first_day verify joins modes write_behind write_behind_kills
-                reports silence set_aside seeds)
+                reports silence set_aside seeds verify_rounds give_way)
     add_test(NAME hybrid_${suite} COMMAND ${FASTPATH_DEBIAN_PYTHON} -B
              ${CMAKE_CURRENT_SOURCE_DIR}/${suite}_test.py)
     fastpath_cluster_suite(hybrid_${suite})

@@ -43,6 +43,7 @@ class AlertsTest(unittest.TestCase):
         stack.start()
         stack.sql("CREATE TABLE plain (id int PRIMARY KEY, n int)")
         config = stack.config.read_text(encoding="utf-8").replace("protect = true", "owed_limit_bytes = 70000")
+        config += "\n[verify]\nrows_per_second = 0\n"  # It would repair the planted items.
         stack.config.write_text(config + PLAIN_MAPPING, encoding="utf-8")
         stack.kill("pair", signal.SIGTERM)
         stack.start()

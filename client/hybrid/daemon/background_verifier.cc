@@ -1,0 +1,211 @@
+#include "client/hybrid/daemon/background_verifier.h"
+
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/postgres/times.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+constexpr std::chrono::seconds kTurnLength{2};
+// Each turn reads the catalogue, which the rate does not count.
+constexpr std::chrono::milliseconds kShortestTurn{100};
+constexpr std::chrono::milliseconds kLookForTurnsEvery{500};
+constexpr uint64_t kFailedTurnPauseS = 30;
+// A mapping rests so long that its slow reads take a tenth of the time.
+constexpr int kRestPerSlowRead = 10;
+constexpr std::chrono::minutes kRestLimit{5};
+
+VerifyOptions BackgroundOptions(PostgresOptions postgres, const PairConfig& config,
+                                const std::atomic<bool>& stop) {
+  postgres.stop = &stop;
+  VerifyOptions options{std::move(postgres)};
+  options.rows_per_second = config.verify.rows_per_second;
+  return options;
+}
+
+bool CanBeVerified(const std::optional<MappingRecord>& record) {
+  return record && record->state == MappingRecord::State::kLive && !record->sweep;
+}
+
+}  // namespace
+
+struct BackgroundVerifier::Found {
+  uint64_t left = 0;      // Differences.
+  uint64_t repaired = 0;  // Items.
+  bool drifted = false;
+  // For the log, without the row's values.
+  std::string first_left;
+  std::string first_repaired;
+
+  void Add(const Mapping& mapping, const Finding& finding) {
+    std::string& first = finding.repaired ? first_repaired : first_left;
+    if (first.empty()) {
+      first =
+          absl::StrCat(NameOf(finding.differences.front().kind), " ", KeyText(mapping, finding));
+    }
+    if (finding.repaired) {
+      ++repaired;
+      return;
+    }
+    left += finding.differences.size();
+    drifted |= std::ranges::any_of(finding.differences, IsOfShape);
+  }
+
+  void Log(const std::string& name) const {
+    if (repaired > 0) {
+      spdlog::error("items_repaired mapping={} items={} first: {}", name, repaired, first_repaired);
+    }
+    if (left == 0) return;
+    spdlog::error(
+        "rows_differ mapping={} different={} remedy=\"fastpath-pair verify {} --repair\" first: {}",
+        name, left, name, first_left);
+  }
+};
+
+BackgroundVerifier::BackgroundVerifier(const PostgresOptions& postgres, const PairConfig& config,
+                                       const Modes& modes, client::Client& client, Records& records,
+                                       Counters& counters)
+    : options_(config.verify),
+      client_(client),
+      records_(records),
+      counters_(counters),
+      verifier_(BackgroundOptions(postgres, config, stop_), client, records) {
+  if (options_.rows_per_second == 0) return;
+  PairConfig projected = ProjectedPart(config, modes);
+  for (Mapping& mapping : projected.mappings) entries_.push_back({std::move(mapping)});
+  thread_ = std::thread([this] { Run(); });
+}
+
+BackgroundVerifier::~BackgroundVerifier() {
+  stop_ = true;
+  if (thread_.joinable()) thread_.join();
+}
+
+void BackgroundVerifier::Run() {
+  while (!stop_) {
+    if (TakeTurns()) continue;
+    verifier_.Disconnect();
+    SleepUntil(Clock::now() + kLookForTurnsEvery);
+  }
+}
+
+void BackgroundVerifier::SleepUntil(Clock::time_point until) const {
+  while (!stop_ && Clock::now() < until) {
+    std::this_thread::sleep_for(std::min<Clock::duration>(kSlice, until - Clock::now()));
+  }
+}
+
+bool BackgroundVerifier::TakeTurns() {
+  std::vector<std::string> names;
+  for (const Entry& entry : entries_) names.push_back(entry.mapping.name);
+  const auto records = records_.ReadMappings(names);
+  if (!records.ok()) return false;  // The stream reports that Fastpath does not answer.
+  // The mapping that has waited longest goes first, also if the stream begins anew often.
+  std::vector<size_t> due;
+  for (size_t i = 0; i < entries_.size() && !stop_; ++i) {
+    const std::optional<MappingRecord>& record = (*records)[i];
+    if (!CanBeVerified(record) || !FindRound(entries_[i], *record).ok()) continue;
+    if (IsDue(entries_[i])) due.push_back(i);
+  }
+  std::ranges::stable_sort(due, {}, [&](size_t i) { return entries_[i].round->turn_us; });
+  for (const size_t i : due) {
+    const auto begun = Clock::now();
+    const absl::Status status = TakeTurn(entries_[i], *(*records)[i]);
+    if (!status.ok() && !stop_) {
+      const std::chrono::seconds pause(std::min(kFailedTurnPauseS, options_.pause_seconds));
+      entries_[i].not_before = std::max(entries_[i].not_before, Clock::now() + pause);
+      spdlog::warn("not_verified mapping={} reason=\"{}\"", names[i], Words(status));
+    }
+    SleepUntil(begun + kShortestTurn);
+    if (stop_) break;
+  }
+  return !due.empty();
+}
+
+absl::Status BackgroundVerifier::FindRound(Entry& entry, const MappingRecord& record) {
+  if (!entry.round) {
+    absl::StatusOr<std::optional<VerifyRound>> saved =
+        ReadRound(client_, records_.pair(), entry.mapping);
+    if (!saved.ok()) return saved.status();
+    entry.round = *std::move(saved);
+  }
+  if (entry.round && entry.round->run == record.run) return absl::OkStatus();
+  // If a command or an older daemon has verified this copy, the first round begins after a pause.
+  entry.round = {.run = record.run,
+                 .ended_s = record.verified_s == 0 ? 0 : static_cast<uint64_t>(NowS()),
+                 .verified_s = record.verified_s};
+  entry.not_before = {};
+  return SaveRound(client_, records_.pair(), entry.mapping, *entry.round);
+}
+
+bool BackgroundVerifier::IsDue(const Entry& entry) const {
+  if (Clock::now() < entry.not_before) return false;
+  const auto now_s = static_cast<uint64_t>(NowS());
+  const VerifyRound& round = *entry.round;
+  const bool pausing = now_s >= round.ended_s && now_s < round.ended_s + options_.pause_seconds;
+  return !pausing || !round.place.order.empty();
+}
+
+absl::Status BackgroundVerifier::TakeTurn(Entry& entry, const MappingRecord& record) {
+  const Mapping& mapping = entry.mapping;
+  const auto begun = Clock::now();
+  VerifyTurn turn{record, entry.round->place, options_.repair || mapping.protect, kTurnLength};
+  Found found;
+  absl::Status status = verifier_.RunTurn(mapping, turn, [&](const Finding& finding) {
+    found.Add(mapping, finding);
+    if (finding.repaired) ++counters_.repaired;
+  });
+  entry.not_before = begun + std::min<Clock::duration>(kRestPerSlowRead * turn.slow, kRestLimit);
+  entry.round->turn_us = static_cast<uint64_t>(NowUs());
+  if (status.ok() || found.left > 0)
+    status.Update(Save(entry, found, status.ok() ? &turn.place : nullptr));
+  found.Log(mapping.name);
+  return status;
+}
+
+absl::Status BackgroundVerifier::Save(Entry& entry, const Found& found, const VerifyPlace* place) {
+  const std::string& name = entry.mapping.name;
+  VerifyRound round = *entry.round;
+  const absl::StatusOr<std::optional<MappingRecord>> read = records_.ReadMapping(name);
+  if (!read.ok()) return read.status();
+  if (!*read || (*read)->run != round.run) return absl::OkStatus();  // A new copy has a new round.
+  const MappingRecord& record = **read;
+  // A command has verified all rows during this round, and may have repaired what the round found.
+  if (record.verified_s != round.verified_s && !round.place.order.empty()) {
+    round.differences = record.differences;
+    round.drifted = record.drifted;
+  }
+  round.verified_s = record.verified_s;
+  round.differences += found.left;
+  round.drifted |= found.drifted;
+  absl::Status status;
+  if (place != nullptr && place->done) {
+    const auto now_s = static_cast<uint64_t>(NowS());
+    status = records_.SaveVerified(name, round.run, now_s, round.differences, round.drifted);
+    const bool news = record.verified_s == 0 || record.differences > 0;
+    if (status.ok() && news && round.differences == 0) {
+      spdlog::info("verified mapping={} rows={}", name, place->rows);
+    }
+    round = {.run = round.run, .ended_s = now_s, .verified_s = now_s, .turn_us = round.turn_us};
+  } else {
+    if (found.left > 0) {
+      status = records_.SaveVerified(name, round.run, record.verified_s,
+                                     std::max(round.differences, record.differences),
+                                     round.drifted || record.drifted);
+    }
+    if (place == nullptr) return status;  // The next turn finds them again.
+    round.place = *place;
+  }
+  if (!status.ok()) return status;
+  entry.round = std::move(round);
+  return SaveRound(client_, records_.pair(), entry.mapping, *entry.round);
+}
+
+}  // namespace fastpath::hybrid
