@@ -26,6 +26,7 @@ int main(int argc, char** argv) {
   AddInit(app, exit);
   AddLoad(app, exit);
   AddRun(app, exit);
+  AddStatus(app, exit);
   AddBackfill(app, exit);
   AddVerify(app, exit);
   AddWait(app, exit);

@@ -62,8 +62,18 @@ std::optional<absl::StatusOr<Lsn>> Read(const HttpAnswer& answer, Lsn position) 
 
 }  // namespace
 
-absl::StatusOr<Lsn> PairWaiter::Wait(std::string_view text, milliseconds limit,
+absl::StatusOr<Lsn> PairWaiter::Wait(std::string_view position, milliseconds limit,
                                      const std::string& mapping) const {
+  return Ask(position, limit, mapping, "");
+}
+
+absl::StatusOr<Lsn> PairWaiter::WaitAfterMigration(std::string_view position, milliseconds limit,
+                                                   const std::string& mapping) const {
+  return Ask(position, limit, mapping, "&catalogue=1");
+}
+
+absl::StatusOr<Lsn> PairWaiter::Ask(std::string_view text, milliseconds limit,
+                                    const std::string& mapping, const char* more) const {
   const absl::StatusOr<Lsn> position = ParseLsn(text);
   if (!position.ok()) {
     return absl::InvalidArgumentError(
@@ -76,8 +86,8 @@ absl::StatusOr<Lsn> PairWaiter::Wait(std::string_view text, milliseconds limit,
       const auto left =
           std::clamp<milliseconds>(std::chrono::duration_cast<milliseconds>(until - Clock::now()),
                                    milliseconds(0), kWaitLimit);
-      const absl::StatusOr<HttpAnswer> answer =
-          HttpGet(address, Target(*position, left, mapping), Clock::now() + left + kOnTheWay);
+      const absl::StatusOr<HttpAnswer> answer = HttpGet(
+          address, Target(*position, left, mapping) + more, Clock::now() + left + kOnTheWay);
       if (!answer.ok()) {
         problem = std::string(answer.status().message());
         continue;

@@ -1,7 +1,6 @@
 #include <cstdio>
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "client/hybrid/commands/commands.h"
 #include "client/hybrid/commands/server_option.h"
@@ -15,7 +14,6 @@ struct CheckCommand {
   ServerOption server;
   CheckOptions options;
   std::string config;
-  std::vector<Mapping> mappings;
   bool script = false;
 };
 
@@ -29,15 +27,8 @@ Exit CompleteCheck(CheckCommand& command) {
   const std::optional<PairConfig> config = ReadConfig(command.config, exit);
   if (!config) return exit;
   command.server.Complete(config->postgres);
-  command.options.publication = config->postgres.publication;
-  command.mappings = config->mappings;
-  std::vector<std::string>& tables = command.options.tables;
-  for (const Mapping& mapping : config->mappings) {
-    tables.push_back(mapping.schema + "." + mapping.table);
-    if (!mapping.query) continue;
-    for (const QueryTable& table : mapping.query->tables)
-      tables.push_back(table.schema + "." + table.name);
-  }
+  command.options.pair = config->postgres;
+  command.options.mappings = config->mappings;
   return kOk;
 }
 
@@ -47,12 +38,13 @@ Exit RunCheck(CheckCommand& command) {
   if (!postgres.ok()) return Refused(postgres.status());
   absl::StatusOr<Readiness> readiness = CheckServer(*postgres, command.options);
   if (!readiness.ok()) return Refused(readiness.status());
-  if (absl::Status drafts = CheckDrafts(*postgres, command.mappings, *readiness); !drafts.ok()) {
+  if (absl::Status drafts = CheckDrafts(*postgres, command.options.mappings, *readiness);
+      !drafts.ok()) {
     return Refused(drafts);
   }
   const std::string text = command.script ? Script(*readiness) : Describe(*readiness);
   std::fwrite(text.data(), 1, text.size(), stdout);
-  if (readiness->lacks.empty()) {
+  if (readiness->ready()) {
     // Shows what a pooler or pg_hba.conf would refuse later. It reads nothing.
     if (absl::Status link = command.server.TryReplication(); !link.ok()) return Refused(link);
     std::fputs("\nThis server can be followed.\n", stderr);
@@ -73,7 +65,7 @@ void AddCheck(CLI::App& app, Exit& exit) {
       ->add_option("--tables", command->options.tables,
                    "Only these: orders, public.*, shop.order_? (default: all)")
       ->delimiter(',');
-  added->add_option("--publication", command->options.publication, "The publication's name")
+  added->add_option("--publication", command->options.pair.publication, "The publication's name")
       ->capture_default_str();
   added->get_option("url")->required(false);
   added

@@ -12,6 +12,7 @@
 #include "client/hybrid/modes/move.h"
 #include "client/hybrid/postgres/postgres.h"
 #include "client/hybrid/projector/records.h"
+#include "client/hybrid/projector/slot.h"
 #include "client/hybrid/write_behind/end_drafts.h"
 
 namespace fastpath::hybrid {
@@ -23,15 +24,11 @@ constexpr char kNotOwner[] = "42501";
 void Say(const std::string& text) { std::printf("%s\n", text.c_str()); }
 
 // Without a slot PostgreSQL keeps no log for the pair.
-absl::Status DropSlot(Postgres& postgres, const std::string& name) {
-  const absl::StatusOr<Rows> rows = postgres.Query(
-      absl::StrCat("SELECT pg_catalog.pg_drop_replication_slot(slot_name) FROM ",
-                   "pg_catalog.pg_replication_slots WHERE slot_name = ", postgres.Quote(name)),
-      absl::StrCat("drop the replication slot ", name));
-  if (!rows.ok()) return rows.status();
-  Say(absl::StrCat(
-      rows->size() == 0 ? "there was no replication slot " : "dropped the replication slot ",
-      name));
+absl::Status LeaveSlot(Postgres& postgres, const std::string& name) {
+  const absl::StatusOr<bool> dropped = DropSlot(postgres, name);
+  if (!dropped.ok()) return dropped.status();
+  Say(absl::StrCat(*dropped ? "dropped the replication slot " : "there was no replication slot ",
+                   name));
   return absl::OkStatus();
 }
 
@@ -74,7 +71,7 @@ absl::Status Drop(const PairConfig& config, bool forget) {
   const absl::StatusOr<std::vector<std::string>> ended = EndDrafts(*client, config.mappings);
   if (!ended.ok()) return ended.status();
   for (const std::string& table : *ended) Say(absl::StrCat("ended write-behind of ", table));
-  absl::Status status = DropSlot(*postgres, config.postgres.slot);
+  absl::Status status = LeaveSlot(*postgres, config.postgres.slot);
   if (status.ok()) status = DropPublication(*postgres, config.postgres.publication);
   for (const Mapping& mapping : config.mappings) {
     if (status.ok())

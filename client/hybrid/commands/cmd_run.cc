@@ -16,11 +16,13 @@ struct RunOptions {
   std::string config;
   std::string log_level = "info";
   uint64_t rows_per_second = 0;
+  size_t parallel_copies = DaemonOptions().parallel_copies;
 };
 
 Exit RunDaemon(const RunOptions& options) {
   Exit exit = kOk;
-  std::optional<PairConfig> config = ReadConfig(options.config, exit);
+  std::string text;
+  std::optional<PairConfig> config = ReadConfig(options.config, exit, &text);
   if (!config) return exit;
   spdlog::set_pattern("%Y-%m-%dT%H:%M:%S.%e%z level=%l %v");
   spdlog::set_level(spdlog::level::from_str(options.log_level));
@@ -33,7 +35,9 @@ Exit RunDaemon(const RunOptions& options) {
     PrintError(options.config + ": [fastpath]: " + std::string(client.status().message()));
     return kUsage;
   }
-  Daemon daemon({*std::move(config), options.rows_per_second}, *std::move(client), stop_requested);
+  Daemon daemon({*std::move(config), options.config, std::move(text), options.parallel_copies,
+                 options.rows_per_second},
+                *std::move(client), stop_requested);
   const absl::Status status = daemon.Run();
   if (status.ok()) return kOk;
   PrintError(std::string(status.message()));
@@ -53,6 +57,11 @@ void AddRun(CLI::App& app, Exit& exit) {
   command
       ->add_option("--backfill-rows-per-second", options->rows_per_second,
                    "Rate limit for copying existing rows; 0: no limit")
+      ->capture_default_str();
+  command
+      ->add_option("--parallel-copies", options->parallel_copies,
+                   "Tables that are copied at the same time")
+      ->check(CLI::Range(1, 32))
       ->capture_default_str();
   command->callback([options, &exit] { exit = RunDaemon(*options); });
 }

@@ -1,4 +1,3 @@
-
 #include <algorithm>
 #include <charconv>
 #include <chrono>
@@ -15,6 +14,7 @@
 #include "client/hybrid/commands/commands.h"
 #include "client/hybrid/modes/mode.h"
 #include "client/hybrid/postgres/times.h"
+#include "client/hybrid/projector/notes.h"
 #include "client/hybrid/verify/verify.h"
 
 namespace fastpath::hybrid {
@@ -46,14 +46,13 @@ std::string ReadPercent(const std::string& text, double& part) {
 
 // Counts the notes of the named mappings. Without names it counts all.
 absl::StatusOr<uint64_t> CountSetAside(Records& records, const std::vector<std::string>& mappings) {
-  const absl::StatusOr<std::vector<std::string>> notes = records.ListAside();
-  if (!notes.ok()) return notes.status();
-  if (mappings.empty()) return notes->size();
-  return std::ranges::count_if(*notes, [&](const std::string& note) {
-    return std::ranges::any_of(mappings, [&](const std::string& mapping) {
-      return note.starts_with(records.AsideName(mapping, ""));
-    });
-  });
+  const auto counts = CountNotes(records.client(), records.pair());
+  if (!counts.ok()) return counts.status();
+  uint64_t total = 0;
+  for (const auto& [mapping, count] : *counts) {
+    if (mappings.empty() || std::ranges::count(mappings, mapping) > 0) total += count;
+  }
+  return total;
 }
 
 // Verifies all mappings once. Returns whether they pass.

@@ -56,7 +56,12 @@ Exit RunWait(const WaitCommand& command) {
   if (!position.ok()) return Fail(position.status());
   const PairWaiter pair(std::move(addresses));
   const auto limit = std::chrono::milliseconds(std::llround(command.timeout_s * 1000));
-  const absl::StatusOr<Lsn> served = pair.Wait(*position, limit, command.mapping);
+  // A look at the catalogue needs some time, and a daemon that knows of it.
+  absl::StatusOr<Lsn> served = absl::InvalidArgumentError("");
+  if (limit >= std::chrono::seconds(1))
+    served = pair.WaitAfterMigration(*position, limit, command.mapping);
+  if (absl::IsInvalidArgument(served.status()))
+    served = pair.Wait(*position, limit, command.mapping);
   if (!served.ok()) return Fail(served.status());
   std::printf("%s\n", LsnText(*served).c_str());
   return kOk;

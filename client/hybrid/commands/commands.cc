@@ -17,19 +17,20 @@ void AddConfigOption(CLI::App& command, std::string& file) {
       ->required();
 }
 
-std::optional<PairConfig> ReadConfig(const std::string& file, Exit& exit) {
+std::optional<PairConfig> ReadConfig(const std::string& file, Exit& exit, std::string* text) {
   exit = kUsage;
   std::ifstream in(file, std::ios::binary);
-  std::ostringstream text;
-  if (!in || !(text << in.rdbuf())) {
+  std::ostringstream read;
+  if (!in || !(read << in.rdbuf())) {
     PrintError(absl::StrCat("cannot read the mapping file ", file));
     return std::nullopt;
   }
-  absl::StatusOr<PairConfig> config = ParsePairConfig(text.str(), file);
+  absl::StatusOr<PairConfig> config = ParsePairConfig(read.str(), file);
   if (!config.ok()) {
     PrintError(std::string(config.status().message()));
     return std::nullopt;
   }
+  if (text != nullptr) *text = read.str();
   exit = kOk;
   return *std::move(config);
 }

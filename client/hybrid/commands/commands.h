@@ -26,6 +26,7 @@ void AddLoad(CLI::App& app, Exit& exit);
 void AddRun(CLI::App& app, Exit& exit);
 void AddBackfill(CLI::App& app, Exit& exit);
 void AddVerify(CLI::App& app, Exit& exit);
+void AddStatus(CLI::App& app, Exit& exit);
 void AddWait(CLI::App& app, Exit& exit);
 void AddOwed(CLI::App& app, Exit& exit);
 void AddSetAside(CLI::App& app, Exit& exit);
@@ -37,7 +38,8 @@ void AddDrop(CLI::App& app, Exit& exit);
 // Adds --config FILE.
 void AddConfigOption(CLI::App& command, std::string& file);
 // Reads the mapping file. If it is wrong, prints the error, sets `exit`, and returns nothing.
-std::optional<PairConfig> ReadConfig(const std::string& file, Exit& exit);
+std::optional<PairConfig> ReadConfig(const std::string& file, Exit& exit,
+                                     std::string* text = nullptr);
 // Returns the mappings of these names, or all if there are no names. If the file lacks one, prints
 // the error and returns nothing.
 std::optional<std::vector<Mapping>> ChooseMappings(const PairConfig& config,

@@ -1,7 +1,6 @@
 #include "client/hybrid/daemon/backfill.h"
 
 #include <spdlog/spdlog.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <memory>
@@ -11,9 +10,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/join/source.h"
+#include "client/hybrid/postgres/give_way.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/projector/query_rows.h"
+#include "client/hybrid/projector/snapshot.h"
 #include "client/hybrid/projector/sweep.h"
 
 namespace fastpath::hybrid {
@@ -21,7 +22,6 @@ namespace {
 
 constexpr std::chrono::minutes kSessionLimit{10};
 constexpr int kCopyPageRows = 2000;
-constexpr std::chrono::seconds kCopyPauseLimit{30};  // Longest pause after failures.
 constexpr std::chrono::seconds kLogCopyEvery{10};
 // Rare, because each raise makes Fastpath read all its fences.
 constexpr std::chrono::minutes kRaiseEvery{60};
@@ -45,14 +45,17 @@ std::string After(const Postgres& postgres, const SourceTable& table,
 
 struct Backfill::Session {
   std::optional<Postgres> postgres;
+  std::optional<GiveWay> give_way;
   SourceTable table;
   BindingPtr binding;
   std::shared_ptr<const JoinPlan> plan;  // Null: there is no query.
   Position position;
   Clock::time_point begun = Clock::now();
+  Clock::time_point said{};
   uint64_t rows = 0;
   std::vector<std::string> last;  // The key after which to read on.
   bool finished = false;          // All rows were read.
+  bool too_old = false;           // Fastpath has refused some of them.
 };
 
 struct Backfill::Page {
@@ -64,7 +67,7 @@ struct Backfill::Page {
 };
 
 Backfill::Backfill(BackfillOptions options, client::Client& client, Mappings& mappings,
-                   Projector& projector, Counters& counters)
+                   Projector& projector, Records& records, Counters& counters)
     : options_([&] {
         options.postgres.stop = &stop_;
         return std::move(options);
@@ -72,39 +75,34 @@ Backfill::Backfill(BackfillOptions options, client::Client& client, Mappings& ma
       client_(client),
       mappings_(mappings),
       projector_(projector),
-      counters_(counters),
-      thread_([this] { Run(); }) {}
+      records_(records),
+      counters_(counters) {
+  for (size_t i = 0; i < options_.tables; ++i) threads_.emplace_back([this, i] { Run(i == 0); });
+}
 
 Backfill::~Backfill() {
   stop_ = true;
-  thread_.join();
+  for (std::thread& thread : threads_) thread.join();
 }
 
-void Backfill::Run() {
-  std::chrono::milliseconds pause{0};
+void Backfill::Run(bool raises_floors) {
   while (!stop_) {
     std::optional<Mappings::Job> job = mappings_.NextJob(kSlice);
     if (!job) {
-      RaiseFloors();
+      if (raises_floors) RaiseFloors();
       continue;
     }
-    const std::string name = job->name();
-    const absl::Status status = Do(*std::move(job));
-    if (status.ok() || absl::IsAborted(status)) {
-      pause = {};
-      continue;
-    }
-    if (stop_) return;
-    spdlog::error("backfill_waits mapping={} reason=\"{}\"", name, Words(status));
-    pause =
-        std::min<std::chrono::milliseconds>(pause * 2 + std::chrono::seconds(1), kCopyPauseLimit);
-    for (auto left = pause; left.count() > 0 && !stop_; left -= kSlice) {
-      std::this_thread::sleep_for(kSlice);
-    }
+    const absl::Status status = Do(*job);
+    if (absl::IsAborted(status)) std::this_thread::sleep_for(kSlice);
+    const bool failed = !status.ok() && !absl::IsAborted(status) && !stop_;
+    mappings_.EndJob(*job, failed);
+    if (!failed) continue;
+    spdlog::error("backfill_waits mapping={} reason=\"{}\"", job->name(), Words(status));
+    counters_.notices.Fail(job->name(), Words(status));
   }
 }
 
-absl::Status Backfill::Do(Mappings::Job job) {
+absl::Status Backfill::Do(Mappings::Job& job) {
   bool finished = job.record.state == MappingRecord::State::kLive;
   while (!finished) {
     if (absl::Status status = Copy(job, finished); !status.ok()) return status;
@@ -119,7 +117,7 @@ absl::Status Backfill::Do(Mappings::Job job) {
     absl::Status status = DropNotes(projector_, job.name(), begun, stop_);
     if (!status.ok()) return status;
   }
-  absl::Status status = mappings_.Finish(job.name(), job.record);
+  absl::Status status = mappings_.Finish(job);
   if (status.ok()) {
     spdlog::info("mapping_live mapping={} rows={}", job.name(), job.record.rows);
   }
@@ -128,54 +126,66 @@ absl::Status Backfill::Do(Mappings::Job job) {
 
 // --------------------------------------------------------------------- copying
 
-absl::Status Backfill::Open(Mappings::Job& job, Session& session) {
-  absl::StatusOr<Postgres> postgres = Postgres::Connect(options_.postgres, Link::kReplication);
-  if (!postgres.ok()) return postgres.status();
-  const absl::StatusOr<Rows> begun =
-      postgres->Query("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", "begin a snapshot");
-  if (!begun.ok()) return begun.status();
-  const absl::StatusOr<Lsn> position = MakeSlot(
-      options_.postgres, *postgres, absl::StrCat("fastpath_copy_", getpid(), "_", ++sessions_),
-      SlotKind::kSnapshot, patience_.limit());
-  patience_.Note(position.status());
-  if (!position.ok()) return position.status();
-  const Mapping& mapping = job.binding->mapping.mapping();
-  absl::StatusOr<MappingSource> source = ReadSource(*postgres, mapping);
-  if (!source.ok()) return source.status();
-  absl::StatusOr<BindingPtr> binding = mappings_.Bind(job.name(), source->rows.relation);
-  if (!binding.ok()) return binding.status();
-  if (absl::Status status = ReadInOrder(*postgres); !status.ok()) return status;
-  session.plan = source->plan;
-  if (session.plan) {
-    if (absl::Status status = ExpectFailingRows(*postgres); !status.ok()) return status;
+// A snapshot that is older than a table's rewrite sees the table empty, and one that is older than
+// a new name reads another table. So the tables are locked, and then compared with the snapshot.
+absl::Status Backfill::LockTables(Mappings::Job& job, Postgres& postgres) {
+  for (const Family& family : job.proof->catalogue.families) {
+    const absl::StatusOr<Rows> locked =
+        postgres.Query(absl::StrCat("SELECT FROM ", family.table().Quoted(), " LIMIT 0"),
+                       absl::StrCat("read the rows of ", family.table().Shown()));
+    if (!locked.ok()) return locked.status();
   }
-  session.position = {options_.generation, *position, 0};
-  session.binding = *std::move(binding);
-  session.table = std::move(source->rows);
-  session.postgres = *std::move(postgres);
+  const absl::StatusOr<Catalogue> seen = ReadCatalogueInSnapshot(
+      postgres, WishFor(postgres, options_.publication, {job.binding->mapping.mapping()}));
+  return seen.ok() ? mappings_.Confirm(job, *seen) : seen.status();
+}
+
+absl::Status Backfill::Open(Mappings::Job& job, Session& session) {
+  std::unique_lock lock(mutex_);
+  const std::chrono::milliseconds limit = patience_.limit();
+  lock.unlock();
+  absl::StatusOr<SlotSnapshot> snapshot = OpenSlotSnapshot(options_.postgres, limit);
+  lock.lock();
+  patience_.Note(snapshot.status());
+  lock.unlock();
+  if (!snapshot.ok()) return snapshot.status();
+  Postgres& postgres = session.postgres.emplace(std::move(snapshot->postgres));
+  session.give_way.emplace(options_.postgres, postgres);
+  session.position = {options_.generation, snapshot->position, 0};
+  absl::Status status = LockTables(job, postgres);
+  if (status.ok()) status = ReadInOrder(postgres);
+  session.plan = job.proof->source.plan;
+  if (status.ok() && session.plan) status = ExpectFailingRows(postgres);
+  if (status.ok()) status = records_.NoteSnapshot(session.position);
+  if (!status.ok()) return status;
+  session.binding = job.binding;
+  session.table = job.proof->source.rows;
 
   MappingRecord& record = job.record;
-  const std::string shape = Shape(mapping, session.table.relation);
-  if (record.begun != 0 && record.shape != shape) {  // The table changed: begin again.
-    record.shape = shape;
-    record.shape_at = *position;
-    record.sweep = std::max(record.sweep, {session.position});
-    absl::Status status = mappings_.Begin(job.name(), record);
-    return status.ok() ? absl::AbortedError("the table changed") : status;
-  }
-  record.expected = std::max(session.table.rows, record.rows);
+  const Mapping& mapping = job.binding->mapping.mapping();
+  const absl::StatusOr<SourceTable> table = ReadTable(postgres, mapping.schema, mapping.table);
+  if (!table.ok()) return table.status();
+  record.expected = table->rows;
   if (record.begun != 0) return absl::OkStatus();
-  record.partitions = FilesOf(session.table.partitions);
-  record.labels = session.table.labels;
-  record.begun = record.shape_at = *position;
-  record.shape = shape;
+  record.begun = snapshot->position;
   if (record.sweep) record.sweep = std::max(record.sweep, {session.position});
-  return mappings_.Save(job.name(), record);
+  return mappings_.Save(job);
 }
 
 absl::Status Backfill::Copy(Mappings::Job& job, bool& finished) {
   Session session;
-  if (absl::Status status = Open(job, session); !status.ok()) return status;
+  absl::Status status = Open(job, session);
+  if (status.ok()) status = CopyPages(job, session);
+  if (!status.ok() && session.give_way && session.give_way->gave_way()) {
+    spdlog::info("backfill_gives_way mapping={}", job.name());
+    return absl::AbortedError("another session has waited for the table");
+  }
+  finished = session.finished && !session.too_old;
+  // A partition can be attached during the copy, but not detached.
+  return status.ok() ? mappings_.Look() : status;
+}
+
+absl::Status Backfill::CopyPages(Mappings::Job& job, Session& session) {
   session.last = job.record.last;
   std::optional<Page> sent;  // Its rows are in flight while the next page is read.
   while (true) {
@@ -186,14 +196,14 @@ absl::Status Backfill::Copy(Mappings::Job& job, bool& finished) {
     }
     if (sent) {
       if (absl::Status status = SavePage(job, *sent); !status.ok()) return status;
-      if (*sent->too_old) return absl::OkStatus();  // The next snapshot is young enough.
+      session.too_old = *sent->too_old;
+      if (session.too_old) return absl::OkStatus();  // The next snapshot is young enough.
       Say(job, session);
-      Throttle(session);
+      Throttle(sent->rows);
     }
     if (!next) break;
     sent = std::move(next);
   }
-  finished = session.finished;
   return absl::OkStatus();
 }
 
@@ -202,7 +212,7 @@ absl::Status Backfill::SavePage(Mappings::Job& job, Page& page) {
   if (!status.ok() || *page.too_old) return status;
   job.record.rows += static_cast<uint64_t>(page.rows);
   if (!page.last.empty()) job.record.last = std::move(page.last);
-  return mappings_.Save(job.name(), job.record);
+  return mappings_.Save(job);
 }
 
 absl::Status Backfill::CopyPage(Session& session, Page& page) {
@@ -275,25 +285,34 @@ void Backfill::RaiseFloors() {
 
 // --------------------------------------------------------------------- waiting
 
-void Backfill::Throttle(const Session& session) const {
+// All tables share the limit.
+void Backfill::Throttle(int rows) {
   if (options_.rows_per_second == 0) return;
-  const auto due = session.begun +
-                   std::chrono::microseconds(1'000'000 * session.rows / options_.rows_per_second);
-  while (!stop_ && Clock::now() < due) std::this_thread::sleep_for(kSlice);
+  const std::chrono::microseconds cost(1'000'000 * static_cast<uint64_t>(rows) /
+                                       options_.rows_per_second);
+  std::unique_lock lock(mutex_);
+  const auto due = paid_until_ = std::max(paid_until_, Clock::now() - kSlice) + cost;
+  lock.unlock();
+  while (!stop_ && Clock::now() < due) {
+    std::this_thread::sleep_for(std::min<Clock::duration>(kSlice, due - Clock::now()));
+  }
 }
 
-void Backfill::Say(const Mappings::Job& job, const Session& session) {
+void Backfill::Say(const Mappings::Job& job, Session& session) {
   const auto now = Clock::now();
-  if (now - said_ < kLogCopyEvery) return;
-  said_ = now;
+  if (now - session.said < kLogCopyEvery) return;
+  session.said = now;
   const MappingRecord& record = job.record;
   const double seconds = std::chrono::duration<double>(now - session.begun).count();
   const double rate = static_cast<double>(session.rows) / std::max(seconds, 0.001);
-  const uint64_t expected = std::max(record.expected, record.rows);
+  if (record.expected <= record.rows) {  // The table was never analysed, or has grown since.
+    spdlog::info("backfill mapping={} rows={} rows_per_second={:.0f}", job.name(), record.rows,
+                 rate);
+    return;
+  }
   spdlog::info("backfill mapping={} rows={} of~{} ({}%) rows_per_second={:.0f} seconds_left~{:.0f}",
-               job.name(), record.rows, expected,
-               expected == 0 ? 100 : 100 * record.rows / expected, rate,
-               static_cast<double>(expected - record.rows) / std::max(rate, 1.0));
+               job.name(), record.rows, record.expected, 100 * record.rows / record.expected, rate,
+               static_cast<double>(record.expected - record.rows) / std::max(rate, 1.0));
 }
 
 }  // namespace fastpath::hybrid

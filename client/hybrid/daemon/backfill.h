@@ -5,7 +5,8 @@
 // position, since the snapshot has exactly the commits before that position. A change in the stream
 // is either newer or in the snapshot, so neither can undo the other. Rows are read in key order.
 // The last key is saved once all rows up to it are in Fastpath. A session ends after ten minutes,
-// so that the server can vacuum; the next one continues after that key.
+// so that the server can vacuum, and as soon as another session waits for its lock. The next one
+// continues after that key.
 //
 // A sweep follows every copy except a mapping's first, and every TRUNCATE. It projects a deletion
 // onto every item of the table, at the position of the first snapshot or of the TRUNCATE. Items
@@ -14,14 +15,16 @@
 // When there is nothing to copy, it lets Fastpath forget deleted rows for which no older change can
 // arrive any more.
 //
-// Threads: one of its own.
+// Threads: its own, one for each table that is copied at the same time.
 #pragma once
 
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <mutex>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "client/client.h"
@@ -39,44 +42,49 @@ struct BackfillOptions {
   PostgresOptions postgres;
   uint32_t generation = 0;
   uint64_t rows_per_second = 0;  // 0: as fast as Fastpath takes them beside the stream.
+  size_t tables = 1;             // Copied at the same time.
+  std::string publication;
 };
 
 class Backfill {
  public:
   Backfill(BackfillOptions options, client::Client& client, Mappings& mappings,
-           Projector& projector, Counters& counters);
-  ~Backfill();  // Stops the thread promptly.
+           Projector& projector, Records& records, Counters& counters);
+  ~Backfill();  // Stops the threads promptly.
 
  private:
   using Clock = std::chrono::steady_clock;
   struct Session;
   struct Page;
 
-  void Run();
-  absl::Status Do(Mappings::Job job);
+  void Run(bool raises_floors);
+  absl::Status Do(Mappings::Job& job);
   // Copies until the end of the table or of the session's time.
   absl::Status Copy(Mappings::Job& job, bool& finished);
   absl::Status Open(Mappings::Job& job, Session& session);
+  absl::Status LockTables(Mappings::Job& job, Postgres& postgres);
+  absl::Status CopyPages(Mappings::Job& job, Session& session);
   absl::Status CopyPage(Session& session, Page& page);
   // Saves the progress once the page's rows are in Fastpath.
   absl::Status SavePage(Mappings::Job& job, Page& page);
   CopyRows RowsOf(const Session& session, const Page& page);
   absl::Status CopyPastFailures(Session& session, Page& page);
   void RaiseFloors();
-  void Throttle(const Session& session) const;
-  void Say(const Mappings::Job& job, const Session& session);
+  void Throttle(int rows);
+  static void Say(const Mappings::Job& job, Session& session);
 
   const BackfillOptions options_;
   client::Client& client_;
   Mappings& mappings_;
   Projector& projector_;
+  Records& records_;
   Counters& counters_;
   std::atomic<bool> stop_{false};
-  uint64_t sessions_ = 0;
-  SlotPatience patience_;
-  Clock::time_point said_{};
   Clock::time_point raised_ = Clock::now();
-  std::thread thread_;  // Declared last, because it uses the other members.
+  std::mutex mutex_;  // For the next two.
+  SlotPatience patience_;
+  Clock::time_point paid_until_{};  // The rate limit allows the rows so far by then.
+  std::vector<std::thread> threads_;
 };
 
 }  // namespace fastpath::hybrid

@@ -79,7 +79,12 @@ BackgroundVerifier::BackgroundVerifier(const PostgresOptions& postgres, const Pa
       verifier_(BackgroundOptions(postgres, config, stop_), client, records) {
   if (options_.rows_per_second == 0) return;
   PairConfig projected = ProjectedPart(config, modes);
-  for (Mapping& mapping : projected.mappings) entries_.push_back({std::move(mapping)});
+  for (Mapping& mapping : projected.mappings) {
+    // As the file has it. Under a mode alone, differences are evidence against a move.
+    const auto written = std::ranges::find(config.mappings, mapping.name, &Mapping::name);
+    mapping.protect = written->protect;
+    entries_.push_back({std::move(mapping)});
+  }
   thread_ = std::thread([this] { Run(); });
 }
 
@@ -122,6 +127,7 @@ bool BackgroundVerifier::TakeTurns() {
       const std::chrono::seconds pause(std::min(kFailedTurnPauseS, options_.pause_seconds));
       entries_[i].not_before = std::max(entries_[i].not_before, Clock::now() + pause);
       spdlog::warn("not_verified mapping={} reason=\"{}\"", names[i], Words(status));
+      counters_.notices.Fail(names[i], Words(status));
     }
     SleepUntil(begun + kShortestTurn);
     if (stop_) break;

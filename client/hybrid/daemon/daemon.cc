@@ -20,11 +20,12 @@
 #include "client/hybrid/daemon/monitor.h"
 #include "client/hybrid/daemon/refills.h"
 #include "client/hybrid/daemon/status_page.h"
-#include "client/hybrid/postgres/publication.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/times.h"
+#include "client/hybrid/projector/bulletin.h"
 #include "client/hybrid/projector/join_reader.h"
 #include "client/hybrid/projector/slot.h"
+#include "client/hybrid/projector/sweep.h"
 #include "client/hybrid/wait/flush.h"
 #include "client/hybrid/write_behind/consolidator.h"
 
@@ -34,6 +35,7 @@ namespace {
 constexpr std::chrono::milliseconds kFirstPause{200};
 constexpr std::chrono::seconds kPauseLimit{5};
 constexpr std::chrono::seconds kSayEvery{60};
+constexpr int kSlicesBetweenChores = 5;
 constexpr char kUndefinedObject[] = "42704";
 
 std::vector<std::string> NamesOf(const std::vector<Mapping>& mappings) {
@@ -48,14 +50,14 @@ std::string WhoAmI() {
   return absl::StrCat(host.data(), " process ", getpid());
 }
 
-// One flag that ends the stream: set once the lease is lost, the tables or modes have changed, or
+// One flag that ends the stream: set once the lease is lost, the file or the modes have changed, or
 // the program has to end.
 class Watch {
  public:
-  Watch(const std::atomic<bool>& stop, const Holder& holder, const Monitor& monitor,
+  Watch(const std::atomic<bool>& stop, const Holder& holder, const std::atomic<bool>& file_changed,
         const ModeKeeper& keeper)
-      : thread_([this, &stop, &holder, &monitor, &keeper] {
-          while (!done_ && !stop && holder.held() && !monitor.changed() && !keeper.changed()) {
+      : thread_([this, &stop, &holder, &file_changed, &keeper] {
+          while (!done_ && !stop && holder.held() && !file_changed && !keeper.changed()) {
             std::this_thread::sleep_for(kSlice);
           }
           end_ = true;
@@ -85,10 +87,13 @@ Daemon::Daemon(DaemonOptions options, client::Client client, const std::atomic<b
       records_(*client_, options_.config.postgres.slot),
       rereader_(postgres_),
       seeder_(options_.config, *client_),
-      projector_(*client_, records_, rereader_, counters_, &seeder_) {}
+      projector_(*client_, records_, rereader_, counters_, &seeder_),
+      file_(options_.file, options_.text, options_.config, counters_.notices) {}
 
 // The client's thread calls the projector, so the client has to end before the projector.
 Daemon::~Daemon() {
+  ended_ = true;
+  if (housekeeping_.joinable()) housekeeping_.join();
   consolidator_.reset();
   holder_.reset();
   projector_.Close();
@@ -108,13 +113,14 @@ absl::Status Daemon::Run() {
     if (!opened.ok()) return opened.status();
     page = *std::move(opened);
   }
+  housekeeping_ = std::thread([this] { KeepHouse(); });
   std::chrono::milliseconds pause = kFirstPause;
   while (!stop_) {
     const auto begun = std::chrono::steady_clock::now();
     absl::Status status = WaitForLease();
     if (status.ok() && !stop_) status = Follow();
     counters_.streaming = false;
-    counters_.active = !stop_ && holder_ != nullptr && holder_->held();
+    SetActive(!stop_ && holder_ != nullptr && holder_->held());
     if (stop_) break;
     if (status.ok()) pause = kFirstPause;
     if (!status.ok()) status = OnBroken(status);
@@ -124,6 +130,37 @@ absl::Status Daemon::Run() {
     pause = std::min<std::chrono::milliseconds>(pause * 2, kPauseLimit);
   }
   return absl::OkStatus();
+}
+
+void Daemon::SetActive(bool active) {
+  if (active && !counters_.active) counters_.heard_us = NowUs();
+  counters_.active = active;
+}
+
+void Daemon::KeepHouse() {
+  const std::string pair = records_.pair();
+  for (int slice = 0; !ended_; ++slice, std::this_thread::sleep_for(kSlice)) {
+    if (slice % kSlicesBetweenChores != 0) continue;
+    file_.Poll();
+    // The stream tells it if Fastpath does not answer.
+    if (counters_.active && !stop_) WriteBulletin(*client_, pair, counters_).IgnoreError();
+  }
+}
+
+void Daemon::TakeChangedFile() {
+  std::optional<PairConfig> config = file_.Take();
+  if (!config) return;
+  options_.config = *std::move(config);
+  spdlog::info("file_taken file={} mappings={}", options_.file, options_.config.mappings.size());
+  waiting_.SetMappings(NamesOf(options_.config.mappings));
+  seeder_.Use(options_.config.mappings);
+  if (consolidator_ != nullptr) StartConsolidator();
+}
+
+void Daemon::StartConsolidator() {
+  consolidator_.reset();
+  consolidator_ = std::make_unique<Consolidator>(options_.config, *client_, owed_,
+                                                 [this] { return holder_->held(); });
 }
 
 void Daemon::Pause(std::chrono::milliseconds pause) const {
@@ -139,16 +176,13 @@ absl::Status Daemon::OnBroken(const absl::Status& status) {
   const bool may_pass = absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
   if (!followed_ && !may_pass) return status;
   spdlog::error("stream_broken reason=\"{}\"", Words(status));
+  counters_.notices.Fail("", Words(status));
   if (SqlState(status) != kUndefinedObject) return absl::OkStatus();
   // The slot is older than the publication, and will never find it. The next start makes a new
   // slot.
   absl::StatusOr<Postgres> postgres = Postgres::Connect(postgres_);
   if (!postgres.ok()) return absl::OkStatus();
-  const absl::StatusOr<Rows> dropped =
-      postgres->Query(absl::StrCat("SELECT pg_catalog.pg_drop_replication_slot(slot_name) FROM ",
-                                   "pg_catalog.pg_replication_slots WHERE slot_name = ",
-                                   postgres->Quote(options_.config.postgres.slot)),
-                      "drop a replication slot that does not know the publication");
+  const absl::StatusOr<bool> dropped = DropSlot(*postgres, options_.config.postgres.slot);
   if (!dropped.ok()) spdlog::error("slot_not_dropped reason=\"{}\"", Words(dropped.status()));
   return absl::OkStatus();
 }
@@ -157,12 +191,12 @@ absl::Status Daemon::WaitForLease() {
   if (holder_ == nullptr) {
     if (absl::Status status = records_.Open(); !status.ok()) return status;
     holder_ = std::make_unique<Holder>(*client_, records_.LeaseName(), WhoAmI());
-    consolidator_ = std::make_unique<Consolidator>(options_.config, *client_, owed_,
-                                                   [this] { return holder_->held(); });
+    StartConsolidator();
   }
   auto said = std::chrono::steady_clock::time_point{};
   while (!stop_ && !holder_->WaitUntilHeld(kSlice)) {
-    counters_.active = false;
+    SetActive(false);
+    TakeChangedFile();
     const auto now = std::chrono::steady_clock::now();
     const std::string other = holder_->other();
     if (other.empty() || now - said < kSayEvery) continue;
@@ -172,65 +206,86 @@ absl::Status Daemon::WaitForLease() {
   return absl::OkStatus();
 }
 
-absl::StatusOr<uint32_t> Daemon::Prepare(Postgres& postgres, Mappings& mappings) {
-  const absl::StatusOr<Rows> end =
-      postgres.Query("SELECT pg_catalog.pg_current_wal_lsn()", "read the end of the server's log");
-  if (!end.ok()) return end.status();
-  const absl::StatusOr<Lsn> now = ParseLsn(end->text(0, 0));
-  if (!now.ok()) return now.status();
-  const absl::StatusOr<std::vector<SourceTable>> tables = mappings.ReadTables(postgres);
-  if (!tables.ok()) return tables.status();
-  const PairConfig::Postgres& config = options_.config.postgres;
-  absl::Status status = EnsurePublication(postgres, config.publication, *tables);
-  if (status.ok() && HasDrafts(options_.config.mappings)) status = EnsureVersions(postgres);
+absl::StatusOr<bool> Daemon::CheckServer(Postgres& postgres) {
+  const absl::StatusOr<std::optional<PairRecord>> saved = records_.ReadPair();
+  if (!saved.ok()) return saved.status();
+  const bool known = saved->has_value();
+  absl::Status status = CheckSlotIsOurs(postgres, options_.config.postgres.slot, known);
+  if (!status.ok()) return status;
+  const absl::StatusOr<Hazards> hazards = WatchServer(postgres, counters_);
+  if (!hazards.ok()) return hazards.status();
+  if (known || hazards->empty()) return !known;
+  return absl::FailedPreconditionError(
+      absl::StrCat("PostgreSQL at ", postgres.where(), ": ", hazards->front().Text()));
+}
+
+absl::StatusOr<Start> Daemon::Prepare(Mappings& mappings) {
+  absl::StatusOr<Postgres> postgres = Postgres::Connect(postgres_);
+  if (!postgres.ok()) return postgres.status();
+  const absl::StatusOr<bool> new_pair = CheckServer(*postgres);
+  if (!new_pair.ok()) return new_pair.status();
+  absl::Status status = mappings.Publish(*new_pair);
+  if (status.ok() && HasDrafts(options_.config.mappings)) status = EnsureVersions(*postgres);
   if (!status.ok()) return status;
   const absl::StatusOr<std::optional<PairRecord>> record = records_.TakePair(holder_->token());
   if (!record.ok()) return record.status();
-  const absl::StatusOr<Start> start =
-      PrepareSlot(postgres_, postgres, config, *record, patience_.limit());
+  absl::StatusOr<Start> start = PrepareSlot(postgres_, *postgres, options_.config.postgres, *record,
+                                            {patience_.limit(), set_back_});
   patience_.Note(start.status());
-  if (!start.ok()) return start.status();
-  const uint32_t generation = start->record.generation;
-  counters_.generation = generation;
-  if (!start->new_start.empty()) {
-    spdlog::warn("all_rows_are_copied_again generation={} reason=\"{}\"", generation,
+  if (!start.ok()) return start;
+  const PairRecord& now = start->record;
+  counters_.generation = now.generation;
+  const bool failed_over = *record && (*record)->timeline != now.timeline;
+  if (!*record) {
+    spdlog::info("pair_begins generation={}", now.generation);
+  } else if (!start->new_start.empty()) {
+    spdlog::warn("all_rows_are_copied_again generation={} reason=\"{}\"", now.generation,
                  start->new_start);
-    status = records_.SavePair(start->record, holder_->token());
-    if (!status.ok()) return status;
+  } else if (failed_over) {
+    spdlog::info("slot_survived_failover timeline={}", now.timeline);
   }
-  status = mappings.Begin(generation, *now);
+  if (!start->new_start.empty() || failed_over) status = records_.SavePair(now, holder_->token());
   if (!status.ok()) return status;
-  return generation;
+  set_back_ = false;
+  status = mappings.Begin(now, *new_pair);
+  if (!status.ok()) return status;
+  return start;
 }
 
 absl::Status Daemon::Follow() {
-  counters_.active = true;
-  absl::StatusOr<Postgres> postgres = Postgres::Connect(postgres_);
-  if (!postgres.ok()) return postgres.status();
+  SetActive(true);
+  TakeChangedFile();
+  const PairConfig& config = options_.config;
   const absl::StatusOr<Modes> modes = ReadModes(*client_, records_.pair());
   if (!modes.ok()) return modes.status();
-  Mappings mappings(options_.config, *modes, postgres_, *client_, records_, waiting_);
-  const absl::StatusOr<std::string> tables = ReadTablesState(*postgres, options_.config);
-  if (!tables.ok()) return tables.status();
-  const absl::StatusOr<uint32_t> generation = Prepare(*postgres, mappings);
-  if (!generation.ok()) return generation.status();
+  Mappings mappings(config, *modes, postgres_, *client_, records_, waiting_, counters_);
+  const absl::StatusOr<Start> start = Prepare(mappings);
+  if (!start.ok()) return start.status();
   if (absl::Status status = projector_.Open(); !status.ok()) return status;
+  for (const std::string& name : mappings.left()) {
+    if (absl::Status status = DropAllNotes(projector_, name, stop_); !status.ok()) return status;
+  }
   followed_ = true;
-  const Monitor monitor(postgres_, options_.config, *tables, mappings, counters_);
-  const ModeKeeper keeper({postgres_, options_.config, *modes, holder_->token()}, *client_,
-                          records_, counters_);
-  const Watch watch(stop_, *holder_, monitor, keeper);
+  counters_.heard_us = NowUs();
+  const uint32_t generation = start->record.generation;
+  const Monitor monitor(postgres_, config.postgres.slot, file_, mappings, waiting_, counters_);
+  const ModeKeeper keeper({postgres_, config, *modes, holder_->token()}, *client_, records_,
+                          counters_);
+  const Watch watch(stop_, *holder_, file_.changed(), keeper);
   const WaitFlush flush(postgres_, waiting_);
-  const Backfill backfill({postgres_, *generation, options_.backfill_rows_per_second}, *client_,
-                          mappings, projector_, counters_);
+  const Backfill backfill({postgres_, generation, options_.backfill_rows_per_second,
+                           options_.parallel_copies, config.postgres.publication},
+                          *client_, mappings, projector_, records_, counters_);
   JoinReader joins(postgres_, projector_, counters_);
-  const BackgroundVerifier verifier(postgres_, options_.config, *modes, *client_, records_,
-                                    counters_);
-  const Refills refills(postgres_, *client_, records_.pair(), mappings, *generation);
-  Follower follower({postgres_, options_.config.postgres.slot, options_.config.postgres.publication,
-                     *generation, holder_->token(), &watch.end(), &waiting_},
+  const BackgroundVerifier verifier(postgres_, config, *modes, *client_, records_, counters_);
+  const Refills refills(postgres_, *client_, records_.pair(), mappings, generation);
+  Follower follower({postgres_, config.postgres.slot, config.postgres.publication, *start,
+                     holder_->token(), &watch.end(), &waiting_},
                     mappings, projector_, joins, records_, counters_);
-  return follower.Run();
+  absl::Status status = follower.Run();
+  set_back_ = follower.set_back();
+  mappings.Close();
+  return status;
 }
 
 }  // namespace fastpath::hybrid

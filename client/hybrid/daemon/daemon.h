@@ -12,9 +12,11 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <thread>
 
 #include "absl/status/status.h"
 #include "client/client.h"
+#include "client/hybrid/daemon/config_watch.h"
 #include "client/hybrid/daemon/holder.h"
 #include "client/hybrid/mapping/pair_config.h"
 #include "client/hybrid/postgres/postgres.h"
@@ -31,6 +33,9 @@ namespace fastpath::hybrid {
 
 struct DaemonOptions {
   PairConfig config;
+  std::string file;  // The mapping file, which is watched,
+  std::string text;  // and its text from which `config` was made.
+  size_t parallel_copies = 4;
   uint64_t backfill_rows_per_second = 0;  // 0: no limit.
 };
 
@@ -47,12 +52,18 @@ class Daemon {
   absl::Status WaitForLease();
   // Prepares everything, then follows the stream until something breaks.
   absl::Status Follow();
-  // Returns the pair's generation.
-  absl::StatusOr<uint32_t> Prepare(Postgres& postgres, class Mappings& mappings);
+  absl::StatusOr<Start> Prepare(class Mappings& mappings);
+  // Refuses a new pair on a server with hazards. Returns whether the pair is new.
+  absl::StatusOr<bool> CheckServer(Postgres& postgres);
+  // Watches the mapping file, and writes the bulletin.
+  void KeepHouse();
+  void TakeChangedFile();
+  void StartConsolidator();
+  void SetActive(bool active);
   absl::Status OnBroken(const absl::Status& status);
   void Pause(std::chrono::milliseconds pause) const;
 
-  const DaemonOptions options_;
+  DaemonOptions options_;  // Only Run's thread uses its `config`.
   const std::atomic<bool>& stop_;
   const PostgresOptions postgres_;
   Counters counters_;
@@ -67,6 +78,10 @@ class Daemon {
   std::unique_ptr<class Consolidator> consolidator_;  // Goes on while the stream is broken.
   SlotPatience patience_;
   bool followed_ = false;  // The first stream has begun: from now on errors are retried.
+  bool set_back_ = false;  // As the last stream's Follower::set_back, until the record says it.
+  ConfigWatch file_;
+  std::atomic<bool> ended_{false};
+  std::thread housekeeping_;
 };
 
 }  // namespace fastpath::hybrid

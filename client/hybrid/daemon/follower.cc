@@ -18,11 +18,15 @@
 namespace fastpath::hybrid {
 namespace {
 
-constexpr std::chrono::milliseconds kSaveEvery{500};
+constexpr std::chrono::milliseconds kSaveEvery{100};
 constexpr std::chrono::seconds kTellEvery{1};
 // PostgreSQL cannot shut down while the stream is open and nothing is confirmed.
 constexpr std::chrono::seconds kStallLimit{30};
 constexpr std::chrono::seconds kFinishLimit{5};
+constexpr std::chrono::seconds kSaveLastLimit{2};
+// A pair that must not acknowledge ends its stream to move the slot, but not more often than this.
+constexpr std::chrono::seconds kAdvanceEvery{10};
+constexpr Lsn kAdvanceBytes = 64u << 20;
 constexpr size_t kTogetherRows = client::kTransactLimit;
 constexpr size_t kTogetherBytes = client::kTransactLimitBytes;
 
@@ -42,10 +46,11 @@ struct Follower::Acknowledged {
   std::mutex mutex;
   Progress progress;
   Lsn saved = 0;
+  std::optional<Witness> saved_witness;
   bool saving = false;
   bool lost = false;  // Another daemon owns the pair.
   Clock::time_point saved_at{};
-  WaitRoom* waiting = nullptr;  // Null: the stream has ended.
+  WaitRoom* waiting = nullptr;  // Null: the stream has ended, or its history is not proved yet.
 
   // Call it after each change of `progress`.
   void TellWaiting() const {
@@ -60,7 +65,8 @@ Follower::Follower(FollowerOptions options, Mappings& mappings, Projector& proje
       projector_(projector),
       joins_(joins),
       records_(records),
-      counters_(counters) {}
+      counters_(counters),
+      history_(options_.start.record, options_.start.slot) {}
 
 absl::Status Follower::Run() {
   counters_.received = counters_.confirmed = 0;  // They may be of another history.
@@ -73,18 +79,16 @@ absl::Status Follower::Run() {
   absl::StatusOr<Stream> stream =
       Stream::Start(options_.postgres, options_.slot, options_.publication);
   if (!stream.ok()) return stream.status();
-  spdlog::info("follows_stream slot={} generation={}", options_.slot, options_.generation);
+  spdlog::info("follows_stream slot={} generation={}", options_.slot,
+               options_.start.record.generation);
   ++counters_.connections;
   counters_.changes.BeginStream();
   counters_.streaming = true;
   stream_ = &*stream;
   acknowledged_ = std::make_shared<Acknowledged>();
-  acknowledged_->waiting = options_.waiting;
+  if (history_.proved()) acknowledged_->waiting = options_.waiting;
   options_.waiting->Open();
-  bindings_.clear();
-  together_ = {};
-  told_ = 0;
-  ended_at_ = Clock::now();
+  begun_ = ended_at_ = Clock::now();
   absl::Status status = Follow(*stream);
   if (absl::IsCancelled(status)) status = Finish();
   counters_.streaming = false;
@@ -94,11 +98,15 @@ absl::Status Follower::Run() {
   }
   options_.waiting->Close();
   stream->End();
+  SaveLast();
+  if (status.ok() && counters_.synchronous && told_ > 0 && !*options_.stop) {
+    return AdvanceSlot(options_.postgres, options_.slot, told_);
+  }
   return status;
 }
 
 absl::Status Follower::Follow(Stream& stream) {
-  while (!*options_.stop) {
+  while (!*options_.stop && !SlotIsDue()) {
     const absl::StatusOr<Arrival> arrival = stream.Next(kSlice);
     if (!arrival.ok()) return arrival.status();
     if (absl::Status status = On(*arrival); !status.ok()) return status;
@@ -120,34 +128,71 @@ absl::Status Follower::Tick(bool reply_now) {
     return absl::UnavailableError(
         "Fastpath has taken no write for 30 s; until it does, PostgreSQL is left alone");
   }
+  Save(reply_now);
   Lsn saved = 0;
-  Lsn confirmed = 0;
   {
     std::lock_guard lock(acknowledged_->mutex);
     if (acknowledged_->lost) return absl::AbortedError("another daemon has taken the pair over");
     saved = acknowledged_->saved;
     counters_.waiting_since_us = acknowledged_->progress.waiting_since_us();
-    const bool due = reply_now || now - acknowledged_->saved_at >= kSaveEvery;
-    if (due && !acknowledged_->saving) confirmed = acknowledged_->progress.confirmed();
-    if (confirmed > saved) acknowledged_->saving = true;
   }
-  if (confirmed > saved) SaveConfirmed(confirmed);
   if (!reply_now && saved == told_ && now - told_at_ < kTellEvery) return absl::OkStatus();
   told_ = saved;
   told_at_ = now;
   if (saved > 0) counters_.confirmed = saved;
-  return stream_->Acknowledge(saved);
+  // PostgreSQL takes nobody for a synchronous standby who reports no flushed position.
+  return stream_->Acknowledge(saved, /*flushed=*/!counters_.synchronous);
 }
 
-void Follower::SaveConfirmed(Lsn confirmed) {
-  records_.SaveConfirmed(confirmed, options_.owner)
-      .Then([shared = acknowledged_, confirmed](client::Result<client::WriteAnswer> result) {
-        std::lock_guard lock(shared->mutex);
-        shared->saving = false;
-        shared->saved_at = Clock::now();
-        if (result.ok()) shared->saved = confirmed;
-        if (result.code() == api::CONDITION_FAILED) shared->lost = true;
-      });
+bool Follower::Save(bool now) {
+  if (!history_.proved()) return false;
+  const Witness witness = history_.witness();
+  Lsn confirmed = 0;
+  {
+    std::lock_guard lock(acknowledged_->mutex);
+    Acknowledged& state = *acknowledged_;
+    confirmed = state.progress.confirmed();
+    if (state.lost || (confirmed <= state.saved && state.saved_witness == witness)) return false;
+    if (state.saving || (!now && Clock::now() - state.saved_at < kSaveEvery)) return true;
+    state.saving = true;
+  }
+  // A new stream begins before the saved position, which must not go back.
+  records_
+      .SaveConfirmed(std::max(confirmed, options_.start.record.confirmed), witness, options_.owner)
+      .Then(
+          [shared = acknowledged_, confirmed, witness](client::Result<client::WriteAnswer> result) {
+            std::lock_guard lock(shared->mutex);
+            shared->saving = false;
+            shared->saved_at = Clock::now();
+            if (result.code() == api::CONDITION_FAILED) shared->lost = true;
+            if (!result.ok()) return;
+            shared->saved = confirmed;
+            shared->saved_witness = witness;
+          });
+  return true;
+}
+
+// The next stream needs the witness most if this one broke.
+void Follower::SaveLast() {
+  const auto until = Clock::now() + kSaveLastLimit;
+  while (Save(/*now=*/true) && Clock::now() < until) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(5));
+  }
+}
+
+bool Follower::SlotIsDue() {
+  return counters_.synchronous && told_ > options_.start.slot + kAdvanceBytes &&
+         Clock::now() - begun_ > kAdvanceEvery;
+}
+
+absl::Status Follower::OnHistory(bool same) {
+  set_back_ = !same;
+  if (set_back_)
+    return absl::UnavailableError("PostgreSQL's log is not the one that the pair has read");
+  if (!history_.proved()) return absl::OkStatus();
+  std::lock_guard lock(acknowledged_->mutex);
+  acknowledged_->waiting = options_.waiting;
+  return absl::OkStatus();
 }
 
 // Waits a moment for writes that are under way, and acknowledges them.
@@ -155,7 +200,7 @@ absl::Status Follower::Finish() {
   const auto until = Clock::now() + kFinishLimit;
   joins_.WaitForAll(kFinishLimit);
   projector_.WaitForAll(projector_.Mark(), kFinishLimit);
-  while (Clock::now() < until) {
+  while (history_.proved() && Clock::now() < until) {
     if (absl::Status status = Tick(/*reply_now=*/true); !status.ok()) return status;
     {
       std::lock_guard lock(acknowledged_->mutex);
@@ -189,6 +234,9 @@ absl::Status Follower::WaitForRoom() {
 
 absl::Status Follower::On(const Arrival& arrival) {
   if (const auto* keepalive = std::get_if<Keepalive>(&arrival)) {
+    if (absl::Status status = OnHistory(history_.OnKeepalive(keepalive->end)); !status.ok()) {
+      return status;
+    }
     counters_.received = std::max<uint64_t>(counters_.received, keepalive->end);
     {
       std::lock_guard lock(acknowledged_->mutex);
@@ -204,6 +252,15 @@ absl::Status Follower::On(const Arrival& arrival) {
 }
 
 absl::Status Follower::Take(const Message& message) {
+  // Before a partition's first row the stream describes the partition, but the row has the root's
+  // id.
+  const std::optional<uint32_t> described = std::exchange(just_described_, std::nullopt);
+  if (const auto* row = std::get_if<RowChange>(&message);
+      row != nullptr && described && *described != row->relation) {
+    absl::Status status =
+        mappings_.OnPartition(row->relation, relations_[*described].relation, begin_);
+    if (!status.ok()) return status;
+  }
   if (const auto* begin = std::get_if<Begin>(&message)) return TakeBegin(*begin);
   if (const auto* commit = std::get_if<Commit>(&message)) return TakeCommit(*commit);
   if (const auto* relation = std::get_if<Relation>(&message)) return TakeRelation(*relation);
@@ -213,8 +270,12 @@ absl::Status Follower::Take(const Message& message) {
 }
 
 absl::Status Follower::TakeBegin(const Begin& begin) {
+  if (absl::Status status = OnHistory(history_.OnBegin({begin.commit, begin.committed}));
+      !status.ok()) {
+    return status;
+  }
   begin_ = begin;
-  position_ = {options_.generation, begin.commit, 0};
+  position_ = {options_.start.record.generation, begin.commit, 0};
   ++counters_.transactions;
   std::lock_guard lock(acknowledged_->mutex);
   ticket_ = acknowledged_->progress.Begin(begin.committed);
@@ -231,17 +292,33 @@ absl::Status Follower::TakeCommit(const Commit& commit) {
 }
 
 absl::Status Follower::TakeRelation(const Relation& relation) {
-  absl::StatusOr<std::vector<BindingPtr>> bindings = mappings_.OnRelation(relation, begin_.commit);
-  if (!bindings.ok()) return bindings.status();
-  bindings_[relation.id] = *std::move(bindings);
+  relations_[relation.id] = {relation};
+  just_described_ = relation.id;
   return absl::OkStatus();
+}
+
+absl::StatusOr<const std::vector<BindingPtr>*> Follower::BindingsOf(uint32_t relation) {
+  const auto found = relations_.find(relation);
+  if (found == relations_.end()) {
+    return absl::DataLossError(
+        absl::StrCat("the stream brought a change of the unknown relation ", relation));
+  }
+  Mappings::Bindings& bindings = found->second.bindings;
+  if (bindings.revision != mappings_.revision() || begin_.commit >= bindings.until) {
+    absl::StatusOr<Mappings::Bindings> made = mappings_.OnRelation(found->second.relation, begin_);
+    if (!made.ok()) return made.status();
+    bindings = *std::move(made);
+  }
+  return &bindings.list;
 }
 
 absl::Status Follower::TakeTruncate(const Truncate& truncate) {
   position_.ordinal += 2;
   for (const uint32_t relation : truncate.relations) {
     counters_.changes.Note(relation, begin_.commit);
-    for (const BindingPtr& binding : bindings_[relation]) {
+    const auto bindings = BindingsOf(relation);
+    if (!bindings.ok()) return bindings.status();
+    for (const BindingPtr& binding : **bindings) {
       absl::Status status = mappings_.OnTruncate(binding->name(), position_);
       if (!status.ok()) return status;
     }
@@ -252,12 +329,9 @@ absl::Status Follower::TakeTruncate(const Truncate& truncate) {
 absl::Status Follower::TakeRow(const RowChange& change) {
   position_.ordinal += 2;
   counters_.changes.Note(change.relation, begin_.commit);
-  const auto found = bindings_.find(change.relation);
-  if (found == bindings_.end()) {
-    return absl::DataLossError(
-        absl::StrCat("the stream brought a row of the unknown relation ", change.relation));
-  }
-  for (const BindingPtr& binding : found->second) {
+  const auto bindings = BindingsOf(change.relation);
+  if (!bindings.ok()) return bindings.status();
+  for (const BindingPtr& binding : **bindings) {
     if (absl::Status status = Project(binding, change); !status.ok()) return status;
   }
   return absl::OkStatus();

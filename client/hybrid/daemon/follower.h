@@ -9,6 +9,7 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -18,9 +19,11 @@
 #include "client/hybrid/postgres/change.h"
 #include "client/hybrid/postgres/stream.h"
 #include "client/hybrid/projector/counters.h"
+#include "client/hybrid/projector/history.h"
 #include "client/hybrid/projector/join_reader.h"
 #include "client/hybrid/projector/projector.h"
 #include "client/hybrid/projector/records.h"
+#include "client/hybrid/projector/slot.h"
 #include "client/hybrid/wait/room.h"
 
 namespace fastpath::hybrid {
@@ -29,7 +32,7 @@ struct FollowerOptions {
   PostgresOptions postgres;
   std::string slot;
   std::string publication;
-  uint32_t generation = 0;
+  Start start;
   std::string owner;                        // Records::TakePair's.
   const std::atomic<bool>* stop = nullptr;  // Ends Run soon.
   WaitRoom* waiting = nullptr;              // Learns how much of the stream is in Fastpath.
@@ -45,6 +48,8 @@ class Follower {
   //   Aborted      another daemon owns the pair
   //   others       the stream cannot go on; SqlState tells more
   absl::Status Run();
+  // After Run: the stream came from another history of PostgreSQL than the pair has followed.
+  bool set_back() const { return set_back_; }
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -56,7 +61,15 @@ class Follower {
     bool too_many = false;
   };
 
+  struct Described {
+    Relation relation;
+    Mappings::Bindings bindings;
+  };
+
   absl::Status Follow(Stream& stream);
+  absl::Status OnHistory(bool same);
+  // The mappings that take the open transaction's rows of a relation.
+  absl::StatusOr<const std::vector<BindingPtr>*> BindingsOf(uint32_t relation);
   absl::Status On(const Arrival& arrival);
   absl::Status Take(const Message& message);
   absl::Status TakeBegin(const Begin& begin);
@@ -75,8 +88,11 @@ class Follower {
   // Saves the position, acknowledges it, and checks that Fastpath still takes writes. Cheap; call
   // it often.
   absl::Status Tick(bool reply_now = false);
-  void SaveConfirmed(Lsn confirmed);
+  // Begins to save the position and the witness if they have changed. False: they are saved.
+  bool Save(bool now);
+  bool SlotIsDue();
   absl::Status Finish();
+  void SaveLast();
   Projector::Done Sent();
 
   const FollowerOptions options_;
@@ -89,7 +105,11 @@ class Follower {
   // The state of one stream:
   Stream* stream_ = nullptr;
   std::shared_ptr<Acknowledged> acknowledged_;
-  absl::flat_hash_map<uint32_t, std::vector<BindingPtr>> bindings_;
+  History history_;
+  bool set_back_ = false;
+  Clock::time_point begun_{};
+  absl::flat_hash_map<uint32_t, Described> relations_;
+  std::optional<uint32_t> just_described_;  // By the message before this one.
   Begin begin_;
   uint64_t ticket_ = 0;
   Position position_;  // Of the latest row change.

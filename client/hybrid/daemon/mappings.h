@@ -1,13 +1,16 @@
-// The mappings of a pair while it runs: how each is bound to its table, and what is still to be
-// copied into Fastpath or removed from it. The stream and the backfill share it.
+// The mappings of a pair while it runs: how each is bound to its tables, and what is still to be
+// copied into Fastpath or removed from it.
 //
-// A mapping is copied again if it has no record, if PostgreSQL's history restarted, if its table or
-// rules changed, or if some of its changes were skipped. Pending work is saved in Fastpath before
-// the stream continues, so it survives a crash.
+//   mappings.cc         looks at the catalogue: stops a mapping, or begins a copy
+//   mappings_stream.cc  binds the stream's descriptions of tables
+//   mappings_copies.cc  hands out the copies, and saves their progress
 //
-// Threads: any; calls block on Fastpath and PostgreSQL.
+// Every decision is saved in Fastpath before the stream continues, so it survives a crash.
+//
+// Threads: any; calls block on Fastpath and PostgreSQL. Ownership: all references outlive it.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <cstdint>
@@ -17,12 +20,13 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "client/client.h"
+#include "client/hybrid/daemon/survey.h"
 #include "client/hybrid/mapping/pair_config.h"
 #include "client/hybrid/modes/mode.h"
-#include "client/hybrid/postgres/catalog.h"
 #include "client/hybrid/projector/binding.h"
 #include "client/hybrid/projector/counters.h"
 #include "client/hybrid/projector/records.h"
@@ -30,108 +34,133 @@
 
 namespace fastpath::hybrid {
 
-// Whether a mapping with this record needs a copy, given its current shape.
-bool NeedsCopy(const std::optional<MappingRecord>& record, uint32_t generation,
-               const std::string& shape);
-// Whether changes of partitions added or removed rows, which the stream does not report. That is so
-// if a partition with rows was attached, detached, dropped, truncated or rewritten.
-bool MissedRows(const std::vector<std::string>& before, const std::vector<Partition>& now);
-std::vector<std::string> FilesOf(const std::vector<Partition>& partitions);
-// Whether an enum label was renamed. That changes rows without an event.
-bool Renamed(const std::vector<std::string>& before, const std::vector<std::string>& now);
-// Whether rows as of `at` will be, or have been, copied by a later snapshot.
-bool CopiedAfter(const MappingRecord& record, Lsn at);
-
 class Mappings {
  public:
-  // A job for the backfill.
+  // Runs those that PostgreSQL leads. Tells `waiting` which mappings lack committed rows.
+  Mappings(const PairConfig& config, Modes modes, const PostgresOptions& postgres,
+           client::Client& client, Records& records, WaitRoom& waiting, Counters& counters);
+
+  // Proves the mappings and publishes their tables. FailedPrecondition: the pair is new, and no
+  // mapping can run.
+  absl::Status Publish(bool new_pair);
+  // Prepares Fastpath's tables, and notes what must be copied. FailedPrecondition: as Publish.
+  absl::Status Begin(const PairRecord& pair, bool new_pair);
+  // Looks at the catalogue again. Afterwards the room's holds cover every earlier change.
+  absl::Status Look();
+  // The mappings that Begin has found missing in the file.
+  const Names& left() const { return left_; }
+  // Ends the statements of looks.
+  void Close() { closed_ = true; }
+
+  // --- for the stream
+  struct Bindings {
+    std::vector<BindingPtr> list;
+    uint64_t revision = 0;  // They are valid while revision() is the same,
+    Lsn until = 0;          // and for commits before this position.
+  };
+  uint64_t revision() const { return revision_; }
+  // Returns the mappings that take this transaction's rows of the relation.
+  absl::StatusOr<Bindings> OnRelation(const Relation& relation, const hybrid::Begin& transaction);
+  // The next row of `table` comes from this partition.
+  absl::Status OnPartition(uint32_t table, const Relation& partition,
+                           const hybrid::Begin& transaction);
+  absl::Status OnTruncate(const std::string& name, const Position& position);
+
+  // --- for the backfill
   struct Job {
+    ProofPtr proof;
     BindingPtr binding;
     MappingRecord record;  // Filling, or live with something to sweep.
     const std::string& name() const { return binding->name(); }
   };
-
-  // Runs those that PostgreSQL leads. Tells `waiting` which mappings lack committed rows.
-  Mappings(const PairConfig& config, Modes modes, const PostgresOptions& postgres,
-           client::Client& client, Records& records, WaitRoom& waiting);
-
-  // Reads the tables. Stops and logs the mappings that do not fit them. FailedPrecondition: no
-  // mapping fits.
-  absl::StatusOr<std::vector<SourceTable>> ReadTables(Postgres& postgres);
-  // Prepares Fastpath's tables and notes what must be copied. `now`: the end of the server's log
-  // before ReadTables.
-  absl::Status Begin(uint32_t generation, Lsn now);
-
-  // --- for the stream
-  // Returns the mappings for the rows of this relation, which came with the transaction at `at`.
-  absl::StatusOr<std::vector<BindingPtr>> OnRelation(const Relation& relation, Lsn at);
-  absl::Status OnTruncate(const std::string& name, const Position& position);
-
-  // --- for the backfill
+  // No other caller gets the same mapping before EndJob.
   std::optional<Job> NextJob(std::chrono::milliseconds limit);
-  absl::StatusOr<BindingPtr> Bind(const std::string& name, const Relation& relation);
-  std::vector<BindingPtr> Live();  // The mappings with nothing left to copy.
+  // After a failure the mapping waits for a while.
+  void EndJob(const Job& job, bool failed);
+  // Gives the job the current proof. Aborted: the job is out of date, or the catalogue is no longer
+  // as the job's snapshot has `seen` it.
+  absl::Status Confirm(Job& job, const Catalogue& seen);
   // Like the functions of Records. Aborted: the job is out of date.
-  absl::Status Begin(const std::string& name, MappingRecord record);
-  absl::Status Save(const std::string& name, MappingRecord& record);
-  absl::Status Finish(const std::string& name, const MappingRecord& record);
-
-  // --- for the metrics
-  void Count(Counters& counters);
+  absl::Status Save(Job& job);
+  absl::Status Finish(const Job& job);
+  std::vector<BindingPtr> Live();  // The mappings with nothing left to copy.
 
  private:
+  using Clock = std::chrono::steady_clock;
   struct Entry {
     Mapping mapping;
-    BindingPtr bound;  // Bound to the table in the catalogue; null if it does not fit.
-    std::string problem;
-    std::vector<Partition> partitions;
-    std::vector<std::string> labels;
-    uint32_t space = 0;                    // As MappingRecord's.
-    std::shared_ptr<const JoinPlan> plan;  // A query's plan, for the tables as last read.
-    // Like `bound`, but without attributes that only older rules owned.
-    std::optional<BoundMapping> rules;
     MappingRecord record;
+    Survey::Finding found;
+    std::optional<Hazard> target;   // Why its table in Fastpath does not fit.
+    bool judged = false;            // The record has the conclusions from `found`.
+    bool skipped = false;           // The stream's changes are ignored.
+    bool locked = false;            // Its tables have changed, and cannot be proved yet.
+    uint32_t space = 0;             // As MappingRecord's.
+    bool claimed = false;           // By NextJob.
+    std::chrono::seconds pause{0};  // After the latest failed job.
+    Clock::time_point due{};        // Of the next job, or of the next try to prepare its table.
+
+    bool fits() const { return found.proof != nullptr && !found.problem && !target; }
+    const Proof& proof() const { return *found.proof; }
   };
+  using Covered = absl::FunctionRef<bool(const Entry&, size_t place)>;
 
   Entry& Find(const std::string& name);
-  // Returns the tables that the mapping reads. None if it does not fit; the entry has the reason.
-  absl::StatusOr<std::vector<SourceTable>> ReadSourceLocked(Postgres& postgres, Entry& entry);
-  static void Unbind(Entry& entry, const absl::Status& problem);
-  absl::StatusOr<BoundMapping> ReadRules(const Mapping& mapping, const Relation& relation);
-  absl::StatusOr<BoundMapping> BindLocked(const Entry& entry, const Relation& relation);
-  BindingPtr WithRetired(const Entry& entry, BoundMapping rules, const Relation& relation) const;
-  absl::Status OnRulesLocked(Entry& entry, const BoundMapping& rules, const BindingPtr& binding,
-                             Lsn at);
-  absl::Status OnTableOfQuery(Entry& entry, const Relation& relation, Lsn at,
-                              std::vector<BindingPtr>& bindings);
-  absl::Status PlanAgain(Entry& entry);
-  absl::Status BeginLocked(Entry& entry, std::string shape, Lsn at, bool sweep);
-  absl::Status BeginAnewLocked(Entry& entry, std::string shape, Lsn now);
-  absl::Status KeepLocked(Entry& entry);
-  absl::Status StopLocked(Entry& entry, const std::string& reason);
-  void TellWaiting(const Entry& entry);
-  absl::Status PrepareTargets();
-  absl::Status CheckModes() const;  // Aborted: other mappings have to run now.
+  static std::vector<Entry> EntriesOf(const PairConfig& config, const Modes& modes);
+  bool Tolerates(size_t mapping, const Hazard& hazard);
   // Then the daemon is needed even if no mapping can be projected.
   bool FastpathLeadsAny() const { return entries_.size() < config_.mappings.size(); }
+  absl::Status CheckModes() const;  // Aborted: other mappings have to run now.
+  absl::Status CheckAnyFits() const;
   absl::Status StopForgotten();
-  absl::StatusOr<std::vector<std::optional<MappingRecord>>> ReadRecords();  // As entries_.
-  absl::Status Refresh();
+  absl::Status LookLocked();  // Requires look_mutex_.
+  // Looks at the catalogue as the transaction has left it, if the description is unknown.
+  absl::Status LookIfSurprised(uint32_t table, const hybrid::Begin& transaction, Covered covered);
+
+  // These require mutex_.
+  absl::Status ReadRecords();
+  absl::Status NoteLostTargets();
+  std::vector<Entry*> TakeFindings();
+  absl::Status PrepareTargets(std::vector<Entry*>& changed);
+  absl::Status PrepareTable(const std::string& table, const std::vector<api::Table>& known);
+  static void RefuseTarget(Entry& entry, const absl::Status& why);
+  absl::Status Judge(Entry& entry);
+  std::string WhyCopy(const Entry& entry, const Fingerprint& now);
+  absl::Status Stop(Entry& entry, const Hazard& problem);
+  // Begins a copy that has all commits up to `at`. `why` is empty for the first one.
+  absl::Status Copy(Entry& entry, MappingRecord record, const std::string& why, Lsn at = 0);
+  absl::Status Distrust(Entry& entry, const std::string& table, Lsn at);
+  static bool LeftToCopy(const Entry& entry, Lsn at);
+  BindingPtr BindStream(const Entry& entry, size_t place, const Relation& relation) const;
+  BindingPtr WithRetired(const Entry& entry, BoundMapping rules, const Relation& relation) const;
+  BindingPtr BindCopy(const Entry& entry) const;
   std::optional<Job> FindJob();
+  void Tell();  // The waiting programs, the counters and the backfill.
 
   const PairConfig config_;
   const Modes modes_;
-  const PostgresOptions postgres_;
   client::Client& client_;
   Records& records_;
   WaitRoom& waiting_;
+  Counters& counters_;
+  Names left_;
+  std::atomic<bool> closed_{false};
+  std::atomic<uint64_t> revision_{1};
+
   std::mutex mutex_;
   std::condition_variable changed_;
   std::vector<Entry> entries_;
-  TypeTable types_;
+  std::shared_ptr<const TypeTable> types_;
+  Lsn looked_at_ = 0;     // The end of the log at the latest look.
+  uint32_t highest_ = 0;  // As Survey::highest.
   uint32_t generation_ = 0;
+  uint32_t timeline_ = 0;
   size_t turn_ = 0;  // Which entry FindJob looks at first.
-  std::chrono::steady_clock::time_point refreshed_{};
+  Clock::time_point refreshed_{};
+  Clock::time_point listed_ = Clock::now();  // Fastpath's tables.
+
+  std::mutex look_mutex_;  // Taken before mutex_.
+  Survey survey_;
 };
 
 }  // namespace fastpath::hybrid

@@ -7,110 +7,111 @@
 #include <chrono>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/postgres/times.h"
 
 namespace fastpath::hybrid {
 namespace {
 
-constexpr std::chrono::seconds kEvery{10};
+constexpr std::chrono::seconds kEvery{1};
+constexpr std::chrono::seconds kAtLeastEvery{3};
+// Programs that wait get a look of their own as long as such looks take a hundredth of the time,
+// and this much more.
+constexpr std::chrono::seconds kEagerLooks{1};
 // As the metric numbers them.
 constexpr std::array<std::string_view, 4> kWalStatuses = {"reserved", "extended", "unreserved",
                                                           "lost"};
 
-// An SQL query for the OIDs of the mapped tables.
-std::string Tables(const Postgres& postgres, const PairConfig& config) {
-  std::string names;
-  const auto add = [&](const std::string& schema, const std::string& table) {
-    absl::StrAppend(&names, names.empty() ? "(" : ", (", postgres.Quote(schema), ", ",
-                    postgres.Quote(table), ")");
-  };
-  for (const Mapping& mapping : config.mappings) {
-    add(mapping.schema, mapping.table);
-    if (!mapping.query) continue;
-    for (const QueryTable& table : mapping.query->tables) add(table.schema, table.name);
-  }
-  return absl::StrCat("SELECT c.oid FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ",
-                      "ON n.oid = c.relnamespace WHERE (n.nspname, c.relname) IN (",
-                      names.empty() ? "(NULL, NULL)" : names, ")");
-}
-
 }  // namespace
 
-absl::StatusOr<std::string> ReadTablesState(Postgres& postgres, const PairConfig& config) {
-  const std::string tables = Tables(postgres, config);
-  const absl::StatusOr<Rows> rows = postgres.Query(
-      absl::StrCat(
-          "SELECT (SELECT pg_catalog.string_agg(pg_catalog.concat(t.oid, ':', p.relid::oid, ':', ",
-          "pg_catalog.pg_relation_filenode(p.relid)), ',' ORDER BY t.oid, p.relid::oid) ", "FROM (",
-          tables, ") t LEFT JOIN LATERAL (SELECT relid FROM ",
-          "pg_catalog.pg_partition_tree(t.oid) WHERE level > 0) p ON true), ",
-          "(SELECT pg_catalog.string_agg(pg_catalog.concat(e.oid, ':', e.enumlabel), ',' ",
-          "ORDER BY e.oid) FROM pg_catalog.pg_enum e WHERE EXISTS (SELECT FROM ",
-          "pg_catalog.pg_attribute a JOIN pg_catalog.pg_type t ON t.oid = a.atttypid ",
-          "WHERE e.enumtypid IN (t.oid, t.typelem, t.typbasetype) AND a.attrelid IN (", tables,
-          ")))"),
-      "look at the mapped tables");
-  if (!rows.ok()) return rows.status();
-  return absl::StrCat(std::string(rows->text(0, 0)), "\n", std::string(rows->text(0, 1)));
+absl::StatusOr<Hazards> WatchServer(Postgres& postgres, Counters& counters) {
+  absl::StatusOr<ServerHazards> server = ReadServerHazards(postgres);
+  if (!server.ok()) return server.status();
+  counters.synchronous = server->synchronous;
+  std::vector<std::string> texts;
+  for (const Hazard& hazard : server->hazards) texts.push_back(hazard.Text());
+  counters.notices.Warn("server", std::move(texts));
+  return std::move(server->hazards);
 }
 
-Monitor::Monitor(const PostgresOptions& postgres, const PairConfig& config, std::string tables,
-                 Mappings& mappings, Counters& counters)
-    : postgres_(postgres),
-      config_(config),
+Monitor::Monitor(const PostgresOptions& postgres, std::string slot, ConfigWatch& file,
+                 Mappings& mappings, WaitRoom& waiting, Counters& counters)
+    : options_(postgres),
+      slot_(std::move(slot)),
+      file_(file),
       mappings_(mappings),
-      counters_(counters),
-      tables_(std::move(tables)),
-      thread_([this] { Run(); }) {}
+      waiting_(waiting),
+      counters_(counters) {
+  options_.stop = &stop_;
+  thread_ = std::thread([this] { Run(); });
+}
 
 Monitor::~Monitor() {
-  {
-    std::lock_guard lock(mutex_);
-    stop_ = true;
-  }
-  ended_.notify_one();
+  stop_ = true;
   thread_.join();
 }
 
 void Monitor::Run() {
-  std::optional<Postgres> postgres;
-  std::unique_lock lock(mutex_);
+  Clock::duration credit = kEagerLooks;
+  Clock::time_point last = Clock::now();
+  Clock::time_point due = last;
+  std::string failure;
   while (!stop_) {
-    lock.unlock();
-    mappings_.Count(counters_);
-    if (!postgres) {
-      if (absl::StatusOr<Postgres> made = Postgres::Connect(postgres_); made.ok()) {
-        postgres = *std::move(made);
-      }
+    if (Clock::now() < due && !waiting_.WantsLook(kSlice)) continue;
+    const auto begun = Clock::now();
+    const absl::Status status = Look();
+    const Clock::duration took = Clock::now() - begun;
+    if (status.ok() && file_.InUse()) {
+      waiting_.Looked(begun);
+    } else {
+      std::this_thread::sleep_for(kSlice);
     }
-    if (postgres) {
-      const absl::Status status = Look(*postgres);
-      if (!status.ok()) {
-        spdlog::debug("cannot_look reason=\"{}\"", std::string(status.message()));
-        postgres.reset();
-      }
-    }
-    lock.lock();
-    ended_.wait_for(lock, kEvery, [&] { return stop_; });
+    credit += (begun - std::exchange(last, begun)) / 100 - (begun < due ? took : Clock::duration());
+    credit = std::clamp<Clock::duration>(credit, -kEagerLooks, kEagerLooks);
+    waiting_.LookEagerly(credit.count() > 0);
+    due = begun + std::clamp<Clock::duration>(10 * took, kEvery, kAtLeastEvery);
+    const bool news = std::exchange(failure, Words(status)) != Words(status);
+    if (status.ok() || absl::IsCancelled(status) || !news) continue;
+    spdlog::warn("cannot_look reason=\"{}\"", failure);
+    counters_.notices.Fail("", failure);
   }
 }
 
-absl::Status Monitor::Look(Postgres& postgres) {
-  absl::Status status = LookAtSlot(postgres);
-  return status.ok() ? LookAtTables(postgres) : status;
+absl::Status Monitor::Look() {
+  const int64_t begun_us = NowUs();
+  if (Clock::now() >= server_due_) {
+    if (absl::Status status = LookAtServer(); !status.ok()) {
+      postgres_.reset();
+      return status;
+    }
+    server_due_ = Clock::now() + kEvery - kSlice;
+  }
+  absl::Status status = mappings_.Look();
+  if (status.ok()) counters_.heard_us = begun_us;
+  return status;
 }
 
-absl::Status Monitor::LookAtSlot(Postgres& postgres) {
-  const absl::StatusOr<Rows> rows = postgres.Query(
+absl::Status Monitor::LookAtServer() {
+  if (!postgres_) {
+    absl::StatusOr<Postgres> made = Postgres::Connect(options_);
+    if (!made.ok()) return made.status();
+    postgres_ = *std::move(made);
+  }
+  const absl::Status status = WatchServer(*postgres_, counters_).status();
+  return status.ok() ? LookAtSlot() : status;
+}
+
+absl::Status Monitor::LookAtSlot() {
+  const absl::StatusOr<Rows> rows = postgres_->Query(
       absl::StrCat(
           "SELECT wal_status, safe_wal_size, ",
           "pg_catalog.pg_wal_lsn_diff(pg_catalog.pg_current_wal_lsn(), restart_lsn), ",
           "pg_catalog.pg_wal_lsn_diff(pg_catalog.pg_current_wal_lsn(), confirmed_flush_lsn), ",
           "pg_catalog.pg_current_wal_flush_lsn() ",
-          "FROM pg_catalog.pg_replication_slots WHERE slot_name = ",
-          postgres.Quote(config_.postgres.slot)),
+          "FROM pg_catalog.pg_replication_slots WHERE slot_name = ", postgres_->Quote(slot_)),
       "look at the replication slot");
   if (!rows.ok()) return rows.status();
   if (rows->size() == 0) return absl::OkStatus();  // The stream reports a missing slot.
@@ -138,30 +139,7 @@ void Monitor::NoteEnd(Lsn end) {
   const LogTimes::Moment unread = log_times_.FirstAfter(counters_.received);
   counters_.unread_since_us = unread.us;
   counters_.unread = unread.position;
-  log_times_.Note(end, std::chrono::duration_cast<std::chrono::microseconds>(
-                           std::chrono::system_clock::now().time_since_epoch())
-                           .count());
-}
-
-absl::Status Monitor::LookAtTables(Postgres& postgres) {
-  const absl::StatusOr<std::string> tables = ReadTablesState(postgres, config_);
-  if (!tables.ok()) return tables.status();
-  const absl::StatusOr<Rows> rows = postgres.Query(
-      absl::StrCat(
-          "SELECT pg_catalog.string_agg(pg_catalog.concat(r.oid), ',' ORDER BY r.oid) ",
-          "FROM pg_catalog.pg_publication_rel r JOIN pg_catalog.pg_publication p ",
-          "ON p.oid = r.prpubid WHERE p.pubname = ", postgres.Quote(config_.postgres.publication),
-          " AND r.prrelid IN (", Tables(postgres, config_), ")"),
-      "look at the publication");
-  if (!rows.ok()) return rows.status();
-  const std::string published(rows->text(0, 0));
-  if (published_.empty()) published_ = published;
-  if (tables_changed_ || (*tables == tables_ && published == published_)) return absl::OkStatus();
-  spdlog::warn(
-      "tables_changed reason=\"a mapped table, a partition or a label of an enum was made, "
-      "dropped, changed or published: all is prepared anew\"");
-  tables_changed_ = true;
-  return absl::OkStatus();
+  log_times_.Note(end, NowUs());
 }
 
 }  // namespace fastpath::hybrid

@@ -1,61 +1,57 @@
-// Looks at PostgreSQL every ten seconds while the daemon follows the stream: how much log it keeps
-// for the pair, and whether tables changed without an event in the stream.
+// Looks at PostgreSQL while the daemon follows the stream: at its log, its settings and its
+// catalogue. It looks every second, and at once if a program waits for it. A large catalogue is
+// read less often, down to every 3 seconds, so that reading takes a tenth of the time at most.
 //
-// Threads: one of its own. Ownership: mappings and counters outlive it.
+// Threads: one of its own. Ownership: all references outlive it.
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
-#include <mutex>
+#include <chrono>
 #include <optional>
 #include <string>
 #include <thread>
-#include <vector>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
+#include "client/hybrid/daemon/config_watch.h"
 #include "client/hybrid/daemon/log_times.h"
 #include "client/hybrid/daemon/mappings.h"
-#include "client/hybrid/mapping/pair_config.h"
 #include "client/hybrid/postgres/postgres.h"
+#include "client/hybrid/postgres/server_hazards.h"
 #include "client/hybrid/projector/counters.h"
+#include "client/hybrid/wait/room.h"
 
 namespace fastpath::hybrid {
 
-// A text that changes when mapped tables or partitions are made, dropped, attached, detached or
-// truncated, or labels of their enums are renamed.
-absl::StatusOr<std::string> ReadTablesState(Postgres& postgres, const PairConfig& config);
+// Reads the server's hazards, and warns of them.
+absl::StatusOr<Hazards> WatchServer(Postgres& postgres, Counters& counters);
 
 class Monitor {
  public:
-  // `tables`: what ReadTablesState gave before the mappings were bound.
-  Monitor(const PostgresOptions& postgres, const PairConfig& config, std::string tables,
-          Mappings& mappings, Counters& counters);
+  // `file`: a look counts for waiting programs only if the mapping file has not changed.
+  Monitor(const PostgresOptions& postgres, std::string slot, ConfigWatch& file, Mappings& mappings,
+          WaitRoom& waiting, Counters& counters);
   ~Monitor();
 
-  // Tables or the publication have changed since the start: the daemon has to prepare everything
-  // again.
-  bool changed() const { return tables_changed_; }
-
  private:
-  void Run();
-  absl::Status Look(Postgres& postgres);
-  absl::Status LookAtSlot(Postgres& postgres);
-  void NoteEnd(Lsn end);
-  absl::Status LookAtTables(Postgres& postgres);
+  using Clock = std::chrono::steady_clock;
 
-  const PostgresOptions postgres_;
-  const PairConfig config_;
+  void Run();
+  absl::Status Look();
+  absl::Status LookAtServer();
+  absl::Status LookAtSlot();
+  void NoteEnd(Lsn end);
+
+  std::atomic<bool> stop_{false};
+  PostgresOptions options_;
+  const std::string slot_;
+  ConfigWatch& file_;
   Mappings& mappings_;
+  WaitRoom& waiting_;
   Counters& counters_;
-  const std::string tables_;
-  std::string published_;  // As first seen.
+  std::optional<Postgres> postgres_;
+  Clock::time_point server_due_{};
   std::string wal_status_;
   LogTimes log_times_;
-  std::atomic<bool> tables_changed_{false};
-  std::mutex mutex_;
-  std::condition_variable ended_;
-  bool stop_ = false;
   std::thread thread_;  // The last: it uses the others.
 };
 

@@ -4,11 +4,11 @@
 
 #include <utility>
 
+#include "client/hybrid/postgres/give_way.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/times.h"
-#include "client/hybrid/projector/slot.h"
+#include "client/hybrid/projector/snapshot.h"
 #include "client/hybrid/verify/rows.h"
-#include "client/primitives/random.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -22,6 +22,7 @@ Refills::Refills(const PostgresOptions& postgres, client::Client& client, const 
                  Mappings& mappings, uint32_t generation)
     : postgres_(postgres),
       client_(client),
+      records_(client, pair),
       requests_(client, pair),
       mappings_(mappings),
       generation_(generation) {
@@ -71,25 +72,22 @@ absl::StatusOr<std::vector<RowKey>> Refills::StillMissing(
 absl::Status Refills::Serve(const BindingPtr& binding, const std::vector<std::string>& requests) {
   absl::StatusOr<std::vector<RowKey>> keys = StillMissing(binding, requests);
   if (!keys.ok() || keys->empty()) return keys.status();
-  absl::StatusOr<Postgres> postgres = Postgres::Connect(postgres_, Link::kReplication);
-  if (!postgres.ok()) return postgres.status();
-  const auto begun = postgres->Query("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", "refill");
-  if (!begun.ok()) return begun.status();
-  const absl::StatusOr<Lsn> at =
-      MakeSlot(postgres_, *postgres, "fastpath_refill_" + client::NewToken(), SlotKind::kSnapshot,
-               kRefillSnapshotLimit);
-  if (!at.ok()) return at.status();
+  absl::StatusOr<SlotSnapshot> snapshot = OpenSlotSnapshot(postgres_, kRefillSnapshotLimit);
+  if (!snapshot.ok()) return snapshot.status();
+  const GiveWay give_way(postgres_, snapshot->postgres);
+  const Position position{generation_, snapshot->position, 0};
+  if (absl::Status status = records_.NoteSnapshot(position); !status.ok()) return status;
   const KeyReader reader(binding);
   while (!keys->empty() && !stop_) {
     const auto first =
         keys->end() - std::min<std::ptrdiff_t>(std::ssize(*keys), client::kBatchGetLimit);
     std::vector<RowKey> piece(first, keys->end());
     keys->erase(first, keys->end());
-    absl::StatusOr<FoundRows> rows = RowReader(binding, reader).Find(*postgres, piece);
+    absl::StatusOr<FoundRows> rows = RowReader(binding, reader).Find(snapshot->postgres, piece);
     if (!rows.ok()) return rows.status();
     for (auto& [bytes, row] : *rows) {
       if (!row.fits) continue;
-      row.item.position = Position{generation_, *at, 0}.Encode();
+      row.item.position = position.Encode();
       const auto made = client_.Project(row.item).Wait();
       if (!made.ok() && made.code() != api::TOO_LARGE) return ToStatus(made.failure(), "refill");
     }

@@ -28,6 +28,7 @@ class Refills {
 
   PostgresOptions postgres_;
   client::Client& client_;
+  Records records_;
   const RefillRequests requests_;
   Mappings& mappings_;
   const uint32_t generation_;

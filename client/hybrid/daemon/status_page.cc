@@ -5,7 +5,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <chrono>
 #include <string_view>
@@ -14,6 +13,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/times.h"
+#include "client/hybrid/projector/health.h"
 #include "client/hybrid/write_behind/owed_metrics.h"
 
 namespace fastpath::hybrid {
@@ -58,15 +58,6 @@ std::string Answer(int status, const char* words, const std::string& body) {
                       "Connection: close\r\nContent-Length: ", body.size(), "\r\n\r\n", body);
 }
 
-// How late Fastpath is: by the oldest commit that came and is not wholly written, or by log that
-// PostgreSQL has had for a while and not handed over.
-uint64_t LagMs(const Counters& c, int64_t now_us) {
-  int64_t since_us = now_us;
-  if (const int64_t waiting = c.waiting_since_us; waiting > 0) since_us = waiting;
-  if (c.unread > c.received) since_us = std::min<int64_t>(since_us, c.unread_since_us);
-  return static_cast<uint64_t>(std::max<int64_t>(now_us - since_us, 0) / 1000);
-}
-
 }  // namespace
 
 std::string MetricsText(const Counters& c, int64_t now_us) {
@@ -100,6 +91,10 @@ std::string MetricsText(const Counters& c, int64_t now_us) {
       {"wal_status", "gauge", "Of the slot: 0 reserved, 1 extended, 2 unreserved, 3 lost",
        c.wal_status},
       {"mappings_filling", "gauge", "Mappings whose rows are being copied", c.mappings_filling},
+      {"mappings_repairing", "gauge", "Those of them whose items may be wrong meanwhile",
+       c.mappings_repairing},
+      {"warnings", "gauge", "Unsafe settings and tables: see fastpath-pair status",
+       c.notices.warnings().size()},
       {"mappings_stopped", "gauge", "Mappings that are not followed: look at the log",
        c.mappings_stopped},
       {"mappings_differing", "gauge", "Mappings whose latest verification left differences",
@@ -217,17 +212,18 @@ std::string StatusPage::AnswerTo(std::string_view path) const {
     const std::string owed = owed_ == nullptr ? "" : owed_->Text(NowUs());
     return Answer(200, "OK", MetricsText(counters_, NowUs()) + owed);
   }
-  if (path == "/healthz") {
-    if (!counters_.active) return Answer(200, "OK", "stands by\n");
-    if (counters_.streaming) return Answer(200, "OK", "follows\n");
-    return Answer(503, "Service Unavailable", "does not follow: look at the log\n");
+  if (path == "/healthz" || path == "/livez") {
+    const Health health = HealthOf(counters_, NowUs());
+    if (path == "/livez" ? health.alive : health.well)
+      return Answer(200, "OK", health.words + "\n");
+    return Answer(503, "Service Unavailable", health.words + "\n");
   }
   if (path == "/changes") {
     const bool in_time = counters_.streaming && LagMs(counters_, NowUs()) <= kChangesLagLimitMs;
     if (in_time) return Answer(200, "OK", counters_.changes.Json());
     return Answer(503, "Service Unavailable", "this daemon does not know the latest changes\n");
   }
-  std::string paths = "there are /changes, /metrics, /healthz";
+  std::string paths = "there are /changes, /metrics, /healthz, /livez";
   for (const Route& route : routes_) absl::StrAppend(&paths, ", ", route.path);
   return Answer(404, "Not Found", paths + "\n");
 }

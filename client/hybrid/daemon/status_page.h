@@ -1,5 +1,5 @@
-// The daemon's HTTP server: /metrics for Prometheus, and /healthz, which is 200 while this daemon
-// follows the stream or stands by. last_commits.h describes /changes. Other parts add routes.
+// The daemon's HTTP server: /metrics for Prometheus, and /healthz and /livez as projector/health.h
+// judges them. last_commits.h describes /changes. Other parts add routes.
 //
 // Threads: one of its own. Ownership: the counters outlive it.
 #pragma once

@@ -144,13 +144,17 @@ class Planner {
       }
       names.push_back(link.column);
     }
+    // From PostgreSQL 18 on, FULL makes UPDATEs of a published table with generated columns fail.
+    const bool generated = sources_[i].columns.size() > sources_[i].relation.columns.size();
     return Refuse(
         query_.tables[i].place,
         absl::StrCat("changes of ", Table(i), " cannot be followed: it is joined by ",
                      absl::StrJoin(names, ", "), ", which PostgreSQL does not send for rows that ",
                      "are deleted or moved. Run: ALTER TABLE ", SqlTable(sources_[i].relation),
-                     " REPLICA IDENTITY FULL; or USING INDEX, with a unique index that has ",
-                     names.size() == 1 ? "this column" : "these columns"));
+                     " REPLICA IDENTITY ", generated ? "" : "FULL; or ",
+                     "USING INDEX, with a unique index that has ",
+                     names.size() == 1 ? "this column" : "these columns",
+                     ". Each partition needs the same"));
   }
 
   // Whether at most one row of the table joins each row of the root.
@@ -320,27 +324,6 @@ class Planner {
 };
 
 }  // namespace
-
-bool JoinPlan::Reads(uint32_t table) const {
-  return std::any_of(tables.begin(), tables.end(),
-                     [&](const Table& own) { return own.relation.id == table; });
-}
-
-bool JoinPlan::Knows(const Relation& table) const {
-  return std::any_of(tables.begin(), tables.end(),
-                     [&](const Table& own) { return own.relation == table; });
-}
-
-bool JoinPlan::HasValuesOf(const Relation& table) const {
-  const auto same = [&](const Column& column) {
-    const Column* const other = FindColumn(table, column.name);
-    return other == nullptr || (other->type == column.type && other->modifier == column.modifier);
-  };
-  return std::any_of(tables.begin(), tables.end(), [&](const Table& own) {
-    const std::vector<Column>& columns = own.relation.columns;
-    return own.relation.id == table.id && std::all_of(columns.begin(), columns.end(), same);
-  });
-}
 
 absl::StatusOr<JoinPlan> MakePlan(const Mapping& mapping, const std::vector<QuerySource>& sources,
                                   const std::vector<Column>& results) {

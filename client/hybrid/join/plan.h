@@ -15,7 +15,6 @@
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -51,12 +50,6 @@ struct JoinPlan {
   // Describes the query's result like a table. The mapping is bound to it.
   Relation result;
   std::vector<size_t> key_places;  // Indexes of the key's columns in `result`.
-
-  bool Reads(uint32_t table) const;
-  // Whether the plan was made for exactly this description of a table.
-  bool Knows(const Relation& table) const;
-  // The same, but columns may have been added or dropped. None has another type.
-  bool HasValuesOf(const Relation& table) const;
 };
 
 // `sources`: one for each table of the mapping's query. `results`: the columns of its result.

@@ -48,13 +48,13 @@ absl::StatusOr<std::optional<Texts>> TextsOf(const std::vector<size_t>& places, 
 
 }  // namespace
 
-bool TellsLinks(const JoinPlan& plan, const Relation& relation) {
+std::vector<std::string> LinksOf(const JoinPlan& plan, uint32_t table) {
+  std::vector<std::string> names;
   for (size_t i = 0; i < plan.tables.size(); ++i) {
-    if (plan.tables[i].relation.id != relation.id) continue;
-    const std::vector<std::string> names = NamesOf(plan, i);
-    if (PlacesOf(relation, names).size() != names.size()) return false;
+    if (plan.tables[i].relation.id != table) continue;
+    for (std::string& name : NamesOf(plan, i)) names.push_back(std::move(name));
   }
-  return true;
+  return names;
 }
 
 absl::StatusOr<std::vector<Seek>> SeeksOf(const JoinPlan& plan, const Relation& relation,

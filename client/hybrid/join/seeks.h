@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -21,9 +22,8 @@ struct Seek {
   bool operator==(const Seek&) const = default;
 };
 
-// Whether rows of this description of a table have the joining columns. It may be older than the
-// plan.
-bool TellsLinks(const JoinPlan& plan, const Relation& relation);
+// The columns of a table by which its rows lead to their items.
+std::vector<std::string> LinksOf(const JoinPlan& plan, uint32_t table);
 
 // Nothing: the row joins no other one. DataLoss: the change does not fit the relation.
 absl::StatusOr<std::vector<Seek>> SeeksOf(const JoinPlan& plan, const Relation& relation,

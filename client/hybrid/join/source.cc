@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -170,13 +169,6 @@ SourceTable AsTable(const JoinPlan& plan, const std::vector<SourceTable>& tables
                                      " */ ", plan.result.query);
   rows.key = plan.key_places;
   rows.rows = tables[0].rows;
-  std::set<std::string> labels;
-  for (const SourceTable& table : tables) {
-    const std::vector<Partition>& partitions = table.partitions;
-    rows.partitions.insert(rows.partitions.end(), partitions.begin(), partitions.end());
-    labels.insert(table.labels.begin(), table.labels.end());
-  }
-  rows.labels.assign(labels.begin(), labels.end());
   return rows;
 }
 

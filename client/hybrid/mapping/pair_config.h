@@ -62,7 +62,6 @@ struct Mapping {
   // The drafts: attributes that Fastpath leads. They are written to their columns, never projected.
   std::vector<AttributeRule> write_behind;
   std::vector<std::string> drafts_of_table;  // Of all mappings with this `into`: sorted, each once.
-  bool seed_drafts = false;  // Drafts that an item lacks get the values of their columns.
   std::chrono::milliseconds write_every{500};
   uint64_t owed_limit_bytes = 0;  // 0: the store's default.
 
@@ -71,6 +70,8 @@ struct Mapping {
   std::string exists;       // An attribute that is true in the item of every projected row.
   std::string row_version;  // A projected integer column that counts the edits of its row.
   CacheTimes cache;
+
+  bool seed_drafts = false;  // Drafts that an item lacks get the values of their columns.
 
   const std::string& ttl_attribute() const { return ttl ? ttl->attribute : expires; }
   bool Seeds() const { return seed_drafts && !write_behind.empty(); }
@@ -102,8 +103,8 @@ struct PairConfig {
   Postgres postgres;
   client::Options fastpath;
   Http http;
-  Verify verify;
   std::vector<Mapping> mappings;  // Can be empty: `init` adds them.
+  Verify verify;
 };
 
 // The text is UTF-8, also with a byte order mark and CRLF. `file`: its name, for errors.

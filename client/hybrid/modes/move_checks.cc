@@ -1,9 +1,11 @@
 #include "client/hybrid/modes/move_checks.h"
 
 #include <string>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/modes/compared.h"
+#include "client/hybrid/projector/notes.h"
 #include "client/hybrid/write_behind/write_rows.h"
 
 namespace fastpath::hybrid {
@@ -95,15 +97,14 @@ absl::Status CheckComparedReads(ModeSession& session, const Mapping& mapping, ui
 }
 
 absl::Status CheckNoRowAside(ModeSession& session, const Mapping& mapping) {
-  const auto names = session.records().ListAside();
-  if (!names.ok()) return names.status();
-  const std::string prefix = session.records().AsideName(mapping.name, "");
-  for (const std::string& name : *names) {
-    if (name.starts_with(prefix))
-      return Objection("the row ", name.substr(prefix.size()), " of ", mapping.name,
-                       " is set aside: change it so that an item can hold it");
-  }
-  return absl::OkStatus();
+  std::string row;
+  absl::Status status =
+      ReadNotes(session.records().client(), session.records().pair(), [&](Aside note) {
+        if (note.mapping == mapping.name) row = std::move(note.row);
+      });
+  if (!status.ok() || row.empty()) return status;
+  return Objection("the row ", row, " of ", mapping.name,
+                   " is set aside: change it so that an item can hold it");
 }
 
 }  // namespace fastpath::hybrid

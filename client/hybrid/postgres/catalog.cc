@@ -8,12 +8,6 @@
 namespace fastpath::hybrid {
 namespace {
 
-// Selects the table itself and all its partitions, however deep.
-std::string Family(const std::string& oid) {
-  return absl::StrCat("(SELECT ", oid, "::pg_catalog.oid AS oid UNION SELECT relid FROM ",
-                      "pg_catalog.pg_partition_tree(", oid, "::pg_catalog.regclass))");
-}
-
 absl::Status ReadColumns(Postgres& postgres, const std::string& oid, SourceTable& table) {
   const absl::StatusOr<Rows> rows = postgres.Query(
       absl::StrCat(
@@ -36,14 +30,16 @@ absl::Status ReadColumns(Postgres& postgres, const std::string& oid, SourceTable
   return absl::OkStatus();
 }
 
-// The primary key, or else the index that is the replica identity.
+// The primary key, the index that is the replica identity, or another unique index without NULLs.
 absl::Status ReadKey(Postgres& postgres, const std::string& oid, SourceTable& table) {
   const absl::StatusOr<Rows> rows = postgres.Query(
       absl::StrCat(
-          "SELECT a.attname FROM (SELECT indrelid, indkey, indnkeyatts FROM pg_catalog.pg_index "
-          "WHERE indrelid = ",
-          oid, " AND (indisprimary OR indisreplident) AND indisvalid ",
-          "ORDER BY indisprimary DESC LIMIT 1) i ",
+          "SELECT a.attname FROM (SELECT indrelid, indkey, indnkeyatts FROM pg_catalog.pg_index ",
+          "WHERE indrelid = ", oid, " AND indisunique AND indisvalid AND indpred IS NULL ",
+          "AND indexprs IS NULL AND (indisprimary OR indisreplident OR NOT EXISTS (",
+          "SELECT FROM pg_catalog.pg_attribute WHERE attrelid = indrelid ",
+          "AND attnum = ANY (indkey) AND NOT attnotnull)) ",
+          "ORDER BY indisprimary DESC, indisreplident DESC, indexrelid LIMIT 1) i ",
           "CROSS JOIN LATERAL pg_catalog.unnest(i.indkey) WITH ORDINALITY k(attnum, place) ",
           "JOIN pg_catalog.pg_attribute a ", "ON a.attrelid = i.indrelid AND a.attnum = k.attnum ",
           "WHERE k.place <= i.indnkeyatts ORDER BY k.place"),
@@ -62,54 +58,15 @@ absl::Status ReadKey(Postgres& postgres, const std::string& oid, SourceTable& ta
   return absl::OkStatus();
 }
 
-absl::Status ReadFamily(Postgres& postgres, const std::string& oid, SourceTable& table) {
+absl::Status ReadEstimate(Postgres& postgres, const std::string& /*oid*/, SourceTable& table) {
   const absl::StatusOr<Rows> rows = postgres.Query(
       absl::StrCat(
-          "SELECT pg_catalog.sum(greatest(c.reltuples, 0))::bigint, pg_catalog.min(",
-          "CASE WHEN c.relkind = 'r' AND (c.relreplident = 'n' OR c.relreplident = 'd' AND NOT ",
-          "EXISTS (SELECT FROM pg_catalog.pg_index i WHERE i.indrelid = c.oid AND "
-          "i.indisprimary)) ",
-          "THEN c.oid::pg_catalog.regclass::text END) ",
-          "FROM pg_catalog.pg_class c WHERE c.oid IN ", Family(oid)),
-      "read the partitions of a table");
+          WithFamily(table.relation.id),
+          "SELECT pg_catalog.sum(greatest(reltuples, 0))::bigint FROM pg_catalog.pg_class ",
+          "WHERE relkind = 'r' AND oid = ANY (ARRAY(SELECT id FROM family))"),
+      "estimate the rows of a table");
   if (!rows.ok()) return rows.status();
   table.rows = NumberOf<uint64_t>(rows->text(0, 0));
-  table.unfollowed = std::string(rows->text(0, 1));
-  return absl::OkStatus();
-}
-
-absl::Status ReadPartitions(Postgres& postgres, const std::string& oid, SourceTable& table) {
-  if (!table.partitioned) return absl::OkStatus();
-  const absl::StatusOr<Rows> rows = postgres.Query(
-      absl::StrCat("SELECT pg_catalog.concat(relid::pg_catalog.oid, ':', ",
-                   "pg_catalog.pg_relation_filenode(relid)), ",
-                   "pg_catalog.pg_relation_size(relid) = 0 OR NOT EXISTS (",
-                   // Attached by another transaction than the one that made the table. The row of a
-                   // system column never changes, so its xmin is the transaction that made the
-                   // table.
-                   "SELECT FROM pg_catalog.pg_partition_ancestors(relid) up(relid) ",
-                   "JOIN pg_catalog.pg_inherits i ON i.inhrelid = up.relid ",
-                   "JOIN pg_catalog.pg_attribute a ON a.attrelid = up.relid AND a.attnum = -1 ",
-                   "WHERE i.xmin <> a.xmin) ", "FROM pg_catalog.pg_partition_tree(", oid,
-                   ") WHERE isleaf AND level > 0"),
-      "read the partitions of a table");
-  if (!rows.ok()) return rows.status();
-  for (int i = 0; i < rows->size(); ++i) {
-    table.partitions.push_back({std::string(rows->text(i, 0)), rows->truth(i, 1)});
-  }
-  return absl::OkStatus();
-}
-
-absl::Status ReadLabels(Postgres& postgres, const std::string& oid, SourceTable& table) {
-  const absl::StatusOr<Rows> rows = postgres.Query(
-      absl::StrCat(
-          "SELECT DISTINCT pg_catalog.concat(e.oid, ':', e.enumlabel) ",
-          "FROM pg_catalog.pg_attribute a JOIN pg_catalog.pg_type t ON t.oid = a.atttypid ",
-          "JOIN pg_catalog.pg_enum e ON e.enumtypid IN (t.oid, t.typelem, t.typbasetype) ",
-          "WHERE a.attrelid = ", oid, " AND a.attnum > 0 AND NOT a.attisdropped ORDER BY 1"),
-      "read the enums of a table");
-  if (!rows.ok()) return rows.status();
-  for (int i = 0; i < rows->size(); ++i) table.labels.emplace_back(rows->text(i, 0));
   return absl::OkStatus();
 }
 
@@ -146,10 +103,15 @@ absl::StatusOr<SourceTable> ReadTable(Postgres& postgres, const std::string& sch
   table.relation.name = name;
   table.relation.identity = found->text(0, 2)[0];
   table.partitioned = kind == "p";
-  for (const auto read : {ReadColumns, ReadKey, ReadFamily, ReadPartitions, ReadLabels}) {
+  for (const auto read : {ReadColumns, ReadKey, ReadEstimate}) {
     if (absl::Status status = read(postgres, oid, table); !status.ok()) return status;
   }
   return table;
+}
+
+std::string WithFamily(uint32_t table) {
+  return absl::StrCat("WITH RECURSIVE family(id) AS (SELECT ", table, "::pg_catalog.oid UNION ",
+                      "SELECT inhrelid FROM pg_catalog.pg_inherits, family WHERE inhparent = id) ");
 }
 
 absl::StatusOr<TypeTable> ReadTypes(Postgres& postgres) {

@@ -1,115 +1,142 @@
 #include "client/hybrid/postgres/publication.h"
 
-#include <set>
+#include <spdlog/spdlog.h>
+
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "client/hybrid/postgres/hazards.h"
+#include "client/hybrid/postgres/texts.h"
 
 namespace fastpath::hybrid {
 namespace {
 
-std::string TableList(const std::vector<std::string>& tables) {
-  return absl::StrJoin(tables, ", ");
+// Changing a publication takes a lock that stops no query and no write. Autovacuum gives it up
+// after a second, so the first wait is a little longer.
+constexpr int kFirstLockWaitMs = 1200;
+constexpr int kLaterLockWaitMs = 20;
+
+// Without ONLY the statement would also reach inheriting tables.
+std::string OnlyTables(const std::vector<const Family*>& tables) {
+  return absl::StrJoin(tables, ", ", [](std::string* out, const Family* family) {
+    absl::StrAppend(out, "ONLY ", family->table().Quoted());
+  });
 }
 
-// Runs a statement. If the role lacks the right, the error names the roles that have it.
-absl::Status ChangePublication(Postgres& postgres, const std::string& sql,
-                               const std::string& trying) {
-  const absl::StatusOr<Rows> done = postgres.Query(sql, trying);
-  if (done.ok()) return absl::OkStatus();
-  if (SqlState(done.status()) != "42501") return done.status();
-  return absl::FailedPreconditionError(
-      absl::StrCat(std::string(done.status().message()),
-                   ". Or let a superuser, or the owner of the tables, run: ", sql));
+std::string Alter(const Publication& publication) {
+  return absl::StrCat("ALTER PUBLICATION ", Postgres::QuoteName(publication.name));
 }
 
-absl::Status CheckIdentity(const std::vector<SourceTable>& tables) {
-  for (const SourceTable& table : tables) {
-    if (table.unfollowed.empty()) continue;
-    return absl::FailedPreconditionError(absl::StrCat(
-        "the table ", table.unfollowed,
-        " has no primary key: published like this, PostgreSQL would "
-        "refuse every UPDATE and DELETE of it. Add a primary key, or run: ALTER TABLE ",
-        table.unfollowed, " REPLICA IDENTITY FULL"));
-  }
-  return absl::OkStatus();
-}
+class Mender {
+ public:
+  Mender(Postgres& postgres, const Catalogue& catalogue)
+      : postgres_(postgres), catalogue_(catalogue), publication_(catalogue.publication) {}
 
-struct Published {
-  std::set<std::string> tables;  // Quoted.
-  std::string filtered;          // A table with a row filter.
-};
-
-absl::StatusOr<Published> ReadPublished(Postgres& postgres, const std::string& name) {
-  const absl::StatusOr<Rows> rows = postgres.Query(
-      // As JSON, for PostgreSQL 14 has no such column.
-      absl::StrCat(
-          "SELECT schemaname, tablename, pg_catalog.to_jsonb(t)->>'rowfilter' ",
-          "FROM pg_catalog.pg_publication_tables t WHERE pubname = ", postgres.Quote(name)),
-      absl::StrCat("read the publication ", name));
-  if (!rows.ok()) return rows.status();
-  Published published;
-  for (int i = 0; i < rows->size(); ++i) {
-    const std::string table = absl::StrCat(Postgres::QuoteName(rows->text(i, 0)), ".",
-                                           Postgres::QuoteName(rows->text(i, 1)));
-    published.tables.insert(table);
-    if (!rows->null(i, 2)) published.filtered = table;
-  }
-  return published;
-}
-
-absl::Status AddTables(Postgres& postgres, const std::string& name,
-                       const std::vector<SourceTable>& tables) {
-  const absl::StatusOr<Published> published = ReadPublished(postgres, name);
-  if (!published.ok()) return published.status();
-  std::vector<std::string> missing;
-  for (const SourceTable& table : tables) {
-    const std::string quoted = table.QuotedName();
-    if (published->filtered == quoted) {
-      return absl::FailedPreconditionError(
-          absl::StrCat("the publication ", name, " has a row filter on ", quoted,
-                       ": rows that it hides would stay in Fastpath as they were. Publish the "
-                       "table without one"));
+  absl::StatusOr<Mended> Run(const std::set<uint32_t>& wanted) {
+    std::vector<const Family*> missing;
+    for (const Family& family : catalogue_.families) {
+      if (!family.entry.id.empty()) RemoveIfHarmed(family);
+      if (wanted.contains(family.table().id) && !IsPublished(publication_, family)) {
+        missing.push_back(&family);
+      }
     }
-    if (!published->tables.contains(quoted)) missing.push_back(quoted);
+    if (publication_.id.empty()) {
+      Refuse(missing, Change(PublishSql(publication_, missing), "make"));
+    } else if (!missing.empty()) {
+      Add(missing);
+    }
+    if (!broken_.ok()) return broken_;
+    return std::move(mended_);
   }
-  if (missing.empty()) return absl::OkStatus();
-  return ChangePublication(postgres,
-                           absl::StrCat("ALTER PUBLICATION ", Postgres::QuoteName(name),
-                                        " ADD TABLE ", TableList(missing)),
-                           absl::StrCat("add ", TableList(missing), " to the publication ", name));
-}
+
+ private:
+  // Returns why PostgreSQL refused the statement; empty if it did not.
+  std::string Change(const std::string& sql, const std::string& verb) {
+    if (!broken_.ok()) return Words(broken_);
+    const absl::StatusOr<Rows> done = postgres_.Query(
+        absl::StrCat("SET LOCAL lock_timeout = ",
+                     mended_.locked ? kLaterLockWaitMs : kFirstLockWaitMs, "; ", sql),
+        absl::StrCat(verb, " the publication ", publication_.name));
+    mended_.changed |= done.ok();
+    if (done.ok()) return "";
+    if (!absl::IsFailedPrecondition(done.status())) broken_ = done.status();
+    const std::string state = SqlState(done.status());
+    if (state == "55P03" || state == "40P01") {
+      mended_.locked = true;
+      return Words(done.status());
+    }
+    return absl::StrCat(Words(done.status()),
+                        ". Or let a superuser, or the owner of the tables, run: ", sql);
+  }
+
+  void Refuse(const std::vector<const Family*>& tables, const std::string& why) {
+    if (why.empty()) return;
+    for (const Family* const family : tables) mended_.refusals[family->table().id] = why;
+  }
+
+  void RemoveIfHarmed(const Family& family) {
+    const Hazards hazards = UpdateHazards(publication_, family);
+    if (hazards.empty()) return;
+    const std::string sql =
+        absl::StrCat(Alter(publication_), " DROP TABLE ", OnlyTables({&family}));
+    if (publication_.own && family.entry.listed && Change(sql, "take a table out of").empty()) {
+      spdlog::error("table_unpublished table={} reason=\"{}\"", family.table().Shown(),
+                    hazards.front().Text());
+      return;
+    }
+    mended_.harms.push_back(absl::StrCat(
+        "the publication ", publication_.name, " makes statements fail: ", hazards.front().Text(),
+        family.entry.listed ? absl::StrCat(" Or let its owner run: ", sql) : ""));
+  }
+
+  void Add(const std::vector<const Family*>& missing) {
+    if (!publication_.complete || !publication_.via_root) {
+      const std::string sql = CompleteSql(publication_);
+      const bool safe = publication_.complete || (!publication_.wide && mended_.harms.empty());
+      Refuse(missing, safe ? Change(sql, "change")
+                           : absl::StrCat("the publication ", publication_.name, " does not tell ",
+                                          "all changes. If all its tables have a replica ",
+                                          "identity, run: ", sql));
+    }
+    // One at a time, so that the pair never holds one table's lock while it waits for another's.
+    for (const Family* const family : missing) {
+      if (!family->entry.id.empty() || mended_.refusals.contains(family->table().id)) continue;
+      Refuse({family}, Change(PublishSql(publication_, {family}), "add a table to"));
+    }
+  }
+
+  Postgres& postgres_;
+  const Catalogue& catalogue_;
+  const Publication& publication_;
+  Mended mended_;
+  absl::Status broken_;  // The connection cannot be used any more.
+};
 
 }  // namespace
 
-absl::Status EnsurePublication(Postgres& postgres, const std::string& name,
-                               const std::vector<SourceTable>& tables) {
-  if (absl::Status status = CheckIdentity(tables); !status.ok()) return status;
-  const absl::StatusOr<Rows> found = postgres.Query(
-      absl::StrCat("SELECT pubinsert AND pubupdate AND pubdelete AND pubtruncate, pubviaroot ",
-                   "FROM pg_catalog.pg_publication WHERE pubname = ", postgres.Quote(name)),
-      absl::StrCat("look for the publication ", name));
-  if (!found.ok()) return found.status();
-  const std::string quoted = Postgres::QuoteName(name);
-  if (found->size() == 0) {
-    std::vector<std::string> names;
-    for (const SourceTable& table : tables) names.push_back(table.QuotedName());
-    return ChangePublication(
-        postgres,
-        absl::StrCat("CREATE PUBLICATION ", quoted, names.empty() ? "" : " FOR TABLE ",
-                     TableList(names), " WITH (publish_via_partition_root = true)"),
-        absl::StrCat("make the publication ", name));
+bool IsPublished(const Publication& publication, const Family& family) {
+  return !family.entry.id.empty() && publication.complete &&
+         (publication.via_root || !family.partitioned());
+}
+
+std::string PublishSql(const Publication& publication, const std::vector<const Family*>& tables) {
+  const std::string name = Postgres::QuoteName(publication.name);
+  if (!publication.id.empty()) {
+    return absl::StrCat(Alter(publication), " ADD TABLE ", OnlyTables(tables));
   }
-  if (!found->truth(0, 0) || !found->truth(0, 1)) {
-    absl::Status status = ChangePublication(
-        postgres,
-        absl::StrCat("ALTER PUBLICATION ", quoted, " SET (publish = 'insert, update, delete, ",
-                     "truncate', publish_via_partition_root = true)"),
-        absl::StrCat("let the publication ", name, " tell all changes"));
-    if (!status.ok()) return status;
-  }
-  return AddTables(postgres, name, tables);
+  return absl::StrCat("CREATE PUBLICATION ", name, tables.empty() ? "" : " FOR TABLE ",
+                      OnlyTables(tables), " WITH (publish_via_partition_root = true)");
+}
+
+std::string CompleteSql(const Publication& publication) {
+  return absl::StrCat(Alter(publication), " SET (publish = 'insert, update, delete, truncate', ",
+                      "publish_via_partition_root = true)");
+}
+
+absl::StatusOr<Mended> MendPublication(Postgres& postgres, const Catalogue& catalogue,
+                                       const std::set<uint32_t>& wanted) {
+  return Mender(postgres, catalogue).Run(wanted);
 }
 
 }  // namespace fastpath::hybrid

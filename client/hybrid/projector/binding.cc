@@ -40,6 +40,8 @@ bool Holds(const std::vector<std::string>& list, const std::string& text) {
   return std::find(list.begin(), list.end(), text) != list.end();
 }
 
+}  // namespace
+
 bool Reads(const Mapping& mapping, const std::string& column) {
   for (const KeyRule& rule : mapping.key) {
     if (Holds(rule.columns.columns(), column)) return true;
@@ -51,7 +53,10 @@ bool Reads(const Mapping& mapping, const std::string& column) {
                      [&](const AttributeRule& rule) { return rule.column == column; });
 }
 
-}  // namespace
+std::string ShapeOf(const Column& column) {
+  return absl::StrCat(column.name, "\n", column.type, " ",
+                      column.type == kVarchar ? -1 : column.modifier);
+}
 
 std::string Shape(const Mapping& mapping, const Relation& relation) {
   std::string text;
@@ -74,9 +79,7 @@ std::string Shape(const Mapping& mapping, const Relation& relation) {
 
   std::vector<std::string> columns;
   for (const Column& column : relation.columns) {
-    if (!Reads(mapping, column.name)) continue;
-    columns.push_back(absl::StrCat(column.name, "\n", column.type, " ",
-                                   column.type == kVarchar ? -1 : column.modifier));
+    if (Reads(mapping, column.name)) columns.push_back(ShapeOf(column));
   }
   std::sort(columns.begin(), columns.end());  // A partition may have another order.
   for (const std::string& column : columns) Add(text, column);

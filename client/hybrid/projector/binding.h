@@ -23,6 +23,10 @@ struct Binding {
 };
 using BindingPtr = std::shared_ptr<const Binding>;
 
+// Whether the items of a mapping without a query depend on the column.
+bool Reads(const Mapping& mapping, const std::string& column);
+// The name and type of a column, as far as they decide its values.
+std::string ShapeOf(const Column& column);
 // A hash of the rules and columns that decide what an item looks like. If it changes, for example
 // by another key template or a new column, unchanged rows give other items, and must be copied
 // again.

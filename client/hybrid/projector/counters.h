@@ -7,12 +7,14 @@
 #include <cstdint>
 
 #include "client/hybrid/projector/last_commits.h"
+#include "client/hybrid/projector/notices.h"
 
 namespace fastpath::hybrid {
 
 struct Counters {
   using Count = std::atomic<uint64_t>;
   CommitNotes changes;
+  Notices notices;
   Count rows{0};          // Row changes that Fastpath has.
   Count stale{0};         // Row changes that Fastpath had already, or a newer one.
   Count copied{0};        // Rows of backfills.
@@ -37,6 +39,7 @@ struct Counters {
   Count wal_behind{0};          // Bytes of log after the acknowledged position.
   Count wal_status{0};          // Of the slot: 0 reserved, 1 extended, 2 unreserved, 3 lost.
   Count mappings_filling{0};    // Their rows are being copied.
+  Count mappings_repairing{0};  // Those of them whose items may be wrong meanwhile.
   Count mappings_stopped{0};    // Their changes are ignored until a person acts.
   Count mappings_differing{0};  // Their latest verification left differences.
   Count mappings_drifted{0};    // Some of these differences are of shape.
@@ -47,6 +50,10 @@ struct Counters {
   Count read_only{0};        // 1: read-only mode is not off.
   // The oldest time at which a live mapping was last verified, since 1970. 0: one never was.
   Count verified_s{0};
+  // When the latest complete look at PostgreSQL began, or this daemon became active.
+  std::atomic<int64_t> heard_us{0};
+  std::atomic<bool> synchronous{
+      false};                          // PostgreSQL would take the pair for a synchronous standby.
   std::atomic<bool> active{false};     // This daemon has the lease.
   std::atomic<bool> streaming{false};  // This daemon follows the stream.
 };

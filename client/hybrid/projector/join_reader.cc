@@ -25,6 +25,7 @@ constexpr std::chrono::milliseconds kFirstPause{1};
 constexpr std::chrono::milliseconds kPauseLimit{50};
 // Without an index PostgreSQL may need long to find the rows that a change belongs to.
 constexpr std::chrono::minutes kQueryLimit{10};
+constexpr std::chrono::seconds kUnwatchedAfter{5};  // Without work.
 
 PostgresOptions Options(PostgresOptions options, const std::atomic<bool>& stop) {
   options.stop = &stop;
@@ -115,7 +116,13 @@ absl::Status JoinReader::status() {
 void JoinReader::Run() {
   std::unique_lock lock(mutex_);
   while (status_.ok()) {
-    changed_.wait(lock, [&] { return stop_ || !changes_.empty(); });
+    const auto has_work = [&] { return stop_ || !changes_.empty(); };
+    if (!changed_.wait_for(lock, kUnwatchedAfter, has_work)) {
+      lock.unlock();
+      give_way_.clear();
+      lock.lock();
+      changed_.wait(lock, has_work);
+    }
     if (stop_) return;
     lock.unlock();
     absl::Status status = ReadSome();
@@ -153,6 +160,10 @@ absl::Status JoinReader::TakeVisible(std::vector<Change>& changes) {
 
 absl::Status JoinReader::ReadSome() {
   if (absl::Status status = Connect(); !status.ok()) return status;
+  if (give_way_.empty()) {
+    give_way_.emplace_back(options_, *rows_);
+    give_way_.emplace_back(options_, *keys_);
+  }
   std::vector<Change> changes;
   if (absl::Status status = TakeVisible(changes); !status.ok()) return status;
   if (changes.empty()) std::this_thread::sleep_for(pause_);

@@ -32,6 +32,7 @@
 
 #include "absl/status/status.h"
 #include "client/hybrid/join/seeks.h"
+#include "client/hybrid/postgres/give_way.h"
 #include "client/hybrid/postgres/postgres.h"
 #include "client/hybrid/projector/binding.h"
 #include "client/hybrid/projector/counters.h"
@@ -88,6 +89,7 @@ class JoinReader {
   std::chrono::milliseconds pause_{1};  // Until the next look, if queries do not see a change yet.
   std::optional<Postgres> rows_;
   std::optional<Postgres> keys_;  // Returns keys while `rows_` reads their rows.
+  std::deque<GiveWay> give_way_;  // For both connections, while there is work.
 
   std::mutex mutex_;
   std::condition_variable changed_;

@@ -4,7 +4,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "client/batch.h"
+#include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/record_fields.h"
 #include "client/pages.h"
 #include "client/primitives/random.h"
@@ -23,6 +25,31 @@ namespace {
 constexpr char kKey[] = "key";
 constexpr std::array<const char*, 3> kStates = {"filling", "live", "stopped"};
 
+Fingerprint FingerprintAt(const Item& item) {
+  Fingerprint read{TextAt(item, "shape"), TextsAt(item, "partitions"), TextsAt(item, "labels")};
+  for (const std::string& fact : TextsAt(item, "facts")) {
+    read.facts.insert(absl::StrSplit(fact, absl::MaxSplits('=', 1)));
+  }
+  return read;
+}
+
+Literal FactList(const Fingerprint& fingerprint) {
+  std::vector<std::string> facts;
+  for (const auto& [name, value] : fingerprint.facts)
+    facts.push_back(absl::StrCat(name, "=", value));
+  return TextList(facts);
+}
+
+std::string WitnessText(Lsn confirmed, const Witness& witness) {
+  return absl::StrCat(confirmed, " ", witness.commit, " ", witness.committed);
+}
+
+std::optional<Witness> WitnessAt(const Item& item, Lsn confirmed) {
+  const std::vector<std::string> parts = absl::StrSplit(TextAt(item, "witness"), ' ');
+  if (parts.size() != 3 || NumberOf<Lsn>(parts[0]) != confirmed) return std::nullopt;
+  return Witness{NumberOf<Lsn>(parts[1]), NumberOf<int64_t>(parts[2])};
+}
+
 MappingRecord MappingOf(const Item& item) {
   MappingRecord record;
   const std::string state = TextAt(item, "state");
@@ -31,7 +58,7 @@ MappingRecord MappingOf(const Item& item) {
   }
   record.run = TextAt(item, "run");
   record.generation = static_cast<uint32_t>(NumberAt(item, "generation"));
-  record.shape = TextAt(item, "shape");
+  record.fingerprint = FingerprintAt(item);
   record.shape_at = NumberAt(item, "shape_at");
   record.space = static_cast<uint32_t>(NumberAt(item, "space"));
   record.begun = NumberAt(item, "begun");
@@ -43,8 +70,9 @@ MappingRecord MappingOf(const Item& item) {
   record.differences = NumberAt(item, "differences");
   record.drifted = TruthAt(item, "drifted");
   record.last = TextsAt(item, "last");
-  record.partitions = TextsAt(item, "partitions");
-  record.labels = TextsAt(item, "labels");
+  record.tolerated = TextsAt(item, "tolerated");
+  record.cause = TextAt(item, "cause");
+  record.repair = TextAt(item, "repair");
   record.led = TextsAt(item, "led");
   if (const auto sweep = Position::Decode(TextAt(item, "sweep")); sweep.ok()) {
     record.sweep = *sweep;
@@ -59,9 +87,13 @@ absl::StatusOr<std::optional<PairRecord>> PairOf(const Item& item) {
         absl::StrCat("the item \"", TextAt(item, kKey), "\" of the table ", kPairTable,
                      " is damaged: `confirmed` is ", std::string(confirmed.status().message())));
   }
-  return PairRecord{TextAt(item, "system"), static_cast<uint32_t>(NumberAt(item, "timeline")),
-                    static_cast<uint32_t>(NumberAt(item, "generation")), *confirmed,
-                    NumberAt(item, "modes")};
+  return PairRecord{TextAt(item, "system"),
+                    static_cast<uint32_t>(NumberAt(item, "timeline")),
+                    static_cast<uint32_t>(NumberAt(item, "generation")),
+                    *confirmed,
+                    NumberAt(item, "modes"),
+                    WitnessAt(item, *confirmed),
+                    NumberAt(item, "reach")};
 }
 
 // The status of a write whose condition is that the record has not changed.
@@ -132,19 +164,34 @@ absl::StatusOr<std::optional<PairRecord>> Records::TakePair(const std::string& o
 }
 
 absl::Status Records::SavePair(const PairRecord& record, const std::string& owner) {
-  const Item item = client::MakeItem({{kKey, pair_},
-                                      {"system", record.system},
-                                      {"timeline", record.timeline},
-                                      {"generation", record.generation},
-                                      {"confirmed", LsnText(record.confirmed)},
-                                      {"owner", owner}});
+  Item item = client::MakeItem({{kKey, pair_},
+                                {"system", record.system},
+                                {"timeline", record.timeline},
+                                {"generation", record.generation},
+                                {"confirmed", LsnText(record.confirmed)},
+                                {"reach", record.reach},
+                                {"owner", owner}});
+  if (record.witness)
+    item.Set("witness", Value::String(WitnessText(record.confirmed, *record.witness)));
   return Outcome(client_->Put(kPairTable, item).Wait(), "save the pair's state");
 }
 
-client::Operation<client::WriteAnswer> Records::SaveConfirmed(Lsn confirmed,
+client::Operation<client::WriteAnswer> Records::SaveConfirmed(Lsn confirmed, const Witness& witness,
                                                               const std::string& owner) {
-  return client_->Update(KeyOf(pair_), client::Update().Set("confirmed", LsnText(confirmed)),
-                         Attr("owner") == owner);
+  const client::Update update = client::Update()
+                                    .Set("confirmed", LsnText(confirmed))
+                                    .Set("witness", WitnessText(confirmed, witness));
+  return client_->Update(KeyOf(pair_), update, Attr("owner") == owner);
+}
+
+absl::Status Records::NoteSnapshot(const Position& position) {
+  const auto noted = client_
+                         ->Update(KeyOf(pair_), client::Update().Set("reach", position.commit),
+                                  Attr("generation") == position.generation &&
+                                      (AttrNotExists("reach") || Attr("reach") < position.commit))
+                         .Wait();
+  if (noted.ok() || noted.code() == api::CONDITION_FAILED) return absl::OkStatus();
+  return ToStatus(noted.failure(), "note the position of a snapshot");
 }
 
 absl::Status Records::ConfirmModes(uint64_t revision, const std::string& owner) {
@@ -211,16 +258,20 @@ absl::Status Records::Begin(const std::string& name, MappingRecord& record) {
   record.begun = record.rows = record.verified_s = record.differences = 0;
   record.drifted = false;
   record.last.clear();
+  record.cause.clear();
   record.reason.clear();
   Item item = client::MakeItem({{kKey, MappingName(name)},
                                 {"state", kStates[0]},
                                 {"run", record.run},
                                 {"generation", record.generation},
-                                {"shape", record.shape},
+                                {"shape", record.fingerprint.shape},
                                 {"shape_at", record.shape_at},
                                 {"space", record.space},
-                                {"partitions", TextList(record.partitions)},
-                                {"labels", TextList(record.labels)},
+                                {"partitions", TextList(record.fingerprint.partitions)},
+                                {"labels", TextList(record.fingerprint.labels)},
+                                {"facts", FactList(record.fingerprint)},
+                                {"tolerated", TextList(record.tolerated)},
+                                {"repair", record.repair},
                                 {"led", TextList(record.led)},
                                 {"expected", record.expected},
                                 {"whole", record.whole}});
@@ -229,16 +280,25 @@ absl::Status Records::Begin(const std::string& name, MappingRecord& record) {
                  absl::StrCat("begin the backfill of mapping ", name));
 }
 
+absl::Status Records::SaveFingerprint(const std::string& name, const MappingRecord& record) {
+  client::Update update;
+  update.Set("shape", record.fingerprint.shape)
+      .Set("partitions", TextList(record.fingerprint.partitions))
+      .Set("labels", TextList(record.fingerprint.labels))
+      .Set("facts", FactList(record.fingerprint))
+      .Set("tolerated", TextList(record.tolerated))
+      .Set("led", TextList(record.led))
+      .Set("space", record.space);
+  return Outcome(
+      client_->Update(KeyOf(MappingName(name)), update, Attr("run") == record.run).Wait(),
+      absl::StrCat("save the fingerprint of mapping ", name));
+}
+
 absl::Status Records::SaveStep(const std::string& name, const MappingRecord& record) {
   client::Update update;
-  update.Set("shape", record.shape)
-      .Set("shape_at", record.shape_at)
-      .Set("space", record.space)
-      .Set("begun", record.begun)
+  update.Set("begun", record.begun)
       .Set("rows", record.rows)
       .Set("expected", record.expected)
-      .Set("partitions", TextList(record.partitions))
-      .Set("labels", TextList(record.labels))
       .Set("last", TextList(record.last));
   if (record.sweep) update.Set("sweep", client::Binary(record.sweep->Encode()));
   return Outcome(
@@ -255,6 +315,7 @@ absl::Status Records::Finish(const std::string& name, const MappingRecord& recor
                                   .Set("state", kStates[1])
                                   .Set("led", TextList(record.led))
                                   .Set("whole", true)
+                                  .Remove("repair")
                                   .Remove("sweep")
                                   .Remove("last"),
                               Attr("run") == record.run && std::move(same))
@@ -262,15 +323,18 @@ absl::Status Records::Finish(const std::string& name, const MappingRecord& recor
                  absl::StrCat("finish the backfill of mapping ", name));
 }
 
-absl::Status Records::Stop(const std::string& name, const MappingRecord& record,
-                           const std::string& reason) {
-  return Outcome(client_
-                     ->Update(KeyOf(MappingName(name)), client::Update()
-                                                            .Set("state", kStates[2])
-                                                            .Set("run", client::NewToken())
-                                                            .Set("generation", record.generation)
-                                                            .Set("reason", reason))
-                     .Wait(),
+absl::Status Records::Stop(const std::string& name, MappingRecord& record) {
+  record.state = MappingRecord::State::kStopped;
+  record.run = client::NewToken();
+  record.whole = false;
+  client::Update update;
+  update.Set("state", kStates[2])
+      .Set("run", record.run)
+      .Set("whole", false)
+      .Set("generation", record.generation)
+      .Set("cause", record.cause)
+      .Set("reason", record.reason);
+  return Outcome(client_->Update(KeyOf(MappingName(name)), update).Wait(),
                  absl::StrCat("note that mapping ", name, " is stopped"));
 }
 
@@ -315,10 +379,6 @@ client::Operation<client::WriteAnswer> Records::SetAside(const Aside& aside) {
 client::Operation<client::WriteAnswer> Records::Clear(const std::string& name,
                                                       const Position& position) {
   return client_->Delete(KeyOf(name), Attr("position") < client::Binary(position.Encode()));
-}
-
-absl::StatusOr<std::vector<std::string>> Records::ListAside() {
-  return List(pair_ + "/aside/", client::Condition());
 }
 
 }  // namespace fastpath::hybrid

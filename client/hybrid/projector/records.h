@@ -3,19 +3,22 @@
 // aside.
 //
 //   PAIR                   {system: S, timeline: N, generation: N, confirmed: S, owner: S,
-//                           modes: N}
+//                           modes: N, witness: S, reach: N}
 //   PAIR/lease             client/primitives/lease.h
 //   PAIR/mapping/NAME      {run: S, state: S, generation: N, shape: S, shape_at: N, begun: N,
 //                           last: L of S, rows: N, expected: N, sweep: B, partitions: L of S,
 //                           space: N, labels: L of S, led: L of S, reason: S, whole: BOOL,
-//                           verified: N, differences: N, drifted: BOOL}
+//                           verified: N, differences: N, drifted: BOOL, facts: L of S,
+//                           tolerated: L of S, cause: S, repair: S}
 //   PAIR/aside/NAME/ROW    {mapping: S, row: S, position: B, reason: S}
+//   PAIR/status            bulletin.h
 //   PAIR/verify/NAME       verify/round.h
 //   PAIR/modes             modes/mode.h
 //   PAIR/compare...        modes/compared.h
 //
 // PAIR is the replication slot's name, NAME the mapping's, ROW the row's as BoundMapping::RowNames
-// gives it.
+// gives it. A `witness` is "CONFIRMED COMMIT TIME". It counts only beside that `confirmed`, because
+// a daemon that knows no witness may have gone on. A fact is "NAME=VALUE" (fingerprint.cc).
 //
 // Error messages are written for users. After Unavailable, a retry may succeed. Aborted means that
 // another writer changed the record.
@@ -24,6 +27,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -40,12 +44,31 @@ inline constexpr char kPairTable[] = "fastpath_pair";
 // Converts a failed client call to a status: "cannot TRYING (Fastpath): ...".
 absl::Status ToStatus(const client::Failure& failure, const std::string& trying);
 
+// The latest commit that the stream has brought (history.h).
+struct Witness {
+  Lsn commit = 0;
+  int64_t committed = 0;  // As Begin's. 0: there was no commit after this position.
+  bool operator==(const Witness&) const = default;
+};
+
 struct PairRecord {
   std::string system;  // With `timeline`, it identifies PostgreSQL's history.
   uint32_t timeline = 0;
   uint32_t generation = 0;  // The generation in current row positions.
   Lsn confirmed = 0;        // Nothing beyond was acknowledged to PostgreSQL.
   uint64_t modes = 0;       // The revision of the modes that the owner runs with.
+  std::optional<Witness> witness;
+  Lsn reach = 0;  // The position of the latest snapshot from which rows were written.
+};
+
+// The state of the catalogue under which a mapping's items were made (fingerprint.h).
+struct Fingerprint {
+  std::string shape;                    // As Shape gives it.
+  std::vector<std::string> partitions;  // "16412:16415": the OID and the file of each.
+  std::vector<std::string> labels;      // The labels of enums: "16401:paid".
+  // Empty in the record of a daemon that kept only the three above.
+  std::map<std::string, std::string> facts;
+  bool operator==(const Fingerprint&) const = default;
 };
 
 // A mapping's progress in copying the rows that existed before the stream began.
@@ -58,23 +81,22 @@ struct MappingRecord {
   State state = State::kFilling;
   std::string run;  // Identifies one copy; Begin generates it.
   uint32_t generation = 0;
-  std::string shape;   // Describes the mapping and its table. A change needs a new copy.
-  Lsn shape_at = 0;    // Relations in the stream before this position are older than `shape`.
-  uint32_t space = 0;  // The id of Fastpath's table. A recreated table has another.
-  Lsn begun = 0;       // The first snapshot's position; 0: there was none yet.
+  Fingerprint fingerprint;
+  Lsn shape_at = 0;               // The copy has every commit before this position.
+  uint32_t space = 0;             // The id of Fastpath's table. A recreated table has another.
+  Lsn begun = 0;                  // The first snapshot's position; 0: there was none yet.
   std::vector<std::string> last;  // The key after which the copy goes on; empty: at the start.
   uint64_t rows = 0;              // Rows copied so far.
   uint64_t expected = 0;          // Estimated total.
   // Items that the mapping last wrote before this position must be removed: after the copy, or at
   // once if the mapping is live.
   std::optional<Position> sweep;
-  std::vector<std::string>
-      partitions;                   // Partition::file of those that were copied or are followed.
-  std::vector<std::string> labels;  // SourceTable::labels as they were then.
-  std::vector<std::string> led;     // Attributes that it may have written, also under older rules.
-  std::string reason;               // Why it is stopped.
-  // Fastpath has every row up to the stream's position, or had when the current copy began. Old
-  // rows may lack only values that an ALTER TABLE gave them.
+  std::vector<std::string> led;  // Attributes that it may have written, also under older rules.
+  std::vector<std::string> tolerated;  // Hazard::doubt of those that it had from the beginning.
+  std::string cause;                   // Why it is stopped: a name of postgres/hazards.h,
+  std::string reason;                  // and in words.
+  std::string repair;  // Why its items may be wrong until the copy has ended. Empty: they are not.
+  // Fastpath has every row up to the stream's position.
   bool whole = false;
   // The latest verification since the copy: its Unix time, and the differences that remained.
   uint64_t verified_s = 0;
@@ -106,7 +128,11 @@ class Records {
   absl::StatusOr<std::optional<PairRecord>> TakePair(const std::string& owner);
   absl::Status SavePair(const PairRecord& record, const std::string& owner);
   // Refused with CONDITION_FAILED: another daemon owns the pair.
-  client::Operation<client::WriteAnswer> SaveConfirmed(Lsn confirmed, const std::string& owner);
+  client::Operation<client::WriteAnswer> SaveConfirmed(Lsn confirmed, const Witness& witness,
+                                                       const std::string& owner);
+  // Call it before rows of a snapshot are written. After a failover it tells whether Fastpath may
+  // have rows that the new primary lacks.
+  absl::Status NoteSnapshot(const Position& position);
   // Aborted: another daemon owns the pair.
   absl::Status ConfirmModes(uint64_t revision, const std::string& owner);
 
@@ -119,12 +145,13 @@ class Records {
   // Begins a copy and replaces the old record.
   absl::Status Begin(const std::string& name, MappingRecord& record);
   // These three return Aborted if another copy has begun.
+  absl::Status SaveFingerprint(const std::string& name, const MappingRecord& record);
   absl::Status SaveStep(const std::string& name, const MappingRecord& record);
   // Marks the mapping as copied, and swept as far as `record` says. Also returns Aborted if there
   // is more to sweep.
   absl::Status Finish(const std::string& name, const MappingRecord& record);
-  absl::Status Stop(const std::string& name, const MappingRecord& record,
-                    const std::string& reason);
+  // Saves the record's cause and reason.
+  absl::Status Stop(const std::string& name, MappingRecord& record);
   // Aborted: the mapping was copied anew since `run` was read, or has no record.
   absl::Status SaveVerified(const std::string& name, const std::string& run, uint64_t verified_s,
                             uint64_t differences, bool drifted);
@@ -136,9 +163,8 @@ class Records {
   // Applies to a row that was set aside before `position`. CONDITION_FAILED if there is none.
   client::Operation<client::WriteAnswer> Clear(const std::string& name, const Position& position);
   std::string AsideName(const std::string& mapping, const std::string& row) const;
-  // Returns the names of all rows that are set aside.
-  absl::StatusOr<std::vector<std::string>> ListAside();
 
+  client::Client& client() const { return *client_; }
   const std::string& pair() const { return pair_; }
   std::string LeaseName() const { return pair_ + "/lease"; }
 

@@ -13,7 +13,7 @@
 
 namespace fastpath::hybrid {
 
-// What the stream tells of a change. The defaults are for the row of a copy.
+// The facts that the stream tells of a change. The defaults are for the row of a copy.
 struct SeedCause {
   uint32_t transaction = 0;  // Queries must see it first. 0: they do.
   bool inserted = false;     // The row is new, so its item may have the drafts of an earlier one.

@@ -5,9 +5,12 @@
 #include <algorithm>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/postgres/times.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -50,28 +53,112 @@ absl::Status CheckLogIsLimited(Postgres& postgres) {
       "it: unlimited_wal = true in [postgres]"));
 }
 
-absl::Status CheckIsOurs(const SlotState& slot, const std::string& name) {
-  if (slot.plugin == "pgoutput" && slot.database.empty()) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(
-      "the replication slot ", name, " is another program's, or another pair's: it has the plugin ",
-      slot.plugin, slot.database.empty() ? "" : " and belongs to the database ", slot.database,
-      ". What to do: name another `slot` in [postgres]"));
+absl::StatusOr<std::optional<SlotState>> ReadSlot(Postgres& postgres, const std::string& name) {
+  // As JSON, for older servers lack some of the columns.
+  const absl::StatusOr<Rows> rows = postgres.Query(
+      absl::StrCat("SELECT plugin, nullif(database, pg_catalog.current_database()), ",
+                   "confirmed_flush_lsn, wal_status, active_pid, (SELECT application_name FROM ",
+                   "pg_catalog.pg_stat_activity WHERE pid = active_pid), more->>'failover', ",
+                   "more->>'invalidation_reason' FROM pg_catalog.pg_replication_slots s, ",
+                   "pg_catalog.to_jsonb(s) more WHERE slot_name = ", postgres.Quote(name)),
+      absl::StrCat("read the replication slot ", name));
+  if (!rows.ok()) return rows.status();
+  if (rows->size() == 0) return std::nullopt;
+  SlotState slot{std::string(rows->text(0, 0)), std::string(rows->text(0, 1))};
+  // A lost slot may have no position.
+  slot.confirmed = ParseLsn(rows->text(0, 2)).value_or(0);
+  slot.lost = rows->text(0, 3) == "lost" || slot.confirmed == 0 || !rows->null(0, 7);
+  slot.process = rows->null(0, 5) ? 0 : NumberOf<int>(rows->text(0, 4));
+  slot.reader = rows->text(0, 5);
+  slot.failover = rows->text(0, 6) == "true";
+  slot.can_fail_over = !rows->null(0, 6);
+  slot.idle = rows->text(0, 7) == "idle_timeout";
+  return slot;
+}
+
+absl::Status CheckIsOurs(const SlotState& slot, const std::string& name, bool known) {
+  std::string why;
+  if (slot.plugin != "pgoutput" || !slot.database.empty()) {
+    why =
+        absl::StrCat(slot.plugin.empty() ? "it is a standby's" : "it has the plugin ", slot.plugin,
+                     slot.database.empty() ? "" : " and belongs to the database ", slot.database);
+  } else if (slot.process != 0 && slot.reader != "fastpath-pair") {
+    why = absl::StrCat("process ", slot.process, " (", slot.reader, ") reads it");
+    if (known) {  // The pair goes on once that program has ended.
+      return absl::UnavailableError(
+          absl::StrCat("the replication slot ", name, " is taken: ", why));
+    }
+  } else if (slot.process != 0 && !known && slot.confirmed != 0) {
+    why = absl::StrCat("process ", slot.process, " reads it for another cluster of Fastpath");
+  } else {
+    return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(
+      absl::StrCat("the replication slot ", name, " is another program's, or another pair's: ", why,
+                   ". What to do: name another `slot` in [postgres]"));
+}
+
+// Ends the connection of another daemon that still reads the slot: it lost its lease, or hangs.
+absl::StatusOr<std::optional<SlotState>> FreeSlot(Postgres& postgres, const std::string& name,
+                                                  bool known) {
+  for (int i = 0; i < kFreeTries; ++i) {
+    absl::StatusOr<std::optional<SlotState>> slot = ReadSlot(postgres, name);
+    if (!slot.ok() || !*slot) return slot;
+    if (absl::Status status = CheckIsOurs(**slot, name, known); !status.ok()) return status;
+    if ((*slot)->process == 0) return slot;
+    if (i == 0) spdlog::warn("ends_old_stream slot={} process={}", name, (*slot)->process);
+    const absl::StatusOr<Rows> ended = postgres.Query(
+        absl::StrCat("SELECT pg_catalog.pg_terminate_backend(", (*slot)->process, ")"),
+        absl::StrCat("end the process that reads the replication slot ", name));
+    if (!ended.ok()) return ended.status();
+    std::this_thread::sleep_for(kFreePause);
+  }
+  return absl::UnavailableError(
+      absl::StrCat("the replication slot ", name, " is still read by another process"));
+}
+
+absl::StatusOr<ServerState> ReadServer(Postgres& replication,
+                                       const std::optional<PairRecord>& record) {
+  const absl::StatusOr<Rows> rows = replication.Query("IDENTIFY_SYSTEM", "identify the server");
+  if (!rows.ok()) return rows.status();
+  const absl::StatusOr<Lsn> now = ParseLsn(rows->text(0, 2));
+  if (!now.ok()) return now.status();
+  ServerState server{std::string(rows->text(0, 0)), NumberOf<uint32_t>(rows->text(0, 1)), *now};
+  if (!record || record->timeline >= server.timeline) return server;
+  const absl::StatusOr<Rows> history = replication.Query(
+      absl::StrCat("TIMELINE_HISTORY ", server.timeline), "read the server's history");
+  if (history.ok()) server.branched = EndOfTimeline(history->text(0, 1), record->timeline);
+  if (history.ok() || absl::IsFailedPrecondition(history.status())) return server;
+  return history.status();
 }
 
 // Replaces the existing slot, if any.
-absl::StatusOr<Lsn> Replace(const PostgresOptions& options, Postgres& postgres,
-                            Postgres& replication, const PairConfig::Postgres& config,
-                            std::chrono::milliseconds limit) {
+absl::StatusOr<MadeSlot> Replace(const PostgresOptions& options, Postgres& postgres,
+                                 Postgres& replication, const PairConfig::Postgres& config,
+                                 std::chrono::milliseconds limit) {
   if (!config.unlimited_wal) {
     if (absl::Status status = CheckLogIsLimited(postgres); !status.ok()) return status;
   }
-  const absl::StatusOr<Rows> dropped = postgres.Query(
-      absl::StrCat(
-          "SELECT pg_catalog.pg_drop_replication_slot(slot_name) FROM ",
-          "pg_catalog.pg_replication_slots WHERE slot_name = ", postgres.Quote(config.slot)),
-      absl::StrCat("drop the replication slot ", config.slot));
-  if (!dropped.ok()) return dropped.status();
+  if (absl::Status status = DropSlot(postgres, config.slot).status(); !status.ok()) return status;
   return MakeSlot(options, replication, config.slot, SlotKind::kLasting, limit);
+}
+
+// Lets standbys with sync_replication_slots keep a copy of the slot.
+absl::Status AllowFailover(Postgres& postgres, Postgres& replication, const std::string& name) {
+  const absl::StatusOr<std::optional<SlotState>> slot = ReadSlot(postgres, name);
+  if (!slot.ok() || !*slot || (*slot)->failover || !(*slot)->can_fail_over) return slot.status();
+  const absl::StatusOr<Rows> altered = replication.Query(
+      absl::StrCat("ALTER_REPLICATION_SLOT ", Postgres::QuoteName(name), " (FAILOVER true)"),
+      absl::StrCat("let standbys keep the replication slot ", name));
+  if (!absl::IsFailedPrecondition(altered.status())) return altered.status();
+  spdlog::warn("slot_does_not_fail_over reason=\"{}\"", Words(altered.status()));
+  return absl::OkStatus();
+}
+
+// Fastpath may have rows of all commits before this position.
+Lsn HighestOf(const PairRecord& record) {
+  return std::max(
+      {record.confirmed, record.reach, record.witness ? record.witness->commit + 1 : 0});
 }
 
 }  // namespace
@@ -84,17 +171,22 @@ Verdict Judge(const std::optional<PairRecord>& record, const ServerState& server
     verdict.new_start = "the pair is new";
   } else if (record->system != server.system) {
     verdict.new_start = "this is another PostgreSQL server than before";
-  } else if (record->timeline != server.timeline) {
+  } else if (record->timeline != server.timeline && !(slot && slot->failover && record->witness &&
+                                                      HighestOf(*record) <= server.branched)) {
     verdict.new_start =
         absl::StrCat("PostgreSQL's history branched: timeline ", server.timeline, " instead of ",
                      record->timeline, ", after a failover or a restored backup");
-  } else if (record->confirmed > server.now) {
+  } else if (HighestOf(*record) > server.now) {
     verdict.new_start = absl::StrCat("PostgreSQL's log ends at ", LsnText(server.now),
-                                     ", before the acknowledged position, ",
-                                     LsnText(record->confirmed), ": it was set back");
+                                     ", before the position that the pair has read, ",
+                                     LsnText(HighestOf(*record)), ": it was set back");
     verdict.make = true;
   } else if (!slot) {
     verdict.new_start = "the replication slot is gone";
+  } else if (slot->idle) {
+    verdict.new_start =
+        "the replication slot was lost: nobody read it for longer than "
+        "idle_replication_slot_timeout";
   } else if (slot->lost) {
     verdict.new_start =
         "the replication slot was lost: the server had to remove log that it still needed "
@@ -113,54 +205,52 @@ uint32_t NextGeneration(uint32_t last, int64_t now_s) {
   return std::max(last + 1, now);
 }
 
-absl::StatusOr<ServerState> ReadServer(Postgres& replication) {
-  const absl::StatusOr<Rows> rows = replication.Query("IDENTIFY_SYSTEM", "identify the server");
-  if (!rows.ok()) return rows.status();
-  const absl::StatusOr<Lsn> now = ParseLsn(rows->text(0, 2));
-  if (!now.ok()) return now.status();
-  return ServerState{std::string(rows->text(0, 0)), NumberOf<uint32_t>(rows->text(0, 1)), *now};
-}
-
-absl::StatusOr<std::optional<SlotState>> ReadSlot(Postgres& postgres, const std::string& name) {
-  const absl::StatusOr<Rows> rows = postgres.Query(
-      absl::StrCat("SELECT plugin, nullif(database, pg_catalog.current_database()), ",
-                   "confirmed_flush_lsn, wal_status, active_pid ",
-                   "FROM pg_catalog.pg_replication_slots WHERE slot_name = ", postgres.Quote(name)),
-      absl::StrCat("read the replication slot ", name));
-  if (!rows.ok()) return rows.status();
-  if (rows->size() == 0) return std::nullopt;
-  SlotState slot{std::string(rows->text(0, 0)), std::string(rows->text(0, 1))};
-  // A lost slot may have no position.
-  slot.confirmed = ParseLsn(rows->text(0, 2)).value_or(0);
-  slot.lost = rows->text(0, 3) == "lost" || slot.confirmed == 0;
-  slot.process = NumberOf<int>(rows->text(0, 4));
-  return slot;
-}
-
-absl::Status FreeSlot(Postgres& postgres, const std::string& name) {
-  for (int i = 0; i < kFreeTries; ++i) {
-    const absl::StatusOr<std::optional<SlotState>> slot = ReadSlot(postgres, name);
-    if (!slot.ok()) return slot.status();
-    if (!*slot || (*slot)->process == 0) return absl::OkStatus();
-    if (i == 0) spdlog::warn("ends_old_stream slot={} process={}", name, (*slot)->process);
-    const absl::StatusOr<Rows> ended = postgres.Query(
-        absl::StrCat("SELECT pg_catalog.pg_terminate_backend(", (*slot)->process, ")"),
-        absl::StrCat("end the process that reads the replication slot ", name));
-    if (!ended.ok()) return ended.status();
-    std::this_thread::sleep_for(kFreePause);
+// Each line has a timeline, the position at which the next one began, and a reason.
+Lsn EndOfTimeline(std::string_view history, uint32_t timeline) {
+  const std::vector<std::string> lines = absl::StrSplit(std::string(history), '\n');
+  for (const std::string& line : lines) {
+    const std::vector<std::string> fields = absl::StrSplit(line, '\t');
+    if (fields.size() < 2 || NumberOf<uint32_t>(fields[0]) != timeline) continue;
+    return ParseLsn(fields[1]).value_or(0);
   }
-  return absl::UnavailableError(
-      absl::StrCat("the replication slot ", name, " is still read by another process"));
+  return 0;
 }
 
-absl::StatusOr<Lsn> MakeSlot(const PostgresOptions& options, Postgres& replication,
-                             const std::string& name, SlotKind kind,
-                             std::chrono::milliseconds limit) {
+absl::Status CheckSlotIsOurs(Postgres& postgres, const std::string& name, bool known) {
+  const absl::StatusOr<std::optional<SlotState>> slot = ReadSlot(postgres, name);
+  return slot.ok() && *slot ? CheckIsOurs(**slot, name, known) : slot.status();
+}
+
+absl::StatusOr<bool> DropSlot(Postgres& postgres, const std::string& name) {
+  if (absl::Status status = CheckSlotIsOurs(postgres, name, true); !status.ok()) return status;
+  const absl::StatusOr<Rows> rows = postgres.Query(
+      absl::StrCat("SELECT pg_catalog.pg_drop_replication_slot(slot_name) FROM ",
+                   "pg_catalog.pg_replication_slots WHERE slot_name = ", postgres.Quote(name)),
+      absl::StrCat("drop the replication slot ", name));
+  if (!rows.ok()) return rows.status();
+  return rows->size() > 0;
+}
+
+absl::Status AdvanceSlot(const PostgresOptions& options, const std::string& name, Lsn position) {
+  absl::StatusOr<Postgres> postgres = Postgres::Connect(options);
+  if (!postgres.ok()) return postgres.status();
+  const absl::StatusOr<std::optional<SlotState>> slot = FreeSlot(*postgres, name, true);
+  if (!slot.ok() || !*slot || (*slot)->confirmed >= position) return slot.status();
+  return postgres
+      ->Query(absl::StrCat("SELECT pg_catalog.pg_replication_slot_advance(", postgres->Quote(name),
+                           ", '", LsnText(position), "')"),
+              absl::StrCat("move the replication slot ", name))
+      .status();
+}
+
+absl::StatusOr<MadeSlot> MakeSlot(const PostgresOptions& options, Postgres& replication,
+                                  const std::string& name, SlotKind kind,
+                                  std::chrono::milliseconds limit) {
   const bool lasting = kind == SlotKind::kLasting;
   const absl::StatusOr<Rows> made =
       replication.Query(absl::StrCat("CREATE_REPLICATION_SLOT ", Postgres::QuoteName(name),
                                      lasting ? " LOGICAL pgoutput NOEXPORT_SNAPSHOT"
-                                             : " TEMPORARY LOGICAL pgoutput USE_SNAPSHOT"),
+                                             : " TEMPORARY LOGICAL pgoutput EXPORT_SNAPSHOT"),
                         absl::StrCat("make the replication slot ", name), limit);
   if (absl::IsDeadlineExceeded(made.status())) {
     const std::string blockers = Blockers(options);
@@ -171,37 +261,38 @@ absl::StatusOr<Lsn> MakeSlot(const PostgresOptions& options, Postgres& replicati
                      ". What to do: end them (pg_terminate_backend, ROLLBACK PREPARED)"));
   }
   if (!made.ok()) return made.status();
-  return ParseLsn(made->text(0, 1));
+  const absl::StatusOr<Lsn> position = ParseLsn(made->text(0, 1));
+  if (!position.ok()) return position.status();
+  return MadeSlot{*position, std::string(made->text(0, 2))};
 }
 
 absl::StatusOr<Start> PrepareSlot(const PostgresOptions& options, Postgres& postgres,
                                   const PairConfig::Postgres& config,
-                                  std::optional<PairRecord> record,
-                                  std::chrono::milliseconds limit) {
-  if (absl::Status status = FreeSlot(postgres, config.slot); !status.ok()) return status;
-  const absl::StatusOr<std::optional<SlotState>> slot = ReadSlot(postgres, config.slot);
+                                  const std::optional<PairRecord>& record, const SlotWish& wish) {
+  const auto slot = FreeSlot(postgres, config.slot, record.has_value());
   if (!slot.ok()) return slot.status();
-  if (*slot) {
-    if (absl::Status status = CheckIsOurs(**slot, config.slot); !status.ok()) return status;
-  }
   absl::StatusOr<Postgres> replication = Postgres::Connect(options, Link::kReplication);
   if (!replication.ok()) return replication.status();
   // Read after the slot, so that the log's end is not before the slot's position.
-  const absl::StatusOr<ServerState> server = ReadServer(*replication);
+  const absl::StatusOr<ServerState> server = ReadServer(*replication, record);
   if (!server.ok()) return server.status();
   const Verdict verdict = Judge(record, *server, *slot);
-  Lsn position = *slot ? (*slot)->confirmed : 0;
-  if (verdict.make) {
-    const absl::StatusOr<Lsn> made = Replace(options, postgres, *replication, config, limit);
-    if (!made.ok()) return made.status();
-    position = *made;
+  Start start{record.value_or(PairRecord{}), *slot ? (*slot)->confirmed : 0, verdict.new_start};
+  if (wish.set_back && start.new_start.empty()) {
+    start.new_start = "PostgreSQL's log has other commits than the pair has read: it was set back";
   }
-  Start start{record.value_or(PairRecord{}), server->now, verdict.new_start};
-  if (!verdict.new_start.empty()) {
-    const auto now = std::chrono::system_clock::now().time_since_epoch();
-    const uint32_t generation = NextGeneration(
-        start.record.generation, std::chrono::duration_cast<std::chrono::seconds>(now).count());
-    start.record = {server->system, server->timeline, generation, position};
+  if (verdict.make) {
+    const auto made = Replace(options, postgres, *replication, config, wish.limit);
+    if (!made.ok()) return made.status();
+    start.slot = made->position;
+  }
+  if (absl::Status status = AllowFailover(postgres, *replication, config.slot); !status.ok()) {
+    return status;
+  }
+  start.record.timeline = server->timeline;
+  if (!start.new_start.empty()) {
+    start.record = {server->system, server->timeline,
+                    NextGeneration(start.record.generation, NowS()), start.slot};
   }
   return start;
 }

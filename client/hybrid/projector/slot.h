@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -23,15 +24,20 @@ namespace fastpath::hybrid {
 struct ServerState {
   std::string system;  // As IDENTIFY_SYSTEM gives it.
   uint32_t timeline = 0;
-  Lsn now = 0;  // The end of its log.
+  Lsn now = 0;       // The end of its log.
+  Lsn branched = 0;  // Where its history left the pair's timeline. 0: it never was on it.
 };
 
 struct SlotState {
   std::string plugin;
   std::string database;  // Empty: the connection's.
   Lsn confirmed = 0;
-  bool lost = false;  // The server has removed log that the slot still needed.
-  int process = 0;    // The server's process for its reader. 0: there is none.
+  bool lost = false;           // The server has removed log that the slot still needed.
+  int process = 0;             // The server's process for its reader. 0: there is none.
+  std::string reader;          // That reader's application_name.
+  bool failover = false;       // Standbys may keep a copy of it.
+  bool idle = false;           // It was lost by idle_replication_slot_timeout.
+  bool can_fail_over = false;  // The server is PostgreSQL 17 or later.
 };
 
 // The result of comparing slot and server with the saved record.
@@ -46,33 +52,45 @@ Verdict Judge(const std::optional<PairRecord>& record, const ServerState& server
 // also above those of a forgotten pair.
 uint32_t NextGeneration(uint32_t last, int64_t now_s);
 
-absl::StatusOr<ServerState> ReadServer(Postgres& replication);
-absl::StatusOr<std::optional<SlotState>> ReadSlot(Postgres& postgres, const std::string& name);
+// Finds a timeline's end in the text of TIMELINE_HISTORY. 0: it is not there.
+Lsn EndOfTimeline(std::string_view history, uint32_t timeline);
 
-// Ends the connection of another daemon that still reads the slot: it lost its lease, or hangs.
-absl::Status FreeSlot(Postgres& postgres, const std::string& name);
+// FailedPrecondition: the slot is another program's or another pair's. `known`: the pair has a
+// record, so one of its own daemons may read the slot.
+absl::Status CheckSlotIsOurs(Postgres& postgres, const std::string& name, bool known);
+// Drops the slot if it is there and ours. False: there was none.
+absl::StatusOr<bool> DropSlot(Postgres& postgres, const std::string& name);
+// Moves the slot of a stream that has just ended.
+absl::Status AdvanceSlot(const PostgresOptions& options, const std::string& name, Lsn position);
 
-// Makes a slot, and returns its position. A kSnapshot slot ends with the connection. The open
-// transaction of `replication` then sees exactly the commits before the slot's position.
+// Makes a slot. A kSnapshot slot ends with the connection. Until the connection's next statement,
+// others can take over its snapshot, which has exactly the commits before the slot's position.
 // DeadlineExceeded: names the transactions that PostgreSQL still waits for.
 enum class SlotKind { kLasting, kSnapshot };
-absl::StatusOr<Lsn> MakeSlot(const PostgresOptions& options, Postgres& replication,
-                             const std::string& name, SlotKind kind,
-                             std::chrono::milliseconds limit);
+struct MadeSlot {
+  Lsn position = 0;
+  std::string snapshot;
+};
+absl::StatusOr<MadeSlot> MakeSlot(const PostgresOptions& options, Postgres& replication,
+                                  const std::string& name, SlotKind kind,
+                                  std::chrono::milliseconds limit);
 
-// Frees the slot from other readers, and makes a new one if needed. `record`: the saved one;
+// Frees the slot from other daemons, and makes a new one if needed. `record`: the saved one;
 // nothing if the pair is new. The result has the record to save.
 struct Start {
   PairRecord record;
-  Lsn now = 0;            // The end of the server's log before any row was read.
+  Lsn slot = 0;           // Where the stream will begin.
   std::string new_start;  // As in Verdict.
 };
-// `limit`: how long to wait for open transactions when a slot is made. FailedPrecondition: another
-// program has a slot of this name, or the server has no limit for kept log.
+struct SlotWish {
+  std::chrono::milliseconds limit;  // How long to wait for open transactions when a slot is made.
+  bool set_back = false;            // The last stream came from another history (history.h).
+};
+// FailedPrecondition: another program has a slot of this name, or the server has no limit for kept
+// log.
 absl::StatusOr<Start> PrepareSlot(const PostgresOptions& options, Postgres& postgres,
                                   const PairConfig::Postgres& config,
-                                  std::optional<PairRecord> record,
-                                  std::chrono::milliseconds limit);
+                                  const std::optional<PairRecord>& record, const SlotWish& wish);
 
 // The time limit for making a slot. The first one is short, so that the log soon names the
 // transactions that PostgreSQL waits for. Each failure makes it longer, so that long transactions

@@ -6,10 +6,11 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
+#include "client/hybrid/postgres/server_hazards.h"
 #include "client/hybrid/postgres/texts.h"
-#include "client/hybrid/setup/table_pattern.h"
+#include "client/hybrid/projector/slot.h"
+#include "client/hybrid/setup/check_tables.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -35,15 +36,19 @@ struct Facts {
   std::string role;
   std::string database;
   Service service = Service::kOwn;
-  bool published = false;  // The publication exists.
   std::string prepared;    // The oldest prepared transaction; empty: there is none.
+  bool read_only = false;  // The role's transactions are.
+  std::string idle_limit;  // Of a slot that nobody reads; empty: there is none.
 };
 
 constexpr char kFactsQuery[] = R"(
 SELECT current_setting('server_version_num'), current_setting('server_version'),
   current_setting('wal_level'), current_setting('max_replication_slots'),
-  (SELECT count(*) FROM pg_replication_slots), current_setting('max_wal_senders'),
-  (SELECT count(*) FROM pg_stat_replication), current_setting('max_slot_wal_keep_size'),
+  (SELECT count(*) FROM pg_replication_slots WHERE slot_name <> $slot$),
+  current_setting('max_wal_senders'),
+  (SELECT count(*) FROM pg_stat_replication WHERE pid NOT IN (
+    SELECT coalesce(active_pid, 0) FROM pg_replication_slots WHERE slot_name = $slot$)),
+  current_setting('max_slot_wal_keep_size'),
   pg_is_in_recovery(), r.rolsuper,
   r.rolreplication OR EXISTS (SELECT FROM pg_roles g WHERE g.rolname = 'rds_replication'
     AND pg_has_role(current_user, g.oid, 'USAGE')),
@@ -52,7 +57,8 @@ SELECT current_setting('server_version_num'), current_setting('server_version'),
     WHEN EXISTS (SELECT FROM pg_roles WHERE rolname = 'cloudsqlsuperuser') THEN 'cloudsql'
     WHEN EXISTS (SELECT FROM pg_roles WHERE rolname = 'azure_pg_admin') THEN 'azure' END,
   (SELECT gid FROM pg_prepared_xacts WHERE database = current_database() ORDER BY prepared LIMIT 1),
-  EXISTS (SELECT FROM pg_publication WHERE pubname = $publication$)
+  current_setting('default_transaction_read_only') = 'on',
+  nullif(current_setting('idle_replication_slot_timeout', true), '0')
 FROM pg_roles r WHERE r.rolname = current_user)";
 
 Service ServiceOf(std::string_view name) {
@@ -62,9 +68,8 @@ Service ServiceOf(std::string_view name) {
                               : Service::kOwn;
 }
 
-absl::StatusOr<Facts> ReadFacts(Postgres& postgres, const std::string& publication) {
-  const std::string query =
-      absl::StrReplaceAll(kFactsQuery, {{"$publication$", postgres.Quote(publication)}});
+absl::StatusOr<Facts> ReadFacts(Postgres& postgres, const std::string& slot) {
+  const std::string query = absl::StrReplaceAll(kFactsQuery, {{"$slot$", postgres.Quote(slot)}});
   const absl::StatusOr<Rows> rows = postgres.Query(query, "read the server's settings");
   if (!rows.ok()) return rows.status();
   if (rows->size() != 1) return absl::InternalError("the connection's role is not in pg_roles");
@@ -85,8 +90,9 @@ absl::StatusOr<Facts> ReadFacts(Postgres& postgres, const std::string& publicati
                .role = text(12),
                .database = text(13),
                .service = ServiceOf(rows->text(0, 14)),
-               .published = rows->truth(0, 16),
-               .prepared = text(15)};
+               .prepared = text(15),
+               .read_only = rows->truth(0, 16),
+               .idle_limit = text(17)};
 }
 
 // A missing setting. On managed services users change it in the service's console, not by SQL.
@@ -136,7 +142,13 @@ class Checker {
     CheckLog();
     CheckRoom();
     CheckRole();
-    if (absl::Status tables = CheckTables(); !tables.ok()) return tables;
+    absl::Status status = CheckHazards();
+    if (status.ok()) {
+      status =
+          CheckTables(postgres_, options_,
+                      {facts_.role, facts_.database, facts_.may_create, facts_.read_only}, found_);
+    }
+    if (!status.ok()) return status;
     return std::move(found_);
   }
 
@@ -150,23 +162,19 @@ class Checker {
   void CheckLog();
   void CheckRoom();
   void CheckRole();
-  absl::Status CheckTables();
-  void CheckTable(const Rows& rows, int row);
-  void CheckPublication(const std::map<std::string, std::vector<std::string>>& unpublished);
+  absl::Status CheckHazards();
 
   Postgres& postgres_;
   const CheckOptions& options_;
   const Facts facts_;
   Readiness found_;
-  // Tables that the publication lacks, by owner.
-  std::map<std::string, std::vector<std::string>> unpublished_;
 };
 
 void Checker::CheckVersion() {
   const int major = facts_.version / kMinorsPerMajor;
   const int minor = facts_.version % kMinorsPerMajor;
   bool fine = major > kFirstMinor[std::size(kFirstMinor) - 1].first;
-  std::string wanted = "14.19, 15.14, 16.10, 17.6 or a later minor version of these";
+  std::string wanted = "14.19, 15.14, 16.10, 17.6, 18 or a later minor version of these";
   for (const auto& [known, first] : kFirstMinor) {
     fine = fine || (major == known && minor >= first);
   }
@@ -184,6 +192,12 @@ void Checker::CheckVersion() {
 
 void Checker::CheckLog() {
   Judge(facts_.wal_level == "logical", "logical decoding is on", LogicalDecoding(facts_));
+  if (!facts_.idle_limit.empty()) {
+    found_.notes.push_back(
+        absl::StrCat("idle_replication_slot_timeout is ", facts_.idle_limit,
+                     ": a pair that is down for longer loses its slot, and copies all rows again"));
+  }
+  if (facts_.keep_size == "-1" && options_.pair.unlimited_wal) return;
   Judge(facts_.keep_size != "-1",
         absl::StrCat("a slot keeps at most ", facts_.keep_size, " of log"),
         Setting(facts_,
@@ -224,105 +238,17 @@ void Checker::CheckRole() {
                     : absl::StrCat("ALTER ROLE ", role, " REPLICATION;")});
 }
 
-constexpr char kTablesQuery[] = R"(
-SELECT n.nspname, c.relname, pg_get_userbyid(c.relowner), c.relpersistence, c.relreplident,
-  EXISTS (SELECT FROM pg_index i WHERE i.indrelid = c.oid AND i.indisprimary),
-  EXISTS (SELECT FROM pg_index i WHERE i.indrelid = c.oid AND i.indisreplident),
-  has_table_privilege(c.oid, 'SELECT') AND has_schema_privilege(n.oid, 'USAGE'),
-  row_security_active(c.oid),
-  EXISTS (SELECT FROM pg_publication_tables p WHERE p.pubname = $publication$
-    AND p.schemaname = n.nspname AND p.tablename = c.relname)
-FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
-WHERE c.relkind IN ('r', 'p') AND NOT c.relispartition
-  AND n.nspname NOT IN ('pg_catalog', 'information_schema', 'fastpath_pair')
-  AND n.nspname NOT LIKE 'pg\_t%'
-  AND ($tables$)
-ORDER BY 1, 2)";
-
-absl::Status Checker::CheckTables() {
-  const std::string query =
-      absl::StrReplaceAll(kTablesQuery, {{"$publication$", postgres_.Quote(options_.publication)},
-                                         {"$tables$", TableCondition(postgres_, options_.tables)}});
-  const absl::StatusOr<Rows> rows = postgres_.Query(query, "read the tables' definitions");
-  if (!rows.ok()) return rows.status();
-  if (rows->size() == 0) {
-    found_.lacks.push_back(
-        {.what = absl::StrCat("the database ", facts_.database, " has no such table"),
-         .remedy = "name other --tables, or another dbname"});
+absl::Status Checker::CheckHazards() {
+  const absl::StatusOr<ServerHazards> server = ReadServerHazards(postgres_);
+  if (!server.ok()) return server.status();
+  for (const Hazard& hazard : server->hazards) {
+    found_.lacks.push_back({.what = hazard.what, .remedy = hazard.remedy});
   }
-  for (int row = 0; row < rows->size(); ++row) CheckTable(*rows, row);
-  CheckPublication(unpublished_);
+  absl::Status slot = CheckSlotIsOurs(postgres_, options_.pair.slot, /*known=*/true);
+  if (slot.ok() || options_.mappings.empty())
+    return absl::OkStatus();  // Else the name is not chosen yet.
+  found_.lacks.push_back({.what = Words(slot), .remedy = "every pair needs a slot of its own"});
   return absl::OkStatus();
-}
-
-void Checker::CheckTable(const Rows& rows, int row) {
-  const std::string schema(rows.text(row, 0));
-  const std::string shown = absl::StrCat(schema, ".", std::string(rows.text(row, 1)));
-  const std::string name =
-      absl::StrCat(Postgres::QuoteName(schema), ".", Postgres::QuoteName(rows.text(row, 1)));
-  const std::string owner(rows.text(row, 2));
-  const size_t before = found_.lacks.size();
-  if (rows.text(row, 3) == "u") {
-    found_.lacks.push_back(
-        {.what = absl::StrCat(shown, " is unlogged, so its changes are not sent"),
-         .sql = absl::StrCat("ALTER TABLE ", name, " SET LOGGED;"),
-         .owner = owner});
-  }
-  const std::string_view identity = rows.text(row, 4);
-  const bool has_key = identity == "f" || (identity == "d" && rows.truth(row, 5)) ||
-                       (identity == "i" && rows.truth(row, 6));
-  if (!has_key) {
-    found_.lacks.push_back(
-        {.what =
-             absl::StrCat(shown,
-                          " has no primary key, so its updates and deletes would be refused once "
-                          "it is published"),
-         .sql = rows.truth(row, 5)
-                    ? absl::StrCat("ALTER TABLE ", name, " REPLICA IDENTITY DEFAULT;")
-                    : absl::StrCat("ALTER TABLE ", name, " ADD PRIMARY KEY (/* its columns */);"),
-         .owner = owner});
-  }
-  if (!rows.truth(row, 7)) {
-    found_.lacks.push_back(
-        {.what = absl::StrCat("the role ", facts_.role, " may not read ", shown),
-         .sql = absl::StrCat("GRANT USAGE ON SCHEMA ", Postgres::QuoteName(schema), " TO ",
-                             Postgres::QuoteName(facts_.role), "; GRANT SELECT ON ", name, " TO ",
-                             Postgres::QuoteName(facts_.role), ";"),
-         .owner = owner});
-  }
-  if (rows.truth(row, 8)) {
-    found_.lacks.push_back(
-        {.what = absl::StrCat("row security hides rows of ", shown, " from the role ", facts_.role),
-         .sql = absl::StrCat("ALTER ROLE ", Postgres::QuoteName(facts_.role), " BYPASSRLS;")});
-  }
-  if (found_.lacks.size() == before) ++found_.tables;
-  if (!rows.truth(row, 9) && has_key) unpublished_[owner].push_back(name);
-}
-
-// The pair makes its publication by itself if it has the right. Only a table's owner can publish
-// it.
-void Checker::CheckPublication(const std::map<std::string, std::vector<std::string>>& unpublished) {
-  const bool owns_all =
-      unpublished.empty() || (unpublished.size() == 1 && unpublished.begin()->first == facts_.role);
-  if (facts_.superuser || (owns_all && (facts_.may_create || unpublished.empty()))) {
-    found_.fine.push_back(
-        unpublished.empty()
-            ? absl::StrCat("the publication ", options_.publication, " has the tables")
-            : absl::StrCat("the pair can publish the tables by itself"));
-    return;
-  }
-  std::vector<std::string> tables;
-  for (const auto& [owner, names] : unpublished) {
-    tables.insert(tables.end(), names.begin(), names.end());
-  }
-  found_.lacks.push_back(
-      {.what = absl::StrCat("the role ", facts_.role,
-                            " does not own all of the tables, so it cannot publish them"),
-       .sql = absl::StrCat(facts_.published ? "ALTER" : "CREATE", " PUBLICATION ",
-                           Postgres::QuoteName(options_.publication),
-                           facts_.published ? " ADD TABLE " : " FOR TABLE ",
-                           absl::StrJoin(tables, ", "),
-                           facts_.published ? ";" : " WITH (publish_via_partition_root = true);")});
 }
 
 // A name can contain a line break. The text after it would be read as a statement.
@@ -332,8 +258,10 @@ std::string Comment(const std::string& text) {
 
 }  // namespace
 
+bool Readiness::ready() const { return std::ranges::all_of(lacks, &Lack::optional); }
+
 absl::StatusOr<Readiness> CheckServer(Postgres& postgres, const CheckOptions& options) {
-  absl::StatusOr<Facts> facts = ReadFacts(postgres, options.publication);
+  absl::StatusOr<Facts> facts = ReadFacts(postgres, options.pair.slot);
   if (!facts.ok()) return facts.status();
   return Checker(postgres, options, *std::move(facts)).Run();
 }
@@ -347,7 +275,7 @@ std::string Describe(const Readiness& readiness) {
   }
   for (const std::string& note : readiness.notes) absl::StrAppend(&text, "note   ", note, "\n");
   for (const Lack& lack : readiness.lacks) {
-    absl::StrAppend(&text, "LACKS  ", lack.what, "\n         ",
+    absl::StrAppend(&text, lack.optional ? "note   " : "LACKS  ", lack.what, "\n         ",
                     lack.sql.empty() ? lack.remedy : lack.sql,
                     lack.restart ? "  (the server must restart)" : "", "\n");
   }
@@ -366,6 +294,11 @@ std::string Script(const Readiness& readiness) {
                     lack.restart ? "; needs a restart" : "", ".\n", lack.sql, "\n");
   }
   std::string script = "-- What this server lacks for fastpath-pair. For psql.\n" + by_hand;
+  if (!by_owner.empty()) {
+    script +=
+        "\n-- The application would wait behind a statement that waits for a lock.\nSET "
+        "lock_timeout = '1s';\n";
+  }
   for (const auto& [owner, statements] : by_owner) {
     absl::StrAppend(&script, "\n-- As ", owner.empty() ? "an administrator" : Comment(owner), ":\n",
                     statements);

@@ -9,16 +9,18 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "client/hybrid/mapping/pair_config.h"
 #include "client/hybrid/postgres/postgres.h"
 
 namespace fastpath::hybrid {
 
 struct Lack {
-  std::string what;      // A sentence, without its full stop.
-  std::string sql;       // Corrects it. Empty: SQL cannot.
-  std::string remedy;    // If SQL cannot: what to do.
-  bool restart = false;  // It takes effect when the server restarts.
-  std::string owner;     // The role that has the right to run the SQL. Empty: an administrator.
+  std::string what;       // A sentence, without its full stop.
+  std::string sql;        // Corrects it. Empty: SQL cannot.
+  std::string remedy;     // If SQL cannot: what to do.
+  bool restart = false;   // It takes effect when the server restarts.
+  std::string owner;      // The role that has the right to run the SQL. Empty: an administrator.
+  bool optional = false;  // It is only a note: a pair can run without it.
 };
 
 struct Readiness {
@@ -27,12 +29,15 @@ struct Readiness {
   std::vector<std::string> notes;  // Good to know, but harmless now.
   std::vector<Lack> lacks;
   size_t tables = 0;  // Chosen tables that can be followed.
+
+  bool ready() const;
 };
 
 struct CheckOptions {
   // Tables: "orders", "public.*", "shop.order_?"; without a dot, of any schema. Empty: all.
   std::vector<std::string> tables;
-  std::string publication = "fastpath";
+  PairConfig::Postgres pair;
+  std::vector<Mapping> mappings;  // If there are any, their tables are the chosen ones.
 };
 
 absl::StatusOr<Readiness> CheckServer(Postgres& postgres, const CheckOptions& options);

@@ -20,14 +20,17 @@ std::string LikePattern(std::string_view pattern) {
   return like;
 }
 
-std::string TableCondition(const Postgres& postgres, const std::vector<std::string>& patterns) {
+std::string UserTables(const Postgres& postgres, const std::vector<std::string>& patterns) {
   std::vector<std::string> conditions;
   for (const std::string& pattern : patterns) {
     const bool with_schema = pattern.find('.') != std::string::npos;
     conditions.push_back(absl::StrCat(with_schema ? "n.nspname || '.' || c.relname" : "c.relname",
                                       " LIKE ", postgres.Quote(LikePattern(pattern))));
   }
-  return conditions.empty() ? "true" : absl::StrJoin(conditions, " OR ");
+  return absl::StrCat("c.relkind IN ('r', 'p') AND NOT c.relispartition AND n.nspname NOT IN ",
+                      "('pg_catalog', 'information_schema', 'fastpath_pair') ",
+                      "AND n.nspname NOT LIKE 'pg\\_t%' AND (",
+                      conditions.empty() ? "true" : absl::StrJoin(conditions, " OR "), ")");
 }
 
 }  // namespace fastpath::hybrid

@@ -9,8 +9,9 @@
 
 namespace fastpath::hybrid {
 
-// An SQL condition on pg_class c and pg_namespace n. Without a pattern it is true for all.
-std::string TableCondition(const Postgres& postgres, const std::vector<std::string>& patterns);
+// An SQL condition on pg_class c and pg_namespace n: the users' tables that match, without their
+// partitions. Without a pattern all match.
+std::string UserTables(const Postgres& postgres, const std::vector<std::string>& patterns);
 
 // The equivalent pattern for LIKE.
 std::string LikePattern(std::string_view pattern);

@@ -1,7 +1,5 @@
 #include "client/hybrid/verify/judge.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <atomic>
 #include <cstddef>
@@ -13,7 +11,8 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/give_way.h"
 #include "client/hybrid/postgres/times.h"
-#include "client/hybrid/projector/slot.h"
+#include "client/hybrid/projector/notes.h"
+#include "client/hybrid/projector/snapshot.h"
 #include "client/hybrid/verify/items.h"
 #include "client/hybrid/wait/request.h"
 
@@ -187,7 +186,7 @@ absl::StatusOr<VerifyJudge::Suspects> VerifyJudge::LookBehind(Postgres& postgres
 absl::Status VerifyJudge::RemoveNoted(std::vector<UnfitRow>& rows) {
   std::vector<UnfitRow> left;
   for (UnfitRow& row : rows) {
-    const client::Key key(kPairTable, records_.AsideName(binding_->name(), row.name));
+    const client::Key key(kPairTable, records_.AsideName(binding_->name(), NotedRow(row.name)));
     const auto note = client_.Get(key).Wait();
     if (!note.ok()) return ToStatus(note.failure(), "read the note of a row");
     if (!note->item) left.push_back(std::move(row));
@@ -239,22 +238,14 @@ absl::Status VerifyJudge::NoteStamps(Suspects& suspects) {
 }
 
 absl::Status VerifyJudge::WithSnapshot(absl::FunctionRef<absl::Status(Snapshot&)> use) {
-  static std::atomic<uint64_t> snapshots{0};  // A daemon has several judges.
-  absl::StatusOr<Postgres> postgres = Postgres::Connect(options_.postgres, Link::kReplication);
-  if (!postgres.ok()) return postgres.status();
-  const absl::StatusOr<Rows> begun =
-      postgres->Query("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", "begin a snapshot");
-  if (!begun.ok()) return begun.status();
-  const GiveWay give_way(options_.postgres, *postgres);
-  const absl::StatusOr<Lsn> position = MakeSlot(
-      options_.postgres, *postgres, absl::StrCat("fastpath_verify_", getpid(), "_", ++snapshots),
-      SlotKind::kSnapshot, kSnapshotLimit);
-  absl::Status status = position.ok() ? WaitUntilServed(*position) : position.status();
+  absl::StatusOr<SlotSnapshot> made = OpenSlotSnapshot(options_.postgres, kSnapshotLimit);
+  if (!made.ok()) return made.status();
+  const GiveWay give_way(options_.postgres, made->postgres);
+  Snapshot snapshot{made->postgres, {copy_.generation, made->position, 0}};
+  absl::Status status = WaitUntilServed(made->position);
   if (status.ok()) status = CheckCopy();
-  if (status.ok()) {
-    Snapshot snapshot{*postgres, {copy_.generation, *position, 0}};
-    status = use(snapshot);
-  }
+  if (status.ok() && options_.repair) status = records_.NoteSnapshot(snapshot.position);
+  if (status.ok()) status = use(snapshot);
   gave_way_ = give_way.gave_way();
   return status;
 }

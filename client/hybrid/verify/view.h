@@ -14,19 +14,18 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "client/hybrid/mapping/pair_config.h"
+#include "client/hybrid/postgres/families.h"
 #include "client/hybrid/postgres/postgres.h"
 
 namespace fastpath::hybrid {
 
-// Hashes over the tables, with their partitions and children. VACUUM and ANALYZE change neither.
+// VACUUM and ANALYZE do not change it.
 struct TableView {
-  std::string files;
-  std::string definitions;
-
-  bool operator==(const TableView&) const = default;
+  Catalogue catalogue;
+  std::string files;  // A hash of the files of the tables, their partitions and their children.
 };
 
-// It takes no lock on the tables.
+// It takes no lock on the tables. Requires that no transaction is open.
 absl::StatusOr<TableView> ReadView(Postgres& postgres, const Mapping& mapping);
 // Aborted: the tables have changed since `view` was read.
 absl::Status CheckView(Postgres& postgres, const Mapping& mapping, const TableView& view);

@@ -63,8 +63,14 @@ absl::Status Set(std::string_view name, const std::string& value, WaitRequest& r
     request.mapping = value;
     return absl::OkStatus();
   }
-  return absl::InvalidArgumentError(absl::StrCat("there is no parameter \"", std::string(name),
-                                                 "\": there are position, timeout_ms and mapping"));
+  if (name == "catalogue") {
+    request.catalogue = value == "1";
+    if (request.catalogue || value == "0") return absl::OkStatus();
+    return absl::InvalidArgumentError(absl::StrCat("catalogue: 1 or 0, not \"", value, "\""));
+  }
+  return absl::InvalidArgumentError(
+      absl::StrCat("there is no parameter \"", std::string(name),
+                   "\": there are position, timeout_ms, mapping and catalogue"));
 }
 
 const char* WordsOf(int status) {

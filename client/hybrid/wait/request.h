@@ -1,7 +1,7 @@
 // The HTTP request by which a program waits until the pair has served a position of PostgreSQL's
 // log:
 //
-//   GET /wait?position=16/B374D848&timeout_ms=5000&mapping=orders
+//   GET /wait?position=16/B374D848&timeout_ms=5000&mapping=orders&catalogue=1
 //
 //   200 {"served":"16/B374D900"}                  Fastpath has all commits up to the position
 //   400 {"error":"..."}                           the request is wrong
@@ -30,6 +30,7 @@ struct WaitRequest {
   Lsn position = 0;
   std::chrono::milliseconds limit = kWaitDefault;
   std::string mapping;
+  bool catalogue = false;  // The pair has to look at the catalogue after the request has come.
 };
 
 // `target`: the text between "GET " and " HTTP/1.1". InvalidArgument says what is wrong with it.

@@ -14,6 +14,7 @@ namespace {
 
 // How late the end of a request's time, of a hold or of the lease may be noticed.
 constexpr std::chrono::milliseconds kRoomSlice{20};
+constexpr std::chrono::milliseconds kHopeForLook{1000};
 
 // An answer is shorter than any socket's buffer.
 void Send(int connection, const std::string& answer) {
@@ -75,12 +76,38 @@ void WaitRoom::Release(const std::string& mapping) {
   hold_ups_.erase(mapping);
 }
 
+void WaitRoom::SetMappings(std::vector<std::string> mappings) {
+  std::lock_guard lock(mutex_);
+  mappings_ = std::move(mappings);
+  std::erase_if(hold_ups_,
+                [&](const auto& each) { return std::ranges::count(mappings_, each.first) == 0; });
+}
+
+void WaitRoom::Looked(Clock::time_point begun) {
+  std::lock_guard lock(mutex_);
+  looked_ = std::max(looked_, begun);
+  AnswerLocked();
+}
+
+bool WaitRoom::LacksLookLocked(const Waiter& waiter, Clock::time_point now) const {
+  return looked_ < (waiter.exact || now < waiter.hope_until ? waiter.came : waiter.came - kLookAge);
+}
+
+bool WaitRoom::WantsLook(std::chrono::milliseconds limit) {
+  std::unique_lock lock(mutex_);
+  return look_wanted_.wait_for(lock, limit, [&] {
+    const auto now = Clock::now();
+    return std::ranges::any_of(waiting_,
+                               [&](const auto& each) { return LacksLookLocked(each.second, now); });
+  });
+}
+
 std::optional<Lsn> WaitRoom::first() const {
   const Lsn first = first_;
   return first == kNobody ? std::nullopt : std::optional(first);
 }
 
-absl::StatusOr<WaitRequest> WaitRoom::Read(std::string_view target) const {
+absl::StatusOr<WaitRequest> WaitRoom::ReadLocked(std::string_view target) const {
   absl::StatusOr<WaitRequest> request = ParseWaitRequest(target);
   if (!request.ok() || request->mapping.empty()) return request;
   if (std::find(mappings_.begin(), mappings_.end(), request->mapping) != mappings_.end()) {
@@ -91,18 +118,21 @@ absl::StatusOr<WaitRequest> WaitRoom::Read(std::string_view target) const {
 }
 
 void WaitRoom::Take(int connection, std::string_view target) {
-  const absl::StatusOr<WaitRequest> request = Read(target);
+  std::lock_guard lock(mutex_);
+  const absl::StatusOr<WaitRequest> request = ReadLocked(target);
   if (!request.ok()) {
     return Send(connection, WaitAnswer(400, std::nullopt, std::string(request.status().message())));
   }
-  std::lock_guard lock(mutex_);
   if (waiting_.size() >= kLimit) DropClosedLocked();
   if (waiting_.size() >= kLimit) {
     return Send(connection,
                 WaitAnswer(503, std::nullopt, absl::StrCat(kLimit, " requests wait already")));
   }
-  waiting_.emplace(request->position,
-                   Waiter{connection, request->mapping, Clock::now() + request->limit});
+  const auto now = Clock::now();
+  Waiter waiter{connection, request->mapping, now + request->limit, now, now, request->catalogue};
+  if (eager_) waiter.hope_until += std::min(request->limit, kHopeForLook);
+  if (LacksLookLocked(waiter, now)) look_wanted_.notify_one();
+  waiting_.emplace(request->position, std::move(waiter));
   first_ = std::min(first_.load(), request->position);
   AnswerLocked();
   changed_.notify_one();
@@ -145,15 +175,20 @@ std::string WaitRoom::JudgeLocked(Lsn position, const Waiter& waiter, Clock::tim
   const bool reached = served && Covers(*served, position);
   const auto hold_up = FindHoldUpLocked(waiter.mapping);
   const bool free = hold_up == hold_ups_.end();
-  if (reached && free) return WaitAnswer(200, served, "");
+  const bool looked = !LacksLookLocked(waiter, now);
+  if (reached && free && looked) return WaitAnswer(200, served, "");
   const std::string why =
       free ? "" : absl::StrCat("mapping ", hold_up->first, " ", hold_up->second.why);
-  if (!free && hold_up->second.refuse) return WaitAnswer(409, served, why);
+  // The next look may find that the mapping can go on.
+  const bool last_word = looked || (!served && !waiter.exact) || now >= waiter.until;
+  if (!free && hold_up->second.refuse && last_word) return WaitAnswer(409, served, why);
   if (now < waiter.until) return "";
   if (!served) {
     return WaitAnswer(504, served, "the stream of PostgreSQL is broken: look at the log");
   }
-  return WaitAnswer(504, served, reached ? why : "timed out");
+  if (!reached) return WaitAnswer(504, served, "timed out");
+  return WaitAnswer(504, served,
+                    free ? "the pair has not read PostgreSQL's catalogue in time" : why);
 }
 
 WaitRoom::HoldUps::const_iterator WaitRoom::FindHoldUpLocked(const std::string& mapping) const {

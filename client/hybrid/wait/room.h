@@ -1,9 +1,11 @@
 // Holds the requests of programs that wait for a position (GET /wait, request.h), and answers
-// each as soon as the pair has served it. Three parts of the daemon call it:
+// each as soon as the pair has served it. Four parts of the daemon call it:
 //
 //   the stream      Open; Reach whenever Fastpath has more; Close
 //   the mappings    Hold or Refuse while rows of a mapping may be missing, although the stream has
 //                   passed them; then Release
+//   the monitor     Looked, after each look at the catalogue. A change of the catalogue can make
+//                   items wrong, so an answer needs a look that is at most kLookAge old
 //   the HTTP page   Take, for each request
 //
 // Threads: any; late answers leave from a thread of its own. Ownership: the counters outlive it.
@@ -33,6 +35,8 @@ class WaitRoom {
  public:
   // Further requests get 503. Each needs a connection, and a process can have 1,024 by default.
   static constexpr size_t kLimit = 500;
+  static constexpr std::chrono::seconds kLookAge{2};
+  using Clock = std::chrono::steady_clock;
 
   WaitRoom(const Counters& counters, std::vector<std::string> mappings);
   ~WaitRoom();  // Answers 503 to all open requests.
@@ -51,6 +55,16 @@ class WaitRoom {
   void Refuse(const std::string& mapping, std::string why);
   void Release(const std::string& mapping);
 
+  // The mapping file has changed.
+  void SetMappings(std::vector<std::string> mappings);
+
+  // The holds and refusals are those of a look at the catalogue that began at this time.
+  void Looked(Clock::time_point begun);
+  // Waits until a request waits for another look. False: none did within `limit`.
+  bool WantsLook(std::chrono::milliseconds limit);
+  // While this is on, every request waits for up to a second for a look that begins after it.
+  void LookEagerly(bool on) { eager_ = on; }
+
   // The lowest position that a request waits for and the stream has not reached.
   std::optional<Lsn> first() const;
 
@@ -58,11 +72,13 @@ class WaitRoom {
   void Take(int connection, std::string_view target);
 
  private:
-  using Clock = std::chrono::steady_clock;
   struct Waiter {
     int connection = -1;
     std::string mapping;  // Empty: all.
     Clock::time_point until;
+    Clock::time_point came;
+    Clock::time_point hope_until;  // So long it waits for a look that began after it came.
+    bool exact = false;            // It takes no answer without such a look.
   };
   struct HoldUp {
     std::string why;
@@ -73,15 +89,16 @@ class WaitRoom {
 
   void Run();
   void AnswerLocked();
-  absl::StatusOr<WaitRequest> Read(std::string_view target) const;
+  absl::StatusOr<WaitRequest> ReadLocked(std::string_view target) const;
   // The answer. Empty: the request has to wait longer.
   std::string JudgeLocked(Lsn position, const Waiter& waiter, Clock::time_point now);
+  bool LacksLookLocked(const Waiter& waiter, Clock::time_point now) const;
   // The reason why the mapping's requests wait. For "" any mapping's; a refusal comes first.
   HoldUps::const_iterator FindHoldUpLocked(const std::string& mapping) const;
   void DropClosedLocked();
 
   const Counters& counters_;
-  const std::vector<std::string> mappings_;
+  std::atomic<bool> eager_{false};
   std::atomic<bool> open_{false};
   std::atomic<Lsn> served_{0};
   std::atomic<Lsn> first_{kNobody};  // As first().
@@ -89,6 +106,9 @@ class WaitRoom {
   std::condition_variable changed_;
   std::multimap<Lsn, Waiter> waiting_;  // By position.
   HoldUps hold_ups_;
+  std::vector<std::string> mappings_;
+  Clock::time_point looked_{};
+  std::condition_variable look_wanted_;
   bool stop_ = false;
   std::thread thread_;  // The last: it uses the others.
 };

@@ -22,7 +22,7 @@
 
 namespace fastpath::hybrid {
 
-// What keeps a seed from passing a program's write.
+// The guard that keeps a seed from passing a program's write.
 enum class SeedGuard : uint8_t {
   kItemVersion,
   // For items that change too often for that. It locks their versions in PostgreSQL, so that their

@@ -93,13 +93,12 @@ class FirstDayTest(unittest.TestCase):
         config = tomllib.loads(made.stdout)
         self.assertEqual(config["fastpath"]["endpoints"], endpoints)
         mappings = {each["name"]: each for each in config["mapping"]}
-        reasons = {"deferred": "its primary key is DEFERRABLE", "parent": "other tables inherit from it", "unlogged": "it is unlogged",
-                   "nameless": "it has no replica identity", "half": 'its partition "half1" is unlogged',
-                   "mute": 'its partition "mute1" has no replica identity'}
+        reasons = {"deferred": "is DEFERRABLE", "parent": "child inherits from", "unlogged": "is unlogged",
+                   "nameless": "has no replica identity", "half": "half1 is unlogged", "mute": "mute1 has no replica identity"}
         if int(self.sql("SHOW server_version_num")) >= 180000:
-            reasons["derived"] = "it has a generated column in its replica identity"
+            reasons["derived"] = "has the generated column"
         for table, reason in reasons.items():
-            self.assertIn(f'#   "public.{table}": {reason}', made.stdout)
+            self.assertRegex(made.stdout, f'#   "public.{table}": .*{reason}')
         self.assertEqual(set(mappings), {"child", "parted", "derived", "indexed", "users"} - set(reasons))
         self.assertEqual(mappings["users"]["leave"], ["password_hash", "apiKey", "reset_tokens"])
         self.assertIn("password_hash", made.stderr)

@@ -33,8 +33,8 @@ class GiveWayTest(verifying.Case):
         self.daemon.end()
         verify = self.command("verify", "--json", *arguments)
         pair.eventually("the snapshot is made", lambda: self.sql(
-            "SELECT count(*) FROM pg_replication_slots WHERE slot_name LIKE 'fastpath_verify%' "
-            "AND confirmed_flush_lsn IS NOT NULL") != "0")
+            "SELECT count(*) FROM pg_stat_activity WHERE state = 'idle in transaction' "
+            "AND query LIKE '%SET TRANSACTION SNAPSHOT%'") != "0")
         return verify
 
     def test_verify_lets_a_lock_pass_and_goes_on(self):

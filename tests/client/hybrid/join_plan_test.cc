@@ -187,17 +187,6 @@ TEST(JoinPlan, WhatTheStreamDoesNotTellIsRefusedWithTheSql) {
   EXPECT_THAT(PlanError("SELECT id FROM orders", {orders}, {"id"}), HasSubstr("no primary key"));
 }
 
-TEST(JoinPlan, AlteredTables) {
-  const JoinPlan plan = Plan("SELECT id FROM orders", {OrdersSource()}, {"id"});
-  Relation table = OrdersSource().relation;
-  EXPECT_TRUE(plan.Knows(table));
-  table.columns.push_back({"more", kText});
-  EXPECT_FALSE(plan.Knows(table));
-  EXPECT_TRUE(plan.HasValuesOf(table));
-  table.columns[2].type = kBigint;
-  EXPECT_FALSE(plan.HasValuesOf(table));
-}
-
 // The table is joined to two others. It is enough if the stream has the columns of one join.
 TEST(JoinPlan, OneWayUpIsEnough) {
   const QuerySource notes =
@@ -300,13 +289,11 @@ TEST(JoinSeeks, RowsOfAnOlderTable) {
       Plan(kCards, {OrdersSource(), Accounts(), Regions(), Lines()}, {"id", "name", "count"});
   Relation lines = Lines().relation;
   std::swap(lines.columns[0], lines.columns[1]);
-  EXPECT_TRUE(TellsLinks(plan, lines));
+  EXPECT_THAT(LinksOf(plan, lines.id), ElementsAre("order_id"));
   EXPECT_THAT(
       SeekTexts(plan, lines,
                 {RowChange::Kind::kInsert, 3, std::nullopt, false, TextRow({"7", "1", "a"})}),
       ElementsAre("3:7"));
-  lines.columns[0].name = "belongs_to";
-  EXPECT_FALSE(TellsLinks(plan, lines));
 }
 
 }  // namespace

@@ -101,8 +101,7 @@ class ModesTest(unittest.TestCase):
         self.assertEqual(self.world.postgres.rows(self.name), journal)
 
     def test_a_move_demands_compared_reads_and_finds_planted_mismatches(self):
-        self.begin("whole", "CREATE TABLE @ (id int PRIMARY KEY, n int); INSERT INTO @ SELECT i, 0 FROM generate_series(1, 50) i",
-                   "[verify]\nrows_per_second = 0\n")  # It would repair the planted items.
+        self.begin("whole", "CREATE TABLE @ (id int PRIMARY KEY, n int); INSERT INTO @ SELECT i, 0 FROM generate_series(1, 50) i")
         self.set(1, "n", 7)
         self.table.delete_item(Key={"id": 2})
         self.table.put_item(Item={"id": 99, "n": 0})

@@ -19,6 +19,7 @@ import sys
 import tempfile
 import threading
 import time
+import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 BIN = pathlib.Path(os.environ.get("FASTPATH_BIN", ROOT / ".build/release/bin"))
@@ -245,9 +246,9 @@ class Daemon:
     def __init__(self, config, log):
         self.config, self.log, self.process = config, log, None
 
-    def start(self):
+    def start(self, *arguments):
         with open(self.log, "ab") as log:
-            self.process = subprocess.Popen([BIN / "fastpath-pair", "run", "--config", self.config],
+            self.process = subprocess.Popen([BIN / "fastpath-pair", "run", "--config", self.config, *arguments],
                                             stdout=log, stderr=log, stdin=subprocess.DEVNULL)
 
     def run(self, command, *arguments):
@@ -327,6 +328,11 @@ listen = ""
             raise AssertionError(f"{error}\nonly in PostgreSQL: {sorted(rows - items)[:5]}\n"
                                  f"only in Fastpath: {sorted(items - rows)[:5]}") from None
 
+    def as_of_an_earlier_version(self, slot, mapping):
+        """Leaves the mapping's record as a daemon without fingerprints wrote it."""
+        self.fastpath.do("item", "update", "fastpath_pair", "--key", f'"{slot}/mapping/{mapping}"',
+                         "--update", "REMOVE facts, tolerated")
+
     def end_daemons(self):
         """Kills all daemons, and drops their slots."""
         for daemon in self.daemons:
@@ -346,3 +352,11 @@ listen = ""
             print(f"data and logs: {self.folder}", file=sys.stderr)
         else:
             shutil.rmtree(self.folder, ignore_errors=True)
+
+
+def run_suite(case):
+    """Runs the tests of the main module, with a new World in `case.world`, and exits."""
+    case.world = World()
+    passed = unittest.main(exit=False, warnings="ignore").result.wasSuccessful()
+    case.world.stop(keep_data=not passed)
+    sys.exit(0 if passed else 1)

@@ -1,8 +1,12 @@
-// Decisions at the start: whether the slot can go on, and which mappings must be copied.
+// Decisions at the start: whether the slot can go on, and whether the server's history is the same.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "client/hybrid/daemon/mappings.h"
+#include <optional>
+#include <utility>
+
+#include "client/hybrid/postgres/server_hazards.h"
+#include "client/hybrid/projector/history.h"
 #include "client/hybrid/projector/slot.h"
 
 namespace fastpath::hybrid {
@@ -69,52 +73,82 @@ TEST(NextGeneration, GrowsWhateverTheClockSays) {
   EXPECT_EQ(NextGeneration(7, -5), 8u);
 }
 
-MappingRecord Live() {
-  MappingRecord record;
-  record.state = MappingRecord::State::kLive;
-  record.generation = 3;
-  record.shape = "s";
-  record.begun = 100;
-  return record;
+TEST(Judge, AFailoverSlotGoesOnIfTheNewPrimaryHasAllThatWasRead) {
+  PairRecord record = kRecord;
+  record.witness = {450, 1};
+  const ServerState promoted{"7001", 2, 1000, /*branched=*/500};
+  SlotState synced = kSlot;
+  EXPECT_NE(Judge(record, promoted, synced).new_start, "");
+  synced.failover = true;
+  EXPECT_EQ(Judge(record, promoted, synced).new_start, "");
+  EXPECT_NE(Judge(kRecord, promoted, synced).new_start, "");  // Without a witness.
+  for (Lsn* const position : {&record.confirmed, &record.reach, &record.witness->commit}) {
+    const Lsn before = std::exchange(*position, 501);
+    EXPECT_THAT(Judge(record, promoted, synced).new_start, HasSubstr("history branched"));
+    *position = before;
+  }
 }
 
-TEST(NeedsCopy, OnlyWhatIsNewChangedOrWasPassedOver) {
-  EXPECT_FALSE(NeedsCopy(Live(), 3, "s"));
-  EXPECT_TRUE(NeedsCopy(std::nullopt, 3, "s"));
-  EXPECT_TRUE(NeedsCopy(Live(), 4, "s"));
-  EXPECT_TRUE(NeedsCopy(Live(), 3, "t"));
-  MappingRecord stopped = Live();
-  stopped.state = MappingRecord::State::kStopped;
-  EXPECT_TRUE(NeedsCopy(stopped, 3, "s"));
-  MappingRecord filling = Live();
-  filling.state = MappingRecord::State::kFilling;
-  EXPECT_FALSE(NeedsCopy(filling, 3, "s"));  // It goes on where it was.
+TEST(EndOfTimeline, ReadsAHistoryFile) {
+  constexpr char kFile[] = "1\t0/3000158\tno recovery target specified\n\n3\t1/20\tat \"x\"\n";
+  EXPECT_EQ(EndOfTimeline(kFile, 1), 0x3000158u);
+  EXPECT_EQ(EndOfTimeline(kFile, 2), 0u);
+  EXPECT_EQ(EndOfTimeline(kFile, 3), 0x1'00000020u);
 }
 
-// The stream tells the rows of a partition that was made where it is, and of no other.
-TEST(MissedRows, OnlyWhereRowsCameOrWentWithAPartition) {
-  const std::vector<std::string> before = {"1:1", "2:2"};
-  EXPECT_FALSE(MissedRows(before, {{"2:2", false}, {"1:1", false}}));
-  EXPECT_FALSE(MissedRows(before, {{"1:1", false}, {"2:2", false}, {"3:3", /*told=*/true}}));
-  EXPECT_TRUE(MissedRows(before, {{"1:1", false}, {"2:2", false}, {"3:3", /*told=*/false}}));
-  EXPECT_TRUE(MissedRows(before, {{"1:1", false}}));                 // Detached or dropped.
-  EXPECT_TRUE(MissedRows(before, {{"1:1", false}, {"2:9", true}}));  // Truncated.
+constexpr Witness kWitness{450, 77};
+
+// The pair has acknowledged 500, and the stream begins at `slot`.
+History From(Lsn slot, std::optional<Witness> witness = kWitness) {
+  PairRecord record = kRecord;
+  record.witness = witness;
+  return {record, slot};
 }
 
-TEST(Renamed, ByTheNumberOfTheLabel) {
-  EXPECT_FALSE(Renamed({"1:open", "2:paid"}, {"1:open", "2:paid", "3:lost"}));
-  EXPECT_FALSE(Renamed({"1:open", "2:paid"}, {"1:open"}));
-  EXPECT_TRUE(Renamed({"1:open", "2:paid"}, {"1:open", "2:settled"}));
-  EXPECT_FALSE(Renamed({"1:open"}, {"11:closed"}));
+TEST(History, TheSameOneRepeatsTheWitnessAndNothingAfterIt) {
+  History history = From(400);
+  EXPECT_TRUE(history.OnBegin({420, 70}));
+  EXPECT_TRUE(history.OnKeepalive(450));
+  EXPECT_TRUE(history.OnBegin(kWitness));
+  EXPECT_TRUE(history.OnKeepalive(499));
+  EXPECT_FALSE(history.proved());
+  EXPECT_TRUE(history.OnBegin({500, 80}));
+  EXPECT_TRUE(history.proved());
+  EXPECT_EQ(history.witness(), (Witness{500, 80}));
 }
 
-TEST(CopiedAfter, BySnapshotsThatHaveTheRow) {
-  EXPECT_TRUE(CopiedAfter(Live(), 99));
-  EXPECT_FALSE(CopiedAfter(Live(), 100));
-  MappingRecord waiting = Live();
-  waiting.state = MappingRecord::State::kFilling;
-  waiting.begun = 0;
-  EXPECT_TRUE(CopiedAfter(waiting, 500));
+TEST(History, AnotherOneLacksTheWitnessOrHasMore) {
+  EXPECT_FALSE(From(400).OnKeepalive(451));
+  EXPECT_FALSE(From(400).OnBegin({600, 80}));
+  EXPECT_FALSE(From(450).OnBegin({450, 78}));
+  EXPECT_FALSE(From(460).OnBegin({499, 80}));
+  History longer = From(400);
+  EXPECT_TRUE(longer.OnBegin(kWitness));
+  EXPECT_FALSE(longer.OnBegin({480, 80}));
+}
+
+TEST(History, AWitnessThatWasNotAcknowledgedCountsToo) {
+  History history = From(500, Witness{700, 77});
+  EXPECT_TRUE(history.OnBegin({600, 70}));
+  EXPECT_FALSE(history.proved());
+  EXPECT_FALSE(history.OnKeepalive(800));
+}
+
+TEST(History, NothingIsToProveWithoutAWitnessOrARepetition) {
+  EXPECT_TRUE(From(500).proved());
+  History unknown = From(400, std::nullopt);
+  EXPECT_TRUE(unknown.proved());
+  // A crash of the server may set the slot back before commits of which the pair knows nothing.
+  EXPECT_TRUE(From(300, unknown.witness()).OnBegin({350, 60}));
+}
+
+TEST(NamesThePair, ByAStarOrItsName) {
+  for (const char* names : {"*", "FIRST 1 (a, *)", "ANY 2(a,\"fastpath-pair\")", "\"*\""}) {
+    EXPECT_TRUE(NamesThePair(names)) << names;
+  }
+  for (const char* names : {"", "a, b", "ANY 1 (fastpath, \"fastpath-pair2\")"}) {
+    EXPECT_FALSE(NamesThePair(names)) << names;
+  }
 }
 
 }  // namespace

@@ -114,6 +114,10 @@ class RoundsTest(verifying.Case):
         self.assertEqual(self.verify(0)[1]["unfit"], 2)
         for row in ("id=3", "id=NULL"):
             self.world.fastpath.do("item", "delete", "fastpath_pair", "--key", f'"{self.name}/aside/{self.name}/{row}"')
+        self.daemon.end()
+        self.sql(f"DROP INDEX {self.name}_ids")
+        self.world.as_of_an_earlier_version(self.name, self.name)
+        self.daemon.start()
         self.sql(f"INSERT INTO {self.name} SELECT * FROM {self.name} WHERE id = 5; INSERT INTO {self.name} VALUES (6, 0)")
         self.assertEqual(self.verify(1, "--repair")[0],
                          [("shared_key", "5"), ("shared_key", "6"), ("unfit", "3"), ("unfit", "id=NULL")])

@@ -3,7 +3,6 @@
 import contextlib
 import json
 import subprocess
-import sys
 import unittest
 
 import pair
@@ -27,8 +26,8 @@ class Case(unittest.TestCase):
         name = name or self.name
         self.sql(f"CREATE TABLE {name} (id int {key}, n int, note text) WITH (autovacuum_enabled = off);"
                  f"INSERT INTO {name} SELECT i, i, repeat('x', 100) FROM generate_series(1, {rows}) i")
-        if not key:
-            self.sql(f"ALTER TABLE {name} REPLICA IDENTITY FULL")
+        if not key:  # Rows cannot be read in the order of an index that allows NULL.
+            self.sql(f"ALTER TABLE {name} REPLICA IDENTITY FULL; CREATE UNIQUE INDEX {name}_ids ON {name} (id)")
 
     def mapping(self, name=None):
         name = name or self.name
@@ -89,8 +88,4 @@ class Case(unittest.TestCase):
 
 
 def main():
-    Case.world = pair.World()
-    program = unittest.main(exit=False, warnings="ignore")
-    passed = program.result.wasSuccessful()
-    Case.world.stop(keep_data=not passed)
-    sys.exit(0 if passed else 1)
+    pair.run_suite(Case)

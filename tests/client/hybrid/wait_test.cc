@@ -64,6 +64,7 @@ class WaitRoomTest : public testing::Test {
   WaitRoomTest() : room_(std::make_unique<WaitRoom>(counters_, Names{"orders", "users"})) {
     counters_.active = true;
     room_->Open();
+    room_->Looked(WaitRoom::Clock::time_point::max());
   }
   ~WaitRoomTest() override {
     room_.reset();
@@ -156,6 +157,25 @@ TEST_F(WaitRoomTest, PositionsOfAnEarlierStreamDoNotCount) {
   EXPECT_TRUE(Waits(waits));
   room_->Reach(0x200);
   EXPECT_THAT(Answer(waits), HasSubstr("\"served\":\"0/200\""));
+}
+
+// A change of the catalogue makes items wrong without an event in the stream.
+TEST_F(WaitRoomTest, AnAnswerNeedsARecentLookAtTheCatalogue) {
+  room_ = std::make_unique<WaitRoom>(counters_, Names{"orders"});
+  room_->Open();
+  room_->Reach(0x300);
+  room_->Looked(WaitRoom::Clock::now() - 2 * WaitRoom::kLookAge);
+  EXPECT_FALSE(room_->WantsLook({}));
+  EXPECT_THAT(Answer(Ask("/wait?position=0/200&timeout_ms=0")), HasSubstr("catalogue in time"));
+  const int plain = Ask(std::string(kLong) + "0/200");
+  const auto before = WaitRoom::Clock::now();
+  const int exact = Ask(std::string(kLong) + "0/200&catalogue=1");
+  room_->Looked(before);
+  EXPECT_THAT(Answer(plain), HasSubstr(" 200 "));
+  EXPECT_TRUE(Waits(exact));
+  EXPECT_TRUE(room_->WantsLook({}));
+  room_->Looked(WaitRoom::Clock::now());
+  EXPECT_THAT(Answer(exact), HasSubstr(" 200 "));
 }
 
 TEST_F(WaitRoomTest, ADaemonThatStandsBySendsAway) {

@@ -149,6 +149,9 @@ TEST(Reads, AfterTooOldThePairReadsTheKeyAgain) {
   Process app("unfollowed");
   const Key key("unfollowed", 2);
   Must(app->fastpath().RaiseFloor("unfollowed", "unfollowed", Position{1, 0, 0}.Encode()));
+  // The pair's copy cannot begin while this transaction is open.
+  absl::StatusOr<Postgres> open = Postgres::Connect({.url = app->config().postgres.url});
+  ASSERT_TRUE(open.ok() && open->Query("BEGIN; SELECT txid_current()", "begin").ok());
   app.Sql(
       "DO $$ BEGIN ALTER PUBLICATION repository DROP TABLE unfollowed;"
       " INSERT INTO unfollowed VALUES (2, 'never sent');"
@@ -156,6 +159,7 @@ TEST(Reads, AfterTooOldThePairReadsTheKeyAgain) {
   EXPECT_EQ(app.Read(key, "title"), "never sent from postgres");
   EXPECT_TRUE(
       app.HasMetric(R"(call_errors_total{store="fastpath",op="refill",class="conflict"} 1)"));
+  ASSERT_TRUE(open->Query("COMMIT", "end").ok());
   app.AwaitItem(key, "never sent");
 }
 

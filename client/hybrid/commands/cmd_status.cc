@@ -1,0 +1,42 @@
+#include <cstdio>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "client/hybrid/commands/commands.h"
+#include "client/hybrid/daemon/pair_status.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+struct StatusCommand {
+  std::string config;
+  bool json = false;
+};
+
+Exit RunStatus(const StatusCommand& command) {
+  Exit exit = kOk;
+  const std::optional<PairConfig> config = ReadConfig(command.config, exit);
+  if (!config) return exit;
+  absl::StatusOr<client::Client> client = client::Client::Connect(config->fastpath);
+  if (!client.ok()) return Refused(client.status());
+  const absl::StatusOr<PairStatus> status = ReadPairStatus(*client, *config);
+  if (!status.ok()) return Refused(status.status());
+  const std::string text = command.json ? JsonOf(*status) : TextOf(*status);
+  std::fwrite(text.data(), 1, text.size(), stdout);
+  return status->healthy() ? kOk : kRefused;
+}
+
+}  // namespace
+
+void AddStatus(CLI::App& app, Exit& exit) {
+  const auto command = std::make_shared<StatusCommand>();
+  CLI::App* const added = app.add_subcommand(
+      "status", "Show each mapping's state, progress, lag, last verification and last error");
+  AddConfigOption(*added, command->config);
+  added->add_flag("--json", command->json, "Print one JSON object");
+  added->footer("Exit codes: 0 all is well; 1 items may be wrong, or there is a warning; 2 usage");
+  added->callback([command, &exit] { exit = RunStatus(*command); });
+}
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,79 @@
+#include "client/hybrid/daemon/config_watch.h"
+
+#include <filesystem>
+#include <fstream>
+#include <sstream>
+#include <system_error>
+#include <tuple>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "client/hybrid/postgres/texts.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+// The settings that only a restart takes.
+auto ConnectionsOf(const PairConfig& config) {
+  const PairConfig::Postgres& postgres = config.postgres;
+  const client::Options& fastpath = config.fastpath;
+  return std::tie(postgres.url, postgres.password_file, postgres.slot, postgres.publication,
+                  postgres.unlimited_wal, fastpath.endpoints, fastpath.key_file,
+                  fastpath.tls.ca_file, fastpath.tls.cert_file, fastpath.tls.key_file,
+                  fastpath.tls.crl_file, config.http.listen);
+}
+
+}  // namespace
+
+ConfigWatch::ConfigWatch(std::string file, std::string text, PairConfig config, Notices& notices)
+    : file_(std::move(file)),
+      first_(std::move(config)),
+      notices_(notices),
+      judged_(text),
+      seen_(std::move(text)) {}
+
+std::optional<std::string> ConfigWatch::Read() const {
+  std::error_code ignored;
+  if (!std::filesystem::is_regular_file(file_, ignored)) return std::nullopt;  // Such as a pipe.
+  std::ostringstream read;
+  read << std::ifstream(file_, std::ios::binary).rdbuf();
+  return read.str();
+}
+
+bool ConfigWatch::InUse() {
+  const std::optional<std::string> text = Read();
+  std::lock_guard lock(mutex_);
+  return !changed_ && (!text || *text == judged_);
+}
+
+std::optional<PairConfig> ConfigWatch::Take() {
+  std::lock_guard lock(mutex_);
+  changed_ = false;
+  return std::exchange(next_, std::nullopt);
+}
+
+void ConfigWatch::Poll() {
+  const std::optional<std::string> text = Read();
+  std::lock_guard lock(mutex_);
+  if (!text || std::exchange(seen_, *text) != *text || seen_ == judged_) return;
+  judged_ = seen_;
+  absl::StatusOr<PairConfig> config = ParsePairConfig(judged_, file_);
+  std::string refusal;
+  if (!config.ok()) {
+    refusal = Words(config.status());
+  } else if (config->mappings.empty()) {
+    refusal = "it has no [[mapping]]";
+  } else if (ConnectionsOf(*config) != ConnectionsOf(first_)) {
+    // Its mappings may be meant for another server.
+    refusal = "a change of [postgres], [fastpath] or [http] needs a restart";
+  }
+  if (refusal.empty()) {
+    notices_.Warn("file", {});
+    next_ = *std::move(config);
+    changed_ = true;
+    return;
+  }
+  notices_.Warn("file", {absl::StrCat("the changed file ", file_, " is not in use: ", refusal)});
+}
+
+}  // namespace fastpath::hybrid

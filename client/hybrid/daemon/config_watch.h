@@ -1,0 +1,45 @@
+// Notices that the mapping file has changed. It takes a text once two readings in a row are equal,
+// so that it does not take a file that an editor is still writing. A file that cannot be taken
+// gives a warning, and the daemon goes on with the last good one.
+//
+// Threads: any. Ownership: the notices outlive it.
+#pragma once
+
+#include <atomic>
+#include <mutex>
+#include <optional>
+#include <string>
+
+#include "client/hybrid/mapping/pair_config.h"
+#include "client/hybrid/projector/notices.h"
+
+namespace fastpath::hybrid {
+
+class ConfigWatch {
+ public:
+  // `text`: the file as the daemon has read it at its start; `config` is made from it.
+  ConfigWatch(std::string file, std::string text, PairConfig config, Notices& notices);
+
+  // Reads the file. Call it about twice a second.
+  void Poll();
+  // Poll has found a new configuration, which Take has not returned yet.
+  const std::atomic<bool>& changed() const { return changed_; }
+  // Only its mappings and [verify] can differ from the first one's.
+  std::optional<PairConfig> Take();
+  // Reads the file. False: it has a text that was neither taken nor refused yet.
+  bool InUse();
+
+ private:
+  std::optional<std::string> Read() const;
+
+  const std::string file_;
+  const PairConfig first_;
+  Notices& notices_;
+  std::mutex mutex_;
+  std::optional<PairConfig> next_;
+  std::atomic<bool> changed_{false};
+  std::string judged_;  // The text that was last taken or refused.
+  std::string seen_;    // The text of the last reading.
+};
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,108 @@
+// Hands the mappings' copies and sweeps to the backfill, and saves their progress.
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "client/hybrid/daemon/mappings.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+constexpr std::chrono::seconds kCopyPauseLimit{30};  // Longest pause after failures.
+
+absl::Status OutOfDate() { return absl::AbortedError("another copy has begun"); }
+
+}  // namespace
+
+BindingPtr Mappings::BindCopy(const Entry& entry) const {
+  return WithRetired(entry, *entry.proof().rules, entry.proof().source.rows.relation);
+}
+
+// Each mapping in turn, so that one that cannot be copied does not hold up the others.
+std::optional<Mappings::Job> Mappings::FindJob() {
+  for (size_t i = 0; i < entries_.size(); ++i) {
+    Entry& entry = entries_[turn_++ % entries_.size()];
+    const bool filling = entry.record.state == MappingRecord::State::kFilling;
+    const bool sweeping = entry.record.state == MappingRecord::State::kLive && entry.record.sweep;
+    const bool ready = entry.judged && entry.fits() && !entry.locked && !entry.claimed;
+    if (!ready || !(filling || sweeping) || Clock::now() < entry.due) continue;
+    entry.claimed = true;
+    return Job{entry.found.proof, BindCopy(entry), entry.record};
+  }
+  return std::nullopt;
+}
+
+std::optional<Mappings::Job> Mappings::NextJob(std::chrono::milliseconds limit) {
+  std::unique_lock lock(mutex_);
+  if (std::optional<Job> job = FindJob()) return job;
+  changed_.wait_for(lock, limit);
+  return FindJob();
+}
+
+void Mappings::EndJob(const Job& job, bool failed) {
+  std::lock_guard lock(mutex_);
+  Entry& entry = Find(job.name());
+  entry.claimed = false;
+  if (entry.record.run != job.record.run) return;
+  entry.pause = failed ? std::min(entry.pause * 2 + std::chrono::seconds(1), kCopyPauseLimit)
+                       : std::chrono::seconds(0);
+  entry.due = Clock::now() + entry.pause;
+}
+
+absl::Status Mappings::Confirm(Job& job, const Catalogue& seen) {
+  if (absl::Status status = Look(); !status.ok()) return status;
+  std::lock_guard lock(mutex_);
+  const Entry& entry = Find(job.name());
+  if (entry.record.run != job.record.run || !entry.judged || !entry.fits()) return OutOfDate();
+  if (entry.locked || entry.proof().catalogue != PartOf(seen, entry.mapping)) {
+    return absl::AbortedError("the tables have changed since the snapshot");
+  }
+  job.proof = entry.found.proof;
+  job.binding = BindCopy(entry);
+  return absl::OkStatus();
+}
+
+absl::Status Mappings::Save(Job& job) {
+  std::lock_guard lock(mutex_);
+  MappingRecord& now = Find(job.name()).record;
+  MappingRecord& record = job.record;
+  if (now.run != record.run) return OutOfDate();
+  record.sweep = std::max(record.sweep, now.sweep);  // The table was truncated meanwhile.
+  if (absl::Status status = records_.SaveStep(job.name(), record); !status.ok()) return status;
+  now.begun = record.begun;
+  now.rows = record.rows;
+  now.expected = record.expected;
+  now.last = record.last;
+  now.sweep = record.sweep;
+  return absl::OkStatus();
+}
+
+absl::Status Mappings::Finish(const Job& job) {
+  std::lock_guard lock(mutex_);
+  Entry& entry = Find(job.name());
+  if (entry.record.run != job.record.run || !entry.fits()) return OutOfDate();
+  MappingRecord done = entry.record;
+  done.sweep = job.record.sweep;
+  done.led = entry.proof().rules->owned();  // All rows were written by today's rules.
+  if (absl::Status status = records_.Finish(job.name(), done); !status.ok()) return status;
+  done.state = MappingRecord::State::kLive;
+  done.whole = true;
+  done.sweep.reset();
+  done.last.clear();
+  done.repair.clear();
+  entry.record = std::move(done);
+  Tell();
+  return absl::OkStatus();
+}
+
+std::vector<BindingPtr> Mappings::Live() {
+  std::lock_guard lock(mutex_);
+  std::vector<BindingPtr> live;
+  for (const Entry& entry : entries_) {
+    const bool copied = entry.record.state == MappingRecord::State::kLive;
+    if (copied && entry.judged && entry.fits()) live.push_back(BindCopy(entry));
+  }
+  return live;
+}
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,164 @@
+// The stream describes a table before its rows, as the table was when they were written. That may
+// be a state which no look has seen, because a migration has undone it since. Rows are used only
+// under a description that the proof covers. Any other description begins a copy.
+#include <algorithm>
+#include <chrono>
+#include <thread>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "client/hybrid/daemon/mappings.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+// The stream brings a commit a moment before queries see it.
+constexpr std::chrono::seconds kVisibleLimit{3};
+constexpr std::chrono::milliseconds kVisiblePause{5};
+
+absl::Status NotJudged(const std::string& name) {
+  return absl::UnavailableError(
+      absl::StrCat("the tables of mapping ", name, " have changed, and Fastpath has not saved it"));
+}
+
+}  // namespace
+
+// The copy has these commits. Their rows could only leave items that it does not know of.
+bool Mappings::LeftToCopy(const Entry& entry, Lsn at) {
+  const MappingRecord& record = entry.record;
+  return at < record.shape_at && (!record.whole || record.state == MappingRecord::State::kLive);
+}
+
+absl::Status Mappings::LookIfSurprised(uint32_t table, const hybrid::Begin& transaction,
+                                       Covered covered) {
+  {
+    std::lock_guard lock(mutex_);
+    const bool surprised = std::ranges::any_of(entries_, [&](const Entry& entry) {
+      if (!entry.fits() || LeftToCopy(entry, transaction.commit)) return false;
+      const std::optional<size_t> place = entry.proof().PlaceOf(table);
+      return place && !covered(entry, *place);
+    });
+    if (!surprised) return absl::OkStatus();
+  }
+  std::lock_guard looking(look_mutex_);
+  const auto until = Clock::now() + kVisibleLimit;
+  while (!survey_.Saw(transaction.transaction) && Clock::now() < until) {
+    if (absl::Status status = LookLocked(); !status.ok()) return status;
+    if (!survey_.Saw(transaction.transaction)) std::this_thread::sleep_for(kVisiblePause);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Mappings::Distrust(Entry& entry, const std::string& table, Lsn at) {
+  absl::Status status =
+      Copy(entry, entry.record,
+           absl::StrCat("rows of ", table, " were written while a migration changed it"), at);
+  Tell();
+  return status;
+}
+
+absl::StatusOr<Mappings::Bindings> Mappings::OnRelation(const Relation& relation,
+                                                        const hybrid::Begin& transaction) {
+  const auto covered = [&](const Entry& entry, size_t place) {
+    return entry.proof().Covers(place, entry.proof().Amended(place, relation));
+  };
+  absl::Status status = LookIfSurprised(relation.id, transaction, covered);
+  if (!status.ok()) return status;
+  const Lsn at = transaction.commit;
+  std::lock_guard lock(mutex_);
+  Bindings bindings{.until = UINT64_MAX};
+  for (Entry& entry : entries_) {
+    if (!entry.judged) return NotJudged(entry.mapping.name);
+    const std::optional<size_t> place =
+        entry.fits() ? entry.proof().PlaceOf(relation.id) : std::nullopt;
+    if (!place) continue;
+    if (!LeftToCopy(entry, at)) {
+      BindingPtr binding = covered(entry, *place)
+                               ? BindStream(entry, *place, entry.proof().Amended(*place, relation))
+                               : nullptr;
+      if (binding != nullptr) {
+        bindings.list.push_back(std::move(binding));
+        continue;
+      }
+      status = Distrust(entry, absl::StrCat(relation.schema, ".", relation.name), at);
+      if (!status.ok()) return status;
+    }
+    bindings.until = std::min(bindings.until, entry.record.shape_at);
+  }
+  bindings.revision = revision_;
+  return bindings;
+}
+
+absl::Status Mappings::OnPartition(uint32_t table, const Relation& partition,
+                                   const hybrid::Begin& transaction) {
+  const auto covered = [&](const Entry& entry, size_t place) {
+    const Proof& proof = entry.proof();
+    return proof.CoversPartition(place, partition) &&
+           !proof.MayHaveAttached(place, partition.id, transaction.transaction, highest_);
+  };
+  absl::Status status = LookIfSurprised(table, transaction, covered);
+  std::lock_guard lock(mutex_);
+  for (Entry& entry : entries_) {
+    if (!status.ok()) break;
+    if (!entry.judged) return NotJudged(entry.mapping.name);
+    if (!entry.fits() || LeftToCopy(entry, transaction.commit)) continue;
+    const std::optional<size_t> place = entry.proof().PlaceOf(table);
+    if (!place || covered(entry, *place)) continue;
+    status =
+        Distrust(entry, absl::StrCat(partition.schema, ".", partition.name), transaction.commit);
+  }
+  return status;
+}
+
+absl::Status Mappings::OnTruncate(const std::string& name, const Position& position) {
+  std::lock_guard lock(mutex_);
+  Entry& entry = Find(name);
+  if (!entry.judged) return NotJudged(name);
+  if (!entry.fits() || LeftToCopy(entry, position.commit)) return absl::OkStatus();
+  absl::Status status;
+  if (entry.mapping.query) {  // Items lack what came from the table, or are gone with it.
+    status = Copy(entry, entry.record, "a table of its query was truncated", position.commit);
+  } else {
+    status = records_.WantSweep(name, position);
+    entry.record.sweep = std::max(entry.record.sweep, {position});
+    entry.record.whole = false;
+  }
+  Tell();
+  return status;
+}
+
+// Null: the rules do not fit the description.
+BindingPtr Mappings::BindStream(const Entry& entry, size_t place, const Relation& relation) const {
+  const Proof& proof = entry.proof();
+  if (entry.mapping.query) return WithRetired(entry, *proof.rules, relation);
+  Mapping mapping = entry.mapping;
+  const auto sent = [&](const std::string& name) {
+    return std::ranges::count(relation.columns, name, &Column::name) > 0;
+  };
+  // A copy has no generated columns, and the publication may withhold the columns of `leave`.
+  for (const Family::Attribute& attribute : proof.catalogue.families[place].columns) {
+    if (attribute.generated != 0) mapping.leave.push_back(attribute.column.name);
+  }
+  std::erase_if(mapping.leave, [&](const std::string& name) { return !sent(name); });
+  Relation named = relation;  // Rows are read again under the table's present name.
+  named.schema = mapping.schema;
+  named.name = mapping.table;
+  absl::StatusOr<BoundMapping> rules = hybrid::Bind(mapping, named, *types_);
+  return rules.ok() ? WithRetired(entry, *std::move(rules), named) : nullptr;
+}
+
+// Attributes that the mapping owned under older rules are removed with its next rows, unless
+// another mapping owns them now.
+BindingPtr Mappings::WithRetired(const Entry& entry, BoundMapping rules,
+                                 const Relation& relation) const {
+  std::vector<std::string> retired = entry.record.led;
+  for (const Entry& other : entries_) {
+    if (&other == &entry || !other.fits() || other.mapping.into != entry.mapping.into) continue;
+    std::erase_if(retired,
+                  [&](const std::string& name) { return Has(other.proof().rules->owned(), name); });
+  }
+  rules.Retire(retired);
+  return std::make_shared<Binding>(Binding{std::move(rules), relation, entry.proof().source.plan});
+}
+
+}  // namespace fastpath::hybrid

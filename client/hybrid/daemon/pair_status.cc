@@ -1,0 +1,181 @@
+#include "client/hybrid/daemon/pair_status.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/time/time.h"
+#include "client/hybrid/modes/mode.h"
+#include "client/hybrid/postgres/times.h"
+#include "client/hybrid/projector/notes.h"
+#include "partition/model/json.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+constexpr int64_t kBulletinAgeLimitS = 20;
+
+std::string StateOf(const std::optional<MappingRecord>& record) {
+  if (!record) return "new";
+  if (record->state == MappingRecord::State::kStopped) return "stopped";
+  if (record->state == MappingRecord::State::kLive) return record->sweep ? "copying" : "live";
+  return record->repair.empty() ? "copying" : "repairing";
+}
+
+std::string ReasonOf(const MappingStatus& mapping) {
+  if (mapping.state == "stopped") return mapping.record.reason;
+  return mapping.state == "repairing" ? mapping.record.repair : "";
+}
+
+// Only a live mapping is as late as the stream.
+bool HasLag(const PairStatus& status, const MappingStatus& mapping) {
+  return status.bulletin.following && mapping.state == "live";
+}
+
+std::string TimeOf(int64_t unix_s) {
+  return absl::FormatTime("%Y-%m-%d %H:%M:%S UTC", absl::FromUnixSeconds(unix_s),
+                          absl::UTCTimeZone());
+}
+
+absl::Status ReadDaemon(client::Client& client, Records& records, PairStatus& status) {
+  absl::StatusOr<std::string> active = records.ReadActive();
+  if (!active.ok()) return active.status();
+  status.active = *std::move(active);
+  absl::StatusOr<std::optional<Bulletin>> read = ReadBulletin(client, status.pair);
+  if (!read.ok()) return read.status();
+  Bulletin& bulletin = status.bulletin = read->value_or(Bulletin());
+  if (status.active.empty() || NowS() - bulletin.at_s > kBulletinAgeLimitS) {
+    bulletin.following = false;
+    bulletin.health = status.active.empty() ? "no daemon is active" : "has not reported its state";
+  }
+  return absl::OkStatus();
+}
+
+// PostgreSQL has no useful estimate for a table that was never analysed.
+std::string ProgressOf(const MappingRecord& record) {
+  if (record.expected <= record.rows) return absl::StrCat(record.rows, " rows");
+  return absl::StrCat(record.rows, " of about ", record.expected, " rows (",
+                      100 * record.rows / record.expected, " %)");
+}
+
+std::string DetailsOf(const PairStatus& status, const MappingStatus& mapping) {
+  const MappingRecord& record = mapping.record;
+  if (mapping.state == "stopped") return absl::StrCat("(", record.cause, ") ", record.reason);
+  if (mapping.state == "repairing") return absl::StrCat(ProgressOf(record), "; ", record.repair);
+  if (mapping.state == "copying") {
+    return record.state == MappingRecord::State::kLive ? "removes truncated rows"
+                                                       : ProgressOf(record);
+  }
+  if (mapping.state != "live") return "";
+  return absl::StrCat(
+      HasLag(status, mapping) ? absl::StrCat("lag ", status.bulletin.lag_ms, " ms") : "lag unknown",
+      record.verified_s == 0 ? ", not verified yet"
+                             : ", verified " + TimeOf(static_cast<int64_t>(record.verified_s)),
+      record.differences == 0 ? "" : absl::StrCat(", differences: ", record.differences));
+}
+
+std::string ErrorLine(const Notices::Error& error) {
+  return absl::StrCat("last error, ", TimeOf(error.at_s), ": ", error.text, "\n");
+}
+
+void AddNumber(model::JsonWriter& json, const char* name, bool known, uint64_t number) {
+  json.Name(name);
+  known ? json.Number(number) : json.Raw("null");
+}
+
+void AddError(model::JsonWriter& json, const std::optional<Notices::Error>& error) {
+  json.Name("last_error");
+  if (!error) return static_cast<void>(json.Raw("null"));
+  json.BeginObject().Name("at").Number(static_cast<uint64_t>(error->at_s));
+  json.Name("text").String(error->text).EndObject();
+}
+
+std::optional<Notices::Error> ErrorOf(const Bulletin& bulletin, const std::string& mapping) {
+  const auto found = bulletin.errors.find(mapping);
+  return found == bulletin.errors.end() ? std::nullopt : std::optional(found->second);
+}
+
+}  // namespace
+
+bool PairStatus::healthy() const {
+  return bulletin.following && bulletin.warnings.empty() &&
+         std::ranges::none_of(mappings, [](const MappingStatus& mapping) {
+           return mapping.state == "stopped" || mapping.state == "repairing" ||
+                  mapping.set_aside > 0 ||
+                  (mapping.state == "live" && mapping.record.differences > 0);
+         });
+}
+
+absl::StatusOr<PairStatus> ReadPairStatus(client::Client& client, const PairConfig& config) {
+  Records records(client, config.postgres.slot);
+  PairStatus status{records.pair()};
+  if (absl::Status read = ReadDaemon(client, records, status); !read.ok()) return read;
+  const absl::StatusOr<Modes> modes = ReadModes(client, status.pair);
+  if (!modes.ok()) return modes.status();
+  std::vector<std::string> names;
+  for (const Mapping& mapping : config.mappings) names.push_back(mapping.name);
+  const auto saved = records.ReadMappings(names);
+  if (!saved.ok()) return saved.status();
+  absl::StatusOr<std::map<std::string, uint64_t>> aside = CountNotes(client, status.pair);
+  if (!aside.ok()) return aside.status();
+  for (size_t i = 0; i < names.size(); ++i) {
+    const bool led = FastpathLeads(modes->Of(names[i]).mode);
+    status.mappings.push_back({names[i], led ? "led_by_fastpath" : StateOf((*saved)[i]),
+                               (*saved)[i].value_or(MappingRecord()), (*aside)[names[i]],
+                               ErrorOf(status.bulletin, names[i])});
+  }
+  return status;
+}
+
+std::string TextOf(const PairStatus& status) {
+  const Bulletin& bulletin = status.bulletin;
+  std::string text = absl::StrCat("pair ", status.pair, ": ", status.active,
+                                  status.active.empty() ? "" : ": ", bulletin.health, "\n");
+  if (const auto error = ErrorOf(bulletin, "")) text += ErrorLine(*error);
+  for (const std::string& warning : bulletin.warnings)
+    absl::StrAppend(&text, "WARNING ", warning, "\n");
+  text += "\n";
+  int width = 0;
+  for (const MappingStatus& mapping : status.mappings) {
+    width = std::max(width, static_cast<int>(mapping.name.size()));
+  }
+  for (const MappingStatus& mapping : status.mappings) {
+    absl::StrAppendFormat(&text, "%-*s  %-9s  %s", width, mapping.name, mapping.state,
+                          DetailsOf(status, mapping));
+    if (mapping.set_aside > 0) absl::StrAppend(&text, ", rows set aside: ", mapping.set_aside);
+    text += "\n";
+    if (mapping.error)
+      absl::StrAppendFormat(&text, "%*s  %s", width, "", ErrorLine(*mapping.error));
+  }
+  return text;
+}
+
+std::string JsonOf(const PairStatus& status) {
+  const Bulletin& bulletin = status.bulletin;
+  model::JsonWriter json;
+  json.BeginObject().Name("pair").String(status.pair).Name("healthy").Bool(status.healthy());
+  json.Name("active").String(status.active).Name("following").Bool(bulletin.following);
+  json.Name("health").String(bulletin.health);
+  AddError(json, ErrorOf(bulletin, ""));
+  json.Name("warnings").BeginArray();
+  for (const std::string& warning : bulletin.warnings) json.String(warning);
+  json.EndArray().Name("mappings").BeginArray();
+  for (const MappingStatus& mapping : status.mappings) {
+    const MappingRecord& record = mapping.record;
+    json.BeginObject().Name("name").String(mapping.name).Name("state").String(mapping.state);
+    json.Name("cause").String(mapping.state == "stopped" ? record.cause : "");
+    json.Name("reason").String(ReasonOf(mapping)).Name("copy").String(record.run);
+    json.Name("rows_copied").Number(record.rows);
+    AddNumber(json, "rows_expected", record.expected > record.rows, record.expected);
+    AddNumber(json, "lag_ms", HasLag(status, mapping), bulletin.lag_ms);
+    AddNumber(json, "verified_at", record.verified_s != 0, record.verified_s);
+    json.Name("differences").Number(record.differences).Name("set_aside").Number(mapping.set_aside);
+    AddError(json, mapping.error);
+    json.EndObject();
+  }
+  return json.EndArray().EndObject().Take() + "\n";
+}
+
+}  // namespace fastpath::hybrid

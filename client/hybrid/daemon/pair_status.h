@@ -1,0 +1,41 @@
+// `fastpath-pair status`: reads the pair's records and the active daemon's bulletin from Fastpath,
+// and words them for people or as JSON. client/hybrid/OPERATING.md explains the fields.
+//
+// Threads: any; ReadPairStatus blocks.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "client/client.h"
+#include "client/hybrid/mapping/pair_config.h"
+#include "client/hybrid/projector/bulletin.h"
+#include "client/hybrid/projector/records.h"
+
+namespace fastpath::hybrid {
+
+struct MappingStatus {
+  std::string name;
+  std::string state;  // new, copying, repairing, live, stopped or led_by_fastpath.
+  MappingRecord record;
+  uint64_t set_aside = 0;
+  std::optional<Notices::Error> error;
+};
+
+struct PairStatus {
+  std::string pair;
+  std::string active;  // Describes the active daemon. Empty: there is none.
+  Bulletin bulletin;   // Not `following` without fresh news from an active daemon.
+  std::vector<MappingStatus> mappings;
+
+  bool healthy() const;
+};
+
+absl::StatusOr<PairStatus> ReadPairStatus(client::Client& client, const PairConfig& config);
+std::string TextOf(const PairStatus& status);
+std::string JsonOf(const PairStatus& status);
+
+}  // namespace fastpath::hybrid

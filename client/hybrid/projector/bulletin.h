@@ -1,0 +1,37 @@
+// The state that only the active daemon knows. It writes this item twice a second, so that
+// `fastpath-pair status` needs to reach nothing but Fastpath. Never-change:
+//
+//   PAIR/status   {at: N, following: BOOL, health: S, lag_ms: N, warnings: L of S,
+//                  errors: L of "TIME MAPPING TEXT"}
+//
+// Threads: any; blocks.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "client/client.h"
+#include "client/hybrid/projector/counters.h"
+
+namespace fastpath::hybrid {
+
+struct Bulletin {
+  int64_t at_s = 0;  // Since the Unix epoch.
+  bool following = false;
+  std::string health;  // As /healthz words it.
+  uint64_t lag_ms = 0;
+  std::vector<std::string> warnings;
+  std::map<std::string, Notices::Error> errors;  // By mapping; the stream's under "".
+};
+
+// Keeps at most 100 warnings and 100 errors.
+absl::Status WriteBulletin(client::Client& client, const std::string& pair,
+                           const Counters& counters);
+absl::StatusOr<std::optional<Bulletin>> ReadBulletin(client::Client& client,
+                                                     const std::string& pair);
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,65 @@
+#include "client/hybrid/projector/health.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+// The monitor looks at least every 3 seconds.
+constexpr int64_t kSilenceIsLagUs = 5'000'000;
+constexpr int64_t kSilenceIsFailureUs = 10'000'000;
+
+}  // namespace
+
+// By the oldest commit that came and is not wholly written, by log that PostgreSQL has had for a
+// while and not handed over, or by the time for which nothing is known.
+uint64_t LagMs(const Counters& c, int64_t now_us) {
+  int64_t since_us = now_us;
+  if (const int64_t waiting = c.waiting_since_us; waiting > 0) since_us = waiting;
+  if (c.unread > c.received) since_us = std::min<int64_t>(since_us, c.unread_since_us);
+  const int64_t heard_us = c.heard_us;
+  if (c.active && heard_us > 0 && (!c.streaming || now_us - heard_us > kSilenceIsLagUs)) {
+    since_us = std::min(since_us, heard_us);
+  }
+  return static_cast<uint64_t>(std::max<int64_t>(now_us - since_us, 0) / 1000);
+}
+
+Health HealthOf(const Counters& c, int64_t now_us) {
+  if (!c.active) return {true, true, "stands by"};
+  if (!c.streaming) return {false, false, "does not follow: look at the log"};
+  if (const int64_t silent_us = now_us - c.heard_us; silent_us > kSilenceIsFailureUs) {
+    return {false, false,
+            absl::StrCat("has no news of PostgreSQL since ", silent_us / 1'000'000, " s")};
+  }
+  const uint64_t stopped = c.mappings_stopped;
+  const uint64_t repairing = c.mappings_repairing;
+  if (stopped + repairing == 0) return {true, true, "follows"};
+  return {true, false,
+          absl::StrCat("items may be wrong (mappings stopped: ", stopped,
+                       ", being repaired: ", repairing, "): see `fastpath-pair status`")};
+}
+
+void MappingCounts::Add(const MappingRecord& record) {
+  if (record.state == MappingRecord::State::kStopped) ++stopped_;
+  if (record.state == MappingRecord::State::kFilling) {
+    ++filling_;
+    if (!record.repair.empty()) ++repairing_;
+  }
+  if (record.state != MappingRecord::State::kLive) return;
+  if (record.differences > 0) ++differing_;
+  if (record.drifted) ++drifted_;
+  verified_s_ = std::min(verified_s_.value_or(record.verified_s), record.verified_s);
+}
+
+void MappingCounts::Show(Counters& counters) const {
+  counters.mappings_filling = filling_;
+  counters.mappings_repairing = repairing_;
+  counters.mappings_stopped = stopped_;
+  counters.mappings_differing = differing_;
+  counters.mappings_drifted = drifted_;
+  counters.verified_s = verified_s_.value_or(0);
+}
+
+}  // namespace fastpath::hybrid

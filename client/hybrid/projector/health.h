@@ -1,0 +1,41 @@
+// Judges from the counters how late the pair is, and whether it is healthy. Neither looks good
+// without fresh news from PostgreSQL.
+//
+// Threads: any.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "client/hybrid/projector/counters.h"
+#include "client/hybrid/projector/records.h"
+
+namespace fastpath::hybrid {
+
+// `now_us`: since the Unix epoch.
+uint64_t LagMs(const Counters& counters, int64_t now_us);
+
+struct Health {
+  bool alive = false;  // The daemon follows PostgreSQL, or stands by.
+  bool well = false;   // And no mapping is stopped or being repaired.
+  std::string words;
+};
+Health HealthOf(const Counters& counters, int64_t now_us);
+
+// Counts the mappings by their state.
+class MappingCounts {
+ public:
+  void Add(const MappingRecord& record);
+  void Show(Counters& counters) const;
+
+ private:
+  uint64_t filling_ = 0;
+  uint64_t repairing_ = 0;
+  uint64_t stopped_ = 0;
+  uint64_t differing_ = 0;
+  uint64_t drifted_ = 0;
+  std::optional<uint64_t> verified_s_;
+};
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,210 @@
+#include "client/hybrid/setup/check_tables.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "client/hybrid/postgres/publication.h"
+#include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/projector/proof.h"
+#include "client/hybrid/setup/table_pattern.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+constexpr char kRightsQuery[] = R"(
+SELECT c.oid, pg_get_userbyid(c.relowner), pg_has_role(c.relowner, 'USAGE'),
+  has_table_privilege(c.oid, 'SELECT') AND has_schema_privilege(n.oid, 'USAGE'),
+  row_security_active(c.oid),
+  coalesce((SELECT pg_has_role(pubowner, 'USAGE') FROM pg_publication
+    WHERE pubname = $publication$), false)
+FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE $tables$)";
+
+constexpr char kLaterChanges[] =
+    "PostgreSQL refuses SET UNLOGGED of a published table. If a migration leaves one without a "
+    "usable replica identity, its UPDATE and DELETE fail until it is taken out of the publication; "
+    "a running pair does that if it owns the publication";
+
+class TableChecker {
+ public:
+  TableChecker(Postgres& postgres, const CheckOptions& options, const CheckedRole& role,
+               Readiness& found)
+      : postgres_(postgres), options_(options), role_(role), found_(found) {}
+
+  absl::Status Run() {
+    CatalogueWish wish = WishFor(postgres_, options_.pair.publication, options_.mappings);
+    if (options_.mappings.empty()) wish.tables = UserTables(postgres_, options_.tables);
+    absl::StatusOr<Catalogue> read = ReadCatalogue(postgres_, wish);
+    if (!read.ok()) return read.status();
+    catalogue_ = *std::move(read);
+    if (absl::Status status = ReadRights(wish); !status.ok()) return status;
+    const size_t first = found_.lacks.size();
+    for (const Family& family : catalogue_.families) CheckTable(family);
+    if (absl::Status status = CheckMappings(); !status.ok()) return status;
+    if (followed_.empty()) {
+      for (size_t i = first; i < found_.lacks.size(); ++i) found_.lacks[i].optional = false;
+    }
+    if (catalogue_.families.empty() && options_.mappings.empty()) {
+      found_.lacks.push_back(
+          {.what = absl::StrCat("the database ", role_.database, " has no such table"),
+           .remedy = "name other --tables, or another dbname"});
+    }
+    CheckPublication();
+    found_.notes.emplace_back(kLaterChanges);
+    return absl::OkStatus();
+  }
+
+ private:
+  struct Rights {
+    std::string owner;
+    bool owns = false;
+    bool reads = false;
+    bool hidden = false;  // Row security applies.
+  };
+
+  absl::Status ReadRights(const CatalogueWish& wish) {
+    const absl::StatusOr<Rows> rows = postgres_.Query(
+        absl::StrReplaceAll(kRightsQuery, {{"$publication$", postgres_.Quote(wish.publication)},
+                                           {"$tables$", wish.tables}}),
+        "read the rights to the tables");
+    if (!rows.ok()) return rows.status();
+    for (int i = 0; i < rows->size(); ++i) {
+      rights_[NumberOf<uint32_t>(rows->text(i, 0))] = {
+          std::string(rows->text(i, 1)), rows->truth(i, 2), rows->truth(i, 3), rows->truth(i, 4)};
+      owns_publication_ = rows->truth(i, 5);
+    }
+    return absl::OkStatus();
+  }
+
+  // `init` leaves out the tables that cannot be followed, so they count only if they were named.
+  bool IsNamed(const Family::Member& table) const {
+    return !options_.mappings.empty() || Has(options_.tables, table.name) ||
+           Has(options_.tables, table.Shown());
+  }
+
+  void Add(const Hazard& hazard, const std::string& owner, bool optional) {
+    if (!said_.insert(hazard.what).second) return;
+    const bool helps = !hazard.sql.empty() || !hazard.remedy.empty();
+    found_.lacks.push_back({.what = hazard.what,
+                            .sql = hazard.sql,
+                            .remedy = helps ? hazard.remedy : "change the mapping or the table",
+                            .owner = owner,
+                            .optional = optional});
+  }
+
+  void CheckTable(const Family& family) {
+    const Family::Member& table = family.table();
+    const Rights& rights = rights_[table.id];
+    const Publication& publication = catalogue_.publication;
+    Hazards hazards = TableHazards(publication, family);
+    if (hazards.empty() && options_.mappings.empty()) {
+      hazards = UseHazards(publication, family, UseOfAll(family));
+    }
+    const bool optional = !hazards.empty() && !IsNamed(table);
+    for (const Hazard& hazard : hazards) Add(hazard, rights.owner, optional);
+    const std::string role = Postgres::QuoteName(role_.name);
+    if (!rights.reads) {
+      Add({.what = absl::StrCat("the role ", role_.name, " may not read ", table.Shown()),
+           .sql = absl::StrCat("GRANT USAGE ON SCHEMA ", Postgres::QuoteName(table.schema), " TO ",
+                               role, "; GRANT SELECT ON ", table.Quoted(), " TO ", role, ";")},
+          rights.owner, optional);
+    }
+    if (rights.hidden) {
+      Add({.what = absl::StrCat("row security hides rows of ", table.Shown(), " from the role ",
+                                role_.name),
+           .sql = absl::StrCat("ALTER ROLE ", role, " BYPASSRLS;")},
+          "", optional);
+    }
+    if (!hazards.empty()) return;
+    followed_.push_back(&family);
+    if (rights.reads && !rights.hidden) ++found_.tables;
+  }
+
+  // The use that a mapping of `init` would make.
+  static TableUse UseOfAll(const Family& family) {
+    TableUse use{.identifying = family.table().identifying};
+    if (use.identifying.empty() && !family.unique.empty())
+      use.identifying = family.unique[0].columns;
+    for (const Family::Attribute& attribute : family.columns)
+      use.read.push_back(attribute.column.name);
+    if (use.identifying.empty()) use.identifying = use.read;
+    return use;
+  }
+
+  absl::Status CheckMappings() {
+    if (options_.mappings.empty()) return absl::OkStatus();
+    // A query that waits for one table holds the locks of the others.
+    const absl::StatusOr<Rows> set =
+        postgres_.Query("SET lock_timeout = 500", "prepare a connection");
+    if (!set.ok()) return set.status();
+    const absl::StatusOr<TypeTable> types = ReadTypes(postgres_);
+    if (!types.ok()) return types.status();
+    for (const Mapping& mapping : options_.mappings) {
+      const absl::StatusOr<Proof> proof =
+          Prove(postgres_, mapping, PartOf(catalogue_, mapping), *types);
+      if (!proof.ok()) return proof.status();
+      for (const Hazard& hazard : proof->hazards) Add(hazard, "", /*optional=*/false);
+      if (proof->hazards.empty())
+        found_.fine.push_back(absl::StrCat("mapping ", mapping.name, " fits"));
+    }
+    return absl::OkStatus();
+  }
+
+  // The pair makes its publication by itself if it has the right. Only a table's owner can publish
+  // it.
+  void CheckPublication() {
+    const Publication& publication = catalogue_.publication;
+    std::vector<const Family*> missing = followed_;
+    std::erase_if(missing, [](const Family* family) { return !family->entry.id.empty(); });
+    const bool may_change =
+        !role_.read_only && (publication.id.empty() ? role_.may_create : owns_publication_);
+    const bool partitioned = std::ranges::any_of(followed_, &Family::partitioned);
+    if ((!publication.complete || (partitioned && !publication.via_root)) &&
+        (!may_change || publication.wide)) {
+      Add({.what = absl::StrCat("the publication ", publication.name, " does not tell all changes"),
+           .remedy = absl::StrCat("if all its tables have a replica identity, let its owner run: ",
+                                  CompleteSql(publication))},
+          "", /*optional=*/false);
+    }
+    if (followed_.empty()) return;
+    const bool owns_all = std::ranges::all_of(
+        missing, [&](const Family* family) { return rights_[family->table().id].owns; });
+    if (missing.empty() || (owns_all && may_change)) {
+      found_.fine.push_back(
+          missing.empty() ? absl::StrCat("the publication ", publication.name, " has the tables")
+                          : "the pair can publish the tables by itself");
+      return;
+    }
+    const char* const why = !owns_all         ? " does not own all of the tables"
+                            : role_.read_only ? " is read-only"
+                                              : " may not make or change the publication";
+    Add({.what = absl::StrCat("the role ", role_.name, why, ", so it cannot publish ",
+                              owns_all ? "the tables" : "them"),
+         .sql = PublishSql(publication, missing) + ";"},
+        // Without a mapping file a read-only role may be just the one that checks.
+        "", /*optional=*/role_.read_only && options_.mappings.empty());
+  }
+
+  Postgres& postgres_;
+  const CheckOptions& options_;
+  const CheckedRole& role_;
+  Readiness& found_;
+  Catalogue catalogue_;
+  std::map<uint32_t, Rights> rights_;
+  bool owns_publication_ = false;
+  std::vector<const Family*> followed_;  // The tables without hazards.
+  std::set<std::string> said_;
+};
+
+}  // namespace
+
+absl::Status CheckTables(Postgres& postgres, const CheckOptions& options, const CheckedRole& role,
+                         Readiness& found) {
+  return TableChecker(postgres, options, role, found).Run();
+}
+
+}  // namespace fastpath::hybrid
