@@ -84,6 +84,21 @@ install_packages() {
   install_idle "${missing[@]}"
 }
 
+# install_postgres_18: installs conda-forge's build below .build, since Debian 12 has only PostgreSQL 15. Without
+# micromamba, or if the installation fails, the suites that need it are skipped.
+install_postgres_18() {
+  local folder=$root/.build/postgresql-18
+  [[ ! -e $folder/installed ]] && command -v micromamba >/dev/null || return 0
+  say "installing PostgreSQL 18 in $folder"
+  rm -rf "$folder" && mkdir -p "$root/.build"
+  if CONDA_PKGS_DIRS=$root/.build/conda-packages \
+    micromamba create -y -p "$folder" -c conda-forge 'postgresql=18' >"$folder.log" 2>&1; then
+    touch "$folder/installed"
+  else
+    say "could not install PostgreSQL 18, so its suites are skipped: see $folder.log"
+  fi
+}
+
 # quietly LOG COMMAND...: shows the output only if the command fails.
 quietly() {
   local log=$1

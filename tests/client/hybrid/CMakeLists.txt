@@ -13,15 +13,29 @@ add_executable(hybrid_write_rows write_rows.cc)
 target_link_libraries(hybrid_write_rows PRIVATE fastpath_hybrid GTest::gtest_main)
 fastpath_test_level(hybrid_write_rows 0)
 
+# pair_suite(NAME LANE COMMAND...): these suites mostly wait. One of each lane at a time runs beside
+# one of whole clusters.
+function(pair_suite name lane)
+  add_test(NAME ${name} COMMAND ${ARGN})
+  fastpath_cluster_suite(${name})
+  set_tests_properties(${name} PROPERTIES TIMEOUT 900 LABELS "slow;rocksdb" RESOURCE_LOCK ${lane}
+                       SKIP_RETURN_CODE 77 ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
+endfunction()
+
 if(TARGET fastpathd AND TARGET fastpath)
-  foreach(suite pair failures first_day verify joins modes write_behind write_behind_kills
-                reports silence set_aside seeds verify_rounds give_way)
-    add_test(NAME hybrid_${suite} COMMAND ${FASTPATH_DEBIAN_PYTHON} -B
-             ${CMAKE_CURRENT_SOURCE_DIR}/${suite}_test.py)
-    fastpath_cluster_suite(hybrid_${suite})
-    # They mostly wait: one of them at a time runs beside one of whole clusters.
-    set_tests_properties(hybrid_${suite} PROPERTIES TIMEOUT 900 LABELS "slow;rocksdb" RESOURCE_LOCK pairs
-                         ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
+  set(python ${FASTPATH_DEBIAN_PYTHON} -B)
+  set(here ${CMAKE_CURRENT_SOURCE_DIR})
+  foreach(suite pair failures first_day verify joins modes write_behind write_behind_kills reports)
+    pair_suite(hybrid_${suite} pairs ${python} ${here}/${suite}_test.py)
+  endforeach()
+  foreach(suite catalogue servers operating silence set_aside seeds verify_rounds give_way)
+    pair_suite(hybrid_${suite} more_pairs ${python} ${here}/${suite}_test.py)
+  endforeach()
+  pair_suite(hybrid_migrations more_pairs ${python} ${here}/migrations/migrations_test.py)
+  pair_suite(hybrid_migrations_pg18 more_pairs ${here}/on_postgres_18 ${python}
+             ${here}/migrations/migrations_test.py --first 1001)
+  foreach(suite catalogue servers)
+    pair_suite(hybrid_${suite}_pg18 more_pairs ${here}/on_postgres_18 ${python} ${here}/${suite}_test.py)
   endforeach()
 endif()
 
