@@ -107,7 +107,8 @@ groups:
             {{ $labels.job }} cannot write the drafts of {{ $labels.table }} to PostgreSQL.
           description: >-
             Fastpath keeps them, up to the table's limit. The daemon's log has the reason
-            (write_behind_waits), such as a server that is down or a missing privilege.
+            (write_behind_waits), such as a server that is down or a missing privilege. If it says
+            columns_not_written, the table has a new column: repeat fastpath-pair mode NAME fastpath.
 
       - alert: FastpathWriteBehindLate
         expr: >-

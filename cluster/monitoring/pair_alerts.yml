@@ -162,7 +162,7 @@ groups:
             Rows of {{ $labels.job }} that Fastpath cannot hold: {{ $value }}. It does not have their
             latest state.
           description: >-
-            The daemon's log names each row and the reason (row_set_aside), such as an item of more
+            fastpath-pair set-aside lists each row with its reason, such as an item of more
             than 400 KB. Change the row in PostgreSQL, or the mapping in pair.toml. The next good
             change of a row clears it.
 
@@ -177,10 +177,49 @@ groups:
             Stopped mappings of {{ $labels.job }}: {{ $value }}. Fastpath's items of these tables get
             older than the rows.
           description: >-
-            The daemon's log names each mapping and the reason (mapping_stopped), such as a column
-            that was dropped or has another type. Change the mapping in pair.toml or the table, and
-            restart the daemon. It then copies the rows of the mapping again. The other mappings go
-            on.
+            fastpath-pair status names each mapping, the reason and a remedy. Change the mapping in
+            pair.toml or the table. The daemon then copies the rows of the mapping again by itself.
+            The other mappings go on.
+
+      - alert: FastpathPairRepairing
+        expr: >-
+          max by (job) (fastpath_pair_mappings_repairing and fastpath_pair_active == 1) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Mappings of {{ $labels.job }} whose items may be wrong until their rows are copied again:
+            {{ $value }}.
+          description: >-
+            fastpath-pair status shows the reason and the progress. If a copy does not advance, it
+            shows the last error, such as an old transaction that PostgreSQL waits for.
+
+      - alert: FastpathPairUnsafe
+        expr: >-
+          max by (job) (fastpath_pair_warnings and fastpath_pair_active == 1) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            {{ $labels.job }} runs with a setting, a table or a mapping file that is not safe.
+          description: >-
+            fastpath-pair status prints each warning with its remedy.
+
+      - alert: FastpathPairItemsRepaired
+        expr: >-
+          sum by (job) (increase(fastpath_pair_items_repaired_total[1h])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Within the last hour items of {{ $labels.job }} differed from their rows, and were
+            repaired.
+          description: >-
+            The daemon's log names the mapping and the first item (items_repaired). Look for the
+            cause: a program that writes these attributes, or a change in PostgreSQL that the pair
+            cannot see.
 
       - alert: FastpathPairDiffers
         expr: >-
@@ -209,8 +248,8 @@ groups:
           summary: >-
             For more than a day a mapping of {{ $labels.job }} was not compared with its table.
           description: >-
-            Run fastpath-pair verify once a day, or have it always running with --watch. It compares
-            every row with its item while both change, and tells what differs.
+            Raise rows_per_second of [verify] in pair.toml. If that is 0, run fastpath-pair verify
+            once a day. fastpath-pair status shows when each mapping was verified, and its last error.
 
       - alert: FastpathPairStartedAnew
         expr: >-

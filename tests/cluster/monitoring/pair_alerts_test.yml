@@ -220,6 +220,48 @@ tests:
         exp_samples: [{labels: '{alertname="FastpathPairMappingStopped"}', value: 1}]
       - {eval_time: 40m, expr: ALERTS, exp_samples: []}
 
+  - name: FastpathPairRepairing
+    interval: 1m
+    input_series:
+      - {series: 'up{job="fastpath-pair", instance="a"}', values: 1x90}
+      - {series: 'fastpath_pair_active{job="fastpath-pair", instance="a"}', values: 1x90}
+      - {series: 'fastpath_pair_streaming{job="fastpath-pair", instance="a"}', values: 1x90}
+      - {series: 'fastpath_pair_mappings_repairing{job="fastpath-pair", instance="a"}', values: 0x10 1x20 0x60}
+    promql_expr_test:
+      - {eval_time: 10m, expr: ALERTS, exp_samples: []}
+      - eval_time: 25m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{labels: '{alertname="FastpathPairRepairing"}', value: 1}]
+      - {eval_time: 40m, expr: ALERTS, exp_samples: []}
+
+  - name: FastpathPairUnsafe
+    interval: 1m
+    input_series:
+      - {series: 'up{job="fastpath-pair", instance="a"}', values: 1x90}
+      - {series: 'fastpath_pair_active{job="fastpath-pair", instance="a"}', values: 1x90}
+      - {series: 'fastpath_pair_streaming{job="fastpath-pair", instance="a"}', values: 1x90}
+      - {series: 'fastpath_pair_warnings{job="fastpath-pair", instance="a"}', values: 0x10 1x20 0x60}
+    promql_expr_test:
+      - {eval_time: 10m, expr: ALERTS, exp_samples: []}
+      - eval_time: 15m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{labels: '{alertname="FastpathPairUnsafe"}', value: 1}]
+      - {eval_time: 40m, expr: ALERTS, exp_samples: []}
+
+  - name: FastpathPairItemsRepaired
+    interval: 1m
+    input_series:
+      - {series: 'up{job="fastpath-pair", instance="a"}', values: 1x90}
+      - {series: 'fastpath_pair_active{job="fastpath-pair", instance="a"}', values: 1x90}
+      - {series: 'fastpath_pair_streaming{job="fastpath-pair", instance="a"}', values: 1x90}
+      - {series: 'fastpath_pair_items_repaired_total{job="fastpath-pair", instance="a"}', values: 0x10 3x80}
+    promql_expr_test:
+      - {eval_time: 10m, expr: ALERTS, exp_samples: []}
+      - eval_time: 15m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{labels: '{alertname="FastpathPairItemsRepaired"}', value: 1}]
+      - {eval_time: 80m, expr: ALERTS, exp_samples: []}
+
   - name: FastpathPairDiffers
     interval: 1m
     input_series:
