@@ -341,6 +341,10 @@ std::string Mappings::WhyCopy(const Entry& entry, const Fingerprint& now) {
   const MappingRecord& record = entry.record;
   if (entry.skipped || record.state == State::kStopped) return "it was stopped";
   if (record.generation != generation_) return "the pair has lost its place in PostgreSQL's log";
+  // A crash or a failover has lost the end of the log after the copy was decided.
+  if (record.shape_at > (record.begun != 0 ? record.begun : looked_at_)) {
+    return "its copy would lack commits that the stream skips";
+  }
   if (record.space != 0 && record.space != entry.space)
     return "its table in Fastpath is another one";
   if (!record.last.empty() && !SameOrder(record.fingerprint, now)) {

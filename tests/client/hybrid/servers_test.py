@@ -142,6 +142,18 @@ class HistoryTest(served.Case):
         self.assert_equal()
         self.assertEqual(self.daemon.count("backfill_needed"), 1)
 
+    def test_a_crash_loses_the_log_up_to_which_a_copy_was_decided(self):
+        """The stream leaves earlier commits to the copy, so it must not trust a position that the log has not reached."""
+        self.goods()
+        self.follow()
+        self.assertEqual(self.daemon.end(), 0)
+        self.world.fastpath.do("item", "update", "fastpath_pair", "--key", f'"{self.name}/mapping/{self.name}"',
+                               "--set", f"shape_at={2 ** 40}")
+        self.daemon.start()
+        self.assertEqual(self.wait(), 200)
+        self.sql("UPDATE $t SET price = 0")
+        self.assert_equal()
+
     def fail_over(self, lose_commits):
         self.goods()
         link = pair.Link(next(self.world.ports), self.server.port)
