@@ -14,11 +14,11 @@
 #include <utility>
 #include <vector>
 
-#include "partition/limits.h"
-#include "partition/map.h"
+#include "partition/commands/limits.h"
 #include "partition/model/codec.h"
 #include "partition/model/key.h"
-#include "partition/session.h"
+#include "partition/protocol/map.h"
+#include "partition/sessions/session.h"
 #include "partition/state_machine.h"
 #include "storage/keys.h"
 #include "tests/support/temp_directory.h"

@@ -45,7 +45,7 @@
 #include "node/io/signals.h"
 #include "node/node.h"
 #include "node/recover/recover.h"
-#include "partition/frame.h"
+#include "partition/protocol/frame.h"
 #include "storage/disk.h"
 #include "storage/engine.h"
 #include "storage/volume.h"

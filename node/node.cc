@@ -8,9 +8,9 @@
 #include "node/access/key_admin.h"
 #include "node/access/key_store.h"
 #include "node/shard/log_progress.h"
-#include "partition/catalog.h"
-#include "partition/command_version.h"
-#include "partition/map.h"
+#include "partition/catalog/catalog.h"
+#include "partition/commands/command_version.h"
+#include "partition/protocol/map.h"
 #include "partition/state_machine.h"
 #include "storage/applied_rows.h"
 

@@ -17,8 +17,8 @@
 #include "node/config/version.h"
 #include "node/replica/refusal.h"
 #include "partition/auth/needs.h"
-#include "partition/known_fields.h"
-#include "partition/meta.h"
+#include "partition/commands/known_fields.h"
+#include "partition/meta/meta.h"
 #include "partition/model/changes.h"
 #include "partition/model/tuning.h"
 

@@ -8,7 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/access/pass.h"
-#include "partition/frame.h"
+#include "partition/protocol/frame.h"
 
 namespace fastpath::node {
 namespace {

@@ -1,11 +1,5 @@
-# partition [pure]: model, map, protocol messages: all the client links.
-file(GLOB pure CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/model/*.cc
-     ${CMAKE_CURRENT_SOURCE_DIR}/expression/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/auth/*.cc)
-foreach(name map successors broken_links frame log_time)
-  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${name}.cc)
-    list(APPEND pure ${CMAKE_CURRENT_SOURCE_DIR}/${name}.cc)
-  endif()
-endforeach()
+# partition: the pure folders, which the client links too.
+file(GLOB pure CONFIGURE_DEPENDS model/*.cc expression/*.cc auth/*.cc protocol/*.cc)
 add_library(fastpath_model STATIC ${pure})
 fastpath_protos(fastpath_model api.proto command.proto)
 add_library(fastpath::model ALIAS fastpath_model)
@@ -22,14 +16,8 @@ if(FASTPATH_CLIENT_ONLY)
 endif()
 
 # partition: what the bytes mean once they are in a log and an engine.
-file(GLOB stateful CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc
-     ${CMAKE_CURRENT_SOURCE_DIR}/apply/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/read/*.cc
-     ${CMAKE_CURRENT_SOURCE_DIR}/placement/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/backup/*.cc
-     ${CMAKE_CURRENT_SOURCE_DIR}/txn/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/changes/*.cc)
+file(GLOB_RECURSE stateful CONFIGURE_DEPENDS *.cc)
 list(REMOVE_ITEM stateful ${pure})
-if(stateful)
-  add_library(fastpath_partition STATIC ${stateful})
-  target_link_libraries(fastpath_partition PUBLIC fastpath_model fastpath_raft fastpath_storage
-                        absl::btree)
-  fastpath_units(fastpath_partition)
-endif()
+add_library(fastpath_partition STATIC ${stateful})
+target_link_libraries(fastpath_partition PUBLIC fastpath_model fastpath_raft fastpath_storage absl::btree)
+fastpath_units(fastpath_partition)

@@ -2,17 +2,17 @@
 
 #include <utility>
 
-#include "partition/admission.h"
 #include "partition/apply/applier.h"
-#include "partition/digests.h"
-#include "partition/group_state.h"
 #include "partition/read/changes.h"
 #include "partition/read/holders.h"
 #include "partition/read/items.h"
 #include "partition/read/ranges.h"
 #include "partition/read/table_sizes.h"
 #include "partition/read/verify_index.h"
-#include "partition/require.h"
+#include "partition/rows/require.h"
+#include "partition/state/admission.h"
+#include "partition/state/digests.h"
+#include "partition/state/group_state.h"
 
 namespace fastpath::partition {
 

@@ -5,8 +5,8 @@
 //   store     := 0x01 name                                  store-wide rows (identity)
 //   group     := 0x02 group:u32 row:u8 rest                 rows of one group
 //   data      := 0x10 space:u32 hash:u64 pk sk              items
-//                0x10 space:u32 hash:u64 pk sk source       their fences (partition/fence.h)
-//                0x10 space:u32 hash:u64 ipk isk pk sk      index rows (partition/index_row.h)
+//                0x10 space:u32 hash:u64 pk sk source       their fences (partition/rows/fence.h)
+//                0x10 space:u32 hash:u64 ipk isk pk sk      index rows (partition/rows/index_row.h)
 //                0x10 space:u32 hash:u64 pk sk              owed rows (partition/changes/)
 //                0x10 space:u32 hash:u64 sequence:u64       stream records (partition/changes/)
 //   lock      := 0x11 bucket:u16 data                       transaction locks
@@ -21,7 +21,7 @@
 // only. `pk` and `sk` are order-preserving and self-delimiting
 // (partition/model/key.h); `sk` is empty in tables without a sort key.
 // Tokens of even generations are under 0x17, of odd ones under 0x18 (partition/txn/tokens.h).
-// Answers are under 0x19 and 0x1a in the same way (partition/answers.h).
+// Answers are under 0x19 and 0x1a in the same way (partition/sessions/answers.h).
 #pragma once
 
 #include <array>

@@ -6,8 +6,8 @@
 #include "client/internal/micros.h"
 #include "client/internal/op.h"
 #include "partition/auth/keys.h"
-#include "partition/frame.h"
 #include "partition/model/encoded.h"
+#include "partition/protocol/frame.h"
 
 namespace fastpath::client::internal {
 namespace {

@@ -8,7 +8,7 @@
 #include "absl/time/time.h"
 #include "node/replica/replica.h"
 #include "partition/auth/keys.h"
-#include "partition/meta_access.h"
+#include "partition/meta/meta_access.h"
 
 namespace fastpath::node {
 namespace {

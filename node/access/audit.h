@@ -1,5 +1,5 @@
-// Makes the entries of the audit log (partition/meta_access.h). An entry is part of the command
-// that it describes, so no change is applied without it. No entry contains a secret.
+// Makes the entries of the audit log (partition/meta/meta_access.h). An entry is part of the
+// command that it describes, so no change is applied without it. No entry contains a secret.
 //
 // Threads: the shard's executor.
 #pragma once

@@ -6,8 +6,8 @@
 #include "absl/strings/str_cat.h"
 #include "node/access/audit.h"
 #include "node/access/pass.h"
-#include "partition/meta_access.h"
-#include "partition/successors.h"
+#include "partition/meta/meta_access.h"
+#include "partition/protocol/successors.h"
 
 namespace fastpath::node {
 namespace {

@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/access/audit.h"
 #include "node/shard/shard.h"
-#include "partition/meta_access.h"
+#include "partition/meta/meta_access.h"
 
 namespace fastpath::node {
 namespace {

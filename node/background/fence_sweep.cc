@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "node/replica/replica.h"
-#include "partition/fence.h"
-#include "partition/value_header.h"
+#include "partition/rows/fence.h"
+#include "partition/rows/value_header.h"
 
 namespace fastpath::node {
 namespace {

@@ -1,6 +1,6 @@
-// Removes the fences that a floor made superfluous (partition/fence.h), in the groups that this
-// node leads. It walks a table's fences and lists those in DropFences commands. The last command
-// marks the floors as done. No answer depends on this work, so it may be late.
+// Removes the fences that a floor made superfluous (partition/rows/fence.h), in the groups that
+// this node leads. It walks a table's fences and lists those in DropFences commands. The last
+// command marks the floors as done. No answer depends on this work, so it may be late.
 //
 // A floor that rises during a walk applies to the remaining fences at once. A further walk covers
 // the earlier ones.

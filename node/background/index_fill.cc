@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "node/replica/replica.h"
-#include "partition/catalog.h"
+#include "partition/catalog/catalog.h"
 #include "partition/model/key.h"
 
 namespace fastpath::node {

@@ -5,7 +5,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "node/replica/replica.h"
-#include "partition/ttl.h"
+#include "partition/rows/ttl.h"
 #include "raft/check.h"
 
 namespace fastpath::node {

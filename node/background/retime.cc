@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "node/replica/replica.h"
-#include "partition/catalog.h"
-#include "partition/ttl.h"
+#include "partition/catalog/catalog.h"
+#include "partition/rows/ttl.h"
 
 namespace fastpath::node {
 namespace {

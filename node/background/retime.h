@@ -2,7 +2,8 @@
 // node leads. It walks the table and lists the rows with an outdated expiry in Retime commands. The
 // last command marks the group as done.
 //
-// Reads, conditions and purges are correct meanwhile (partition/ttl.h), so this work may be late.
+// Reads, conditions and purges are correct meanwhile (partition/rows/ttl.h), so this work may be
+// late.
 //
 // Threads: the shard's executor. The environment outlives it.
 #pragma once

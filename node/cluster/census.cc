@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "node/peers/transport.h"
-#include "partition/map.h"
-#include "partition/successors.h"
+#include "partition/protocol/map.h"
+#include "partition/protocol/successors.h"
 
 namespace fastpath::node {
 namespace {

@@ -7,7 +7,7 @@
 #include <set>
 #include <utility>
 
-#include "partition/successors.h"
+#include "partition/protocol/successors.h"
 
 namespace fastpath::node {
 namespace {

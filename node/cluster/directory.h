@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "node/shard/shard.h"
-#include "partition/map.h"
+#include "partition/protocol/map.h"
 
 namespace fastpath::node {
 

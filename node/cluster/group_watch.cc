@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "partition/catalog.h"
+#include "partition/catalog/catalog.h"
 
 namespace fastpath::node {
 namespace {

@@ -4,7 +4,7 @@
 #include <map>
 
 #include "absl/strings/str_cat.h"
-#include "partition/meta.h"
+#include "partition/meta/meta.h"
 #include "partition/placement/planner.h"
 
 namespace fastpath::node {

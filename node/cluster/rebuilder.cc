@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "partition/map.h"
+#include "partition/protocol/map.h"
 
 namespace fastpath::node {
 namespace {

@@ -6,8 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/peers/transport.h"
-#include "partition/broken_links.h"
-#include "partition/successors.h"
+#include "partition/protocol/broken_links.h"
+#include "partition/protocol/successors.h"
 
 namespace fastpath::node {
 namespace {

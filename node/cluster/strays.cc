@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "partition/successors.h"
+#include "partition/protocol/successors.h"
 
 namespace fastpath::node {
 namespace {

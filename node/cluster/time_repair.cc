@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "node/access/audit.h"
-#include "partition/command_version.h"
+#include "partition/commands/command_version.h"
 
 namespace fastpath::node {
 namespace {

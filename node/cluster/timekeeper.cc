@@ -9,9 +9,9 @@
 #include "absl/strings/str_cat.h"
 #include "node/cluster/time_repair.h"
 #include "node/peers/transport.h"
-#include "partition/catalog.h"
-#include "partition/command_version.h"
-#include "partition/log_time.h"
+#include "partition/catalog/catalog.h"
+#include "partition/commands/command_version.h"
+#include "partition/commands/log_time.h"
 
 namespace fastpath::node {
 namespace {

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "partition/limits.h"
+#include "partition/commands/limits.h"
 #include "partition/model/codec.h"
 #include "partition/model/key.h"
 

@@ -19,9 +19,9 @@
 #include "node/config/keys.h"
 #include "node/config/text_file.h"
 #include "node/config/version.h"
-#include "partition/map.h"
 #include "partition/model/text_list.h"
 #include "partition/placement/rows.h"
+#include "partition/protocol/map.h"
 #include "raft/check.h"
 
 namespace fastpath::node {

@@ -3,7 +3,7 @@
 #include <concepts>
 
 #include "absl/strings/str_cat.h"
-#include "partition/map.h"
+#include "partition/protocol/map.h"
 
 namespace fastpath::node {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "partition/command_version.h"
+#include "partition/commands/command_version.h"
 #include "raft/raft.h"
 #include "storage/raft_log.h"
 

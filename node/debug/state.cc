@@ -8,7 +8,7 @@
 #include "node/environment/identity.h"
 #include "partition/model/codec.h"
 #include "partition/model/json.h"
-#include "partition/value_header.h"
+#include "partition/rows/value_header.h"
 #include "storage/keys.h"
 #include "storage/snapshot.h"
 

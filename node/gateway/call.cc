@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/gateway/values.h"
 #include "partition/auth/needs.h"
-#include "partition/limits.h"
+#include "partition/commands/limits.h"
 
 namespace fastpath::node::gateway {
 namespace {

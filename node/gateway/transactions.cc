@@ -14,11 +14,11 @@
 #include "node/gateway/operations.h"
 #include "node/gateway/results.h"
 #include "node/gateway/values.h"
+#include "partition/commands/limits.h"
 #include "partition/expression/evaluate.h"
-#include "partition/frame.h"
-#include "partition/limits.h"
 #include "partition/model/codec.h"
 #include "partition/model/key.h"
+#include "partition/protocol/frame.h"
 
 namespace fastpath::node::gateway {
 namespace {

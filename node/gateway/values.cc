@@ -10,13 +10,13 @@
 #include "node/gateway/call.h"
 #include "node/gateway/messages.h"
 #include "node/gateway/views.h"
-#include "partition/frame.h"
-#include "partition/limits.h"
+#include "partition/commands/limits.h"
 #include "partition/model/check.h"
 #include "partition/model/codec.h"
 #include "partition/model/index.h"
 #include "partition/model/invalid.h"
 #include "partition/model/key.h"
+#include "partition/protocol/frame.h"
 
 namespace fastpath::node::gateway {
 namespace {

@@ -3,7 +3,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "partition/require.h"
+#include "partition/rows/require.h"
 
 namespace fastpath::node {
 namespace {

@@ -9,7 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "node/config/host_port.h"
 #include "node/node.h"
-#include "partition/frame.h"
+#include "partition/protocol/frame.h"
 
 namespace fastpath::node {
 namespace {

@@ -9,7 +9,7 @@
 #include "absl/strings/cord.h"
 #include "node/io/executor.h"
 #include "node/io/tls_gate.h"
-#include "partition/frame.h"
+#include "partition/protocol/frame.h"
 #include "raft/ports.h"
 
 namespace fastpath::node {

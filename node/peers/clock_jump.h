@@ -11,7 +11,7 @@
 #include <optional>
 #include <vector>
 
-#include "partition/log_time.h"
+#include "partition/commands/log_time.h"
 #include "raft/ports.h"
 
 namespace fastpath::node {

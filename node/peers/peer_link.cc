@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "partition/command_version.h"
+#include "partition/commands/command_version.h"
 
 namespace fastpath::node {
 namespace {

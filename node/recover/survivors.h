@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "node/debug/debug.h"
-#include "partition/group_state.h"
+#include "partition/state/group_state.h"
 
 namespace fastpath::node::recover {
 

@@ -4,9 +4,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/replica/refusal.h"
-#include "partition/group_state.h"
-#include "partition/known_fields.h"
+#include "partition/commands/known_fields.h"
 #include "partition/model/backup_rows.h"
+#include "partition/state/group_state.h"
 
 namespace fastpath::node {
 namespace {

@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "node/replica/replica.h"
-#include "partition/backup/pinned.h"
+#include "partition/read/pinned.h"
 
 namespace fastpath::node {
 

@@ -29,7 +29,7 @@
 #include "node/replica/membership.h"
 #include "node/replica/stream_waits.h"
 #include "partition/auth/session_owner.h"
-#include "partition/log_time.h"
+#include "partition/commands/log_time.h"
 #include "partition/state_machine.h"
 #include "raft/group.h"
 

@@ -6,8 +6,8 @@
 #include "node/replica/backups.h"
 #include "node/replica/refusal.h"
 #include "node/replica/replica.h"
-#include "partition/known_fields.h"
-#include "partition/session.h"
+#include "partition/commands/known_fields.h"
+#include "partition/sessions/session.h"
 
 namespace fastpath::node {
 namespace {

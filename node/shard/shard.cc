@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "node/environment/apply_policy.h"
-#include "partition/catalog.h"
-#include "partition/map.h"
+#include "partition/catalog/catalog.h"
+#include "partition/protocol/map.h"
 #include "storage/keys.h"
 
 namespace fastpath::node {

@@ -6,8 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/replica/refusal.h"
-#include "partition/known_fields.h"
-#include "partition/limits.h"
+#include "partition/commands/known_fields.h"
+#include "partition/commands/limits.h"
 #include "partition/model/capacity.h"
 #include "partition/model/key.h"
 

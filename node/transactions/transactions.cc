@@ -5,7 +5,7 @@
 
 #include "node/replica/refusal.h"
 #include "node/transactions/transact_job.h"
-#include "partition/limits.h"
+#include "partition/commands/limits.h"
 
 namespace fastpath::node {
 namespace {

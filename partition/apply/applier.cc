@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "partition/apply/chunk_builder.h"
 #include "partition/apply/evaluator.h"
-#include "partition/require.h"
+#include "partition/rows/require.h"
 #include "raft/codec.h"
 
 namespace fastpath::partition {

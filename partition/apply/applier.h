@@ -13,8 +13,8 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "partition/apply/chunk.h"
-#include "partition/digests.h"
-#include "partition/group_state.h"
+#include "partition/state/digests.h"
+#include "partition/state/group_state.h"
 #include "partition/state_machine.h"
 
 namespace fastpath::partition {

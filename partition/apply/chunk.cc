@@ -2,8 +2,8 @@
 
 #include "partition/apply/index_changes.h"
 #include "partition/changes/owed_row.h"
-#include "partition/fence.h"
 #include "partition/model/changes.h"
+#include "partition/rows/fence.h"
 
 namespace fastpath::partition {
 

@@ -19,8 +19,8 @@
 #include "google/protobuf/arena.h"
 #include "partition/apply/overlay.h"
 #include "partition/apply/plain_put.h"
-#include "partition/group_state.h"
 #include "partition/model/key.h"
+#include "partition/state/group_state.h"
 
 namespace fastpath::partition {
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "partition/admission.h"
+#include "partition/apply/backup_steps.h"
 #include "partition/apply/drop_fences.h"
 #include "partition/apply/fill_index.h"
 #include "partition/apply/once.h"
@@ -12,11 +12,11 @@
 #include "partition/apply/transact_steps.h"
 #include "partition/apply/write.h"
 #include "partition/apply/write_behind.h"
-#include "partition/backup/steps.h"
-#include "partition/command_version.h"
-#include "partition/known_fields.h"
+#include "partition/commands/command_version.h"
+#include "partition/commands/known_fields.h"
 #include "partition/model/seed.h"
-#include "partition/require.h"
+#include "partition/rows/require.h"
+#include "partition/state/admission.h"
 #include "raft/codec.h"
 
 namespace fastpath::partition {

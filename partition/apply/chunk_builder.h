@@ -7,7 +7,7 @@
 #include "absl/status/status.h"
 #include "absl/types/span.h"
 #include "partition/apply/chunk.h"
-#include "partition/group_state.h"
+#include "partition/state/group_state.h"
 #include "raft/types.h"
 
 namespace fastpath::partition {

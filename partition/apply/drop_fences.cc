@@ -1,6 +1,6 @@
 #include "partition/apply/drop_fences.h"
 
-#include "partition/fence.h"
+#include "partition/rows/fence.h"
 #include "storage/keys.h"
 
 namespace fastpath::partition {

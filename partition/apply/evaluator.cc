@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "partition/apply/backup_steps.h"
 #include "partition/apply/drop_fences.h"
 #include "partition/apply/fill_index.h"
 #include "partition/apply/once.h"
@@ -13,10 +14,9 @@
 #include "partition/apply/transact_tokens.h"
 #include "partition/apply/write_behind.h"
 #include "partition/apply/write_step.h"
-#include "partition/backup/steps.h"
-#include "partition/command_version.h"
-#include "partition/limits.h"
-#include "partition/require.h"
+#include "partition/commands/command_version.h"
+#include "partition/commands/limits.h"
+#include "partition/rows/require.h"
 
 namespace fastpath::partition {
 

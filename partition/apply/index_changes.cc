@@ -4,11 +4,11 @@
 #include <string>
 #include <utility>
 
-#include "partition/index_row.h"
 #include "partition/model/capacity.h"
 #include "partition/model/codec.h"
 #include "partition/model/index.h"
 #include "partition/model/key.h"
+#include "partition/rows/index_row.h"
 
 namespace fastpath::partition {
 namespace {

@@ -3,9 +3,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "partition/command_version.h"
-#include "partition/limits.h"
-#include "partition/require.h"
+#include "partition/commands/command_version.h"
+#include "partition/commands/limits.h"
+#include "partition/rows/require.h"
 
 namespace fastpath::partition {
 

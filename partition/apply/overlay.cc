@@ -1,7 +1,7 @@
 #include "partition/apply/overlay.h"
 
 #include "partition/model/codec.h"
-#include "partition/require.h"
+#include "partition/rows/require.h"
 
 namespace fastpath::partition {
 

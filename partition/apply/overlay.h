@@ -15,9 +15,9 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "partition/model/value.h"
-#include "partition/require.h"
-#include "partition/ttl.h"
-#include "partition/value_header.h"
+#include "partition/rows/require.h"
+#include "partition/rows/ttl.h"
+#include "partition/rows/value_header.h"
 #include "storage/engine.h"
 
 namespace fastpath::partition {

@@ -2,7 +2,7 @@
 
 #include <cstring>
 
-#include "partition/command_version.h"
+#include "partition/commands/command_version.h"
 #include "raft/codec.h"
 
 namespace fastpath::partition {

@@ -7,8 +7,8 @@
 #include <optional>
 #include <string_view>
 
-#include "partition/session.h"
-#include "partition/value_header.h"
+#include "partition/rows/value_header.h"
+#include "partition/sessions/session.h"
 #include "storage/keys.h"
 
 namespace fastpath::partition {

@@ -8,12 +8,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "partition/apply/write.h"
-#include "partition/fence.h"
-#include "partition/limits.h"
+#include "partition/commands/limits.h"
 #include "partition/model/attributes.h"
 #include "partition/model/codec.h"
 #include "partition/model/project.h"
-#include "partition/ttl.h"
+#include "partition/rows/fence.h"
+#include "partition/rows/ttl.h"
 
 namespace fastpath::partition {
 

@@ -4,7 +4,7 @@
 
 #include "partition/apply/stream.h"
 #include "partition/model/changes.h"
-#include "partition/ttl.h"
+#include "partition/rows/ttl.h"
 #include "storage/keys.h"
 
 namespace fastpath::partition {

@@ -6,7 +6,7 @@
 #pragma once
 
 #include "partition/apply/chunk.h"
-#include "partition/group_state.h"
+#include "partition/state/group_state.h"
 
 namespace fastpath::partition {
 

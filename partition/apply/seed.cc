@@ -7,13 +7,13 @@
 
 #include "partition/apply/write.h"
 #include "partition/changes/owed_row.h"
-#include "partition/limits.h"
+#include "partition/commands/limits.h"
 #include "partition/model/attributes.h"
 #include "partition/model/codec.h"
 #include "partition/model/encoded.h"
 #include "partition/model/project.h"
 #include "partition/model/seed.h"
-#include "partition/ttl.h"
+#include "partition/rows/ttl.h"
 
 namespace fastpath::partition {
 namespace {

@@ -7,7 +7,7 @@
 #include "partition/api.pb.h"
 #include "partition/apply/overlay.h"
 #include "partition/command.pb.h"
-#include "partition/value_header.h"
+#include "partition/rows/value_header.h"
 
 namespace fastpath::partition {
 

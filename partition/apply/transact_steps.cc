@@ -7,7 +7,7 @@
 #include "partition/apply/once.h"
 #include "partition/apply/transact_tokens.h"
 #include "partition/apply/transact_trial.h"
-#include "partition/limits.h"
+#include "partition/commands/limits.h"
 #include "partition/txn/reasons.h"
 
 namespace fastpath::partition {

@@ -6,7 +6,7 @@
 
 #include "absl/status/status.h"
 #include "partition/apply/chunk.h"
-#include "partition/group_state.h"
+#include "partition/state/group_state.h"
 
 namespace fastpath::partition {
 

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "partition/apply/once.h"
-#include "partition/command_version.h"
-#include "partition/limits.h"
+#include "partition/commands/command_version.h"
+#include "partition/commands/limits.h"
 #include "partition/model/key.h"
 
 namespace fastpath::partition {

@@ -3,15 +3,15 @@
 #include <algorithm>
 #include <utility>
 
-#include "partition/admission.h"
 #include "partition/apply/stream.h"
 #include "partition/apply/write.h"
 #include "partition/apply/write_behind.h"
 #include "partition/changes/owed_row.h"
-#include "partition/fence.h"
-#include "partition/limits.h"
+#include "partition/commands/limits.h"
 #include "partition/model/capacity.h"
-#include "partition/require.h"
+#include "partition/rows/fence.h"
+#include "partition/rows/require.h"
+#include "partition/state/admission.h"
 #include "partition/txn/reasons.h"
 
 namespace fastpath::partition {

@@ -8,7 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "partition/apply/chunk.h"
-#include "partition/group_state.h"
+#include "partition/state/group_state.h"
 
 namespace fastpath::partition {
 

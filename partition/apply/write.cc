@@ -7,16 +7,16 @@
 #include "absl/strings/str_cat.h"
 #include "partition/apply/index_changes.h"
 #include "partition/apply/project.h"
-#include "partition/command_version.h"
+#include "partition/commands/command_version.h"
+#include "partition/commands/limits.h"
 #include "partition/expression/evaluate.h"
-#include "partition/limits.h"
 #include "partition/model/capacity.h"
 #include "partition/model/changes.h"
 #include "partition/model/codec.h"
 #include "partition/model/index.h"
 #include "partition/model/project.h"
-#include "partition/require.h"
-#include "partition/ttl.h"
+#include "partition/rows/require.h"
+#include "partition/rows/ttl.h"
 
 namespace fastpath::partition {
 

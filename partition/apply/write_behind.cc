@@ -3,9 +3,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "partition/admission.h"
 #include "partition/changes/owed_row.h"
-#include "partition/limits.h"
+#include "partition/commands/limits.h"
+#include "partition/state/admission.h"
 
 namespace fastpath::partition {
 namespace {

@@ -8,7 +8,7 @@
 #include "partition/apply/stream.h"
 #include "partition/apply/write.h"
 #include "partition/apply/write_behind.h"
-#include "partition/limits.h"
+#include "partition/commands/limits.h"
 #include "partition/model/changes.h"
 #include "partition/model/seed.h"
 

@@ -17,7 +17,7 @@
 
 #include "absl/status/statusor.h"
 #include "partition/api.pb.h"
-#include "partition/value_header.h"
+#include "partition/rows/value_header.h"
 #include "storage/keys.h"
 
 namespace fastpath::partition {

@@ -8,8 +8,8 @@
 #include "absl/strings/str_join.h"
 #include "partition/expression/lexer.h"
 #include "partition/expression/rules.h"
-#include "partition/frame.h"
 #include "partition/model/codec.h"
+#include "partition/protocol/frame.h"
 
 namespace fastpath::expression {
 namespace {

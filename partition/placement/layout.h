@@ -24,7 +24,7 @@ struct Node {
   std::string zone;      // Empty: it shares a zone with no other node.
   bool live = true;      // It reported lately.
   bool away = false;     // It has been silent for so long that moves to it are given up.
-  bool gone = false;     // It is silent, and has a successor (partition/successors.h).
+  bool gone = false;     // It is silent, and has a successor (partition/protocol/successors.h).
   bool unfit = false;    // Its disk is full, or its program is too old.
   bool resting = false;  // It has just started or is stopping, so it cannot take over leaders.
   bool slow = false;     // Its disk has stalled lately, or its clock is off.

@@ -6,8 +6,8 @@
 #include <set>
 #include <utility>
 
-#include "partition/map.h"
 #include "partition/placement/planner.h"
+#include "partition/protocol/map.h"
 
 namespace fastpath::placement {
 namespace {

@@ -4,14 +4,14 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "partition/admission.h"
 #include "partition/auth/session_owner.h"
 #include "partition/changes/owed_row.h"
 #include "partition/changes/stream_row.h"
-#include "partition/command_version.h"
+#include "partition/commands/command_version.h"
 #include "partition/model/changes.h"
 #include "partition/model/history.h"
 #include "partition/model/key_range.h"
+#include "partition/state/admission.h"
 
 namespace fastpath::partition {
 namespace {

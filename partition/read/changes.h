@@ -3,7 +3,7 @@
 // Threads: the executor of the group. The state is used only during the call.
 #pragma once
 
-#include "partition/group_state.h"
+#include "partition/state/group_state.h"
 #include "partition/state_machine.h"
 
 namespace fastpath::partition {

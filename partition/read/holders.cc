@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "partition/admission.h"
 #include "partition/read/range_plan.h"
+#include "partition/state/admission.h"
 
 namespace fastpath::partition {
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "partition/group_state.h"
+#include "partition/state/group_state.h"
 #include "partition/state_machine.h"
 
 namespace fastpath::partition {

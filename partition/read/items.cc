@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "partition/admission.h"
 #include "partition/expression/evaluate.h"
 #include "partition/expression/prepared.h"
 #include "partition/model/capacity.h"
 #include "partition/model/codec.h"
-#include "partition/ttl.h"
+#include "partition/rows/ttl.h"
+#include "partition/state/admission.h"
 
 namespace fastpath::partition {
 

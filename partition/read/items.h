@@ -9,7 +9,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
-#include "partition/group_state.h"
+#include "partition/state/group_state.h"
 #include "partition/state_machine.h"
 
 namespace fastpath::partition {

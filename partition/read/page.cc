@@ -6,10 +6,10 @@
 #include <utility>
 
 #include "partition/expression/prepared.h"
-#include "partition/index_row.h"
 #include "partition/model/capacity.h"
 #include "partition/model/codec.h"
-#include "partition/ttl.h"
+#include "partition/rows/index_row.h"
+#include "partition/rows/ttl.h"
 
 namespace fastpath::partition {
 namespace {

@@ -16,8 +16,8 @@
 #include "absl/status/statusor.h"
 #include "partition/api.pb.h"
 #include "partition/model/page_parts.h"
-#include "partition/ttl.h"
-#include "partition/value_header.h"
+#include "partition/rows/ttl.h"
+#include "partition/rows/value_header.h"
 #include "storage/engine.h"
 
 namespace fastpath::partition {

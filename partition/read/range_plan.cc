@@ -5,13 +5,13 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "partition/admission.h"
+#include "partition/commands/known_fields.h"
 #include "partition/expression/evaluate.h"
-#include "partition/index_row.h"
-#include "partition/known_fields.h"
 #include "partition/model/index.h"
 #include "partition/model/key.h"
 #include "partition/model/key_range.h"
+#include "partition/rows/index_row.h"
+#include "partition/state/admission.h"
 
 namespace fastpath::partition {
 namespace {

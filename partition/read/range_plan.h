@@ -6,8 +6,8 @@
 #include <cstdint>
 #include <optional>
 
-#include "partition/catalog.h"
-#include "partition/limits.h"
+#include "partition/catalog/catalog.h"
+#include "partition/commands/limits.h"
 #include "partition/read/page.h"
 
 namespace fastpath::partition {

@@ -4,11 +4,11 @@
 #include <memory>
 #include <utility>
 
-#include "partition/admission.h"
 #include "partition/model/capacity.h"
 #include "partition/model/index.h"
 #include "partition/model/key_range.h"
 #include "partition/read/range_plan.h"
+#include "partition/state/admission.h"
 
 namespace fastpath::partition {
 

@@ -4,12 +4,12 @@
 #include <utility>
 
 #include "absl/numeric/int128.h"
-#include "partition/admission.h"
 #include "partition/model/codec.h"
 #include "partition/model/index.h"
 #include "partition/model/key_range.h"
 #include "partition/read/items.h"
-#include "partition/ttl.h"
+#include "partition/rows/ttl.h"
+#include "partition/state/admission.h"
 
 namespace fastpath::partition {
 

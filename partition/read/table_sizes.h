@@ -13,9 +13,9 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
-#include "partition/group_state.h"
+#include "partition/rows/ttl.h"
+#include "partition/state/group_state.h"
 #include "partition/state_machine.h"
-#include "partition/ttl.h"
 
 namespace fastpath::partition {
 

@@ -4,10 +4,10 @@
 #include <utility>
 #include <vector>
 
-#include "partition/admission.h"
-#include "partition/index_row.h"
 #include "partition/model/key_range.h"
 #include "partition/read/range_plan.h"
+#include "partition/rows/index_row.h"
+#include "partition/state/admission.h"
 
 namespace fastpath::partition {
 namespace {

@@ -5,7 +5,7 @@
 // Threads: the executor of the group. Ownership: the engine outlives a read; the catalog need not.
 #pragma once
 
-#include "partition/catalog.h"
+#include "partition/catalog/catalog.h"
 #include "partition/state_machine.h"
 
 namespace fastpath::partition {

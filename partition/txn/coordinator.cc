@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "partition/limits.h"
+#include "partition/commands/limits.h"
 #include "partition/model/capacity.h"
 #include "partition/txn/reasons.h"
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "partition/require.h"
+#include "partition/rows/require.h"
 #include "raft/codec.h"
 
 namespace fastpath::partition {

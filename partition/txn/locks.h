@@ -21,7 +21,7 @@
 #include "absl/container/btree_set.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "partition/value_header.h"
+#include "partition/rows/value_header.h"
 #include "storage/engine.h"
 #include "storage/keys.h"
 

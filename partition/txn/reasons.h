@@ -4,7 +4,7 @@
 
 #include "google/protobuf/repeated_field.h"
 #include "partition/api.pb.h"
-#include "partition/limits.h"
+#include "partition/commands/limits.h"
 
 namespace fastpath::partition {
 

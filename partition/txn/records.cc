@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "partition/require.h"
+#include "partition/rows/require.h"
 #include "partition/txn/locks.h"
 #include "partition/txn/tokens.h"
 #include "raft/codec.h"

@@ -29,7 +29,7 @@
 #include "absl/container/btree_set.h"
 #include "absl/status/status.h"
 #include "partition/command.pb.h"
-#include "partition/value_header.h"
+#include "partition/rows/value_header.h"
 #include "storage/engine.h"
 #include "storage/keys.h"
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "partition/model/key.h"
-#include "partition/require.h"
+#include "partition/rows/require.h"
 #include "partition/txn/locks.h"
 #include "raft/codec.h"
 

@@ -25,9 +25,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "partition/asked_rows.h"
+#include "partition/rows/asked_rows.h"
+#include "partition/rows/value_header.h"
 #include "partition/txn/records.h"
-#include "partition/value_header.h"
 #include "storage/engine.h"
 #include "storage/keys.h"
 

@@ -11,8 +11,8 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "google/protobuf/text_format.h"
-#include "partition/command_version.h"
-#include "partition/meta_access.h"
+#include "partition/commands/command_version.h"
+#include "partition/meta/meta_access.h"
 #include "storage/keys.h"
 
 namespace fastpath::auth {

@@ -9,9 +9,9 @@
 #include <cstdlib>
 
 #include "partition/expression/evaluate.h"
-#include "partition/frame.h"
 #include "partition/model/codec.h"
 #include "partition/model/key.h"
+#include "partition/protocol/frame.h"
 
 namespace fastpath::client {
 

@@ -10,8 +10,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/client.h"
-#include "partition/frame.h"
 #include "partition/model/codec.h"
+#include "partition/protocol/frame.h"
 #include "tests/fault/cluster.h"
 #include "tests/fault/memory_group.h"
 #include "tests/fault/raw_client.h"

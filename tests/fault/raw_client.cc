@@ -6,7 +6,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "partition/frame.h"
+#include "partition/protocol/frame.h"
 
 namespace fastpath::fault {
 

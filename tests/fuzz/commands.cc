@@ -6,10 +6,10 @@
 #include <algorithm>
 
 #include "google/protobuf/stubs/logging.h"
-#include "partition/backup/pinned.h"
-#include "partition/known_fields.h"
+#include "partition/commands/known_fields.h"
 #include "partition/model/project.h"
 #include "partition/read/page.h"
+#include "partition/read/pinned.h"
 #include "partition/txn/locks.h"
 #include "tests/fuzz/commands.pb.h"
 #include "tests/fuzz/fuzz.h"

@@ -2,14 +2,14 @@
 // stream is cut into pieces, it is the same frames.
 //
 //   input := u8(bit 0 peers, bit 1 with preface, bits 2..7 piece length) stream
-#include "partition/frame.h"
+#include "partition/protocol/frame.h"
 
 #include <optional>
 #include <vector>
 
 #include "google/protobuf/stubs/logging.h"
 #include "partition/api.pb.h"
-#include "partition/known_fields.h"
+#include "partition/commands/known_fields.h"
 #include "tests/fuzz/fuzz.h"
 
 namespace fastpath::fuzz {

@@ -5,8 +5,8 @@
 #include "storage/keys.h"
 
 #include "partition/model/key.h"
-#include "partition/session.h"
-#include "partition/value_header.h"
+#include "partition/rows/value_header.h"
+#include "partition/sessions/session.h"
 #include "tests/fuzz/fuzz.h"
 
 namespace fastpath::fuzz {

@@ -7,8 +7,8 @@
 
 #include "google/protobuf/text_format.h"
 #include "node/peers/peer_link.h"
-#include "partition/frame.h"
-#include "partition/session.h"
+#include "partition/protocol/frame.h"
+#include "partition/sessions/session.h"
 #include "raft/codec.h"
 #include "storage/log_format.h"
 #include "storage/snapshot.h"

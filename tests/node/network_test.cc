@@ -10,7 +10,7 @@
 #include <sstream>
 
 #include "node/config/host_port.h"
-#include "partition/frame.h"
+#include "partition/protocol/frame.h"
 #include "tests/node/loopback.h"
 
 namespace fastpath::node {

@@ -5,7 +5,7 @@
 #include <spdlog/spdlog.h>
 
 #include "node/io/network.h"
-#include "partition/frame.h"
+#include "partition/protocol/frame.h"
 #include "tests/node/loopback.h"
 
 namespace fastpath::node {

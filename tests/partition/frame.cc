@@ -1,4 +1,4 @@
-#include "partition/frame.h"
+#include "partition/protocol/frame.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "partition/log_time.h"
+#include "partition/commands/log_time.h"
 
 #include <gtest/gtest.h>
 

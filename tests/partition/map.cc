@@ -1,4 +1,4 @@
-#include "partition/map.h"
+#include "partition/protocol/map.h"
 
 #include <gtest/gtest.h>
 

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "partition/fence.h"
+#include "partition/rows/fence.h"
 #include "tests/partition/transact_fixture.h"
 
 namespace fastpath::partition::testing {

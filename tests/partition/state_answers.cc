@@ -1,6 +1,6 @@
 // The answers of SDKs' writes (partition/DESIGN.md "Answers of SDKs' writes"): a write counts once
 // for at least a generation, and no amount of such writes stops other users of the group.
-#include "partition/answers.h"
+#include "partition/sessions/answers.h"
 #include "tests/partition/transact_fixture.h"
 
 namespace fastpath::partition::testing {

@@ -2,8 +2,8 @@
 // state_index_model.cc checks their contents.
 #include <gmock/gmock.h>
 
-#include "partition/index_row.h"
 #include "partition/model/index.h"
+#include "partition/rows/index_row.h"
 #include "tests/partition/index_fixture.h"
 
 namespace fastpath::partition::testing {

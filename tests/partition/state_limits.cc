@@ -4,7 +4,7 @@
 // Reference. Codes and messages are Fastpath's own.
 #include <cstring>
 
-#include "partition/session.h"
+#include "partition/sessions/session.h"
 #include "tests/partition/state_fixture.h"
 #include "tests/support/passing_engine.h"
 

@@ -1,6 +1,6 @@
 // The meta group: tables, nodes, replica ids and the map.
-#include "partition/command_version.h"
-#include "partition/meta.h"
+#include "partition/commands/command_version.h"
+#include "partition/meta/meta.h"
 #include "partition/model/cluster_limit.h"
 #include "tests/partition/state_fixture.h"
 

@@ -1,5 +1,5 @@
 // Every write counts once (cases 33 and 34 of tests/DESIGN.md), in bounded memory.
-#include "partition/session.h"
+#include "partition/sessions/session.h"
 #include "tests/partition/state_fixture.h"
 
 namespace fastpath::partition::testing {

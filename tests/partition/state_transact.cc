@@ -1,6 +1,6 @@
 // A transaction is atomic, even if its steps are repeated, late or reordered (cases 21 to 25 of
 // tests/DESIGN.md; partition/DESIGN.md "Transactions").
-#include "partition/limits.h"
+#include "partition/commands/limits.h"
 #include "tests/partition/transact_fixture.h"
 
 namespace fastpath::partition::testing {

@@ -1,5 +1,5 @@
 // Admission of transactions, and a group's limits on them (partition/DESIGN.md "Limits").
-#include "partition/limits.h"
+#include "partition/commands/limits.h"
 #include "partition/txn/records.h"
 #include "tests/partition/transact_fixture.h"
 #include "tests/support/passing_engine.h"

@@ -1,5 +1,5 @@
 // Expired means gone, by log time alone (cases 29 and 31 of tests/DESIGN.md).
-#include "partition/ttl.h"
+#include "partition/rows/ttl.h"
 #include "tests/partition/state_fixture.h"
 
 namespace fastpath::partition::testing {

@@ -1,7 +1,7 @@
 // The TTL attribute of a table with items changes. The new attribute counts from its log entry on,
 // however late the rows are rewritten. Items that had expired by then stay gone (cases 29 and 31 of
 // tests/DESIGN.md; partition/DESIGN.md "Expiry").
-#include "partition/ttl.h"
+#include "partition/rows/ttl.h"
 #include "tests/partition/state_fixture.h"
 
 namespace fastpath::partition::testing {

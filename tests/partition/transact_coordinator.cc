@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <set>
 
-#include "partition/limits.h"
+#include "partition/commands/limits.h"
 #include "partition/txn/coordinator.h"
 
 namespace fastpath::partition {

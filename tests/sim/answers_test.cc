@@ -1,7 +1,7 @@
 // SDKs repeat their calls through any gateway while nodes die, are cut off and are upgraded
 // (partition/DESIGN.md "Answers of SDKs' writes"). Each call counts once, and all its tries that
 // succeed get the same answer.
-#include "partition/answers.h"
+#include "partition/sessions/answers.h"
 
 #include <gtest/gtest.h>
 
@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "partition/command_version.h"
+#include "partition/commands/command_version.h"
 #include "tests/sim/bank.h"
 #include "tests/sim/requests.h"
 

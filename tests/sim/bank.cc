@@ -2,10 +2,10 @@
 
 #include <utility>
 
-#include "partition/map.h"
 #include "partition/model/codec.h"
 #include "partition/model/key.h"
 #include "partition/model/value.h"
+#include "partition/protocol/map.h"
 #include "tests/sim/requests.h"
 
 namespace fastpath::sim {

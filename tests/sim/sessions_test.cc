@@ -11,7 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "google/protobuf/text_format.h"
 #include "partition/auth/session_owner.h"
-#include "partition/command_version.h"
+#include "partition/commands/command_version.h"
 #include "tests/sim/bank.h"
 #include "tests/sim/requests.h"
 

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "partition/value_header.h"
+#include "partition/rows/value_header.h"
 #include "raft/check.h"
 
 namespace fastpath::sim {

@@ -13,9 +13,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "partition/command_version.h"
-#include "partition/map.h"
+#include "partition/commands/command_version.h"
 #include "partition/model/key.h"
+#include "partition/protocol/map.h"
 #include "tests/sim/bank.h"
 #include "tests/sim/requests.h"
 

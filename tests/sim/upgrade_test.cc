@@ -14,7 +14,7 @@
 #include "google/protobuf/unknown_field_set.h"
 #include "node/peers/peer.pb.h"
 #include "node/peers/peer_link.h"
-#include "partition/command_version.h"
+#include "partition/commands/command_version.h"
 #include "tests/sim/bank.h"
 #include "tests/sim/indexed_table.h"
 #include "tests/sim/requests.h"

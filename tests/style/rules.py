@@ -7,9 +7,8 @@ FAILURE_CASES = 40  # tests/DESIGN.md lists them.
 TOP_FOLDERS = {"raft", "storage", "partition", "node", "client", "cluster", "tests", "bench"}
 TOP_FILES = {"CMakeLists.txt", "CMakePresets.json", "README.md"}
 
-# The parts of partition/ that the client uses as well. Single files of that kind are named in
-# partition/CMakeLists.txt, which style.py reads.
-PURE_FOLDERS = ("partition/model/", "partition/expression/", "partition/auth/")
+# The parts of partition/ that the client uses as well.
+PURE_FOLDERS = ("partition/model/", "partition/expression/", "partition/auth/", "partition/protocol/")
 
 # Normal builds leave these out, because their libraries may be missing. The CMakeLists.txt of such a
 # folder must at least name each source.

@@ -10,7 +10,7 @@
 #include "client/cli/cluster/parts.h"
 #include "client/cli/cluster/risks.h"
 #include "client/cli/cluster/view.h"
-#include "partition/successors.h"
+#include "partition/protocol/successors.h"
 
 namespace fastpath::client::cli {
 namespace {

@@ -13,7 +13,7 @@
 #include "client/cli/cluster/parts.h"
 #include "client/cli/cluster/view.h"
 #include "client/cli/progress.h"
-#include "partition/successors.h"
+#include "partition/protocol/successors.h"
 
 namespace fastpath::client::cli {
 namespace {

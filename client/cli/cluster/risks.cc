@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/cli/cluster/parts.h"
-#include "partition/successors.h"
+#include "partition/protocol/successors.h"
 
 namespace fastpath::client::cli {
 namespace {

@@ -7,8 +7,8 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
-#include "partition/broken_links.h"
-#include "partition/successors.h"
+#include "partition/protocol/broken_links.h"
+#include "partition/protocol/successors.h"
 
 namespace fastpath::client::cli {
 

@@ -55,7 +55,7 @@ class AsioExecutor : public Executor {
 
 class TlsContext;
 
-// TCP to "host:port", with the client preface and frames of partition/frame.h.
+// TCP to "host:port", with the client preface and frames of partition/protocol/frame.h.
 class TcpDialer : public Dialer {
  public:
   // With `tls` every connection uses TLS.

@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/internal/io/ports.h"
 #include "client/internal/io/socket.h"
-#include "partition/frame.h"
+#include "partition/protocol/frame.h"
 
 namespace fastpath::client::internal {
 namespace {

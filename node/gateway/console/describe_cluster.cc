@@ -6,10 +6,10 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "partition/broken_links.h"
 #include "partition/model/codec.h"
 #include "partition/model/json.h"
-#include "partition/successors.h"
+#include "partition/protocol/broken_links.h"
+#include "partition/protocol/successors.h"
 
 namespace fastpath::node::gateway::console {
 namespace {

@@ -7,8 +7,8 @@
 #include "node/gateway/partiql/statements.h"
 #include "node/gateway/results.h"
 #include "node/gateway/transactions.h"
-#include "partition/frame.h"
-#include "partition/limits.h"
+#include "partition/commands/limits.h"
+#include "partition/protocol/frame.h"
 
 namespace fastpath::node::gateway::partiql {
 namespace {

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "partition/broken_links.h"
+#include "partition/protocol/broken_links.h"
 #include "tests/sim/balance/fleet.h"
 
 namespace fastpath::sim {

@@ -10,7 +10,7 @@
 #include <set>
 
 #include "partition/placement/weights.h"
-#include "partition/successors.h"
+#include "partition/protocol/successors.h"
 
 namespace fastpath::placement {
 namespace {

@@ -1,0 +1,64 @@
+// The indexes in a table's row. In a group an index is CREATING until it has the group's items, and
+// ACTIVE from then on.
+#include <algorithm>
+#include <utility>
+
+#include "partition/catalog/catalog.h"
+
+namespace fastpath::partition {
+namespace {
+
+const api::Index* IndexOfSpace(const api::Table* table, storage::SpaceId space) {
+  if (table == nullptr) return nullptr;
+  for (const api::Index& index : table->indexes()) {
+    if (index.space() == space) return &index;
+  }
+  return nullptr;
+}
+
+}  // namespace
+
+void Catalog::TakeIndexes(const api::Table* known, api::Table& now,
+                          storage::WriteBatch& batch) const {
+  for (api::Index& index : std::exchange(*now.mutable_indexes(), {})) {
+    if (index.state() == api::DELETING) continue;
+    const api::Index* kept = IndexOfSpace(known, index.space());
+    index.set_state(known == nullptr ? api::ACTIVE : api::CREATING);  // A new table has no items.
+    index.clear_throughput();
+    index.clear_fill_from();
+    *now.add_indexes() = kept != nullptr ? *kept : index;
+  }
+  if (known == nullptr) return;
+  for (const api::Index& index : known->indexes()) {
+    if (IndexOfSpace(&now, index.space()) == nullptr) batch.DeleteRange(DataRange(index.space()));
+  }
+}
+
+const api::Index* Catalog::IndexToFill(const command::FillIndex& fill) const {
+  const api::Index* index = IndexOfSpace(FindSpace(fill.space()), fill.index_space());
+  return index != nullptr && index->state() == api::CREATING ? index : nullptr;
+}
+
+Catalog::TableChange Catalog::IndexFilled(const command::FillIndex& fill,
+                                          storage::WriteBatch& batch) const {
+  api::Table now = *FindSpace(fill.space());
+  for (api::Index& index : *now.mutable_indexes()) {
+    if (index.space() != fill.index_space()) continue;
+    if (fill.through()) {
+      index.set_state(api::ACTIVE);
+      index.clear_fill_from();
+    } else if (fill.fill_from() > index.fill_from()) {
+      index.set_fill_from(fill.fill_from());
+    }
+  }
+  return Put(std::move(now), batch);
+}
+
+const api::Index* FirstUnfilledIndex(const api::Table& table) {
+  for (const api::Index& index : table.indexes()) {
+    if (index.state() == api::CREATING) return &index;
+  }
+  return nullptr;
+}
+
+}  // namespace fastpath::partition

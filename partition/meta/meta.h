@@ -1,0 +1,185 @@
+// The meta group's state: nodes, replica ids, tables and the map. Its rows are
+// group-local rows of kind meta; their suffix and value:
+//
+//   counters  := 0x01             u8(format = 1) varint(next_node)
+//                                 varint(next_replica) varint(next_space)
+//                                 varint(map_version) cluster_id
+//   node      := 0x02 id:u32be    u8(format = 1) api.Node
+//   group     := 0x03 id:u32be    u8(format = 1) api.GroupDescriptor
+//   table     := 0x04 space:u32be u8(format = 1) api.Table
+//   tags      := 0x06 space:u32be u8(format = 1) api.TagList
+//   issued    := 0x05 group:u32be node:u32be
+//                                 u8(format = 1) varint(replica) varint(epoch)
+//   settings  := 0x07 node:u32be  u8(format = 1) api.NodeSettings
+//   move      := 0x08 group:u32be u8(format = 1) api.Move
+//   paused    := 0x09             u8(format = 1)
+//   held      := 0x0A             u8(format = 1)
+//   0x0B to 0x0D: meta_access.h
+//
+// Never-change. Ids come from counters and are never reused. A repeated request for the same group
+// and node gets the same replica id while the group's epoch in the map is unchanged. The group's
+// next descriptor drops the `issued` row.
+//
+// Value type: commands work on a copy that takes effect once its rows are in
+// the engine. Thread-safe as values are.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "partition/api.pb.h"
+#include "partition/command.pb.h"
+#include "partition/meta/meta_access.h"
+#include "partition/placement/rows.h"
+#include "partition/rows/value_header.h"
+#include "storage/engine.h"
+#include "storage/keys.h"
+
+namespace fastpath::partition {
+
+inline constexpr int kTablesLimit = 1000;
+inline constexpr int kNodesLimit = 1000;
+// The definitions of all indexes, some 15,000 usual ones. Every client gets them in one frame, with
+// the map. Part of command version 8.
+inline constexpr size_t kIndexDefinitionsLimitBytes = 1u << 20;
+
+// The definition without the fields that only servers set.
+api::Table DefinitionOf(const api::Table& asked);
+
+class Meta {
+ public:
+  Meta() = default;
+  // The first map, which also says where the counters start.
+  explicit Meta(const api::Map& map);
+
+  // Nodes and groups by id, tables by space. The version is the index of the
+  // last command that changed it.
+  const api::Map& map() const { return map_; }
+
+  // Empty if the table has no tags.
+  const api::TagList& tags(storage::SpaceId space) const;
+  const PlacementRows& placement() const { return placement_; }
+  const MetaAccess& access() const { return access_; }
+  storage::SpaceId next_space() const { return next_space_; }  // All lower ones were issued.
+
+  static bool Understands(const command::Command& command);
+  // Executes the command at `index`; true if the map changed. Requires Understands(command).
+  bool Apply(const command::Command& command, raft::Index index, storage::WriteBatch& batch,
+             command::Outcome& outcome);
+  // Stores the meta group's own descriptor after the entry at `index`.
+  void Reconfigured(const api::GroupDescriptor& own, raft::Index index, storage::WriteBatch& batch);
+
+  // Restores one row while the group loads. DataLoss: the row is malformed.
+  absl::Status Restore(std::string_view suffix, std::string_view value);
+  void PutAll(storage::WriteBatch& batch) const;
+  // Turns the rows of this state into those of a new cluster with `map`, after a lost majority.
+  // Rows that do not describe nodes or groups stay. No space up to `used` is issued again.
+  void PutAsNewCluster(const api::Map& map, storage::SpaceId used,
+                       storage::WriteBatch& batch) const;
+
+ private:
+  struct Issued {
+    raft::ReplicaId replica = 0;
+    uint64_t epoch = 0;
+  };
+  using IssuedFor = std::pair<raft::GroupId, raft::NodeId>;
+
+  // Each is true if the map changed.
+  bool CreateTable(const api::Table& asked, Stamp stamp, storage::WriteBatch& batch,
+                   command::Outcome& outcome);
+  bool UpdateTable(const api::UpdateTableRequest& change, Stamp stamp, storage::WriteBatch& batch,
+                   command::Outcome& outcome);
+  bool ChangeTtl(const std::string& attribute, api::Table& table, storage::WriteBatch& batch,
+                 command::Outcome& outcome);
+  bool ChangeProjection(const api::UpdateTableRequest::Projection& projection, api::Table& table,
+                        storage::WriteBatch& batch, command::Outcome& outcome);
+  // Starts a new revision, which every group must learn.
+  void Revise(api::Table now, api::Table& table, storage::WriteBatch& batch);
+  bool ChangeThroughput(const api::Throughput& throughput, Stamp stamp, api::Table& table,
+                        storage::WriteBatch& batch, command::Outcome& outcome);
+  void ChangeTags(const api::UpdateTableRequest& change, const api::Table& table,
+                  storage::WriteBatch& batch, command::Outcome& outcome);
+  // `version`: the command version.
+  bool DeleteTable(const std::string& name, uint32_t version, storage::WriteBatch& batch,
+                   command::Outcome& outcome);
+  bool TableSettled(const command::TableSettled& settled, storage::WriteBatch& batch);
+  bool RegisterNode(const api::Node& node, storage::WriteBatch& batch, command::Outcome& outcome);
+  bool IssueReplica(const command::IssueReplica& ask, storage::WriteBatch& batch,
+                    command::Outcome& outcome);
+  bool SetDescriptor(const api::GroupDescriptor& descriptor, storage::WriteBatch& batch,
+                     command::Outcome& outcome);
+
+  // A provisioned table or index needs both units to be at least 1. Otherwise both must be 0.
+  static absl::Status ValidateThroughput(const api::Throughput& throughput);
+
+  // --- meta_indexes.cc
+  // Checks the table's indexes from `first` on, which are new, and issues their spaces.
+  absl::Status BeginIndexes(api::Table& table, int first, Stamp stamp);
+  bool ChangeIndexes(const api::UpdateTableRequest& change, Stamp stamp, api::Table& table,
+                     storage::WriteBatch& batch, command::Outcome& outcome);
+  // These change `now`, and return whether they did.
+  bool AddIndex(const api::Index& index, Stamp stamp, api::Table& now, command::Outcome& outcome);
+  static bool SetIndexThroughput(const api::Index& asked, Stamp stamp, api::Table& now,
+                                 command::Outcome& outcome);
+  // Every group has filled the table's new indexes, and dropped the removed ones.
+  static void SettleIndexes(api::Table& table);
+
+  // --- meta_writes.cc
+  // Sets the table's stream, write-behind or read-only.
+  bool ChangeWrites(const api::UpdateTableRequest& change, Stamp stamp, api::Table& table,
+                    storage::WriteBatch& batch, command::Outcome& outcome);
+  // Whether the change asks for the table's current state, as a retry does.
+  bool IsSoAlready(api::UpdateTableRequest change, Stamp stamp) const;
+  absl::Status HasSpacesFor(const api::Table& table) const;
+  // Issues the spaces that the table's stream and owed rows lack. Requires HasSpacesFor.
+  void IssueChangeSpaces(api::Table& table, Stamp stamp);
+  static std::string BusyMessage(const api::Table& table);
+
+  // --- placement/meta_place.cc
+  bool Place(const command::Place& place, Stamp stamp, storage::WriteBatch& batch,
+             command::Outcome& outcome);
+  absl::Status SetNodeStates(const api::ClusterRequest::SetState& change,
+                             storage::WriteBatch& batch);
+  absl::Status CheckRemovable(raft::NodeId node) const;
+  absl::Status SetZone(const api::NodeSettings& asked, storage::WriteBatch& batch);
+  absl::Status BeginMove(api::Move move, Stamp stamp, storage::WriteBatch& batch);
+
+  void SetSettings(const api::NodeSettings& settings, storage::WriteBatch& batch);
+  void DropNode(raft::NodeId node, storage::WriteBatch& batch);
+  void SetMove(const api::Move& move, storage::WriteBatch& batch);
+  void EndMove(const api::Move& move, storage::WriteBatch& batch);
+  void SetPaused(bool paused, storage::WriteBatch& batch);
+  void HoldTables(bool held, storage::WriteBatch& batch);
+  absl::Status RestoreSettings(std::string_view value);
+  absl::Status RestoreMove(std::string_view value);
+  void ForgetIssued(raft::GroupId group, storage::WriteBatch& batch);
+  api::Table* FindTable(const std::string& name);
+  api::GroupDescriptor* FindGroup(raft::GroupId group);
+  api::Node* FindNode(raft::NodeId id);
+  void PutCounters(storage::WriteBatch& batch) const;
+  void PutNode(const api::Node& node, storage::WriteBatch& batch) const;
+  void PutGroup(const api::GroupDescriptor& group, storage::WriteBatch& batch) const;
+  void PutTable(const api::Table& table, storage::WriteBatch& batch) const;
+  void PutIssued(const IssuedFor& who, const Issued& issued, storage::WriteBatch& batch) const;
+  void SetTags(storage::SpaceId space, api::TagList tags, storage::WriteBatch& batch);
+  void DropTable(storage::SpaceId space, storage::WriteBatch& batch);
+  absl::Status RestoreCounters(std::string_view value);
+  absl::Status RestoreTags(std::string_view suffix, std::string_view value);
+  absl::Status RestoreIssued(std::string_view suffix, std::string_view value);
+
+  api::Map map_;
+  raft::NodeId next_node_ = 1;
+  raft::ReplicaId next_replica_ = 1;
+  storage::SpaceId next_space_ = 1;
+  std::map<IssuedFor, Issued> issued_;
+  PlacementRows placement_;
+  MetaAccess access_;
+  // Not in the map, which every client gets. Shared, because every command copies Meta.
+  std::map<storage::SpaceId, std::shared_ptr<const api::TagList>> tags_;
+};
+
+}  // namespace fastpath::partition

@@ -1,0 +1,107 @@
+// The meta group's part of the settings that decide what a write leaves behind, and whether it is
+// taken: stream, write-behind, read-only and needs_project_right. Each change is a revision of the
+// table.
+#include <algorithm>
+#include <utility>
+
+#include "partition/commands/limits.h"
+#include "partition/meta/meta.h"
+#include "partition/model/changes.h"
+#include "partition/model/index.h"
+#include "partition/model/key.h"
+#include "partition/model/project.h"
+
+namespace fastpath::partition {
+namespace {
+
+absl::Status SetStream(const api::Stream& asked, api::Table& now) {
+  if (asked.closed()) {
+    if (now.has_stream()) now.mutable_stream()->set_closed(true);
+    return absl::OkStatus();
+  }
+  if (!model::HasOpenStream(now)) {
+    now.clear_stream();
+  } else if (asked.view() != now.stream().view()) {
+    return absl::InvalidArgumentError(
+        "Table already has an enabled stream with another view: close that one first");
+  }
+  now.mutable_stream()->set_view(asked.view());
+  now.mutable_stream()->set_keep_seconds(model::KeepSecondsOf(asked));
+  return absl::OkStatus();
+}
+
+// The space stays for good, and with it the rows that are still owed.
+void SetWriteBehind(const api::WriteBehind& asked, api::Table& now) {
+  if (!now.has_write_behind() && !asked.items() && !asked.unfed() && asked.attributes().empty())
+    return;
+  api::WriteBehind& settings = *now.mutable_write_behind();
+  *settings.mutable_attributes() = asked.attributes();
+  std::sort(settings.mutable_attributes()->begin(), settings.mutable_attributes()->end());
+  settings.set_items(asked.items());
+  settings.set_unfed(asked.unfed());
+  settings.set_limit_bytes(asked.limit_bytes() == 0 ? model::kOwedBytes : asked.limit_bytes());
+}
+
+}  // namespace
+
+absl::Status Meta::HasSpacesFor(const api::Table& table) const {
+  constexpr uint32_t kSpacesOfATable = model::kIndexesLimit + 4;
+  const bool needs = table.has_stream() || table.has_write_behind();
+  return needs && next_space_ >= UINT32_MAX - kSpacesOfATable
+             ? absl::InvalidArgumentError("the cluster has issued all the spaces that there are")
+             : absl::OkStatus();
+}
+
+void Meta::IssueChangeSpaces(api::Table& table, Stamp stamp) {
+  if (table.has_stream() && table.stream().space() == 0) {
+    table.mutable_stream()->set_space(next_space_++);
+    table.mutable_stream()->set_created(stamp);
+  }
+  if (table.has_write_behind() && table.write_behind().space() == 0) {
+    table.mutable_write_behind()->set_space(next_space_++);
+  }
+}
+
+bool Meta::IsSoAlready(api::UpdateTableRequest change, Stamp stamp) const {
+  change.clear_if_revision();
+  storage::WriteBatch batch;
+  command::Outcome outcome;
+  return !change.has_tag() && !change.has_untag() &&
+         !Meta(*this).UpdateTable(change, stamp, batch, outcome) && outcome.code() == api::OK;
+}
+
+bool Meta::ChangeWrites(const api::UpdateTableRequest& change, Stamp stamp, api::Table& table,
+                        storage::WriteBatch& batch, command::Outcome& outcome) {
+  api::Table now = table;
+  absl::Status valid;
+  if (change.has_stream()) {
+    valid = SetStream(change.stream(), now);
+  } else if (change.has_write_behind()) {
+    SetWriteBehind(change.write_behind(), now);
+  } else if (change.has_restored()) {
+    if (change.restored()) now.clear_restoring();
+  } else if (change.has_needs_project_right()) {
+    now.set_needs_project_right(change.needs_project_right());
+  } else {
+    now.set_read_only(change.read_only());
+  }
+  valid.Update(model::ValidateTable(now));
+  valid.Update(model::ValidateProtected(now));
+  valid.Update(HasSpacesFor(now));
+  if (!valid.ok()) {
+    Refuse(outcome, api::INVALID, ToStd(valid.message()));
+    return false;
+  }
+  if (now.SerializeAsString() == table.SerializeAsString()) return false;
+  if (table.state() != api::ACTIVE && !table.only_indexes_change()) {
+    Refuse(outcome, api::TABLE_BUSY, BusyMessage(table));
+    return false;
+  }
+  IssueChangeSpaces(now, stamp);
+  now.clear_only_indexes_change();
+  now.set_writes_change(true);
+  Revise(std::move(now), table, batch);
+  return true;
+}
+
+}  // namespace fastpath::partition

@@ -1,0 +1,31 @@
+#include "partition/protocol/broken_links.h"
+
+#include <algorithm>
+#include <set>
+
+#include "absl/strings/str_cat.h"
+
+namespace fastpath::partition {
+
+std::string BrokenLinkWarning(uint32_t unheard_node) {
+  return absl::StrCat("does not hear node ", unheard_node,
+                      ". Follow \"No leader, or a node cut off\" in the runbook");
+}
+
+void KeepLinksBetweenAnsweringNodes(const api::Map& map,
+                                    std::map<uint32_t, api::StatusResult>& status_by_node) {
+  std::set<std::string> needless;
+  for (const api::Node& node : map.nodes()) {
+    const auto status = status_by_node.find(node.id());
+    const bool answers = status != status_by_node.end() && status->second.node() == node.id() &&
+                         status->second.cluster_id() == map.cluster_id();
+    if (!answers) needless.insert(BrokenLinkWarning(node.id()));
+  }
+  const auto is_needless = [&](const std::string& warning) { return needless.contains(warning); };
+  for (auto& [node, status] : status_by_node) {
+    auto& warnings = *status.mutable_warnings();
+    warnings.erase(std::remove_if(warnings.begin(), warnings.end(), is_needless), warnings.end());
+  }
+}
+
+}  // namespace fastpath::partition

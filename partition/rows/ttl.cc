@@ -1,0 +1,89 @@
+#include "partition/rows/ttl.h"
+
+#include <algorithm>
+
+#include "partition/model/codec.h"
+#include "partition/rows/require.h"
+#include "storage/keys.h"
+
+namespace fastpath::partition {
+
+namespace {
+
+uint64_t ExpirySeconds(const model::Value& value, Stamp stamp, uint64_t shift_s) {
+  int64_t seconds = 0;
+  if (!value.is(model::Type::kNumber) || !value.number().ToInt64(seconds) || seconds <= 0 ||
+      static_cast<uint64_t>(seconds) > kMaxExpirySeconds) {
+    return 0;
+  }
+  const uint64_t expiry = std::min(static_cast<uint64_t>(seconds) + shift_s, kMaxExpirySeconds);
+  return expiry + kOldestExpirySeconds < stamp / kMicrosPerSecond ? 0 : expiry;
+}
+
+uint64_t ExpirySeconds(std::string_view attribute, std::string_view item, Stamp stamp,
+                       uint64_t shift_s) {
+  std::string_view encoded = attribute.empty() ? attribute : model::FindEncoded(item, attribute);
+  if (encoded.empty()) {
+    return 0;
+  }
+  absl::StatusOr<model::Value> value = model::DecodeValue(encoded);
+  return value.ok() ? ExpirySeconds(*value, stamp, shift_s) : 0;
+}
+
+}  // namespace
+
+uint64_t ExpirySeconds(const api::Table& table, const model::Item& item, Stamp stamp) {
+  if (table.ttl_attribute().empty()) {
+    return 0;
+  }
+  const model::Value* value = item.Find(table.ttl_attribute());
+  return value == nullptr ? 0 : ExpirySeconds(*value, stamp, table.ttl_change().shift_s());
+}
+
+uint64_t ExpirySeconds(const api::Table& table, std::string_view item, Stamp stamp) {
+  return ExpirySeconds(table.ttl_attribute(), item, stamp, table.ttl_change().shift_s());
+}
+
+ExpiryRule::ExpiryRule(const api::Table& table) {
+  if (table.ttl_change().under_way()) {
+    change_at_ = table.ttl_change().at();
+    lift_us_ = table.ttl_change().lift_us();
+    shift_s_ = table.ttl_change().shift_s();
+    attribute_ = table.ttl_attribute();
+  }
+}
+
+uint64_t ExpiryRule::ExpiryOf(const ValueHeader& header, std::string_view item) const {
+  // The header is right if the item was written after the change. It also stays if the item had
+  // expired by then, under either attribute.
+  if (!under_way() || header.version > change_at_ || header.ExpiredAt(change_at_)) {
+    return header.expiry_seconds;
+  }
+  return ExpirySeconds(attribute_, item, change_at_ + lift_us_, shift_s_);
+}
+
+absl::StatusOr<ValueHeader> ExpiryRule::TakeHeader(std::string_view& row) const {
+  absl::StatusOr<ValueHeader> header = TakeValueHeader(row);
+  if (header.ok() && under_way()) {
+    header->expiry_seconds = ExpiryOf(*header, row);
+  }
+  return header;
+}
+
+void MoveExpiry(std::string_view data_key, uint64_t from_seconds, uint64_t to_seconds,
+                storage::WriteBatch& batch) {
+  if (from_seconds == to_seconds) {
+    return;
+  }
+  std::optional<storage::DataKeyParts> parts = storage::ParseDataKey(data_key);
+  Require(parts.has_value(), "an item's key is a data key");
+  const storage::Bucket bucket = storage::BucketOf(parts->hash);
+  if (from_seconds != 0) {
+    batch.Delete(storage::TtlKey(bucket, from_seconds, data_key));
+  }
+  if (to_seconds != 0) {
+    batch.PutNew(storage::TtlKey(bucket, to_seconds, data_key), {});  // An item has one row.
+  }
+}
+
+}  // namespace fastpath::partition
