@@ -16,12 +16,11 @@ if(FASTPATH_CLIENT_ONLY)
   return()
 endif()
 
-# Backups, with the command line's readers of JSON and CSV. The server's gateway uses them too.
+# Backups, with the readers of JSON and CSV. The server's gateway uses them too.
 find_package(OpenSSL REQUIRED COMPONENTS Crypto)
 find_package(simdjson REQUIRED)
 find_package(ZLIB REQUIRED)
-file(GLOB backup CONFIGURE_DEPENDS backup/*.cc cli/encoding.cc cli/json_*.cc cli/spelling.cc
-     cli/import/csv_*.cc cli/import/json_*.cc cli/import/gunzip.cc cli/import/input.cc)
+file(GLOB backup CONFIGURE_DEPENDS backup/*.cc formats/*.cc)
 add_library(fastpath_backup STATIC ${backup})
 fastpath_protos(fastpath_backup backup/manifest.proto)
 target_link_libraries(fastpath_backup PUBLIC fastpath_client simdjson::simdjson absl::str_format absl::time
@@ -32,7 +31,7 @@ fastpath_units(fastpath_backup)
 find_package(CLI11 REQUIRED)
 file(GLOB cli CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/cli/*.cc cli/backup/*.cc cli/keys/*.cc
      ${CMAKE_CURRENT_SOURCE_DIR}/cli/cluster/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/cli/import/*.cc)
-list(REMOVE_ITEM cli ${CMAKE_CURRENT_SOURCE_DIR}/cli/main.cc ${backup})
+list(REMOVE_ITEM cli ${CMAKE_CURRENT_SOURCE_DIR}/cli/main.cc)
 add_library(fastpath_cli STATIC ${cli})
 target_link_libraries(fastpath_cli PUBLIC fastpath_backup CLI11::CLI11)
 fastpath_units(fastpath_cli)

@@ -3,9 +3,9 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "client/cli/import/input.h"
-#include "client/cli/json.h"
-#include "client/cli/json_cut.h"
+#include "client/formats/input.h"
+#include "client/formats/json.h"
+#include "client/formats/json_cut.h"
 
 namespace fastpath::client::backup {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "client/cli/import/input.h"
+#include "client/formats/input.h"
 #include "partition/model/backup_rows.h"
 #include "partition/model/codec.h"
 

@@ -12,7 +12,7 @@
 
 #include "client/backup/disk.h"
 #include "client/backup/manifest.pb.h"
-#include "client/cli/json.h"
+#include "client/formats/json.h"
 #include "partition/api.pb.h"
 
 struct z_stream_s;

@@ -6,7 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "client/cli/commands.h"
-#include "client/cli/spelling.h"
+#include "client/formats/spelling.h"
 
 namespace fastpath::client::cli {
 namespace {

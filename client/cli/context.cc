@@ -10,8 +10,8 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "client/cli/encoding.h"
 #include "client/cli/endpoints.h"
+#include "client/formats/encoding.h"
 #include "partition/model/printable.h"
 
 namespace fastpath::client::cli {

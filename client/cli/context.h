@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "client/cli/json.h"
 #include "client/client.h"
+#include "client/formats/json.h"
 
 namespace fastpath::client::cli {
 

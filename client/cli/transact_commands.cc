@@ -8,8 +8,8 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/commands.h"
 #include "client/cli/expressions.h"
-#include "client/cli/json_cut.h"
-#include "client/cli/spelling.h"
+#include "client/formats/json_cut.h"
+#include "client/formats/spelling.h"
 
 namespace fastpath::client::cli {
 namespace {

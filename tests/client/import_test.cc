@@ -10,10 +10,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "client/cli/import/csv_reader.h"
-#include "client/cli/import/input.h"
-#include "client/cli/import/json_reader.h"
-#include "client/cli/json.h"
+#include "client/formats/csv_reader.h"
+#include "client/formats/input.h"
+#include "client/formats/json.h"
+#include "client/formats/json_reader.h"
 
 namespace fastpath::client::cli {
 namespace {

@@ -1,5 +1,5 @@
 // Items as JSON: digits kept, both dialects, errors with their place.
-#include "client/cli/json.h"
+#include "client/formats/json.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -8,12 +8,12 @@
 #include "absl/strings/str_cat.h"
 #include "client/backup/export_listing.h"
 #include "client/cli/commands.h"
-#include "client/cli/import/csv_reader.h"
 #include "client/cli/import/files.h"
 #include "client/cli/import/importer.h"
-#include "client/cli/import/input.h"
-#include "client/cli/import/json_reader.h"
-#include "client/cli/json_cut.h"
+#include "client/formats/csv_reader.h"
+#include "client/formats/input.h"
+#include "client/formats/json_cut.h"
+#include "client/formats/json_reader.h"
 
 namespace fastpath::client::cli {
 namespace {

@@ -11,8 +11,8 @@
 #include <string>
 
 #include "client/cli/context.h"
-#include "client/cli/import/record.h"
 #include "client/cli/progress.h"
+#include "client/formats/record.h"
 
 namespace fastpath::client::cli {
 

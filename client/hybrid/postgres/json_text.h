@@ -1,8 +1,8 @@
 // Parses the JSON of json and jsonb columns into values: M, L, S, N, BOOL, NULL. Numbers keep all
 // their digits, which a double would not.
 //
-// PostgreSQL has checked this text already. For text that people type, client/cli/json.h explains
-// mistakes. Thread-safe: no state.
+// PostgreSQL has checked this text already. For text that people type, client/formats/json.h
+// explains mistakes. Thread-safe: no state.
 #pragma once
 
 #include <string_view>

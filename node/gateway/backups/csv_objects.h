@@ -8,10 +8,10 @@
 #include <string>
 #include <vector>
 
-#include "client/cli/import/csv_column.h"
-#include "client/cli/import/csv_row.h"
-#include "client/cli/import/input.h"
-#include "client/cli/import/record.h"
+#include "client/formats/csv_column.h"
+#include "client/formats/csv_row.h"
+#include "client/formats/input.h"
+#include "client/formats/record.h"
 #include "node/gateway/table_schema.h"
 
 namespace fastpath::node::gateway::backups {

@@ -4,7 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/backup/new_tables.h"
 #include "client/backup/s3_manifests.h"
-#include "client/cli/import/json_reader.h"
+#include "client/formats/json_reader.h"
 #include "node/gateway/backups/buckets.h"
 #include "node/gateway/backups/csv_objects.h"
 #include "node/gateway/backups/jobs.h"

@@ -13,8 +13,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "client/cli/encoding.h"
-#include "client/cli/import/gunzip.h"
+#include "client/formats/encoding.h"
+#include "client/formats/gunzip.h"
 
 namespace fastpath::client::cli {
 

@@ -1,4 +1,4 @@
-#include "client/cli/encoding.h"
+#include "client/formats/encoding.h"
 
 #include <iconv.h>
 

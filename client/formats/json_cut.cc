@@ -1,8 +1,8 @@
-#include "client/cli/json_cut.h"
+#include "client/formats/json_cut.h"
 
 #include <algorithm>
 
-#include "client/cli/json.h"
+#include "client/formats/json.h"
 
 namespace fastpath::client::cli {
 namespace {

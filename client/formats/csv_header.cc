@@ -1,4 +1,4 @@
-#include "client/cli/import/csv_header.h"
+#include "client/formats/csv_header.h"
 
 #include <algorithm>
 #include <map>
@@ -8,7 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "client/cli/spelling.h"
+#include "client/formats/spelling.h"
 #include "partition/model/encoded.h"
 
 namespace fastpath::client::cli {

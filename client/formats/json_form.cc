@@ -1,11 +1,11 @@
-#include "client/cli/import/json_form.h"
+#include "client/formats/json_form.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "client/cli/json_cut.h"
+#include "client/formats/json_cut.h"
 
 namespace fastpath::client::cli {
 namespace {

@@ -1,4 +1,4 @@
-#include "client/cli/json_problem.h"
+#include "client/formats/json_problem.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "client/cli/import/gunzip.h"
+#include "client/formats/gunzip.h"
 
 #include <zlib.h>
 

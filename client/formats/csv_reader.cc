@@ -1,4 +1,4 @@
-#include "client/cli/import/csv_reader.h"
+#include "client/formats/csv_reader.h"
 
 #include <algorithm>
 #include <set>
@@ -7,8 +7,8 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "client/cli/import/csv_header.h"
-#include "client/cli/spelling.h"
+#include "client/formats/csv_header.h"
+#include "client/formats/spelling.h"
 #include "partition/model/encoded.h"
 
 namespace fastpath::client::cli {

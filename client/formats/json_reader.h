@@ -7,11 +7,11 @@
 #include <string>
 #include <vector>
 
-#include "client/cli/import/input.h"
-#include "client/cli/import/json_form.h"
-#include "client/cli/import/record.h"
-#include "client/cli/json.h"
-#include "client/cli/json_cut.h"
+#include "client/formats/input.h"
+#include "client/formats/json.h"
+#include "client/formats/json_cut.h"
+#include "client/formats/json_form.h"
+#include "client/formats/record.h"
 
 namespace fastpath::client::cli {
 

@@ -1,4 +1,4 @@
-#include "client/cli/spelling.h"
+#include "client/formats/spelling.h"
 
 #include <algorithm>
 #include <clocale>

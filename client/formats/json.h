@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "client/cli/json_problem.h"
+#include "client/formats/json_problem.h"
 #include "partition/model/json.h"
 #include "partition/model/value.h"
 

@@ -7,7 +7,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "client/cli/json.h"
+#include "client/formats/json.h"
 #include "partition/model/codec.h"
 
 namespace fastpath::client::cli {

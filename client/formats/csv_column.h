@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "client/cli/json.h"
+#include "client/formats/json.h"
 #include "partition/model/value.h"
 
 namespace fastpath::client::cli {

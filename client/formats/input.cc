@@ -1,4 +1,4 @@
-#include "client/cli/import/input.h"
+#include "client/formats/input.h"
 
 #include <fcntl.h>
 #include <unistd.h>

@@ -1,4 +1,4 @@
-#include "client/cli/import/csv_row.h"
+#include "client/formats/csv_row.h"
 
 #include <algorithm>
 

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "client/cli/import/csv_row.h"
-#include "client/cli/import/input.h"
+#include "client/formats/csv_row.h"
+#include "client/formats/input.h"
 #include "partition/api.pb.h"
 
 namespace fastpath::client::cli {

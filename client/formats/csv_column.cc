@@ -1,4 +1,4 @@
-#include "client/cli/import/csv_column.h"
+#include "client/formats/csv_column.h"
 
 #include <algorithm>
 #include <utility>
@@ -7,7 +7,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "client/cli/spelling.h"
+#include "client/formats/spelling.h"
 #include "partition/model/text_list.h"
 
 namespace fastpath::client::cli {

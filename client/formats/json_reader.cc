@@ -1,4 +1,4 @@
-#include "client/cli/import/json_reader.h"
+#include "client/formats/json_reader.h"
 
 #include <algorithm>
 #include <utility>
