@@ -79,7 +79,7 @@ ROOMS = {
 ORDERS = {
     "node": ("config", "environment", "peers", "replica", "background", "shard", "access", "cluster",
              "transactions"),
-    "client/hybrid": ("postgres", "mapping", "join", "projector", "wait", "verify", "setup", "write_behind",
+    "client/hybrid": ("work", "postgres", "mapping", "join", "projector", "wait", "verify", "setup", "write_behind",
                       "modes", "daemon"),
 }
 
