@@ -79,8 +79,8 @@ ROOMS = {
 ORDERS = {
     "node": ("config", "environment", "peers", "replica", "background", "shard", "access", "cluster",
              "transactions"),
-    "client/hybrid": ("work", "postgres", "mapping", "join", "projector", "wait", "verify", "setup", "write_behind",
-                      "modes", "daemon"),
+    "client/hybrid": ("work", "postgres", "mapping", "join", "state", "rows", "wait", "projector", "verify", "setup",
+                      "write_behind", "modes", "daemon"),
 }
 
 # Names that precompiled headers declare (fastpath_precompile), and the includes that each needs: any one

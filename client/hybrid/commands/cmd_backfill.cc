@@ -12,8 +12,8 @@
 #include "absl/strings/str_cat.h"
 #include "client/client.h"
 #include "client/hybrid/commands/commands.h"
-#include "client/hybrid/modes/mode.h"
-#include "client/hybrid/projector/records.h"
+#include "client/hybrid/state/mode.h"
+#include "client/hybrid/state/records.h"
 #include "client/hybrid/verify/verify.h"
 
 namespace fastpath::hybrid {

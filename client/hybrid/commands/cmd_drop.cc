@@ -12,8 +12,8 @@
 #include "client/hybrid/modes/move.h"
 #include "client/hybrid/postgres/postgres.h"
 #include "client/hybrid/postgres/print.h"
-#include "client/hybrid/projector/records.h"
 #include "client/hybrid/projector/slot.h"
+#include "client/hybrid/state/records.h"
 #include "client/hybrid/write_behind/end_drafts.h"
 
 namespace fastpath::hybrid {

@@ -9,11 +9,11 @@
 #include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/commands/commands.h"
-#include "client/hybrid/modes/compared.h"
 #include "client/hybrid/modes/move.h"
 #include "client/hybrid/modes/read_only.h"
 #include "client/hybrid/modes/shape.h"
 #include "client/hybrid/postgres/print.h"
+#include "client/hybrid/state/compared.h"
 #include "partition/model/json.h"
 
 namespace fastpath::hybrid {

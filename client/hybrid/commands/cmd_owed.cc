@@ -10,7 +10,7 @@
 #include "absl/strings/str_format.h"
 #include "client/hybrid/commands/commands.h"
 #include "client/hybrid/postgres/print.h"
-#include "client/hybrid/projector/records.h"
+#include "client/hybrid/state/records.h"
 #include "client/hybrid/write_behind/backlog.h"
 #include "client/hybrid/write_behind/table_feed.h"
 #include "partition/model/json.h"

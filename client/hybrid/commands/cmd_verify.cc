@@ -12,9 +12,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/commands/commands.h"
-#include "client/hybrid/modes/mode.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/projector/notes.h"
+#include "client/hybrid/state/mode.h"
 #include "client/hybrid/verify/verify.h"
 
 namespace fastpath::hybrid {

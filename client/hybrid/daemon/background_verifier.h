@@ -18,10 +18,10 @@
 #include "absl/status/status.h"
 #include "client/client.h"
 #include "client/hybrid/mapping/pair_config.h"
-#include "client/hybrid/modes/mode.h"
 #include "client/hybrid/postgres/postgres.h"
 #include "client/hybrid/projector/counters.h"
-#include "client/hybrid/projector/records.h"
+#include "client/hybrid/state/mode.h"
+#include "client/hybrid/state/records.h"
 #include "client/hybrid/verify/round.h"
 #include "client/hybrid/verify/verify.h"
 

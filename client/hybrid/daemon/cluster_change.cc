@@ -7,7 +7,7 @@
 
 #include "absl/strings/escaping.h"
 #include "client/hybrid/postgres/times.h"
-#include "client/hybrid/projector/record_fields.h"
+#include "client/hybrid/state/record_fields.h"
 #include "client/hybrid/write_behind/launch.h"
 
 namespace fastpath::hybrid {

@@ -12,7 +12,7 @@
 
 #include "absl/status/statusor.h"
 #include "client/hybrid/mapping/pair_config.h"
-#include "client/hybrid/projector/records.h"
+#include "client/hybrid/state/records.h"
 
 namespace fastpath::hybrid {
 

@@ -21,13 +21,13 @@
 #include "client/hybrid/daemon/monitor.h"
 #include "client/hybrid/daemon/refills.h"
 #include "client/hybrid/daemon/status_page.h"
+#include "client/hybrid/daemon/wait_flush.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/projector/bulletin.h"
 #include "client/hybrid/projector/join_reader.h"
 #include "client/hybrid/projector/slot.h"
 #include "client/hybrid/projector/sweep.h"
-#include "client/hybrid/wait/flush.h"
 #include "client/hybrid/write_behind/consolidator.h"
 
 namespace fastpath::hybrid {

@@ -16,15 +16,15 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/status.h"
 #include "client/hybrid/daemon/mappings.h"
+#include "client/hybrid/daemon/wait_room.h"
 #include "client/hybrid/postgres/change.h"
 #include "client/hybrid/postgres/stream.h"
 #include "client/hybrid/projector/counters.h"
 #include "client/hybrid/projector/history.h"
 #include "client/hybrid/projector/join_reader.h"
 #include "client/hybrid/projector/projector.h"
-#include "client/hybrid/projector/records.h"
 #include "client/hybrid/projector/slot.h"
-#include "client/hybrid/wait/room.h"
+#include "client/hybrid/state/records.h"
 
 namespace fastpath::hybrid {
 

@@ -1,6 +1,6 @@
 #include "client/hybrid/daemon/holder.h"
 
-#include "client/hybrid/projector/records.h"
+#include "client/hybrid/state/records.h"
 #include "client/primitives/random.h"
 
 namespace fastpath::hybrid {

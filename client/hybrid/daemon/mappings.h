@@ -25,12 +25,12 @@
 #include "absl/status/statusor.h"
 #include "client/client.h"
 #include "client/hybrid/daemon/survey.h"
+#include "client/hybrid/daemon/wait_room.h"
 #include "client/hybrid/mapping/pair_config.h"
-#include "client/hybrid/modes/mode.h"
-#include "client/hybrid/projector/binding.h"
 #include "client/hybrid/projector/counters.h"
-#include "client/hybrid/projector/records.h"
-#include "client/hybrid/wait/room.h"
+#include "client/hybrid/rows/binding.h"
+#include "client/hybrid/state/mode.h"
+#include "client/hybrid/state/records.h"
 
 namespace fastpath::hybrid {
 

@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
-#include "client/hybrid/modes/compared.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/times.h"
+#include "client/hybrid/state/compared.h"
 #include "client/hybrid/verify/verify.h"
 
 namespace fastpath::hybrid {

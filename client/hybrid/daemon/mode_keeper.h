@@ -1,4 +1,4 @@
-// The daemon's part in the modes (modes/mode.h): confirms each change to the command that waits for
+// The daemon's part in the modes (state/mode.h): confirms each change to the command that waits for
 // it, notices when other mappings have to be projected, and judges compared reads.
 //
 // Threads: two of its own, since judging may wait long. Ownership: all references outlive it.
@@ -10,10 +10,10 @@
 
 #include "absl/status/status.h"
 #include "client/client.h"
-#include "client/hybrid/modes/mode.h"
 #include "client/hybrid/postgres/postgres.h"
 #include "client/hybrid/projector/counters.h"
-#include "client/hybrid/projector/records.h"
+#include "client/hybrid/state/mode.h"
+#include "client/hybrid/state/records.h"
 
 namespace fastpath::hybrid {
 

@@ -15,10 +15,10 @@
 #include "client/hybrid/daemon/config_watch.h"
 #include "client/hybrid/daemon/log_times.h"
 #include "client/hybrid/daemon/mappings.h"
+#include "client/hybrid/daemon/wait_room.h"
 #include "client/hybrid/postgres/postgres.h"
 #include "client/hybrid/postgres/server_hazards.h"
 #include "client/hybrid/projector/counters.h"
-#include "client/hybrid/wait/room.h"
 
 namespace fastpath::hybrid {
 

@@ -7,9 +7,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/time/time.h"
-#include "client/hybrid/modes/mode.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/projector/notes.h"
+#include "client/hybrid/state/mode.h"
 #include "partition/model/json.h"
 
 namespace fastpath::hybrid {

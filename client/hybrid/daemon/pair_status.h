@@ -13,7 +13,7 @@
 #include "client/client.h"
 #include "client/hybrid/mapping/pair_config.h"
 #include "client/hybrid/projector/bulletin.h"
-#include "client/hybrid/projector/records.h"
+#include "client/hybrid/state/records.h"
 
 namespace fastpath::hybrid {
 

@@ -1,5 +1,5 @@
 // Projects rows again whose items have expired or were deleted, when applications ask for them
-// (projector/refill_requests.h). Like a copy, it reads them in the snapshot of a temporary slot,
+// (state/refill_requests.h). Like a copy, it reads them in the snapshot of a temporary slot,
 // whose position is exact.
 //
 // Threads: it has its own. Ownership: the client and the mappings outlive it.
@@ -9,8 +9,8 @@
 #include <thread>
 
 #include "client/hybrid/daemon/mappings.h"
-#include "client/hybrid/projector/refill_requests.h"
-#include "client/hybrid/verify/key.h"
+#include "client/hybrid/rows/key.h"
+#include "client/hybrid/state/refill_requests.h"
 
 namespace fastpath::hybrid {
 

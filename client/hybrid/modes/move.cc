@@ -7,10 +7,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "client/hybrid/modes/compared.h"
 #include "client/hybrid/modes/guards.h"
 #include "client/hybrid/modes/handover.h"
 #include "client/hybrid/modes/move_checks.h"
+#include "client/hybrid/state/compared.h"
 #include "client/hybrid/write_behind/backlog.h"
 #include "client/hybrid/write_behind/new_columns.h"
 

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/hybrid/modes/compared.h"
 #include "client/hybrid/projector/notes.h"
+#include "client/hybrid/state/compared.h"
 #include "client/hybrid/write_behind/write_rows.h"
 
 namespace fastpath::hybrid {

@@ -6,7 +6,7 @@
 
 #include "absl/status/status.h"
 #include "client/hybrid/modes/move.h"
-#include "client/hybrid/write_behind/entity_table.h"
+#include "client/hybrid/rows/entity_table.h"
 
 namespace fastpath::hybrid {
 

@@ -16,9 +16,9 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "client/client.h"
-#include "client/hybrid/modes/mode.h"
 #include "client/hybrid/postgres/postgres.h"
-#include "client/hybrid/projector/records.h"
+#include "client/hybrid/state/mode.h"
+#include "client/hybrid/state/records.h"
 #include "client/hybrid/verify/verify.h"
 
 namespace fastpath::hybrid {

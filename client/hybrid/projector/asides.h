@@ -18,8 +18,8 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/status.h"
 #include "client/hybrid/projector/counters.h"
-#include "client/hybrid/projector/records.h"
 #include "client/hybrid/projector/retries.h"
+#include "client/hybrid/state/records.h"
 
 namespace fastpath::hybrid {
 

@@ -8,7 +8,7 @@
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/projector/health.h"
-#include "client/hybrid/projector/record_fields.h"
+#include "client/hybrid/state/record_fields.h"
 
 namespace fastpath::hybrid {
 namespace {

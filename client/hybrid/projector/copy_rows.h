@@ -9,8 +9,8 @@
 #include "absl/status/statusor.h"
 #include "client/hybrid/join/plan.h"
 #include "client/hybrid/join/sql.h"
-#include "client/hybrid/projector/binding.h"
 #include "client/hybrid/projector/projector.h"
+#include "client/hybrid/rows/binding.h"
 
 namespace fastpath::hybrid {
 

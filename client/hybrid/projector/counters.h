@@ -6,8 +6,8 @@
 #include <atomic>
 #include <cstdint>
 
-#include "client/hybrid/projector/last_commits.h"
 #include "client/hybrid/projector/notices.h"
+#include "client/hybrid/wait/last_commits.h"
 
 namespace fastpath::hybrid {
 

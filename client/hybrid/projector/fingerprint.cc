@@ -26,7 +26,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "client/hybrid/postgres/texts.h"
-#include "client/hybrid/projector/binding.h"
+#include "client/hybrid/rows/binding.h"
 #include "partition/model/key.h"
 
 namespace fastpath::hybrid {

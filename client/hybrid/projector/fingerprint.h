@@ -11,7 +11,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "client/hybrid/projector/proof.h"
-#include "client/hybrid/projector/records.h"
+#include "client/hybrid/state/records.h"
 
 namespace fastpath::hybrid {
 

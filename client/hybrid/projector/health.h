@@ -9,7 +9,7 @@
 #include <string>
 
 #include "client/hybrid/projector/counters.h"
-#include "client/hybrid/projector/records.h"
+#include "client/hybrid/state/records.h"
 
 namespace fastpath::hybrid {
 

@@ -11,7 +11,7 @@
 #include <optional>
 
 #include "client/hybrid/postgres/position.h"
-#include "client/hybrid/projector/records.h"
+#include "client/hybrid/state/records.h"
 
 namespace fastpath::hybrid {
 

@@ -34,9 +34,9 @@
 #include "client/hybrid/join/seeks.h"
 #include "client/hybrid/postgres/give_way.h"
 #include "client/hybrid/postgres/postgres.h"
-#include "client/hybrid/projector/binding.h"
 #include "client/hybrid/projector/counters.h"
 #include "client/hybrid/projector/projector.h"
+#include "client/hybrid/rows/binding.h"
 
 namespace fastpath::hybrid {
 

@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/texts.h"
-#include "client/hybrid/projector/record_fields.h"
+#include "client/hybrid/state/record_fields.h"
 #include "client/pages.h"
 #include "partition/model/encoded.h"
 #include "partition/model/key.h"

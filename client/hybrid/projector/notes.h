@@ -11,7 +11,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "client/client.h"
-#include "client/hybrid/projector/records.h"
+#include "client/hybrid/state/records.h"
 
 namespace fastpath::hybrid {
 

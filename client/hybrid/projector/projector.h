@@ -32,10 +32,10 @@
 #include "client/hybrid/projector/asides.h"
 #include "client/hybrid/projector/counters.h"
 #include "client/hybrid/projector/lanes.h"
-#include "client/hybrid/projector/records.h"
 #include "client/hybrid/projector/reread.h"
 #include "client/hybrid/projector/retries.h"
 #include "client/hybrid/projector/seeds.h"
+#include "client/hybrid/state/records.h"
 #include "client/project.h"
 
 namespace fastpath::hybrid {

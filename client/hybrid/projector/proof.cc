@@ -9,7 +9,7 @@
 #include "absl/strings/str_split.h"
 #include "client/hybrid/join/seeks.h"
 #include "client/hybrid/postgres/texts.h"
-#include "client/hybrid/projector/binding.h"
+#include "client/hybrid/rows/binding.h"
 
 namespace fastpath::hybrid {
 namespace {

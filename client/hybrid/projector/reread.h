@@ -22,7 +22,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "client/hybrid/postgres/postgres.h"
-#include "client/hybrid/projector/binding.h"
+#include "client/hybrid/rows/binding.h"
 #include "client/project.h"
 
 namespace fastpath::hybrid {

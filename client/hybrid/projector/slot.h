@@ -17,7 +17,7 @@
 #include "client/hybrid/mapping/pair_config.h"
 #include "client/hybrid/postgres/position.h"
 #include "client/hybrid/postgres/postgres.h"
-#include "client/hybrid/projector/records.h"
+#include "client/hybrid/state/records.h"
 
 namespace fastpath::hybrid {
 

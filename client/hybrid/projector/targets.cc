@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/hybrid/projector/records.h"
+#include "client/hybrid/state/records.h"
 #include "client/pages.h"
 #include "partition/model/changes.h"
 

@@ -9,8 +9,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "client/client.h"
-#include "client/hybrid/projector/binding.h"
 #include "client/hybrid/projector/table_change.h"
+#include "client/hybrid/rows/binding.h"
 #include "partition/api.pb.h"
 
 namespace fastpath::hybrid {

@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "client/hybrid/projector/last_commits.h"
 #include "client/hybrid/repository/instant.h"
+#include "client/hybrid/wait/last_commits.h"
 
 namespace fastpath::hybrid {
 

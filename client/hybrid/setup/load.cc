@@ -10,11 +10,11 @@
 #include "client/hybrid/postgres/catalog.h"
 #include "client/hybrid/postgres/give_way.h"
 #include "client/hybrid/postgres/texts.h"
-#include "client/hybrid/projector/binding.h"
 #include "client/hybrid/projector/copy_rows.h"
 #include "client/hybrid/projector/query_rows.h"
 #include "client/hybrid/projector/sweep.h"
 #include "client/hybrid/projector/targets.h"
+#include "client/hybrid/rows/binding.h"
 #include "client/hybrid/verify/pages.h"
 #include "client/hybrid/verify/view.h"
 

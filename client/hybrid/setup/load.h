@@ -25,8 +25,8 @@
 #include "client/hybrid/postgres/postgres.h"
 #include "client/hybrid/projector/counters.h"
 #include "client/hybrid/projector/projector.h"
-#include "client/hybrid/projector/records.h"
 #include "client/hybrid/projector/reread.h"
+#include "client/hybrid/state/records.h"
 
 namespace fastpath::hybrid {
 

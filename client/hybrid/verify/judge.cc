@@ -13,7 +13,7 @@
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/projector/notes.h"
 #include "client/hybrid/projector/snapshot.h"
-#include "client/hybrid/verify/items.h"
+#include "client/hybrid/rows/items.h"
 #include "client/hybrid/wait/request.h"
 
 namespace fastpath::hybrid {

@@ -31,8 +31,8 @@
 #include "absl/status/statusor.h"
 #include "client/client.h"
 #include "client/hybrid/postgres/postgres.h"
-#include "client/hybrid/projector/records.h"
-#include "client/hybrid/verify/compare.h"
+#include "client/hybrid/rows/compare.h"
+#include "client/hybrid/state/records.h"
 #include "client/hybrid/verify/rows.h"
 #include "client/hybrid/verify/view.h"
 

@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "client/hybrid/projector/record_fields.h"
-#include "client/hybrid/projector/records.h"
+#include "client/hybrid/state/record_fields.h"
+#include "client/hybrid/state/records.h"
 
 namespace fastpath::hybrid {
 namespace {

@@ -14,8 +14,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "client/hybrid/postgres/postgres.h"
-#include "client/hybrid/projector/binding.h"
-#include "client/hybrid/verify/key.h"
+#include "client/hybrid/rows/binding.h"
+#include "client/hybrid/rows/key.h"
 
 namespace fastpath::hybrid {
 

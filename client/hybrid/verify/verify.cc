@@ -14,7 +14,7 @@
 #include "client/hybrid/join/source.h"
 #include "client/hybrid/postgres/catalog.h"
 #include "client/hybrid/postgres/times.h"
-#include "client/hybrid/verify/items.h"
+#include "client/hybrid/rows/items.h"
 #include "client/hybrid/verify/view.h"
 #include "partition/model/codec.h"
 #include "partition/model/key.h"

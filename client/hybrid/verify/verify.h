@@ -24,7 +24,7 @@
 #include "client/hybrid/mapping/pair_config.h"
 #include "client/hybrid/postgres/give_way.h"
 #include "client/hybrid/postgres/postgres.h"
-#include "client/hybrid/projector/records.h"
+#include "client/hybrid/state/records.h"
 #include "client/hybrid/verify/judge.h"
 #include "client/hybrid/verify/pages.h"
 #include "client/hybrid/verify/report.h"

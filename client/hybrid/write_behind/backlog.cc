@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/times.h"
-#include "client/hybrid/projector/records.h"
+#include "client/hybrid/state/records.h"
 
 namespace fastpath::hybrid {
 

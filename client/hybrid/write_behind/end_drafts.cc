@@ -1,7 +1,7 @@
 #include "client/hybrid/write_behind/end_drafts.h"
 
 #include "absl/strings/str_cat.h"
-#include "client/hybrid/projector/records.h"
+#include "client/hybrid/state/records.h"
 #include "client/hybrid/write_behind/backlog.h"
 
 namespace fastpath::hybrid {

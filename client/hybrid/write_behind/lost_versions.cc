@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "client/hybrid/projector/records.h"
+#include "client/hybrid/state/records.h"
 #include "client/hybrid/write_behind/commit_rows.h"
 #include "client/hybrid/write_behind/launch.h"
 

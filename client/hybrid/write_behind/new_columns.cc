@@ -5,8 +5,8 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "client/hybrid/projector/records.h"
-#include "client/hybrid/verify/items.h"
+#include "client/hybrid/rows/items.h"
+#include "client/hybrid/state/records.h"
 #include "client/hybrid/write_behind/row_statements.h"
 #include "client/pages.h"
 

@@ -9,7 +9,7 @@
 
 #include "absl/status/status.h"
 #include "client/client.h"
-#include "client/hybrid/write_behind/entity_table.h"
+#include "client/hybrid/rows/entity_table.h"
 
 namespace fastpath::hybrid {
 

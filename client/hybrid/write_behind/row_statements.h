@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "client/hybrid/write_behind/entity_table.h"
+#include "client/hybrid/rows/entity_table.h"
 #include "client/hybrid/write_behind/versions.h"
 
 namespace fastpath::hybrid {

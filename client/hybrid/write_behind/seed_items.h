@@ -18,7 +18,7 @@
 #include "absl/status/statusor.h"
 #include "client/client.h"
 #include "client/hybrid/projector/seeds.h"
-#include "client/hybrid/write_behind/entity_table.h"
+#include "client/hybrid/rows/entity_table.h"
 
 namespace fastpath::hybrid {
 

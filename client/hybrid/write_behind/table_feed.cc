@@ -11,7 +11,7 @@
 #include "absl/strings/str_join.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/times.h"
-#include "client/hybrid/projector/records.h"
+#include "client/hybrid/state/records.h"
 #include "client/hybrid/write_behind/commit_rows.h"
 #include "client/hybrid/write_behind/launch.h"
 #include "client/hybrid/write_behind/lost_versions.h"

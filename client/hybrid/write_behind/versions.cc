@@ -2,7 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/texts.h"
-#include "client/hybrid/verify/key.h"
+#include "client/hybrid/rows/key.h"
 
 namespace fastpath::hybrid {
 namespace {

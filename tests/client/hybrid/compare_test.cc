@@ -1,5 +1,5 @@
 // The pure pieces of `fastpath-pair verify`.
-#include "client/hybrid/verify/compare.h"
+#include "client/hybrid/rows/compare.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/hybrid/verify/key.h"
+#include "client/hybrid/rows/key.h"
 #include "client/hybrid/verify/report.h"
 
 namespace fastpath::hybrid {

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
+#include "client/hybrid/daemon/wait_room.h"
 #include "client/hybrid/wait/request.h"
-#include "client/hybrid/wait/room.h"
 
 namespace fastpath::hybrid {
 namespace {

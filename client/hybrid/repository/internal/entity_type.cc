@@ -1,7 +1,7 @@
 #include "client/hybrid/repository/internal/entity_type.h"
 
 #include "absl/strings/str_cat.h"
-#include "client/hybrid/projector/refill_requests.h"
+#include "client/hybrid/state/refill_requests.h"
 #include "partition/model/codec.h"
 
 namespace fastpath::hybrid::repository {

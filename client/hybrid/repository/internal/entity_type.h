@@ -3,8 +3,8 @@
 // Threads: a type is shared; a request belongs to one thread.
 #pragma once
 
-#include "client/hybrid/modes/watch.h"
 #include "client/hybrid/repository/internal/entity_cache.h"
+#include "client/hybrid/repository/internal/mode_watch.h"
 #include "client/hybrid/repository/internal/row_sql.h"
 
 namespace fastpath::hybrid::repository {

@@ -3,9 +3,9 @@
 #include <thread>
 
 #include "absl/strings/str_cat.h"
-#include "client/hybrid/projector/records.h"
-#include "client/hybrid/projector/refill_requests.h"
 #include "client/hybrid/repository/internal/read.h"
+#include "client/hybrid/state/records.h"
+#include "client/hybrid/state/refill_requests.h"
 #include "client/hybrid/wait/request.h"
 
 namespace fastpath::hybrid::repository {

@@ -1,7 +1,7 @@
 #include "client/hybrid/repository/internal/read.h"
 
 #include "client/hybrid/postgres/times.h"
-#include "client/hybrid/projector/refill_requests.h"
+#include "client/hybrid/state/refill_requests.h"
 
 namespace fastpath::hybrid::repository {
 namespace {

@@ -4,12 +4,12 @@
 #include <sstream>
 
 #include "absl/strings/str_cat.h"
-#include "client/hybrid/projector/refill_requests.h"
 #include "client/hybrid/repository/internal/entity_types.h"
 #include "client/hybrid/repository/internal/list.h"
 #include "client/hybrid/repository/internal/read.h"
 #include "client/hybrid/repository/internal/snapshots.h"
 #include "client/hybrid/repository/internal/write.h"
+#include "client/hybrid/state/refill_requests.h"
 
 namespace fastpath::hybrid {
 namespace {

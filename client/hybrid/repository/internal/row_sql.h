@@ -7,7 +7,7 @@
 #include <map>
 
 #include "client/hybrid/repository/repository.h"
-#include "client/hybrid/write_behind/entity_table.h"
+#include "client/hybrid/rows/entity_table.h"
 
 namespace fastpath::hybrid::repository {
 

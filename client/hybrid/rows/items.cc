@@ -1,4 +1,4 @@
-#include "client/hybrid/verify/items.h"
+#include "client/hybrid/rows/items.h"
 
 #include <condition_variable>
 #include <mutex>
@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/position.h"
-#include "client/hybrid/projector/records.h"
+#include "client/hybrid/state/records.h"
 
 namespace fastpath::hybrid {
 

@@ -1,4 +1,4 @@
-#include "client/hybrid/wait/flush.h"
+#include "client/hybrid/daemon/wait_flush.h"
 
 #include <spdlog/spdlog.h>
 

@@ -15,9 +15,9 @@
 #include <thread>
 
 #include "absl/status/status.h"
+#include "client/hybrid/daemon/wait_room.h"
 #include "client/hybrid/postgres/position.h"
 #include "client/hybrid/postgres/postgres.h"
-#include "client/hybrid/wait/room.h"
 
 namespace fastpath::hybrid {
 

@@ -1,11 +1,11 @@
-#include "client/hybrid/modes/mode.h"
+#include "client/hybrid/state/mode.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/hybrid/projector/record_fields.h"
-#include "client/hybrid/projector/records.h"
+#include "client/hybrid/state/record_fields.h"
+#include "client/hybrid/state/records.h"
 
 namespace fastpath::hybrid {
 namespace {

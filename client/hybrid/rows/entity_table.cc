@@ -1,4 +1,4 @@
-#include "client/hybrid/write_behind/entity_table.h"
+#include "client/hybrid/rows/entity_table.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "client/hybrid/projector/records.h"
+#include "client/hybrid/state/records.h"
 
 #include <array>
 #include <utility>
@@ -7,7 +7,7 @@
 #include "absl/strings/str_split.h"
 #include "client/batch.h"
 #include "client/hybrid/postgres/texts.h"
-#include "client/hybrid/projector/record_fields.h"
+#include "client/hybrid/state/record_fields.h"
 #include "client/pages.h"
 #include "client/primitives/random.h"
 #include "client/primitives/table.h"

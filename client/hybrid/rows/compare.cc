@@ -1,4 +1,4 @@
-#include "client/hybrid/verify/compare.h"
+#include "client/hybrid/rows/compare.h"
 
 #include <algorithm>
 

@@ -1,10 +1,10 @@
-#include "client/hybrid/modes/compared.h"
+#include "client/hybrid/state/compared.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "client/hybrid/projector/record_fields.h"
-#include "client/hybrid/projector/records.h"
+#include "client/hybrid/state/record_fields.h"
+#include "client/hybrid/state/records.h"
 
 namespace fastpath::hybrid {
 namespace {

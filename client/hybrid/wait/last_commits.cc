@@ -1,4 +1,4 @@
-#include "client/hybrid/projector/last_commits.h"
+#include "client/hybrid/wait/last_commits.h"
 
 #include "client/hybrid/postgres/json_text.h"
 #include "client/hybrid/postgres/texts.h"

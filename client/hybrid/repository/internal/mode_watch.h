@@ -20,8 +20,8 @@
 
 #include "absl/status/status.h"
 #include "client/client.h"
-#include "client/hybrid/modes/mode.h"
-#include "client/hybrid/projector/binding.h"
+#include "client/hybrid/rows/binding.h"
+#include "client/hybrid/state/mode.h"
 
 namespace fastpath::hybrid {
 

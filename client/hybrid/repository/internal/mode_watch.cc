@@ -1,12 +1,12 @@
-#include "client/hybrid/modes/watch.h"
+#include "client/hybrid/repository/internal/mode_watch.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "client/hybrid/modes/compared.h"
 #include "client/hybrid/postgres/times.h"
-#include "client/hybrid/verify/compare.h"
-#include "client/hybrid/verify/items.h"
+#include "client/hybrid/rows/compare.h"
+#include "client/hybrid/rows/items.h"
+#include "client/hybrid/state/compared.h"
 #include "partition/model/codec.h"
 
 namespace fastpath::hybrid {

@@ -13,8 +13,8 @@
 //   PAIR/aside/NAME/ROW    {mapping: S, row: S, position: B, reason: S}
 //   PAIR/status            bulletin.h
 //   PAIR/verify/NAME       verify/round.h
-//   PAIR/modes             modes/mode.h
-//   PAIR/compare...        modes/compared.h
+//   PAIR/modes             state/mode.h
+//   PAIR/compare...        state/compared.h
 //
 // PAIR is the replication slot's name, NAME the mapping's, ROW the row's as BoundMapping::RowNames
 // gives it. A `witness` is "CONFIRMED COMMIT TIME". It counts only beside that `confirmed`, because

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "client/hybrid/projector/binding.h"
-#include "client/hybrid/verify/key.h"
+#include "client/hybrid/rows/binding.h"
+#include "client/hybrid/rows/key.h"
 
 namespace fastpath::hybrid {
 

@@ -18,7 +18,7 @@
 
 #include "absl/status/statusor.h"
 #include "client/client.h"
-#include "client/hybrid/modes/mode.h"
+#include "client/hybrid/state/mode.h"
 
 namespace fastpath::hybrid {
 

@@ -1,4 +1,4 @@
-#include "client/hybrid/verify/key.h"
+#include "client/hybrid/rows/key.h"
 
 #include <algorithm>
 #include <string_view>

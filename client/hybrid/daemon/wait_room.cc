@@ -1,4 +1,4 @@
-#include "client/hybrid/wait/room.h"
+#include "client/hybrid/daemon/wait_room.h"
 
 #include <sys/socket.h>
 #include <unistd.h>

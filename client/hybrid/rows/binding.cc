@@ -1,4 +1,4 @@
-#include "client/hybrid/projector/binding.h"
+#include "client/hybrid/rows/binding.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,9 +1,9 @@
-#include "client/hybrid/projector/refill_requests.h"
+#include "client/hybrid/state/refill_requests.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "client/hybrid/projector/records.h"
+#include "client/hybrid/state/records.h"
 #include "partition/model/key.h"
 
 namespace fastpath::hybrid {

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "client/hybrid/projector/binding.h"
+#include "client/hybrid/rows/binding.h"
 #include "client/item.h"
 
 namespace fastpath::hybrid {
