@@ -7,7 +7,7 @@ foreach(check edges banned orphans headers together format tree links shell pyth
   add_test(NAME style_${check}
            COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/style.py ${check}
                    --root ${CMAKE_SOURCE_DIR} --build ${CMAKE_BINARY_DIR})
-  set_tests_properties(style_${check} PROPERTIES LABELS style TIMEOUT 300)
+  set_tests_properties(style_${check} PROPERTIES LABELS style TIMEOUT 300 SKIP_RETURN_CODE 77)
 endforeach()
 add_test(NAME style_tidy COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/tidy.py --build ${CMAKE_BINARY_DIR})
 set_tests_properties(style_tidy PROPERTIES LABELS style TIMEOUT 3000 SKIP_RETURN_CODE 77 PROCESSORS 2)

@@ -4,6 +4,7 @@
 import json
 import os
 import pathlib
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -205,6 +206,16 @@ class StyleTest(unittest.TestCase):
         self.expect("raft/a.cc", "int x;\n", style.check_format, False)
         self.expect("raft/a.cc", "int   x ;\n", style.check_format, True)
 
+    def test_only_one_version_of_clang_format_decides(self):
+        self.write("raft/a.cc", "int   x ;\n")
+        for name, code in [("clang-format", 77), ("clang-format-14", 1)]:
+            self.write(f".tools/{name}", "#!/bin/sh\necho 'raft/a.cc:1:4: warning' >&2\n")
+            (self.root / ".tools" / name).chmod(0o755)
+            run = subprocess.run([sys.executable, "-B", style.__file__, "format", "--root", self.root],
+                                 env={"PATH": str(self.root / ".tools")}, capture_output=True, text=True, check=False)
+            self.assertEqual(run.returncode, code, run.stdout + run.stderr)
+            self.assertIn(f"raft/a.cc: run {name} -i on it", run.stdout)
+
     def test_tidy(self):
         def git(*arguments):
             return subprocess.check_output(["git", "-C", self.root, "-c", "user.name=t", "-c", "user.email=t@localhost",
@@ -215,6 +226,8 @@ class StyleTest(unittest.TestCase):
                                   capture_output=True, check=False).returncode
 
         here, since = pathlib.Path(__file__).resolve().parent, "tests/style/tidy_since.txt"
+        decides = shutil.which("clang-tidy-16") is not None
+        found = 1 if decides else 77
         bad = "inline bool Same(int a) { return a == a; }\n"
         self.write(".clang-tidy", (here.parent.parent / ".clang-tidy").read_text())
         self.write(".build/release/compile_commands.json", json.dumps(
@@ -227,19 +240,19 @@ class StyleTest(unittest.TestCase):
         git("add", ".")
         git("commit", "-qm", "first")
         self.write(since, git("rev-parse", "HEAD"))
-        self.assertEqual((tidy(), tidy("--all")), (0, 1))
+        self.assertEqual((tidy(), tidy("--all")), (0, found))
         self.write("raft/a.h", bad)
-        self.assertEqual(tidy(), 1)
+        self.assertEqual(tidy(), found)
         self.write(since, "0" * 40)
         self.assertEqual(tidy(), 77)
         self.write("raft/a.h", "")
         self.write("raft/old.cc", "")
         git("commit", "-qam", "clean")
         self.assertEqual(tidy("--all"), 0)
-        self.assertEqual((self.root / since).read_text(), git("rev-parse", "HEAD"))
+        self.assertEqual((self.root / since).read_text(), git("rev-parse", "HEAD") if decides else "0" * 40)
         git("commit", "-q", "--allow-empty", "-m", "later")
         self.assertEqual(tidy("--record"), 0)
-        self.assertEqual((self.root / since).read_text(), git("rev-parse", "HEAD"))
+        self.assertEqual((self.root / since).read_text(), git("rev-parse", "HEAD") if decides else "0" * 40)
 
     def test_tree(self):
         self.assertIn("README.md: missing", self.findings(style.check_tree))

@@ -15,7 +15,8 @@ CHECK is one of:
   shell     shellcheck agrees
   python    flake8 agrees
   cases     the tests that tests/DESIGN.md names exist; every failure case is listed
-Prints one line per finding and ends with 1 if there was any.
+Prints one line per finding and ends with 1 if there was any. The findings of a
+clang-format that is not version 14 are only advice, and end it with 77.
 """
 
 import argparse
@@ -34,6 +35,25 @@ import rules
 
 NEED_BUILD = ("orphans", "together")
 FLAKE8 = ("/usr/bin/python3", "-m", "flake8")  # Debian's, whatever Python runs this.
+SKIPPED = 77
+
+
+class ClangTool:
+    """A tool whose findings differ between versions. Only one version decides; another one gives advice."""
+
+    def __init__(self, name, major):
+        self.wanted = f"{name}-{major}"
+        self.decides = shutil.which(self.wanted) is not None
+        self.program = self.wanted if self.decides else name
+
+    def code_for_findings(self):
+        if self.decides:
+            return 1
+        print(f"skipped: these findings are only advice, because {self.wanted} decides and is not installed")
+        return SKIPPED
+
+
+FORMAT = ClangTool("clang-format", 14)
 
 
 class Tree:
@@ -202,12 +222,12 @@ def check_links(tree):
 def check_format(tree):
     paths = tree.sources()
     for start in range(0, len(paths), 40):
-        run = subprocess.run(["clang-format", "--dry-run", *paths[start:start + 40]],
+        run = subprocess.run([FORMAT.program, "--dry-run", *paths[start:start + 40]],
                              cwd=tree.root, capture_output=True, text=True, check=False)
         if run.returncode != 0:
             yield f"clang-format failed: {run.stderr.strip()}"
         for path in sorted(set(re.findall(r"^([^\s:]+):\d+:\d+: ", run.stderr, re.M))):
-            yield f"{path}: run clang-format -i on it"
+            yield f"{path}: run {FORMAT.program} -i on it"
 
 
 def check_tree(tree):
@@ -279,7 +299,9 @@ def main():
     for finding in findings:
         print(finding)
     print(f"{arguments.check}: {len(tree.paths)} files, {len(findings)} findings")
-    return 1 if findings else 0
+    if not findings:
+        return 0
+    return FORMAT.code_for_findings() if check is check_format else 1
 
 
 if __name__ == "__main__":

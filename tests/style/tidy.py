@@ -7,7 +7,8 @@ one is parsed by itself.
 A pass over all files takes too long for every test run. After a clean pass with --all or --record on a committed
 tree, this script writes that commit into tidy_since.txt; commit the file then.
 
-Ends with 0 if nothing was found, 1 if something was, and 77 if git does not have that commit.
+Ends with 0 if nothing was found, 1 if something was, and 77 if git does not have that commit. The findings of a
+clang-tidy that is not version 16 are only advice: they end it with 77, and its passes are not recorded.
 """
 
 import argparse
@@ -25,9 +26,8 @@ from pathlib import Path
 import names
 import style
 
-TIDY = "clang-tidy-16"
+TIDY = style.ClangTool("clang-tidy", 16)
 SINCE = "tests/style/tidy_since.txt"
-SKIPPED = 77
 
 
 @dataclass
@@ -80,9 +80,9 @@ def run(tree: style.Tree, job: Job) -> str:
     with tempfile.NamedTemporaryFile("w", suffix=".cc") as unit:
         unit.write("".join(f'#include "{tree.root / path}"\n' for path in job.sources))
         unit.flush()
-        done = subprocess.run([TIDY, "--quiet", f"--config-file={tree.root}/.clang-tidy", unit.name, "--", *job.flags],
-                              capture_output=True, text=True, check=False)
-    return "" if done.returncode == 0 else done.stdout or f"{TIDY} ended with {done.returncode}: {done.stderr}"
+        done = subprocess.run([TIDY.program, "--quiet", f"--config-file={tree.root}/.clang-tidy", unit.name, "--",
+                               *job.flags], capture_output=True, text=True, check=False)
+    return "" if done.returncode == 0 else done.stdout or f"clang-tidy ended with {done.returncode}: {done.stderr}"
 
 
 def check(tree: style.Tree, build: Path, changed: set[str]) -> bool:
@@ -111,11 +111,11 @@ def main() -> int:
         head = git(tree, "rev-parse", "HEAD")[0]
     except (OSError, subprocess.CalledProcessError):
         print(f"tidy: skipped, because this checkout has no commit {commit}; is it a full git clone?")
-        return SKIPPED
+        return style.SKIPPED
     if not check(tree, build, set(tree.paths) if arguments.all or ".clang-tidy" in changed else changed):
-        return 1
+        return TIDY.code_for_findings()
     committed = not any(re.search(r"\.(h|cc|clang-tidy)$", path) for path in changed_since(tree, "HEAD"))
-    if (arguments.all or arguments.record) and committed:
+    if (arguments.all or arguments.record) and committed and TIDY.decides:
         (tree.root / SINCE).write_text(head + "\n", encoding="utf-8")
         print(f"tidy: {SINCE} now names {head}")
     return 0
