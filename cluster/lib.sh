@@ -25,79 +25,8 @@ need_value() { [[ $# -ge 2 && -n $2 ]] || die "$1 needs a value (see --help)"; }
 
 # ------------------------------------------------------------------- building
 
-as_root() {
-  if [[ $(id -u) == 0 ]]; then
-    "$@"
-  elif command -v sudo >/dev/null; then
-    sudo "$@"
-  else
-    die "packages are missing and neither root nor sudo is available; as root, run: $*"
-  fi
-}
-
-# install_idle PACKAGE...: installs the missing ones. Services that come with them are not started, neither
-# now nor at the next boot.
-install_idle() {
-  local name unit missing=() units=() policy=/usr/sbin/policy-rc.d made=no good=no
-  for name; do
-    [[ $(dpkg-query -W -f '${db:Status-Status}' "$name" 2>/dev/null) == installed ]] && continue
-    missing+=("$name")
-    case $name in
-      etcd-server) unit=etcd ;;
-      redis-server) unit=redis-server ;;
-      postgresql-15) unit=postgresql ;;
-      prometheus) unit=prometheus ;;
-      *) continue ;;
-    esac
-    [[ -e /lib/systemd/system/$unit.service ]] || units+=("$unit") # An existing service stays as it is.
-  done
-  [[ ${#missing[@]} == 0 ]] && return
-  say "installing ${missing[*]}"
-  if [[ ! -e $policy ]]; then
-    made=yes
-    printf '#!/bin/sh\nexit 101\n' | as_root tee "$policy" >/dev/null
-    as_root chmod 755 "$policy"
-  fi
-  if as_root apt-get update -qq && as_root env DEBIAN_FRONTEND=noninteractive \
-    apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null; then
-    good=yes
-  fi
-  [[ $made == no ]] || as_root rm -f "$policy"
-  [[ $good == yes ]] || die "apt-get install failed"
-  if [[ -d /run/systemd/system ]]; then
-    for unit in "${units[@]}"; do
-      as_root systemctl disable -q "$unit" || say "could not disable the service $unit"
-    done
-  fi
-}
-
-# install_packages KIND...: installs the missing packages that cluster/packages.txt lists for these kinds.
-install_packages() {
-  local name kind command missing=()
-  command -v apt-get >/dev/null || die "this needs Debian's apt-get (built for Debian 12)"
-  while read -r name kind command; do
-    [[ $name == "#"* || -z $name || " $* " != *" $kind "* ]] && continue
-    [[ $(dpkg-query -W -f '${db:Status-Status}' "$name" 2>/dev/null) == installed ]] && continue
-    [[ -n $command ]] && command -v "$command" >/dev/null && continue
-    missing+=("$name")
-  done <"$root/cluster/packages.txt"
-  install_idle "${missing[@]}"
-}
-
-# install_postgres_18: installs conda-forge's build below .build, since Debian 12 has only PostgreSQL 15. Without
-# micromamba, or if the installation fails, the suites that need it are skipped.
-install_postgres_18() {
-  local folder=$root/.build/postgresql-18
-  [[ ! -e $folder/installed ]] && command -v micromamba >/dev/null || return 0
-  say "installing PostgreSQL 18 in $folder"
-  rm -rf "$folder" && mkdir -p "$root/.build"
-  if CONDA_PKGS_DIRS=$root/.build/conda-packages \
-    micromamba create -y -p "$folder" -c conda-forge 'postgresql=18' >"$folder.log" 2>&1; then
-    touch "$folder/installed"
-  else
-    say "could not install PostgreSQL 18, so its suites are skipped: see $folder.log"
-  fi
-}
+# shellcheck source=cluster/packages.sh
+source "$root/cluster/packages.sh"
 
 # quietly LOG COMMAND...: shows the output only if the command fails.
 quietly() {

@@ -7,7 +7,6 @@
 #   DATA/postgres.pass      the same for psql: PGPASSFILE
 #   DATA/pair.toml          which tables Fastpath serves, and how
 
-pg_bin=/usr/lib/postgresql/15/bin
 # The sample database. client/hybrid/example/run sets its own.
 pg_database=shop pg_schema=${root:?}/cluster/example/shop.sql pair_template=$root/cluster/example/pair.toml
 pg_port() { say $((${base_port:?} + 4)); }
@@ -27,6 +26,20 @@ has_namespaces() { unshare --user --map-user=1000 --map-group=1000 true 2>/dev/n
 
 postgres_pid() { pid_in "$1/run/postgres.pid" "$1/postgres"; }
 pair_pid() { pid_in "$1/run/pair.pid" "$1/pair.toml"; }
+
+# find_postgres DATA: sets pg_bin. A server opens only folders of its own major version, so the script ends
+# here if the version that made DATA/postgres is gone.
+find_postgres() {
+  local made='' found
+  need_postgres
+  [[ ! -e $1/postgres/PG_VERSION ]] || made=$(<"$1/postgres/PG_VERSION")
+  pg_bin=$(postgres_bin "$made")
+  found=$("$pg_bin/postgres" --version | sed -E 's/^[^0-9]*([0-9]+).*/\1/')
+  [[ -z $made || $made == "$found" ]] ||
+    die "PostgreSQL $made made $1/postgres, and $pg_bin has version $found.
+Install PostgreSQL $made, or set FASTPATH_PG_BIN to the folder of its programs. Or use another --data, or
+remove this cluster with all its data: cluster/down --data $(quoted "$1") --wipe"
+}
 
 # make_postgres DATA: makes the server's folder if there is none.
 make_postgres() {
@@ -67,6 +80,7 @@ query_postgres() {
 
 start_postgres() {
   local data=$1 deadline=$((SECONDS + 60))
+  find_postgres "$data"
   make_postgres "$data"
   if ! postgres_pid "$data" >/dev/null; then
     port_in_use "$(pg_port)" && die "port $(pg_port) is taken by another program; try --base-port"

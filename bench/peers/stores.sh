@@ -8,14 +8,18 @@
 #
 # The stores' functions are named VERB_STORE: start_redis, processes_postgres, ...
 
-peer_packages=(etcd-server redis-server postgresql-15 libpq-dev libhiredis-dev libgrpc++-dev
+peer_packages=(etcd-server redis-server libpq-dev libhiredis-dev libgrpc++-dev
   protobuf-compiler-grpc gnuplot-nox python3)
-pg_bin=/usr/lib/postgresql/15/bin
+pg_bin=$(postgres_bin)
 pg_user=postgres
 bin=${root:?}/.build/release/bin
 declare -A started=() roots=() frozen=()
 
-install_peers() { install_idle "${peer_packages[@]}"; }
+install_peers() {
+  install_packages postgres
+  install_idle "${peer_packages[@]}"
+  pg_bin=$(postgres_bin)
+}
 
 build_peers() {
   export CCACHE_DIR=${CCACHE_DIR:-$root/.build/ccache}

@@ -1,8 +1,9 @@
 # The scripts of cluster/ and the README's walk-through, with real processes; alerts and dashboards.
 add_test(NAME cluster_dumpavail COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/dumpavail_test.sh ${CMAKE_SOURCE_DIR})
+add_test(NAME cluster_systems COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/systems_test.sh ${CMAKE_SOURCE_DIR})
 add_test(NAME cluster_monitoring
          COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/monitoring/monitoring_test.py)
-set_tests_properties(cluster_dumpavail cluster_monitoring PROPERTIES LABELS style TIMEOUT 300)
+set_tests_properties(cluster_dumpavail cluster_systems cluster_monitoring PROPERTIES LABELS style TIMEOUT 300)
 
 if(TARGET fastpathd AND TARGET fastpath)
   add_test(NAME cluster_up_down COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/up_down_test.sh

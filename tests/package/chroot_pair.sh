@@ -11,11 +11,12 @@ has() { [[ $(fastpath item get orders --key "$1") == *"\"total\": $2"* ]]; } # h
 runs_again() { [[ $(of NRestarts) != 0 && $(of ActiveState) == active ]]; }
 
 step 'the pair: PostgreSQL, as an administrator prepares it'
-cat >>/etc/postgresql/15/main/postgresql.conf <<'END'
+major=$(ls /etc/postgresql)
+cat >>"/etc/postgresql/$major/main/postgresql.conf" <<'END'
 wal_level = logical
 max_slot_wal_keep_size = 1GB
 END
-systemctl restart postgresql@15-main # It began when the machine did, with its old settings.
+systemctl restart "postgresql@$major-main" # It began when the machine did, with its old settings.
 cd /
 sql -c "CREATE ROLE fastpath LOGIN REPLICATION PASSWORD 'an apple'" -c 'CREATE DATABASE shop OWNER fastpath'
 sql -d shop -c 'SET ROLE fastpath' -c 'CREATE TABLE orders (id int PRIMARY KEY, total int)' \
@@ -64,4 +65,4 @@ quietly dpkg --purge fastpath-pair
 [[ ! -e /etc/fastpath/pair.toml && ! -e /etc/fastpath/pair.password ]] || fail 'the configuration stayed'
 ! getent passwd fastpath-pair || fail 'the user stayed'
 ! getent group fastpath-pair || fail 'the group stayed'
-systemctl stop postgresql@15-main
+systemctl stop "postgresql@$major-main"

@@ -7,7 +7,8 @@
 set -euo pipefail
 
 root=$1 debs=$2
-kept=$root/.build/package # A fresh Debian, and what apt downloaded.
+release=$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release) # The packages need its libraries.
+kept=$root/.build/package/$release # A fresh Debian, and what apt downloaded.
 # shellcheck source=tests/support/said.sh
 source "$root/tests/support/said.sh"
 skip() {
@@ -23,9 +24,9 @@ unshare --mount --pid --net --uts --ipc --cgroup --fork true 2>/dev/null ||
   skip 'no namespaces can be made here'
 mkdir -p "$kept/archives/partial"
 if [[ ! -d $kept/base ]]; then
-  step 'a fresh Debian 12'
+  step "a fresh Debian ($release)"
   rm -rf "$kept/base.new"
-  debootstrap --variant=minbase bookworm "$kept/base.new" http://deb.debian.org/debian \
+  debootstrap --variant=minbase "$release" "$kept/base.new" http://deb.debian.org/debian \
     >"$kept/debootstrap.log" 2>&1 ||
     skip "debootstrap failed: $(tail -n 1 "$kept/debootstrap.log")"
   mv "$kept/base.new" "$kept/base"

@@ -23,7 +23,8 @@ import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 BIN = pathlib.Path(os.environ.get("FASTPATH_BIN", ROOT / ".build/release/bin"))
-PG_BIN = pathlib.Path(os.environ.get("FASTPATH_PG_BIN", "/usr/lib/postgresql/15/bin"))  # Set it to test another version.
+PG_BIN = pathlib.Path(subprocess.check_output(  # Set FASTPATH_PG_BIN to test another version.
+    ["bash", "-c", 'source "$0" && postgres_bin', ROOT / "cluster/lib.sh"], text=True).rstrip("\n"))
 PATIENCE_S = int(os.environ.get("FASTPATH_PATIENCE_S", "120"))  # Time limit for each expected event. Tests do not measure speed.
 
 
