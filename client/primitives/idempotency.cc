@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/internal/claim.h"
 #include "client/internal/operations.h"
+#include "client/primitives/internal/claim.h"
 #include "client/primitives/random.h"
 
 namespace fastpath::client {

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "client/internal/claim.h"
 #include "client/internal/operations.h"
+#include "client/primitives/internal/claim.h"
 
 namespace fastpath::client {
 namespace {

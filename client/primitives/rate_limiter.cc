@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/internal/buckets.h"
 #include "client/internal/operations.h"
+#include "client/primitives/internal/buckets.h"
 
 namespace fastpath::client {
 

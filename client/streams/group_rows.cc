@@ -3,7 +3,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "client/internal/claim.h"
+#include "client/primitives/internal/claim.h"
 #include "client/streams/steps.h"
 
 namespace fastpath::client::internal {

@@ -36,8 +36,8 @@ class GroupRows {
   const std::string& table() const { return table_; }
   const std::string& group() const { return group_; }
 
-  // The two times are those of WriteRecord (client/internal/claim.h). A worker counts only after
-  // its first renewal, so that a Join whose answer was lost is assigned no shards.
+  // The two times are those of WriteRecord (client/primitives/internal/claim.h). A worker counts
+  // only after its first renewal, so that a Join whose answer was lost is assigned no shards.
   Operation<WriteAnswer> Join(const std::string& worker, const std::string& name, int64_t expires_s,
                               int64_t replaced_s) const;
   // CONDITION_FAILED without an item: the lease has ended for good.

@@ -8,7 +8,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "client/internal/claim.h"
+#include "client/primitives/internal/claim.h"
 #include "client/streams/assignment.h"
 #include "client/streams/group_rows.h"
 #include "client/streams/steps.h"

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "client/internal/buckets.h"
+#include "client/primitives/internal/buckets.h"
 #include "tests/client/primitives/simulated.h"
 #include "tests/sim/scripted.h"
 

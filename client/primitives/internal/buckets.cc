@@ -1,4 +1,4 @@
-#include "client/internal/buckets.h"
+#include "client/primitives/internal/buckets.h"
 
 #include <algorithm>
 #include <chrono>

@@ -1,4 +1,4 @@
-#include "client/internal/claim.h"
+#include "client/primitives/internal/claim.h"
 
 #include <algorithm>
 #include <memory>
