@@ -18,7 +18,7 @@ absl::Status WrongListing(const char* name, absl::string_view what) {
 
 // In any encoding that an editor may have saved it in.
 absl::StatusOr<std::string> ListingText(const std::filesystem::path& path) {
-  auto input = cli::Input::Open(path.string(), "");
+  auto input = formats::Input::Open(path.string(), "");
   if (!input.ok()) return input.status();
   while ((*input)->More()) {
     if ((*input)->rest().size() > kListingLimitBytes) {
@@ -46,7 +46,7 @@ std::optional<uint64_t> ItemCountIn(const model::Item& object) {
 
 // The count shows if the list of files has lost lines.
 absl::Status CheckSummary(std::string_view text, const std::vector<ExportedFile>& files) {
-  const auto summary = cli::JsonParser().ParseItem(text, model::Dialect::kPlain);
+  const auto summary = formats::JsonParser().ParseItem(text, model::Dialect::kPlain);
   if (!summary.ok()) return WrongListing(kSummaryManifestName, summary.status().message());
   if (TextIn(*summary, "outputFormat") == "ION") {
     return WrongListing(kSummaryManifestName,
@@ -81,9 +81,9 @@ absl::Status CheckItemCount(std::optional<uint64_t> listed, uint64_t read) {
 absl::StatusOr<std::vector<ExportedFile>> ParseExportListing(
     std::string_view files, std::optional<std::string_view> summary) {
   std::vector<ExportedFile> listed;
-  cli::JsonParser parser;
-  while (files.remove_prefix(cli::CountSpace(files)), !files.empty()) {
-    const std::string_view line = files.substr(0, cli::CutJson(files).end);
+  formats::JsonParser parser;
+  while (files.remove_prefix(formats::CountSpace(files)), !files.empty()) {
+    const std::string_view line = files.substr(0, formats::CutJson(files).end);
     files.remove_prefix(line.size());
     const auto entry = parser.ParseItem(line, model::Dialect::kPlain);
     if (!entry.ok()) return WrongListing(kFilesManifestName, entry.status().message());

@@ -96,7 +96,7 @@ absl::StatusOr<SavedFile> RowWriter::Finish(FileBatch& batch) {
   return about_;
 }
 
-absl::Status ParseRowLine(std::string_view line, RowKind::Rows kind, cli::JsonParser& parser,
+absl::Status ParseRowLine(std::string_view line, RowKind::Rows kind, formats::JsonParser& parser,
                           api::BackupRows& rows) {
   rows.Clear();
   if (kind != RowKind::ITEMS) {
@@ -122,14 +122,14 @@ absl::Status ReadRowFile(const FilePath& table_folder, const SavedFile& about,
   const absl::StatusOr<File> file = File::Open(path, O_RDONLY | O_NONBLOCK);
   if (!file.ok()) return absl::DataLossError(file.status().message());
   Md5 md5;
-  cli::Input input(
+  formats::Input input(
       [&](char* to, size_t bytes) {
         const ssize_t got = read(file->fd(), to, bytes);
         if (got > 0) md5.Add({to, static_cast<size_t>(got)});
         return got;
       },
       "");
-  cli::JsonParser parser;
+  formats::JsonParser parser;
   api::BackupRows rows;
   uint64_t count = 0;
   while (input.rest().size() <= kLineLimitBytes && input.More()) {

@@ -40,7 +40,7 @@ class RowWriter {
 };
 
 // Replaces `rows` by those of one line.
-absl::Status ParseRowLine(std::string_view line, RowKind::Rows kind, cli::JsonParser& parser,
+absl::Status ParseRowLine(std::string_view line, RowKind::Rows kind, formats::JsonParser& parser,
                           api::BackupRows& rows);
 
 // Passes on each line's rows, and then compares the file with `about`. DataLoss: it is damaged, or

@@ -21,7 +21,7 @@ struct BatchArguments {
 std::string TakeWord(std::string_view& line) {
   const size_t end = std::min({line.find_first_of(" \t"), line.find("\u00a0"), line.size()});
   std::string word(line.substr(0, end));
-  line = WithoutBlanks(line.substr(end));
+  line = formats::WithoutBlanks(line.substr(end));
   return word;
 }
 
@@ -29,7 +29,7 @@ struct BatchLine {
   size_t number = 0;
   std::string as_given;
 
-  std::string_view text() const { return WithoutBlanks(as_given); }
+  std::string_view text() const { return formats::WithoutBlanks(as_given); }
 };
 
 // Leaves out blank lines and comments.
@@ -40,7 +40,7 @@ std::optional<std::vector<BatchLine>> ReadLines(const BatchArguments& arguments)
   std::vector<BatchLine> lines;
   std::istringstream stream(*text);
   for (BatchLine line{.number = 1}; std::getline(stream, line.as_given, end); ++line.number) {
-    if (!line.text().empty() && !IsComment(line.text())) lines.push_back(line);
+    if (!line.text().empty() && !formats::IsComment(line.text())) lines.push_back(line);
   }
   return lines;
 }
@@ -102,7 +102,7 @@ bool AddBatchWrite(Context& context, std::string_view rest, WriteBatch& batch, E
     PrintError(R"(neither "put TABLE ITEM" nor "delete TABLE KEY")");
     return false;
   }
-  JsonParser parser;
+  formats::JsonParser parser;
   absl::StatusOr<Item> item = parser.ParseItem(rest, context.dialect());
   if (!item.ok()) {
     PrintError(std::string(item.status().message()));

@@ -189,7 +189,7 @@ std::optional<std::string> ReadArgument(const std::string& argument) {
     PrintError(absl::StrCat("cannot read ", name));
     return std::nullopt;
   }
-  absl::StatusOr<std::string> decoded = Decode(text);
+  absl::StatusOr<std::string> decoded = formats::Decode(text);
   if (decoded.ok()) return *std::move(decoded);
   PrintError(absl::StrCat(name, ": ", decoded.status().message()));
   return std::nullopt;
@@ -203,7 +203,7 @@ std::optional<Assignment> ParseAssignment(const Context& context, std::string_vi
     PrintError(absl::StrCat(std::string(option), ": \"", text, "\" is not PATH=JSON"));
     return std::nullopt;
   }
-  JsonParser parser;
+  formats::JsonParser parser;
   absl::StatusOr<Value> value = parser.ParseValue(text.substr(equals + 1), context.dialect());
   if (!value.ok()) {
     PrintError(absl::StrCat(std::string(option), " ", path, ": ", value.status().message()));
@@ -244,7 +244,7 @@ std::optional<Key> KeyOfObject(Context& context, const std::string& table, const
 
 std::optional<Key> ParseKey(Context& context, const std::string& table, const std::string& text,
                             Exit& exit) {
-  JsonParser parser;
+  formats::JsonParser parser;
   exit = kRefused;
   bool object = text.find_first_not_of(" \t\r\n") != std::string::npos &&
                 text[text.find_first_not_of(" \t\r\n")] == '{';

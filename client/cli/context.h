@@ -12,6 +12,10 @@
 
 namespace fastpath::client::cli {
 
+using model::Dialect;
+using model::JsonWriter;
+using model::Lossy;
+
 enum Exit : int {
   kOk = 0,
   kRefused = 1,      // Certainly no effect: condition failed, not found, invalid input.

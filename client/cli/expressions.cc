@@ -8,7 +8,7 @@ namespace {
 
 std::optional<Item> ParseObject(std::string_view option, const std::string& text, Dialect dialect) {
   if (text.empty()) return Item();
-  absl::StatusOr<Item> object = JsonParser().ParseItem(text, dialect);
+  absl::StatusOr<Item> object = formats::JsonParser().ParseItem(text, dialect);
   if (object.ok()) return *std::move(object);
   PrintError(absl::StrCat(std::string(option), ": ", object.status().message()));
   return std::nullopt;

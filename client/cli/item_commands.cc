@@ -70,7 +70,7 @@ PutOptions OptionsOf(const Condition& condition, const ItemArguments& arguments)
 Exit Put(Context& context, const ItemArguments& arguments) {
   std::optional<std::string> text = ReadArgument(arguments.item);
   if (!text) return kRefused;
-  JsonParser parser;
+  formats::JsonParser parser;
   absl::StatusOr<Item> item = parser.ParseItem(*text, context.dialect());
   if (!item.ok()) {
     PrintError(std::string(item.status().message()));

@@ -33,7 +33,7 @@ struct PageArguments : ExpressionArguments {
 
 std::optional<Value> ParseValue(const Context& context, std::string_view what,
                                 const std::string& text) {
-  JsonParser parser;
+  formats::JsonParser parser;
   absl::StatusOr<Value> value = parser.ParseValue(text, context.dialect());
   if (value.ok()) return *std::move(value);
   PrintError(absl::StrCat(std::string(what), ": ", value.status().message()));

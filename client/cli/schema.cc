@@ -171,7 +171,7 @@ std::optional<Key> ParseIndexStart(const Context& context, const api::Table& tab
   std::set<std::string> names = {table.partition_key().name(), table.sort_key().name(),
                                  index.partition_key().name(), index.sort_key().name()};
   names.erase("");
-  const absl::StatusOr<Item> item = JsonParser().ParseItem(text, context.dialect());
+  const absl::StatusOr<Item> item = formats::JsonParser().ParseItem(text, context.dialect());
   const auto given = [&](const std::string& name) { return item->Find(name) != nullptr; };
   if (!item.ok() || item->size() != names.size() ||
       !std::all_of(names.begin(), names.end(), given)) {

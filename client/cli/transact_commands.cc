@@ -54,7 +54,8 @@ absl::Status Wrong(const std::string& what) { return absl::InvalidArgumentError(
 
 // Skips blanks, and lines that are comments.
 std::string_view SkipToJson(std::string_view text) {
-  for (text = WithoutBlanks(text); IsComment(text); text = WithoutBlanks(text)) {
+  for (text = formats::WithoutBlanks(text); formats::IsComment(text);
+       text = formats::WithoutBlanks(text)) {
     text.remove_prefix(std::min(text.find_first_of("\r\n"), text.size()));
   }
   return text;
@@ -63,10 +64,10 @@ std::string_view SkipToJson(std::string_view text) {
 // A JSON list, or one object after the other, mostly a line each.
 absl::StatusOr<std::vector<std::string>> SplitFile(std::string_view text) {
   text = SkipToJson(text);
-  if (text.starts_with('[')) return JsonParser().SplitArray(text);
+  if (text.starts_with('[')) return formats::JsonParser().SplitArray(text);
   std::vector<std::string> objects;
   while (!text.empty()) {
-    const JsonCut cut = CutItem(text, /*last=*/true);
+    const formats::JsonCut cut = formats::CutItem(text, /*last=*/true);
     objects.emplace_back(text.substr(0, cut.end));
     text = SkipToJson(text.substr(cut.end));
   }
@@ -74,11 +75,11 @@ absl::StatusOr<std::vector<std::string>> SplitFile(std::string_view text) {
 }
 
 absl::StatusOr<Part> ParsePart(const std::string& text, const Kinds& kinds) {
-  JsonParser parser;
+  formats::JsonParser parser;
   const auto outer = parser.SplitObject(text);
   if (!outer.ok()) return outer.status();
   const auto kind = std::find_if(kinds.begin(), kinds.end(), [&](const auto& known) {
-    return outer->size() == 1 && AreAlike(known.first, outer->begin()->first);
+    return outer->size() == 1 && formats::AreAlike(known.first, outer->begin()->first);
   });
   if (kind == kinds.end()) {
     std::string names;
@@ -112,7 +113,7 @@ absl::StatusOr<Part> ParsePart(const std::string& text, const Kinds& kinds) {
 absl::StatusOr<std::string> TextOf(const Part& part, const std::string& name) {
   const auto found = part.members.find(name);
   if (found == part.members.end()) return std::string();
-  absl::StatusOr<Value> value = JsonParser().ParseValue(found->second, Dialect::kPlain);
+  absl::StatusOr<Value> value = formats::JsonParser().ParseValue(found->second, Dialect::kPlain);
   if (value.ok() && value->is(model::Type::kString) && !value->text().empty()) {
     return value->text();
   }
@@ -162,7 +163,8 @@ bool AddWrite(Context& context, const Part& part, TransactWrite& transaction, Ex
   Condition& condition = understood->expressions.condition;
   OnlyIf only_if = OnlyIf(condition).ReturnItemOnFailure(condition.present());
   if (part.kind == "Put") {
-    absl::StatusOr<Item> item = JsonParser().ParseItem(RawOf(part, "item"), context.dialect());
+    absl::StatusOr<Item> item =
+        formats::JsonParser().ParseItem(RawOf(part, "item"), context.dialect());
     if (item.ok()) {
       transaction.Put(understood->table, *item, std::move(only_if));
       return true;

@@ -10,7 +10,7 @@
 #include "client/formats/spelling.h"
 #include "partition/model/text_list.h"
 
-namespace fastpath::client::cli {
+namespace fastpath::client::formats {
 namespace {
 
 using model::Value;
@@ -201,4 +201,4 @@ absl::StatusOr<Value> ReadCell(const Column& column, std::string cell, JsonParse
   return wrong("of no type");
 }
 
-}  // namespace fastpath::client::cli
+}  // namespace fastpath::client::formats

@@ -13,7 +13,7 @@
 #include "client/formats/json.h"
 #include "partition/model/value.h"
 
-namespace fastpath::client::cli {
+namespace fastpath::client::formats {
 
 enum class CellType { kText, kNumber, kBool, kBinary, kJson };
 enum class Decimal { kUnknown, kPoint, kComma };
@@ -72,4 +72,4 @@ struct Column {
 // InvalidArgument: the cell is not of the column's type.
 absl::StatusOr<model::Value> ReadCell(const Column& column, std::string cell, JsonParser& parser);
 
-}  // namespace fastpath::client::cli
+}  // namespace fastpath::client::formats

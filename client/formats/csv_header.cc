@@ -11,7 +11,7 @@
 #include "client/formats/spelling.h"
 #include "partition/model/encoded.h"
 
-namespace fastpath::client::cli {
+namespace fastpath::client::formats {
 namespace {
 
 constexpr size_t kTitleRows = 10;  // Rows that may come before the header.
@@ -141,4 +141,4 @@ absl::StatusOr<CsvHeader> TakeHeader(Input& input, const api::Table& table) {
   return header;
 }
 
-}  // namespace fastpath::client::cli
+}  // namespace fastpath::client::formats

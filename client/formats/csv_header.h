@@ -11,7 +11,7 @@
 #include "client/formats/input.h"
 #include "partition/api.pb.h"
 
-namespace fastpath::client::cli {
+namespace fastpath::client::formats {
 
 inline constexpr char kNotUtf8Message[] =
     "a character here is not UTF-8: save the file as UTF-8, or say how it was saved, which for "
@@ -28,4 +28,4 @@ struct CsvHeader {
 // InvalidArgument: there is no header.
 absl::StatusOr<CsvHeader> TakeHeader(Input& input, const api::Table& table);
 
-}  // namespace fastpath::client::cli
+}  // namespace fastpath::client::formats

@@ -11,7 +11,7 @@
 #include "client/formats/spelling.h"
 #include "partition/model/encoded.h"
 
-namespace fastpath::client::cli {
+namespace fastpath::client::formats {
 namespace {
 
 constexpr size_t kSampleBytes = 4u << 20;  // Types are guessed from this much input.
@@ -342,4 +342,4 @@ void CsvReader::NoteTexts(const std::vector<ColumnGuess>& guesses) {
   notes_.insert(notes_.end(), warnings.begin(), warnings.end());
 }
 
-}  // namespace fastpath::client::cli
+}  // namespace fastpath::client::formats

@@ -14,7 +14,7 @@
 #include "client/formats/record.h"
 #include "partition/api.pb.h"
 
-namespace fastpath::client::cli {
+namespace fastpath::client::formats {
 
 class CsvReader : public Reader {
  public:
@@ -56,4 +56,4 @@ class CsvReader : public Reader {
   bool ended_ = false;
 };
 
-}  // namespace fastpath::client::cli
+}  // namespace fastpath::client::formats

@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 
-namespace fastpath::client::cli {
+namespace fastpath::client::formats {
 namespace {
 
 constexpr size_t kQuotedRowBytes = 40;
@@ -108,4 +108,4 @@ CsvRow CutRow(std::string_view text, const CsvStyle& style, bool last) {
   return Cutter(text, style, last).Run();
 }
 
-}  // namespace fastpath::client::cli
+}  // namespace fastpath::client::formats

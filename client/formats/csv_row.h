@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-namespace fastpath::client::cli {
+namespace fastpath::client::formats {
 
 struct CsvStyle {
   char separator = ',';
@@ -23,4 +23,4 @@ struct CsvRow {
 // `last`: nothing follows the text.
 CsvRow CutRow(std::string_view text, const CsvStyle& style, bool last);
 
-}  // namespace fastpath::client::cli
+}  // namespace fastpath::client::formats

@@ -8,7 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 
-namespace fastpath::client::cli {
+namespace fastpath::client::formats {
 namespace {
 
 const iconv_t kNone = reinterpret_cast<iconv_t>(-1);
@@ -106,4 +106,4 @@ absl::StatusOr<std::string> Decode(std::string_view bytes) {
   return text;
 }
 
-}  // namespace fastpath::client::cli
+}  // namespace fastpath::client::formats

@@ -8,7 +8,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 
-namespace fastpath::client::cli {
+namespace fastpath::client::formats {
 
 class Decoder {
  public:
@@ -38,4 +38,4 @@ class Decoder {
 // Converts a whole text with a Decoder.
 absl::StatusOr<std::string> Decode(std::string_view bytes);
 
-}  // namespace fastpath::client::cli
+}  // namespace fastpath::client::formats

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-namespace fastpath::client::cli {
+namespace fastpath::client::formats {
 namespace {
 
 constexpr int kGzip = 16 + MAX_WBITS;
@@ -46,4 +46,4 @@ absl::Status Gunzip::Step(std::string_view& in, size_t limit_bytes, std::string&
   return absl::DataLossError("the compressed data is damaged");
 }
 
-}  // namespace fastpath::client::cli
+}  // namespace fastpath::client::formats

@@ -8,7 +8,7 @@
 
 #include "absl/status/status.h"
 
-namespace fastpath::client::cli {
+namespace fastpath::client::formats {
 
 class Gunzip {
  public:
@@ -29,4 +29,4 @@ class Gunzip {
   bool whole_ = false;
 };
 
-}  // namespace fastpath::client::cli
+}  // namespace fastpath::client::formats

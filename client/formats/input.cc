@@ -10,7 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 
-namespace fastpath::client::cli {
+namespace fastpath::client::formats {
 namespace {
 
 constexpr size_t kPieceBytes = 256u << 10;
@@ -110,4 +110,4 @@ absl::Status Input::Unpack() {
   return status.ok() ? decoded : status;
 }
 
-}  // namespace fastpath::client::cli
+}  // namespace fastpath::client::formats

@@ -16,7 +16,7 @@
 #include "client/formats/encoding.h"
 #include "client/formats/gunzip.h"
 
-namespace fastpath::client::cli {
+namespace fastpath::client::formats {
 
 class Input {
  public:
@@ -56,4 +56,4 @@ class Input {
   absl::Status status_;
 };
 
-}  // namespace fastpath::client::cli
+}  // namespace fastpath::client::formats

@@ -13,7 +13,7 @@
 #include "partition/model/json.h"
 #include "partition/model/value.h"
 
-namespace fastpath::client::cli {
+namespace fastpath::client::formats {
 
 using model::Dialect;
 using model::JsonWriter;
@@ -40,4 +40,4 @@ class JsonParser {
   std::unique_ptr<Impl> impl_;
 };
 
-}  // namespace fastpath::client::cli
+}  // namespace fastpath::client::formats

@@ -4,7 +4,7 @@
 
 #include "client/formats/json.h"
 
-namespace fastpath::client::cli {
+namespace fastpath::client::formats {
 namespace {
 
 using State = JsonCut::State;
@@ -121,4 +121,4 @@ std::optional<std::string_view> FindMember(std::string_view object, std::string_
   return std::nullopt;
 }
 
-}  // namespace fastpath::client::cli
+}  // namespace fastpath::client::formats

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-namespace fastpath::client::cli {
+namespace fastpath::client::formats {
 
 struct JsonCut {
   enum class State {
@@ -46,4 +46,4 @@ std::optional<std::string_view> FindMember(std::string_view object, std::string_
 
 size_t CountSpace(std::string_view text);  // White space at its beginning.
 
-}  // namespace fastpath::client::cli
+}  // namespace fastpath::client::formats

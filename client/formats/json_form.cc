@@ -7,7 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "client/formats/json_cut.h"
 
-namespace fastpath::client::cli {
+namespace fastpath::client::formats {
 namespace {
 
 using model::Dialect;
@@ -106,4 +106,4 @@ std::optional<ListForm> RecogniseList(std::string_view object, bool whole,
   return std::nullopt;
 }
 
-}  // namespace fastpath::client::cli
+}  // namespace fastpath::client::formats

@@ -11,7 +11,7 @@
 #include "partition/api.pb.h"
 #include "partition/model/json.h"
 
-namespace fastpath::client::cli {
+namespace fastpath::client::formats {
 
 // The form of an object that holds one item.
 struct ItemForm {
@@ -30,4 +30,4 @@ struct ListForm {
 // Nothing if the object holds no list. `whole`: the object is complete, not only its beginning.
 std::optional<ListForm> RecogniseList(std::string_view object, bool whole, const api::Table& table);
 
-}  // namespace fastpath::client::cli
+}  // namespace fastpath::client::formats

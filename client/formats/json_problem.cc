@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "partition/model/encoded.h"
 
-namespace fastpath::client::cli {
+namespace fastpath::client::formats {
 namespace {
 
 constexpr int kDepthLimit = 1000;  // The parser's limit; items have a lower one.
@@ -268,4 +268,4 @@ class Checker {
 
 std::optional<JsonProblem> FindJsonProblem(std::string_view text) { return Checker(text).Run(); }
 
-}  // namespace fastpath::client::cli
+}  // namespace fastpath::client::formats

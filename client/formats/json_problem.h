@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-namespace fastpath::client::cli {
+namespace fastpath::client::formats {
 
 struct JsonProblem {
   std::string what;
@@ -17,4 +17,4 @@ struct JsonProblem {
 // Returns nothing if the text is one valid JSON value.
 std::optional<JsonProblem> FindJsonProblem(std::string_view text);
 
-}  // namespace fastpath::client::cli
+}  // namespace fastpath::client::formats

@@ -10,7 +10,7 @@
 #include "client/formats/json.h"
 #include "partition/model/codec.h"
 
-namespace fastpath::client::cli {
+namespace fastpath::client::formats {
 namespace {
 
 namespace od = simdjson::ondemand;
@@ -372,4 +372,4 @@ absl::StatusOr<std::map<std::string, std::string>> JsonParser::SplitObject(std::
   return parts;
 }
 
-}  // namespace fastpath::client::cli
+}  // namespace fastpath::client::formats

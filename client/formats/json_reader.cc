@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 
-namespace fastpath::client::cli {
+namespace fastpath::client::formats {
 namespace {
 
 using State = JsonCut::State;
@@ -338,4 +338,4 @@ Record JsonReader::Last(std::string what) {
   return Wrong(std::move(what));
 }
 
-}  // namespace fastpath::client::cli
+}  // namespace fastpath::client::formats

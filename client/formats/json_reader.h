@@ -13,7 +13,7 @@
 #include "client/formats/json_form.h"
 #include "client/formats/record.h"
 
-namespace fastpath::client::cli {
+namespace fastpath::client::formats {
 
 class JsonReader : public Reader {
  public:
@@ -64,4 +64,4 @@ class JsonReader : public Reader {
   std::string remark_;
 };
 
-}  // namespace fastpath::client::cli
+}  // namespace fastpath::client::formats

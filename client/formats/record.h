@@ -9,7 +9,7 @@
 #include "absl/status/statusor.h"
 #include "partition/model/value.h"
 
-namespace fastpath::client::cli {
+namespace fastpath::client::formats {
 
 // An item, or InvalidArgument with a message for the user.
 struct Record {
@@ -31,4 +31,4 @@ class Reader {
   virtual std::string Remark() const { return ""; }
 };
 
-}  // namespace fastpath::client::cli
+}  // namespace fastpath::client::formats

@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "partition/model/encoded.h"
 
-namespace fastpath::client::cli {
+namespace fastpath::client::formats {
 namespace {
 
 // After ASCII's: the no-break space, the zero-width space, and a stray byte order mark.
@@ -86,4 +86,4 @@ absl::StatusOr<std::vector<int>> MatchColumns(const std::vector<std::string>& co
   return found;
 }
 
-}  // namespace fastpath::client::cli
+}  // namespace fastpath::client::formats

@@ -8,7 +8,7 @@
 
 #include "absl/status/statusor.h"
 
-namespace fastpath::client::cli {
+namespace fastpath::client::formats {
 
 // Without the blanks around it, also those that come with text from a web page or a spreadsheet.
 std::string_view WithoutBlanks(std::string_view text);
@@ -24,4 +24,4 @@ bool AreAlike(std::string_view a, std::string_view b);
 absl::StatusOr<std::vector<int>> MatchColumns(const std::vector<std::string>& columns,
                                               const std::vector<std::string>& wanted);
 
-}  // namespace fastpath::client::cli
+}  // namespace fastpath::client::formats

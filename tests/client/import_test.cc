@@ -15,7 +15,7 @@
 #include "client/formats/json.h"
 #include "client/formats/json_reader.h"
 
-namespace fastpath::client::cli {
+namespace fastpath::client::formats {
 namespace {
 
 using ::testing::AllOf;
@@ -499,4 +499,4 @@ TEST(ImportCsv, ACellThatContradictsTheGuessIsAnError) {
 }
 
 }  // namespace
-}  // namespace fastpath::client::cli
+}  // namespace fastpath::client::formats

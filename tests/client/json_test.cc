@@ -6,7 +6,7 @@
 
 #include "client/item.h"
 
-namespace fastpath::client::cli {
+namespace fastpath::client::formats {
 namespace {
 
 using ::testing::ElementsAre;
@@ -186,4 +186,4 @@ TEST(Json, LossyNamesWhatPlainCannotGiveBack) {
 }
 
 }  // namespace
-}  // namespace fastpath::client::cli
+}  // namespace fastpath::client::formats

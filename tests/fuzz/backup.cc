@@ -59,8 +59,8 @@ void CheckObjectName(std::string_view name) {
 
 void CheckCsv(const api::Table& table, std::string_view text) {
   size_t most = text.size();
-  if (client::cli::Gunzip::Is(text)) return;
-  client::cli::Input input(
+  if (client::formats::Gunzip::Is(text)) return;
+  client::formats::Input input(
       [&](char* to, size_t) { return static_cast<ssize_t>(TakeUpTo(text, 7).copy(to, 7)); }, "");
   node::gateway::backups::CsvObject reader(input, table, ',', {});
   while (reader.Next()) FUZZ_CHECK(most-- > 0);
@@ -73,7 +73,7 @@ void CheckRows(uint8_t kind, std::string_view text) {
   table.set_fence_space(2);
   table.mutable_write_behind();
   if (!backup::RowKind::Rows_IsValid(kind)) return CheckCsv(table, text);
-  client::cli::JsonParser parser;
+  client::formats::JsonParser parser;
   api::BackupRows rows;
   if (!backup::ParseRowLine(text, static_cast<backup::RowKind::Rows>(kind), parser, rows).ok())
     return;

@@ -12,7 +12,7 @@
 namespace fastpath::fuzz {
 namespace {
 
-namespace cli = client::cli;
+namespace formats = client::formats;
 
 // Each record's line, and its item or what is wrong.
 std::vector<std::string> Read(std::string_view file, size_t most, bool csv) {
@@ -20,27 +20,28 @@ std::vector<std::string> Read(std::string_view file, size_t most, bool csv) {
   table.set_name("t");
   table.mutable_partition_key()->set_name("id");
   table.mutable_partition_key()->set_type(api::S);
-  cli::Input input(
+  formats::Input input(
       [file, most](char* to, size_t bytes) mutable {
         const std::string_view piece = TakeUpTo(file, std::min(most, bytes));
         std::memcpy(to, piece.data(), piece.size());
         return static_cast<ssize_t>(piece.size());
       },
       "");
-  std::unique_ptr<cli::Reader> reader;
+  std::unique_ptr<formats::Reader> reader;
   if (csv) {
-    reader = std::make_unique<cli::CsvReader>(input, table, std::map<std::string, cli::CellType>(),
-                                              cli::Decimal::kUnknown);
+    reader = std::make_unique<formats::CsvReader>(
+        input, table, std::map<std::string, formats::CellType>(), formats::Decimal::kUnknown);
   } else {
-    reader = std::make_unique<cli::JsonReader>(input, table, std::nullopt, false);
+    reader = std::make_unique<formats::JsonReader>(input, table, std::nullopt, false);
   }
   std::vector<std::string> records;
   while (const auto record = reader->Next()) {
     FUZZ_CHECK(record->line > 0);
-    records.push_back(std::to_string(record->line) + " " +
-                      (record->item.ok()
-                           ? cli::JsonWriter().Item(*record->item, cli::Dialect::kTyped).Take()
-                           : std::string(record->item.status().message())));
+    records.push_back(
+        std::to_string(record->line) + " " +
+        (record->item.ok()
+             ? formats::JsonWriter().Item(*record->item, formats::Dialect::kTyped).Take()
+             : std::string(record->item.status().message())));
     FUZZ_CHECK(records.size() <= 1'000'000);  // Each takes something.
   }
   return records;

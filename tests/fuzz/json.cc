@@ -9,9 +9,9 @@
 namespace fastpath::fuzz {
 namespace {
 
-using client::cli::Dialect;
-using client::cli::JsonParser;
-using client::cli::JsonWriter;
+using client::formats::Dialect;
+using client::formats::JsonParser;
+using client::formats::JsonWriter;
 
 void Item(std::string_view text, Dialect dialect) {
   JsonParser parser;
@@ -25,7 +25,7 @@ void Item(std::string_view text, Dialect dialect) {
   FUZZ_CHECK(again.ok());
   // Lossy need not report items that servers refuse, such as one with an empty name.
   const bool valid = model::ValidateItem(model::EncodeItem(*item)).ok();
-  FUZZ_CHECK(!valid || !client::cli::Lossy(*item).empty() || *again == *item);
+  FUZZ_CHECK(!valid || !client::formats::Lossy(*item).empty() || *again == *item);
   const auto parts = parser.SplitObject(text);  // The same in parts.
   FUZZ_CHECK(parts.ok() && parts->size() == item->size());
   for (const auto& [name, part] : *parts) {

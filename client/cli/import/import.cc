@@ -31,17 +31,17 @@ struct ImportArguments {
 constexpr int kFirstLines = 10;
 
 // Decides between JSON and CSV. JSON begins with a bracket, possibly after one stray line.
-bool IsJson(Input& input, const std::string& path) {
-  while (CountSpace(input.rest()) == input.rest().size() && input.More()) {
+bool IsJson(formats::Input& input, const std::string& path) {
+  while (formats::CountSpace(input.rest()) == input.rest().size() && input.More()) {
   }
   std::string_view text = input.rest();
-  if (CountSpace(text) == text.size()) return true;
+  if (formats::CountSpace(text) == text.size()) return true;
   const std::string name =
       absl::EndsWithIgnoreCase(path, ".gz") ? path.substr(0, path.size() - 3) : path;
   const bool table =
       absl::EndsWithIgnoreCase(name, ".csv") || absl::EndsWithIgnoreCase(name, ".tsv");
   for (int line = 0; line < (table ? 1 : kFirstLines) && !text.empty(); ++line) {
-    text.remove_prefix(CountSpace(text));
+    text.remove_prefix(formats::CountSpace(text));
     if (text.starts_with('{') || text.starts_with('[')) return true;
     text.remove_prefix(std::min(text.find('\n'), text.size()));
   }
@@ -50,8 +50,8 @@ bool IsJson(Input& input, const std::string& path) {
 
 class Import {
  public:
-  Import(Context& context, const ImportArguments& arguments, std::map<std::string, CellType> types,
-         const api::Table& table, ImportFiles files)
+  Import(Context& context, const ImportArguments& arguments,
+         std::map<std::string, formats::CellType> types, const api::Table& table, ImportFiles files)
       : context_(context),
         arguments_(arguments),
         types_(std::move(types)),
@@ -80,22 +80,25 @@ class Import {
     return total;
   }
 
-  std::unique_ptr<Reader> ReaderOf(const ImportFile& file, Input& input) {
+  std::unique_ptr<formats::Reader> ReaderOf(const ImportFile& file, formats::Input& input) {
     const bool json =
         arguments_.format == "json" || (arguments_.format == "auto" && IsJson(input, file.path));
     if (!json) {
-      static const std::map<std::string, Decimal> kDecimals = {
-          {"", Decimal::kUnknown}, {"point", Decimal::kPoint}, {"comma", Decimal::kComma}};
-      return std::make_unique<CsvReader>(input, table_, types_, kDecimals.at(arguments_.decimal));
+      static const std::map<std::string, formats::Decimal> kDecimals = {
+          {"", formats::Decimal::kUnknown},
+          {"point", formats::Decimal::kPoint},
+          {"comma", formats::Decimal::kComma}};
+      return std::make_unique<formats::CsvReader>(input, table_, types_,
+                                                  kDecimals.at(arguments_.decimal));
     }
     if (!types_.empty()) importer_.Remark("--types is ignored: JSON has its own types");
-    return std::make_unique<JsonReader>(
+    return std::make_unique<formats::JsonReader>(
         input, table_, context_.typed ? std::optional(Dialect::kTyped) : std::nullopt,
         arguments_.format == "json");
   }
 
   // The many files of an export are all alike.
-  void TellAbout(const Reader& reader) {
+  void TellAbout(const formats::Reader& reader) {
     const std::string about = reader.About();
     if (about != about_) importer_.Remark(about);
     about_ = about;
@@ -103,12 +106,12 @@ class Import {
   }
 
   void Read(const ImportFile& file) {
-    auto input = Input::Open(file.path, arguments_.encoding);
+    auto input = formats::Input::Open(file.path, arguments_.encoding);
     if (!input.ok()) return importer_.Fail(1, "it cannot be read");
-    const std::unique_ptr<Reader> reader = ReaderOf(file, **input);
+    const std::unique_ptr<formats::Reader> reader = ReaderOf(file, **input);
     uint64_t records = 0;
     while (!importer_.stopping()) {
-      std::optional<Record> record = reader->Next();
+      std::optional<formats::Record> record = reader->Next();
       if (!record) break;
       if (records == 0) TellAbout(*reader);
       importer_.Import(*std::move(record));
@@ -123,7 +126,7 @@ class Import {
 
   Context& context_;
   const ImportArguments& arguments_;
-  const std::map<std::string, CellType> types_;
+  const std::map<std::string, formats::CellType> types_;
   const api::Table& table_;
   const ImportFiles files_;
   Importer importer_;
@@ -132,12 +135,12 @@ class Import {
 };
 
 Exit Run(Context& context, const ImportArguments& arguments) {
-  auto types = ParseTypes(arguments.types);
+  auto types = formats::ParseTypes(arguments.types);
   if (!types.ok()) {
     PrintError(absl::StrCat("--types: ", types.status().message()));
     return kUsage;
   }
-  if (!Decoder::Known(arguments.encoding)) {
+  if (!formats::Decoder::Known(arguments.encoding)) {
     PrintError(absl::StrCat("--encoding: \"", arguments.encoding, "\" is not known"));
     return kUsage;
   }

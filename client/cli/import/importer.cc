@@ -58,7 +58,7 @@ Importer::Importer(Context& context, const Options& options, api::Table table, u
                 options.quiet || context.json),
       board_(std::make_shared<Board>()) {}
 
-void Importer::Import(Record record) {
+void Importer::Import(formats::Record record) {
   if (!record.item.ok()) return Fail(record.line, std::string(record.item.status().message()));
   const Item& item = *record.item;
   const std::string key = KeyOf(item);

@@ -28,7 +28,7 @@ class Importer {
   // The file of the next records, for messages; empty for standard input.
   void SetFile(std::string name) { file_ = std::move(name); }
   // Waits until the write may begin. If the record is an error, prints it.
-  void Import(Record record);
+  void Import(formats::Record record);
   // Reports an error that belongs to no record.
   void Fail(uint64_t line, const std::string& what);
   // Prints a message unless `quiet` is set.

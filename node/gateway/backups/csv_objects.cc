@@ -7,13 +7,13 @@
 namespace fastpath::node::gateway::backups {
 namespace {
 
-namespace cli = client::cli;
+namespace formats = client::formats;
 
 constexpr size_t kCsvRowLimitBytes = 4u << 20;
 
 }  // namespace
 
-CsvObject::CsvObject(cli::Input& input, const api::Table& table, char delimiter,
+CsvObject::CsvObject(formats::Input& input, const api::Table& table, char delimiter,
                      const std::vector<std::string>& header)
     : input_(input), keys_(KeyAttributesOf(table)), style_{.separator = delimiter} {
   NameColumns(header);
@@ -24,15 +24,16 @@ void CsvObject::NameColumns(const std::vector<std::string>& header) {
     columns_.push_back({name});
     for (const api::KeyAttribute& key : keys_) {
       if (key.name() != name || key.type() == api::S) continue;
-      columns_.back().type = key.type() == api::N ? cli::CellType::kNumber : cli::CellType::kBinary;
+      columns_.back().type =
+          key.type() == api::N ? formats::CellType::kNumber : formats::CellType::kBinary;
     }
   }
 }
 
-std::optional<cli::Record> CsvObject::Next() {
+std::optional<formats::Record> CsvObject::Next() {
   while (!ended_ && (!input_.rest().empty() || input_.More())) {
     const uint64_t line = input_.line();
-    cli::CsvRow row = CutRow(input_.rest(), style_, false);
+    formats::CsvRow row = CutRow(input_.rest(), style_, false);
     while (row.goes_on && input_.rest().size() <= kCsvRowLimitBytes) {
       const bool last = !input_.More();
       row = CutRow(input_.rest(), style_, last);
@@ -42,15 +43,15 @@ std::optional<cli::Record> CsvObject::Next() {
     const size_t bytes = row.end;
     input_.Take(bytes);
     if (!row.problem.empty())
-      return cli::Record{line, bytes, absl::InvalidArgumentError(row.problem)};
+      return formats::Record{line, bytes, absl::InvalidArgumentError(row.problem)};
     if (row.cells.empty() || (row.cells.size() == 1 && row.cells[0].empty())) continue;
-    if (!columns_.empty()) return cli::Record{line, bytes, ItemOf(std::move(row))};
+    if (!columns_.empty()) return formats::Record{line, bytes, ItemOf(std::move(row))};
     NameColumns(row.cells);
   }
   return std::nullopt;
 }
 
-absl::StatusOr<model::Item> CsvObject::ItemOf(cli::CsvRow row) {
+absl::StatusOr<model::Item> CsvObject::ItemOf(formats::CsvRow row) {
   if (row.cells.size() != columns_.size()) {
     return absl::InvalidArgumentError(
         absl::StrCat("the row has ", row.cells.size(), " cells instead of ", columns_.size()));

@@ -16,24 +16,24 @@
 
 namespace fastpath::node::gateway::backups {
 
-class CsvObject : public client::cli::Reader {
+class CsvObject : public client::formats::Reader {
  public:
   // Without `header`, the first row is the header.
-  CsvObject(client::cli::Input& input, const api::Table& table, char delimiter,
+  CsvObject(client::formats::Input& input, const api::Table& table, char delimiter,
             const std::vector<std::string>& header);
 
-  std::optional<client::cli::Record> Next() override;
+  std::optional<client::formats::Record> Next() override;
   std::string About() const override { return ""; }
 
  private:
   void NameColumns(const std::vector<std::string>& header);
-  absl::StatusOr<model::Item> ItemOf(client::cli::CsvRow row);
+  absl::StatusOr<model::Item> ItemOf(client::formats::CsvRow row);
 
-  client::cli::Input& input_;
+  client::formats::Input& input_;
   const KeyAttributes keys_;
-  const client::cli::CsvStyle style_;
-  std::vector<client::cli::Column> columns_;
-  client::cli::JsonParser parser_;
+  const client::formats::CsvStyle style_;
+  std::vector<client::formats::Column> columns_;
+  client::formats::JsonParser parser_;
   bool ended_ = false;
 };
 

@@ -17,7 +17,7 @@
 namespace fastpath::node::gateway::backups {
 namespace {
 
-namespace cli = client::cli;
+namespace formats = client::formats;
 
 void WriteImportSummary(JsonWriter& json, const Task& task, const Jobs& jobs, const Job& job) {
   json.Name("ImportArn").String(jobs.ArnOf(job)).Name("ImportStatus").String(StatusOf(job));
@@ -40,10 +40,10 @@ void AnswerImport(Task& task, const Jobs& jobs, const Job& job) {
   task.Answer(json.Name("ImportedItemCount").Number(job.items()).EndObject());
 }
 
-std::unique_ptr<cli::Reader> ReaderOf(const Task& task, const api::Table& table,
-                                      cli::Input& input) {
+std::unique_ptr<formats::Reader> ReaderOf(const Task& task, const api::Table& table,
+                                          formats::Input& input) {
   if (task.Text("InputFormat") != "CSV") {
-    return std::make_unique<cli::JsonReader>(input, table, model::Dialect::kTyped, false);
+    return std::make_unique<formats::JsonReader>(input, table, model::Dialect::kTyped, false);
   }
   const auto options = Find(task.parameters, "InputFormatOptions");
   const auto csv = options ? Find(ObjectOf(*options), "Csv") : std::nullopt;
@@ -69,11 +69,11 @@ absl::Status AddItem(backup::NewTables& made, const absl::StatusOr<model::Item>&
 // As in DynamoDB, an invalid item is skipped and makes the import FAILED, but the table stays.
 absl::Status ImportObject(const Task& task, const backup::ExportedFile& file,
                           backup::NewTables& made, Job& job) {
-  const auto input = cli::Input::Open(file.path, "");
+  const auto input = formats::Input::Open(file.path, "");
   if (!input.ok()) return input.status();
-  const std::unique_ptr<cli::Reader> reader = ReaderOf(task, made.table(0), **input);
+  const std::unique_ptr<formats::Reader> reader = ReaderOf(task, made.table(0), **input);
   uint64_t records = 0;
-  while (const std::optional<cli::Record> record = reader->Next()) {
+  while (const std::optional<formats::Record> record = reader->Next()) {
     ++records;
     job.set_bytes(job.bytes() + record->bytes);
     absl::Status added = AddItem(made, record->item);
