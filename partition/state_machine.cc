@@ -21,7 +21,7 @@ namespace {
 // Owns a group's state, and passes each call to the part that does the work.
 class Machine final : public StateMachine {
  public:
-  Machine(GroupState state, storage::Engine* engine, Listeners listeners)
+  Machine(GroupState state, storage::Engine* engine, ApplyListeners listeners)
       : engine_(engine), listeners_(std::move(listeners)), state_(std::move(state)) {}
 
   void Apply(std::vector<raft::Entry> entries,
@@ -150,7 +150,7 @@ class Machine final : public StateMachine {
 
  private:
   storage::Engine* const engine_;
-  const Listeners listeners_;
+  const ApplyListeners listeners_;
   GroupState state_;
   Digests digests_{engine_, listeners_.digest};
   Applier applier_{&state_, engine_, &digests_, &listeners_};
@@ -161,7 +161,7 @@ class Machine final : public StateMachine {
 }  // namespace
 
 void StateMachine::Load(
-    raft::GroupId group, storage::Engine* engine, Listeners listeners,
+    raft::GroupId group, storage::Engine* engine, ApplyListeners listeners,
     absl::AnyInvocable<void(absl::StatusOr<std::unique_ptr<StateMachine>>)> done) {
   LoadGroupState(group, engine,
                  [engine, listeners = std::move(listeners),

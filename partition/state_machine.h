@@ -20,13 +20,16 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "partition/api.pb.h"
+#include "partition/apply/listeners.h"
 #include "partition/catalog/time_shifts.h"
 #include "partition/changes/tally.h"
 #include "partition/command.pb.h"
 #include "partition/commands/command_version.h"
 #include "partition/commands/limits.h"
 #include "partition/placement/rows.h"
+#include "partition/read/results.h"
 #include "partition/rows/value_header.h"
+#include "partition/state/admitted.h"
 #include "partition/txn/records.h"
 #include "raft/ports.h"
 #include "storage/engine.h"
@@ -36,28 +39,12 @@ namespace fastpath::partition {
 
 class MetaAccess;
 
-inline constexpr size_t kHoldersLimit = 1000;  // In one answer.
-
 struct GroupState;
 
 class StateMachine : public raft::StateMachine {
  public:
-  struct Listeners {
-    // For every command applied, in order, after its effects can be read.
-    std::function<void(raft::Index, raft::Term, const command::Outcome&)> outcome;
-    // The tables, the descriptor or (in the meta group) the map have changed.
-    std::function<void()> catalog_changed;
-    // An applied write moved the expiry of the item with this data key (seconds; 0: never, or
-    // there is no item). Once per item and chunk. Purged items may go unreported.
-    std::function<void(std::string_view data_key, uint64_t from, uint64_t to)> expiry_moved;
-    // A digest asked for by a Digest command is ready.
-    std::function<void(raft::Index, uint64_t digest)> digest;
-    // A Pin was applied and not refused. The engine has exactly the state at that command.
-    std::function<void(const command::Pin&)> pin;
-  };
-
   // Reads the group's rows. NotFound: the engine has no such group.
-  static void Load(raft::GroupId group, storage::Engine* engine, Listeners listeners,
+  static void Load(raft::GroupId group, storage::Engine* engine, ApplyListeners listeners,
                    absl::AnyInvocable<void(absl::StatusOr<std::unique_ptr<StateMachine>>)> done);
   ~StateMachine() override = default;
 
@@ -73,12 +60,6 @@ class StateMachine : public raft::StateMachine {
   // is this group's. On success `out` is ready to be stamped and proposed.
   virtual std::optional<Refusal> Admit(const api::WriteRequest& request, command::Write* out) = 0;
   // The same for a transaction: its place is this group's, its items may be anywhere.
-  struct AdmittedTransact {
-    storage::Bucket place = 0;
-    uint64_t fingerprint = 0;
-    std::vector<command::Write> writes;    // One for each item of the request,
-    std::vector<storage::Bucket> buckets;  // and the bucket of each.
-  };
   virtual std::optional<Refusal> AdmitTransact(const api::TransactWriteRequest& request,
                                                AdmittedTransact* out) = 0;
   virtual std::optional<Refusal> Admit(const api::SettleOwedRequest& request,
@@ -94,73 +75,28 @@ class StateMachine : public raft::StateMachine {
     // replica's own estimate.
     Stamp now = 0;
   };
-  struct GetAnswer {
-    std::optional<Refusal> refusal;
-    api::GetResult result;
-    // An item was hidden that expired after the last applied stamp. A strong read must commit a
-    // Time entry and read again (partition/DESIGN.md, "Expiry").
-    bool needs_time_entry = false;
-  };
   virtual void Get(const api::GetRequest& request, ReadPoint at,
                    absl::AnyInvocable<void(absl::StatusOr<GetAnswer>)> done) = 0;
-  // A page shows the state at one moment: `stamp`.
-  struct PageAnswer {
-    std::optional<Refusal> refusal;
-    api::PageResult result;
-    bool needs_time_entry = false;  // As in GetAnswer. The result is then incomplete.
-    Stamp stamp = 0;
-  };
-  using GotPage = absl::AnyInvocable<void(absl::StatusOr<PageAnswer>)>;
   // ResourceExhausted: too many reads wait for the disk.
   virtual void Query(const api::QueryRequest& request, ReadPoint at, GotPage done) = 0;
   virtual void Scan(const api::ScanRequest& request, ReadPoint at, GotPage done) = 0;
-  struct ExportAnswer {
-    std::optional<Refusal> refusal;
-    api::ExportResult result;
-  };
   virtual void Export(const api::ExportRequest& request, ReadPoint at,
                       absl::AnyInvocable<void(absl::StatusOr<ExportAnswer>)> done) = 0;
 
-  struct TableSizeAnswer {
-    std::optional<Refusal> refusal;
-    api::TableSizeResult result;
-  };
   virtual void TableSize(const api::TableSizeRequest& request, ReadPoint at,
                          absl::AnyInvocable<void(absl::StatusOr<TableSizeAnswer>)> done) = 0;
 
-  struct VerifyAnswer {
-    std::optional<Refusal> refusal;
-    api::VerifyIndexResult result;
-  };
-  using GotVerified = absl::AnyInvocable<void(absl::StatusOr<VerifyAnswer>)>;
   virtual void VerifyIndex(const api::VerifyIndexRequest& request, GotVerified done) = 0;
 
   // --- streams and write-behind
-  struct StreamAnswer {
-    std::optional<Refusal> refusal;
-    api::ReadStreamResult result;
-  };
-  using GotStream = absl::AnyInvocable<void(absl::StatusOr<StreamAnswer>)>;
   // Never waits for a record.
   virtual void ReadStream(const api::ReadStreamRequest& request, GotStream done) = 0;
-  struct OwedAnswer {
-    std::optional<Refusal> refusal;
-    api::ReadOwedResult result;
-  };
-  using GotOwed = absl::AnyInvocable<void(absl::StatusOr<OwedAnswer>)>;
   virtual void ReadOwed(const api::ReadOwedRequest& request, GotOwed done) = 0;
   virtual const Tallies& tallies() const = 0;
   // The table whose stream records, owed rows or other rows are in this space, or null.
   virtual const api::Table* FindOwner(storage::SpaceId space) const = 0;
 
   // --- transactions
-  // A transaction that has locked an item of a request.
-  struct Holder {
-    std::string id;
-    storage::Bucket place = 0;  // Of its record.
-    // The item may have expired since it was locked. A reader must wait for the decision.
-    bool outlived = false;
-  };
   // Each holder is listed once. An invalid request has none.
   virtual std::vector<Holder> HoldersOf(const command::Write& write) const = 0;
   virtual std::vector<Holder> HoldersOf(const api::GetRequest& request, Stamp now) const = 0;
@@ -185,18 +121,6 @@ class StateMachine : public raft::StateMachine {
   // Only finds tokens from before command version 6; otherwise null. Valid until the next Apply.
   virtual const TransactToken* FindToken(const std::string& token) const = 0;
 
-  // A transact-get reads its items twice. If this is the same both times, the item did not change.
-  struct Seen {
-    Stamp version = 0;  // Of the row, expired or not. 0: there is no row.
-    Stamp removed = 0;  // No item of its bucket was removed after this stamp.
-    bool locked = false;
-  };
-  struct ObserveAnswer {
-    std::optional<Refusal> refusal;
-    std::vector<api::GetResult> items;
-    std::vector<Seen> seen;
-    bool needs_time_entry = false;
-  };
   virtual void Observe(const api::TransactGetRequest& request, ReadPoint at,
                        absl::AnyInvocable<void(absl::StatusOr<ObserveAnswer>)> done) = 0;
 
@@ -232,7 +156,7 @@ class StateMachine : public raft::StateMachine {
   virtual SnapshotPoint Pin() = 0;
 
   // --- backups
-  virtual const GroupState& state() const = 0;  // For partition/backup/.
+  virtual const GroupState& state() const = 0;  // partition/read/pinned.h reads it.
 };
 
 // Writes the first rows of a new group, at index 1 and term 1; its log starts after that. Only a

@@ -54,7 +54,7 @@ Replica::~Replica() {
   if (slot_ != nullptr) slot_->replica = nullptr;
 }
 
-partition::StateMachine::Listeners Replica::ListenersOf(const std::shared_ptr<Slot>& slot) {
+partition::ApplyListeners Replica::ListenersOf(const std::shared_ptr<Slot>& slot) {
   return {.outcome =
               [slot](raft::Index index, raft::Term term, const command::Outcome& outcome) {
                 if (slot->replica != nullptr) slot->replica->OnOutcome(index, term, outcome);

@@ -58,7 +58,7 @@ using SettledDone = absl::AnyInvocable<void(Settled)>;
 // A transact-get's read of the items of one group: the request, and then the answer.
 struct Observation {
   api::TransactGetRequest request;
-  partition::StateMachine::ObserveAnswer answer;
+  partition::ObserveAnswer answer;
 };
 
 // One of the pages that a node reads at a time; counted while it lives.
@@ -78,11 +78,11 @@ class Replica final : public raft::StateMachine {
   struct Hooks {
     std::function<void()> dirty;    // Pump() me soon.
     std::function<void()> changed;  // Role, leader, members, tables or map.
-    // See partition::StateMachine::Listeners.
+    // See partition::ApplyListeners.
     std::function<void(std::string_view data_key, uint64_t from, uint64_t to)> expiry_moved;
     // These transactions hold items that a request needs: asks for their decisions and applies
     // them.
-    std::function<void(std::vector<partition::StateMachine::Holder>, SettledDone)> settle;
+    std::function<void(std::vector<partition::Holder>, SettledDone)> settle;
     std::function<void()> removed;                  // Applied: this node is no longer a member.
     std::function<void(absl::Status)> node_failed;  // See node/DESIGN.md "Failures".
     std::function<void(const raft::SnapshotOffer&)> snapshot_wanted;
@@ -251,7 +251,7 @@ class Replica final : public raft::StateMachine {
   };
   using ReadPtr = std::unique_ptr<Read>;
 
-  static partition::StateMachine::Listeners ListenersOf(const std::shared_ptr<Slot>& slot);
+  static partition::ApplyListeners ListenersOf(const std::shared_ptr<Slot>& slot);
   raft::Group::Hooks GroupHooks();
 
   // --- replica.cc
@@ -296,7 +296,7 @@ class Replica final : public raft::StateMachine {
     Micros pause = 0;
   };
   using HeldWritePtr = std::shared_ptr<HeldWrite>;
-  void SettleFirst(HeldWritePtr held, std::vector<partition::StateMachine::Holder> holders);
+  void SettleFirst(HeldWritePtr held, std::vector<partition::Holder> holders);
   void WriteAgain(HeldWritePtr held);
   void ProposeWrite(command::Command* command, ReplyDone done);
   void SetLift(partition::Stamp stamp, Micros now, api::TimeShift& shift) const;
@@ -308,15 +308,15 @@ class Replica final : public raft::StateMachine {
   template <class Request>
   void BeginRead(const Request& request, ReplyDone done);
   void StrongRead(ReadPtr read);
-  std::vector<partition::StateMachine::Holder> HoldersBefore(Read& read) const;
+  std::vector<partition::Holder> HoldersBefore(Read& read) const;
   // True: the read goes on once the holders of its items were asked.
   bool SettleFirst(ReadPtr& read);
   void ReadState(ReadPtr read, bool under_lease);
   template <class Answer>
   void Answered(ReadPtr read, bool under_lease, absl::StatusOr<Answer> answer);
-  static void Fill(partition::StateMachine::GetAnswer& answer, Read& read, api::Reply& reply);
-  static void Fill(partition::StateMachine::PageAnswer& answer, Read& read, api::Reply& reply);
-  static void Fill(partition::StateMachine::ObserveAnswer& answer, Read& read, api::Reply& reply);
+  static void Fill(partition::GetAnswer& answer, Read& read, api::Reply& reply);
+  static void Fill(partition::PageAnswer& answer, Read& read, api::Reply& reply);
+  static void Fill(partition::ObserveAnswer& answer, Read& read, api::Reply& reply);
   // The completion of a read that any replica answers at once. `result` finds its place in a reply.
   template <class Result>
   auto AnswerInto(Result* (api::Reply::*result)(), ReplyDone done,

@@ -65,7 +65,7 @@ void Replica::Confirm(ReplyDone done) {
 
 namespace {
 
-using Holders = std::vector<partition::StateMachine::Holder>;
+using Holders = std::vector<partition::Holder>;
 
 Holders HoldersOf(const partition::StateMachine&, std::monostate, partition::Stamp, std::string*) {
   return {};
@@ -193,15 +193,15 @@ void Replica::ReadState(ReadPtr read, bool under_lease) {
   machine_->Scan(scan, at, answered(std::move(read)));
 }
 
-void Replica::Fill(partition::StateMachine::GetAnswer& answer, Read&, api::Reply& reply) {
+void Replica::Fill(partition::GetAnswer& answer, Read&, api::Reply& reply) {
   *reply.mutable_get() = std::move(answer.result);
 }
 
-void Replica::Fill(partition::StateMachine::PageAnswer& answer, Read&, api::Reply& reply) {
+void Replica::Fill(partition::PageAnswer& answer, Read&, api::Reply& reply) {
   *reply.mutable_page() = std::move(answer.result);
 }
 
-void Replica::Fill(partition::StateMachine::ObserveAnswer& answer, Read& read, api::Reply&) {
+void Replica::Fill(partition::ObserveAnswer& answer, Read& read, api::Reply&) {
   std::get<std::shared_ptr<Observation>>(read.request)->answer = std::move(answer);
 }
 

@@ -62,7 +62,7 @@ void Replica::Write(const api::WriteRequest& request, const auth::SessionIds& id
   SettleFirst(std::move(held), std::move(holders));
 }
 
-void Replica::SettleFirst(HeldWritePtr held, std::vector<partition::StateMachine::Holder> holders) {
+void Replica::SettleFirst(HeldWritePtr held, std::vector<partition::Holder> holders) {
   hooks_.settle(std::move(holders), lifetime_.Guard([this, held](Settled settled) {
     if (settled == Settled::kGone) return WriteAgain(held);
     // It is decided soon: transactions never wait for each other.

@@ -98,7 +98,7 @@ Replica::Hooks Shard::HooksOf(raft::GroupId group) {
       .expiry_moved = [this, group](std::string_view data_key, uint64_t from,
                                     uint64_t to) { purge_.Moved(group, data_key, from, to); },
       .settle =
-          [this, group](std::vector<partition::StateMachine::Holder> holders, SettledDone done) {
+          [this, group](std::vector<partition::Holder> holders, SettledDone done) {
             hooks_.settle(group, std::move(holders), std::move(done));
           },
       .removed =

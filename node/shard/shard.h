@@ -33,8 +33,7 @@ class Shard {
     std::function<void(raft::GroupId)> changed;  // Posted, never inside a replica's call.
     std::function<void(absl::Status)> node_failed;
     // See Replica::Hooks.
-    std::function<void(raft::GroupId, std::vector<partition::StateMachine::Holder>, SettledDone)>
-        settle;
+    std::function<void(raft::GroupId, std::vector<partition::Holder>, SettledDone)> settle;
     // A leader's message proves that the group's replica here has lost entries.
     std::function<void(raft::GroupId)> forgot;
   };

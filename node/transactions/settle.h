@@ -20,7 +20,7 @@ namespace fastpath::node {
 
 class Settler {
  public:
-  using Holder = partition::StateMachine::Holder;
+  using Holder = partition::Holder;
   // `hurry`: called with the id of a pending transaction that a reader must not wait for; aborts it
   // if it is led here.
   Settler(const Environment& environment, Shard* shard, GroupCalls* calls,

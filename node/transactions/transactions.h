@@ -52,7 +52,7 @@ class Transactions {
   };
   struct Job;
   using Actions = partition::TransactCoordinator::Actions;
-  using Admitted = partition::StateMachine::AdmittedTransact;
+  using Admitted = partition::AdmittedTransact;
 
   bool JoinsEarlierTry(const Replica& replica, const std::string& id, ReplyDone& done);
   bool Plan(const Replica& replica, const api::Session& session, const std::string& token,

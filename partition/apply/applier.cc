@@ -51,7 +51,7 @@ void Publish(Chunk& chunk, GroupState& state) {
 }  // namespace
 
 Applier::Applier(GroupState* state, storage::Engine* engine, Digests* digests,
-                 const StateMachine::Listeners* listeners)
+                 const ApplyListeners* listeners)
     : state_(*state),
       engine_(engine),
       digests_(*digests),

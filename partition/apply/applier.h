@@ -13,16 +13,16 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "partition/apply/chunk.h"
+#include "partition/apply/listeners.h"
 #include "partition/state/digests.h"
 #include "partition/state/group_state.h"
-#include "partition/state_machine.h"
 
 namespace fastpath::partition {
 
 class Applier {
  public:
   Applier(GroupState* state, storage::Engine* engine, Digests* digests,
-          const StateMachine::Listeners* listeners);
+          const ApplyListeners* listeners);
 
   // One call at a time. After an error, every later call fails in the same way.
   void Apply(std::vector<raft::Entry> entries, absl::AnyInvocable<void(absl::Status)> done);
@@ -48,7 +48,7 @@ class Applier {
   GroupState& state_;
   storage::Engine* const engine_;
   Digests& digests_;
-  const StateMachine::Listeners& listeners_;
+  const ApplyListeners& listeners_;
   std::string configuration_;                  // Encoded, for the applied row.
   size_t entries_limit_ = kChunkEntriesLimit;  // Of a chunk. Lower while items are large.
 

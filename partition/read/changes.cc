@@ -176,9 +176,9 @@ std::optional<Refusal> BeginOwedPage(const GroupState& state, const api::Table& 
 
 // Records are read by their keys. New ones are then found in the engine's memory, on this thread.
 void ReadStreamPage(const GroupState& state, storage::Engine* engine,
-                    const api::ReadStreamRequest& request, StateMachine::GotStream done) {
+                    const api::ReadStreamRequest& request, GotStream done) {
   const api::Table* table = nullptr;
-  StateMachine::StreamAnswer answer{FindActiveTable(state.catalog, request.table(), &table)};
+  StreamAnswer answer{FindActiveTable(state.catalog, request.table(), &table)};
   if (!answer.refusal) answer.refusal = BeginStreamPage(state, *table, request, answer.result);
   const api::ReadStreamResult& page = answer.result;
   if (answer.refusal || page.after() >= page.last()) return done(std::move(answer));
@@ -201,10 +201,10 @@ void ReadStreamPage(const GroupState& state, storage::Engine* engine,
 }
 
 void ReadOwedPage(const GroupState& state, storage::Engine* engine,
-                  const api::ReadOwedRequest& request, StateMachine::GotOwed done) {
+                  const api::ReadOwedRequest& request, GotOwed done) {
   const api::Table* table = nullptr;
   storage::KeyRange range;
-  StateMachine::OwedAnswer answer{FindActiveTable(state.catalog, request.table(), &table)};
+  OwedAnswer answer{FindActiveTable(state.catalog, request.table(), &table)};
   if (!answer.refusal) answer.refusal = BeginOwedPage(state, *table, request, answer.result, range);
   if (answer.refusal || range.begin.empty()) return done(std::move(answer));
   auto finish = [answer = std::move(answer), schema = KeySchemaOf(*table), wanted = request.rows(),

@@ -3,14 +3,14 @@
 // Threads: the executor of the group. The state is used only during the call.
 #pragma once
 
+#include "partition/read/results.h"
 #include "partition/state/group_state.h"
-#include "partition/state_machine.h"
 
 namespace fastpath::partition {
 
 void ReadStreamPage(const GroupState& state, storage::Engine* engine,
-                    const api::ReadStreamRequest& request, StateMachine::GotStream done);
+                    const api::ReadStreamRequest& request, GotStream done);
 void ReadOwedPage(const GroupState& state, storage::Engine* engine,
-                  const api::ReadOwedRequest& request, StateMachine::GotOwed done);
+                  const api::ReadOwedRequest& request, GotOwed done);
 
 }  // namespace fastpath::partition

@@ -10,8 +10,6 @@ namespace fastpath::partition {
 
 namespace {
 
-using Holder = StateMachine::Holder;
-
 // Whether the item may have expired since it was locked, by its expiry or by a new TTL attribute.
 bool Outlived(const GroupState& state, std::string_view data_key, const Lock& lock, Stamp now) {
   const api::Table* table = state.catalog.FindSpace(storage::ParseDataKey(data_key)->space);

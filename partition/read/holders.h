@@ -7,12 +7,12 @@
 #include <string>
 #include <vector>
 
+#include "partition/read/results.h"
 #include "partition/state/group_state.h"
-#include "partition/state_machine.h"
 
 namespace fastpath::partition {
 
-using Holders = std::vector<StateMachine::Holder>;
+using Holders = std::vector<Holder>;
 
 // As StateMachine's HoldersOf and HoldersSince.
 Holders FindHolders(const GroupState& state, const command::Write& write);

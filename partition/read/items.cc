@@ -14,9 +14,6 @@ namespace fastpath::partition {
 
 namespace {
 
-using GetAnswer = StateMachine::GetAnswer;
-using ObserveAnswer = StateMachine::ObserveAnswer;
-
 // Which TTL attribute a table had when a read began. If it changes while the read waits for the
 // engine, the read begins again: it would judge an old row by the old rule at a new time.
 class TtlSetting {
@@ -105,7 +102,7 @@ struct Observation {
   std::vector<ExpiryRule> rules;
   std::vector<TtlSetting> settings;
   std::vector<std::string> keys;
-  std::vector<StateMachine::Seen> seen;  // Only `locked` is set until the rows arrive.
+  std::vector<Seen> seen;  // Only `locked` is set until the rows arrive.
   Stamp applied = 0;
 };
 

@@ -9,8 +9,8 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
+#include "partition/read/results.h"
 #include "partition/state/group_state.h"
-#include "partition/state_machine.h"
 
 namespace fastpath::partition {
 
@@ -25,9 +25,9 @@ class ItemReads {
 
   // As StateMachine's functions of the same names. `now` is log time.
   void Get(const api::GetRequest& request, Stamp now,
-           absl::AnyInvocable<void(absl::StatusOr<StateMachine::GetAnswer>)> done);
+           absl::AnyInvocable<void(absl::StatusOr<GetAnswer>)> done);
   void Observe(const api::TransactGetRequest& request, Stamp now,
-               absl::AnyInvocable<void(absl::StatusOr<StateMachine::ObserveAnswer>)> done);
+               absl::AnyInvocable<void(absl::StatusOr<ObserveAnswer>)> done);
 
  private:
   const GroupState& state_;

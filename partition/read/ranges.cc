@@ -14,9 +14,6 @@ namespace fastpath::partition {
 
 namespace {
 
-using PageAnswer = StateMachine::PageAnswer;
-using ExportAnswer = StateMachine::ExportAnswer;
-
 constexpr uint32_t kExportDefaultBytes = 1u << 20;
 constexpr uint32_t kExportLimitBytes = 2u << 20;  // One more item still fits a client frame.
 
@@ -57,7 +54,7 @@ using FinishPage = absl::AnyInvocable<void(const Page&, api::PageResult&)>;
 
 // The read keeps no reference to `state`: a snapshot may replace that before the page is complete.
 void StartPage(const GroupState& state, storage::Engine* engine, PageSpec spec, Stamp now,
-               FinishPage finish, StateMachine::GotPage done) {
+               FinishPage finish, GotPage done) {
   spec.now = now;
   spec.applied = state.applied.stamp;
   const Stamp stamp = state.applied.stamp;
@@ -75,7 +72,7 @@ void StartPage(const GroupState& state, storage::Engine* engine, PageSpec spec, 
 }  // namespace
 
 void ReadQuery(const GroupState& state, storage::Engine* engine, const api::QueryRequest& request,
-               Stamp now, StateMachine::GotPage done) {
+               Stamp now, GotPage done) {
   RangePlan plan;
   if (auto refusal = PlanRange(state.catalog, request, plan)) {
     return done(PageAnswer{.refusal = std::move(refusal)});
@@ -97,7 +94,7 @@ void ReadQuery(const GroupState& state, storage::Engine* engine, const api::Quer
 }
 
 void ReadScan(const GroupState& state, storage::Engine* engine, const api::ScanRequest& request,
-              Stamp now, StateMachine::GotPage done) {
+              Stamp now, GotPage done) {
   RangePlan plan;
   if (auto refusal = PlanRange(state.catalog, request, plan)) {
     return done(PageAnswer{.refusal = std::move(refusal)});

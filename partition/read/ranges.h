@@ -6,18 +6,17 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
+#include "partition/read/results.h"
 #include "partition/state/group_state.h"
-#include "partition/state_machine.h"
 
 namespace fastpath::partition {
 
 // As StateMachine's Query, Scan and Export. `now` is log time.
 void ReadQuery(const GroupState& state, storage::Engine* engine, const api::QueryRequest& request,
-               Stamp now, StateMachine::GotPage done);
+               Stamp now, GotPage done);
 void ReadScan(const GroupState& state, storage::Engine* engine, const api::ScanRequest& request,
-              Stamp now, StateMachine::GotPage done);
+              Stamp now, GotPage done);
 void ReadExport(const GroupState& state, storage::Engine* engine, const api::ExportRequest& request,
-                Stamp now,
-                absl::AnyInvocable<void(absl::StatusOr<StateMachine::ExportAnswer>)> done);
+                Stamp now, absl::AnyInvocable<void(absl::StatusOr<ExportAnswer>)> done);
 
 }  // namespace fastpath::partition

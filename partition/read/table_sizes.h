@@ -13,15 +13,15 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
+#include "partition/read/results.h"
 #include "partition/rows/ttl.h"
 #include "partition/state/group_state.h"
-#include "partition/state_machine.h"
 
 namespace fastpath::partition {
 
 class TableSizes {
  public:
-  using Answer = StateMachine::TableSizeAnswer;
+  using Answer = TableSizeAnswer;
 
   TableSizes(const GroupState* state, storage::Engine* engine) : state_(*state), engine_(engine) {}
 

@@ -18,7 +18,7 @@ constexpr size_t kVerifyPageBytes = 256u << 10;
 class IndexVerifier : public std::enable_shared_from_this<IndexVerifier> {
  public:
   IndexVerifier(const Catalog& catalog, const api::Table& table, const api::Index& index,
-                storage::Engine* engine, StateMachine::GotVerified done)
+                storage::Engine* engine, GotVerified done)
       : table_(table),
         index_(index),
         buckets_(catalog.buckets()),
@@ -33,7 +33,7 @@ class IndexVerifier : public std::enable_shared_from_this<IndexVerifier> {
     of_items_ = from < rows_.begin || from >= rows_.end;
     storage::KeyRange range = of_items_ ? items_ : rows_;
     if (!from.empty() && (from < range.begin || from >= range.end)) {
-      return done_(StateMachine::VerifyAnswer{
+      return done_(VerifyAnswer{
           .refusal = Refusal{api::INVALID,
                              "verify_index.after: not a resume point of this index and group"}});
     }
@@ -81,7 +81,7 @@ class IndexVerifier : public std::enable_shared_from_this<IndexVerifier> {
     for (size_t i = compared_; i < pairs_.size(); ++i) {
       keys.push_back(of_items_ ? pairs_[i].row.first : pairs_[i].item_key);
     }
-    if (keys.empty()) return done_(StateMachine::VerifyAnswer{.result = std::move(result_)});
+    if (keys.empty()) return done_(VerifyAnswer{.result = std::move(result_)});
     engine_->MultiGetAt(view_, std::move(keys), kVerifyPageBytes,
                         [self = shared_from_this()](auto values) { self->Compare(values); });
   }
@@ -117,7 +117,7 @@ class IndexVerifier : public std::enable_shared_from_this<IndexVerifier> {
   const storage::KeyRange rows_;
   storage::Engine* const engine_;
   const storage::View view_;
-  StateMachine::GotVerified done_;
+  GotVerified done_;
   bool of_items_ = true;  // The page is one of items, not of index rows.
   std::vector<Pair> pairs_;
   size_t compared_ = 0;
@@ -127,12 +127,12 @@ class IndexVerifier : public std::enable_shared_from_this<IndexVerifier> {
 }  // namespace
 
 void VerifyIndexPage(const Catalog& catalog, storage::Engine* engine,
-                     const api::VerifyIndexRequest& request, StateMachine::GotVerified done) {
+                     const api::VerifyIndexRequest& request, GotVerified done) {
   const api::Table* table = nullptr;
   const api::Index* index = nullptr;
   std::optional<Refusal> refusal = FindActiveTable(catalog, request.table(), &table);
   if (!refusal.has_value()) refusal = FindReadableIndex(*table, request.index(), 0, &index);
-  if (refusal.has_value()) return done(StateMachine::VerifyAnswer{.refusal = std::move(refusal)});
+  if (refusal.has_value()) return done(VerifyAnswer{.refusal = std::move(refusal)});
   std::make_shared<IndexVerifier>(catalog, *table, *index, engine, std::move(done))
       ->Start(request.after());
 }

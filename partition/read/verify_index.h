@@ -6,11 +6,11 @@
 #pragma once
 
 #include "partition/catalog/catalog.h"
-#include "partition/state_machine.h"
+#include "partition/read/results.h"
 
 namespace fastpath::partition {
 
 void VerifyIndexPage(const Catalog& catalog, storage::Engine* engine,
-                     const api::VerifyIndexRequest& request, StateMachine::GotVerified done);
+                     const api::VerifyIndexRequest& request, GotVerified done);
 
 }  // namespace fastpath::partition

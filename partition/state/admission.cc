@@ -4,6 +4,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/strings/str_cat.h"
+#include "partition/commands/command_version.h"
 #include "partition/commands/known_fields.h"
 #include "partition/expression/evaluate.h"
 #include "partition/model/changes.h"
@@ -11,7 +12,6 @@
 #include "partition/model/project.h"
 #include "partition/model/seed.h"
 #include "partition/sessions/session.h"
-#include "partition/state_machine.h"
 
 namespace fastpath::partition {
 
@@ -159,8 +159,7 @@ std::optional<Refusal> AdmitTransactOperation(const api::Table& table,
 
 // Checks one item and adds its write and bucket to `out`. Refuses a key that is already in `keys`.
 std::optional<Refusal> AdmitItem(const Catalog& catalog, const api::TransactItem& item,
-                                 absl::flat_hash_set<std::string>& keys,
-                                 StateMachine::AdmittedTransact* out) {
+                                 absl::flat_hash_set<std::string>& keys, AdmittedTransact* out) {
   if (item.has_project() && catalog.version() < kProjectVersion) {
     return NotYet();
   }
@@ -262,7 +261,7 @@ std::optional<Refusal> AdmitWrite(const Catalog& catalog, const api::WriteReques
 
 std::optional<Refusal> AdmitTransact(const Catalog& catalog,
                                      const api::TransactWriteRequest& request,
-                                     StateMachine::AdmittedTransact* out) {
+                                     AdmittedTransact* out) {
   if (catalog.version() < kTransactVersion) {
     return Refusal{api::UNIMPLEMENTED, "the group's command version has no transactions yet"};
   }

@@ -13,7 +13,7 @@
 #include "partition/command.pb.h"
 #include "partition/commands/limits.h"
 #include "partition/model/key.h"
-#include "partition/state_machine.h"
+#include "partition/state/admitted.h"
 
 namespace fastpath::partition {
 
@@ -24,7 +24,7 @@ std::optional<Refusal> AdmitWrite(const Catalog& catalog, const api::WriteReques
 // The same for a transaction. This group must own its place; its items may be in any group.
 std::optional<Refusal> AdmitTransact(const Catalog& catalog,
                                      const api::TransactWriteRequest& request,
-                                     StateMachine::AdmittedTransact* out);
+                                     AdmittedTransact* out);
 
 std::optional<Refusal> AdmitReceipts(const Catalog& catalog, const api::SettleOwedRequest& request,
                                      command::SettleOwed* out);

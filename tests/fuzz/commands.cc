@@ -40,7 +40,7 @@ std::unique_ptr<Replica> NewReplica(bool meta) {
               : Replica::Bootstrapped(partition::testing::DescriptorOf(1, 0, 49151));
 }
 
-void CheckPage(const partition::StateMachine::PageAnswer& answer) {
+void CheckPage(const partition::PageAnswer& answer) {
   if (answer.refusal.has_value()) return;
   const api::PageResult& page = answer.result;
   FUZZ_CHECK(page.count() <= page.scanned_count());
@@ -118,7 +118,7 @@ bool Run::Write(const api::WriteRequest& request) {
 }
 
 bool Run::Transact(const api::TransactWriteRequest& request) {
-  partition::StateMachine::AdmittedTransact admitted;
+  partition::AdmittedTransact admitted;
   if (one_->machine().AdmitTransact(request, &admitted)) return true;
   command::Command command;
   command::Transact& transact = *command.mutable_transact();

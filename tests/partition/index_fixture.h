@@ -58,7 +58,7 @@ inline api::VerifyIndexResult VerifyWholly(Replica& replica, const std::string& 
   request.set_index(index);
   api::VerifyIndexResult all;
   do {
-    std::optional<StateMachine::VerifyAnswer> page;
+    std::optional<VerifyAnswer> page;
     replica.machine().VerifyIndex(request, [&](auto answer) { page = answer.value(); });
     replica.Wait([&] { return page.has_value(); });
     EXPECT_FALSE(page->refusal.has_value());

@@ -445,7 +445,7 @@ TEST(StateLateRead, AMovedExpiryHidesNothingFromAReadThatBeganBefore) {
   api::GetRequest request;
   request.set_table(kTable);
   *request.mutable_key() = K(S("a"));
-  std::optional<StateMachine::GetAnswer> answer;
+  std::optional<GetAnswer> answer;
   machine->Get(request, {machine->applied().stamp}, [&](auto got) { answer = *std::move(got); });
   loop.RunUntilIdle();
   ASSERT_TRUE(late.holds());
@@ -638,7 +638,7 @@ class Late {
     loop.RunUntilIdle();
   }
 
-  absl::StatusOr<std::unique_ptr<StateMachine>> Load(StateMachine::Listeners listeners = {}) {
+  absl::StatusOr<std::unique_ptr<StateMachine>> Load(ApplyListeners listeners = {}) {
     absl::StatusOr<std::unique_ptr<StateMachine>> machine = absl::UnknownError("not loaded");
     StateMachine::Load(1, engine_.get(), std::move(listeners),
                        [&](auto loaded) { machine = std::move(loaded); });

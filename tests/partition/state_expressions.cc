@@ -54,7 +54,7 @@ class StateExpressions : public ::testing::Test {
   uint32_t Found(const api::Condition& filter) {
     api::QueryRequest request = QueryOf(S("a"));
     *request.mutable_filter() = filter;
-    const StateMachine::PageAnswer answer = replica_->Query(request);
+    const PageAnswer answer = replica_->Query(request);
     EXPECT_FALSE(answer.refusal.has_value()) << answer.refusal->message;
     return answer.result.count();
   }

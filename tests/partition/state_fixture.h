@@ -353,7 +353,7 @@ class Replica {
   }
 
   void Load() {
-    StateMachine::Listeners listeners;
+    ApplyListeners listeners;
     listeners.outcome = [this](raft::Index index, raft::Term term,
                                const command::Outcome& outcome) { outcomes[index] = outcome; };
     listeners.catalog_changed = [this] { ++catalog_changes; };
@@ -409,56 +409,53 @@ class Replica {
     return turns;
   }
 
-  StateMachine::GetAnswer Get(const model::Value& key, Stamp now = 0,
-                              const std::string& table = kTable) {
+  GetAnswer Get(const model::Value& key, Stamp now = 0, const std::string& table = kTable) {
     api::GetRequest request;
     request.set_table(table);
     *request.mutable_key() = K(key);
     return Get(request, now);
   }
-  StateMachine::GetAnswer Get(const api::GetRequest& request, Stamp now = 0) {
-    std::optional<absl::StatusOr<StateMachine::GetAnswer>> answer;
+  GetAnswer Get(const api::GetRequest& request, Stamp now = 0) {
+    std::optional<absl::StatusOr<GetAnswer>> answer;
     machine_->Get(request, {now}, [&](auto got) { answer = std::move(got); });
     host_->Wait([&] { return answer.has_value(); });
     EXPECT_TRUE(answer->ok()) << answer->status();
-    return answer->ok() ? **answer : StateMachine::GetAnswer();
+    return answer->ok() ? **answer : GetAnswer();
   }
-  StateMachine::PageAnswer Query(const api::QueryRequest& request, Stamp now = 0) {
-    return PageOf(
-        [&](StateMachine::GotPage done) { machine_->Query(request, {now}, std::move(done)); });
+  PageAnswer Query(const api::QueryRequest& request, Stamp now = 0) {
+    return PageOf([&](GotPage done) { machine_->Query(request, {now}, std::move(done)); });
   }
-  StateMachine::PageAnswer Scan(const api::ScanRequest& request, Stamp now = 0) {
-    return PageOf(
-        [&](StateMachine::GotPage done) { machine_->Scan(request, {now}, std::move(done)); });
+  PageAnswer Scan(const api::ScanRequest& request, Stamp now = 0) {
+    return PageOf([&](GotPage done) { machine_->Scan(request, {now}, std::move(done)); });
   }
-  StateMachine::PageAnswer PageOf(const std::function<void(StateMachine::GotPage)>& begin) {
-    std::optional<absl::StatusOr<StateMachine::PageAnswer>> answer;
+  PageAnswer PageOf(const std::function<void(GotPage)>& begin) {
+    std::optional<absl::StatusOr<PageAnswer>> answer;
     begin([&](auto got) { answer = std::move(got); });
     host_->Wait([&] { return answer.has_value(); });
     EXPECT_TRUE(answer->ok()) << answer->status();
-    return answer->ok() ? *std::move(*answer) : StateMachine::PageAnswer();
+    return answer->ok() ? *std::move(*answer) : PageAnswer();
   }
-  StateMachine::ExportAnswer Export(const api::ExportRequest& request, Stamp now = 0) {
-    std::optional<absl::StatusOr<StateMachine::ExportAnswer>> answer;
+  ExportAnswer Export(const api::ExportRequest& request, Stamp now = 0) {
+    std::optional<absl::StatusOr<ExportAnswer>> answer;
     machine_->Export(request, {now}, [&](auto got) { answer = std::move(got); });
     host_->Wait([&] { return answer.has_value(); });
     EXPECT_TRUE(answer->ok()) << answer->status();
-    return answer->ok() ? **answer : StateMachine::ExportAnswer();
+    return answer->ok() ? **answer : ExportAnswer();
   }
 
-  StateMachine::ObserveAnswer Observe(const api::TransactGetRequest& request, Stamp now = 0) {
-    std::optional<absl::StatusOr<StateMachine::ObserveAnswer>> answer;
+  ObserveAnswer Observe(const api::TransactGetRequest& request, Stamp now = 0) {
+    std::optional<absl::StatusOr<ObserveAnswer>> answer;
     machine_->Observe(request, {now}, [&](auto got) { answer = std::move(got); });
     host_->Wait([&] { return answer.has_value(); });
     EXPECT_TRUE(answer->ok()) << answer->status();
-    return answer->ok() ? **answer : StateMachine::ObserveAnswer();
+    return answer->ok() ? **answer : ObserveAnswer();
   }
 
   api::TableSizeResult Size(uint32_t sample_rows, Stamp now, const std::string& table = kTable) {
     api::TableSizeRequest request;
     request.set_table(table);
     request.set_sample_rows(sample_rows);
-    std::optional<absl::StatusOr<StateMachine::TableSizeAnswer>> answer;
+    std::optional<absl::StatusOr<TableSizeAnswer>> answer;
     machine_->TableSize(request, {now}, [&](auto got) { answer = std::move(got); });
     host_->Wait([&] { return answer.has_value(); });
     EXPECT_TRUE(answer->ok()) << answer->status();

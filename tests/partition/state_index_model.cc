@@ -249,7 +249,7 @@ class IndexRun {
     scan.set_total_segments(static_cast<uint32_t>(1 + Below(3)));
     std::vector<std::string> got, expected = Expected(scan, index, items);
     while (scan.segment() < scan.total_segments()) {
-      const StateMachine::PageAnswer page = replica_->Scan(scan, now_);
+      const PageAnswer page = replica_->Scan(scan, now_);
       ASSERT_FALSE(page.refusal.has_value()) << page.refusal->message;
       TurnPage(page.result, scan, got);
       if (page.result.more()) continue;
@@ -312,7 +312,7 @@ class IndexRun {
     if (query.reverse()) std::reverse(items.begin(), items.end());
     std::vector<std::string> got;
     for (bool more = true; more;) {
-      StateMachine::PageAnswer page = replica_->Query(query, now_);
+      PageAnswer page = replica_->Query(query, now_);
       ASSERT_FALSE(page.refusal.has_value()) << page.refusal->message;
       if (api::PagePart part = page.result.part(); !index.local()) {
         page.result = model::PageOfPart(query, part);

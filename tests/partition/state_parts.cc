@@ -103,7 +103,7 @@ TEST_F(StateParts, ALockStopsLaterStepsAtOnceAndReadsOnlyWhenItsChunkIsCommitted
   EXPECT_THAT(FindHolders(state, get, kStart), IsEmpty());
   chunk.locks.CommitTo(state.locks);
   EXPECT_THAT(FindHolders(state, get, kStart),
-              ElementsAre(::testing::Field(&StateMachine::Holder::id, transaction.id())));
+              ElementsAre(::testing::Field(&Holder::id, transaction.id())));
 }
 
 TEST_F(StateParts, AQueryReadsOnlyTheRowsOfItsPartitionKey) {

@@ -105,7 +105,7 @@ TEST(StateProjectVersion, AGroupThatDoesNotKnowThemYetIsNotReady) {
   *transaction.mutable_session() = request.session();
   transaction.add_items()->set_table(kTable);
   *transaction.mutable_items(0)->mutable_project() = request.project();
-  StateMachine::AdmittedTransact begun;
+  AdmittedTransact begun;
   EXPECT_EQ(group.replica->machine().AdmitTransact(transaction, &begun)->code, api::NOT_READY);
 }
 

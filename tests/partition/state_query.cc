@@ -24,12 +24,12 @@ class StateQuery : public ::testing::Test {
     replica_->Apply(log_);
   }
   api::PageResult Page(const api::QueryRequest& request, Stamp now = 0) {
-    StateMachine::PageAnswer answer = replica_->Query(request, now);
+    PageAnswer answer = replica_->Query(request, now);
     EXPECT_FALSE(answer.refusal.has_value()) << answer.refusal->message;
     return answer.result;
   }
   std::string Refused(const api::QueryRequest& request) {
-    StateMachine::PageAnswer answer = replica_->Query(request);
+    PageAnswer answer = replica_->Query(request);
     if (!answer.refusal.has_value()) return "";
     EXPECT_EQ(answer.refusal->code, api::INVALID);
     return answer.refusal->message;
@@ -340,7 +340,7 @@ TEST_F(StateQueryLate, APageIsOneMomentsStateWhateverIsWrittenMeanwhile) {
   constexpr int kItems = 3000;  // Several pieces.
   PutMany(kItems);
   api::QueryRequest request = QueryOf(S("a"));
-  std::optional<StateMachine::PageAnswer> answer;
+  std::optional<PageAnswer> answer;
   replica_->machine().Query(request, {}, [&](auto page) { answer = *std::move(page); });
   const Stamp before = replica_->machine().applied().stamp;
   for (int i = kItems - 1; i >= 0; --i) {  // Ahead of the page.

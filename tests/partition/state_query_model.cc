@@ -163,7 +163,7 @@ class StateQueryModel : public ::testing::TestWithParam<QueryCase> {
     std::vector<model::Item> got;
     const uint32_t limit = asked.request.limit();
     while (true) {
-      const StateMachine::PageAnswer answer = replica_->Query(asked.request);
+      const PageAnswer answer = replica_->Query(asked.request);
       ASSERT_FALSE(answer.refusal.has_value()) << answer.refusal->message;
       const api::PageResult& page = answer.result;
       ASSERT_EQ(page.count(), static_cast<uint32_t>(page.items_size()));

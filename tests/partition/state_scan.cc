@@ -63,7 +63,7 @@ class StateScan : public ::testing::Test {
       if (requests != nullptr) ++*requests;
       const absl::StatusOr<uint64_t> first = model::FirstHashOfScan(request);
       EXPECT_TRUE(first.ok()) << first.status();
-      const StateMachine::PageAnswer answer = GroupOf(*first).replica->Scan(request);
+      const PageAnswer answer = GroupOf(*first).replica->Scan(request);
       EXPECT_FALSE(answer.refusal.has_value()) << answer.refusal->message;
       const api::PageResult& page = answer.result;
       for (const model::Item& item : ItemsOf(page)) {
@@ -80,7 +80,7 @@ class StateScan : public ::testing::Test {
     }
   }
   std::string Refused(const api::ScanRequest& request) {
-    const StateMachine::PageAnswer answer = groups_[0].replica->Scan(request);
+    const PageAnswer answer = groups_[0].replica->Scan(request);
     return answer.refusal.has_value() ? answer.refusal->message : "";
   }
 

@@ -55,7 +55,7 @@ TEST_F(StateTables, AWriteToAnUnknownSpaceIsRefused) {
 }
 
 TEST_F(StateTables, ReadsAndAdmissionSayWhichTableIsMissing) {
-  StateMachine::GetAnswer answer = replica_->Get(S("a"), 0, "nowhere");
+  GetAnswer answer = replica_->Get(S("a"), 0, "nowhere");
   ASSERT_TRUE(answer.refusal.has_value());
   EXPECT_EQ(answer.refusal->code, api::TABLE_NOT_FOUND);
   EXPECT_EQ(answer.refusal->message, "Requested resource not found: Table: nowhere not found");

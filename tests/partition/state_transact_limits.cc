@@ -45,7 +45,7 @@ class StateTransactLimits : public TransactTest {
     a_.replica->Apply(a_.log);
   }
 
-  StateMachine::AdmittedTransact admitted_;
+  AdmittedTransact admitted_;
 };
 
 TEST_F(StateTransactLimits, AnAdmittedOneKnowsWhereItsItemsLie) {

@@ -301,7 +301,7 @@ size_t World::RunOf(const std::string& id) const {
 // Settles a group's locks, like a request that finds them.
 void World::Meet(size_t group) {
   const auto holders = groups_[group].replica->machine().HoldersSince(UINT64_MAX, {});
-  for (const StateMachine::Holder& holder : holders) {
+  for (const Holder& holder : holders) {
     const Run* run = &runs_[RunOf(holder.id)];
     EXPECT_EQ(holder.place, run->transaction.place);
     const TransactRecord* record = groups_[run->home].replica->machine().FindTransact(holder.id);

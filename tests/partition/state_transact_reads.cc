@@ -36,7 +36,7 @@ class StateTransactReads : public TransactTest {
     request.set_table(kTable);
     return request;
   }
-  using Holders = std::vector<StateMachine::Holder>;
+  using Holders = std::vector<Holder>;
   static std::vector<std::string> Ids(const Holders& holders) {
     std::vector<std::string> ids;
     for (const auto& holder : holders) ids.push_back(holder.id);
@@ -265,7 +265,7 @@ TEST_F(StateTransactReads, ATableDroppedMeanwhileTakesItsItemsAlong) {
 TEST_F(StateTransactReads, AnObservationTellsWhatMustBeTheSame) {
   a_.Run(Put(a1_, 4));
   const Stamp version = a_.log.stamp;
-  StateMachine::ObserveAnswer answer = a_.replica->Observe(GetOf({a1_, a2_}), a_.log.stamp);
+  ObserveAnswer answer = a_.replica->Observe(GetOf({a1_, a2_}), a_.log.stamp);
   ASSERT_FALSE(answer.refusal.has_value());
   ASSERT_EQ(answer.items.size(), 2u);
   EXPECT_EQ(ItemOf(answer.items[0].item()), I({{"pk", S(a1_)}, {"n", N(4)}}));
@@ -300,7 +300,7 @@ TEST_F(StateTransactReads, AnObservationProjectsAndCosts) {
   api::TransactGetRequest request = GetOf({a1_});
   *request.mutable_items(0)->add_projection() = P("n");
   request.set_return_capacity(true);
-  StateMachine::ObserveAnswer answer = a_.replica->Observe(request, a_.log.stamp);
+  ObserveAnswer answer = a_.replica->Observe(request, a_.log.stamp);
   EXPECT_EQ(ItemOf(answer.items[0].item()), I({{"n", N(4)}}));
   EXPECT_EQ(answer.items[0].capacity().read_half_units(), 4u);
 }
@@ -308,7 +308,7 @@ TEST_F(StateTransactReads, AnObservationProjectsAndCosts) {
 TEST_F(StateTransactReads, AnObservationThatHidesByItsOwnTimeNeedsATimeEntry) {
   a_.Run(Expiring(a1_, kExpiry));
   const Stamp version = a_.log.stamp;
-  StateMachine::ObserveAnswer answer = a_.replica->Observe(GetOf({a1_}), kExpiryStamp);
+  ObserveAnswer answer = a_.replica->Observe(GetOf({a1_}), kExpiryStamp);
   EXPECT_TRUE(answer.needs_time_entry);
   EXPECT_FALSE(answer.items[0].found());
   EXPECT_EQ(answer.seen[0].version, version);  // The row's version, even if it has expired.

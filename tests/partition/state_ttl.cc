@@ -40,14 +40,14 @@ class StateTtl : public StateTest {
 
 TEST_F(StateTtl, AReadSeesAnItemUntilExactlyItsExpiry) {
   PutExpiring(N(kExpiry));
-  StateMachine::GetAnswer before = replica_->Get(S("a"), kExpiryStamp - 1);
+  GetAnswer before = replica_->Get(S("a"), kExpiryStamp - 1);
   EXPECT_TRUE(before.result.found());
   EXPECT_FALSE(before.needs_time_entry);
-  StateMachine::GetAnswer at = replica_->Get(S("a"), kExpiryStamp);
+  GetAnswer at = replica_->Get(S("a"), kExpiryStamp);
   EXPECT_FALSE(at.result.found());
   EXPECT_TRUE(at.needs_time_entry);
   ApplyTime(kExpiryStamp);
-  StateMachine::GetAnswer after = replica_->Get(S("a"), kExpiryStamp);
+  GetAnswer after = replica_->Get(S("a"), kExpiryStamp);
   EXPECT_FALSE(after.result.found());
   EXPECT_FALSE(after.needs_time_entry);
 }
@@ -55,7 +55,7 @@ TEST_F(StateTtl, AReadSeesAnItemUntilExactlyItsExpiry) {
 TEST_F(StateTtl, WhatTheLogSawExpireStaysHiddenWhateverTheReadersTime) {
   PutExpiring(N(kExpiry));
   ApplyTime(kExpiryStamp);
-  StateMachine::GetAnswer answer = replica_->Get(S("a"), kStart);
+  GetAnswer answer = replica_->Get(S("a"), kStart);
   EXPECT_FALSE(answer.result.found());
   EXPECT_FALSE(answer.needs_time_entry);
 }

@@ -170,10 +170,10 @@ TEST_F(StateTtlChange, WhatIsWrittenDuringTheChangeIsOfTheNewAttributeAndStays) 
 
 TEST_F(StateTtlChange, ARewriteKeepsItemAndVersion) {
   Run(PutOf(I({{"pk", S("a")}, {"until", N(kExpiry)}, {"n", N(3)}})));
-  const StateMachine::GetAnswer before = replica_->Get(S("a"));
+  const GetAnswer before = replica_->Get(S("a"));
   Change("until", 1);
   Retime({"a"}, 1, true);
-  const StateMachine::GetAnswer after = replica_->Get(S("a"));
+  const GetAnswer after = replica_->Get(S("a"));
   EXPECT_EQ(after.result.item(), before.result.item());
   EXPECT_EQ(after.result.version(), before.result.version());
   EXPECT_EQ(replica_->expiries, (std::vector<std::pair<uint64_t, uint64_t>>{{0, kExpiry}}));

@@ -15,7 +15,7 @@ TEST_F(StateWrites, PutThenGet) {
   EXPECT_EQ(outcome.code(), api::OK);
   EXPECT_EQ(outcome.write().version(), log_.stamp);
   EXPECT_EQ(outcome.write().item(), "");
-  StateMachine::GetAnswer answer = replica_->Get(S("a"));
+  GetAnswer answer = replica_->Get(S("a"));
   ASSERT_TRUE(answer.result.found());
   EXPECT_EQ(ItemOf(answer.result.item()), I({{"pk", S("a")}, {"v", N(1)}}));
   EXPECT_EQ(answer.result.version(), log_.stamp);
@@ -211,7 +211,7 @@ TEST_F(StateWrites, SortKeysMakeItemsOfOnePartitionKey) {
   api::ExportRequest request;
   request.set_table("pairs");
   std::vector<model::Item> items;
-  StateMachine::ExportAnswer answer = replica_->Export(request);
+  ExportAnswer answer = replica_->Export(request);
   for (const std::string& item : answer.result.items()) {
     items.push_back(ItemOf(item));
   }
@@ -231,7 +231,7 @@ TEST_F(StateWrites, ExportPagesThroughEverything) {
   request.set_limit_bytes(3000);
   int pages = 0;
   do {
-    StateMachine::ExportAnswer answer = replica_->Export(request);
+    ExportAnswer answer = replica_->Export(request);
     ASSERT_FALSE(answer.refusal.has_value());
     for (const std::string& item : answer.result.items()) {
       keys.insert(ItemOf(item).Find("pk")->text());
@@ -347,7 +347,7 @@ TEST_P(StateReturns, AreDynamos) {
   } else {
     EXPECT_EQ(outcome.write().item(), "");
   }
-  StateMachine::GetAnswer answer = replica_->Get(S("a"));
+  GetAnswer answer = replica_->Get(S("a"));
   EXPECT_EQ(answer.result.found(), !after.empty());
   if (answer.result.found()) {
     EXPECT_EQ(ItemOf(answer.result.item()), after);

@@ -247,7 +247,7 @@ TEST_F(Changes, ASeedNeedsItsCommandVersionAndNoTransaction) {
   *transaction.mutable_session() = group_.log.NextSession();
   transaction.add_items()->set_table(kTable);
   *transaction.mutable_items(0)->mutable_project() = command.write().project();
-  StateMachine::AdmittedTransact begun;
+  AdmittedTransact begun;
   EXPECT_THAT(replica_.machine().AdmitTransact(transaction, &begun).value().message,
               HasSubstr("no seed"));
 }

@@ -53,11 +53,11 @@ inline command::Command ReceiptOf(const api::Key& key, Stamp version,
   return command;
 }
 
-inline StateMachine::StreamAnswer StreamAfter(Replica& replica, uint64_t after,
-                                              api::ReadStreamRequest request = {}) {
+inline StreamAnswer StreamAfter(Replica& replica, uint64_t after,
+                                api::ReadStreamRequest request = {}) {
   request.set_table(kTable);
   request.set_after(after);
-  std::optional<StateMachine::StreamAnswer> page;
+  std::optional<StreamAnswer> page;
   replica.machine().ReadStream(request, [&](auto answer) { page = answer.value(); });
   replica.Wait([&] { return page.has_value(); });
   return *page;
@@ -72,7 +72,7 @@ inline api::ReadOwedResult OwedOf(Replica& replica,
   request.set_limit(3);
   api::ReadOwedResult all;
   do {
-    std::optional<StateMachine::OwedAnswer> page;
+    std::optional<OwedAnswer> page;
     replica.machine().ReadOwed(request, [&](auto answer) { page = answer.value(); });
     replica.Wait([&] { return page.has_value(); });
     EXPECT_FALSE(page->refusal.has_value());

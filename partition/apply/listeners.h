@@ -1,0 +1,28 @@
+// The callbacks by which a state machine tells its owner about the commands that it has applied.
+// They run on the state machine's executor.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string_view>
+
+#include "partition/command.pb.h"
+#include "raft/types.h"
+
+namespace fastpath::partition {
+
+struct ApplyListeners {
+  // For every command applied, in order, after its effects can be read.
+  std::function<void(raft::Index, raft::Term, const command::Outcome&)> outcome;
+  // The tables, the descriptor or (in the meta group) the map have changed.
+  std::function<void()> catalog_changed;
+  // An applied write moved the expiry of the item with this data key (seconds; 0: never, or
+  // there is no item). Once per item and chunk. Purged items may go unreported.
+  std::function<void(std::string_view data_key, uint64_t from, uint64_t to)> expiry_moved;
+  // A digest asked for by a Digest command is ready.
+  std::function<void(raft::Index, uint64_t digest)> digest;
+  // A Pin was applied and not refused. The engine has exactly the state at that command.
+  std::function<void(const command::Pin&)> pin;
+};
+
+}  // namespace fastpath::partition
