@@ -6,7 +6,7 @@
 #include "client/internal/answers.h"
 #include "client/internal/impl.h"
 #include "client/internal/io/key_watch.h"
-#include "client/streams/consumer_groups.h"
+#include "client/stream.h"
 #include "partition/auth/credentials.h"
 #include "partition/model/codec.h"
 

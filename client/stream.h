@@ -20,6 +20,9 @@
 
 namespace fastpath::client {
 
+// This table holds all consumer groups. The first subscription creates it.
+inline constexpr char kConsumerTable[] = "fastpath_streams";
+
 struct StreamRecord {
   uint64_t sequence = 0;
   uint64_t stamp = 0;  // Log time; also the version of the new item.

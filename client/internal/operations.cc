@@ -1,6 +1,12 @@
 #include "client/internal/operations.h"
 
+#include "client/internal/impl.h"
+
 namespace fastpath::client::internal {
+
+Operation<Nothing> RefusedCall(Client& client, const absl::Status& why) {
+  return Client::Impl::Invalid<Nothing>(Client::Impl::Of(client), why);
+}
 
 Result<bool> WhetherOurs(const Result<WriteAnswer>& deleted) {
   if (deleted.ok()) return true;

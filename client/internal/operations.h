@@ -1,4 +1,4 @@
-// Helpers of the primitives: they make operations out of operations, and read items.
+// The primitives and the streams use these helpers to combine operations and to read items.
 // Pure; threads as Operation's.
 #pragma once
 
@@ -20,11 +20,13 @@ Operation<U> Then(Operation<T> operation, Read read) {
   });
 }
 
-// An operation that is refused INVALID without sending anything.
+// These operations are refused INVALID without sending anything. Their callbacks run on the
+// client's thread, like all others.
+Operation<Nothing> RefusedCall(Client& client, const absl::Status& why);
 template <class U>
 Operation<U> Refused(Client& client, const absl::Status& why) {
-  return Then<U>(client.Get(Key("", ""), GetOptions().Projection({Path(api::Path(), why)})),
-                 [](Result<GetAnswer> refused) -> Result<U> { return refused.failure(); });
+  return Then<U>(RefusedCall(client, why),
+                 [](const Result<Nothing>& refused) -> Result<U> { return refused.failure(); });
 }
 
 // The path of a top-level attribute. Its name may contain dots.

@@ -11,9 +11,6 @@
 
 namespace fastpath::client {
 
-// Holds all consumer groups. The first subscription creates it.
-inline constexpr char kConsumerTable[] = "fastpath_streams";
-
 struct ConsumerGroup {
   struct Shard {
     uint32_t space = 0;  // Identifies the stream.
