@@ -9,6 +9,8 @@ TOP_FILES = {"CMakeLists.txt", "CMakePresets.json", "README.md"}
 
 # The parts of partition/ that the client uses as well.
 PURE_FOLDERS = ("partition/model/", "partition/expression/", "partition/auth/", "partition/protocol/")
+# These generated headers are pure too, and come before every folder of ORDERS.
+PURE_HEADERS = ("partition/api.pb.h", "partition/command.pb.h")
 
 # Normal builds leave these out, because their libraries may be missing. The CMakeLists.txt of such a
 # folder must at least name each source.
@@ -59,14 +61,18 @@ ROOMS = {
                                libraries=("absl", "protobuf", "asio", "posix")),
     "client/internal": dict(rooms=("client", "client/internal/io", "pure"),
                             libraries=("absl", "protobuf")),
-    "client/formats": dict(rooms=("client", "pure"), libraries=("absl", "protobuf", "simdjson", "zlib", "posix")),
+    "client/primitives": dict(rooms=("client", "client/internal", "pure"), libraries=("absl", "protobuf", "posix")),
+    "client/streams": dict(rooms=("client", "client/internal", "client/primitives", "pure"),
+                           libraries=("absl", "protobuf")),
+    "client/formats": dict(rooms=("pure",), libraries=("absl", "protobuf", "simdjson", "zlib", "posix")),
     "client/backup": dict(rooms=("client", "client/internal", "client/formats", "pure"),
                           libraries=("absl", "protobuf", "openssl", "zlib", "posix")),
-    "client/cli": dict(rooms=("client", "client/backup", "client/formats", "pure"),
+    "client/cli": dict(rooms=("client", "client/primitives", "client/streams", "client/backup", "client/formats",
+                              "pure"),
                        libraries=("absl", "protobuf", "cli11", "posix")),
-    "client/hybrid/example": dict(rooms=("client/hybrid", "client", "pure"),
+    "client/hybrid/example": dict(rooms=("client/hybrid", "client", "client/primitives", "pure"),
                                   libraries=("absl", "httplib", "openssl", "cli11", "posix")),
-    "client/hybrid": dict(rooms=("client", "pure"),
+    "client/hybrid": dict(rooms=("client", "client/primitives", "client/streams", "pure"),
                           libraries=("absl", "protobuf", "libpq", "toml", "cli11", "spdlog", "posix")),
     "client": dict(rooms=("client/internal", "client/internal/io", "client/internal/io/tls", "pure"),
                    libraries=("absl", "protobuf", "posix")),
@@ -77,6 +83,8 @@ ROOMS = {
 # Folders of a room in order: each may include only itself and those before it. Files straight in the room,
 # and folders that are not named, come after all of them.
 ORDERS = {
+    "partition": ("model", "protocol", "expression", "auth", "rows", "commands", "changes", "sessions", "txn",
+                  "catalog", "placement", "meta", "state", "read", "apply"),
     "node": ("config", "environment", "peers", "replica", "background", "shard", "access", "cluster",
              "transactions"),
     "client/hybrid": ("work", "postgres", "mapping", "join", "state", "rows", "wait", "projector", "verify", "setup",
@@ -144,7 +152,8 @@ BANNED = [
      re.compile(r"\b(?:std::)?(?:i|o)?fstream\b|\bfopen\s*\(|\bgetenv\s*\(|\bstd::filesystem\b"),
      ("raft", "pure", "partition", "client/internal")),
     ("NDEBUG: broken invariants must stop a release too", re.compile(r"\bNDEBUG\b"),
-     _LOGIC + ("storage", "node/io", "client", "client/cli", "client/internal/io")),
+     _LOGIC + ("storage", "node/io", "client", "client/primitives", "client/streams", "client/formats", "client/cli",
+               "client/internal/io")),
 ]
 
 # main.cc connects the logic with clocks and threads. The pacer and the reclaimer run on threads that

@@ -12,15 +12,12 @@ import unittest
 
 import style
 
-CMAKE = "foreach(name map frame)\nendforeach()\nfastpath_protos(fastpath_model api.proto)\n"
-
 
 class StyleTest(unittest.TestCase):
     def setUp(self):
         self.folder = tempfile.TemporaryDirectory()
         self.addCleanup(self.folder.cleanup)
         self.root = pathlib.Path(self.folder.name).resolve()
-        self.write("partition/CMakeLists.txt", CMAKE)
 
     def write(self, path, text):
         file = self.root / path
@@ -58,6 +55,17 @@ class StyleTest(unittest.TestCase):
                 ("partition/a.cc", '"storage/engine.h"', False),
                 ("partition/a.cc", "<rocksdb/db.h>", True),
                 ("partition/a.cc", '"node/shard/shard.h"', True),
+                ("partition/apply/a.cc", '"partition/state/group_state.h"', False),
+                ("partition/state/a.cc", '"partition/apply/applier.h"', True),
+                ("partition/read/a.cc", '"partition/state_machine.h"', True),
+                ("partition/read/a.cc", '"partition/command.pb.h"', False),
+                ("node/gateway/a.cc", '"client/formats/json.h"', False),
+                ("node/gateway/a.cc", '"client/cli/context.h"', True),
+                ("client/backup/a.cc", '"client/cli/context.h"', True),
+                ("client/formats/a.cc", '"client/client.h"', True),
+                ("client/primitives/internal/a.cc", '"client/internal/micros.h"', False),
+                ("client/internal/a.cc", '"client/primitives/lease.h"', True),
+                ("client/a.cc", '"client/streams/reader.h"', True),
                 ("node/a.cc", '"partition/a.h"', False),
                 ("node/a.cc", "<asio.hpp>", True),
                 ("node/a.cc", '"client/client.h"', True),

@@ -87,18 +87,8 @@ class Tree:
     def text(self, path):
         return (self.root / path).read_text(encoding="utf-8")
 
-    def pure_stems(self):
-        """Files straight in partition/ that belong to its pure part, from its CMakeLists."""
-        cmake = self.text("partition/CMakeLists.txt") if "partition/CMakeLists.txt" in self.paths else ""
-        names = " ".join(re.findall(r"foreach\(name ([^)]*)\)", cmake)).split()
-        names += [p[:-len(".proto")] + ".pb" for p in
-                  " ".join(re.findall(r"fastpath_protos\(fastpath_model ([^)]*)\)", cmake)).split()]
-        return {"partition/" + n for n in names}
-
     def room(self, path):
-        if path.startswith(rules.PURE_FOLDERS):
-            return "pure"
-        if re.sub(r"\.(h|cc|proto)$", "", path) in self.pure_stems():
+        if path.startswith(rules.PURE_FOLDERS) or path in rules.PURE_HEADERS:
             return "pure"
         for room in sorted(rules.ROOMS, key=len, reverse=True):
             if path.startswith(room + "/"):
@@ -116,7 +106,7 @@ def library_of(include):
 def place_in_order(path):
     """The ordered room that `path` lies in and how many of its folders come before it; None outside of such rooms."""
     room = next((room for room in rules.ORDERS if path.startswith(room + "/")), None)
-    if room is None:
+    if room is None or path in rules.PURE_HEADERS:
         return None
     order, folder = rules.ORDERS[room], path.removeprefix(room + "/").partition("/")[0]
     return room, order.index(folder) if folder in order else len(order)
