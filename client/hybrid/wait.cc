@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <optional>
-#include <thread>
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/wait/http.h"
 #include "client/hybrid/wait/request.h"
+#include "client/hybrid/work/worker.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -95,7 +95,7 @@ absl::StatusOr<Lsn> PairWaiter::Ask(std::string_view text, milliseconds limit,
       if (std::optional<absl::StatusOr<Lsn>> end = Read(*answer, *position)) return *std::move(end);
       problem = absl::StrCat(address, ": ", Member(answer->body, "error"));
     }
-    std::this_thread::sleep_for(std::min<Clock::duration>(kAskAgainPause, until - Clock::now()));
+    SleepFor(std::min<Clock::duration>(kAskAgainPause, until - Clock::now()));
   } while (Clock::now() < until);
   return absl::UnavailableError(absl::StrCat("no daemon answered in time; ", problem));
 }

@@ -5,7 +5,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -15,6 +14,7 @@
 #include "client/hybrid/state/mode.h"
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/verify/verify.h"
+#include "client/hybrid/work/worker.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -68,7 +68,7 @@ absl::Status WatchBackfill(Records& records, const std::string& name, const std:
     if ((*record)->state == MappingRecord::State::kLive) return absl::OkStatus();
     if ((*record)->rows != shown) progress.Show(**record);
     shown = (*record)->rows;
-    std::this_thread::sleep_for(kProgressEvery);
+    SleepFor(kProgressEvery);
   }
 }
 

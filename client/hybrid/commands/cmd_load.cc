@@ -1,6 +1,5 @@
 #include <unistd.h>
 
-#include <atomic>
 #include <cstdio>
 #include <memory>
 #include <optional>
@@ -40,8 +39,7 @@ Exit RunLoad(const LoadCommand& command) {
   if (!mappings) return kUsage;
   absl::StatusOr<client::Client> client = client::Client::Connect(config->fastpath);
   if (!client.ok()) return Refused(client.status());
-  const std::atomic<bool> stop{false};  // A signal ends the program; `load` can be repeated.
-  Loader loader(*config, *std::move(client), stop, [&](client::Client& connected) {
+  Loader loader(*config, *std::move(client), [&](client::Client& connected) {
     return std::make_unique<Seeder>(*config, connected);
   });
   for (const Mapping& mapping : *mappings) {

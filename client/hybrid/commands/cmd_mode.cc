@@ -14,6 +14,7 @@
 #include "client/hybrid/modes/shape.h"
 #include "client/hybrid/postgres/print.h"
 #include "client/hybrid/state/compared.h"
+#include "client/hybrid/work/stop.h"
 #include "partition/model/json.h"
 
 namespace fastpath::hybrid {
@@ -75,10 +76,9 @@ using ModesChange = absl::FunctionRef<absl::Status(ModeSession&, const Named&)>;
 
 absl::Status ChangeModes(client::Client& client, const PairConfig& config,
                          const ModesCommand& command, const Named& named, ModesChange change) {
-  StopOnSignals();
   const auto say = [](const std::string& line) { PrintTextLine(stderr, line); };
   absl::StatusOr<ModeSession> session = ModeSession::Open(
-      client, {config, std::chrono::seconds(command.timeout_s), &stop_requested, say});
+      client, {config, std::chrono::seconds(command.timeout_s), StopOnSignals(), say});
   return session.ok() ? change(*session, named) : session.status();
 }
 

@@ -3,12 +3,14 @@
 #include <csignal>
 #include <cstdint>
 #include <memory>
+#include <stop_token>
 #include <string>
 #include <utility>
 
 #include "client/hybrid/commands/commands.h"
 #include "client/hybrid/daemon/cluster_change.h"
 #include "client/hybrid/daemon/daemon.h"
+#include "client/hybrid/work/stop.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -29,7 +31,7 @@ Exit RunDaemon(const RunOptions& options) {
   spdlog::set_pattern("%Y-%m-%dT%H:%M:%S.%e%z level=%l %v");
   spdlog::set_level(spdlog::level::from_str(options.log_level));
   spdlog::flush_on(spdlog::level::info);
-  StopOnSignals();
+  const std::stop_token stop = StopOnSignals();
   std::signal(SIGPIPE, SIG_IGN);
 
   absl::StatusOr<client::Client> client = client::Client::Connect(config->fastpath);
@@ -37,7 +39,7 @@ Exit RunDaemon(const RunOptions& options) {
     PrintError(options.config + ": [fastpath]: " + std::string(client.status().message()));
     return kUsage;
   }
-  const ClusterWatch watch(*config, stop_requested);
+  const ClusterWatch watch(*config, stop);
   Daemon daemon({*std::move(config), options.config, std::move(text), options.parallel_copies,
                  options.rows_per_second},
                 *std::move(client), watch.end());
@@ -69,7 +71,7 @@ void AddRun(CLI::App& app, Exit& exit) {
   command->callback([options, &exit] {
     do {
       exit = RunDaemon(*options);
-    } while (exit == kOk && !stop_requested);
+    } while (exit == kOk && !StopOnSignals().stop_requested());
   });
 }
 

@@ -5,17 +5,18 @@
 #include <cstdio>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/commands/commands.h"
-#include "client/hybrid/postgres/times.h"
 #include "client/hybrid/projector/notes.h"
 #include "client/hybrid/state/mode.h"
 #include "client/hybrid/verify/verify.h"
+#include "client/hybrid/work/stop.h"
+#include "client/hybrid/work/worker.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -57,12 +58,12 @@ absl::StatusOr<uint64_t> CountSetAside(Records& records, const std::vector<std::
 
 // Verifies all mappings once. Returns whether they pass.
 bool VerifyAll(Verifier& verifier, Records& records, const std::vector<Mapping>& mappings,
-               const VerifyCommand& command) {
+               const VerifyCommand& command, const std::stop_token& stop) {
   VerifyReport report(command.json);
   VerifyTotals totals;
   for (const Mapping& mapping : mappings) {
     const absl::Status status = verifier.Run(mapping, report, totals);
-    if (stop_requested) return command.watch && totals.failed == 0;
+    if (stop.stop_requested()) return command.watch && totals.failed == 0;
     if (status.ok()) continue;
     PrintError(std::string(status.message()));
     ++totals.failed;
@@ -81,7 +82,6 @@ VerifyOptions OptionsOf(const PairConfig& config, const VerifyCommand& command) 
   VerifyOptions options;
   options.postgres.url = config.postgres.url;
   options.postgres.password_file = config.postgres.password_file;
-  options.postgres.stop = &stop_requested;
   static_cast<void>(ReadPercent(command.sample, options.sample.part));  // It was checked.
   options.sample.seed = static_cast<uint64_t>(std::chrono::system_clock::now().time_since_epoch() /
                                               std::chrono::seconds(1));
@@ -89,13 +89,6 @@ VerifyOptions OptionsOf(const PairConfig& config, const VerifyCommand& command) 
   options.rows_per_second = command.rows_per_second;
   if (command.watch && options.rows_per_second == 0) options.rows_per_second = kWatchRowsPerSecond;
   return options;
-}
-
-void PauseBetweenRounds() {
-  for (auto left = std::chrono::milliseconds(kBetweenRounds); left.count() > 0 && !stop_requested;
-       left -= kSlice) {
-    std::this_thread::sleep_for(kSlice);
-  }
 }
 
 Exit RunVerify(const VerifyCommand& command) {
@@ -109,9 +102,10 @@ Exit RunVerify(const VerifyCommand& command) {
     PrintError(absl::StrCat(command.config, ": [fastpath]: ", client.status().message()));
     return kUsage;
   }
-  StopOnSignals();
+  const std::stop_token stop = StopOnSignals();
   Records records(*client, config->postgres.slot);
   VerifyOptions options = OptionsOf(*config, command);
+  options.postgres.stop_token = stop;
   bool equal = true;
   do {
     Verifier verifier(options, *client, records);
@@ -119,12 +113,11 @@ Exit RunVerify(const VerifyCommand& command) {
         ProjectedPart(*config, ReadModes(*client, records.pair()).value_or(Modes()));
     if (projected.mappings.empty()) std::fputs("PostgreSQL leads no mapping\n", stderr);
     equal &= VerifyAll(verifier, records, command.mappings.empty() ? projected.mappings : *mappings,
-                       command);
+                       command, stop);
     verifier.Disconnect();
-    if (!command.watch) return equal && !stop_requested ? kOk : kRefused;
+    if (!command.watch) return equal && !stop.stop_requested() ? kOk : kRefused;
     ++options.sample.seed;
-    PauseBetweenRounds();
-  } while (!stop_requested);
+  } while (SleepFor(kBetweenRounds, stop));
   return equal ? kOk : kRefused;
 }
 

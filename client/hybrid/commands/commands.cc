@@ -1,8 +1,6 @@
 #include "client/hybrid/commands/commands.h"
 
-#include <csignal>
 #include <cstdio>
-#include <cstdlib>
 #include <fstream>
 #include <sstream>
 
@@ -60,15 +58,6 @@ void PrintError(std::string_view text) {
 Exit Refused(const absl::Status& status) {
   PrintError(std::string(status.message()));
   return kRefused;
-}
-
-void StopOnSignals() {
-  static_assert(std::atomic<bool>::is_always_lock_free);
-  for (const int signal : {SIGINT, SIGTERM}) {
-    std::signal(signal, [](int) {
-      if (stop_requested.exchange(true)) std::_Exit(130);
-    });
-  }
 }
 
 }  // namespace fastpath::hybrid

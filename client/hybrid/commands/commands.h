@@ -3,7 +3,6 @@
 #pragma once
 
 #include <CLI/CLI.hpp>
-#include <atomic>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -47,9 +46,5 @@ std::optional<std::vector<Mapping>> ChooseMappings(const PairConfig& config,
 void PrintError(std::string_view text);  // "error: ..." to stderr.
 // Prints the error, and returns kRefused.
 Exit Refused(const absl::Status& status);
-
-// After StopOnSignals, SIGINT or SIGTERM sets this flag. A second signal ends the process at once.
-inline std::atomic<bool> stop_requested{false};
-void StopOnSignals();
 
 }  // namespace fastpath::hybrid

@@ -3,6 +3,7 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
+#include <atomic>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -22,6 +23,7 @@ namespace {
 
 constexpr std::chrono::minutes kSessionLimit{10};
 constexpr int kCopyPageRows = 2000;
+constexpr std::chrono::milliseconds kCopyBurst{100};
 constexpr std::chrono::seconds kLogCopyEvery{10};
 // Rare, because each raise makes Fastpath read all its fences.
 constexpr std::chrono::minutes kRaiseEvery{60};
@@ -69,32 +71,31 @@ struct Backfill::Page {
 Backfill::Backfill(BackfillOptions options, client::Client& client, Mappings& mappings,
                    Projector& projector, Records& records, Counters& counters)
     : options_([&] {
-        options.postgres.stop = &stop_;
+        options.postgres.stop_token = stop_.get_token();
         return std::move(options);
       }()),
       client_(client),
       mappings_(mappings),
       projector_(projector),
       records_(records),
-      counters_(counters) {
-  for (size_t i = 0; i < options_.tables; ++i) threads_.emplace_back([this, i] { Run(i == 0); });
+      counters_(counters),
+      throttle_(options_.rows_per_second, kCopyBurst) {
+  for (size_t i = 0; i < options_.tables; ++i) {
+    workers_.emplace_back(stop_).Start(
+        [this, i](const std::stop_token& stop) { Run(i == 0, stop); });
+  }
 }
 
-Backfill::~Backfill() {
-  stop_ = true;
-  for (std::thread& thread : threads_) thread.join();
-}
-
-void Backfill::Run(bool raises_floors) {
-  while (!stop_) {
-    std::optional<Mappings::Job> job = mappings_.NextJob(kSlice);
+void Backfill::Run(bool raises_floors, const std::stop_token& stop) {
+  while (!stop.stop_requested()) {
+    std::optional<Mappings::Job> job = mappings_.NextJob(kSlice, stop);
     if (!job) {
       if (raises_floors) RaiseFloors();
       continue;
     }
     const absl::Status status = Do(*job);
-    if (absl::IsAborted(status)) std::this_thread::sleep_for(kSlice);
-    const bool failed = !status.ok() && !absl::IsAborted(status) && !stop_;
+    if (absl::IsAborted(status)) SleepFor(kSlice, stop);
+    const bool failed = !status.ok() && !absl::IsAborted(status) && !stop.stop_requested();
     mappings_.EndJob(*job, failed);
     if (!failed) continue;
     spdlog::error("backfill_waits mapping={} reason=\"{}\"", job->name(), Words(status));
@@ -109,12 +110,12 @@ absl::Status Backfill::Do(Mappings::Job& job) {
   }
   if (job.record.sweep) {
     spdlog::info("removes_old_items mapping={}", job.name());
-    absl::Status status =
-        Sweep(client_, projector_, job.binding->mapping, *job.record.sweep, counters_, stop_);
+    absl::Status status = Sweep(client_, projector_, job.binding->mapping, *job.record.sweep,
+                                counters_, stop_.get_token());
     if (!status.ok()) return status;
   } else {
     const Position begun{options_.generation, job.record.begun, 0};
-    absl::Status status = DropNotes(projector_, job.name(), begun, stop_);
+    absl::Status status = DropNotes(projector_, job.name(), begun, stop_.get_token());
     if (!status.ok()) return status;
   }
   absl::Status status = mappings_.Finish(job);
@@ -199,7 +200,7 @@ absl::Status Backfill::CopyPages(Mappings::Job& job, Session& session) {
       session.too_old = *sent->too_old;
       if (session.too_old) return absl::OkStatus();  // The next snapshot is young enough.
       Say(job, session);
-      Throttle(sent->rows);
+      SleepUntil(throttle_.Charge(static_cast<uint64_t>(sent->rows)), stop_.get_token());
     }
     if (!next) break;
     sent = std::move(next);
@@ -208,7 +209,7 @@ absl::Status Backfill::CopyPages(Mappings::Job& job, Session& session) {
 }
 
 absl::Status Backfill::SavePage(Mappings::Job& job, Page& page) {
-  absl::Status status = WaitForAll(projector_, page.mark, stop_);
+  absl::Status status = WaitForAll(projector_, page.mark, stop_.get_token());
   if (!status.ok() || *page.too_old) return status;
   job.record.rows += static_cast<uint64_t>(page.rows);
   if (!page.last.empty()) job.record.last = std::move(page.last);
@@ -245,7 +246,7 @@ absl::Status Backfill::CopyPage(Session& session, Page& page) {
 }
 
 CopyRows Backfill::RowsOf(const Session& session, const Page& page) {
-  return {projector_, session.binding, session.position, stop_,
+  return {projector_, session.binding, session.position, stop_.get_token(),
           [too_old = page.too_old](Projector::End end) {
             if (end == Projector::End::kTooOld) *too_old = true;
           }};
@@ -283,20 +284,7 @@ void Backfill::RaiseFloors() {
   }
 }
 
-// --------------------------------------------------------------------- waiting
-
-// All tables share the limit.
-void Backfill::Throttle(int rows) {
-  if (options_.rows_per_second == 0) return;
-  const std::chrono::microseconds cost(1'000'000 * static_cast<uint64_t>(rows) /
-                                       options_.rows_per_second);
-  std::unique_lock lock(mutex_);
-  const auto due = paid_until_ = std::max(paid_until_, Clock::now() - kSlice) + cost;
-  lock.unlock();
-  while (!stop_ && Clock::now() < due) {
-    std::this_thread::sleep_for(std::min<Clock::duration>(kSlice, due - Clock::now()));
-  }
-}
+// --------------------------------------------------------------------- logging
 
 void Backfill::Say(const Mappings::Job& job, Session& session) {
   const auto now = Clock::now();

@@ -18,13 +18,12 @@
 // Threads: its own, one for each table that is copied at the same time.
 #pragma once
 
-#include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <deque>
 #include <mutex>
+#include <stop_token>
 #include <string>
-#include <thread>
-#include <vector>
 
 #include "absl/status/status.h"
 #include "client/client.h"
@@ -35,6 +34,8 @@
 #include "client/hybrid/projector/counters.h"
 #include "client/hybrid/projector/projector.h"
 #include "client/hybrid/projector/slot.h"
+#include "client/hybrid/work/throttle.h"
+#include "client/hybrid/work/worker.h"
 
 namespace fastpath::hybrid {
 
@@ -50,14 +51,13 @@ class Backfill {
  public:
   Backfill(BackfillOptions options, client::Client& client, Mappings& mappings,
            Projector& projector, Records& records, Counters& counters);
-  ~Backfill();  // Stops the threads promptly.
 
  private:
   using Clock = std::chrono::steady_clock;
   struct Session;
   struct Page;
 
-  void Run(bool raises_floors);
+  void Run(bool raises_floors, const std::stop_token& stop);
   absl::Status Do(Mappings::Job& job);
   // Copies until the end of the table or of the session's time.
   absl::Status Copy(Mappings::Job& job, bool& finished);
@@ -70,7 +70,6 @@ class Backfill {
   CopyRows RowsOf(const Session& session, const Page& page);
   absl::Status CopyPastFailures(Session& session, Page& page);
   void RaiseFloors();
-  void Throttle(int rows);
   static void Say(const Mappings::Job& job, Session& session);
 
   const BackfillOptions options_;
@@ -79,12 +78,12 @@ class Backfill {
   Projector& projector_;
   Records& records_;
   Counters& counters_;
-  std::atomic<bool> stop_{false};
+  std::stop_source stop_;
   Clock::time_point raised_ = Clock::now();
-  std::mutex mutex_;  // For the next two.
+  std::mutex mutex_;  // It guards the next member.
   SlotPatience patience_;
-  Clock::time_point paid_until_{};  // The rate limit allows the rows so far by then.
-  std::vector<std::thread> threads_;
+  Throttle throttle_;  // All tables share the rate.
+  std::deque<Worker> workers_;
 };
 
 }  // namespace fastpath::hybrid

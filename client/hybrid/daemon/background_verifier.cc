@@ -23,8 +23,8 @@ constexpr int kRestPerSlowRead = 10;
 constexpr std::chrono::minutes kRestLimit{5};
 
 VerifyOptions BackgroundOptions(PostgresOptions postgres, const PairConfig& config,
-                                const std::atomic<bool>& stop) {
-  postgres.stop = &stop;
+                                const std::stop_token& stop) {
+  postgres.stop_token = stop;
   VerifyOptions options{std::move(postgres)};
   options.rows_per_second = config.verify.rows_per_second;
   return options;
@@ -76,7 +76,7 @@ BackgroundVerifier::BackgroundVerifier(const PostgresOptions& postgres, const Pa
       client_(client),
       records_(records),
       counters_(counters),
-      verifier_(BackgroundOptions(postgres, config, stop_), client, records) {
+      verifier_(BackgroundOptions(postgres, config, stop_.get_token()), client, records) {
   if (options_.rows_per_second == 0) return;
   PairConfig projected = ProjectedPart(config, modes);
   for (Mapping& mapping : projected.mappings) {
@@ -85,36 +85,25 @@ BackgroundVerifier::BackgroundVerifier(const PostgresOptions& postgres, const Pa
     mapping.protect = written->protect;
     entries_.push_back({std::move(mapping)});
   }
-  thread_ = std::thread([this] { Run(); });
+  worker_.Start([this](const std::stop_token& stop) { Run(stop); });
 }
 
-BackgroundVerifier::~BackgroundVerifier() {
-  stop_ = true;
-  if (thread_.joinable()) thread_.join();
-}
-
-void BackgroundVerifier::Run() {
-  while (!stop_) {
-    if (TakeTurns()) continue;
+void BackgroundVerifier::Run(const std::stop_token& stop) {
+  while (!stop.stop_requested()) {
+    if (TakeTurns(stop)) continue;
     verifier_.Disconnect();
-    SleepUntil(Clock::now() + kLookForTurnsEvery);
+    SleepFor(kLookForTurnsEvery, stop);
   }
 }
 
-void BackgroundVerifier::SleepUntil(Clock::time_point until) const {
-  while (!stop_ && Clock::now() < until) {
-    std::this_thread::sleep_for(std::min<Clock::duration>(kSlice, until - Clock::now()));
-  }
-}
-
-bool BackgroundVerifier::TakeTurns() {
+bool BackgroundVerifier::TakeTurns(const std::stop_token& stop) {
   std::vector<std::string> names;
   for (const Entry& entry : entries_) names.push_back(entry.mapping.name);
   const auto records = records_.ReadMappings(names);
   if (!records.ok()) return false;  // The stream reports that Fastpath does not answer.
   // The mapping that has waited longest goes first, also if the stream begins anew often.
   std::vector<size_t> due;
-  for (size_t i = 0; i < entries_.size() && !stop_; ++i) {
+  for (size_t i = 0; i < entries_.size() && !stop.stop_requested(); ++i) {
     const std::optional<MappingRecord>& record = (*records)[i];
     if (!CanBeVerified(record) || !FindRound(entries_[i], *record).ok()) continue;
     if (IsDue(entries_[i])) due.push_back(i);
@@ -123,14 +112,13 @@ bool BackgroundVerifier::TakeTurns() {
   for (const size_t i : due) {
     const auto begun = Clock::now();
     const absl::Status status = TakeTurn(entries_[i], *(*records)[i]);
-    if (!status.ok() && !stop_) {
+    if (!status.ok() && !stop.stop_requested()) {
       const std::chrono::seconds pause(std::min(kFailedTurnPauseS, options_.pause_seconds));
       entries_[i].not_before = std::max(entries_[i].not_before, Clock::now() + pause);
       spdlog::warn("not_verified mapping={} reason=\"{}\"", names[i], Words(status));
       counters_.notices.Fail(names[i], Words(status));
     }
-    SleepUntil(begun + kShortestTurn);
-    if (stop_) break;
+    if (!SleepUntil(begun + kShortestTurn, stop)) break;
   }
   return !due.empty();
 }

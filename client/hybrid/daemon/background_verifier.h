@@ -8,11 +8,10 @@
 // Threads: one of its own. Ownership: client, records and counters outlive it.
 #pragma once
 
-#include <atomic>
 #include <chrono>
 #include <optional>
+#include <stop_token>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -24,6 +23,7 @@
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/verify/round.h"
 #include "client/hybrid/verify/verify.h"
+#include "client/hybrid/work/worker.h"
 
 namespace fastpath::hybrid {
 
@@ -31,7 +31,7 @@ class BackgroundVerifier {
  public:
   BackgroundVerifier(const PostgresOptions& postgres, const PairConfig& config, const Modes& modes,
                      client::Client& client, Records& records, Counters& counters);
-  ~BackgroundVerifier();  // Stops a turn under way.
+  ~BackgroundVerifier() = default;  // Stops a turn under way.
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -42,25 +42,24 @@ class BackgroundVerifier {
   };
   struct Found;  // By one turn.
 
-  void Run();
+  void Run(const std::stop_token& stop);
   // Gives a turn to each mapping that is due. False: none was.
-  bool TakeTurns();
+  bool TakeTurns(const std::stop_token& stop);
   // Makes `entry.round` that of the record's copy.
   absl::Status FindRound(Entry& entry, const MappingRecord& record);
   bool IsDue(const Entry& entry) const;
   absl::Status TakeTurn(Entry& entry, const MappingRecord& record);
   // Saves a turn's result. `place`: where it ended; null if it failed.
   absl::Status Save(Entry& entry, const Found& found, const VerifyPlace* place);
-  void SleepUntil(Clock::time_point until) const;
 
-  std::atomic<bool> stop_{false};
+  std::stop_source stop_;
   const PairConfig::Verify options_;
   client::Client& client_;
   Records& records_;
   Counters& counters_;
   Verifier verifier_;
   std::vector<Entry> entries_;
-  std::thread thread_;
+  Worker worker_{stop_};
 };
 
 }  // namespace fastpath::hybrid

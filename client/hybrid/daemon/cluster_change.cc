@@ -15,7 +15,7 @@ namespace {
 
 constexpr char kClusterAttribute[] = "cluster";
 constexpr std::chrono::milliseconds kClusterLookLimit{2000};
-constexpr int kSlicesBetweenClusterLooks = 20;
+constexpr std::chrono::seconds kClusterLookEvery{2};
 
 }  // namespace
 
@@ -41,36 +41,30 @@ absl::Status SavePairCluster(Records& records, const std::string& id, const std:
   return saved.ok() ? absl::OkStatus() : ToStatus(saved.failure(), "save the cluster's id");
 }
 
-ClusterWatch::ClusterWatch(const PairConfig& config, const std::atomic<bool>& stop)
-    : options_(config.fastpath), pair_(config.postgres.slot), stop_(stop), thread_([this] {
-        Run();
-        end_ = true;
-      }) {}
-
-ClusterWatch::~ClusterWatch() {
-  end_ = true;
-  thread_.join();
+ClusterWatch::ClusterWatch(const PairConfig& config, const std::stop_token& stop)
+    : options_(config.fastpath), pair_(config.postgres.slot), end_({stop}) {
+  worker_.Start([this](const std::stop_token& ended) { Run(ended); });
 }
 
 template <class T>
 std::optional<T> ClusterWatch::Ask(client::Operation<T> call) const {
   Pending<T> pending = Launch(std::move(call));
   while (pending.wait_for(kSlice) != std::future_status::ready) {
-    if (ended()) return std::nullopt;
+    if (end().stop_requested()) return std::nullopt;
   }
   client::Result<T> result = pending.get();
   return result.ok() ? std::optional<T>(*std::move(result)) : std::nullopt;
 }
 
-void ClusterWatch::Run() {
+void ClusterWatch::Run(const std::stop_token& stop) {
   absl::StatusOr<client::Client> client = client::Client::Connect(options_);
+  if (!client.ok()) return;
   std::string cluster_id;
-  for (int slice = 0; !ended(); ++slice, std::this_thread::sleep_for(kSlice)) {
-    if (slice % kSlicesBetweenClusterLooks != 0 || !client.ok()) continue;
+  for (; !stop.stop_requested(); SleepFor(kClusterLookEvery, stop)) {
     if (const auto map = Ask(client->ClusterMap(kClusterLookLimit))) {
       cluster_id = map->cluster_id();
     } else if (!cluster_id.empty() && FindsSuccessor(cluster_id)) {
-      return;
+      worker_.RequestStop();
     }
   }
 }

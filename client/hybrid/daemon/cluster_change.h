@@ -5,14 +5,15 @@
 // Threads: the caller's; a ClusterWatch has its own. Ownership: all arguments outlive the callee.
 #pragma once
 
-#include <atomic>
 #include <optional>
+#include <stop_token>
 #include <string>
-#include <thread>
 
 #include "absl/status/statusor.h"
 #include "client/hybrid/mapping/pair_config.h"
 #include "client/hybrid/state/records.h"
+#include "client/hybrid/work/stop.h"
+#include "client/hybrid/work/worker.h"
 
 namespace fastpath::hybrid {
 
@@ -28,25 +29,22 @@ absl::Status SavePairCluster(Records& records, const std::string& id, const std:
 // endpoints lead to another cluster, and that one has the pair's record. An empty cluster has not.
 class ClusterWatch {
  public:
-  ClusterWatch(const PairConfig& config, const std::atomic<bool>& stop);
-  ~ClusterWatch();
+  ClusterWatch(const PairConfig& config, const std::stop_token& stop);
 
-  // Set soon after `stop`, or when such a cluster was found.
-  const std::atomic<bool>& end() const { return end_; }
+  // The token is stopped with `stop`, or when the watch has found such a cluster.
+  std::stop_token end() const { return end_.token(); }
 
  private:
-  void Run();
+  void Run(const std::stop_token& stop);
   // Nothing: the call failed, or the watch has to end.
   template <class T>
   std::optional<T> Ask(client::Operation<T> call) const;
   bool FindsSuccessor(const std::string& cluster_id) const;
-  bool ended() const { return stop_ || end_; }
 
   const client::Options options_;
   const std::string pair_;
-  const std::atomic<bool>& stop_;
-  std::atomic<bool> end_{false};
-  std::thread thread_;
+  const AnyStop end_;
+  Worker worker_{end_.source()};
 };
 
 }  // namespace fastpath::hybrid

@@ -40,15 +40,20 @@ std::optional<std::string> ConfigWatch::Read() const {
   return read.str();
 }
 
+std::stop_token ConfigWatch::changed() {
+  std::lock_guard lock(mutex_);
+  return changed_.get_token();
+}
+
 bool ConfigWatch::InUse() {
   const std::optional<std::string> text = Read();
   std::lock_guard lock(mutex_);
-  return !changed_ && (!text || *text == judged_);
+  return !next_ && (!text || *text == judged_);
 }
 
 std::optional<PairConfig> ConfigWatch::Take() {
   std::lock_guard lock(mutex_);
-  changed_ = false;
+  if (next_) changed_ = std::stop_source();
   return std::exchange(next_, std::nullopt);
 }
 
@@ -70,7 +75,7 @@ void ConfigWatch::Poll() {
   if (refusal.empty()) {
     notices_.Warn("file", {});
     next_ = *std::move(config);
-    changed_ = true;
+    changed_.request_stop();
     return;
   }
   notices_.Warn("file", {absl::StrCat("the changed file ", file_, " is not in use: ", refusal)});

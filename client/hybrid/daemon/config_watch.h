@@ -5,9 +5,9 @@
 // Threads: any. Ownership: the notices outlive it.
 #pragma once
 
-#include <atomic>
 #include <mutex>
 #include <optional>
+#include <stop_token>
 #include <string>
 
 #include "client/hybrid/mapping/pair_config.h"
@@ -22,8 +22,8 @@ class ConfigWatch {
 
   // Reads the file. Call it about twice a second.
   void Poll();
-  // Poll has found a new configuration, which Take has not returned yet.
-  const std::atomic<bool>& changed() const { return changed_; }
+  // The token is stopped once Poll has found a new configuration. Ask again after each Take.
+  std::stop_token changed();
   // Only its mappings and [verify] can differ from the first one's.
   std::optional<PairConfig> Take();
   // Reads the file. False: it has a text that was neither taken nor refused yet.
@@ -37,9 +37,9 @@ class ConfigWatch {
   Notices& notices_;
   std::mutex mutex_;
   std::optional<PairConfig> next_;
-  std::atomic<bool> changed_{false};
-  std::string judged_;  // The text that was last taken or refused.
-  std::string seen_;    // The text of the last reading.
+  std::stop_source changed_;  // It is stopped while `next_` is set.
+  std::string judged_;        // The text that was last taken or refused.
+  std::string seen_;          // The text of the last reading.
 };
 
 }  // namespace fastpath::hybrid

@@ -7,7 +7,6 @@
 #include <array>
 #include <chrono>
 #include <string_view>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -28,6 +27,7 @@
 #include "client/hybrid/projector/join_reader.h"
 #include "client/hybrid/projector/slot.h"
 #include "client/hybrid/projector/sweep.h"
+#include "client/hybrid/work/stop.h"
 #include "client/hybrid/write_behind/consolidator.h"
 
 namespace fastpath::hybrid {
@@ -36,7 +36,7 @@ namespace {
 constexpr std::chrono::milliseconds kFirstPause{200};
 constexpr std::chrono::seconds kPauseLimit{5};
 constexpr std::chrono::seconds kSayEvery{60};
-constexpr int kSlicesBetweenChores = 5;
+constexpr std::chrono::milliseconds kKeepHouseEvery{500};
 constexpr char kUndefinedObject[] = "42704";
 
 std::vector<std::string> NamesOf(const std::vector<Mapping>& mappings) {
@@ -60,38 +60,14 @@ void BeginInNewCluster(Start& start) {
   start.new_start = "Fastpath's cluster was recovered or restored, so it may have lost rows";
 }
 
-// One flag that ends the stream: set once the lease is lost, the file or the modes have changed, or
-// the program has to end.
-class Watch {
- public:
-  Watch(const std::atomic<bool>& stop, const Holder& holder, const std::atomic<bool>& file_changed,
-        const ModeKeeper& keeper)
-      : thread_([this, &stop, &holder, &file_changed, &keeper] {
-          while (!done_ && !stop && holder.held() && !file_changed && !keeper.changed()) {
-            std::this_thread::sleep_for(kSlice);
-          }
-          end_ = true;
-        }) {}
-  ~Watch() {
-    done_ = true;
-    thread_.join();
-  }
-  const std::atomic<bool>& end() const { return end_; }
-
- private:
-  std::atomic<bool> done_{false};
-  std::atomic<bool> end_{false};
-  std::thread thread_;
-};
-
 }  // namespace
 
-Daemon::Daemon(DaemonOptions options, client::Client client, const std::atomic<bool>& stop)
+Daemon::Daemon(DaemonOptions options, client::Client client, const std::stop_token& stop)
     : options_(std::move(options)),
       stop_(stop),
       postgres_{.url = options_.config.postgres.url,
                 .password_file = options_.config.postgres.password_file,
-                .stop = &stop},
+                .stop_token = stop},
       waiting_(counters_, NamesOf(options_.config.mappings)),
       client_(std::move(client)),
       records_(*client_, options_.config.postgres.slot),
@@ -102,8 +78,7 @@ Daemon::Daemon(DaemonOptions options, client::Client client, const std::atomic<b
 
 // The client's thread calls the projector, so the client has to end before the projector.
 Daemon::~Daemon() {
-  ended_ = true;
-  if (housekeeping_.joinable()) housekeeping_.join();
+  housekeeping_.Stop();
   consolidator_.reset();
   holder_.reset();
   projector_.Close();
@@ -123,20 +98,20 @@ absl::Status Daemon::Run() {
     if (!opened.ok()) return opened.status();
     page = *std::move(opened);
   }
-  housekeeping_ = std::thread([this] { KeepHouse(); });
+  housekeeping_.Start([this](const std::stop_token& stop) { KeepHouse(stop); });
   std::chrono::milliseconds pause = kFirstPause;
-  while (!stop_) {
+  while (!stop_.stop_requested()) {
     const auto begun = std::chrono::steady_clock::now();
     absl::Status status = WaitForLease();
-    if (status.ok() && !stop_) status = Follow();
+    if (status.ok() && !stop_.stop_requested()) status = Follow();
     counters_.streaming = false;
-    SetActive(!stop_ && holder_ != nullptr && holder_->held());
-    if (stop_) break;
+    SetActive(!stop_.stop_requested() && holder_ != nullptr && holder_->held());
+    if (stop_.stop_requested()) break;
     if (status.ok()) pause = kFirstPause;
     if (!status.ok()) status = OnBroken(status);
     if (!status.ok()) return status;
     if (std::chrono::steady_clock::now() - begun > kPauseLimit) pause = kFirstPause;
-    Pause(pause);
+    SleepFor(pause, stop_);
     pause = std::min<std::chrono::milliseconds>(pause * 2, kPauseLimit);
   }
   return absl::OkStatus();
@@ -147,13 +122,13 @@ void Daemon::SetActive(bool active) {
   counters_.active = active;
 }
 
-void Daemon::KeepHouse() {
+void Daemon::KeepHouse(const std::stop_token& stop) {
   const std::string pair = records_.pair();
-  for (int slice = 0; !ended_; ++slice, std::this_thread::sleep_for(kSlice)) {
-    if (slice % kSlicesBetweenChores != 0) continue;
+  for (; !stop.stop_requested(); SleepFor(kKeepHouseEvery, stop)) {
     file_.Poll();
     // The stream tells it if Fastpath does not answer.
-    if (counters_.active && !stop_) WriteBulletin(*client_, pair, counters_).IgnoreError();
+    if (counters_.active && !stop_.stop_requested())
+      WriteBulletin(*client_, pair, counters_).IgnoreError();
   }
 }
 
@@ -171,10 +146,6 @@ void Daemon::StartConsolidator() {
   consolidator_.reset();
   consolidator_ = std::make_unique<Consolidator>(options_.config, *client_, owed_,
                                                  [this] { return holder_->held(); });
-}
-
-void Daemon::Pause(std::chrono::milliseconds pause) const {
-  for (; pause.count() > 0 && !stop_; pause -= kSlice) std::this_thread::sleep_for(kSlice);
 }
 
 // Ok: try again.
@@ -204,7 +175,7 @@ absl::Status Daemon::WaitForLease() {
     StartConsolidator();
   }
   auto said = std::chrono::steady_clock::time_point{};
-  while (!stop_ && !holder_->WaitUntilHeld(kSlice)) {
+  while (!stop_.stop_requested() && !holder_->WaitUntilHeld(kSlice, stop_)) {
     SetActive(false);
     TakeChangedFile();
     const auto now = std::chrono::steady_clock::now();
@@ -285,7 +256,7 @@ absl::Status Daemon::Follow() {
   const Monitor monitor(postgres_, config.postgres.slot, file_, mappings, waiting_, counters_);
   const ModeKeeper keeper({postgres_, config, *modes, holder_->token()}, *client_, records_,
                           counters_);
-  const Watch watch(stop_, *holder_, file_.changed(), keeper);
+  const AnyStop end_of_stream({stop_, holder_->lost(), file_.changed(), keeper.changed()});
   const WaitFlush flush(postgres_, waiting_);
   const Backfill backfill({postgres_, generation, options_.backfill_rows_per_second,
                            options_.parallel_copies, config.postgres.publication},
@@ -294,7 +265,7 @@ absl::Status Daemon::Follow() {
   const BackgroundVerifier verifier(postgres_, config, *modes, *client_, records_, counters_);
   const Refills refills(postgres_, *client_, records_.pair(), mappings, generation);
   Follower follower({postgres_, config.postgres.slot, config.postgres.publication, *start,
-                     holder_->token(), &watch.end(), &waiting_},
+                     holder_->token(), end_of_stream.token(), &waiting_},
                     mappings, projector_, joins, records_, counters_);
   absl::Status status = follower.Run();
   set_back_ = follower.set_back();

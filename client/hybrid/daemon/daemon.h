@@ -3,16 +3,14 @@
 //   the lease ─ publication, slot ─ mappings ─┬─ Follower: the stream ─────┬─ Projector
 //    Holder        projector/slot.h Mappings  └─ Backfill: existing rows ──┘
 //
-// Threads: Run on one; `stop` may be set by a signal handler.
+// Threads: Run on one; any thread may request the stop.
 #pragma once
 
-#include <atomic>
-#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
-#include <thread>
 
 #include "absl/status/status.h"
 #include "client/client.h"
@@ -26,6 +24,7 @@
 #include "client/hybrid/projector/reread.h"
 #include "client/hybrid/projector/slot.h"
 #include "client/hybrid/state/records.h"
+#include "client/hybrid/work/worker.h"
 #include "client/hybrid/write_behind/owed_metrics.h"
 #include "client/hybrid/write_behind/seeder.h"
 
@@ -41,10 +40,10 @@ struct DaemonOptions {
 
 class Daemon {
  public:
-  Daemon(DaemonOptions options, client::Client client, const std::atomic<bool>& stop);
+  Daemon(DaemonOptions options, client::Client client, const std::stop_token& stop);
   ~Daemon();
 
-  // Ok: `stop` was set. Everything received is in Fastpath by then, if Fastpath answered in time.
+  // Ok: a stop was requested. Everything received is in Fastpath by then, if it answered in time.
   // Errors come only before the first stream; a person has to correct their cause.
   absl::Status Run();
 
@@ -56,15 +55,14 @@ class Daemon {
   // Refuses a new pair on a server with hazards. Returns whether the pair is new.
   absl::StatusOr<bool> CheckServer(Postgres& postgres);
   // Watches the mapping file, and writes the bulletin.
-  void KeepHouse();
+  void KeepHouse(const std::stop_token& stop);
   void TakeChangedFile();
   void StartConsolidator();
   void SetActive(bool active);
   absl::Status OnBroken(const absl::Status& status);
-  void Pause(std::chrono::milliseconds pause) const;
 
   DaemonOptions options_;  // Only Run's thread uses its `config`.
-  const std::atomic<bool>& stop_;
+  const std::stop_token stop_;
   const PostgresOptions postgres_;
   Counters counters_;
   WaitRoom waiting_;
@@ -80,8 +78,7 @@ class Daemon {
   bool followed_ = false;  // The first stream has begun: from now on errors are retried.
   bool set_back_ = false;  // As the last stream's Follower::set_back, until the record says it.
   ConfigWatch file_;
-  std::atomic<bool> ended_{false};
-  std::thread housekeeping_;
+  Worker housekeeping_;
 };
 
 }  // namespace fastpath::hybrid

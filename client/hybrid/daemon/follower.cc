@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <mutex>
 #include <optional>
-#include <thread>
 #include <utility>
 #include <variant>
 
@@ -13,6 +12,8 @@
 #include "client/hybrid/daemon/progress.h"
 #include "client/hybrid/postgres/pgoutput.h"
 #include "client/hybrid/postgres/times.h"
+#include "client/hybrid/work/stop.h"
+#include "client/hybrid/work/worker.h"
 #include "partition/model/codec.h"
 
 namespace fastpath::hybrid {
@@ -24,6 +25,8 @@ constexpr std::chrono::seconds kTellEvery{1};
 constexpr std::chrono::seconds kStallLimit{30};
 constexpr std::chrono::seconds kFinishLimit{5};
 constexpr std::chrono::seconds kSaveLastLimit{2};
+// The last saves come after the stop request, which therefore must not end this pause.
+constexpr std::chrono::milliseconds kLastSavePause{5};
 // A pair that must not acknowledge ends its stream to move the slot, but not more often than this.
 constexpr std::chrono::seconds kAdvanceEvery{10};
 constexpr Lsn kAdvanceBytes = 64u << 20;
@@ -73,7 +76,7 @@ absl::Status Follower::Run() {
   // This stream repeats changes of the earlier one. The earlier writes must have ended before.
   const uint64_t mark = projector_.Mark();
   do {
-    if (*options_.stop) return absl::OkStatus();
+    if (options_.stop.stop_requested()) return absl::OkStatus();
     projector_.EndStream();
   } while (!projector_.WaitForAll(mark, kSlice));
   absl::StatusOr<Stream> stream =
@@ -99,20 +102,20 @@ absl::Status Follower::Run() {
   options_.waiting->Close();
   stream->End();
   SaveLast();
-  if (status.ok() && counters_.synchronous && told_ > 0 && !*options_.stop) {
+  if (status.ok() && counters_.synchronous && told_ > 0 && !options_.stop.stop_requested()) {
     return AdvanceSlot(options_.postgres, options_.slot, told_);
   }
   return status;
 }
 
 absl::Status Follower::Follow(Stream& stream) {
-  while (!*options_.stop && !SlotIsDue()) {
+  while (!options_.stop.stop_requested() && !SlotIsDue()) {
     const absl::StatusOr<Arrival> arrival = stream.Next(kSlice);
     if (!arrival.ok()) return arrival.status();
     if (absl::Status status = On(*arrival); !status.ok()) return status;
     if (absl::Status status = Tick(); !status.ok()) return status;
   }
-  return absl::CancelledError("the program is shutting down");
+  return StoppedError();
 }
 
 // ------------------------------------------------------------------ acknowledging
@@ -176,7 +179,7 @@ bool Follower::Save(bool now) {
 void Follower::SaveLast() {
   const auto until = Clock::now() + kSaveLastLimit;
   while (Save(/*now=*/true) && Clock::now() < until) {
-    std::this_thread::sleep_for(std::chrono::milliseconds(5));
+    SleepFor(kLastSavePause);
   }
 }
 
@@ -207,7 +210,7 @@ absl::Status Follower::Finish() {
       const bool all = acknowledged_->saved >= acknowledged_->progress.confirmed();
       if (all && acknowledged_->saved == told_) return absl::OkStatus();
     }
-    std::this_thread::sleep_for(std::chrono::milliseconds(5));
+    SleepFor(kLastSavePause);
   }
   return absl::OkStatus();
 }
@@ -224,7 +227,7 @@ Projector::Done Follower::Sent() {
 
 absl::Status Follower::WaitForRoom() {
   while (!projector_.WaitForRoom(kSlice)) {
-    if (*options_.stop) return absl::CancelledError("the program is shutting down");
+    if (options_.stop.stop_requested()) return StoppedError();
     if (absl::Status status = Tick(); !status.ok()) return status;
   }
   return absl::OkStatus();
@@ -345,7 +348,7 @@ absl::Status Follower::ReadItems(const BindingPtr& binding, const RowChange& cha
   if (!seeks.ok()) return seeks.status();
   if (seeks->empty()) return absl::OkStatus();
   while (!joins_.WaitForRoom(kSlice)) {
-    if (*options_.stop) return absl::CancelledError("the program is shutting down");
+    if (options_.stop.stop_requested()) return StoppedError();
     if (absl::Status status = Tick(); !status.ok()) return status;
   }
   joins_.Add({binding, *std::move(seeks), position_, begin_.transaction, Sent()});

@@ -5,11 +5,11 @@
 // Threads: one runs it. Ownership: all arguments outlive it.
 #pragma once
 
-#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -33,9 +33,9 @@ struct FollowerOptions {
   std::string slot;
   std::string publication;
   Start start;
-  std::string owner;                        // Records::TakePair's.
-  const std::atomic<bool>* stop = nullptr;  // Ends Run soon.
-  WaitRoom* waiting = nullptr;              // Learns how much of the stream is in Fastpath.
+  std::string owner;            // Records::TakePair's.
+  std::stop_token stop;         // A stop request ends Run soon.
+  WaitRoom* waiting = nullptr;  // Learns how much of the stream is in Fastpath.
 };
 
 class Follower {

@@ -17,39 +17,40 @@ Holder::Holder(client::Client& client, const std::string& lease, const std::stri
       lease_(lease),
       who_(who),
       token_(client::NewToken()),
-      thread_([this] { Run(); }) {}
+      worker_([this](const std::stop_token& stop) { Run(stop); }) {}
 
 Holder::~Holder() {
-  {
-    std::lock_guard lock(mutex_);
-    stop_ = true;
-  }
-  changed_.notify_all();
-  thread_.join();
+  worker_.Stop();
   // If this fails, the lease expires.
   if (held_) static_cast<void>(leases_.Release(grant_).Wait());
 }
 
-void Holder::Run() {
-  std::unique_lock lock(mutex_);
-  while (!stop_) {
-    lock.unlock();
+void Holder::Run(const std::stop_token& stop) {
+  for (; !stop.stop_requested(); SleepFor(kRenewEvery, stop)) {
     // With the holder's token this renews the lease.
     const client::Result<client::LeaseAnswer> answer = leases_.Acquire(lease_, who_, token_).Wait();
-    lock.lock();
-    if (answer.ok()) {
-      held_ = answer->held;
-      other_ = answer->holder;
-      if (answer->held) grant_ = answer->grant;
-      changed_.notify_all();
+    if (!answer.ok()) continue;
+    std::lock_guard lock(mutex_);
+    held_ = answer->held;
+    other_ = answer->holder;
+    if (answer->held) {
+      grant_ = answer->grant;
+      if (lost_.stop_requested()) lost_ = std::stop_source();
+    } else {
+      lost_.request_stop();
     }
-    changed_.wait_for(lock, kRenewEvery, [&] { return stop_; });
+    changed_.notify_all();
   }
 }
 
-bool Holder::WaitUntilHeld(std::chrono::milliseconds limit) {
+bool Holder::WaitUntilHeld(std::chrono::milliseconds limit, const std::stop_token& stop) {
   std::unique_lock lock(mutex_);
-  return changed_.wait_for(lock, limit, [&] { return held_.load(); });
+  return changed_.wait_for(lock, stop, limit, [&] { return held_.load(); });
+}
+
+std::stop_token Holder::lost() {
+  std::lock_guard lock(mutex_);
+  return lost_.get_token();
 }
 
 std::string Holder::other() {

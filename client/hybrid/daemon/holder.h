@@ -11,10 +11,11 @@
 #include <chrono>
 #include <condition_variable>
 #include <mutex>
+#include <stop_token>
 #include <string>
-#include <thread>
 
 #include "client/client.h"
+#include "client/hybrid/work/worker.h"
 #include "client/primitives/lease.h"
 
 namespace fastpath::hybrid {
@@ -28,24 +29,26 @@ class Holder {
   // Unique for this daemon.
   const std::string& token() const { return token_; }
   // Waits for at most `limit`. False: `other` has the lease, or Fastpath does not answer.
-  bool WaitUntilHeld(std::chrono::milliseconds limit);
+  bool WaitUntilHeld(std::chrono::milliseconds limit, const std::stop_token& stop);
   bool held() const { return held_; }
+  // The token is stopped once another daemon has the lease. Ask again after each WaitUntilHeld.
+  std::stop_token lost();
   std::string other();
 
  private:
-  void Run();
+  void Run(const std::stop_token& stop);
 
   client::Leases leases_;
   const std::string lease_;
   const std::string who_;
   const std::string token_;
   std::mutex mutex_;
-  std::condition_variable changed_;
+  std::condition_variable_any changed_;
   std::atomic<bool> held_{false};
-  bool stop_ = false;
+  std::stop_source lost_;
   std::string other_;
   client::LeaseGrant grant_;
-  std::thread thread_;  // The last: it uses the others.
+  Worker worker_;
 };
 
 }  // namespace fastpath::hybrid

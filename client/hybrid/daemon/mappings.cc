@@ -24,8 +24,8 @@ constexpr std::chrono::seconds kRefreshEvery{1};
 constexpr std::chrono::seconds kRetryTargetEvery{10};
 constexpr std::chrono::seconds kListTargetsEvery{5};
 
-PostgresOptions EndedBy(PostgresOptions options, const std::atomic<bool>& stop) {
-  options.stop = &stop;
+PostgresOptions EndedBy(PostgresOptions options, const std::stop_token& stop) {
+  options.stop_token = stop;
   return options;
 }
 
@@ -56,7 +56,7 @@ Mappings::Mappings(const PairConfig& config, Modes modes, const PostgresOptions&
       counters_(counters),
       entries_(EntriesOf(config, modes_)),
       survey_(
-          EndedBy(postgres, closed_), config.postgres.publication,
+          EndedBy(postgres, closed_.get_token()), config.postgres.publication,
           ProjectedPart(config, modes_).mappings,
           [this](size_t mapping, const Hazard& hazard) { return Tolerates(mapping, hazard); },
           counters.notices) {

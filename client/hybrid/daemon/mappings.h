@@ -17,6 +17,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -50,7 +51,7 @@ class Mappings {
   // The mappings that Begin has found missing in the file.
   const Names& left() const { return left_; }
   // Ends the statements of looks.
-  void Close() { closed_ = true; }
+  void Close() { closed_.request_stop(); }
 
   // --- for the stream
   struct Bindings {
@@ -74,7 +75,7 @@ class Mappings {
     const std::string& name() const { return binding->name(); }
   };
   // No other caller gets the same mapping before EndJob.
-  std::optional<Job> NextJob(std::chrono::milliseconds limit);
+  std::optional<Job> NextJob(std::chrono::milliseconds limit, const std::stop_token& stop);
   // After a failure the mapping waits for a while.
   void EndJob(const Job& job, bool failed);
   // Gives the job the current proof. Aborted: the job is out of date, or the catalogue is no longer
@@ -144,11 +145,11 @@ class Mappings {
   WaitRoom& waiting_;
   Counters& counters_;
   Names left_;
-  std::atomic<bool> closed_{false};
+  std::stop_source closed_;
   std::atomic<uint64_t> revision_{1};
 
   std::mutex mutex_;
-  std::condition_variable changed_;
+  std::condition_variable_any changed_;
   std::vector<Entry> entries_;
   std::shared_ptr<const TypeTable> types_;
   Lsn looked_at_ = 0;     // The end of the log at the latest look.

@@ -32,11 +32,15 @@ std::optional<Mappings::Job> Mappings::FindJob() {
   return std::nullopt;
 }
 
-std::optional<Mappings::Job> Mappings::NextJob(std::chrono::milliseconds limit) {
+std::optional<Mappings::Job> Mappings::NextJob(std::chrono::milliseconds limit,
+                                               const std::stop_token& stop) {
   std::unique_lock lock(mutex_);
-  if (std::optional<Job> job = FindJob()) return job;
-  changed_.wait_for(lock, limit);
-  return FindJob();
+  std::optional<Job> job;
+  changed_.wait_for(lock, stop, limit, [&] {
+    if (!job) job = FindJob();
+    return job.has_value();
+  });
+  return job;
 }
 
 void Mappings::EndJob(const Job& job, bool failed) {

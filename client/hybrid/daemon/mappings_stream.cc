@@ -3,11 +3,11 @@
 // under a description that the proof covers. Any other description begins a copy.
 #include <algorithm>
 #include <chrono>
-#include <thread>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/daemon/mappings.h"
+#include "client/hybrid/work/worker.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -44,7 +44,7 @@ absl::Status Mappings::LookIfSurprised(uint32_t table, const hybrid::Begin& tran
   const auto until = Clock::now() + kVisibleLimit;
   while (!survey_.Saw(transaction.transaction) && Clock::now() < until) {
     if (absl::Status status = LookLocked(); !status.ok()) return status;
-    if (!survey_.Saw(transaction.transaction)) std::this_thread::sleep_for(kVisiblePause);
+    if (!survey_.Saw(transaction.transaction)) SleepFor(kVisiblePause);
   }
   return absl::OkStatus();
 }

@@ -3,16 +3,18 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 #include <vector>
 
 #include "client/hybrid/postgres/texts.h"
-#include "client/hybrid/postgres/times.h"
 #include "client/hybrid/state/compared.h"
 #include "client/hybrid/verify/verify.h"
 
 namespace fastpath::hybrid {
 namespace {
+
+constexpr std::chrono::milliseconds kReadModesEvery{200};
 
 // Empty: the rows are not all copied.
 absl::StatusOr<std::string> LiveRun(Records& records, const Mapping& mapping) {
@@ -25,23 +27,19 @@ absl::StatusOr<std::string> LiveRun(Records& records, const Mapping& mapping) {
 
 ModeKeeper::ModeKeeper(ModeKeeperOptions options, client::Client& client, Records& records,
                        Counters& counters)
-    : options_(std::move(options)),
-      client_(client),
-      records_(records),
-      counters_(counters),
-      following_([this] { Follow(); }),
-      judging_([this] { Judge(); }) {}
+    : options_(std::move(options)), client_(client), records_(records), counters_(counters) {
+  following_.Start([this](const std::stop_token&) { Follow(); });
+  judging_.Start([this](const std::stop_token&) { Judge(); });
+}
 
 ModeKeeper::~ModeKeeper() {
-  stop_ = true;
-  following_.join();
-  judging_.join();
+  following_.Stop();
+  judging_.Stop();
   counters_.entities_paused = counters_.read_only = 0;
 }
 
 bool ModeKeeper::Rest() const {
-  for (int i = 0; i < 2 && !stop_; ++i) std::this_thread::sleep_for(kSlice);
-  return !stop_ && !changed_;
+  return SleepFor(kReadModesEvery, stop_.get_token()) && !changed_.stop_requested();
 }
 
 void ModeKeeper::Follow() {
@@ -55,7 +53,7 @@ void ModeKeeper::Follow() {
                       [](const auto& each) { return each.second.next.has_value(); });
     if (!SameProjectedPart(options_.config, options_.modes, *modes)) {
       spdlog::info("modes_changed revision={}", modes->revision);
-      changed_ = true;
+      changed_.request_stop();
     } else if (records_.ConfirmModes(modes->revision, options_.owner).ok()) {
       confirmed = modes->revision;
     }
@@ -67,9 +65,9 @@ void ModeKeeper::Judge() {
   while (Rest()) {
     for (const Mapping& mapping : options_.config.mappings) {
       const EntityMode entity = options_.modes.Of(mapping.name);
-      if (stop_ || !entity.chosen || entity.mode == Mode::kFastpathOnly) continue;
+      if (stop_.stop_requested() || !entity.chosen || entity.mode == Mode::kFastpathOnly) continue;
       const absl::Status status = Judge(mapping);
-      if (status.ok() || stop_ || Words(status) == said) continue;
+      if (status.ok() || stop_.stop_requested() || Words(status) == said) continue;
       said = Words(status);
       spdlog::warn("reads_not_compared mapping={} reason=\"{}\"", mapping.name, said);
     }
@@ -88,7 +86,7 @@ absl::Status ModeKeeper::Judge(const Mapping& mapping) {
   VerifyTotals totals;
   if (!reads->keys.empty()) {
     VerifyOptions options{options_.postgres};
-    options.postgres.stop = &stop_;
+    options.postgres.stop_token = stop_.get_token();
     const auto tell = [&](const Finding& finding) {
       mismatches.push_back(TextOf(mapping, finding, finding.differences.front()));
     };

@@ -4,9 +4,8 @@
 // Threads: two of its own, since judging may wait long. Ownership: all references outlive it.
 #pragma once
 
-#include <atomic>
+#include <stop_token>
 #include <string>
-#include <thread>
 
 #include "absl/status/status.h"
 #include "client/client.h"
@@ -14,6 +13,7 @@
 #include "client/hybrid/projector/counters.h"
 #include "client/hybrid/state/mode.h"
 #include "client/hybrid/state/records.h"
+#include "client/hybrid/work/worker.h"
 
 namespace fastpath::hybrid {
 
@@ -30,8 +30,8 @@ class ModeKeeper {
              Counters& counters);
   ~ModeKeeper();
 
-  // The daemon has to prepare everything again.
-  bool changed() const { return changed_; }
+  // The token is stopped once the daemon has to prepare everything again.
+  std::stop_token changed() const { return changed_.get_token(); }
 
  private:
   void Follow();
@@ -43,10 +43,10 @@ class ModeKeeper {
   client::Client& client_;
   Records& records_;
   Counters& counters_;
-  std::atomic<bool> changed_{false};
-  std::atomic<bool> stop_{false};
-  std::thread following_;  // These two come last: they use the others.
-  std::thread judging_;
+  std::stop_source changed_;
+  std::stop_source stop_;
+  Worker following_{stop_};
+  Worker judging_{stop_};
 };
 
 }  // namespace fastpath::hybrid

@@ -45,29 +45,25 @@ Monitor::Monitor(const PostgresOptions& postgres, std::string slot, ConfigWatch&
       mappings_(mappings),
       waiting_(waiting),
       counters_(counters) {
-  options_.stop = &stop_;
-  thread_ = std::thread([this] { Run(); });
+  options_.stop_token = worker_.token();
+  worker_.Start([this](const std::stop_token& stop) { Run(stop); });
 }
 
-Monitor::~Monitor() {
-  stop_ = true;
-  thread_.join();
-}
-
-void Monitor::Run() {
+void Monitor::Run(const std::stop_token& stop) {
   Clock::duration credit = kEagerLooks;
   Clock::time_point last = Clock::now();
   Clock::time_point due = last;
   std::string failure;
-  while (!stop_) {
-    if (Clock::now() < due && !waiting_.WantsLook(kSlice)) continue;
+  while (!stop.stop_requested()) {
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(due - Clock::now());
+    if (left.count() > 0 && !waiting_.WantsLook(left, stop)) continue;
     const auto begun = Clock::now();
     const absl::Status status = Look();
     const Clock::duration took = Clock::now() - begun;
     if (status.ok() && file_.InUse()) {
       waiting_.Looked(begun);
     } else {
-      std::this_thread::sleep_for(kSlice);
+      SleepFor(kSlice, stop);
     }
     credit += (begun - std::exchange(last, begun)) / 100 - (begun < due ? took : Clock::duration());
     credit = std::clamp<Clock::duration>(credit, -kEagerLooks, kEagerLooks);

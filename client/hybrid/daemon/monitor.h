@@ -5,11 +5,10 @@
 // Threads: one of its own. Ownership: all references outlive it.
 #pragma once
 
-#include <atomic>
 #include <chrono>
 #include <optional>
+#include <stop_token>
 #include <string>
-#include <thread>
 
 #include "absl/status/status.h"
 #include "client/hybrid/daemon/config_watch.h"
@@ -19,6 +18,7 @@
 #include "client/hybrid/postgres/postgres.h"
 #include "client/hybrid/postgres/server_hazards.h"
 #include "client/hybrid/projector/counters.h"
+#include "client/hybrid/work/worker.h"
 
 namespace fastpath::hybrid {
 
@@ -30,18 +30,16 @@ class Monitor {
   // `file`: a look counts for waiting programs only if the mapping file has not changed.
   Monitor(const PostgresOptions& postgres, std::string slot, ConfigWatch& file, Mappings& mappings,
           WaitRoom& waiting, Counters& counters);
-  ~Monitor();
 
  private:
   using Clock = std::chrono::steady_clock;
 
-  void Run();
+  void Run(const std::stop_token& stop);
   absl::Status Look();
   absl::Status LookAtServer();
   absl::Status LookAtSlot();
   void NoteEnd(Lsn end);
 
-  std::atomic<bool> stop_{false};
   PostgresOptions options_;
   const std::string slot_;
   ConfigWatch& file_;
@@ -52,7 +50,7 @@ class Monitor {
   Clock::time_point server_due_{};
   std::string wal_status_;
   LogTimes log_times_;
-  std::thread thread_;  // The last: it uses the others.
+  Worker worker_;
 };
 
 }  // namespace fastpath::hybrid

@@ -2,11 +2,11 @@
 
 #include <spdlog/spdlog.h>
 
+#include <chrono>
 #include <utility>
 
 #include "client/hybrid/postgres/give_way.h"
 #include "client/hybrid/postgres/texts.h"
-#include "client/hybrid/postgres/times.h"
 #include "client/hybrid/projector/snapshot.h"
 #include "client/hybrid/verify/rows.h"
 
@@ -26,27 +26,20 @@ Refills::Refills(const PostgresOptions& postgres, client::Client& client, const 
       requests_(client, pair),
       mappings_(mappings),
       generation_(generation) {
-  postgres_.stop = &stop_;
-  thread_ = std::thread([this] { Run(); });
+  postgres_.stop_token = worker_.token();
+  worker_.Start([this](const std::stop_token& stop) { Run(stop); });
 }
 
-Refills::~Refills() {
-  stop_ = true;
-  thread_.join();
-}
-
-void Refills::Run() {
-  for (auto next = std::chrono::steady_clock::now(); !stop_; std::this_thread::sleep_for(kSlice)) {
-    if (std::chrono::steady_clock::now() < next) continue;
+void Refills::Run(const std::stop_token& stop) {
+  do {
     const std::vector<std::string> requests = requests_.Take();
     for (const BindingPtr& binding :
          requests.empty() ? std::vector<BindingPtr>() : mappings_.Live()) {
       const absl::Status status = Serve(binding, requests);
-      if (status.ok() || stop_) continue;
+      if (status.ok() || stop.stop_requested()) continue;
       spdlog::warn("not_refilled mapping={} reason=\"{}\"", binding->name(), Words(status));
     }
-    next = std::chrono::steady_clock::now() + kRefillEvery;
-  }
+  } while (SleepFor(kRefillEvery, stop));
 }
 
 // Most requests are for new rows, which the stream has brought by now.
@@ -57,7 +50,7 @@ absl::StatusOr<std::vector<RowKey>> Refills::StillMissing(
   std::vector<RowKey> missing;
   for (const std::string& request : requests) {
     const std::optional<client::Key> key = KeyOfMapped(mapping, request);
-    if (!key || stop_) continue;
+    if (!key || worker_.token().stop_requested()) continue;
     client::Item named = client::MakeItem({{mapping.key[0].attribute, key->partition}});
     if (key->sort) named.Set(mapping.key[1].attribute, *key->sort);
     std::optional<RowKey> row = reader.Read(named);
@@ -78,7 +71,7 @@ absl::Status Refills::Serve(const BindingPtr& binding, const std::vector<std::st
   const Position position{generation_, snapshot->position, 0};
   if (absl::Status status = records_.NoteSnapshot(position); !status.ok()) return status;
   const KeyReader reader(binding);
-  while (!keys->empty() && !stop_) {
+  while (!keys->empty() && !worker_.token().stop_requested()) {
     const auto first =
         keys->end() - std::min<std::ptrdiff_t>(std::ssize(*keys), client::kBatchGetLimit);
     std::vector<RowKey> piece(first, keys->end());

@@ -5,12 +5,12 @@
 // Threads: it has its own. Ownership: the client and the mappings outlive it.
 #pragma once
 
-#include <atomic>
-#include <thread>
+#include <stop_token>
 
 #include "client/hybrid/daemon/mappings.h"
 #include "client/hybrid/rows/key.h"
 #include "client/hybrid/state/refill_requests.h"
+#include "client/hybrid/work/worker.h"
 
 namespace fastpath::hybrid {
 
@@ -18,10 +18,9 @@ class Refills {
  public:
   Refills(const PostgresOptions& postgres, client::Client& client, const std::string& pair,
           Mappings& mappings, uint32_t generation);
-  ~Refills();
 
  private:
-  void Run();
+  void Run(const std::stop_token& stop);
   absl::StatusOr<std::vector<RowKey>> StillMissing(const BindingPtr& binding,
                                                    const std::vector<std::string>& requests);
   absl::Status Serve(const BindingPtr& binding, const std::vector<std::string>& requests);
@@ -32,8 +31,7 @@ class Refills {
   const RefillRequests requests_;
   Mappings& mappings_;
   const uint32_t generation_;
-  std::atomic<bool> stop_{false};
-  std::thread thread_;
+  Worker worker_;
 };
 
 }  // namespace fastpath::hybrid

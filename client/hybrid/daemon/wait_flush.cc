@@ -18,36 +18,24 @@ constexpr std::chrono::seconds kAfterFailure{1};
 
 WaitFlush::WaitFlush(const PostgresOptions& postgres, const WaitRoom& room)
     : options_(postgres), room_(room) {
-  options_.stop = &stop_;  // A silent server must not delay the end of the stream.
-  thread_ = std::thread([this] { Run(); });
+  options_.stop_token = worker_.token();  // A silent server must not delay the end of the stream.
+  worker_.Start([this](const std::stop_token& stop) { Run(stop); });
 }
 
-WaitFlush::~WaitFlush() {
-  {
-    std::lock_guard lock(mutex_);
-    stop_ = true;
-  }
-  ended_.notify_one();
-  thread_.join();
-}
-
-void WaitFlush::Run() {
+void WaitFlush::Run(const std::stop_token& stop) {
   std::optional<Lsn> last;
   std::chrono::milliseconds pause = kLookEvery;
-  std::unique_lock lock(mutex_);
-  while (!ended_.wait_for(lock, pause, [this] { return stop_.load(); })) {
-    lock.unlock();
+  while (SleepFor(pause, stop)) {
     pause = kLookEvery;
     const std::optional<Lsn> first = room_.first();
     if (first && first == last) {
-      if (const absl::Status status = WriteUpTo(*first); !status.ok() && !stop_) {
+      if (const absl::Status status = WriteUpTo(*first); !status.ok() && !stop.stop_requested()) {
         spdlog::warn("log_not_written reason=\"{}\"", std::string(status.message()));
         postgres_.reset();
         pause = kAfterFailure;
       }
     }
     last = first;
-    lock.lock();
   }
 }
 

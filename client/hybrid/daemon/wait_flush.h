@@ -8,35 +8,29 @@
 // Threads: one of its own. Ownership: the room outlives it.
 #pragma once
 
-#include <atomic>
-#include <condition_variable>
-#include <mutex>
 #include <optional>
-#include <thread>
+#include <stop_token>
 
 #include "absl/status/status.h"
 #include "client/hybrid/daemon/wait_room.h"
 #include "client/hybrid/postgres/position.h"
 #include "client/hybrid/postgres/postgres.h"
+#include "client/hybrid/work/worker.h"
 
 namespace fastpath::hybrid {
 
 class WaitFlush {
  public:
   WaitFlush(const PostgresOptions& postgres, const WaitRoom& room);
-  ~WaitFlush();
 
  private:
-  void Run();
+  void Run(const std::stop_token& stop);
   absl::Status WriteUpTo(Lsn position);
 
   PostgresOptions options_;
   const WaitRoom& room_;
   std::optional<Postgres> postgres_;  // Once it was needed.
-  std::mutex mutex_;
-  std::condition_variable ended_;
-  std::atomic<bool> stop_{false};
-  std::thread thread_;  // The last: it uses the others.
+  Worker worker_;
 };
 
 }  // namespace fastpath::hybrid

@@ -30,15 +30,12 @@ bool IsClosed(int connection) {
 }  // namespace
 
 WaitRoom::WaitRoom(const Counters& counters, std::vector<std::string> mappings)
-    : counters_(counters), mappings_(std::move(mappings)), thread_([this] { Run(); }) {}
+    : counters_(counters),
+      mappings_(std::move(mappings)),
+      worker_([this](const std::stop_token& stop) { Run(stop); }) {}
 
 WaitRoom::~WaitRoom() {
-  {
-    std::lock_guard lock(mutex_);
-    stop_ = true;
-  }
-  changed_.notify_one();
-  thread_.join();
+  worker_.Stop();
   for (const auto& [position, waiter] : waiting_) {
     Send(waiter.connection, WaitAnswer(503, std::nullopt, "this daemon is shutting down"));
   }
@@ -57,7 +54,10 @@ void WaitRoom::Reach(Lsn served) {
   // Take writes `first_` before it reads `served_`, and this function does the reverse. So at least
   // one of them sees the other's value.
   if (!Covers(served, first_)) return;
-  { std::lock_guard lock(mutex_); }  // Otherwise the thread could miss the notification.
+  {
+    std::lock_guard lock(mutex_);
+    recheck_ = true;
+  }
   changed_.notify_one();
 }
 
@@ -93,9 +93,9 @@ bool WaitRoom::LacksLookLocked(const Waiter& waiter, Clock::time_point now) cons
   return looked_ < (waiter.exact || now < waiter.hope_until ? waiter.came : waiter.came - kLookAge);
 }
 
-bool WaitRoom::WantsLook(std::chrono::milliseconds limit) {
+bool WaitRoom::WantsLook(std::chrono::milliseconds limit, const std::stop_token& stop) {
   std::unique_lock lock(mutex_);
-  return look_wanted_.wait_for(lock, limit, [&] {
+  return look_wanted_.wait_for(lock, stop, limit, [&] {
     const auto now = Clock::now();
     return std::ranges::any_of(waiting_,
                                [&](const auto& each) { return LacksLookLocked(each.second, now); });
@@ -135,17 +135,20 @@ void WaitRoom::Take(int connection, std::string_view target) {
   waiting_.emplace(request->position, std::move(waiter));
   first_ = std::min(first_.load(), request->position);
   AnswerLocked();
+  recheck_ = true;
   changed_.notify_one();
 }
 
-void WaitRoom::Run() {
+void WaitRoom::Run(const std::stop_token& stop) {
   std::unique_lock lock(mutex_);
-  while (!stop_) {
+  const auto recheck = [&] { return recheck_; };
+  while (!stop.stop_requested()) {
+    recheck_ = false;
     AnswerLocked();
     if (waiting_.empty()) {
-      changed_.wait(lock);
+      changed_.wait(lock, stop, recheck);
     } else {
-      changed_.wait_for(lock, kRoomSlice);
+      changed_.wait_for(lock, stop, kRoomSlice, recheck);
     }
   }
 }

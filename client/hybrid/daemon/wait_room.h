@@ -19,15 +19,16 @@
 #include <map>
 #include <mutex>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "client/hybrid/postgres/position.h"
 #include "client/hybrid/projector/counters.h"
 #include "client/hybrid/wait/request.h"
+#include "client/hybrid/work/worker.h"
 
 namespace fastpath::hybrid {
 
@@ -60,8 +61,8 @@ class WaitRoom {
 
   // The holds and refusals are those of a look at the catalogue that began at this time.
   void Looked(Clock::time_point begun);
-  // Waits until a request waits for another look. False: none did within `limit`.
-  bool WantsLook(std::chrono::milliseconds limit);
+  // Waits until a request waits for another look. False: none did before `limit` or a stop.
+  bool WantsLook(std::chrono::milliseconds limit, const std::stop_token& stop = {});
   // While this is on, every request waits for up to a second for a look that begins after it.
   void LookEagerly(bool on) { eager_ = on; }
 
@@ -87,7 +88,7 @@ class WaitRoom {
   using HoldUps = std::map<std::string, HoldUp>;  // By mapping.
   static constexpr Lsn kNobody = UINT64_MAX;
 
-  void Run();
+  void Run(const std::stop_token& stop);
   void AnswerLocked();
   absl::StatusOr<WaitRequest> ReadLocked(std::string_view target) const;
   // The answer. Empty: the request has to wait longer.
@@ -103,14 +104,14 @@ class WaitRoom {
   std::atomic<Lsn> served_{0};
   std::atomic<Lsn> first_{kNobody};  // As first().
   std::mutex mutex_;
-  std::condition_variable changed_;
+  std::condition_variable_any changed_;
+  bool recheck_ = false;                // The worker has to judge the requests again.
   std::multimap<Lsn, Waiter> waiting_;  // By position.
   HoldUps hold_ups_;
   std::vector<std::string> mappings_;
   Clock::time_point looked_{};
-  std::condition_variable look_wanted_;
-  bool stop_ = false;
-  std::thread thread_;  // The last: it uses the others.
+  std::condition_variable_any look_wanted_;
+  Worker worker_;
 };
 
 }  // namespace fastpath::hybrid

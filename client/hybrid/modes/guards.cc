@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <array>
-#include <thread>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/substitute.h"
 #include "client/hybrid/postgres/times.h"
+#include "client/hybrid/work/worker.h"
 #include "client/hybrid/write_behind/versions.h"
 #include "partition/model/key.h"
 
@@ -160,7 +160,7 @@ absl::Status Guards::Alter(const std::string& table, const std::string& sql) {
     const bool locked = SqlState(status) == "55P03" || SqlState(status) == "40P01";
     if (!locked) return status;
     wait_ms = std::min(2 * wait_ms, kLockWaitLimitMs);
-    std::this_thread::sleep_for(kSlice);
+    SleepFor(kSlice);
   } while (std::chrono::steady_clock::now() < until);
   const absl::StatusOr<Rows> holders = postgres_.Query(
       absl::StrCat(

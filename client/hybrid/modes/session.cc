@@ -1,10 +1,9 @@
 #include "client/hybrid/modes/session.h"
 
-#include <thread>
-
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/table_change.h"
+#include "client/hybrid/work/worker.h"
 #include "partition/model/key.h"
 
 namespace fastpath::hybrid {
@@ -37,7 +36,7 @@ absl::StatusOr<std::string> MarkEnd(Postgres& postgres) {
 }  // namespace
 
 absl::StatusOr<ModeSession> ModeSession::Open(client::Client& client, ModeSessionOptions options) {
-  // Without `stop`: an interrupted command needs the connection to end its pause.
+  // The connection gets no stop token, because an interrupted command needs it to end its pause.
   absl::StatusOr<Postgres> postgres = Postgres::Connect(ServerOf(options.config));
   if (!postgres.ok()) return postgres.status();
   ModeSession session(client, std::move(options), *std::move(postgres));
@@ -75,7 +74,7 @@ absl::Status ModeSession::Lock() {
 
 Verifier ModeSession::MakeVerifier() {
   VerifyOptions options{ServerOf(config())};
-  options.postgres.stop = options_.stop;
+  options.postgres.stop_token = options_.stop;
   return {std::move(options), *client_, records_};
 }
 
@@ -114,7 +113,7 @@ absl::Status ModeSession::SetReadOnly(const std::string& table, bool on) {
 
 absl::Status ModeSession::Await(absl::FunctionRef<absl::Status()> look) const {
   const auto until = std::chrono::steady_clock::now() + options_.limit;
-  for (; !*options_.stop; std::this_thread::sleep_for(kAwaitEvery)) {
+  for (; !options_.stop.stop_requested(); SleepFor(kAwaitEvery, options_.stop)) {
     absl::Status status = look();
     if (!absl::IsUnavailable(status)) return status;
     if (std::chrono::steady_clock::now() < until) continue;

@@ -7,9 +7,9 @@
 // Threads: one. Ownership: the client outlives it.
 #pragma once
 
-#include <atomic>
 #include <chrono>
 #include <functional>
+#include <stop_token>
 #include <string>
 #include <utility>
 
@@ -26,7 +26,7 @@ namespace fastpath::hybrid {
 struct ModeSessionOptions {
   PairConfig config;
   std::chrono::seconds limit{30};               // Of each wait, except for copies.
-  const std::atomic<bool>* stop = nullptr;      // Ends waits. Required.
+  std::stop_token stop;                         // A stop request ends the waits.
   std::function<void(const std::string&)> say;  // Gets a line for each step.
 };
 

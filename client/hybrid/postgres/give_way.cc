@@ -5,17 +5,17 @@
 
 #include <atomic>
 #include <chrono>
-#include <condition_variable>
 #include <map>
 #include <mutex>
 #include <optional>
 #include <set>
+#include <stop_token>
 #include <string>
-#include <thread>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/work/worker.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -49,18 +49,9 @@ struct GiveWay::Reader {
 class GiveWay::Watcher {
  public:
   explicit Watcher(PostgresOptions options) : options_(std::move(options)) {
-    options_.stop = &stop_;
+    options_.stop_token = worker_.token();
     options_.statement_limit = kLookForWaitersLimit;
-    thread_ = std::thread([this] { Run(); });
-  }
-
-  ~Watcher() {
-    {
-      std::lock_guard lock(mutex_);
-      stop_ = true;
-    }
-    stopped_.notify_one();
-    thread_.join();
+    worker_.Start([this](const std::stop_token& stop) { Run(stop); });
   }
 
   // After a failover, readers of the old server and of the new one may exist at the same time.
@@ -91,19 +82,18 @@ class GiveWay::Watcher {
   using Readers = std::set<std::shared_ptr<Reader>>;
 
   // It waits first, so a short read costs no second connection.
-  void Run() {
+  void Run(const std::stop_token& stop) {
     bool failing = false;
-    std::unique_lock lock(mutex_);
-    while (!stopped_.wait_for(lock, kLookForWaitersEvery, [&] { return stop_.load(); })) {
+    while (SleepFor(kLookForWaitersEvery, stop)) {
+      std::unique_lock lock(mutex_);
       const Readers readers = readers_;
       lock.unlock();
       const absl::Status status = Look(readers);
       if (!status.ok()) postgres_.reset();
-      if (!status.ok() && !failing && !stop_) {
+      if (!status.ok() && !failing && !stop.stop_requested()) {
         spdlog::warn("cannot_give_way reason=\"{}\"", Words(status));
       }
       failing = !status.ok();
-      lock.lock();
     }
   }
 
@@ -156,11 +146,9 @@ class GiveWay::Watcher {
 
   PostgresOptions options_;
   std::optional<Postgres> postgres_;
-  std::atomic<bool> stop_{false};
   std::mutex mutex_;
-  std::condition_variable stopped_;
   Readers readers_;
-  std::thread thread_;
+  Worker worker_;
 };
 
 GiveWay::GiveWay(const PostgresOptions& options, const Postgres& reader)

@@ -6,8 +6,6 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
-#include <future>
-#include <thread>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -19,6 +17,8 @@
 #include "client/hybrid/postgres/silence.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/times.h"
+#include "client/hybrid/work/stop.h"
+#include "client/hybrid/work/worker.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -103,7 +103,8 @@ Postgres::Postgres(pg_conn* connection, const PostgresOptions& options)
     : connection_(connection),
       where_(Where(connection)),
       statement_limit_(options.statement_limit),
-      stop_(options.stop) {}
+      stop_(options.stop),
+      stop_token_(options.stop_token) {}
 
 absl::StatusOr<Postgres> Postgres::Connect(const PostgresOptions& options, Link link) {
   absl::StatusOr<Settings> settings = SettingsFor(options, link);
@@ -188,15 +189,13 @@ void Postgres::Cancel() {
   PGcancel* const cancel = threads < kCancelThreadsLimit ? PQgetCancel(raw()) : nullptr;
   if (cancel == nullptr) return;
   ++threads;
-  std::packaged_task<void()> request([cancel] {
+  const auto request = [cancel] {
     char error[256];
     PQcancel(cancel, error, sizeof error);
     PQfreeCancel(cancel);
     --threads;
-  });
-  const std::future<void> sent = request.get_future();
-  std::thread(std::move(request)).detach();
-  sent.wait_for(kCancelLimit);
+  };
+  RunOrAbandon(request, kCancelLimit);
 }
 
 absl::Status Postgres::Listen(const std::string& trying, std::chrono::milliseconds limit) {
@@ -217,10 +216,10 @@ absl::Status Postgres::Listen(const std::string& trying, std::chrono::millisecon
 absl::StatusOr<pg_result*> Postgres::NextResult(const std::string& trying,
                                                 Clock::time_point until) {
   while (PQisBusy(raw()) != 0) {
-    const bool stop = stop_ != nullptr && *stop_;
+    const bool stop = stop_token_.stop_requested() || (stop_ != nullptr && *stop_);
     if (stop || Clock::now() >= until) {
       Cancel();
-      if (stop) return absl::CancelledError("the program is shutting down");
+      if (stop) return StoppedError();
       return absl::DeadlineExceededError(
           ErrorText(trying, where_, "", "it took longer than its time limit"));
     }

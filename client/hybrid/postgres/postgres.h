@@ -7,7 +7,7 @@
 //   Unavailable         the connection could not be made, broke, or went silent: trying again
 //                       may help
 //   DeadlineExceeded    the statement took longer than its limit
-//   Cancelled           `stop` was set meanwhile
+//   Cancelled           `stop` was set, or `stop_token` was stopped
 //   FailedPrecondition  everything else that PostgreSQL refused; see SqlState
 // After one of the first three the connection cannot be used any more.
 //
@@ -23,6 +23,7 @@
 #include <chrono>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -42,6 +43,7 @@ struct PostgresOptions {
   std::chrono::milliseconds statement_limit = std::chrono::seconds(60);
   const std::atomic<bool>* stop = nullptr;  // Ends statements early; outlives connections.
   bool standby = false;                     // Connects to a standby, not to the primary.
+  std::stop_token stop_token = {};          // A stop request ends statements early, as `stop` does.
 };
 
 // The five characters of PostgreSQL's error code ("42P01"); empty: the error has none.
@@ -122,6 +124,7 @@ class Postgres {
   std::string trying_;  // Of the rows that are being read.
   std::chrono::milliseconds statement_limit_;
   const std::atomic<bool>* stop_;
+  std::stop_token stop_token_;
 };
 
 }  // namespace fastpath::hybrid

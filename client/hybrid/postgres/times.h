@@ -1,4 +1,4 @@
-// The wall clock, and how long a thread of the pair may sleep at a time.
+// The wall clock, and the length of one step of a long wait.
 #pragma once
 
 #include <chrono>
@@ -6,7 +6,7 @@
 
 namespace fastpath::hybrid {
 
-// Long waits are cut into slices of this length, so that a request to stop is noticed soon.
+// A thread that waits for a socket, or has other duties while it waits, wakes up this often.
 inline constexpr std::chrono::milliseconds kSlice{100};
 
 // Since the Unix epoch.

@@ -3,8 +3,8 @@
 // Threads: one. Ownership: all that it refers to outlives it.
 #pragma once
 
-#include <atomic>
 #include <functional>
+#include <stop_token>
 
 #include "absl/status/statusor.h"
 #include "client/hybrid/join/plan.h"
@@ -22,7 +22,7 @@ struct CopyRows {
   Projector& projector;
   const BindingPtr& binding;
   Position position;  // Of the snapshot.
-  const std::atomic<bool>& stop;
+  std::stop_token stop;
   std::function<void(Projector::End)> done = [](Projector::End) {};  // For each row.
 
   // Waits for room. Then submits the row, or sets it aside.

@@ -1,6 +1,7 @@
 #include "client/hybrid/projector/join_reader.h"
 
 #include <algorithm>
+#include <atomic>
 #include <memory>
 #include <utility>
 
@@ -10,6 +11,7 @@
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/projector/query_rows.h"
 #include "client/hybrid/projector/reread.h"
+#include "client/hybrid/work/stop.h"
 #include "partition/model/key.h"
 
 namespace fastpath::hybrid {
@@ -21,14 +23,14 @@ constexpr size_t kLinksAtOnce = 200;      // In one statement.
 constexpr size_t kKeysAtOnce = 500;
 // The stream brings a commit a moment before queries see it; long before, if PostgreSQL waits for a
 // synchronous standby.
-constexpr std::chrono::milliseconds kFirstPause{1};
-constexpr std::chrono::milliseconds kPauseLimit{50};
+constexpr std::chrono::milliseconds kFirstUnseenPause{1};
+constexpr std::chrono::milliseconds kUnseenPauseLimit{50};
 // Without an index PostgreSQL may need long to find the rows that a change belongs to.
 constexpr std::chrono::minutes kQueryLimit{10};
 constexpr std::chrono::seconds kUnwatchedAfter{5};  // Without work.
 
-PostgresOptions Options(PostgresOptions options, const std::atomic<bool>& stop) {
-  options.stop = &stop;
+PostgresOptions Options(PostgresOptions options, const std::stop_token& stop) {
+  options.stop_token = stop;
   options.statement_limit = kQueryLimit;
   return options;
 }
@@ -72,18 +74,8 @@ struct JoinReader::Batch {
 };
 
 JoinReader::JoinReader(const PostgresOptions& postgres, Projector& projector, Counters& counters)
-    : options_(Options(postgres, stop_)),
-      projector_(projector),
-      counters_(counters),
-      thread_([this] { Run(); }) {}
-
-JoinReader::~JoinReader() {
-  {
-    std::lock_guard lock(mutex_);
-    stop_ = true;
-  }
-  changed_.notify_all();
-  thread_.join();
+    : options_(Options(postgres, stop_.get_token())), projector_(projector), counters_(counters) {
+  worker_.Start([this](const std::stop_token& stop) { Run(stop); });
 }
 
 // ------------------------------------------------------------------ what is added
@@ -113,17 +105,16 @@ absl::Status JoinReader::status() {
 
 // ----------------------------------------------------------------------- reading
 
-void JoinReader::Run() {
+void JoinReader::Run(const std::stop_token& stop) {
   std::unique_lock lock(mutex_);
   while (status_.ok()) {
-    const auto has_work = [&] { return stop_ || !changes_.empty(); };
-    if (!changed_.wait_for(lock, kUnwatchedAfter, has_work)) {
+    const auto has_work = [&] { return !changes_.empty(); };
+    if (!changed_.wait_for(lock, stop, kUnwatchedAfter, has_work)) {
       lock.unlock();
       give_way_.clear();
       lock.lock();
-      changed_.wait(lock, has_work);
     }
-    if (stop_) return;
+    if (!WaitForWork(changed_, lock, stop, has_work)) return;
     lock.unlock();
     absl::Status status = ReadSome();
     lock.lock();
@@ -166,8 +157,8 @@ absl::Status JoinReader::ReadSome() {
   }
   std::vector<Change> changes;
   if (absl::Status status = TakeVisible(changes); !status.ok()) return status;
-  if (changes.empty()) std::this_thread::sleep_for(pause_);
-  pause_ = changes.empty() ? std::min(pause_ * 2, kPauseLimit) : kFirstPause;
+  if (changes.empty()) SleepFor(pause_, stop_.get_token());
+  pause_ = changes.empty() ? std::min(pause_ * 2, kUnseenPauseLimit) : kFirstUnseenPause;
   std::map<const JoinPlan*, Batch> batches;
   for (Change& change : changes) {
     Batch& batch = batches[change.binding->plan.get()];
@@ -309,9 +300,9 @@ absl::Status JoinReader::SetAside(const Batch& batch, const RowChange& row,
 
 absl::Status JoinReader::WaitForProjector() {
   while (!projector_.WaitForRoom(kSlice)) {
-    if (stop_) return absl::CancelledError("the program is shutting down");
+    if (stop_.stop_requested()) return StoppedError();
   }
-  return stop_ ? absl::CancelledError("the program is shutting down") : absl::OkStatus();
+  return stop_.stop_requested() ? StoppedError() : absl::OkStatus();
 }
 
 }  // namespace fastpath::hybrid

@@ -16,7 +16,6 @@
 // Threads: any may call; it reads on one of its own. Ownership: the projector outlives it.
 #pragma once
 
-#include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <cstddef>
@@ -26,8 +25,8 @@
 #include <mutex>
 #include <optional>
 #include <set>
+#include <stop_token>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -37,6 +36,7 @@
 #include "client/hybrid/projector/counters.h"
 #include "client/hybrid/projector/projector.h"
 #include "client/hybrid/rows/binding.h"
+#include "client/hybrid/work/worker.h"
 
 namespace fastpath::hybrid {
 
@@ -52,7 +52,7 @@ class JoinReader {
 
   JoinReader(const PostgresOptions& postgres, Projector& projector, Counters& counters);
   // Drops changes that are not yet written, without calling their Done.
-  ~JoinReader();
+  ~JoinReader() = default;
 
   // Waits for room for another change. False: there was none in time.
   bool WaitForRoom(std::chrono::milliseconds limit);
@@ -67,7 +67,7 @@ class JoinReader {
   class Ending;
   using Items = std::map<std::string, hybrid::Change>;
 
-  void Run();
+  void Run(const std::stop_token& stop);
   absl::Status ReadSome();
   absl::Status Connect();
   // Takes the oldest changes, as far as queries already see them.
@@ -82,7 +82,7 @@ class JoinReader {
   absl::Status SetAside(const Batch& batch, const RowChange& row, const std::string& reason);
   absl::Status WaitForProjector();
 
-  std::atomic<bool> stop_{false};
+  std::stop_source stop_;
   const PostgresOptions options_;
   Projector& projector_;
   Counters& counters_;
@@ -92,11 +92,11 @@ class JoinReader {
   std::deque<GiveWay> give_way_;  // For both connections, while there is work.
 
   std::mutex mutex_;
-  std::condition_variable changed_;
+  std::condition_variable_any changed_;
   std::deque<Change> changes_;
   size_t reading_ = 0;  // Changes that were taken from changes_.
   absl::Status status_;
-  std::thread thread_;  // The last: it uses the others.
+  Worker worker_{stop_};
 };
 
 }  // namespace fastpath::hybrid

@@ -106,16 +106,7 @@ Rereader::Rereader(const PostgresOptions& postgres)
         options.statement_limit = kStatementLimit;
         return options;
       }()),
-      thread_([this] { Run(); }) {}
-
-void Rereader::Stop() {
-  {
-    std::lock_guard lock(mutex_);
-    stop_ = true;
-  }
-  changed_.notify_one();
-  if (thread_.joinable()) thread_.join();
-}
+      worker_([this](const std::stop_token& stop) { Run(stop); }) {}
 
 void Rereader::Read(PartialRowPtr row, const Position& position, Done done) {
   {
@@ -130,11 +121,9 @@ void Rereader::GiveUp() {
   ++round_;
 }
 
-void Rereader::Run() {
+void Rereader::Run(const std::stop_token& stop) {
   std::unique_lock lock(mutex_);
-  while (true) {
-    changed_.wait(lock, [&] { return stop_ || !requests_.empty(); });
-    if (stop_) return;
+  while (WaitForWork(changed_, lock, stop, [&] { return !requests_.empty(); })) {
     Request request = std::move(requests_.front());
     requests_.pop_front();
     const bool given_up = request.round != round_;
@@ -147,7 +136,7 @@ void Rereader::Run() {
     lock.lock();
     if (answered) continue;
     requests_.push_back(std::move(request));
-    changed_.wait_for(lock, kRereadPause, [&] { return stop_; });
+    changed_.wait_for(lock, stop, kRereadPause, [] { return false; });
   }
 }
 

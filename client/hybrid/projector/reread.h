@@ -14,15 +14,16 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "client/hybrid/postgres/postgres.h"
 #include "client/hybrid/rows/binding.h"
+#include "client/hybrid/work/worker.h"
 #include "client/project.h"
 
 namespace fastpath::hybrid {
@@ -53,9 +54,8 @@ class Rereader {
   using Done = absl::AnyInvocable<void(absl::StatusOr<std::optional<client::Projection>>)>;
 
   explicit Rereader(const PostgresOptions& postgres);
-  ~Rereader() { Stop(); }
   // Open requests are never answered.
-  void Stop();
+  void Stop() { worker_.Stop(); }
 
   // Gives up all open requests. The next stream repeats their changes. After a failover
   // PostgreSQL may not have their transactions at all.
@@ -71,7 +71,7 @@ class Rereader {
     Done done;
     uint64_t round = 0;
   };
-  void Run();
+  void Run(const std::stop_token& stop);
   // Unavailable: try again later.
   absl::StatusOr<std::optional<client::Projection>> Answer(const Request& request);
   absl::StatusOr<Rows> Select(const PartialRow& row, const std::vector<size_t>& columns);
@@ -79,11 +79,10 @@ class Rereader {
   const PostgresOptions options_;
   std::optional<Postgres> postgres_;
   std::mutex mutex_;
-  std::condition_variable changed_;
+  std::condition_variable_any changed_;
   std::deque<Request> requests_;
   uint64_t round_ = 0;  // Requests of earlier rounds are given up.
-  bool stop_ = false;
-  std::thread thread_;  // The last: it uses the others.
+  Worker worker_;
 };
 
 }  // namespace fastpath::hybrid

@@ -3,7 +3,6 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -11,6 +10,7 @@
 #include "absl/strings/str_split.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/times.h"
+#include "client/hybrid/work/worker.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -111,7 +111,7 @@ absl::StatusOr<std::optional<SlotState>> FreeSlot(Postgres& postgres, const std:
         absl::StrCat("SELECT pg_catalog.pg_terminate_backend(", (*slot)->process, ")"),
         absl::StrCat("end the process that reads the replication slot ", name));
     if (!ended.ok()) return ended.status();
-    std::this_thread::sleep_for(kFreePause);
+    SleepFor(kFreePause);
   }
   return absl::UnavailableError(
       absl::StrCat("the replication slot ", name, " is still read by another process"));

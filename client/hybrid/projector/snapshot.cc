@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/projector/slot.h"
+#include "client/hybrid/work/stop.h"
 #include "client/primitives/random.h"
 
 namespace fastpath::hybrid {
@@ -16,9 +17,7 @@ absl::StatusOr<SlotSnapshot> OpenSlotSnapshot(const PostgresOptions& options,
   static std::timed_mutex one_at_a_time;
   std::unique_lock turn(one_at_a_time, std::defer_lock);
   while (!turn.try_lock_for(kSlice)) {
-    if (options.stop != nullptr && *options.stop) {
-      return absl::CancelledError("the program is shutting down");
-    }
+    if (options.stop_token.stop_requested()) return StoppedError();
   }
   absl::StatusOr<Postgres> replication = Postgres::Connect(options, Link::kReplication);
   if (!replication.ok()) return replication.status();

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/state/records.h"
+#include "client/hybrid/work/stop.h"
 #include "client/pages.h"
 
 namespace fastpath::hybrid {
@@ -32,26 +33,26 @@ absl::StatusOr<client::Projection> Gone(const BoundMapping& mapping, const clien
 
 }  // namespace
 
-absl::Status WaitForRoom(Projector& projector, const std::atomic<bool>& stop) {
+absl::Status WaitForRoom(Projector& projector, const std::stop_token& stop) {
   while (!projector.WaitForRoom(kSlice)) {
-    if (stop) break;
+    if (stop.stop_requested()) break;
   }
-  return stop ? absl::CancelledError("the program is shutting down") : absl::OkStatus();
+  return stop.stop_requested() ? StoppedError() : absl::OkStatus();
 }
 
-absl::Status WaitForAll(Projector& projector, const std::atomic<bool>& stop) {
+absl::Status WaitForAll(Projector& projector, const std::stop_token& stop) {
   return WaitForAll(projector, projector.Mark(), stop);
 }
 
-absl::Status WaitForAll(Projector& projector, uint64_t mark, const std::atomic<bool>& stop) {
+absl::Status WaitForAll(Projector& projector, uint64_t mark, const std::stop_token& stop) {
   while (!projector.WaitForAll(mark, kSlice)) {
-    if (stop) return absl::CancelledError("the program is shutting down");
+    if (stop.stop_requested()) return StoppedError();
   }
   return absl::OkStatus();
 }
 
 absl::Status Sweep(client::Client& client, Projector& projector, const BoundMapping& mapping,
-                   const Position& position, Counters& counters, const std::atomic<bool>& stop) {
+                   const Position& position, Counters& counters, const std::stop_token& stop) {
   const Mapping& rules = mapping.mapping();
   if (absl::Status status = WaitForAll(projector, stop); !status.ok()) return status;
   // Below the floor an item without a fence, which the mapping never wrote, refuses the change.
@@ -78,7 +79,7 @@ absl::Status Sweep(client::Client& client, Projector& projector, const BoundMapp
 }
 
 absl::Status DropNotes(Projector& projector, const std::string& mapping, const Position& before,
-                       const std::atomic<bool>& stop) {
+                       const std::stop_token& stop) {
   if (absl::Status status = WaitForAll(projector, stop); !status.ok()) return status;
   for (Aside& note : projector.NotesBefore(mapping, before)) {
     if (absl::Status status = WaitForRoom(projector, stop); !status.ok()) return status;
@@ -89,7 +90,7 @@ absl::Status DropNotes(Projector& projector, const std::string& mapping, const P
 }
 
 absl::Status DropAllNotes(Projector& projector, const std::string& mapping,
-                          const std::atomic<bool>& stop) {
+                          const std::stop_token& stop) {
   return DropNotes(projector, mapping, {UINT32_MAX, UINT64_MAX, UINT64_MAX}, stop);
 }
 

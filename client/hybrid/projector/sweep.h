@@ -5,8 +5,8 @@
 // Threads: blocks; any.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
+#include <stop_token>
 #include <string>
 
 #include "absl/status/status.h"
@@ -19,22 +19,23 @@
 namespace fastpath::hybrid {
 
 // Returns once all deletions have ended, and the notes of rows that were set aside before
-// `position` are gone. Cancelled: `stop` was set.
+// `position` are gone. Cancelled: a stop was requested.
 absl::Status Sweep(client::Client& client, Projector& projector, const BoundMapping& mapping,
-                   const Position& position, Counters& counters, const std::atomic<bool>& stop);
+                   const Position& position, Counters& counters, const std::stop_token& stop);
 
 // Removes the notes of the mapping's rows that were set aside before `before`: those rows are gone,
 // or a copy would have taken or noted them again. Requires Projector::Open.
 absl::Status DropNotes(Projector& projector, const std::string& mapping, const Position& before,
-                       const std::atomic<bool>& stop);
+                       const std::stop_token& stop);
 // Removes all notes of a mapping that is no longer followed.
 absl::Status DropAllNotes(Projector& projector, const std::string& mapping,
-                          const std::atomic<bool>& stop);
+                          const std::stop_token& stop);
 
-// Waits until the projector takes another change, or has ended all. Cancelled: `stop` was set.
-absl::Status WaitForRoom(Projector& projector, const std::atomic<bool>& stop);
-absl::Status WaitForAll(Projector& projector, const std::atomic<bool>& stop);
+// Waits until the projector takes another change, or has ended all. Cancelled: a stop was
+// requested.
+absl::Status WaitForRoom(Projector& projector, const std::stop_token& stop);
+absl::Status WaitForAll(Projector& projector, const std::stop_token& stop);
 // Waits for the changes submitted before `mark`, which comes from Projector::Mark.
-absl::Status WaitForAll(Projector& projector, uint64_t mark, const std::atomic<bool>& stop);
+absl::Status WaitForAll(Projector& projector, uint64_t mark, const std::stop_token& stop);
 
 }  // namespace fastpath::hybrid

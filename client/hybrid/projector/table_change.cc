@@ -2,10 +2,10 @@
 
 #include <chrono>
 #include <string>
-#include <thread>
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/state/records.h"
+#include "client/hybrid/work/worker.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -16,7 +16,7 @@ constexpr std::chrono::milliseconds kDescribeEvery{20};
 // Waits until all groups have the table as it is described. Its indexes may still be filling.
 absl::StatusOr<api::Table> SettledTable(client::Client& client, const std::string& name,
                                         std::chrono::steady_clock::time_point until) {
-  for (; std::chrono::steady_clock::now() < until; std::this_thread::sleep_for(kDescribeEvery)) {
+  for (; std::chrono::steady_clock::now() < until; SleepFor(kDescribeEvery)) {
     const auto table = client.DescribeTable(name).Wait();
     if (table.code() == api::TABLE_NOT_FOUND) return absl::NotFoundError(table.message());
     if (!table.ok()) return ToStatus(table.failure(), absl::StrCat("look at the table ", name));
@@ -31,7 +31,7 @@ absl::StatusOr<api::Table> SettledTable(client::Client& client, const std::strin
 absl::Status ChangeTable(client::Client& client, api::UpdateTableRequest change,
                          const MayChange& may) {
   const auto until = std::chrono::steady_clock::now() + kBusyTableLimit;
-  for (;; std::this_thread::sleep_for(kDescribeEvery)) {
+  for (;; SleepFor(kDescribeEvery)) {
     const absl::StatusOr<api::Table> table = SettledTable(client, change.name(), until);
     if (!table.ok()) return table.status();
     if (absl::Status status = may(*table); !status.ok()) return status;

@@ -4,16 +4,7 @@
 
 namespace fastpath::hybrid {
 
-Timer::Timer() : thread_([this] { Run(); }) {}
-
-Timer::~Timer() {
-  {
-    std::lock_guard lock(mutex_);
-    stop_ = true;
-  }
-  changed_.notify_one();
-  thread_.join();
-}
+Timer::Timer() : worker_([this](const std::stop_token& stop) { Run(stop); }) {}
 
 void Timer::After(std::chrono::milliseconds pause, Work work) {
   {
@@ -23,13 +14,11 @@ void Timer::After(std::chrono::milliseconds pause, Work work) {
   changed_.notify_one();
 }
 
-void Timer::Run() {
+void Timer::Run(const std::stop_token& stop) {
   std::unique_lock lock(mutex_);
-  while (!stop_) {
-    if (due_.empty()) {
-      changed_.wait(lock);
-    } else if (const auto next = due_.begin(); next->first > Clock::now()) {
-      changed_.wait_until(lock, next->first);
+  while (WaitForWork(changed_, lock, stop, [&] { return !due_.empty(); })) {
+    if (const auto next = due_.begin(); next->first > Clock::now()) {
+      changed_.wait_until(lock, stop, next->first, [&] { return due_.begin() != next; });
     } else {
       Work work = std::move(next->second);
       due_.erase(next);

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <set>
 #include <string_view>
-#include <thread>
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/work/worker.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -130,7 +130,7 @@ Expected<ReportResult> ReportRun::OnReplica(Pool& replica, Pool& primary, Lsn af
   const Instant answer_by = std::min(until, give_up + kReplicaAnswerLimit);
   const absl::StatusOr<Pool::Loan> loan = replica.Take(answer_by);
   if (!loan.ok()) return Error{ErrorClass::kUnavailable, Words(loan.status())};
-  for (;; std::this_thread::sleep_for(kReplayPause)) {
+  for (;; SleepFor(kReplayPause)) {
     const auto replayed = (*loan)->Run({{ProgressSql("pg_last_wal_replay_lsn()")}},
                                        "read the replica's position", answer_by);
     if (!replayed.ok()) return Error{ErrorClass::kUnavailable, Words(replayed.status())};

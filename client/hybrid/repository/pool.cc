@@ -24,16 +24,11 @@ void Pool::GiveBack::operator()(Connection* connection) const {
 }
 
 Pool::Pool(PostgresOptions options, size_t limit)
-    : options_(std::move(options)), limit_(limit), thread_([this] { OpenOnDemand(); }) {}
+    : options_(std::move(options)),
+      limit_(limit),
+      worker_([this](const std::stop_token& stop) { OpenOnDemand(stop); }) {}
 
-Pool::~Pool() {
-  {
-    std::lock_guard lock(mutex_);
-    stop_ = true;
-  }
-  demand_.notify_one();
-  thread_.join();
-}
+Pool::~Pool() = default;
 
 absl::StatusOr<Pool::Loan> Pool::Take(Instant until) {
   if (SteadyNow() >= until) return absl::DeadlineExceededError("the deadline has passed");
@@ -96,11 +91,9 @@ void Pool::Return(std::unique_ptr<Connection> connection, Instant until) {
   demand_.notify_one();
 }
 
-void Pool::OpenOnDemand() {
+void Pool::OpenOnDemand(const std::stop_token& stop) {
   std::unique_lock lock(mutex_);
-  while (true) {
-    demand_.wait(lock, [&] { return stop_ || (!waiters_.empty() && busy_ < limit_); });
-    if (stop_) return;
+  while (WaitForWork(demand_, lock, stop, [&] { return !waiters_.empty() && busy_ < limit_; })) {
     lock.unlock();
     absl::StatusOr<Connection> made = Connection::Open(options_);
     lock.lock();
@@ -115,7 +108,7 @@ void Pool::OpenOnDemand() {
       waiters_.front()->failure = made.status();
       waiters_.front()->served.notify_one();
     }
-    demand_.wait_for(lock, kReconnectPause, [&] { return stop_; });
+    demand_.wait_for(lock, stop, kReconnectPause, [] { return false; });
   }
 }
 

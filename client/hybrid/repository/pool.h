@@ -13,12 +13,13 @@
 #include <deque>
 #include <memory>
 #include <mutex>
+#include <stop_token>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "client/hybrid/repository/connection.h"
+#include "client/hybrid/work/worker.h"
 
 namespace fastpath::hybrid {
 
@@ -57,21 +58,20 @@ class Pool {
 
  private:
   struct Waiter;
-  void OpenOnDemand();
+  void OpenOnDemand(const std::stop_token& stop);
   void Return(std::unique_ptr<Connection> connection, Instant until);
   void OfferLocked(std::unique_ptr<Connection> connection);
 
   const PostgresOptions options_;
   const size_t limit_;
   mutable std::mutex mutex_;
-  std::condition_variable demand_;
+  std::condition_variable_any demand_;
   std::vector<std::unique_ptr<Connection>> idle_;  // Empty while callers wait.
   std::deque<Waiter*> waiters_;
   size_t busy_ = 0;
   uint64_t opened_ = 0;
   uint64_t failures_ = 0;
-  bool stop_ = false;
-  std::thread thread_;  // The last: it uses the others.
+  Worker worker_;
 };
 
 }  // namespace fastpath::hybrid

@@ -45,12 +45,8 @@ struct Loader::Source {
   Loaded loaded;
 };
 
-Loader::Loader(const PairConfig& config, client::Client client, const std::atomic<bool>& stop,
-               const MakeSeeds& make_seeds)
-    : stop_(stop),
-      postgres_{.url = config.postgres.url,
-                .password_file = config.postgres.password_file,
-                .stop = &stop},
+Loader::Loader(const PairConfig& config, client::Client client, const MakeSeeds& make_seeds)
+    : postgres_{.url = config.postgres.url, .password_file = config.postgres.password_file},
       client_(std::move(client)),
       records_(*client_, config.postgres.slot),
       rereader_(postgres_),

@@ -10,11 +10,11 @@
 // Threads: one.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 
 #include "absl/status/status.h"
@@ -40,8 +40,7 @@ class Loader {
  public:
   using MakeSeeds = std::function<std::unique_ptr<Seeds>(client::Client&)>;
 
-  Loader(const PairConfig& config, client::Client client, const std::atomic<bool>& stop,
-         const MakeSeeds& make_seeds);
+  Loader(const PairConfig& config, client::Client client, const MakeSeeds& make_seeds);
   ~Loader();
 
   // Copies all rows of the mapping's table, and removes items whose rows are gone since the last
@@ -61,7 +60,8 @@ class Loader {
   absl::Status Copy(Postgres& postgres, Source& source, const Tell& tell);
   absl::Status CopyPastFailures(Postgres& postgres, Source& source);
 
-  const std::atomic<bool>& stop_;
+  // No stop is ever requested: a signal ends the program, and a load can be repeated.
+  const std::stop_token stop_ = {};
   const PostgresOptions postgres_;
   Counters counters_;
   std::optional<client::Client> client_;

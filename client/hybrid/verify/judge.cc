@@ -4,7 +4,6 @@
 #include <atomic>
 #include <cstddef>
 #include <iterator>
-#include <thread>
 #include <utility>
 
 #include "absl/container/flat_hash_set.h"
@@ -15,6 +14,8 @@
 #include "client/hybrid/projector/snapshot.h"
 #include "client/hybrid/rows/items.h"
 #include "client/hybrid/wait/request.h"
+#include "client/hybrid/work/stop.h"
+#include "client/hybrid/work/worker.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -349,10 +350,7 @@ absl::StatusOr<bool> VerifyJudge::Repair(const FoundRow* row, const Position& po
 }
 
 absl::Status VerifyJudge::Pause(milliseconds pause) const {
-  std::this_thread::sleep_for(pause);
-  const std::atomic<bool>* const stop = options_.postgres.stop;
-  return stop != nullptr && *stop ? absl::CancelledError("the program is shutting down")
-                                  : absl::OkStatus();
+  return SleepFor(pause, options_.postgres.stop_token) ? absl::OkStatus() : StoppedError();
 }
 
 }  // namespace fastpath::hybrid

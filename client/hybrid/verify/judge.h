@@ -47,7 +47,7 @@ struct Finding {
 };
 
 struct VerifyJudgeOptions {
-  PostgresOptions postgres;  // With `stop`.
+  PostgresOptions postgres;  // Its `stop_token` also ends the pauses.
   bool repair = false;
   TableView view;  // Read before the mapping was bound.
 };

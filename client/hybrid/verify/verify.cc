@@ -5,7 +5,6 @@
 #include <iterator>
 #include <memory>
 #include <optional>
-#include <thread>
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
@@ -16,6 +15,9 @@
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/rows/items.h"
 #include "client/hybrid/verify/view.h"
+#include "client/hybrid/work/stop.h"
+#include "client/hybrid/work/throttle.h"
+#include "client/hybrid/work/worker.h"
 #include "partition/model/codec.h"
 #include "partition/model/key.h"
 
@@ -113,8 +115,8 @@ struct Verifier::Pass {
   std::vector<UnfitRow> unfit = {};
   absl::flat_hash_set<uint64_t> told = {};  // Hashes of keys.
   uint64_t unfit_rows = 0;
-  uint64_t seen = 0;  // Rows and items.
-  Clock::time_point begun = Clock::now();
+  uint64_t seen = 0;                      // Rows and items.
+  std::optional<Throttle> throttle = {};  // Persist makes it.
   Clock::duration slow = {};
 
   // A second attempt may judge a key again, and a shared key is found through each of its rows.
@@ -181,6 +183,7 @@ absl::Status Verifier::Attempt(Pass& pass, Comparison compare, bool& again) {
 }
 
 absl::Status Verifier::Persist(Pass& pass, Comparison compare) {
+  pass.throttle.emplace(options_.rows_per_second, /*burst=*/Clock::duration::max());
   for (int fruitless = 1;; ++fruitless) {
     if (absl::Status status = Connect(); !status.ok()) return status;
     const uint64_t seen = pass.seen;
@@ -197,7 +200,7 @@ absl::Status Verifier::Persist(Pass& pass, Comparison compare) {
           absl::StrCat("the tables of mapping ", pass.mapping.name,
                        " are locked or altered again and again: verify it later"));
     }
-    std::this_thread::sleep_for(kSlice);
+    if (!SleepFor(kSlice, options_.postgres.stop_token)) return StoppedError();
   }
 }
 
@@ -307,15 +310,11 @@ size_t Verifier::PageSize(size_t limit) const {
   return options_.rows_per_second == 0 ? limit : std::min<size_t>(limit, options_.rows_per_second);
 }
 
-absl::Status Verifier::Throttle(const Pass& pass) const {
-  const auto stopped = [&] { return options_.postgres.stop != nullptr && *options_.postgres.stop; };
-  const uint64_t rate = options_.rows_per_second;
-  const auto due =
-      pass.begun + std::chrono::microseconds(rate == 0 ? 0 : 1'000'000 * pass.seen / rate);
-  while (!stopped() && Clock::now() < due) {
-    std::this_thread::sleep_for(std::min<Clock::duration>(kSlice, due - Clock::now()));
-  }
-  return stopped() ? absl::CancelledError("the program is shutting down") : absl::OkStatus();
+absl::Status Verifier::EndPiece(Work& work, size_t rows) {
+  work.pass.seen += rows;
+  const Clock::time_point due = work.pass.throttle->Charge(rows);
+  if (absl::Status status = SettleSome(work, kManySuspects); !status.ok()) return status;
+  return SleepUntil(due, options_.postgres.stop_token) ? absl::OkStatus() : StoppedError();
 }
 
 // ------------------------------------------------------------- from rows to items
@@ -335,12 +334,10 @@ absl::Status Verifier::CompareRows(Work& work) {
     pass.unfit_rows += piece->unfit.size();
     if (!pass.at_rest)
       std::move(piece->unfit.begin(), piece->unfit.end(), std::back_inserter(pass.unfit));
-    pass.seen += size;
     pass.place.rows += size;
     pass.place.last = pages.last();
     pass.place.rows_done = pages.done();
-    status = SettleSome(work, kManySuspects);
-    if (status.ok()) status = Throttle(pass);
+    status = EndPiece(work, size);
     if (!status.ok()) return status;
   }
   return absl::OkStatus();
@@ -392,11 +389,9 @@ absl::Status Verifier::CompareItems(Work& work) {
     }
     absl::Status status = AddWithoutRow(work, std::move(keys));
     if (!status.ok()) return status;
-    pass.seen += page->items.size();
     pass.place.last_item = page->last_key;
     pass.place.done = !page->last_key;
-    status = SettleSome(work, kManySuspects);
-    if (status.ok()) status = Throttle(pass);
+    status = EndPiece(work, page->items.size());
     if (!status.ok()) return status;
   }
   return absl::OkStatus();

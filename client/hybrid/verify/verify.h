@@ -120,7 +120,8 @@ class Verifier {
   absl::Status SettleSome(Work& work, size_t many);
   // The size of a page: at most `limit`, and what the rate allows in a second.
   size_t PageSize(size_t limit) const;
-  absl::Status Throttle(const Pass& pass) const;
+  // Judges the suspects if there are many, and waits until the rate allows these rows or items.
+  absl::Status EndPiece(Work& work, size_t rows);
 
   const VerifyOptions options_;
   client::Client& client_;

@@ -1,7 +1,6 @@
 #include "client/hybrid/work/worker.h"
 
-#include <condition_variable>
-#include <mutex>
+#include <future>
 #include <utility>
 
 namespace fastpath::hybrid {
@@ -18,6 +17,7 @@ void Worker::Stop() {
 }
 
 bool SleepUntil(std::chrono::steady_clock::time_point until, const std::stop_token& stop) {
+  if (std::chrono::steady_clock::now() >= until) return !stop.stop_requested();
   std::mutex mutex;
   std::condition_variable_any stopped;
   std::unique_lock lock(mutex);
@@ -27,6 +27,13 @@ bool SleepUntil(std::chrono::steady_clock::time_point until, const std::stop_tok
 
 bool SleepFor(std::chrono::steady_clock::duration pause, const std::stop_token& stop) {
   return SleepUntil(std::chrono::steady_clock::now() + pause, stop);
+}
+
+void RunOrAbandon(std::function<void()> call, std::chrono::steady_clock::duration timeout) {
+  std::packaged_task<void()> task(std::move(call));
+  const std::future<void> done = task.get_future();
+  std::jthread(std::move(task)).detach();
+  done.wait_for(timeout);
 }
 
 }  // namespace fastpath::hybrid

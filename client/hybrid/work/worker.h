@@ -1,7 +1,7 @@
 // The one kind of background thread in client/hybrid, and the waits that its stop interrupts.
 //
 // A worker's body gets a std::stop_token and returns soon after a stop is requested. It passes the
-// token to everything that blocks: SleepFor, a wait on a std::condition_variable_any, a connection.
+// token to everything that blocks: SleepFor, WaitForWork, a connection to PostgreSQL.
 // A class declares its Worker as the last member, so that the thread ends before the members that
 // it uses.
 //
@@ -10,7 +10,9 @@
 #pragma once
 
 #include <chrono>
+#include <condition_variable>
 #include <functional>
+#include <mutex>
 #include <stop_token>
 #include <thread>
 
@@ -45,5 +47,17 @@ class Worker {
 // only its caller's deadline ends passes no token.
 bool SleepUntil(std::chrono::steady_clock::time_point until, const std::stop_token& stop = {});
 bool SleepFor(std::chrono::steady_clock::duration pause, const std::stop_token& stop = {});
+
+// Waits until `has_work` returns true. Returns false once a stop is requested, even if there is
+// work. The wait of the standard library returns true then, so a loop on it might never end.
+template <class Predicate>
+bool WaitForWork(std::condition_variable_any& changed, std::unique_lock<std::mutex>& lock,
+                 const std::stop_token& stop, Predicate has_work) {
+  return changed.wait(lock, stop, has_work) && !stop.stop_requested();
+}
+
+// Runs a call that nothing can interrupt. After `timeout` it returns and leaves the call's thread
+// behind, so the call must own everything that it uses.
+void RunOrAbandon(std::function<void()> call, std::chrono::steady_clock::duration timeout);
 
 }  // namespace fastpath::hybrid

@@ -2,11 +2,12 @@
 
 #include <algorithm>
 #include <map>
-#include <thread>
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/state/records.h"
+#include "client/hybrid/work/stop.h"
+#include "client/hybrid/work/worker.h"
 
 namespace fastpath::hybrid {
 
@@ -86,8 +87,7 @@ absl::StatusOr<Backlog> CountBacklog(client::Client& client, const std::string& 
 }
 
 absl::StatusOr<Backlog> DrainBacklog(client::Client& client, const std::string& table,
-                                     std::chrono::milliseconds limit,
-                                     const std::atomic<bool>* stop) {
+                                     std::chrono::milliseconds limit, const std::stop_token& stop) {
   const auto until = std::chrono::steady_clock::now() + limit;
   std::map<uint32_t, uint64_t> begun;  // Each group's log time at the first look.
   const auto settled = [&](uint32_t group, const client::OwedPage& page) {
@@ -101,7 +101,7 @@ absl::StatusOr<Backlog> DrainBacklog(client::Client& client, const std::string& 
   };
   // Notes the times of all groups at once. After a failure the loop notes the others.
   ReadBacklog(client, table, api::ReadOwedRequest::COUNT_ONLY, settled).IgnoreError();
-  while (stop == nullptr || !*stop) {
+  while (!stop.stop_requested()) {
     absl::StatusOr<Backlog> backlog =
         ReadBacklog(client, table, api::ReadOwedRequest::WAITING, settled);
     if (!absl::IsUnavailable(backlog.status())) return backlog;
@@ -110,9 +110,9 @@ absl::StatusOr<Backlog> DrainBacklog(client::Client& client, const std::string& 
           absl::StrCat("the changes of ", table,
                        " did not reach PostgreSQL in time: ", backlog.status().message()));
     }
-    std::this_thread::sleep_for(kSlice);
+    SleepFor(kSlice, stop);
   }
-  return absl::CancelledError("the program is shutting down");
+  return StoppedError();
 }
 
 }  // namespace fastpath::hybrid

@@ -4,9 +4,9 @@
 // Threads: any; calls block.
 #pragma once
 
-#include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -44,9 +44,9 @@ absl::StatusOr<Backlog> CountBacklog(client::Client& client, const std::string& 
 
 // Waits until the daemon has written or set aside every change that was acknowledged before the
 // call. PostgreSQL has them all only if the result's `aside` is 0. Writes may go on meanwhile.
-// DeadlineExceeded says how many rows are left; Cancelled: `stop` was set.
+// DeadlineExceeded says how many rows are left; Cancelled: a stop was requested.
 absl::StatusOr<Backlog> DrainBacklog(client::Client& client, const std::string& table,
                                      std::chrono::milliseconds limit,
-                                     const std::atomic<bool>* stop = nullptr);
+                                     const std::stop_token& stop = {});
 
 }  // namespace fastpath::hybrid

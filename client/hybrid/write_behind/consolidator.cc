@@ -29,7 +29,7 @@ Consolidator::Consolidator(const PairConfig& config, client::Client& client, Owe
              metrics,
              {.url = config.postgres.url,
               .password_file = config.postgres.password_file,
-              .stop = &stop_}} {
+              .stop_token = stop_.get_token()}} {
   std::map<std::string, std::chrono::milliseconds> intervals;
   for (const Mapping& mapping : config.mappings) {
     if (mapping.write_behind.empty() && !mapping.drafts_of_table.empty()) continue;
@@ -39,28 +39,23 @@ Consolidator::Consolidator(const PairConfig& config, client::Client& client, Owe
   }
   for (const auto& [table, every] : intervals)
     tables_.push_back({TableFeed(links_, table, config.mappings), every});
-  thread_ = std::thread([this] { Run(); });
+  worker_.Start([this](const std::stop_token& stop) { Run(stop); });
 }
 
-Consolidator::~Consolidator() {
-  stop_ = true;
-  thread_.join();
-}
-
-void Consolidator::Run() {
-  while (!stop_) {
+void Consolidator::Run(const std::stop_token& stop) {
+  while (!stop.stop_requested()) {
     const bool active = active_();
     if (active && Clock::now() >= find_due_) FindTables();
     if (!active) links_.postgres.reset();
     Clock::time_point wake = Clock::now() + kSlice;
     for (Schedule& table : tables_) {
-      if (active && table.may_owe && !stop_) {
+      if (active && table.may_owe && !stop.stop_requested()) {
         wake = std::min(wake, Serve(table));
       } else {
         links_.metrics.Forget(table.feed.table());
       }
     }
-    std::this_thread::sleep_until(wake);
+    SleepUntil(wake, stop);
   }
 }
 
@@ -130,7 +125,7 @@ void Consolidator::Retry(Schedule& table) {
 
 void Consolidator::Step(Schedule& table, FeedPass& pass) {
   const absl::Status status = table.feed.Step(pass);
-  if (status.ok() || stop_) return;
+  if (status.ok() || stop_.stop_requested()) return;
   const Clock::time_point now = Clock::now();
   table.pass_failed = true;
   table.pass_due = now;

@@ -5,13 +5,13 @@
 // Threads: its own. Ownership: the client and the metrics outlive it.
 #pragma once
 
-#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>
-#include <thread>
+#include <stop_token>
 #include <vector>
 
+#include "client/hybrid/work/worker.h"
 #include "client/hybrid/write_behind/table_feed.h"
 
 namespace fastpath::hybrid {
@@ -21,7 +21,6 @@ class Consolidator {
   // Works while `active` returns true.
   Consolidator(const PairConfig& config, client::Client& client, OwedMetrics& metrics,
                std::function<bool()> active);
-  ~Consolidator();
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -44,7 +43,7 @@ class Consolidator {
     Clock::time_point logged = {};
   };
 
-  void Run();
+  void Run(const std::stop_token& stop);
   void FindTables();
   // Makes at most one step of each pass. Returns when the next one is due.
   Clock::time_point Serve(Schedule& table);
@@ -53,12 +52,12 @@ class Consolidator {
   void Step(Schedule& table, FeedPass& pass);
 
   const std::function<bool()> active_;
-  std::atomic<bool> stop_{false};
+  std::stop_source stop_;
   FeedLinks links_;
   std::vector<Schedule> tables_;
   std::vector<uint32_t> groups_;
   Clock::time_point find_due_;
-  std::thread thread_;
+  Worker worker_{stop_};
 };
 
 }  // namespace fastpath::hybrid

@@ -32,9 +32,9 @@ Seeder::Seeder(const PairConfig& config, client::Client& client)
     : client_(client),
       options_{.url = config.postgres.url,
                .password_file = config.postgres.password_file,
-               .stop = &stop_} {
+               .stop_token = stop_.get_token()} {
   Use(config.mappings);
-  thread_ = std::thread([this] { Run(); });
+  worker_.Start([this](const std::stop_token& stop) { Run(stop); });
 }
 
 void Seeder::Use(const std::vector<Mapping>& mappings) {
@@ -63,26 +63,15 @@ void Seeder::GiveUp() {
   ++stream_;
 }
 
-void Seeder::Stop() {
-  {
-    std::lock_guard lock(mutex_);
-    stop_ = true;
-  }
-  changed_.notify_one();
-  if (thread_.joinable()) thread_.join();
-}
-
-void Seeder::Run() {
+void Seeder::Run(const std::stop_token& stop) {
   std::unique_lock lock(mutex_);
-  while (true) {
-    changed_.wait(lock, [&] { return stop_ || !jobs_.empty(); });
-    if (stop_) return;
+  while (WaitForWork(changed_, lock, stop, [&] { return !jobs_.empty(); })) {
     Batch batch = TakeLocked();
     lock.unlock();
     const std::chrono::milliseconds pause = Serve(batch);
     lock.lock();
     for (Job& job : batch.jobs) jobs_.push_back(std::move(job));
-    changed_.wait_for(lock, pause, [&] { return stop_.load(); });
+    changed_.wait_for(lock, stop, pause, [] { return false; });
   }
 }
 
@@ -151,7 +140,7 @@ absl::StatusOr<std::vector<SeedOutcome>> Seeder::Try(const Batch& batch) {
 void Seeder::Fail(Batch& batch, const absl::Status& error) {
   postgres_.reset();
   tables_.clear();
-  if (stop_ || absl::IsAborted(error)) return;
+  if (stop_.stop_requested() || absl::IsAborted(error)) return;
   if (Clock::now() - logged_ >= kLogSeedErrorsEvery) {
     logged_ = Clock::now();
     spdlog::error("seeds_wait mapping={} reason=\"{}\"", batch.mapping->name, Words(error));

@@ -4,7 +4,6 @@
 // Threads: any. Ownership: Stop comes first, then the client ends, then this.
 #pragma once
 
-#include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <cstdint>
@@ -13,10 +12,11 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <stop_token>
 #include <string>
-#include <thread>
 #include <vector>
 
+#include "client/hybrid/work/worker.h"
 #include "client/hybrid/write_behind/seed_items.h"
 
 namespace fastpath::hybrid {
@@ -24,7 +24,6 @@ namespace fastpath::hybrid {
 class Seeder : public Seeds {
  public:
   Seeder(const PairConfig& config, client::Client& client);
-  ~Seeder() override { Seeder::Stop(); }
 
   // Replaces the mappings of the constructor.
   void Use(const std::vector<Mapping>& mappings);
@@ -32,7 +31,7 @@ class Seeder : public Seeds {
   bool Wants(const std::string& mapping) override;
   void Add(Request request) override;
   void GiveUp() override;
-  void Stop() override;
+  void Stop() override { worker_.Stop(); }
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -54,7 +53,7 @@ class Seeder : public Seeds {
     Clock::time_point read;
   };
 
-  void Run();
+  void Run(const std::stop_token& stop);
   Batch TakeLocked();
   // Leaves in the batch the jobs that need another try. Returns the pause before it.
   std::chrono::milliseconds Serve(Batch& batch);
@@ -62,19 +61,19 @@ class Seeder : public Seeds {
   void Fail(Batch& batch, const absl::Status& error);
 
   client::Client& client_;
-  std::atomic<bool> stop_{false};
+  std::stop_source stop_;
   const PostgresOptions options_;
-  // Of the thread alone:
+  // Only the worker uses these three.
   std::optional<Postgres> postgres_;
   std::map<std::string, Known> tables_;
   Clock::time_point logged_;
 
   std::mutex mutex_;
-  std::condition_variable changed_;
+  std::condition_variable_any changed_;
   std::map<std::string, MappingPtr> mappings_;  // Those that seed.
   std::deque<Job> jobs_;
   uint64_t stream_ = 0;  // Counts the calls of GiveUp.
-  std::thread thread_;
+  Worker worker_{stop_};
 };
 
 }  // namespace fastpath::hybrid

@@ -1,8 +1,7 @@
 #include "client/hybrid/repository/internal/entity_cache.h"
 
-#include <thread>
-
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/work/worker.h"
 #include "partition/model/key.h"
 
 namespace fastpath::hybrid::repository {
@@ -25,7 +24,7 @@ Done OpenStream(client::Client& client, const std::string& table) {
         client.SetStream(table, api::Stream::KEYS_ONLY, kStreamKeeps, TimeLeft(until)).Wait();
     if (set.ok()) return client::Nothing();
     if (set.code() != api::TABLE_BUSY || SteadyNow() >= until) return ErrorOfRead(set.failure());
-    std::this_thread::sleep_for(kBusyTablePause);
+    SleepFor(kBusyTablePause);
   }
 }
 

@@ -1,12 +1,11 @@
 #include "client/hybrid/repository/internal/list.h"
 
-#include <thread>
-
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/repository/internal/read.h"
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/state/refill_requests.h"
 #include "client/hybrid/wait/request.h"
+#include "client/hybrid/work/worker.h"
 
 namespace fastpath::hybrid::repository {
 namespace {
@@ -73,7 +72,7 @@ Done AwaitProjected(const Request& request, WriteToken token) {
       return Error{ErrorClass::kDeadline,
                    "the token's write has not reached Fastpath in time: check fastpath-pair"};
     }
-    std::this_thread::sleep_for(pause);
+    SleepFor(pause);
   }
 }
 

@@ -36,16 +36,7 @@ ModeWatch::ModeWatch(client::Client& client, std::string pair, OnChange on_chang
       pair_(std::move(pair)),
       on_change_(std::move(on_change)),
       look_every_(look_every),
-      thread_([this] { Run(); }) {}
-
-ModeWatch::~ModeWatch() {
-  {
-    std::lock_guard lock(mutex_);
-    stop_ = true;
-  }
-  ended_.notify_all();
-  thread_.join();
-}
+      worker_([this](const std::stop_token& stop) { Run(stop); }) {}
 
 absl::Status ModeWatch::Refresh(client::CallOptions options) {
   const auto asked = std::chrono::steady_clock::now();
@@ -79,10 +70,10 @@ void ModeWatch::Sample(const Mapping& mapping, const client::Key& key) {
 }
 
 // Errors stay silent: the last modes remain, and reads that were not compared do not count.
-void ModeWatch::Run() {
+void ModeWatch::Run(const std::stop_token& stop) {
   for (bool last = false; !last;) {
+    last = !SleepFor(look_every_, stop);
     std::unique_lock lock(mutex_);
-    last = ended_.wait_for(lock, look_every_, [this] { return stop_; });
     const auto waiting = std::exchange(waiting_, {});
     const auto samples = std::exchange(samples_, {});
     waiting_bytes_ = 0;

@@ -8,20 +8,20 @@
 #pragma once
 
 #include <chrono>
-#include <condition_variable>
 #include <cstddef>
 #include <functional>
 #include <map>
 #include <mutex>
 #include <optional>
+#include <stop_token>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "client/client.h"
 #include "client/hybrid/rows/binding.h"
 #include "client/hybrid/state/mode.h"
+#include "client/hybrid/work/worker.h"
 
 namespace fastpath::hybrid {
 
@@ -36,7 +36,7 @@ class ModeWatch {
   // `pair`: the name of the replication slot. Call Refresh to learn the first modes at once.
   ModeWatch(client::Client& client, std::string pair, OnChange on_change,
             std::chrono::milliseconds look_every);
-  ~ModeWatch();  // Compares the reads that still wait.
+  ~ModeWatch() = default;  // The worker first compares the reads that still wait.
 
   // Reads the modes now. If they have changed, `on_change` has run when it returns.
   absl::Status Refresh(client::CallOptions options = {});
@@ -53,7 +53,7 @@ class ModeWatch {
     std::optional<client::Item> row;
   };
 
-  void Run();
+  void Run(const std::stop_token& stop);
   absl::Status CompareAll(const Binding& binding, const std::vector<Read>& reads);
 
   client::Client& client_;
@@ -64,12 +64,10 @@ class ModeWatch {
   std::optional<uint64_t> told_;  // A revision.
   std::chrono::steady_clock::time_point told_at_;
   std::mutex mutex_;
-  std::condition_variable ended_;
-  bool stop_ = false;
   std::map<BindingPtr, std::vector<Read>> waiting_;
   size_t waiting_bytes_ = 0;
   std::map<std::string, std::vector<client::Item>> samples_;  // Keys, by mapping.
-  std::thread thread_;                                        // The last: it uses the others.
+  Worker worker_;
 };
 
 }  // namespace fastpath::hybrid

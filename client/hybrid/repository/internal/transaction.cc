@@ -1,8 +1,7 @@
 #include "client/hybrid/repository/internal/transaction.h"
 
-#include <thread>
-
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/work/worker.h"
 
 namespace fastpath::hybrid::repository {
 namespace {
@@ -54,7 +53,7 @@ Expected<Lsn> Transaction::Commit() {
 Expected<Lsn> Transaction::Settle(const std::string& server_run, const Error& cause) {
   // After a crash or a failover, another transaction can have the same id.
   bool same_run = true;
-  for (; same_run && SteadyNow() < until_; std::this_thread::sleep_for(kSettlePause)) {
+  for (; same_run && SteadyNow() < until_; SleepFor(kSettlePause)) {
     const auto told = Await(stores_.settlements, [&]() -> absl::StatusOr<std::vector<Rows>> {
       const absl::StatusOr<Pool::Loan> loan = stores_.pool.Take(until_);
       if (!loan.ok()) return loan.status();
