@@ -70,9 +70,10 @@ ROOMS = {
     "client/cli": dict(rooms=("client", "client/primitives", "client/streams", "client/backup", "client/formats",
                               "pure"),
                        libraries=("absl", "protobuf", "cli11", "posix")),
-    "client/hybrid/example": dict(rooms=("client/hybrid", "client", "client/primitives", "pure"),
+    "client/hybrid/example": dict(rooms=("client/hybrid", "client/hybrid/work", "client", "client/primitives", "pure"),
                                   libraries=("absl", "httplib", "openssl", "cli11", "posix")),
-    "client/hybrid": dict(rooms=("client", "client/primitives", "client/streams", "pure"),
+    "client/hybrid/work": dict(rooms=(), libraries=("absl", "posix")),
+    "client/hybrid": dict(rooms=("client/hybrid/work", "client", "client/primitives", "client/streams", "pure"),
                           libraries=("absl", "protobuf", "libpq", "toml", "cli11", "spdlog", "posix")),
     "client": dict(rooms=("client/internal", "client/internal/io", "client/internal/io/tls", "pure"),
                    libraries=("absl", "protobuf", "posix")),
@@ -146,6 +147,10 @@ BANNED = [
     ("a thread or lock: logic runs on its owner's executor",
      re.compile(r"\bstd::(thread|jthread|mutex|shared_mutex|recursive_mutex|condition_variable"
                 r"|future|promise|async|this_thread)\b|\babsl::Mutex\b|\bpthread_\w+"), _LOGIC),
+    ("a raw thread or sleep: use Worker and SleepFor of client/hybrid/work",
+     re.compile(r"\bstd::(thread|jthread|async)\b|\bpthread_create\b|\babsl::SleepFor\b"
+                r"|\b(sleep_for|sleep_until|sleep|usleep|nanosleep)\s*\("),
+     ("client/hybrid", "client/hybrid/example")),
     ("a coroutine: logic is written with callbacks",
      re.compile(r"\bco_(await|return|yield)\b"), _LOGIC),
     ("a file or the environment: those are behind ports",
