@@ -1,7 +1,7 @@
 # The pure half needs only the model library.
 fastpath_test_program(model_tests 1 fastpath_model rapidcheck)
 file(GLOB sources CONFIGURE_DEPENDS model_*.cc expression_*.cc)
-fastpath_test(partition_model ${sources} frame.cc map.cc log_time.cc)
+fastpath_test(partition_model ${sources} bucket_walk.cc frame.cc map.cc log_time.cc)
 
 # The stateful half.
 fastpath_test_program(partition_tests 1 fastpath_partition test_executor)

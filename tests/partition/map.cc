@@ -7,23 +7,6 @@
 namespace fastpath {
 namespace {
 
-api::GroupDescriptor Descriptor(uint32_t group, uint64_t epoch, uint32_t first, uint32_t last) {
-  api::GroupDescriptor descriptor;
-  descriptor.set_group(group);
-  descriptor.set_epoch(epoch);
-  descriptor.set_first_bucket(first);
-  descriptor.set_last_bucket(last);
-  return descriptor;
-}
-
-RoutingTable Table(uint32_t groups) {
-  absl::StatusOr<RoutingTable> table = RoutingTable::Create(InitialMap(groups));
-  EXPECT_TRUE(table.ok()) << table.status();
-  return table.ok() ? *std::move(table) : RoutingTable();
-}
-
-uint64_t HashIn(uint32_t bucket) { return (uint64_t{bucket} << 48) | 0x123456789abc; }
-
 TEST(Map, InitialMapOwnsEveryBucketOnceAndEvenly) {
   for (uint32_t groups : {1u, 2u, 3u, 7u, 16u, 1000u, 1024u}) {
     const api::Map map = InitialMap(groups);
@@ -38,30 +21,10 @@ TEST(Map, InitialMapOwnsEveryBucketOnceAndEvenly) {
   }
 }
 
-TEST(Map, EveryBucketRoutesToItsOwner) {
-  const RoutingTable table = Table(7);
-  for (uint32_t bucket = 0; bucket < kBuckets; ++bucket) {
-    const api::GroupDescriptor* group = table.ForHash(HashIn(bucket));
-    ASSERT_NE(group, nullptr) << bucket;
-    ASSERT_LE(group->first_bucket(), bucket);
-    ASSERT_GE(group->last_bucket(), bucket);
-    ASSERT_NE(group->group(), kMetaGroup);
-  }
-}
-
-TEST(Map, AnEmptyTableKnowsNothing) {
-  const RoutingTable table;
-  EXPECT_EQ(table.ForHash(0), nullptr);
-  EXPECT_EQ(table.FindGroup(0), nullptr);
-  EXPECT_EQ(table.FindTable("t"), nullptr);
-  EXPECT_EQ(table.FindNode(1), nullptr);
-}
-
 TEST(Map, RefusesMapsThatAreNotACover) {
   const auto error = [](auto change) {
     api::Map map = InitialMap(4);
     change(map);
-    EXPECT_FALSE(RoutingTable::Create(map).ok());
     return std::string(ValidateMap(map).message());
   };
   EXPECT_EQ(error([](api::Map& m) { m.mutable_groups()->RemoveLast(); }),
@@ -86,83 +49,27 @@ TEST(Map, RefusesMapsThatAreNotACover) {
             "invalid map: table t or its space 0 occurs twice");
 }
 
-TEST(Map, FindsTablesAndNodes) {
-  api::Map map = InitialMap(1);
-  for (uint32_t i = 1; i <= 3; ++i) {
-    api::Table* table = map.add_tables();
-    table->set_name("table" + std::to_string(i));
-    table->set_space(10 * i);
-    map.add_nodes()->set_id(i);
-  }
-  const absl::StatusOr<RoutingTable> table = RoutingTable::Create(map);
-  ASSERT_TRUE(table.ok());
-  EXPECT_EQ(table->FindTable("table2")->space(), 20u);
-  EXPECT_EQ(table->FindSpace(30)->name(), "table3");
-  EXPECT_EQ(table->FindTable("table4"), nullptr);
-  EXPECT_EQ(table->FindSpace(0), nullptr);
-  EXPECT_EQ(table->FindNode(3)->id(), 3u);
-  EXPECT_EQ(table->FindNode(0), nullptr);
+TEST(Map, DataGroupsAreInTheOrderOfTheirBuckets) {
+  api::Map map = InitialMap(2);
+  map.mutable_groups(1)->set_group(7);
+  map.mutable_groups()->SwapElements(1, 2);
+  api::GroupDescriptor& empty = *map.add_groups();
+  empty.set_group(9);
+  empty.set_first_bucket(1);
+  EXPECT_EQ(DataGroupsOf(map).value(), (GroupRanges{{7, 0, 32767}, {2, 32768, 65535}}));
 }
 
-TEST(Map, DescriptorsAreTakenByEpoch) {
-  RoutingTable table = Table(2);
-  api::GroupDescriptor split = Descriptor(1, 2, 0, 9999);
-  EXPECT_TRUE(table.Update(split));
-  EXPECT_FALSE(table.Update(split)) << "nothing new";
-  EXPECT_FALSE(table.Update(Descriptor(1, 1, 0, 32767))) << "older";
-  EXPECT_EQ(table.ForHash(HashIn(9999))->group(), 1u);
-  EXPECT_EQ(table.ForHash(HashIn(10000)), nullptr) << "the child is not known yet";
-  EXPECT_TRUE(table.Update(Descriptor(3, 1, 10000, 32767)));
-  EXPECT_EQ(table.ForHash(HashIn(10000))->group(), 3u);
-  EXPECT_EQ(table.ForHash(HashIn(32768))->group(), 2u);
+TEST(Map, AGapAndAnOverlapOfEqualSizeDoNotCancelOut) {
+  api::Map map = InitialMap(4);
+  map.mutable_groups(2)->set_first_bucket(16383);
+  map.mutable_groups(2)->set_last_bucket(32766);
+  EXPECT_EQ(DataGroupsOf(map).status(),
+            absl::UnavailableError("the cluster's map is not usable: two groups own bucket 16383"));
 }
 
-TEST(Map, ASplitsChildIsFoundBeforeItsParentIsKnownToHaveShrunk) {
-  RoutingTable table = Table(2);
-  EXPECT_TRUE(table.Update(Descriptor(3, 1, 10000, 32767)));
-  EXPECT_EQ(table.ForHash(HashIn(20000))->group(), 3u);
-  EXPECT_EQ(table.ForHash(HashIn(9999))->group(), 1u);
-}
-
-TEST(Map, LeaderHintsComeAtTheSameEpoch) {
-  RoutingTable table = Table(1);
-  api::GroupDescriptor hint = *table.FindGroup(1);
-  hint.set_leader_node(3);
-  EXPECT_TRUE(table.Update(hint));
-  EXPECT_EQ(table.ForHash(0)->leader_node(), 3u);
-  hint.set_leader_node(0);
-  EXPECT_FALSE(table.Update(hint)) << "not knowing is no news";
-  EXPECT_TRUE(table.SetLeader(1, 0));
-  EXPECT_EQ(table.FindGroup(1)->leader_node(), 0u);
-  EXPECT_FALSE(table.SetLeader(9, 1));
-}
-
-TEST(Map, NonsenseDescriptorsAreIgnored) {
-  RoutingTable table = Table(1);
-  EXPECT_FALSE(table.Update(Descriptor(1, 9, 0, kBuckets)));
-  EXPECT_FALSE(table.Update(Descriptor(kMetaGroup, 9, 0, 5)));
-  EXPECT_EQ(table.ForHash(0)->epoch(), 1u);
-}
-
-TEST(Map, WholeMapsAreTakenByVersionAndKeepNewerDescriptors) {
-  RoutingTable table = Table(2);
-  api::Map next = InitialMap(2);
-  EXPECT_FALSE(*table.Update(next)) << "the same version";
-  api::GroupDescriptor newer = *table.FindGroup(2);
-  newer.set_epoch(5);
-  newer.set_leader_node(2);
-  EXPECT_TRUE(table.Update(newer));
-  EXPECT_TRUE(table.SetLeader(1, 1));
-  next.set_version(2);
-  next.add_tables()->set_name("fresh");
-  EXPECT_TRUE(*table.Update(next));
-  EXPECT_NE(table.FindTable("fresh"), nullptr);
-  EXPECT_EQ(table.FindGroup(2)->epoch(), 5u);
-  EXPECT_EQ(table.FindGroup(1)->leader_node(), 1u) << "a map without hints does not erase them";
-  next.set_version(3);
-  next.mutable_groups()->RemoveLast();
-  EXPECT_FALSE(table.Update(next).ok());
-  EXPECT_EQ(table.map().version(), 2u);
+TEST(Map, AnEmptyMapHasNoDataGroups) {
+  EXPECT_EQ(DataGroupsOf(api::Map()).status(),
+            absl::UnavailableError("the cluster's map is not usable: no group owns bucket 0"));
 }
 
 }  // namespace
