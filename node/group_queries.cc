@@ -31,6 +31,7 @@ struct GroupQueries::Job {
       api::GroupStamp& stamp = *result.add_answered();
       stamp.set_group(request.groups(at).group());
       stamp.set_stamp(part.stamp());
+      *result.add_covered() = part.covered();
       reply.set_log_time(part.log_time());
       if (part.page().has_part()) {
         model::MergePagePart(request.query(), std::move(*part.mutable_page()->mutable_part()),

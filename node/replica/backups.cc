@@ -68,10 +68,10 @@ void Backups::Serve(const api::BackupRequest& request, ReplyDone done) {
   if (replica_.machine()->version() < partition::kBackupVersion) {
     return replica_.Refuse(api::UNIMPLEMENTED, "backups need an upgrade of all nodes", done);
   }
-  if (request.has_hold()) return Hold(request, std::move(done));
+  if (request.has_hold()) return Hold(request, replica_.Covering(std::move(done)));
   if (request.has_take()) return Take(request, std::move(done));
   if (request.has_keep()) return Keep(request, std::move(done));
-  Load(request, std::move(done));
+  Load(request, replica_.Covering(std::move(done)));
 }
 
 void Backups::Hold(const api::BackupRequest& request, ReplyDone done) {

@@ -248,6 +248,8 @@ class Replica final : public raft::StateMachine {
     Micros until = 0;              // Eventual reads: how long to wait for the stamp.
     partition::Stamp now = 0;      // Log time of its first look at the state; 0: none yet.
     std::optional<PageSlot> slot;  // While it reads a page.
+    // A query of a global index reports the buckets that the group owned at its last look.
+    std::optional<storage::BucketRange> covered;
   };
   using ReadPtr = std::unique_ptr<Read>;
 
@@ -338,6 +340,10 @@ class Replica final : public raft::StateMachine {
   Backups& backups();
 
   // --- replies
+  // Wraps `done`, so that an OK reply names the buckets that the group owns now. Call it in the
+  // turn in which the request reads the state or is admitted. Requires a state machine.
+  ReplyDone Covering(ReplyDone done) const;
+  static void SetCovered(storage::BucketRange buckets, api::Reply& reply);
   void Reply(api::Reply& reply, ReplyDone& done) const;  // Adds the stamp and the log time.
   void NotLeader(ReplyDone& done) const;
   bool Unusable(ReplyDone& done) const;  // Answers if stopped or uninitialised.

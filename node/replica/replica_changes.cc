@@ -18,7 +18,8 @@ void Replica::ReadStream(const api::ReadStreamRequest& request, Micros wait, Rep
 
 void Replica::PollStream(const api::ReadStreamRequest& request, Micros until, ReplyDone done) {
   if (Unusable(done) || RefusedForPages(done)) return;
-  auto answered = [this, again = request, until, done = std::move(done),
+  auto answered = [this, again = request, until, buckets = machine_->buckets(),
+                   done = std::move(done),
                    slot = std::make_unique<PageSlot>(*env_.metrics)](auto answer) mutable {
     slot.reset();
     if (!answer.ok()) return ReadFailed(answer.status(), done);
@@ -35,6 +36,7 @@ void Replica::PollStream(const api::ReadStreamRequest& request, Micros until, Re
       }
       api::Reply reply;
       *reply.mutable_read_stream() = std::move(page);
+      SetCovered(buckets, reply);
       return Reply(reply, done);
     }
     if (stream_waits_.full()) return Refuse(api::OVERLOADED, "too many readers wait", done);
@@ -53,8 +55,9 @@ void Replica::ReadOwed(const api::ReadOwedRequest& request, ReplyDone done) {
   Confirm([this, request, done = std::move(done)](api::Reply& confirmed) mutable {
     if (confirmed.code() != api::OK) return std::move(done)(confirmed);
     if (Unusable(done) || RefusedForPages(done)) return;
-    machine_->ReadOwed(request, AnswerInto(&api::Reply::mutable_read_owed, std::move(done),
-                                           std::make_unique<PageSlot>(*env_.metrics)));
+    machine_->ReadOwed(request,
+                       AnswerInto(&api::Reply::mutable_read_owed, Covering(std::move(done)),
+                                  std::make_unique<PageSlot>(*env_.metrics)));
   });
 }
 
@@ -65,7 +68,7 @@ void Replica::SettleOwed(const api::SettleOwedRequest& request, ReplyDone done) 
   if (auto refusal = machine_->Admit(request, command.mutable_settle_owed())) {
     return RefuseByState(*this, *refusal, std::move(done));
   }
-  ProposeWrite(&command, std::move(done));
+  ProposeWrite(&command, Covering(std::move(done)));
 }
 
 }  // namespace fastpath::node

@@ -187,6 +187,7 @@ void Replica::ReadState(ReadPtr read, bool under_lease) {
   if (RefusedForPages(read->done)) return;
   read->slot.emplace(*env_.metrics);
   if (const auto* query = std::get_if<api::QueryRequest>(&read->request)) {
+    if (query->index().shared_by() != 0) read->covered = machine_->buckets();
     return machine_->Query(*query, at, answered(std::move(read)));
   }
   const auto& scan = std::get<api::ScanRequest>(read->request);
@@ -197,8 +198,9 @@ void Replica::Fill(partition::GetAnswer& answer, Read&, api::Reply& reply) {
   *reply.mutable_get() = std::move(answer.result);
 }
 
-void Replica::Fill(partition::PageAnswer& answer, Read&, api::Reply& reply) {
+void Replica::Fill(partition::PageAnswer& answer, Read& read, api::Reply& reply) {
   *reply.mutable_page() = std::move(answer.result);
+  if (read.covered) SetCovered(*read.covered, reply);
 }
 
 void Replica::Fill(partition::ObserveAnswer& answer, Read& read, api::Reply&) {
@@ -226,6 +228,19 @@ void Replica::Reply(api::Reply& reply, ReplyDone& done) const {
   reply.set_log_time(LogNow());
   reply.set_shift_s(machine_->shifts().seconds());
   std::move(done)(reply);
+}
+
+ReplyDone Replica::Covering(ReplyDone done) const {
+  return [buckets = machine_->buckets(), done = std::move(done)](api::Reply& reply) mutable {
+    if (reply.code() == api::OK) SetCovered(buckets, reply);
+    std::move(done)(reply);
+  };
+}
+
+void Replica::SetCovered(storage::BucketRange buckets, api::Reply& reply) {
+  if (buckets.empty) return;
+  reply.mutable_covered()->set_first(buckets.first);
+  reply.mutable_covered()->set_last(buckets.last);
 }
 
 // A replica whose state is damaged stops, so that another leads and answers.
@@ -323,21 +338,22 @@ bool Replica::RefusedForPages(ReplyDone& done) const {
 void Replica::Export(const api::ExportRequest& request, ReplyDone done) {
   if (Unusable(done) || RefusedForPages(done)) return;
   machine_->Export(request, {.now = LogNow()},
-                   AnswerInto(&api::Reply::mutable_export_, std::move(done),
+                   AnswerInto(&api::Reply::mutable_export_, Covering(std::move(done)),
                               std::make_unique<PageSlot>(*env_.metrics)));
 }
 
 void Replica::TableSize(const api::TableSizeRequest& request, ReplyDone done) {
   if (Unusable(done)) return;
   machine_->TableSize(request, {.now = LogNow()},
-                      AnswerInto(&api::Reply::mutable_table_size, std::move(done)));
+                      AnswerInto(&api::Reply::mutable_table_size, Covering(std::move(done))));
 }
 
 void Replica::VerifyIndex(const api::VerifyIndexRequest& request, ReplyDone done) {
   if (Unusable(done) || RefusedForPages(done)) return;
   if (replacing_) return NotLeader(done);  // The engine's rows may not be those of this catalog.
-  machine_->VerifyIndex(request, AnswerInto(&api::Reply::mutable_verify_index, std::move(done),
-                                            std::make_unique<PageSlot>(*env_.metrics)));
+  machine_->VerifyIndex(request,
+                        AnswerInto(&api::Reply::mutable_verify_index, Covering(std::move(done)),
+                                   std::make_unique<PageSlot>(*env_.metrics)));
 }
 
 }  // namespace fastpath::node

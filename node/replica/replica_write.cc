@@ -198,7 +198,7 @@ void Replica::RaiseFloor(const api::RaiseFloorRequest& request, ReplyDone done) 
   command.mutable_raise_floor()->set_space(table->space());
   command.mutable_raise_floor()->set_source(request.source());
   command.mutable_raise_floor()->set_position(request.position());
-  ProposeWrite(&command, std::move(done));
+  ProposeWrite(&command, Covering(std::move(done)));
 }
 
 void Replica::OnOutcome(raft::Index index, raft::Term term, const command::Outcome& outcome) {

@@ -12,6 +12,7 @@
 #include "node/peers/peer.pb.h"
 #include "node/peers/peer_link.h"
 #include "partition/model/codec.h"
+#include "partition/protocol/map.h"
 #include "tests/sim/bank.h"
 #include "tests/sim/indexed_table.h"
 
@@ -224,6 +225,31 @@ TEST_F(IndexQueries, AGroupBehindTheClientsStampDoesNotAnswer) {
   std::set<uint32_t> answered;
   for (const auto& group : answer.reply.query_groups().answered()) answered.insert(group.group());
   EXPECT_EQ(answered, (std::set<uint32_t>{1, 3}));
+}
+
+TEST_F(IndexQueries, AnswersNameTheBucketsThatTheyCover) {
+  const GroupRange second = DataGroupsOf(InitialMap(simulation_.scenario().groups))->at(1);
+  const auto ask = [&](const api::Request& request) {
+    return simulation_.Ask(request, Target::Group(second.group), kPatience).reply;
+  };
+  const auto expect = [&](const api::BucketRange& covered) {
+    EXPECT_EQ((GroupRange{second.group, covered.first(), covered.last()}), second);
+  };
+  const api::QueryRequest query = QueryOfIndex(whole_, "all");
+  api::Request request;
+  *request.mutable_query_groups()->mutable_query() = query;
+  request.mutable_query_groups()->mutable_query()->mutable_index()->set_shared_by(1);
+  request.mutable_query_groups()->add_groups()->set_group(second.group);
+  const api::Reply queried = ask(request);
+  ASSERT_EQ(queried.query_groups().covered_size(), 1);
+  expect(queried.query_groups().covered(0));
+  request.mutable_verify_index()->set_table(query.table());
+  request.mutable_verify_index()->set_index(whole_.name());
+  request.mutable_verify_index()->set_group(second.group);
+  expect(ask(request).covered());
+  request.mutable_table_size()->set_table(query.table());
+  request.mutable_table_size()->set_group(second.group);
+  expect(ask(request).covered());
 }
 
 TEST_F(IndexQueries, AGlobalQueryShowsACommittedTransactionThatStillHasLocks) {
