@@ -3,6 +3,7 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "node/access/audit.h"
@@ -10,6 +11,7 @@
 #include "node/cluster/overview.h"
 #include "node/cluster/time_repair.h"
 #include "partition/model/tuning.h"
+#include "partition/protocol/map.h"
 
 namespace fastpath::node {
 namespace {
@@ -204,6 +206,7 @@ void MetaDriver::SettleTables(Replica& meta) {
   const api::Map& map = meta.machine()->map();
   const Micros now = env_.clock->Monotonic();
   std::set<uint32_t> unsettled;
+  std::optional<absl::StatusOr<GroupRanges>> groups;  // Most calls find no table to settle.
   for (const api::Table& table : map.tables()) {
     if (table.state() == api::ACTIVE) continue;
     unsettled.insert(table.space());
@@ -211,17 +214,17 @@ void MetaDriver::SettleTables(Replica& meta) {
     if (settling.state != table.state() || settling.revision != table.revision()) {
       settling = {.state = table.state(), .revision = table.revision()};
     }
-    size_t data_groups = 0;
+    if (!groups) groups = DataGroupsOf(map);
+    if (!groups->ok()) continue;
     const bool retry = now >= settling.retry_at;
     if (retry) settling.retry_at = now + kSettleRetry_us;
-    for (const api::GroupDescriptor& group : map.groups()) {
-      if (group.group() == raft::kMetaGroup) continue;
-      ++data_groups;
-      if (retry && !settling.done.contains(group.group())) SettleIn(table, group.group());
+    bool settled = true;
+    for (const GroupRange& range : **groups) {
+      if (settling.done.contains(range.group)) continue;
+      settled = false;
+      if (retry) SettleIn(table, range.group);
     }
-    if (settling.done.size() == data_groups && !settling.proposed) {
-      LogTable(meta, settling, table.space());
-    }
+    if (settled && !settling.proposed) LogTable(meta, settling, table.space());
   }
   std::erase_if(settling_, [&](const auto& entry) { return !unsettled.contains(entry.first); });
 }

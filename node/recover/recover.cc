@@ -14,6 +14,7 @@
 #include "node/recover/new_store.h"
 #include "node/recover/streams.h"
 #include "node/recover/tables.h"
+#include "partition/protocol/map.h"
 
 namespace fastpath::node {
 namespace recover {
@@ -149,6 +150,18 @@ absl::Status WriteCluster(const Remnants& remnants, const std::string& data) {
   return absl::OkStatus();
 }
 
+// The new map takes each surviving group's own range, and a lost group's range from meta.
+absl::Status CheckRanges(api::Map map, const Remnants& remnants) {
+  for (api::GroupDescriptor& group : *map.mutable_groups()) {
+    const auto found = remnants.find(group.group());
+    if (found != remnants.end()) group = found->second.state.catalog.Descriptor({});
+  }
+  const absl::Status whole = DataGroupsOf(map).status();
+  if (whole.ok()) return whole;
+  return absl::DataLossError(
+      absl::StrCat(whole.message(), "; give more nodes' folders, or restore a backup"));
+}
+
 absl::Status Recover(const Order& order) {
   if (!order.dry_run) {
     if (order.data.empty()) return absl::InvalidArgumentError("--data is required");
@@ -165,11 +178,14 @@ absl::Status Recover(const Order& order) {
   }
   const api::Map& map = remnants.at(raft::kMetaGroup).state.meta.map();
   PrintSources(map, remnants);
-  if (std::ssize(remnants) < map.groups_size() && !order.empty_lost_groups) {
+  const bool lost = std::ranges::any_of(
+      map.groups(), [&](const auto& group) { return !remnants.contains(group.group()); });
+  if (lost && !order.empty_lost_groups) {
     return absl::DataLossError(
         "no folder has the groups marked LOST; give more nodes' folders, restore a backup, or give "
         "their items up with --empty-lost-groups");
   }
+  if (absl::Status whole = CheckRanges(map, remnants); !whole.ok()) return whole;
   return order.dry_run ? absl::OkStatus() : WriteCluster(remnants, order.data);
 }
 
