@@ -14,6 +14,7 @@
 #include "absl/strings/str_split.h"
 #include "bench/histogram.h"
 #include "client/client.h"
+#include "partition/protocol/map.h"
 
 namespace fastpath::bench {
 namespace {
@@ -54,7 +55,9 @@ void MakeTable(client::Client& client) {
 std::vector<std::string> IdOfEachGroup(client::Client& client) {
   const api::Map map = Expect(client.ClusterMap().Wait(), "read the map");
   std::map<uint32_t, std::string> ids;
-  const size_t wanted = map.groups_size() - 1;
+  const absl::StatusOr<GroupRanges> groups = DataGroupsOf(map);
+  if (!groups.ok()) Fail(std::string(groups.status().message()));
+  const size_t wanted = groups->size();
   for (uint64_t i = 0; ids.size() < wanted && i < 1000 * wanted; ++i) {
     const std::string id = absl::StrCat("k", i);
     const api::GroupDescriptor* group = client::GroupOf(map, client::Key(kTable, id));

@@ -24,6 +24,7 @@
 #include "partition/model/key.h"
 #include "partition/model/project.h"
 #include "partition/model/text_list.h"
+#include "partition/protocol/map.h"
 
 namespace fastpath::client {
 
@@ -514,11 +515,10 @@ Operation<IndexSizeAnswer> Client::IndexSize(std::string table, std::string inde
         internal::TableSize(core, table, ToTimeout(options.deadline), std::move(done), index);
       },
       [](Answer answer) -> Result<IndexSizeAnswer> {
-        constexpr double kAllBuckets = 65536;
         if (answer.outcome != Outcome::kOk) return internal::FailureOf(answer);
         const api::TableSizeResult& size = answer.reply.table_size();
         return IndexSizeAnswer{size.items(), size.bytes(), size.exact(),
-                               size.filled_buckets() / kAllBuckets};
+                               size.filled_buckets() / double{kBuckets}};
       });
 }
 
@@ -668,7 +668,7 @@ Operation<Nothing> Client::Sleep(Milliseconds time) {
 const api::GroupDescriptor* GroupOf(const api::Map& map, const Key& key) {
   std::string part;
   model::AppendKeyPart(part, key.partition);
-  uint32_t bucket = static_cast<uint32_t>(model::KeyHash(part) >> 48);
+  const uint32_t bucket = BucketOfHash(model::KeyHash(part));
   for (const api::GroupDescriptor& group : map.groups()) {
     if (group.first_bucket() <= bucket && bucket <= group.last_bucket()) return &group;
   }

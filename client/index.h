@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -58,6 +59,8 @@ struct IndexCheck {
   std::vector<Key> wrong;    // Items whose row has other contents.
   std::vector<Key> stray;    // Items that a row names, but that are gone or have other index keys.
   std::string after;         // Pass it to get the next page. Empty: this was the last one.
+  // The buckets that the group owned when it answered. Older servers do not tell them.
+  std::optional<api::BucketRange> covered;
 };
 
 }  // namespace fastpath::client

@@ -10,6 +10,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -41,6 +42,8 @@ struct OwedPage {
   uint64_t limit_bytes = 0;
   uint64_t now = 0;       // Its log time, microseconds.
   uint64_t shift_us = 0;  // Log time minus real time. Not 0 after `fastpath cluster repair-time`.
+  // The buckets that the group owned when it answered. Older servers do not tell them.
+  std::optional<api::BucketRange> covered;
 };
 
 struct OwedOptions {

@@ -45,6 +45,8 @@ struct StreamPage {
   uint64_t last = 0;     // The sequence of the shard's newest record.
   uint64_t trimmed = 0;  // The records up to this sequence are gone.
   bool closed = false;   // No record will follow `last`.
+  // The buckets that the group owned when it answered. Older servers do not tell them.
+  std::optional<api::BucketRange> covered;
 
   bool more() const { return after < last; }
 };

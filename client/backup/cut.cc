@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/backup/row_file.h"
+#include "partition/protocol/bucket_walk.h"
 
 namespace fastpath::client::backup {
 namespace {
@@ -75,13 +76,11 @@ absl::Status TablesChanged() {
   return absl::AbortedError("tables were created, changed or deleted while the backup began");
 }
 
-absl::Status ListParts(Cluster& cluster, const api::Map& map, Manifest& manifest) {
+absl::Status ListParts(Cluster& cluster, const api::Map& map, const GroupRanges& groups,
+                       Manifest& manifest) {
   manifest.clear_groups();
   manifest.clear_tables();
-  for (const api::GroupDescriptor& group : map.groups()) {
-    if (group.first_bucket() <= group.last_bucket())
-      manifest.add_groups()->set_group(group.group());
-  }
+  for (const GroupRange& range : groups) manifest.add_groups()->set_group(range.group);
   const Revisions selected = SelectedOf(map, manifest);
   for (const std::string& name : manifest.selection()) {
     if (!selected.contains(name)) return absl::NotFoundError("there is no usable table " + name);
@@ -101,8 +100,10 @@ absl::Status ListParts(Cluster& cluster, const api::Map& map, Manifest& manifest
 }
 
 // No Pin is sent before every Hold is answered, and a Pin succeeds only directly after its Hold. So
-// between the two rounds every group had exactly the state that it pins.
-absl::Status HoldAndPin(Cluster& cluster, uint32_t hold_ms, Manifest& manifest) {
+// between the two rounds every group had exactly the state that it pins, with the buckets that its
+// Hold reported. `groups` are those of the manifest, in its order.
+absl::Status HoldAndPin(Cluster& cluster, const GroupRanges& groups, uint32_t hold_ms,
+                        Manifest& manifest) {
   const auto hold = [&](uint32_t limit_ms, Micros timeout) {
     return AskGroups(cluster, manifest, timeout, [&](const SavedGroup&, api::BackupRequest& step) {
       step.mutable_hold()->set_limit_ms(limit_ms);
@@ -113,6 +114,7 @@ absl::Status HoldAndPin(Cluster& cluster, uint32_t hold_ms, Manifest& manifest) 
   if (held.ok()) held = hold(hold_ms, Micros{hold_ms} * 1000);
   if (!held.ok()) return held.status();
   for (int i = 0; i < manifest.groups_size(); ++i) {
+    if (absl::Status same = CheckCovered(groups[i], CoveredBy((*held)[i])); !same.ok()) return same;
     const uint64_t stamp = (*held)[i].backup().stamp();
     manifest.mutable_groups(i)->set_stamp(stamp);
     manifest.set_moment(std::max(manifest.moment(), stamp - (*held)[i].shift_s() * kSecond_us));
@@ -135,17 +137,27 @@ absl::Status HoldAndPin(Cluster& cluster, uint32_t hold_ms, Manifest& manifest) 
   return absl::OkStatus();
 }
 
+// Checks that the map still has the groups and the selected tables with which the cut began.
+absl::Status CheckUnchanged(Cluster& cluster, const api::Map& before, const GroupRanges& groups,
+                            const Manifest& manifest) {
+  const absl::StatusOr<api::Map> after = cluster.LeadersMap(kStepTimeout_us);
+  if (!after.ok()) return after.status();
+  if (SelectedOf(*after, manifest) != SelectedOf(before, manifest)) return TablesChanged();
+  const absl::StatusOr<GroupRanges> now = DataGroupsOf(*after);
+  if (!now.ok() || *now == groups) return now.status();
+  return absl::AbortedError("the groups changed while the backup began");
+}
+
 absl::Status TryCut(Cluster& cluster, uint32_t hold_ms, Manifest& manifest) {
   const absl::StatusOr<api::Map> before = cluster.LeadersMap(kStepTimeout_us);
-  absl::Status status = before.ok() ? ListParts(cluster, *before, manifest) : before.status();
+  if (!before.ok()) return before.status();
+  const absl::StatusOr<GroupRanges> groups = DataGroupsOf(*before);
+  absl::Status status =
+      groups.ok() ? ListParts(cluster, *before, *groups, manifest) : groups.status();
   if (!status.ok()) return status;
-  status = HoldAndPin(cluster, hold_ms, manifest);
-  if (status.ok()) {
-    const absl::StatusOr<api::Map> after = cluster.LeadersMap(kStepTimeout_us);
-    if (after.ok() && SelectedOf(*after, manifest) == SelectedOf(*before, manifest)) return status;
-    status = after.ok() ? TablesChanged() : after.status();
-  }
-  DropPins(cluster, manifest);
+  status = HoldAndPin(cluster, *groups, hold_ms, manifest);
+  if (status.ok()) status = CheckUnchanged(cluster, *before, *groups, manifest);
+  if (!status.ok()) DropPins(cluster, manifest);
   return status;
 }
 

@@ -5,6 +5,7 @@
 
 #include "client/internal/tables.h"
 #include "partition/model/backup_rows.h"
+#include "partition/protocol/bucket_walk.h"
 
 namespace fastpath::client::backup {
 namespace {
@@ -158,11 +159,9 @@ size_t NewTables::TablesAtOnce() const {
 
 absl::Status NewTables::Create(const api::Map& map,
                                absl::FunctionRef<void(const api::Table&)> created) {
-  for (const api::GroupDescriptor& group : map.groups()) {
-    if (group.first_bucket() > group.last_bucket()) continue;
-    batches_[group.last_bucket()].group = group.group();
-  }
-  if (!batches_.contains(UINT16_MAX)) return absl::UnavailableError("the map lacks a group");
+  const absl::StatusOr<GroupRanges> groups = DataGroupsOf(map);
+  if (!groups.ok()) return groups.status();
+  for (const GroupRange& range : *groups) batches_[range.last].range = range;
   const auto create = [&](size_t i) {
     return cluster_.Begin([table = CreatedPart(wanted_[i])](Core& core, Core::Done done) {
       CreateOurs(core, table, std::move(done));
@@ -208,7 +207,7 @@ absl::Status NewTables::Add(size_t index, api::BackupRows& rows) {
   const auto keys = model::KeysOfRows(wanted_[index], rows);
   absl::Status status = keys.ok() ? TurnTo(index) : keys.status();
   for (int row = 0; status.ok() && row < model::CountRows(rows); ++row) {
-    Batch& batch = batches_.lower_bound(static_cast<uint32_t>((*keys)[row].hash >> 48))->second;
+    Batch& batch = batches_.lower_bound(BucketOfHash((*keys)[row].hash))->second;
     const size_t bytes = MoveRow(rows, row, *batch.load.mutable_rows());
     batch.bytes += bytes;
     batched_bytes_ += bytes;
@@ -225,11 +224,12 @@ absl::Status NewTables::Send(Batch& batch) {
       std::max(kFullWeight * rows / kBatchRows, kFullWeight * batch.bytes / kBatchBytes), 1,
       kFullWeight);
   api::BackupRequest step;
-  step.set_group(batch.group);
+  step.set_group(batch.range.group);
   step.set_table(tables_[filling_].name());
   step.mutable_load()->Swap(&batch.load);
   step.mutable_load()->set_space(tables_[filling_].space());
-  sent_.push_back({cluster_.SendToLeader(std::move(step), kPatience_us), filling_, weight});
+  sent_.push_back(
+      {cluster_.SendToLeader(std::move(step), kPatience_us), filling_, weight, batch.range});
   sent_weight_ += weight;
   batched_bytes_ -= batch.bytes;
   const absl::Status paid = throttle_.Pay(std::exchange(batch.bytes, 0));
@@ -249,7 +249,9 @@ absl::Status NewTables::WaitUntil(size_t weight) {
   for (; status.ok() && sent_weight_ > weight; sent_.pop_front()) {
     const Sent& oldest = sent_.front();
     sent_weight_ -= oldest.weight;
-    status = StatusOf(oldest.answer(), "fill table " + tables_[oldest.index].name());
+    const Answer answer = oldest.answer();
+    status = StatusOf(answer, "fill table " + tables_[oldest.index].name());
+    status.Update(CheckCovered(oldest.range, CoveredBy(answer.reply)));
   }
   return status;
 }

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "client/backup/cluster.h"
+#include "partition/protocol/map.h"
 
 namespace fastpath::client::backup {
 
@@ -35,7 +36,7 @@ class NewTables {
  private:
   using Changes = std::vector<api::UpdateTableRequest>;
   struct Batch {
-    uint32_t group = 0;
+    GroupRange range;
     api::BackupRequest::Load load;
     size_t bytes = 0;
   };
@@ -43,6 +44,7 @@ class NewTables {
     Cluster::Pending answer;
     size_t index;
     size_t weight;
+    GroupRange range;
   };
 
   size_t TablesAtOnce() const;

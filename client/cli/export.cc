@@ -7,6 +7,7 @@
 #include "client/cli/backup/commands.h"
 #include "client/cli/commands.h"
 #include "client/cli/progress.h"
+#include "client/walk/blocking_walk.h"
 #include "partition/model/printable.h"
 
 namespace fastpath::client::cli {
@@ -30,12 +31,7 @@ class Exporter {
   Exit Run() {
     Exit exit = kOk;
     if (!Describe(context_, arguments_.table, exit)) return exit;
-    Result<api::Map> map = context_.client().ClusterMap().Wait();
-    if (!map.ok()) return Report(context_, map.failure());
-    for (const api::GroupDescriptor& group : map->groups()) {
-      if (group.first_bucket() > group.last_bucket()) continue;
-      if (Exit exit = ExportGroup(group.group()); exit != kOk) return exit;
-    }
+    if (exit = WritePages(); exit != kOk) return exit;
     progress_.Clear();
     if (std::fflush(out_) != 0) return WriteFailed();
     if (!arguments_.quiet) {
@@ -45,21 +41,21 @@ class Exporter {
   }
 
  private:
-  Exit ExportGroup(uint32_t group) {
-    std::string after;
-    do {
-      Result<ExportPage> page = context_.client().Export(arguments_.table, group, after).Wait();
-      if (!page.ok()) {
-        progress_.Clear();
-        return Report(context_, page.failure());
-      }
+  Exit WritePages() {
+    Client& client = context_.client();
+    BlockingWalk walk(client);
+    while (const std::optional<WalkStep> step = walk.Next()) {
+      const Result<ExportPage> page =
+          client.Export(arguments_.table, step->range.group, step->after).Wait();
+      if (!walk.Advance(*step, page)) break;
       for (const Item& item : page->items) {
         if (Exit exit = WriteItem(item); exit != kOk) return exit;
       }
-      after = page->after;
       progress_.Show(items_, bytes_);
-    } while (!after.empty());
-    return kOk;
+    }
+    if (!walk.failure()) return kOk;
+    progress_.Clear();
+    return Report(context_, *walk.failure());
   }
 
   Exit WriteItem(const Item& item) {

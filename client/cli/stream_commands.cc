@@ -8,6 +8,7 @@
 #include "client/cli/commands.h"
 #include "client/primitives/log_clock.h"
 #include "client/streams/consumer_groups.h"
+#include "client/walk/blocking_walk.h"
 
 namespace fastpath::client::cli {
 namespace {
@@ -39,12 +40,12 @@ Result<Unread> UnreadOf(const Result<StreamPage>& page) {
   return Unread{page->last - oldest.sequence + 1, (now - oldest.time()) / 1'000'000};
 }
 
-Result<GroupReport> MeasureGroup(Client& client, const api::Map& map, const std::string& table,
-                                 GroupReport report) {
+Result<GroupReport> MeasureGroup(Client& client, const GroupRanges& shards,
+                                 const std::string& table, GroupReport report) {
   Arrivals<StreamPage> pages;
   for (const auto& [id, shard] : report.group.shards) {
     report.held += report.group.workers.count(shard.holder);
-    if (std::ranges::count(map.groups(), id, &api::GroupDescriptor::group) == 0) {
+    if (std::ranges::count(shards, id, &GroupRange::group) == 0) {
       report.shards[id].gap = report.all.gap = true;  // It was restored from a larger cluster.
       continue;
     }
@@ -55,7 +56,9 @@ Result<GroupReport> MeasureGroup(Client& client, const api::Map& map, const std:
   std::optional<Failure> failure;
   while (pages.under_way() > 0) {
     const auto [id, page] = pages.Take();
-    const Result<Unread> unread = UnreadOf(page);
+    const absl::Status same = CheckCovered(*std::ranges::find(shards, id, &GroupRange::group),
+                                           page.ok() ? page->covered : Covered());
+    const Result<Unread> unread = same.ok() ? UnreadOf(page) : WalkFailure(same);
     if (!unread.ok()) {
       failure = unread.failure();
       continue;
@@ -126,9 +129,11 @@ Exit ShowConsumerGroups(Context& context, const std::string& table, const std::s
   if (groups->empty() && !Describe(context, table, exit)) return exit;
   const Result<api::Map> map = context.client().ClusterMap().Wait();
   if (!map.ok()) return Report(context, map.failure());
+  const absl::StatusOr<GroupRanges> shards = DataGroupsOf(*map);
+  if (!shards.ok()) return Report(context, WalkFailure(shards.status()));
   std::vector<GroupReport> reports;
   for (const auto& [name, group] : *groups) {
-    Result<GroupReport> report = MeasureGroup(context.client(), *map, table, {name, group});
+    Result<GroupReport> report = MeasureGroup(context.client(), *shards, table, {name, group});
     if (!report.ok()) return Report(context, report.failure());
     reports.push_back(std::move(*report));
   }

@@ -1,5 +1,6 @@
 // `fastpath cluster verify-index`: every group compares its items with their index rows.
 #include <cstdio>
+#include <map>
 #include <memory>
 
 #include "absl/strings/str_cat.h"
@@ -7,6 +8,7 @@
 #include "client/cli/commands.h"
 #include "client/cli/progress.h"
 #include "client/cli/schema.h"
+#include "client/walk/blocking_walk.h"
 
 namespace fastpath::client::cli {
 namespace {
@@ -55,34 +57,36 @@ uint64_t RowsToCompare(Client& client, const std::string& table, const std::stri
   return rows.ok() ? items->items() + rows->items : 0;
 }
 
-IndexFindings CompareIndex(Client& client, const VerifyArguments& arguments, const api::Map& map,
+IndexFindings CompareIndex(Client& client, const VerifyArguments& arguments,
                            const std::string& index) {
   Progress progress("verifying " + index, 0, arguments.quiet);
   if (progress.visible()) progress.set_total(RowsToCompare(client, arguments.table, index));
   IndexFindings found;
   Arrivals<IndexCheck> pages;
-  const auto ask = [&](uint32_t group, const std::string& after) {
-    if (!found.failure)
-      pages.Begin(group, client.VerifyIndex(arguments.table, index, group, after));
-  };
-  auto next = map.groups().begin();
+  BlockingWalk walk(client);
+  std::map<uint32_t, WalkStep> asked;  // A group has one step under way at a time.
   while (true) {
-    for (; next != map.groups().end() && pages.under_way() < arguments.parallel; ++next) {
-      if (next->group() != 0) ask(next->group(), "");  // The meta group has no items.
+    while (pages.under_way() < arguments.parallel) {
+      const std::optional<WalkStep> step = walk.Next();
+      if (!step) break;
+      const uint32_t group = step->range.group;
+      asked[group] = *step;
+      pages.Begin(group, client.VerifyIndex(arguments.table, index, group, step->after));
     }
-    if (pages.under_way() == 0) return found;
+    if (pages.under_way() == 0) break;
     const auto [tag, page] = pages.Take();
     const auto group = static_cast<uint32_t>(tag);
-    if (page.ok()) {
+    if (walk.Advance(asked.at(group), page)) {
       found.Add(group, *page);
       progress.Show(found.items, found.items + found.rows);
-      if (!page->after.empty()) ask(group, page->after);
     } else if (!found.failure) {
-      found.failure = page.failure();
+      found.failure = walk.failure();
       found.failure->message =
-          absl::StrCat("index ", index, ", group ", group, ": ", page.message());
+          absl::StrCat("index ", index, ", group ", group, ": ", found.failure->message);
     }
   }
+  if (!found.failure) found.failure = walk.failure();
+  return found;
 }
 
 void PrintFindingsJson(const Context& context, const api::Table& table, const std::string& index,
@@ -146,11 +150,9 @@ Exit VerifyIndexes(Context& context, const VerifyArguments& arguments) {
   if (!table) return exit;
   const std::vector<std::string> indexes = IndexesToVerify(*table, arguments.index);
   if (indexes.empty()) return kRefused;
-  const Result<api::Map> map = context.client().ClusterMap().Wait();
-  if (!map.ok()) return Report(context, map.failure());
   bool differ = false;
   for (const std::string& index : indexes) {
-    const IndexFindings found = CompareIndex(context.client(), arguments, *map, index);
+    const IndexFindings found = CompareIndex(context.client(), arguments, index);
     PrintFindings(context, *table, index, found);
     if (found.failure) exit = Report(context, *found.failure);
     differ = differ || found.differences() > 0;

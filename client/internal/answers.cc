@@ -4,6 +4,7 @@
 #include "client/internal/micros.h"
 #include "partition/model/capacity.h"
 #include "partition/model/codec.h"
+#include "partition/protocol/bucket_walk.h"
 
 namespace fastpath::client::internal {
 namespace {
@@ -136,7 +137,10 @@ Result<Page> PageOf(Answer answer, const std::string& table) {
 Result<IndexCheck> IndexCheckOf(Answer answer, const std::string& table) {
   if (answer.outcome != Outcome::kOk) return FailureOf(answer);
   const api::VerifyIndexResult& got = answer.reply.verify_index();
-  IndexCheck check{.items = got.items(), .rows = got.rows(), .after = got.after()};
+  IndexCheck check{.items = got.items(),
+                   .rows = got.rows(),
+                   .after = got.after(),
+                   .covered = CoveredBy(answer.reply)};
   for (const auto& [from, to] :
        {std::pair(&got.missing(), &check.missing), std::pair(&got.wrong(), &check.wrong),
         std::pair(&got.stray(), &check.stray)}) {
@@ -158,6 +162,7 @@ Result<ExportPage> ExportPageOf(Answer answer) {
     page.items.push_back(*std::move(decoded));
   }
   page.after = answer.reply.export_().after();
+  page.covered = CoveredBy(answer.reply);
   return page;
 }
 
@@ -165,6 +170,7 @@ Result<StreamPage> StreamPageOf(const Answer& answer, const std::string& table) 
   if (answer.outcome != Outcome::kOk) return FailureOf(answer);
   const api::ReadStreamResult& got = answer.reply.read_stream();
   StreamPage page{{}, got.space(), got.after(), got.last(), got.trimmed(), got.closed()};
+  page.covered = CoveredBy(answer.reply);
   page.records.reserve(static_cast<size_t>(got.records_size()));
   for (const api::StreamRecord& proto : got.records()) {
     absl::StatusOr<Key> key = KeyOf(proto.key(), table);
@@ -193,7 +199,8 @@ Result<OwedPage> OwedPageOf(const Answer& answer, const std::string& table) {
                 .bytes = got.bytes(),
                 .limit_bytes = got.limit_bytes(),
                 .now = answer.reply.log_time(),
-                .shift_us = answer.reply.shift_s() * kSecond_us};
+                .shift_us = answer.reply.shift_s() * kSecond_us,
+                .covered = CoveredBy(answer.reply)};
   for (const api::Owed& proto : got.rows()) {
     absl::StatusOr<Key> key = KeyOf(proto.key(), table);
     if (!key.ok()) return Unreadable(Outcome::kRefused, key.status());

@@ -1,4 +1,5 @@
-// Sends one request to every data group, all at once and under one deadline.
+// Sends one request to every data group, all at once and under one deadline. A BucketWalk chooses
+// the groups, so the answers cover each bucket once, or one of them is a failure.
 //
 // Threads: the core's.
 #pragma once
@@ -7,6 +8,7 @@
 #include <vector>
 
 #include "client/internal/core.h"
+#include "partition/protocol/bucket_walk.h"
 
 namespace fastpath::client::internal {
 
@@ -17,7 +19,10 @@ struct EachGroup {
   std::function<Answer(std::vector<Answer>)> combine;
 };
 
-// Fetches the map first. If that fails, `done` gets the failure and no group is called.
+// Fetches the map first. If no usable map arrives, `combine` gets that failure as the last answer.
 void CallEachGroup(Core& core, EachGroup each, Micros timeout, Core::Done done);
+
+// Turns an error of a BucketWalk into the refusal NOT_READY.
+Answer WalkRefused(const absl::Status& why);
 
 }  // namespace fastpath::client::internal

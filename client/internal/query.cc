@@ -6,8 +6,9 @@
 #include <utility>
 #include <vector>
 
-#include "absl/container/flat_hash_set.h"
+#include "absl/container/flat_hash_map.h"
 #include "absl/strings/str_cat.h"
+#include "client/internal/each_group.h"
 #include "client/internal/multi_call.h"
 #include "client/internal/tables.h"
 #include "partition/model/capacity.h"
@@ -61,22 +62,28 @@ class IndexQuery : public MultiCall<IndexQuery> {
   void AskAll(uint32_t shared_by) {
     query_.mutable_index()->set_shared_by(std::max(shared_by, 1u));
     whole_.Clear();
-    answered_.clear();
+    walk_ = BucketWalk();
     AskRest();
   }
 
   // Each request settles at least its first group, which the core retries like any other request.
   void AskRest() {
     const Routing& routing = core_.routing();
-    std::map<uint32_t, api::Request> by_leader;
-    for (const api::GroupDescriptor* group : routing.data_groups()) {
-      if (answered_.contains(group->group())) continue;
-      api::GroupStamp& asked =
-          *by_leader[group->leader_node()].mutable_query_groups()->add_groups();
-      asked.set_group(group->group());
-      if (query_.eventual()) asked.set_stamp(routing.Stamp(group->group()));
+    if (walk_.needs_map()) {
+      const absl::Status planned = walk_.Plan(DataGroupsOf(routing.data_groups()));
+      if (!planned.ok()) return End(WalkRefused(planned));
     }
-    if (by_leader.empty()) return Merged();
+    if (walk_.done()) return Merged();
+    if (walk_.needs_map()) return FetchMap();
+    std::map<uint32_t, api::Request> by_leader;
+    while (const std::optional<WalkStep> step = walk_.Next()) {
+      const uint32_t group = step->range.group;
+      asked_[group] = step->range;
+      api::GroupStamp& asked =
+          *by_leader[routing.Group(group)->leader_node()].mutable_query_groups()->add_groups();
+      asked.set_group(group);
+      if (query_.eventual()) asked.set_stamp(routing.Stamp(group));
+    }
     pending_ = by_leader.size();
     for (auto& [node, request] : by_leader) {
       *request.mutable_query_groups()->mutable_query() = query_;
@@ -85,15 +92,38 @@ class IndexQuery : public MultiCall<IndexQuery> {
     }
   }
 
+  // The core installs the map in its routing before it hands over the answer.
+  void FetchMap() {
+    api::Request request;
+    request.mutable_map();
+    Call(std::move(request), Target::Any(), &IndexQuery::MapFetched, walk_.map_pause_us());
+  }
+
+  void MapFetched(Answer answer) {
+    answer.outcome == Outcome::kOk ? AskRest() : End(std::move(answer));
+  }
+
+  void Advance(const api::QueryGroupsResult& result) {
+    for (int i = 0; i < result.answered_size(); ++i) {
+      const auto asked = asked_.extract(result.answered(i).group());
+      if (asked.empty()) continue;
+      const absl::Status advanced = walk_.Advance(
+          {asked.mapped()}, i < result.covered_size() ? Covered(result.covered(i)) : Covered());
+      if (!advanced.ok() && !failure_) failure_ = WalkRefused(advanced);
+    }
+  }
+
   void Answered(Answer answer) {
     if (answer.outcome == Outcome::kOk) {
       api::QueryGroupsResult& result = *answer.reply.mutable_query_groups();
-      for (const api::GroupStamp& group : result.answered()) answered_.insert(group.group());
+      Advance(result);
       model::MergePagePart(query_, std::move(*result.mutable_part()), whole_);
     } else if (!failure_) {
       failure_ = std::move(answer);
     }
     if (--pending_ > 0) return;
+    for (const auto& [group, range] : asked_) walk_.Retry({range});
+    asked_.clear();
     failure_ ? End(*std::exchange(failure_, std::nullopt)) : AskRest();
   }
 
@@ -120,8 +150,9 @@ class IndexQuery : public MultiCall<IndexQuery> {
   api::Index index_;
 
   api::PagePart whole_;
-  absl::flat_hash_set<uint32_t> answered_;  // Groups.
-  size_t pending_ = 0;                      // Requests.
+  BucketWalk walk_;
+  absl::flat_hash_map<uint32_t, GroupRange> asked_;  // These groups have not answered yet.
+  size_t pending_ = 0;                               // Requests.
   std::optional<Answer> failure_;
 };
 

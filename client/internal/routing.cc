@@ -7,11 +7,10 @@
 #include "partition/model/codec.h"
 #include "partition/model/key.h"
 #include "partition/model/key_range.h"
+#include "partition/protocol/map.h"
 
 namespace fastpath::client::internal {
 namespace {
-
-constexpr uint32_t kBuckets = 1u << 16;
 
 bool HasRange(const api::GroupDescriptor& group) {
   return group.first_bucket() <= group.last_bucket();
@@ -71,7 +70,7 @@ absl::Status Routing::Install(const api::Map& map) {
   known_ = true;
   IndexRanges();
   InheritStamps(before);
-  if (OwnsAllBuckets()) outgrown_.clear();
+  if (DataGroupsOf(by_bucket_).ok()) outgrown_.clear();
   return absl::OkStatus();
 }
 
@@ -82,15 +81,6 @@ void Routing::IndexRanges() {
   }
   std::sort(by_bucket_.begin(), by_bucket_.end(),
             [](const auto* a, const auto* b) { return a->first_bucket() < b->first_bucket(); });
-}
-
-bool Routing::OwnsAllBuckets() const {
-  uint32_t next = 0;
-  for (const api::GroupDescriptor* group : by_bucket_) {
-    if (group->first_bucket() != next) return false;
-    next = group->last_bucket() + 1;
-  }
-  return next == kBuckets;
 }
 
 // After a split, the new group starts with the stamps of its parent. Otherwise an eventual
@@ -135,7 +125,7 @@ const api::GroupDescriptor* Routing::Group(uint32_t group) const {
 }
 
 const api::GroupDescriptor* Routing::GroupOfHash(uint64_t hash) const {
-  uint32_t bucket = static_cast<uint32_t>(hash >> 48);
+  const uint32_t bucket = BucketOfHash(hash);
   auto after = std::upper_bound(
       by_bucket_.begin(), by_bucket_.end(), bucket,
       [](uint32_t b, const api::GroupDescriptor* g) { return b < g->first_bucket(); });

@@ -53,7 +53,6 @@ class Routing {
   absl::StatusOr<uint64_t> HashOfPut(const std::string& table, const api::Put& put) const;
   absl::StatusOr<uint64_t> HashOf(const api::TransactWriteRequest& write) const;
   void IndexRanges();
-  bool OwnsAllBuckets() const;
   void InheritStamps(const std::map<uint32_t, api::GroupDescriptor>& before);
 
   bool known_ = false;

@@ -4,12 +4,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/internal/operations.h"
+#include "client/walk/blocking_walk.h"
 #include "partition/model/history.h"
 
 namespace fastpath::client::internal {
 namespace {
 
-constexpr uint32_t kAllBuckets = 1 << 16;
 constexpr Milliseconds kShortestPoll{10};
 
 Failure FeedClosed() { return {Outcome::kRefused, api::SHUTTING_DOWN, "the reader is closed"}; }
@@ -19,30 +19,25 @@ Failure TooManyWaiting() {
           absl::StrCat(kWaitingCallsLimit, " calls wait for this stream already")};
 }
 
-Result<std::vector<uint32_t>> ShardsOfMap(const Result<api::Map>& map) {
-  if (!map.ok()) return map.failure();
-  std::vector<uint32_t> shards;
-  uint32_t buckets = 0;
-  for (const api::GroupDescriptor& group : map->groups()) {
-    if (group.first_bucket() > group.last_bucket()) continue;
-    shards.push_back(group.group());
-    buckets += group.last_bucket() - group.first_bucket() + 1;
-  }
-  if (buckets != kAllBuckets) {
-    return Failure{Outcome::kRefused, api::NOT_READY, "the cluster is still creating its groups"};
-  }
-  std::sort(shards.begin(), shards.end());
-  return shards;
-}
-
 }  // namespace
-
-Operation<std::vector<uint32_t>> ListShards(Client& client) {
-  return Then<std::vector<uint32_t>>(client.ClusterMap(), ShardsOfMap);
-}
 
 Feed::Feed(Client& client, std::string table, ReaderOptions options, LogClockPtr clock)
     : client_(client), table_(std::move(table)), options_(options), clock_(std::move(clock)) {}
+
+Operation<std::vector<uint32_t>> Feed::ListShards() {
+  using Ids = std::vector<uint32_t>;
+  return Then<Ids>(client_.ClusterMap(),
+                   [self = shared_from_this()](const Result<api::Map>& map) -> Result<Ids> {
+                     if (!map.ok()) return map.failure();
+                     const absl::StatusOr<GroupRanges> groups = DataGroupsOf(*map);
+                     if (!groups.ok()) return WalkFailure(groups.status());
+                     self->listed_.clear();
+                     for (const GroupRange& range : *groups) self->listed_[range.group] = range;
+                     Ids ids;
+                     for (const auto& [id, range] : self->listed_) ids.push_back(id);
+                     return ids;
+                   });
+}
 
 void Feed::Add(uint32_t shard, std::optional<ShardPosition> position, uint64_t fence) {
   shards_[shard] = {.generation = ++issued_, .fence = fence, .position = position};
@@ -156,6 +151,10 @@ void Feed::OnRead(uint32_t id, bool past_gap, int64_t sent, Result<StreamPage> p
   if (past_gap && page->space != shard.position->space && !std::exchange(checks_shards_, true)) {
     CheckShards();
   }
+  if (const absl::Status same = CheckBuckets(id, *page); !same.ok()) {
+    Fail(WalkFailure(same));
+    return ReadLater(id);
+  }
   shard.past_end = false;
   shard.next = {page->space, page->after};
   shard.newest = {page->last, sent};
@@ -192,12 +191,19 @@ Failure Feed::GapFailure(uint32_t id, const StreamPage& page) const {
 
 // A new stream may be in another cluster, with shards that this client can never know.
 void Feed::CheckShards() {
-  ListShards(client_).Then([self = shared_from_this()](const auto& shards) {
-    self->checks_shards_ = !shards.ok();
-    if (shards.ok() || self->closed_) return;
-    self->Fail(shards.failure());
+  client_.ClusterMap().Then([self = shared_from_this()](const Result<api::Map>& map) {
+    self->checks_shards_ = !map.ok();
+    if (map.ok() || self->closed_) return;
+    self->Fail(map.failure());
     self->Later(kPauseAfterFailure, [self] { self->CheckShards(); });
   });
+}
+
+// While CheckShards runs, the page may be from another cluster, and CheckShards reports that.
+absl::Status Feed::CheckBuckets(uint32_t id, const StreamPage& page) const {
+  const auto listed = listed_.find(id);
+  if (checks_shards_ || listed == listed_.end()) return absl::OkStatus();
+  return CheckCovered(listed->second, page.covered);
 }
 
 // The shard's newest page is done.

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "client/streams/reader.h"
+#include "partition/protocol/map.h"
 
 namespace fastpath::client::internal {
 
@@ -29,13 +30,13 @@ struct ShardPosition {
   bool operator==(const ShardPosition&) const = default;
 };
 
-// The data groups, ascending.
-Operation<std::vector<uint32_t>> ListShards(Client& client);
-
 class Feed : public std::enable_shared_from_this<Feed> {
  public:
   Feed(Client& client, std::string table, ReaderOptions options, LogClockPtr clock);
 
+  // Returns the data groups, ascending. The feed remembers their buckets, and fails a shard whose
+  // group reports other buckets later, because its readers would miss records. Any thread.
+  Operation<std::vector<uint32_t>> ListShards();
   // Starts to read a shard. Without a position it starts where the options say, and the feed has
   // started once all such shards have answered.
   void Add(uint32_t shard, std::optional<ShardPosition> position = {}, uint64_t fence = 0);
@@ -93,6 +94,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   void OnRead(uint32_t id, bool past_gap, int64_t sent, Result<StreamPage> page);
   Failure GapFailure(uint32_t id, const StreamPage& page) const;
   void CheckShards();
+  absl::Status CheckBuckets(uint32_t id, const StreamPage& page) const;
   void Advance(uint32_t id);
   void EndIfAllHave();
   void SetCaughtUp(Shard& shard, int64_t time);
@@ -104,6 +106,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   const ReaderOptions options_;
   const LogClockPtr clock_;
 
+  std::map<uint32_t, GroupRange> listed_;  // ListShards found these shards.
   std::map<uint32_t, Shard> shards_;
   size_t without_position_ = 0;
   uint64_t issued_ = 0;            // Generations and tickets.

@@ -16,7 +16,7 @@ class StreamReader::Impl : public std::enable_shared_from_this<Impl> {
         feed(std::make_shared<internal::Feed>(client, std::move(table), options, clock)) {}
 
   void Start() {
-    internal::ListShards(client).Then(
+    feed->ListShards().Then(
         [self = shared_from_this()](const Result<std::vector<uint32_t>>& shards) {
           if (!shards.ok()) {
             self->feed->Fail(shards.failure());

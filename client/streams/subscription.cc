@@ -139,9 +139,8 @@ WorkerStep Subscription::Worker::Prepare() {
   if (std::string mistake = MistakeIn(rows_.group(), options_); !mistake.empty()) {
     return internal::Refused<Nothing>(client, absl::InvalidArgumentError(mistake));
   }
-  auto listed =
-      AndThen<std::vector<uint32_t>>(internal::EnsureConsumerTable(client),
-                                     [this](Nothing) { return internal::ListShards(client); });
+  auto listed = AndThen<std::vector<uint32_t>>(internal::EnsureConsumerTable(client),
+                                               [this](Nothing) { return feed->ListShards(); });
   return AndThen<Nothing>(std::move(listed), [this](const std::vector<uint32_t>& shards) {
     return AndThen<Nothing>(ReadGroup(), [this, shards](ConsumerGroups groups) {
       return CreatePositions(shards, groups[rows_.group()]);

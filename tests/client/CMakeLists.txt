@@ -9,7 +9,7 @@ fastpath_test_level(client_test_server 1)
 fastpath_test_program(client_core_tests 0 client_test_sim)
 fastpath_test(client_core core_test.cc)
 fastpath_test(client_scan scan_test.cc)
-fastpath_test(client_tables tables_test.cc)
+fastpath_test(client_tables tables_test.cc each_group_test.cc)
 fastpath_test(client_batch batch_test.cc)
 fastpath_test(client_transact transact_test.cc)
 

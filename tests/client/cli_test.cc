@@ -592,6 +592,73 @@ TEST_F(CliTest, OfTwoLinesForOneItemTheLaterOneCounts) {
   EXPECT_THAT(Fastpath(R"(--json item get books --key '"a"')").out, HasSubstr("\"n\":2"));
 }
 
+// Group 1 gives its upper half to group 2 when the first page is asked for.
+class CliDuringASplit : public CliTest {
+ protected:
+  void SplitAtFirstPage(bool tell_ranges) {
+    ASSERT_EQ(Fastpath("table create books --partition-key id --global-index by_a=a").code, 0);
+    server.Intercept([this, tell_ranges](const api::Request& request, api::Reply& reply) {
+      if (!request.has_export_() && !request.has_verify_index()) return false;
+      server.SetGroups({{1, 0, 32767}, {2, 32768, 65535}});
+      const bool lower = request.export_().group() + request.verify_index().group() == 1;
+      if (tell_ranges) Cover(reply, lower ? 0 : 32768, lower ? 32767 : 65535);
+      if (request.has_export_()) {
+        reply.mutable_export_()->add_items(
+            model::EncodeItem(MakeItem({{"id", lower ? "lower" : "upper"}})));
+      } else {
+        reply.mutable_verify_index()->set_items(lower ? 10 : 5);
+      }
+      return true;
+    });
+  }
+};
+
+TEST_F(CliDuringASplit, AnExportFollowsTheItemsThatMoved) {
+  SplitAtFirstPage(true);
+  const Ran run = Fastpath("export books --quiet");
+  EXPECT_EQ(run.code, 0);
+  EXPECT_EQ(run.out, "{\"id\":\"lower\"}\n{\"id\":\"upper\"}\n");
+}
+
+TEST_F(CliDuringASplit, AnExportFailsIfTheAnswersNameNoRange) {
+  SplitAtFirstPage(false);
+  const Ran run = Fastpath("export books");
+  EXPECT_EQ(run.code, 1);
+  EXPECT_THAT(run.out, AllOf(HasSubstr("groups have changed"), Not(HasSubstr("exported"))));
+}
+
+TEST_F(CliDuringASplit, VerifyIndexComparesBothHalves) {
+  SplitAtFirstPage(true);
+  const Ran run = Fastpath("--json cluster verify-index books by_a");
+  EXPECT_EQ(run.code, 0);
+  EXPECT_THAT(run.out, HasSubstr(R"("complete":true,"items":15)"));
+}
+
+TEST_F(CliDuringASplit, VerifyIndexIsIncompleteIfTheAnswersNameNoRange) {
+  SplitAtFirstPage(false);
+  const Ran run = Fastpath("cluster verify-index books by_a");
+  EXPECT_EQ(run.code, 1);
+  EXPECT_THAT(run.out, HasSubstr("INCOMPLETE"));
+}
+
+TEST_F(CliTest, AnExportRefusesAMapWithAGap) {
+  CreateTable();
+  server.SetGroups({{1, 0, 99}, {2, 200, 65535}});
+  const Ran run = Fastpath("export books");
+  EXPECT_EQ(run.code, 1);
+  EXPECT_THAT(run.out, HasSubstr("no group owns bucket 100"));
+}
+
+TEST_F(CliTest, ADigestFailsIfAGroupAppearsMeanwhile) {
+  server.Intercept([this](const api::Request& request, api::Reply&) {
+    if (request.has_digest()) server.SetGroups({{1, 0, 32767}, {2, 32768, 65535}});
+    return false;
+  });
+  const Ran run = Fastpath("cluster digest");
+  EXPECT_EQ(run.code, 1);
+  EXPECT_THAT(run.out, HasSubstr("groups have changed"));
+}
+
 TEST_F(CliTest, AnExportThatFailsLeavesTheLastOne) {
   CreateTable();
   ASSERT_EQ(Fastpath(R"(item put books '{"id":"a"}')").code, 0);

@@ -11,6 +11,7 @@
 #include <mutex>
 #include <thread>
 
+#include "client/streams/reader.h"
 #include "client/task.h"
 #include "tests/client/fake_server.h"
 
@@ -39,6 +40,22 @@ class ClientTest : public ::testing::Test {
   FakeServer server;
   std::optional<Client> client;
 };
+
+TEST_F(ClientTest, AStreamReaderRefusesAMapWhoseGapIsAsLargeAsItsOverlap) {
+  server.SetGroups({{1, 0, 32767}, {2, 32767, 65534}});
+  StreamReader reader(*client, "books");
+  EXPECT_THAT(reader.Next().Wait().message(), HasSubstr("two groups own bucket 32767"));
+}
+
+TEST_F(ClientTest, AStreamReaderFailsIfAShardLosesBuckets) {
+  server.Intercept([](const api::Request& request, api::Reply& reply) {
+    if (request.has_read_stream()) Cover(reply, 0, 32767);
+    return request.has_read_stream();
+  });
+  StreamReader reader(*client, "books", ReaderOptions().UntilNow());
+  EXPECT_THAT(reader.Next().Wait().message(), HasSubstr("groups have changed"));
+  EXPECT_EQ(reader.CaughtUpAt(), StreamReader::kNever);
+}
 
 TEST_F(ClientTest, BlockingFace) {
   auto put = client->Put("books", MakeItem({{"id", "a"}, {"stock", 3}})).Wait();

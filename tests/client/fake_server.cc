@@ -98,18 +98,26 @@ void FakeServer::Intercept(Interceptor intercept) {
   intercept_ = std::move(intercept);
 }
 
+void FakeServer::SetGroups(GroupRanges groups) {
+  std::lock_guard lock(groups_mutex_);
+  groups_ = std::move(groups);
+}
+
 void FakeServer::Fill(api::Map& map) {
   map.set_cluster_id("0123456789abcdef");
   map.set_version(map_version_);
   api::Node& node = *map.add_nodes();
   node.set_id(1);
   node.set_client_address(address());
-  for (uint32_t id : {0, 1}) {
+  std::lock_guard lock(groups_mutex_);
+  GroupRanges groups = groups_;
+  groups.insert(groups.begin(), GroupRange{kMetaGroup, 1, 0});
+  for (const auto& [id, first, last] : groups) {
     api::GroupDescriptor& group = *map.add_groups();
     group.set_group(id);
     group.set_epoch(1);
-    group.set_first_bucket(id == 0 ? 1 : 0);
-    group.set_last_bucket(id == 0 ? 0 : 65535);
+    group.set_first_bucket(first);
+    group.set_last_bucket(last);
     group.add_voters()->set_node(1);
     group.mutable_voters(0)->set_replica(id + 1);
     group.set_leader_node(1);

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "partition/api.pb.h"
+#include "partition/protocol/map.h"
 
 namespace fastpath::client {
 
@@ -25,6 +26,8 @@ class FakeServer {
   // If `intercept` returns true, its reply is sent instead of the store's.
   using Interceptor = std::function<bool(const api::Request&, api::Reply&)>;
   void Intercept(Interceptor intercept);
+  // The map lists these data groups from now on. An interceptor may call it.
+  void SetGroups(GroupRanges groups);
   // Closes every connection.
   void DropConnections();
   // Sends these bytes instead of the next answer.
@@ -58,6 +61,15 @@ class FakeServer {
   std::map<std::string, std::string> tokens_;  // token -> the items of its transaction
   uint64_t version_ = 0;
   uint64_t map_version_ = 1;
+
+  std::mutex groups_mutex_;
+  GroupRanges groups_ = {{1, 0, kBuckets - 1}};
 };
+
+// Makes the reply say that it covers these buckets. The store's own replies name none.
+inline void Cover(api::Reply& reply, uint32_t first, uint32_t last) {
+  reply.mutable_covered()->set_first(first);
+  reply.mutable_covered()->set_last(last);
+}
 
 }  // namespace fastpath::client

@@ -24,6 +24,8 @@ class Risks : public ::testing::Test {
       view_.map.add_groups()->set_group(group);
       for (uint32_t node = 1; node <= 3; ++node) AddVoter(group, node);
     }
+    view_.map.mutable_groups(0)->set_first_bucket(1);
+    view_.map.mutable_groups(1)->set_last_bucket(65535);
   }
   void AddVoter(uint32_t group, uint32_t node) {
     view_.map.mutable_groups()->rbegin()->add_voters()->set_node(node);
@@ -45,6 +47,12 @@ class Risks : public ::testing::Test {
 
   ClusterView view_;
 };
+
+TEST_F(Risks, AMapWithAGap) {
+  view_.map.mutable_groups(1)->set_last_bucket(99);
+  ExpectOnly("the cluster's map is not usable: no group owns bucket 100", false);
+  EXPECT_THAT(WhyNotReady(view_, 3), ::testing::HasSubstr("no group owns bucket 100"));
+}
 
 TEST_F(Risks, NoLeaderThoughAllNodesAnswer) {
   Data(1).set_role("candidate");

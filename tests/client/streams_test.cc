@@ -12,6 +12,7 @@
 #include "client/streams/group_rows.h"
 #include "client/streams/reader.h"
 #include "client/streams/subscription.h"
+#include "partition/protocol/map.h"
 #include "tests/client/primitives/simulated.h"
 
 namespace fastpath::client::streams_test {
@@ -193,6 +194,21 @@ class World : public SimulatedCluster {
         Add("consumer" + std::to_string(consumers.size()), std::chrono::seconds(4)), ledger);
   }
 };
+
+TEST(CallsToOneGroup, NameTheBucketsThatTheyCover) {
+  World world(1);
+  Client& client = world.admin;
+  const GroupRanges groups = DataGroupsOf(InitialMap(kShards)).value();
+  for (const GroupRange& range : groups) {
+    const auto expect = [&](const auto& page) {
+      ASSERT_TRUE(page.ok() && page->covered) << page.message();
+      EXPECT_EQ((GroupRange{range.group, page->covered->first(), page->covered->last()}), range);
+    };
+    expect(world.Run(client.Export(kCounters, range.group)));
+    expect(world.Run(client.ReadStream(kCounters, range.group)));
+    expect(world.Run(client.ReadOwed(kCounters, range.group)));
+  }
+}
 
 TEST(StreamReading, ReturnsEachRecordOnceWhileLeadersDie) {
   sim::ForEachSeed(sim::SeedCount(1), [](uint64_t seed) {

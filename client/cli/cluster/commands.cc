@@ -10,6 +10,7 @@
 #include "client/cli/cluster/parts.h"
 #include "client/cli/cluster/risks.h"
 #include "client/cli/cluster/view.h"
+#include "client/walk/blocking_walk.h"
 #include "partition/protocol/successors.h"
 
 namespace fastpath::client::cli {
@@ -255,20 +256,30 @@ void PrintDigest(const Context& context, uint32_t group, const GroupDigests& dig
   digests.equal() ? PrintLine(line + "  ", "equal") : PrintLine(line + "  DIFFER");
 }
 
+// A group that fails is reported, and the others are still compared.
 Exit Digest(Context& context) {
-  Result<api::Map> map = context.client().ClusterMap().Wait();
-  if (!map.ok()) return Report(context, map.failure());
+  BlockingWalk walk(context.client());
   bool equal = true;
   Exit worst = kOk;
-  for (const api::GroupDescriptor& group : map->groups()) {
-    Result<GroupDigests> digests = DigestGroup(context.client(), group);
+  const auto compare = [&](uint32_t id) {
+    const auto& groups = walk.map().groups();
+    const auto group = std::ranges::find(groups, id, &api::GroupDescriptor::group);
+    if (group == groups.end()) return;
+    const Result<GroupDigests> digests = DigestGroup(context.client(), *group);
     if (!digests.ok()) {
       worst = Report(context, digests.failure());
-      continue;
+      return;
     }
-    PrintDigest(context, group.group(), *digests);
+    PrintDigest(context, id, *digests);
     equal = equal && digests->equal();
+  };
+  std::optional<WalkStep> step = walk.Next();
+  compare(kMetaGroup);  // It owns no bucket, so the walk does not visit it.
+  for (; step; step = walk.Next()) {
+    compare(step->range.group);
+    walk.Advance(*step, Covered());
   }
+  if (walk.failure()) worst = Report(context, *walk.failure());
   if (!equal) PrintError("replicas differ");
   return equal ? worst : kRefused;
 }

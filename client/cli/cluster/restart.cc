@@ -42,6 +42,7 @@ bool KeepsUp(const ClusterView& view, uint32_t node, uint32_t group) {
 
 // Why the cluster cannot do without the node now, or "".
 std::string WhyNeeded(const ClusterView& view, uint32_t node) {
+  if (std::string fault = FaultOfMap(view); !fault.empty()) return fault;
   for (const api::GroupDescriptor& group : view.map.groups()) {
     if (!partition::HasMemberOn(group, node)) continue;
     const auto others =

@@ -181,6 +181,7 @@ bool HasPassingRisks(const ClusterView& view) {
 
 std::vector<std::string> RisksOf(const ClusterView& view) {
   std::vector<std::string> risks;
+  if (std::string fault = FaultOfMap(view); !fault.empty()) risks.push_back(std::move(fault));
   if (std::string lost = LostMajorities(view); !lost.empty()) risks.push_back(std::move(lost));
   AddPassingRisks(view, risks);
   for (const api::Node& node : view.map.nodes()) AddNodeRisks(view, node, risks);

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "partition/protocol/broken_links.h"
+#include "partition/protocol/map.h"
 #include "partition/protocol/successors.h"
 
 namespace fastpath::client::cli {
@@ -114,10 +115,15 @@ std::string WhyGroupNotReady(const ClusterView& view, const api::GroupDescriptor
 
 }  // namespace
 
+std::string FaultOfMap(const ClusterView& view) {
+  return std::string(DataGroupsOf(view.map).status().message());
+}
+
 std::string WhyNotReady(const ClusterView& view, size_t nodes) {
   size_t there = view.nodes.size();
   if (there < nodes) return absl::StrCat(there, " of ", nodes, " nodes answer");
   if (view.map.groups_size() == 0) return "there is no group yet";
+  if (std::string fault = FaultOfMap(view); !fault.empty()) return fault;
   for (const api::GroupDescriptor& group : view.map.groups()) {
     std::string why = WhyGroupNotReady(view, group, nodes);
     if (!why.empty()) return why;

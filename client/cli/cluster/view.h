@@ -37,5 +37,7 @@ void PrintUnreachable(const ClusterView& view);
 // Why the cluster is not ready, or "". It is ready if `nodes` nodes answer and every group has
 // a leader that its voters follow, and as many voters as `nodes` allow.
 std::string WhyNotReady(const ClusterView& view, size_t nodes);
+// Names a gap or an overlap in the map, with which the view may lack a group. Empty: there is none.
+std::string FaultOfMap(const ClusterView& view);
 
 }  // namespace fastpath::client::cli

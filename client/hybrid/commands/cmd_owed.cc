@@ -14,6 +14,7 @@
 #include "client/hybrid/write_behind/backlog.h"
 #include "client/hybrid/write_behind/table_feed.h"
 #include "partition/model/json.h"
+#include "partition/protocol/map.h"
 
 namespace fastpath::hybrid {
 namespace {

@@ -8,6 +8,7 @@
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/work/stop.h"
 #include "client/hybrid/work/worker.h"
+#include "client/walk/blocking_walk.h"
 
 namespace fastpath::hybrid {
 
@@ -34,19 +35,6 @@ void Backlog::Add(const client::OwedPage& group) {
       std::max(fullest, static_cast<double>(group.bytes) / static_cast<double>(group.limit_bytes));
 }
 
-std::vector<uint32_t> DataGroupsOf(const api::Map& map) {
-  constexpr uint32_t kAllBuckets = 1 << 16;
-  std::vector<uint32_t> groups;
-  uint32_t buckets = 0;
-  for (const api::GroupDescriptor& group : map.groups()) {
-    if (group.group() == 0) continue;
-    groups.push_back(group.group());
-    buckets += group.last_bucket() - group.first_bucket() + 1;
-  }
-  if (buckets < kAllBuckets) groups.clear();
-  return groups;
-}
-
 absl::StatusOr<std::vector<api::Table>> TablesThatMayOwe(client::Client& client,
                                                          const std::vector<Mapping>& mappings) {
   client::Result<std::vector<api::Table>> tables = client.ListTables().Wait();
@@ -62,22 +50,17 @@ absl::StatusOr<std::vector<api::Table>> TablesThatMayOwe(client::Client& client,
 absl::StatusOr<Backlog> ReadBacklog(
     client::Client& client, const std::string& table, api::ReadOwedRequest::Rows rows,
     absl::FunctionRef<absl::Status(uint32_t group, const client::OwedPage&)> visit) {
-  const client::Result<api::Map> map = client.ClusterMap().Wait();
-  if (!map.ok()) return ToStatus(map.failure(), "list the groups");
-  const std::vector<uint32_t> groups = DataGroupsOf(*map);
-  if (groups.empty())
-    return absl::UnavailableError("a node of Fastpath does not know all groups yet");
   Backlog backlog;
-  for (const uint32_t group : groups) {
-    client::OwedOptions options = client::OwedOptions().Rows(rows);
-    do {
-      const client::Result<client::OwedPage> page = client.ReadOwed(table, group, options).Wait();
-      if (!page.ok()) return ToStatus(page.failure(), absl::StrCat("read what ", table, " owes"));
-      if (absl::Status status = visit(group, *page); !status.ok()) return status;
-      options.after = page->after;
-      if (options.after.empty()) backlog.Add(*page);
-    } while (!options.after.empty());
+  client::BlockingWalk walk(client);
+  while (const std::optional<WalkStep> step = walk.Next()) {
+    const uint32_t group = step->range.group;
+    const client::Result<client::OwedPage> page =
+        client.ReadOwed(table, group, client::OwedOptions().Rows(rows).After(step->after)).Wait();
+    if (!walk.Advance(*step, page)) break;
+    if (absl::Status status = visit(group, *page); !status.ok()) return status;
+    if (page->after.empty()) backlog.Add(*page);
   }
+  if (walk.failure()) return ToStatus(*walk.failure(), absl::StrCat("read what ", table, " owes"));
   return backlog;
 }
 

@@ -30,8 +30,6 @@ struct Backlog {
   void Add(const client::OwedPage& group);
 };
 
-// Empty unless the map has a group for every key.
-std::vector<uint32_t> DataGroupsOf(const api::Map& map);
 // The tables of these mappings that are or were written behind.
 absl::StatusOr<std::vector<api::Table>> TablesThatMayOwe(client::Client& client,
                                                          const std::vector<Mapping>& mappings);

@@ -63,10 +63,8 @@ void Consolidator::Run(const std::stop_token& stop) {
 void Consolidator::FindTables() {
   const client::Result<api::Map> map = links_.client.ClusterMap(kFeedCallLimit).Wait();
   find_due_ = Clock::now() + kFindTablesEvery;
-  if (!map.ok()) return;  // The feeds report that Fastpath does not answer.
-  std::vector<uint32_t> groups = DataGroupsOf(*map);
-  if (groups.empty()) return;
-  groups_ = std::move(groups);
+  if (!map.ok()) return;         // The feeds report that Fastpath does not answer.
+  groups_ = DataGroupsOf(*map);  // With an error, each pass fetches the map itself.
   for (Schedule& table : tables_) {
     const auto found =
         std::find_if(map->tables().begin(), map->tables().end(), [&](const api::Table& each) {

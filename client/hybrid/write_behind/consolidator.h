@@ -55,7 +55,7 @@ class Consolidator {
   std::stop_source stop_;
   FeedLinks links_;
   std::vector<Schedule> tables_;
-  std::vector<uint32_t> groups_;
+  absl::StatusOr<GroupRanges> groups_;
   Clock::time_point find_due_;
   Worker worker_{stop_};
 };

@@ -16,6 +16,7 @@
 #include "client/hybrid/write_behind/launch.h"
 #include "client/hybrid/write_behind/lost_versions.h"
 #include "client/hybrid/write_behind/new_columns.h"
+#include "client/walk/blocking_walk.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -34,9 +35,17 @@ uint64_t OlderOf(uint64_t oldest_us, const client::OwedRow& row) {
 
 }  // namespace
 
-FeedPass::FeedPass(api::ReadOwedRequest::Rows rows, const std::vector<uint32_t>& groups)
-    : rows(rows) {
-  for (const uint32_t group : groups) cursors.push_back({group});
+// If the walk cannot use the groups, it asks for another map. A first map never makes it give up.
+FeedPass::FeedPass(api::ReadOwedRequest::Rows rows, const absl::StatusOr<GroupRanges>& groups)
+    : rows(rows), walk(BucketWalk()) {
+  walk->Plan(groups).IgnoreError();
+  TakeSteps();
+}
+
+void FeedPass::TakeSteps(uint64_t oldest_us) {
+  while (std::optional<WalkStep> step = walk->Next()) {
+    cursors.push_back({*std::move(step), oldest_us});
+  }
 }
 
 TableFeed::TableFeed(FeedLinks& links, std::string table, const std::vector<Mapping>& mappings)
@@ -46,14 +55,24 @@ TableFeed::TableFeed(FeedLinks& links, std::string table, const std::vector<Mapp
   }
 }
 
+absl::Status TableFeed::PlanRest(FeedPass& pass) {
+  const client::Result<api::Map> map = client::PlanWalk(links_.client, *pass.walk, kFeedCallLimit);
+  if (!map.ok()) {
+    pass.walk.reset();
+    return ToStatus(map.failure(), "list the groups");
+  }
+  pass.TakeSteps();
+  return absl::OkStatus();
+}
+
 absl::Status TableFeed::Read(FeedPass& pass, std::vector<GroupPage>& pages) {
   const bool retry = pass.rows == api::ReadOwedRequest::ASIDE;
   client::OwedOptions options;
   options.Rows(pass.rows).Limit(retry ? kRetryPageRows : kStepPageRows).Deadline(kFeedCallLimit);
   std::vector<Pending<client::OwedPage>> reads;
   for (const FeedPass::Cursor& cursor : pass.cursors) {
-    reads.push_back(
-        Launch(links_.client.ReadOwed(table_, cursor.group, options.After(cursor.after))));
+    reads.push_back(Launch(
+        links_.client.ReadOwed(table_, cursor.step.range.group, options.After(cursor.step.after))));
     if (retry || reads.size() == kStepGroups) break;
   }
   absl::Status status;
@@ -62,13 +81,13 @@ absl::Status TableFeed::Read(FeedPass& pass, std::vector<GroupPage>& pages) {
     pass.cursors.pop_front();
     client::Result<client::OwedPage> page = read.get();
     if (!page.ok()) {
-      status.Update(
-          ToStatus(page.failure(), absl::StrCat("read the owed rows of group ", cursor.group)));
+      status.Update(ToStatus(
+          page.failure(), absl::StrCat("read the owed rows of group ", cursor.step.range.group)));
       continue;
     }
     uint64_t oldest_us = cursor.oldest_us;
     for (const client::OwedRow& row : page->rows) oldest_us = OlderOf(oldest_us, row);
-    if (!retry) links_.metrics.NoteGroup(table_, cursor.group, *page, oldest_us);
+    if (!retry) links_.metrics.NoteGroup(table_, cursor.step.range.group, *page, oldest_us);
     pass.saw_aside |= page->aside > 0;
     std::vector<RowOutcome> outcomes(page->rows.size());
     pages.push_back({std::move(cursor), std::move(*page), std::move(outcomes)});
@@ -195,8 +214,8 @@ absl::Status TableFeed::Settle(const std::vector<GroupPage>& pages, FeedPass& pa
   for (const GroupPage& read : pages) {
     const std::vector<client::Receipt> receipts = ReceiptsOf(read, pass);
     if (receipts.empty()) continue;
-    calls.push_back(
-        Launch(links_.client.SettleOwed(table_, read.cursor.group, receipts, kFeedCallLimit)));
+    calls.push_back(Launch(
+        links_.client.SettleOwed(table_, read.cursor.step.range.group, receipts, kFeedCallLimit)));
   }
   absl::Status status;
   for (Pending<client::Nothing>& call : calls) {
@@ -206,20 +225,23 @@ absl::Status TableFeed::Settle(const std::vector<GroupPage>& pages, FeedPass& pa
   return status;
 }
 
-void TableFeed::Advance(const GroupPage& read, FeedPass& pass) {
-  FeedPass::Cursor next{read.cursor.group, read.page.after, read.cursor.oldest_us};
+absl::Status TableFeed::Advance(const GroupPage& read, FeedPass& pass) {
+  const WalkStep& step = read.cursor.step;
+  uint64_t oldest_us = read.cursor.oldest_us;
   for (size_t i = 0; i < read.outcomes.size(); ++i) {
     if (read.outcomes[i].kind == RowOutcome::Kind::kLocked)
-      next.oldest_us = OlderOf(next.oldest_us, read.page.rows[i]);
+      oldest_us = OlderOf(oldest_us, read.page.rows[i]);
   }
-  if (!next.after.empty()) {
-    pass.cursors.push_back(std::move(next));
-  } else if (pass.rows == api::ReadOwedRequest::WAITING) {
-    links_.metrics.NoteGroup(table_, next.group, read.page, next.oldest_us);
+  if (read.page.after.empty() && pass.rows == api::ReadOwedRequest::WAITING) {
+    links_.metrics.NoteGroup(table_, step.range.group, read.page, oldest_us);
   }
+  absl::Status status = pass.walk->Advance(step, read.page.covered, read.page.after);
+  pass.TakeSteps(oldest_us);
+  return status;
 }
 
 absl::Status TableFeed::Step(FeedPass& pass) {
+  if (pass.cursors.empty()) return PlanRest(pass);
   std::vector<GroupPage> pages;
   absl::Status status = Read(pass, pages);
   if (absl::Status written = Write(pages); !written.ok()) {
@@ -228,7 +250,7 @@ absl::Status TableFeed::Step(FeedPass& pass) {
     return written;
   }
   status.Update(Settle(pages, pass));
-  for (const GroupPage& read : pages) Advance(read, pass);
+  for (const GroupPage& read : pages) status.Update(Advance(read, pass));
   return status;
 }
 

@@ -17,6 +17,7 @@
 #include "client/client.h"
 #include "client/hybrid/write_behind/owed_metrics.h"
 #include "client/hybrid/write_behind/write_rows.h"
+#include "partition/protocol/bucket_walk.h"
 
 namespace fastpath::hybrid {
 
@@ -34,16 +35,18 @@ struct FeedLinks {
 // One walk through the owed rows of all groups.
 struct FeedPass {
   struct Cursor {
-    uint32_t group = 0;
-    std::string after = {};
+    WalkStep step;
     uint64_t oldest_us = 0;  // Of the rows on earlier pages that still wait. 0: none.
   };
 
   FeedPass() = default;
-  FeedPass(api::ReadOwedRequest::Rows rows, const std::vector<uint32_t>& groups);
-  bool done() const { return cursors.empty(); }
+  FeedPass(api::ReadOwedRequest::Rows rows, const absl::StatusOr<GroupRanges>& groups);
+  bool done() const { return cursors.empty() && !(walk && walk->needs_map()); }
+  // Moves the steps that the walk has ready to the end of `cursors`.
+  void TakeSteps(uint64_t oldest_us = 0);
 
   api::ReadOwedRequest::Rows rows = api::ReadOwedRequest::WAITING;
+  std::optional<BucketWalk> walk;  // It is absent before the first pass, and after it gave up.
   std::deque<Cursor> cursors;
   uint64_t written = 0;
   uint64_t refused = 0;
@@ -68,13 +71,14 @@ class TableFeed {
     std::vector<RowOutcome> outcomes;  // One for each row.
   };
 
+  absl::Status PlanRest(FeedPass& pass);
   absl::Status Read(FeedPass& pass, std::vector<GroupPage>& pages);
   absl::Status Prepare();
   absl::Status Write(std::vector<GroupPage>& pages);
   size_t WriterOf(const client::Key& key) const;
   std::vector<client::Receipt> ReceiptsOf(const GroupPage& read, FeedPass& pass);
   absl::Status Settle(const std::vector<GroupPage>& pages, FeedPass& pass);
-  void Advance(const GroupPage& read, FeedPass& pass);
+  absl::Status Advance(const GroupPage& read, FeedPass& pass);
 
   FeedLinks& links_;
   std::string table_;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/internal/each_group.h"
 #include "client/internal/multi_call.h"
 #include "node/gateway/operations.h"
 #include "node/gateway/streams/names.h"
@@ -113,37 +114,43 @@ class StreamDescription : public client::internal::MultiCall<StreamDescription> 
       if (table.name() == name_.table && table.state() != api::DELETING) table_ = table;
     }
     if (!name_.Names(table_)) return end_(Render(ErrorOf(name_.NotFound(table_.has_stream()))));
-    for (const api::GroupDescriptor& group : answer.reply.map().groups()) {
-      const bool listed = group.first_bucket() <= group.last_bucket() && !only_children_ &&
-                          ShardId(table_.stream(), group.group()) > after_;
-      if (listed) shards_.try_emplace(group.group());
+    const absl::StatusOr<GroupRanges> groups = DataGroupsOf(answer.reply.map());
+    if (!groups.ok()) return end_(Render(ErrorOf(client::internal::WalkRefused(groups.status()))));
+    for (const GroupRange& range : *groups) {
+      const bool listed = !only_children_ && ShardId(table_.stream(), range.group) > after_;
+      if (listed) shards_.try_emplace(range.group);
     }
     more_ = shards_.size() > limit_;
     while (shards_.size() > limit_) shards_.erase(std::prev(shards_.end()));
     missing_ = shards_.size();
     if (shards_.empty()) return end_(Response());
-    for (const auto& [group, range] : shards_) Ask(group);
+    for (const GroupRange& range : *groups) {
+      if (shards_.contains(range.group)) Ask(range);
+    }
   }
 
-  void Ask(uint32_t group) {
+  void Ask(const GroupRange& range) {
     api::Request request;
     api::ReadStreamRequest& read = *request.mutable_read_stream();
     read.set_table(table_.name());
     read.set_space(table_.stream().space());
-    read.set_group(group);
+    read.set_group(range.group);
     read.set_from(api::ReadStreamRequest::NEWEST);
-    core_.Call(std::move(request), Target::Group(group), TimeLeft(),
-               [self = shared_from_this(), group](const Answer& answer) {
-                 self->Answered(group, answer);
+    core_.Call(std::move(request), Target::Group(range.group), TimeLeft(),
+               [self = shared_from_this(), range](const Answer& answer) {
+                 self->Answered(range, answer);
                });
   }
 
-  void Answered(uint32_t group, const Answer& answer) {
+  void Answered(const GroupRange& range, const Answer& answer) {
     const api::Code code = answer.reply.code();
     const bool not_yet = code == api::STREAM_NOT_FOUND || code == api::TABLE_NOT_FOUND;
     if (code != api::OK && !not_yet) error_ = ErrorOf(answer);
-    shards_[group] = answer.reply.read_stream();
-    changing_ |= not_yet || (table_.stream().closed() && !shards_[group].closed());
+    if (const absl::Status same = CheckCovered(range, CoveredBy(answer.reply)); !same.ok()) {
+      error_ = ErrorOf(client::internal::WalkRefused(same));
+    }
+    shards_[range.group] = answer.reply.read_stream();
+    changing_ |= not_yet || (table_.stream().closed() && !shards_[range.group].closed());
     if (--missing_ == 0) end_(error_ ? Render(*error_) : Response());
   }
 

@@ -8,7 +8,9 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "client/backup/new_tables.h"
 #include "client/internal/tables.h"
+#include "partition/protocol/map.h"
 #include "tests/sim/backup/site.h"
 
 namespace fastpath::sim {
@@ -246,6 +248,17 @@ TEST_F(BackupOfManyTables, ANameThatIsTakenMeanwhileStopsTheRestoreBeforeAnyTabl
   for (const api::Table& table : map.tables()) restoring += table.restoring().empty() ? 0 : 1;
   EXPECT_EQ(restoring, created);
   EXPECT_TRUE(other.ItemsOf(names[1]).empty());
+}
+
+TEST(Restoring, RefusesAMapWithAGapBeforeItCreatesATable) {
+  Site site(Roomy(1));
+  api::Map map = InitialMap(3);
+  map.mutable_groups()->DeleteSubrange(2, 1);
+  api::Table table = site.Describe(kTable, 0).value();
+  table.set_name("restored");
+  table.set_restoring("backup");
+  backup::NewTables tables(site, {table}, 0);
+  EXPECT_TRUE(absl::IsUnavailable(tables.Create(map, [](const api::Table&) { ADD_FAILURE(); })));
 }
 
 }  // namespace
