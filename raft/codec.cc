@@ -11,13 +11,14 @@ constexpr uint8_t kConfigurationFormat = 1;  // Never change.
 constexpr uint8_t kFlagReject = 1;           // Never change.
 constexpr uint8_t kFlagForce = 2;            // Never change.
 constexpr size_t kShareFromBytes = 1024;     // Smaller payloads are cheaper to copy.
-constexpr size_t kVarintBytes = 10;          // At most.
-constexpr size_t kPieceBytes = 4096;         // Of a batch: a longer string is copied as it grows.
-constexpr size_t kMessageVarints = 11;       // And two bytes.
-constexpr size_t kMinEntryBytes = 4;         // Bounds a count by the bytes that remain.
+constexpr size_t kVarintBytes = 10;          // No varint is longer.
+// A batch grows in pieces of this size, because one long string would be copied as it grows.
+constexpr size_t kPieceBytes = 4096;
+constexpr size_t kMessageVarints = 11;  // A message's header also has two single bytes.
+constexpr size_t kMinEntryBytes = 4;    // Bounds a count by the bytes that remain.
 constexpr size_t kMinMemberBytes = 2;
 
-// To `at`, which has room for it; returns what follows.
+// Returns the position after the varint. REQUIRES: `at` has room for kVarintBytes.
 char* WriteVarint(char* at, uint64_t value) {
   while (value >= 0x80) {
     *at++ = static_cast<char>(value | 0x80);
@@ -61,6 +62,7 @@ absl::Status TakeByte(std::string_view& in, const char* field, uint8_t limit, ui
   return absl::OkStatus();
 }
 
+// The caller reserves memory for `count` items, so a damaged count must be refused first.
 absl::Status TakeCount(std::string_view& in, const char* field, size_t min_item_bytes,
                        uint64_t& count) {
   if (absl::Status s = TakeNumber(in, field, count); !s.ok()) return s;
@@ -123,7 +125,7 @@ bool TakeVarint(std::string_view& in, uint64_t& value) {
   uint64_t result = 0;
   for (size_t i = 0; i < in.size() && i < 10; ++i) {
     const uint64_t byte = static_cast<uint8_t>(in[i]);
-    if (i == 9 && byte > 1) return false;  // Would not fit 64 bits.
+    if (i == 9 && byte > 1) return false;  // The value would not fit into 64 bits.
     result |= (byte & 0x7f) << (7 * i);
     if (byte < 0x80) {
       in.remove_prefix(i + 1);

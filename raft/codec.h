@@ -29,7 +29,7 @@ void PutVarint(std::string& out, uint64_t value);
 // Consumes from the front of `in`. False if truncated or over 10 bytes.
 bool TakeVarint(std::string_view& in, uint64_t& value);
 
-// Everything of an entry but its payload bytes, which follow at once.
+// Encodes an entry up to its payload. The caller appends the payload next.
 void EncodeEntryHeader(std::string& out, const Entry& entry);
 size_t EncodedEntryBytes(const Entry& entry);
 void EncodeEntry(std::string& out, const Entry& entry);

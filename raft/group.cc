@@ -11,15 +11,17 @@
 namespace fastpath::raft {
 namespace {
 
-// One Apply's entries: bounds how long the shard is away from its other groups.
+// These limit one Apply, and so the time for which the owner's thread neglects its other groups.
 constexpr size_t kApplyLimitBytes = 4u << 20;
 constexpr size_t kApplyLimitEntries = 4096;
 
-// Messages that wait for one sync: a disk may hang. Later ones are dropped, and asked for again.
+// Limits the messages that wait for one sync, since a disk may hang. Further ones are dropped,
+// which the protocol treats like a loss in the network.
 constexpr size_t kWaitingMessagesLimit = 64;
 
 }  // namespace
 
+// Completions hold only a weak pointer to this, so they do nothing once the group is destroyed.
 struct Group::Impl : std::enable_shared_from_this<Group::Impl> {
   Impl(Options options, InitialState initial, Ports ports_in, Hooks hooks_in)
       : group(options.group),
@@ -58,10 +60,10 @@ struct Group::Impl : std::enable_shared_from_this<Group::Impl> {
   const Ports ports;
   const Hooks hooks;
   Raft raft;
-  Index applied;  // As raft.applied(), but already updated while an Apply completes.
-  Index persisted;
+  Index applied;    // The effects of the entries through here can be read.
+  Index persisted;  // The state is durable through here, as the owner has reported.
   bool failed = false;
-  bool dirty = false;
+  bool dirty = false;  // The hook `dirty` was called, and Pump() has not run since.
 
   // Writes in flight, in call order, with the messages to send once each is durable.
   struct PendingWrite {
@@ -70,17 +72,20 @@ struct Group::Impl : std::enable_shared_from_this<Group::Impl> {
   };
   std::deque<PendingWrite> writes;
 
-  std::deque<Entry> to_apply;  // Committed and durable.
+  // These entries are committed and durable, and wait for the state machine.
+  std::deque<Entry> to_apply;
   size_t to_apply_bytes = 0;
-  bool apply_all = false;  // Until to_apply is empty: nothing gathers.
-  bool applying = false;
+  bool apply_all = false;  // Gathering is suspended until `to_apply` is empty.
+  bool applying = false;   // An Apply is under way.
   bool in_apply_loop = false;
-  std::deque<ReadGrant> reads;  // Granted; their indexes ascend.
+  // Granted reads wait here until their index is applied. They are served in order.
+  std::deque<ReadGrant> reads;
 
-  bool installing = false;
-  bool resetting = false;               // FinishInstall's log write is under way.
-  std::function<void()> install_ready;  // Not yet called.
-  std::vector<Addressed> held;          // Became durable while installing.
+  bool installing = false;  // True from BeginInstall until the log is reset, or AbortInstall.
+  bool resetting = false;   // FinishInstall's log write is under way.
+  std::function<void()> install_ready;  // It is null once it has been called.
+  // The sync of these messages completed during an install. They leave only if it is aborted.
+  std::vector<Addressed> held;
 };
 
 // --- output
@@ -91,17 +96,22 @@ void Group::Impl::MarkDirty() {
   if (hooks.dirty) hooks.dirty();
 }
 
+// Hooks and inline completions may cause new output, so one Take() is not enough.
 void Group::Impl::Pump() {
   dirty = false;
   while (!failed && !installing && raft.HasOutput()) Process(raft.Take());
 }
 
+// Performs one Output. The leader's appends leave before its own write starts, so that all disks
+// work at the same time (10.2.1).
 void Group::Impl::Process(Output output) {
   const bool write = output.hard_state.has_value() || !output.entries.empty();
   Send(output.messages_now);
   if (write) {
     StartWrite(output);
   } else if (output.sync_ticket != 0 && !writes.empty()) {
+    // These messages may rest on a write that is still under way. Writes complete in order, so the
+    // messages wait for the last one.
     auto& messages = writes.back().messages;
     for (Addressed& addressed : output.messages_after_sync) {
       if (messages.size() < kWaitingMessagesLimit) messages.push_back(std::move(addressed));
@@ -130,7 +140,7 @@ void Group::Impl::Process(Output output) {
 
 void Group::Impl::Send(std::vector<Addressed>& messages) {
   for (Addressed& addressed : messages) {
-    if (addressed.node == 0) continue;  // Its node is not known.
+    if (addressed.node == 0) continue;  // The receiver's node is unknown.
     ports.transport->Send(addressed.node, std::move(addressed.message));
   }
   messages.clear();
@@ -151,6 +161,7 @@ void Group::Impl::StartWrite(Output& output) {
 
 void Group::Impl::OnDurable(absl::Status status) {
   if (failed) return;
+  // A failed write is never retried (DESIGN.md "Failures").
   if (!status.ok()) return Fail(std::move(status));
   FASTPATH_CHECK(!writes.empty(), "group: completion without a write");
   PendingWrite write = std::move(writes.front());
@@ -169,6 +180,7 @@ void Group::Impl::StartFetch(const Fetch& fetch) {
                   [weak = weak_from_this(), fetch](absl::StatusOr<std::vector<Entry>> entries) {
                     auto self = weak.lock();
                     if (self == nullptr || self->failed) return;
+                    // NotFound only means that the log was truncated meanwhile.
                     if (!entries.ok() && !absl::IsNotFound(entries.status())) {
                       return self->Fail(entries.status());
                     }
@@ -180,7 +192,8 @@ void Group::Impl::StartFetch(const Fetch& fetch) {
 
 // --- apply and reads
 
-// No client waits for a follower's apply, and a larger batch costs less per entry.
+// Returns true if there is nothing to apply yet. A follower waits for a larger batch, which costs
+// less per entry. A leader never waits, because its clients do.
 bool Group::Impl::Gathering() {
   if (to_apply.empty()) apply_all = false;
   apply_all = apply_all || raft.role() != Role::kFollower || to_apply.size() >= gather_entries ||
@@ -189,6 +202,8 @@ bool Group::Impl::Gathering() {
 }
 
 void Group::Impl::StartApply() {
+  // An Apply may complete inline and call this again. The loop below then takes the next batch, so
+  // the stack does not grow with the backlog.
   if (in_apply_loop) return;
   in_apply_loop = true;
   while (!applying && !installing && !failed && !Gathering()) {
@@ -238,6 +253,8 @@ void Group::Impl::ServeReads() {
   }
 }
 
+// Stops the group for good. The waiting messages are dropped, because the votes and entries that
+// they claim may not be on disk.
 void Group::Impl::Fail(absl::Status status) {
   if (failed) return;
   failed = true;
@@ -250,6 +267,8 @@ void Group::Impl::Fail(absl::Status status) {
 
 // --- snapshot install
 
+// From here on the group drops all messages. Its log and commit index therefore stay as they are,
+// and the snapshot is still wanted when the owner has installed it.
 bool Group::Impl::BeginInstall(const SnapshotMeta& meta, std::function<void()> ready) {
   if (failed || installing || !raft.WantsSnapshot(meta)) return false;
   installing = true;
@@ -258,16 +277,21 @@ bool Group::Impl::BeginInstall(const SnapshotMeta& meta, std::function<void()> r
   return true;
 }
 
+// The owner may replace the state only when no Apply and no log write is under way. A late Apply
+// would write old rows over the snapshot.
 void Group::Impl::MaybeInstallReady() {
   if (!installing || !install_ready || applying || !writes.empty()) return;
   std::exchange(install_ready, nullptr)();
 }
 
+// The owner has replaced the state, and now the log follows. In the opposite order, a crash in
+// between would leave the old state without the entries that continue it.
 void Group::Impl::FinishInstall(const SnapshotMeta& meta) {
   if (failed) return;
   FASTPATH_CHECK(installing && !resetting && !applying && writes.empty(),
                  "group: FinishInstall before install_ready");
   resetting = true;
+  // The term and the vote must survive the reset, or this replica could vote twice in one term.
   HardState hard_state = raft.hard_state();
   if (meta.term > hard_state.term) hard_state = {meta.term, 0, 0};
   hard_state.commit = meta.index;
@@ -285,7 +309,7 @@ void Group::Impl::OnReset(absl::Status status, const SnapshotMeta& meta) {
   if (!status.ok()) return Fail(std::move(status));
   resetting = false;
   installing = false;
-  held.clear();  // They are about the log that was discarded.
+  held.clear();  // These messages describe the log that was discarded.
   to_apply.clear();
   to_apply_bytes = 0;
   applied = meta.index;
@@ -307,6 +331,8 @@ void Group::Impl::AbortInstall() {
 void Group::Impl::Persisted(Index index, const CatchupLimits& limits) {
   persisted = std::max(persisted, index);
   if (failed || installing) return;
+  // Applied entries are not enough: the state machine has no log of its own, so a crash takes it
+  // back to `persisted`.
   const Index cut = raft.CompactableTo(std::min(persisted, applied), limits);
   if (cut < raft.first_index()) return;
   ports.log->Truncate(group, cut);
@@ -329,6 +355,7 @@ void Group::Step(Message message) {
 
 void Group::Tick() {
   if (impl_->failed) return;
+  // The replica drops its leader's heartbeats during an install, so their absence means nothing.
   if (impl_->installing) return impl_->raft.Postpone(impl_->Now());
   impl_->raft.Tick(impl_->Now());
   impl_->MarkDirty();

@@ -30,8 +30,9 @@ class Group {
     // There is output to drain: call Pump() at the end of this batch of events.
     // Called once until the next Pump().
     std::function<void()> dirty;
-    // A read asked for by Read(): ok when state at its point is applied. A group
-    // that fails leaves its reads unanswered; `failed` says so.
+    // Answers a Read(). If `ok`, the state now has every write that was committed before the call.
+    // Otherwise the replica does not lead, or too many reads wait. A group that fails leaves its
+    // reads unanswered.
     std::function<void(uint64_t id, bool ok)> read_done;
     std::function<void(const SnapshotOffer&)> snapshot_wanted;
     std::function<void()> role_changed;
@@ -46,7 +47,7 @@ class Group {
   Group(Options options, InitialState initial, Ports ports, Hooks hooks);
   ~Group();
 
-  // Events; each may make the group dirty.
+  // Each event may call the hook `dirty`. raft.h describes the events and their errors.
   void Step(Message message);
   void Tick();
   // Applies the entries that a follower gathered (Options::gather_entries). Call it
@@ -61,22 +62,23 @@ class Group {
   void SnapshotBegun(ReplicaId to, Index index);
   void SnapshotSent(ReplicaId to, Index index, bool ok);
 
-  // Installing a snapshot on this replica: between BeginInstall and
-  // FinishInstall nothing is applied, voted or acknowledged, and messages are
-  // dropped. The owner in between waits for install_ready (no Apply and no log
-  // write under way; may run before BeginInstall returns), ingests the state,
-  // then FinishInstall resets the log durably and acknowledges. AbortInstall
-  // goes on as before. False: the snapshot brings nothing new, another install
-  // is under way, or the group has failed.
+  // A snapshot is installed on this replica in these steps:
+  // 1. The owner calls BeginInstall. The group then drops all messages, and neither applies, votes
+  //    nor acknowledges. False means that the snapshot is not wanted, another install is under way,
+  //    or the group has failed.
+  // 2. `install_ready` runs when no Apply and no log write is under way, perhaps inside that call.
+  // 3. The owner replaces the state durably.
+  // 4. FinishInstall resets the log durably and acknowledges the snapshot.
+  // If the state has not changed, the owner may call AbortInstall instead, and the group goes on.
   bool BeginInstall(const SnapshotMeta& meta, std::function<void()> install_ready);
   void FinishInstall(const SnapshotMeta& meta);
   void AbortInstall();
 
-  // The state up to `index` is durable. Truncates the log up to there, except for
-  // entries that followers still need. 0: the index of the last call, with new
-  // limits.
+  // The state up to `index` is durable. Truncates the log up to there, except for entries that
+  // followers still need. An `index` of 0 repeats the last call with new limits.
   void Persisted(Index index, const CatchupLimits& limits);
 
+  // Performs all work that the events since the last call have caused.
   void Pump();
 
   const Raft& raft() const;
@@ -84,7 +86,8 @@ class Group {
   Index applied() const;
   bool failed() const;
   size_t gathered() const;  // Entries that ApplyGathered() would apply.
-  // Quiet, and nothing is under way or gathered: needs a Tick at raft()'s next deadline only.
+  // Whether the group is quiet and has no work under way or gathered. It then needs no Tick()
+  // before raft().next_deadline().
   bool idle() const;
 
  private:

@@ -9,7 +9,8 @@
 namespace fastpath::raft {
 namespace {
 
-constexpr size_t kEntryOverheadBytes = 64;  // An Entry and its shared payload's control block.
+// An Entry and the control block of its shared payload take about this much memory.
+constexpr size_t kEntryOverheadBytes = 64;
 
 }  // namespace
 
@@ -50,6 +51,7 @@ std::optional<Term> Log::TermAt(Index index) const {
   return std::prev(after)->term;
 }
 
+// Terms never fall along a log, so the search steps back by whole runs.
 Index Log::AgreementBound(Index index, Term term) const {
   index = std::min(index, last_index_);
   if (index <= start_index_) return index;
@@ -91,6 +93,8 @@ void Log::TruncateFrom(Index index) {
     --last_index_;
   }
   while (!runs_.empty() && runs_.back().first >= index) runs_.pop_back();
+  // A configuration is rolled back with its entry (4.1). The first one always stays, since its
+  // index is at most `start_index_`.
   while (configurations_.back().index >= index) configurations_.pop_back();
   while (!samples_.empty() && samples_.back().index >= index) samples_.pop_back();
 }
@@ -105,14 +109,15 @@ void Log::CompactTo(Index index) {
     tail_.pop_front();
     ++mem_first_;
   }
-  size_t dead = 0;  // Runs wholly at or below `index`.
+  size_t dead = 0;  // Counts the runs that end at or below `index`.
   while (dead < runs_.size() &&
          (dead + 1 < runs_.size() ? runs_[dead + 1].first - 1 : last_index_) <= index) {
     ++dead;
   }
   runs_.erase(runs_.begin(), runs_.begin() + dead);
   if (!runs_.empty()) runs_.front().first = std::max(runs_.front().first, index + 1);
-  size_t old = 0;  // All but the latest configuration at or below `index`.
+  // The latest configuration at or below `index` stays, because it is in force at the new start.
+  size_t old = 0;
   while (old + 1 < configurations_.size() && configurations_[old + 1].index <= index) ++old;
   configurations_.erase(configurations_.begin(), configurations_.begin() + old);
   while (!samples_.empty() && samples_.front().index <= index) samples_.pop_front();

@@ -25,20 +25,21 @@ class Log {
   Log(SnapshotMeta start, const std::vector<StoredRun>& stored, std::vector<Entry> entries,
       size_t memory_limit_bytes);
 
-  Index start_index() const { return start_index_; }  // Compacted through here.
+  Index start_index() const { return start_index_; }  // The log is compacted through here.
   Index first_index() const { return start_index_ + 1; }
   Index last_index() const { return last_index_; }
   Term last_term() const { return runs_.empty() ? start_term_ : runs_.back().term; }
-  // Known from start_index() to last_index().
+  // Terms are known from start_index() to last_index(). The term at the start outlives its entry,
+  // because the consistency check of the next entry needs it (5.1).
   std::optional<Term> TermAt(Index index) const;
   bool Matches(Index index, Term term) const { return TermAt(index) == term; }
-  // The highest index <= `index` whose term is <= `term`: where two logs may
-  // still agree. Not searched below start_index().
+  // Returns the highest index <= `index` whose term is <= `term`. If another log has `term` at
+  // `index`, the two logs can agree at most through the result. The search ends at start_index().
   Index AgreementBound(Index index, Term term) const;
 
   // REQUIRES: entry.index == last_index() + 1; its term is not below last_term().
   void Append(Entry entry);
-  // Drops `index` and what follows. REQUIRES: index > durable-and-applied part.
+  // Drops the entries from `index` on. REQUIRES: they are in memory, as all unapplied entries are.
   void TruncateFrom(Index index);
   // Starts anew after a snapshot.
   void Reset(const SnapshotMeta& start);
@@ -50,12 +51,13 @@ class Log {
 
   bool InMemory(Index index) const { return index >= mem_first_ && index <= last_index_; }
   Index mem_first() const { return mem_first_; }
+  // REQUIRES: InMemory(index).
   const Entry& At(Index index) const { return tail_[index - mem_first_]; }
   // Appends [from, through] to `out`, stopping once `limit_bytes` are reached
   // but after at least one. Returns the bytes. REQUIRES: in memory.
   size_t CopyTo(Index from, Index through, size_t limit_bytes, std::vector<Entry>& out) const;
 
-  // The latest configuration, and the one in force at an index.
+  // The latest configuration is the one in force, whether or not it is committed.
   const Configuration& configuration() const { return configurations_.back().configuration; }
   Index configuration_index() const { return configurations_.back().index; }
   const Configuration& ConfigurationAt(Index index) const;
@@ -65,22 +67,26 @@ class Log {
   size_t memory_bytes() const { return memory_bytes_; }
 
  private:
+  // Consecutive entries of one term. Terms change rarely, so a long log has few runs.
   struct Run {
     Index first;
     Term term;
   };
+  // A configuration with the index of its entry.
   struct Dated {
     Index index;
     Configuration configuration;
   };
-  struct Sample {  // `total_bytes` of entries were ever appended through `index`.
+  // The running total of bytes through `index`. Differences of samples give the size of a part of
+  // the log whose payloads have left memory.
+  struct Sample {
     Index index;
     uint64_t total_bytes;
   };
 
   static size_t Cost(const Entry& entry);
   void AddStored(const StoredRun& run);
-  void BeginRun(Index first, Term term);  // Unless the last one goes on.
+  void BeginRun(Index first, Term term);  // Does nothing if the last run has this term.
 
   size_t memory_limit_bytes_;
   Index start_index_;
@@ -89,10 +95,10 @@ class Log {
   Index mem_first_;
   size_t memory_bytes_ = 0;
   uint64_t total_bytes_ = 0;
-  std::deque<Entry> tail_;             // [mem_first_, last_index_].
-  std::vector<Run> runs_;              // Ascending; the first covers start_index_ + 1.
-  std::vector<Dated> configurations_;  // Ascending; the first is in force at the start.
-  std::deque<Sample> samples_;         // One per kStoredRunBytes or so.
+  std::deque<Entry> tail_;             // It holds the entries [mem_first_, last_index_].
+  std::vector<Run> runs_;              // They ascend, and the first covers start_index_ + 1.
+  std::vector<Dated> configurations_;  // They ascend, and the first is in force at the start.
+  std::deque<Sample> samples_;         // There is about one per kStoredRunBytes.
 };
 
 }  // namespace fastpath::raft

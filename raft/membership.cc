@@ -1,5 +1,12 @@
-// Configurations: joint consensus (Ongaro's dissertation, 4.3). A configuration
-// is in force from its append to its truncation.
+// Changes of members by joint consensus (4.3). DESIGN.md "A change of members" follows one through.
+//
+// Replicas learn of a change at different times. If they switched directly, a majority of the old
+// voters and a majority of the new ones could each elect a leader. So a joint configuration comes
+// in between, in which every decision needs both majorities. The final configuration is appended
+// only when the joint one is committed, and by then the old voters can decide nothing alone.
+//
+// A replica uses the latest configuration in its log, committed or not (4.1). If a configuration
+// took effect at its commit, the leader could not tell when a majority had started to use it.
 #include <algorithm>
 
 #include "raft/codec.h"
@@ -13,7 +20,7 @@ void Sort(std::vector<Member>& members) {
             [](const Member& a, const Member& b) { return a.replica < b.replica; });
 }
 
-// A replica twice, or replica 0.
+// Whether a replica appears twice, or has the id 0.
 bool Clash(const std::vector<Member>& sorted) {
   for (size_t i = 0; i < sorted.size(); ++i) {
     if (sorted[i].replica == 0) return true;
@@ -22,6 +29,7 @@ bool Clash(const std::vector<Member>& sorted) {
   return false;
 }
 
+// A replica's log and vote are on its node's disk. On another node the same id would have neither.
 bool MovesNode(const Configuration& now, const Configuration& target) {
   for (const auto* before : {&now.voters, &now.learners}) {
     for (const Member& old : *before) {
@@ -49,21 +57,32 @@ absl::Status CheckTarget(const Configuration& now, const Configuration& target) 
 
 }  // namespace
 
+// A change of voters passes through three configurations:
+//
+//   configuration  voters  outgoing  appended by
+//   before         old     none
+//   joint          new     old       ChangeConfiguration()
+//   final          new     none      AfterCommit(), once the joint one is committed
+//
+// Like any entry, the joint one may be lost with its leader. The change then has not happened.
 absl::StatusOr<Index> Raft::Impl::ChangeConfiguration(Configuration target) {
   if (role_ != Role::kLeader) return absl::FailedPreconditionError("not the leader");
   if (transferee_ != 0) return absl::FailedPreconditionError("leadership is being handed over");
   const Configuration& now = log_.configuration();
+  // Only one change runs at a time, because only neighbouring configurations are sure to have
+  // overlapping majorities.
   if (now.joint() || log_.configuration_index() > commit_) {
     return absl::FailedPreconditionError("a change is under way");
   }
-  // Else two leaders could each commit a change from the same configuration
-  // without overlapping majorities.
+  // An earlier leader may have left an uncommitted change in other logs. After a commit in this
+  // term no such log can win an election, so two changes of one configuration never compete.
   if (!CommittedInTerm()) {
     return absl::FailedPreconditionError("no entry of this term is committed yet");
   }
   Sort(target.voters);
   Sort(target.learners);
   if (absl::Status s = CheckTarget(now, target); !s.ok()) return s;
+  // A change of learners alone affects no majority, so it needs no joint step.
   if (target.voters != now.voters) target.outgoing = now.voters;
   return AppendConfiguration(target);
 }
@@ -73,16 +92,19 @@ Index Raft::Impl::AppendConfiguration(const Configuration& configuration) {
                    std::make_shared<const std::string>(EncodeConfiguration(configuration)));
 }
 
+// Runs when a configuration is appended, and when a truncation brings back the one before it.
 void Raft::Impl::ConfigurationChanged() {
   configuration_changed_ = true;
   if (role_ != Role::kLeader) return;
   RebuildFollowers();
-  // The old majorities' answers say nothing about the new ones.
+  // The lease rested on promises of the old majority. The leader needs those of the new one.
   lease_started_ = false;
   AnnounceRound();
   ConfirmRounds();
 }
 
+// Makes `followers_` list all other members, and keeps the progress of those that stay. The leader
+// sends nothing more to a removed replica. Pointers into `followers_` become invalid.
 void Raft::Impl::RebuildFollowers() {
   const Configuration& configuration = log_.configuration();
   std::vector<Member> wanted = configuration.voters;
@@ -100,6 +122,8 @@ void Raft::Impl::RebuildFollowers() {
     }
     Follower follower;
     follower.member = member;
+    // The leader first assumes that the follower has its whole log. A rejection corrects that
+    // (3.5).
     follower.next = log_.last_index() + 1;
     follower.last_active = now_;
     rebuilt.push_back(std::move(follower));
@@ -107,8 +131,8 @@ void Raft::Impl::RebuildFollowers() {
   followers_ = std::move(rebuilt);
 }
 
-// Once a joint configuration is committed, appends the final one. Once that is
-// committed, a leader that it removed hands over and steps down.
+// Takes the next step of a change once the latest configuration is committed. The step follows from
+// the log alone, so a new leader finishes a change that its predecessor began.
 void Raft::Impl::AfterCommit() {
   if (log_.configuration_index() > commit_ || !CommittedInTerm()) return;
   const Configuration& configuration = log_.configuration();
@@ -119,6 +143,9 @@ void Raft::Impl::AfterCommit() {
     return;
   }
   if (Contains(configuration.voters, options.id)) return;
+  // This leader was removed. It had to lead until now, since the new voters might not have been
+  // able to elect a leader without its entries (4.2.2). TimeoutNow only spares them an election
+  // timeout: if the target lacks entries and ignores it, an ordinary election follows.
   const Follower* best = nullptr;
   for (const Follower& follower : followers_) {
     if (!Contains(configuration.voters, follower.member.replica)) continue;

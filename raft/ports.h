@@ -20,7 +20,7 @@ namespace fastpath {
 using Micros = raft::Micros;
 using Task = absl::AnyInvocable<void()>;
 
-// Any thread. Never fails.
+// Any thread may call a clock. It never fails.
 class Clock {
  public:
   virtual ~Clock() = default;
@@ -42,7 +42,7 @@ using TimerId = uint64_t;  // 0 is never issued.
 class Executor {
  public:
   virtual ~Executor() = default;
-  virtual void Post(Task task) = 0;  // Any thread.
+  virtual void Post(Task task) = 0;  // Any thread may call it.
   // Posts the next part of long work. Events that came in meanwhile run before it.
   virtual void Yield(Task task) { Post(std::move(task)); }  // The executor's thread only.
   virtual TimerId At(Micros monotonic, Task task) = 0;      // The executor's thread only.
@@ -68,7 +68,7 @@ class Connection {
   virtual std::string peer_address() const = 0;
   // A secret of this TLS session that both ends know (RFC 9266). Empty without TLS.
   virtual std::string exporter() const { return ""; }
-  // If the other end showed a node's certificate: the SHA-256 of its public key. Else empty.
+  // The SHA-256 of the other end's public key if it showed a node's certificate, else empty.
   virtual std::string node_key() const { return ""; }
 };
 
@@ -102,8 +102,8 @@ struct LogWrite {
   bool destroy = false;  // Forget the group altogether; nothing else is set.
 };
 
-// The durable log of all groups of a store; storage/raft_log implements it.
-// The owner's executor only.
+// The durable log of all groups of a store; storage/raft_log implements it. Calls and completions
+// happen on the owner's executor.
 class LogStore {
  public:
   virtual ~LogStore() = default;
@@ -115,11 +115,12 @@ class LogStore {
   // one). NotFound below the log's start; DataLoss on a bad record.
   virtual void Read(GroupId group, Index from, Index to, size_t limit_bytes,
                     absl::AnyInvocable<void(absl::StatusOr<std::vector<Entry>>)> done) = 0;
-  // Entries up to `index` are no longer needed. Lazy; costs nothing durable.
+  // The entries up to `index` are no longer needed. The store frees them later, and the call causes
+  // no sync.
   virtual void Truncate(GroupId group, Index index) = 0;
 };
 
-// Applies one replica's committed entries. The owner's executor only.
+// Applies one replica's committed entries. Calls and completions happen on the owner's executor.
 class StateMachine {
  public:
   virtual ~StateMachine() = default;
@@ -130,7 +131,7 @@ class StateMachine {
   virtual void Apply(std::vector<Entry> entries, absl::AnyInvocable<void(absl::Status)> done) = 0;
 };
 
-// Sends to another replica. Best effort: may drop, duplicate, reorder.
+// Sends to another replica. It may drop, repeat and reorder messages.
 class Transport {
  public:
   virtual ~Transport() = default;

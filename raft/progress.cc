@@ -22,6 +22,7 @@ void Inflight::Clear() {
   bytes_ = 0;
 }
 
+// Every change of state passes through here, and forgets the appends and the fetch under way.
 void Follower::BecomeProbe(Index from) {
   FASTPATH_CHECK(from > match, "progress: probing acknowledged entries");
   state = State::kProbe;
@@ -47,6 +48,7 @@ void Follower::BecomeSnapshot() {
 
 bool Follower::Acknowledge(Index index) {
   inflight.Acknowledge(index);
+  // Acknowledgements may arrive out of order, and an old one must not lower `match`.
   if (index <= match) return false;
   match = index;
   next = std::max(next, match + 1);

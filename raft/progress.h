@@ -1,10 +1,12 @@
-// The leader's view of one follower: what it holds, what may be sent next and
-// how much is on its way. Pure bookkeeping; replication.cc decides with it.
+// The leader's view of one follower: the entries that it holds, those to send next, and those on
+// their way. This is only bookkeeping; replication.cc makes the decisions.
 //
-//   kProbe      one append at a time until the logs are known to agree
-//   kReplicate  optimistic: next runs ahead of match inside the window
-//   kSnapshot   its next entry is compacted: nothing is appended until it
-//               acknowledges the snapshot, or the transfer failed
+//   kProbe      The leader does not know where the logs agree. It sends one append at a time,
+//               since each may be rejected. Every follower starts here.
+//   kReplicate  An append was accepted. The leader sends further ones without waiting for answers,
+//               up to the window (10.2.2). A rejection leads back to kProbe.
+//   kSnapshot   The follower's next entry is compacted. The leader sends no appends until the
+//               follower acknowledges a snapshot (kReplicate) or `retry_at` has passed (kProbe).
 #pragma once
 
 #include <cstdint>
@@ -14,11 +16,12 @@
 
 namespace fastpath::raft {
 
-// Appends sent and not yet acknowledged.
+// The window: the appends that were sent and are not yet acknowledged, oldest first. It keeps a
+// slow follower from filling the network's buffers.
 class Inflight {
  public:
   void Add(Index last, size_t bytes, Micros sent);
-  void Acknowledge(Index match);  // Frees what ends at or below `match`.
+  void Acknowledge(Index match);  // Frees the appends that end at or below `match`.
   void Clear();
   bool empty() const { return window_.empty(); }
   bool Full(size_t limit, size_t limit_bytes) const {
@@ -32,7 +35,7 @@ class Inflight {
     size_t bytes;
     Micros sent;
   };
-  absl::InlinedVector<Sent, 4> window_;  // Short: inflight_limit at most.
+  absl::InlinedVector<Sent, 4> window_;  // It has at most inflight_limit elements.
   size_t bytes_ = 0;
 };
 
@@ -41,29 +44,33 @@ struct Follower {
 
   Member member;
   State state = State::kProbe;
-  Index match = 0;           // Durably holds the leader's log through here. match < next.
+  // The follower has the leader's log on disk through here. Only this index counts for commits. It
+  // falls only if the follower proves to have lost entries.
+  Index match = 0;
   uint64_t match_round = 0;  // The leader's round when `match` last grew.
-  Index next = 1;            // The first entry to send.
+  Index next = 1;            // The first entry to send. It is a guess, but always above `match`.
   Index commit_sent = 0;     // The follower was told of commits through here.
-  uint64_t acked_round = 0;  // The latest round it answered in this term.
-  uint64_t beat_round = 0;   // The latest round it was sent a heartbeat for.
-  Micros last_active = 0;    // When it last answered; the leader's start at first.
-  bool answered = false;     // Has answered at all in this term.
-  bool probe_sent = false;   // kProbe: waiting for its answer, or for a sign that it was lost.
+  uint64_t acked_round = 0;  // The latest round that the follower answered in this term.
+  uint64_t beat_round = 0;   // The latest round for which it was sent a heartbeat.
+  Micros last_active = 0;    // The time of its last answer, or else of this record's creation.
+  bool answered = false;     // The follower has answered in this term.
+  bool probe_sent = false;   // In kProbe, the leader waits for an answer or a sign of loss.
   Micros probe_sent_at = 0;
-  Index fetch_from = 0;  // A Fetch from here is under way; 0: none.
-  bool verify = false;   // Send an empty append to learn whether appends were lost.
-  // kSnapshot: the log is kept from here on. kNothingKept until the transfer starts.
+  Index fetch_from = 0;  // If not 0, a Fetch from here is under way, and appends wait for it.
+  bool verify = false;   // The next append goes out even if empty, to detect lost ones.
+  // The next three fields apply in kSnapshot. The leader keeps its log after `snapshot_floor`,
+  // which is kNothingKept until the transfer starts.
   static constexpr Index kNothingKept = UINT64_MAX;
   Index snapshot_floor = 0;
-  Index snapshot_index = 0;  // kSnapshot: of the snapshot sent; 0 until it is complete.
-  Micros retry_at = 0;       // kSnapshot: probe again then; 0 while the transfer runs.
+  Index snapshot_index = 0;  // The index of the snapshot once it is sent completely, else 0.
+  Micros retry_at = 0;       // The leader probes again at this time. It is 0 during the transfer.
   Inflight inflight;
 
+  // REQUIRES: from > match.
   void BecomeProbe(Index from);
   void BecomeReplicate();
   void BecomeSnapshot();
-  // An acknowledgement through `index`. True if it is news.
+  // Records an acknowledgement through `index`. Returns true if `match` grew.
   bool Acknowledge(Index index);
 };
 

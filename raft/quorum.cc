@@ -7,12 +7,14 @@ namespace fastpath::raft {
 uint64_t MajorityValue(uint64_t* values, size_t size) {
   FASTPATH_CHECK(size > 0, "majority of nothing");
   std::sort(values, values + size);
+  // This value and those after it are a majority. Three voters at 4, 7 and 9 have reached 7.
   return values[size - Majority(size)];
 }
 
 Tally CountVotes(size_t size, size_t granted, size_t refused) {
   FASTPATH_CHECK(granted + refused <= size, "more votes than voters");
   if (granted >= Majority(size)) return Tally::kWon;
+  // The vote is lost as soon as the voters that have not refused are too few.
   if (size - refused < Majority(size)) return Tally::kLost;
   return Tally::kPending;
 }

@@ -1,6 +1,6 @@
-// Quorum arithmetic, pure: what (joint) majorities of a configuration agree on.
-// Votes, commits, read rounds, leases and check-quorum are all decided here, so
-// that learners and removed replicas cannot count by accident.
+// Quorum arithmetic as pure functions. Any two majorities of the same voters share a replica, and
+// all of Raft's safety rests on that. Votes, commits, read rounds, leases and check-quorum are all
+// decided here, so that learners and removed replicas cannot count by accident.
 //
 // A configuration without voters decides nothing.
 #pragma once
@@ -13,7 +13,7 @@
 
 namespace fastpath::raft {
 
-// More replicas than this in one set of voters are refused by membership.
+// ChangeConfiguration() refuses more voters than this.
 inline constexpr size_t kMaxVoters = 32;
 
 // How many of `size` voters are a majority.
@@ -25,19 +25,19 @@ uint64_t MajorityValue(uint64_t* values, size_t size);
 
 enum class Tally : uint8_t { kPending, kWon, kLost };
 
-// The result of a vote: `granted` and `refused` of `size` voters.
+// Decides a vote among `size` voters. It is pending while the missing answers could change it.
 Tally CountVotes(size_t size, size_t granted, size_t refused);
 // Both halves of a joint configuration must be won; one lost half loses.
 Tally Combine(Tally incoming, Tally outgoing);
 
 bool Contains(const std::vector<Member>& members, ReplicaId replica);
-// In either set of voters.
+// Whether the replica is in either set of voters.
 bool IsVoter(const Configuration& configuration, ReplicaId replica);
-// This replica is the only voter.
+// Whether the replica is a majority all by itself. In a joint configuration it never counts as one.
 bool IsLoneVoter(const Configuration& configuration, ReplicaId replica);
 
-// The highest value that every majority needed has reached; value(ReplicaId)
-// gives a replica's. 0 without voters.
+// Returns the highest value that a majority of each set of voters has reached, or 0 without voters.
+// `value(ReplicaId)` gives a replica's value: its match for commits, or its round for reads.
 template <typename Value>
 uint64_t QuorumValue(const Configuration& configuration, Value value) {
   uint64_t values[kMaxVoters];
@@ -53,7 +53,8 @@ uint64_t QuorumValue(const Configuration& configuration, Value value) {
   return reached < outgoing ? reached : outgoing;
 }
 
-// vote(ReplicaId) gives +1 granted, -1 refused, 0 not answered.
+// Decides a vote in each set of voters. `vote(ReplicaId)` gives +1 for granted, -1 for refused, and
+// 0 for no answer.
 template <typename Vote>
 Tally QuorumVotes(const Configuration& configuration, Vote vote) {
   auto count = [&](const std::vector<Member>& voters) {

@@ -1,3 +1,4 @@
+// Construction, timers, the rules for terms, and the output. raft_impl.h lists the other parts.
 #include "raft/raft.h"
 
 #include <algorithm>
@@ -21,6 +22,9 @@ void CheckOptions(const Options& options) {
   FASTPATH_CHECK(options.inflight_limit > 0 && options.append_limit_bytes > 0, "raft: limits");
 }
 
+// Whether the entries of an append could be part of a leader's log: indexes without holes, terms
+// that never fall, and valid payloads. Log aborts on such faults, so Step() drops the message
+// first.
 bool Consecutive(const Message& message) {
   Index index = message.index;
   Term term = message.log_term;
@@ -38,6 +42,8 @@ bool Consecutive(const Message& message) {
 
 }  // namespace
 
+// Everything in `initial` came from the disk, so it counts as durable. The stored commit index may
+// be old, but the applied entries and the snapshot are certainly committed too.
 Raft::Impl::Impl(Options options_in, InitialState initial, Micros now)
     : options(std::move(options_in)),
       now_(now),
@@ -61,7 +67,8 @@ Raft::Impl::Impl(Options options_in, InitialState initial, Micros now)
   CheckOptions(options);
   FASTPATH_CHECK(commit_ <= log_.last_index(), "raft: the stored log lacks committed entries");
   FASTPATH_CHECK(log_.mem_first() <= applied_ + 1, "raft: entries to apply were left in the store");
-  // A snapshot or bootstrap configuration may carry a term never heard of.
+  // A snapshot or a bootstrap position may be of a later term than the stored one. The stored vote
+  // then belongs to an older term.
   term_ = std::max(term_, log_.last_term());
   if (term_ != handed_.term) vote_ = 0;
   for (Index index = applied_ + 1; index <= log_.last_index(); ++index) {
@@ -69,6 +76,7 @@ Raft::Impl::Impl(Options options_in, InitialState initial, Micros now)
   }
   Evict();
   ResetElectionTimer();
+  // A restarted replica may not campaign while it withholds votes, so its timer starts after that.
   if (!options.fresh) election_deadline_ += options.election_timeout_max;
 }
 
@@ -83,12 +91,15 @@ Micros Raft::Impl::next_deadline() const {
 
 void Raft::Impl::Tick() {
   if (quiet_) {
+    // A quiet leader repeats its Quiet message. A follower that has missed these repeats wakes.
     if (now_ < quiet_deadline_) return;
     return role_ == Role::kLeader ? SayQuiet() : Wake(false);
   }
   if (role_ == Role::kLeader) return TickLeader();
   if (now_ < election_deadline_) return;
   ResetElectionTimer();
+  // The leader has been silent for a whole timeout. Even a learner forgets it, so that the owner
+  // stops sending clients there.
   leader_ = 0;
   leader_node_ = 0;
   if (!Promotable()) {
@@ -98,6 +109,7 @@ void Raft::Impl::Tick() {
   StartPreVote();
 }
 
+// The heartbeat timer also drives the leader's retries, since no message has a timer of its own.
 void Raft::Impl::TickLeader() {
   if (now_ >= quorum_deadline_) {
     CheckQuorum();
@@ -109,6 +121,7 @@ void Raft::Impl::TickLeader() {
   heartbeat_deadline_ = now_ + options.heartbeat_interval;
   RetrySnapshots();
   AnnounceRound();
+  // A lone voter gets no answers, so its round is confirmed here.
   ConfirmRounds();
   if (transferee_ != 0) {
     timeout_now_sent_ = false;  // It may have been lost.
@@ -118,6 +131,9 @@ void Raft::Impl::TickLeader() {
 
 // --- dispatch
 
+// The receiver's id is checked because a node may hold a successor of the replica that the sender
+// means. The sender need not be a known member: a new or lagging replica must accept a leader that
+// its configuration does not list yet (4.1).
 bool Raft::Impl::Acceptable(const Message& message) const {
   if (message.group != options.group || message.to != options.id) return false;
   if (message.from == 0 || message.from == options.id || message.term == 0) return false;
@@ -127,28 +143,38 @@ bool Raft::Impl::Acceptable(const Message& message) const {
 
 void Raft::Impl::Step(Message message) {
   if (!Acceptable(message)) return;
-  // The sender does not hear this quiet leader. Heartbeats start again before
-  // other members believe that the leader is gone.
+  // A pre-vote shows that its sender misses this quiet leader. The leader resumes its heartbeats
+  // before other members conclude that it is gone.
   if (quiet_ && role_ == Role::kLeader && message.type == MessageType::kPreVote) Wake(false);
   if (message.term != term_ && !StepTerm(message)) return;
   Dispatch(message);
 }
 
+// Handles a message of another term (3.3). A later term makes this replica a follower in that term,
+// and a message of an earlier term is refused or dropped. So the handlers see only messages of the
+// current term, except for pre-votes and their grants.
 bool Raft::Impl::StepTerm(const Message& message) {
   const MessageType type = message.type;
   if (message.term > term_) {
+    // A pre-vote and its grant name a term that the candidate has not started yet.
     if (type == MessageType::kPreVote) return true;
     if (type == MessageType::kPreVoteReply && !message.reject) return true;
+    // A voter that is bound to a leader ignores even the candidate's term. If it took that term,
+    // its next answer would depose the working leader (4.2.3).
     if (type == MessageType::kVote && (VotesWithheld() || (!message.force && LeasePromised()))) {
-      return false;  // Not even its term counts: that would depose a live leader.
+      return false;
     }
     const bool leads = type == MessageType::kAppend || type == MessageType::kHeartbeat ||
                        type == MessageType::kQuiet;
     BecomeFollower(message.term, leads ? message.from : 0, leads ? message.from_node : 0);
     return true;
   }
-  // A leader or candidate of an earlier term must learn of this one, or a
-  // replica whose term ran ahead could never be led again.
+  // The refusal tells the sender the current term, so a deposed leader steps down. A replica whose
+  // term ran ahead needs this too: it cannot follow the leader, and the others refuse its
+  // pre-votes.
+  //
+  // The refusal echoes no round. The sender may lead the current term by now, and would mistake the
+  // old number for one of its new rounds.
   Message reply;
   switch (type) {
     case MessageType::kAppend:
@@ -220,8 +246,9 @@ NodeId Raft::Impl::NodeOf(ReplicaId replica) const {
 
 void Raft::Impl::SendNow(Message message) {
   const NodeId node = NodeOf(message.to);
-  // A lone voter leads before its term is on disk. Were its entries to leave
-  // now and the term be lost, another log could be written under the same term.
+  // A leader may send entries before they are on its own disk (10.2.1), but not before its term is.
+  // Only a lone voter leads that early. If it crashed and forgot the term, it could lead the same
+  // term again and give its learners different entries with the same index and term.
   auto& queue = durable_term_ == term_ ? messages_now_ : messages_after_sync_;
   queue.push_back({node, std::move(message)});
 }
@@ -232,12 +259,15 @@ void Raft::Impl::SendAfterSync(Message message) {
 }
 
 void Raft::Impl::Reply(const Message& to, Message message) {
+  // The sender may be missing from this replica's configuration, so the message names its node.
   const NodeId node = to.from_node != 0 ? to.from_node : NodeOf(to.from);
   messages_after_sync_.push_back({node, std::move(message)});
 }
 
 // --- output
 
+// This must name every source of work in Take(). Work that is missing here would wait until an
+// unrelated event makes the owner call Take().
 bool Raft::Impl::HasOutput() const {
   return replicate_ || persist_next_ <= log_.last_index() || handed_.term != term_ ||
          handed_.vote != vote_ || std::min(commit_, durable_) > emitted_ ||
@@ -247,6 +277,8 @@ bool Raft::Impl::HasOutput() const {
          taken_leader_ != leader_;
 }
 
+// The leader builds its appends and heartbeats here, not in the events. All proposals and reads
+// since the last call therefore share them (10.2.2). Afterwards HasOutput() is false.
 Output Raft::Impl::Take() {
   if (role_ == Role::kLeader) {
     StartReads();
@@ -270,6 +302,8 @@ Output Raft::Impl::Take() {
   return output;
 }
 
+// Hands out the term, vote and entries that changed, as one write. A ticket records how far the log
+// and the term will be durable when that write completes.
 void Raft::Impl::TakeDurable(Output& output) {
   const bool entries = persist_next_ <= log_.last_index();
   const bool state = handed_.term != term_ || handed_.vote != vote_;
@@ -278,7 +312,8 @@ void Raft::Impl::TakeDurable(Output& output) {
     log_.CopyTo(persist_next_, log_.last_index(), SIZE_MAX, output.entries);
     persist_next_ = log_.last_index() + 1;
   }
-  // The commit index is only a hint: it is written with other changes, not alone.
+  // The commit index never causes a write of its own, because a restarted replica can learn it
+  // again from the leader (3.8).
   if (state || (entries && handed_.commit != commit_)) {
     handed_ = HardState{term_, vote_, commit_};
     output.hard_state = handed_;
@@ -286,9 +321,13 @@ void Raft::Impl::TakeDurable(Output& output) {
   if (entries || state) {
     tickets_.push_back({++last_ticket_, log_.last_index(), term_, now_});
   }
+  // An output without a write waits for the earlier writes too. For example, the answer to a
+  // repeated append acknowledges entries whose first write may still be under way.
   output.sync_ticket = tickets_.empty() ? 0 : last_ticket_;
 }
 
+// An entry can be committed before it is on this replica's disk. It is applied only once it is, so
+// that a crash never leaves a state that is ahead of the log.
 void Raft::Impl::TakeCommitted(Output& output) {
   const Index through = std::min(commit_, durable_);
   if (through <= emitted_) return;
@@ -297,6 +336,7 @@ void Raft::Impl::TakeCommitted(Output& output) {
   emitted_ = through;
 }
 
+// Writes complete in order, so a ticket also confirms all tickets before it.
 void Raft::Impl::Synced(uint64_t ticket) {
   FASTPATH_CHECK(ticket <= last_ticket_, "raft: unknown sync ticket");
   auto first = tickets_.begin();
@@ -305,6 +345,7 @@ void Raft::Impl::Synced(uint64_t ticket) {
     durable_term_ = std::max(durable_term_, first->term);
   }
   tickets_.erase(tickets_.begin(), first);
+  // The leader's own copy may complete a majority.
   if (role_ == Role::kLeader) MaybeCommit();
 }
 
@@ -337,6 +378,7 @@ void Raft::Read(Micros now, uint64_t id) {
 }
 std::optional<Index> Raft::LeaseRead(Micros now) const {
   if (!impl_->CommittedInTerm() || !impl_->LeaseValid(now)) return std::nullopt;
+  // A read under the lease keeps the group awake like any other read.
   impl_->last_read_ = std::max(impl_->last_read_, now);
   return impl_->commit_;
 }

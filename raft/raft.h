@@ -31,7 +31,9 @@ struct Options {
   Micros heartbeat_interval = 100'000;
   Micros election_timeout_min = 600'000;  // Timeouts are drawn from [min, max).
   Micros election_timeout_max = 1'200'000;
-  Micros lease_duration = 540'000;  // election_timeout_min less the drift bound (10 %).
+  // This must be below election_timeout_min by the bound on clock drift (10 %). A lease on a slow
+  // clock then ends before the followers' promises do on fast ones.
+  Micros lease_duration = 540'000;
   // An idle group goes quiet after this time without a read (raft/DESIGN.md
   // "Quiet groups"). 0: never. Otherwise the owner must watch the other nodes and
   // call Wake().
@@ -39,22 +41,23 @@ struct Options {
   // A quiet leader repeats its Quiet message this often. A quiet follower wakes
   // after two and a half intervals without one.
   Micros quiet_repeat = 10'000'000;
-  size_t append_limit_bytes = 1u << 20;  // Entries in one append message.
-  size_t inflight_limit = 64;            // Unanswered appends per follower.
+  size_t append_limit_bytes = 1u << 20;  // Limits the entries of one append.
+  size_t inflight_limit = 64;            // Limits the unanswered appends per follower.
   size_t inflight_limit_bytes = 8u << 20;
   // Limit for entries not yet applied here. Past it a leader refuses proposals with
   // ResourceExhausted, and a follower ignores appends until it has applied some.
   size_t uncommitted_limit_bytes = 64u << 20;
-  // Durable and applied entries kept in memory for followers that lack them; small, since
-  // there may be a thousand groups. Older ones are read from the log.
+  // Limits the applied entries that stay in memory for followers that lack them. It is small
+  // because a node may have a thousand groups. Older entries are read from the log store.
   size_t memory_limit_bytes = 256u << 10;
   // A follower gathers committed entries until there are this many, then applies
   // them together; Group::ApplyGathered() applies them earlier. 0: no gathering.
   size_t gather_entries = 0;
   size_t gather_bytes = 1u << 20;
-  size_t read_limit = 1u << 16;  // Reads waiting for a round; past it they fail at once.
-  // Every replica keeps this much of its log, needed or not. Small: a thousand
-  // groups may do so, and their log files cannot be reused. See CatchupLimits.
+  // Limits the reads that wait for a round. Further reads fail at once.
+  size_t read_limit = 1u << 16;
+  // Every replica keeps this much of its log, needed or not. It is small because a thousand groups
+  // may do so, and their log files cannot be reused meanwhile. See CatchupLimits.
   size_t catchup_floor_bytes = 128u << 10;
   // True for a replica that starts for the first time and so never voted: it
   // need not sit out the first maximum election timeout.
@@ -64,9 +67,10 @@ struct Options {
 // How much of its log a leader keeps for followers that lack it. A follower that lacks more gets a
 // snapshot.
 struct CatchupLimits {
-  size_t away_bytes = 0;  // For followers that do not answer.
-  // For followers that answer. It must hold all writes from the start of a snapshot until the
-  // follower has caught up, or the snapshot must be sent again.
+  // This limit applies to followers that do not answer.
+  size_t away_bytes = 0;
+  // This limit applies to followers that answer. It must hold all writes from the start of a
+  // snapshot until the follower has caught up, or the snapshot must be sent again.
   size_t present_bytes = 0;
 };
 
@@ -80,9 +84,10 @@ struct InitialState {
   // store; these end at `applied` or before. `entries` follow them.
   std::vector<StoredRun> stored;
   std::vector<Entry> entries;
-  Index applied = 0;  // At least snapshot.index, at most the last entry.
-  // For a replica that replaces one with the same id: a log that reaches this entry has all that
-  // the earlier one acknowledged. The replica votes for no shorter log, not even its own.
+  Index applied = 0;  // It lies between snapshot.index and the last entry.
+  // These are set if the replica replaces a lost one with the same id. A log that reaches this
+  // entry has all that the lost one acknowledged. The replica votes for no shorter log, not even
+  // its own.
   Index owed_index = 0;
   Term owed_term = 0;
 };
@@ -93,8 +98,8 @@ struct ReadGrant {
   Index index = 0;
 };
 
-// Entries a follower needs that are no longer in memory: read them from the log
-// and hand them to Fetched(), or none if they cannot be read.
+// A follower needs entries that are no longer in memory. The owner reads them from the log store
+// and passes them to Fetched(), or passes none if they have been truncated.
 struct Fetch {
   ReplicaId to = 0;
   Index from = 0;
@@ -102,8 +107,8 @@ struct Fetch {
   size_t limit_bytes = 0;
 };
 
-// A follower whose next entry is below the log's start: stream it a snapshot,
-// telling SnapshotBegun() and then SnapshotSent().
+// A follower needs entries from before the log's start. The owner sends it a snapshot, and calls
+// SnapshotBegun() and then SnapshotSent().
 struct SnapshotOffer {
   ReplicaId to = 0;
   NodeId node = 0;
@@ -135,16 +140,17 @@ struct Output {                         // Work owed to the world, in this order
 
 class Raft {
  public:
-  // Votes and pre-votes are withheld for one maximum election timeout after
-  // `now` unless options.fresh (a lease granted before the restart may live).
+  // Starts as a follower. Unless options.fresh is set, the replica withholds votes and pre-votes
+  // for one maximum election timeout, because a lease that it granted before the restart may be
+  // valid.
   Raft(Options options, InitialState initial, Micros now);
   ~Raft();
   Raft(const Raft&) = delete;
   Raft& operator=(const Raft&) = delete;
 
   // --- events
-  void Tick(Micros now);                   // At or after next_deadline().
-  Micros next_deadline() const;            // Monotonic time at which Tick has something to do.
+  void Tick(Micros now);                   // Call it at or after next_deadline().
+  Micros next_deadline() const;            // Every event may move this time.
   void Step(Micros now, Message message);  // Foreign or malformed messages are dropped.
 
   // Appends a command. Returns its index; it is committed as (index, term())
@@ -153,11 +159,11 @@ class Raft {
   // over kMaxEntryBytes.
   absl::StatusOr<Index> Propose(Micros now, Payload payload);
 
-  // Moves to `target` by joint consensus; adding or removing learners only, or
-  // nothing but promoting within `voters`, still goes through the joint step
-  // when voters differ. The leader appends the final configuration by itself.
-  // FailedPrecondition: not leader, a change is under way, or no entry of this
-  // term is committed yet. InvalidArgument: no voters, or a replica twice.
+  // Starts a change to `target`, and returns the index of its first entry. If the voters differ,
+  // that entry is a joint configuration, and the leader appends the final one by itself.
+  // FailedPrecondition: not the leader, a change or a transfer is under way, or no entry of this
+  // term is committed yet. InvalidArgument: `target` is joint, has no voters or too many, names a
+  // replica twice, or moves one to another node.
   absl::StatusOr<Index> ChangeConfiguration(Micros now, Configuration target);
 
   // Asks for a linearizable read point: by lease at once, else by the next round
@@ -171,8 +177,9 @@ class Raft {
   std::optional<Index> LeaseRead(Micros now) const;
   bool lease_valid(Micros now) const;
 
-  // Hands leadership to a voter that is up to date or soon will be. Gives up
-  // after one maximum election timeout. The lease ends when TimeoutNow is sent.
+  // Hands leadership to a voter, once that voter has the whole log. The leader refuses proposals
+  // meanwhile, and gives up after one maximum election timeout. Its lease ends when it sends
+  // TimeoutNow. Ok means only that the transfer has begun.
   absl::Status TransferLeadership(Micros now, ReplicaId target);
   // Starts an election now instead of at its deadline. A lone voter leads at
   // once; others ask by pre-vote. Nothing happens while a leader was heard from
@@ -182,52 +189,55 @@ class Raft {
   // `leader_gone`: it was the leader's node, so an election is due soon, at a
   // random time. Does nothing if the replica is awake.
   void Wake(Micros now, bool leader_gone);
-  // Starts the election timer anew: the owner is busy installing a snapshot.
+  // Restarts the election timer. The owner calls it instead of Tick() while it installs a snapshot.
   void Postpone(Micros now);
 
   // --- completions of work in Output
   void Synced(Micros now, uint64_t sync_ticket);  // All outputs up to this ticket are durable.
-  void Applied(Index index);                      // Monotone.
+  void Applied(Index index);                      // `index` never falls.
   void Fetched(Micros now, const Fetch& fetch, std::vector<Entry> entries);
   // A snapshot as of `index` is being sent. The log after it is kept for the receiver.
   void SnapshotBegun(ReplicaId to, Index index);
-  // `ok` false: try again after a pause. The follower's own acknowledgement
-  // decides when replication resumes.
+  // The transfer has ended. If it failed, the leader tries again after a pause. Otherwise
+  // replication resumes when the follower acknowledges the snapshot.
   void SnapshotSent(Micros now, ReplicaId to, Index index, bool ok);
 
-  // A follower's snapshot. Wants() is asked before data is accepted: false if
-  // it would bring nothing new. Restored() is called after the state machine
-  // and the log store were durably reset to it; the acknowledgement then is in
-  // the next Output.
+  // A follower's owner asks this before it accepts a snapshot. False means that the snapshot would
+  // bring nothing new, or would discard entries that must stay.
   bool WantsSnapshot(const SnapshotMeta& meta) const;
+  // The state machine and the log store were durably reset to the snapshot. The next Output
+  // acknowledges it. REQUIRES: WantsSnapshot(meta).
   void Restored(Micros now, const SnapshotMeta& meta);
 
   // The log store was told to forget entries up to `index` (<= applied).
   void Compacted(Index index);
-  // The highest index <= `persisted` and applied() that may be forgotten while
-  // the catch-up window stays. Below first_index(): nothing to do.
+  // Returns the highest index that the log may forget. It is at most `persisted` and applied(), and
+  // spares the entries that followers need within `limits`. Below first_index() there is nothing to
+  // forget.
   Index CompactableTo(Index persisted, const CatchupLimits& limits) const;
 
   bool HasOutput() const;
+  // Hands out each piece of work once. The owner must start the writes of successive outputs in
+  // order.
   Output Take();
 
   // --- views
   Role role() const;
   Term term() const;
-  HardState hard_state() const;  // Current; may not be durable yet.
+  HardState hard_state() const;  // It may not be durable yet.
   ReplicaId id() const;
   ReplicaId leader() const;    // 0 if unknown.
   NodeId leader_node() const;  // 0 if unknown.
   Index commit() const;
   Index applied() const;
-  Index first_index() const;  // The lowest the log still has; snapshot.index + 1.
+  Index first_index() const;  // The lowest entry that the log still has.
   Index last_index() const;
   std::optional<Term> term_at(Index index) const;
-  const Configuration& configuration() const;  // In force (latest appended).
-  Index configuration_index() const;           // Its entry.
+  const Configuration& configuration() const;  // The latest in the log, committed or not.
+  Index configuration_index() const;           // The index of its entry.
   bool is_leader() const { return role() == Role::kLeader; }
-  bool quiet() const;              // Neither heartbeats nor election timers; no lease.
-  bool committed_in_term() const;  // An entry of this term is committed (reads, membership).
+  bool quiet() const;              // A quiet replica runs no heartbeat or election timer.
+  bool committed_in_term() const;  // Whether an entry of this term is committed.
   bool disk_stalled() const;  // A sync has been under way for longer than any election timeout.
   // Whether the message proves that this replica has lost entries that it acknowledged. It must
   // then get no more events (raft/DESIGN.md "A replica that has forgotten").
@@ -235,12 +245,12 @@ class Raft {
   struct Progress {  // The leader's view of one member.
     Member member;
     bool voter = false;
-    bool active = false;  // Answered within an election timeout; quiet time does not count.
+    bool active = false;  // It answered within an election timeout, not counting quiet time.
     bool needs_snapshot = false;
     Index match = 0;
     Index next = 0;
   };
-  std::vector<Progress> progress() const;  // Empty unless leader.
+  std::vector<Progress> progress() const;  // It is empty unless this replica leads.
 
  private:
   struct Impl;

@@ -1,15 +1,24 @@
-// Rounds: numbered questions "am I still the leader?", carried by heartbeats and
-// appends and echoed in the answers. Round R, begun at time t and answered by
-// the (joint) majorities, proves that at some time after t no later leader had
-// been elected. Reads asked for before R was begun may be served from the
-// commit index at that time. A lease runs from t, because each replica that
-// answered refuses votes for a minimum election timeout after it heard R.
+// Linearizable reads without a log entry (6.4), leases (6.4.1) and check-quorum (6.2).
+//
+// A leader may have been deposed without knowing it, and its state may then lack committed writes.
+// Before it serves a read, it needs proof that it still led at some moment after the read arrived.
+//
+// Rounds give that proof. The leader numbers its heartbeats and appends, and followers echo the
+// number. If a majority answers round R, no later leader was elected before R began: one of that
+// majority would have voted for it, and would then have refused R. So the commit index at the start
+// of R is high enough for every read that arrived before.
+//
+// A confirmed round also gives a lease. Each replica that answered refuses votes for a minimum
+// election timeout after it received R. Until then no other leader can be elected, and reads need
+// no messages. Rounds are safe with any clocks, but leases need clocks that run at similar rates.
 #include <algorithm>
 
 #include "raft/raft_impl.h"
 
 namespace fastpath::raft {
 
+// Each read ends exactly once, as a grant or as a failure. A read that cannot use the lease waits
+// for StartReads() in the next Take().
 void Raft::Impl::Read(uint64_t id) {
   if (role_ != Role::kLeader || reads_pending_ >= options.read_limit) {
     reads_failed_.push_back(id);
@@ -26,8 +35,11 @@ void Raft::Impl::Read(uint64_t id) {
   replicate_ = true;
 }
 
+// Until this holds, a new leader's commit index may be below writes that its predecessor has
+// already acknowledged to clients. A read at that index would miss them.
 bool Raft::Impl::CommittedInTerm() const { return log_.TermAt(commit_) == term_; }
 
+// Starts a round without sending anything. The next appends carry its number.
 void Raft::Impl::BeginRound() {
   ++round_;
   round_started_ = now_;
@@ -40,8 +52,8 @@ void Raft::Impl::AnnounceRound() {
   replicate_ = true;
 }
 
-// All waiting reads join one round. The number of rounds in flight is limited;
-// reads that come meanwhile wait for the next one.
+// All waiting reads share one new round. They must not join a round that is under way: its answers
+// may have been sent before the reads arrived, and another leader may have committed since then.
 void Raft::Impl::StartReads() {
   if (waiting_reads_.empty() || !CommittedInTerm()) return;
   if (read_batches_.size() >= kReadRoundsLimit) return;
@@ -50,6 +62,8 @@ void Raft::Impl::StartReads() {
   ConfirmRounds();
 }
 
+// Finds the latest round that a majority has answered, renews the lease from it, and grants the
+// reads that waited for it. An answer to a round also counts for all earlier rounds.
 void Raft::Impl::ConfirmRounds() {
   const uint64_t confirmed = QuorumValue(log_.configuration(), [&](ReplicaId replica) {
     if (replica == options.id) return round_;
@@ -60,6 +74,11 @@ void Raft::Impl::ConfirmRounds() {
   confirmed_round_ = confirmed;
   auto first = rounds_.begin();
   for (; first != rounds_.end() && first->round <= confirmed; ++first) {
+    // The lease runs from the start of the round, which is before any follower made its promise.
+    // The answers may have been delayed for any time, so their arrival proves nothing.
+    //
+    //   leader    sends R [----- lease_duration -----]
+    //   follower      gets R [----- election_timeout_min -----] may vote again
     lease_start_ = first->started;
     lease_started_ = true;
   }
@@ -70,9 +89,12 @@ void Raft::Impl::ConfirmRounds() {
     reads_pending_ -= batch.ids.size();
     read_batches_.pop_front();
   }
+  // Reads that found kReadRoundsLimit rounds under way may start theirs now.
   if (!waiting_reads_.empty()) replicate_ = true;
 }
 
+// Fails the reads that have no confirmed round. Reads that were granted stay valid after the leader
+// steps down, because their index was the latest commit at some moment after they arrived.
 void Raft::Impl::FailReads() {
   for (const ReadBatch& batch : read_batches_) {
     reads_failed_.insert(reads_failed_.end(), batch.ids.begin(), batch.ids.end());
@@ -83,6 +105,8 @@ void Raft::Impl::FailReads() {
   reads_pending_ = 0;
 }
 
+// This does not check CommittedInTerm(), which a read needs too. A lone voter's lease never ends,
+// because no election can succeed without its vote.
 bool Raft::Impl::LeaseValid(Micros now) const {
   if (role_ != Role::kLeader || !IsVoter(log_.configuration(), options.id)) return false;
   if (IsLoneVoter(log_.configuration(), options.id)) return true;
@@ -92,7 +116,8 @@ bool Raft::Impl::LeaseValid(Micros now) const {
 
 // --- check-quorum
 
-// A leader whose own disk hangs applies nothing, so it cannot answer clients.
+// A leader whose own disk hangs applies nothing, so it cannot answer clients, while its heartbeats
+// prevent an election. A lone voter is exempt, since no replica could take over.
 bool Raft::Impl::DiskStalled() const {
   return !tickets_.empty() && now_ - tickets_.front().since > options.election_timeout_max &&
          !IsLoneVoter(log_.configuration(), options.id);
@@ -100,6 +125,9 @@ bool Raft::Impl::DiskStalled() const {
 
 bool Raft::disk_stalled() const { return impl_->DiskStalled(); }
 
+// Steps down unless a majority has answered since the last check (6.2). Safety does not need this,
+// but progress does: a leader that can send but not receive commits nothing, while its heartbeats
+// keep the followers from electing another.
 void Raft::Impl::CheckQuorum() {
   const Tally tally = QuorumVotes(log_.configuration(), [&](ReplicaId replica) {
     if (replica == options.id) return 1;

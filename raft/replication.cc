@@ -1,4 +1,12 @@
-// Appends, acknowledgements, commits, snapshots and fetches.
+// Appends, acknowledgements, commits, snapshots and fetches. DESIGN.md "A commit" has a trace.
+//
+// The rules here keep two properties:
+// - Log matching (3.5). If two logs have an entry with the same index and term, they are equal up
+//   to that entry. A leader writes each index once in its term, and a follower accepts entries
+//   only after an entry that it shares with the leader.
+// - A committed entry is never replaced (3.6).
+//
+// Any message may be lost, repeated or late. Each handler must be correct for an old message too.
 #include <algorithm>
 
 #include "raft/raft_impl.h"
@@ -12,6 +20,7 @@ absl::StatusOr<Index> Raft::Impl::Propose(Payload payload) {
   if (payload->size() > kMaxEntryBytes) return absl::InvalidArgumentError("entry over 8 MiB");
   if (role_ != Role::kLeader) return absl::FailedPreconditionError("not the leader");
   if (transferee_ != 0) return absl::FailedPreconditionError("leadership is being handed over");
+  // With nothing pending, an entry passes whatever its size. It could otherwise never be written.
   if (unapplied_bytes_ > 0 &&
       unapplied_bytes_ + payload->size() > options.uncommitted_limit_bytes) {
     return absl::ResourceExhaustedError("too much is proposed and not yet applied");
@@ -19,6 +28,9 @@ absl::StatusOr<Index> Raft::Impl::Propose(Payload payload) {
   return AppendOwn(EntryKind::kCommand, std::move(payload));
 }
 
+// Appends an entry of the current term in memory. The next Take() sends it and hands it out for
+// writing. A leader only ever appends; it never replaces an entry of its own log (3.5). REQUIRES:
+// this replica leads.
 Index Raft::Impl::AppendOwn(EntryKind kind, Payload payload) {
   Rise();
   last_write_ = now_;
@@ -40,6 +52,8 @@ void Raft::Impl::AppendToLog(Entry entry) {
   if (configuration) ConfigurationChanged();
 }
 
+// Drops the entries from `from` on, and any configuration among them. Only a follower does this,
+// and only for entries that conflict with its leader's.
 void Raft::Impl::TruncateLog(Index from) {
   FASTPATH_CHECK(from > commit_, "raft: truncation of committed entries");
   for (Index index = from; index <= log_.last_index(); ++index) {
@@ -47,6 +61,8 @@ void Raft::Impl::TruncateLog(Index from) {
   }
   const bool configuration = log_.configuration_index() >= from;
   log_.TruncateFrom(from);
+  // New entries will take these indexes. Syncs of the old ones, finished or under way, must not
+  // count for them, or this replica would apply entries that are not on its disk.
   persist_next_ = std::min(persist_next_, from);
   durable_ = std::min(durable_, from - 1);
   for (Ticket& ticket : tickets_) ticket.last = std::min(ticket.last, from - 1);
@@ -60,7 +76,8 @@ void Raft::Impl::Applied(Index index) {
   Evict();
 }
 
-// As early as possible, so that new entries reuse memory that is still in the processor's cache.
+// Frees payloads as early as possible, so that new entries reuse memory that is still in the
+// processor's cache.
 void Raft::Impl::Evict() {
   const Index through = std::min(applied_, durable_);
   Index held_by_all = through;
@@ -72,6 +89,9 @@ void Raft::Impl::Evict() {
 
 // --- following
 
+// Accepts the sender as the leader of the current term, which ends a candidacy (3.4). The follower
+// promises to elect no other leader for a minimum election timeout. It does so before it answers,
+// because the leader builds its lease on the answer.
 void Raft::Impl::HeardFromLeader(const Message& message) {
   FASTPATH_CHECK(role_ != Role::kLeader, "raft: two leaders in one term");
   FASTPATH_CHECK(leader_ == 0 || leader_ == message.from, "raft: two leaders in one term");
@@ -85,34 +105,50 @@ void Raft::Impl::HeardFromLeader(const Message& message) {
 
 void Raft::Impl::OnHeartbeat(const Message& message) {
   HeardFromLeader(message);
+  // A heartbeat has no consistency check, so the leader limits its commit index to this follower's
+  // `match`. It is past the log's end only if this replica has lost entries.
   if (message.commit <= log_.last_index()) SetCommit(message.commit);
-  if (message.round == 0) return;  // Only tells of commits.
+  // Round 0 marks a commit notice, which needs no answer.
+  if (message.round == 0) return;
   Message reply = Make(MessageType::kHeartbeatReply, message.from);
   reply.round = message.round;
-  // It claims nothing but the term; waiting for a sync under way would make
-  // leases and reads as slow as the disk.
+  // The answer claims only the term. If it waited for a write of entries, leases and reads would be
+  // as slow as the disk.
   auto& queue = durable_term_ == term_ ? messages_now_ : messages_after_sync_;
   queue.push_back({message.from_node, std::move(reply)});
 }
 
-// A heartbeat's commit index is never past what this replica has acknowledged.
+// A heartbeat's commit index is never past the entries that this replica has acknowledged, and
+// these were durable. A replacement is known to lack the entries up to the one that it owes.
 bool Raft::ProvesLoss(const Message& message) const {
   return message.type == MessageType::kHeartbeat &&
          message.commit > std::max(impl_->log_.last_index(), impl_->owed_index_) &&
          impl_->Acceptable(message);
 }
 
+// The follower's side of replication (3.5). If the follower accepts, its log equals the leader's
+// through the message's last entry, and it acknowledges that after the sync.
 void Raft::Impl::OnAppend(Message& message) {
   HeardFromLeader(message);
-  // Too much waits for apply: silence slows the leader down.
+  // An overloaded follower drops the entries without an answer, which fills the leader's window.
+  // With nothing to apply it accepts them in any case: waiting would free no memory, and the next
+  // commit may need these very entries.
   const bool backlog = commit_ > applied_ && unapplied_bytes_ > options.uncommitted_limit_bytes;
   if (backlog && !message.entries.empty()) return;
-  size_t skip = 0;  // Committed entries are known to agree.
+  // Committed entries are the same in every log, so the follower skips them unchecked. It may have
+  // compacted them and no longer know their terms.
+  size_t skip = 0;
   Index previous = message.index;
   if (previous < commit_) {
     skip = std::min<size_t>(commit_ - previous, message.entries.size());
     previous += skip;
   } else if (!log_.Matches(previous, message.log_term)) {
+    // The consistency check has failed. The hint skips all entries that cannot match, so the leader
+    // needs about one probe per conflicting term instead of one per entry. For example:
+    //
+    //   index     1 2 3 4 5
+    //   leader    1 1 2 2 2   The leader probes after index 5, term 2.
+    //   follower  1 1 3 3 3   Term 3 is later than 2, so the hint is index 2.
     FASTPATH_CHECK(previous > commit_, "raft: the leader lacks a committed entry");
     Message reply = Make(MessageType::kAppendReply, message.from);
     reply.round = message.round;
@@ -124,10 +160,14 @@ void Raft::Impl::OnAppend(Message& message) {
   }
   const Index last = message.index + message.entries.size();
   AppendFromLeader(std::move(message.entries), skip);
+  // The check covers the log only through `last`. Uncommitted entries after it may be left from a
+  // deposed leader, so the follower neither commits nor acknowledges them.
   SetCommit(std::min(message.commit, last));
   AcknowledgeAppend(message, std::max(last, previous < commit_ ? commit_ : last));
 }
 
+// Truncates only at a real conflict. Cutting the log at the end of each message would let a late,
+// shorter append remove entries that this follower has acknowledged since.
 void Raft::Impl::AppendFromLeader(std::vector<Entry> entries, size_t skip) {
   for (size_t i = skip; i < entries.size(); ++i) {
     Entry& entry = entries[i];
@@ -139,7 +179,7 @@ void Raft::Impl::AppendFromLeader(std::vector<Entry> entries, size_t skip) {
   }
 }
 
-// One acknowledgement per batch is enough: the last one covers the others.
+// An acknowledgement covers all earlier entries, so consecutive appends in one batch share one.
 void Raft::Impl::AcknowledgeAppend(const Message& message, Index index) {
   if (!messages_after_sync_.empty()) {
     Message& last = messages_after_sync_.back().message;
@@ -156,6 +196,7 @@ void Raft::Impl::AcknowledgeAppend(const Message& message, Index index) {
   Reply(message, std::move(reply));
 }
 
+// The commit index never falls, although a late message or a new leader may name a lower one.
 void Raft::Impl::SetCommit(Index index) { commit_ = std::max(commit_, index); }
 
 // --- leading: answers
@@ -171,6 +212,8 @@ const Follower* Raft::Impl::Find(ReplicaId replica) const {
   return const_cast<Impl*>(this)->Find(replica);
 }
 
+// Every answer in this term shows that the follower accepts this leader, even a rejected append. So
+// every answer counts for check-quorum and for its round.
 void Raft::Impl::Answered(Follower& follower, const Message& message) {
   follower.last_active = now_;
   follower.answered = true;
@@ -179,6 +222,9 @@ void Raft::Impl::Answered(Follower& follower, const Message& message) {
   ConfirmRounds();
 }
 
+// Appends have no timeouts. Instead, the answer to a heartbeat shows that the follower is
+// reachable, and the leader then retries appends that have stayed unanswered. A dead follower thus
+// costs no retries.
 void Raft::Impl::OnHeartbeatReply(const Message& message) {
   if (role_ != Role::kLeader) return;
   Follower* follower = Find(message.from);
@@ -187,7 +233,8 @@ void Raft::Impl::OnHeartbeatReply(const Message& message) {
   if (follower->probe_sent_at + options.heartbeat_interval / 2 <= now_) {
     follower->probe_sent = false;
   }
-  // Appends older than a heartbeat may be lost: an empty one finds out.
+  // Appends older than a heartbeat interval may be lost, or may only wait for the follower's disk.
+  // An empty append finds out without sending the entries again.
   if (!follower->inflight.empty() &&
       follower->inflight.oldest_sent() + options.heartbeat_interval <= now_) {
     follower->verify = true;
@@ -195,6 +242,8 @@ void Raft::Impl::OnHeartbeatReply(const Message& message) {
   if (follower->match < log_.last_index()) replicate_ = true;
 }
 
+// An acknowledgement says that the follower has this leader's log on disk through `message.index`.
+// That stays true for the whole term, so even a late one is safe to count.
 void Raft::Impl::OnAppendReply(const Message& message) {
   if (role_ != Role::kLeader) return;
   Follower* follower = Find(message.from);
@@ -204,13 +253,17 @@ void Raft::Impl::OnAppendReply(const Message& message) {
     if (quiet_) Wake(false);
     return OnRejection(*follower, message);
   }
+  // No correct follower acknowledges more than the leader has.
   if (message.index > log_.last_index()) return;
   const bool news = follower->Acknowledge(message.index);
   switch (follower->state) {
     case Follower::State::kProbe:
+      // The logs are now known to agree, so pipelining can start. A late answer below `match` says
+      // nothing about the current probe.
       if (news || message.index == follower->match) follower->BecomeReplicate();
       break;
     case Follower::State::kSnapshot:
+      // The follower can continue from the log, whether a snapshot or a late append took it there.
       if (follower->match >= log_.start_index()) follower->BecomeReplicate();
       break;
     case Follower::State::kReplicate:
@@ -220,31 +273,46 @@ void Raft::Impl::OnAppendReply(const Message& message) {
   if (!news) return;
   follower->match_round = round_;
   Evict();
+  // A commit can change the configuration or end this leadership. Either invalidates `follower`.
   MaybeCommit();
   if (role_ == Role::kLeader) ContinueTransfer();
 }
 
+// Moves `next` back to where the two logs may agree, and probes there (3.5). `message.index` is the
+// previous index of the rejected append.
 void Raft::Impl::OnRejection(Follower& follower, const Message& message) {
+  // One lost append makes the follower reject all that were pipelined after it. Only the first
+  // rejection may move `next`: a probing leader listens only to the answer to its probe, and a
+  // replicating leader only to rejections above `match`.
   const bool stale = follower.state == Follower::State::kProbe ? follower.next != message.index + 1
                                                                : message.index <= follower.match;
-  // The rejected append was sent after the acknowledgement had arrived, so it is no late one.
+  // A rejection at or below `match` is usually just late. But if its round began after the
+  // acknowledgement arrived, the follower has lost entries that it had acknowledged. Lowering
+  // `match` is always safe, since the commit index does not fall with it.
   const bool lost =
       message.index != 0 && message.index <= follower.match && message.round > follower.match_round;
   if ((stale && !lost) || follower.state == Follower::State::kSnapshot) return;
   if (lost) follower.match = follower.commit_sent = 0;
+  // The follower's entries up to the hint have terms of at most `log_term`, so the leader skips its
+  // own entries of later terms.
   const Index agreed = log_.AgreementBound(message.hint, message.log_term);
   follower.BecomeProbe(std::max(follower.match + 1, std::min(message.index, agreed + 1)));
   replicate_ = true;
 }
 
-// Only entries of this term are committed by counting; earlier ones follow
-// (Figure 8 of the Raft paper). The own copy counts once it is on disk.
+// Commits the highest entry that a majority has on disk. The leader counts its own copy only once
+// that is durable, so the followers may form the majority without it (10.2.1).
 void Raft::Impl::MaybeCommit() {
   const Index reached = QuorumValue(log_.configuration(), [&](ReplicaId replica) {
     if (replica == options.id) return durable_;
     const Follower* follower = Find(replica);
     return follower == nullptr ? Index{0} : follower->match;
   });
+  // Counting copies proves nothing for an entry of an earlier term (3.6.2). Suppose that A leads
+  // term 4 and has just copied its old entry 7 of term 2 to B, while C has another entry 7 of term
+  // 3. Two of three replicas have A's entry. But if A fails, B votes for C, whose last term is
+  // later, and C replaces the entry. Once B also has an entry of term 4, it refuses C. So an entry
+  // of the current term commits all entries before it.
   if (reached <= commit_ || log_.TermAt(reached) != term_) return;
   SetCommit(reached);
   replicate_ = true;
@@ -253,22 +321,25 @@ void Raft::Impl::MaybeCommit() {
 
 // --- leading: sending
 
+// Sends each follower the messages that are due. Only Take() calls this.
 void Raft::Impl::Replicate() {
-  // Appends renew the lease too: their round must not be an old one.
+  // Appends renew the lease too. A lease runs from the start of its round, so they need a recent
+  // one.
   if (now_ - round_started_ >= options.heartbeat_interval / 2) {
     BeginRound();
-    ConfirmRounds();  // A lone voter's has all its answers.
+    ConfirmRounds();  // A lone voter needs no answers.
   }
   bool all_sent = true;
   for (Follower& follower : followers_) all_sent = ReplicateTo(follower) && all_sent;
-  // Appends to all followers replace the heartbeat: they carry the same round. But their answers
-  // wait for disks, so heartbeats go on while answers are late.
+  // Appends to all followers replace the heartbeat, since they carry a round. But their answers
+  // wait for disks. While answers are late, heartbeats go on, so that slow disks do not depose the
+  // leader.
   const bool answered =
       rounds_.empty() || now_ - rounds_.front().started < options.heartbeat_interval;
   if (all_sent && answered) heartbeat_deadline_ = now_ + options.heartbeat_interval;
 }
 
-// True if it was sent entries.
+// Returns true if it sent entries to a follower in kReplicate.
 bool Raft::Impl::ReplicateTo(Follower& follower) {
   if (follower.beat_round < announced_round_) {
     follower.beat_round = announced_round_;
@@ -276,7 +347,8 @@ bool Raft::Impl::ReplicateTo(Follower& follower) {
   }
   bool sent = false;
   while (SendAppend(follower)) sent = true;
-  // An idle leader tells of commits at once; a busy one does with its next append.
+  // A busy leader announces a commit with its next append. With nothing in flight there may be no
+  // next append, so the leader sends a commit notice.
   if (follower.state == Follower::State::kReplicate && follower.inflight.empty() &&
       std::min(commit_, follower.match) > follower.commit_sent) {
     SendHeartbeat(follower, 0);
@@ -284,14 +356,19 @@ bool Raft::Impl::ReplicateTo(Follower& follower) {
   return sent;
 }
 
+// Sends at most one append. If the entries are not in memory, asks the owner for a fetch or a
+// snapshot instead.
 bool Raft::Impl::SendAppend(Follower& follower) {
   const bool replicating = follower.state == Follower::State::kReplicate;
   if (follower.fetch_from != 0 || follower.state == Follower::State::kSnapshot) return false;
   if (!replicating && follower.probe_sent) return false;
   const bool full = follower.inflight.Full(options.inflight_limit, options.inflight_limit_bytes);
   const bool entries = follower.next <= log_.last_index() && !full;
+  // With `verify`, an empty append passes even a full window. If all appends in the window were
+  // lost, only its rejection can free the window.
   if (replicating && !entries && !follower.verify) return false;
   const std::optional<Term> previous = log_.TermAt(follower.next - 1);
+  // The log has been compacted past the follower's position (5.1).
   if (!previous) {
     OfferSnapshot(follower);
     return false;
@@ -310,6 +387,8 @@ bool Raft::Impl::SendAppend(Follower& follower) {
   return replicating && entries;
 }
 
+// REQUIRES: `entries` start at `follower.next`, and `previous_term` is the term of the entry before
+// them. The follower checks that pair against its own log.
 void Raft::Impl::SendEntries(Follower& follower, Term previous_term, std::vector<Entry> entries) {
   Message message = Make(MessageType::kAppend, follower.member.replica);
   message.index = follower.next - 1;
@@ -320,6 +399,8 @@ void Raft::Impl::SendEntries(Follower& follower, Term previous_term, std::vector
   size_t bytes = 0;
   for (const Entry& entry : entries) bytes += entry.payload->size();
   follower.verify = false;
+  // A probe leaves `next` in place, so that OnRejection() can recognise its answer. A pipelined
+  // append advances `next` without waiting for an answer (10.2.2).
   if (follower.state == Follower::State::kProbe) {
     follower.probe_sent = true;
     follower.probe_sent_at = now_;
@@ -334,18 +415,22 @@ void Raft::Impl::SendEntries(Follower& follower, Term previous_term, std::vector
 
 void Raft::Impl::SendHeartbeat(Follower& follower, uint64_t round) {
   Message message = Make(MessageType::kHeartbeat, follower.member.replica);
+  // Past `match` the follower may hold entries of a deposed leader. It would commit those if the
+  // heartbeat named a higher index.
   message.commit = std::min(commit_, follower.match);
   message.round = round;
   follower.commit_sent = std::max(follower.commit_sent, message.commit);
   SendNow(std::move(message));
 }
 
+// Anything may have happened during the read: a new term, an acknowledgement, a compaction. So the
+// entries are sent only if the follower still needs them and they still match the log.
 void Raft::Impl::Fetched(const Fetch& fetch, std::vector<Entry> entries) {
   if (role_ != Role::kLeader) return;
   Follower* follower = Find(fetch.to);
   if (follower == nullptr || follower->fetch_from != fetch.from) return;
   follower->fetch_from = 0;
-  if (follower->next != fetch.from) {  // It acknowledged more meanwhile.
+  if (follower->next != fetch.from) {  // The follower has acknowledged more meanwhile.
     replicate_ = true;
     return;
   }
@@ -355,7 +440,8 @@ void Raft::Impl::Fetched(const Fetch& fetch, std::vector<Entry> entries) {
     usable = entries[i].index == fetch.from + i && entries[i].payload != nullptr &&
              log_.Matches(entries[i].index, entries[i].term);
   }
-  if (!usable) return;  // Compacted meanwhile. The next answer to a heartbeat tries again.
+  // The entries were compacted meanwhile. The next answer to a heartbeat causes another try.
+  if (!usable) return;
   SendEntries(*follower, *previous, std::move(entries));
   replicate_ = true;
 }
@@ -367,12 +453,16 @@ void Raft::Impl::OfferSnapshot(Follower& follower) {
   snapshots_.push_back({follower.member.replica, follower.member.node});
 }
 
+// The follower will need every entry after the snapshot. If the leader compacted them during the
+// transfer, it would have to send another snapshot, and under constant writes this would never end.
 void Raft::Impl::SnapshotBegun(ReplicaId to, Index index) {
   Follower* follower = Find(to);
   if (follower == nullptr || follower->state != Follower::State::kSnapshot) return;
   follower->snapshot_floor = index;
 }
 
+// The follower stays in kSnapshot even after a complete transfer, because only its acknowledgement
+// proves the install. `retry_at` limits the wait for that.
 void Raft::Impl::SnapshotSent(ReplicaId to, Index index, bool ok) {
   if (role_ != Role::kLeader) return;
   Follower* follower = Find(to);
@@ -382,9 +472,9 @@ void Raft::Impl::SnapshotSent(ReplicaId to, Index index, bool ok) {
       now_ + (ok ? 2 * options.election_timeout_max : options.election_timeout_min);
 }
 
-// After a failed transfer or a missing acknowledgement, probes the followers that answer. One of
-// them may have installed the snapshot although its acknowledgement was lost: it accepts the
-// append, where it would refuse another snapshot as nothing new.
+// After a failed transfer or a missing acknowledgement, probes the followers that answer. A
+// follower may have installed the snapshot although its acknowledgement was lost. It then accepts
+// the probe, whereas it would refuse a second snapshot as nothing new.
 void Raft::Impl::RetrySnapshots() {
   for (Follower& follower : followers_) {
     if (follower.state != Follower::State::kSnapshot || follower.retry_at == 0) continue;
@@ -397,11 +487,14 @@ void Raft::Impl::RetrySnapshots() {
 }
 
 bool Raft::Impl::WantsSnapshot(const SnapshotMeta& meta) const {
-  // Entries that agree with it were acknowledged and may have counted: the log
-  // that follows them must not be thrown away.
+  // An install discards the whole log. If the log has the snapshot's last entry, the leader may
+  // have counted the entries after it for a commit, so they must stay. Appends can continue such a
+  // log anyway.
   return role_ != Role::kLeader && meta.index > commit_ && !log_.Matches(meta.index, meta.term);
 }
 
+// Afterwards the log is empty and starts at the snapshot. A snapshot holds only committed entries
+// and is already on disk, so all indexes move to its position.
 void Raft::Impl::Restored(const SnapshotMeta& meta) {
   FASTPATH_CHECK(WantsSnapshot(meta), "raft: restored to a snapshot that brings nothing");
   const bool configuration = !(log_.configuration() == meta.configuration);
@@ -411,27 +504,33 @@ void Raft::Impl::Restored(const SnapshotMeta& meta) {
   durable_ = commit_ = emitted_ = applied_ = meta.index;
   for (Ticket& ticket : tickets_) ticket.last = std::min(ticket.last, meta.index);
   unapplied_bytes_ = 0;
-  messages_after_sync_.clear();  // They are about the log that was discarded.
+  // These messages describe the log that was discarded.
+  messages_after_sync_.clear();
   if (configuration) configuration_changed_ = true;
   quiet_ = false;
   ResetElectionTimer();
+  // Without a known leader there is no acknowledgement. The leader's next probe finds the snapshot.
   if (leader_ == 0) return;
   Message reply = Make(MessageType::kAppendReply, leader_);
   reply.index = meta.index;
   messages_after_sync_.push_back({leader_node_, std::move(reply)});
 }
 
+// Followers of a quiet leader have nothing to answer, so their silence counts only from its waking.
 bool Raft::Impl::Active(const Follower& follower) const {
   if (quiet_) return true;
   const Micros heard_at = std::max(follower.last_active, risen_at_);
   return follower.answered && now_ - heard_at < options.election_timeout_min;
 }
 
+// Each follower holds the cut back to the entries that it still needs, but only within its limit,
+// so that a dead follower cannot fill the disk. The cut never passes `persisted`, because after a
+// crash the state is rebuilt from the entries after it.
 Index Raft::Impl::CompactableTo(Index persisted, const CatchupLimits& limits) const {
   Index cut = log_.BytesBack(options.catchup_floor_bytes);
   for (const Follower& follower : followers_) {
     const bool snapshot = follower.state == Follower::State::kSnapshot;
-    // It may be silent while it installs the snapshot.
+    // A follower is silent while it installs a snapshot, but it still counts as present.
     const bool awaited = follower.snapshot_index != 0 && now_ < follower.retry_at;
     const bool receiving = snapshot && (follower.retry_at == 0 || awaited);
     const size_t limit = receiving || Active(follower) ? limits.present_bytes : limits.away_bytes;
