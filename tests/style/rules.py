@@ -74,7 +74,8 @@ ROOMS = {
                                   libraries=("absl", "httplib", "openssl", "cli11", "posix")),
     "client/hybrid/work": dict(rooms=(), libraries=("absl", "posix")),
     "client/hybrid": dict(rooms=("client/hybrid/work", "client", "client/primitives", "client/streams", "pure"),
-                          libraries=("absl", "protobuf", "libpq", "toml", "cli11", "spdlog", "posix")),
+                          libraries=("absl", "protobuf", "libpq", "toml", "cli11", "spdlog", "posix", "asio",
+                                     "beast", "prometheus")),
     "client": dict(rooms=("client/internal", "client/internal/io", "client/internal/io/tls", "pure"),
                    libraries=("absl", "protobuf", "posix")),
     "tests": dict(rooms="any", libraries="any"),
@@ -88,8 +89,8 @@ ORDERS = {
                   "catalog", "placement", "meta", "state", "read", "apply"),
     "node": ("config", "environment", "peers", "replica", "background", "shard", "access", "cluster",
              "transactions"),
-    "client/hybrid": ("work", "postgres", "mapping", "join", "state", "rows", "wait", "projector", "verify", "setup",
-                      "write_behind", "modes", "daemon"),
+    "client/hybrid": ("work", "metrics", "postgres", "mapping", "join", "state", "rows", "wait", "projector", "verify",
+                      "setup", "write_behind", "modes", "daemon"),
 }
 
 # Names that precompiled headers declare (fastpath_precompile), and the includes that each needs: any one

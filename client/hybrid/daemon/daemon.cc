@@ -88,13 +88,10 @@ Daemon::~Daemon() {
 }
 
 absl::Status Daemon::Run() {
-  std::unique_ptr<StatusPage> page;
+  std::unique_ptr<HttpServer> page;
   if (const std::string& listen = options_.config.http.listen; !listen.empty()) {
-    absl::StatusOr<std::unique_ptr<StatusPage>> opened = StatusPage::Open(
-        listen, counters_,
-        {{"/wait",
-          [this](int connection, std::string_view target) { waiting_.Take(connection, target); }}},
-        &owed_);
+    absl::StatusOr<std::unique_ptr<HttpServer>> opened =
+        ServeStatusPage({listen, counters_, waiting_, owed_});
     if (!opened.ok()) return opened.status();
     page = *std::move(opened);
   }

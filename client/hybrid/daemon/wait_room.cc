@@ -1,10 +1,6 @@
 #include "client/hybrid/daemon/wait_room.h"
 
-#include <sys/socket.h>
-#include <unistd.h>
-
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -16,17 +12,6 @@ namespace {
 constexpr std::chrono::milliseconds kRoomSlice{20};
 constexpr std::chrono::milliseconds kHopeForLook{1000};
 
-// An answer is shorter than any socket's buffer.
-void Send(int connection, const std::string& answer) {
-  send(connection, answer.data(), answer.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
-  close(connection);
-}
-
-bool IsClosed(int connection) {
-  char byte = 0;
-  return recv(connection, &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 0;
-}
-
 }  // namespace
 
 WaitRoom::WaitRoom(const Counters& counters, std::vector<std::string> mappings)
@@ -37,7 +22,7 @@ WaitRoom::WaitRoom(const Counters& counters, std::vector<std::string> mappings)
 WaitRoom::~WaitRoom() {
   worker_.Stop();
   for (const auto& [position, waiter] : waiting_) {
-    Send(waiter.connection, WaitAnswer(503, std::nullopt, "this daemon is shutting down"));
+    waiter.reply->Send(WaitAnswer(503, std::nullopt, "this daemon is shutting down"));
   }
 }
 
@@ -117,19 +102,20 @@ absl::StatusOr<WaitRequest> WaitRoom::ReadLocked(std::string_view target) const 
       absl::StrCat("there is no mapping \"", request->mapping, "\" in the pair's file"));
 }
 
-void WaitRoom::Take(int connection, std::string_view target) {
+void WaitRoom::Take(std::unique_ptr<HttpReply> reply, std::string_view target) {
   std::lock_guard lock(mutex_);
   const absl::StatusOr<WaitRequest> request = ReadLocked(target);
   if (!request.ok()) {
-    return Send(connection, WaitAnswer(400, std::nullopt, std::string(request.status().message())));
+    return reply->Send(WaitAnswer(400, std::nullopt, std::string(request.status().message())));
   }
   if (waiting_.size() >= kLimit) DropClosedLocked();
   if (waiting_.size() >= kLimit) {
-    return Send(connection,
-                WaitAnswer(503, std::nullopt, absl::StrCat(kLimit, " requests wait already")));
+    return reply->Send(
+        WaitAnswer(503, std::nullopt, absl::StrCat(kLimit, " requests wait already")));
   }
   const auto now = Clock::now();
-  Waiter waiter{connection, request->mapping, now + request->limit, now, now, request->catalogue};
+  Waiter waiter{std::move(reply),  request->mapping, now + request->limit, now, now,
+                request->catalogue};
   if (eager_) waiter.hope_until += std::min(request->limit, kHopeForLook);
   if (LacksLookLocked(waiter, now)) look_wanted_.notify_one();
   waiting_.emplace(request->position, std::move(waiter));
@@ -157,20 +143,21 @@ void WaitRoom::AnswerLocked() {
   const auto now = Clock::now();
   Lsn first = kNobody;
   for (auto each = waiting_.begin(); each != waiting_.end();) {
-    const std::string answer = JudgeLocked(each->first, each->second, now);
-    if (answer.empty()) {
+    const std::optional<HttpAnswer> answer = JudgeLocked(each->first, each->second, now);
+    if (!answer) {
       // The stream cannot end the wait of a request that a mapping holds up.
       if (!Covers(served_, each->first)) first = std::min(first, each->first);
       ++each;
       continue;
     }
-    Send(each->second.connection, answer);
+    each->second.reply->Send(*answer);
     each = waiting_.erase(each);
   }
   first_ = first;
 }
 
-std::string WaitRoom::JudgeLocked(Lsn position, const Waiter& waiter, Clock::time_point now) {
+std::optional<HttpAnswer> WaitRoom::JudgeLocked(Lsn position, const Waiter& waiter,
+                                                Clock::time_point now) {
   if (!counters_.active) {
     return WaitAnswer(503, std::nullopt, "this daemon does not follow PostgreSQL now");
   }
@@ -185,7 +172,7 @@ std::string WaitRoom::JudgeLocked(Lsn position, const Waiter& waiter, Clock::tim
   // The next look may find that the mapping can go on.
   const bool last_word = looked || (!served && !waiter.exact) || now >= waiter.until;
   if (!free && hold_up->second.refuse && last_word) return WaitAnswer(409, served, why);
-  if (now < waiter.until) return "";
+  if (now < waiter.until) return std::nullopt;
   if (!served) {
     return WaitAnswer(504, served, "the stream of PostgreSQL is broken: look at the log");
   }
@@ -202,14 +189,7 @@ WaitRoom::HoldUps::const_iterator WaitRoom::FindHoldUpLocked(const std::string& 
 }
 
 void WaitRoom::DropClosedLocked() {
-  for (auto each = waiting_.begin(); each != waiting_.end();) {
-    const auto next = std::next(each);
-    if (IsClosed(each->second.connection)) {
-      close(each->second.connection);
-      waiting_.erase(each);
-    }
-    each = next;
-  }
+  std::erase_if(waiting_, [](const auto& each) { return each.second.reply->ClientHasClosed(); });
 }
 
 }  // namespace fastpath::hybrid

@@ -17,6 +17,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <stop_token>
@@ -25,6 +26,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "client/hybrid/daemon/http_server.h"
 #include "client/hybrid/postgres/position.h"
 #include "client/hybrid/projector/counters.h"
 #include "client/hybrid/wait/request.h"
@@ -70,11 +72,11 @@ class WaitRoom {
   std::optional<Lsn> first() const;
 
   // Answers the request now or later, and closes the connection.
-  void Take(int connection, std::string_view target);
+  void Take(std::unique_ptr<HttpReply> reply, std::string_view target);
 
  private:
   struct Waiter {
-    int connection = -1;
+    std::unique_ptr<HttpReply> reply;
     std::string mapping;  // Empty: all.
     Clock::time_point until;
     Clock::time_point came;
@@ -91,8 +93,8 @@ class WaitRoom {
   void Run(const std::stop_token& stop);
   void AnswerLocked();
   absl::StatusOr<WaitRequest> ReadLocked(std::string_view target) const;
-  // The answer. Empty: the request has to wait longer.
-  std::string JudgeLocked(Lsn position, const Waiter& waiter, Clock::time_point now);
+  // Returns nothing if the request has to wait longer.
+  std::optional<HttpAnswer> JudgeLocked(Lsn position, const Waiter& waiter, Clock::time_point now);
   bool LacksLookLocked(const Waiter& waiter, Clock::time_point now) const;
   // The reason why the mapping's requests wait. For "" any mapping's; a refusal comes first.
   HoldUps::const_iterator FindHoldUpLocked(const std::string& mapping) const;

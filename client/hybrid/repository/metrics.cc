@@ -1,8 +1,7 @@
 #include "client/hybrid/repository/metrics.h"
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
-#include "absl/strings/str_replace.h"
+#include "client/hybrid/metrics/families.h"
 #include "client/trace.h"
 
 namespace fastpath::hybrid {
@@ -11,6 +10,10 @@ namespace {
 constexpr std::array<int64_t, 17> kBoundsUs = {
     1,      2,      10,     100,     250,     500,       1'000,     2'500,     5'000,
     10'000, 25'000, 50'000, 100'000, 250'000, 1'000'000, 2'500'000, 10'000'000};
+
+MetricFamilies::Labels LabelsOfSeries(const Span& series) {
+  return {{"store", StoreName(series.store)}, {"op", std::string(series.op)}};
+}
 
 size_t ThreadNumber() {
   static std::atomic<size_t> next{0};
@@ -51,32 +54,23 @@ uint64_t Metrics::Series::count() const {
   return count;
 }
 
-std::string Metrics::Series::Labels() const {
-  const std::string op =
-      absl::StrReplaceAll(std::string(labels_.op), {{"\\", "\\\\"}, {"\"", "\\\""}, {"\n", "\\n"}});
-  return absl::StrCat("store=\"", StoreName(labels_.store), "\",op=\"", op, "\"");
-}
-
-void Metrics::Series::AppendHistogram(const std::string& name, std::string& out) const {
-  const std::string labels = Labels();
-  uint64_t count = 0;
+void Metrics::Series::AddHistogram(MetricFamilies& families) const {
+  MetricFamilies::Histogram times;
   for (size_t i = 0; i < kBuckets; ++i) {
-    for (const Stripe& stripe : stripes_) count += stripe.buckets[i];
-    const std::string bound =
-        i < kBoundsUs.size() ? absl::StrCat(static_cast<double>(kBoundsUs[i]) / 1e6) : "+Inf";
-    absl::StrAppend(&out, name, "_bucket{", labels, ",le=\"", bound, "\"} ", count, "\n");
+    for (const Stripe& stripe : stripes_) times.sample_count += stripe.buckets[i];
+    if (i == kBoundsUs.size()) break;
+    times.bucket.push_back({times.sample_count, static_cast<double>(kBoundsUs[i]) / 1e6});
   }
-  double sum_s = 0;
-  for (const Stripe& stripe : stripes_) sum_s += static_cast<double>(stripe.sum_ns) / 1e9;
-  absl::StrAppendFormat(&out, "%s_sum{%s} %.9f\n", name, labels, sum_s);
-  absl::StrAppend(&out, name, "_count{", labels, "} ", count, "\n");
+  for (const Stripe& stripe : stripes_)
+    times.sample_sum += static_cast<double>(stripe.sum_ns) / 1e9;
+  families.Add(std::move(times), LabelsOfSeries(labels_));
 }
 
-void Metrics::Series::AppendErrors(const std::string& name, std::string& out) const {
-  const std::string labels = Labels();
+void Metrics::Series::AddErrors(MetricFamilies& families) const {
   for (size_t i = 0; i < kErrorClasses; ++i) {
-    absl::StrAppend(&out, name, "{", labels, ",class=\"", ErrorName(static_cast<ErrorClass>(i)),
-                    "\"} ", errors_[i].load(), "\n");
+    MetricFamilies::Labels labels = LabelsOfSeries(labels_);
+    labels.push_back({"class", ErrorName(static_cast<ErrorClass>(i))});
+    families.Add(static_cast<double>(errors_[i]), std::move(labels));
   }
 }
 
@@ -92,22 +86,22 @@ Metrics::Series& Metrics::Find(bool request, Store store, const std::string& op)
 }
 
 std::string Metrics::Text() const {
+  MetricFamilies families("fastpath_repository_");
   std::lock_guard lock(mutex_);
-  std::string out;
   for (const bool request : {true, false}) {
-    const std::string stem = request ? "fastpath_repository_request" : "fastpath_repository_call";
-    std::string times = MetricHead(
-        stem + "_seconds", "histogram",
+    const std::string stem = request ? "request" : "call";
+    families.Begin(
+        stem + "_seconds", MetricFamilies::Type::Histogram,
         request ? "Requests, by the store that decided the answer." : "Calls to the stores.");
-    std::string errors = MetricHead(stem + "_errors_total", "counter", "Failures, by class.");
     for (const auto& [key, series] : series_) {
-      if (series.labels_.request != request) continue;
-      series.AppendHistogram(stem + "_seconds", times);
-      series.AppendErrors(stem + "_errors_total", errors);
+      if (series.labels_.request == request) series.AddHistogram(families);
     }
-    absl::StrAppend(&out, times, errors);
+    families.Begin(stem + "_errors_total", MetricFamilies::Type::Counter, "Failures, by class.");
+    for (const auto& [key, series] : series_) {
+      if (series.labels_.request == request) series.AddErrors(families);
+    }
   }
-  return out;
+  return families.Text();
 }
 
 }  // namespace fastpath::hybrid

@@ -42,6 +42,8 @@ struct Span {
 };
 using SpanObserver = std::function<void(const Span&)>;  // Runs on the calling thread.
 
+class MetricFamilies;
+
 class Metrics {
  public:
   class Series {
@@ -61,9 +63,8 @@ class Metrics {
       std::atomic<uint64_t> sum_ns{0};
       std::array<std::atomic<uint64_t>, kBuckets> buckets{};
     };
-    std::string Labels() const;
-    void AppendHistogram(const std::string& name, std::string& out) const;
-    void AppendErrors(const std::string& name, std::string& out) const;
+    void AddHistogram(MetricFamilies& families) const;
+    void AddErrors(MetricFamilies& families) const;
 
     Span labels_;
     const SpanObserver* observer_ = nullptr;
@@ -89,7 +90,7 @@ class Metrics {
   std::map<std::tuple<bool, Store, std::string>, Series> series_;
 };
 
-// The lines HELP and TYPE that open a metric.
+// Returns the lines HELP and TYPE, for an application that appends metrics of its own to the text.
 std::string MetricHead(const std::string& name, const char* type, const char* help);
 
 }  // namespace fastpath::hybrid

@@ -1,124 +1,116 @@
 #include "client/hybrid/wait/http.h"
 
 #include <fcntl.h>
-#include <netdb.h>
-#include <poll.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
-#include <charconv>
-#include <cstring>
-#include <memory>
-#include <string_view>
+#include <asio/basic_socket_streambuf.hpp>
+#include <asio/io_context.hpp>
+#include <asio/ip/tcp.hpp>
+#include <boost/beast/http/empty_body.hpp>
+#include <boost/beast/http/parser.hpp>
+#include <boost/beast/http/string_body.hpp>
+#include <system_error>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/wait/http_io.h"
 
 namespace fastpath::hybrid {
 namespace {
 
-using Clock = std::chrono::steady_clock;
+namespace http = boost::beast::http;
+// This kind of asio's sockets blocks until a deadline, and needs no event loop for that.
+using HttpSocket = asio::basic_socket_streambuf<asio::ip::tcp>;
+
 constexpr size_t kAnswerLimitBytes = 64u << 10;
-constexpr std::chrono::seconds kConnectLimit{1};  // Short, because the next address may answer.
+constexpr std::chrono::seconds kConnectTimeout{1};  // It is short: the next address may answer.
 
-absl::Status Unreachable(const std::string& address, std::string_view what) {
-  return absl::UnavailableError(absl::StrCat(address, ": ", std::string(what)));
+// Nothing runs this context. All calls share it, because each context takes three descriptors. It
+// is never destroyed, since a program's threads may still call while the program exits.
+asio::io_context& ContextOfHttpSockets() {
+  static asio::io_context* const context = new asio::io_context;
+  return *context;
 }
 
-class Socket {
- public:
-  explicit Socket(int fd) : fd_(fd) {}
-  ~Socket() {
-    if (fd_ >= 0) close(fd_);
-  }
-  Socket(const Socket&) = delete;
-  Socket& operator=(const Socket&) = delete;
-  int fd() const { return fd_; }
-
-  // False: `until` has come.
-  bool WaitFor(short events, Clock::time_point until) const {
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(until - Clock::now()).count();
-    pollfd ready{fd_, events, 0};
-    return poll(&ready, 1, static_cast<int>(std::max<int64_t>(left, 0))) > 0;
-  }
-
- private:
-  const int fd_;
-};
-
-// Empty: connected.
-std::string Connect(const Socket& socket, const addrinfo& to, Clock::time_point until) {
-  if (connect(socket.fd(), to.ai_addr, to.ai_addrlen) == 0) return "";
-  if (errno != EINPROGRESS) return std::strerror(errno);
-  if (!socket.WaitFor(POLLOUT, until)) return "no answer in time";
-  int error = 0;
-  socklen_t size = sizeof error;
-  getsockopt(socket.fd(), SOL_SOCKET, SO_ERROR, &error, &size);
-  return error == 0 ? "" : std::strerror(error);
+absl::Status HttpSocketError(const asio::error_code& error) {
+  return absl::UnavailableError(error == asio::error::timed_out ? "no answer in time"
+                                                                : error.message());
 }
 
-// A request is shorter than any socket's buffer. Empty: the answer is whole.
-std::string Exchange(const Socket& socket, const std::string& request, Clock::time_point until,
-                     std::string& answer) {
-  if (send(socket.fd(), request.data(), request.size(), MSG_NOSIGNAL) !=
-      static_cast<ssize_t>(request.size())) {
-    return std::strerror(errno);
-  }
-  char piece[4096];
-  while (answer.size() < kAnswerLimitBytes) {
-    if (!socket.WaitFor(POLLIN, until)) return "no answer in time";
-    const ssize_t size = recv(socket.fd(), piece, sizeof piece, 0);
-    if (size == 0) return "";
-    if (size < 0 && errno != EAGAIN && errno != EINTR) return std::strerror(errno);
-    if (size > 0) answer.append(piece, static_cast<size_t>(size));
-  }
-  return "the answer is too long";
+absl::Status ConnectHttpSocket(HttpSocket& socket, const asio::ip::tcp::endpoint& to) {
+  if (socket.connect(to) == nullptr) return HttpSocketError(socket.error());
+  fcntl(socket.socket().native_handle(), F_SETFD, FD_CLOEXEC);
+  // asio also reports success if the deadline passes during the handshake.
+  asio::error_code unconnected;
+  socket.socket().remote_endpoint(unconnected);
+  return unconnected ? HttpSocketError(asio::error::timed_out) : absl::OkStatus();
 }
 
-// answer := "HTTP/1.1 " status ' ' words headers "\r\n\r\n" body
-absl::StatusOr<HttpAnswer> Parse(const std::string& address, std::string_view text) {
-  constexpr std::string_view kBegin = "HTTP/1.1 ";
-  const size_t end = text.find("\r\n\r\n");
-  HttpAnswer answer;
-  if (end == std::string_view::npos || !text.starts_with(kBegin) ||
-      std::from_chars(text.data() + kBegin.size(), text.data() + end, answer.status).ec !=
-          std::errc()) {
-    return Unreachable(address, "the server there does not speak HTTP/1.1");
+absl::StatusOr<HttpAnswer> ParseHttpAnswer(const std::string& bytes) {
+  http::response_parser<http::string_body> parser;
+  parser.header_limit(kAnswerLimitBytes);
+  parser.body_limit(kAnswerLimitBytes);
+  parser.eager(true);
+  boost::system::error_code error;
+  parser.put(boost::asio::buffer(bytes), error);
+  if (!parser.is_header_done() || parser.get().version() != 11) {
+    return absl::UnavailableError("the server there does not speak HTTP/1.1");
   }
-  answer.body = text.substr(end + 4);
-  return answer;
+  if (!error && !parser.is_done()) parser.put_eof(error);
+  if (error) return absl::UnavailableError("the answer is incomplete");
+  http::response<http::string_body>& response = parser.get();
+  return HttpAnswer{.status = static_cast<int>(response.result_int()),
+                    .body = std::move(response.body()),
+                    .content_type = std::string(response[http::field::content_type])};
+}
+
+absl::StatusOr<HttpAnswer> ExchangeHttp(HttpSocket& socket, const std::string& address,
+                                        const std::string& target) {
+  // The daemon tells this client from a browser by the lack of User-Agent and Accept-Encoding.
+  http::request<http::empty_body> request(http::verb::get, target, 11);
+  request.set(http::field::host, address);
+  request.keep_alive(false);
+  const std::string head = SerializeHttp(request);
+  if (socket.sputn(head.data(), std::ssize(head)) != std::ssize(head) || socket.pubsync() != 0) {
+    return HttpSocketError(socket.error());
+  }
+  std::string bytes;
+  while (socket.sgetc() != HttpSocket::traits_type::eof()) {
+    bytes.push_back(HttpSocket::traits_type::to_char_type(socket.sbumpc()));
+    if (bytes.size() == kAnswerLimitBytes) return absl::UnavailableError("the answer is too long");
+  }
+  if (socket.error() != asio::error::eof) return HttpSocketError(socket.error());
+  return ParseHttpAnswer(bytes);
+}
+
+absl::StatusOr<HttpAnswer> GetFromFirstEndpoint(const std::string& address,
+                                                const std::string& target,
+                                                std::chrono::steady_clock::time_point until) {
+  asio::io_context& context = ContextOfHttpSockets();
+  absl::Status problem = absl::UnavailableError("there is no such host and port: write host:port");
+  for (const auto& found : ResolveHostPort(context, address)) {
+    HttpSocket socket{asio::ip::tcp::socket(context)};
+    socket.expires_at(std::min(until, std::chrono::steady_clock::now() + kConnectTimeout));
+    problem = ConnectHttpSocket(socket, found.endpoint());
+    if (!problem.ok()) continue;
+    socket.expires_at(until);
+    return ExchangeHttp(socket, address, target);
+  }
+  return problem;
 }
 
 }  // namespace
 
 absl::StatusOr<HttpAnswer> HttpGet(const std::string& address, const std::string& target,
-                                   Clock::time_point until) {
-  const size_t colon = address.rfind(':');
-  std::string host = address.substr(0, colon);
-  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
-  addrinfo* found = nullptr;
-  if (colon == std::string::npos ||
-      getaddrinfo(host.c_str(), address.c_str() + colon + 1, &hints, &found) != 0) {
-    return Unreachable(address, "there is no such host and port: write host:port");
+                                   std::chrono::steady_clock::time_point until) {
+  absl::StatusOr<HttpAnswer> answer;
+  try {
+    answer = GetFromFirstEndpoint(address, target, until);
+  } catch (const std::system_error& error) {  // asio throws if it gets no descriptors for itself.
+    answer = HttpSocketError(error.code());
   }
-  const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> addresses(found, freeaddrinfo);
-  std::string problem;
-  for (const addrinfo* each = found; each != nullptr; each = each->ai_next) {
-    const Socket socket(::socket(each->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-    const auto soon = std::min<Clock::time_point>(until, Clock::now() + kConnectLimit);
-    problem = socket.fd() < 0 ? std::strerror(errno) : Connect(socket, *each, soon);
-    if (!problem.empty()) continue;
-    std::string answer;
-    problem = Exchange(socket,
-                       absl::StrCat("GET ", target, " HTTP/1.1\r\nHost: ", address,
-                                    "\r\nConnection: close\r\n\r\n"),
-                       until, answer);
-    return problem.empty() ? Parse(address, answer) : Unreachable(address, problem);
-  }
-  return Unreachable(address, problem);
+  if (answer.ok()) return answer;
+  return absl::UnavailableError(absl::StrCat(address, ": ", answer.status().message()));
 }
 
 }  // namespace fastpath::hybrid

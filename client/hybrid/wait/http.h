@@ -1,4 +1,5 @@
-// One HTTP request, with a limit in time: GET, and the whole answer.
+// The HTTP client by which programs ask a daemon: one GET with a deadline, on asio and Beast. It
+// uses no proxy, follows no redirect, and starts no thread.
 //
 // Threads: any; blocks.
 #pragma once
@@ -13,8 +14,10 @@ namespace fastpath::hybrid {
 struct HttpAnswer {
   int status = 0;
   std::string body;
+  std::string content_type;
 };
-// `address`: "host:port". Unavailable: there is no answer, or it is not HTTP.
+
+// `address` is "host:port". Unavailable: there is no answer, or it is not HTTP, or it is too long.
 absl::StatusOr<HttpAnswer> HttpGet(const std::string& address, const std::string& target,
                                    std::chrono::steady_clock::time_point until);
 

@@ -73,21 +73,6 @@ absl::Status Set(std::string_view name, const std::string& value, WaitRequest& r
                    "\": there are position, timeout_ms, mapping and catalogue"));
 }
 
-const char* WordsOf(int status) {
-  switch (status) {
-    case 200:
-      return "OK";
-    case 400:
-      return "Bad Request";
-    case 409:
-      return "Conflict";
-    case 504:
-      return "Gateway Timeout";
-    default:
-      return "Service Unavailable";
-  }
-}
-
 }  // namespace
 
 absl::StatusOr<WaitRequest> ParseWaitRequest(std::string_view target) {
@@ -114,16 +99,13 @@ absl::StatusOr<WaitRequest> ParseWaitRequest(std::string_view target) {
   return request;
 }
 
-std::string WaitAnswer(int status, std::optional<Lsn> served, std::string_view error) {
+HttpAnswer WaitAnswer(int status, std::optional<Lsn> served, std::string_view error) {
   model::JsonWriter json;
   json.BeginObject();
   if (served) json.Name("served").String(LsnText(*served));
   if (!error.empty()) json.Name("error").String(error);
   json.EndObject();
-  const std::string body = json.Take() + "\n";
-  return absl::StrCat("HTTP/1.1 ", status, " ", WordsOf(status),
-                      "\r\nContent-Type: application/json\r\nConnection: close\r\nContent-Length: ",
-                      body.size(), "\r\n\r\n", body);
+  return {status, json.Take() + "\n", "application/json"};
 }
 
 bool Covers(Lsn served, Lsn position) {

@@ -20,6 +20,7 @@
 
 #include "absl/status/statusor.h"
 #include "client/hybrid/postgres/position.h"
+#include "client/hybrid/wait/http.h"
 
 namespace fastpath::hybrid {
 
@@ -36,8 +37,8 @@ struct WaitRequest {
 // `target`: the text between "GET " and " HTTP/1.1". InvalidArgument says what is wrong with it.
 absl::StatusOr<WaitRequest> ParseWaitRequest(std::string_view target);
 
-// A complete HTTP answer. It has `served` and `error` only if they are given.
-std::string WaitAnswer(int status, std::optional<Lsn> served, std::string_view error);
+// The answer has `served` and `error` only if they are given.
+HttpAnswer WaitAnswer(int status, std::optional<Lsn> served, std::string_view error);
 
 // Whether every record that ends at or before `position` also ends at or before `served`. `served`
 // is the end of a record. `position` comes from pg_current_wal_insert_lsn(): the beginning of the

@@ -1,9 +1,9 @@
 #include "client/hybrid/write_behind/owed_metrics.h"
 
 #include <algorithm>
+#include <utility>
 
-#include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
+#include "client/hybrid/metrics/families.h"
 #include "client/hybrid/write_behind/backlog.h"
 
 namespace fastpath::hybrid {
@@ -11,19 +11,6 @@ namespace {
 
 double SecondsSince(uint64_t since_us, int64_t now_us) {
   return static_cast<double>(std::max<int64_t>(now_us - static_cast<int64_t>(since_us), 0)) / 1e6;
-}
-
-std::string FamilyHead(const char* name, const char* type, const char* help) {
-  return absl::StrCat("# HELP fastpath_pair_", name, " ", help, "\n# TYPE fastpath_pair_", name,
-                      " ", type, "\n");
-}
-
-// A table's name has no character that a label would have to escape.
-template <class Number>
-std::string TableSample(const char* name, const std::string& table, Number value,
-                        const std::string& labels = "") {
-  return absl::StrFormat("fastpath_pair_%s{table=\"%s\"%s} %.15g\n", name, table, labels,
-                         static_cast<double>(value));
 }
 
 }  // namespace
@@ -58,50 +45,61 @@ void OwedMetrics::Forget(const std::string& table) {
   tables_.erase(table);
 }
 
-std::string OwedMetrics::DelaysLocked() const {
-  constexpr char kBucket[] = "write_behind_delay_seconds_bucket";
-  std::string text = FamilyHead("write_behind_delay_seconds", "histogram",
-                                "Time from a row's oldest owed change to its commit in PostgreSQL");
-  for (const auto& [name, table] : tables_) {
-    for (size_t i = 0; i < kDelayBoundsS.size(); ++i) {
-      text += TableSample(kBucket, name, table.delays_up_to[i],
-                          absl::StrCat(",le=\"", kDelayBoundsS[i], "\""));
+void OwedMetrics::AddBacklogsLocked(MetricFamilies& families, int64_t now_us) const {
+  using enum prometheus::MetricType;
+  const auto add = [&](const char* name, MetricFamilies::Type type, const char* help, auto read) {
+    families.Begin(name, type, help);
+    for (const auto& [table, state] : tables_) {
+      families.Add(static_cast<double>(read(state)), {{"table", table}});
     }
-    text += TableSample(kBucket, name, table.written, ",le=\"+Inf\"");
-    text += TableSample("write_behind_delay_seconds_sum", name, table.delay_sum_s);
-    text += TableSample("write_behind_delay_seconds_count", name, table.written);
+  };
+  const auto backlog = [](const Table& table) {
+    Backlog sum;
+    for (const auto& [id, group] : table.groups) sum.Add(group.counts);
+    return sum;
+  };
+  const auto age_s = [now_us](const Table& table) {
+    double oldest_s = 0;
+    for (const auto& [id, group] : table.groups) {
+      if (group.oldest_us != 0)
+        oldest_s = std::max(oldest_s, SecondsSince(group.oldest_us, now_us));
+    }
+    return oldest_s;
+  };
+  add("owed_age_seconds", Gauge, "Age of the oldest waiting change that was seen", age_s);
+  add("owed_bytes", Gauge, "Size of the rows that wait or are set aside",
+      [&](const Table& table) { return backlog(table).bytes; });
+  add("owed_fullness", Gauge, "Used part of the fullest group's limit; at 1 drafts are refused",
+      [&](const Table& table) { return backlog(table).fullest; });
+  add("owed_rows", Gauge, "Rows that wait to be written to PostgreSQL",
+      [&](const Table& table) { return backlog(table).waiting; });
+  add("owed_rows_set_aside", Gauge, "Rows that PostgreSQL refused: see fastpath-pair owed",
+      [&](const Table& table) { return backlog(table).aside; });
+  add("write_behind_failing", Gauge, "1: the latest pass had an error: look at the log",
+      [](const Table& table) { return table.failing; });
+  add("written_behind_rows_total", Counter, "Owed rows committed in PostgreSQL",
+      [](const Table& table) { return table.written; });
+}
+
+void OwedMetrics::AddDelaysLocked(MetricFamilies& families) const {
+  families.Begin("write_behind_delay_seconds", MetricFamilies::Type::Histogram,
+                 "Time from a row's oldest owed change to its commit in PostgreSQL");
+  for (const auto& [name, table] : tables_) {
+    MetricFamilies::Histogram delays{.sample_count = table.written,
+                                     .sample_sum = table.delay_sum_s};
+    for (size_t i = 0; i < kDelayBoundsS.size(); ++i) {
+      delays.bucket.push_back({table.delays_up_to[i], kDelayBoundsS[i]});
+    }
+    families.Add(std::move(delays), {{"table", name}});
   }
-  return text;
 }
 
 std::string OwedMetrics::Text(int64_t now_us) const {
+  MetricFamilies families("fastpath_pair_");
   std::lock_guard lock(mutex_);
-  std::map<std::string, std::string> families;
-  for (const auto& entry : tables_) {
-    const Table& table = entry.second;
-    const auto add = [&](const char* name, const char* type, const char* help, auto value) {
-      families[FamilyHead(name, type, help)] += TableSample(name, entry.first, value);
-    };
-    Backlog backlog;
-    double age_s = 0;
-    for (const auto& [id, group] : table.groups) {
-      backlog.Add(group.counts);
-      if (group.oldest_us != 0) age_s = std::max(age_s, SecondsSince(group.oldest_us, now_us));
-    }
-    add("owed_rows", "gauge", "Rows that wait to be written to PostgreSQL", backlog.waiting);
-    add("owed_rows_set_aside", "gauge", "Rows that PostgreSQL refused: see fastpath-pair owed",
-        backlog.aside);
-    add("owed_bytes", "gauge", "Size of the rows that wait or are set aside", backlog.bytes);
-    add("owed_fullness", "gauge", "Used part of the fullest group's limit; at 1 drafts are refused",
-        backlog.fullest);
-    add("owed_age_seconds", "gauge", "Age of the oldest waiting change that was seen", age_s);
-    add("write_behind_failing", "gauge", "1: the latest pass had an error: look at the log",
-        table.failing);
-    add("written_behind_rows_total", "counter", "Owed rows committed in PostgreSQL", table.written);
-  }
-  std::string text;
-  for (const auto& [head, samples] : families) absl::StrAppend(&text, head, samples);
-  return text + DelaysLocked();
+  if (!tables_.empty()) AddBacklogsLocked(families, now_us);
+  AddDelaysLocked(families);
+  return families.Text();
 }
 
 }  // namespace fastpath::hybrid

@@ -14,6 +14,8 @@
 
 namespace fastpath::hybrid {
 
+class MetricFamilies;
+
 class OwedMetrics {
  public:
   // `oldest_us`: since when the group's oldest waiting change is owed. 0: none waits.
@@ -40,7 +42,8 @@ class OwedMetrics {
     std::array<uint64_t, kDelayBoundsS.size()> delays_up_to{};
   };
 
-  std::string DelaysLocked() const;
+  void AddBacklogsLocked(MetricFamilies& families, int64_t now_us) const;
+  void AddDelaysLocked(MetricFamilies& families) const;
 
   mutable std::mutex mutex_;
   std::map<std::string, Table> tables_;

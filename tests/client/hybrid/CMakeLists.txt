@@ -1,6 +1,6 @@
 # The pair with PostgreSQL while it runs: its pure pieces, and the whole with real servers.
 fastpath_test_program(hybrid_tests 0 fastpath_hybrid client_test_server)
-foreach(suite pieces progress start compare wait position pgoutput values pair_config mapping
+foreach(suite pieces progress start compare wait http position pgoutput values pair_config mapping
               write_mappings join_query join_plan work backlog)
   fastpath_test(hybrid_${suite} ${suite}_test.cc)
 endforeach()

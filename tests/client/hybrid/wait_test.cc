@@ -1,14 +1,14 @@
 // Waiting until the pair has served a position: the HTTP request, and WaitRoom.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
-#include <poll.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
+#include <future>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "client/hybrid/daemon/wait_room.h"
 #include "client/hybrid/wait/request.h"
 
@@ -59,6 +59,26 @@ TEST(Covers, NoRecordEndsInAPagesHeader) {
   EXPECT_FALSE(Covers(0x5000, 0x5000 + 24));  // Within a page a record may end there.
 }
 
+// The client's end of a request that the room has taken.
+struct WaitingClient {
+  std::promise<std::string> sent;  // The room sets it to "STATUS BODY".
+  std::future<std::string> answer = sent.get_future();
+  bool closed = false;
+};
+using Asked = std::shared_ptr<WaitingClient>;
+
+class ReplyToWaitingClient : public HttpReply {
+ public:
+  explicit ReplyToWaitingClient(Asked client) : client_(std::move(client)) {}
+  void Send(const HttpAnswer& answer) override {
+    client_->sent.set_value(absl::StrCat(answer.status, " ", answer.body));
+  }
+  bool ClientHasClosed() override { return client_->closed; }
+
+ private:
+  const Asked client_;
+};
+
 class WaitRoomTest : public testing::Test {
  protected:
   WaitRoomTest() : room_(std::make_unique<WaitRoom>(counters_, Names{"orders", "users"})) {
@@ -66,59 +86,40 @@ class WaitRoomTest : public testing::Test {
     room_->Open();
     room_->Looked(WaitRoom::Clock::time_point::max());
   }
-  ~WaitRoomTest() override {
-    room_.reset();
-    for (const int end : ends_) close(end);
-  }
 
-  // Our end of the connection.
-  int Ask(const std::string& target) {
-    int both[2];
-    EXPECT_EQ(socketpair(AF_UNIX, SOCK_STREAM, 0, both), 0);
-    ends_.push_back(both[0]);
-    room_->Take(both[1], target);
-    return both[0];
+  Asked Ask(const std::string& target) {
+    Asked client = std::make_shared<WaitingClient>();
+    room_->Take(std::make_unique<ReplyToWaitingClient>(client), target);
+    return client;
   }
-  // All that comes until the room closes the connection.
-  static std::string Answer(int end) {
-    std::string answer;
-    char piece[1024];
-    for (ssize_t size; (size = recv(end, piece, sizeof piece, 0)) > 0;) {
-      answer.append(piece, static_cast<size_t>(size));
-    }
-    return answer;
-  }
-  static bool Waits(int end) {
-    pollfd readable{end, POLLIN, 0};
-    return poll(&readable, 1, 0) == 0;
+  static std::string Answer(const Asked& client) { return client->answer.get(); }
+  static bool Waits(const Asked& client) {
+    return client->answer.wait_for(std::chrono::seconds(0)) == std::future_status::timeout;
   }
 
   using Names = std::vector<std::string>;
   static constexpr char kLong[] = "/wait?timeout_ms=60000&position=";
   Counters counters_;
   std::unique_ptr<WaitRoom> room_;
-  std::vector<int> ends_;
 };
 
 TEST_F(WaitRoomTest, AnswersOnceThePositionIsServed) {
-  const int first = Ask(std::string(kLong) + "0/100");
-  const int second = Ask(std::string(kLong) + "0/200");
+  const Asked first = Ask(std::string(kLong) + "0/100");
+  const Asked second = Ask(std::string(kLong) + "0/200");
   room_->Reach(0xF8);
   EXPECT_TRUE(Waits(first));
   room_->Reach(0x108);
-  const std::string answer = Answer(first);
-  EXPECT_THAT(answer, StartsWith("HTTP/1.1 200 OK\r\n"));
-  EXPECT_THAT(answer, HasSubstr("\r\n\r\n{\"served\":\"0/108\"}\n"));
+  EXPECT_EQ(Answer(first), "200 {\"served\":\"0/108\"}\n");
   EXPECT_TRUE(Waits(second));
   room_->Reach(0x200);
-  EXPECT_THAT(Answer(second), HasSubstr(" 200 "));
-  EXPECT_THAT(Answer(Ask(std::string(kLong) + "0/200")), HasSubstr(" 200 "));  // At once.
+  EXPECT_THAT(Answer(second), StartsWith("200 "));
+  EXPECT_THAT(Answer(Ask(std::string(kLong) + "0/200")), StartsWith("200 "));  // At once.
 }
 
 TEST_F(WaitRoomTest, SaysHowFarItIsWhenTheTimeIsOver) {
   room_->Reach(0x100);
   const std::string answer = Answer(Ask("/wait?position=0/200&timeout_ms=0"));
-  EXPECT_THAT(answer, StartsWith("HTTP/1.1 504 "));
+  EXPECT_THAT(answer, StartsWith("504 "));
   EXPECT_THAT(answer, HasSubstr("\"served\":\"0/100\""));
 }
 
@@ -126,13 +127,13 @@ TEST_F(WaitRoomTest, SaysHowFarItIsWhenTheTimeIsOver) {
 TEST_F(WaitRoomTest, AMappingThatIsHeldIsNotServed) {
   room_->Hold("orders", "is being copied");
   room_->Reach(0x300);
-  EXPECT_THAT(Answer(Ask("/wait?position=0/200&mapping=users")), HasSubstr(" 200 "));
+  EXPECT_THAT(Answer(Ask("/wait?position=0/200&mapping=users")), StartsWith("200 "));
   EXPECT_THAT(Answer(Ask("/wait?position=0/200&timeout_ms=0")),
               HasSubstr("mapping orders is being copied"));
-  const int waits = Ask(std::string(kLong) + "0/200&mapping=orders");
+  const Asked waits = Ask(std::string(kLong) + "0/200&mapping=orders");
   EXPECT_TRUE(Waits(waits));
   room_->Release("orders");
-  EXPECT_THAT(Answer(waits), HasSubstr(" 200 "));
+  EXPECT_THAT(Answer(waits), StartsWith("200 "));
 }
 
 // Waiting would not help.
@@ -140,9 +141,9 @@ TEST_F(WaitRoomTest, AMappingThatIsStoppedIsRefusedAtOnce) {
   room_->Hold("orders", "is being copied");
   room_->Refuse("users", "is stopped: its key is gone");
   const std::string answer = Answer(Ask(std::string(kLong) + "0/200"));
-  EXPECT_THAT(answer, StartsWith("HTTP/1.1 409 "));
+  EXPECT_THAT(answer, StartsWith("409 "));
   EXPECT_THAT(answer, HasSubstr("mapping users is stopped: its key is gone"));
-  const int waits = Ask(std::string(kLong) + "0/200&mapping=orders");
+  const Asked waits = Ask(std::string(kLong) + "0/200&mapping=orders");
   EXPECT_TRUE(Waits(waits));
 }
 
@@ -150,7 +151,7 @@ TEST_F(WaitRoomTest, AMappingThatIsStoppedIsRefusedAtOnce) {
 TEST_F(WaitRoomTest, PositionsOfAnEarlierStreamDoNotCount) {
   room_->Reach(0x500);
   room_->Close();
-  const int waits = Ask(std::string(kLong) + "0/200");
+  const Asked waits = Ask(std::string(kLong) + "0/200");
   EXPECT_TRUE(Waits(waits));
   room_->Reach(0x600);  // A late word of the old stream.
   room_->Open();
@@ -167,36 +168,36 @@ TEST_F(WaitRoomTest, AnAnswerNeedsARecentLookAtTheCatalogue) {
   room_->Looked(WaitRoom::Clock::now() - 2 * WaitRoom::kLookAge);
   EXPECT_FALSE(room_->WantsLook({}));
   EXPECT_THAT(Answer(Ask("/wait?position=0/200&timeout_ms=0")), HasSubstr("catalogue in time"));
-  const int plain = Ask(std::string(kLong) + "0/200");
+  const Asked plain = Ask(std::string(kLong) + "0/200");
   const auto before = WaitRoom::Clock::now();
-  const int exact = Ask(std::string(kLong) + "0/200&catalogue=1");
+  const Asked exact = Ask(std::string(kLong) + "0/200&catalogue=1");
   room_->Looked(before);
-  EXPECT_THAT(Answer(plain), HasSubstr(" 200 "));
+  EXPECT_THAT(Answer(plain), StartsWith("200 "));
   EXPECT_TRUE(Waits(exact));
   EXPECT_TRUE(room_->WantsLook({}));
   room_->Looked(WaitRoom::Clock::now());
-  EXPECT_THAT(Answer(exact), HasSubstr(" 200 "));
+  EXPECT_THAT(Answer(exact), StartsWith("200 "));
 }
 
 TEST_F(WaitRoomTest, ADaemonThatStandsBySendsAway) {
-  const int waits = Ask(std::string(kLong) + "0/200");
+  const Asked waits = Ask(std::string(kLong) + "0/200");
   counters_.active = false;
-  EXPECT_THAT(Answer(waits), StartsWith("HTTP/1.1 503 "));
-  EXPECT_THAT(Answer(Ask(std::string(kLong) + "0/200")), StartsWith("HTTP/1.1 503 "));
+  EXPECT_THAT(Answer(waits), StartsWith("503 "));
+  EXPECT_THAT(Answer(Ask(std::string(kLong) + "0/200")), StartsWith("503 "));
 }
 
 TEST_F(WaitRoomTest, RefusesWhatIsWrong) {
-  EXPECT_THAT(Answer(Ask("/wait")), StartsWith("HTTP/1.1 400 "));
+  EXPECT_THAT(Answer(Ask("/wait")), StartsWith("400 "));
   EXPECT_THAT(Answer(Ask("/wait?position=0/1&mapping=order")),
               HasSubstr("no mapping \\\"order\\\""));
 }
 
 TEST_F(WaitRoomTest, RoomIsForSoManyAndThoseWhoLeftMakeSome) {
-  for (size_t i = 0; i < WaitRoom::kLimit; ++i) Ask(std::string(kLong) + "0/200");
+  const Asked first = Ask(std::string(kLong) + "0/200");
+  for (size_t i = 1; i < WaitRoom::kLimit; ++i) Ask(std::string(kLong) + "0/200");
   EXPECT_THAT(Answer(Ask(std::string(kLong) + "0/200")), HasSubstr("500 requests wait already"));
-  close(ends_.front());
-  ends_.erase(ends_.begin());
-  const int waits = Ask(std::string(kLong) + "0/200");
+  first->closed = true;
+  const Asked waits = Ask(std::string(kLong) + "0/200");
   EXPECT_TRUE(Waits(waits));
   room_.reset();
   EXPECT_THAT(Answer(waits), HasSubstr("this daemon is shutting down"));

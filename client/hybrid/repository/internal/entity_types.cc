@@ -3,6 +3,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/mapping/suggest.h"
+#include "client/hybrid/metrics/families.h"
 
 namespace fastpath::hybrid::repository {
 namespace {
@@ -126,19 +127,18 @@ Expected<EntityType*> EntityTypes::Of(const client::Key& key) const {
 }
 
 std::string EntityTypes::MetricsText() const {
-  std::string out;
-  std::string name;
-  const auto metric = [&](const char* suffix, const char* help) {
-    name = absl::StrCat("fastpath_repository_", suffix);
-    out += MetricHead(name, name.ends_with("_total") ? "counter" : "gauge", help);
+  MetricFamilies families("fastpath_repository_");
+  const auto metric = [&](const std::string& name, const char* help) {
+    using enum prometheus::MetricType;
+    families.Begin(name, name.ends_with("_total") ? Counter : Gauge, help);
   };
-  const auto value = [&](const absl::AlphaNum& number, const std::string& labels = "") {
-    absl::StrAppend(&out, name, labels, " ", number, "\n");
+  const auto value = [&](auto number, const MetricFamilies::Labels& labels = {}) {
+    families.Add(static_cast<double>(number), labels);
   };
   const Pool::Usage pool = stores_.pool.usage();
   metric("postgres_connections", "Open connections to PostgreSQL.");
-  value(pool.idle, R"({state="idle"})");
-  value(pool.busy, R"({state="busy"})");
+  value(pool.idle, {{"state", "idle"}});
+  value(pool.busy, {{"state", "busy"}});
   metric("postgres_connections_limit", "The size of the pool.");
   value(pool.limit);
   metric("postgres_waiting", "Calls that wait for a connection.");
@@ -148,8 +148,8 @@ std::string EntityTypes::MetricsText() const {
   const std::array caches = {stores_.entities.usage(), stores_.queries.usage()};
   const auto of_caches = [&](const char* suffix, const char* help, auto member) {
     metric(suffix, help);
-    value(caches[0].*member, R"({cache="entities"})");
-    value(caches[1].*member, R"({cache="queries"})");
+    value(caches[0].*member, {{"cache", "entities"}});
+    value(caches[1].*member, {{"cache", "queries"}});
   };
   of_caches("cache_bytes", "Estimated memory.", &Cache::Usage::bytes);
   of_caches("cache_entries", "Stored entries.", &Cache::Usage::entries);
@@ -158,9 +158,9 @@ std::string EntityTypes::MetricsText() const {
   metric("stream_lag_seconds", "The caches may have missed the changes of this time.");
   for (const auto& [entity, type] : types_) {
     value(std::chrono::duration<double>(type->cache.Lag(stores_.Now())).count(),
-          absl::StrCat("{entity=\"", entity, "\"}"));
+          {{"entity", entity}});
   }
-  return out;
+  return families.Text();
 }
 
 }  // namespace fastpath::hybrid::repository

@@ -1,0 +1,213 @@
+#include "client/hybrid/daemon/http_server.h"
+
+#include <asio/io_context.hpp>
+#include <asio/ip/tcp.hpp>
+#include <asio/post.hpp>
+#include <asio/read_until.hpp>
+#include <asio/steady_timer.hpp>
+#include <asio/write.hpp>
+#include <boost/beast/http/empty_body.hpp>
+#include <boost/beast/http/parser.hpp>
+#include <boost/beast/http/string_body.hpp>
+#include <stop_token>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_split.h"
+#include "client/hybrid/wait/http_io.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+namespace http = boost::beast::http;
+using asio::ip::tcp;
+
+constexpr int kHttpBacklog = 512;  // Many programs may begin to wait at once.
+constexpr std::chrono::milliseconds kPauseAfterFailedAccept{100};
+
+std::string SerializeHttpAnswer(const HttpAnswer& answer) {
+  http::response<http::string_body> response;
+  response.result(static_cast<unsigned>(answer.status));
+  response.set(http::field::content_type, answer.content_type);
+  response.keep_alive(false);
+  response.body() = answer.body;
+  response.prepare_payload();
+  return SerializeHttp(response);
+}
+
+// `whole` says that the bytes reach to the end of the head. The method and the target are the first
+// two words, so a probe gets its answer even if its request is too long or names no version.
+HttpRequest ParseHttpRequest(const std::string& bytes, bool whole) {
+  const std::pair<std::string, std::string> words = absl::StrSplit(bytes, absl::ByAnyChar(" \r\n"));
+  HttpRequest request{.method = words.first, .target = words.second, .has_unread_headers = true};
+  if (!whole) return request;
+  http::request_parser<http::empty_body> parser;
+  parser.header_limit(2 * HttpServer::kHeadLimitBytes);
+  parser.skip(true);
+  boost::system::error_code error;
+  const std::string head = "GET / HTTP/1.1" + bytes.substr(bytes.find("\r\n"));
+  parser.put(boost::asio::buffer(head), error);
+  request.host = std::string(parser.get()[http::field::host]);
+  request.accept_encoding =
+      absl::AsciiStrToLower(std::string(parser.get()[http::field::accept_encoding]));
+  request.user_agent = std::string(parser.get()[http::field::user_agent]);
+  request.has_unread_headers = error.failed();
+  return request;
+}
+
+// The socket has no pending operation, so any thread may use it without the server's thread.
+class SocketReply : public HttpReply {
+ public:
+  SocketReply(std::shared_ptr<asio::io_context> context, tcp::socket socket)
+      : context_(std::move(context)), socket_(std::move(socket)) {
+    asio::error_code ignored;
+    socket_.non_blocking(true, ignored);
+  }
+
+  void Send(const HttpAnswer& answer) override {
+    const std::string bytes = SerializeHttpAnswer(answer);
+    asio::error_code ignored;
+    asio::write(socket_, asio::buffer(bytes), ignored);
+  }
+
+  bool ClientHasClosed() override {
+    char byte = 0;
+    asio::error_code error;
+    socket_.receive(asio::buffer(&byte, 1), tcp::socket::message_peek, error);
+    return error == asio::error::eof;
+  }
+
+ private:
+  const std::shared_ptr<asio::io_context> context_;  // A socket must not outlive its context.
+  tcp::socket socket_;
+};
+
+}  // namespace
+
+// Accepts connections, and keeps their number within the limit.
+class HttpServer::Listener {
+ public:
+  // Throws std::system_error if it cannot listen.
+  Listener(const std::string& address, Handler handler);
+
+  // Returns after a stop, when all connections but the deferred ones are closed.
+  void Run(const std::stop_token& stop);
+  uint16_t port() const { return endpoint_.port(); }
+
+ private:
+  friend class Session;
+
+  void Accept();
+  void Close();
+
+  const std::shared_ptr<asio::io_context> context_ = std::make_shared<asio::io_context>();
+  const Handler handler_;
+  tcp::acceptor acceptor_{*context_};
+  asio::steady_timer pause_{*context_};
+  tcp::endpoint endpoint_;
+  std::vector<Session*> sessions_;  // These are open. The oldest comes first.
+};
+
+// One connection. Its pending operations own it.
+class HttpServer::Session : public std::enable_shared_from_this<Session> {
+ public:
+  Session(Listener& listener, tcp::socket socket)
+      : listener_(listener), socket_(std::move(socket)), timeout_(*listener.context_, kTimeout) {}
+
+  void Start() {
+    listener_.sessions_.push_back(this);
+    timeout_.async_wait([self = shared_from_this()](const asio::error_code&) { self->Close(); });
+    asio::async_read_until(
+        socket_, asio::dynamic_buffer(bytes_, kHeadLimitBytes), "\r\n\r\n",
+        [self = shared_from_this()](const asio::error_code& error, size_t) { self->Serve(error); });
+  }
+
+  void Close() {
+    std::erase(listener_.sessions_, this);
+    timeout_.cancel();
+    asio::error_code ignored;
+    socket_.close(ignored);
+  }
+
+ private:
+  void Serve(const asio::error_code& error) {
+    const bool too_long = error == asio::error::not_found;
+    if (!socket_.is_open() || (error && !too_long)) return Close();
+    HttpRequest request = ParseHttpRequest(bytes_, !too_long);
+    request.to_loopback = listener_.endpoint_.address().is_loopback();
+    const Outcome outcome = listener_.handler_(request);
+    if (const Defer* const defer = std::get_if<Defer>(&outcome)) {
+      (*defer)(std::make_unique<SocketReply>(listener_.context_, std::move(socket_)));
+      return Close();
+    }
+    bytes_ = SerializeHttpAnswer(std::get<HttpAnswer>(outcome));
+    asio::async_write(
+        socket_, asio::buffer(bytes_),
+        [self = shared_from_this()](const asio::error_code&, size_t) { self->Close(); });
+  }
+
+  Listener& listener_;
+  tcp::socket socket_;
+  asio::steady_timer timeout_;
+  std::string bytes_;  // It holds the request, and then the answer.
+};
+
+HttpServer::Listener::Listener(const std::string& address, Handler handler)
+    : handler_(std::move(handler)) {
+  const tcp::resolver::results_type found = ResolveHostPort(*context_, address);
+  if (found.empty()) throw std::system_error(asio::error::host_not_found);
+  const tcp::endpoint wanted = found.begin()->endpoint();
+  acceptor_.open(wanted.protocol());
+  acceptor_.set_option(tcp::acceptor::reuse_address(true));
+  acceptor_.bind(wanted);
+  acceptor_.listen(kHttpBacklog);
+  endpoint_ = acceptor_.local_endpoint();
+}
+
+void HttpServer::Listener::Run(const std::stop_token& stop) {
+  const std::stop_callback on_stop(stop, [this] { asio::post(*context_, [this] { Close(); }); });
+  Accept();
+  context_->run();
+}
+
+void HttpServer::Listener::Accept() {
+  acceptor_.async_accept([this](const asio::error_code& error, tcp::socket socket) {
+    if (!acceptor_.is_open()) return;
+    if (error) {  // The process may be out of descriptors.
+      pause_.expires_after(kPauseAfterFailedAccept);
+      pause_.async_wait([this](const asio::error_code&) { Accept(); });
+      return;
+    }
+    if (sessions_.size() == kConnectionLimit) sessions_.front()->Close();
+    std::make_shared<Session>(*this, std::move(socket))->Start();
+    Accept();
+  });
+}
+
+void HttpServer::Listener::Close() {
+  asio::error_code ignored;
+  acceptor_.close(ignored);
+  pause_.cancel();
+  while (!sessions_.empty()) sessions_.front()->Close();
+}
+
+std::unique_ptr<HttpServer> HttpServer::Open(const std::string& address, Handler handler) {
+  try {
+    return std::unique_ptr<HttpServer>(
+        new HttpServer(std::make_unique<Listener>(address, std::move(handler))));
+  } catch (const std::system_error&) {
+    return nullptr;
+  }
+}
+
+HttpServer::HttpServer(std::unique_ptr<Listener> listener)
+    : listener_(std::move(listener)),
+      worker_([this](const std::stop_token& stop) { listener_->Run(stop); }) {}
+
+HttpServer::~HttpServer() = default;
+
+uint16_t HttpServer::port() const { return listener_->port(); }
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,43 @@
+// The uses of asio and Beast that the daemon's HTTP server and the client share. The libraries'
+// headers are large, so only those two sources include this one.
+//
+// Threads: any; ResolveHostPort blocks.
+#pragma once
+
+#include <asio/io_context.hpp>
+#include <asio/ip/tcp.hpp>
+#include <boost/beast/http/serializer.hpp>
+#include <string>
+
+namespace fastpath::hybrid {
+
+// `address` is "host:port" or "[IPv6]:port". The result is empty if there is no such address.
+inline asio::ip::tcp::resolver::results_type ResolveHostPort(asio::io_context& context,
+                                                             const std::string& address) {
+  const size_t colon = address.rfind(':');
+  std::string host = address.substr(0, colon);
+  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
+  if (colon == std::string::npos || host.empty()) return {};
+  asio::error_code ignored;
+  return asio::ip::tcp::resolver(context).resolve(host, address.substr(colon + 1), ignored);
+}
+
+// Beast's own functions for writing need Boost's copy of asio, which clashes with the plain one.
+template <bool kIsRequest, class Body>
+std::string SerializeHttp(const boost::beast::http::message<kIsRequest, Body>& message) {
+  boost::beast::http::serializer<kIsRequest, Body> serializer(message);
+  std::string bytes;
+  boost::system::error_code error;
+  while (!error && !serializer.is_done()) {
+    serializer.next(error, [&](boost::system::error_code&, const auto& pieces) {
+      const size_t before = bytes.size();
+      for (const boost::asio::const_buffer piece : pieces) {
+        bytes.append(static_cast<const char*>(piece.data()), piece.size());
+      }
+      serializer.consume(bytes.size() - before);
+    });
+  }
+  return bytes;
+}
+
+}  // namespace fastpath::hybrid
