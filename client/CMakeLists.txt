@@ -40,21 +40,48 @@ add_executable(fastpath cli/main.cc)
 target_link_libraries(fastpath PRIVATE fastpath_cli)
 target_compile_definitions(fastpath PRIVATE FASTPATH_VERSION="${PROJECT_VERSION}")
 
-# fastpath-pair: follows PostgreSQL. Its parts are a library, too.
+# The pair with PostgreSQL has three libraries. Applications link fastpath_repository, and the program
+# fastpath-pair links fastpath_pair. Both use fastpath_hybrid. tests/style/rules.py has the same folders.
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(libpq REQUIRED IMPORTED_TARGET libpq)
 find_package(tomlplusplus REQUIRED)
 find_package(spdlog REQUIRED)
 find_package(prometheus-cpp REQUIRED)
-file(GLOB_RECURSE hybrid CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} hybrid/*.cc)
-list(FILTER hybrid EXCLUDE REGEX "^hybrid/(commands/main\\.cc|example/)")
-add_library(fastpath_hybrid STATIC ${hybrid})
-target_link_libraries(fastpath_hybrid PUBLIC fastpath_client $<BUILD_INTERFACE:CLI11::CLI11> absl::str_format
-                      PRIVATE absl::time PkgConfig::libpq tomlplusplus::tomlplusplus spdlog::spdlog prometheus-cpp::core)
-target_compile_definitions(fastpath_hybrid PRIVATE ASIO_STANDALONE ASIO_NO_DEPRECATED ASIO_DISABLE_STD_ALIGNED_ALLOC)
-fastpath_units(fastpath_hybrid)
+
+# Programs that use the installed archives need only prometheus-cpp's shared library, since no installed
+# header includes it. Debian's package of its headers would bring them a web server.
+get_target_property(configuration prometheus-cpp::core IMPORTED_CONFIGURATIONS)
+list(GET configuration 0 configuration)
+get_target_property(FASTPATH_PROMETHEUS_SONAME prometheus-cpp::core IMPORTED_SONAME_${configuration})
+set(FASTPATH_PROMETHEUS_SONAME ${FASTPATH_PROMETHEUS_SONAME} PARENT_SCOPE)
+
+# hybrid_library(NAME patterns...): a library of the sources in hybrid/ that match.
+function(hybrid_library name)
+  list(TRANSFORM ARGN PREPEND hybrid/ OUTPUT_VARIABLE patterns)
+  file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} ${patterns})
+  list(REMOVE_ITEM sources hybrid/commands/main.cc)
+  add_library(${name} STATIC ${sources})
+  target_link_libraries(${name} PUBLIC fastpath_client absl::str_format
+                        PRIVATE absl::time PkgConfig::libpq spdlog::spdlog $<BUILD_INTERFACE:prometheus-cpp::core>)
+  # client/internal/io/ports.h says why asio needs these.
+  target_compile_definitions(${name} PRIVATE ASIO_STANDALONE ASIO_NO_DEPRECATED ASIO_DISABLE_STD_ALIGNED_ALLOC)
+  fastpath_units(${name})
+endfunction()
+
+hybrid_library(fastpath_hybrid work/*.cc metrics/*.cc postgres/*.cc mapping/*.cc join/*.cc state/*.cc rows/*.cc
+               wait/*.cc wait.cc)
+target_link_libraries(fastpath_hybrid PRIVATE tomlplusplus::tomlplusplus
+                      INTERFACE $<INSTALL_INTERFACE:-l:${FASTPATH_PROMETHEUS_SONAME}>)
 fastpath_precompile(fastpath_hybrid <spdlog/spdlog.h> [["partition/api.pb.h"]])
+
+hybrid_library(fastpath_repository repository/*.cc repository/internal/*.cc reports/*.cc)
+target_link_libraries(fastpath_repository PUBLIC fastpath_hybrid)
+
+hybrid_library(fastpath_pair projector/*.cc verify/*.cc setup/*.cc write_behind/*.cc modes/*.cc daemon/*.cc
+               commands/*.cc)
+target_link_libraries(fastpath_pair PUBLIC fastpath_hybrid CLI11::CLI11)
+fastpath_precompile(fastpath_pair <spdlog/spdlog.h> [["partition/api.pb.h"]])
 add_executable(fastpath-pair hybrid/commands/main.cc)
-target_link_libraries(fastpath-pair PRIVATE fastpath_hybrid)
+target_link_libraries(fastpath-pair PRIVATE fastpath_pair)
 target_compile_definitions(fastpath-pair PRIVATE FASTPATH_VERSION="${PROJECT_VERSION}")
 add_subdirectory(hybrid/example)

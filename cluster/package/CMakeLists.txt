@@ -50,8 +50,9 @@ install(FILES ${CMAKE_SOURCE_DIR}/client/README.md ${CMAKE_SOURCE_DIR}/client/AP
         DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/libfastpath-client-dev COMPONENT dev)
 
 # The component `repository`, target fastpath::repository. Only its users need libpq.
-set_target_properties(fastpath_hybrid PROPERTIES EXPORT_NAME repository)
-install(TARGETS fastpath_hybrid EXPORT fastpath-repository
+set_target_properties(fastpath_repository PROPERTIES EXPORT_NAME repository)
+set_target_properties(fastpath_hybrid PROPERTIES EXPORT_NAME hybrid)
+install(TARGETS fastpath_repository fastpath_hybrid EXPORT fastpath-repository
         ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT dev)
 install(EXPORT fastpath-repository NAMESPACE fastpath:: DESTINATION ${cmake_folder} COMPONENT dev)
 foreach(name repository/* reports/* wait wait/last_commits projector/last_commits mapping/pair_config mapping/key_template
@@ -143,7 +144,9 @@ installation.")
 
 set(CPACK_DEBIAN_DEV_PACKAGE_NAME libfastpath-client-dev)
 set(CPACK_DEBIAN_DEV_PACKAGE_SECTION libdevel)
-set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS "libabsl-dev, libprotobuf-dev, libssl-dev")
+# Debian names the package of libNAME.so.1.0 libNAME1.0.
+string(REPLACE ".so." "" prometheus_package ${FASTPATH_PROMETHEUS_SONAME})
+set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS "libabsl-dev, libprotobuf-dev, libssl-dev, ${prometheus_package}")
 set(CPACK_DEBIAN_DEV_PACKAGE_RECOMMENDS "libpq-dev, libspdlog-dev, libtomlplusplus-dev, pkg-config")
 set(CPACK_COMPONENT_DEV_DESCRIPTION
     "replicated key-value store: the C++ client

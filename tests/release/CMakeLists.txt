@@ -10,7 +10,7 @@ foreach(source 2026-12-22/program.cc 2026-12-26/program.cc)
   target_compile_options(release_program_${day} PRIVATE -O0)
 endforeach()
 target_link_libraries(release_program_2026-12-22 PRIVATE fastpath_client)
-target_link_libraries(release_program_2026-12-26 PRIVATE fastpath_hybrid)
+target_link_libraries(release_program_2026-12-26 PRIVATE fastpath_repository)
 
 add_library(release_shifted_clock MODULE shifted_clock.cc)
 target_link_libraries(release_shifted_clock PRIVATE ${CMAKE_DL_LIBS})

@@ -40,6 +40,8 @@ LIBRARIES = {
     "instructions": ("nmmintrin.h", "immintrin.h"),
 }
 
+_BELOW_HYBRID = ("client/hybrid/work", "client", "client/primitives", "client/streams", "pure")
+
 # A room is a folder; a file belongs to the room with the longest path that fits. Each room may include
 # itself, the standard library, and these rooms and libraries.
 ROOMS = {
@@ -70,16 +72,28 @@ ROOMS = {
     "client/cli": dict(rooms=("client", "client/primitives", "client/streams", "client/backup", "client/formats",
                               "pure"),
                        libraries=("absl", "protobuf", "cli11", "posix")),
-    "client/hybrid/example": dict(rooms=("client/hybrid", "client/hybrid/work", "client", "client/primitives", "pure"),
+    "client/hybrid/example": dict(rooms=("client/hybrid/repository", "client/hybrid", "client/hybrid/work", "client",
+                                         "client/primitives", "pure"),
                                   libraries=("absl", "httplib", "openssl", "cli11", "posix")),
     "client/hybrid/work": dict(rooms=(), libraries=("absl", "posix")),
-    "client/hybrid": dict(rooms=("client/hybrid/work", "client", "client/primitives", "client/streams", "pure"),
-                          libraries=("absl", "protobuf", "libpq", "toml", "cli11", "spdlog", "posix", "asio",
-                                     "beast", "prometheus")),
+    # These three are the libraries fastpath_pair, fastpath_repository and fastpath_hybrid.
+    "client/hybrid/daemon": dict(rooms=("client/hybrid", *_BELOW_HYBRID),
+                                 libraries=("absl", "protobuf", "libpq", "cli11", "spdlog", "posix", "asio", "beast")),
+    "client/hybrid/repository": dict(rooms=("client/hybrid", *_BELOW_HYBRID),
+                                     libraries=("absl", "protobuf", "libpq", "spdlog", "posix")),
+    "client/hybrid": dict(rooms=_BELOW_HYBRID, libraries=("absl", "protobuf", "libpq", "toml", "spdlog", "posix",
+                                                          "asio", "beast", "prometheus")),
     "client": dict(rooms=("client/internal", "client/internal/io", "client/internal/io/tls", "pure"),
                    libraries=("absl", "protobuf", "posix")),
     "tests": dict(rooms="any", libraries="any"),
     "bench": dict(rooms="any", libraries="any"),
+}
+
+# These folders belong to the room of another folder.
+ANNEXES = {
+    "client/hybrid/daemon": tuple(f"client/hybrid/{folder}/" for folder in
+                                  ("projector", "verify", "setup", "write_behind", "modes", "commands")),
+    "client/hybrid/repository": ("client/hybrid/reports/",),
 }
 
 # Folders of a room in order: each may include only itself and those before it. Files straight in the room,
@@ -151,7 +165,7 @@ BANNED = [
     ("a raw thread or sleep: use Worker and SleepFor of client/hybrid/work",
      re.compile(r"\bstd::(thread|jthread|async)\b|\bpthread_create\b|\babsl::SleepFor\b"
                 r"|\b(sleep_for|sleep_until|sleep|usleep|nanosleep)\s*\("),
-     ("client/hybrid", "client/hybrid/example")),
+     ("client/hybrid", "client/hybrid/daemon", "client/hybrid/repository", "client/hybrid/example")),
     ("a coroutine: logic is written with callbacks",
      re.compile(r"\bco_(await|return|yield)\b"), _LOGIC),
     ("a file or the environment: those are behind ports",

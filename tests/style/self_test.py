@@ -83,6 +83,13 @@ class StyleTest(unittest.TestCase):
                 ("client/a.cc", '"node/node.h"', True),
                 ("client/internal/a.cc", "<asio/ip/tcp.hpp>", True),
                 ("client/internal/io/a.cc", "<asio/ip/tcp.hpp>", False),
+                ("client/hybrid/reports/a.cc", '"client/hybrid/repository/pool.h"', False),
+                ("client/hybrid/repository/a.cc", '"client/hybrid/state/records.h"', False),
+                ("client/hybrid/repository/a.cc", '"client/hybrid/projector/lanes.h"', True),
+                ("client/hybrid/repository/a.cc", "<CLI/CLI.hpp>", True),
+                ("client/hybrid/commands/a.cc", '"client/hybrid/daemon/daemon.h"', False),
+                ("client/hybrid/commands/a.cc", '"client/hybrid/repository/pool.h"', True),
+                ("client/hybrid/a.cc", '"client/hybrid/verify/verify.h"', True),
                 ("tests/raft/a.cc", '"node/node.h"', False),
                 ("elsewhere/a.cc", "<vector>", True),
         ]:

@@ -90,6 +90,9 @@ class Tree:
     def room(self, path):
         if path.startswith(rules.PURE_FOLDERS) or path in rules.PURE_HEADERS:
             return "pure"
+        for room, folders in rules.ANNEXES.items():
+            if path.startswith(folders):
+                return room
         for room in sorted(rules.ROOMS, key=len, reverse=True):
             if path.startswith(room + "/"):
                 return room

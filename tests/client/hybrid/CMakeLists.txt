@@ -1,5 +1,5 @@
 # The pair with PostgreSQL while it runs: its pure pieces, and the whole with real servers.
-fastpath_test_program(hybrid_tests 0 fastpath_hybrid client_test_server)
+fastpath_test_program(hybrid_tests 0 fastpath_pair client_test_server)
 foreach(suite pieces progress start compare wait http position pgoutput values pair_config mapping
               write_mappings join_query join_plan work backlog)
   fastpath_test(hybrid_${suite} ${suite}_test.cc)
@@ -10,7 +10,7 @@ target_link_libraries(hybrid_own_writes PRIVATE fastpath_hybrid)
 fastpath_test_level(hybrid_own_writes 0)
 
 add_executable(hybrid_write_rows write_rows.cc)
-target_link_libraries(hybrid_write_rows PRIVATE fastpath_hybrid GTest::gtest_main)
+target_link_libraries(hybrid_write_rows PRIVATE fastpath_pair GTest::gtest_main)
 fastpath_test_level(hybrid_write_rows 0)
 
 # pair_suite(NAME LANE COMMAND...): these suites mostly wait. One of each lane at a time runs beside
@@ -40,7 +40,7 @@ if(TARGET fastpathd AND TARGET fastpath)
 endif()
 
 add_executable(hybrid_report_runner report_runner.cc)
-target_link_libraries(hybrid_report_runner PRIVATE fastpath_hybrid)
+target_link_libraries(hybrid_report_runner PRIVATE fastpath_repository)
 fastpath_test_level(hybrid_report_runner 0)
 
 add_subdirectory(example)

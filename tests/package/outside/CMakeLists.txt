@@ -17,4 +17,10 @@ if(WITH_REPOSITORY)
   find_package(fastpath 0.1 REQUIRED COMPONENTS repository)
   add_executable(proposals proposals.cc)
   target_link_libraries(proposals PRIVATE fastpath::repository)
+  # This links only if no function of the installed archives needs the daemon's library.
+  add_executable(whole $<TARGET_OBJECTS:proposals>)
+  set_target_properties(whole PROPERTIES LINKER_LANGUAGE CXX)
+  target_link_options(whole PRIVATE
+    "LINKER:--whole-archive,$<TARGET_FILE:fastpath::repository>,$<TARGET_FILE:fastpath::hybrid>,--no-whole-archive")
+  target_link_libraries(whole PRIVATE fastpath::repository)
 endif()
