@@ -24,6 +24,10 @@ fastpath_test_level(test_main 1)
 
 # Time, tasks and threads that a test advances by hand.
 add_library(test_executor STATIC support/sim_executor.cc)
+# A disk and an engine in memory, with faults.
+add_library(test_storage STATIC support/sim_disk.cc support/sim_engine.cc)
+target_link_libraries(test_storage PUBLIC fastpath_storage test_executor)
+fastpath_units(test_storage)
 
 # fastpath_test_program(NAME LEVEL libraries...): the program for the suites that follow it.
 function(fastpath_test_program name level)

@@ -6,10 +6,10 @@
 #include <charconv>
 
 #include "partition/expression/evaluate.h"
-#include "partition/expression/print.h"
 #include "partition/model/codec.h"
 #include "partition/model/encoded.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/support/expression_printer.h"
 
 namespace fastpath::fuzz {
 namespace {

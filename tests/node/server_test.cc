@@ -11,11 +11,11 @@
 #include "node/node.h"
 #include "partition/model/codec.h"
 #include "partition/protocol/frame.h"
-#include "storage/sim_disk.h"
-#include "storage/sim_engine.h"
-#include "storage/sim_volume.h"
 #include "tests/node/loopback.h"
+#include "tests/support/sim_disk.h"
+#include "tests/support/sim_engine.h"
 #include "tests/support/sim_executor.h"
+#include "tests/support/sim_volume.h"
 
 namespace fastpath::node {
 namespace {

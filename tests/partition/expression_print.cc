@@ -2,8 +2,8 @@
 #include <gtest/gtest.h>
 
 #include "partition/expression/evaluate.h"
-#include "partition/expression/print.h"
 #include "tests/partition/tree_generators.h"
+#include "tests/support/expression_printer.h"
 
 namespace fastpath::expression {
 namespace {

@@ -3,7 +3,7 @@ add_library(fastpath_sim STATIC
   bank.cc fabric.cc history.cc nemesis.cc requests.cc scenario.cc scripted.cc sim_client.cc sim_cluster.cc
   simulation.cc trace.cc index_history.cc indexed_table.cc)
 target_link_libraries(fastpath_sim PUBLIC fastpath_node_core fastpath_client fastpath_linearizability
-                      test_executor GTest::gtest)
+                      test_storage GTest::gtest)
 fastpath_units(fastpath_sim)
 
 fastpath_test_program(sim_changes_tests 0 fastpath_sim)

@@ -15,12 +15,12 @@
 #include <vector>
 
 #include "node/node.h"
-#include "storage/sim_disk.h"
-#include "storage/sim_engine.h"
-#include "storage/sim_volume.h"
 #include "tests/sim/fabric.h"
 #include "tests/sim/scenario.h"
+#include "tests/support/sim_disk.h"
+#include "tests/support/sim_engine.h"
 #include "tests/support/sim_executor.h"
+#include "tests/support/sim_volume.h"
 
 namespace fastpath::sim {
 

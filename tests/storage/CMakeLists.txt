@@ -1,7 +1,7 @@
 # Suites of the storage room.
 find_package(RocksDB REQUIRED)
 
-fastpath_test_program(storage_tests 1 fastpath_storage test_executor RocksDB::rocksdb-shared)
+fastpath_test_program(storage_tests 1 test_storage RocksDB::rocksdb-shared)
 fastpath_test(storage_keys keys_test.cc crc32c_test.cc)
 fastpath_test(storage_raft_log raft_log_test.cc)
 fastpath_test(storage_engine engine_test.cc LABELS rocksdb)

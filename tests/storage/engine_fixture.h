@@ -12,7 +12,7 @@
 
 #include "storage/engine.h"
 #include "storage/keys.h"
-#include "storage/sim_engine.h"
+#include "tests/support/sim_engine.h"
 #include "tests/support/sim_executor.h"
 #include "tests/support/temp_directory.h"
 #include "tests/support/thread_executor.h"

@@ -14,7 +14,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "storage/raft_log.h"
-#include "storage/sim_disk.h"
+#include "tests/support/sim_disk.h"
 #include "tests/support/sim_executor.h"
 
 namespace fastpath::storage {

@@ -1,5 +1,5 @@
 // The simulated disk loses what a disk may lose, and nothing else.
-#include "storage/sim_disk.h"
+#include "tests/support/sim_disk.h"
 
 #include <gtest/gtest.h>
 

@@ -9,9 +9,9 @@
 #include <cstdint>
 #include <optional>
 
-#include "storage/sim_disk.h"
-#include "storage/sim_engine.h"
 #include "storage/volume.h"
+#include "tests/support/sim_disk.h"
+#include "tests/support/sim_engine.h"
 
 namespace fastpath::storage {
 

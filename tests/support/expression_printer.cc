@@ -1,4 +1,4 @@
-#include "partition/expression/print.h"
+#include "tests/support/expression_printer.h"
 
 #include <utility>
 #include <vector>

@@ -1,4 +1,4 @@
-#include "storage/sim_engine.h"
+#include "tests/support/sim_engine.h"
 
 #include <deque>
 #include <set>

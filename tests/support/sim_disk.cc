@@ -1,4 +1,4 @@
-#include "storage/sim_disk.h"
+#include "tests/support/sim_disk.h"
 
 #include <algorithm>
 
