@@ -120,12 +120,6 @@ size_t SegmentScanner::Scan(std::string_view bytes, bool last) {
   return bytes.size() - rest.size();
 }
 
-SegmentScan ScanSegment(std::string name, std::string_view bytes) {
-  SegmentScanner scanner(std::move(name));
-  scanner.Add(bytes);
-  return scanner.Finish();
-}
-
 absl::StatusOr<LogVerdict> JudgeLog(const std::vector<SegmentScan>& scans) {
   LogVerdict verdict;
   for (const SegmentScan& scan : scans) {

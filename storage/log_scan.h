@@ -51,9 +51,6 @@ class SegmentScanner {
   uint64_t wanted_bytes_ = kLogAlignment;  // That sector, or the batch that begins there.
 };
 
-// The same for a whole file.
-SegmentScan ScanSegment(std::string name, std::string_view bytes);
-
 struct LogVerdict {
   struct Part {
     size_t scan = 0;  // Which of the scans.

@@ -59,11 +59,8 @@ absl::Status Apply(const api::UpdateTree& update, model::Item& item, model::Item
                    uint32_t version = kExpressionVersion);
 
 // The parts of `item` that the update's paths name. For the old item, this is UPDATED_OLD. As in
-// Project, selected list elements have no gaps, and absent paths are left out.
+// a projection, selected list elements have no gaps, and absent paths are left out.
 model::Item Touched(const api::UpdateTree& update, const model::Item& item);
-
-model::Item Project(const google::protobuf::RepeatedPtrField<api::Path>& paths,
-                    const model::Item& item);
 
 // The top-level attributes that a valid condition names, in order and with repeats. The views point
 // into the condition.

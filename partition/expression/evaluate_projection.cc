@@ -139,8 +139,4 @@ std::string PreparedProjection::OfEncoded(std::string_view item) const {
   return out;
 }
 
-Item Project(const google::protobuf::RepeatedPtrField<api::Path>& paths, const Item& item) {
-  return PreparedProjection(paths).Of(item);
-}
-
 }  // namespace fastpath::expression

@@ -1,6 +1,6 @@
 // A condition and a projection prepared for many items: work that does not depend on the item is
-// done once. The results equal those of Holds and Project (evaluate.h). The trees must be valid and
-// outlive these objects. Thread-safe: immutable.
+// done once. The results equal those of Holds (evaluate.h) and ProjectTree (path.h). The trees must
+// be valid and outlive these objects. Thread-safe: immutable.
 #pragma once
 
 #include <cstddef>
@@ -37,8 +37,7 @@ class PreparedProjection {
  public:
   explicit PreparedProjection(const google::protobuf::RepeatedPtrField<api::Path>& paths);
 
-  model::Item Of(const model::Item& item) const { return ProjectTree(tree_, item); }
-  // The same from encoded item to encoded item, skipping unwanted values. Requires a valid item.
+  // Projects an encoded item, which must be valid, without decoding the values that it leaves out.
   std::string OfEncoded(std::string_view item) const;
   size_t weight() const { return weight_; }  // The cost of one item, in path steps.
 

@@ -226,21 +226,4 @@ absl::StatusOr<std::string> EncodeSortPrefix(const api::Table& table, std::strin
   return part;
 }
 
-absl::StatusOr<api::Key> RequestKeyOfItem(const api::Table& table, const Item& item) {
-  const auto encode = [&item](const api::KeyAttribute& attribute, Role role,
-                              std::string& out) -> absl::Status {
-    const Value* value = item.Find(attribute.name());
-    if (value != nullptr) EncodeValue(out, *value);
-    std::string part;
-    return AppendItemPart(attribute, role, out, part);
-  };
-  api::Key key;
-  absl::Status status = encode(table.partition_key(), Role::kPartition, *key.mutable_partition());
-  if (status.ok() && HasSortKey(table)) {
-    status = encode(table.sort_key(), Role::kSort, *key.mutable_sort());
-  }
-  if (!status.ok()) return status;
-  return key;
-}
-
 }  // namespace fastpath::model

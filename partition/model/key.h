@@ -50,8 +50,6 @@ absl::StatusOr<std::string> EncodePartitionPart(const api::Table& table, std::st
 absl::StatusOr<std::string> EncodeSortPart(const api::Table& table, std::string_view value);
 // The prefix of the key parts of exactly those sort keys that begin with `value`. S or B.
 absl::StatusOr<std::string> EncodeSortPrefix(const api::Table& table, std::string_view value);
-// The typed key of an item, for requests.
-absl::StatusOr<api::Key> RequestKeyOfItem(const api::Table& table, const Item& item);
 
 // Checks the table's name, key names and types, TTL attribute and indexes by DynamoDB's rules.
 absl::Status ValidateTable(const api::Table& table);

@@ -9,9 +9,11 @@
 #include <cstdlib>
 
 #include "partition/expression/evaluate.h"
+#include "partition/expression/prepared.h"
 #include "partition/model/codec.h"
 #include "partition/model/key.h"
 #include "partition/protocol/frame.h"
+#include "tests/support/request_key.h"
 
 namespace fastpath::client {
 
@@ -220,10 +222,9 @@ void FakeServer::Get(const api::GetRequest& get, api::GetResult& result) {
   auto found = items_.find(get.table() + get.key().partition() + get.key().sort());
   result.set_found(found != items_.end());
   if (found == items_.end()) return;
-  const model::Item item = *model::DecodeItem(found->second);
   result.set_item(get.projection().empty()
                       ? found->second
-                      : model::EncodeItem(expression::Project(get.projection(), item)));
+                      : expression::PreparedProjection(get.projection()).OfEncoded(found->second));
 }
 
 api::TransactReason FakeServer::Write(const api::TransactItem& item) {

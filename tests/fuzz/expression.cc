@@ -6,6 +6,7 @@
 #include <charconv>
 
 #include "partition/expression/evaluate.h"
+#include "partition/expression/prepared.h"
 #include "partition/model/codec.h"
 #include "partition/model/encoded.h"
 #include "tests/fuzz/fuzz.h"
@@ -126,7 +127,7 @@ void Projection(std::string_view text) {
   const auto paths = expression::ParseProjection(text, known);
   if (!paths.ok()) return Error(text, paths.status());
   FUZZ_CHECK(expression::ValidateProjection(*paths).ok());
-  (void)expression::Project(*paths, Item());
+  (void)expression::PreparedProjection(*paths).OfEncoded(model::EncodeItem(Item()));
   Printer printer;
   const std::string printed = printer.Projection(*paths);
   if (printed.size() > expression::kTextLimitBytes) return;

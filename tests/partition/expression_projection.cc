@@ -12,7 +12,8 @@
 namespace fastpath::expression {
 namespace {
 
-google::protobuf::RepeatedPtrField<api::Path> Paths(const std::vector<std::string>& texts) {
+google::protobuf::RepeatedPtrField<api::Path> PathsToProject(
+    const std::vector<std::string>& texts) {
   google::protobuf::RepeatedPtrField<api::Path> paths;
   for (const std::string& text : texts) *paths.Add() = P(text);
   return paths;
@@ -42,8 +43,8 @@ TEST(Projection, KeepsWhatIsNamed) {
            {{"l[2].k"}, I({{"l", L({M({{"k", N("2")}})})}})},
            {{"m[0]", "l.x"}, I({})},
        }) {
-    EXPECT_TRUE(ValidateProjection(Paths(c.paths)).ok());
-    EXPECT_EQ(Project(Paths(c.paths), NestedSample()), c.expected)
+    EXPECT_TRUE(ValidateProjection(PathsToProject(c.paths)).ok());
+    EXPECT_EQ(Project(PathsToProject(c.paths), NestedSample()), c.expected)
         << testing::PrintToString(c.paths);
   }
 }
@@ -78,7 +79,7 @@ TEST(Projection, OfBytesIsThatOfTheItem) {
       }
       texts.push_back(std::move(text));
     }
-    const auto paths = Paths(texts);
+    const auto paths = PathsToProject(texts);
     RC_ASSERT(PreparedProjection(paths).OfEncoded(model::EncodeItem(item)) ==
               model::EncodeItem(Project(paths, item)));
   });
@@ -86,7 +87,7 @@ TEST(Projection, OfBytesIsThatOfTheItem) {
 
 TEST(Projection, ErrorsNameThePlace) {
   const auto error = [](const std::vector<std::string>& paths) {
-    return std::string(ValidateProjection(Paths(paths)).message());
+    return std::string(ValidateProjection(PathsToProject(paths)).message());
   };
   EXPECT_EQ(error({"a", ""}), "projection[1]: an empty path");
   EXPECT_EQ(error({"[1]"}), "projection[0]: a path must begin with a name");
@@ -102,9 +103,10 @@ TEST(Projection, ErrorsNameThePlace) {
 TEST(Projection, HasALimit) {
   std::vector<std::string> paths;
   for (int i = 0; i < 2048; ++i) paths.push_back("a" + std::to_string(i));
-  EXPECT_TRUE(ValidateProjection(Paths(paths)).ok());
+  EXPECT_TRUE(ValidateProjection(PathsToProject(paths)).ok());
   paths.push_back("b");
-  EXPECT_EQ(ValidateProjection(Paths(paths)).message(), "projection: too many paths; limit: 2048");
+  EXPECT_EQ(ValidateProjection(PathsToProject(paths)).message(),
+            "projection: too many paths; limit: 2048");
 }
 
 // UPDATED_OLD: "only the updated attributes, as they appeared before" (API Reference,

@@ -10,6 +10,7 @@
 #include "partition/model/key.h"
 #include "tests/partition/generators.h"
 #include "tests/support/hex.h"
+#include "tests/support/request_key.h"
 
 namespace fastpath::model {
 namespace {
@@ -226,9 +227,7 @@ TEST(Key, SizesAreLimited) {
 TEST(Key, ItemErrors) {
   const api::Table table = MakeTable(api::S, api::N);
   const auto error = [&table](const Item& item) {
-    const absl::Status status = KeyOfItem(table, EncodeItem(item)).status();
-    EXPECT_EQ(RequestKeyOfItem(table, item).status(), status);
-    return std::string(status.message());
+    return std::string(KeyOfItem(table, EncodeItem(item)).status().message());
   };
   Item item;
   EXPECT_EQ(error(item),

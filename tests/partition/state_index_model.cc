@@ -8,6 +8,7 @@
 #include "partition/model/index.h"
 #include "partition/model/page_parts.h"
 #include "tests/partition/index_fixture.h"
+#include "tests/support/request_key.h"
 
 namespace fastpath::partition::testing {
 namespace {

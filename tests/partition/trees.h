@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "partition/api.pb.h"
+#include "partition/expression/path.h"
 #include "partition/model/codec.h"
 #include "partition/model/value.h"
 
@@ -198,5 +199,14 @@ class Update {
 
   api::UpdateTree tree_;
 };
+
+// Projects a decoded item. If paths clash, the first one wins.
+inline Item Project(const google::protobuf::RepeatedPtrField<api::Path>& paths, const Item& item) {
+  PathTree tree;
+  for (int i = 0; i < paths.size(); ++i) {
+    if (!paths[i].steps().empty()) tree.Insert(paths[i], i).IgnoreError();
+  }
+  return ProjectTree(tree, item);
+}
 
 }  // namespace fastpath::expression

@@ -13,11 +13,19 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "storage/log_scan.h"
 #include "storage/raft_log.h"
 #include "tests/support/sim_disk.h"
 #include "tests/support/sim_executor.h"
 
 namespace fastpath::storage {
+
+// Scans a whole file at once.
+inline SegmentScan ScanSegment(std::string name, std::string_view bytes) {
+  SegmentScanner scanner(std::move(name));
+  scanner.Add(bytes);
+  return scanner.Finish();
+}
 
 inline raft::Entry MakeEntry(raft::Term term, raft::Index index, std::string payload) {
   return {term, index, raft::EntryKind::kCommand,

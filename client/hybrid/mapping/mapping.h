@@ -79,7 +79,6 @@ class BoundMapping {
   absl::Status Refuse(const RowView& row, const std::string& what) const;
   std::string NameOf(const RowView& row) const;
   client::Projection Start(client::Key key, const Position& position) const;
-  const std::string& NameOfColumn(size_t column) const { return columns_[column]; }
 
   Mapping mapping_;
   std::vector<std::string> columns_;      // Of the relation, by their names.

@@ -122,18 +122,4 @@ absl::Status LowerVersions(Postgres& postgres, const OwedRows& rows) {
       .status();
 }
 
-absl::StatusOr<uint64_t> ClaimVersion(Postgres& postgres, const client::Key& key,
-                                      uint64_t version) {
-  const client::OwedRow row{.key = key, .version = version};
-  const auto locked = LockVersions(postgres, {&row}, IfLocked::kWait);
-  if (!locked.ok()) return locked.status();
-  const std::optional<uint64_t> had = locked->front();
-  if (!had)
-    return absl::AbortedError(
-        "the item's row in fastpath_pair.versions was just deleted: try again");
-  if (*had >= version) return *had;
-  if (absl::Status raised = RaiseVersions(postgres, {&row}); !raised.ok()) return raised;
-  return *had;
-}
-
 }  // namespace fastpath::hybrid

@@ -37,12 +37,10 @@ absl::StatusOr<bool> HasVersions(Postgres& postgres);
 absl::Status EnsureVersions(Postgres& postgres);  // Outside of a transaction.
 absl::Status CheckVersions(Postgres& postgres);   // Whether the role may use them.
 
-// Locks the item's version, and raises it to `version`. Returns the version that PostgreSQL had
-// before, or 0. Unless that is lower than `version`, the caller must leave the drafts alone.
-absl::StatusOr<uint64_t> ClaimVersion(Postgres& postgres, const client::Key& key, uint64_t version);
-
-// The same in two steps, for one or more different items of one table. A skipped item has no
-// result.
+// A writer claims drafts in two steps, for one or more different items of one table: it locks the
+// items' versions, then raises them. LockVersions returns the version that PostgreSQL had, or 0.
+// Unless that is lower than the owed row's, the caller must leave the item's drafts alone. A
+// skipped item has no result.
 using OwedRows = std::vector<const client::OwedRow*>;
 absl::StatusOr<std::vector<std::optional<uint64_t>>> LockVersions(Postgres& postgres,
                                                                   const OwedRows& rows,

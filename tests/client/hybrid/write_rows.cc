@@ -116,8 +116,14 @@ TEST_F(OwedRowsTest, APublishTakesNoDraftFromAnItemThatIsOlderThanTheOwedRow) {
 TEST_F(OwedRowsTest, AClaimOnlyRaises) {
   Make("id int PRIMARY KEY");
   Sql("BEGIN");
-  EXPECT_EQ(ClaimVersion(*postgres_, Key("odd", 1), 5).value(), 0u);
-  EXPECT_EQ(ClaimVersion(*postgres_, Key("odd", 1), 3).value(), 5u);
+  const auto claim = [this](uint64_t version) {
+    const OwedRow row{.key = Key("odd", 1), .version = version};
+    const auto had = LockVersions(*postgres_, {&row}, IfLocked::kWait);
+    EXPECT_TRUE(RaiseVersions(*postgres_, {&row}).ok());
+    return had.value().front();
+  };
+  EXPECT_EQ(claim(5), uint64_t{0});
+  EXPECT_EQ(claim(3), uint64_t{5});
   EXPECT_FALSE(Sql("SELECT fastpath_pair.claim('odd', '{1}', 5)").truth(0, 0));
   EXPECT_TRUE(Sql("SELECT fastpath_pair.claim('odd', '{1}', 6)").truth(0, 0));
   Sql("COMMIT");
