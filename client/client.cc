@@ -5,7 +5,6 @@
 #include <cstdlib>
 #include <utility>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "client/internal/answers.h"
 #include "client/internal/batch.h"
@@ -24,6 +23,7 @@
 #include "partition/model/key.h"
 #include "partition/model/project.h"
 #include "partition/model/text_list.h"
+#include "partition/protocol/host_port.h"
 #include "partition/protocol/map.h"
 
 namespace fastpath::client {
@@ -46,12 +46,9 @@ void CheckMayBlock() {
 namespace {
 
 absl::Status ValidateEndpoint(const std::string& endpoint) {
-  size_t colon = endpoint.rfind(':');
-  uint32_t port = 0;
-  bool good = colon != std::string::npos && colon > 0 &&
-              endpoint.find_first_of(" \t\r\n/") == std::string::npos &&
-              absl::SimpleAtoi(endpoint.substr(colon + 1), &port) && port > 0 && port < 65536;
-  if (good) return absl::OkStatus();
+  if (HasHostAndPort(endpoint) && endpoint.find_first_of(" \t\r\n/") == std::string::npos) {
+    return absl::OkStatus();
+  }
   return absl::InvalidArgumentError(
       absl::StrCat("endpoint \"", endpoint, "\" is not \"host:port\""));
 }

@@ -27,7 +27,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/config/config.h"
-#include "node/config/host_port.h"
+#include "node/config/loopback.h"
 #include "node/config/next_start.h"
 #include "node/debug/debug.h"
 #include "node/gateway/console/console.h"

@@ -15,12 +15,13 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "node/config/host_port.h"
 #include "node/config/keys.h"
+#include "node/config/loopback.h"
 #include "node/config/text_file.h"
 #include "node/config/version.h"
 #include "partition/model/text_list.h"
 #include "partition/placement/rows.h"
+#include "partition/protocol/host_port.h"
 #include "partition/protocol/map.h"
 #include "raft/check.h"
 

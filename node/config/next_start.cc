@@ -20,7 +20,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "node/config/host_port.h"
+#include "partition/protocol/host_port.h"
 
 namespace fastpath::node {
 namespace {

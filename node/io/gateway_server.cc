@@ -16,12 +16,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/internal/io/ports.h"
-#include "node/config/host_port.h"
 #include "node/gateway/http_stream.h"
 #include "node/gateway/own_answers.h"
 #include "node/gateway/sigv4.h"
 #include "node/io/resources.h"
 #include "node/io/tls_gate.h"
+#include "partition/protocol/host_port.h"
 
 namespace fastpath::node {
 namespace {
@@ -568,7 +568,7 @@ absl::StatusOr<std::string> GatewayServer::Listen(const std::string& address) {
   core_->SweepLater();
   core_->thread = std::thread([core = core_.get()] { core->io.run(); });
   pthread_setname_np(core_->thread.native_handle(), "gateway");
-  return absl::StrCat(address.substr(0, address.rfind(':')), ":", port);
+  return WithPort(address, port);
 }
 
 void GatewayServer::Serve(MakeService make) {

@@ -14,11 +14,11 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "node/config/host_port.h"
 #include "node/gateway/console/console.h"
 #include "node/io/resources.h"
 #include "node/io/tls_gate.h"
 #include "partition/auth/host_check.h"
+#include "partition/protocol/host_port.h"
 
 namespace fastpath::node {
 namespace {
@@ -274,7 +274,7 @@ absl::StatusOr<std::string> HttpServer::Listen(const std::string& address) {
   const uint16_t port = core_->acceptor.local_endpoint(error).port();
   core_->on_loopback = endpoint.address().is_loopback();
   core_->Accept();
-  return absl::StrCat(address.substr(0, address.rfind(':')), ":", port);
+  return WithPort(address, port);
 }
 
 }  // namespace fastpath::node

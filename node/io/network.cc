@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "node/config/host_port.h"
 #include "node/io/tcp_connection.h"
+#include "partition/protocol/host_port.h"
 
 namespace fastpath::node {
 namespace {
@@ -114,7 +114,7 @@ absl::StatusOr<std::string> TcpNetwork::Listen(const std::string& address, OnAcc
   const uint16_t port = acceptor.local_endpoint(error).port();
   listeners_.push_back(listener);
   listener->Accept();
-  return absl::StrCat(address.substr(0, address.rfind(':')), ":", port);
+  return WithPort(address, port);
 }
 
 namespace {

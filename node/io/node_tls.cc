@@ -7,9 +7,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "node/config/host_port.h"
+#include "node/config/loopback.h"
 #include "node/node.h"
 #include "partition/protocol/frame.h"
+#include "partition/protocol/host_port.h"
 
 namespace fastpath::node {
 namespace {

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "node/config/host_port.h"
+#include "partition/protocol/host_port.h"
 #include "tests/node/loopback.h"
 
 namespace fastpath::node {

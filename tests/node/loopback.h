@@ -12,6 +12,7 @@
 
 #include "node/io/clock.h"
 #include "node/io/executor.h"
+#include "partition/protocol/host_port.h"
 
 namespace fastpath::testing {
 
@@ -32,10 +33,10 @@ class RawClient {
  public:
   enum When { kNow, kLater };  // Later: at Connect.
   explicit RawClient(const std::string& address, When when = kNow) {
-    const size_t colon = address.rfind(':');
+    const HostPort parts = CutHostPort(address).value();
     to_.sin_family = AF_INET;
-    to_.sin_port = htons(static_cast<uint16_t>(std::stoi(address.substr(colon + 1))));
-    inet_pton(AF_INET, address.substr(0, colon).c_str(), &to_.sin_addr);
+    to_.sin_port = htons(static_cast<uint16_t>(std::stoi(parts.port)));
+    inet_pton(AF_INET, parts.host.c_str(), &to_.sin_addr);
     socket_ = socket(AF_INET, SOCK_STREAM, 0);
     if (when == kNow) Connect();
   }

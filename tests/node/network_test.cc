@@ -9,8 +9,8 @@
 #include <functional>
 #include <sstream>
 
-#include "node/config/host_port.h"
 #include "partition/protocol/frame.h"
+#include "partition/protocol/host_port.h"
 #include "tests/node/loopback.h"
 
 namespace fastpath::node {
@@ -123,7 +123,7 @@ TEST_F(NetworkTest, AConnectionMayBeDestroyedInsideItsOwnCallback) {
 // The kernel's view of connections to or from a port, by the kind of timer that runs for them.
 int KeptAlive(const std::string& address) {
   char port[8];
-  std::snprintf(port, sizeof port, ":%04X", std::stoi(address.substr(address.rfind(':') + 1)));
+  std::snprintf(port, sizeof port, ":%04X", std::stoi(CutHostPort(address)->port));
   std::ifstream table("/proc/net/tcp");
   int kept = 0;
   for (std::string line; std::getline(table, line);) {
@@ -157,6 +157,22 @@ TEST_F(NetworkTest, NobodyThereIsAnError) {
   network_.Connect("nonsense", [&](auto made) { result = made.status(); });
   ASSERT_TRUE(RunUntil(executor_, [&] { return result.has_value(); }));
   EXPECT_TRUE(absl::IsInvalidArgument(*result)) << *result;
+}
+
+TEST(HostPort, ClientsMayLeaveOutTheBrackets) {
+  for (const char* address : {"::1:7400", "[::1]:7400"}) {
+    EXPECT_TRUE(HasHostAndPort(address)) << address;
+    EXPECT_EQ(CutHostPort(address)->host, "::1");
+    EXPECT_EQ(CutHostPort(address)->port, "7400");
+  }
+  for (const char* bad : {"", "h", "h:", ":1", "[]:1", "h:0", "h:65536", "h:http"}) {
+    EXPECT_FALSE(HasHostAndPort(bad)) << bad;
+  }
+}
+
+TEST(HostPort, AnotherPortKeepsTheBrackets) {
+  EXPECT_EQ(WithPort("[::1]:0", 7400), "[::1]:7400");
+  EXPECT_EQ(WithPort("h:0", 1), "h:1");
 }
 
 TEST(SplitHostPort, TakesWhatItShould) {

@@ -13,6 +13,7 @@
 #include "client/cli/cluster/parts.h"
 #include "client/cli/cluster/view.h"
 #include "client/cli/progress.h"
+#include "partition/protocol/host_port.h"
 #include "partition/protocol/successors.h"
 
 namespace fastpath::client::cli {
@@ -92,8 +93,7 @@ std::optional<ClusterView> LookUntil(
 // Addresses come from the network, so they reach the shell only as variables.
 Exit RunRestartCommand(const std::string& command, const api::Node& node) {
   const std::string& address = node.client_address();
-  std::string host = address.substr(0, address.rfind(':'));
-  std::erase_if(host, [](char c) { return c == '[' || c == ']'; });
+  const std::string host = CutHostPort(address).value_or(HostPort{.host = address}).host;
   setenv("FASTPATH_NODE", std::to_string(node.id()).c_str(), 1);
   setenv("FASTPATH_HOST", host.c_str(), 1);
   if (std::system(command.c_str()) == 0) return kOk;

@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/mapping/mapping_block.h"
 #include "client/hybrid/mapping/one_way.h"
 #include "client/hybrid/mapping/toml_file.h"
 #include "client/hybrid/postgres/url.h"
+#include "partition/protocol/host_port.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -19,12 +19,7 @@ constexpr uint64_t kVerifyPauseLimitS = 31'536'000;  // A year.
 
 absl::Status CheckAddress(const TomlFile& file, const toml::node& node,
                           const std::string& address) {
-  const size_t colon = address.rfind(':');
-  int port = 0;
-  if (colon != std::string::npos && colon > 0 &&
-      absl::SimpleAtoi(address.substr(colon + 1), &port) && port > 0 && port < 65536) {
-    return absl::OkStatus();
-  }
+  if (HasHostAndPort(address)) return absl::OkStatus();
   return file.Error(node.source(),
                     absl::StrCat("\"", address, "\" is not an address such as \"127.0.0.1:7400\""));
 }

@@ -10,6 +10,7 @@
 #include "client/internal/io/ports.h"
 #include "client/internal/io/socket.h"
 #include "partition/protocol/frame.h"
+#include "partition/protocol/host_port.h"
 
 namespace fastpath::client::internal {
 namespace {
@@ -207,18 +208,15 @@ void TcpDialer::Dial(const std::string& address,
                      std::function<void(absl::StatusOr<std::unique_ptr<Channel>>)> done) {
   auto dialing = std::make_shared<Dialing>(io_);
   dialing->done = std::move(done);
-  size_t colon = address.rfind(':');
-  if (colon == std::string::npos) {
+  const std::optional<HostPort> parts = CutHostPort(address);
+  if (!parts) {
     asio::post(io_, [dialing, address] {
       dialing->done(absl::InvalidArgumentError(absl::StrCat("no port in \"", address, "\"")));
     });
     return;
   }
-  std::string host = address.substr(0, colon);
-  std::string port = address.substr(colon + 1);
-  if (host.size() > 2 && host.front() == '[' && host.back() == ']') {
-    host = host.substr(1, host.size() - 2);
-  }
+  const std::string& host = parts->host;
+  const std::string& port = parts->port;
   dialing->tls = tls_;
   dialing->host = host;
   // asio resolves names one at a time, so an IP address must not wait behind a name that hangs.
