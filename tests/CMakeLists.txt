@@ -69,7 +69,5 @@ endfunction()
 
 foreach(room linearizability raft storage partition node client gateway bench sim fault cluster package release fuzz
              tls soak access style)
-  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${room}/CMakeLists.txt)
-    add_subdirectory(${room})
-  endif()
+  add_subdirectory(${room})
 endforeach()

@@ -2,10 +2,6 @@
 fastpath_test_program(access_tests 0 fastpath_partition)
 fastpath_test(access_parts keys_test.cc needs_test.cc LABELS rocksdb)
 
-if(NOT TARGET fastpathd OR NOT TARGET fastpath)
-  return()
-endif()
-
 foreach(name rights confined change_over strangers)
   add_test(NAME access_${name} COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
   set_tests_properties(access_${name} PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb" ENVIRONMENT

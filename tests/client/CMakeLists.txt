@@ -26,11 +26,9 @@ fastpath_test(client_import import_test.cc)
 fastpath_test(client_cli cli_test.cc risks_test.cc)
 target_compile_definitions(cli_tests PRIVATE FASTPATH_BINARY="$<TARGET_FILE:fastpath>")
 add_dependencies(cli_tests fastpath)
-if(TARGET fastpathd)
-  add_test(NAME client_commands COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/commands_test.py)
-  set_tests_properties(client_commands PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb" ENVIRONMENT
-    "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/release")
-endif()
+add_test(NAME client_commands COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/commands_test.py)
+set_tests_properties(client_commands PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb" ENVIRONMENT
+  "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/release")
 
 # Replaces the client's own loop, so it is linked before the library.
 add_library(client_on_simulation OBJECT primitives/simulated.cc)

@@ -5,25 +5,23 @@ add_test(NAME cluster_monitoring
          COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/monitoring/monitoring_test.py)
 set_tests_properties(cluster_dumpavail cluster_systems cluster_monitoring PROPERTIES LABELS style TIMEOUT 300)
 
-if(TARGET fastpathd AND TARGET fastpath)
-  add_test(NAME cluster_up_down COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/up_down_test.sh
-           ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:fastpathd>)
-  add_test(NAME cluster_walkthrough
-           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/walkthrough_test.sh
-           ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:fastpathd>)
-  add_test(NAME cluster_with_postgres
-           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/with_postgres_test.sh
-           ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:fastpathd>)
-  fastpath_cluster_suite(cluster_up_down cluster_walkthrough cluster_with_postgres)
-  set_tests_properties(cluster_up_down cluster_walkthrough cluster_with_postgres
-                       PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb")
-  add_test(NAME cluster_deployment
-           COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/deployment/deployment_test.py)
-  fastpath_cluster_suite(cluster_deployment)
-  set_tests_properties(cluster_deployment PROPERTIES TIMEOUT 600 LABELS "slow;rocksdb" ENVIRONMENT
-    "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>;FASTPATH_SHIFTED_CLOCK=$<TARGET_FILE:release_shifted_clock>")
-  add_test(NAME cluster_metrics COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/monitoring/metrics_test.sh
-           ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:fastpathd>)
-  fastpath_cluster_suite(cluster_metrics)
-  set_tests_properties(cluster_metrics PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb")
-endif()
+add_test(NAME cluster_up_down COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/up_down_test.sh
+         ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:fastpathd>)
+add_test(NAME cluster_walkthrough
+         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/walkthrough_test.sh
+         ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:fastpathd>)
+add_test(NAME cluster_with_postgres
+         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/with_postgres_test.sh
+         ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:fastpathd>)
+fastpath_cluster_suite(cluster_up_down cluster_walkthrough cluster_with_postgres)
+set_tests_properties(cluster_up_down cluster_walkthrough cluster_with_postgres
+                     PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb")
+add_test(NAME cluster_deployment
+         COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/deployment/deployment_test.py)
+fastpath_cluster_suite(cluster_deployment)
+set_tests_properties(cluster_deployment PROPERTIES TIMEOUT 600 LABELS "slow;rocksdb" ENVIRONMENT
+  "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>;FASTPATH_SHIFTED_CLOCK=$<TARGET_FILE:release_shifted_clock>")
+add_test(NAME cluster_metrics COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/monitoring/metrics_test.sh
+         ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:fastpathd>)
+fastpath_cluster_suite(cluster_metrics)
+set_tests_properties(cluster_metrics PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb")

@@ -1,8 +1,4 @@
 # Real processes that are killed, restarted and fed rubbish.
-if(NOT TARGET fastpathd OR NOT TARGET fastpath)
-  return()
-endif()
-
 add_library(fastpath_disk_shim MODULE disk_shim.cc)
 target_link_libraries(fastpath_disk_shim PRIVATE ${CMAKE_DL_LIBS})
 

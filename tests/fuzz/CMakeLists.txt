@@ -17,11 +17,8 @@ function(fuzz_target name)
   endif()
   target_link_libraries(${target} PRIVATE fuzz_replay GTest::gtest)
   fastpath_test_level(${target} 0)
-  set(inputs ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
-  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/regressions/${name})
-    list(APPEND inputs ${CMAKE_CURRENT_SOURCE_DIR}/regressions/${name})
-  endif()
-  add_test(NAME ${target} COMMAND ${target} ${inputs})
+  file(GLOB regressions CONFIGURE_DEPENDS regressions/${name}) # A target may have none.
+  add_test(NAME ${target} COMMAND ${target} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name} ${regressions})
   set_tests_properties(${target} PROPERTIES TIMEOUT 120 LABELS "${ARG_LABELS}")
 endfunction()
 

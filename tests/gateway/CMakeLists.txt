@@ -1,9 +1,5 @@
 # The gateway as real clients see it: boto3 and the AWS SDK for JavaScript. Each
 # suite has a cluster of three nodes for itself, on ports that it finds free.
-if(NOT TARGET fastpathd OR NOT TARGET fastpath)
-  return()
-endif()
-
 function(gateway_suite name)
   add_test(NAME ${name} COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${ARGN})
   set_tests_properties(${name} PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb"

@@ -13,9 +13,7 @@ fastpath_test(node_gateway gateway/shape_test.cc gateway/translation_test.cc gat
 fastpath_test_program(gateway_memory_tests 0 fastpath_gateway client_test_sim)
 fastpath_test(node_gateway_memory gateway/memory_test.cc)
 
-if(TARGET fastpathd AND TARGET fastpath)
-  add_test(NAME node_console
-           COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/console/console_test.py)
-  set_tests_properties(node_console PROPERTIES TIMEOUT 600 LABELS "slow;rocksdb"
-                       ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
-endif()
+add_test(NAME node_console
+         COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/console/console_test.py)
+set_tests_properties(node_console PROPERTIES TIMEOUT 600 LABELS "slow;rocksdb"
+                     ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")

@@ -1,6 +1,6 @@
 # Tests of the installed client and of the packages' files. The test of the packages themselves needs root
 # and the network: `tests/run --package`.
-if(NOT TARGET fastpathd OR NOT TARGET fastpath OR FASTPATH_SANITIZE)
+if(FASTPATH_SANITIZE)
   return()
 endif()
 add_test(NAME package_find_package

@@ -1,8 +1,4 @@
 # Data, programs and requests of released versions keep working: README.md.
-if(NOT TARGET fastpathd OR NOT TARGET fastpath)
-  return()
-endif()
-
 # No precompiled header: the program must compile with its own includes, as a user's program does.
 foreach(source 2026-12-22/program.cc 2026-12-26/program.cc)
   get_filename_component(day ${source} DIRECTORY)

@@ -128,6 +128,17 @@ class StyleTest(unittest.TestCase):
             with self.subTest(path=path, code=code):
                 self.expect(path, code + "\n", style.check_banned, found)
 
+    def test_guards(self):
+        for line, found in [
+                ("if(NOT TARGET fastpathd)", True),
+                ("elseif(benchmark_FOUND AND TARGET fastpathd)", True),
+                ("if(EXISTS ${room}/CMakeLists.txt)", True),
+                ("if(FASTPATH_BENCH)  # if(TARGET x) would be wrong.", False),
+                ("add_test(NAME a COMMAND $<TARGET_FILE:a>)", False),
+        ]:
+            with self.subTest(line=line):
+                self.expect("tests/raft/CMakeLists.txt", line + "\n", style.check_guards, found)
+
     def test_headers(self):
         self.write("raft/a.h", "#pragma once\n")
         self.expect("raft/a.cc", '#include "raft/a.h"\n#include <vector>\n', style.check_headers, False)

@@ -6,6 +6,7 @@ usage: style.py CHECK [--root DIR] [--build DIR]
 CHECK is one of:
   edges     a room includes only the rooms and libraries that rules.py allows it
   banned    no clocks, randomness, threads or files in the rooms of pure logic
+  guards    no CMakeLists.txt asks whether a target or a folder exists
   orphans   every header is included and every source is compiled (needs --build)
   headers   a source includes its own header first; a file includes all that it names
   together  sources that are compiled as one unit share no local names (needs --build)
@@ -157,6 +158,14 @@ def check_banned(tree):
             for found in pattern.finditer(code):
                 line = code.count("\n", 0, found.start()) + 1
                 yield f"{path}:{line}: {found.group().strip()}: {why}"
+
+
+def check_guards(tree):
+    for path in tree.sources("CMakeLists.txt"):
+        text = re.sub(r"#.*", "", tree.text(path))
+        for found in re.finditer(r"if *\([^)]*\b(TARGET|EXISTS|IS_DIRECTORY)\s", text):
+            line = text.count("\n", 0, found.start()) + 1
+            yield f"{path}:{line}: if({found[1]} ...) can drop a suite unnoticed; let the build fail instead"
 
 
 def compiled(build):

@@ -1,8 +1,4 @@
 # The example application with all its parts: its page and API, the recipes, kills, and the alerts.
-if(NOT TARGET fastpathd OR NOT TARGET fastpath)
-  return()
-endif()
-
 function(example_suite name file)
   add_test(NAME ${name} COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${file})
   fastpath_cluster_suite(${name})

@@ -4,11 +4,9 @@ fastpath_test(hybrid_repository_parts parts_test.cc)
 set(sources reads_test.cc writes_test.cc defects_test.cc modes_test.cc outages_test.cc)
 target_sources(repository_tests PRIVATE ${sources})
 
-if(TARGET fastpathd AND TARGET fastpath)
-  list(JOIN sources "," sources)
-  add_test(NAME hybrid_repository COMMAND ${FASTPATH_DEBIAN_PYTHON} -B
-           ${CMAKE_CURRENT_SOURCE_DIR}/with_servers.py $<TARGET_FILE:repository_tests> --sources=${sources})
-  fastpath_cluster_suite(hybrid_repository)
-  set_tests_properties(hybrid_repository PROPERTIES TIMEOUT 900 LABELS "slow;rocksdb" RESOURCE_LOCK pairs
-                       ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
-endif()
+list(JOIN sources "," sources)
+add_test(NAME hybrid_repository COMMAND ${FASTPATH_DEBIAN_PYTHON} -B
+         ${CMAKE_CURRENT_SOURCE_DIR}/with_servers.py $<TARGET_FILE:repository_tests> --sources=${sources})
+fastpath_cluster_suite(hybrid_repository)
+set_tests_properties(hybrid_repository PROPERTIES TIMEOUT 900 LABELS "slow;rocksdb" RESOURCE_LOCK pairs
+                     ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
