@@ -2,7 +2,7 @@
 """Runs the simulation and real faults for hours, in short rounds that add up over any number of starts.
 
 You can interrupt it at any time: only the current round is lost. Several may run at once. Build first, with tests/run.
-Commit the ledger, so that the hours of different machines add up.
+The ledger of the rounds stays in --folder, beside their logs.
 Exit codes: 0 the goals are reached; 1 a failure is open; 2 it cannot run; 3 hours are still missing.
 """
 
@@ -171,11 +171,13 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--minutes", type=float, default=float("inf"), help="begin no further round after this time")
     parser.add_argument("--round-seconds", type=int, default=60, help="length of a round of the simulation (60)")
     parser.add_argument("--folder", type=pathlib.Path, default=ROOT / ".build/soak", help="for logs and data")
-    parser.add_argument("--ledger", type=pathlib.Path, default=ROOT / "tests/soak/ledger.jsonl", help="the rounds so far")
+    parser.add_argument("--ledger", type=pathlib.Path, help="the rounds so far (FOLDER/ledger.jsonl)")
     parser.add_argument("--bin", type=pathlib.Path, default=ROOT / ".build/release/bin", help="the built suites")
     parser.add_argument("--status", action="store_true", help="only show the hours and failures")
     parser.add_argument("--mended", nargs=2, metavar=("ROUND", "NOTE"), help="close a failure, and say how")
-    return parser.parse_args()
+    options = parser.parse_args()
+    options.ledger = options.ledger or options.folder / "ledger.jsonl"
+    return options
 
 
 def main(options: argparse.Namespace) -> int:

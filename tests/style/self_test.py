@@ -253,41 +253,50 @@ class StyleTest(unittest.TestCase):
 
     def test_tidy(self):
         def git(*arguments):
-            return subprocess.check_output(["git", "-C", self.root, "-c", "user.name=t", "-c", "user.email=t@localhost",
-                                            *arguments], text=True)
+            return subprocess.check_output(["git", "-C", self.root, *arguments], text=True)
 
         def tidy(*arguments):
             return subprocess.run([sys.executable, "-B", here / "tidy.py", "--root", self.root, *arguments],
                                   capture_output=True, check=False).returncode
 
-        here, since = pathlib.Path(__file__).resolve().parent, "tests/style/tidy_since.txt"
+        here = pathlib.Path(__file__).resolve().parent
         decides = shutil.which("clang-tidy-16") is not None
         found = 1 if decides else 77
         bad = "inline bool Same(int a) { return a == a; }\n"
         self.write(".clang-tidy", (here.parent.parent / ".clang-tidy").read_text())
         self.write(".build/release/compile_commands.json", json.dumps(
             [{"directory": str(self.root), "file": f"raft/{name}.cc", "command": f"c++ -I{self.root}"}
-             for name in ("old", "user")]))
+             for name in ("old", "moved", "user")]))
         self.write("raft/old.cc", bad)
         self.write("raft/user.cc", '#include "raft/a.h"\n')
         self.write("raft/a.h", "")
         git("init", "-q")
+        git("config", "user.name", "t")
+        git("config", "user.email", "t@localhost")
         git("add", ".")
         git("commit", "-qm", "first")
-        self.write(since, git("rev-parse", "HEAD"))
-        self.assertEqual((tidy(), tidy("--all")), (0, found))
-        self.write("raft/a.h", bad)
-        self.assertEqual(tidy(), found)
-        self.write(since, "0" * 40)
         self.assertEqual(tidy(), 77)
+        git("commit", "-q", "--allow-empty", "-m", "a pass", "-m", "Checked-by: clang-tidy")
+        self.assertEqual((tidy(), tidy("--all")), (0, found))
+        self.write("raft/old.cc", '#include "raft/a.h"\n\n' + bad)
+        self.assertEqual(tidy(), 0)
+        git("mv", "raft/old.cc", "raft/moved.cc")
+        self.assertEqual(tidy(), 0)
+        self.write("raft/moved.cc", bad + "int more;\n")
+        self.assertEqual(tidy(), found)
+        self.write("raft/moved.cc", "")
+        self.write("raft/a.h", bad.replace("Same", "Other"))
+        git("commit", "-qam", "a finding")
+        self.assertEqual(tidy("--record"), found)
         self.write("raft/a.h", "")
-        self.write("raft/old.cc", "")
-        git("commit", "-qam", "clean")
-        self.assertEqual(tidy("--all"), 0)
-        self.assertEqual((self.root / since).read_text(), git("rev-parse", "HEAD") if decides else "0" * 40)
-        git("commit", "-q", "--allow-empty", "-m", "later")
         self.assertEqual(tidy("--record"), 0)
-        self.assertEqual((self.root / since).read_text(), git("rev-parse", "HEAD") if decides else "0" * 40)
+        self.assertEqual(git("log", "-1", "--format=%s"), "a finding\n")
+        git("commit", "-qam", "clean")
+        self.write("staged.txt", "")
+        git("add", "staged.txt")
+        self.assertEqual(tidy("--record"), 0)
+        self.assertEqual(git("log", "-1", "--format=%b").strip(), "Checked-by: clang-tidy" if decides else "")
+        self.assertEqual(git("status", "--porcelain"), "A  staged.txt\n")
 
     def test_tree(self):
         self.assertIn("README.md: missing", self.findings(style.check_tree))

@@ -1,13 +1,14 @@
 #!/usr/bin/env python3
-"""Runs clang-tidy on the C++ files that changed since the commit in tidy_since.txt.
+"""Runs clang-tidy on the C++ files that changed since the last recorded pass.
 
 It also shows that a changed header compiles alone. A header with a source is that source's first include; any other
 one is parsed by itself.
 
-A pass over all files takes too long for every test run. After a clean pass with --all or --record on a committed
-tree, this script writes that commit into tidy_since.txt; commit the file then.
+A pass over all files takes too long for every test run, so the script starts at the newest commit whose message has the
+trailer "Checked-by: clang-tidy". After a clean pass on a committed tree, --record makes an empty commit with that
+trailer. A file that was only moved, or in which only includes changed, has no new code and is not checked.
 
-Ends with 0 if nothing was found, 1 if something was, and 77 if git does not have that commit. The findings of a
+Ends with 0 if nothing was found, 1 if something was, and 77 if git has no such commit. The findings of a
 clang-tidy that is not version 16 are only advice: they end it with 77, and its passes are not recorded.
 """
 
@@ -27,7 +28,7 @@ import names
 import style
 
 TIDY = style.ClangTool("clang-tidy", 16)
-SINCE = "tests/style/tidy_since.txt"
+TRAILER = "Checked-by: clang-tidy"
 
 
 @dataclass
@@ -43,7 +44,44 @@ def git(tree: style.Tree, *arguments: str) -> list[str]:
 
 
 def changed_since(tree: style.Tree, commit: str) -> set[str]:
-    return {*git(tree, "diff", "--name-only", commit, "--"), *git(tree, "ls-files", "-o", "--exclude-standard")}
+    return {*git(tree, "diff", "--name-only", "--no-renames", commit, "--"),
+            *git(tree, "ls-files", "-o", "--exclude-standard")}
+
+
+def without_includes(lines: list[str]) -> str:
+    return "\n".join(line for line in lines if line.strip() and not names.INCLUDE.match(line))
+
+
+def with_new_code(tree: style.Tree, commit: str) -> set[str]:
+    """Returns the files to check: all of them if the checks changed, otherwise the C++ files with new code."""
+    changed = changed_since(tree, commit)
+    if ".clang-tidy" in changed:
+        return set(tree.paths)
+    old = {path: without_includes(git(tree, "show", f"{commit}:{path}"))
+           for path in changed.intersection(git(tree, "ls-tree", "-r", "--name-only", commit))
+           if path.endswith((".h", ".cc"))}
+    moved = {old[path] for path in old.keys() - tree.paths}
+    new = {path: without_includes(tree.text(path).splitlines()) for path in changed.intersection(tree.sources())}
+    return {path for path, code in new.items() if code != old.get(path) and code not in moved}
+
+
+def last_pass(tree: style.Tree) -> str | None:
+    """Returns the commit of the newest recorded pass, or None if there is no git or no such commit."""
+    try:
+        return next(iter(git(tree, "log", "-1", "--format=%H", f"--grep=^{TRAILER}$")), None)
+    except (OSError, subprocess.CalledProcessError):
+        return None
+
+
+def record(tree: style.Tree) -> None:
+    if not TIDY.decides:
+        print(f"tidy: not recorded, because {TIDY.wanted} decides and is not installed")
+    elif any(re.search(r"\.(h|cc|clang-tidy)$", path) for path in changed_since(tree, "HEAD")):
+        print("tidy: not recorded, because some of the checked code is not committed")
+    else:
+        # --only keeps staged changes out of the commit.
+        git(tree, "commit", "--allow-empty", "--only", "-m", "tests: record a clean pass of clang-tidy", "-m", TRAILER)
+        print("tidy: recorded in a new commit")
 
 
 def flags_of(command: str) -> list[str]:
@@ -101,23 +139,21 @@ def main() -> int:
     parser.add_argument("--root", default=Path(__file__).resolve().parents[2], help="the checkout")
     parser.add_argument("--build", type=Path, help="a finished build of it (default: .build/release)")
     parser.add_argument("--all", action="store_true", help="check every file that the build compiles")
-    parser.add_argument("--record", action="store_true", help=f"after a clean pass, write HEAD into {SINCE}")
+    parser.add_argument("--record", action="store_true", help="after a clean pass, make an empty commit that records it")
     arguments = parser.parse_args()
     tree = style.Tree(arguments.root)
     build = arguments.build or tree.root / ".build/release"
-    commit = "HEAD" if arguments.all else tree.text(SINCE).strip()
-    try:
-        changed = changed_since(tree, commit)
-        head = git(tree, "rev-parse", "HEAD")[0]
-    except (OSError, subprocess.CalledProcessError):
-        print(f"tidy: skipped, because this checkout has no commit {commit}; is it a full git clone?")
+    if arguments.all:
+        changed = set(tree.paths)
+    elif commit := last_pass(tree):
+        changed = with_new_code(tree, commit)
+    else:
+        print(f'tidy: skipped, because no commit has the trailer "{TRAILER}"; is this a full git clone?')
         return style.SKIPPED
-    if not check(tree, build, set(tree.paths) if arguments.all or ".clang-tidy" in changed else changed):
+    if not check(tree, build, changed):
         return TIDY.code_for_findings()
-    committed = not any(re.search(r"\.(h|cc|clang-tidy)$", path) for path in changed_since(tree, "HEAD"))
-    if (arguments.all or arguments.record) and committed and TIDY.decides:
-        (tree.root / SINCE).write_text(head + "\n", encoding="utf-8")
-        print(f"tidy: {SINCE} now names {head}")
+    if arguments.record:
+        record(tree)
     return 0
 
 
