@@ -16,6 +16,11 @@ file(GLOB io CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/io/*.cc)
 # The logic alone. The simulation runs this.
 add_library(fastpath_node_core STATIC ${logic})
 fastpath_protos(fastpath_node_core peers/peer.proto)
+file(CONFIGURE OUTPUT version.cc @ONLY CONTENT [[
+#include "node/config/version.h"
+const char fastpath::node::kVersion[] = "@PROJECT_VERSION@";
+]])
+target_sources(fastpath_node_core PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/version.cc)
 target_link_libraries(fastpath_node_core PUBLIC fastpath_partition fastpath_storage fastpath_raft
                       spdlog::spdlog CLI11::CLI11 tomlplusplus::tomlplusplus absl::time)
 fastpath_precompile(fastpath_node_core <spdlog/spdlog.h> [["node/peers/peer.pb.h"]])
@@ -70,7 +75,7 @@ target_link_libraries(fastpath_recover PUBLIC fastpath_debug fastpath_node absl:
 fastpath_units(fastpath_node_core fastpath_node fastpath_debug fastpath_recover)
 
 add_executable(fastpathd main.cc)
-target_link_libraries(fastpathd PRIVATE fastpath_node fastpath_debug fastpath_recover)
+target_link_libraries(fastpathd PRIVATE fastpath_node fastpath_debug fastpath_recover fastpath_build_version)
 if(JEMALLOC_FOUND AND NOT FASTPATH_SANITIZE)
   target_link_libraries(fastpathd PRIVATE PkgConfig::JEMALLOC)
 endif()

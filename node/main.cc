@@ -45,6 +45,7 @@
 #include "node/io/signals.h"
 #include "node/node.h"
 #include "node/recover/recover.h"
+#include "partition/protocol/build_version.h"
 #include "partition/protocol/frame.h"
 #include "storage/disk.h"
 #include "storage/engine.h"
@@ -371,7 +372,8 @@ int main(int argc, char** argv) {
   if (argc > 1 && std::string_view(argv[1]) == "recover") return RunRecover(argc - 1, argv + 1);
   std::signal(SIGPIPE, SIG_IGN);
   const bool check = argc > 1 && std::string_view(argv[1]) == "check";
-  CommandLine line = check ? ParseCommandLine(argc - 1, argv + 1) : ParseCommandLine(argc, argv);
+  CommandLine line = check ? ParseCommandLine(argc - 1, argv + 1, fastpath::kBuildVersion)
+                           : ParseCommandLine(argc, argv, fastpath::kBuildVersion);
   if (line.exit_code) {
     std::fputs(line.output.c_str(), *line.exit_code == 0 ? stdout : stderr);
     return *line.exit_code;

@@ -15,6 +15,14 @@ if(FASTPATH_CLIENT_ONLY)
   return()
 endif()
 
+# The programs print this text for --version. A new commit recompiles only this source.
+set(build_version ${CMAKE_CURRENT_BINARY_DIR}/build_version.cc)
+add_custom_target(fastpath_find_commit BYPRODUCTS ${build_version} COMMENT "Looking up the commit" VERBATIM
+                  COMMAND ${CMAKE_COMMAND} -DROOT=${PROJECT_SOURCE_DIR} -DVERSION=${PROJECT_VERSION}
+                          -DOUTPUT=${build_version} -P ${CMAKE_CURRENT_SOURCE_DIR}/protocol/build_version.cmake)
+add_library(fastpath_build_version STATIC ${build_version})
+add_dependencies(fastpath_build_version fastpath_find_commit)
+
 # partition: what the bytes mean once they are in a log and an engine.
 file(GLOB_RECURSE stateful CONFIGURE_DEPENDS *.cc)
 list(REMOVE_ITEM stateful ${pure})

@@ -3,6 +3,7 @@
 
 #include "client/cli/backup/commands.h"
 #include "client/cli/commands.h"
+#include "partition/protocol/build_version.h"
 
 namespace {
 
@@ -48,7 +49,7 @@ int main(int argc, char** argv) {
   app.add_flag("--typed", context.typed, "Items in DynamoDB's typed JSON");
   app.add_option("--key-file", context.key_file,
                  "File of the access key; without it $FASTPATH_KEY or $FASTPATH_KEY_FILE");
-  app.set_version_flag("--version", std::string("fastpath ") + FASTPATH_VERSION);
+  app.set_version_flag("--version", std::string("fastpath ") + fastpath::kBuildVersion);
   app.footer(kFooter);
   app.require_subcommand(1);
   app.fallthrough();

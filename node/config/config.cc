@@ -18,7 +18,6 @@
 #include "node/config/keys.h"
 #include "node/config/loopback.h"
 #include "node/config/text_file.h"
-#include "node/config/version.h"
 #include "partition/model/text_list.h"
 #include "partition/placement/rows.h"
 #include "partition/protocol/host_port.h"
@@ -335,13 +334,13 @@ absl::Status Validate(const Config& config) {
   return CheckRaftTimeouts(config.node.raft);
 }
 
-CommandLine ParseCommandLine(int argc, const char* const* argv) {
+CommandLine ParseCommandLine(int argc, const char* const* argv, const char* version) {
   CommandLine line;
   std::string file;
   Config flag_values;  // Kept apart until the file is read, because flags override it.
   const std::vector<ConfigKey> flags = KeysOf(flag_values);
   CLI::App app{"fastpathd: a node of a Fastpath cluster", "fastpathd"};
-  app.set_version_flag("--version", absl::StrCat("fastpathd ", kVersion));
+  app.set_version_flag("--version", absl::StrCat("fastpathd ", version));
   app.add_option("--config", file, "TOML file; flags override it");
   app.footer(
       "fastpathd check OPTIONS checks the configuration and its files, and starts nothing.\n"

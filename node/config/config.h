@@ -75,6 +75,7 @@ struct CommandLine {
   std::optional<int> exit_code;
   std::string output;
 };
-CommandLine ParseCommandLine(int argc, const char* const* argv);
+// --version prints `version` after the program's name.
+CommandLine ParseCommandLine(int argc, const char* const* argv, const char* version = "");
 
 }  // namespace fastpath::node

@@ -1,8 +1,8 @@
-// This build's version, as --version and status report it.
+// A node reports this release number in its status. It comes from the top CMakeLists.txt.
 #pragma once
 
 namespace fastpath::node {
 
-inline constexpr char kVersion[] = "0.1.0";
+extern const char kVersion[];
 
 }  // namespace fastpath::node

@@ -25,3 +25,6 @@ add_test(NAME cluster_metrics COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/monitoring/met
          ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:fastpathd>)
 fastpath_cluster_suite(cluster_metrics)
 set_tests_properties(cluster_metrics PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb")
+add_test(NAME cluster_version COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/version_test.sh
+         ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:fastpathd> ${CMAKE_COMMAND} ${PROJECT_VERSION})
+set_tests_properties(cluster_version PROPERTIES TIMEOUT 60 LABELS rocksdb)

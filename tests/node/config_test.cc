@@ -28,7 +28,7 @@ std::string ErrorOf(std::string_view toml) {
 
 CommandLine Parse(std::vector<const char*> arguments) {
   arguments.insert(arguments.begin(), "fastpathd");
-  return ParseCommandLine(static_cast<int>(arguments.size()), arguments.data());
+  return ParseCommandLine(static_cast<int>(arguments.size()), arguments.data(), "7.8.9");
 }
 
 TEST(Config, EveryKeyIsTaken) {
@@ -135,7 +135,7 @@ TEST(Config, CommandLineErrorsEndTheProcess) {
   EXPECT_THAT(Parse({"--data", "/d", "--log-level", "loud"}).output, HasSubstr("log_level"));
   EXPECT_THAT(Parse({"--config", "/nowhere/at/all"}).output, HasSubstr("cannot read"));
   EXPECT_EQ(Parse({"--help"}).exit_code, 0);
-  EXPECT_THAT(Parse({"--version"}).output, HasSubstr("fastpathd 0."));
+  EXPECT_THAT(Parse({"--version"}).output, HasSubstr("fastpathd 7.8.9"));
 }
 
 TEST(Config, LoopbackUnlessToldOtherwise) {

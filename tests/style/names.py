@@ -123,7 +123,8 @@ def shared_names(tree, built):
     includes = {path: includes_of(tree.text(path)) for path in tree.sources()}
     codes = {path: code_of(tree.text(path)) for path in tree.sources()}
     public = {path: public_names(codes[path]) for path in tree.sources(".h")}
-    for paths in folders.values():
+    for sources in folders.values():
+        paths = [path for path in sources if path in codes]  # A unit may also have generated sources.
         users = {}  # Of names from headers.
         for path in paths:
             own = "".join(NAMESPACE.findall(codes[path])[:1])

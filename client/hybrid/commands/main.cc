@@ -3,6 +3,7 @@
 
 #include "client/hybrid/commands/commands.h"
 #include "client/hybrid/commands/log.h"
+#include "partition/protocol/build_version.h"
 
 namespace {
 
@@ -19,7 +20,7 @@ int main(int argc, char** argv) {
   CLI::App app("Pairs PostgreSQL with Fastpath: committed rows become items in Fastpath.",
                "fastpath-pair");
   Exit exit = kOk;
-  app.set_version_flag("--version", std::string("fastpath-pair ") + FASTPATH_VERSION);
+  app.set_version_flag("--version", std::string("fastpath-pair ") + fastpath::kBuildVersion);
   app.footer(kFooter);
   app.require_subcommand(1);
   AddCheck(app, exit);
