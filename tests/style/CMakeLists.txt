@@ -3,7 +3,7 @@
 
 add_test(NAME style_self_test COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/self_test.py)
 set_tests_properties(style_self_test PROPERTIES LABELS style TIMEOUT 300)
-foreach(check edges banned guards orphans headers together format tree links shell python cases)
+foreach(check edges banned guards orphans headers together format tree links shell python types cases)
   add_test(NAME style_${check}
            COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/style.py ${check}
                    --root ${CMAKE_SOURCE_DIR} --build ${CMAKE_BINARY_DIR})

@@ -9,6 +9,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+import unittest.mock
 
 import style
 
@@ -312,6 +313,16 @@ class StyleTest(unittest.TestCase):
     def test_python(self):
         self.expect("cluster/a.py", "import os\n\nprint(os.name)\n", style.check_python, False)
         self.expect("cluster/a.py", "import os\n", style.check_python, True)
+
+    def test_types(self):
+        untyped, typed = "def f(x):\n    return x\n", "def f(x: int) -> int:\n    return x\n"
+        for path, code in [("bench/good.py", typed), ("bench/bare.py", untyped), ("tests/bare.py", untyped),
+                           ("bench/wrong", "#!/usr/bin/python3\nx: int = ''\n"),
+                           ("bench/old.py", untyped), ("bench/mended.py", typed)]:
+            self.write(path, code)
+        with unittest.mock.patch.object(style.rules, "UNTYPED", {"bench/old.py", "bench/mended.py"}):
+            found = {finding.partition(":")[0] for finding in self.findings(style.check_types)}
+        self.assertEqual(found, {"bench/bare.py", "bench/wrong", "bench/mended.py"})
 
     def test_cases(self):
         row = "| {} | something | {} |\n"

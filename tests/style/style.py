@@ -15,6 +15,7 @@ CHECK is one of:
   links     documents link to files and headings that exist, and comments name such
   shell     shellcheck agrees
   python    flake8 agrees
+  types     mypy --strict agrees with the Python outside tests/
   cases     the tests that tests/DESIGN.md names exist; every failure case is listed
 Prints one line per finding and ends with 1 if there was any. The findings of a
 clang-format that is not version 14 are only advice, and end it with 77.
@@ -29,6 +30,7 @@ import re
 import shutil
 import subprocess
 import sys
+import tempfile
 
 import links
 import names
@@ -36,6 +38,7 @@ import rules
 
 NEED_BUILD = ("orphans", "together")
 FLAKE8 = ("/usr/bin/python3", "-m", "flake8")  # Debian's, whatever Python runs this.
+MYPY = ("/usr/bin/python3", "-m", "mypy", "--strict", "--scripts-are-modules", "--no-error-summary")
 SKIPPED = 77
 
 
@@ -268,6 +271,27 @@ def check_python(tree):
     yield from run.stdout.splitlines()
     if run.returncode not in (0, 1):
         yield f"flake8 failed: {run.stderr.strip()}"
+
+
+def mypy_errors(tree, scripts):
+    with tempfile.TemporaryDirectory() as cache:
+        run = subprocess.run([*MYPY, "--cache-dir", cache, *scripts], cwd=tree.root, capture_output=True, text=True,
+                             check=False)
+    errors = [line for line in run.stdout.splitlines() if ": error: " in line]
+    if run.returncode != (1 if errors else 0):
+        errors.append(f"mypy failed: {run.stderr.strip()}")
+    return errors
+
+
+def check_types(tree):
+    folders = {}  # mypy refuses two scripts of one name in one run.
+    for path in tree.paths:
+        if not path.startswith("tests/") and is_script(tree, path, ".py", rb"python"):
+            folders.setdefault(os.path.dirname(path), []).append(path)
+    errors = [line for scripts in folders.values() for line in mypy_errors(tree, scripts)]
+    yield from (line for line in errors if line.partition(":")[0] not in rules.UNTYPED)
+    for path in sorted(rules.UNTYPED.intersection(tree.paths) - {line.partition(":")[0] for line in errors}):
+        yield f"{path}: passes mypy, so take it out of UNTYPED in tests/style/rules.py"
 
 
 def check_cases(tree):
