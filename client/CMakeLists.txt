@@ -37,8 +37,7 @@ add_library(fastpath_cli STATIC ${cli})
 target_link_libraries(fastpath_cli PUBLIC fastpath_backup CLI11::CLI11)
 fastpath_units(fastpath_cli)
 add_executable(fastpath cli/main.cc)
-target_link_libraries(fastpath PRIVATE fastpath_cli)
-target_link_libraries(fastpath PRIVATE fastpath_build_version)
+target_link_libraries(fastpath PRIVATE fastpath_cli fastpath_build_version)
 
 # The pair with PostgreSQL has three libraries. Applications link fastpath_repository, and the program
 # fastpath-pair links fastpath_pair. Both use fastpath_hybrid. tests/style/rules.py has the same folders.
@@ -82,6 +81,5 @@ hybrid_library(fastpath_pair projector/*.cc verify/*.cc setup/*.cc write_behind/
 target_link_libraries(fastpath_pair PUBLIC fastpath_hybrid CLI11::CLI11)
 fastpath_precompile(fastpath_pair <spdlog/spdlog.h> [["partition/api.pb.h"]])
 add_executable(fastpath-pair hybrid/commands/main.cc)
-target_link_libraries(fastpath-pair PRIVATE fastpath_pair)
-target_link_libraries(fastpath-pair PRIVATE fastpath_build_version)
+target_link_libraries(fastpath-pair PRIVATE fastpath_pair fastpath_build_version)
 add_subdirectory(hybrid/example)

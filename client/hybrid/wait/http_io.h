@@ -7,19 +7,20 @@
 #include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>
 #include <boost/beast/http/serializer.hpp>
+#include <optional>
 #include <string>
+
+#include "partition/protocol/host_port.h"
 
 namespace fastpath::hybrid {
 
 // `address` is "host:port" or "[IPv6]:port". The result is empty if there is no such address.
 inline asio::ip::tcp::resolver::results_type ResolveHostPort(asio::io_context& context,
                                                              const std::string& address) {
-  const size_t colon = address.rfind(':');
-  std::string host = address.substr(0, colon);
-  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
-  if (colon == std::string::npos || host.empty()) return {};
+  const std::optional<HostPort> parts = CutHostPort(address);
+  if (!parts || parts->host.empty()) return {};
   asio::error_code ignored;
-  return asio::ip::tcp::resolver(context).resolve(host, address.substr(colon + 1), ignored);
+  return asio::ip::tcp::resolver(context).resolve(parts->host, parts->port, ignored);
 }
 
 // Beast's own functions for writing need Boost's copy of asio, which clashes with the plain one.
