@@ -28,15 +28,6 @@ char* WriteVarint(char* at, uint64_t value) {
   return at;
 }
 
-size_t VarintBytes(uint64_t value) {
-  size_t bytes = 1;
-  while (value >= 0x80) {
-    value >>= 7;
-    ++bytes;
-  }
-  return bytes;
-}
-
 absl::Status Bad(const char* field, const char* why) {
   return absl::InvalidArgumentError(absl::StrCat("raft codec: ", field, ": ", why));
 }
@@ -143,16 +134,6 @@ void EncodeEntryHeader(std::string& out, const Entry& entry) {
   *at++ = static_cast<char>(entry.kind);
   at = WriteVarint(at, entry.payload->size());
   out.append(header, at - header);
-}
-
-size_t EncodedEntryBytes(const Entry& entry) {
-  const size_t length = entry.payload->size();
-  return VarintBytes(entry.term) + VarintBytes(entry.index) + 1 + VarintBytes(length) + length;
-}
-
-void EncodeEntry(std::string& out, const Entry& entry) {
-  EncodeEntryHeader(out, entry);
-  out.append(*entry.payload);
 }
 
 absl::StatusOr<Entry> DecodeEntry(std::string_view& in) {

@@ -31,8 +31,6 @@ bool TakeVarint(std::string_view& in, uint64_t& value);
 
 // Encodes an entry up to its payload. The caller appends the payload next.
 void EncodeEntryHeader(std::string& out, const Entry& entry);
-size_t EncodedEntryBytes(const Entry& entry);
-void EncodeEntry(std::string& out, const Entry& entry);
 absl::StatusOr<Entry> DecodeEntry(std::string_view& in);  // Consumes one entry.
 
 std::string EncodeConfiguration(const Configuration& configuration);

@@ -20,8 +20,8 @@ void Entries(std::string_view in) {
     const auto entry = raft::DecodeEntry(in);
     if (!entry.ok()) return;
     std::string bytes;
-    raft::EncodeEntry(bytes, *entry);
-    FUZZ_CHECK(bytes.size() == raft::EncodedEntryBytes(*entry));
+    raft::EncodeEntryHeader(bytes, *entry);
+    bytes += *entry->payload;
     FUZZ_CHECK(in.size() < before && bytes.size() <= before - in.size());
     std::string_view rest = bytes;
     const auto again = raft::DecodeEntry(rest);

@@ -380,7 +380,10 @@ raft::Message Append() {
 
 void RaftCodec() {
   std::string entries;
-  for (const raft::Entry& entry : Append().entries) raft::EncodeEntry(entries, entry);
+  for (const raft::Entry& entry : Append().entries) {
+    raft::EncodeEntryHeader(entries, entry);
+    entries += *entry.payload;
+  }
   Seed("raft_codec", "entries", Choice(0) + entries);
   raft::Configuration configuration;
   configuration.voters = {{11, 1}, {12, 2}, {13, 3}};

@@ -86,10 +86,10 @@ TEST(Codec, VarintOfTooManyBytesOrBitsIsRefused) {
 TEST(Codec, EntryBytesNeverChange) {
   const Entry entry = MakeEntry(300, 5, "ab");
   std::string bytes;
-  EncodeEntry(bytes, entry);
+  EncodeEntryHeader(bytes, entry);
+  bytes += *entry.payload;
   EXPECT_EQ(bytes, std::string("\xac\x02\x05\x01\x02"
                                "ab"));
-  EXPECT_EQ(EncodedEntryBytes(entry), bytes.size());
 }
 
 TEST(Codec, ConfigurationBytesNeverChange) {
