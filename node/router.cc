@@ -18,6 +18,7 @@
 #include "node/replica/refusal.h"
 #include "partition/auth/needs.h"
 #include "partition/commands/known_fields.h"
+#include "partition/commands/table_fields.h"
 #include "partition/meta/meta.h"
 #include "partition/model/changes.h"
 #include "partition/model/tuning.h"

@@ -1,5 +1,6 @@
 # partition: the pure folders, which the client links too.
-file(GLOB pure CONFIGURE_DEPENDS model/*.cc expression/*.cc auth/*.cc protocol/*.cc)
+file(GLOB pure CONFIGURE_DEPENDS model/*.cc expression/*.cc commands/*.cc requests/*.cc auth/*.cc
+     protocol/*.cc)
 add_library(fastpath_model STATIC ${pure})
 fastpath_protos(fastpath_model api.proto command.proto)
 add_library(fastpath::model ALIAS fastpath_model)

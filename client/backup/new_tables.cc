@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/internal/tables.h"
+#include "partition/commands/table_fields.h"
 #include "partition/model/backup_rows.h"
 #include "partition/protocol/bucket_walk.h"
 
@@ -22,49 +23,18 @@ constexpr size_t kTablesAtOnceLimit = 64;
 constexpr size_t kGroupChangesLimit = 2048;
 static_assert(kBatchRows <= model::kLoadRowsLimit);
 
-// The part of a table that CreateTable sets.
-api::Table CreatedPart(const api::Table& wanted) {
-  api::Table table;
-  table.set_name(wanted.name());
-  table.set_restoring(wanted.restoring());
-  table.set_ttl_attribute(wanted.ttl_attribute());
-  table.set_needs_project_right(wanted.needs_project_right());
-  *table.mutable_partition_key() = wanted.partition_key();
-  *table.mutable_tags() = wanted.tags();
-  if (wanted.has_sort_key()) *table.mutable_sort_key() = wanted.sort_key();
-  if (wanted.has_throughput()) *table.mutable_throughput() = wanted.throughput();
-  if (wanted.has_tuning()) *table.mutable_tuning() = wanted.tuning();
-  if (wanted.has_stream()) *table.mutable_stream() = wanted.stream();
-  for (const api::Index& index : wanted.indexes()) {
-    if (index.state() != api::DELETING) *table.add_indexes() = index;
-  }
-  return table;
-}
-
-using TableChanges = std::vector<api::UpdateTableRequest>;
+using TableChanges = partition::TableUpdates;
 
 TableChanges ChangesBeforeRows(const api::Table& wanted) {
-  TableChanges changes;
-  if (wanted.fence_space() != 0) {
-    *changes.emplace_back().mutable_projection()->mutable_protect() = wanted.protected_attributes();
-  }
-  if (wanted.has_write_behind()) {
-    // A table that no longer writes behind may still owe rows, but empty settings issue no space.
-    changes.emplace_back().mutable_write_behind()->set_unfed(true);
-    *changes.emplace_back().mutable_write_behind() = wanted.write_behind();
-  }
-  return changes;
+  return partition::RestoringUpdates(wanted, partition::RestoredAt::kBeforeRows);
 }
 
 TableChanges ChangesAfterRows(const api::Table& wanted) {
-  TableChanges changes;
-  if (wanted.read_only()) changes.emplace_back().set_read_only(true);
-  return changes;
+  return partition::RestoringUpdates(wanted, partition::RestoredAt::kAfterRows);
 }
 
 TableChanges ChangesToOpen(const api::Table& wanted) {
-  TableChanges changes;
-  if (wanted.deletion_protection()) changes.emplace_back().set_deletion_protection(true);
+  TableChanges changes = partition::RestoringUpdates(wanted, partition::RestoredAt::kOpening);
   changes.emplace_back().set_restored(true);
   return changes;
 }
@@ -163,9 +133,10 @@ absl::Status NewTables::Create(const api::Map& map,
   if (!groups.ok()) return groups.status();
   for (const GroupRange& range : *groups) batches_[range.last].range = range;
   const auto create = [&](size_t i) {
-    return cluster_.Begin([table = CreatedPart(wanted_[i])](Core& core, Core::Done done) {
-      CreateOurs(core, table, std::move(done));
-    });
+    return cluster_.Begin(
+        [table = partition::RestoredAtCreation(wanted_[i])](Core& core, Core::Done done) {
+          CreateOurs(core, table, std::move(done));
+        });
   };
   const auto take = [&](size_t i, const Answer& answer) {
     const std::string& name = wanted_[i].name();

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/backup/new_tables.h"
 #include "client/backup/row_file.h"
+#include "partition/commands/table_fields.h"
 #include "partition/model/backup_rows.h"
 
 namespace fastpath::client::backup {
@@ -97,14 +98,10 @@ std::vector<Restored> AllTablesOf(const Manifest& manifest) {
 }
 
 api::Table PlainCopy(const api::Table& table) {
-  api::Table plain;
-  plain.set_name(table.name());
-  *plain.mutable_partition_key() = table.partition_key();
-  *plain.mutable_sort_key() = table.sort_key();
-  *plain.mutable_indexes() = table.indexes();
-  *plain.mutable_throughput() = table.throughput();
-  if (table.has_tuning()) *plain.mutable_tuning() = table.tuning();
-  plain.set_needs_project_right(table.needs_project_right());  // A copy never widens rights.
+  api::Table plain = partition::PlainCopyOf(table);
+  // These are present even if empty. The bytes identify a restore that an older program has begun.
+  plain.mutable_sort_key();
+  plain.mutable_throughput();
   return plain;
 }
 

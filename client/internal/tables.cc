@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/internal/each_group.h"
 #include "client/internal/multi_call.h"
+#include "partition/commands/table_fields.h"
 #include "partition/model/backup_rows.h"
 #include "partition/model/index.h"
 
@@ -23,16 +24,6 @@ const api::Table* FindTable(const api::Map& map, const std::string& name) {
     if (table.name() == name) return &table;
   }
   return nullptr;
-}
-
-bool SameDefinition(const api::Table& a, const api::Table& b) {
-  auto same_key = [](const api::KeyAttribute& x, const api::KeyAttribute& y) {
-    return x.name() == y.name() && x.type() == y.type();
-  };
-  return same_key(a.partition_key(), b.partition_key()) && same_key(a.sort_key(), b.sort_key()) &&
-         a.ttl_attribute() == b.ttl_attribute() &&
-         std::equal(a.indexes().begin(), a.indexes().end(), b.indexes().begin(), b.indexes().end(),
-                    model::SameIndex);
 }
 
 // Every group has it; its TTL attribute may be changing.
@@ -105,7 +96,7 @@ class CreateOrDelete : public MultiCall<CreateOrDelete> {
       Fulfilled();
       return;
     }
-    if (present_ && found != nullptr && !SameDefinition(*found, table_)) {
+    if (present_ && found != nullptr && !partition::SameDefinition(*found, table_)) {
       Answer other{.outcome = Outcome::kRefused};
       other.reply.set_code(api::TABLE_EXISTS);
       other.reply.set_message(absl::StrCat("table \"", table_.name(), "\" has other keys"));

@@ -10,7 +10,7 @@
 #include "node/cluster/mover.h"
 #include "node/cluster/overview.h"
 #include "node/cluster/time_repair.h"
-#include "partition/model/tuning.h"
+#include "partition/commands/table_fields.h"
 #include "partition/protocol/map.h"
 
 namespace fastpath::node {
@@ -234,11 +234,7 @@ void MetaDriver::SettleIn(const api::Table& table, raft::GroupId group) {
   if (leader == 0 || !settling_[table.space()].asked.insert(group).second) return;
   peer::Call call;
   call.mutable_propose_table()->set_group(group);
-  *call.mutable_propose_table()->mutable_table() = table;
-  // Only meta's replicas need these fields.
-  call.mutable_propose_table()->mutable_table()->clear_deletion_protection();
-  call.mutable_propose_table()->mutable_table()->clear_throughput();
-  model::ClearTuning(*call.mutable_propose_table()->mutable_table());
+  *call.mutable_propose_table()->mutable_table() = partition::SentToGroups(table);
   env_.transport->Call(
       leader, std::move(call), kCallTimeout_us,
       lifetime_.Guard([this, group, space = table.space(), state = table.state(),

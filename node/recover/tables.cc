@@ -4,7 +4,7 @@
 #include <map>
 #include <set>
 
-#include "partition/model/index.h"
+#include "partition/commands/table_fields.h"
 
 namespace fastpath::node::recover {
 namespace {
@@ -26,30 +26,15 @@ absl::Status AddDropped(const Remnant& remnant, std::set<storage::SpaceId>& drop
   }
 }
 
-// A group's row of a table, as meta would have it. `before` has the fields that groups lack.
-api::Table ForMeta(api::Table table, const api::Table& before) {
-  table.set_state(api::UPDATING);
-  table.set_deletion_protection(before.deletion_protection());
-  if (before.has_throughput()) *table.mutable_throughput() = before.throughput();
-  if (before.has_tuning()) *table.mutable_tuning() = before.tuning();
-  table.clear_ttl_change();
-  table.clear_floors();
-  for (api::Index& index : *table.mutable_indexes()) {
-    index.clear_fill_from();
-    const api::Index* known = model::FindIndex(before, index.name());
-    if (known == nullptr || known->space() != index.space()) continue;
-    if (known->has_throughput()) *index.mutable_throughput() = known->throughput();
-    if (known->has_tuning()) *index.mutable_tuning() = known->tuning();
-  }
-  return table;
-}
-
 void LearnNewer(const partition::Catalog& catalog, storage::SpaceId next_space, Tables& tables) {
   for (const api::Table& table : catalog.tables()) {
     const auto known = tables.find(table.space());
     const bool newer = known == tables.end() ? table.space() >= next_space
                                              : table.revision() > known->second.revision();
-    if (newer) tables[table.space()] = ForMeta(table, tables[table.space()]);
+    if (!newer) continue;
+    api::Table& in_meta = tables[table.space()];
+    in_meta = partition::MetasTable(table, in_meta);
+    in_meta.set_state(api::UPDATING);
   }
 }
 

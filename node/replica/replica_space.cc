@@ -6,10 +6,12 @@
 
 #include "node/peers/transport.h"
 #include "node/replica/replica.h"
-#include "node/replica/space_need.h"
+#include "partition/commands/command_traits.h"
 
 namespace fastpath::node {
 namespace {
+
+using partition::SpaceNeed;
 
 // From this fullness on, a command that is not vital is refused.
 Fullness LimitFor(SpaceNeed need, const DiskSpace& space) {
@@ -22,7 +24,7 @@ SpaceNeed NeedOfEntry(const raft::Entry& entry) {
   command::Command command;
   const bool parsed =
       entry.kind == raft::EntryKind::kCommand && command.ParseFromString(*entry.payload);
-  return parsed ? NeedOf(command) : SpaceNeed::kVital;
+  return parsed ? partition::TraitsOf(command).space : SpaceNeed::kVital;
 }
 
 template <typename Counts>
@@ -41,7 +43,7 @@ std::optional<Proposed> Replica::RefusalForSpace(const command::Command& command
   // The group hands over now, not at its long deadline.
   if (env_.disk_full() && raft().quiet()) group_.Wake(false);
   const Proposed here{.code = api::OVERLOADED, .message = "no space: the node's disk is full"};
-  const SpaceNeed need = NeedOf(command);
+  const SpaceNeed need = partition::TraitsOf(command).space;
   if (need == SpaceNeed::kVital) {
     return command.ByteSizeLong() < env_.log->room_bytes() ? std::nullopt : std::optional(here);
   }

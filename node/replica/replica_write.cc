@@ -6,6 +6,7 @@
 #include "node/replica/backups.h"
 #include "node/replica/refusal.h"
 #include "node/replica/replica.h"
+#include "partition/commands/command_traits.h"
 #include "partition/commands/known_fields.h"
 #include "partition/sessions/session.h"
 

@@ -3,20 +3,12 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "partition/apply/backup_steps.h"
-#include "partition/apply/drop_fences.h"
-#include "partition/apply/fill_index.h"
-#include "partition/apply/once.h"
-#include "partition/apply/purge.h"
-#include "partition/apply/retime.h"
-#include "partition/apply/transact_steps.h"
-#include "partition/apply/write.h"
-#include "partition/apply/write_behind.h"
+#include "partition/apply/dispatch.h"
+#include "partition/apply/write_step.h"
+#include "partition/commands/command_traits.h"
 #include "partition/commands/command_version.h"
 #include "partition/commands/known_fields.h"
-#include "partition/model/seed.h"
 #include "partition/rows/require.h"
-#include "partition/state/admission.h"
 #include "raft/codec.h"
 
 namespace fastpath::partition {
@@ -47,50 +39,6 @@ absl::StatusOr<const command::Command*> ParseCommand(Chunk& chunk, std::string_v
   return command;
 }
 
-void LocateItem(const GroupState& state, Chunk& chunk, ChunkStep& step,
-                const absl::StatusOr<model::EncodedKey>& key, bool ask) {
-  if (!key.ok()) {
-    step.key_error = key.status();
-    return;
-  }
-  step.bucket = storage::BucketOf(key->hash);
-  if (state.catalog.Owns(step.bucket)) {
-    step.cell = chunk.TouchItem(
-        *step.table, storage::DataKey(step.table->space(), key->hash, key->partition, key->sort),
-        ask);
-    if (step.command == nullptr || !step.command->write().has_project() ||
-        model::IsSeed(step.command->write().project())) {
-      step.owed = chunk.TouchOwed(*step.table, *key);
-    }
-  }
-}
-
-void LocatePut(const GroupState& state, Chunk& chunk, ChunkStep& step) {
-  LocateRecorded(state, chunk, step.put->session);
-  step.table = state.catalog.FindSpace(step.put->space);
-  if (step.table != nullptr) {
-    LocateItem(state, chunk, step, model::KeyOfItem(*step.table, step.put->item),
-               PutAsksForItem(*step.table));
-    LocateAnswer(state, chunk, step, step.put->session);
-  }
-}
-
-void LocateWrite(const GroupState& state, Chunk& chunk, ChunkStep& step) {
-  const command::Write& write = step.command->write();
-  const SessionParts session(write.session());
-  LocateRecorded(state, chunk, session);
-  step.table = state.catalog.FindSpace(write.space());
-  if (step.table == nullptr) {
-    return;
-  }
-  const absl::StatusOr<model::EncodedKey> key = KeyOfWrite(*step.table, write);
-  LocateItem(state, chunk, step, key, AsksForItem(*step.table, write));
-  LocateAnswer(state, chunk, step, session);
-  if (step.cell != nullptr) {
-    step.fence = chunk.TouchFence(*step.table, write, *key);
-  }
-}
-
 absl::Status AddCommand(const GroupState& state, Chunk& chunk, const raft::Entry& entry,
                         ChunkStep& step, bool* last_of_chunk) {
   step.put = ReadPlainPut(*entry.payload);
@@ -110,28 +58,8 @@ absl::Status AddCommand(const GroupState& state, Chunk& chunk, const raft::Entry
   step.outcome = google::protobuf::Arena::CreateMessage<command::Outcome>(&chunk.arena);
   if (step.put.has_value()) {
     LocatePut(state, chunk, step);
-  } else if (step.command->has_write()) {
-    LocateWrite(state, chunk, step);
-  } else if (step.command->has_transact()) {
-    LocateTransact(state, chunk, step);
-  } else if (step.command->has_purge()) {
-    LocatePurge(state, chunk, step);
-  } else if (step.command->has_retime()) {
-    LocateRetime(state, chunk, step);
-    *last_of_chunk = step.command->retime().through();
-  } else if (step.command->has_fill_index()) {
-    LocateFillIndex(state, chunk, step);
-    *last_of_chunk = RecordsProgress(step.command->fill_index());
-  } else if (step.command->has_drop_fences()) {
-    LocateDropFences(state, chunk, step);
-    *last_of_chunk = !step.command->drop_fences().through().empty();
-  } else if (step.command->has_settle_owed()) {
-    LocateReceipts(state, chunk, step);
-  } else if (step.command->has_load_rows()) {
-    LocateLoad(state, chunk, step);
   } else {
-    *last_of_chunk = step.command->has_time() ? step.command->time().has_shift()
-                                              : !step.command->has_trim_stream();
+    *last_of_chunk = LocateCommand(state, chunk, step);
   }
   return absl::OkStatus();
 }

@@ -11,6 +11,7 @@
 #include "partition/commands/limits.h"
 #include "partition/model/changes.h"
 #include "partition/model/seed.h"
+#include "partition/state/admission.h"
 
 namespace fastpath::partition {
 namespace {
@@ -81,7 +82,51 @@ absl::Status ExecuteWatched(const GroupState& state, Chunk& chunk, ChunkStep& st
   return absl::OkStatus();
 }
 
+void LocateItem(const GroupState& state, Chunk& chunk, ChunkStep& step,
+                const absl::StatusOr<model::EncodedKey>& key, bool ask) {
+  if (!key.ok()) {
+    step.key_error = key.status();
+    return;
+  }
+  step.bucket = storage::BucketOf(key->hash);
+  if (state.catalog.Owns(step.bucket)) {
+    step.cell = chunk.TouchItem(
+        *step.table, storage::DataKey(step.table->space(), key->hash, key->partition, key->sort),
+        ask);
+    if (step.command == nullptr || !step.command->write().has_project() ||
+        model::IsSeed(step.command->write().project())) {
+      step.owed = chunk.TouchOwed(*step.table, *key);
+    }
+  }
+}
+
 }  // namespace
+
+void LocatePut(const GroupState& state, Chunk& chunk, ChunkStep& step) {
+  LocateRecorded(state, chunk, step.put->session);
+  step.table = state.catalog.FindSpace(step.put->space);
+  if (step.table != nullptr) {
+    LocateItem(state, chunk, step, model::KeyOfItem(*step.table, step.put->item),
+               PutAsksForItem(*step.table));
+    LocateAnswer(state, chunk, step, step.put->session);
+  }
+}
+
+void LocateWrite(const GroupState& state, Chunk& chunk, ChunkStep& step) {
+  const command::Write& write = step.command->write();
+  const SessionParts session(write.session());
+  LocateRecorded(state, chunk, session);
+  step.table = state.catalog.FindSpace(write.space());
+  if (step.table == nullptr) {
+    return;
+  }
+  const absl::StatusOr<model::EncodedKey> key = KeyOfWrite(*step.table, write);
+  LocateItem(state, chunk, step, key, AsksForItem(*step.table, write));
+  LocateAnswer(state, chunk, step, session);
+  if (step.cell != nullptr) {
+    step.fence = chunk.TouchFence(*step.table, write, *key);
+  }
+}
 
 absl::Status WriteItem(GroupState& state, Chunk& chunk, ChunkStep& step) {
   if (RefuseWrite(state, chunk, step)) return absl::OkStatus();

@@ -8,6 +8,10 @@
 
 namespace fastpath::partition {
 
+// These find the rows that a plain put or another write reads.
+void LocatePut(const GroupState& state, Chunk& chunk, ChunkStep& step);
+void LocateWrite(const GroupState& state, Chunk& chunk, ChunkStep& step);
+
 // An ExecuteStep (once.h).
 absl::Status WriteItem(GroupState& state, Chunk& chunk, ChunkStep& step);
 

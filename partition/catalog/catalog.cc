@@ -7,8 +7,8 @@
 #include "partition/changes/tally.h"
 #include "partition/commands/command_version.h"
 #include "partition/commands/limits.h"
+#include "partition/commands/table_fields.h"
 #include "partition/model/key.h"
-#include "partition/model/tuning.h"
 #include "partition/rows/require.h"
 #include "raft/codec.h"
 
@@ -22,21 +22,6 @@ std::string SpaceSuffix(storage::SpaceId space) {
   std::string suffix;
   storage::PutBig32(suffix, space);
   return suffix;
-}
-
-// The table without the fields that only meta keeps.
-api::Table GroupsTable(const api::Table& table) {
-  api::Table known = table;
-  known.set_state(api::ACTIVE);
-  known.clear_deletion_protection();
-  known.clear_ttl_change();
-  known.clear_tags();
-  known.clear_throughput();
-  model::ClearTuning(known);
-  known.clear_floors();
-  known.clear_only_indexes_change();
-  known.clear_writes_change();
-  return known;
 }
 
 // The spaces that a table has besides that of its items.
@@ -297,8 +282,8 @@ Catalog::TableChange Catalog::Update(const api::Table& known, const api::Table& 
     DropCounted(known.stream().space(), batch);
   }
   api::Table now = GroupsTable(table);
-  *now.mutable_ttl_change() = known.ttl_change();
-  *now.mutable_floors() = known.floors();
+  KeepGroupsFields(known, now);
+  now.mutable_ttl_change();  // The row of an updated table has it, also if it is empty.
   if (known.fence_space() != 0) {
     now.set_fence_space(known.fence_space());
   }

@@ -24,8 +24,6 @@ void Catalog::TakeIndexes(const api::Table* known, api::Table& now,
     if (index.state() == api::DELETING) continue;
     const api::Index* kept = IndexOfSpace(known, index.space());
     index.set_state(known == nullptr ? api::ACTIVE : api::CREATING);  // A new table has no items.
-    index.clear_throughput();
-    index.clear_fill_from();
     *now.add_indexes() = kept != nullptr ? *kept : index;
   }
   if (known == nullptr) return;

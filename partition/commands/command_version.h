@@ -12,6 +12,8 @@ namespace fastpath::partition {
 
 // The highest command version this binary can apply and propose.
 inline constexpr uint32_t kCommandVersion = 15;
+// Has writes, tables and members.
+inline constexpr uint32_t kFirstVersion = 1;
 // Adds Purge.
 inline constexpr uint32_t kPurgeVersion = 2;
 // Writes report their capacity on request.
@@ -69,8 +71,5 @@ bool ChangesWrites(const api::UpdateTableRequest& change);
 
 // The lowest version that knows the request's rights.
 uint32_t VersionOfKeys(const api::KeysRequest& request);
-
-// Whether the command uses only features of its own version. Thread-safe.
-bool OfItsVersion(const command::Command& command);
 
 }  // namespace fastpath::partition

@@ -7,12 +7,14 @@
 #include "partition/catalog/catalog.h"
 #include "partition/commands/command_version.h"
 #include "partition/commands/limits.h"
+#include "partition/commands/table_fields.h"
 #include "partition/model/changes.h"
 #include "partition/model/cluster_limit.h"
 #include "partition/model/history.h"
 #include "partition/model/key.h"
 #include "partition/model/project.h"
 #include "partition/model/tuning.h"
+#include "partition/rows/require.h"
 
 namespace fastpath::partition {
 
@@ -77,27 +79,6 @@ storage::SpaceId FirstSpaceFor(const command::Command& creation, storage::SpaceI
 
 }  // namespace
 
-api::Table DefinitionOf(const api::Table& asked) {
-  api::Table table = asked;
-  table.clear_revision();
-  table.clear_ttl_change();
-  table.clear_fence_space();
-  table.clear_protected_attributes();
-  table.clear_floors();
-  table.clear_only_indexes_change();
-  table.clear_write_behind();
-  table.clear_read_only();
-  table.clear_writes_change();
-  table.clear_stream();
-  if (table.has_tuning()) table.mutable_tuning()->clear_class_changed();
-  if (model::HasOpenStream(asked)) {
-    table.mutable_stream()->set_view(asked.stream().view());
-    table.mutable_stream()->set_keep_seconds(model::KeepSecondsOf(asked.stream()));
-  }
-  if (table.state() == api::UPDATING) table.clear_state();
-  return table;
-}
-
 Meta::Meta(const api::Map& map) : map_(map) {
   for (const api::Node& node : map.nodes()) {
     next_node_ = std::max(next_node_, node.id() + 1);
@@ -116,24 +97,6 @@ Meta::Meta(const api::Map& map) : map_(map) {
         next_replica_ = std::max(next_replica_, member.replica() + 1);
       }
     }
-  }
-}
-
-bool Meta::Understands(const command::Command& command) {
-  switch (command.op_case()) {
-    case command::Command::kCreateTable:
-    case command::Command::kUpdateTable:
-    case command::Command::kDeleteTable:
-    case command::Command::kTableSettled:
-    case command::Command::kRegisterNode:
-    case command::Command::kIssueReplica:
-    case command::Command::kSetDescriptor:
-    case command::Command::kPlace:
-    case command::Command::kKeys:
-    case command::Command::kNote:
-      return true;
-    default:
-      return false;
   }
 }
 
@@ -177,7 +140,7 @@ bool Meta::Apply(const command::Command& command, raft::Index index, storage::Wr
       outcome.set_id(access_.keyring().version());
       break;
     default:
-      break;
+      Require(command.has_note(), "every known command is executed");
   }
   if (command.has_audit() && (command.has_note() || batch.items().size() > rows_before)) {
     access_.Record(command.audit(), command.stamp(), command.version(), batch);

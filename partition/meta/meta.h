@@ -47,9 +47,6 @@ inline constexpr int kNodesLimit = 1000;
 // the map. Part of command version 8.
 inline constexpr size_t kIndexDefinitionsLimitBytes = 1u << 20;
 
-// The definition without the fields that only servers set.
-api::Table DefinitionOf(const api::Table& asked);
-
 class Meta {
  public:
   Meta() = default;
@@ -66,8 +63,7 @@ class Meta {
   const MetaAccess& access() const { return access_; }
   storage::SpaceId next_space() const { return next_space_; }  // All lower ones were issued.
 
-  static bool Understands(const command::Command& command);
-  // Executes the command at `index`; true if the map changed. Requires Understands(command).
+  // Executes the command at `index`; true if the map changed. Requires a command of meta.
   bool Apply(const command::Command& command, raft::Index index, storage::WriteBatch& batch,
              command::Outcome& outcome);
   // Stores the meta group's own descriptor after the entry at `index`.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "partition/commands/limits.h"
+#include "partition/commands/table_fields.h"
 #include "partition/meta/meta.h"
 #include "partition/model/changes.h"
 #include "partition/model/index.h"
@@ -25,7 +26,7 @@ absl::Status SetStream(const api::Stream& asked, api::Table& now) {
     return absl::InvalidArgumentError(
         "Table already has an enabled stream with another view: close that one first");
   }
-  now.mutable_stream()->set_view(asked.view());
+  TakeSetting(asked, *now.mutable_stream());
   now.mutable_stream()->set_keep_seconds(model::KeepSecondsOf(asked));
   return absl::OkStatus();
 }
@@ -35,10 +36,8 @@ void SetWriteBehind(const api::WriteBehind& asked, api::Table& now) {
   if (!now.has_write_behind() && !asked.items() && !asked.unfed() && asked.attributes().empty())
     return;
   api::WriteBehind& settings = *now.mutable_write_behind();
-  *settings.mutable_attributes() = asked.attributes();
+  TakeSetting(asked, settings);
   std::sort(settings.mutable_attributes()->begin(), settings.mutable_attributes()->end());
-  settings.set_items(asked.items());
-  settings.set_unfed(asked.unfed());
   settings.set_limit_bytes(asked.limit_bytes() == 0 ? model::kOwedBytes : asked.limit_bytes());
 }
 

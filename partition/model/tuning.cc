@@ -57,11 +57,6 @@ bool HasTuning(const api::UpdateTableRequest& change) {
          change.remove_index().has_tuning() || change.index_throughput().has_tuning();
 }
 
-void ClearTuning(api::Table& table) {
-  table.clear_tuning();
-  for (api::Index& index : *table.mutable_indexes()) index.clear_tuning();
-}
-
 absl::Status ValidateTuning(const api::Table& table) {
   absl::Status valid = ValidateUnits(table.tuning());
   for (const api::Index& index : table.indexes()) valid.Update(ValidateIndexTuning(index));

@@ -12,8 +12,6 @@ namespace fastpath::model {
 // Whether the table or one of its indexes has tuning, or the change sets some.
 bool HasTuning(const api::Table& table);
 bool HasTuning(const api::UpdateTableRequest& change);
-// Clears that of the table and of its indexes.
-void ClearTuning(api::Table& table);
 
 // Checks the tuning of a new table and of its indexes. Errors are InvalidArgument.
 absl::Status ValidateTuning(const api::Table& table);

@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "google/protobuf/text_format.h"
+#include "partition/commands/command_traits.h"
 #include "partition/commands/command_version.h"
 
 namespace fastpath::auth {

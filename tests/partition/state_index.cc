@@ -2,6 +2,7 @@
 // state_index_model.cc checks their contents.
 #include <gmock/gmock.h>
 
+#include "partition/commands/command_traits.h"
 #include "partition/model/index.h"
 #include "partition/rows/index_row.h"
 #include "tests/partition/index_fixture.h"

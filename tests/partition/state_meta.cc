@@ -1,4 +1,5 @@
 // The meta group: tables, nodes, replica ids and the map.
+#include "partition/commands/command_traits.h"
 #include "partition/commands/command_version.h"
 #include "partition/meta/meta.h"
 #include "partition/model/cluster_limit.h"

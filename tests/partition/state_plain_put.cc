@@ -1,6 +1,7 @@
 // ReadPlainPut agrees with protobuf on the same bytes.
 #include "google/protobuf/unknown_field_set.h"
 #include "partition/apply/plain_put.h"
+#include "partition/commands/command_traits.h"
 #include "partition/commands/known_fields.h"
 #include "tests/partition/state_fixture.h"
 

@@ -1,6 +1,7 @@
 // A group stops at commands that this binary does not fully understand, and at corrupt logs or rows
 // (partition/DESIGN.md "Command versions").
 #include "google/protobuf/descriptor.h"
+#include "partition/commands/command_traits.h"
 #include "partition/commands/known_fields.h"
 #include "tests/partition/state_fixture.h"
 

@@ -8,7 +8,8 @@ TOP_FOLDERS = {"raft", "storage", "partition", "node", "client", "cluster", "tes
 TOP_FILES = {"CMakeLists.txt", "CMakePresets.json", "README.md"}
 
 # The parts of partition/ that the client uses as well.
-PURE_FOLDERS = ("partition/model/", "partition/expression/", "partition/auth/", "partition/protocol/")
+PURE_FOLDERS = ("partition/model/", "partition/expression/", "partition/commands/", "partition/requests/",
+                "partition/auth/", "partition/protocol/")
 # These generated headers are pure too, and come before every folder of ORDERS.
 PURE_HEADERS = ("partition/api.pb.h", "partition/command.pb.h")
 
@@ -103,8 +104,8 @@ ANNEXES = {
 # Folders of a room in order: each may include only itself and those before it. Files straight in the room,
 # and folders that are not named, come after all of them.
 ORDERS = {
-    "partition": ("model", "protocol", "expression", "auth", "rows", "commands", "changes", "sessions", "txn",
-                  "catalog", "placement", "meta", "state", "read", "apply"),
+    "partition": ("model", "protocol", "expression", "commands", "requests", "auth", "rows", "changes", "sessions",
+                  "txn", "catalog", "placement", "meta", "state", "read", "apply"),
     "node": ("config", "environment", "peers", "replica", "background", "shard", "access", "cluster",
              "transactions"),
     "client/hybrid": ("work", "metrics", "postgres", "mapping", "join", "state", "rows", "wait", "projector", "verify",

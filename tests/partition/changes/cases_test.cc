@@ -1,6 +1,7 @@
 // Streams, write-behind and read-only tables in one group, case by case.
 #include <gmock/gmock.h>
 
+#include "partition/commands/command_traits.h"
 #include "tests/partition/changes/fixture.h"
 
 namespace fastpath::partition::testing {

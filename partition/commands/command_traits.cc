@@ -1,0 +1,148 @@
+#include "partition/commands/command_traits.h"
+
+#include <algorithm>
+
+#include "partition/commands/command_version.h"
+#include "partition/commands/table_fields.h"
+#include "partition/model/seed.h"
+
+// A command without a case, or a description without a member, must not compile.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic error "-Wswitch"
+#pragma GCC diagnostic error "-Wmissing-field-initializers"
+
+namespace fastpath::partition {
+namespace {
+
+constexpr uint32_t VersionIf(bool used, uint32_t version) { return used ? version : kFirstVersion; }
+
+// This holds for a single write and for a write of a transaction.
+uint32_t VersionOfItemWrite(const command::Write& write) {
+  if (write.has_project()) return kProjectVersion;
+  return VersionIf(write.put().condition().has_flat() || write.update().condition().has_flat() ||
+                       write.delete_().condition().has_flat() ||
+                       write.check().condition().has_flat(),
+                   kExpressionVersion);
+}
+
+bool AddsNothing(const command::Write& write) {
+  return write.has_delete_() || write.has_check() || write.project().gone();
+}
+
+CommandTraits TraitsOfWrite(const command::Write& write) {
+  return {std::max({VersionOfItemWrite(write), VersionIf(write.return_capacity(), kCapacityVersion),
+                    VersionIf(model::IsSeed(write.project()), kSeedVersion),
+                    VersionIf(!write.session().alias().empty(), kSessionOwnerVersion)}),
+          AddsNothing(write) ? SpaceNeed::kFrees : SpaceNeed::kGrows};
+}
+
+uint32_t VersionOfStep(const command::Transact& step) {
+  const api::TransactWriteResult& result = step.decide().result();
+  const bool claims = step.has_claim() || step.has_revoke() || step.begin().claim() != 0 ||
+                      step.begin().replaces() != 0;
+  const bool has_alias = !step.begin().session().alias().empty() ||
+                         !step.prepare().session().alias().empty() ||
+                         !step.revoke().session().alias().empty();
+  uint32_t version = std::max({kTransactVersion, VersionIf(claims, kTokenVersion),
+                               VersionIf(!result.projected().empty(), kProjectVersion),
+                               VersionIf(has_alias, kSessionOwnerVersion)});
+  for (const auto& write : step.has_begin() ? step.begin().writes() : step.prepare().writes()) {
+    version = std::max(version, VersionOfItemWrite(write));
+  }
+  for (const api::Capacity& cost : result.capacity()) {
+    version = std::max(version, VersionIf(!cost.indexes().empty(), kIndexVersion));
+  }
+  return version;
+}
+
+// A transaction that has begun must be able to end, or its locks would stay.
+SpaceNeed NeedOfStep(const command::Transact& step) {
+  if (step.has_claim()) return SpaceNeed::kFrees;  // The token may be for deletions.
+  if (!step.has_begin() && !step.has_prepare()) return SpaceNeed::kVital;
+  const auto& writes = step.has_begin() ? step.begin().writes() : step.prepare().writes();
+  return std::ranges::all_of(writes, AddsNothing) ? SpaceNeed::kFrees : SpaceNeed::kGrows;
+}
+
+uint32_t VersionOfSettled(const command::TableSettled& settled) {
+  return VersionIf(settled.revision() != 0 || settled.state() == api::UPDATING,
+                   kTableUpdateVersion);
+}
+
+CommandTraits TraitsOfOperation(const command::Command& command) {
+  using Command = command::Command;
+  switch (command.op_case()) {
+    case Command::kWrite:
+      return TraitsOfWrite(command.write());
+    case Command::kTransact:
+      return {VersionOfStep(command.transact()), NeedOfStep(command.transact())};
+    case Command::kTime:
+      return {VersionIf(command.time().has_shift(), kShiftVersion), SpaceNeed::kVital};
+    case Command::kSetTable:
+      return {VersionOf(command.set_table().table()), SpaceNeed::kVital};
+    case Command::kPurge:
+      return {kPurgeVersion, SpaceNeed::kFrees};
+    case Command::kRetime:
+      return {command.retime().shift_s() != 0 ? kShiftVersion : kTableUpdateVersion,
+              SpaceNeed::kRewrites};
+    case Command::kRaiseFloor:
+      return {kProjectVersion, SpaceNeed::kVital};
+    case Command::kDropFences:
+      return {kProjectVersion, SpaceNeed::kFrees};
+    case Command::kFillIndex:
+      return {kIndexVersion, SpaceNeed::kGrows};
+    case Command::kTrimStream:
+      return {kStreamVersion, SpaceNeed::kVital};
+    case Command::kSettleOwed:
+      return {kStreamVersion, SpaceNeed::kFrees};
+    case Command::kPin:
+      return {kBackupVersion, SpaceNeed::kVital};
+    case Command::kLoadRows:
+      return {kBackupVersion, SpaceNeed::kGrows};
+    case Command::kCreateTable:
+      return {VersionOf(command.create_table().table()), SpaceNeed::kGrows};
+    case Command::kUpdateTable: {
+      const api::UpdateTableRequest& change = command.update_table().change();
+      return {VersionOf(change), change.has_add_index() ? SpaceNeed::kGrows : SpaceNeed::kVital};
+    }
+    case Command::kTableSettled:
+      return {VersionOfSettled(command.table_settled()), SpaceNeed::kVital};
+    case Command::kRegisterNode:
+      return {VersionIf(!command.register_node().node().key().empty(), kAccessVersion),
+              SpaceNeed::kVital};
+    case Command::kPlace:
+      return {kPlaceVersion, SpaceNeed::kVital};
+    case Command::kKeys:
+      return {VersionOfKeys(command.keys()), SpaceNeed::kVital};
+    case Command::kNote:
+      return {command.note().has_shift() ? kShiftVersion : kAccessVersion, SpaceNeed::kVital};
+    case Command::kDigest:
+    case Command::kSetVersion:
+    case Command::kDeleteTable:
+    case Command::kIssueReplica:
+    case Command::kSetDescriptor:
+    case Command::OP_NOT_SET:
+      break;
+  }
+  return {kFirstVersion, SpaceNeed::kVital};
+}
+
+}  // namespace
+
+CommandTraits TraitsOf(const command::Command& command) {
+  CommandTraits traits = TraitsOfOperation(command);
+  if (command.has_audit()) {
+    const uint32_t audit = command.audit().temporary() ? kAuditRoomVersion : kAccessVersion;
+    traits.version = std::max(traits.version, audit);
+  }
+  return traits;
+}
+
+// The newest version knows all, so the commands of an upgraded cluster need no look.
+bool OfItsVersion(const command::Command& command) {
+  return command.version() >= kCommandVersion ||
+         TraitsOf(command).version <= std::max(command.version(), kFirstVersion);
+}
+
+}  // namespace fastpath::partition
+
+#pragma GCC diagnostic pop
