@@ -16,8 +16,8 @@ void RecentLatency::BeginMinute(raft::Micros now, const Histograms& all) {
 
 void RecentLatency::Describe(const Histograms& all, api::HotResult& result) const {
   for (size_t op = 0; op < kOps; ++op) {
-    // A read of a stream waits for records on purpose.
-    if (all[op].total() == older_[op].total() || static_cast<Op>(op) == Op::kReadStream) continue;
+    if (all[op].total() == older_[op].total()) continue;
+    if (WorkloadOf(static_cast<Op>(op)) == Workload::kLongPolls) continue;
     api::HotResult::Latency& latency = *result.add_latencies();
     latency.set_operation(OpName(static_cast<Op>(op)));
     latency.set_first_bound_us(LatencyHistogram::kFirst_us);

@@ -16,12 +16,13 @@
 #include "node/cluster/timekeeper.h"
 #include "node/config/version.h"
 #include "node/replica/refusal.h"
+#include "partition/apply/write_behind.h"
 #include "partition/auth/needs.h"
 #include "partition/commands/known_fields.h"
 #include "partition/commands/table_fields.h"
 #include "partition/meta/meta.h"
 #include "partition/model/changes.h"
-#include "partition/model/tuning.h"
+#include "partition/state/admission.h"
 
 namespace fastpath::node {
 namespace {
@@ -46,31 +47,9 @@ uint64_t TableSpaceOf(const api::Request& request) {
   return request.table_space() != 0 ? request.table_space() : request.epoch();
 }
 
-bool Knows(const Replica& meta, uint32_t version) {
-  return meta.machine() != nullptr && meta.machine()->version() >= version;
-}
-
-// The lowest command version that knows every field that the request sets.
-uint32_t VersionOf(const api::Table& asked) {
-  if (asked.needs_project_right()) return partition::kFineRightsVersion;
-  if (model::HasTuning(asked)) return partition::kTuningVersion;
-  if (!asked.restoring().empty()) return partition::kBackupVersion;
-  if (model::HasOpenStream(asked)) return partition::kStreamVersion;
-  if (!asked.indexes().empty()) return partition::kIndexVersion;
-  if (asked.has_throughput()) return partition::kThroughputVersion;
-  const bool changes = asked.deletion_protection() || !asked.tags().empty();
-  return changes ? partition::kTableUpdateVersion : 1;
-}
-
-uint32_t VersionOf(const api::UpdateTableRequest& update) {
-  if (update.has_needs_project_right()) return partition::kFineRightsVersion;
-  if (model::HasTuning(update)) return partition::kTuningVersion;
-  if (update.has_restored()) return partition::kBackupVersion;
-  if (partition::ChangesWrites(update) || update.if_revision() != 0)
-    return partition::kStreamVersion;
-  if (partition::ChangesIndexes(update)) return partition::kIndexVersion;
-  if (update.has_projection()) return partition::kProjectVersion;
-  return update.has_throughput() ? partition::kThroughputVersion : partition::kTableUpdateVersion;
+bool Knows(const Replica& meta, const api::Request& request) {
+  return meta.machine() != nullptr &&
+         meta.machine()->version() >= requests::TraitsOf(request).version;
 }
 
 const api::Table* FindInMap(const api::Map& map, uint64_t space) {
@@ -80,21 +59,14 @@ const api::Table* FindInMap(const api::Map& map, uint64_t space) {
   return nullptr;
 }
 
-// The group whose tables decide which rights the request needs.
-raft::GroupId JudgingGroup(const api::Request& request) {
-  if (request.has_raise_floor()) return request.raise_floor().group();
-  if (request.has_settle_owed()) return request.settle_owed().group();
-  const auto& queried = request.query_groups().groups();
-  return queried.empty() ? request.group() : queried[0].group();
-}
-
 // A write is admitted in the same turn by the same tables, so they cannot change in between. Only
 // a query may go by a follower's tables, because it names its index's space.
-Pass::Verdict JudgeHere(const Shard& shard, const api::Request& request, Pass& pass) {
+Pass::Verdict JudgeHere(const Shard& shard, const api::Request& request,
+                        const requests::RequestTraits& traits, Pass& pass) {
   return pass.Judge(request, [&](std::string_view name) -> const api::Table* {
-    const Replica* replica = shard.Find(JudgingGroup(request));
+    const Replica* replica = shard.Find(requests::GroupOf(request, traits.route));
     if (replica == nullptr || replica->machine() == nullptr) return nullptr;
-    const bool query = request.has_query() || request.has_query_groups();
+    const bool query = traits.access == requests::Access::kQuery;
     return query || replica->serving() ? replica->machine()->FindTable(name) : nullptr;
   });
 }
@@ -112,61 +84,70 @@ Router::Router(const Environment& environment, Shard* shard, Directory* director
       group_queries_(environment, std::bind_front(&Router::Query, this)),
       started_(environment.clock->Monotonic()) {}
 
-void Router::Serve(const api::Request& request, const std::shared_ptr<Pass>& pass, ReplyDone done) {
+void Router::Serve(const api::Request& request, const requests::RequestTraits& traits,
+                   const std::shared_ptr<Pass>& pass, ReplyDone done) {
   // The code sends a client to its other endpoints. Tools may still ask which node is here.
   if (const auto why = management_.standing->Refusal(); !why.empty() && !request.has_status()) {
     return Refuse(done, api::NOT_READY, std::string(why));
   }
-  if (const Pass::Verdict verdict = JudgeHere(*shard_, request, *pass); verdict.code != api::OK) {
+  if (const Pass::Verdict verdict = JudgeHere(*shard_, request, traits, *pass);
+      verdict.code != api::OK) {
     if (verdict.code != api::TABLE_NOT_FOUND && verdict.code != api::INVALID) {
       return Refuse(done, verdict.code, verdict.message);
     }
     // Only the group's leader can say that a table or index does not exist.
-    Replica* replica = Require(JudgingGroup(request), done);
+    Replica* replica = Require(requests::GroupOf(request, traits.route), done);
     if (replica == nullptr || replica->RefusedUnlessServing(done)) return;
     return RefuseByState(*replica, {verdict.code, verdict.message}, std::move(done));
   }
-  if (request.read_stream().wait_ms() == 0) return Route(request, *pass, std::move(done));
+  if (traits.serving.wait_us == 0 || traits.effect.writes) {
+    return Route(request, traits, *pass, std::move(done));
+  }
   // A long poll must not bring records that were written after its key was revoked.
-  Route(request, *pass,
+  Route(request, traits, *pass,
         lifetime_.Guard([this, request, pass, done = std::move(done)](api::Reply& reply) mutable {
-          const Pass::Verdict verdict = JudgeHere(*shard_, request, *pass);
+          const Pass::Verdict verdict =
+              JudgeHere(*shard_, request, requests::TraitsOf(request), *pass);
           verdict.code == api::OK ? std::move(done)(reply)
                                   : Refuse(done, verdict.code, verdict.message);
         }));
 }
 
-void Router::Route(const api::Request& request, const Pass& pass, ReplyDone done) {
+#pragma GCC diagnostic push
+#pragma GCC diagnostic error "-Wswitch"
+void Router::Route(const api::Request& request, const requests::RequestTraits& traits,
+                   const Pass& pass, ReplyDone done) {
   management_.traffic->Count(request);
+  const raft::GroupId group = requests::GroupOf(request, traits.route);
+  const auto on_replica = [&](auto serve, const auto& asked) {
+    if (Replica* replica = Require(group, done)) (replica->*serve)(asked, std::move(done));
+  };
+  const auto as_command = [&](auto admit, const auto& asked) {
+    on_replica(&Replica::ProposeAdmitted,
+               [&](const partition::Catalog& catalog, command::Command* out) {
+                 return admit(catalog, asked, out);
+               });
+  };
   switch (request.op_case()) {
     case api::Request::kWrite:
       return Write(request, pass, std::move(done));
     case api::Request::kGet:
-      if (Replica* replica = Require(request.group(), done)) {
-        replica->Get(request.get(), std::move(done));
-      }
-      return;
+      return on_replica(&Replica::Get, request.get());
     case api::Request::kQuery:
-      return Query(request.group(), request.query(), std::move(done));
+      return on_replica(&Replica::Query, request.query());
     case api::Request::kQueryGroups:
       return group_queries_.Serve(request.query_groups(), DeadlineOf(request), std::move(done));
     case api::Request::kScan:
-      if (Replica* replica = Require(request.group(), done)) {
-        replica->Scan(request.scan(), std::move(done));
-      }
-      return;
+      return on_replica(&Replica::Scan, request.scan());
     case api::Request::kTransactWrite:
       return TransactWrite(request, pass, std::move(done));
     case api::Request::kTransactGet:
-      if (Replica* replica = Require(request.group(), done)) {
+      if (Replica* replica = Require(group, done)) {
         transact_gets_->Get(*replica, request.transact_get(), DeadlineOf(request), std::move(done));
       }
       return;
     case api::Request::kExport:
-      if (Replica* replica = Require(request.export_().group(), done)) {
-        replica->Export(request.export_(), std::move(done));
-      }
-      return;
+      return on_replica(&Replica::Export, request.export_());
     case api::Request::kCreateTable:
       return CreateOrDelete(request, pass.AuditOf(request), std::move(done));
     case api::Request::kDeleteTable:
@@ -177,35 +158,25 @@ void Router::Route(const api::Request& request, const Pass& pass, ReplyDone done
     case api::Request::kDescribeTable:
       return DescribeTable(request.describe_table(), std::move(done));
     case api::Request::kTableSize:
-      return TableSize(request, std::move(done));
+      return on_replica(&Replica::TableSize, request.table_size());
     case api::Request::kVerifyIndex:
-      if (Replica* replica = Require(request.verify_index().group(), done)) {
-        replica->VerifyIndex(request.verify_index(), std::move(done));
-      }
-      return;
+      return on_replica(&Replica::VerifyIndex, request.verify_index());
     case api::Request::kBackup:
-      if (Replica* replica = Require(request.backup().group(), done)) {
-        replica->Backup(request.backup(), std::move(done));
-      }
-      return;
+      return on_replica(&Replica::Backup, request.backup());
     case api::Request::kRaiseFloor:
-      if (Replica* replica = Require(request.raise_floor().group(), done)) {
-        replica->RaiseFloor(request.raise_floor(), std::move(done));
-      }
-      return;
+      return as_command(partition::AdmitFloor, request.raise_floor());
     case api::Request::kReadStream:
+      return ReadStream(request, std::move(done));
     case api::Request::kReadOwed:
+      return on_replica(&Replica::ReadOwed, request.read_owed());
     case api::Request::kSettleOwed:
-      return Changes(request, std::move(done));
+      return as_command(partition::AdmitReceipts, request.settle_owed());
     case api::Request::kMap:
       return Map(request.map(), std::move(done));
     case api::Request::kStatus:
       return Status(std::move(done));
     case api::Request::kDigest:
-      if (Replica* replica = Require(request.digest().group(), done)) {
-        replica->Digest(request.digest(), std::move(done));
-      }
-      return;
+      return on_replica(&Replica::Digest, request.digest());
     case api::Request::kTransfer:
       return Transfer(request.transfer(), std::move(done));
     case api::Request::kCluster:
@@ -221,6 +192,7 @@ void Router::Route(const api::Request& request, const Pass& pass, ReplyDone done
   }
   Refuse(done, api::UNIMPLEMENTED, "this server does not know the operation");
 }
+#pragma GCC diagnostic pop
 
 Replica* Router::Require(raft::GroupId group, ReplyDone& done) {
   Replica* replica = shard_->Find(group);
@@ -271,27 +243,13 @@ void Router::Query(raft::GroupId group, const api::QueryRequest& query, ReplyDon
   if (Replica* replica = Require(group, done)) replica->Query(query, std::move(done));
 }
 
-void Router::TableSize(const api::Request& request, ReplyDone done) {
-  const api::TableSizeRequest& size = request.table_size();
-  const raft::GroupId group = size.partition().empty() ? size.group() : request.group();
-  if (Replica* replica = Require(group, done)) replica->TableSize(size, std::move(done));
-}
-
-void Router::Changes(const api::Request& request, ReplyDone done) {
-  if (request.has_read_stream()) {
-    const api::ReadStreamRequest& read = request.read_stream();
-    const Micros asked = Micros{std::min(read.wait_ms(), model::kStreamWaitLimit_ms)} * 1000;
-    const Micros wait = std::min(asked, (DeadlineOf(request) - env_.clock->Monotonic()) / 2);
-    if (draining_ && wait > 0)
-      return Refuse(done, api::SHUTTING_DOWN, "this node is shutting down");
-    if (Replica* replica = Require(read.group(), done))
-      replica->ReadStream(read, wait, std::move(done));
-  } else if (request.has_read_owed()) {
-    const api::ReadOwedRequest& read = request.read_owed();
-    const raft::GroupId group = read.has_key() ? request.group() : read.group();
-    if (Replica* replica = Require(group, done)) replica->ReadOwed(read, std::move(done));
-  } else if (Replica* replica = Require(request.settle_owed().group(), done)) {
-    replica->SettleOwed(request.settle_owed(), std::move(done));
+void Router::ReadStream(const api::Request& request, ReplyDone done) {
+  const api::ReadStreamRequest& read = request.read_stream();
+  const Micros asked = Micros{std::min(read.wait_ms(), model::kStreamWaitLimit_ms)} * 1000;
+  const Micros wait = std::min(asked, (DeadlineOf(request) - env_.clock->Monotonic()) / 2);
+  if (draining_ && wait > 0) return Refuse(done, api::SHUTTING_DOWN, "this node is shutting down");
+  if (Replica* replica = Require(read.group(), done)) {
+    replica->ReadStream(read, wait, std::move(done));
   }
 }
 
@@ -319,7 +277,7 @@ void Router::CreateOrDelete(const api::Request& request, const api::AuditEntry& 
   if (meta == nullptr) return;
   const api::Table& asked = request.create_table().table();
   if (!partition::FullyKnownTree(asked)) return Refuse(done, api::UNIMPLEMENTED, kUnknownField);
-  if (!Knows(*meta, VersionOf(asked))) return Refuse(done, api::UNIMPLEMENTED, kOlderVersion);
+  if (!Knows(*meta, request)) return Refuse(done, api::UNIMPLEMENTED, kOlderVersion);
   command::Command command;
   const bool deleting = request.has_delete_table();
   if (deleting) {
@@ -345,7 +303,7 @@ Replica* Router::RequireMeta(ReplyDone& done) {
 void Router::ChangeNamed(const api::Request& request, const api::AuditEntry& audit,
                          ReplyDone done) {
   if (request.has_delete_table()) return CreateOrDelete(request, audit, std::move(done));
-  UpdateTable(request.update_table(), audit, std::move(done));
+  UpdateTable(request, audit, std::move(done));
 }
 
 // Changes the table with the given id, never a newer one with the same name. The leader checks the
@@ -370,13 +328,14 @@ void Router::ChangeThat(const api::Request& request, const api::AuditEntry& audi
 }
 
 // Answers once meta has the change: a table whose TTL attribute changes is UPDATING.
-void Router::UpdateTable(const api::UpdateTableRequest& update, const api::AuditEntry& audit,
+void Router::UpdateTable(const api::Request& request, const api::AuditEntry& audit,
                          ReplyDone done) {
   if (draining_) return Refuse(done, api::SHUTTING_DOWN, "this node is shutting down");
   Replica* meta = RequireMeta(done);
   if (meta == nullptr) return;
+  const api::UpdateTableRequest& update = request.update_table();
   if (!partition::FullyKnownTree(update)) return Refuse(done, api::UNIMPLEMENTED, kUnknownField);
-  if (!Knows(*meta, VersionOf(update))) return Refuse(done, api::UNIMPLEMENTED, kOlderVersion);
+  if (!Knows(*meta, request)) return Refuse(done, api::UNIMPLEMENTED, kOlderVersion);
   command::Command command;
   *command.mutable_update_table()->mutable_change() = update;
   AddAudit(*meta, audit, command);

@@ -20,6 +20,7 @@
 #include "node/shard/shard.h"
 #include "node/transactions/transact_get.h"
 #include "node/transactions/transactions.h"
+#include "partition/requests/traits.h"
 
 namespace fastpath::node {
 
@@ -49,9 +50,10 @@ class Router {
   Router(const Environment& environment, Shard* shard, Directory* directory,
          Transactions* transactions, TransactGets* transact_gets, Management management);
 
-  // `request` is read during the call only. `done` runs once, maybe inline, or
+  // `request` and its `traits` are read during the call only. `done` runs once, maybe inline, or
   // never if the replica is destroyed: then the server answers at the deadline.
-  void Serve(const api::Request& request, const std::shared_ptr<Pass>& pass, ReplyDone done);
+  void Serve(const api::Request& request, const requests::RequestTraits& traits,
+             const std::shared_ptr<Pass>& pass, ReplyDone done);
   // Meta's state or role changed: table changes that requests wait for may be complete.
   void MetaChanged();
   void StartDraining() { draining_ = true; }  // New writes are refused from now on.
@@ -66,16 +68,15 @@ class Router {
     ReplyDone done;
   };
 
-  void Route(const api::Request& request, const Pass& pass, ReplyDone done);
+  void Route(const api::Request& request, const requests::RequestTraits& traits, const Pass& pass,
+             ReplyDone done);
   void Write(const api::Request& request, const Pass& pass, ReplyDone done);
   void Query(raft::GroupId group, const api::QueryRequest& query, ReplyDone done);
-  void TableSize(const api::Request& request, ReplyDone done);
-  void Changes(const api::Request& request, ReplyDone done);  // Streams and owed rows.
+  void ReadStream(const api::Request& request, ReplyDone done);
   void TransactWrite(const api::Request& request, const Pass& pass, ReplyDone done);
   Micros DeadlineOf(const api::Request& request) const;
   void CreateOrDelete(const api::Request& request, const api::AuditEntry& audit, ReplyDone done);
-  void UpdateTable(const api::UpdateTableRequest& update, const api::AuditEntry& audit,
-                   ReplyDone done);
+  void UpdateTable(const api::Request& request, const api::AuditEntry& audit, ReplyDone done);
   // DeleteTable and UpdateTable: of the table that has the name now; or only of the one with the
   // given id.
   void ChangeNamed(const api::Request& request, const api::AuditEntry& audit, ReplyDone done);

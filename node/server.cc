@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/access/pass.h"
 #include "partition/protocol/frame.h"
+#include "partition/requests/traits.h"
 
 namespace fastpath::node {
 namespace {
@@ -26,10 +27,6 @@ google::protobuf::ArenaOptions ArenaOptions() {
   options.start_block_size = kArenaBlockBytes;
   options.max_block_size = kArenaBlockBytes;
   return options;
-}
-
-bool MayTakeEffect(Op op) {
-  return op == Op::kWrite || op == Op::kTransactWrite || op == Op::kTable || op == Op::kSettleOwed;
 }
 
 }  // namespace
@@ -128,9 +125,10 @@ void Server::OnFrame(uint64_t session_id, std::string_view frame) {
   if (!request->ParseFromArray(frame.data(), static_cast<int>(frame.size()))) {
     return Unreadable(session_id, request->id());
   }
+  const requests::RequestTraits traits = requests::TraitsOf(*request);
   if (request->has_sign_in()) {
     api::Reply reply = session.pass->SignIn(request->sign_in(), session.connection->exporter());
-    return Send(session, request->id(), Op::kAdmin, reply);
+    return Send(session, request->id(), traits.op, /*may_have_written=*/false, reply);
   }
   const Micros now = env_.clock->Monotonic();
   const Micros asked = static_cast<Micros>(request->deadline_ms()) * 1000;
@@ -140,15 +138,16 @@ void Server::OnFrame(uint64_t session_id, std::string_view frame) {
       .arrived = now,
       .deadline = now + (asked == 0 ? kDefaultDeadline_us : std::min(asked, kMaxDeadline_us)),
       .bytes = frame.size(),
-      .op = OpOf(*request),
+      .op = traits.op,
+      .writes = traits.effect.writes,
       .group = request->group(),
-      .table = std::string(SlowRequests::TableOf(*request))};
+      .table = std::string(traits.table)};
   if (const char* why = Overload(session, taken)) {
     ++env_.metrics->overloaded;
     api::Reply reply;
     reply.set_code(api::OVERLOADED);
     reply.set_message(why);
-    return Send(session, request->id(), taken.op, reply);
+    return Send(session, request->id(), taken.op, /*may_have_written=*/false, reply);
   }
   const uint64_t token = ++last_token_;
   if (!request->trace().empty()) traces_.Begin(token, request->trace());
@@ -159,7 +158,7 @@ void Server::OnFrame(uint64_t session_id, std::string_view frame) {
     ++writes_in_flight_;
   }
   requests_.emplace(token, std::move(taken));
-  router_->Serve(*request, session.pass,
+  router_->Serve(*request, traits, session.pass,
                  lifetime_.Guard([this, token](api::Reply& reply) { Finish(token, reply); }));
 }
 
@@ -171,7 +170,7 @@ void Server::Unreadable(uint64_t session_id, uint64_t id) {
   api::Reply reply;
   reply.set_code(api::INVALID);
   reply.set_message("the request does not parse: a name is not UTF-8, or it nests too deep");
-  Send(*sessions_.at(session_id), id, Op::kUnknown, reply);
+  Send(*sessions_.at(session_id), id, Op::kUnknown, /*may_have_written=*/false, reply);
 }
 
 void Server::Finish(uint64_t token, api::Reply& reply) {
@@ -195,7 +194,7 @@ void Server::Finish(uint64_t token, api::Reply& reply) {
   const auto session = sessions_.find(request.session);
   if (session == sessions_.end()) return;
   --session->second->in_flight;
-  Send(*session->second, request.id, request.op, reply);
+  Send(*session->second, request.id, request.op, request.writes, reply);
 }
 
 // Why a reply of this size cannot be sent; null if it can. Requests that were admitted one by one
@@ -209,14 +208,14 @@ const char* Server::Undeliverable(const Session& session, size_t bytes) const {
   return crowded ? "too many replies wait to be read" : nullptr;
 }
 
-void Server::Send(Session& session, uint64_t id, Op op, api::Reply& reply) {
+void Server::Send(Session& session, uint64_t id, Op op, bool may_have_written, api::Reply& reply) {
   reply.set_id(id);
   const size_t size = reply.ByteSizeLong();
   if (const char* why = Undeliverable(session, size)) {
     const bool too_large = size > kClientFrameLimitBytes;
     reply.Clear();
     reply.set_id(id);
-    reply.set_code(MayTakeEffect(op) ? api::UNKNOWN : too_large ? api::TOO_LARGE : api::OVERLOADED);
+    reply.set_code(may_have_written ? api::UNKNOWN : too_large ? api::TOO_LARGE : api::OVERLOADED);
     reply.set_message(why);
   }
   const size_t code = static_cast<size_t>(reply.code());
@@ -237,8 +236,7 @@ void Server::Tick() {
   std::sort(overdue.begin(), overdue.end());  // The hash table's order differs between runs.
   for (const uint64_t token : overdue) {
     api::Reply reply;
-    const bool unknown = MayTakeEffect(requests_.at(token).op);
-    reply.set_code(unknown ? api::UNKNOWN : api::DEADLINE);
+    reply.set_code(requests_.at(token).writes ? api::UNKNOWN : api::DEADLINE);
     reply.set_message("not done by the deadline");
     Finish(token, reply);
   }

@@ -48,6 +48,7 @@ class Server {
     Micros deadline = 0;
     size_t bytes = 0;
     Op op = Op::kUnknown;
+    bool writes = false;
     raft::GroupId group = 0;
     std::string table;
   };
@@ -62,7 +63,7 @@ class Server {
   const char* WritesAreLate(const InFlight& request);
   void Finish(uint64_t token, api::Reply& reply);
   const char* Undeliverable(const Session& session, size_t bytes) const;
-  void Send(Session& session, uint64_t id, Op op, api::Reply& reply);
+  void Send(Session& session, uint64_t id, Op op, bool may_have_written, api::Reply& reply);
 
   const Environment env_;
   Network* network_;

@@ -8,35 +8,7 @@ namespace {
 constexpr size_t kSlowRequestsKept = 100;
 constexpr size_t kSlowTableLimitBytes = 255;  // No table has a longer name.
 
-template <typename Items>
-std::string_view TableOfFirst(const Items& items) {
-  return items.empty() ? std::string_view() : items[0].table();
-}
-
 }  // namespace
-
-std::string_view SlowRequests::TableOf(const api::Request& request) {
-  switch (request.op_case()) {
-    case api::Request::kWrite:
-      return request.write().table();
-    case api::Request::kGet:
-      return request.get().table();
-    case api::Request::kQuery:
-      return request.query().table();
-    case api::Request::kQueryGroups:
-      return request.query_groups().query().table();
-    case api::Request::kScan:
-      return request.scan().table();
-    case api::Request::kExport:
-      return request.export_().table();
-    case api::Request::kTransactWrite:
-      return TableOfFirst(request.transact_write().items());
-    case api::Request::kTransactGet:
-      return TableOfFirst(request.transact_get().items());
-    default:
-      return {};
-  }
-}
 
 void SlowRequests::Add(Request request) {
   if (request.table.size() > kSlowTableLimitBytes) return;

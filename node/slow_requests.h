@@ -5,17 +5,15 @@
 
 #include <deque>
 #include <string>
-#include <string_view>
 
 #include "node/environment/metrics.h"
 #include "raft/ports.h"
 
 namespace fastpath::node {
 
-// A read of a stream is never slow: it waits for records on purpose.
 inline bool IsSlow(Op op, Micros took) {
   constexpr Micros kSlow_us = 100'000;
-  return took >= kSlow_us && op != Op::kReadStream;
+  return took >= kSlow_us && WorkloadOf(op) != Workload::kLongPolls;
 }
 
 class SlowRequests {
@@ -28,9 +26,6 @@ class SlowRequests {
     Micros arrived = 0;
     Micros ended = 0;
   };
-
-  // The table of a read or write, or of a transaction's first item; otherwise empty.
-  static std::string_view TableOf(const api::Request& request);
 
   void Add(Request request);
   void Describe(Micros now, api::HotResult& result) const;

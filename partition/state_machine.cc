@@ -37,10 +37,6 @@ class Machine final : public StateMachine {
                                        AdmittedTransact* out) override {
     return partition::AdmitTransact(state_.catalog, request, out);
   }
-  std::optional<Refusal> Admit(const api::SettleOwedRequest& request,
-                               command::SettleOwed* out) override {
-    return AdmitReceipts(state_.catalog, request, out);
-  }
   uint32_t version() const override { return state_.catalog.version(); }
 
   void Get(const api::GetRequest& request, ReadPoint at,

@@ -62,8 +62,6 @@ class StateMachine : public raft::StateMachine {
   // The same for a transaction: its place is this group's, its items may be anywhere.
   virtual std::optional<Refusal> AdmitTransact(const api::TransactWriteRequest& request,
                                                AdmittedTransact* out) = 0;
-  virtual std::optional<Refusal> Admit(const api::SettleOwedRequest& request,
-                                       command::SettleOwed* out) = 0;
   // The command version to propose: the last that this group's log has set.
   virtual uint32_t version() const = 0;
   // From this stamp on, any command drops recorded answers of SDKs' writes. UINT64_MAX: none exist.
@@ -155,8 +153,8 @@ class StateMachine : public raft::StateMachine {
   };
   virtual SnapshotPoint Pin() = 0;
 
-  // --- backups
-  virtual const GroupState& state() const = 0;  // partition/read/pinned.h reads it.
+  // --- the whole applied state, for backups and for the admission of rare commands
+  virtual const GroupState& state() const = 0;
 };
 
 // Writes the first rows of a new group, at index 1 and term 1; its log starts after that. Only a

@@ -5,7 +5,6 @@
 #include "absl/strings/str_cat.h"
 #include "client/internal/micros.h"
 #include "client/internal/op.h"
-#include "partition/auth/keys.h"
 #include "partition/model/encoded.h"
 #include "partition/protocol/frame.h"
 
@@ -15,25 +14,15 @@ namespace {
 // Room for the fields that the core adds to a request: id, route, session.
 constexpr size_t kEnvelopeBytes = 128;
 
-bool Mutates(const api::Request& request) {
-  return request.has_write() || request.has_transact_write() || request.has_create_table() ||
-         request.has_delete_table() || request.has_update_table() || request.has_transfer() ||
-         request.has_raise_floor() || request.has_settle_owed() || request.has_restart() ||
-         request.keys().change_case() != api::KeysRequest::CHANGE_NOT_SET ||
-         request.backup().has_load() ||
-         (request.cluster().change_case() != api::ClusterRequest::CHANGE_NOT_SET &&
-          !request.cluster().dry_run());
-}
-
 // Names that are not UTF-8 make a frame that no server can read.
-bool NamesTablesInUtf8(const api::Request& request) {
+bool NamesTablesInUtf8(const api::Request& request, const requests::RequestTraits& traits) {
+  // The map has no table of such a name, so this request ends before it is sent.
+  if (traits.route.by == requests::Route::By::kTableSpace) return true;
   const auto named = [](const auto& items) {
     return std::all_of(items.begin(), items.end(),
                        [](const auto& item) { return model::IsUtf8(item.table()); });
   };
-  return model::IsUtf8(request.raise_floor().table()) && model::IsUtf8(request.write().table()) &&
-         model::IsUtf8(request.get().table()) && model::IsUtf8(request.query().table()) &&
-         model::IsUtf8(request.scan().table()) && named(request.transact_write().items()) &&
+  return model::IsUtf8(traits.table) && named(request.transact_write().items()) &&
          named(request.transact_get().items());
 }
 
@@ -73,15 +62,13 @@ void Core::Call(api::Request request, Target target, Micros timeout, Done done, 
   op.target = target;
   op.done = std::move(done);
   op.bytes = op.request.ByteSizeLong();
-  op.mutates = Mutates(op.request);
+  op.traits = requests::TraitsOf(op.request);
   if (op.counted() && !op.session().client().empty()) {
     op.remember = static_cast<Micros>(op.session().not_after());
   }
   op.started = ports_.clock->Monotonic();
   op.deadline = DeadlineAfter(timeout);
-  op.try_timeout =
-      ToMicros(options_.try_timeout) + Micros{op.request.read_stream().wait_ms()} * 1000;
-  if (op.mutates && op.request.has_keys()) op.try_timeout += auth::kKeyChangeWait_us;
+  op.try_timeout = ToMicros(options_.try_timeout) + op.traits.serving.wait_us;
   op.pause = pause;
 
   const bool waits = !waiting_.empty() || !HasRoom(op);
@@ -130,11 +117,11 @@ std::optional<Failure> Core::WhyNot(const Op& op, bool waits) const {
     return Failure{Outcome::kRefused, code, std::move(message), std::nullopt};
   };
   if (stopped_) return refuse(api::SHUTTING_DOWN, "the client is closed");
-  if (in_node_ && !op.request.has_caller() && !op.request.has_map()) {
+  if (in_node_ && !op.request.has_caller() && op.traits.access != requests::Access::kAnyCaller) {
     return refuse(api::ACCESS_DENIED,
                   "the node has lost this request's caller, so it has no rights");
   }
-  if (!NamesTablesInUtf8(op.request)) {
+  if (!NamesTablesInUtf8(op.request, op.traits)) {
     return refuse(api::INVALID, "a table's name that is not UTF-8");
   }
   if (op.bytes + kEnvelopeBytes > kClientFrameLimitBytes) {
@@ -204,7 +191,7 @@ void Core::FinishLater(Op& op, api::Code code, std::string message) {
     Op* op = Find(id);
     if (op == nullptr) return;
     Answer answer = Refused(code, message);
-    if (op->mutates && op->maybe_executed) answer.outcome = Outcome::kUnknown;
+    if (op->mutates() && op->maybe_executed) answer.outcome = Outcome::kUnknown;
     Finish(id, std::move(answer));
   });
 }
@@ -219,7 +206,7 @@ void Core::GiveUp(OpId id, api::Code code, std::string_view why) {
       map != nullptr && !map->last_error.empty() ? map->last_error : op.last_error;
   if (!last.empty()) absl::StrAppend(&message, "; last: ", last);
   const bool sent = op.state == Op::State::kSent;
-  const bool unknown = op.mutates && (op.maybe_executed || sent);
+  const bool unknown = op.mutates() && (op.maybe_executed || sent);
   if (code == api::DEADLINE && (!unknown || ClassOf(op.at_deadline).maybe_executed)) {
     code = op.at_deadline;
   }

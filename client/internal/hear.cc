@@ -113,7 +113,7 @@ void Core::OnError(Op& op, api::Reply reply) {
     Retry(op, error, reply);
     return;
   }
-  bool unknown = op.mutates && !error.settles && (op.maybe_executed || error.maybe_executed);
+  bool unknown = op.mutates() && !error.settles && (op.maybe_executed || error.maybe_executed);
   Finish(op.id, Answer{.outcome = unknown ? Outcome::kUnknown : Outcome::kRefused,
                        .reply = std::move(reply)});
 }
@@ -165,7 +165,7 @@ void Core::RetryLater(Op& op, Cause cause, std::string why) {
   Micros pause = BackoffMicros(*ports_.random, cause, op.backoffs++);
   const Micros next_try = ports_.clock->Monotonic() + pause;
   // A try whose answer comes after the deadline would turn a certain refusal into "unknown".
-  const bool certain = cause == Cause::kBusy && op.mutates && !op.maybe_executed;
+  const bool certain = cause == Cause::kBusy && op.mutates() && !op.maybe_executed;
   SetWake(op, certain && next_try + pause > op.deadline ? op.deadline : next_try);
 }
 

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "client/internal/core.h"
+#include "partition/requests/traits.h"
 
 namespace fastpath::client::internal {
 
@@ -20,10 +21,10 @@ struct Core::Op {
 
   OpId id = 0;
   api::Request request;
+  requests::RequestTraits traits;  // It describes `request`, and points into it.
   Target target;
   Done done;
   size_t bytes = 0;
-  bool mutates = false;  // May change something, so its outcome can be unknown.
   Micros started = 0;
   Micros deadline = 0;
   Micros try_timeout = 0;
@@ -58,17 +59,11 @@ struct Core::Op {
   api::Code at_deadline = api::DEADLINE;  // The code to report at the deadline.
   std::string last_error;
 
+  bool mutates() const { return traits.effect.writes; }
   // Whether it carries a session, so that it takes effect once.
-  bool counted() const { return request.has_write() || request.has_transact_write(); }
-  api::Session& session() {  // Requires counted().
-    return request.has_write() ? *request.mutable_write()->mutable_session()
-                               : *request.mutable_transact_write()->mutable_session();
-  }
-  bool eventual() const {
-    return (request.has_get() && request.get().eventual()) ||
-           (request.has_query() && request.query().eventual()) ||
-           (request.has_scan() && request.scan().eventual()) || request.read_stream().eventual();
-  }
+  bool counted() const { return traits.effect.session != nullptr; }
+  api::Session& session() { return *traits.effect.session(request); }  // Requires counted().
+  bool eventual() const { return traits.serving.by == requests::Serving::By::kAnyReplica; }
   bool foreign() const { return remember != 0; }  // Its session is the caller's.
   // Includes the try, so that a late answer differs from the answer to the current try.
   uint64_t frame_id() const { return id << 8 | static_cast<uint8_t>(tries); }

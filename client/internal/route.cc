@@ -20,34 +20,11 @@ constexpr int kMapsForAKey = 1;
 // our clock. With kDeadlineLimit this stays within the servers' ten minutes.
 constexpr Micros kNotAfterMargin = 30'000'000;
 
-// For eventual reads.
-void SetMinStamp(api::Request& request, uint64_t stamp) {
-  if (request.has_get()) {
-    request.mutable_get()->set_min_stamp(stamp);
-  } else if (request.has_query()) {
-    request.mutable_query()->set_min_stamp(stamp);
-  } else if (request.has_scan()) {
-    request.mutable_scan()->set_min_stamp(stamp);
-  }
-}
-
-// Whether the key is found through the table's schema. Ours may be out of date: the table may have
-// been deleted and created again.
-bool RestsOnASchema(const api::Request& request) {
-  const auto& items = request.transact_write().items();
-  return request.write().has_put() || (!items.empty() && items[0].has_put());
-}
-
-int MapsFor(const absl::Status& no_hash, const api::Request& request) {
+// A key that is found through the table's schema may be missed, because our schema is out of date:
+// the table may have been deleted and created again.
+int MapsFor(const absl::Status& no_hash, const requests::Route& route) {
   if (absl::IsFailedPrecondition(no_hash)) return kMapsForATable;
-  return RestsOnASchema(request) ? kMapsForAKey : 0;
-}
-
-// The existing table that the request changes, or null.
-const std::string* ChangedTable(const api::Request& request) {
-  if (request.has_delete_table()) return &request.delete_table().name();
-  if (request.has_update_table()) return &request.update_table().name();
-  return nullptr;
+  return route.by == requests::Route::By::kItem ? kMapsForAKey : 0;
 }
 
 }  // namespace
@@ -78,8 +55,8 @@ void Core::Try(OpId id) {
 // Sets the operation's group. False: the operation waits for a map, is retried or ends instead.
 bool Core::RouteKey(Op& op) {
   if (!op.hash) {
-    absl::StatusOr<uint64_t> hash = routing_.HashOf(op.request);
-    const int checks = hash.ok() ? 0 : MapsFor(hash.status(), op.request);
+    absl::StatusOr<uint64_t> hash = routing_.HashOf(op.request, op.traits);
+    const int checks = hash.ok() ? 0 : MapsFor(hash.status(), op.traits.route);
     if (op.map_checks < checks) {
       ++op.map_checks;
       WaitForMap(op, /*of_leader=*/op.map_checks == checks);
@@ -110,16 +87,16 @@ bool Core::RouteKey(Op& op) {
 // enough: if a try took effect and its answer was lost, another client may have created a table
 // with the same name since. False: the operation waits for a map or ends instead.
 bool Core::NameSpace(Op& op) {
-  const std::string* name = ChangedTable(op.request);
-  if (name == nullptr) return true;
+  if (op.traits.route.by != requests::Route::By::kTableSpace) return true;
+  const std::string name(op.traits.table);
   if (op.map_checks == 0) {
     ++op.map_checks;
     WaitForMap(op, /*of_leader=*/true);
     return false;
   }
-  const api::Table* table = routing_.Table(*name);
+  const api::Table* table = routing_.Table(name);
   if (table == nullptr) {
-    FinishLater(op, api::TABLE_NOT_FOUND, absl::StrCat("there is no table \"", *name, "\""));
+    FinishLater(op, api::TABLE_NOT_FOUND, absl::StrCat("there is no table \"", name, "\""));
     return false;
   }
   op.request.set_table_space(table->space());
@@ -247,7 +224,7 @@ void Core::Send(Op& op, Link& link) {
     request.set_epoch(op.epoch);
   }
   if (op.counted()) StampSession(op, now);
-  if (op.eventual()) SetMinStamp(request, routing_.Stamp(op.group));
+  if (const auto set = op.traits.serving.set_min_stamp) set(request, routing_.Stamp(op.group));
   SetWake(op, now + (op.try_timeout << std::min(op.timeouts, 4)));
   if (link.silent_since == 0) link.silent_since = now;
   link.channel->Send(request.SerializeAsString());
@@ -314,6 +291,7 @@ void Core::AskForMap(OpId id, api::Request request, Target target, Done done) {
   Op& op = *owned;
   op.id = id;
   op.request = std::move(request);
+  op.traits = requests::TraitsOf(op.request);
   op.target = target;
   op.started = ports_.clock->Monotonic();
   op.deadline = op.started + kRefreshTimeout;

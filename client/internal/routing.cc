@@ -176,43 +176,39 @@ void Routing::SawItems(const api::TransactGetRequest& asked, const api::Transact
   }
 }
 
-absl::StatusOr<uint64_t> Routing::HashOf(const api::Request& request) const {
-  if (request.has_get()) return HashOfEncoded(request.get().key().partition());
-  if (request.has_query()) return HashOfEncoded(request.query().partition());
-  if (request.has_table_size()) return HashOfEncoded(request.table_size().partition());
-  if (request.has_read_owed()) return HashOfEncoded(request.read_owed().key().partition());
-  if (request.has_scan()) return model::FirstHashOfScan(request.scan());
-  if (request.has_transact_write()) return HashOf(request.transact_write());
-  if (request.has_transact_get()) {
-    const api::TransactGetRequest& get = request.transact_get();
-    if (get.items().empty()) return absl::InvalidArgumentError("a transaction without items");
-    return HashOfEncoded(get.items(0).key().partition());
+#pragma GCC diagnostic push
+#pragma GCC diagnostic error "-Wswitch"
+absl::StatusOr<uint64_t> Routing::HashOf(const api::Request& request,
+                                         const requests::RequestTraits& traits) const {
+  using By = requests::Route::By;
+  switch (traits.route.by) {
+    case By::kKey:
+      return HashOfEncoded(traits.route.bytes);
+    case By::kItem:
+      return HashOfItem(traits.table, traits.route.bytes);
+    case By::kToken:
+      return model::TokenHash(traits.route.bytes);
+    case By::kScanStart:
+      return model::FirstHashOfScan(request.scan());
+    case By::kGroup:
+    case By::kTableSpace:
+    case By::kNothing:
+      break;
   }
-  const api::WriteRequest& write = request.write();
-  if (write.has_update()) return HashOfEncoded(write.update().key().partition());
-  if (write.has_delete_()) return HashOfEncoded(write.delete_().key().partition());
-  if (write.has_project()) return HashOfEncoded(write.project().key().partition());
-  return HashOfPut(write.table(), write.put());
+  const bool transaction = traits.access == requests::Access::kTransaction;
+  return absl::InvalidArgumentError(transaction ? "a transaction without items"
+                                                : "a request without a key");
 }
+#pragma GCC diagnostic pop
 
-absl::StatusOr<uint64_t> Routing::HashOf(const api::TransactWriteRequest& write) const {
-  if (!write.token().empty()) return model::TokenHash(write.token());
-  if (write.items().empty()) return absl::InvalidArgumentError("a transaction without items");
-  const api::TransactItem& first = write.items(0);
-  if (first.has_update()) return HashOfEncoded(first.update().key().partition());
-  if (first.has_delete_()) return HashOfEncoded(first.delete_().key().partition());
-  if (first.has_check()) return HashOfEncoded(first.check().key().partition());
-  if (first.has_project()) return HashOfEncoded(first.project().key().partition());
-  return HashOfPut(first.table(), first.put());
-}
-
-absl::StatusOr<uint64_t> Routing::HashOfPut(const std::string& name, const api::Put& put) const {
+absl::StatusOr<uint64_t> Routing::HashOfItem(std::string_view name, std::string_view item) const {
   const api::Table* table = Table(name);
   if (table == nullptr) {
-    return absl::FailedPreconditionError(absl::StrCat("there is no table \"", name, "\""));
+    return absl::FailedPreconditionError(
+        absl::StrCat("there is no table \"", std::string(name), "\""));
   }
   const std::string& key = table->partition_key().name();
-  std::string_view encoded = model::FindEncoded(put.item(), key);
+  std::string_view encoded = model::FindEncoded(item, key);
   if (encoded.empty()) {
     return absl::InvalidArgumentError(
         absl::StrCat("the item lacks the partition key \"", key, "\""));

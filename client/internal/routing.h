@@ -12,6 +12,7 @@
 
 #include "absl/status/statusor.h"
 #include "partition/api.pb.h"
+#include "partition/requests/traits.h"
 
 namespace fastpath::client::internal {
 
@@ -34,10 +35,10 @@ class Routing {
   const api::GroupDescriptor* GroupOfHash(uint64_t hash) const;
   const std::string* AddressOf(uint32_t node) const;  // Its address for clients.
   const api::Table* Table(std::string_view name) const;
-  // The hash that places a read, a write, a scan or a transaction: by its token, or else its
-  // first key. FailedPrecondition: needs the schema of a table that is not known.
-  // InvalidArgument: no usable key.
-  absl::StatusOr<uint64_t> HashOf(const api::Request& request) const;
+  // The hash that places the request, by its route. FailedPrecondition: needs the schema of a table
+  // that is not known. InvalidArgument: no usable key.
+  absl::StatusOr<uint64_t> HashOf(const api::Request& request,
+                                  const requests::RequestTraits& traits) const;
   const std::map<uint32_t, std::string>& addresses() const { return addresses_; }
 
   void ForgetLeader(uint32_t group, uint32_t node);  // If `node` is the leader that we know.
@@ -50,8 +51,7 @@ class Routing {
   void SawItems(const api::TransactGetRequest& asked, const api::TransactGetResult& got);
 
  private:
-  absl::StatusOr<uint64_t> HashOfPut(const std::string& table, const api::Put& put) const;
-  absl::StatusOr<uint64_t> HashOf(const api::TransactWriteRequest& write) const;
+  absl::StatusOr<uint64_t> HashOfItem(std::string_view table, std::string_view item) const;
   void IndexRanges();
   void InheritStamps(const std::map<uint32_t, api::GroupDescriptor>& before);
 

@@ -8,6 +8,7 @@
 #include "node/access/pass.h"
 #include "partition/meta/meta_access.h"
 #include "partition/protocol/successors.h"
+#include "partition/requests/traits.h"
 
 namespace fastpath::node {
 namespace {
@@ -174,7 +175,7 @@ bool KeyAdmin::Answer(const Replica& meta, Waiter& waiter) {
     const auto heard = heard_.find(node);
     return now - (heard == heard_.end() ? leads_since_ : heard->second.at) < kSilentNode_us;
   };
-  if (now - waiter.since < auth::kKeyChangeWait_us &&
+  if (now - waiter.since < requests::kKeyChangeWait_us &&
       std::any_of(result.behind().begin(), result.behind().end(), reports)) {
     return false;
   }

@@ -57,11 +57,9 @@ void TableWalker::Wake() {
 
 size_t TableWalker::BudgetAt(Micros now) {
   if (pace_ != Pace::kOneAtATime) return users_.Busy(*env_.metrics) ? kBusyBudget : kIdleBudget;
-  uint64_t requests = 0;  // Not those for tables: a client that waits for the walk sends them.
-  for (const Op op : {Op::kWrite, Op::kGet, Op::kEventualGet, Op::kQuery, Op::kScan,
-                      Op::kTransactWrite, Op::kTransactGet}) {
-    requests += env_.metrics->latency[static_cast<size_t>(op)].total();
-  }
+  // Requests for tables do not count: a client that waits for the walk sends them.
+  const uint64_t requests =
+      env_.metrics->Answered(Workload::kItemReads) + env_.metrics->Answered(Workload::kItemWrites);
   if (std::exchange(item_requests_, requests) != requests) used_until_ = now + kLately_us;
   if (now >= used_until_) return kIdleBudget;
   // A group that is stuck does not hold up the others.

@@ -7,6 +7,7 @@
 #include "partition/commands/limits.h"
 #include "partition/model/codec.h"
 #include "partition/model/key.h"
+#include "partition/requests/traits.h"
 
 namespace fastpath::node {
 namespace {
@@ -18,14 +19,14 @@ constexpr size_t kCountedKeysLimit = 512;       // In one minute.
 constexpr size_t kCountedKeyLimitBytes = 2100;  // No valid key is longer.
 constexpr int kHotKeysPerGroup = 5;
 
-// For a WriteRequest or a TransactItem. The request has not been checked yet.
-template <class Write>
-std::string_view WrittenKey(const Write& write, const api::Table* table) {
-  if (write.has_update()) return write.update().key().partition();
-  if (write.has_delete_()) return write.delete_().key().partition();
-  if (write.has_project()) return write.project().key().partition();
-  if (table == nullptr || !model::ValidateItem(write.put().item()).ok()) return {};
-  return model::FindEncoded(write.put().item(), table->partition_key().name());
+// The item has not been checked yet.
+std::string_view PartitionKeyIn(std::string_view item, const api::Table* table) {
+  if (table == nullptr || !model::ValidateItem(item).ok()) return {};
+  return model::FindEncoded(item, table->partition_key().name());
+}
+
+std::string_view PartitionKeyOf(const requests::Route& route, const api::Table* table) {
+  return route.by == requests::Route::By::kItem ? PartitionKeyIn(route.bytes, table) : route.bytes;
 }
 
 }  // namespace
@@ -37,29 +38,31 @@ Traffic::Traffic(Clock* clock, const Shard* shard, const Directory* directory)
 
 void Traffic::Sample(const api::Request& request) {
   const Replica* replica = shard_->Find(request.group());
-  const bool eventual =
-      request.get().eventual() || request.query().eventual() || request.scan().eventual();
+  const requests::RequestTraits traits = requests::TraitsOf(request);
+  const bool eventual = traits.serving.by == requests::Serving::By::kAnyReplica;
   if (replica != nullptr && replica->machine() != nullptr && (eventual || replica->serving())) {
-    Note(request, *replica->machine());
+    Note(request, traits, *replica->machine());
   }
   if (++samples_ % kSamplesPerStride == 0) stride_ *= 2;
   skip_ = 1 + dice_() % (2 * stride_ - 1);
 }
 
-void Traffic::Note(const api::Request& request, const partition::StateMachine& machine) {
+void Traffic::Note(const api::Request& request, const requests::RequestTraits& traits,
+                   const partition::StateMachine& machine) {
+  using By = requests::Route::By;
+  const Workload workload = WorkloadOf(traits.op);
+  if (workload != Workload::kItemReads && workload != Workload::kItemWrites) return;
+  if (traits.access == requests::Access::kTransaction) return NoteTransaction(request, machine);
+  const requests::Route& route = traits.route;
+  if (route.by == By::kGroup || route.by == By::kNothing) return;  // It asks several groups.
+  const api::Table* table = machine.FindTable(traits.table);
+  Add(request.group(), table, PartitionKeyOf(route, table),
+      workload == Workload::kItemReads ? Counts{.reads = stride_} : Counts{.writes = stride_});
+}
+
+void Traffic::NoteTransaction(const api::Request& request, const partition::StateMachine& machine) {
   const Counts read{.reads = stride_};
   const Counts write{.writes = stride_};
-  const raft::GroupId group = request.group();
-  if (request.has_get()) {
-    Add(group, machine.FindTable(request.get().table()), request.get().key().partition(), read);
-  } else if (request.has_query()) {
-    Add(group, machine.FindTable(request.query().table()), request.query().partition(), read);
-  } else if (request.has_scan()) {
-    Add(group, nullptr, {}, read);
-  } else if (request.has_write()) {
-    const api::Table* table = machine.FindTable(request.write().table());
-    Add(group, table, WrittenKey(request.write(), table), write);
-  }
   const auto& gets = request.transact_get().items();
   const auto& writes = request.transact_write().items();
   if (gets.size() + writes.size() > partition::kTransactItemLimit) return;
@@ -68,8 +71,7 @@ void Traffic::Note(const api::Request& request, const partition::StateMachine& m
   }
   for (const api::TransactItem& item : writes) {
     const api::Table* table = machine.FindTable(item.table());
-    const std::string_view checked = item.check().key().partition();
-    AddInItsGroup(table, item.has_check() ? checked : WrittenKey(item, table), write);
+    AddInItsGroup(table, PartitionKeyOf(requests::RouteOf(item), table), write);
   }
 }
 

@@ -14,6 +14,7 @@
 #include <tuple>
 
 #include "node/cluster/directory.h"
+#include "partition/requests/traits.h"
 
 namespace fastpath::node {
 
@@ -50,7 +51,9 @@ class Traffic {
   };
 
   void Sample(const api::Request& request);
-  void Note(const api::Request& request, const partition::StateMachine& machine);
+  void Note(const api::Request& request, const requests::RequestTraits& traits,
+            const partition::StateMachine& machine);
+  void NoteTransaction(const api::Request& request, const partition::StateMachine& machine);
   // `table` may be null and `key` empty: then only the group is counted.
   void Add(raft::GroupId group, const api::Table* table, std::string_view key, Counts counts);
   void AddInItsGroup(const api::Table* table, std::string_view key, Counts counts);

@@ -8,6 +8,7 @@
 #include <memory>
 
 #include "partition/api.pb.h"
+#include "partition/requests/op.h"
 #include "raft/types.h"
 
 namespace fastpath::node {
@@ -29,28 +30,15 @@ class LatencyHistogram {
   uint64_t total_ = 0;
 };
 
-enum class Op : uint8_t {
-  kWrite,
-  kGet,
-  kEventualGet,
-  kExport,
-  kTable,
-  kMap,
-  kAdmin,
-  kUnknown,
-  kQuery,
-  kScan,
-  kTransactWrite,
-  kTransactGet,
-  kReadStream,
-  kReadOwed,
-  kSettleOwed
-};
-inline constexpr size_t kOps = 15;
-const char* OpName(Op op);
-Op OpOf(const api::Request& request);
+using requests::kOps;
+using requests::Op;
+using requests::OpName;
+using requests::Workload;
+using requests::WorkloadOf;
 
 struct Metrics {
+  uint64_t Answered(Workload workload) const;  // The number of such requests so far.
+
   // By op, then by code.
   static constexpr size_t kCodes = api::Code_ARRAYSIZE;
   std::array<std::array<uint64_t, kCodes>, kOps> requests{};

@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "absl/functional/function_ref.h"
 #include "node/environment/apply_policy.h"
 #include "node/environment/environment.h"
 #include "node/environment/lifetime.h"
@@ -32,6 +33,10 @@
 #include "partition/commands/log_time.h"
 #include "partition/state_machine.h"
 #include "raft/group.h"
+
+namespace fastpath::partition {
+class Catalog;
+}  // namespace fastpath::partition
 
 namespace fastpath::node {
 
@@ -147,11 +152,14 @@ class Replica final : public raft::StateMachine {
   void Export(const api::ExportRequest& request, ReplyDone done);
   void TableSize(const api::TableSizeRequest& request, ReplyDone done);
   void VerifyIndex(const api::VerifyIndexRequest& request, ReplyDone done);
-  void RaiseFloor(const api::RaiseFloorRequest& request, ReplyDone done);
   // If the stream has no record for the request yet, waits so long for one.
   void ReadStream(const api::ReadStreamRequest& request, Micros wait, ReplyDone done);
   void ReadOwed(const api::ReadOwedRequest& request, ReplyDone done);
-  void SettleOwed(const api::SettleOwedRequest& request, ReplyDone done);
+  // Serves a request that becomes one command and has no session. `admit` checks the request
+  // against the leader's tables, and makes the command.
+  using Admission = absl::FunctionRef<std::optional<partition::Refusal>(const partition::Catalog&,
+                                                                        command::Command*)>;
+  void ProposeAdmitted(Admission admit, ReplyDone done);
   void Digest(const api::DigestRequest& request, ReplyDone done);
   void Backup(const api::BackupRequest& request, ReplyDone done);
   // Fills in version and stamp, and proposes. While a backup holds the group, a copy of the

@@ -1,4 +1,4 @@
-// Requests for a table's changes: stream records, owed rows and their receipts.
+// Requests for a table's changes: stream records and owed rows.
 #include <utility>
 
 #include "node/replica/refusal.h"
@@ -59,16 +59,6 @@ void Replica::ReadOwed(const api::ReadOwedRequest& request, ReplyDone done) {
                        AnswerInto(&api::Reply::mutable_read_owed, Covering(std::move(done)),
                                   std::make_unique<PageSlot>(*env_.metrics)));
   });
-}
-
-// Needs no session: a receipt names a version, so a repeat changes nothing.
-void Replica::SettleOwed(const api::SettleOwedRequest& request, ReplyDone done) {
-  if (RefusedUnlessServing(done)) return;
-  command::Command command;
-  if (auto refusal = machine_->Admit(request, command.mutable_settle_owed())) {
-    return RefuseByState(*this, *refusal, std::move(done));
-  }
-  ProposeWrite(&command, Covering(std::move(done)));
 }
 
 }  // namespace fastpath::node

@@ -9,6 +9,7 @@
 #include "partition/commands/command_traits.h"
 #include "partition/commands/known_fields.h"
 #include "partition/sessions/session.h"
+#include "partition/state/group_state.h"
 
 namespace fastpath::node {
 namespace {
@@ -187,18 +188,12 @@ void Replica::SetLift(partition::Stamp stamp, Micros now, api::TimeShift& shift)
   shift.set_lift_us(target - std::min(target, stamp));
 }
 
-// Needs no session: a floor only rises, so a repeat changes nothing.
-void Replica::RaiseFloor(const api::RaiseFloorRequest& request, ReplyDone done) {
+void Replica::ProposeAdmitted(Admission admit, ReplyDone done) {
   if (RefusedUnlessServing(done)) return;
-  const api::Table* table = machine_->FindTable(request.table());
-  if (table == nullptr) {
-    const std::string message = partition::TableNotFoundMessage(request.table());
-    return RefuseByState(*this, {api::TABLE_NOT_FOUND, message}, std::move(done));
-  }
   command::Command command;
-  command.mutable_raise_floor()->set_space(table->space());
-  command.mutable_raise_floor()->set_source(request.source());
-  command.mutable_raise_floor()->set_position(request.position());
+  if (const auto refusal = admit(machine_->state().catalog, &command)) {
+    return RefuseByState(*this, *refusal, std::move(done));
+  }
   ProposeWrite(&command, Covering(std::move(done)));
 }
 

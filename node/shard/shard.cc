@@ -33,7 +33,6 @@ constexpr uint64_t kBacklogShare = 4;  // Likewise, of the disk's available spac
 constexpr Micros kFirstSlice_us = 100;
 constexpr size_t kFirstSliceReplicas = 64;
 constexpr Micros kLeastRest_us = 200;
-constexpr Op kReads[] = {Op::kGet, Op::kEventualGet, Op::kQuery, Op::kScan, Op::kTransactGet};
 
 // A new leader's first entry alone.
 bool OnlyNoops(const raft::Message& message) {
@@ -245,8 +244,7 @@ void Shard::Tick() {
 }
 
 bool Shard::ReadsCame() {
-  uint64_t reads = 0;
-  for (const Op op : kReads) reads += env_.metrics->latency[static_cast<size_t>(op)].total();
+  const uint64_t reads = env_.metrics->Answered(Workload::kItemReads);
   return reads != std::exchange(reads_seen_, reads);
 }
 

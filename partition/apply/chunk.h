@@ -105,8 +105,8 @@ struct ChunkStep {
   Answers::Rows alias_answers{};         // Those of its session's alias.
 
   std::vector<PurgeTarget> purged;  // One for each item of a Purge.
-  std::vector<Cell*> named;         // This group's rows of a Retime, DropFences or FillIndex.
-  std::vector<Cell*> receipted;     // The owed row of each receipt. Null: not a key of this group.
+  // The rows that any other command names. With SettleOwed, null is a key of another group.
+  std::vector<Cell*> named;
   std::vector<TransactPart> parts;  // The writes of a Begin or Prepare.
 };
 

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "partition/changes/owed_row.h"
 #include "partition/commands/limits.h"
+#include "partition/model/changes.h"
 #include "partition/state/admission.h"
 
 namespace fastpath::partition {
@@ -92,19 +93,44 @@ absl::Status RestoreOwed(const GroupState& state, Chunk& chunk, api::Owed saved,
   return absl::OkStatus();
 }
 
+std::optional<Refusal> AdmitReceipts(const Catalog& catalog, const api::SettleOwedRequest& request,
+                                     command::Command* out) {
+  const api::Table* table = nullptr;
+  if (auto refusal = FindActiveTable(catalog, request.table(), &table)) return refusal;
+  if (!table->has_write_behind()) {
+    return Refusal{api::INVALID, absl::StrCat("table ", table->name(), " does not write behind")};
+  }
+  if (static_cast<uint32_t>(request.receipts_size()) > model::kChangePageRows) {
+    return Refusal{api::INVALID, absl::StrCat("more than ", model::kChangePageRows, " receipts")};
+  }
+  for (int i = 0; i < request.receipts_size(); ++i) {
+    const api::Receipt& receipt = request.receipts(i);
+    model::EncodedKey key;
+    if (auto refusal = LocateKey(catalog, *table, receipt.key(), &key)) {
+      return Refusal{api::INVALID, absl::StrCat("receipt ", i, ": ", refusal->message)};
+    }
+    if (receipt.refusal().size() > model::kRefusalLimitBytes) {
+      return Refusal{api::INVALID, absl::StrCat("receipt ", i, ": its refusal is too long")};
+    }
+  }
+  out->mutable_settle_owed()->set_space(table->space());
+  *out->mutable_settle_owed()->mutable_receipts() = request.receipts();
+  return std::nullopt;
+}
+
 void LocateReceipts(const GroupState& state, Chunk& chunk, ChunkStep& step) {
   step.table = state.catalog.FindSpace(step.command->settle_owed().space());
   if (step.table == nullptr || !step.table->has_write_behind()) return;
   for (const api::Receipt& receipt : step.command->settle_owed().receipts()) {
     model::EncodedKey key;
     const bool here = !LocateKey(state.catalog, *step.table, receipt.key(), &key).has_value();
-    step.receipted.push_back(here ? chunk.overlay.Touch(OwedKey(*step.table, key)) : nullptr);
+    step.named.push_back(here ? chunk.overlay.Touch(OwedKey(*step.table, key)) : nullptr);
   }
 }
 
 absl::Status EvaluateReceipts(const GroupState& state, Chunk& chunk, ChunkStep& step) {
-  for (size_t i = 0; i < step.receipted.size(); ++i) {
-    Cell* row = step.receipted[i];
+  for (size_t i = 0; i < step.named.size(); ++i) {
+    Cell* row = step.named[i];
     if (row == nullptr || !row->present()) continue;
     const api::Receipt& receipt = step.command->settle_owed().receipts(static_cast<int>(i));
     if (absl::Status taken = TakeReceipt(state, chunk, receipt, *row); !taken.ok()) return taken;

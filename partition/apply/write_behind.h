@@ -8,6 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "partition/apply/chunk.h"
+#include "partition/commands/limits.h"
 
 namespace fastpath::partition {
 
@@ -23,6 +24,9 @@ absl::Status Owe(const GroupState& state, Chunk& chunk, api::Owed change, Stamp 
 // one.
 absl::Status RestoreOwed(const GroupState& state, Chunk& chunk, api::Owed saved, Cell& row);
 
+// The command SettleOwed: the leader admits it, and every replica locates and evaluates it.
+std::optional<Refusal> AdmitReceipts(const Catalog& catalog, const api::SettleOwedRequest& request,
+                                     command::Command* out);
 void LocateReceipts(const GroupState& state, Chunk& chunk, ChunkStep& step);
 absl::Status EvaluateReceipts(const GroupState& state, Chunk& chunk, ChunkStep& step);
 

@@ -19,8 +19,6 @@
 namespace fastpath::auth {
 
 inline constexpr uint64_t kNoEnd = UINT64_MAX;
-// The answer to a change of keys waits no longer for the nodes to confirm it.
-inline constexpr int64_t kKeyChangeWait_us = 6'000'000;
 // For all wrong credentials, so that the sender does not learn which part was wrong.
 inline constexpr char kNotAccepted[] = "the access key is missing, wrong, expired or revoked";
 

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "partition/model/codec.h"
 #include "partition/model/index.h"
+#include "partition/requests/traits.h"
 
 namespace fastpath::auth {
 namespace {
@@ -102,12 +103,6 @@ void AddWrite(const Write& write, Needs& needs) {
   if (write.has_project()) needs.AddProjectIfDemanded(write.table());
 }
 
-// For a request that can change what the table has from another store, or owes to it.
-void AddSourceChange(std::string_view table, Needs& needs) {
-  needs.Add(Right::kWrite, table);
-  needs.AddProjectIfDemanded(table);
-}
-
 void AddTransaction(const api::Request& request, Needs& needs) {
   for (const api::TransactItem& item : request.transact_write().items()) {
     item.has_check() ? needs.AddItems(Right::kRead, item.table(), ReachOf(item.check().key()))
@@ -143,86 +138,55 @@ void AddQuery(const api::QueryRequest& query, Needs& needs) {
   }
 }
 
-// The size of a whole table tells about other callers' items.
-void AddTableSize(const api::TableSizeRequest& size, Needs& needs) {
-  if (size.partition().empty()) return needs.Add(Right::kDescribe, size.table());
-  needs.AddItems(Right::kRead, size.table(), {.partition = size.partition()});
-}
-
-void AddClusterChange(const api::ClusterRequest& request, Needs& needs) {
-  if (request.has_hold_tables()) return needs.Add(Right::kManage, "*");
-  const bool looks =
-      request.dry_run() || request.change_case() == api::ClusterRequest::CHANGE_NOT_SET;
-  needs.Add(looks ? api::Rights::VIEW : api::Rights::OPERATE);
-}
-
-// A backup's cut delays the answers for all tables. A restore only fills its own.
-void AddBackupStep(const api::BackupRequest& request, Needs& needs) {
-  needs.Add(Right::kManage, request.has_load() ? request.table() : "*");
-  if (request.has_load()) needs.Add(Right::kWrite, request.table());
-  if (request.has_read()) needs.Add(Right::kRead, request.table());
-}
-
-// Without `default`, so that the compiler asks for the rule of a new request.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic error "-Wswitch"
 void AddRequest(const api::Request& request, Needs& needs) {
-  using Request = api::Request;
-  switch (request.op_case()) {
-    case Request::kGet:
-      return needs.AddItems(Right::kRead, request.get().table(), ReachOf(request.get().key()));
-    case Request::kQuery:
-      return AddQuery(request.query(), needs);
-    case Request::kQueryGroups:
-      return AddQuery(request.query_groups().query(), needs);
-    case Request::kScan:
-      return needs.Add(Right::kRead, request.scan().table());
-    case Request::kExport:
-      return needs.Add(Right::kRead, request.export_().table());
-    case Request::kReadStream:
-      return needs.Add(Right::kRead, request.read_stream().table());
-    case Request::kReadOwed:
-      return needs.Add(Right::kRead, request.read_owed().table());
-    case Request::kVerifyIndex:
-      return needs.Add(Right::kRead, request.verify_index().table());
-    case Request::kWrite:
-      return AddWrite(request.write(), needs);
-    case Request::kSettleOwed:
-      return AddSourceChange(request.settle_owed().table(), needs);
-    case Request::kRaiseFloor:
-      return AddSourceChange(request.raise_floor().table(), needs);
-    case Request::kTransactWrite:
-    case Request::kTransactGet:
-      return AddTransaction(request, needs);
-    case Request::kCreateTable:
-      return needs.Add(Right::kManage, request.create_table().table().name());
-    case Request::kDeleteTable:
-      return needs.Add(Right::kManage, request.delete_table().name());
-    case Request::kUpdateTable:
-      return needs.Add(Right::kManage, request.update_table().name());
-    case Request::kDescribeTable:
-      return needs.AddInPart(Right::kDescribe, request.describe_table().name());
-    case Request::kTableSize:
-      return AddTableSize(request.table_size(), needs);
-    case Request::kBackup:
-      return AddBackupStep(request.backup(), needs);
-    case Request::kMap:
-      return needs.Add(api::Rights::NONE);  // Every client routes by it.
-    case Request::kStatus:
-    case Request::kDigest:
-    case Request::kHot:
+  using requests::Access;
+  const requests::RequestTraits traits = requests::TraitsOf(request);
+  const std::string_view table = traits.table;
+  switch (traits.access) {
+    case Access::kAnyCaller:
+      return needs.Add(api::Rights::NONE);
+    case Access::kView:
       return needs.Add(api::Rights::VIEW);
-    case Request::kCluster:
-      return AddClusterChange(request.cluster(), needs);
-    case Request::kTransfer:
-    case Request::kRestart:
+    case Access::kOperate:
       return needs.Add(api::Rights::OPERATE);
-    case Request::kKeys:
-    case Request::kAudit:
-    case Request::kSignIn:  // The server takes it before it asks for rights.
-    case Request::OP_NOT_SET:
+    case Access::kAdmin:
       break;
+    case Access::kDescribeTable:
+      return needs.Add(Right::kDescribe, table);
+    case Access::kReadTable:
+      return needs.Add(Right::kRead, table);
+    case Access::kManageTable:
+      return needs.Add(Right::kManage, table);
+    case Access::kChangeSource:
+      needs.Add(Right::kWrite, table);
+      return needs.AddProjectIfDemanded(table);
+    case Access::kRestoreTable:
+      needs.Add(Right::kManage, table);
+      return needs.Add(Right::kWrite, table);
+    case Access::kBackUpTable:
+      needs.Add(Right::kManage, "*");
+      return needs.Add(Right::kRead, table);
+    case Access::kManageAllTables:
+      return needs.Add(Right::kManage, "*");
+    case Access::kDescribeInPart:
+      return needs.AddInPart(Right::kDescribe, table);
+    case Access::kReadPartition:
+      return needs.AddItems(Right::kRead, table, {.partition = traits.route.bytes});
+    case Access::kGet:
+      return needs.AddItems(Right::kRead, table, ReachOf(request.get().key()));
+    case Access::kQuery:
+      return AddQuery(request.has_query() ? request.query() : request.query_groups().query(),
+                      needs);
+    case Access::kWrite:
+      return AddWrite(request.write(), needs);
+    case Access::kTransaction:
+      return AddTransaction(request, needs);
   }
   needs.Add(api::Rights::ADMIN);
 }
+#pragma GCC diagnostic pop
 
 }  // namespace
 

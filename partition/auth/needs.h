@@ -1,5 +1,5 @@
-// The rights that each request of the native protocol needs (cluster/KEYS.md "Rights"). The node
-// that serves a request asks here, also for requests of gateways. Pure and thread-safe.
+// Checks a caller's rights by the rule that a request's description names (requests::Access). The
+// node that serves a request asks here, also for requests of gateways. Pure and thread-safe.
 #pragma once
 
 #include <string>

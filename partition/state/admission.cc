@@ -7,7 +7,6 @@
 #include "partition/commands/command_version.h"
 #include "partition/commands/known_fields.h"
 #include "partition/expression/evaluate.h"
-#include "partition/model/changes.h"
 #include "partition/model/codec.h"
 #include "partition/model/project.h"
 #include "partition/model/seed.h"
@@ -329,28 +328,14 @@ absl::StatusOr<model::EncodedKey> KeyOfWrite(const api::Table& table, const comm
   return absl::InvalidArgumentError("write: neither put, update, delete nor project");
 }
 
-std::optional<Refusal> AdmitReceipts(const Catalog& catalog, const api::SettleOwedRequest& request,
-                                     command::SettleOwed* out) {
+std::optional<Refusal> AdmitFloor(const Catalog& catalog, const api::RaiseFloorRequest& request,
+                                  command::Command* out) {
   const api::Table* table = nullptr;
   if (auto refusal = FindActiveTable(catalog, request.table(), &table)) return refusal;
-  if (!table->has_write_behind()) {
-    return Refusal{api::INVALID, absl::StrCat("table ", table->name(), " does not write behind")};
-  }
-  if (static_cast<uint32_t>(request.receipts_size()) > model::kChangePageRows) {
-    return Refusal{api::INVALID, absl::StrCat("more than ", model::kChangePageRows, " receipts")};
-  }
-  for (int i = 0; i < request.receipts_size(); ++i) {
-    const api::Receipt& receipt = request.receipts(i);
-    model::EncodedKey key;
-    if (auto refusal = LocateKey(catalog, *table, receipt.key(), &key)) {
-      return Refusal{api::INVALID, absl::StrCat("receipt ", i, ": ", refusal->message)};
-    }
-    if (receipt.refusal().size() > model::kRefusalLimitBytes) {
-      return Refusal{api::INVALID, absl::StrCat("receipt ", i, ": its refusal is too long")};
-    }
-  }
-  out->set_space(table->space());
-  *out->mutable_receipts() = request.receipts();
+  command::RaiseFloor& raise = *out->mutable_raise_floor();
+  raise.set_space(table->space());
+  raise.set_source(request.source());
+  raise.set_position(request.position());
   return std::nullopt;
 }
 

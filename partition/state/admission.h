@@ -26,8 +26,8 @@ std::optional<Refusal> AdmitTransact(const Catalog& catalog,
                                      const api::TransactWriteRequest& request,
                                      AdmittedTransact* out);
 
-std::optional<Refusal> AdmitReceipts(const Catalog& catalog, const api::SettleOwedRequest& request,
-                                     command::SettleOwed* out);
+std::optional<Refusal> AdmitFloor(const Catalog& catalog, const api::RaiseFloorRequest& request,
+                                  command::Command* out);
 
 // Finds a table that reads and writes may use. The pointer lives as long as the catalog.
 std::optional<Refusal> FindActiveTable(const Catalog& catalog, std::string_view name,

@@ -192,6 +192,16 @@ TEST_F(CoreTest, ReadsAreNeverUnknown) {
   EXPECT_EQ(answer.reply.code(), api::DEADLINE);
 }
 
+// A hold, a pin and its release are commands of the group's log.
+TEST_F(CoreTest, AStepOfABackupWithoutAnAnswerIsUnknown) {
+  world.script = [&](uint32_t, const api::Request&) { return ReplyOf(api::UNKNOWN); };
+  api::Request request;
+  request.mutable_backup()->mutable_take();
+  EXPECT_EQ(End(Call(request, Target::Group(1))).outcome, Outcome::kUnknown);
+  request.mutable_backup()->mutable_read();
+  EXPECT_EQ(End(Call(request, Target::Group(1))).outcome, Outcome::kRefused);
+}
+
 // The last such refusal is reported, also for a read whose last try has no answer.
 TEST_F(CoreTest, ARefusalThatSaysMoreThanTheDeadlineIsTold) {
   world.script = [&](uint32_t, const api::Request&) { return ReplyOf(api::CONFLICT); };

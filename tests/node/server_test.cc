@@ -255,6 +255,21 @@ TEST_F(CrowdTest, OfAllConnectionsHoldsABoundedMemory) {
   EXPECT_LT(ReadAllAtOnce(limits), 20u);
 }
 
+// OVERLOADED would tell the client that the request had no effect.
+TEST_F(ServerTest, AChangeOfKeysWhoseAnswerHasNoRoomIsUnknown) {
+  Limits limits;
+  limits.reply_bytes = 512;
+  Start(limits);
+  api::Request request;
+  api::AccessKey& key = *request.mutable_keys()->mutable_create();
+  key.set_id("reader");
+  key.set_secret("first");
+  for (char c = 'a'; c < 'i'; ++c) key.mutable_rights()->add_read(std::string(200, c));
+  EXPECT_EQ(Ask(request).code(), api::UNKNOWN);
+  key.set_secret("second");
+  EXPECT_THAT(Ask(request).message(), HasSubstr("exists already"));
+}
+
 // Like a process that hangs, or another service: the kernel accepts connections for it.
 TEST_F(ServerTest, ANodeJoinsThoughItsFirstSeedIsSilent) {
   Start();
