@@ -1,12 +1,12 @@
 // `debug state` and `debug digest`: what the engine's files hold.
 #include <algorithm>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "node/debug/debug.h"
 #include "node/environment/identity.h"
 #include "partition/model/codec.h"
+#include "partition/model/hex.h"
 #include "partition/model/json.h"
 #include "partition/rows/value_header.h"
 #include "storage/keys.h"
@@ -193,7 +193,7 @@ absl::StatusOr<int> ShowItem(StoppedStore& store, const Options& options) {
   absl::StatusOr<std::vector<GroupState>> groups = LoadGroups(store, engine->get(), options);
   if (!groups.ok()) return groups.status();
   if (!options.raw_key.empty()) {
-    const std::string key = absl::HexStringToBytes(options.raw_key);
+    const std::string key = model::BytesOfHex(options.raw_key);
     if (Hex(key) != absl::AsciiStrToLower(options.raw_key)) {
       return absl::InvalidArgumentError("--raw-key is not hexadecimal");
     }

@@ -3,8 +3,8 @@
 #include <string>
 #include <vector>
 
-#include "absl/strings/escaping.h"
 #include "partition/model/codec.h"
+#include "partition/model/hex.h"
 #include "tests/partition/generators.h"
 #include "tests/support/hex.h"
 
@@ -12,7 +12,7 @@ namespace fastpath::model {
 namespace {
 
 std::string FromHex(std::string_view hex) {
-  return absl::HexStringToBytes(absl::string_view(hex.data(), hex.size()));
+  return model::BytesOfHex(absl::string_view(hex.data(), hex.size()));
 }
 
 Item OneOfEach() {

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "absl/strings/escaping.h"
 #include "partition/model/codec.h"
+#include "partition/model/hex.h"
 #include "partition/model/key.h"
 #include "tests/partition/generators.h"
 #include "tests/support/hex.h"
@@ -112,7 +112,7 @@ TEST(KeyPart, RefusesMalformedBytes) {
       "", "01", "0161", "016100", "01610002", "04", "0200", "02", "01ff0001", "050001",
   };
   for (const std::string& hex : malformed) {
-    const std::string bytes = absl::HexStringToBytes(hex);
+    const std::string bytes = model::BytesOfHex(hex);
     std::string_view in = bytes;
     EXPECT_FALSE(TakeKeyPart(in).ok()) << hex;
     EXPECT_EQ(in, bytes) << "consumed " << hex;

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "absl/strings/escaping.h"
+#include "partition/model/hex.h"
 #include "partition/model/number.h"
 #include "tests/partition/decimal.h"
 #include "tests/partition/generators.h"
@@ -152,7 +152,7 @@ TEST(Number, RefusesBytesThatAreNotCanonical) {
       "c0" + std::string(38, '1') + "0102",  // 20 pairs.
   };
   for (const std::string& hex : malformed) {
-    const std::string bytes = absl::HexStringToBytes(hex);
+    const std::string bytes = model::BytesOfHex(hex);
     std::string_view in = bytes;
     EXPECT_FALSE(Number::TakeOrdered(in).ok()) << hex;
     EXPECT_EQ(in.size(), bytes.size()) << hex << " was consumed";

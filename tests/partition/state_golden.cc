@@ -15,6 +15,7 @@
 #include "google/protobuf/text_format.h"
 #include "partition/auth/session_owner.h"
 #include "partition/model/codec.h"
+#include "partition/model/hex.h"
 #include "partition/model/key.h"
 #include "partition/rows/fence.h"
 #include "partition/txn/tokens.h"
@@ -1043,7 +1044,7 @@ std::vector<raft::Entry> EntriesOf(const std::string& golden) {
     int kind = 0;
     words >> word >> entry.index >> word >> entry.term >> word >> kind >> payload;
     entry.kind = static_cast<raft::EntryKind>(kind);
-    entry.payload = std::make_shared<const std::string>(absl::HexStringToBytes(payload));
+    entry.payload = std::make_shared<const std::string>(model::BytesOfHex(payload));
     entries.push_back(std::move(entry));
   }
   return entries;

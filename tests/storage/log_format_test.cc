@@ -5,7 +5,7 @@
 
 #include <tuple>
 
-#include "absl/strings/escaping.h"
+#include "partition/model/hex.h"
 #include "storage/log_replay.h"
 #include "storage/log_scan.h"
 #include "tests/storage/log_harness.h"
@@ -55,7 +55,7 @@ TEST(LogFormat, GoldenBytes) {
                                               "020704090107"
                                               "7061796c6f6164",
                                               "03070804", "0407", "06070804"}));
-  EXPECT_EQ(Hex(AsKept(absl::HexStringToBytes("0207"))), "0507");
+  EXPECT_EQ(Hex(AsKept(model::BytesOfHex("0207"))), "0507");
 }
 
 TEST(LogFormat, RecordsRoundTrip) {
@@ -84,7 +84,7 @@ TEST(LogFormat, DecodersRefuseEveryTruncation) {
     EXPECT_FALSE(BatchIsWhole(header, cut));
     EXPECT_EQ(DecodeBatchHeader(cut, 0).has_value(), bytes >= kBatchHeaderBytes);
   }
-  const std::string body = absl::HexStringToBytes("0207040901077061796c6f6164");
+  const std::string body = model::BytesOfHex("0207040901077061796c6f6164");
   ASSERT_TRUE(DecodeRecord(body).ok());
   for (size_t bytes = 0; bytes < body.size(); ++bytes) {
     EXPECT_FALSE(DecodeRecord(body.substr(0, bytes)).ok()) << bytes;
@@ -103,7 +103,7 @@ TEST(LogFormat, AnEntryThatDoesNotParseIsDataLoss) {
 }
 
 TEST(LogFormat, TheHeadOfAnEntryAgreesWithItsRecordWhateverByteChanges) {
-  const std::string sound = absl::HexStringToBytes(
+  const std::string sound = model::BytesOfHex(
       "0207ac02898001"
       "01077061796c6f6164");
   ASSERT_TRUE(DecodeEntryHead(sound));

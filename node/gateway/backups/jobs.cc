@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/gateway/table_results.h"
 #include "partition/model/encoded.h"
+#include "partition/model/hex.h"
 
 namespace fastpath::node::gateway::backups {
 namespace {
@@ -83,7 +84,7 @@ std::vector<Job> Jobs::List(const std::string& table, const std::string& after) 
 Refusal Jobs::AnswerPage(const char* member, const char* size_parameter,
                          const std::function<void(JsonWriter&, const Job&)>& write) const {
   const std::string token = task_.Text("NextToken");
-  const std::string padded = absl::HexStringToBytes(token);
+  const std::string padded = model::BytesOfHex(token);
   const std::string after = padded.substr(0, padded.find('\0'));
   if (!token.empty() && !backup::IsId(after)) return ValidationError("Invalid NextToken");
   const std::vector<Job> jobs = List(task_.Text("TableArn"), after);
