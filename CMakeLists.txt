@@ -26,11 +26,13 @@ set(FASTPATH_SANITIZE "" CACHE STRING "Sanitizers to build with: address,undefin
 option(FASTPATH_FUZZ "Build the fuzz targets with libFuzzer: needs clang" OFF)
 
 # Release keeps assertions: a broken invariant must stop the node, not go on.
-set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1")
+set(CMAKE_CXX_FLAGS_RELEASE "-O2")
 add_compile_options(-Wall -Wextra -Wno-unused-parameter -Wno-missing-field-initializers
                     -Wimplicit-fallthrough -Wnon-virtual-dtor)
 # In a unit of several sources GCC takes each for a header, and warns of their local types.
 add_compile_options($<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
+# GCC collects its garbage only above this size in KB. The default of 128 MB costs it time.
+add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=1000000>)
 if(FASTPATH_SANITIZE)
   add_compile_options(-fsanitize=${FASTPATH_SANITIZE} -fno-omit-frame-pointer)
   add_link_options(-fsanitize=${FASTPATH_SANITIZE})
@@ -74,38 +76,47 @@ function(fastpath_protos target)
       WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
       DEPENDS ${PROJECT_SOURCE_DIR}/${rel} VERBATIM)
     target_sources(${target} PRIVATE ${out}.pb.cc ${out}.pb.h)
-    set_source_files_properties(${out}.pb.cc PROPERTIES COMPILE_OPTIONS -w SKIP_PRECOMPILE_HEADERS ON)
+    set_source_files_properties(${out}.pb.cc PROPERTIES COMPILE_OPTIONS -w SKIP_PRECOMPILE_HEADERS ON
+                                SKIP_UNITY_BUILD_INCLUSION ON)
   endforeach()
   target_include_directories(${target} SYSTEM PUBLIC $<BUILD_INTERFACE:${PROJECT_BINARY_DIR}>)
   target_link_libraries(${target} PUBLIC protobuf::libprotobuf)
 endfunction()
 
 # fastpath_precompile(TARGET headers...): precompiles these headers with those of the standard library,
-# absl and protobuf. It pays from about five units on. Never name a header that people edit.
+# absl and protobuf, and with the messages of the protocol. Never name a header that people edit.
 function(fastpath_precompile target)
   target_precompile_headers(${target} PRIVATE <algorithm> <array> <chrono> <cstdint> <deque>
     <functional> <map> <memory> <optional> <set> <string> <string_view> <tuple> <utility>
     <variant> <vector> <absl/container/btree_map.h> <absl/container/flat_hash_map.h>
     <absl/functional/any_invocable.h> <absl/status/statusor.h> <absl/strings/cord.h>
-    <absl/strings/str_cat.h> <absl/types/span.h> <google/protobuf/message.h> ${ARGN})
+    <absl/strings/str_cat.h> <absl/types/span.h> <google/protobuf/message.h> ${ARGN}
+    [["partition/command.pb.h"]])
 endfunction()
+# Programs get the flags of libraries, or they could not share those headers.
+set(CMAKE_CXX_COMPILE_OPTIONS_PIE ${CMAKE_CXX_COMPILE_OPTIONS_PIC})
 
-# fastpath_units(targets...): compiles the sources of each folder together, in units of at most 12.
-# Most of a source's time goes into the same headers and templates, which a unit compiles once. So
-# the sources of a folder must not share local names; the test style_together checks that.
+# fastpath_units(targets...): compiles a target's sources together, in units of equal size with at most
+# FASTPATH_UNIT_SOURCES. Most of a source's time goes into the same headers and templates, which a unit
+# compiles once. So the sources of a target must not share local names; the test style_together checks that.
+set(FASTPATH_UNIT_SOURCES 36) # The compiler needs up to 1.5 GB for such a unit.
 function(fastpath_units)
   foreach(target ${ARGN})
-    set_target_properties(${target} PROPERTIES UNITY_BUILD ${FASTPATH_UNITS} UNITY_BUILD_MODE GROUP)
     get_target_property(sources ${target} SOURCES)
     list(FILTER sources EXCLUDE REGEX "\\.pb\\.")
-    foreach(source ${sources})
-      cmake_path(ABSOLUTE_PATH source)
-      cmake_path(GET source PARENT_PATH folder)
-      cmake_path(GET folder FILENAME folder)
-      math(EXPR unit "(${count_${target}_${folder}} + 0) / 12")
-      math(EXPR count_${target}_${folder} "${count_${target}_${folder}} + 1")
-      set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${folder}_${unit})
-    endforeach()
+    list(LENGTH sources count)
+    math(EXPR units "(${count} + ${FASTPATH_UNIT_SOURCES} - 1) / ${FASTPATH_UNIT_SOURCES}")
+    math(EXPR size "(${count} + ${units} - 1) / ${units}")
+    set_target_properties(${target} PROPERTIES UNITY_BUILD ${FASTPATH_UNITS} UNITY_BUILD_BATCH_SIZE ${size})
+  endforeach()
+endfunction()
+
+# fastpath_above_model(targets...): for targets that use the model. They are compiled in units, and with
+# the headers that fastpath_model has precompiled.
+function(fastpath_above_model)
+  fastpath_units(${ARGN})
+  foreach(target ${ARGN})
+    target_precompile_headers(${target} REUSE_FROM fastpath_model)
   endforeach()
 endfunction()
 

@@ -2,12 +2,12 @@
 add_library(fastpath_bench_parts STATIC histogram.cc host_watch.cc keys.cc load.cc open_loop.cc program.cc
             report.cc stalls.cc)
 target_link_libraries(fastpath_bench_parts PUBLIC absl::statusor absl::str_format)
-fastpath_units(fastpath_bench_parts)
+fastpath_above_model(fastpath_bench_parts)
 
 add_executable(fastpath-fsync-rate fsync_rate.cc)
 
 add_executable(fastpath-bench main.cc fastpath_target.cc delivery_target.cc)
-fastpath_units(fastpath-bench)
+fastpath_above_model(fastpath-bench)
 target_link_libraries(fastpath-bench PRIVATE fastpath_bench_parts fastpath_client)
 
 add_executable(fastpath-touch touch.cc)

@@ -9,7 +9,7 @@ add_library(fastpath_client STATIC ${library})
 add_library(fastpath::client ALIAS fastpath_client)
 target_link_libraries(fastpath_client PUBLIC fastpath_model Threads::Threads absl::any_invocable
                       absl::flat_hash_map absl::status absl::statusor absl::strings PRIVATE OpenSSL::SSL)
-fastpath_units(fastpath_client)
+fastpath_above_model(fastpath_client)
 # Simulations link their own loop, so the real one must be an object file by itself.
 set_source_files_properties(internal/io/loop.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
@@ -26,7 +26,7 @@ add_library(fastpath_backup STATIC ${backup})
 fastpath_protos(fastpath_backup backup/manifest.proto)
 target_link_libraries(fastpath_backup PUBLIC fastpath_client simdjson::simdjson absl::str_format absl::time
                       PRIVATE OpenSSL::Crypto ZLIB::ZLIB)
-fastpath_units(fastpath_backup)
+fastpath_above_model(fastpath_backup)
 
 # fastpath: the command line. Its parts are a library, so that tests reach them.
 find_package(CLI11 REQUIRED)
@@ -35,9 +35,10 @@ file(GLOB cli CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/cli/*.cc cli/backup/
 list(REMOVE_ITEM cli ${CMAKE_CURRENT_SOURCE_DIR}/cli/main.cc)
 add_library(fastpath_cli STATIC ${cli})
 target_link_libraries(fastpath_cli PUBLIC fastpath_backup CLI11::CLI11)
-fastpath_units(fastpath_cli)
+fastpath_above_model(fastpath_cli)
 add_executable(fastpath cli/main.cc)
 target_link_libraries(fastpath PRIVATE fastpath_cli fastpath_build_version)
+fastpath_above_model(fastpath)
 
 # The pair with PostgreSQL has three libraries. Applications link fastpath_repository, and the program
 # fastpath-pair links fastpath_pair. Both use fastpath_hybrid. tests/style/rules.py has the same folders.
@@ -64,14 +65,13 @@ function(hybrid_library name)
                         PRIVATE absl::time PkgConfig::libpq spdlog::spdlog $<BUILD_INTERFACE:prometheus-cpp::core>)
   # client/internal/io/ports.h says why asio needs these.
   target_compile_definitions(${name} PRIVATE ASIO_STANDALONE ASIO_NO_DEPRECATED ASIO_DISABLE_STD_ALIGNED_ALLOC)
-  fastpath_units(${name})
+  fastpath_above_model(${name})
 endfunction()
 
 hybrid_library(fastpath_hybrid work/*.cc metrics/*.cc postgres/*.cc mapping/*.cc join/*.cc state/*.cc rows/*.cc
                wait/*.cc wait.cc)
 target_link_libraries(fastpath_hybrid PRIVATE tomlplusplus::tomlplusplus
                       INTERFACE $<INSTALL_INTERFACE:-l:${FASTPATH_PROMETHEUS_SONAME}>)
-fastpath_precompile(fastpath_hybrid <spdlog/spdlog.h> [["partition/api.pb.h"]])
 
 hybrid_library(fastpath_repository repository/*.cc repository/internal/*.cc reports/*.cc)
 target_link_libraries(fastpath_repository PUBLIC fastpath_hybrid)
@@ -79,7 +79,6 @@ target_link_libraries(fastpath_repository PUBLIC fastpath_hybrid)
 hybrid_library(fastpath_pair projector/*.cc verify/*.cc setup/*.cc write_behind/*.cc modes/*.cc daemon/*.cc
                commands/*.cc)
 target_link_libraries(fastpath_pair PUBLIC fastpath_hybrid CLI11::CLI11)
-fastpath_precompile(fastpath_pair <spdlog/spdlog.h> [["partition/api.pb.h"]])
 add_executable(fastpath-pair hybrid/commands/main.cc)
 target_link_libraries(fastpath-pair PRIVATE fastpath_pair fastpath_build_version)
 add_subdirectory(hybrid/example)

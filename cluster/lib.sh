@@ -45,6 +45,20 @@ share_objects() {
   export CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime
 }
 
+# build_jobs: prints how many compilers may run at once: one for each processor, if each gets 1.5 GB.
+build_jobs() {
+  awk -v jobs="$(nproc)" '/^MemAvailable/ { fit = int($2 / 1500000); print fit < 1 ? 1 : fit < jobs ? fit : jobs }' /proc/meminfo
+}
+
+# compile_minutes MINUTES: prints how long a build takes here that takes MINUTES on one recent processor.
+# The longest unit and the order of the libraries keep it above an eighth of that.
+compile_minutes() {
+  local jobs
+  jobs=$(build_jobs)
+  ((jobs <= 8)) || jobs=8
+  say $((($1 + jobs - 1) / jobs + 1))
+}
+
 # build PRESET [TARGET...]: configures and builds; without TARGET all targets. It runs in a subshell, so the
 # caller's folder stays the same. With with_tests=ON it fails if a package of the tests is missing.
 build() (
@@ -54,7 +68,8 @@ build() (
   cd "$root" || die "cannot enter $root"
   quietly ".build/$preset-configure.log" cmake --preset "$preset" -DFASTPATH_TESTS="${with_tests:-AUTO}"
   say "building ($preset)"
-  NINJA_STATUS='[%f/%t] ' cmake --build --preset "$preset" ${1:+--target "$@"} ||
+  NINJA_STATUS='[%f/%t] ' cmake --build --preset "$preset" \
+    --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(build_jobs)}" ${1:+--target "$@"} ||
     die "the build failed"
 )
 

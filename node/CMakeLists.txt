@@ -23,7 +23,6 @@ const char fastpath::node::kVersion[] = "@PROJECT_VERSION@";
 target_sources(fastpath_node_core PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/version.cc)
 target_link_libraries(fastpath_node_core PUBLIC fastpath_partition fastpath_storage fastpath_raft
                       spdlog::spdlog CLI11::CLI11 tomlplusplus::tomlplusplus absl::time)
-fastpath_precompile(fastpath_node_core <spdlog/spdlog.h> [["node/peers/peer.pb.h"]])
 
 # DynamoDB's JSON API: a client inside the node.
 find_package(simdjson REQUIRED)
@@ -35,7 +34,7 @@ add_library(fastpath_gateway STATIC ${gateway})
 target_link_libraries(fastpath_gateway PUBLIC fastpath_backup
                       PRIVATE OpenSSL::Crypto ZLIB::ZLIB)
 target_sources(fastpath_gateway PRIVATE gateway/console/console.cc gateway/console/describe_cluster.cc)
-fastpath_units(fastpath_gateway)
+fastpath_above_model(fastpath_gateway)
 
 # The console's page, as string literals.
 file(GLOB page_files CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/gateway/console/page/*)
@@ -72,10 +71,9 @@ file(GLOB recover CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/recover/*.cc)
 add_library(fastpath_recover STATIC ${recover})
 target_link_libraries(fastpath_recover PUBLIC fastpath_debug fastpath_node absl::time absl::str_format)
 
-fastpath_units(fastpath_node_core fastpath_node fastpath_debug fastpath_recover)
-
 add_executable(fastpathd main.cc)
 target_link_libraries(fastpathd PRIVATE fastpath_node fastpath_debug fastpath_recover fastpath_build_version)
+fastpath_above_model(fastpath_node_core fastpath_node fastpath_debug fastpath_recover fastpathd)
 if(JEMALLOC_FOUND AND NOT FASTPATH_SANITIZE)
   target_link_libraries(fastpathd PRIVATE PkgConfig::JEMALLOC)
 endif()

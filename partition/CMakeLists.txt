@@ -11,6 +11,7 @@ target_link_libraries(fastpath_model PUBLIC absl::status absl::statusor absl::st
 find_package(OpenSSL REQUIRED COMPONENTS Crypto)
 target_link_libraries(fastpath_model PRIVATE OpenSSL::Crypto)
 fastpath_units(fastpath_model)
+fastpath_precompile(fastpath_model)
 
 if(FASTPATH_CLIENT_ONLY)
   return()
@@ -29,4 +30,4 @@ file(GLOB_RECURSE stateful CONFIGURE_DEPENDS *.cc)
 list(REMOVE_ITEM stateful ${pure})
 add_library(fastpath_partition STATIC ${stateful})
 target_link_libraries(fastpath_partition PUBLIC fastpath_model fastpath_raft fastpath_storage absl::btree)
-fastpath_units(fastpath_partition)
+fastpath_above_model(fastpath_partition)

@@ -6,14 +6,13 @@ file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/headers.cc CONTENT "")
 foreach(level 0 1)
   add_library(test_headers_${level} OBJECT ${CMAKE_CURRENT_BINARY_DIR}/headers.cc)
   target_link_libraries(test_headers_${level} PRIVATE GTest::gmock fastpath_model)
-  target_compile_options(test_headers_${level} PRIVATE $<$<CONFIG:Release>:-O${level} -g0>)
-  fastpath_precompile(test_headers_${level} <gmock/gmock.h> <gtest/gtest.h> [["partition/command.pb.h"]])
+  target_compile_options(test_headers_${level} PRIVATE $<$<CONFIG:Release>:-O${level}>)
+  fastpath_precompile(test_headers_${level} <gmock/gmock.h> <gtest/gtest.h>)
 endforeach()
-# The same flags for libraries and programs, or they could not share those headers.
-set(CMAKE_CXX_COMPILE_OPTIONS_PIE ${CMAKE_CXX_COMPILE_OPTIONS_PIC})
+set(FASTPATH_UNIT_SOURCES 16) # A source of tests is twice as much work for the compiler.
 
 function(fastpath_test_level target level)
-  target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O${level} -g0>)
+  target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O${level}>)
   target_link_libraries(${target} PRIVATE GTest::gtest) # For its definitions.
   target_precompile_headers(${target} REUSE_FROM test_headers_${level})
 endfunction()
@@ -38,9 +37,12 @@ function(fastpath_test_program name level)
   set(FASTPATH_TEST_PROGRAM ${name} PARENT_SCOPE)
 endfunction()
 
+add_custom_target(quick_tests)
+
 # fastpath_test(NAME sources... [TIMEOUT seconds] [LABELS labels...]): a suite of ctest, a target,
 # and a script bin/NAME that runs the tests of these sources in one process. The label rocksdb skips
-# it under ThreadSanitizer, and slow under any sanitizer. Sanitizers get five times the time.
+# it under ThreadSanitizer, and slow under any sanitizer. Sanitizers get five times the time. A suite
+# that is not slow gets the label quick, for `tests/run --quick`.
 function(fastpath_test name)
   cmake_parse_arguments(ARG "" "TIMEOUT" "LABELS" ${ARGN})
   target_sources(${FASTPATH_TEST_PROGRAM} PRIVATE ${ARG_UNPARSED_ARGUMENTS})
@@ -57,6 +59,10 @@ function(fastpath_test name)
   endif()
   if(FASTPATH_SANITIZE)
     math(EXPR ARG_TIMEOUT "${ARG_TIMEOUT} * 5")
+  endif()
+  if(NOT "slow" IN_LIST ARG_LABELS)
+    list(APPEND ARG_LABELS quick)
+    add_dependencies(quick_tests ${name})
   endif()
   set_tests_properties(${name} PROPERTIES TIMEOUT ${ARG_TIMEOUT} LABELS "${ARG_LABELS}")
 endfunction()

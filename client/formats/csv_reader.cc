@@ -14,7 +14,7 @@
 namespace fastpath::client::formats {
 namespace {
 
-constexpr size_t kSampleBytes = 4u << 20;  // Types are guessed from this much input.
+constexpr size_t kTypeSampleBytes = 4u << 20;  // Types are guessed from this much input.
 constexpr size_t kRowBytes = 32u << 20;
 
 bool IsEmpty(const std::vector<std::string>& cells) {
@@ -137,7 +137,7 @@ absl::StatusOr<model::Item> CsvReader::ItemOf(std::vector<std::string> cells) {
 // ----------------------------------------------------------------- the header
 
 absl::Status CsvReader::Prepare() {
-  while (input_.rest().size() < kSampleBytes && input_.More()) {
+  while (input_.rest().size() < kTypeSampleBytes && input_.More()) {
   }
   const absl::StatusOr<CsvHeader> header = TakeHeader(input_, table_);
   if (!header.ok() || header->names.empty()) return header.status();
@@ -239,8 +239,8 @@ absl::Status CsvReader::TakeKeysTypes() {
 std::vector<ColumnGuess> CsvReader::LookAtRows() const {
   std::vector<ColumnGuess> guesses(columns_.size());
   // Always sample the same rows, however much was read at once.
-  const bool whole = input_.rest().size() < kSampleBytes;
-  std::string_view rest = input_.rest().substr(0, kSampleBytes);
+  const bool whole = input_.rest().size() < kTypeSampleBytes;
+  std::string_view rest = input_.rest().substr(0, kTypeSampleBytes);
   uint64_t line = input_.line();
   while (!rest.empty()) {
     const CsvRow row = CutRow(rest, style_, /*last=*/whole);

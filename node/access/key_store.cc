@@ -16,8 +16,8 @@ constexpr Micros kStoreRetry_us = 500'000;
 
 std::string KeyringKey() { return storage::StoreKey("keyring"); }  // Never-change.
 
-std::shared_ptr<const auth::Keys> KeysOf(const command::Keyring& keyring,
-                                         const NodeOptions& options) {
+std::shared_ptr<const auth::Keys> KeysOfKeyring(const command::Keyring& keyring,
+                                                const NodeOptions& options) {
   return std::make_shared<const auth::Keys>(keyring, options.admin_keys, options.require_keys);
 }
 
@@ -28,7 +28,7 @@ KeyStore::KeyStore(const Environment& environment, const Shard* shard,
     : env_(environment),
       shard_(shard),
       changed_(std::move(changed)),
-      keys_(KeysOf({}, *environment.options)) {}
+      keys_(KeysOfKeyring({}, *environment.options)) {}
 
 void KeyStore::Put(const command::Keyring& keyring, storage::WriteBatch& batch) {
   if (keyring.version() != 0) batch.Put(KeyringKey(), keyring.SerializeAsString());
@@ -41,7 +41,7 @@ void KeyStore::Load(std::function<void(absl::Status)> done) {
       return done(absl::DataLossError("the stored access keys do not parse"));
     }
     stored_version_ = keyring_.version();
-    keys_ = KeysOf(keyring_, *env_.options);
+    keys_ = KeysOfKeyring(keyring_, *env_.options);
     done(absl::OkStatus());
   };
   env_.engine->Get(KeyringKey(), lifetime_.Guard(std::move(loaded)));
@@ -69,7 +69,7 @@ void KeyStore::Answered(const peer::ReportResult& result) {
 void KeyStore::Take(const command::Keyring& keyring) {
   if (keyring.version() <= keyring_.version()) return;
   keyring_ = keyring;
-  keys_ = KeysOf(keyring_, *env_.options);
+  keys_ = KeysOfKeyring(keyring_, *env_.options);
   changed_();
 }
 

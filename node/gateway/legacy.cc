@@ -305,7 +305,8 @@ absl::StatusOr<Comparison> ReadComparison(const dom::element& json) {
 
 // --------------------------------------------------------------------- keys
 
-absl::Status CheckKeyType(const api::KeyAttribute& attribute, const Comparison& comparison) {
+absl::Status CheckComparedKeyType(const api::KeyAttribute& attribute,
+                                  const Comparison& comparison) {
   for (const Value& value : comparison.arguments) {
     if (static_cast<int>(value.type()) == static_cast<int>(attribute.type())) continue;
     return absl::FailedPreconditionError(
@@ -388,7 +389,7 @@ absl::StatusOr<expression::KeyCondition> ReadKeyConditions(const dom::element& c
     if (!comparison->is("EQ")) {
       return absl::InvalidArgumentError("Query key condition not supported");
     }
-    absl::Status bad = CheckKeyType(table.partition_key(), *comparison);
+    absl::Status bad = CheckComparedKeyType(table.partition_key(), *comparison);
     if (!bad.ok()) return bad;
     key.partition = model::EncodeValue(comparison->arguments[0]);
   } else {
@@ -401,7 +402,7 @@ absl::StatusOr<expression::KeyCondition> ReadKeyConditions(const dom::element& c
     ++used;
     auto comparison = ReadComparison(*sort);
     if (!comparison.ok()) return comparison.status();
-    absl::Status bad = CheckKeyType(table.sort_key(), *comparison);
+    absl::Status bad = CheckComparedKeyType(table.sort_key(), *comparison);
     if (!bad.ok()) return bad;
     auto kind = SortOf(*comparison);
     if (!kind.ok()) return kind.status();

@@ -30,7 +30,7 @@ bool IsTableNameText(std::string_view text) {
   });
 }
 
-std::string_view Token(const dom::element& value) {
+std::string_view RawToken(const dom::element& value) {
   switch (value.type()) {
     case element_type::STRING:
       return "STRING_VALUE";
@@ -78,7 +78,7 @@ std::optional<Error> WrongType(const dom::element& value, Kind wanted) {
   }
   if (*scalar == 0) return SerializationError("Unexpected field type");
   return SerializationError(
-      absl::StrCat(std::string(Token(value)), " cannot be converted to ", scalar));
+      absl::StrCat(std::string(RawToken(value)), " cannot be converted to ", scalar));
 }
 
 // DynamoDB reads these texts as booleans, in any case. It converts no other types.

@@ -143,7 +143,7 @@ struct Moment {
   int hour, minute, second;
 };
 
-Moment MomentOf(int64_t seconds) {
+Moment SigningMomentOf(int64_t seconds) {
   const auto since = std::chrono::seconds(seconds);
   const auto days = std::chrono::floor<std::chrono::days>(since);
   const std::chrono::sys_days day(days);
@@ -298,14 +298,14 @@ std::optional<int64_t> ParseHttpDate(std::string_view text) {
 }
 
 std::string BasicTime(int64_t seconds) {
-  const Moment m = MomentOf(seconds);
+  const Moment m = SigningMomentOf(seconds);
   return absl::StrFormat("%04d%02d%02dT%02d%02d%02dZ", static_cast<int>(m.date.year()),
                          static_cast<unsigned>(m.date.month()), static_cast<unsigned>(m.date.day()),
                          m.hour, m.minute, m.second);
 }
 
 std::string HttpDate(int64_t seconds) {
-  const Moment m = MomentOf(seconds);
+  const Moment m = SigningMomentOf(seconds);
   return absl::StrFormat("%s, %02d %s %04d %02d:%02d:%02d GMT", Absl(kDays[m.weekday]),
                          static_cast<unsigned>(m.date.day()),
                          Absl(kMonths[static_cast<unsigned>(m.date.month()) - 1]),

@@ -13,7 +13,7 @@
 namespace fastpath::node {
 namespace {
 
-constexpr Micros kTick_us = 20'000;
+constexpr Micros kShardTick_us = 20'000;
 constexpr Micros kLogCheck_us = 1'000'000;
 // Not more often: a node that was restarted or lost its leadership may soon lead again, and then
 // needs the entries that it kept for others.
@@ -258,13 +258,13 @@ void Shard::GoOnTicking(Slice slice) {
     if (!HandNextNotice() && !TickNext()) {
       snapshots_in_.Tick();
       WatchLog(tick_at_);
-      env_.executor->At(tick_at_ + kTick_us, lifetime_.Guard([this] { Tick(); }));
+      env_.executor->At(tick_at_ + kShardTick_us, lifetime_.Guard([this] { Tick(); }));
       return;
     }
     if (!whole && env_.clock->Monotonic() - begin >= slice.us) break;
   }
   const Micros now = env_.clock->Monotonic();
-  if (now < tick_at_ + kTick_us / 2) {
+  if (now < tick_at_ + kShardTick_us / 2) {
     env_.executor->At(now + std::max(kLeastRest_us, 2 * (now - begin)),
                       lifetime_.Guard([this, slice] { GoOnTicking(slice); }));
     return;

@@ -7,7 +7,7 @@ namespace fastpath::node {
 namespace {
 
 constexpr Micros kTryTimeout_us = 1'000'000;
-constexpr Micros kPause_us = 5'000;
+constexpr Micros kGroupCallPause_us = 5'000;
 constexpr Micros kPauseLimit_us = 100'000;
 
 }  // namespace
@@ -16,7 +16,7 @@ struct GroupCalls::Pending {
   raft::GroupId group = 0;
   peer::Call call;
   Micros deadline = 0;
-  Micros pause = kPause_us;
+  Micros pause = kGroupCallPause_us;
   bool in_doubt = false;  // An earlier try may have taken effect.
   Answered done;
 };

@@ -6,9 +6,9 @@
 namespace fastpath::node {
 namespace {
 
-constexpr Micros kAskTimeout_us = 2'000'000;
+constexpr Micros kSettleTimeout_us = 2'000'000;
 constexpr Micros kAskAgain_us = 2'000;
-constexpr Micros kSweep_us = 1'000'000;
+constexpr Micros kSettleSweep_us = 1'000'000;
 // A transaction whose coordinator is alive holds its items for a few round trips.
 constexpr partition::Stamp kOld_us = 5'000'000;
 
@@ -33,7 +33,7 @@ void Settler::Settle(raft::GroupId group, const std::vector<Holder>& holders, Se
     const Key key{group, holder.id};
     const bool asked = waiting_.contains(key);
     Waiting& waiting = waiting_[key];
-    if (!asked) waiting = {.holder = holder, .until = env_.clock->Monotonic() + kAskTimeout_us};
+    if (!asked) waiting = {.holder = holder, .until = env_.clock->Monotonic() + kSettleTimeout_us};
     waiting.holder.outlived = waiting.holder.outlived || holder.outlived;
     waiting.done.push_back([sum](Settled settled) {
       sum->worst = std::max(sum->worst, settled);
@@ -83,7 +83,7 @@ void Settler::Pending(const Key& key) {
                                                   waiting.done.end());
   auto earlier = std::exchange(waiting.done, std::move(later));
   earlier.resize(waiting.before);
-  waiting.until = env_.clock->Monotonic() + kAskTimeout_us;
+  waiting.until = env_.clock->Monotonic() + kSettleTimeout_us;
   Ask(key);
   for (auto& done : earlier) done(Settled::kPending);
 }
@@ -111,7 +111,7 @@ void Settler::Finish(const Key& key, Settled settled) {
 void Settler::Tick() {
   const Micros now = env_.clock->Monotonic();
   if (now < next_sweep_) return;
-  next_sweep_ = now + kSweep_us;
+  next_sweep_ = now + kSettleSweep_us;
   for (const auto& [group, replica] : shard_->replicas()) {
     if (!replica->serving()) continue;
     const partition::Stamp log_now = replica->LogNow();

@@ -15,7 +15,7 @@ namespace fastpath::node {
 namespace {
 
 constexpr size_t kGetJobLimit = 4096;
-constexpr size_t kHeldLimitBytes = 64u << 20;  // Of items that wait for other groups' answers.
+constexpr size_t kHeldItemsLimitBytes = 64u << 20;  // Of items that wait for other groups' answers.
 constexpr Micros kGetPause_us = 1'000;
 constexpr Micros kGetPauseLimit_us = 50'000;
 
@@ -162,7 +162,7 @@ void TransactGets::Heard(const JobPtr& job, size_t part, absl::StatusOr<peer::An
   if (job->bytes > partition::kTransactLimitBytes) {
     return Finish(job, api::TOO_LARGE, "the items are over 4 MB");
   }
-  if (held_bytes_ > kHeldLimitBytes) {
+  if (held_bytes_ > kHeldItemsLimitBytes) {
     return Finish(job, api::OVERLOADED, "the items of transact-gets under way are too large");
   }
   if (job->missing == 0) Judge(job);

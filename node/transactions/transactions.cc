@@ -15,7 +15,7 @@ using Do = TransactCoordinator::Do;
 
 constexpr size_t kJobLimit = 10'000;
 constexpr size_t kForgetBatch = 64;
-constexpr Micros kRetry_us = 20'000;
+constexpr Micros kStepRetry_us = 20'000;
 constexpr Micros kAdoptAgain_us = 200'000;
 constexpr Micros kResolveTry_us = 10'000'000;
 
@@ -293,7 +293,7 @@ void Transactions::Decide(Job& job) {
           [this, id = job.id, number = job.number](Job* living, const Proposed& proposed) {
             if (living == nullptr) return;
             if (proposed.code != api::OK && Serves(living->group)) {
-              env_.executor->At(env_.clock->Monotonic() + kRetry_us,
+              env_.executor->At(env_.clock->Monotonic() + kStepRetry_us,
                                 lifetime_.Guard([this, id, number] {
                                   if (Job* job = Find(id, number)) Decide(*job);
                                 }));
@@ -328,9 +328,10 @@ void Transactions::Resolve(Job& job, size_t part) {
 
 // Its group is silent, or its leader's program is too old for the step.
 void Transactions::ResolveLater(const std::string& id, uint64_t number, size_t part) {
-  env_.executor->At(env_.clock->Monotonic() + kRetry_us, lifetime_.Guard([this, id, number, part] {
-    if (Job* job = Find(id, number)) Resolve(*job, part);
-  }));
+  env_.executor->At(env_.clock->Monotonic() + kStepRetry_us,
+                    lifetime_.Guard([this, id, number, part] {
+                      if (Job* job = Find(id, number)) Resolve(*job, part);
+                    }));
 }
 
 void Transactions::Reply(Job& job) {

@@ -19,7 +19,7 @@ namespace fastpath::partition {
 
 namespace {
 
-bool Has(const model::AttributeNames& names, std::string_view name) {
+bool HasName(const model::AttributeNames& names, std::string_view name) {
   return std::binary_search(names.begin(), names.end(), name);
 }
 
@@ -142,7 +142,7 @@ void Projecting::TakeOlder(Fence known) {
   model::AttributeNames told;
   for (Fence::Left& left : known.left) {
     if (left.position < project_.position() && project_.position() < known.position &&
-        Has(owned_, left.name) && !Has(left_out_, left.name)) {
+        HasName(owned_, left.name) && !HasName(left_out_, left.name)) {
       told.push_back(left.name);
       left.position = project_.position();
     }

@@ -170,7 +170,7 @@ bool Contains(const Value* value, const Value* element) {
   }
 }
 
-bool Judge(const api::Condition& condition, const Scope& scope);
+bool JudgeCondition(const api::Condition& condition, const Scope& scope);
 
 // Evaluates every test. Operators follow their operands, so there is no short circuit.
 bool JudgeFlat(const api::FlatCondition& flat, const Scope& scope) {
@@ -184,7 +184,7 @@ bool JudgeFlat(const api::FlatCondition& flat, const Scope& scope) {
   for (const api::FlatCondition::Part& part : flat.parts()) {
     switch (part.kind_case()) {
       case api::FlatCondition::Part::kTest:
-        results.push_back(Judge(part.test(), scope));
+        results.push_back(JudgeCondition(part.test(), scope));
         break;
       case api::FlatCondition::Part::kAll:
         join(part.all(), true);
@@ -202,8 +202,8 @@ bool JudgeFlat(const api::FlatCondition& flat, const Scope& scope) {
   return results.back();
 }
 
-bool Judge(const api::Condition& condition, const Scope& scope) {
-  const auto holds = [&scope](const api::Condition& part) { return Judge(part, scope); };
+bool JudgeCondition(const api::Condition& condition, const Scope& scope) {
+  const auto holds = [&scope](const api::Condition& part) { return JudgeCondition(part, scope); };
   switch (condition.kind_case()) {
     case api::Condition::kComparison: {
       const api::Comparison& comparison = condition.comparison();
@@ -231,7 +231,7 @@ bool Judge(const api::Condition& condition, const Scope& scope) {
     case api::Condition::kAny:
       return std::any_of(condition.any().list().begin(), condition.any().list().end(), holds);
     case api::Condition::kNot:
-      return !Judge(condition.not_(), scope);
+      return !JudgeCondition(condition.not_(), scope);
     case api::Condition::kFlat:
       return JudgeFlat(condition.flat(), scope);
     case api::Condition::KIND_NOT_SET:
@@ -243,7 +243,7 @@ bool Judge(const api::Condition& condition, const Scope& scope) {
 }  // namespace
 
 bool Holds(const api::Condition& condition, const Item& item, uint32_t version) {
-  return Judge(condition, Scope{item, version});
+  return JudgeCondition(condition, Scope{item, version});
 }
 
 absl::StatusOr<bool> HoldsEncoded(const api::Condition& condition, std::string_view item,
@@ -286,7 +286,7 @@ PreparedCondition::PreparedCondition(const api::Condition& condition, uint32_t v
 }
 
 bool PreparedCondition::Holds(const Item& item) const {
-  return Judge(condition_, Scope{item, version_, &constants_});
+  return JudgeCondition(condition_, Scope{item, version_, &constants_});
 }
 
 }  // namespace fastpath::expression

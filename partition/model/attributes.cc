@@ -10,9 +10,9 @@ namespace fastpath::model {
 namespace {
 
 // Looks up names in an item, in ascending order.
-class Walk {
+class AttributeWalk {
  public:
-  explicit Walk(std::string_view item) : rest_(item) { Next(); }
+  explicit AttributeWalk(std::string_view item) : rest_(item) { Next(); }
 
   bool done() const { return done_; }
   const EncodedAttribute& now() const { return now_; }
@@ -67,7 +67,7 @@ std::string WithValues(std::string_view item, std::string_view values,
                        const AttributeNames& names) {
   std::string out;
   out.reserve(item.size() + values.size());
-  Walk old(item), told(values);
+  AttributeWalk old(item), told(values);
   for (const std::string_view name : names) {
     for (; !old.done() && old.now().name < name; old.Next()) {
       AppendAttribute(out, old.now().name, old.now().value);
@@ -82,7 +82,7 @@ std::string WithValues(std::string_view item, std::string_view values,
 
 std::string_view FirstDifference(std::string_view a, std::string_view b,
                                  const AttributeNames& names) {
-  Walk in_a(a), in_b(b);
+  AttributeWalk in_a(a), in_b(b);
   for (const std::string_view name : names) {
     if (in_a.Find(name) != in_b.Find(name)) return name;
   }

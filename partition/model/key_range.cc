@@ -25,7 +25,7 @@ std::string PastPrefix(std::string prefix) {
   return prefix;
 }
 
-absl::Status CheckType(const api::KeyAttribute& attribute, std::string_view value) {
+absl::Status CheckBoundType(const api::KeyAttribute& attribute, std::string_view value) {
   if (value.empty() || value[0] != static_cast<char>(KeyModelType(attribute.type()))) {
     return Invalid(
         "One or more parameter values were invalid: Condition parameter type does not match "
@@ -67,7 +67,7 @@ class SortRange {
  private:
   template <class Set>
   absl::Status Bound(std::string_view value, Set set) {
-    if (absl::Status status = CheckType(table_.sort_key(), value); !status.ok()) return status;
+    if (absl::Status status = CheckBoundType(table_.sort_key(), value); !status.ok()) return status;
     absl::StatusOr<std::string> part = EncodeSortPart(table_, value);
     if (!part.ok()) return part.status();
     set(partition_ + *part);
@@ -87,7 +87,7 @@ class SortRange {
   }
 
   absl::Status BeginsWith(std::string_view value) {
-    if (absl::Status status = CheckType(table_.sort_key(), value); !status.ok()) return status;
+    if (absl::Status status = CheckBoundType(table_.sort_key(), value); !status.ok()) return status;
     if (table_.sort_key().type() == api::N) {
       return Invalid(
           "Incorrect operand type for operator or function; operator or function: begins_with, "
@@ -109,7 +109,7 @@ class SortRange {
 
 absl::StatusOr<KeyPartRange> RangeOfQuery(const api::Table& table, std::string_view partition,
                                           const api::SortCondition* sort) {
-  if (absl::Status status = CheckType(table.partition_key(), partition); !status.ok()) {
+  if (absl::Status status = CheckBoundType(table.partition_key(), partition); !status.ok()) {
     return status;
   }
   absl::StatusOr<std::string> part = EncodePartitionPart(table, partition);

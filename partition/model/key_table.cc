@@ -30,7 +30,7 @@ bool IsTagCharacter(char c) {
          absl::string_view(" +-=._:/@").find(c) != absl::string_view::npos;
 }
 
-absl::Status CheckAttributeName(absl::string_view what, const std::string& name) {
+absl::Status CheckDeclaredName(absl::string_view what, const std::string& name) {
   if (name.empty() || name.size() > kKeyNameMaxBytes) {
     return InvalidParameter(absl::StrCat(what, " must be between 1 and ", kKeyNameMaxBytes,
                                          " bytes long, and is ", name.size()));
@@ -40,7 +40,7 @@ absl::Status CheckAttributeName(absl::string_view what, const std::string& name)
 }
 
 absl::Status CheckKeyAttribute(absl::string_view what, const api::KeyAttribute& attribute) {
-  absl::Status status = CheckAttributeName(absl::StrCat(what, "'s name"), attribute.name());
+  absl::Status status = CheckDeclaredName(absl::StrCat(what, "'s name"), attribute.name());
   if (!status.ok()) return status;
   if (attribute.type() != api::S && attribute.type() != api::N && attribute.type() != api::B) {
     return InvalidParameter(
@@ -124,7 +124,7 @@ absl::Status ValidateTable(const api::Table& table) {
     return InvalidParameter("the name of the backup that is restored is too long");
   }
   if (table.ttl_attribute().empty()) return absl::OkStatus();
-  return CheckAttributeName("the TTL attribute's name", table.ttl_attribute());
+  return CheckDeclaredName("the TTL attribute's name", table.ttl_attribute());
 }
 
 }  // namespace fastpath::model

@@ -160,7 +160,7 @@ class DigitReader {
   int64_t exponent_ = 0;  // Minus the digits after the point.
 };
 
-bool IsDigit(char c) { return c >= '0' && c <= '9'; }
+bool IsDecimalDigit(char c) { return c >= '0' && c <= '9'; }
 
 // Consumes [+-]; true if negative.
 bool TakeSign(std::string_view& text) {
@@ -174,9 +174,9 @@ bool TakeSign(std::string_view& text) {
 bool TakeExponent(std::string_view& text, int64_t& exponent) {
   constexpr int64_t kFar = 1'000'000'000'000;
   const bool negative = TakeSign(text);
-  if (text.empty() || !IsDigit(text[0])) return false;
+  if (text.empty() || !IsDecimalDigit(text[0])) return false;
   exponent = 0;
-  for (; !text.empty() && IsDigit(text[0]); text.remove_prefix(1)) {
+  for (; !text.empty() && IsDecimalDigit(text[0]); text.remove_prefix(1)) {
     exponent = std::min(exponent * 10 + (text[0] - '0'), kFar);
   }
   if (negative) exponent = -exponent;
@@ -206,7 +206,7 @@ absl::StatusOr<Number> Number::Parse(std::string_view text) {
   bool too_many = false;
   const auto take_digits = [&](bool fraction) {
     const size_t before = rest.size();
-    for (; !rest.empty() && IsDigit(rest[0]); rest.remove_prefix(1)) {
+    for (; !rest.empty() && IsDecimalDigit(rest[0]); rest.remove_prefix(1)) {
       too_many = too_many || !reader.Append(rest[0], fraction);
     }
     return rest.size() < before;

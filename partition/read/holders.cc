@@ -17,7 +17,7 @@ bool Outlived(const GroupState& state, std::string_view data_key, const Lock& lo
   return lock.OutlivedBy(now) || (retimed && table->ttl_change().at() <= now);
 }
 
-Holders HolderOf(const GroupState& state, std::string_view data_key, Stamp now) {
+Holders HoldersOfKey(const GroupState& state, std::string_view data_key, Stamp now) {
   const Lock* lock = state.locks.Find(data_key);
   if (lock == nullptr) {
     return {};
@@ -71,7 +71,8 @@ Holders FindHolders(const GroupState& state, const command::Write& write) {
   if (!key.ok()) {
     return {};
   }
-  return HolderOf(state, storage::DataKey(table->space(), key->hash, key->partition, key->sort), 0);
+  return HoldersOfKey(state, storage::DataKey(table->space(), key->hash, key->partition, key->sort),
+                      0);
 }
 
 Holders FindHolders(const GroupState& state, const api::GetRequest& request, Stamp now) {
@@ -81,7 +82,8 @@ Holders FindHolders(const GroupState& state, const api::GetRequest& request, Sta
       LocateKey(state.catalog, *table, request.key(), &key).has_value()) {
     return {};
   }
-  return HolderOf(state, storage::DataKey(table->space(), key.hash, key.partition, key.sort), now);
+  return HoldersOfKey(state, storage::DataKey(table->space(), key.hash, key.partition, key.sort),
+                      now);
 }
 
 Holders FindHolders(const GroupState& state, const api::TransactGetRequest& request, Stamp now) {

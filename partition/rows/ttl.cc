@@ -10,7 +10,7 @@ namespace fastpath::partition {
 
 namespace {
 
-uint64_t ExpirySeconds(const model::Value& value, Stamp stamp, uint64_t shift_s) {
+uint64_t ExpirySecondsOfValue(const model::Value& value, Stamp stamp, uint64_t shift_s) {
   int64_t seconds = 0;
   if (!value.is(model::Type::kNumber) || !value.number().ToInt64(seconds) || seconds <= 0 ||
       static_cast<uint64_t>(seconds) > kMaxExpirySeconds) {
@@ -20,28 +20,28 @@ uint64_t ExpirySeconds(const model::Value& value, Stamp stamp, uint64_t shift_s)
   return expiry + kOldestExpirySeconds < stamp / kMicrosPerSecond ? 0 : expiry;
 }
 
-uint64_t ExpirySeconds(std::string_view attribute, std::string_view item, Stamp stamp,
-                       uint64_t shift_s) {
+uint64_t ExpirySecondsOfValue(std::string_view attribute, std::string_view item, Stamp stamp,
+                              uint64_t shift_s) {
   std::string_view encoded = attribute.empty() ? attribute : model::FindEncoded(item, attribute);
   if (encoded.empty()) {
     return 0;
   }
   absl::StatusOr<model::Value> value = model::DecodeValue(encoded);
-  return value.ok() ? ExpirySeconds(*value, stamp, shift_s) : 0;
+  return value.ok() ? ExpirySecondsOfValue(*value, stamp, shift_s) : 0;
 }
 
 }  // namespace
 
-uint64_t ExpirySeconds(const api::Table& table, const model::Item& item, Stamp stamp) {
+uint64_t ExpirySecondsOfValue(const api::Table& table, const model::Item& item, Stamp stamp) {
   if (table.ttl_attribute().empty()) {
     return 0;
   }
   const model::Value* value = item.Find(table.ttl_attribute());
-  return value == nullptr ? 0 : ExpirySeconds(*value, stamp, table.ttl_change().shift_s());
+  return value == nullptr ? 0 : ExpirySecondsOfValue(*value, stamp, table.ttl_change().shift_s());
 }
 
-uint64_t ExpirySeconds(const api::Table& table, std::string_view item, Stamp stamp) {
-  return ExpirySeconds(table.ttl_attribute(), item, stamp, table.ttl_change().shift_s());
+uint64_t ExpirySecondsOfValue(const api::Table& table, std::string_view item, Stamp stamp) {
+  return ExpirySecondsOfValue(table.ttl_attribute(), item, stamp, table.ttl_change().shift_s());
 }
 
 ExpiryRule::ExpiryRule(const api::Table& table) {
@@ -59,7 +59,7 @@ uint64_t ExpiryRule::ExpiryOf(const ValueHeader& header, std::string_view item) 
   if (!under_way() || header.version > change_at_ || header.ExpiredAt(change_at_)) {
     return header.expiry_seconds;
   }
-  return ExpirySeconds(attribute_, item, change_at_ + lift_us_, shift_s_);
+  return ExpirySecondsOfValue(attribute_, item, change_at_ + lift_us_, shift_s_);
 }
 
 absl::StatusOr<ValueHeader> ExpiryRule::TakeHeader(std::string_view& row) const {

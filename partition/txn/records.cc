@@ -19,7 +19,7 @@ constexpr char kRevoked = 'V';
 constexpr size_t kBucketBytes = 2;
 constexpr size_t kFingerprintBytes = 8;
 
-std::string RowKey(storage::Bucket place, char kind, std::string_view name) {
+std::string RecordRowKey(storage::Bucket place, char kind, std::string_view name) {
   std::string rest(1, kind);
   rest += name;
   return storage::TransactionKey(place, rest);
@@ -108,7 +108,7 @@ const TransactToken* TransactTable::FindToken(const std::string& token, Stamp st
 }
 
 void TransactTable::Put(const std::string& id, TransactRecord record, storage::WriteBatch& batch) {
-  batch.PutNew(RowKey(record.place, kRecord, id), Encode(record));
+  batch.PutNew(RecordRowKey(record.place, kRecord, id), Encode(record));
   bool inserted = records_.emplace(id, std::move(record)).second;
   Require(inserted, "a transaction begins once");
 }
@@ -117,12 +117,12 @@ void TransactTable::SetState(const std::string& id, command::TransactState state
                              storage::WriteBatch& batch) {
   TransactRecord& record = records_.at(id);
   record.state = state;
-  batch.Put(RowKey(record.place, kRecord, id), Encode(record));
+  batch.Put(RecordRowKey(record.place, kRecord, id), Encode(record));
 }
 
 void TransactTable::Forget(const std::string& id, storage::WriteBatch& batch) {
   auto found = records_.find(id);
-  batch.Delete(RowKey(found->second.place, kRecord, id));
+  batch.Delete(RecordRowKey(found->second.place, kRecord, id));
   records_.erase(found);
 }
 
@@ -134,7 +134,7 @@ void TransactTable::Insert(const std::string& token, TransactToken entry) {
 void TransactTable::PutToken(const std::string& token, TransactToken entry,
                              storage::WriteBatch& batch) {
   DropToken(token, batch);
-  batch.Put(RowKey(entry.place, kToken, token), Encode(entry));
+  batch.Put(RecordRowKey(entry.place, kToken, token), Encode(entry));
   Insert(token, std::move(entry));
 }
 
@@ -143,7 +143,7 @@ void TransactTable::DropToken(const std::string& token, storage::WriteBatch& bat
   if (found == tokens_.end()) {
     return;
   }
-  batch.Delete(RowKey(found->second.place, kToken, token));
+  batch.Delete(RecordRowKey(found->second.place, kToken, token));
   tokens_by_expiry_.erase({found->second.expires, token});
   tokens_.erase(found);
 }
@@ -156,7 +156,7 @@ bool TransactTable::Revoked(storage::Bucket place, const std::string& token, Sta
   if (revoked_.empty()) {
     return false;
   }
-  auto found = revoked_.find(RowKey(place, kRevoked, token));
+  auto found = revoked_.find(RecordRowKey(place, kRevoked, token));
   return found != revoked_.end() && found->second >= claim;
 }
 
@@ -165,7 +165,7 @@ bool TransactTable::Revoke(storage::Bucket place, const std::string& token, Stam
   if (Revoked(place, token, claim, stamp)) {
     return true;
   }
-  const std::string key = RowKey(place, kRevoked, token);
+  const std::string key = RecordRowKey(place, kRevoked, token);
   auto found = revoked_.find(key);
   if (found == revoked_.end() && revoked_.size() >= kRevokedLimit) {
     return false;

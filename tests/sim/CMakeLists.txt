@@ -4,7 +4,7 @@ add_library(fastpath_sim STATIC
   simulation.cc trace.cc index_history.cc indexed_table.cc)
 target_link_libraries(fastpath_sim PUBLIC fastpath_node_core fastpath_client fastpath_linearizability
                       test_storage GTest::gtest)
-fastpath_units(fastpath_sim)
+fastpath_above_model(fastpath_sim)
 
 fastpath_test_program(sim_changes_tests 0 fastpath_sim)
 fastpath_test(sim_changes changes/changes_test.cc TIMEOUT 600)

@@ -27,7 +27,9 @@ Report FailOnProblems(const Scenario& scenario, Report report) {
 
 uint64_t SeedCount(uint64_t usual) {
   const char* factor = std::getenv("FASTPATH_SEED_FACTOR");
-  return usual * (factor == nullptr ? 1 : std::max(1, std::atoi(factor)));
+  if (factor == nullptr) return usual;
+  const int times = std::atoi(factor);
+  return times > 0 ? usual * times : 1;
 }
 
 void ForEachSeed(uint64_t last, const std::function<void(uint64_t seed)>& run) {

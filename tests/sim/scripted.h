@@ -14,7 +14,8 @@
 
 namespace fastpath::sim {
 
-// `usual` times FASTPATH_SEED_FACTOR, which `tests/run --long` sets.
+// Returns `usual` times FASTPATH_SEED_FACTOR, which `tests/run --long` sets. With the factor 0 of
+// `tests/run --quick` it returns 1.
 uint64_t SeedCount(uint64_t usual);
 inline const uint64_t kSeeds = SeedCount(3);       // For most scripted tests.
 inline constexpr Micros kPatience = 20 * kSecond;  // For a call that must outlast a failover.

@@ -101,8 +101,8 @@ def members(unit):
         return [os.path.realpath(path) for path in includes_of(file.read())]
 
 
-def folder_of_unit(unit: str) -> str:
-    """A name that all units of one target and folder share."""
+def target_of_unit(unit: str) -> str:
+    """A name that all units of one target share."""
     return re.sub(r"_\d+_cxx\.cxx$", "", unit)
 
 
@@ -113,17 +113,17 @@ def public_names(code: str) -> set[tuple[str, str]]:
 
 
 def shared_names(tree, built):
-    """Findings: a source's local name also means something else to a source of its target and folder.
+    """Findings: a source's local name also means something else to a source of its target.
 
     The two need not be in one unit today: a new source can move the border between units.
     """
-    folders = {}
+    targets = {}
     for unit in sorted(path for path in built if "/Unity/" in path):
-        folders.setdefault(folder_of_unit(unit), []).extend(os.path.relpath(each, tree.root) for each in members(unit))
+        targets.setdefault(target_of_unit(unit), []).extend(os.path.relpath(each, tree.root) for each in members(unit))
     includes = {path: includes_of(tree.text(path)) for path in tree.sources()}
     codes = {path: code_of(tree.text(path)) for path in tree.sources()}
     public = {path: public_names(codes[path]) for path in tree.sources(".h")}
-    for sources in folders.values():
+    for sources in targets.values():
         paths = [path for path in sources if path in codes]  # A unit may also have generated sources.
         users = {}  # Of names from headers.
         for path in paths:

@@ -95,7 +95,7 @@ def all_jobs(tree: style.Tree, build: Path) -> list[Job]:
     own = set(tree.sources(".cc"))
     for entry in json.loads((build / "compile_commands.json").read_text(encoding="utf-8")):
         file = os.path.realpath(os.path.join(entry["directory"], entry["file"]))
-        job = jobs.setdefault(names.folder_of_unit(file), Job(flags_of(entry["command"])))
+        job = jobs.setdefault(names.target_of_unit(file), Job(flags_of(entry["command"])))
         paths = [os.path.relpath(path, tree.root) for path in (names.members(file) if "/Unity/" in file else [file])]
         job.sources += [path for path in paths if path in own]
     return list(jobs.values())

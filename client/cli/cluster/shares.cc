@@ -11,7 +11,7 @@
 namespace fastpath::client::cli {
 namespace {
 
-std::string ReasonName(const api::Move& move) {
+std::string MoveReasonName(const api::Move& move) {
   return absl::AsciiStrToLower(api::Move::Reason_Name(move.reason()));
 }
 
@@ -81,7 +81,7 @@ void PrintMoves(const api::ClusterResult& result, bool planned) {
     const api::Move& move = status.move();
     if (move.began() == 0 && !planned) continue;
     rows.push_back({absl::StrCat(move.group()), move.from() == 0 ? "-" : absl::StrCat(move.from()),
-                    absl::StrCat(move.to()), ReasonName(move), BytesInWords(status.bytes()),
+                    absl::StrCat(move.to()), MoveReasonName(move), BytesInWords(status.bytes()),
                     move.began() == 0 ? "-" : BytesInWords(status.copied_bytes())});
   }
   PrintLine("");
@@ -110,7 +110,7 @@ void WritePlacement(const api::ClusterResult& result, JsonWriter& json) {
     const api::Move& move = status.move();
     json.BeginObject().Name("group").Number(move.group());
     json.Name("from").Number(move.from()).Name("to").Number(move.to());
-    json.Name("reason").String(ReasonName(move)).Name("under_way").Bool(move.began() != 0);
+    json.Name("reason").String(MoveReasonName(move)).Name("under_way").Bool(move.began() != 0);
     json.Name("bytes").Number(status.bytes());
     json.Name("copied_bytes").Number(status.copied_bytes()).EndObject();
   }

@@ -23,7 +23,7 @@ bool IsData(const fs::path& path) {
   return false;
 }
 
-absl::Status Wrong(const fs::path& path, const std::string& what) {
+absl::Status WrongFile(const fs::path& path, const std::string& what) {
   return absl::InvalidArgumentError(absl::StrCat(path.string(), ": ", what));
 }
 
@@ -35,16 +35,16 @@ ImportFile FileAt(const fs::path& path) {
   return file;
 }
 
-absl::Status AddExport(const fs::path& manifest, ImportFiles& files) {
+absl::Status AddExportedFiles(const fs::path& manifest, ImportFiles& files) {
   const auto exported = backup::ReadExportListing(manifest.parent_path());
   if (!exported.ok())
-    return Wrong(manifest.parent_path(), std::string(exported.status().message()));
+    return WrongFile(manifest.parent_path(), std::string(exported.status().message()));
   for (const backup::ExportedFile& file : *exported) {
     std::error_code none;
     if (!fs::exists(file.path, none)) {
-      return Wrong(manifest,
-                   absl::StrCat("it lists ", file.path.filename().string(),
-                                ", which is not there: copy the whole export, and begin again"));
+      return WrongFile(
+          manifest, absl::StrCat("it lists ", file.path.filename().string(),
+                                 ", which is not there: copy the whole export, and begin again"));
     }
     files.list.push_back(FileAt(file.path));
     files.list.back().items = file.items;
@@ -61,14 +61,14 @@ absl::Status AddFolder(const fs::path& folder, ImportFiles& files) {
     if (at.depth() > 0 || at->is_directory(failed)) continue;
     (IsData(at->path()) ? data : others).push_back(at->path());
   }
-  if (failed) return Wrong(folder, absl::StrCat("it cannot be read: ", failed.message()));
-  if (manifests.size() == 1) return AddExport(manifests[0], files);
+  if (failed) return WrongFile(folder, absl::StrCat("it cannot be read: ", failed.message()));
+  if (manifests.size() == 1) return AddExportedFiles(manifests[0], files);
   if (manifests.size() > 1) {
-    return Wrong(folder, absl::StrCat("it holds several exports; name one of them, as ",
-                                      manifests[0].parent_path().string()));
+    return WrongFile(folder, absl::StrCat("it holds several exports; name one of them, as ",
+                                          manifests[0].parent_path().string()));
   }
   if (data.empty()) {
-    return Wrong(folder, "the folder has no data files (.json, .jsonl, .csv, .tsv, also .gz)");
+    return WrongFile(folder, "the folder has no data files (.json, .jsonl, .csv, .tsv, also .gz)");
   }
   std::sort(data.begin(), data.end());
   for (const fs::path& path : data) files.list.push_back(FileAt(path));

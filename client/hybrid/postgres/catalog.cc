@@ -8,7 +8,7 @@
 namespace fastpath::hybrid {
 namespace {
 
-absl::Status ReadColumns(Postgres& postgres, const std::string& oid, SourceTable& table) {
+absl::Status ReadCatalogColumns(Postgres& postgres, const std::string& oid, SourceTable& table) {
   const absl::StatusOr<Rows> rows = postgres.Query(
       absl::StrCat(
           "SELECT a.attname, a.atttypid, a.atttypmod, ",
@@ -103,7 +103,7 @@ absl::StatusOr<SourceTable> ReadTable(Postgres& postgres, const std::string& sch
   table.relation.name = name;
   table.relation.identity = found->text(0, 2)[0];
   table.partitioned = kind == "p";
-  for (const auto read : {ReadColumns, ReadKey, ReadEstimate}) {
+  for (const auto read : {ReadCatalogColumns, ReadKey, ReadEstimate}) {
     if (absl::Status status = read(postgres, oid, table); !status.ok()) return status;
   }
   return table;

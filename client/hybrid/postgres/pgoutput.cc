@@ -31,9 +31,9 @@ constexpr int64_t kEpochMicros = 946'684'800'000'000;  // 2000-01-01 after 1970-
 
 // Reads one message from front to back. The first failure stays; later values are zero or
 // empty, so that a decoder asks only once, in the end.
-class Reader {
+class MessageReader {
  public:
-  Reader(const char* message, std::string_view bytes)
+  MessageReader(const char* message, std::string_view bytes)
       : message_(message), size_(bytes.size()), rest_(bytes.substr(1)) {}
 
   bool ok() const { return failure_.ok(); }
@@ -100,7 +100,7 @@ class Reader {
   absl::Status failure_;
 };
 
-Datum TakeDatum(Reader& in) {
+Datum TakeDatum(MessageReader& in) {
   const char kind = in.Take<char>("a column's kind");
   switch (kind) {
     case 'n':
@@ -115,7 +115,7 @@ Datum TakeDatum(Reader& in) {
   }
 }
 
-Row TakeRow(Reader& in) {
+Row TakeRow(MessageReader& in) {
   const size_t count = in.Take<uint16_t>("the number of columns");
   if (count > in.left()) in.Fail(absl::StrCat(count, " columns do not fit"));
   Row row;
@@ -124,7 +124,7 @@ Row TakeRow(Reader& in) {
   return row;
 }
 
-absl::StatusOr<Message> DecodeBegin(Reader in) {
+absl::StatusOr<Message> DecodeBegin(MessageReader in) {
   Begin begin;
   begin.commit = in.Take<uint64_t>("the commit's location");
   begin.committed = in.Time();
@@ -132,7 +132,7 @@ absl::StatusOr<Message> DecodeBegin(Reader in) {
   return in.Finish(begin);
 }
 
-absl::StatusOr<Message> DecodeCommit(Reader in) {
+absl::StatusOr<Message> DecodeCommit(MessageReader in) {
   Commit commit;
   in.Take<uint8_t>("the flags");  // None is in use.
   commit.commit = in.Take<uint64_t>("the commit's location");
@@ -141,14 +141,14 @@ absl::StatusOr<Message> DecodeCommit(Reader in) {
   return in.Finish(commit);
 }
 
-absl::StatusOr<Message> DecodeOrigin(Reader in) {
+absl::StatusOr<Message> DecodeOrigin(MessageReader in) {
   Origin origin;
   origin.commit = in.Take<uint64_t>("the commit's location");
   origin.name = in.Text("the name");
   return in.Finish(std::move(origin));
 }
 
-absl::StatusOr<Message> DecodeRelation(Reader in) {
+absl::StatusOr<Message> DecodeRelation(MessageReader in) {
   Relation relation;
   relation.id = in.Take<uint32_t>("the relation's number");
   relation.schema = in.Schema();
@@ -169,7 +169,7 @@ absl::StatusOr<Message> DecodeRelation(Reader in) {
   return in.Finish(std::move(relation));
 }
 
-absl::StatusOr<Message> DecodeType(Reader in) {
+absl::StatusOr<Message> DecodeType(MessageReader in) {
   TypeName type;
   type.id = in.Take<uint32_t>("the type's number");
   type.schema = in.Schema();
@@ -177,7 +177,7 @@ absl::StatusOr<Message> DecodeType(Reader in) {
   return in.Finish(std::move(type));
 }
 
-absl::StatusOr<Message> DecodeRowChange(RowChange::Kind kind, Reader in) {
+absl::StatusOr<Message> DecodeRowChange(RowChange::Kind kind, MessageReader in) {
   RowChange change;
   change.kind = kind;
   change.relation = in.Take<uint32_t>("the relation's number");
@@ -193,7 +193,7 @@ absl::StatusOr<Message> DecodeRowChange(RowChange::Kind kind, Reader in) {
   return in.Finish(std::move(change));
 }
 
-absl::StatusOr<Message> DecodeTruncate(Reader in) {
+absl::StatusOr<Message> DecodeTruncate(MessageReader in) {
   Truncate truncate;
   const size_t count = in.Take<uint32_t>("the number of relations");
   in.Take<uint8_t>("the options");  // CASCADE and RESTART IDENTITY: nothing to rows.
@@ -203,7 +203,7 @@ absl::StatusOr<Message> DecodeTruncate(Reader in) {
   return in.Finish(std::move(truncate));
 }
 
-absl::StatusOr<Message> DecodeNote(Reader in) {
+absl::StatusOr<Message> DecodeNote(MessageReader in) {
   Note note;
   note.transactional = (in.Take<uint8_t>("the flags") & 1) != 0;
   note.at = in.Take<uint64_t>("the location");

@@ -63,7 +63,7 @@ absl::StatusOr<Value> ReadMoment(std::string_view text, Form form, int digits) {
   return Value::String(*std::move(iso));
 }
 
-absl::Status Refuse(const TypeInfo& type, const char* why) {
+absl::Status RefuseValue(const TypeInfo& type, const char* why) {
   return absl::FailedPreconditionError(absl::StrCat("type ", type.name, " ", why));
 }
 
@@ -86,7 +86,7 @@ absl::StatusOr<ValueReader> ValueReader::Natural(const TypeTable& types, const T
       reader.kind_ = Kind::kNumber;
       return reader;
     case oid::kMoney:
-      return Refuse(type, "is printed with the currency that the server is set to");
+      return RefuseValue(type, "is printed with the currency that the server is set to");
     case oid::kBytea:
       reader.kind_ = Kind::kBytes;
       return reader;
@@ -106,14 +106,15 @@ absl::StatusOr<ValueReader> ValueReader::Natural(const TypeTable& types, const T
     default:
       break;
   }
-  if (type.category == 'C') return Refuse(type, "is composite: its fields' names are not sent");
+  if (type.category == 'C')
+    return RefuseValue(type, "is composite: its fields' names are not sent");
   if (type.category != 'A') {
     reader.kind_ = type.name == "citext" ? Kind::kCaselessText : Kind::kText;
     return reader;
   }
   const TypeInfo* element = types.FindBase(type.element);
   if (element == nullptr || depth == kArraysLimit) {
-    return Refuse(type, "is an array of elements of an unknown type");
+    return RefuseValue(type, "is an array of elements of an unknown type");
   }
   absl::StatusOr<ValueReader> inner = Natural(types, *element, modifier, depth + 1);
   if (!inner.ok()) return inner;
@@ -135,12 +136,12 @@ absl::StatusOr<ValueReader> ValueReader::Of(const TypeTable& types, uint32_t typ
   if (!reader.ok() || form == Form::kNatural) return reader;
   if (form == Form::kNumber) {
     if (reader->kind_ != Kind::kText && reader->kind_ != Kind::kNumber) {
-      return Refuse(*base, "holds no numbers");
+      return RefuseValue(*base, "holds no numbers");
     }
     reader->kind_ = Kind::kNumber;
     return reader;
   }
-  if (reader->kind_ != Kind::kMoment) return Refuse(*base, "is not a date or timestamp");
+  if (reader->kind_ != Kind::kMoment) return RefuseValue(*base, "is not a date or timestamp");
   reader->form_ = form;
   return reader;
 }

@@ -35,7 +35,7 @@ PostgresOptions Options(PostgresOptions options, const std::stop_token& stop) {
   return options;
 }
 
-std::string KeyText(const client::Key& key) {
+std::string JoinKeyText(const client::Key& key) {
   std::string text;
   model::AppendKeyPart(text, key.partition);
   if (key.sort) model::AppendKeyPart(text, *key.sort);
@@ -269,7 +269,7 @@ absl::Status JoinReader::AddItem(const Batch& batch, const RowChange& row, Items
   }
   if (fault.empty()) {
     client::Projection& item = made->front();
-    std::string key = KeyText(item.key);
+    std::string key = JoinKeyText(item.key);
     const auto place = items.find(key);
     if (place == items.end() || place->second.row.gone) {
       hybrid::Change change{.row = std::move(item), .names = std::move(names), .in_turn = true};
@@ -285,7 +285,7 @@ absl::Status JoinReader::AddItem(const Batch& batch, const RowChange& row, Items
   gone.relation = row.relation;
   gone.old = row.now;
   made = mapping.Departures(gone, batch.position);
-  if (made.ok() && !made->empty()) items.erase(KeyText(made->front().key));
+  if (made.ok() && !made->empty()) items.erase(JoinKeyText(made->front().key));
   return SetAside(batch, row, fault);
 }
 

@@ -28,7 +28,7 @@ std::string CacheKeyOf(const ReportQuery& query) {
   return key;
 }
 
-size_t MemoryOf(const Rows& rows) {
+size_t MemoryOfRows(const Rows& rows) {
   constexpr size_t kResultBytes = 4096;  // libpq allocates in blocks.
   constexpr size_t kValueBytes = 24;
   size_t bytes = kResultBytes;
@@ -93,7 +93,7 @@ Expected<Report> Reports::Run(const ReportQuery& query, const ReportOptions& opt
     if (!result.ok()) return result.error();
     const auto kept = std::make_shared<KeptReport>(
         KeptReport{std::move(*result), changes == nullptr ? "" : changes->stream});
-    return Cached{.value = kept, .bytes = MemoryOf(kept->result.rows), .read_at = read_at};
+    return Cached{.value = kept, .bytes = MemoryOfRows(kept->result.rows), .read_at = read_at};
   };
   const Expected<Cached> entry = cache_.Get(CacheKeyOf(query), until, accept, fill);
   (ran || !entry.ok() ? misses_ : hits_).Record(begun, entry);

@@ -36,7 +36,7 @@ void AddKey(std::string& out, const KeyRule& rule) {
   Add(out, filled.ok() ? *filled : rule.columns.prefix());
 }
 
-bool Holds(const std::vector<std::string>& list, const std::string& text) {
+bool Lists(const std::vector<std::string>& list, const std::string& text) {
   return std::find(list.begin(), list.end(), text) != list.end();
 }
 
@@ -44,11 +44,11 @@ bool Holds(const std::vector<std::string>& list, const std::string& text) {
 
 bool Reads(const Mapping& mapping, const std::string& column) {
   for (const KeyRule& rule : mapping.key) {
-    if (Holds(rule.columns.columns(), column)) return true;
+    if (Lists(rule.columns.columns(), column)) return true;
   }
   if (mapping.ttl && mapping.ttl->column == column) return true;
   if (!mapping.attributes)
-    return !Holds(mapping.leave, column) && !mapping.WritesColumnBehind(column);
+    return !Lists(mapping.leave, column) && !mapping.WritesColumnBehind(column);
   return std::any_of(mapping.attributes->begin(), mapping.attributes->end(),
                      [&](const AttributeRule& rule) { return rule.column == column; });
 }

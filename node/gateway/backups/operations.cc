@@ -10,7 +10,7 @@
 namespace fastpath::node::gateway::backups {
 namespace {
 
-constexpr size_t kParametersLimitBytes = 64u << 10;  // A job's record keeps them.
+constexpr size_t kJobParametersLimitBytes = 64u << 10;  // A job's record keeps them.
 constexpr bool kCopies = true;
 
 // Names the caller in a job's requests, for the audit log. The call was judged at its start, so a
@@ -44,7 +44,7 @@ absl::Status StartTask(Call& call, Refusal (*handler)(Task&), bool copies) {
         "This node has no folder for backups, exports and imports: set `folder` in [backup]");
   }
   const std::string text = simdjson::minify(call.parameters);
-  if (text.size() > kParametersLimitBytes) {
+  if (text.size() > kJobParametersLimitBytes) {
     return absl::InvalidArgumentError("The request is larger than 64 KiB");
   }
   const auto work = [handler, text, arn_prefix = ArnOf(call, ""), sender = call.sender](

@@ -9,7 +9,7 @@ namespace {
 constexpr std::chrono::milliseconds kSettlePause{20};
 constexpr char kSelectPosition[] = "SELECT pg_catalog.pg_current_wal_insert_lsn()";
 
-Lsn PositionIn(const std::vector<Rows>& results) {
+Lsn CommitPositionIn(const std::vector<Rows>& results) {
   return ParseLsn(results.back().text(0, 0)).value_or(0);
 }
 
@@ -46,7 +46,7 @@ Expected<Lsn> Transaction::Commit() {
   });
   const std::string server_run = connection_->server_run();
   connection_.reset();
-  if (committed.ok()) return PositionIn(*committed);
+  if (committed.ok()) return CommitPositionIn(*committed);
   return Settle(server_run, committed.error());
 }
 
@@ -63,7 +63,7 @@ Expected<Lsn> Transaction::Settle(const std::string& server_run, const Error& ca
                           "ask for the outcome of a commit", until_);
     });
     if (!told.ok()) continue;
-    if (told->front().text(0, 0) == "committed") return PositionIn(*told);
+    if (told->front().text(0, 0) == "committed") return CommitPositionIn(*told);
     if (told->front().text(0, 0) == "aborted") return cause;
   }
   return Error{ErrorClass::kUnknown,
