@@ -1,4 +1,4 @@
-# The scripts of cluster/ and the README's walk-through, with real processes; alerts and dashboards.
+# The scripts of cluster/ and the walk-through, with real processes; alerts and dashboards.
 add_test(NAME cluster_dumpavail COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/dumpavail_test.sh ${CMAKE_SOURCE_DIR})
 add_test(NAME cluster_systems COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/systems_test.sh ${CMAKE_SOURCE_DIR})
 add_test(NAME cluster_monitoring

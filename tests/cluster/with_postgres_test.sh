@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# cluster/up --with-postgres: the lines that it prints work as written, and cluster/down ends it all.
+# cluster/up --with-postgres: the lines that it prints and those of README.md work as written, and cluster/down
+# ends it all.
 set -euo pipefail
 # shellcheck source=tests/cluster/lib.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
@@ -34,6 +35,18 @@ down >/dev/null
 up >/dev/null
 shown=$(bash -euo pipefail "$work/lines")
 [[ $shown == *'"stock": 10'* ]] || fail "the update after a restart is not served: $shown"
+
+step "the README's lines"
+# They use this test's programs, folder and port in place of the defaults.
+# shellcheck disable=SC2016 # The other shell expands the variables.
+awk '/^```sh$/ { inside = 1; next } /^```$/ { inside = 0 } inside' "$root/README.md" |
+  sed -e 's|^\./cluster/up|& --bin "$bin"|' -e 's|$PWD/\.build/release/bin|$bin|' \
+    -e 's|\.data/|"$FASTPATH_DATA"/|' -e "s|-p 7404|-p $((port + 4))|" >"$work/readme.sh"
+shown=$(cd "$root" && FASTPATH_DATA=$data FASTPATH_ENDPOINTS=127.0.0.1:$port bash -euo pipefail "$work/readme.sh")
+[[ $shown == *'"colour": "red"'* ]] || fail "the README's item is not served: $shown"
+grep -qx 7 <<<"$shown" || fail "the README's update is not served: $shown"
+[[ -z $(running) ]] || fail "still running after the README's lines: $(running)"
+up >/dev/null
 
 step 'nothing is left'
 down --wipe >/dev/null

@@ -40,7 +40,7 @@ function(fastpath_readme_example page heading header)
   file(WRITE ${path}.new "${example}")
   file(COPY_FILE ${path}.new ${path} ONLY_IF_DIFFERENT)
 endfunction()
-fastpath_readme_example(README.md "# " readme_example.h)
+fastpath_readme_example(cluster/WALKTHROUGH.md "## From C++" walkthrough_example.h)
 fastpath_readme_example(client/README.md "### A shop in one table" single_table_example.h)
 fastpath_readme_example(client/STREAMS.md "## Subscriptions" subscription_example.h)
 

@@ -1,4 +1,4 @@
-// Transactions of real nodes: the README's example does what it says, sums hold while leaders
+// Transactions of real nodes: the walk-through's example works, sums hold while leaders
 // are killed, and the command line tells what became of each item.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "readme_example.h"  // The README's lines.
 #include "tests/fault/cluster.h"
+#include "walkthrough_example.h"  // The build copies it from cluster/WALKTHROUGH.md.
 
 namespace fastpath::fault {
 namespace {
@@ -49,7 +49,7 @@ class TransactionsTest : public ::testing::Test {
   std::unique_ptr<client::Client> client_;
 };
 
-TEST_F(TransactionsTest, TheReadmesExampleSellsOnceAndNeverTooMuch) {
+TEST_F(TransactionsTest, TheWalkthroughsExampleSellsOnceAndNeverTooMuch) {
   ASSERT_TRUE(client_->Put("products", client::MakeItem({{"id", "p1"}, {"stock", 5}})).Wait().ok());
   EXPECT_TRUE(Sell(*client_, "p1", 2, "o1"));
   EXPECT_TRUE(Sell(*client_, "p1", 2, "o1"));  // The same order.

@@ -150,7 +150,7 @@ DECLARED = [(re.compile(names), includes) for names, includes in [
 GENERATED = {"partition/command.pb.h": ("partition/api.pb.h",),
              "client/backup/manifest.pb.h": ("partition/api.pb.h",),
              "node/peers/peer.pb.h": ("partition/api.pb.h", "partition/command.pb.h"),
-             "readme_example.h": ("client/client.h",),
+             "walkthrough_example.h": ("client/client.h",),
              "subscription_example.h": ("client/streams/subscription.h",),
              "single_table_example.h": ("client/pages.h",)}
 
