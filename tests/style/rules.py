@@ -57,7 +57,7 @@ ROOMS = {
     "node/io": dict(rooms=("node", "node/gateway", "client", "client/internal", "client/internal/io",
                            "client/internal/io/tls", "partition", "pure", "storage", "raft"),
                     libraries=("absl", "protobuf", "asio", "beast", "spdlog", "prometheus", "posix")),
-    # A client inside the node: node/README.md says why.
+    # A client inside the node: node/gateway/DESIGN.md says why.
     "node/gateway": dict(rooms=("client", "client/backup", "client/formats", "client/internal", "partition", "pure",
                                 "raft"),
                          libraries=("absl", "protobuf", "simdjson", "openssl", "beast", "zlib")),
