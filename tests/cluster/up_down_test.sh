@@ -182,7 +182,8 @@ kill -9 "$other"
 wait "$other" 2>/dev/null || true
 
 step 'wiped, but for what is not of up'
-mkdir "$data/node1.backup" "$data/node5"
+mkdir "$data/node1.backup" "$data/node5" "$data/tls"
+touch "$data/tls/ca.crt" # As after up --tls.
 down --wipe >"$work/wipe.out" 2>&1
 grep -q 'holds other things' "$work/wipe.out" || fail "wiping does not say what it left: $(cat "$work/wipe.out")"
 [[ $(ls "$data") == $'node1.backup\nnode5' ]] || fail "wiped: $(ls "$data")"
