@@ -1,5 +1,5 @@
 // Secondary indexes find a table's items by other keys. An index changes together with its item, so
-// it is never late.
+// it is strongly consistent.
 //
 //   *table.add_indexes() = GlobalIndex("by_email", "email", api::S).KeysOnly();
 //   client.AddIndex("shop", GlobalIndex("by_status", "status", api::S).SortKey("placed", api::N))
