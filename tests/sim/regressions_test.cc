@@ -28,6 +28,7 @@ Scenario Only(uint64_t seed, std::initializer_list<Fault> faults) {
   return scenario;
 }
 
+// A starting node must not take a stall of its engine for a failure.
 TEST(Regressions, NodesStartOnEnginesThatStall) {
   ForEachSeed(60, [&](uint64_t seed) {
     Scenario scenario = Only(seed, {Fault::kCrash});
@@ -36,18 +37,21 @@ TEST(Regressions, NodesStartOnEnginesThatStall) {
   });
 }
 
+// The dialling and the handshake of a peer link each need a timeout.
 TEST(Regressions, APeerThatNeverShakesHandsIsDialledAgain) {
   ForEachSeed(60, [&](uint64_t seed) {
     ExpectGoodRun(Only(seed, {Fault::kOneWay, Fault::kPowerCut, Fault::kFlap}));
   });
 }
 
+// A node must not keep the other nodes' clocks relative to its own wall clock.
 TEST(Regressions, AJumpOfTheOwnWallClockDoesNotMoveLogTime) {
   ForEachSeed(60, [&](uint64_t seed) {
     ExpectGoodRun(Only(seed, {Fault::kClockJump, Fault::kCrashLeader, Fault::kSlowLinks}));
   });
 }
 
+// A snapshot must not wait for a configuration that needs the snapshot's receiver to commit.
 TEST(Regressions, APromotedReplicaThatNeedsASnapshotGetsIt) {
   ForEachOddSeed(119, [&](uint64_t seed) {
     Scenario scenario = Only(seed, {Fault::kPowerCutAll, Fault::kCrash});
@@ -57,6 +61,7 @@ TEST(Regressions, APromotedReplicaThatNeedsASnapshotGetsIt) {
   });
 }
 
+// If each leader of meta added the missing replica, the group would end with four voters.
 TEST(Regressions, LeadersOfMetaInARowAddOneReplicaTogether) {
   ForEachOddSeed(119, [&](uint64_t seed) {
     Scenario scenario = Only(seed, {Fault::kCrashLeader, Fault::kPause, Fault::kOneWay});
@@ -69,6 +74,7 @@ TEST(Regressions, LeadersOfMetaInARowAddOneReplicaTogether) {
   });
 }
 
+// After a restart of all nodes, a node may know meta's leader by its id but not by its address.
 TEST(Regressions, ANodeWithAnOldMapFindsMetasNewLeader) {
   Scenario first = Draw(1795236993786681);
   first.nodes = 3;
