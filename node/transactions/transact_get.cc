@@ -15,7 +15,8 @@ namespace fastpath::node {
 namespace {
 
 constexpr size_t kGetJobLimit = 4096;
-constexpr size_t kHeldItemsLimitBytes = 64u << 20;  // Of items that wait for other groups' answers.
+// Items are held while their transaction waits for other groups' answers.
+constexpr size_t kHeldItemsLimitBytes = 64u << 20;
 constexpr Micros kGetPause_us = 1'000;
 constexpr Micros kGetPauseLimit_us = 50'000;
 

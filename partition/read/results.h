@@ -64,7 +64,7 @@ using GotOwed = absl::AnyInvocable<void(absl::StatusOr<OwedAnswer>)>;
 // A transaction that has locked an item of a request.
 struct Holder {
   std::string id;
-  storage::Bucket place = 0;  // Of its record.
+  storage::Bucket place = 0;  // Its record is in this bucket.
   // The item may have expired since it was locked. A reader must wait for the decision.
   bool outlived = false;
 };
@@ -73,7 +73,7 @@ inline constexpr size_t kHoldersLimit = 1000;  // One answer lists at most so ma
 
 // A transact-get reads its items twice. If this is the same both times, the item did not change.
 struct Seen {
-  Stamp version = 0;  // Of the row, expired or not. 0: there is no row.
+  Stamp version = 0;  // An expired row has one too. 0 means that there is no row.
   Stamp removed = 0;  // No item of its bucket was removed after this stamp.
   bool locked = false;
 };
