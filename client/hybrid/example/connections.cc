@@ -12,6 +12,7 @@
 #include <functional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 namespace fastpath::example {
 namespace {
@@ -23,7 +24,13 @@ constexpr std::chrono::milliseconds kLookAgain{10};
 
 // Runs a task on the accepting thread.
 class AtOnce : public httplib::TaskQueue {
-  void enqueue(std::function<void()> task) override { task(); }
+  // This is void in Debian 12's version of the library, and bool in Debian 13's.
+  using Accepted = decltype(std::declval<httplib::TaskQueue&>().enqueue({}));
+
+  Accepted enqueue(std::function<void()> task) override {
+    task();
+    return static_cast<Accepted>(true);
+  }
   void shutdown() override {}
 };
 
@@ -94,6 +101,19 @@ void LimitedServer::Run() {
   if (::listen(svr_sock_, kBacklog) == 0) listen_after_bind();
 }
 
+template <typename Stream>
+void LimitedServer::ServeOneRequest(Stream& stream) {
+  // The library would take the unread body of a refused request for the next request.
+  const bool close_connection = true;
+  bool ended = false;
+  if constexpr (requires { this->process_request(stream, close_connection, ended, nullptr); }) {
+    this->process_request(stream, close_connection, ended, nullptr);
+  } else {
+    // Debian 13's version also takes the addresses of both ends, which no route reads.
+    this->process_request(stream, "", 0, "", 0, close_connection, ended, nullptr);
+  }
+}
+
 bool LimitedServer::process_and_close_socket(socket_t socket) {
   std::unique_lock lock(mutex_);
   while (open_.size() >= kConnectionLimit) {
@@ -102,9 +122,7 @@ bool LimitedServer::process_and_close_socket(socket_t socket) {
     closed_.wait_for(lock, kLookAgain);
   }
   pool_.enqueue([this, connection = open_.emplace(open_.end(), socket)] {
-    // The library would take the unread body of a refused request for the next request.
-    bool ended = false;
-    process_request(*connection, /*close_connection=*/true, ended, nullptr);
+    ServeOneRequest(*connection);
     shutdown(connection->socket(), SHUT_RDWR);
     const std::lock_guard erasing(mutex_);
     open_.erase(connection);

@@ -24,6 +24,9 @@ class LimitedServer : public httplib::Server {
   class Connection;
 
   bool process_and_close_socket(socket_t socket) override;
+  // It is a template so that it can choose the call that the library's version has.
+  template <typename Stream>
+  void ServeOneRequest(Stream& stream);
 
   std::mutex mutex_;
   std::condition_variable closed_;
