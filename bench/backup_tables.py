@@ -4,35 +4,28 @@ import statistics
 import sys
 from collections.abc import Iterator
 
-from index_tables import Runs, cell, header, median, read_shapes, row, verdict
+from index_tables import Runs, cell, header, median, read_shapes, row
 
-SPEEDS = {"export": ("`fastpath export`, into no file", 0), "backup": ("backup", 50_000),
-          "unlimited": ("backup with `--rate 0`", 0), "loaded": ("backup under full load", 0),
-          "restore": ("restore, with its verification", 20_000)}
-P99_GOAL_FACTOR = 2
-TINY_GOAL_SHAPE, TINY_GOAL_SECONDS = (1000, 16), 5
+SPEEDS = {"export": "`fastpath export`, into no file", "backup": "backup", "unlimited": "backup with `--rate 0`",
+          "loaded": "backup under full load", "restore": "restore, with its verification"}
 
 
 def table(runs: Runs) -> Iterator[str]:
-    yield header("figure", "per second (p50 / p99 ms)", "ratio", "goal")
-    for name, (label, goal) in SPEEDS.items():
+    yield header("figure", "per second (p50 / p99 ms)", "ratio")
+    for name, label in SPEEDS.items():
         speed = statistics.median(runs[name])
-        yield row(label, f"{speed:,.0f}", f"{speed / statistics.median(runs['export']):.2f}",
-                  verdict(f"{goal:,}", speed >= goal) if goal else "")
+        yield row(label, f"{speed:,.0f}", f"{speed / statistics.median(runs['export']):.2f}")
     for name in ("writes", "reads"):
         factor = median(runs, f"{name}-backup", "p99_ms") / median(runs, name, "p99_ms")
-        yield row(name, cell(runs, name), "", "")
-        yield row(f"{name} during backups", cell(runs, f"{name}-backup"), f"p99 {factor:.2f}",
-                  verdict(P99_GOAL_FACTOR, factor <= P99_GOAL_FACTOR))
+        yield row(name, cell(runs, name), "")
+        yield row(f"{name} during backups", cell(runs, f"{name}-backup"), f"p99 {factor:.2f}")
 
 
 def tiny(runs: Runs, tables: int, groups: int) -> Iterator[str]:
-    yield header(f"{tables:,} tables of ten items, {groups} groups", "seconds", "goal")
+    yield header(f"{tables:,} tables of ten items, {groups} groups", "seconds")
     for command in ("create", "verify", "restore"):
         seconds = statistics.median(runs[f"tiny-{command}"]) / 1000
-        has_goal = command == "create" and (tables, groups) == TINY_GOAL_SHAPE
-        yield row(f"`backup {command}`", f"{seconds:.1f}",
-                  verdict(TINY_GOAL_SECONDS, seconds <= TINY_GOAL_SECONDS) if has_goal else "")
+        yield row(f"`backup {command}`", f"{seconds:.1f}")
 
 
 if __name__ == "__main__":

@@ -8,18 +8,12 @@ import sys
 from collections.abc import Iterator
 from typing import Any
 
-Runs = dict[str, list[dict[str, Any]]]  # The results of one cluster, by the name of the run.
+Runs = dict[str, list[Any]]  # The results of one cluster, by the name of the run.
 Shapes = dict[str, Runs]  # By "NODESxGROUPS".
-
-WRITE_GOALS = {1: 0.6, 3: 0.4}  # By the number of indexes: the ratio to the rate without one.
-OLDER_GOAL = 0.97
-QUERY_GOAL_PER_SECOND = 6000
-QUERY_GOAL_P50_MS = 1
-FILL_GOAL_ITEMS, FILL_GOAL_SECONDS, FILL_GOAL_WRITES = 10_000_000, 1800, 2000
 
 
 def median(runs: Runs, name: str, figure: str = "per_second") -> float:
-    return statistics.median(run["reads" if run["reads"]["count"] else "writes"][figure] for run in runs[name])
+    return statistics.median(float(run["reads" if run["reads"]["count"] else "writes"][figure]) for run in runs[name])
 
 
 def cell(runs: Runs, name: str) -> str:
@@ -34,37 +28,31 @@ def header(*cells: str) -> str:
     return row(*cells) + "\n" + "|---" * len(cells) + "|"
 
 
-def verdict(goal: object, met: bool) -> str:
-    return f"{goal}: {'met' if met else 'missed'}"
-
-
 def writes(shapes: Shapes) -> Iterator[str]:
     (runs,) = shapes.values()
 
-    def compared(label: str, name: str, base: str, goal: float) -> str:
+    def compared(label: str, name: str, base: str) -> str:
         ratio = median(runs, name) / median(runs, base)
-        return row(label, cell(runs, name), f"{ratio:.2f}", verdict(goal, ratio >= goal))
+        return row(label, cell(runs, name), f"{ratio:.2f}")
 
-    yield header("16 groups, 64 in flight", "per second (p50 / p99 ms)", "ratio", "goal")
-    yield row("conditional writes, no index", cell(runs, "0-indexes"), "", "")
-    for count, goal in WRITE_GOALS.items():
+    yield header("16 groups, 64 in flight", "per second (p50 / p99 ms)", "ratio")
+    yield row("conditional writes, no index", cell(runs, "0-indexes"), "")
+    for count in (1, 3):
         for keys in ("kept", "changed"):
-            yield compared(f"with {count}, index keys {keys}", f"{count}-{keys}", "0-indexes", goal)
+            yield compared(f"with {count}, index keys {keys}", f"{count}-{keys}", "0-indexes")
     for name in ("writes", "reads"):
         if name in runs:
-            yield row(f"plain {name}, older server", cell(runs, f"older-{name}"), "", "")
-            yield compared(f"plain {name}, this server", name, f"older-{name}", OLDER_GOAL)
+            yield row(f"plain {name}, older server", cell(runs, f"older-{name}"), "")
+            yield compared(f"plain {name}, this server", name, f"older-{name}")
 
 
 def queries(shapes: Shapes) -> Iterator[str]:
     (runs,) = shapes.values()
-    goals = {64: verdict(f"{QUERY_GOAL_PER_SECOND:,}/s", median(runs, "index-64") >= QUERY_GOAL_PER_SECOND),
-             1: verdict(f"p50 {QUERY_GOAL_P50_MS} ms", median(runs, "index-1", "p50_ms") <= QUERY_GOAL_P50_MS)}
-    yield header("in flight, 16 groups", "index queries/s (p50 / p99 ms)", "table queries/s", "ratio", "goal")
-    for in_flight, goal in goals.items():
+    yield header("in flight, 16 groups", "index queries/s (p50 / p99 ms)", "table queries/s", "ratio")
+    for in_flight in (64, 1):
         index, table = f"index-{in_flight}", f"table-{in_flight}"
         ratio = median(runs, index) / median(runs, table)
-        yield row(in_flight, cell(runs, index), cell(runs, table), f"{ratio:.2f}", goal)
+        yield row(in_flight, cell(runs, index), cell(runs, table), f"{ratio:.2f}")
 
 
 def break_even(runs: Runs) -> float:
@@ -116,11 +104,6 @@ def fill(shapes: Shapes) -> Iterator[str]:
                   sum(run["unsent"] for run in runs[name]))
     items, seconds = runs["fill"][0]["items"], runs["fill"][0]["ms"] / 1000
     yield f"\nThe index of {items:,} items was ACTIVE after {seconds:,.1f} s: {items / seconds:,.0f} items a second."
-    if items == FILL_GOAL_ITEMS:
-        rate = statistics.mean(run["writes"]["per_second"] for run in runs["during"])
-        kept_up = rate >= 0.98 * FILL_GOAL_WRITES and not failed(runs, "during")  # Arrivals are random.
-        yield verdict(f"Goal of {FILL_GOAL_SECONDS:,} s at {FILL_GOAL_WRITES:,} writes a second",
-                      seconds <= FILL_GOAL_SECONDS and kept_up)
 
 
 def read_shapes(path: str) -> Shapes:

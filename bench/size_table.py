@@ -4,9 +4,6 @@ import json
 import statistics
 import sys
 
-# The goals: the rate with the most items, divided by the rate with the fewest.
-GOALS = {"writes": 0.9, "reads": 0.5}
-
 
 def median(results, operation, figure, **where):
     """The median over an operation's results that have these values."""
@@ -24,32 +21,24 @@ def ratio(results, operation, items):
 
 def table(results):
     fewest = min(each["items"] for each in results)
-    yield "| items | writes/s (p50 / p99 ms) | ratio | strong reads/s (p50 / p99 ms) | ratio | memory of a node |"
-    yield "|---|---|---|---|---|---|"
+    yield "| items | writes/s (p50 / p99 ms) | ratio | strong reads/s (p50 / p99 ms) | ratio | memory of a node | its engine on disk |"
+    yield "|---|---|---|---|---|---|---|"
     for items in sorted({each["items"] for each in results}):
         cells = [f"{items:,}"]
-        for operation in GOALS:
+        for operation in ("writes", "reads"):
             rate, p50, p99 = (median(results, operation, figure, items=items)
                               for figure in ("per_second", "p50_ms", "p99_ms"))
             cells.append(f"{rate:,.0f} ({p50:.2f} / {p99:.2f})")
             cells.append("" if items == fewest else f"{ratio(results, operation, items):.2f}")
-        cells.append(f"{max(each['resident_mib'] for each in results if each['items'] == items):,} MiB")
+        for size in ("resident_mib", "stored_mib"):
+            cells.append(f"{max(each[size] for each in results if each['items'] == items):,} MiB")
         yield "| " + " | ".join(cells) + " |"
-
-
-def verdicts(results):
-    most = max(each["items"] for each in results)
-    for operation, goal in GOALS.items():
-        found = ratio(results, operation, most)
-        yield (f"{operation} with {most:,} items: {found:.2f} of those with the fewest, "
-               f"goal {goal}: {'met' if found >= goal else 'missed'}")
 
 
 def main():
     with open(sys.argv[1], encoding="utf-8") as file:
         results = [json.loads(line) for line in file]
-    print("\n".join(table(results)) + "\n")
-    print("\n".join(verdicts(results)))
+    print("\n".join(table(results)))
 
 
 if __name__ == "__main__":

@@ -3,23 +3,21 @@
 import sys
 from collections.abc import Iterator
 
-from index_tables import Runs, cell, header, median, read_shapes, row, verdict
+from index_tables import Runs, cell, header, median, read_shapes, row
 
-WRITE_GOALS = {"keys": ("keys only", 0.8), "both": ("both images", 0.7)}
-DELIVERY_GOAL_P99_MS = 20
+VIEWS = {"keys": "keys only", "both": "both images"}
 
 
 def table(runs: Runs) -> Iterator[str]:
-    yield header("figure", "per second (p50 / p99 ms)", "ratio", "goal")
-    yield row("conditional writes, no stream", cell(runs, "none"), "", "")
-    for name, (label, goal) in WRITE_GOALS.items():
+    yield header("figure", "per second (p50 / p99 ms)", "ratio")
+    yield row("conditional writes, no stream", cell(runs, "none"), "")
+    for name, label in VIEWS.items():
         ratio = median(runs, name) / median(runs, "none")
-        yield row(f"with {label}", cell(runs, name), f"{ratio:.2f}", verdict(goal, ratio >= goal))
-    yield row("open loop: until the write's answer", cell(runs, "answered"), "", "")
+        yield row(f"with {label}", cell(runs, name), f"{ratio:.2f}")
+    yield row("open loop: until the write's answer", cell(runs, "answered"), "")
     p99_ms = median(runs, "delivered", "p99_ms")
     yield row("until a subscription has its record", cell(runs, "delivered"),
-              f"p99 {p99_ms / median(runs, 'answered', 'p99_ms'):.2f}",
-              verdict(f"p99 {DELIVERY_GOAL_P99_MS} ms", p99_ms <= DELIVERY_GOAL_P99_MS))
+              f"p99 {p99_ms / median(runs, 'answered', 'p99_ms'):.2f}")
 
 
 if __name__ == "__main__":

@@ -8,20 +8,19 @@ import argparse
 import json
 import statistics
 
-# The printed ratios of Fastpath's figure to a peer's: (operation, in flight, figure, peer, goal).
-# Goals are set only against replicated Redis, which also has each write on two of three disks.
+# The printed ratios of Fastpath's figure to a peer's: (operation, in flight, figure, peer).
 RATIOS = [
-    ("writes", 64, "per_second", "redis-replicated", 1.8),
-    ("writes", 512, "per_second", "redis-replicated", 2.2),
-    ("writes", 1, "per_second", "redis-replicated", None),
-    ("reads", 64, "per_second", "redis-replicated", None),
-    ("writes", 64, "per_second", "postgres", None),
-    ("writes", 1, "p50_ms", "postgres", None),
-    ("writes", 64, "per_second", "etcd", None),
-    ("writes", 64, "per_second", "redis", None),
-    ("writes", 512, "per_second", "redis", None),
-    ("reads", 64, "per_second", "redis", None),
-    ("writes", 1, "p50_ms", "floor", None),
+    ("writes", 64, "per_second", "redis-replicated"),
+    ("writes", 512, "per_second", "redis-replicated"),
+    ("writes", 1, "per_second", "redis-replicated"),
+    ("reads", 64, "per_second", "redis-replicated"),
+    ("writes", 64, "per_second", "postgres"),
+    ("writes", 1, "p50_ms", "postgres"),
+    ("writes", 64, "per_second", "etcd"),
+    ("writes", 64, "per_second", "redis"),
+    ("writes", 512, "per_second", "redis"),
+    ("reads", 64, "per_second", "redis"),
+    ("writes", 1, "p50_ms", "floor"),
 ]
 FIGURES = ("per_second", "p50_ms", "p99_ms")
 NAMES = {"writes": "durable writes", "reads": "strong reads", "per_second": "rate", "p50_ms": "p50"}
@@ -49,27 +48,22 @@ def figure_table(middle):
 
 
 def ratios(middle):
-    """Every ratio that was measured, and whether it meets its goal if it has one."""
-    for operation, in_flight, figure, peer, goal in RATIOS:
+    """Every ratio that was measured."""
+    for operation, in_flight, figure, peer in RATIOS:
         ours = middle.get((operation, in_flight, "fastpath"))
         theirs = middle.get((operation, in_flight, peer))
         if ours is None or theirs is None:
             continue
-        ratio = ours[figure] / theirs[figure]
-        met = None if goal is None else ratio >= goal
         yield dict(operation=operation, in_flight=in_flight, figure=figure, peer=peer,
-                   ratio=ratio, goal=goal, met=met)
+                   ratio=ours[figure] / theirs[figure])
 
 
 def ratio_table(found):
-    yield "| Fastpath's | in flight | over | ratio | goal | |"
-    yield "|---|---|---|---|---|---|"
+    yield "| Fastpath's | in flight | over | ratio |"
+    yield "|---|---|---|---|"
     for each in found:
-        goal = " | "
-        if each["goal"] is not None:
-            goal = f">= {each['goal']} | {'met' if each['met'] else 'missed'}"
         yield (f"| {NAMES[each['operation']]}, {NAMES[each['figure']]} | {each['in_flight']} | "
-               f"{each['peer']} | {each['ratio']:.2f} | {goal} |")
+               f"{each['peer']} | {each['ratio']:.2f} |")
 
 
 def floor_shares(middle):
@@ -91,7 +85,7 @@ def main():
         results = [json.loads(line) for line in file]
     with open(arguments.facts, encoding="utf-8") as file:
         facts = file.read()
-    middle, found = medians(results), []
+    middle = medians(results)
     found, shares = list(ratios(middle)), list(floor_shares(middle))
     print(facts)
     print("\n".join(figure_table(middle)))

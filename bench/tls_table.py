@@ -3,20 +3,18 @@
 import sys
 from collections.abc import Iterator
 
-from index_tables import Runs, cell, header, median, read_shapes, row, verdict
-
-GOAL = 0.85
+from index_tables import Runs, cell, header, median, read_shapes, row
 
 
 def table(runs: Runs) -> Iterator[str]:
-    yield header("64 in flight", "per second (p50 / p99 ms)", "ratio", "goal")
+    yield header("64 in flight", "per second (p50 / p99 ms)", "ratio")
     for reads, work in enumerate(("writes", "strong reads")):
         plain, secure, before = (f"{cluster}-{reads}" for cluster in ("open", "secure", "before"))
-        yield row(f"{work}, open", cell(runs, plain), "", "")
+        yield row(f"{work}, open", cell(runs, plain), "")
         ratio = median(runs, secure) / median(runs, plain)
-        yield row("with TLS and rights", cell(runs, secure), f"{ratio:.2f}", verdict(GOAL, ratio >= GOAL))
+        yield row("with TLS and rights", cell(runs, secure), f"{ratio:.2f}")
         if before in runs:
-            yield row("open, older programs", cell(runs, before), f"{median(runs, before) / median(runs, plain):.2f}", "")
+            yield row("open, older programs", cell(runs, before), f"{median(runs, before) / median(runs, plain):.2f}")
 
 
 if __name__ == "__main__":

@@ -19,10 +19,10 @@ def middle(work: str, field: str) -> float:
 
 
 def main() -> None:
-    print("| one call at a time | measured | goal |\n|---|---|---|")
-    print(f"| cache hit, µs | p50 {middle('hit', 'p50') / 1e3:.2f}, p99 {middle('hit', 'p99') / 1e3:.2f} | 0.5, 2 |")
+    print("| one call at a time | measured |\n|---|---|")
+    print(f"| cache hit, µs | p50 {middle('hit', 'p50') / 1e3:.2f}, p99 {middle('hit', 'p99') / 1e3:.2f} |")
     miss, bare = middle("path", "p50") / 1e3, middle("path", "bare_p50") / 1e3
-    print(f"| read from Fastpath / bare client's get, p50 µs | {miss:.0f} / {bare:.0f} = {miss / bare:.2f} | 1.10 |\n")
+    print(f"| read from Fastpath / bare client's get, p50 µs | {miss:.0f} / {bare:.0f} = {miss / bare:.2f} |\n")
     print("| the mix on | calls/s | of PostgreSQL alone | read p50, p95 µs | write p50 ms | stale reads, all rounds |")
     print("|---|---|---|---|---|---|")
     for work, name in MIXES.items():

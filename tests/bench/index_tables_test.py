@@ -1,4 +1,4 @@
-"""The arithmetic and the verdicts of bench/indexes, on made-up results."""
+"""The arithmetic of bench/indexes, on made-up results."""
 
 import pathlib
 import sys
@@ -14,12 +14,12 @@ def runs(*rates, refused=0):
 
 
 class IndexTablesTest(unittest.TestCase):
-    def test_each_number_of_indexes_has_its_goal(self):
+    def test_writes_are_compared_with_the_median_without_an_index(self):
         results = {"0-indexes": runs(1, 1000, 9000), "1-kept": runs(600), "1-changed": runs(500),
                    "3-kept": runs(500), "3-changed": runs(300)}
         rows = list(index_tables.writes({"3x16": results}))[2:]
         self.assertEqual([row.split(") | ")[1] for row in rows],
-                         ["0.60 | 0.6: met |", "0.50 | 0.6: missed |", "0.50 | 0.4: met |", "0.30 | 0.4: missed |"])
+                         ["0.60 |", "0.50 |", "0.50 |", "0.30 |"])
 
     def test_the_break_even_falls_with_more_groups(self):
         status = {"nodes": [{"id": 1}, {"id": 2}, {"id": 3}],
@@ -33,11 +33,11 @@ class IndexTablesTest(unittest.TestCase):
         self.assertEqual([row.split()[-2] for row in rows[1:4]], ["none", "3.00", "0.33"])
         self.assertEqual(rows[-1], "| 3 | 16 | 16 | 64 | none |")
 
-    def test_a_fill_counts_only_if_the_writes_went_on(self):
-        for minutes, during, wanted in ((29, runs(2000), "met"), (31, runs(2000), "missed"),
-                                        (29, runs(2000, 2000, 0), "missed"), (29, runs(2000, refused=1), "missed")):
-            results = {"before": runs(2000), "during": during, "fill": [{"items": 10**7, "ms": minutes * 60_000}]}
-            self.assertEqual(list(index_tables.fill({"3x16": results}))[-1].split()[-1], wanted)
+    def test_a_fill_reports_its_speed_and_the_failed_writes(self):
+        results = {"before": runs(2000), "during": runs(2000, 1000, refused=1), "fill": [{"items": 10**7, "ms": 2_000_000}]}
+        *_, during, speed = index_tables.fill({"3x16": results})
+        self.assertEqual(during, "| during the fill | 2 | 1,500 (1.00 / 2.00) | 2.00 | 2 | 0 |")
+        self.assertIn("2,000.0 s: 5,000 items a second", speed)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Tests the output of bench/compare and bench/size: medians, ratios, goals, shares of the floor."""
+"""Tests the output of bench/compare and bench/size: medians, ratios, shares of the floor."""
 
 import os
 import sys
@@ -22,22 +22,11 @@ class SummaryTest(unittest.TestCase):
         self.assertEqual(middle[("writes", 64, "redis")],
                          dict(per_second=500, p50_ms=5.0, p99_ms=10.0))
 
-    def verdicts(self, *lines):
-        return {(each["peer"], each["operation"], each["in_flight"]): each["met"]
-                for each in summary.ratios(summary.medians(lines))}
-
-    def test_the_peer_of_equal_promise_sets_the_goals(self):
-        self.assertEqual(self.verdicts(line("fastpath", "writes", 64, 180), line("redis-replicated", "writes", 64, 100),
-                                       line("fastpath", "writes", 512, 219),
-                                       line("redis-replicated", "writes", 512, 100)),
-                         {("redis-replicated", "writes", 64): True, ("redis-replicated", "writes", 512): False})
-
-    def test_other_ratios_are_information(self):
+    def test_a_ratio_is_of_fastpath_to_the_peer(self):
         found = list(summary.ratios(summary.medians(
             [line("fastpath", "writes", 1, 1, 0.81), line("postgres", "writes", 1, 1, 1.0)])))
-        self.assertEqual([each["met"] for each in found], [None])
         self.assertEqual(list(summary.ratio_table(found))[2:],
-                         ["| durable writes, p50 | 1 | postgres | 0.81 |  |  |"])
+                         ["| durable writes, p50 | 1 | postgres | 0.81 |"])
 
     def test_share_of_the_floor(self):
         shares = list(summary.floor_shares(summary.medians(
@@ -55,18 +44,16 @@ class SummaryTest(unittest.TestCase):
 class SizeTest(unittest.TestCase):
     def test_sizes_are_compared_within_their_own_rounds(self):
         def of(at, items, operation, rate):
-            return dict(at=at, items=items, operation=operation, resident_mib=items,
+            return dict(at=at, items=items, operation=operation, resident_mib=items, stored_mib=2 * items,
                         result={operation: dict(per_second=rate, p50_ms=1, p99_ms=2)})
 
         results = [of(20, 10, "writes", 100), of(20, 20, "writes", 95), of(30, 10, "writes", 50),
                    of(30, 30, "writes", 45), of(20, 10, "reads", 1000), of(20, 20, "reads", 900),
                    of(30, 10, "reads", 1000), of(30, 30, "reads", 490)]
         self.assertEqual(list(size_table.table(results))[2:],
-                         ["| 10 | 75 (1.00 / 2.00) |  | 1,000 (1.00 / 2.00) |  | 10 MiB |",
-                          "| 20 | 95 (1.00 / 2.00) | 0.95 | 900 (1.00 / 2.00) | 0.90 | 20 MiB |",
-                          "| 30 | 45 (1.00 / 2.00) | 0.90 | 490 (1.00 / 2.00) | 0.49 | 30 MiB |"])
-        self.assertEqual([line.rsplit(" ", 1)[1] for line in size_table.verdicts(results)],
-                         ["met", "missed"])
+                         ["| 10 | 75 (1.00 / 2.00) |  | 1,000 (1.00 / 2.00) |  | 10 MiB | 20 MiB |",
+                          "| 20 | 95 (1.00 / 2.00) | 0.95 | 900 (1.00 / 2.00) | 0.90 | 20 MiB | 40 MiB |",
+                          "| 30 | 45 (1.00 / 2.00) | 0.90 | 490 (1.00 / 2.00) | 0.49 | 30 MiB | 60 MiB |"])
 
 
 if __name__ == "__main__":
