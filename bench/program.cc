@@ -27,7 +27,7 @@ constexpr char kCommonUsage[] = R"(
   --watch-host yes     open loop: also report the operations that met no stall of
                        the machine itself, seen by real-time threads (default no)
   --seconds N          measured time of a run (default 10)
-  --warmup N           seconds of warm-up before a run (default 2)
+  --warmup S           seconds of warm-up before a run, such as 0.5 (default 2)
   --seed N             seed for keys, values and arrivals (default 1)
   --runs N             runs; the median by rate is reported (default 1)
   --prepare no         do not create the table and load the items (default yes)
@@ -58,12 +58,15 @@ bool SetCommon(Flags& flags, const std::string& name, const std::string& text) {
   LoadOptions& load = flags.load;
   auto number = [&](uint64_t low, uint64_t high) { return Number(name, text, low, high); };
   auto seconds = [&] { return std::chrono::milliseconds(number(0, 86'400) * 1000); };
+  auto fraction_of_seconds = [&] {
+    return std::chrono::milliseconds(static_cast<int64_t>(Decimal(name, text, 86'400) * 1000));
+  };
   const std::map<std::string, std::function<void()>> setters = {
       {"--keys", [&] { load.keys = number(1, 1'000'000'000); }},
       {"--value-bytes", [&] { load.value_bytes = number(0, 390'000); }},
       {"--in-flight", [&] { load.in_flight = number(1, 100'000); }},
       {"--seconds", [&] { load.measure = seconds(); }},
-      {"--warmup", [&] { load.warmup = seconds(); }},
+      {"--warmup", [&] { load.warmup = fraction_of_seconds(); }},
       {"--seed", [&] { load.seed = number(0, UINT64_MAX); }},
       {"--runs", [&] { flags.runs = static_cast<int>(number(1, 1000)); }},
       {"--read-share", [&] { load.read_share = Decimal(name, text, 1); }},

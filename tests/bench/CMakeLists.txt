@@ -5,3 +5,4 @@ endif()
 
 add_test(NAME bench_summary COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/summary_test.py)
 add_test(NAME bench_index_tables COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/index_tables_test.py)
+add_test(NAME bench_page COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/page_test.py)

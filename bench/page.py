@@ -1,0 +1,184 @@
+"""page.py FOLDER PAGE: writes the figures of a run of bench/all into the page.
+
+A line `<!-- NAME -->` in the page marks a block, which ends at the next empty line. The script
+replaces each block and leaves the prose alone. Only the comparison with other systems shows the
+rate of a plain write or read. The other blocks show ratios to the baselines of their own rounds.
+"""
+
+import pathlib
+import re
+import sys
+from collections.abc import Callable, Iterator
+
+from index_tables import header, row
+
+PEERS = {"redis-replicated": "Redis, two replicas", "postgres": "PostgreSQL", "etcd": "etcd",
+         "redis": "Redis, no replica"}
+BLOCK = re.compile(r"^<!-- ([a-z-]+) -->\n(?:.+\n)*", re.MULTILINE)
+
+
+class NotMeasured(Exception):
+    """The named part failed or did not run."""
+
+
+class Output:
+    """The text that one part of the run printed."""
+
+    def __init__(self, folder: pathlib.Path, part: str) -> None:
+        self.path = folder / f"{part}.txt"
+        if not self.path.exists():
+            raise NotMeasured(part)
+        self.text = self.path.read_text(encoding="utf-8")
+
+    def rows(self, start: str) -> list[list[str]]:
+        """Returns the cells of the table rows that begin with the regular expression `start`."""
+        return [[cell.strip() for cell in line.split("|")[1:-1]] for line in self.matches(rf"^\| (?:{start}).*")]
+
+    def row(self, start: str) -> list[str]:
+        return self.rows(start)[0]
+
+    def matches(self, pattern: str) -> list[str]:
+        found = re.findall(pattern, self.text, re.MULTILINE)
+        if not found:
+            raise ValueError(f"{self.path} has nothing that matches {pattern}")
+        return found
+
+
+def numbers(cell: str) -> list[float]:
+    """Returns the numbers of a cell. The names p50 and p99 are not numbers."""
+    return [float(text.replace(",", "")) for text in re.findall(r"(?<![\w.])\d+(?:,\d{3})*(?:\.\d+)?", cell)]
+
+
+def number(cell: str) -> float:
+    return numbers(cell)[0]
+
+
+def short(value: float) -> str:
+    """Rounds to about three digits, since further digits are noise."""
+    if value >= 100:
+        return f"{float(f'{value:.3g}'):,.0f}"
+    return f"{value:.1f}" if value >= 10 else f"{value:.2f}"
+
+
+def latency(p50_ms: float, p99_ms: float) -> str:
+    return f"{short(p50_ms)}/{short(p99_ms)}"
+
+
+def machine(folder: pathlib.Path) -> Iterator[str]:
+    hardware, syncs, commit = Output(folder, "run").text.splitlines()
+    yield f"**The machine:** {hardware}; {short(number(syncs))} fdatasyncs of 4 KiB a second. Commit {commit}."
+
+
+def versions(folder: pathlib.Path) -> Iterator[str]:
+    compare = Output(folder, "compare")
+    names = (compare.matches(rf"^- ({name} [\d.]+),")[0] for name in ("Redis", "PostgreSQL", "etcd"))
+    yield f"The versions are {', '.join(names)}."
+
+
+def compared(folder: pathlib.Path) -> dict[str, dict[str, list[float]]]:
+    """Returns the rate, p50 and p99 of bench/compare, by the load and then by the system."""
+    loads: dict[str, dict[str, list[float]]] = {}
+    for operation, in_flight, system, *figures in Output(folder, "compare").rows(r"(?:durable writes|strong reads) \|"):
+        kind = operation.split()[1].removesuffix("s" if in_flight == "1" else "")
+        loads.setdefault(f"{in_flight} {kind}", {})[system] = [number(each) for each in figures]
+    return loads
+
+
+def ratios(folder: pathlib.Path) -> Iterator[str]:
+    yield header("in flight", *PEERS.values())
+    for load, systems in compared(folder).items():
+        yield row(load, *(short(systems["fastpath"][0] / systems[peer][0]) for peer in PEERS))
+
+
+def rates(folder: pathlib.Path) -> Iterator[str]:
+    yield header("in flight", "Fastpath", *PEERS.values())
+    for load, systems in compared(folder).items():
+        yield row(load, *(f"{short(systems[name][0])} ({latency(*systems[name][1:])})" for name in ("fastpath", *PEERS)))
+
+
+def gateway(folder: pathlib.Path) -> Iterator[str]:
+    yield header("call", "per second")
+    for call, rate, p50_ms, p99_ms, _ in Output(folder, "gateway").rows("PutItem|UpdateItem, one counter|GetItem"):
+        yield row(call, f"{short(number(rate))} ({latency(number(p50_ms), number(p99_ms))})")
+
+
+def index_queries(folder: pathlib.Path) -> Iterator[str]:
+    yield header("groups", "index queries/s", "p50 ms, one caller", "table queries/s")
+    for part in ("index-queries", "index-queries-1000"):
+        for _, groups, _, _, index, alone, table, *_ in Output(folder, part).rows(r"3 \|.*\("):
+            yield row(f"{number(groups):,.0f}", short(number(index)), short(number(alone)), short(number(table)))
+
+
+def size(folder: pathlib.Path) -> Iterator[str]:
+    small, *_, large = Output(folder, "size").rows(r"\d")
+    yield (f"With {large[0]} items instead of {small[0]}, writes keep {large[2]} of their rate and strong reads {large[4]}.\n"
+           f"A node then uses {large[5]} of memory, and its engine {large[6]} of disk.")
+
+
+def transactions(folder: pathlib.Path) -> Iterator[str]:
+    rate = {cells[1]: number(cells[2]) for cells in Output(folder, "transactions").rows(r"64 \|")}
+    yield header("two puts in", "without a token", "with a token")
+    for label, work in (("one group", "transact-group"), ("two groups", "transact")):
+        yield row(label, *(short(rate[name] / rate["put"]) for name in (work, f"{work}+tokens")))
+
+
+def pairing(folder: pathlib.Path) -> Iterator[str]:
+    pair = Output(folder, "pairing")
+    paired, doubled = (latency(*numbers(pair.row(start)[1])) for start in ("from commit", "double write"))
+    kills, differences = pair.row("rows that differ")
+    yield header("figure", "measured")
+    yield row("from commit to readable, 1,000 changes/s", f"{paired} ms; a double write {doubled}")
+    yield row("row changes/s, 100 per transaction", short(number(pair.row("transactions of 100")[1])))
+    yield row("rows/s that a new mapping copies", short(number(pair.row("copying")[1])))
+    yield row(f"wrong rows after {number(kills):.0f} kills of the application",
+              "{:.0f}; a double write {:.0f}".format(*numbers(differences)))
+
+
+def repository(folder: pathlib.Path) -> Iterator[str]:
+    yield header("the mix on", "relative rate", "read p50, µs", "write p50, ms", "stale reads")
+    for name, _, ratio, read_us, write_ms, stale in Output(folder, "repository").rows("PostgreSQL|repository"):
+        count, total = numbers(stale)
+        yield row(name, ratio, f"{number(read_us):,.0f}", write_ms, f"{100 * count / total:.2g} %" if count else "none")
+
+
+def streams(folder: pathlib.Path) -> Iterator[str]:
+    stream = Output(folder, "streams")
+    rate, *delivery = numbers(stream.row("until a subscription")[1])
+    yield (f"Conditional writes run at {stream.row('with keys')[2]} times their usual rate with a stream of keys, and "
+           f"at {stream.row('with both')[2]} with both images.\nAt {round(rate, -2):,.0f} writes a second, "
+           f"a subscription has a record {latency(*delivery)} ms after the write began.")
+
+
+BLOCKS: dict[str, Callable[[pathlib.Path], Iterator[str]]] = {
+    block.__name__.replace("_", "-"): block
+    for block in (machine, versions, ratios, rates, gateway, index_queries, size, transactions, pairing, repository, streams)}
+
+
+def render(page: str, folder: pathlib.Path) -> str:
+    def replace(marker: re.Match[str]) -> str:
+        name = marker[1]
+        if name not in BLOCKS:
+            raise ValueError(f"the page marks an unknown block: {name}")
+        try:
+            lines = list(BLOCKS[name](folder))
+        except NotMeasured as part:
+            lines = [f"These figures are missing, because the part `{part}` did not finish."]
+        return "\n".join([f"<!-- {name} -->", *lines, ""])
+
+    return BLOCK.sub(replace, page)
+
+
+def main() -> None:
+    if len(sys.argv) != 3:
+        sys.exit(__doc__)
+    folder, page = map(pathlib.Path, sys.argv[1:])
+    if not (folder / "run.txt").exists():
+        sys.exit(f"{folder} holds no run of bench/all")
+    try:
+        page.write_text(render(page.read_text(encoding="utf-8"), folder), encoding="utf-8")
+    except (OSError, ValueError) as error:
+        sys.exit(f"the page was not written: {error}")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,67 @@
+"""Tests how bench/all writes its page, on made-up results."""
+
+import pathlib
+import subprocess
+import sys
+import tempfile
+import unittest
+
+BENCH = pathlib.Path(__file__).resolve().parents[2] / "bench"
+sys.path.insert(0, str(BENCH))
+import page  # noqa: E402
+import stream_tables  # noqa: E402
+import summary  # noqa: E402
+
+
+def figures(rate):
+    return {"count": 1, "per_second": rate, "p50_ms": 0.5, "p99_ms": 12.34}
+
+
+class PageTest(unittest.TestCase):
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.keep("run", ["2 cores", "9634", "abc1234"])
+
+    def keep(self, part, lines):
+        (self.folder / f"{part}.txt").write_text("\n".join(lines) + "\n")
+
+    def render_by_command(self, text):
+        path = self.folder / "page.md"
+        path.write_text(text)
+        done = subprocess.run([BENCH / "all", "--render", "--out", self.folder, "--page", path], capture_output=True, text=True)
+        return done, path.read_text()
+
+    def test_a_block_is_replaced_and_the_prose_stays(self):
+        done, text = self.render_by_command("Before.\n\n<!-- machine -->\nold\nlines\n\nAfter.\n")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertEqual(text, "Before.\n\n<!-- machine -->\n"
+                               "**The machine:** 2 cores; 9,630 fdatasyncs of 4 KiB a second. Commit abc1234.\n\nAfter.\n")
+        self.assertEqual(page.render(text, self.folder), text)
+
+    def test_ratios_divide_fastpath_by_each_peer(self):
+        rates = {"etcd": 3000, "fastpath": 12000, "postgres": 6000, "redis": 24000, "redis-replicated": 8000}
+        self.keep("compare", summary.figure_table({("writes", 64, name): figures(rate) for name, rate in rates.items()}))
+        self.assertEqual(list(page.ratios(self.folder))[1], "| 64 writes | 1.50 | 2.00 | 4.00 | 0.50 |")
+        self.assertIn("| 64 writes | 12,000 (0.50/12.3) | 8,000 ", list(page.rates(self.folder))[1])
+
+    def test_a_failed_part_loses_its_old_figures_and_no_others(self):
+        rates = {"none": 1000, "keys": 980, "both": 840, "answered": 5001, "delivered": 4990}
+        self.keep("streams", stream_tables.table({name: [{"reads": figures(rate)}] for name, rate in rates.items()}))
+        self.assertEqual(page.render("<!-- size -->\nold\n\n<!-- streams -->\nold\n", self.folder).splitlines(), [
+            "<!-- size -->", "These figures are missing, because the part `size` did not finish.", "", "<!-- streams -->",
+            "Conditional writes run at 0.98 times their usual rate with a stream of keys, and at 0.84 with both images.",
+            "At 5,000 writes a second, a subscription has a record 0.50/12.3 ms after the write began."])
+
+    def test_output_of_another_form_leaves_the_page_alone(self):
+        self.keep("size", ["| something | else |"])
+        before = "<!-- machine -->\nold\n\n<!-- size -->\nold\n"
+        done, text = self.render_by_command(before)
+        self.assertEqual((done.returncode, text), (1, before))
+        self.assertIn("size.txt has nothing that matches", done.stderr)
+
+    def test_the_real_page_marks_each_block_once(self):
+        self.assertCountEqual(page.BLOCK.findall((BENCH / "README.md").read_text(encoding="utf-8")), page.BLOCKS)
+
+
+if __name__ == "__main__":
+    unittest.main()
