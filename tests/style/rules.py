@@ -18,8 +18,8 @@ PURE_HEADERS = ("partition/api.pb.h", "partition/command.pb.h")
 BUILT_ON_DEMAND = ("bench/peers/", "bench/floor/", "tests/package/outside/")
 
 # These scripts are older than the check by mypy and do not pass it. Never add one.
-UNTYPED = {"bench/backup_tables.py", "bench/flame.py", "bench/gateway_requests.py", "bench/index_tables.py",
-           "bench/size_table.py", "bench/space_runs.py", "bench/start_runs.py", "bench/summary.py"}
+UNTYPED = {"bench/flame.py", "bench/gateway_requests.py", "bench/size_table.py", "bench/space_runs.py",
+           "bench/start_runs.py", "bench/summary.py"}
 
 # Outside libraries by the beginning of an include's path.
 LIBRARIES = {
