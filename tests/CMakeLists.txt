@@ -77,3 +77,5 @@ foreach(room linearizability raft storage partition node client gateway bench si
              tls soak access style)
   add_subdirectory(${room})
 endforeach()
+
+add_test(NAME support_node COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/support/node_test.py)

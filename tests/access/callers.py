@@ -19,7 +19,7 @@ import botocore.awsrequest
 import botocore.config
 import botocore.credentials
 
-from node import PATIENCE_S, ROOT
+from node import ROOT, TIMEOUT_S
 
 os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
 BIN = pathlib.Path(os.environ["FASTPATH_BIN"])
@@ -35,7 +35,7 @@ def write_private(path, text):
 
 
 def start(node, key, *arguments, **options):
-    return subprocess.Popen([BIN / "fastpath", "--endpoints", node.endpoint, "--timeout", str(PATIENCE_S), *arguments], text=True,
+    return subprocess.Popen([BIN / "fastpath", "--endpoints", node.endpoint, "--timeout", str(TIMEOUT_S), *arguments], text=True,
                             env={**os.environ, "FASTPATH_KEY": key or "", "FASTPATH_KEY_FILE": ""}, **options)
 
 
@@ -104,7 +104,7 @@ class Wire:
     """One connection to the native port. Requests are in protobuf's text format."""
 
     def __init__(self, node, key=None, tls=None):
-        connection = socket.create_connection(("127.0.0.1", node.port), PATIENCE_S)
+        connection = socket.create_connection(("127.0.0.1", node.port), TIMEOUT_S)
         with tls.wrap_socket(connection, server_hostname="localhost") if tls else connection as opened:
             self.stream = opened.makefile("rwb")
         self.stream.write(b"FPCLI\x00\x00\x01")

@@ -28,7 +28,7 @@ target_compile_definitions(cli_tests PRIVATE FASTPATH_BINARY="$<TARGET_FILE:fast
 add_dependencies(cli_tests fastpath)
 add_test(NAME client_commands COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/commands_test.py)
 set_tests_properties(client_commands PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb" ENVIRONMENT
-  "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/release")
+  "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support")
 
 # Replaces the client's own loop, so it is linked before the library.
 add_library(client_on_simulation OBJECT primitives/simulated.cc)

@@ -101,7 +101,7 @@ def all_disks_fill_and_a_table_is_deleted(cluster):
     while "disk is full" not in (cluster.put_batch() or ""):
         assert cluster.batches < 2 * SMALL_MIB, "writes are never refused"
     assert cluster.batches > SMALL_MIB / 2, cluster.batches
-    logs = "".join(pathlib.Path(f"{node.data}.log").read_text() for node in cluster.nodes)
+    logs = "".join(node.log() for node in cluster.nodes)
     assert "disk_low" in logs and "its disk is full" in logs, logs
     cluster.fastpath("--timeout", "60", "backup", "create", cluster.folder / "backups")
     cluster.follow_runbook()

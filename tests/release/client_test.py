@@ -13,8 +13,10 @@ import signal
 import subprocess
 import sys
 
-from daemon import Daemon, start_postgres
-from node import Node, folder, releases
+sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from daemon import Daemon, start_postgres  # noqa: E402
+from node import Node, folder  # noqa: E402
+from recorded import releases  # noqa: E402
 
 
 def main():

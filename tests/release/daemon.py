@@ -7,7 +7,7 @@ import string
 import subprocess
 import sys
 
-from node import PATIENCE_S, ROOT, ask, eventually, free_ports
+from node import ROOT, TIMEOUT_S, ask, eventually, free_ports
 
 sys.path.append(str(ROOT / "tests/client/hybrid"))
 harness = importlib.import_module("pair")
@@ -50,7 +50,7 @@ class Daemon:
 
     def __exit__(self, failure, *_):
         self.process.terminate()
-        code = self.process.wait(PATIENCE_S)
+        code = self.process.wait(TIMEOUT_S)
         assert failure or code == 0, f"the daemon ended with {code}"
 
     def _follows(self):
@@ -75,4 +75,4 @@ class Daemon:
 
     def catch_up(self):
         """Waits until all rows are copied, and Fastpath has every commit."""
-        self.do("wait", "--timeout", str(PATIENCE_S))
+        self.do("wait", "--timeout", str(TIMEOUT_S))

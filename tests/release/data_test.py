@@ -16,8 +16,10 @@ import signal
 import sys
 import time
 
-from frames import Connection
-from node import Node, check_answer, contains, folder, json_lines, releases, unpack
+sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from frames import Connection  # noqa: E402
+from node import Node, folder  # noqa: E402
+from recorded import check_answer, contains, json_lines, releases, unpack  # noqa: E402
 
 
 class Expected:

@@ -11,7 +11,8 @@ import socket
 import struct
 import subprocess
 
-from node import PATIENCE_S, ROOT, eventually, lines_of
+from node import ROOT, TIMEOUT_S, eventually
+from recorded import lines_of
 
 PREFACE = b"FPCLI\x00\x00\x01"
 SESSION_US = 300_000_000
@@ -51,7 +52,7 @@ def matches(expected, got):
 class Connection:
     def __init__(self, node, schema):
         self.schema, self.log_time, self.challenge = schema, 0, b""
-        self.socket = socket.create_connection(("127.0.0.1", node.port), timeout=PATIENCE_S)
+        self.socket = socket.create_connection(("127.0.0.1", node.port), timeout=TIMEOUT_S)
         self.replies = self.socket.makefile("rb")
         self.socket.sendall(PREFACE)
 

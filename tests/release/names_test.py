@@ -17,7 +17,9 @@ import string
 import subprocess
 import sys
 
-from node import PATIENCE_S, ROOT, Node, check_metric, contains, eventually, folder, lines_of, releases
+sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from node import ROOT, TIMEOUT_S, Node, eventually, folder  # noqa: E402
+from recorded import check_metric, contains, lines_of, releases  # noqa: E402
 
 
 def run(node, command, **variables):
@@ -25,7 +27,7 @@ def run(node, command, **variables):
     program, *arguments = command
     path = (ROOT if "/" in program else node.programs) / program
     return subprocess.run([path, *arguments], env={**os.environ, **variables}, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True, timeout=PATIENCE_S, check=False).stdout
+                          stderr=subprocess.STDOUT, text=True, timeout=TIMEOUT_S, check=False).stdout
 
 
 def check_script(node, script, words):
@@ -96,7 +98,7 @@ def check_exit(node, line):
         words = {"endpoint": node.endpoint, "closed": f"127.0.0.1:{closed.getsockname()[1]}", "missing": node.data.parent / "missing"}
         done = subprocess.run([node.programs / program, *(word.format(**words) for word in arguments if word != ">/dev/full")],
                               stdout=full if ">/dev/full" in arguments else subprocess.DEVNULL, stderr=subprocess.PIPE,
-                              text=True, timeout=PATIENCE_S, check=False)
+                              text=True, timeout=TIMEOUT_S, check=False)
     assert done.returncode == int(code), f"{command} ended with {done.returncode}: {done.stderr}"
 
 
@@ -137,7 +139,7 @@ class Operations:
             answer = call(operation, request)
             assert fits(answer), f"{operation}: {answer}"
         if operation in ("CreateTable", "UpdateTimeToLive"):
-            node.fastpath("--timeout", str(PATIENCE_S), "table", "wait", json.loads(request)["TableName"])
+            node.fastpath("--timeout", str(TIMEOUT_S), "table", "wait", json.loads(request)["TableName"])
 
 
 def check_node_metric(node, line):

@@ -12,8 +12,10 @@ import pathlib
 import signal
 import sys
 
-from daemon import Daemon, start_postgres
-from node import PATIENCE_S, Node, ask, check_answer, check_metric, eventually, folder, json_lines, lines_of, releases, unpack
+sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from daemon import Daemon, start_postgres  # noqa: E402
+from node import TIMEOUT_S, Node, ask, eventually, folder  # noqa: E402
+from recorded import check_answer, check_metric, json_lines, lines_of, releases, unpack  # noqa: E402
 
 SLOT = "shop"  # As in each pair.toml. It is also the key of the pair's item.
 
@@ -84,7 +86,7 @@ def check_upgrade(programs, release, expected, postgres, below):
 
 def check_restore(programs, release, expected, postgres, below):
     # Cheaper than a second server. The restored state has the id of the recorded server, so this one counts as another.
-    postgres.run(f"SELECT pg_terminate_backend(active_pid, {PATIENCE_S * 1000}) FROM pg_replication_slots WHERE active;"
+    postgres.run(f"SELECT pg_terminate_backend(active_pid, {TIMEOUT_S * 1000}) FROM pg_replication_slots WHERE active;"
                  f"SELECT pg_drop_replication_slot('{SLOT}'); \\c template1 \n"
                  "DROP DATABASE postgres WITH (FORCE); CREATE DATABASE postgres TEMPLATE template0")
     for script in ("schema.sql", "postgres.sql"):

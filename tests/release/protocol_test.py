@@ -11,8 +11,10 @@ import pathlib
 import signal
 import sys
 
-from frames import Connection, parse, protoc
-from node import ROOT, Node, folder, releases
+sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from frames import Connection, parse, protoc  # noqa: E402
+from node import ROOT, Node, folder  # noqa: E402
+from recorded import releases  # noqa: E402
 
 
 def declarations(scope, path):

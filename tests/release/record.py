@@ -19,9 +19,11 @@ import tarfile
 import textwrap
 import time
 
-from daemon import Daemon, harness, start_postgres
-from frames import Connection, protoc
-from node import ROOT, Node, folder, json_lines
+sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from daemon import Daemon, harness, start_postgres  # noqa: E402
+from frames import Connection, protoc  # noqa: E402
+from node import ROOT, Node, folder  # noqa: E402
+from recorded import json_lines  # noqa: E402
 
 # Members of the commands' output that change with time, with the tests' writes or by a restore, or that are only for people.
 CHANGING = ("bytes", "created", "space", "keyless", "action")

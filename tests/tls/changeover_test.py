@@ -5,7 +5,7 @@ import json
 import re
 import shutil
 
-from nodes import Case, main, output, until
+from nodes import Case, eventually, main, output
 
 BATCH = 200
 
@@ -20,7 +20,7 @@ class Changeover(Case):
 
     def goes_on(self):
         goal = self.written + 2 * BATCH
-        until(lambda: self.loading.result() if self.loading.done() else self.written >= goal, "more writes")
+        eventually("more writes", lambda: self.loading.result() if self.loading.done() else self.written >= goal)
 
     def step(self, mode):
         for node in self.nodes:
@@ -29,7 +29,7 @@ class Changeover(Case):
         self.assertEqual([node["tls"] for node in self.nodes[0].status(self.trusted)["nodes"]], [mode] * 3)
         self.goes_on()
         for node in self.nodes:
-            until(lambda: node.http("gateway", self.ours.context(), "GET", "/healthz")[0] == 200, "the gateway")
+            eventually("the gateway", lambda: node.http("gateway", self.ours.context(), "GET", "/healthz")[0] == 200)
             self.assertEqual(node.dynamodb(self.ours.context(), "ListTables")["TableNames"], ["items"])
 
     def trust(self, *authorities):
@@ -49,10 +49,10 @@ class Changeover(Case):
         new_files = [self.theirs("node", f"n{i}") for i in range(3)]
         self.trust(self.ours, self.theirs)
         shutil.copy(new_files[0][1], self.ours.folder)  # A key without its certificate.
-        until(lambda: "still uses its earlier TLS files" in str(status()["warnings"]), "the warning")
+        eventually("the warning", lambda: "still uses its earlier TLS files" in str(status()["warnings"]))
         for file in sum(new_files, ()):
             shutil.copy(file, self.ours.folder)
-        until(lambda: not old_keys & {node["key"] for node in status()["nodes"]}, "the new keys in the rows")
+        eventually("the new keys in the rows", lambda: not old_keys & {node["key"] for node in status()["nodes"]})
         self.trust(self.theirs)
         self.assertEqual(status()["warnings"], [])
         self.assertEqual([node.log().count("restarting") for node in self.nodes], [3] * 3)
@@ -68,7 +68,7 @@ class Changeover(Case):
         try:
             self.step("accept")
             self.step("send")
-            until(lambda: re.search("plain_total [1-9]", self.nodes[0].http("http", None, "GET", "/metrics")[1]), "the count")
+            eventually("the count", lambda: re.search("plain_total [1-9]", self.nodes[0].http("http", None, "GET", "/metrics")[1]))
             self.trusted = trusted
             self.goes_on()
             self.step("require")

@@ -1,6 +1,7 @@
 """Nodes on loopback with configuration files and certificates of their own. FASTPATH_BIN names the programs."""
 
 import contextlib
+import functools
 import http.client
 import json
 import os
@@ -10,27 +11,21 @@ import ssl
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+import node as support  # noqa: E402
+from node import PORTS, ROOT, TIMEOUT_S  # noqa: E402
+
 BIN = pathlib.Path(os.environ["FASTPATH_BIN"]).resolve()
-PORTS = ("client", "peer", "http", "gateway")
-PATIENCE_S = 60
 for variable in [name for name in os.environ if name.startswith(("FASTPATH_TLS_", "FASTPATH_KEY"))]:
     del os.environ[variable]
 
-
-def until(condition, what):
-    deadline = time.monotonic() + PATIENCE_S
-    while not (result := condition()):
-        assert time.monotonic() < deadline, f"waited in vain for: {what}"
-        time.sleep(0.05)
-    return result
+eventually = functools.partial(support.eventually, interval_s=0.05)
 
 
 def run(*words, **more):
-    return subprocess.run(words, capture_output=True, text=True, check=False, timeout=3 * PATIENCE_S, **more)
+    return subprocess.run(words, capture_output=True, text=True, check=False, timeout=3 * TIMEOUT_S, **more)
 
 
 def output(result):
@@ -58,21 +53,13 @@ class Authority:
         return context
 
 
-class Node:
+class Node(support.NodeProcess):
     def __init__(self, folder, settings):
-        self.folder, self.process = folder, None
-        # A bound socket that does not listen keeps the port for this node, also while it is down.
-        self.held = [socket.socket() for _ in PORTS]
-        for held in self.held:
-            held.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            held.bind(("127.0.0.1", 0))
-        self.ports = {name: held.getsockname()[1] for name, held in zip(PORTS, self.held)}
+        super().__init__(BIN, folder / "log")
+        self.folder = folder
         self.settings = {"data": folder / "data", "groups": 2, "memory_share": "1/16", "log.segment_bytes": 1 << 20,
                          "gateway.insecure_no_auth": True, **{f"listen.{name}": self.address(name) for name in PORTS}}
         self.configure(settings)
-
-    def address(self, port):
-        return f"127.0.0.1:{self.ports[port]}"
 
     def configure(self, settings):
         self.settings.update(settings)
@@ -80,28 +67,20 @@ class Node:
         (self.folder / "node.toml").write_text("".join(lines))
 
     def start(self):
-        with open(self.folder / "log", "w", encoding="utf-8") as log:
-            self.process = subprocess.Popen(
-                ["setpriv", "--pdeathsig", "KILL", BIN / "fastpathd", "--config", self.folder / "node.toml"], stderr=log)
+        """Starts the node with an empty log, and does not wait for it."""
+        self.log_file.write_bytes(b"")
+        self.launch("--config", self.folder / "node.toml")
         return self
 
-    def kill(self):
-        if self.process:
-            self.process.kill()
-            self.process.wait()
-
-    def log(self):
-        return (self.folder / "log").read_text()
-
     def logs(self, text, times=1):
-        until(lambda: self.process.poll() is not None or self.log().count(text) >= times, text)
+        eventually(text, lambda: self.process.poll() is not None or self.log().count(text) >= times)
         assert text in self.log(), self.log()
         return self
 
     def ready(self):
         return self.logs("fastpathd ready")
 
-    def fastpath(self, *words, ca=None, timeout=PATIENCE_S, **more):
+    def fastpath(self, *words, ca=None, timeout=TIMEOUT_S, **more):
         return run(BIN / "fastpath", "--endpoints", self.address("client"), "--timeout", str(timeout),
                    *(["--tls-ca", ca] if ca else []), *words, **more)
 
@@ -111,13 +90,13 @@ class Node:
             result = self.fastpath(*words, timeout=0.15, **more)
             assert result.returncode != 0, result
             return text in result.stderr
-        until(tried, text)
+        eventually(text, tried)
 
     def status(self, ca=None):
         return json.loads(output(self.fastpath("--json", "cluster", "status", ca=ca)))
 
     def connect(self, port, context=None):
-        plain = socket.create_connection(("127.0.0.1", self.ports[port]), PATIENCE_S)
+        plain = socket.create_connection(("127.0.0.1", self.ports[port]), TIMEOUT_S)
         return context.wrap_socket(plain, server_hostname="127.0.0.1") if context else plain
 
     def http(self, port, context, *request):

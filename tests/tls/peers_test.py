@@ -3,7 +3,7 @@
 import shutil
 
 import wire
-from nodes import Authority, Case, main, output, until
+from nodes import Authority, Case, eventually, main, output
 
 REFUSED = {1: b"not admitted; that node's log says why", 3: 1}  # Node 1's HelloReply.
 NO_ANSWER = 4  # The exit code; the write had no effect.
@@ -46,7 +46,7 @@ class Peers(Case):
                 wire.greet(connection, {})
                 call = wire.CALL + wire.encode({1: 1, 10: {1: row}})
                 return wire.decode(wire.ask(connection, wire.frame(call))[1:])[3]
-        until(lambda: b"not admitted" in map(join, self.nodes), "the answer of meta's leader")
+        eventually("the answer of meta's leader", lambda: b"not admitted" in map(join, self.nodes))
 
     def test_strangers_neither_join_nor_found_a_cluster(self):
         foreign = self.theirs.settings(self.theirs("node", "n1"))
@@ -69,7 +69,7 @@ class Peers(Case):
                                             ca=self.ours.ca, timeout=0.3)
             return "certificate revoked" in result.stderr and result.returncode == NO_ANSWER
         keys = map(str, range(100_000))
-        refused = until(lambda: is_refused(key := next(keys)) and key, "a key led elsewhere")
+        refused = eventually("a key led elsewhere", lambda: is_refused(key := next(keys)) and key)
         self.assertEqual(self.nodes[0].fastpath("item", "get", "items", "--key", f'"{refused}"', ca=self.ours.ca).returncode, 1)
 
     def test_a_stopped_node_replaces_its_key_without_a_quorum(self):
@@ -79,7 +79,7 @@ class Peers(Case):
         self.nodes[2].kill()
         self.ours("node", "n3", "--new-key")
         self.nodes[2].start().ready()
-        until(lambda: self.last_node()[1][6] != before[6], "the new key in the row")
+        eventually("the new key in the row", lambda: self.last_node()[1][6] != before[6])
         self.assertEqual(self.greet(old, hello), REFUSED)
         self.nodes[1].start().ready()  # Its map has the old key.
         output(self.nodes[1].fastpath("cluster", "wait", ca=self.ours.ca))

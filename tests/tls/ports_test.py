@@ -11,7 +11,7 @@ import ssl
 import time
 
 import wire
-from nodes import PORTS, ROOT, Authority, Case, main, output, run, until
+from nodes import PORTS, ROOT, Authority, Case, eventually, main, output, run
 
 FIRST_WORDS = {"client": wire.CLIENT_PREFACE + wire.MAP_REQUEST, "peer": wire.PEER_PREFACE + wire.frame(wire.HELLO),
                "http": b"GET /health HTTP/1.0\r\n\r\n", "gateway": b"GET /healthz HTTP/1.0\r\n\r\n"}
@@ -45,7 +45,7 @@ class Ports(Case):
             self.assertEqual(self.alert(port, self.ours.context()), "TLSV13_ALERT_CERTIFICATE_REQUIRED")
             for why, files in self.bad.items():
                 self.assertEqual(self.alert(port, self.ours.context(files)), "SSLV3_ALERT_BAD_CERTIFICATE")
-                until(lambda: re.search(f"tls_refused port={port} .*{why}", self.one.log()), why)
+                eventually(why, lambda: re.search(f"tls_refused port={port} .*{why}", self.one.log()))
         self.assertIsNone(self.alert("client", self.ours.context(self.client)))
         self.assertEqual(self.alert("peer", self.ours.context(self.client)), "SSLV3_ALERT_BAD_CERTIFICATE")
 
@@ -99,12 +99,12 @@ class Ports(Case):
             return served(connection, FIRST_WORDS["client"]) and connection
 
         lives = iter(range(2, 100))  # A busy machine may miss the first certificates.
-        brief = until(lambda: opened(self.ours("client", "brief", "--until", f"{next(lives)} seconds")), "a connection")
+        brief = eventually("a connection", lambda: opened(self.ours("client", "brief", "--until", f"{next(lives)} seconds")))
         good, lost = opened(self.client), opened(self.ours("client", "lost"))
         self.assertTrue(served(lost))
         self.ours("revoke", "lost")
-        until(lambda: not served(lost), "the revocation")
-        until(lambda: not served(brief), "the expiry")
+        eventually("the revocation", lambda: not served(lost))
+        eventually("the expiry", lambda: not served(brief))
         self.assertTrue(served(good))
 
     def test_large_items_pass_both_ways(self):

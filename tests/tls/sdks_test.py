@@ -1,13 +1,13 @@
 """cluster/up --tls, used by boto3, the SDK for JavaScript, fastpath and fastpath-pair with nothing but aws.env."""
 
 import os
-import random
 import sys
 
 from nodes import BIN, ROOT, Case, main, output, run
 
 sys.path.insert(0, str(ROOT / "tests/support"))
 import npm  # noqa: E402
+from node import PORTS_PER_NODE, free_ports  # noqa: E402
 
 BOTO3 = "import boto3; print(boto3.client('dynamodb').get_item(TableName='products', Key={'sku': {'S': 'lamp-1'}})['Item'])"
 JAVASCRIPT = """const { DynamoDB } = require('@aws-sdk/client-dynamodb');
@@ -20,15 +20,10 @@ class Sdks(Case):
         npm.install(ROOT / "tests/gateway/javascript", packages)
         self.folder.chmod(0o755)  # PostgreSQL does not run as root.
         data = self.folder / "data"
-        down = (ROOT / "cluster/down", "--data", data, "--wipe")
-        self.addCleanup(run, *down)
-        while True:
-            port = random.randrange(11050, 31000, 100)
-            up = run(ROOT / "cluster/up", "--tls", "--with-postgres", "--nodes", "1", "--groups", "1", "--bin", BIN,
-                     "--data", data, "--base-port", str(port))
-            if "is taken" not in up.stderr:
-                break
-            run(*down)
+        self.addCleanup(run, ROOT / "cluster/down", "--data", data, "--wipe")
+        port = free_ports(PORTS_PER_NODE)
+        up = run(ROOT / "cluster/up", "--tls", "--with-postgres", "--nodes", "1", "--groups", "1", "--bin", BIN,
+                 "--data", data, "--base-port", str(port))
         self.assertIn(f"https://127.0.0.1:{port + 3}", output(up))
 
         def sourced(*words):

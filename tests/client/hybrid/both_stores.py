@@ -17,7 +17,7 @@ import pair
 def dynamodb(fastpath):
     """A boto3 resource that never retries."""
     os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
-    keys = dict(re.findall(r"(AWS_\w+)=['\"]?([^\s'\"]+)", (fastpath.folder / "aws.env").read_text(encoding="utf-8")))
+    keys = dict(re.findall(r"(AWS_\w+)=['\"]?([^\s'\"]+)", (fastpath.data / "aws.env").read_text(encoding="utf-8")))
     return boto3.resource("dynamodb", endpoint_url=f"http://127.0.0.1:{fastpath.port + 3}", region_name="us-east-1",
                           aws_access_key_id=keys["AWS_ACCESS_KEY_ID"], aws_secret_access_key=keys["AWS_SECRET_ACCESS_KEY"],
                           config=botocore.config.Config(retries={"total_max_attempts": 1}, proxies={}))

@@ -5,6 +5,7 @@ import random
 import subprocess
 import sys
 import threading
+import time
 import unittest
 
 import pair
@@ -121,10 +122,10 @@ query = '''{self.query}
             writer.start()
         try:
             for _ in range(2):
-                pair.time.sleep(2)
+                time.sleep(2)
                 self.daemon.kill()
                 self.daemon.start()
-            pair.time.sleep(2)
+            time.sleep(2)
         finally:
             done.set()
             for writer in writers:

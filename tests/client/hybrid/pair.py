@@ -7,10 +7,10 @@ kill -9: a keeper watches a pipe.
 
 import contextlib
 import decimal
+import functools
 import json
 import os
 import pathlib
-import random
 import shutil
 import signal
 import socket
@@ -18,37 +18,18 @@ import subprocess
 import sys
 import tempfile
 import threading
-import time
 import unittest
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
+sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
+import node as support  # noqa: E402
+from node import ROOT, Cluster, free_ports  # noqa: E402
+
 BIN = pathlib.Path(os.environ.get("FASTPATH_BIN", ROOT / ".build/release/bin"))
 PG_BIN = pathlib.Path(subprocess.check_output(  # Set FASTPATH_PG_BIN to test another version.
     ["bash", "-c", 'source "$0" && postgres_bin', ROOT / "cluster/lib.sh"], text=True).rstrip("\n"))
 PATIENCE_S = int(os.environ.get("FASTPATH_PATIENCE_S", "120"))  # Time limit for each expected event. Tests do not measure speed.
 
-
-def free_ports(count):
-    """The first of `count` free ports in a row."""
-    chosen = random.Random(os.getpid() ^ time.time_ns())
-    while True:
-        base = chosen.randrange(11000, 31000, 100)
-        with contextlib.ExitStack() as held:
-            try:
-                for port in range(base, base + count):
-                    held.enter_context(socket.socket()).bind(("127.0.0.1", port))
-            except OSError:
-                continue
-            return base
-
-
-def eventually(what, holds):
-    """Waits until `holds()` is true."""
-    until = time.monotonic() + PATIENCE_S
-    while not holds():
-        if time.monotonic() > until:
-            raise AssertionError(f"after {PATIENCE_S} s still not: {what}")
-        time.sleep(0.1)
+eventually = functools.partial(support.eventually, timeout_s=PATIENCE_S, interval_s=0.1)
 
 
 def not_root(folder):
@@ -145,42 +126,19 @@ def _plain(value):
     return value
 
 
-class Fastpath:
-    def __init__(self, folder, port, nodes):
-        self.folder, self.port, self.nodes = folder, port, nodes
-        self.start()
-
-    def start(self):
-        made = subprocess.run([ROOT / "cluster/up", "--bin", BIN, "--data", self.folder, "--nodes", str(self.nodes),
-                               "--groups", "4", "--base-port", str(self.port)],
-                              capture_output=True, text=True, check=False)
-        if made.returncode != 0:
-            raise SystemExit(f"cluster/up failed:\n{made.stdout}{made.stderr}")
-
-    def run(self, *arguments, text=""):
-        return subprocess.run([BIN / "fastpath", "--endpoints", f"127.0.0.1:{self.port}", *arguments],
-                              input=text, capture_output=True, text=True, check=False)
+class Fastpath(Cluster):
+    def run(self, *arguments, text="", **variables):
+        """A command's input is empty by default."""
+        return super().run(*arguments, text=text, **variables)
 
     def do(self, *arguments):
-        done = self.run(*arguments)
-        if done.returncode != 0:
-            raise AssertionError(f"{arguments}\n{done.stderr}")
+        self.fastpath(*arguments)
 
     def items(self, table):
         """All items. Also empty if the table does not exist yet."""
         done = self.run("export", "--quiet", table)
         lines = done.stdout.splitlines() if done.returncode == 0 else []
         return normal(json.loads(line, parse_float=decimal.Decimal, parse_int=decimal.Decimal) for line in lines)
-
-    def signal(self, number):
-        for file in self.folder.glob("run/node*.pid"):
-            os.kill(int(file.read_text(encoding="utf-8").split()[0]), number)
-
-    def kill(self):
-        self.signal(signal.SIGKILL)
-
-    def stop(self):
-        subprocess.run([ROOT / "cluster/down", "--data", self.folder], check=True, stdout=subprocess.DEVNULL)
 
 
 class Link:
@@ -288,12 +246,10 @@ class World:
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="pair_", dir=os.getcwd()))
         self.folder.chmod(0o755)
         self.daemons = []
-        base = free_ports(10 * nodes + 20)
-        self._keeper = subprocess.Popen(
-            ["sh", "-c", 'cat >/dev/null; exec "$0" --data "$1" >/dev/null 2>&1', ROOT / "cluster/down",
-             self.folder / "fastpath"], stdin=subprocess.PIPE, start_new_session=True)
-        self.fastpath = Fastpath(self.folder / "fastpath", base, nodes)
-        self.ports = iter(range(base + 10 * nodes, base + 10 * nodes + 20))
+        self.fastpath = Fastpath(BIN, self.folder / "fastpath", nodes, "--groups", "4")
+        self.fastpath.start()
+        first = free_ports(20)
+        self.ports = iter(range(first, first + 20))
         self.postgres = Postgres(self.folder / "postgres", next(self.ports))
 
     def daemon(self, name, mappings, slot=None, ports=None):
@@ -348,8 +304,7 @@ listen = ""
         for daemon in self.daemons:
             daemon.kill()
         self.postgres.stop()
-        self._keeper.stdin.close()
-        self._keeper.wait()
+        self.fastpath.close()
         if keep_data:
             print(f"data and logs: {self.folder}", file=sys.stderr)
         else:

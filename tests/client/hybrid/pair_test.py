@@ -5,6 +5,7 @@ import os
 import signal
 import sys
 import threading
+import time
 import unittest
 
 import pair
@@ -184,10 +185,10 @@ class PairTest(unittest.TestCase):
         writer.start()
         try:
             for _ in range(3):
-                pair.time.sleep(1)
+                time.sleep(1)
                 self.daemon.kill()
                 self.daemon.start()
-                pair.time.sleep(1)
+                time.sleep(1)
                 _world.postgres.kill()
                 _world.postgres.start()
         finally:

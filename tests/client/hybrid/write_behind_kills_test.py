@@ -107,8 +107,7 @@ class Kills(drafts.Case):
         return self.world.postgres.start
 
     def kill_node(self):
-        file = self.chosen.choice(sorted(self.world.fastpath.folder.glob("run/node*.pid")))
-        os.kill(int(file.read_text(encoding="utf-8").split()[0]), signal.SIGKILL)
+        os.kill(self.chosen.choice(self.world.fastpath.node_pids()), signal.SIGKILL)
         return self.world.fastpath.start
 
     def kill_cluster(self):

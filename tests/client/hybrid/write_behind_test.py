@@ -77,7 +77,7 @@ class WriteBehind(drafts.Case):
         self.save(1, draft="owed")
         self.save(2, draft="old")
         fastpath, tables = self.world.fastpath, ("saved", "fastpath_pair")
-        fastpath.do("backup", "create", fastpath.folder / "saved", *(f"--table={table}" for table in tables))
+        fastpath.do("backup", "create", fastpath.data / "saved", *(f"--table={table}" for table in tables))
         self.save(2, draft="newer")
         self.sql("UPDATE saved SET title = 'second' WHERE id = 3; DELETE FROM saved WHERE id = 4")
         with self.transaction("SELECT FROM saved WHERE id = 1 FOR UPDATE"):  # Its draft stays owed.
@@ -87,7 +87,7 @@ class WriteBehind(drafts.Case):
             self.daemon.end()
         for table in tables:
             fastpath.do("table", "delete", table)
-        fastpath.do("backup", "restore", fastpath.folder / "saved")
+        fastpath.do("backup", "restore", fastpath.data / "saved")
         self.assertIsNotNone(self.item(4))
         self.daemon.start()
         pair.eventually("the deleted row is gone", lambda: self.item(4) is None)
@@ -130,8 +130,8 @@ class WriteBehind(drafts.Case):
         fastpath, lost = self.world.fastpath, self.world.folder / "lost"
         fastpath.do("item", "delete", "recovered", "--key", "7")  # As if its group had ended before the pair's own.
         fastpath.stop()
-        (fastpath.folder / "node1").rename(lost)
-        subprocess.run([pair.BIN / "fastpathd", "recover", "--from", lost, "--data", fastpath.folder / "node1"],
+        (fastpath.data / "node1").rename(lost)
+        subprocess.run([pair.BIN / "fastpathd", "recover", "--from", lost, "--data", fastpath.data / "node1"],
                        check=True, capture_output=True)
         fastpath.start()
         self.world.wait_until_equal("recovered")

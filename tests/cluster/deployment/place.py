@@ -12,7 +12,7 @@ import sys
 import threading
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parents[1] / "release"))
+sys.path.insert(0, str(HERE.parents[1] / "support"))
 from node import ROOT, Node, eventually, folder  # noqa: E402, F401
 
 BIN = pathlib.Path(os.environ["FASTPATH_BIN"]).resolve()

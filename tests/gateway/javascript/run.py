@@ -22,7 +22,7 @@ def main():
     cluster = harness.cluster()
     environment = {
         **os.environ, **cluster.settings, "NODE_PATH": str(folder / "node_modules"),
-        "FASTPATH_GATEWAYS": ",".join(str(cluster.port(node)) for node in range(harness.NODES)),
+        "FASTPATH_GATEWAYS": ",".join(str(cluster.gateway_port(node)) for node in range(harness.NODES)),
         "FASTPATH_TEST_DATA": str(cluster.data), "FASTPATH_UP": str(harness.ROOT / "cluster/up")}
     # Those that kill nodes disturb what follows. Those that judge one transaction's answer come late: a
     # young cluster still moves leaders, and a transaction whose leader goes may be cancelled.
@@ -33,7 +33,7 @@ def main():
     failed = False
     for test in tests:
         failed |= subprocess.run(["node", "--test", test], env=environment, check=False).returncode != 0
-    cluster.stop(keep_data=failed)
+    cluster.finish(keep_data=failed)
     sys.exit(1 if failed else 0)
 
 

@@ -6,21 +6,19 @@ lies in a folder of its own below the working directory, and stays there if a te
 """
 
 import contextlib
+import functools
 import http.client
 import itertools
 import json
+import math
 import os
 import pathlib
-import random
 import re
 import shutil
-import signal
-import socket
 import subprocess
 import sys
 import tempfile
 import threading
-import time
 import unittest
 
 import boto3
@@ -31,39 +29,22 @@ from botocore.config import Config
 from botocore.credentials import Credentials
 from botocore.exceptions import ClientError
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
+sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
+import node as support  # noqa: E402
+
+ROOT = support.ROOT
 NODES = 3
-PORTS = 4  # Per node: clients, peers, HTTP, gateway.
 
 
 # --------------------------------------------------------------------- the cluster
 
-def _free_base_port():
-    """The first of a range of free ports, laid out as cluster/up needs them."""
-    chosen = random.Random(os.getpid() ^ time.time_ns())
-    while True:
-        base = chosen.randrange(11000, 31000, 100)
-        with contextlib.ExitStack() as held:
-            try:
-                for node, port in itertools.product(range(NODES), range(PORTS)):
-                    listener = held.enter_context(socket.socket())
-                    listener.bind(("127.0.0.1", base + 10 * node + port))
-            except OSError:
-                continue
-            return base
+class Cluster(support.Cluster):
+    """A running cluster in a new folder, with the settings of its aws.env."""
 
-
-class Cluster:
-    """Three nodes of cluster/up. One thread starts and stops them; any may call the rest."""
-
-    def __init__(self, bin_folder, below, shape=("--nodes", str(NODES))):
-        self.bin, self._shape = bin_folder, shape
-        self.data = pathlib.Path(tempfile.mkdtemp(prefix="gateway_", dir=below))
-        # Ends the nodes when this process is gone, also by kill -9.
-        self._keeper = subprocess.Popen(
-            ["sh", "-c", 'cat >/dev/null; exec "$0" --data "$1" >/dev/null 2>&1', ROOT / "cluster/down", self.data],
-            stdin=subprocess.PIPE, start_new_session=True)
-        self._start()
+    def __init__(self, nodes, *options):
+        data = pathlib.Path(tempfile.mkdtemp(prefix="gateway_", dir=os.getcwd()))
+        super().__init__(os.environ["FASTPATH_BIN"], data, nodes, *options)
+        self.start()
         sourced = subprocess.run(["sh", "-c", '. "$0" && env -0', self.data / "aws.env"], capture_output=True, text=True,
                                  check=True).stdout
         self.settings = dict(each.split("=", 1) for each in sourced.split("\0") if each.startswith("AWS_"))
@@ -71,53 +52,15 @@ class Cluster:
         self.secret_key = self.settings["AWS_SECRET_ACCESS_KEY"]
         self.region = self.settings["AWS_DEFAULT_REGION"]
 
-    def _start(self):
-        while True:
-            self.base_port = _free_base_port()
-            made = self.up()
-            if made.returncode == 0:
-                return
-            if "is taken" not in made.stderr:
-                raise SystemExit(f"cluster/up failed:\n{made.stdout}{made.stderr}")
-            shutil.rmtree(self.data)  # Another suite was faster.
-            self.data.mkdir()
-
-    def up(self):
-        """Starts the nodes that do not run, and waits until they serve."""
-        return subprocess.run(
-            [ROOT / "cluster/up", "--bin", self.bin, "--data", self.data, *self._shape,
-             "--base-port", str(self.base_port)], capture_output=True, text=True, check=False)
-
-    def port(self, node):
-        return self.base_port + 10 * node + 3
-
-    def endpoint(self, node):
-        return f"http://127.0.0.1:{self.port(node)}"
-
-    def kill(self, node):
-        """kill -9; `up` starts it again."""
-        pid = int((self.data / f"run/node{node + 1}.pid").read_text().split()[0])
-        os.kill(pid, signal.SIGKILL)
-        while (stat := pathlib.Path(f"/proc/{pid}/stat")).exists():
-            with contextlib.suppress(OSError):
-                if stat.read_text().rsplit(")", 1)[1].split()[0] == "Z":
-                    break
-            time.sleep(0.01)
+    def gateway_url(self, node):
+        return f"http://127.0.0.1:{self.gateway_port(node)}"
 
     def group_leaders(self):
         """The lines that `fastpath cluster status` prints."""
         return self.fastpath("cluster", "status").split("\n")
 
-    def command(self, *arguments):
-        return [pathlib.Path(self.bin) / "fastpath", "--endpoints", f"127.0.0.1:{self.base_port}", *arguments]
-
-    def fastpath(self, *arguments):
-        """The output of the command line."""
-        return subprocess.run(self.command(*arguments), capture_output=True, text=True, check=True).stdout
-
-    def stop(self, keep_data):
-        self._keeper.stdin.close()
-        self._keeper.wait()
+    def finish(self, keep_data):
+        self.close()
         if keep_data:
             print(f"the nodes' data and logs: {self.data}", file=sys.stderr)
         else:
@@ -130,7 +73,7 @@ _cluster = None
 def cluster():
     global _cluster
     if _cluster is None:
-        _cluster = Cluster(os.environ["FASTPATH_BIN"], os.getcwd())
+        _cluster = Cluster(NODES)
     return _cluster
 
 
@@ -156,7 +99,7 @@ def settings(node=0, **config):
     """The arguments that connect boto3.client and boto3.resource to a node."""
     with_defaults = dict(parameter_validation=False, retries={"max_attempts": 2},
                          connect_timeout=5, read_timeout=30)
-    return dict(endpoint_url=cluster().endpoint(node), region_name=cluster().region,
+    return dict(endpoint_url=cluster().gateway_url(node), region_name=cluster().region,
                 aws_access_key_id=cluster().access_key, aws_secret_access_key=cluster().secret_key,
                 config=Config(**{**with_defaults, **config}))
 
@@ -222,7 +165,7 @@ class Answer:
 
 
 def send(node, method, target, headers, body=b""):
-    connection = http.client.HTTPConnection("127.0.0.1", cluster().port(node), timeout=30)
+    connection = http.client.HTTPConnection("127.0.0.1", cluster().gateway_port(node), timeout=30)
     try:
         connection.request(method, target, body=body, headers=headers)
         return Answer(connection.getresponse())
@@ -233,7 +176,7 @@ def send(node, method, target, headers, body=b""):
 def sign(operation, body, node=0, access_key=None, secret=None, region=None, service="dynamodb",
          headers=None):
     """The headers of a signed request."""
-    request = AWSRequest(method="POST", url=cluster().endpoint(node) + "/", data=body, headers={
+    request = AWSRequest(method="POST", url=cluster().gateway_url(node) + "/", data=body, headers={
         "X-Amz-Target": f"DynamoDB_20120810.{operation}",
         "Content-Type": "application/x-amz-json-1.0", **(headers or {})})
     SigV4Auth(Credentials(access_key or cluster().access_key, secret or cluster().secret_key),
@@ -313,10 +256,9 @@ def cases(**table_of_cases):
     return mark
 
 
-def wait_for(holds):
-    """The suite's timeout ends a wait in vain."""
-    while not holds():
-        time.sleep(0.1)
+# These waits have no time limit of their own. The suite's timeout ends them, unless the caller limits the tries.
+eventually = functools.partial(support.eventually, timeout_s=math.inf, interval_s=0.05)
+wait_for = functools.partial(eventually, "the condition holds", interval_s=0.1)
 
 
 NO_SUCH_TABLE = "Requested resource not found"
@@ -392,7 +334,7 @@ def main():
     # boto3 leaves its connections to the end of the process, which Python would warn of.
     program = unittest.main(module=None, argv=["gateway", *sys.argv[1:]], exit=False, warnings="ignore")
     passed = program.result.wasSuccessful()
-    _cluster.stop(keep_data=not passed)
+    _cluster.finish(keep_data=not passed)
     sys.exit(0 if passed else 1)
 
 

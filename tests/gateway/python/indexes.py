@@ -1,8 +1,6 @@
 """Helpers for the tests of secondary indexes. An attribute's name gives its type as a key."""
 
-import time
-
-from harness import any_node, unique
+from harness import any_node, eventually, unique
 
 TYPES = dict(p="S", s="N", kind="S", score="N", tag="B")
 
@@ -41,9 +39,11 @@ def indexed_table(*global_indexes, **more):
 
 def settled(name):
     """The table's description, once it is ACTIVE."""
-    for _ in range(1200):
+    told = {}
+
+    def active():
+        nonlocal told
         told = any_node().describe_table(TableName=name)["Table"]
-        if told["TableStatus"] == "ACTIVE":
-            return told
-        time.sleep(0.05)
-    raise AssertionError(f"the table does not become ACTIVE: {told}")
+        return told["TableStatus"] == "ACTIVE"
+    eventually(lambda: f"the table is ACTIVE: {told}", active, tries=1200)
+    return told

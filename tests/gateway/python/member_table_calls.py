@@ -101,7 +101,7 @@ def settings(ledger):
     ledger.shows("UpdateTimeToLive", dict(named, **ttl), ttl)
     ledger.shows("DescribeTimeToLive", named, dict(TimeToLiveDescription=dict(AttributeName="until")))
     ledger.shows("DescribeLimits", {}, dict(TableMaxReadCapacityUnits=present))
-    ledger.shows("DescribeEndpoints", {}, dict(Endpoints=[dict(Address=f"127.0.0.1:{cluster().port(0)}")]))
+    ledger.shows("DescribeEndpoints", {}, dict(Endpoints=[dict(Address=f"127.0.0.1:{cluster().gateway_port(0)}")]))
     names = ledger.do("ListTables")["TableNames"]
     ledger.shows("ListTables", dict(ExclusiveStartTableName=names[0], Limit=1),
                  dict(TableNames=[names[1]], LastEvaluatedTableName=names[1]))

@@ -40,7 +40,7 @@ class Request:
         now = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(minutes=changes.get("minutes", 0))
         self.stamp = now.strftime("%Y%m%dT%H%M%SZ")
         self.day = changes.get("day", self.stamp[:8])
-        self.headers = {"host": f"127.0.0.1:{cluster().port(self.node)}", "x-amz-target": TARGET}
+        self.headers = {"host": f"127.0.0.1:{cluster().gateway_port(self.node)}", "x-amz-target": TARGET}
         self.unsigned = changes.get("unsigned", ())
         self.more = changes.get("more", {})
 

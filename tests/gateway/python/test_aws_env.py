@@ -86,7 +86,7 @@ class Sourced(GatewayTest):
         name = table()
         for shell in SHELLS:
             said = self.ask(shell, [("dynamodb", "DescribeTable", {"TableName": name})], **environment)
-            self.assertEqual(set(said["sent"]), {f"127.0.0.1:{cluster().port(0)}"}, shell)
+            self.assertEqual(set(said["sent"]), {f"127.0.0.1:{cluster().gateway_port(0)}"}, shell)
             self.assertEqual([each["Table"]["TableName"] for each in said["answers"]], [name] * 3, shell)
 
     def test_boto3_reaches_the_streams(self):
@@ -116,7 +116,7 @@ class Sourced(GatewayTest):
         """Newer tools and SDKs of other languages read these."""
         said = dict(line.split("=", 1) for line in self.run_sourced("bash", "env", **LEFTOVERS).splitlines()
                     if line.startswith("AWS_"))
-        endpoint = cluster().endpoint(0)
+        endpoint = cluster().gateway_url(0)
         for name, wanted in dict(AWS_ENDPOINT_URL=endpoint, AWS_ENDPOINT_URL_DYNAMODB=endpoint,
                                  AWS_ACCESS_KEY_ID=cluster().access_key, AWS_REGION=cluster().region).items():
             self.assertEqual(said.pop(name), wanted)

@@ -50,7 +50,7 @@ class Bank(GatewayTest):
 
     @contextlib.contextmanager
     def full_load(self, in_flight):
-        command = [f"{cluster().bin}/fastpath-bench", "--endpoints", f"127.0.0.1:{cluster().base_port}",
+        command = [cluster().programs / "fastpath-bench", "--endpoints", cluster().endpoint,
                    "--work", "transact", "--in-flight", in_flight, "--keys", "10000", "--seconds", "86400"]
         subprocess.run([*command, "--prepare", "only"], check=True)
         with subprocess.Popen([*command, "--prepare", "no"]) as load:
@@ -69,9 +69,8 @@ class Bank(GatewayTest):
             if turn == 1:
                 backup.kill()
             if turn == 2:
-                cluster().kill(random.randrange(NODES))
-                started = cluster().up()
-                self.assertEqual(started.returncode, 0, started.stderr)
+                cluster().kill_node(random.randrange(NODES))
+                cluster().start()
         if turn == 1:
             do(*create)
         else:

@@ -236,7 +236,7 @@ class Http(GatewayTest):
     def test_errors_leave_the_connection_usable(self):
         import http.client
         from harness import cluster
-        connection = http.client.HTTPConnection("127.0.0.1", cluster().port(0), timeout=30)
+        connection = http.client.HTTPConnection("127.0.0.1", cluster().gateway_port(0), timeout=30)
         for body, status in ((b"{", 400), (b"{}", 200), (b'{"Limit":-1}', 400), (b'{"Limit":1}', 200)):
             connection.request("POST", "/", body=body, headers=sign("ListTables", body))
             answer = connection.getresponse()

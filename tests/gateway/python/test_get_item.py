@@ -1,10 +1,9 @@
 """GetItem: API Reference "GetItem", Developer Guide "Projection expressions", "Read consistency"."""
 
 import re
-import time
 import unittest
 
-from harness import (BAD_TABLE_NAME, GatewayTest, KEY_MISMATCH, NODES, NO_SUCH_TABLE, call, cases, client,
+from harness import (BAD_TABLE_NAME, GatewayTest, KEY_MISMATCH, NODES, NO_SUCH_TABLE, call, cases, client, eventually,
                      item, plain, shared_table, unique)
 
 DOCUMENT = {
@@ -36,12 +35,8 @@ class Reads(GatewayTest):
         self.put(self.hash_table, p=self.p, v=1)
         for node in range(NODES):
             reader = client(node, strong=False)
-            for _ in range(600):
-                if "Item" in reader.get_item(TableName=self.hash_table, Key=item(p=self.p), ConsistentRead=False):
-                    break
-                time.sleep(0.05)
-            else:
-                self.fail(f"never seen through node {node + 1}")
+            eventually(f"node {node + 1} has the item", tries=600,
+                       holds=lambda: "Item" in reader.get_item(TableName=self.hash_table, Key=item(p=self.p), ConsistentRead=False))
 
     @cases(strong_4_kb=(4096, True, 1), strong_over=(4097, True, 2), eventual_4_kb=(4096, False, 0.5),
            eventual_over=(4097, False, 1), strong_little=(40, True, 1))
@@ -49,12 +44,12 @@ class Reads(GatewayTest):
         self.put(self.hash_table, p=self.p, v="x" * (size - len("p") - len(self.p) - len("v")))
         self.get(self.hash_table, p=self.p)
         reader = client(strong=False)
-        for _ in range(100):  # An eventual read may come before the item does.
+
+        def read():
             answer = reader.get_item(TableName=self.hash_table, Key=item(p=self.p), ConsistentRead=strong,
                                      ReturnConsumedCapacity="TOTAL")
-            if "Item" in answer:
-                break
-            time.sleep(0.05)
+            return "Item" in answer and answer
+        answer = eventually("the item is read", read, tries=100)  # An eventual read may come before the item does.
         self.assertEqual(answer["ConsumedCapacity"], {"TableName": self.hash_table, "CapacityUnits": float(units)})
 
     @cases(strong=(True, 1), eventual=(False, 0.5))

@@ -2,12 +2,11 @@
 
 import itertools
 import threading
-import time
 import unittest
 
 from botocore.exceptions import BotoCoreError, ClientError
 
-from harness import GatewayTest, NODES, client, cluster, item, plain, table
+from harness import GatewayTest, NODES, client, cluster, eventually, item, plain, table
 
 WRITERS_OF_A_NODE = 2
 COUNTERS = 4
@@ -86,12 +85,7 @@ class KillLeader(GatewayTest):
         """Waits until so many more writes were acknowledged."""
         with self.lock:
             wanted = len(self.acknowledged) + more
-        for _ in range(1200):
-            with self.lock:
-                if len(self.acknowledged) >= wanted:
-                    return
-            time.sleep(0.05)
-        self.fail(f"no progress; the nodes' logs are in {cluster().data}/log")
+        eventually(f"more writes; the nodes' logs are in {cluster().data}/log", lambda: len(self.acknowledged) >= wanted, tries=1200)
 
     def test_nodes_are_killed_one_after_the_other(self):
         threads = [threading.Thread(target=self.work, args=(node,
@@ -102,9 +96,9 @@ class KillLeader(GatewayTest):
         try:
             for victim in range(NODES):  # Groups' leaders are spread, so each leads some.
                 self.progress(60)
-                cluster().kill(victim)
+                cluster().kill_node(victim)
                 self.progress(30)
-                self.assertEqual(cluster().up().returncode, 0)
+                cluster().start()
             self.progress(60)
         finally:
             self.ended.set()

@@ -21,7 +21,7 @@ class Endpoints(GatewayTest):
         for node in range(NODES):
             endpoints = client(node).describe_endpoints()["Endpoints"]
             self.assertEqual(len(endpoints), 1)
-            self.assertEqual(endpoints[0]["Address"], f"127.0.0.1:{cluster().port(node)}")
+            self.assertEqual(endpoints[0]["Address"], f"127.0.0.1:{cluster().gateway_port(node)}")
             self.assertGreater(endpoints[0]["CachePeriodInMinutes"], 0)
 
 

@@ -198,7 +198,7 @@ class Retries(WriteTest):
     @cases(single=("execute_statement", None), batch=("batch_execute_statement", "Statements"),
            transaction=("execute_transaction", "TransactStatements"))
     def test_a_lost_answer_counts_once(self, operation, member):
-        proxy = DroppingProxy([cluster().port(0), cluster().port(1)])
+        proxy = DroppingProxy([cluster().gateway_port(0), cluster().gateway_port(1)])
         self.addCleanup(proxy.__exit__)
         both = [self.own("INSERT INTO @ VALUE {'p': ?, 's': 2}"), self.own(INCREMENT)]
         answer = getattr(client(endpoint=proxy.endpoint), operation)(**({member: both} if member else both[1]))

@@ -54,7 +54,7 @@ class PausedWrites(GatewayTest):
 
     @cases(update=WRITES["update"], transaction=WRITES["wide_transaction"])
     def test_a_write_before_the_pause_is_not_reported_as_refused(self, write):
-        with DroppingProxy([cluster().port(0)], meanwhile=lambda: self.change("--read-only", "on")) as proxy:
+        with DroppingProxy([cluster().gateway_port(0)], meanwhile=lambda: self.change("--read-only", "on")) as proxy:
             write(client(endpoint=proxy.endpoint), self.name)
         self.assertEqual((len(proxy.requests), self.get(self.name, p="a")["n"]), (2, 1))
 

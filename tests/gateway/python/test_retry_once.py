@@ -15,7 +15,7 @@ ROUTES = dict(same_node=(0,), another_node=((0, 1),), all_nodes=((2, 0, 1),))
 
 
 def ports(nodes):
-    return [cluster().port(node) for node in (nodes if isinstance(nodes, tuple) else (nodes,))]
+    return [cluster().gateway_port(node) for node in (nodes if isinstance(nodes, tuple) else (nodes,))]
 
 
 class Retries(GatewayTest):

@@ -16,10 +16,9 @@ class StreamCommands(GatewayTest):
         return [json.loads(line) for line in cluster().fastpath("--json", *command.split(), self.name, *options).splitlines()]
 
     def fails(self, code, said, command, *options):
-        with self.assertRaises(subprocess.CalledProcessError) as caught:
-            self.run_json(command, *options)
-        self.assertIn(said, caught.exception.stderr)
-        self.assertEqual(caught.exception.returncode, code)
+        done = cluster().run("--json", *command.split(), self.name, *options)
+        self.assertIn(said, done.stderr)
+        self.assertEqual(done.returncode, code)
 
     def follow(self, *options):
         tail = self.enterContext(subprocess.Popen(cluster().command("stream", "tail", self.name, *options),

@@ -36,7 +36,7 @@ class Terraform(GatewayTest):
         # The settings of aws.env send the calls for every service to the cluster, and switch off the metadata service.
         self.environment = {**cluster().settings, "HOME": str(self.folder), "PATH": os.environ["PATH"], "CHECKPOINT_DISABLE": "1",
                             "TF_CLI_CONFIG_FILE": str(self.folder / "settings.tfrc")}
-        self.assertEqual(self.environment["AWS_ENDPOINT_URL"], cluster().endpoint(0))
+        self.assertEqual(self.environment["AWS_ENDPOINT_URL"], cluster().gateway_url(0))
         self.assertEqual(self.environment["AWS_EC2_METADATA_DISABLED"], "true")
 
     def do(self, command, *options):

@@ -4,7 +4,7 @@ import re
 import time
 import unittest
 
-from harness import BAD_TABLE_NAME, GatewayTest, NODES, cases, client, item, plain, table, unique
+from harness import BAD_TABLE_NAME, GatewayTest, NODES, cases, client, eventually, item, plain, table, unique
 
 
 class Settings(GatewayTest):
@@ -16,11 +16,7 @@ class Settings(GatewayTest):
         return self.db.describe_time_to_live(TableName=name)["TimeToLiveDescription"]
 
     def wait_until(self, name, status):
-        for _ in range(200):
-            if self.described(name)["TimeToLiveStatus"] == status:
-                return
-            time.sleep(0.05)
-        self.fail(f"never {status}: {self.described(name)}")
+        eventually(lambda: f"{status}: {self.described(name)}", lambda: self.described(name)["TimeToLiveStatus"] == status, tries=200)
 
     def test_off_by_default(self):
         self.assertEqual(self.described(table()), {"TimeToLiveStatus": "DISABLED"})
@@ -121,15 +117,12 @@ class Expiry(GatewayTest):
         db = client()
         db.update_time_to_live(TableName=cls.table,
                                TimeToLiveSpecification=dict(Enabled=True, AttributeName="expires"))
-        while db.describe_time_to_live(TableName=cls.table)["TimeToLiveDescription"]["TimeToLiveStatus"] != "ENABLED":
-            time.sleep(0.05)
+        eventually("expiry is enabled",
+                   lambda: db.describe_time_to_live(TableName=cls.table)["TimeToLiveDescription"]["TimeToLiveStatus"] == "ENABLED")
 
     def test_an_item_goes(self):
         self.put(self.table, p=self.p, expires=int(time.time()) + 1)
-        for _ in range(200):
-            if self.get(self.table, p=self.p) is None:
-                break
-            time.sleep(0.05)
+        eventually("the item is gone", lambda: self.get(self.table, p=self.p) is None, tries=200)
         for node in range(NODES):
             self.assertNotIn("Item", client(node).get_item(TableName=self.table, Key=item(p=self.p)))
 

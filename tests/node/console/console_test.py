@@ -10,7 +10,7 @@ import sys
 import unittest
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path += [str(HERE.parents[1] / name) for name in ("release", "support")]
+sys.path.append(str(HERE.parents[1] / "support"))
 import npm  # noqa: E402
 from node import ROOT, Node, folder  # noqa: E402
 

@@ -16,7 +16,7 @@ import unittest
 import uuid
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from pair import BIN, PATIENCE_S, PG_BIN, ROOT, eventually, free_ports  # noqa: E402
+from pair import BIN, PATIENCE_S, PG_BIN, ROOT, Cluster, eventually  # noqa: E402
 
 EXAMPLE = ROOT / "client/hybrid/example"
 ENDS_WITH_US = ["setpriv", "--pdeathsig=TERM"]
@@ -95,10 +95,9 @@ class Stack:
         ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
         self.data = pathlib.Path(tempfile.mkdtemp(prefix="example_", dir=os.getcwd()))
         self.data.chmod(0o755)
-        self.config, self.port = self.data / "pair.toml", free_ports(10 * nodes)
-        self.command = [EXAMPLE / "run", "--bin", BIN, "--data", self.data, "--nodes", str(nodes), "--base-port", str(self.port)]
-        self._keeper = subprocess.Popen(["sh", "-c", 'cat; exec "$0" --data "$1"', ROOT / "cluster/down", self.data],
-                                        stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, start_new_session=True)
+        self._cluster = Cluster(BIN, self.data, nodes)
+        self.config, self.port = self.data / "pair.toml", self._cluster.port
+        self.command = [EXAMPLE / "run", *self._cluster.options]
 
     def start(self):
         output_of(*self.command, "--stores-only")
@@ -112,8 +111,7 @@ class Stack:
         return Service(self, self.port + 6 + copy, options).start()
 
     def pid(self, part):
-        """`part`: postgres, pair, node1, ..."""
-        return int((self.data / f"run/{part}.pid").read_text(encoding="utf-8").split()[0])
+        return self._cluster.pid(part)
 
     def kill(self, part, number=signal.SIGKILL):
         os.kill(self.pid(part), number)
@@ -127,7 +125,7 @@ class Stack:
         return output_of(PG_BIN / "psql", "-qAtX", "-c", text, env=self.environment())
 
     def fastpath(self, *arguments):
-        return output_of(BIN / "fastpath", "--endpoints", f"127.0.0.1:{self.port}", *arguments)
+        return self._cluster.fastpath(*arguments).strip()
 
     def pair(self, command, *arguments):
         return output_of(BIN / "fastpath-pair", command, "--config", self.config, *arguments)
@@ -136,10 +134,10 @@ class Stack:
         """Runs the main module's tests, stops everything and exits. The data stays if a test failed."""
         passed = unittest.main(exit=False, verbosity=2).result.wasSuccessful()
         if not passed:
-            self._keeper.communicate()
+            self._cluster.close()
             sys.exit(f"data and logs: {self.data}")
         self.remove()
 
     def remove(self):
-        self._keeper.communicate()
+        self._cluster.close()
         shutil.rmtree(self.data)

@@ -6,7 +6,6 @@ The judge reads rows and items itself. It never uses `fastpath-pair verify`.
 import decimal
 import json
 import re
-import time
 
 import causes
 import pair
@@ -40,8 +39,10 @@ class Judge:
 
     def _settled_status(self):
         """A mapping that is served must be right at once. A stopped one may take time to go on, or to name another cause."""
-        until = time.monotonic() + pair.PATIENCE_S
-        while True:
+        status, doubts = {}, []
+
+        def settled():
+            nonlocal status, doubts
             served = self.wait()
             catalogue = Catalogue(self._session)
             for mapping in MAPPINGS:
@@ -49,11 +50,9 @@ class Judge:
                     self._compare(catalogue, mapping)
             status = self._daemon.status()
             doubts = [doubt for each in MAPPINGS if (doubt := self._doubt(catalogue, each, each.name in served, status[each.name]))]
-            if not doubts:
-                return status
-            if time.monotonic() > until:
-                raise AssertionError("law 2: " + "\n".join(doubts))
-            time.sleep(0.3)
+            return not doubts
+        pair.eventually(lambda: "law 2: " + "\n".join(doubts), settled, interval_s=0.3)
+        return status
 
     def _doubt(self, catalogue, mapping, served, status):
         if status["state"] != ("live" if served else "stopped"):

@@ -89,7 +89,7 @@ class Servers:
         self.world.fastpath.start()
 
     def node_logged(self, words):
-        return any(words in log.read_text(errors="replace") for log in self.world.fastpath.folder.rglob("node*.log"))
+        return any(words in log.read_text(errors="replace") for log in self.world.fastpath.data.rglob("node*.log"))
 
     def link_url(self):
         return url(self.link.port)

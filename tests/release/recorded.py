@@ -1,0 +1,56 @@
+"""Reads the files of the recorded releases, and compares the answers of today's programs with them."""
+
+import json
+import pathlib
+import re
+import tarfile
+
+HERE = pathlib.Path(__file__).resolve().parent
+
+
+def releases():
+    """The folders of the releases, each named after its day."""
+    return sorted(path for path in HERE.glob("20*") if path.is_dir())
+
+
+def lines_of(path):
+    """The entries of a list. Skips comments and empty lines; an indented line continues the one before."""
+    lines = re.sub(r"\n +", " ", path.read_text(encoding="utf-8")).splitlines()
+    return [line for line in lines if line and not line.startswith("#")]
+
+
+def json_lines(text):
+    return [json.loads(line) for line in text.splitlines()]
+
+
+def contains(got, expected):
+    """Whether two JSON values are equal, apart from additional members of objects in `got`. {} stands for any value."""
+    if isinstance(expected, dict):
+        return all(isinstance(got, dict) and name in got and contains(got[name], value) for name, value in expected.items())
+    if isinstance(expected, list):
+        return isinstance(got, list) and len(got) == len(expected) and all(map(contains, got, expected))
+    return got == expected
+
+
+def check_answer(answer, done, more=False):
+    """Compares an ended command with a line of answers.jsonl. The order of its lines is free. `more` allows further ones."""
+    what = f"{' '.join(answer['run'])} ended with {done.returncode}:\n{done.stdout}{done.stderr}"
+    assert done.returncode == answer["exit"], what
+    if "prints" in answer:
+        printed = json_lines(done.stdout)
+        for line in answer["prints"]:
+            assert any(contains(each, line) for each in printed), f"{what}\nlacks {line}"
+        assert more or len(printed) == len(answer["prints"]), what
+
+
+def check_metric(text, line):
+    """Looks for a line of metrics.txt in the text of /metrics."""
+    name, kind, *labels = line.split()
+    assert f"# TYPE {name} {kind}\n" in text, f"there is no {kind} {name}"
+    for label in labels:
+        assert re.search(rf"^{name}(_count)?{{(.*,)?{label}", text, re.M), f"{name} lacks the label {label}"
+
+
+def unpack(archive, below):
+    with tarfile.open(archive) as packed:
+        packed.extractall(below)
