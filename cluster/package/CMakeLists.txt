@@ -45,9 +45,6 @@ install(FILES ${CMAKE_SOURCE_DIR}/partition/expression/placeholders.h
         DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/fastpath/partition/expression COMPONENT dev)
 install(FILES ${CMAKE_BINARY_DIR}/partition/api.pb.h ${CMAKE_SOURCE_DIR}/partition/api.proto
         DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/fastpath/partition COMPONENT dev)
-install(FILES ${CMAKE_SOURCE_DIR}/client/README.md ${CMAKE_SOURCE_DIR}/client/API.md
-              ${CMAKE_SOURCE_DIR}/client/STREAMS.md
-        DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/libfastpath-client-dev COMPONENT dev)
 
 # The component `repository`, target fastpath::repository. Only its users need libpq.
 set_target_properties(fastpath_repository PROPERTIES EXPORT_NAME repository)
@@ -62,23 +59,12 @@ foreach(name repository/* reports/* wait wait/last_commits projector/last_commit
   cmake_path(GET name PARENT_PATH folder)
   install(FILES ${headers} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/fastpath/client/hybrid/${folder} COMPONENT dev)
 endforeach()
-install(FILES ${CMAKE_SOURCE_DIR}/client/hybrid/REPOSITORY.md
-        DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/libfastpath-client-dev COMPONENT dev)
 
 # --- cli, server and pair.
 install(TARGETS fastpath RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT cli)
 install(TARGETS fastpathd RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT server)
 install(PROGRAMS ../make-certs RENAME fastpath-make-certs DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT server)
 install(TARGETS fastpath-pair RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT pair)
-install(FILES ${CMAKE_SOURCE_DIR}/README.md
-        DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/fastpath COMPONENT cli)
-install(FILES ${CMAKE_SOURCE_DIR}/node/README.md ../RUNBOOK.md ../DEPLOYING.md ../OPERATING.md
-        DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/fastpath-server COMPONENT server)
-install(FILES ${CMAKE_SOURCE_DIR}/client/hybrid/README.md ${CMAKE_SOURCE_DIR}/client/hybrid/MAPPINGS.md
-              ${CMAKE_SOURCE_DIR}/client/hybrid/WRITE_BEHIND.md
-              ${CMAKE_SOURCE_DIR}/client/hybrid/OPERATING.md ${CMAKE_SOURCE_DIR}/client/hybrid/DESIGN.md
-              ${CMAKE_SOURCE_DIR}/client/hybrid/MOVING.md
-        DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/fastpath-pair COMPONENT pair)
 install(FILES fastpathd.service DESTINATION lib/systemd/system COMPONENT server)
 install(FILES fastpath-pair.service DESTINATION lib/systemd/system COMPONENT pair)
 install(FILES fastpathd.toml DESTINATION ${CMAKE_INSTALL_SYSCONFDIR}/fastpath COMPONENT server)
@@ -96,6 +82,22 @@ foreach(page cli:fastpath.1 server:fastpathd.8 pair:fastpath-pair.8)
   install(FILES ${CMAKE_CURRENT_BINARY_DIR}/${file}.gz
           DESTINATION ${CMAKE_INSTALL_MANDIR}/man${section} COMPONENT ${component})
 endforeach()
+
+# --- The manual. Released packages had these pages at the top of their folders, so none may leave a list.
+function(fastpath_package_pages component package)
+  list(JOIN ARGN " " pages)
+  install(CODE "include([[${CMAKE_CURRENT_SOURCE_DIR}/install-pages.cmake]])
+  fastpath_install_pages([[${CMAKE_SOURCE_DIR}]] [[${CMAKE_INSTALL_DATADIR}/doc/${package}]] ${pages})"
+          COMPONENT ${component})
+endfunction()
+fastpath_package_pages(cli fastpath README.md)
+fastpath_package_pages(server fastpath-server node/README.md cluster/RUNBOOK.md cluster/DEPLOYING.md
+                       cluster/OPERATING.md cluster/SECURITY.md cluster/KEYS.md cluster/BACKUP.md)
+fastpath_package_pages(pair fastpath-pair client/hybrid/README.md client/hybrid/MAPPINGS.md
+                       client/hybrid/WRITE_BEHIND.md client/hybrid/OPERATING.md client/hybrid/DESIGN.md
+                       client/hybrid/MOVING.md)
+fastpath_package_pages(dev libfastpath-client-dev client/README.md client/API.md client/STREAMS.md
+                       client/hybrid/REPOSITORY.md)
 
 # --- cpack.
 set(CPACK_GENERATOR DEB)

@@ -22,3 +22,6 @@ set_tests_properties(package_manuals PROPERTIES TIMEOUT 60)
 add_test(NAME package_mentions COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/mentions_test.py
          ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:fastpathd>)
 set_tests_properties(package_mentions PROPERTIES TIMEOUT 300)
+add_test(NAME package_pages COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/pages_test.py
+         ${CMAKE_COMMAND} ${CMAKE_BINARY_DIR})
+set_tests_properties(package_pages PROPERTIES TIMEOUT 120)

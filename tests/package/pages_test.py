@@ -1,0 +1,67 @@
+"""Each package, installed alone, has its pages at their released paths, and all their links lead somewhere.
+
+    pages_test.py CMAKE BUILD
+"""
+
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+import unittest
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "tests/style"))
+import links  # noqa: E402
+
+CMAKE, BUILD = sys.argv[1:3]
+
+
+class Installed:
+    """The files of a folder, as `links` reads them."""
+
+    def __init__(self, folder):
+        self.folder = folder
+        self.paths = {str(path.relative_to(folder)) for path in folder.rglob("*") if path.is_file()}
+
+    def text(self, path):
+        return (self.folder / path).read_text(encoding="utf-8")
+
+
+class Pages(unittest.TestCase):
+    def check(self, component, package, source, names):
+        """`names` are the pages that releases installed. The first is a copy of the page `source`."""
+        with tempfile.TemporaryDirectory(dir=BUILD) as stage:
+            subprocess.run([CMAKE, "--install", BUILD, "--prefix", "/usr", "--component", component],
+                           env=os.environ | {"DESTDIR": stage}, stdout=subprocess.DEVNULL, check=True)
+            installed = Installed(pathlib.Path(stage, "usr/share/doc", package))
+            self.assertLessEqual({f"{name}.md" for name in names}, installed.paths)
+            pages = sorted(path for path in installed.paths if path.endswith(".md"))
+            self.assertEqual([found for page in pages for found in links.broken_links(installed, page)], [])
+
+            # Links must not resolve only because they were dropped, and examples must stay as they are.
+            original = (ROOT / source).read_text(encoding="utf-8")
+            for copy in (installed.text(f"{names[0]}.md"), installed.text(f"manual/{source}")):
+                self.assertEqual(links_to_pages(copy), links_to_pages(original))
+                self.assertEqual(links.FENCE.findall(copy), links.FENCE.findall(original))
+
+    def test_server(self):
+        self.check("server", "fastpath-server", "cluster/RUNBOOK.md", ["RUNBOOK", "README", "DEPLOYING", "OPERATING"])
+
+    def test_command_line(self):
+        self.check("cli", "fastpath", "README.md", ["README"])
+
+    def test_pair(self):
+        self.check("pair", "fastpath-pair", "client/hybrid/README.md",
+                   ["README", "MAPPINGS", "WRITE_BEHIND", "OPERATING", "DESIGN", "MOVING"])
+
+    def test_client_library(self):
+        self.check("dev", "libfastpath-client-dev", "client/README.md", ["README", "API", "STREAMS", "REPOSITORY"])
+
+
+def links_to_pages(text):
+    return [os.path.basename(link) for link in links.LINK.findall(text) if ".md" in link]
+
+
+if __name__ == "__main__":
+    unittest.main(argv=sys.argv[:1])
