@@ -27,16 +27,11 @@ item = boto3.client("dynamodb").get_item(TableName="products", Key={"sku": {"S":
 assert item["stock"] == {"N": "11"}, item'
 )
 
-step 'a second start, and one after down, go on where they were'
+step 'a second start leaves everything running'
 up >/dev/null
 [[ $(running | wc -l) -ge 2 ]] || fail 'PostgreSQL or fastpath-pair does not run'
-down >/dev/null
-[[ -z $(running) ]] || fail "still running: $(running)"
-up >/dev/null
-shown=$(bash -euo pipefail "$work/lines")
-[[ $shown == *'"stock": 10'* ]] || fail "the update after a restart is not served: $shown"
 
-step "the README's lines"
+step "the README's lines, which end with down"
 # They use this test's programs, folder and port in place of the defaults.
 # shellcheck disable=SC2016 # The other shell expands the variables.
 awk '/^```sh$/ { inside = 1; next } /^```$/ { inside = 0 } inside' "$root/README.md" |
@@ -45,8 +40,12 @@ awk '/^```sh$/ { inside = 1; next } /^```$/ { inside = 0 } inside' "$root/README
 shown=$(cd "$root" && FASTPATH_DATA=$data FASTPATH_ENDPOINTS=127.0.0.1:$port bash -euo pipefail "$work/readme.sh")
 [[ $shown == *'"colour": "red"'* ]] || fail "the README's item is not served: $shown"
 grep -qx 7 <<<"$shown" || fail "the README's update is not served: $shown"
-[[ -z $(running) ]] || fail "still running after the README's lines: $(running)"
+[[ -z $(running) ]] || fail "still running: $(running)"
+
+step 'a start after down goes on where it was'
 up >/dev/null
+shown=$(bash -euo pipefail "$work/lines")
+[[ $shown == *'"stock": 6'* ]] || fail "the update after a restart is not served: $shown"
 
 step 'nothing is left'
 down --wipe >/dev/null
