@@ -13,16 +13,17 @@ pg_port() { say $((${base_port:?} + 4)); }
 pair_port() { say $((base_port + 5)); }
 
 # as_not_root COMMAND...: runs the command in place of this shell. PostgreSQL refuses to run as root. So root
-# gets a user namespace with another user id or, if namespaces are forbidden, becomes Debian's user postgres.
+# becomes nobody in a user namespace or, if namespaces are forbidden, becomes Debian's user postgres. initdb
+# needs a user with a name, and every system has nobody.
 as_not_root() {
   if [[ $(id -u) != 0 ]]; then
     exec "$@"
   elif has_namespaces; then
-    exec unshare --user --map-user=1000 --map-group=1000 "$@"
+    exec unshare --user --map-user=nobody --map-group=65534 "$@"
   fi
   exec setpriv --reuid=postgres --regid=postgres --clear-groups --inh-caps=-all "$@"
 }
-has_namespaces() { unshare --user --map-user=1000 --map-group=1000 true 2>/dev/null; }
+has_namespaces() { unshare --user --map-user=nobody --map-group=65534 true 2>/dev/null; }
 
 postgres_pid() { pid_in "$1/run/postgres.pid" "$1/postgres"; }
 pair_pid() { pid_in "$1/run/pair.pid" "$1/pair.toml"; }

@@ -37,7 +37,7 @@ def not_root(folder):
     that is forbidden, becomes Debian's user postgres."""
     if os.getuid() != 0:
         return []
-    other = ["unshare", "--user", "--map-user=1000", "--map-group=1000"]
+    other = ["unshare", "--user", "--map-user=nobody", "--map-group=65534"]
     if subprocess.run([*other, "true"], capture_output=True, check=False).returncode == 0:
         return other
     shutil.chown(folder, "postgres", "postgres")
