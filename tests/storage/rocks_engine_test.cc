@@ -547,12 +547,13 @@ TEST_F(RocksEngineTest, DamageThatACompactionMeetsFailsTheEngineAndNotAGroup) {
   ASSERT_TRUE(Open().ok());
   absl::Status status;
   for (int i = 0; status.ok() && i < 100; ++i) {
-    for (const char* key : {"a", "z"}) {
+    // The damage is in the middle row, because RocksDB 9 caches a new file's first and last block.
+    for (const char* key : {"a", "m", "z"}) {
       ASSERT_TRUE(Put(key, std::string(20'000, static_cast<char>('a' + i % 26))).ok());
     }
     status = Flush();
     for (const auto& file : fs::directory_iterator(path())) {
-      if (file.path().extension() == ".sst") Damage(file.path(), 10'000, 10'001);
+      if (file.path().extension() == ".sst") Damage(file.path(), 30'000, 30'001);
     }
   }
   EXPECT_TRUE(absl::IsAborted(status)) << status;

@@ -16,7 +16,7 @@ from harness import GatewayTest, cases, cluster, table
 
 # Prints as JSON where each call was sent to, and what DynamoDB's answered.
 TOOL = """
-import botocore.httpsession, botocore.session, json, sys, urllib.parse
+import botocore.exceptions, botocore.httpsession, botocore.session, json, sys, urllib.parse
 from botocore.config import Config
 
 class Stopped(Exception):
@@ -42,6 +42,8 @@ for region in (None, "eu-west-1", "us-gov-west-1"):
             answers.append({name: each for name, each in answer.items() if name != "ResponseMetadata"})
         except Stopped:
             pass
+        except botocore.exceptions.ClientError as refusal:
+            answers.append(refusal.response["Error"]["Code"])
 print(json.dumps({"sent": sent, "answers": answers}, default=str))
 """
 
@@ -94,14 +96,16 @@ class Sourced(GatewayTest):
         said = self.ask("bash", [("dynamodbstreams", "ListStreams", {"TableName": name})])
         self.assertEqual([each["Streams"][0]["TableName"] for each in said["answers"]], [name] * 3)
 
-    def test_other_services_are_sent_nowhere(self):
+    def test_other_services_are_sent_nowhere_or_refused(self):
+        """Newer versions of boto3 read AWS_ENDPOINT_URL, and so ask this cluster."""
         said = self.ask("bash", [
             ("s3", "ListBuckets", {}), ("s3", "ListObjectsV2", {"Bucket": "mine"}), ("sts", "GetCallerIdentity", {}),
             ("iam", "ListUsers", {}), ("route53", "ListHostedZones", {}), ("cloudformation", "ListStacks", {}),
             ("lambda", "ListFunctions", {})], **LEFTOVERS)
         self.assertEqual(len(said["sent"]), 21)
-        for host in said["sent"]:
-            self.assertTrue(host.endswith(".fastpath.invalid"), host)
+        asked = [host for host in said["sent"] if not host.endswith(".fastpath.invalid")]
+        self.assertEqual(asked, [f"127.0.0.1:{cluster().gateway_port(0)}"] * len(said["answers"]))
+        self.assertLessEqual(set(said["answers"]), {"UnknownOperationException"})
 
     def test_the_settings_of_proxies_are_kept(self):
         for shell in SHELLS:
