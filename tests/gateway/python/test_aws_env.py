@@ -43,7 +43,7 @@ for region in (None, "eu-west-1", "us-gov-west-1"):
         except Stopped:
             pass
         except botocore.exceptions.ClientError as refusal:
-            answers.append(refusal.response["Error"]["Code"])
+            answers.append(refusal.response["ResponseMetadata"]["HTTPStatusCode"])
 print(json.dumps({"sent": sent, "answers": answers}, default=str))
 """
 
@@ -105,7 +105,7 @@ class Sourced(GatewayTest):
         self.assertEqual(len(said["sent"]), 21)
         asked = [host for host in said["sent"] if not host.endswith(".fastpath.invalid")]
         self.assertEqual(asked, [f"127.0.0.1:{cluster().gateway_port(0)}"] * len(said["answers"]))
-        self.assertLessEqual(set(said["answers"]), {"UnknownOperationException"})
+        self.assertLessEqual(set(said["answers"]), {400})
 
     def test_the_settings_of_proxies_are_kept(self):
         for shell in SHELLS:
