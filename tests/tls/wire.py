@@ -1,5 +1,6 @@
 """Enough of the native protocols to speak as a client or a peer: frames, and protobuf messages as {number: value}."""
 
+import concurrent.futures
 import io
 
 CLIENT_PREFACE, PEER_PREFACE = b"FPCLI\0\0\1", b"FPPEER\0\1"
@@ -42,7 +43,10 @@ def frame(payload):
 
 def ask(connection, data):
     """Returns the answer's frame; it is empty if the node closed the connection."""
-    connection.sendall(data)
+    # After a failed write, Python 3.13 leaves the error in OpenSSL's queue of that thread, and raises it
+    # again at the thread's next read of any connection. So each write gets a thread of its own.
+    with concurrent.futures.ThreadPoolExecutor(1) as writer:
+        writer.submit(connection.sendall, data).result()
     with connection.makefile("rb") as stream:
         return stream.read(int.from_bytes(stream.read(4), "little"))
 
