@@ -38,7 +38,6 @@ target_link_libraries(fastpath_cli PUBLIC fastpath_backup CLI11::CLI11)
 fastpath_above_model(fastpath_cli)
 add_executable(fastpath cli/main.cc)
 target_link_libraries(fastpath PRIVATE fastpath_cli fastpath_build_version)
-fastpath_above_model(fastpath)
 
 # The pair with PostgreSQL has three libraries. Applications link fastpath_repository, and the program
 # fastpath-pair links fastpath_pair. Both use fastpath_hybrid. tests/style/rules.py has the same folders.

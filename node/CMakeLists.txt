@@ -61,19 +61,11 @@ target_link_libraries(fastpath_node PUBLIC fastpath_node_core fastpath_gateway p
 target_compile_definitions(fastpath_node PUBLIC ASIO_STANDALONE ASIO_NO_DEPRECATED
                            ASIO_DISABLE_STD_ALIGNED_ALLOC)
 
-# `fastpathd debug`: looks into a stopped node's files.
-file(GLOB debug CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/debug/*.cc)
-add_library(fastpath_debug STATIC ${debug})
-target_link_libraries(fastpath_debug PUBLIC fastpath_node_core)
-
-# `fastpathd recover`: a new cluster from the folders of one that lost its majority.
-file(GLOB recover CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/recover/*.cc)
-add_library(fastpath_recover STATIC ${recover})
-target_link_libraries(fastpath_recover PUBLIC fastpath_debug fastpath_node absl::time absl::str_format)
-
-add_executable(fastpathd main.cc)
-target_link_libraries(fastpathd PRIVATE fastpath_node fastpath_debug fastpath_recover fastpath_build_version)
-fastpath_above_model(fastpath_node_core fastpath_node fastpath_debug fastpath_recover fastpathd)
+# The server, with its two commands for a stopped node's files.
+file(GLOB commands CONFIGURE_DEPENDS debug/*.cc recover/*.cc)
+add_executable(fastpathd ${commands} main.cc)
+target_link_libraries(fastpathd PRIVATE fastpath_node fastpath_build_version absl::str_format)
+fastpath_above_model(fastpath_node_core fastpath_node fastpathd)
 if(JEMALLOC_FOUND AND NOT FASTPATH_SANITIZE)
   target_link_libraries(fastpathd PRIVATE PkgConfig::JEMALLOC)
 endif()

@@ -1,72 +1,7 @@
 // `fastpath`: the command line of a Fastpath cluster.
-#include <string>
-
-#include "client/cli/backup/commands.h"
-#include "client/cli/commands.h"
+#include "client/cli/command_line.h"
 #include "partition/protocol/build_version.h"
 
-namespace {
-
-constexpr char kFooter[] =
-    R"(Items are JSON: strings, numbers (all digits are kept), true, false, null, lists
-and objects. --typed reads and writes DynamoDB's JSON ({"S":"x"}, {"N":"1"}, {"B":"base64"},
-{"SS":["a"]}), which also has binary values and sets.
-
-Exit codes:
-  0  ok
-  1  refused, certainly without effect: a failed condition, not found, wrong input
-  2  wrong command line
-  3  unknown: the write may have taken effect
-  4  no answer in time: nothing can be reached, or no leader
-  5  done, but what it printed could not be written)";
-
-}  // namespace
-
 int main(int argc, char** argv) {
-  using namespace fastpath::client::cli;
-  CLI::App app("Fastpath: a replicated key-value store. Tables of typed items, by key.",
-               "fastpath");
-  Context context;
-  Exit exit = kOk;
-  app.add_option("--endpoints", context.endpoints, "Nodes of the cluster: host:port,...")
-      ->envname("FASTPATH_ENDPOINTS")
-      ->delimiter(',')
-      ->allow_extra_args(false)
-      ->capture_default_str();
-  app.add_option("--tls-ca", context.tls.ca_file, "Use TLS, and trust this authority's file")
-      ->envname("FASTPATH_TLS_CA");
-  app.add_option("--tls-cert", context.tls.cert_file, "A client certificate, if nodes require one")
-      ->envname("FASTPATH_TLS_CERT");
-  app.add_option("--tls-key", context.tls.key_file, "That certificate's private key")
-      ->envname("FASTPATH_TLS_KEY");
-  app.add_option("--tls-crl", context.tls.crl_file, "Lists of revoked certificates")
-      ->envname("FASTPATH_TLS_CRL");
-  app.add_option("--timeout", context.timeout_s, "Timeout of an operation, in seconds")
-      ->check(CLI::Range(0.001, 540.0))
-      ->take_last()
-      ->capture_default_str();
-  app.add_flag("--json", context.json, "Print JSON, for programs");
-  app.add_flag("--typed", context.typed, "Items in DynamoDB's typed JSON");
-  app.add_option("--key-file", context.key_file,
-                 "File of the access key; without it $FASTPATH_KEY or $FASTPATH_KEY_FILE");
-  app.set_version_flag("--version", std::string("fastpath ") + fastpath::kBuildVersion);
-  app.footer(kFooter);
-  app.require_subcommand(1);
-  app.fallthrough();
-  AddTableCommands(app, context, exit);
-  AddItemCommands(app, context, exit);
-  AddTransactCommands(app, context, exit);
-  AddStreamCommands(app, context, exit);
-  AddImport(app, context, exit);
-  AddExport(app, context, exit);
-  AddBackupCommands(app, context, exit);
-  AddClusterCommands(app, context, exit);
-  AddKeyCommands(app, context, exit);
-  AddDebug(app, context, exit);
-  try {
-    app.parse(argc, argv);
-  } catch (const CLI::ParseError& error) {
-    return Written(app.exit(error) == 0 ? kOk : kUsage);
-  }
-  return Written(exit);
+  return fastpath::client::cli::RunCommandLine(argc, argv, fastpath::kBuildVersion);
 }

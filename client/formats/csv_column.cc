@@ -40,7 +40,7 @@ bool IsPlainNumber(const std::string& digits) {
 }
 
 std::string Short(const std::string& cell) {
-  return cell.size() <= 40 ? cell : cell.substr(0, 40) + "...";
+  return cell.size() <= 40 ? cell : absl::StrCat(cell.substr(0, 40), "...");
 }
 
 }  // namespace

@@ -38,7 +38,7 @@ absl::Status Gunzip::Step(std::string_view& in, size_t limit_bytes, std::string&
   z.next_out = reinterpret_cast<Bytef*>(out.data() + before);
   z.avail_out = static_cast<uInt>(limit_bytes);
   const int result = inflate(&z, Z_NO_FLUSH);
-  out.resize(out.size() - z.avail_out);
+  out.erase(out.size() - z.avail_out);
   in.remove_prefix(in.size() - z.avail_in);
   whole_ = result == Z_STREAM_END;
   // Z_BUF_ERROR: no progress was possible.

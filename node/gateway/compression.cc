@@ -59,7 +59,7 @@ Compression::Inflated Compression::Inflate(std::string_view coding, std::string_
     if (result == Z_OK) continue;
     if (result != Z_STREAM_END) return Inflated::kBroken;
     if (z.avail_in == 0) {
-      out.resize(size);
+      out.erase(size);
       return size > limit_bytes ? Inflated::kTooLarge : Inflated::kOk;
     }
     if (!gzip) return Inflated::kBroken;
@@ -76,7 +76,7 @@ std::string Compression::Gzip(std::string_view in) {
   z.next_out = Bytes(out.data());
   z.avail_out = static_cast<uInt>(out.size());
   FASTPATH_CHECK(::deflate(&z, Z_FINISH) == Z_STREAM_END, "zlib");
-  out.resize(out.size() - z.avail_out);
+  out.resize(z.total_out);
   return out;
 }
 

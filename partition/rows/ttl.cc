@@ -20,8 +20,8 @@ uint64_t ExpirySecondsOfValue(const model::Value& value, Stamp stamp, uint64_t s
   return expiry + kOldestExpirySeconds < stamp / kMicrosPerSecond ? 0 : expiry;
 }
 
-uint64_t ExpirySecondsOfValue(std::string_view attribute, std::string_view item, Stamp stamp,
-                              uint64_t shift_s) {
+uint64_t ExpirySecondsOfItem(std::string_view attribute, std::string_view item, Stamp stamp,
+                             uint64_t shift_s) {
   std::string_view encoded = attribute.empty() ? attribute : model::FindEncoded(item, attribute);
   if (encoded.empty()) {
     return 0;
@@ -32,7 +32,7 @@ uint64_t ExpirySecondsOfValue(std::string_view attribute, std::string_view item,
 
 }  // namespace
 
-uint64_t ExpirySecondsOfValue(const api::Table& table, const model::Item& item, Stamp stamp) {
+uint64_t ExpirySeconds(const api::Table& table, const model::Item& item, Stamp stamp) {
   if (table.ttl_attribute().empty()) {
     return 0;
   }
@@ -40,8 +40,8 @@ uint64_t ExpirySecondsOfValue(const api::Table& table, const model::Item& item, 
   return value == nullptr ? 0 : ExpirySecondsOfValue(*value, stamp, table.ttl_change().shift_s());
 }
 
-uint64_t ExpirySecondsOfValue(const api::Table& table, std::string_view item, Stamp stamp) {
-  return ExpirySecondsOfValue(table.ttl_attribute(), item, stamp, table.ttl_change().shift_s());
+uint64_t ExpirySeconds(const api::Table& table, std::string_view item, Stamp stamp) {
+  return ExpirySecondsOfItem(table.ttl_attribute(), item, stamp, table.ttl_change().shift_s());
 }
 
 ExpiryRule::ExpiryRule(const api::Table& table) {
@@ -59,7 +59,7 @@ uint64_t ExpiryRule::ExpiryOf(const ValueHeader& header, std::string_view item) 
   if (!under_way() || header.version > change_at_ || header.ExpiredAt(change_at_)) {
     return header.expiry_seconds;
   }
-  return ExpirySecondsOfValue(attribute_, item, change_at_ + lift_us_, shift_s_);
+  return ExpirySecondsOfItem(attribute_, item, change_at_ + lift_us_, shift_s_);
 }
 
 absl::StatusOr<ValueHeader> ExpiryRule::TakeHeader(std::string_view& row) const {
