@@ -16,7 +16,7 @@
 
 namespace fastpath::node::gateway {
 
-class GatewayTest : public testing::Test {
+class GatewayTest : public ::testing::Test {
  protected:
   using SimWorld = client::internal::SimWorld;
 

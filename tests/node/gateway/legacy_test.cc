@@ -11,7 +11,7 @@ struct Same {
   const char* expression;
 };
 
-class LegacyTest : public GatewayTest, public testing::WithParamInterface<Same> {};
+class LegacyTest : public GatewayTest, public ::testing::WithParamInterface<Same> {};
 
 std::string Wrapped(const char* operation, const char* more) {
   const std::string of_put = R"({"TableName":"things","Item":{"id":{"S":"a"}},)";
@@ -49,7 +49,7 @@ TEST_P(LegacyTest, BothAreTheSameRequest) {
 
 INSTANTIATE_TEST_SUITE_P(
     Trees, LegacyTest,
-    testing::Values(
+    ::testing::Values(
         Same{"PutItem", R"("Expected":{"id":{"Exists":false}})",
              R"j("ConditionExpression":"attribute_not_exists(id)")j"},
         Same{"PutItem", R"("Expected":{"n":{"Value":{"N":"1"}}})",
