@@ -62,13 +62,13 @@ compile_minutes() {
 # build PRESET [TARGET...]: configures and builds; without TARGET all targets. It runs in a subshell, so the
 # caller's folder stays the same. With with_tests=ON it fails if a package of the tests is missing.
 build() (
-  local preset=$1
+  local variant=$1
   shift
   share_objects "$root"
   cd "$root" || die "cannot enter $root"
-  quietly ".build/$preset-configure.log" cmake --preset "$preset" -DFASTPATH_TESTS="${with_tests:-AUTO}"
-  say "building ($preset)"
-  NINJA_STATUS='[%f/%t] ' cmake --build --preset "$preset" \
+  quietly ".build/$variant-configure.log" cmake --preset "$variant" -DFASTPATH_TESTS="${with_tests:-AUTO}"
+  say "building ($variant)"
+  NINJA_STATUS='[%f/%t] ' cmake --build --preset "$variant" \
     --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(build_jobs)}" ${1:+--target "$@"} ||
     die "the build failed"
 )

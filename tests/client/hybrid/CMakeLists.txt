@@ -10,7 +10,7 @@ target_link_libraries(hybrid_own_writes PRIVATE fastpath_hybrid)
 fastpath_test_level(hybrid_own_writes 0)
 
 add_executable(hybrid_write_rows write_rows.cc)
-target_link_libraries(hybrid_write_rows PRIVATE fastpath_pair GTest::gtest_main)
+target_link_libraries(hybrid_write_rows PRIVATE fastpath_pair fastpath_repository GTest::gtest_main)
 fastpath_test_level(hybrid_write_rows 0)
 
 # pair_suite(NAME LANE COMMAND...): these suites mostly wait. One of each lane at a time runs beside
