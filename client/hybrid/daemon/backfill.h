@@ -72,13 +72,13 @@ class Backfill {
   void RaiseFloors();
   static void Say(const Mappings::Job& job, Session& session);
 
+  std::stop_source stop_;  // It comes first, because `options_` is made with its token.
   const BackfillOptions options_;
   client::Client& client_;
   Mappings& mappings_;
   Projector& projector_;
   Records& records_;
   Counters& counters_;
-  std::stop_source stop_;
   Clock::time_point raised_ = Clock::now();
   std::mutex mutex_;  // It guards the next member.
   SlotPatience patience_;
