@@ -47,9 +47,8 @@ uint64_t TableSpaceOf(const api::Request& request) {
   return request.table_space() != 0 ? request.table_space() : request.epoch();
 }
 
-bool Knows(const Replica& meta, const api::Request& request) {
-  return meta.machine() != nullptr &&
-         meta.machine()->version() >= requests::TraitsOf(request).version;
+bool Knows(const Replica& meta, uint32_t version) {
+  return meta.machine() != nullptr && meta.machine()->version() >= version;
 }
 
 const api::Table* FindInMap(const api::Map& map, uint64_t space) {
@@ -277,13 +276,15 @@ void Router::CreateOrDelete(const api::Request& request, const api::AuditEntry& 
   if (meta == nullptr) return;
   const api::Table& asked = request.create_table().table();
   if (!partition::FullyKnownTree(asked)) return Refuse(done, api::UNIMPLEMENTED, kUnknownField);
-  if (!Knows(*meta, request)) return Refuse(done, api::UNIMPLEMENTED, kOlderVersion);
   command::Command command;
   const bool deleting = request.has_delete_table();
   if (deleting) {
     command.mutable_delete_table()->set_name(request.delete_table().name());
   } else {
     *command.mutable_create_table()->mutable_table() = partition::DefinitionOf(asked);
+  }
+  if (!Knows(*meta, partition::VersionOf(command.create_table().table()))) {
+    return Refuse(done, api::UNIMPLEMENTED, kOlderVersion);
   }
   AddAudit(*meta, audit, command);
   meta->Propose(
@@ -335,7 +336,9 @@ void Router::UpdateTable(const api::Request& request, const api::AuditEntry& aud
   if (meta == nullptr) return;
   const api::UpdateTableRequest& update = request.update_table();
   if (!partition::FullyKnownTree(update)) return Refuse(done, api::UNIMPLEMENTED, kUnknownField);
-  if (!Knows(*meta, request)) return Refuse(done, api::UNIMPLEMENTED, kOlderVersion);
+  if (!Knows(*meta, requests::TraitsOf(request).version)) {
+    return Refuse(done, api::UNIMPLEMENTED, kOlderVersion);
+  }
   command::Command command;
   *command.mutable_update_table()->mutable_change() = update;
   AddAudit(*meta, audit, command);

@@ -192,6 +192,8 @@ RequestTraits DescribeRequest(const api::RaiseFloorRequest& request) {
 
 // ---------------------------------------------------------------------- tables
 
+// The definition may need a newer version, which the router checks after the caller's rights. That
+// check visits every index, and a node describes a request before it knows who has sent it.
 RequestTraits DescribeRequest(const api::CreateTableRequest& request) {
   return {.op = Op::kTable,
           .effect = kMayWrite,
@@ -199,7 +201,7 @@ RequestTraits DescribeRequest(const api::CreateTableRequest& request) {
           .route = kInMeta,
           .serving = kByLeader,
           .access = Access::kManageTable,
-          .version = partition::VersionOf(partition::DefinitionOf(request.table()))};
+          .version = partition::kFirstVersion};
 }
 
 RequestTraits DescribeRequest(const api::DeleteTableRequest& request) {

@@ -89,6 +89,12 @@ TEST(RequestTraits, ARequestGoesToItsKeysGroupOrToTheOneThatItNames) {
   EXPECT_EQ(group("delete_table {}"), 0u);
 }
 
+// A node describes every frame, also one with a million indexes from a caller without a key.
+TEST(RequestTraits, ACreationIsDescribedWithoutALookAtItsIndexes) {
+  const auto request = MessageOfText<api::Request>("create_table { table { indexes {} } }");
+  EXPECT_EQ(TraitsOf(request).version, partition::kFirstVersion);
+}
+
 TEST(RequestTraits, EveryOperationHasItsOwnName) {
   std::set<std::string> names;
   for (size_t op = 0; op < kOps; ++op) names.insert(OpName(static_cast<Op>(op)));
