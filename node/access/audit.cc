@@ -9,6 +9,7 @@
 #include "node/replica/replica.h"
 #include "partition/auth/keys.h"
 #include "partition/meta/meta_access.h"
+#include "raft/check.h"
 
 namespace fastpath::node {
 namespace {
@@ -51,26 +52,40 @@ std::string KeyAction(const api::KeysRequest& request) {
 std::string TableAction(const api::Request& request) {
   if (request.has_create_table()) return "create table " + request.create_table().table().name();
   if (request.has_delete_table()) return "delete table " + request.delete_table().name();
-  if (request.has_cluster())
-    return request.cluster().hold_tables() ? "hold all tables" : "release all tables";
+  FASTPATH_CHECK(request.has_update_table(), "every audited request has its own words");
   api::UpdateTableRequest change = request.update_table();
   change.clear_name();
   return absl::StrCat("update table ", request.update_table().name(), ": ",
                       change.ShortDebugString());
 }
 
-std::string MemberAction(const api::ClusterRequest& request) {
-  if (request.has_repair_time()) {
-    return request.repair_time().forward() ? "repair log time, also forward" : "repair log time";
-  }
-  if (request.has_pause()) return request.pause() ? "pause balancing" : "resume balancing";
-  const api::NodeSettings::State state = request.set_state().state();
+std::string NodeStateAction(const api::ClusterRequest::SetState& request) {
+  const api::NodeSettings::State state = request.state();
   std::string action = state == api::NodeSettings::SERVING    ? "undrain node"
                        : state == api::NodeSettings::DRAINING ? "drain node"
                                                               : "remove node";
-  for (const uint32_t node : request.set_state().nodes()) absl::StrAppend(&action, " ", node);
+  for (const uint32_t node : request.nodes()) absl::StrAppend(&action, " ", node);
   return action;
 }
+
+#pragma GCC diagnostic push
+#pragma GCC diagnostic error "-Wswitch"
+std::string ClusterAction(const api::ClusterRequest& request) {
+  switch (request.change_case()) {
+    case api::ClusterRequest::kSetState:
+      return NodeStateAction(request.set_state());
+    case api::ClusterRequest::kPause:
+      return request.pause() ? "pause balancing" : "resume balancing";
+    case api::ClusterRequest::kHoldTables:
+      return request.hold_tables() ? "hold all tables" : "release all tables";
+    case api::ClusterRequest::kRepairTime:
+      return request.repair_time().forward() ? "repair log time, also forward" : "repair log time";
+    case api::ClusterRequest::CHANGE_NOT_SET:
+      break;
+  }
+  return "";
+}
+#pragma GCC diagnostic pop
 
 api::AuditEntry EntryOf(api::AuditEntry::Subject subject, std::string action) {
   if (action.size() > kActionLimitBytes) action.replace(kActionLimitBytes, action.size(), "...");
@@ -90,8 +105,10 @@ std::string Printable(std::string_view text) {
 api::AuditEntry DescribeChange(const api::Request& request) {
   if (request.has_keys()) return EntryOf(api::AuditEntry::KEYS, KeyAction(request.keys()));
   if (request.has_restart()) return EntryOf(api::AuditEntry::MEMBERS, "restart node");
-  if (request.has_cluster() && !request.cluster().has_hold_tables()) {
-    return EntryOf(api::AuditEntry::MEMBERS, MemberAction(request.cluster()));
+  if (request.has_cluster()) {
+    const bool of_tables = request.cluster().has_hold_tables();
+    return EntryOf(of_tables ? api::AuditEntry::TABLES : api::AuditEntry::MEMBERS,
+                   ClusterAction(request.cluster()));
   }
   return EntryOf(api::AuditEntry::TABLES, TableAction(request));
 }

@@ -281,6 +281,9 @@ bool Meta::UpdateTable(const api::UpdateTableRequest& change, Stamp stamp,
     changed = ChangeTuning(change, stamp, *table, outcome);
     if (changed) PutTable(*table, batch);
   } else {
+    Require(change.has_tag() || change.has_untag() ||
+                change.change_case() == api::UpdateTableRequest::CHANGE_NOT_SET,
+            "every change of a table has its own branch");
     ChangeTags(change, *table, batch, outcome);
   }
   *outcome.mutable_table() = *table;

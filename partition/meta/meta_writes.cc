@@ -11,6 +11,7 @@
 #include "partition/model/index.h"
 #include "partition/model/key.h"
 #include "partition/model/project.h"
+#include "partition/rows/require.h"
 
 namespace fastpath::partition {
 namespace {
@@ -82,6 +83,7 @@ bool Meta::ChangeWrites(const api::UpdateTableRequest& change, Stamp stamp, api:
   } else if (change.has_needs_project_right()) {
     now.set_needs_project_right(change.needs_project_right());
   } else {
+    Require(change.has_read_only(), "every change of writes has its own branch");
     now.set_read_only(change.read_only());
   }
   valid.Update(model::ValidateTable(now));
