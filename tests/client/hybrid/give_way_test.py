@@ -62,6 +62,15 @@ class GiveWayTest(verifying.Case):
         self.assertNotIn('"extra"', printed)
         self.world.wait_until_equal(self.name)
 
+    def test_a_stop_ends_the_statement_of_a_copy(self):
+        self.configure(self.gated())
+        with self.holding(GATE):
+            self.daemon.start()
+            self.await_waiting("advisory")
+            self.daemon.process.terminate()
+            # The statement would wait for 60 s. This limit only ends a test that fails.
+            self.assertEqual(self.daemon.process.wait(45), 0)
+
     def test_load_lets_a_migration_pass_and_goes_on(self):
         self.configure(self.gated())
         with self.holding(GATE):
