@@ -156,7 +156,9 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
 
 HttpServer::Listener::Listener(const std::string& address, Handler handler)
     : handler_(std::move(handler)) {
-  const tcp::resolver::results_type found = ResolveHostPort(*context_, address);
+  // With this flag the host "*" means all interfaces. Without it, that host means loopback.
+  const tcp::resolver::results_type found =
+      ResolveHostPort(*context_, address, tcp::resolver::passive);
   if (found.empty()) throw std::system_error(asio::error::host_not_found);
   const tcp::endpoint wanted = found.begin()->endpoint();
   acceptor_.open(wanted.protocol());

@@ -15,12 +15,13 @@
 namespace fastpath::hybrid {
 
 // `address` is "host:port" or "[IPv6]:port". The result is empty if there is no such address.
-inline asio::ip::tcp::resolver::results_type ResolveHostPort(asio::io_context& context,
-                                                             const std::string& address) {
+inline asio::ip::tcp::resolver::results_type ResolveHostPort(
+    asio::io_context& context, const std::string& address,
+    asio::ip::tcp::resolver::flags flags = {}) {
   const std::optional<HostPort> parts = CutHostPort(address);
   if (!parts || parts->host.empty()) return {};
   asio::error_code ignored;
-  return asio::ip::tcp::resolver(context).resolve(parts->host, parts->port, ignored);
+  return asio::ip::tcp::resolver(context).resolve(parts->host, parts->port, flags, ignored);
 }
 
 // Beast's own functions for writing need Boost's copy of asio, which clashes with the plain one.
