@@ -63,8 +63,11 @@ void Consolidator::Run(const std::stop_token& stop) {
 void Consolidator::FindTables() {
   const client::Result<api::Map> map = links_.client.ClusterMap(kFeedCallLimit).Wait();
   find_due_ = Clock::now() + kFindTablesEvery;
-  if (!map.ok()) return;         // The feeds report that Fastpath does not answer.
-  groups_ = DataGroupsOf(*map);  // With an error, each pass fetches the map itself.
+  if (!map.ok()) return;  // The feeds report that Fastpath does not answer.
+  // A node that does not know all groups yet may not know the tables either.
+  absl::StatusOr<GroupRanges> groups = DataGroupsOf(*map);
+  if (!groups.ok()) return;
+  groups_ = *std::move(groups);
   for (Schedule& table : tables_) {
     const auto found =
         std::find_if(map->tables().begin(), map->tables().end(), [&](const api::Table& each) {

@@ -55,7 +55,7 @@ class Consolidator {
   std::stop_source stop_;
   FeedLinks links_;
   std::vector<Schedule> tables_;
-  absl::StatusOr<GroupRanges> groups_;
+  GroupRanges groups_;  // They come from the latest whole map.
   Clock::time_point find_due_;
   Worker worker_{stop_};
 };

@@ -1,8 +1,14 @@
-// Reading the owed rows of all groups while a group gives buckets away.
+// Reading the owed rows of all groups while the map changes.
 #include "client/hybrid/write_behind/backlog.h"
 
 #include <gtest/gtest.h>
 
+#include <chrono>
+#include <future>
+#include <optional>
+#include <utility>
+
+#include "client/hybrid/write_behind/consolidator.h"
 #include "client/hybrid/write_behind/table_feed.h"
 #include "tests/client/fake_server.h"
 
@@ -40,6 +46,40 @@ TEST_F(BacklogDuringASplit, APassOfTheFeedReadsBothHalves) {
   FeedPass pass(api::ReadOwedRequest::WAITING, GroupRanges{{1, 0, 65535}});
   while (!pass.done()) ASSERT_TRUE(feed.Step(pass).ok());
   EXPECT_TRUE(pass.saw_aside);
+}
+
+TEST(WriteBehind, GoesOnWhileANodeKnowsNeitherGroupsNorTables) {
+  // The server's threads use these three, one at a time.
+  bool has_read = false;
+  int empty_maps = 0;
+  std::optional<std::promise<void>> read_again(std::in_place);
+  const std::future<void> went_on = read_again->get_future();
+  client::FakeServer server;
+  client::Client fastpath = client::Client::Connect({.endpoints = {server.address()}}).value();
+  api::Map whole = *fastpath.ClusterMap().Wait();
+  api::Table& table = *whole.add_tables();
+  table.set_name("drafts");
+  table.mutable_write_behind();
+  api::Map empty;
+  empty.set_cluster_id(whole.cluster_id());
+  server.Intercept([&, whole, empty](const api::Request& request, api::Reply& reply) {
+    if (request.has_map()) {
+      *reply.mutable_map() = has_read ? empty : whole;
+      if (has_read) ++empty_maps;
+      return true;
+    }
+    if (!request.has_read_owed()) return false;
+    has_read = true;
+    if (empty_maps > 0 && read_again) std::exchange(read_again, std::nullopt)->set_value();
+    client::Cover(reply, 0, kBuckets - 1);
+    reply.mutable_read_owed();
+    return true;
+  });
+  PairConfig config;
+  config.mappings.emplace_back().into = "drafts";
+  OwedMetrics metrics;
+  const Consolidator consolidator(config, fastpath, metrics, [] { return true; });
+  EXPECT_EQ(went_on.wait_for(std::chrono::minutes(1)), std::future_status::ready);
 }
 
 }  // namespace
