@@ -53,8 +53,7 @@ install(TARGETS fastpath_repository fastpath_hybrid EXPORT fastpath-repository
         ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT dev)
 install(EXPORT fastpath-repository NAMESPACE fastpath:: DESTINATION ${cmake_folder} COMPONENT dev)
 foreach(name repository/* reports/* wait wait/last_commits projector/last_commits mapping/pair_config mapping/key_template
-             mapping/query* postgres/change postgres/position postgres/postgres postgres/types postgres/values
-             work/worker)
+             mapping/query* postgres/change postgres/position postgres/postgres postgres/types postgres/values)
   file(GLOB headers CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/client/hybrid/${name}.h)
   cmake_path(GET name PARENT_PATH folder)
   install(FILES ${headers} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/fastpath/client/hybrid/${folder} COMPONENT dev)

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/work/worker.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -19,6 +20,10 @@ struct Pool::Waiter {
   absl::Status failure;
 };
 
+struct Pool::Opener : Worker {
+  using Worker::Worker;
+};
+
 void Pool::GiveBack::operator()(Connection* connection) const {
   pool->Return(std::unique_ptr<Connection>(connection), until);
 }
@@ -26,7 +31,8 @@ void Pool::GiveBack::operator()(Connection* connection) const {
 Pool::Pool(PostgresOptions options, size_t limit)
     : options_(std::move(options)),
       limit_(limit),
-      worker_([this](const std::stop_token& stop) { OpenOnDemand(stop); }) {}
+      opener_(
+          std::make_unique<Opener>([this](const std::stop_token& stop) { OpenOnDemand(stop); })) {}
 
 Pool::~Pool() = default;
 

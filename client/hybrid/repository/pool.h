@@ -15,11 +15,11 @@
 #include <mutex>
 #include <stop_token>
 #include <string>
+#include <thread>  // Programs of earlier releases may rely on this header for it.
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "client/hybrid/repository/connection.h"
-#include "client/hybrid/work/worker.h"
 
 namespace fastpath::hybrid {
 
@@ -58,6 +58,8 @@ class Pool {
 
  private:
   struct Waiter;
+  // It hides the class Worker, whose name would clash in programs that use this namespace.
+  struct Opener;
   void OpenOnDemand(const std::stop_token& stop);
   void Return(std::unique_ptr<Connection> connection, Instant until);
   void OfferLocked(std::unique_ptr<Connection> connection);
@@ -71,7 +73,7 @@ class Pool {
   size_t busy_ = 0;
   uint64_t opened_ = 0;
   uint64_t failures_ = 0;
-  Worker worker_;
+  const std::unique_ptr<Opener> opener_;  // It comes last, because its thread uses the others.
 };
 
 }  // namespace fastpath::hybrid
