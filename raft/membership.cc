@@ -120,13 +120,12 @@ void Raft::Impl::RebuildFollowers() {
       rebuilt.push_back(std::move(*known));
       continue;
     }
-    Follower follower;
+    Follower& follower = rebuilt.emplace_back();
     follower.member = member;
     // The leader first assumes that the follower has its whole log. A rejection corrects that
     // (3.5).
     follower.next = log_.last_index() + 1;
     follower.last_active = now_;
-    rebuilt.push_back(std::move(follower));
   }
   followers_ = std::move(rebuilt);
 }
