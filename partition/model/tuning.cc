@@ -52,11 +52,6 @@ bool HasTuning(const api::Table& table) {
   return table.has_tuning() || std::ranges::any_of(table.indexes(), &api::Index::has_tuning);
 }
 
-bool HasTuning(const api::UpdateTableRequest& change) {
-  return change.has_tuning() || change.has_index_tuning() || change.add_index().has_tuning() ||
-         change.remove_index().has_tuning() || change.index_throughput().has_tuning();
-}
-
 absl::Status ValidateTuning(const api::Table& table) {
   absl::Status valid = ValidateUnits(table.tuning());
   for (const api::Index& index : table.indexes()) valid.Update(ValidateIndexTuning(index));

@@ -9,9 +9,8 @@
 
 namespace fastpath::model {
 
-// Whether the table or one of its indexes has tuning, or the change sets some.
+// Returns whether the table or one of its indexes has tuning.
 bool HasTuning(const api::Table& table);
-bool HasTuning(const api::UpdateTableRequest& change);
 
 // Checks the tuning of a new table and of its indexes. Errors are InvalidArgument.
 absl::Status ValidateTuning(const api::Table& table);

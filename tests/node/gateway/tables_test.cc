@@ -3,6 +3,8 @@
 
 #include "node/gateway/other_services.h"
 #include "node/gateway/own_answers.h"
+#include "partition/commands/command_version.h"
+#include "partition/commands/table_fields.h"
 #include "partition/model/cluster_limit.h"
 #include "partition/model/tuning.h"
 #include "tests/node/gateway/fixture.h"
@@ -36,8 +38,9 @@ class TablesTest : public GatewayTest {
     const bool throughput =
         request.create_table().table().has_throughput() || request.update_table().has_throughput();
     if (throughput && older) return ReplyOf(api::UNIMPLEMENTED, "not yet");
-    if (before_tuning && (model::HasTuning(request.create_table().table()) ||
-                          model::HasTuning(request.update_table()))) {
+    if (before_tuning &&
+        (model::HasTuning(request.create_table().table()) ||
+         partition::VersionOf(request.update_table()) >= partition::kTuningVersion)) {
       return ReplyOf(api::UNIMPLEMENTED, "not yet");
     }
     if (full && request.has_create_table()) {
