@@ -237,7 +237,7 @@ TEST_F(GatewayServerTest, WhoTakesNoAnswersIsNotServedOnAndThenCutOff) {
   for (int i = 0; i < 30; ++i) all += Post("large");
   client.Send(all);
   ASSERT_TRUE(Eventually([&] { return counters().cut_off == 1; }));
-  EXPECT_EQ(counters().connections, 0u);
+  ASSERT_TRUE(Eventually([&] { return counters().connections == 0; }));
   EXPECT_GT(counters().requests, 0u);
   EXPECT_LT(counters().requests, 30u);
 }
