@@ -125,6 +125,8 @@ def is_metric(name):
 
 def wrong_span(span):
     """Judges a span by its shape."""
+    if span.endswith((".crt", ".key")):  # These are an operator's files.
+        return
     key = re.sub(r"^\[(\w+)\] (\w+)( = .*)?$", r"\1.\2", span.split(" = ")[0])
     if re.fullmatch(r"\w[\w./*-]*", span) and (span.endswith(SOURCE_ENDINGS) or (
             "/" in span and any(f"/{span.split('/')[0]}/" in "/" + path for path in TREE.paths))):
@@ -132,7 +134,7 @@ def wrong_span(span):
             yield f"the file {span}"
     elif re.fullmatch(r"[a-z]+\.[a-z_]+", key) and (
             span.startswith("[") or any(known.startswith(key.split(".")[0] + ".") for known in node_keys())):
-        if not is_key(key) and not is_file(key) and not key.endswith((".crt", ".key")):
+        if not is_key(key) and not is_file(key):
             yield f"the key {key}"
     elif span.startswith("--"):
         yield from (f"the flag {flag}" for flag in FLAG.findall(span) if not re.search(rf"{flag}\b", sources()))
