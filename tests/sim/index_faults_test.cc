@@ -310,6 +310,7 @@ TEST(IndexFaults, QueriesAreNeverLateAndIndexesEqualTheirTable) {
     RunIndexesUnderFaults(seed, tally);
     if (HasFailure()) return;
   }
+  if (SeedCount(kIndexSeeds) < kIndexSeeds) return;  // One seed has only some kinds of faults.
   // Writes, table changes, the nodes' counts, two kinds of page for each index, and faults.
   EXPECT_EQ(tally.size(), 8 + 3 + 3 + 2 * 9 + kFaults) << ::testing::PrintToString(tally);
   for (const auto& [event, count] : tally) {

@@ -293,7 +293,7 @@ TEST(OlderDisk, AHeartbeatProvesItWithoutMarks) {
 
 TEST(OlderDisk, AmongAllOtherFaults) {
   uint64_t restores = 0;
-  ForEachSeed(SeedCount(12), [&](uint64_t seed) {
+  ForEachSeed(FullSeedCount(12), [&](uint64_t seed) {
     Scenario scenario = Draw(seed);
     scenario.weights[static_cast<size_t>(Fault::kOlderDisk)] = 10;
     restores += ExpectGoodRun(scenario).nodes.disks_restored;

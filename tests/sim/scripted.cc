@@ -32,6 +32,8 @@ uint64_t SeedCount(uint64_t usual) {
   return times > 0 ? usual * times : 1;
 }
 
+uint64_t FullSeedCount(uint64_t usual) { return std::max(usual, SeedCount(usual)); }
+
 void ForEachSeed(uint64_t last, const std::function<void(uint64_t seed)>& run) {
   for (uint64_t seed = 1; seed <= last; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));

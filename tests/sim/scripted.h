@@ -17,6 +17,8 @@ namespace fastpath::sim {
 // Returns `usual` times FASTPATH_SEED_FACTOR, which `tests/run --long` sets. With the factor 0 of
 // `tests/run --quick` it returns 1.
 uint64_t SeedCount(uint64_t usual);
+// Returns at least `usual`, for a test that checks that one of its seeds met a rare state.
+uint64_t FullSeedCount(uint64_t usual);
 inline const uint64_t kSeeds = SeedCount(3);       // For most scripted tests.
 inline constexpr Micros kPatience = 20 * kSecond;  // For a call that must outlast a failover.
 

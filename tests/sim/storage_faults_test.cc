@@ -901,7 +901,7 @@ bool ComesToLead(Simulation& simulation, size_t node) {
 // needed any more.
 TEST(StorageFaults, Case18_AReplicaWhoseInstallFoundNoSpaceCatchesUpByEntriesAndLeads) {
   uint64_t caught_up = 0;
-  ForEachSeed(kSeeds, [&](uint64_t seed) {
+  ForEachSeed(FullSeedCount(3), [&](uint64_t seed) {
     Scenario scenario = BusyEngines(seed);
     scenario.groups = 1;
     scenario.flush_after_batches = 100;
@@ -955,7 +955,7 @@ TEST(StorageFaults, Case18_AReplicaWhoseInstallFoundNoSpaceCatchesUpByEntriesAnd
 // Each start uses up a log segment. When none is left, the node waits.
 TEST(StorageFaults, Case18_ANodeStartedOnAFullDiskWaitsForSpace) {
   uint64_t waited = 0;
-  ForEachSeed(kSeeds, [&](uint64_t seed) {
+  ForEachSeed(FullSeedCount(3), [&](uint64_t seed) {
     Simulation simulation(BusyEngines(seed));
     StartBusy(simulation);
     const size_t victim = seed % 3;
@@ -975,7 +975,7 @@ TEST(StorageFaults, Case18_ANodeStartedOnAFullDiskWaitsForSpace) {
     simulation.cluster().FreeDisk(victim);
     ExpectAllIsWell(simulation);
   });
-  EXPECT_GT(waited, kSeeds);
+  EXPECT_GT(waited, FullSeedCount(3));
 }
 
 TEST(StorageFaults, Case19_ALeaderWithASlowDiskStepsDown) {

@@ -294,7 +294,7 @@ api::Request MoveIndexedItems(int n) {
 // know them yet, and get their capacity from a group that does.
 TEST(Upgrade, IndexesWaitForTheLastNode) {
   int early = 0;
-  ForEachSeed(kSeeds, [&](uint64_t seed) {
+  ForEachSeed(FullSeedCount(3), [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.groups = 4;
     Simulation simulation(scenario);
