@@ -15,6 +15,7 @@ class DeleteTable(GatewayTest):
     def test_description(self):
         name = table("p:S", "s:N")
         before = self.db.describe_table(TableName=name)["Table"]
+        before.get("WarmThroughput", {})["Status"] = "DELETING"  # Only a recent boto3 shows it.
         self.assertEqual(self.delete(name), {**before, "TableStatus": "DELETING"})
 
     def test_it_is_gone_from_every_node(self):

@@ -42,6 +42,7 @@ class CreateWithIndexes(GatewayTest):
             self.assertEqual(told["AttributeDefinitions"], asked["AttributeDefinitions"])
             self.assertEqual(told["LocalSecondaryIndexes"],
                              [dict(BY_SCORE, IndexArn=arn + "by_score", ItemCount=0, IndexSizeBytes=0)])
+            told["GlobalSecondaryIndexes"][0].pop("WarmThroughput", None)  # Only a recent boto3 shows it.
             self.assertEqual(told["GlobalSecondaryIndexes"],
                              [dict(wide, IndexArn=arn + "wide", ItemCount=0, IndexSizeBytes=0, IndexStatus=status)])
 
