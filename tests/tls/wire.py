@@ -43,12 +43,15 @@ def frame(payload):
 
 def ask(connection, data):
     """Returns the answer's frame; it is empty if the node closed the connection."""
-    # After a failed write, Python 3.13 leaves the error in OpenSSL's queue of that thread, and raises it
-    # again at the thread's next read of any connection. So each write gets a thread of its own.
-    with concurrent.futures.ThreadPoolExecutor(1) as writer:
-        writer.submit(connection.sendall, data).result()
-    with connection.makefile("rb") as stream:
-        return stream.read(int.from_bytes(stream.read(4), "little"))
+    def exchange():
+        connection.sendall(data)
+        with connection.makefile("rb") as stream:
+            return stream.read(int.from_bytes(stream.read(4), "little"))
+
+    # After a failed write or read, Python 3.13 leaves the error in OpenSSL's queue of that thread, and raises
+    # it again at the thread's next read of any connection. So each exchange gets a thread of its own.
+    with concurrent.futures.ThreadPoolExecutor(1) as thread:
+        return thread.submit(exchange).result()
 
 
 def greet(connection, hello):
