@@ -75,6 +75,7 @@ END
 
 # query_postgres DATA DATABASE [ARGUMENT...]: runs psql with these arguments.
 query_postgres() {
+  [[ -n ${pg_bin:-} ]] || find_postgres "$1" # Another script may have started the server.
   PGPASSFILE=$1/postgres.pass "$pg_bin/psql" -qAtX -v ON_ERROR_STOP=1 -h 127.0.0.1 -p "$(pg_port)" \
     -U fastpath -d "$2" "${@:3}"
 }
