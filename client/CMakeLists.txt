@@ -67,7 +67,7 @@ function(hybrid_library name)
   fastpath_above_model(${name})
 endfunction()
 
-hybrid_library(fastpath_hybrid work/*.cc metrics/*.cc postgres/*.cc mapping/*.cc join/*.cc state/*.cc rows/*.cc
+hybrid_library(fastpath_hybrid workers/*.cc metrics/*.cc postgres/*.cc mapping/*.cc join/*.cc state/*.cc rows/*.cc
                wait/*.cc wait.cc)
 target_link_libraries(fastpath_hybrid PRIVATE tomlplusplus::tomlplusplus
                       INTERFACE $<INSTALL_INTERFACE:-l:${FASTPATH_PROMETHEUS_SONAME}>)

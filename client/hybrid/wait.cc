@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/wait/http.h"
 #include "client/hybrid/wait/request.h"
-#include "client/hybrid/work/worker.h"
+#include "client/hybrid/workers/worker.h"
 
 namespace fastpath::hybrid {
 namespace {

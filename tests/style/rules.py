@@ -45,7 +45,7 @@ LIBRARIES = {
     "instructions": ("nmmintrin.h", "immintrin.h"),
 }
 
-_BELOW_HYBRID = ("client/hybrid/work", "client", "client/primitives", "client/streams", "pure")
+_BELOW_HYBRID = ("client/hybrid/workers", "client", "client/primitives", "client/streams", "pure")
 
 # A room is a folder; a file belongs to the room with the longest path that fits. Each room may include
 # itself, the standard library, and these rooms and libraries.
@@ -77,10 +77,10 @@ ROOMS = {
     "client/cli": dict(rooms=("client", "client/primitives", "client/streams", "client/backup", "client/formats",
                               "pure"),
                        libraries=("absl", "protobuf", "cli11", "posix")),
-    "client/hybrid/example": dict(rooms=("client/hybrid/repository", "client/hybrid", "client/hybrid/work", "client",
+    "client/hybrid/example": dict(rooms=("client/hybrid/repository", "client/hybrid", "client/hybrid/workers", "client",
                                          "client/primitives", "pure"),
                                   libraries=("absl", "httplib", "openssl", "cli11", "posix")),
-    "client/hybrid/work": dict(rooms=(), libraries=("absl", "posix")),
+    "client/hybrid/workers": dict(rooms=(), libraries=("absl", "posix")),
     # These three are the libraries fastpath_pair, fastpath_repository and fastpath_hybrid.
     "client/hybrid/daemon": dict(rooms=("client/hybrid", *_BELOW_HYBRID),
                                  libraries=("absl", "protobuf", "libpq", "cli11", "spdlog", "posix", "asio", "beast")),
@@ -108,7 +108,7 @@ ORDERS = {
                   "txn", "catalog", "placement", "meta", "state", "read", "apply"),
     "node": ("config", "environment", "peers", "replica", "background", "shard", "access", "cluster",
              "transactions"),
-    "client/hybrid": ("work", "metrics", "postgres", "mapping", "join", "state", "rows", "wait", "projector", "verify",
+    "client/hybrid": ("workers", "metrics", "postgres", "mapping", "join", "state", "rows", "wait", "projector", "verify",
                       "setup", "write_behind", "modes", "daemon"),
 }
 
@@ -167,7 +167,7 @@ BANNED = [
     ("a thread or lock: logic runs on its owner's executor",
      re.compile(r"\bstd::(thread|jthread|mutex|shared_mutex|recursive_mutex|condition_variable"
                 r"|future|promise|async|this_thread)\b|\babsl::Mutex\b|\bpthread_\w+"), _LOGIC),
-    ("a raw thread or sleep: use Worker and SleepFor of client/hybrid/work",
+    ("a raw thread or sleep: use Worker and SleepFor of client/hybrid/workers",
      re.compile(r"\bstd::(thread|jthread|async)\b|\bpthread_create\b|\babsl::SleepFor\b"
                 r"|\b(sleep_for|sleep_until|sleep|usleep|nanosleep)\s*\("),
      ("client/hybrid", "client/hybrid/daemon", "client/hybrid/repository", "client/hybrid/example")),

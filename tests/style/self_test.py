@@ -73,9 +73,9 @@ class StyleTest(unittest.TestCase):
                 ("node/shard/a.cc", '"node/replica/replica.h"', False),
                 ("node/replica/a.cc", '"node/shard/shard.h"', True),
                 ("node/replica/a.cc", '"node/node.h"', True),
-                ("client/hybrid/daemon/a.cc", '"client/hybrid/work/worker.h"', False),
-                ("client/hybrid/work/a.cc", '"client/hybrid/postgres/postgres.h"', True),
-                ("client/hybrid/work/a.cc", "<libpq-fe.h>", True),
+                ("client/hybrid/daemon/a.cc", '"client/hybrid/workers/worker.h"', False),
+                ("client/hybrid/workers/a.cc", '"client/hybrid/postgres/postgres.h"', True),
+                ("client/hybrid/workers/a.cc", "<libpq-fe.h>", True),
                 ("node/io/a.cc", '"node/node.h"', False),
                 ("node/io/a.cc", "<asio.hpp>", False),
                 ("client/a.cc", '"partition/protocol/map.h"', False),
@@ -123,7 +123,7 @@ class StyleTest(unittest.TestCase):
                 ("client/hybrid/a.cc", "std::this_thread::sleep_for(pause);", True),
                 ("client/hybrid/a.cc", "usleep(1);", True),
                 ("client/hybrid/a.cc", "SleepFor(pause, stop);", False),
-                ("client/hybrid/work/a.cc", "std::jthread t;", False),
+                ("client/hybrid/workers/a.cc", "std::jthread t;", False),
                 ("storage/a.cc", "#ifdef NDEBUG", True),
         ]:
             with self.subTest(path=path, code=code):

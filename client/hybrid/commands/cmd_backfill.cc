@@ -14,7 +14,7 @@
 #include "client/hybrid/state/mode.h"
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/verify/verify.h"
-#include "client/hybrid/work/worker.h"
+#include "client/hybrid/workers/worker.h"
 
 namespace fastpath::hybrid {
 namespace {

@@ -14,7 +14,7 @@
 #include "client/hybrid/modes/shape.h"
 #include "client/hybrid/postgres/print.h"
 #include "client/hybrid/state/compared.h"
-#include "client/hybrid/work/stop.h"
+#include "client/hybrid/workers/stop.h"
 #include "partition/model/json.h"
 
 namespace fastpath::hybrid {

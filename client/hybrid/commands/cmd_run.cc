@@ -10,7 +10,7 @@
 #include "client/hybrid/commands/commands.h"
 #include "client/hybrid/daemon/cluster_change.h"
 #include "client/hybrid/daemon/daemon.h"
-#include "client/hybrid/work/stop.h"
+#include "client/hybrid/workers/stop.h"
 
 namespace fastpath::hybrid {
 namespace {

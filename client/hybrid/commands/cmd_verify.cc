@@ -15,8 +15,8 @@
 #include "client/hybrid/projector/notes.h"
 #include "client/hybrid/state/mode.h"
 #include "client/hybrid/verify/verify.h"
-#include "client/hybrid/work/stop.h"
-#include "client/hybrid/work/worker.h"
+#include "client/hybrid/workers/stop.h"
+#include "client/hybrid/workers/worker.h"
 
 namespace fastpath::hybrid {
 namespace {

@@ -34,8 +34,8 @@
 #include "client/hybrid/projector/counters.h"
 #include "client/hybrid/projector/projector.h"
 #include "client/hybrid/projector/slot.h"
-#include "client/hybrid/work/throttle.h"
-#include "client/hybrid/work/worker.h"
+#include "client/hybrid/workers/throttle.h"
+#include "client/hybrid/workers/worker.h"
 
 namespace fastpath::hybrid {
 

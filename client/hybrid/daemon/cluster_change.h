@@ -12,8 +12,8 @@
 #include "absl/status/statusor.h"
 #include "client/hybrid/mapping/pair_config.h"
 #include "client/hybrid/state/records.h"
-#include "client/hybrid/work/stop.h"
-#include "client/hybrid/work/worker.h"
+#include "client/hybrid/workers/stop.h"
+#include "client/hybrid/workers/worker.h"
 
 namespace fastpath::hybrid {
 

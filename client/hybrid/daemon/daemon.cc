@@ -27,7 +27,7 @@
 #include "client/hybrid/projector/join_reader.h"
 #include "client/hybrid/projector/slot.h"
 #include "client/hybrid/projector/sweep.h"
-#include "client/hybrid/work/stop.h"
+#include "client/hybrid/workers/stop.h"
 #include "client/hybrid/write_behind/consolidator.h"
 
 namespace fastpath::hybrid {

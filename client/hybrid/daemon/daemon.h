@@ -24,7 +24,7 @@
 #include "client/hybrid/projector/reread.h"
 #include "client/hybrid/projector/slot.h"
 #include "client/hybrid/state/records.h"
-#include "client/hybrid/work/worker.h"
+#include "client/hybrid/workers/worker.h"
 #include "client/hybrid/write_behind/owed_metrics.h"
 #include "client/hybrid/write_behind/seeder.h"
 

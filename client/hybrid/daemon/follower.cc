@@ -12,8 +12,8 @@
 #include "client/hybrid/daemon/progress.h"
 #include "client/hybrid/postgres/pgoutput.h"
 #include "client/hybrid/postgres/times.h"
-#include "client/hybrid/work/stop.h"
-#include "client/hybrid/work/worker.h"
+#include "client/hybrid/workers/stop.h"
+#include "client/hybrid/workers/worker.h"
 #include "partition/model/codec.h"
 
 namespace fastpath::hybrid {

@@ -15,7 +15,7 @@
 #include <string>
 
 #include "client/client.h"
-#include "client/hybrid/work/worker.h"
+#include "client/hybrid/workers/worker.h"
 #include "client/primitives/lease.h"
 
 namespace fastpath::hybrid {

@@ -15,7 +15,7 @@
 #include <variant>
 
 #include "client/hybrid/wait/http.h"
-#include "client/hybrid/work/worker.h"
+#include "client/hybrid/workers/worker.h"
 
 namespace fastpath::hybrid {
 

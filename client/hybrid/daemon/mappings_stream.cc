@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/daemon/mappings.h"
-#include "client/hybrid/work/worker.h"
+#include "client/hybrid/workers/worker.h"
 
 namespace fastpath::hybrid {
 namespace {

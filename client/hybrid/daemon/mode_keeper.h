@@ -13,7 +13,7 @@
 #include "client/hybrid/projector/counters.h"
 #include "client/hybrid/state/mode.h"
 #include "client/hybrid/state/records.h"
-#include "client/hybrid/work/worker.h"
+#include "client/hybrid/workers/worker.h"
 
 namespace fastpath::hybrid {
 

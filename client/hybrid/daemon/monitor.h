@@ -18,7 +18,7 @@
 #include "client/hybrid/postgres/postgres.h"
 #include "client/hybrid/postgres/server_hazards.h"
 #include "client/hybrid/projector/counters.h"
-#include "client/hybrid/work/worker.h"
+#include "client/hybrid/workers/worker.h"
 
 namespace fastpath::hybrid {
 

@@ -10,7 +10,7 @@
 #include "client/hybrid/daemon/mappings.h"
 #include "client/hybrid/rows/key.h"
 #include "client/hybrid/state/refill_requests.h"
-#include "client/hybrid/work/worker.h"
+#include "client/hybrid/workers/worker.h"
 
 namespace fastpath::hybrid {
 

@@ -15,7 +15,7 @@
 #include "client/hybrid/daemon/wait_room.h"
 #include "client/hybrid/postgres/position.h"
 #include "client/hybrid/postgres/postgres.h"
-#include "client/hybrid/work/worker.h"
+#include "client/hybrid/workers/worker.h"
 
 namespace fastpath::hybrid {
 

@@ -30,7 +30,7 @@
 #include "client/hybrid/postgres/position.h"
 #include "client/hybrid/projector/counters.h"
 #include "client/hybrid/wait/request.h"
-#include "client/hybrid/work/worker.h"
+#include "client/hybrid/workers/worker.h"
 
 namespace fastpath::hybrid {
 

@@ -7,7 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/substitute.h"
 #include "client/hybrid/postgres/times.h"
-#include "client/hybrid/work/worker.h"
+#include "client/hybrid/workers/worker.h"
 #include "client/hybrid/write_behind/versions.h"
 #include "partition/model/key.h"
 

@@ -3,7 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/table_change.h"
-#include "client/hybrid/work/worker.h"
+#include "client/hybrid/workers/worker.h"
 #include "partition/model/key.h"
 
 namespace fastpath::hybrid {

@@ -17,8 +17,8 @@
 #include "client/hybrid/postgres/silence.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/times.h"
-#include "client/hybrid/work/stop.h"
-#include "client/hybrid/work/worker.h"
+#include "client/hybrid/workers/stop.h"
+#include "client/hybrid/workers/worker.h"
 
 namespace fastpath::hybrid {
 namespace {

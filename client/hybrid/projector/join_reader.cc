@@ -11,7 +11,7 @@
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/projector/query_rows.h"
 #include "client/hybrid/projector/reread.h"
-#include "client/hybrid/work/stop.h"
+#include "client/hybrid/workers/stop.h"
 #include "partition/model/key.h"
 
 namespace fastpath::hybrid {

@@ -36,7 +36,7 @@
 #include "client/hybrid/projector/counters.h"
 #include "client/hybrid/projector/projector.h"
 #include "client/hybrid/rows/binding.h"
-#include "client/hybrid/work/worker.h"
+#include "client/hybrid/workers/worker.h"
 
 namespace fastpath::hybrid {
 

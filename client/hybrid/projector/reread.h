@@ -23,7 +23,7 @@
 #include "absl/status/statusor.h"
 #include "client/hybrid/postgres/postgres.h"
 #include "client/hybrid/rows/binding.h"
-#include "client/hybrid/work/worker.h"
+#include "client/hybrid/workers/worker.h"
 #include "client/project.h"
 
 namespace fastpath::hybrid {

@@ -10,7 +10,7 @@
 #include "absl/strings/str_split.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/times.h"
-#include "client/hybrid/work/worker.h"
+#include "client/hybrid/workers/worker.h"
 
 namespace fastpath::hybrid {
 namespace {

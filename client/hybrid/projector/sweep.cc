@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/state/records.h"
-#include "client/hybrid/work/stop.h"
+#include "client/hybrid/workers/stop.h"
 #include "client/pages.h"
 
 namespace fastpath::hybrid {

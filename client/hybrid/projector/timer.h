@@ -11,7 +11,7 @@
 #include <stop_token>
 
 #include "absl/functional/any_invocable.h"
-#include "client/hybrid/work/worker.h"
+#include "client/hybrid/workers/worker.h"
 
 namespace fastpath::hybrid {
 

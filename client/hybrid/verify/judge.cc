@@ -14,8 +14,8 @@
 #include "client/hybrid/projector/snapshot.h"
 #include "client/hybrid/rows/items.h"
 #include "client/hybrid/wait/request.h"
-#include "client/hybrid/work/stop.h"
-#include "client/hybrid/work/worker.h"
+#include "client/hybrid/workers/stop.h"
+#include "client/hybrid/workers/worker.h"
 
 namespace fastpath::hybrid {
 namespace {

@@ -15,9 +15,9 @@
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/rows/items.h"
 #include "client/hybrid/verify/view.h"
-#include "client/hybrid/work/stop.h"
-#include "client/hybrid/work/throttle.h"
-#include "client/hybrid/work/worker.h"
+#include "client/hybrid/workers/stop.h"
+#include "client/hybrid/workers/throttle.h"
+#include "client/hybrid/workers/worker.h"
 #include "partition/model/codec.h"
 #include "partition/model/key.h"
 

@@ -6,8 +6,8 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/state/records.h"
-#include "client/hybrid/work/stop.h"
-#include "client/hybrid/work/worker.h"
+#include "client/hybrid/workers/stop.h"
+#include "client/hybrid/workers/worker.h"
 #include "client/walk/blocking_walk.h"
 
 namespace fastpath::hybrid {

@@ -11,7 +11,7 @@
 #include <stop_token>
 #include <vector>
 
-#include "client/hybrid/work/worker.h"
+#include "client/hybrid/workers/worker.h"
 #include "client/hybrid/write_behind/table_feed.h"
 
 namespace fastpath::hybrid {

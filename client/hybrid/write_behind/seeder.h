@@ -16,7 +16,7 @@
 #include <string>
 #include <vector>
 
-#include "client/hybrid/work/worker.h"
+#include "client/hybrid/workers/worker.h"
 #include "client/hybrid/write_behind/seed_items.h"
 
 namespace fastpath::hybrid {

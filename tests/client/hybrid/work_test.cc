@@ -13,9 +13,9 @@
 #include <stop_token>
 
 #include "client/hybrid/projector/timer.h"
-#include "client/hybrid/work/stop.h"
-#include "client/hybrid/work/throttle.h"
-#include "client/hybrid/work/worker.h"
+#include "client/hybrid/workers/stop.h"
+#include "client/hybrid/workers/throttle.h"
+#include "client/hybrid/workers/worker.h"
 
 namespace fastpath::hybrid {
 namespace {

@@ -1,7 +1,7 @@
 #include "client/hybrid/repository/internal/entity_cache.h"
 
 #include "absl/strings/str_cat.h"
-#include "client/hybrid/work/worker.h"
+#include "client/hybrid/workers/worker.h"
 #include "partition/model/key.h"
 
 namespace fastpath::hybrid::repository {

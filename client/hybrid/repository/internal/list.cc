@@ -5,7 +5,7 @@
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/state/refill_requests.h"
 #include "client/hybrid/wait/request.h"
-#include "client/hybrid/work/worker.h"
+#include "client/hybrid/workers/worker.h"
 
 namespace fastpath::hybrid::repository {
 namespace {

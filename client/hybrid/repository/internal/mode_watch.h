@@ -21,7 +21,7 @@
 #include "client/client.h"
 #include "client/hybrid/rows/binding.h"
 #include "client/hybrid/state/mode.h"
-#include "client/hybrid/work/worker.h"
+#include "client/hybrid/workers/worker.h"
 
 namespace fastpath::hybrid {
 

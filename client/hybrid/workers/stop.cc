@@ -1,4 +1,4 @@
-#include "client/hybrid/work/stop.h"
+#include "client/hybrid/workers/stop.h"
 
 #include <semaphore.h>
 
@@ -6,7 +6,7 @@
 #include <csignal>
 #include <cstdlib>
 
-#include "client/hybrid/work/worker.h"
+#include "client/hybrid/workers/worker.h"
 
 namespace fastpath::hybrid {
 namespace {

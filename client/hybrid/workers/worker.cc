@@ -1,4 +1,4 @@
-#include "client/hybrid/work/worker.h"
+#include "client/hybrid/workers/worker.h"
 
 #include <future>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "client/hybrid/work/throttle.h"
+#include "client/hybrid/workers/throttle.h"
 
 namespace fastpath::hybrid {
 
