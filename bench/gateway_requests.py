@@ -39,7 +39,7 @@ def digest(key, text):
 class Signer:
     """AWS Signature Version 4, for one moment and one host."""
 
-    def __init__(self, env, host):
+    def __init__(self, env: dict[str, str], host: str) -> None:
         now = datetime.datetime.now(datetime.timezone.utc)
         self.host = host
         self.stamp = now.strftime("%Y%m%dT%H%M%SZ")
@@ -108,18 +108,21 @@ def check(signer: Signer, case: str, answered: int) -> None:
         sys.exit(f"{case}: {answered} updates were answered, but only {counted} counted")
 
 
+def http_request(signer: Signer, case: str, key: str, generator: random.Random) -> bytes:
+    body = json.dumps(body_of(case, key, generator), separators=(",", ":")).encode()
+    headers = signer.headers(OPERATIONS[case], body) | UNSIGNED
+    headers["content-length"] = str(len(body))
+    head = "".join(f"{name}: {value}\r\n" for name, value in headers.items())
+    return f"POST / HTTP/1.1\r\n{head}\r\n".encode() + body
+
+
 def write(signer: Signer, case: str, count: int, path: str) -> None:
     generator = random.Random(1)
     order = list(range(count))
     generator.shuffle(order)
     with open(path, "wb") as file:
         for number in order:
-            content = body_of(case, f"key{number:09}", generator)
-            body = json.dumps(content, separators=(",", ":")).encode()
-            headers = signer.headers(OPERATIONS[case], body) | UNSIGNED
-            headers["content-length"] = str(len(body))
-            head = "".join(f"{name}: {value}\r\n" for name, value in headers.items())
-            request = f"POST / HTTP/1.1\r\n{head}\r\n".encode() + body
+            request = http_request(signer, case, f"key{number:09}", generator)
             file.write(f"{len(request):08}".encode() + request)
 
 

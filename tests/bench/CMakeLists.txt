@@ -6,3 +6,16 @@ endif()
 add_test(NAME bench_summary COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/summary_test.py)
 add_test(NAME bench_index_tables COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/index_tables_test.py)
 add_test(NAME bench_page COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/page_test.py)
+add_test(NAME bench_instruction_budget COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/instruction_budget_test.py)
+
+# bench/instructions compiles this source itself, so that it can measure the programs of any build. The target
+# gives it the warnings and clang-tidy.
+find_path(FASTPATH_CALLGRIND_INCLUDE valgrind/callgrind.h)
+if(FASTPATH_CALLGRIND_INCLUDE)
+  add_library(stepped_clock OBJECT ${PROJECT_SOURCE_DIR}/bench/stepped_clock.cc)
+endif()
+if(CMAKE_BUILD_TYPE STREQUAL "Release" AND FASTPATH_UNITS AND NOT FASTPATH_SANITIZE) # The budget is for this build.
+  add_test(NAME bench_instructions COMMAND ${PROJECT_SOURCE_DIR}/bench/instructions --bin $<TARGET_FILE_DIR:fastpathd>)
+  set_tests_properties(bench_instructions PROPERTIES TIMEOUT 600 SKIP_REGULAR_EXPRESSION "this toolchain has no budget")
+  fastpath_cluster_suite(bench_instructions)
+endif()
