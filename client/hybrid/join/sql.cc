@@ -69,10 +69,11 @@ std::string SqlOfRoots(const JoinPlan& plan, size_t table, const std::vector<Tex
       " IN (", wanted, ")");
 }
 
-std::string SqlOfResult(const JoinPlan& plan, const std::vector<Texts>& keys) {
+std::string SqlOfResult(const JoinPlan& plan, const std::vector<Texts>& keys,
+                        absl::FunctionRef<std::string(std::string_view)> value) {
   const std::vector<Column>& columns = plan.result.columns;
-  const std::string wanted = absl::StrJoin(keys, ", ", [](std::string* out, const Texts& key) {
-    *out += Tuple(key.size(), [&](size_t i) { return SqlText(key[i]); });
+  const std::string wanted = absl::StrJoin(keys, ", ", [&](std::string* out, const Texts& key) {
+    *out += Tuple(key.size(), [&](size_t i) { return value(key[i]); });
   });
   // PostgreSQL applies the condition to the root before it joins. The query may end in a comment.
   return absl::StrCat(

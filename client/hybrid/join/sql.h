@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "client/hybrid/join/plan.h"
 
 namespace fastpath::hybrid {
@@ -25,6 +26,8 @@ using Texts = std::vector<std::string>;
 std::string SqlOfRoots(const JoinPlan& plan, size_t table, const std::vector<Texts>& links);
 
 // Selects the query's rows for these rows of the root. Requires at least one key.
-std::string SqlOfResult(const JoinPlan& plan, const std::vector<Texts>& keys);
+// `value` returns the SQL for each text of the keys, and is called in their order.
+std::string SqlOfResult(const JoinPlan& plan, const std::vector<Texts>& keys,
+                        absl::FunctionRef<std::string(std::string_view)> value = SqlText);
 
 }  // namespace fastpath::hybrid

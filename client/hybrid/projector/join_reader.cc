@@ -159,6 +159,7 @@ absl::Status JoinReader::ReadSome() {
   if (absl::Status status = TakeVisible(changes); !status.ok()) return status;
   if (changes.empty()) SleepFor(pause_, stop_.get_token());
   pause_ = changes.empty() ? std::min(pause_ * 2, kUnseenPauseLimit) : kFirstUnseenPause;
+  prepared_.NoteChanges(changes.size());
   std::map<const JoinPlan*, Batch> batches;
   for (Change& change : changes) {
     Batch& batch = batches[change.binding->plan.get()];
@@ -225,7 +226,7 @@ absl::Status JoinReader::ReadRows(const Batch& batch, const std::vector<Texts>& 
   const auto fail = [&](const Texts& key, const absl::Status& why) {
     return SetAside(batch, DeletionOf(batch.plan(), key), Words(why));
   };
-  return QueryRows{batch.plan(), batch.binding->name(), take, fail}.Read(*rows_, keys);
+  return prepared_.Read({batch.plan(), batch.binding->name(), take, fail}, *rows_, keys);
 }
 
 // ----------------------------------------------------------------------- writing

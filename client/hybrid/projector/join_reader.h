@@ -34,6 +34,7 @@
 #include "client/hybrid/postgres/give_way.h"
 #include "client/hybrid/postgres/postgres.h"
 #include "client/hybrid/projector/counters.h"
+#include "client/hybrid/projector/prepared_queries.h"
 #include "client/hybrid/projector/projector.h"
 #include "client/hybrid/rows/binding.h"
 #include "client/hybrid/workers/worker.h"
@@ -88,6 +89,7 @@ class JoinReader {
   Counters& counters_;
   std::chrono::milliseconds pause_{1};  // Until the next look, if queries do not see a change yet.
   std::optional<Postgres> rows_;
+  PreparedQueries prepared_;      // They belong to `rows_`.
   std::optional<Postgres> keys_;  // Returns keys while `rows_` reads their rows.
   std::deque<GiveWay> give_way_;  // For both connections, while there is work.
 

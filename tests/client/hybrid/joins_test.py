@@ -54,14 +54,14 @@ class JoinsTest(unittest.TestCase):
     def sql(self, text):
         return _world.postgres.run(text.replace("{s}", self.name))
 
-    def run_pair(self, query=CARDS):
+    def run_pair(self, query=CARDS, key='id = "{id}"', more=""):
         self.query = query.replace("{s}", self.name)
         self.daemon = _world.daemon(self.name, f"""[[mapping]]
 name = "{self.name}"
-key = {{ id = "{{id}}" }}
+key = {{ {key} }}
 query = '''{self.query}
 '''
-""")
+{more}""")
         self.daemon.start()
 
     def equal(self):
@@ -178,6 +178,40 @@ query = '''{self.query}
         pair.eventually("the mapping is stopped", lambda: self.daemon.said("mapping_stopped"))
         self.sql("ALTER TABLE {s}.orders ALTER total TYPE numeric USING 3; UPDATE {s}.orders SET total = 4 WHERE id = 1")
         self.equal()
+
+    def test_plans_are_kept_until_many_rows_have_changed(self):
+        # The planner calls an immutable function once for each plan. Copies and proofs have a LIMIT.
+        self.sql("""CREATE TABLE {s}.parts (shop char(3), id int, n int, PRIMARY KEY (shop, id));
+            INSERT INTO {s}.parts VALUES ('a''b', 1, 0); CREATE SEQUENCE {s}.plans;
+            CREATE FUNCTION {s}.zero() RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN
+                IF current_setting('application_name') = 'fastpath-pair' AND current_query() !~ 'LIMIT' THEN
+                    PERFORM nextval('{s}.plans');
+                END IF;
+                RETURN 0;
+            END $$""")
+        self.run_pair("SELECT p.shop, p.id, p.n + {s}.zero() AS n FROM {s}.parts p", 'shop = "{shop}", id = "{id}"',
+                      "[verify]\nrows_per_second = 0")
+        self.wait_until_live()
+
+        def plans_after(changes):
+            self.sql(f"DO $$ BEGIN FOR i IN 1..{changes} LOOP UPDATE {{s}}.parts SET n = n + 1; END LOOP; END $$")
+            self.equal()
+            return int(self.sql("SELECT last_value FROM {s}.plans"))
+
+        # PostgreSQL keeps the sixth plan of a prepared statement.
+        self.assertEqual([plans_after(1) for _ in range(8)], [1, 2, 3, 4, 5, 6, 6, 6])
+        plans_after(2000)
+        pair.eventually("the query is planned again", lambda: plans_after(0) > 6)
+
+    def test_a_kept_plan_has_an_old_type_of_the_key(self):
+        self.sql("CREATE TABLE {s}.parts (id int PRIMARY KEY, n int)")
+        self.run_pair("SELECT p.id, p.n FROM {s}.parts p")
+        self.wait_until_live()
+        for change in ("INSERT INTO {s}.parts VALUES (1, 1)", "ALTER TABLE {s}.parts ALTER id TYPE bigint, ALTER n TYPE int USING 2",
+                       "INSERT INTO {s}.parts VALUES (5000000000, 1)"):
+            self.sql(change)
+            self.equal()
+        self.assertEqual(self.daemon.log.read_text(encoding="utf-8").count("follows_stream"), 1)
 
     def test_verification(self):
         self.begin()
