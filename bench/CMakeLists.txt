@@ -23,6 +23,7 @@ add_executable(fastpath-bench-pairing pairing.cc)
 target_link_libraries(fastpath-bench-pairing PRIVATE fastpath_bench_parts fastpath_client CLI11::CLI11
                                                      PkgConfig::libpq)
 add_subdirectory(repository)
+add_subdirectory(join)
 
 # Other stores and the floor. Their libraries are not among cluster/packages.txt:
 # bench/compare installs them and turns this on.

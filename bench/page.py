@@ -134,6 +134,21 @@ def pairing(folder: pathlib.Path) -> Iterator[str]:
               "{:.0f}; a double write {:.0f}".format(*numbers(differences)))
 
 
+def join(folder: pathlib.Path) -> Iterator[str]:
+    page = Output(folder, "join")
+    yield header("callers", "read as", "pages/s", "relative to SQL", "PostgreSQL's µs a page", "lag p50/max, ms")
+    for callers, name, rate, ratio, times, processor_us, _, lag in page.rows(r"\d+ \|"):
+        yield row(callers, name, f"{short(number(rate))} ({latency(*numbers(times))})", ratio,
+                  short(number(processor_us)), latency(*numbers(lag)) if lag else "none")
+
+
+def join_upkeep(folder: pathlib.Path) -> Iterator[str]:
+    page = Output(folder, "join")
+    alone, paired = page.row("changes alone"), page.row("changes and the pair")
+    yield (f"Without readers, {alone[2]} changes a second take {alone[1]} of a core in PostgreSQL, "
+           f"and {paired[1]} with the pair.")
+
+
 def repository(folder: pathlib.Path) -> Iterator[str]:
     yield header("the mix on", "relative rate", "read p50, µs", "write p50, ms", "stale reads")
     for name, _, ratio, read_us, write_ms, stale in Output(folder, "repository").rows("PostgreSQL|repository"):
@@ -151,7 +166,8 @@ def streams(folder: pathlib.Path) -> Iterator[str]:
 
 BLOCKS: dict[str, Callable[[pathlib.Path], Iterator[str]]] = {
     block.__name__.replace("_", "-"): block
-    for block in (machine, versions, ratios, rates, gateway, index_queries, size, transactions, pairing, repository, streams)}
+    for block in (machine, versions, ratios, rates, gateway, index_queries, size, transactions, pairing,
+                  join, join_upkeep, repository, streams)}
 
 
 def render(page: str, folder: pathlib.Path) -> str:

@@ -1,7 +1,8 @@
 # shellcheck shell=bash
-# Starts and stops the stores that bench/compare and bench/latency measure, each
-# with its data in a fresh folder below $data. Sourced after cluster/lib.sh, by a
-# script that sets $data, $keys (items to load) and $groups (Raft groups of Fastpath).
+# Starts and stops the stores that bench/compare, bench/latency and bench/hybrid
+# measure, each with its data in a fresh folder below $data. Sourced after
+# cluster/lib.sh, by a script that sets $data, $keys (items to load) and $groups
+# (Raft groups of Fastpath).
 #
 # Everything started here is a child of the script, or Fastpath through cluster/up,
 # and ends with it; nothing else is touched. Debian's own services are not used.
@@ -12,7 +13,7 @@ peer_packages=(etcd-server redis-server libpq-dev libhiredis-dev libgrpc++-dev
   protobuf-compiler-grpc gnuplot-nox python3)
 pg_bin=$(postgres_bin)
 pg_user=postgres
-bin=${root:?}/.build/release/bin
+bin=${bin:-${root:?}/.build/release/bin}
 declare -A started=() roots=() frozen=()
 
 install_peers() {
@@ -201,8 +202,15 @@ as_pg_exec() {
   exec "$@"
 }
 
+postgres_url() { say "host=127.0.0.1 port=$pg_port user=bench dbname=postgres"; }
+
 start_postgres() {
-  local standby folder=$data/postgres
+  start_primary
+  start_standbys
+}
+# start_primary: the lines of $pg_settings override the settings below.
+start_primary() {
+  local folder=$data/postgres
   mkdir -p "$folder"
   [[ $(id -u) != 0 ]] || chown "$pg_user:$pg_user" "$folder"
   as_pg test -w "$folder" ||
@@ -222,9 +230,13 @@ max_wal_senders = 8
 synchronous_commit = on
 wal_sender_timeout = 0
 wal_receiver_timeout = 0
+${pg_settings:-}
 END
   launch_postgres primary
   wait_for postgres 30 query_postgres 'SELECT 1'
+}
+start_standbys() {
+  local standby folder=$data/postgres
   for standby in s1 s2; do
     free_port
     as_pg "$pg_bin/pg_basebackup" -D "$folder/$standby" -R -X stream -c fast \
@@ -233,16 +245,41 @@ END
     say "port = $port" | as_pg tee -a "$folder/$standby/postgresql.conf" >/dev/null
     launch_postgres "$standby"
   done
-  query_postgres "ALTER SYSTEM SET synchronous_standby_names = 'ANY 1 (s1, s2)'"
+  await_standbys
+}
+name_standbys() {
+  query_postgres "ALTER SYSTEM SET synchronous_standby_names = '$1'"
   query_postgres 'SELECT pg_reload_conf()' >/dev/null
+}
+# await_standbys: makes the standbys synchronous, and waits until both have replayed all commits.
+await_standbys() {
+  name_standbys 'ANY 1 (s1, s2)'
   wait_for postgres 30 serves_postgres
+  wait_for postgres 90 have_replayed "$(query_postgres 'SELECT pg_current_wal_flush_lsn()')"
+}
+have_replayed() {
+  [[ $(query_postgres "SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'quorum' AND replay_lsn >= '$1'") == 2 ]]
+}
+# signal_standbys SIGNAL: the first root is the primary.
+signal_standbys() {
+  local servers pid
+  read -ra servers <<<"${roots[postgres]}"
+  for pid in $(family "${servers[1]}") $(family "${servers[2]}"); do kill "-$1" "$pid" 2>/dev/null || true; done
+}
+# pause_standbys: the primary commits alone until resume_standbys.
+pause_standbys() {
+  name_standbys ''
+  signal_standbys STOP
+}
+resume_standbys() {
+  signal_standbys CONT
+  await_standbys
 }
 serves_postgres() {
   [[ $(query_postgres "SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'quorum' AND state = 'streaming'") == 2 ]]
 }
 load_postgres() {
-  "$bin/fastpath-bench-peers" --system postgres \
-    --conninfo "host=127.0.0.1 port=$pg_port user=bench dbname=postgres" "$@"
+  "$bin/fastpath-bench-peers" --system postgres --conninfo "$(postgres_url)" "$@"
 }
 version_postgres() {
   say "PostgreSQL $("$pg_bin/postgres" --version | sed 's/.*) \([0-9.]*\).*/\1/'), primary and 2 standbys, synchronous ANY 1"

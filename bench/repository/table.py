@@ -5,7 +5,8 @@ import pathlib
 import statistics
 import sys
 
-MIXES = {"postgres": "PostgreSQL alone", "redis": "PostgreSQL and Redis, cache-aside",
+MIXES = {"postgres": "PostgreSQL alone", "standbys": "PostgreSQL, synchronous standby",
+         "redis": "PostgreSQL and Redis, cache-aside",
          "repository": "repository", "tokens": "repository, reads with tokens"}
 
 

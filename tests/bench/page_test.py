@@ -1,5 +1,6 @@
 """Tests how bench/all writes its page, on made-up results."""
 
+import json
 import pathlib
 import subprocess
 import sys
@@ -11,6 +12,7 @@ sys.path.insert(0, str(BENCH))
 import page  # noqa: E402
 import stream_tables  # noqa: E402
 import summary  # noqa: E402
+from join import table as join_table  # noqa: E402
 
 
 def figures(rate):
@@ -43,6 +45,23 @@ class PageTest(unittest.TestCase):
         self.keep("compare", summary.figure_table({("writes", 64, name): figures(rate) for name, rate in rates.items()}))
         self.assertEqual(list(page.ratios(self.folder))[1], "| 64 writes | 1.50 | 2.00 | 4.00 | 0.50 |")
         self.assertIn("| 64 writes | 12,000 (0.50/12.3) | 8,000 ", list(page.rates(self.folder))[1])
+
+    def test_an_item_is_compared_with_sql_on_the_same_servers(self):
+        for side, pages, cores, lag_ns in (("sql-alone", 5000, 1.5, 0), ("sql-standbys", 4000, 1.6, 0),
+                                           ("item-alone", 20000, 0.4, 3e6), ("item-standbys", 18000, 0.9, 4e6),
+                                           ("callbacks-alone", 30000, 0.3, 5e6)):
+            for callers in (0, 1, 64):
+                (self.folder / f"{side}-{callers}").write_text(json.dumps({
+                    "pages": pages, "p50_ns": 1e5, "p99_ns": 2e6, "changes": 500, "cores": cores,
+                    "lag_p50_ns": lag_ns, "lag_max_ns": 10 * lag_ns}))
+        self.keep("join", list(join_table.tables(self.folder)))
+        self.assertEqual(list(page.join(self.folder))[-5:], [
+            "| 64 | SQL | 5,000 (0.10/2.00) | 1.00 | 300 | none |",
+            "| 64 | item | 20,000 (0.10/2.00) | 4.00 | 20.0 | 3.00/30.0 |",
+            "| 64 | item, by callbacks | 30,000 (0.10/2.00) | 6.00 | 10.0 | 5.00/50.0 |",
+            "| 64 | SQL, synchronous standby | 4,000 (0.10/2.00) | 1.00 | 400 | none |",
+            "| 64 | item, synchronous standby | 18,000 (0.10/2.00) | 4.50 | 50.0 | 4.00/40.0 |"])
+        self.assertIn("500 changes a second take 1.50 of a core in PostgreSQL, and 0.40", *page.join_upkeep(self.folder))
 
     def test_a_failed_part_loses_its_old_figures_and_no_others(self):
         rates = {"none": 1000, "keys": 980, "both": 840, "answered": 5001, "delivered": 4990}

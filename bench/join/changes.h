@@ -1,0 +1,55 @@
+// Keeps all four tables of the shop changing, by a fixed schedule. Each change is a transaction of
+// one row. Some changes are probes, which measure how far the items are behind the rows.
+//
+// Threads: it starts its own. One thread calls it.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "bench/histogram.h"
+#include "bench/join/shop.h"
+#include "bench/target.h"
+
+namespace fastpath::bench {
+
+class Changes {
+ public:
+  static constexpr uint64_t kProbesPerSecond = 20;
+
+  struct Options {
+    std::string url;
+    uint64_t orders = 0;
+    uint64_t per_second = 0;          // Includes the probes, so it is above kProbesPerSecond.
+    client::Client* items = nullptr;  // Null: no pair runs, so probes wait for nothing.
+  };
+
+  // Connects, and begins.
+  explicit Changes(Options options);
+
+  uint64_t committed() const { return committed_; }
+  // Returns the times from a probe's commit until its item had it, for probes since `from`.
+  Histogram Stop(Clock::time_point from);
+
+ private:
+  struct Lag {
+    Clock::time_point committed;
+    Clock::duration took;
+  };
+
+  void Change(Database& database, const std::stop_token& stop);
+  void Probe(Database& database, const std::stop_token& stop);
+
+  const Options options_;
+  Clock::time_point begun_;
+  std::atomic<uint64_t> next_{0};  // The number of the next change in the schedule.
+  std::atomic<uint64_t> committed_{0};
+  std::vector<Lag> lags_;
+  std::vector<Database> databases_;
+  std::vector<std::jthread> threads_;
+};
+
+}  // namespace fastpath::bench
