@@ -1,5 +1,6 @@
 #include "client/streams/reader.h"
 
+#include <atomic>
 #include <utility>
 #include <vector>
 
@@ -29,23 +30,52 @@ class StreamReader::Impl : public std::enable_shared_from_this<Impl> {
   void Next(Operation<StreamBatch>::Callback done) {
     if (waits_) return done(Failure{Outcome::kRefused, api::INVALID, "another Next is waiting"});
     waits_ = true;
-    feed->Done(last_shard_, last_ticket_);
-    feed->Next(
-        [self = shared_from_this(), done = std::move(done)](Result<StreamBatch> batch) mutable {
-          self->waits_ = false;
-          if (batch.ok()) {
-            self->last_shard_ = batch->shard;
-            self->last_ticket_ = batch->ticket;
-          }
-          done(std::move(batch));
-        });
+    next_ = std::move(done);
+    BeginNext();
+  }
+
+  // Takes `done` if this thread is in the callback of a batch. That Next then begins as soon as the
+  // callback returns. If it waited for the client's next turn, each turn would serve only one of
+  // the shards that are ready. Any thread.
+  bool FollowBatch(Operation<StreamBatch>::Callback& done) {
+    if (in_batch_ != this || waits_ || closing) return false;
+    waits_ = true;
+    next_ = std::move(done);
+    return true;
   }
 
   Client& client;
   const LogClockPtr clock;
   const std::shared_ptr<internal::Feed> feed;
+  std::atomic<bool> closing = false;  // A Next must not overtake the Close before it.
 
  private:
+  // A ready batch ends a Next at once. The loop keeps the stack flat however many are ready.
+  void BeginNext() {
+    if (std::exchange(begins_, true)) return;
+    while (next_) {
+      Operation<StreamBatch>::Callback done = std::exchange(next_, nullptr);
+      feed->Done(last_shard_, last_ticket_);
+      feed->Next([self = shared_from_this(), done = std::move(done)](
+                     Result<StreamBatch> batch) mutable { self->End(done, std::move(batch)); });
+    }
+    begins_ = false;
+  }
+
+  void End(Operation<StreamBatch>::Callback& done, Result<StreamBatch> batch) {
+    waits_ = false;
+    if (!batch.ok()) return done(std::move(batch));
+    last_shard_ = batch->shard;
+    last_ticket_ = batch->ticket;
+    const Impl* const outer = std::exchange(in_batch_, this);
+    done(std::move(batch));
+    in_batch_ = outer;
+    BeginNext();
+  }
+
+  static inline thread_local const Impl* in_batch_ = nullptr;
+  Operation<StreamBatch>::Callback next_;  // Of a Next that the feed does not have yet.
+  bool begins_ = false;                    // BeginNext is running.
   bool waits_ = false;
   uint32_t last_shard_ = 0;
   uint64_t last_ticket_ = 0;
@@ -68,11 +98,16 @@ Operation<Nothing> StreamReader::Started() {
 }
 
 Operation<StreamBatch> StreamReader::Next() {
-  return internal::OnClientThread<StreamBatch>(
+  Operation<StreamBatch> in_turn = internal::OnClientThread<StreamBatch>(
       impl_->client, [impl = impl_](auto done) { impl->Next(std::move(done)); });
+  return Operation<StreamBatch>(
+      [impl = impl_, in_turn = std::move(in_turn)](Operation<StreamBatch>::Callback done) mutable {
+        if (!impl->FollowBatch(done)) std::move(in_turn).Then(std::move(done));
+      });
 }
 
 void StreamReader::Close() {
+  impl_->closing = true;
   internal::RunAfter(impl_->client.Sleep({}), [feed = impl_->feed] { feed->Close(); });
 }
 

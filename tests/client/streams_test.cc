@@ -298,6 +298,28 @@ TEST(StreamReading, WaitsForAStreamAndEndsWhenClosed) {
   EXPECT_EQ(ended, api::SHUTTING_DOWN);
 }
 
+TEST(StreamReading, ReadyShardsAreServedInOneTurnUntilClose) {
+  for (const uint32_t close_after : {2u, kShards}) {
+    World world(4);
+    StreamReader reader(world.admin, kCounters);
+    ASSERT_TRUE(world.Run(reader.Started()).ok());
+    world.WriteEachKey();
+    world.RunFor(kSecond);
+    uint32_t batches = 0;
+    uint32_t in_first_turn = 0;
+    std::function<void(Result<StreamBatch>)> handle = [&](const Result<StreamBatch>& batch) {
+      if (!batch.ok()) return;
+      if (++batches == 1) world.admin.Sleep({}).Then([&](auto) { in_first_turn = batches; });
+      if (batches == close_after) reader.Close();
+      reader.Next().Then(handle);
+    };
+    reader.Next().Then(handle);
+    world.RunFor(kSecond);
+    EXPECT_EQ(in_first_turn, close_after);
+    EXPECT_EQ(batches, close_after);
+  }
+}
+
 TEST(Subscribing, JoiningAndLeavingRepeatNothing) {
   sim::ForEachSeed(sim::SeedCount(1), [](uint64_t seed) {
     World world(seed);
