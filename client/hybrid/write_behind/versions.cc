@@ -8,19 +8,18 @@ namespace fastpath::hybrid {
 namespace {
 
 // The free space in each page lets PostgreSQL raise a version without touching the index.
-// ON CONFLICT locks the row even if its WHERE is false.
+// ON CONFLICT locks the row even if its WHERE is false. A function in plain SQL would be parsed and
+// planned at every call.
 constexpr char kMakeVersions[] = R"(CREATE TABLE IF NOT EXISTS fastpath_pair.versions (
   target text COLLATE "C", key text[] COLLATE "C", version bigint NOT NULL, PRIMARY KEY (target, key)
 ) WITH (fillfactor = 50);
 CREATE OR REPLACE FUNCTION fastpath_pair.claim(target text, key text[], version bigint)
-RETURNS boolean LANGUAGE sql AS $$
-  SELECT pg_catalog.set_config('fastpath.write_behind', 'drafts', true);
-  WITH raised AS (
-    INSERT INTO fastpath_pair.versions AS had VALUES ($1, $2, $3)
-    ON CONFLICT ON CONSTRAINT versions_pkey DO UPDATE SET version = $3 WHERE had.version < $3
-    RETURNING 1)
-  SELECT $3 > 0 AND EXISTS (SELECT FROM raised)
-$$;)";
+RETURNS boolean LANGUAGE plpgsql AS $$ BEGIN
+  PERFORM pg_catalog.set_config('fastpath.write_behind', 'drafts', true);
+  INSERT INTO fastpath_pair.versions AS had VALUES ($1, $2, $3)
+  ON CONFLICT ON CONSTRAINT versions_pkey DO UPDATE SET version = $3 WHERE had.version < $3;
+  RETURN $3 > 0 AND FOUND;
+END $$;)";
 
 // CREATE SCHEMA IF NOT EXISTS needs the right to create, even if the schema exists.
 constexpr char kMakeSchema[] = R"(DO $$ BEGIN
