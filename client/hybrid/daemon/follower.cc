@@ -218,7 +218,12 @@ absl::Status Follower::Finish() {
 Projector::Done Follower::Sent() {
   std::lock_guard lock(acknowledged_->mutex);
   acknowledged_->progress.Sent(ticket_);
-  return [shared = acknowledged_, ticket = ticket_](Projector::End) {
+  return [shared = acknowledged_, ticket = ticket_, &counters = counters_,
+          since_us = std::exchange(untimed_since_us_, 0)](Projector::End) {
+    if (since_us != 0) {
+      ++counters.delays;
+      counters.delays_us += static_cast<uint64_t>(std::max<int64_t>(NowUs() - since_us, 0));
+    }
     std::lock_guard written(shared->mutex);
     shared->progress.Written(ticket);
     shared->TellWaiting();
@@ -280,6 +285,7 @@ absl::Status Follower::TakeBegin(const Begin& begin) {
   begin_ = begin;
   position_ = {options_.start.record.generation, begin.commit, 0};
   ++counters_.transactions;
+  untimed_since_us_ = std::min(begin.committed, NowUs());  // PostgreSQL's clock may be ahead.
   std::lock_guard lock(acknowledged_->mutex);
   ticket_ = acknowledged_->progress.Begin(begin.committed);
   return absl::OkStatus();

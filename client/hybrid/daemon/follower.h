@@ -112,7 +112,8 @@ class Follower {
   std::optional<uint32_t> just_described_;  // By the message before this one.
   Begin begin_;
   uint64_t ticket_ = 0;
-  Position position_;  // Of the latest row change.
+  int64_t untimed_since_us_ = 0;  // The transaction's commit time, until its first row is sent.
+  Position position_;             // Of the latest row change.
   Together together_;
   Lsn told_ = 0;  // The last position that was acknowledged.
   Clock::time_point told_at_{};

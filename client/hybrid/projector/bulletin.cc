@@ -29,19 +29,20 @@ client::Literal BoundedList(std::vector<std::string> texts) {
 
 }  // namespace
 
-absl::Status WriteBulletin(client::Client& client, const std::string& pair,
-                           const Counters& counters) {
+absl::Status WriteBulletin(client::Client& client, const std::string& pair, Counters& counters) {
   std::vector<std::string> errors;
   for (const auto& [mapping, error] : counters.notices.errors()) {
     errors.push_back(absl::StrCat(error.at_s, " ", mapping, " ", error.text));
   }
   const Health health = HealthOf(counters, NowUs());
+  const uint64_t delays = std::max<uint64_t>(counters.delays.exchange(0), 1);
   const client::Item item =
       client::MakeItem({{"key", pair + "/status"},
                         {"at", NowS()},
                         {"following", health.alive},
                         {"health", health.words},
                         {"lag_ms", LagMs(counters, NowUs())},
+                        {"delay_us", counters.delays_us.exchange(0) / delays},
                         {"warnings", BoundedList(counters.notices.warnings())},
                         {"errors", BoundedList(std::move(errors))}});
   const auto put =

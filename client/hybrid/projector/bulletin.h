@@ -2,7 +2,10 @@
 // `fastpath-pair status` needs to reach nothing but Fastpath. Never-change:
 //
 //   PAIR/status   {at: N, following: BOOL, health: S, lag_ms: N, warnings: L of S,
-//                  errors: L of "TIME MAPPING TEXT"}
+//                  errors: L of "TIME MAPPING TEXT", delay_us: N}
+//
+// `delay_us` is for repositories: the mean time from a commit to its first item, since the last
+// bulletin. It is 0 if there was no commit.
 //
 // Threads: any; blocks.
 #pragma once
@@ -29,8 +32,7 @@ struct Bulletin {
 };
 
 // Keeps at most 100 warnings and 100 errors.
-absl::Status WriteBulletin(client::Client& client, const std::string& pair,
-                           const Counters& counters);
+absl::Status WriteBulletin(client::Client& client, const std::string& pair, Counters& counters);
 absl::StatusOr<std::optional<Bulletin>> ReadBulletin(client::Client& client,
                                                      const std::string& pair);
 

@@ -29,6 +29,10 @@ struct Counters {
   Count confirmed{0};     // The acknowledged position.
   // The commit time of the oldest transaction that Fastpath does not have completely. 0: none.
   std::atomic<int64_t> waiting_since_us{0};
+  // Since the last bulletin: transactions whose first row has reached Fastpath, and the sum of the
+  // times that this took from their commits.
+  Count delays{0};
+  Count delays_us{0};
   Count in_flight{0};  // Row changes on their way to Fastpath.
   Count generation{0};
   Count wal_retained{0};  // Bytes of log that PostgreSQL keeps for the slot.

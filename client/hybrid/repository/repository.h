@@ -48,6 +48,9 @@ struct RepositoryOptions {
   // How often the modes are read, and compared reads are handed in. Writes and reads with a token
   // do not depend on it.
   std::chrono::milliseconds modes_every{200};
+  // An entity or a query is not cached while it changes so often that its entry would be stale for
+  // more than this share of the time. Above 0; with 1, all are cached.
+  double stale_share = 0.01;
 };
 
 struct ReadOptions {

@@ -10,7 +10,7 @@ namespace {
 constexpr std::chrono::minutes kStreamKeeps{10};
 constexpr std::chrono::seconds kOpenStreamLimit{30};
 constexpr std::chrono::milliseconds kBusyTablePause{50};
-constexpr std::chrono::milliseconds kBatchPause{2};  // Lets the changes of a busy table gather.
+constexpr std::chrono::milliseconds kIdleLag{500};  // A reader that misses nothing can report this.
 constexpr std::chrono::seconds kOwnWriteLasts{10};
 
 int64_t MicrosOf(Instant time) {
@@ -31,7 +31,11 @@ Done OpenStream(client::Client& client, const std::string& table) {
 }  // namespace
 
 EntityCache::EntityCache(Stores& stores, const Mapping& mapping, size_t number)
-    : stores_(stores), mapping_(mapping), prefix_(absl::StrCat(number, "/")) {}
+    : stores_(stores),
+      mapping_(mapping),
+      prefix_(absl::StrCat(number, "/")),
+      item_rates_(stores.options.stale_share),
+      row_rates_(stores.options.stale_share) {}
 
 EntityCache::~EntityCache() {
   if (!ended_.valid()) return;
@@ -66,12 +70,68 @@ void EntityCache::ReadNext() {
       stores_.entities.Clear();
       stores_.queries.Clear();
     }
-    for (const client::StreamRecord& record : batch->records) Bust(record.key, record.stamp);
-    if (batch->behind > 0) return ReadNext();
-    stores_.fastpath.Sleep(kBatchPause).Then([this](client::Result<client::Nothing>) {
-      ReadNext();
-    });
+    NoteChanges(batch->records);
+    ReadNext();  // A batch is of one shard, so a pause here would add up over all shards.
   });
+}
+
+void EntityCache::NoteChanges(const std::vector<client::StreamRecord>& records) {
+  const Instant now = stores_.Now();
+  const ChangeRates::Seconds delay = StreamDelay(now);
+  for (const client::StreamRecord& record : records) {
+    for (const std::string& scope : ScopesOf(record.key)) item_rates_.Note(scope, now, delay);
+    if (record.cause == api::StreamRecord::PROJECTION) {
+      row_rates_.Note(KeyOf(record.key), now, PairDelay());
+    }
+    Bust(record.key, record.stamp);
+  }
+}
+
+std::vector<std::string> EntityCache::ScopesOf(const client::Key& key) const {
+  std::vector<std::string> scopes = {KeyOf(key), prefix_};
+  if (key.sort) scopes.push_back(KeyOf({key.table, key.partition}));
+  return scopes;
+}
+
+// A read of the stream usually waits at the node already, so a record needs only the way back.
+ChangeRates::Seconds EntityCache::StreamDelay(Instant now) const {
+  return std::chrono::microseconds(stores_.round_trip_us) / 2.0 +
+         std::max<std::chrono::microseconds>(Lag(now) - kIdleLag, {});
+}
+
+ChangeRates::Seconds EntityCache::PairDelay() const {
+  return std::chrono::microseconds(stores_.pair_delay_us);
+}
+
+Heat EntityCache::HeatOf(const client::Key& key, Instant now) const {
+  const std::string name = KeyOf(key);
+  const ChangeRates::Seconds pair_delay = PairDelay();
+  const double row_rate = row_rates_.Rate(name, now, pair_delay);
+  // The pair's delay includes its answer's way back, and a read still needs its way to Fastpath.
+  const ChangeRates::Seconds item_delay =
+      pair_delay - std::chrono::microseconds(stores_.round_trip_us);
+  // A query's rows are expensive, and an atomic mapping's row must not show before its transaction.
+  const bool may_read_row = !mapping_.query && !mapping_.atomic;
+  if (may_read_row && TooStale(row_rate * item_delay.count())) return Heat::kRow;
+  const double share = row_rate * pair_delay.count() + StreamShare(name, now);
+  return TooStale(share) ? Heat::kItem : Heat::kNone;
+}
+
+bool EntityCache::QueriesAreHot(const client::Value* partition, Instant now) const {
+  return TooStale(
+      StreamShare(partition == nullptr ? prefix_ : KeyOf({mapping_.into, *partition}), now));
+}
+
+double EntityCache::StreamShare(const std::string& scope, Instant now) const {
+  const ChangeRates::Seconds delay = StreamDelay(now);
+  return item_rates_.Rate(scope, now, delay) * delay.count();
+}
+
+void EntityCache::ExpectOwnChange(const client::Key& key) {
+  if (!enabled()) return;
+  const Instant now = stores_.Now();
+  const ChangeRates::Seconds delay = StreamDelay(now);
+  for (const std::string& scope : ScopesOf(key)) item_rates_.ExpectOwn(scope, now, delay);
 }
 
 std::string EntityCache::KeyOf(const client::Key& key) const {
@@ -113,6 +173,12 @@ void EntityCache::Bust(const client::Key& key, uint64_t version) {
 void EntityCache::NoteOwnWrite(const client::Key& key, const WriteToken& token) {
   const std::string name = KeyOf(key);
   const Cache::Ticket ticket = stores_.own_writes.Watch(name);
+  // The pair merges changes of a row. So the next record is surely this process's own only if the
+  // row's previous version was too. A token without a position comes from a conflict.
+  if (token.position != 0 && token.version == ticket.floor + 1) {
+    item_rates_.ExpectOwn(name, stores_.Now(), StreamDelay(stores_.Now()));
+    row_rates_.ExpectOwn(name, stores_.Now(), PairDelay());
+  }
   if (token.version >= ticket.floor) {
     stores_.own_writes.Put(name, ticket,
                            {std::make_shared<WriteToken>(token), sizeof token + token.entity.size(),

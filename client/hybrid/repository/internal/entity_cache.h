@@ -1,16 +1,26 @@
 // One mapping's part of the caches: decides which entries are fresh, and follows the change stream
-// of the mapping's table to drop those that other programs have changed.
+// of the mapping's table to drop those that other programs have changed. An entity is *hot*, and
+// gets no entry, while it changes so often that an entry would often be stale.
 //
 // Threads: any. Ownership: the stores and the mapping outlive it.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <future>
 
+#include "client/hybrid/repository/internal/change_rates.h"
 #include "client/hybrid/repository/internal/stores.h"
 #include "client/streams/reader.h"
 
 namespace fastpath::hybrid::repository {
+
+// Tells which copies of an entity would be stale too often, because it changes so fast.
+enum class Heat : uint8_t {
+  kNone,
+  kItem,  // A cache entry would. Reads go to Fastpath.
+  kRow,   // The item would too. Reads also go to PostgreSQL.
+};
 
 class EntityCache {
  public:
@@ -34,6 +44,12 @@ class EntityCache {
   // valid while the count is what it was before the query.
   uint64_t Changes(const client::Value* partition) const;
 
+  Heat HeatOf(const client::Key& key, Instant now) const;
+  // The same for the queries of a partition key; null: of the table's indexes.
+  bool QueriesAreHot(const client::Value* partition, Instant now) const;
+  // Call it before a write to the item. An own write leaves no entry stale, so it adds no heat.
+  void ExpectOwnChange(const client::Key& key);
+
   // The item has this version now. 0: it has changed, or may have, to an unknown one.
   void Bust(const client::Key& key, uint64_t version);
   // Remembers a write to PostgreSQL for a few seconds, while its item may still be the old one.
@@ -44,6 +60,15 @@ class EntityCache {
   static constexpr size_t kPartitionCounters = 4096;
   static size_t CounterOf(const client::Value& partition);
   void ReadNext();
+  void NoteChanges(const std::vector<client::StreamRecord>& records);
+  // Returns the keys in `item_rates_` of the entity, its partition and its table.
+  std::vector<std::string> ScopesOf(const client::Key& key) const;
+  // How long a change takes from its item to this cache, and from its row to its item.
+  ChangeRates::Seconds StreamDelay(Instant now) const;
+  ChangeRates::Seconds PairDelay() const;
+  // Returns the share of the time in which a change of this scope is on its way in the stream.
+  double StreamShare(const std::string& scope, Instant now) const;
+  bool TooStale(double share) const { return std::min(share, 1.0) > stores_.options.stale_share; }
 
   Stores& stores_;
   const Mapping& mapping_;
@@ -53,6 +78,8 @@ class EntityCache {
   std::promise<void> end_;
   std::array<std::atomic<uint64_t>, kPartitionCounters> partition_changes_{};
   std::atomic<uint64_t> changes_{0};
+  ChangeRates item_rates_;  // Counts all changes.
+  ChangeRates row_rates_;   // Counts those that the pair has brought.
 };
 
 }  // namespace fastpath::hybrid::repository

@@ -75,8 +75,12 @@ Error EntityType::Invalid(const std::string& what) const {
 Expected<RowSql> Request::Sql() const { return RowSql::For(*type.table, key); }
 
 Expected<client::GetAnswer> Request::GetItem(Instant limit) const {
-  return Await(stores.item_gets, ErrorOfRead,
-               stores.fastpath.Get(key, client::GetOptions().Deadline(TimeLeft(limit))));
+  const Instant begun = stores.Now();
+  Expected<client::GetAnswer> got =
+      Await(stores.item_gets, ErrorOfRead,
+            stores.fastpath.Get(key, client::GetOptions().Deadline(TimeLeft(limit))));
+  if (got.ok()) stores.NoteRoundTrip(begun);
+  return got;
 }
 
 Expected<std::optional<client::OwedRow>> Request::GetOwed() const {

@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/mapping/suggest.h"
 #include "client/hybrid/metrics/families.h"
+#include "client/hybrid/state/records.h"
 
 namespace fastpath::hybrid::repository {
 namespace {
@@ -25,6 +26,14 @@ Done CheckPrepared(const EntityType& type, const api::Table& table) {
   return Error{ErrorClass::kUnavailable,
                absl::StrCat("the table ", table.name(), " is not set up for mapping ", mapping.name,
                             ": start `fastpath-pair run` with the same file first")};
+}
+
+// The daemon's status item has it (projector/bulletin.h). Without new commits the last one stays.
+void ReadPairDelay(Stores& stores) {
+  auto got = stores.fastpath.Get({kPairTable, stores.config.postgres.slot + "/status"}).Wait();
+  if (!got.ok() || !got->item) return;
+  const int64_t delay_us = Entity{*std::move(got->item)}.Integer("delay_us");
+  if (delay_us > 0) stores.pair_delay_us = delay_us;
 }
 
 }  // namespace
@@ -86,7 +95,7 @@ Done EntityTypes::Open() {
   Adopt(*modes);
   modes_.emplace(
       stores_.fastpath, pair, [this](const Modes& now) { Adopt(now); },
-      stores_.options.modes_every);
+      [this] { ReadPairDelay(stores_); }, stores_.options.modes_every);
   for (const auto& [name, type] : types_) type->modes = &*modes_;
   return client::Nothing();
 }

@@ -101,6 +101,7 @@ Expected<Cached> ReadPage(Request& request, client::QueryOptions query,
       Await(stores.item_queries, ErrorOfRead,
             stores.fastpath.Query(request.key.table, request.key.partition, std::move(query)));
   if (!found.ok()) return found.error();
+  stores.NoteRoundTrip(entry.read_at);
   const auto page = std::make_shared<EntityPage>();
   page->last_key = std::move(found->last_key);
   for (client::Item& item : found->items) {
@@ -128,11 +129,18 @@ Expected<PagePtr> ListEntities(Request& request, const client::QueryOptions& que
     return request.type.Invalid("a query returns whole entities: it takes no projection or count");
   }
   const Instant now = request.stores.Now();
-  const uint64_t changes = cache.Changes(query.index.empty() ? &request.key.partition : nullptr);
+  const client::Value* const partition = query.index.empty() ? &request.key.partition : nullptr;
+  const uint64_t changes = cache.Changes(partition);
+  const bool hot = cache.QueriesAreHot(partition, now);
   const auto accept = [&](const Cached& entry) {
-    return entry.version >= changes && cache.Fresh(entry, options, now);
+    return entry.version >= changes && cache.Fresh(entry, options, now) &&
+           (!hot || entry.read_at > now);
   };
-  const auto read = [&] { return ReadPage(request, query, options); };
+  const auto read = [&] {
+    Expected<Cached> page = ReadPage(request, query, options);
+    if (page.ok() && hot) page->keep = false;
+    return page;
+  };
   Expected<Cached> entry =
       cache.Allows(options) && options.after.entity.empty()
           ? request.stores.queries.Get(QueryKey(request, query), request.until, accept, read)

@@ -31,10 +31,11 @@ bool IsEqual(const BoundMapping& mapping, const client::Key& key,
 }  // namespace
 
 ModeWatch::ModeWatch(client::Client& client, std::string pair, OnChange on_change,
-                     std::chrono::milliseconds look_every)
+                     std::function<void()> on_look, std::chrono::milliseconds look_every)
     : client_(client),
       pair_(std::move(pair)),
       on_change_(std::move(on_change)),
+      on_look_(std::move(on_look)),
       look_every_(look_every),
       worker_([this](const std::stop_token& stop) { Run(stop); }) {}
 
@@ -78,7 +79,7 @@ void ModeWatch::Run(const std::stop_token& stop) {
     const auto samples = std::exchange(samples_, {});
     waiting_bytes_ = 0;
     lock.unlock();
-    if (!last) Refresh().IgnoreError();
+    if (!last && Refresh().ok()) on_look_();
     for (const auto& [binding, reads] : waiting) CompareAll(*binding, reads).IgnoreError();
     for (const auto& [mapping, keys] : samples)
       ComparedReads(client_, pair_, mapping).HandIn({.keys = keys}).IgnoreError();

@@ -34,8 +34,9 @@ class ModeWatch {
   using OnChange = std::function<void(const Modes&)>;
 
   // `pair`: the name of the replication slot. Call Refresh to learn the first modes at once.
+  // `on_look` runs on its thread after each regular reading of the modes.
   ModeWatch(client::Client& client, std::string pair, OnChange on_change,
-            std::chrono::milliseconds look_every);
+            std::function<void()> on_look, std::chrono::milliseconds look_every);
   ~ModeWatch() = default;  // The worker first compares the reads that still wait.
 
   // Reads the modes now. If they have changed, `on_change` has run when it returns.
@@ -59,6 +60,7 @@ class ModeWatch {
   client::Client& client_;
   const std::string pair_;
   const OnChange on_change_;
+  const std::function<void()> on_look_;
   const std::chrono::milliseconds look_every_;
   std::mutex telling_;            // Guards the next two, and is held while `on_change_` runs.
   std::optional<uint64_t> told_;  // A revision.

@@ -8,6 +8,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kSilentPatience{100};
 constexpr std::chrono::milliseconds kRefillPatience{1000};
+constexpr std::chrono::milliseconds kHotRowPatience{500};
 
 bool Serves(const EntityType& type, const Cached& entry, const WriteToken& after,
             const ReadOptions& options, Instant now) {
@@ -26,12 +27,13 @@ Error ErrorOfRefill(const client::Failure& failure) {
 // in this order, so it cannot miss a draft on its way.
 class Load {
  public:
-  Load(Request& request, const WriteToken& after, bool latest)
+  Load(Request& request, const WriteToken& after, bool latest, Heat heat)
       : request_(request),
         stores_(request.stores),
         type_(request.type),
         after_(after),
-        latest_(latest) {}
+        latest_(latest),
+        heat_(heat) {}
 
   Expected<Cached> Run() {
     if (request_.mode != Mode::kPostgres || type_.has_drafts()) {
@@ -46,9 +48,11 @@ class Load {
     if (!type_.HasAllDrafts(values_)) {
       if (Done read = AddOwed(); !read.ok()) return read.error();
     }
-    if (current && type_.HasAllDrafts(values_)) return Finish(true);
+    if (current && type_.HasAllDrafts(values_)) {
+      return heat_ == Heat::kRow ? FinishWithHotRow() : Finish(true);
+    }
 
-    Expected<std::optional<StoredRow>> row = ReadRow();
+    Expected<std::optional<StoredRow>> row = ReadRow(request_.until);
     if (!row.ok()) return row.error();
     if (request_.mode == Mode::kPostgres) {
       type_.modes->Compare(type_.binding, request_.key,
@@ -95,12 +99,22 @@ class Load {
     return client::Nothing();
   }
 
-  Expected<std::optional<StoredRow>> ReadRow() {
+  // The item is whole, so it answers alone if PostgreSQL does not.
+  Cached FinishWithHotRow() {
+    const Instant now = SteadyNow();
+    const Expected<std::optional<StoredRow>> row =
+        ReadRow(std::min(now + (request_.until - now) / 2, now + kHotRowPatience));
+    if (!row.ok()) request_.store = Store::kFastpath;
+    if (row.ok() && *row) AddRow(**row);
+    return Finish(!row.ok() || row->has_value());
+  }
+
+  Expected<std::optional<StoredRow>> ReadRow(Instant limit) {
     const Expected<RowSql> sql = request_.Sql();
     if (!sql.ok()) return sql.error();
     request_.store = Store::kPostgres;
     const auto rows = Await(stores_.row_gets, [&] {
-      return stores_.pool.Read({sql->Select()}, "read " + type_.mapping.name, request_.until);
+      return stores_.pool.Read({sql->Select()}, "read " + type_.mapping.name, limit);
     });
     if (!rows.ok()) return rows.error();
     return sql->Read(rows->front());
@@ -140,7 +154,7 @@ class Load {
     Cached entry =
         EntryOf(exists ? type_.MakeEntity(std::move(values_), item_version_, only_row_) : nullptr,
                 item_version_, begun_);
-    entry.keep = !only_row_;
+    entry.keep = !only_row_ && heat_ == Heat::kNone;
     return entry;
   }
 
@@ -149,6 +163,7 @@ class Load {
   EntityType& type_;
   const WriteToken& after_;
   const bool latest_;
+  const Heat heat_;
   const Instant begun_ = stores_.Now();
   client::Item values_;
   uint64_t item_version_ = 0;
@@ -183,12 +198,16 @@ Expected<EntityPtr> ReadEntity(Request& request, const WriteToken& after,
                                const ReadOptions& options) {
   const EntityType& type = request.type;
   const Instant now = request.stores.Now();
-  const auto accept = [&](const Cached& entry) { return Serves(type, entry, after, options, now); };
-  const auto load = [&] { return Load(request, after, options.latest).Run(); };
-  Expected<Cached> entry =
-      type.cache.Allows(options)
-          ? request.stores.entities.Get(type.cache.KeyOf(request.key), request.until, accept, load)
-          : load();
+  const bool cached = type.cache.Allows(options);
+  const Heat heat = cached ? type.cache.HeatOf(request.key, now) : Heat::kNone;
+  // Callers share the read of a hot entity only if it began after their calls.
+  const auto accept = [&](const Cached& entry) {
+    return Serves(type, entry, after, options, now) && (heat == Heat::kNone || entry.read_at > now);
+  };
+  const auto load = [&] { return Load(request, after, options.latest, heat).Run(); };
+  Expected<Cached> entry = cached ? request.stores.entities.Get(type.cache.KeyOf(request.key),
+                                                                request.until, accept, load)
+                                  : load();
   if (!entry.ok()) return entry.error();
   return std::static_pointer_cast<const Entity>(std::move(entry->value));
 }

@@ -111,6 +111,9 @@ Expected<Repository> Repository::Open(PairConfig config, RepositoryOptions optio
   if (options.modes_every.count() <= 0) {
     return Error{ErrorClass::kInvalid, "`modes_every` must be above 0"};
   }
+  if (!(options.stale_share > 0 && options.stale_share <= 1)) {
+    return Error{ErrorClass::kInvalid, "`stale_share` must be above 0, and at most 1"};
+  }
   client::Options to_fastpath = config.fastpath;
   to_fastpath.deadline = options.deadline;
   absl::StatusOr<client::Client> client = client::Client::Connect(to_fastpath);

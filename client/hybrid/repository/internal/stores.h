@@ -12,6 +12,7 @@
 namespace fastpath::hybrid::repository {
 
 inline constexpr size_t kOwnWritesLimitBytes = 16u << 20;
+inline constexpr int64_t kRoundTripSamples = 32;
 
 struct Stores {
   const PairConfig config;
@@ -37,8 +38,18 @@ struct Stores {
 
   std::atomic<bool> read_only{false};
   std::atomic<bool> fastpath_silent{false};  // The last read of an item got no answer.
+  std::atomic<int64_t> round_trip_us{0};     // A moving average over the reads of items.
+  std::atomic<int64_t> pair_delay_us{0};  // From a commit to its item, as the daemon last told it.
 
   Instant Now() const { return options.clock ? options.clock() : SteadyNow(); }
+
+  // Of two calls at the same time, one may be lost. That does not harm an average.
+  void NoteRoundTrip(Instant begun) {
+    const int64_t took_us = std::chrono::ceil<std::chrono::microseconds>(Now() - begun).count();
+    const int64_t mean_us = round_trip_us.load(std::memory_order_relaxed);
+    round_trip_us.store(mean_us == 0 ? took_us : mean_us + (took_us - mean_us) / kRoundTripSamples,
+                        std::memory_order_relaxed);
+  }
 };
 
 // Runs a call to Fastpath, and records it. `error_of`: ErrorOfRead or ErrorOfWrite.

@@ -36,6 +36,7 @@ Expected<Saved> Apply(Request& request, const client::Update& update, Condition 
   EntityType& type = request.type;
   const Instant begun = request.stores.Now();
   request.store = Store::kFastpath;
+  type.cache.ExpectOwnChange(request.key);
   Expected<client::WriteAnswer> written = request.UpdateItem(update, std::move(only_if));
   if (written.is(ErrorClass::kUnknown)) type.cache.Bust(request.key, 0);
   if (!written.ok()) return written.error();
@@ -52,8 +53,11 @@ Expected<Saved> Apply(Request& request, const client::Update& update, Condition 
 }
 
 std::optional<Cache::Ticket> TicketFor(const Request& request) {
-  if (!request.type.cache.enabled()) return std::nullopt;
-  return request.stores.entities.Watch(request.type.cache.KeyOf(request.key));
+  const EntityCache& cache = request.type.cache;
+  if (!cache.enabled() || cache.HeatOf(request.key, request.stores.Now()) != Heat::kNone) {
+    return std::nullopt;
+  }
+  return request.stores.entities.Watch(cache.KeyOf(request.key));
 }
 
 Expected<Saved> ApplyToLeader(Request& request, const client::Update& update, uint64_t seen) {

@@ -1,5 +1,6 @@
 // The cache, tokens and metrics, without servers.
 #include "client/hybrid/repository/cache.h"
+#include "client/hybrid/repository/internal/change_rates.h"
 #include "tests/client/hybrid/repository/servers.h"
 
 namespace fastpath::hybrid {
@@ -86,6 +87,51 @@ TEST(RepositoryCache, StaysWithinItsLimitAndKeepsWhatIsUsed) {
   EXPECT_EQ(cache.usage().entries + cache.usage().evictions, 5000);
   Must(Through(cache, "huge", [] { return Cached{.bytes = 1 << 20}; }));
   EXPECT_FALSE(cache.Find("huge", kAnyEntry));
+}
+
+using repository::ChangeRates;
+
+// Notes changes of "k" at even gaps, and returns the time of the last one.
+Instant ChangeOften(ChangeRates& rates, int count, std::chrono::milliseconds gap,
+                    ChangeRates::Seconds delay, bool own = false) {
+  Instant now(1h);
+  for (int i = 0; i < count; ++i) {
+    if (own) rates.ExpectOwn("k", now, delay);
+    rates.Note("k", now += gap, delay);
+  }
+  return now;
+}
+
+TEST(RepositoryChangeRates, SeesEveryRateThatMattersAtItsDelay) {
+  for (const std::chrono::microseconds delay : {100us, 1000us, 10'000us, 100'000us}) {
+    const auto gap = std::chrono::duration_cast<std::chrono::milliseconds>(delay * 50);
+    ChangeRates rates(0.01);
+    const Instant last = ChangeOften(rates, 2000, gap, delay);
+    const double share = rates.Rate("k", last, delay) * ChangeRates::Seconds(delay).count();
+    EXPECT_NEAR(share, 0.02, 0.004) << delay.count();
+    EXPECT_EQ(rates.Rate("k", last + 15 * gap, delay), 0) << "it has stopped";
+    EXPECT_EQ(rates.Rate("other", last, delay), 0);
+  }
+}
+
+TEST(RepositoryChangeRates, IgnoresFewChangesAndOwnOnes) {
+  const auto rate = [](int count, std::chrono::milliseconds gap, bool own) {
+    ChangeRates rates(0.01);
+    const Instant last = ChangeOften(rates, count, gap, 50ms, own);
+    return rates.Rate("k", last, 50ms);
+  };
+  EXPECT_GT(rate(3, 1ms, false), 0);
+  EXPECT_EQ(rate(2, 1ms, false), 0);
+  EXPECT_EQ(rate(100, 0ms, false), 0);
+  EXPECT_EQ(rate(100, 1ms, true), 0);
+}
+
+TEST(RepositoryChangeRates, KeepsFastKeysWithinItsLimit) {
+  ChangeRates rates(0.01);
+  const Instant last = ChangeOften(rates, 10, 1ms, 1ms);
+  for (size_t i = 0; i < ChangeRates::kKeysLimit + 10; ++i) rates.Note(absl::StrCat(i), last, 1ms);
+  EXPECT_LE(rates.size(), ChangeRates::kKeysLimit);
+  EXPECT_GT(rates.Rate("k", last, 1ms), 8);
 }
 
 TEST(RepositoryToken, TravelsAsText) {

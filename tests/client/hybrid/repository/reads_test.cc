@@ -70,6 +70,59 @@ TEST(Reads, EntriesLastLongOnlyWhileTheStreamIsOnTime) {
   app.AwaitRead(key, "title", "unseen from cache");
 }
 
+TEST(Reads, AnEntityThatOthersChangeFastIsNotCached) {
+  Process app("proposals");
+  Process other("proposals");
+  const Key hot = app.Insert("proposals", 9001);
+  const Key own = app.Insert("proposals", 9002);
+  const Key cold = app.Insert("proposals", 9003);
+  Must(other->Save(cold, DraftOf("cold"), kAnyVersion));
+  app.After("fastpath get", [&] { app.passed = 100ms; });  // This is the round trip.
+  EXPECT_EQ(app.Read(cold, "draft"), "cold from fastpath");
+  PassWithoutLag(app, "proposals", 1ms);
+  for (const char* draft : {"a", "b", "c", "d"}) {
+    Must(other->Save(hot, DraftOf(draft), kAnyVersion));
+    Must(app->Save(own, DraftOf(draft), kAnyVersion));
+    PassWithoutLag(app, "proposals", 1ms);
+  }
+  const auto query_store = [&](int id) { return Must(app->Query("proposals", id)).store; };
+  for (const Store of_cold : {Store::kFastpath, Store::kCache}) {
+    EXPECT_EQ(app.Read(hot, "draft"), "d from fastpath");
+    EXPECT_EQ(query_store(9001), Store::kFastpath);
+    EXPECT_EQ(query_store(9003), of_cold);
+  }
+  EXPECT_EQ(app.Read(own, "draft"), "d from cache");
+  EXPECT_EQ(app.Read(cold, "draft"), "cold from cache");
+  Must(app->Save(hot, DraftOf("e"), kAnyVersion));
+  EXPECT_EQ(app.Read(hot, "draft"), "e from fastpath");
+
+  PassWithoutLag(app, "proposals", 30s);
+  EXPECT_EQ(app.Read(hot, "draft"), "e from fastpath");
+  EXPECT_EQ(app.Read(hot, "draft"), "e from cache");
+}
+
+TEST(Reads, ARowThatChangesFasterThanThePairIsReadItself) {
+  EXPECT_THAT(Repository::Open(FromServers("FASTPATH_PAIR_CONFIG"), {.stale_share = 0}),
+              Fails(ErrorClass::kInvalid, "stale_share"));
+  Process app("notes", {.stale_share = 1e-9});  // Any delay of the pair is too long.
+  const Key key = app.Insert("notes", 9001);
+  Eventually("the row is hot", [&] {
+    app.passed = app.passed.load() + 1ms;
+    app.Sql("UPDATE notes SET title = version, version = version + 1 WHERE id = 9001");
+    return app.Read(key, "title").ends_with("postgres");
+  });
+  {
+    const PausedPair paused;
+    app.Sql("UPDATE notes SET title = 'new' WHERE id = 9001");
+    EXPECT_EQ(app.Read(key, "title"), "new from postgres");
+    EXPECT_EQ(app.Read(key, "title"), "new from postgres");
+  }
+  app.AwaitItem(key, "new");
+  absl::StatusOr<Postgres> open = Postgres::Connect({.url = app->config().postgres.url});
+  ASSERT_TRUE(open.ok() && open->Query("BEGIN; LOCK notes", "lock").ok());
+  EXPECT_EQ(app.Read(key, "title"), "new from fastpath");
+}
+
 TEST(Reads, ATokenReadsItsWriteInAnotherProcess) {
   Process writer("notes");
   Process reader("notes");
