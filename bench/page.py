@@ -149,11 +149,18 @@ def join_upkeep(folder: pathlib.Path) -> Iterator[str]:
            f"and {paired[1]} with the pair.")
 
 
+def stale_share(cell: str) -> str:
+    count, total = numbers(cell)
+    return f"{100 * count / total:.2g} %" if count else "none"
+
+
 def repository(folder: pathlib.Path) -> Iterator[str]:
-    yield header("the mix on", "relative rate", "read p50, µs", "write p50, ms", "stale reads")
-    for name, _, ratio, read_us, write_ms, stale in Output(folder, "repository").rows("PostgreSQL|repository"):
-        count, total = numbers(stale)
-        yield row(name, ratio, f"{number(read_us):,.0f}", write_ms, f"{100 * count / total:.2g} %" if count else "none")
+    yield header("the mix on", "relative rate", "write p50, ms", "stale reads",
+                 "equal load: read p50/p95, ms", "write p50, ms", "stale reads")
+    for cells in Output(folder, "repository").rows("PostgreSQL|repository"):
+        name, _, ratio, _, write_ms, stale, paced_read_us, paced_write_ms, paced_stale = cells
+        yield row(name, ratio, write_ms, stale_share(stale), latency(*(us / 1e3 for us in numbers(paced_read_us))),
+                  paced_write_ms, stale_share(paced_stale))
 
 
 def streams(folder: pathlib.Path) -> Iterator[str]:

@@ -16,7 +16,7 @@ using hybrid::SteadyNow;
 
 constexpr char kUsage[] =
     "usage: fastpath-bench-hybrid WORK DOCUMENTS SECONDS THREADS PROCESSES PAIR_FILE URL "
-    "REDIS_PORT\n"
+    "REDIS_PORT [CALLS_PER_SECOND]\n"
     "WORK is drafts, hit, path, postgres, redis, repository or tokens. bench/hybrid runs it.";
 
 void ForEachDocument(const MixOptions& options,
@@ -69,10 +69,11 @@ uint32_t Count(const std::string& text) {
 }
 
 void Measure(const std::vector<std::string>& arguments) {
-  if (arguments.size() != 8) Fail(kUsage);
+  if (arguments.size() != 8 && arguments.size() != 9) Fail(kUsage);
   const std::string& work = arguments[0];
-  const MixOptions options{Count(arguments[1]), Count(arguments[3]),
-                           std::chrono::seconds(Count(arguments[2])), work == "tokens"};
+  MixOptions options{Count(arguments[1]), Count(arguments[3]),
+                     std::chrono::seconds(Count(arguments[2])), work == "tokens"};
+  if (arguments.size() == 9) options.offered = Count(arguments[8]);
   const std::string& url = arguments[6];
   const auto redis_port = static_cast<int>(Count(arguments[7]));
   if (work == "postgres") return RunMix(options, [&] { return OnPostgres(url); });

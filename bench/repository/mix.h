@@ -13,11 +13,12 @@ namespace fastpath::bench {
 struct MixOptions {
   uint64_t documents = 0;
   size_t threads = 0;
-  std::chrono::seconds time{0};  // Of the warm-up, and again of the measurement.
+  std::chrono::seconds time{0};  // The warm-up and each loop take this long.
   bool tokens = false;           // Every read has the token of all writes to its document.
+  uint32_t offered = 0;          // Calls a second in the open loop. 0: there is none.
 };
 
-// Prints the result as a line of JSON.
+// Runs a closed loop, and then the open loop. Prints the results as a line of JSON.
 void RunMix(const MixOptions& options, const std::function<std::unique_ptr<Application>()>& open);
 
 inline uint64_t NanosSince(hybrid::Instant begun) {
