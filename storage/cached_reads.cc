@@ -16,7 +16,10 @@ class File final : public rocksdb::FSRandomAccessFileOwnerWrapper {
  public:
   File(std::unique_ptr<rocksdb::FSRandomAccessFile> below, const std::string& name)
       : FSRandomAccessFileOwnerWrapper(std::move(below)),
-        fd_(open(name.c_str(), O_RDONLY | O_CLOEXEC)) {}
+        fd_(open(name.c_str(), O_RDONLY | O_CLOEXEC)) {
+    // Otherwise a miss may make the kernel read ahead, which evicts pages that are needed.
+    if (fd_ >= 0) posix_fadvise(fd_, 0, 0, POSIX_FADV_RANDOM);
+  }
   ~File() override {
     if (fd_ >= 0) close(fd_);
   }

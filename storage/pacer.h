@@ -1,42 +1,45 @@
-// Splits long work of a background thread into short pieces: 0.2 ms of work, then
-// sleep for three times as long. So threads that serve requests soon get a
-// processor. It does not sleep while `hurry` is true: a request waits for the work.
+// Splits long work of a background thread into pieces of 0.2 ms, with sleep between them. So
+// threads that serve requests soon get a processor.
 //
-// Threads: the one that works. Any thread may set `hurry`, which outlives this.
+// Threads: the one that works.
 #pragma once
 
-#include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <thread>
+#include <utility>
 
 namespace fastpath::storage {
 
 class Pacer {
  public:
-  Pacer() = default;  // Never sleeps.
-  explicit Pacer(const std::atomic<bool>* hurry) : hurry_(hurry) {}
+  using Clock = std::chrono::steady_clock;
+  static constexpr int kRestPieces = 3;  // Unless the work is urgent.
 
-  // After every microsecond of work or less.
-  void Step() {
-    if (++steps_ % kStepsPerLook == 0) Look();
+  Pacer() = default;  // Never sleeps.
+  // After each piece, `rest_pieces` says for how many pieces to sleep.
+  explicit Pacer(std::function<int()> rest_pieces) : rest_pieces_(std::move(rest_pieces)) {}
+
+  // A step is a microsecond of work or less.
+  void Step(size_t steps = 1) {
+    steps_ += steps;
+    if (steps_ >= kStepsPerLook) Look();
   }
 
  private:
-  using Clock = std::chrono::steady_clock;
-  static constexpr uint32_t kStepsPerLook = 64;
+  static constexpr size_t kStepsPerLook = 64;
   static constexpr std::chrono::microseconds kPiece{200};
-  static constexpr int kRest = 3;
 
   void Look() {
-    const Clock::time_point now = Clock::now();
-    if (now - begun_ < kPiece) return;
-    if (hurry_ != nullptr && !*hurry_) std::this_thread::sleep_for(kRest * kPiece);
+    steps_ = 0;
+    if (!rest_pieces_ || Clock::now() - begun_ < kPiece) return;
+    std::this_thread::sleep_for(rest_pieces_() * kPiece);
     begun_ = Clock::now();
   }
 
-  const std::atomic<bool>* hurry_ = nullptr;
-  uint32_t steps_ = 0;
+  std::function<int()> rest_pieces_;
+  size_t steps_ = 0;
   Clock::time_point begun_ = Clock::now();
 };
 

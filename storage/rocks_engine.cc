@@ -11,9 +11,13 @@
 #include "rocksdb/db.h"
 #include "rocksdb/snapshot.h"
 #include "storage/cached_reads.h"
+#include "storage/compaction_pace.h"
 #include "storage/engine.h"
 #include "storage/install_check.h"
+#include "storage/item_cache.h"
 #include "storage/keys.h"
+#include "storage/parallel_gets.h"
+#include "storage/partition_filter.h"
 #include "storage/rocks_install.h"
 #include "storage/rocks_log.h"
 #include "storage/rocks_options.h"
@@ -27,13 +31,13 @@
 namespace fastpath::storage {
 namespace {
 
-constexpr size_t kReadThreads = 2;
-constexpr size_t kReadQueueLimit = 4096;         // Reads that wait for the disk.
+constexpr size_t kReadThreads = 16;              // For keys, and as many for scans.
+constexpr size_t kReadQueueLimit = 4096;         // Reads that wait for the disk, of each kind.
 constexpr size_t kMaintenanceQueueLimit = 1024;  // Flushes and install steps.
 constexpr size_t kFrozenGenerations = 2;         // Wait to be written out; then writes wait.
 constexpr size_t kFrozenWhileFull = 4;           // The same, while the disk has no space.
 constexpr size_t kCachedReadsAtOnce = 64;        // On the executor: a fraction of a millisecond.
-constexpr size_t kCachedScanRows = 128;          // Longer scans leave the block cache as it is.
+constexpr size_t kCachedScanRows = 128;          // Limits cached scans outside of tables.
 constexpr size_t kRoughRows = 1024;
 constexpr uint64_t kReplacedBytes = 1u << 20;  // Less is not worth rewriting an install's files.
 constexpr uint64_t kSlowScanSteps = 200;  // Deleted rows; they cost as much as a whole small scan.
@@ -86,6 +90,14 @@ absl::Status NoSpaceForInstall() {
   return absl::ResourceExhaustedError("install: the disk is full");
 }
 
+// A query may come again soon. A walk over a table's partitions would only evict other blocks.
+bool FillsBlockCache(const KeyRange& range, const ScanOptions& options) {
+  if (!range.begin.starts_with(static_cast<char>(KeyKind::kData))) {
+    return options.limit_rows <= kCachedScanRows;
+  }
+  return OnlyPartitionOf(range).has_value();
+}
+
 // An install by files that waits for its turn. Answered once, by the first to claim
 // it: the step that puts it in place, or the check that finds the disk full.
 struct FileCommit {
@@ -101,7 +113,8 @@ class RocksEngine : public Engine {
  public:
   RocksEngine(std::string directory, rocksdb::Options options, const RocksOptions& limits,
               std::unique_ptr<rocksdb::DB> db, std::shared_ptr<const StarvedCompactions> starved,
-              std::shared_ptr<Token> token, Executor* executor)
+              std::shared_ptr<CompactionPace> pace, std::shared_ptr<Token> token,
+              Executor* executor)
       : directory_(std::move(directory)),
         options_(std::move(options)),
         generation_bytes_(limits.memtable_bytes),
@@ -109,12 +122,15 @@ class RocksEngine : public Engine {
         reads_cached_files_(limits.env == nullptr && limits.max_open_files == 0),
         executor_(executor),
         starved_(std::move(starved)),
+        pace_(std::move(pace)),
         token_(std::move(token)),
         layers_(std::make_shared<WriteTable>(limits.memtable_bytes)),
+        items_(ItemCacheBytes(limits)),
         db_(std::move(db)),
         views_(db_.get(), &layers_),
         reclaimer_(db_.get(), starved_.get(), [this] { WriteOutForReclaimer(); }),
-        readers_("engine-read", kReadThreads, kReadQueueLimit),
+        key_readers_("engine-read", kReadThreads, kReadQueueLimit),
+        scan_readers_("engine-scan", kReadThreads, kReadQueueLimit),
         maintenance_("engine-write", 1, kMaintenanceQueueLimit) {
     token_->engine = this;
     rows_deleted_ = FileBytes() > 0;  // By the last run, for all we know.
@@ -124,7 +140,7 @@ class RocksEngine : public Engine {
   ~RocksEngine() override {
     token_->engine = nullptr;
     closing_ = true;
-    hurry_ = true;
+    urgency_ = Urgency::kBehind;
   }
 
   void MultiGet(std::vector<std::string> keys, GotMany done) override {
@@ -154,7 +170,11 @@ class RocksEngine : public Engine {
 
  private:
   class RocksInstaller;
-  using Values = std::vector<std::optional<std::string>>;
+  enum class Urgency {
+    kNone,
+    kFlush,   // A flush or an install waits for the maintenance thread.
+    kBehind,  // Writes wait for it, or soon will.
+  };
   using Scanned = absl::AnyInvocable<void(absl::StatusOr<ScanResult>)>;
 
   // Runs on the executor unless the engine is gone by then. Any thread.
@@ -181,10 +201,13 @@ class RocksEngine : public Engine {
     if (!few || !reads_cached_files_) options.read_tier = rocksdb::kBlockCacheTier;
     return options;
   }
-  // Reads those of `keys` whose places are in `missing`, in order. After an error `missing` has the
-  // places that are left. Once `room` bytes are used up, `values` ends.
-  absl::Status GetMissing(const std::vector<std::string>& keys, std::vector<size_t>& missing,
-                          const rocksdb::ReadOptions& options, size_t& room, Values& values);
+  // Reads the missing keys in order, until one needs the disk (Unavailable) or the room is used up.
+  absl::Status GetWithoutDisk(Lookups& lookups);
+  // Without a `view` it reads the present state.
+  void GetFromDisk(Lookups lookups, View view, GotMany done);
+  // Offers the item cache a row from RocksDB. `dropped` is layers_dropped_ from before the read.
+  void CacheRow(const std::string& key, const absl::StatusOr<std::optional<std::string>>& row,
+                uint64_t dropped);
   absl::StatusOr<std::optional<std::string>> GetNow(const std::string& key,
                                                     const rocksdb::ReadOptions& options,
                                                     bool& missed);
@@ -203,6 +226,7 @@ class RocksEngine : public Engine {
   void Apply(WriteBatch batch);
   void WriteOutForReclaimer();  // Any thread.
   void LookAtHurry();
+  Pacer MaintenancePacer();  // For that thread.
   void Freeze();
   // Prepares a generation for the next Freeze, on the maintenance thread. Only when
   // that is near: an idle engine needs no memory for it.
@@ -230,10 +254,14 @@ class RocksEngine : public Engine {
   const bool reads_cached_files_;  // False if a read may have to open its file.
   Executor* executor_;
   const std::shared_ptr<const StarvedCompactions> starved_;
+  const std::shared_ptr<CompactionPace> pace_;
   std::shared_ptr<Token> token_;
   std::function<void(raft::GroupId, raft::Index)> listener_;
   WriteLayers layers_;
-  Generation spare_;  // Null: there is none.
+  ItemCache items_;  // For a key that no layer decides, it has RocksDB's value or nothing.
+  uint64_t layers_dropped_ = 0;  // Rises whenever rows may have left the layers.
+  size_t ingests_ = 0;           // Installs that may change RocksDB at any moment.
+  Generation spare_;             // Null: there is none.
   bool making_spare_ = false;
   bool rows_deleted_ = false;  // Of tables, since the last Reclaim.
   absl::Status failure_;       // Of a write-out: nothing can become durable any more.
@@ -244,116 +272,95 @@ class RocksEngine : public Engine {
   std::vector<std::shared_ptr<FileCommit>> commits_;  // Not yet answered.
   AbandonedInstalls abandoned_;
   std::atomic<bool> closing_ = false;
-  std::atomic<bool> hurry_ = false;     // A request waits for the maintenance thread, or soon will.
+  std::atomic<Urgency> urgency_ = Urgency::kNone;
   std::atomic<bool> no_space_ = false;  // Of the maintenance thread.
   absl::Status written_out_;            // That thread's: the first failure of a write-out.
   std::unique_ptr<rocksdb::DB> db_;
   RocksViews views_;
   Reclaimer reclaimer_;
-  WorkerPool readers_;
+  WorkerPool key_readers_;
+  WorkerPool scan_readers_;
   WorkerPool maintenance_;  // One thread: its tasks run in order.
 };
 
-// Subtracts the value's size from `room`. False: no room is left.
-bool Fits(const std::optional<std::string>& value, size_t& room) {
-  const size_t bytes = value.has_value() ? value->size() : 0;
-  const bool fits = bytes < room;
-  room = fits ? room - bytes : 0;
-  return fits;
-}
-
 // By single Gets: RocksDB 7.8's MultiGet that may not read the disk answers "may
 // exist" as OK with an empty value, where Get says Incomplete.
-absl::Status RocksEngine::GetMissing(const std::vector<std::string>& keys,
-                                     std::vector<size_t>& missing,
-                                     const rocksdb::ReadOptions& options, size_t& room,
-                                     Values& values) {
+absl::Status RocksEngine::GetWithoutDisk(Lookups& lookups) {
+  std::vector<size_t>& missing = lookups.missing;
+  const bool few = missing.size() <= kCachedReadsAtOnce;
+  const CachedReadsOnly no_disk(few);
+  const rocksdb::ReadOptions options = MemoryOnly(few);
   for (auto at = missing.begin(); at != missing.end(); ++at) {
     bool missed = false;
-    auto value = GetNow(keys[*at], options, missed);
+    auto value = GetNow(lookups.keys[*at], options, missed);
     if (!value.ok()) {
       missing.erase(missing.begin(), at);
       return value.status();
     }
-    values[*at] = *std::move(value);
-    if (!Fits(values[*at], room)) {
-      values.resize(*at + 1);
-      break;
-    }
+    lookups.values[*at] = *std::move(value);
+    if (!lookups.Fits(*at, lookups.room_bytes)) break;
   }
-  missing.clear();
   return absl::OkStatus();
+}
+
+// The view ends on the executor. An own snapshot ends with the pool's tasks, before the database.
+void RocksEngine::GetFromDisk(Lookups lookups, View view, GotMany done) {
+  auto own = view == nullptr ? std::make_shared<rocksdb::ManagedSnapshot>(db_.get()) : nullptr;
+  rocksdb::ReadOptions options;
+  options.snapshot = own ? own->snapshot() : static_cast<const RocksView&>(*view).snapshot;
+  auto read = [this, options, own = std::move(own)](const std::string& key) {
+    bool ignored = false;
+    return GetNow(key, options, ignored);
+  };
+  auto shared = std::make_shared<GotMany>(std::move(done));
+  auto finish = [this, view = std::move(view),
+                 shared](absl::StatusOr<Lookups::Values> got) mutable {
+    Answer([view = std::move(view), shared = std::move(shared), got = std::move(got)]() mutable {
+      (*shared)(std::move(got));
+    });
+  };
+  auto gets = std::make_shared<ParallelGets>(&key_readers_, kReadThreads, std::move(lookups), read,
+                                             std::move(finish));
+  RunOn(
+      key_readers_, [gets = std::move(gets)] { gets->Run(); }, shared);
 }
 
 // Keys that need the disk are read from a snapshot, so that the whole answer is as
 // of one moment.
 void RocksEngine::MultiGetSome(std::vector<std::string> keys, size_t limit_bytes, GotMany done) {
-  auto values = std::make_shared<Values>(keys.size());
-  std::vector<size_t> missing;
-  size_t room = limit_bytes;
-  layers_.FindAll(keys, [&](size_t i, WriteTable::Verdict verdict) {
-    if (i >= values->size()) return;
-    if (!verdict.decided) {
-      missing.push_back(i);
-    } else if (verdict.value != nullptr) {
-      (*values)[i] = *verdict.value;
-      if (!Fits((*values)[i], room)) values->resize(i + 1);
+  pace_->NoteRequest();
+  Lookups lookups{.keys = std::move(keys), .room_bytes = limit_bytes};
+  lookups.values.resize(lookups.keys.size());
+  layers_.FindAll(lookups.keys, [&](size_t i, WriteTable::Verdict verdict) {
+    if (i >= lookups.values.size()) return;
+    if (verdict.value != nullptr) lookups.values[i] = *verdict.value;
+    if (!verdict.decided) lookups.values[i] = items_.Find(lookups.keys[i]);
+    if (lookups.values[i].has_value()) {
+      lookups.Fits(i, limit_bytes);
+    } else if (!verdict.decided) {
+      lookups.missing.push_back(i);
     }
   });
-  room = limit_bytes;
-  const bool few = missing.size() <= kCachedReadsAtOnce;
-  absl::Status status;
-  {
-    const CachedReadsOnly no_disk(few);
-    status = GetMissing(keys, missing, MemoryOnly(few), room, *values);
-  }
-  if (status.ok()) return done(std::move(*values));
+  absl::Status status = GetWithoutDisk(lookups);
+  if (status.ok()) return done(std::move(lookups.values));
   if (!absl::IsUnavailable(status)) return done(std::move(status));
-  auto shared = std::make_shared<GotMany>(std::move(done));
-  auto snapshot = std::make_shared<rocksdb::ManagedSnapshot>(db_.get());
-  RunOn(
-      readers_,
-      [this, keys = std::move(keys), missing = std::move(missing), room, values, snapshot,
-       shared]() mutable {
-        rocksdb::ReadOptions options;
-        options.snapshot = snapshot->snapshot();
-        Answer([shared = std::move(shared), values,
-                status = GetMissing(keys, missing, options, room, *values)] {
-          if (!status.ok()) return (*shared)(status);
-          (*shared)(std::move(*values));
-        });
-      },
-      shared);
+  GetFromDisk(std::move(lookups), nullptr, std::move(done));
 }
 
-// Like a scan, it reads the layers here and RocksDB on a reader thread.
+// Like a scan, it reads the layers here and RocksDB on reader threads. The item cache may be newer
+// than the view.
 void RocksEngine::MultiGetAt(View view, std::vector<std::string> keys, size_t limit_bytes,
                              GotMany done) {
   const auto& pinned = static_cast<const RocksView&>(*view);
-  Values values;
-  std::vector<size_t> missing;
-  size_t room = limit_bytes;
-  for (const std::string& key : keys) {
-    const WriteTable::Verdict verdict = pinned.layers.Find(key);
-    if (!verdict.decided) missing.push_back(values.size());
-    values.push_back(verdict.value != nullptr ? std::optional(*verdict.value) : std::nullopt);
-    if (!Fits(values.back(), room)) break;
+  Lookups lookups{.keys = std::move(keys), .room_bytes = limit_bytes};
+  for (size_t i = 0; i < lookups.keys.size(); ++i) {
+    const WriteTable::Verdict verdict = pinned.layers.Find(lookups.keys[i]);
+    if (!verdict.decided) lookups.missing.push_back(i);
+    lookups.values.push_back(verdict.value != nullptr ? std::optional(*verdict.value)
+                                                      : std::nullopt);
+    if (!lookups.Fits(i, limit_bytes)) break;
   }
-  rocksdb::ReadOptions read;
-  read.snapshot = pinned.snapshot;
-  auto shared = std::make_shared<GotMany>(std::move(done));
-  RunOn(
-      readers_,
-      [this, view = std::move(view), keys = std::move(keys), missing = std::move(missing), read,
-       limit_bytes, values = std::move(values), shared]() mutable {
-        const absl::Status status = GetMissing(keys, missing, read, limit_bytes, values);
-        Answer([view = std::move(view), shared = std::move(shared), values = std::move(values),
-                status]() mutable {
-          if (!status.ok()) return (*shared)(status);
-          (*shared)(std::move(values));
-        });
-      },
-      shared);
+  GetFromDisk(std::move(lookups), std::move(view), std::move(done));
 }
 
 absl::StatusOr<std::optional<std::string>> RocksEngine::GetNow(const std::string& key,
@@ -373,29 +380,46 @@ absl::StatusOr<std::optional<std::string>> RocksEngine::GetNow(const std::string
   return FromRocks(status);
 }
 
+// A write since the read began is still in a layer, unless layers were dropped.
+void RocksEngine::CacheRow(const std::string& key,
+                           const absl::StatusOr<std::optional<std::string>>& row,
+                           uint64_t dropped) {
+  if (!row.ok() || !row->has_value() || dropped != layers_dropped_ || ingests_ > 0) return;
+  if (!layers_.Find(key).decided) items_.Offer(key, **row);
+}
+
 void RocksEngine::Get(std::string key, Got done) {
+  pace_->NoteRequest();
   if (const WriteTable::Verdict verdict = layers_.Find(key); verdict.decided) {
     return done(verdict.value != nullptr ? std::optional(*verdict.value) : std::nullopt);
   }
+  if (std::optional<std::string> cached = items_.Find(key)) return done(std::move(cached));
   bool missed = false;
   auto value = [&] {
     const CachedReadsOnly no_disk(true);
     return GetNow(key, MemoryOnly(true), missed);
   }();
-  if (!missed) return done(std::move(value));
+  if (!missed) {
+    CacheRow(key, value, layers_dropped_);
+    return done(std::move(value));
+  }
   auto shared = std::make_shared<Got>(std::move(done));
   RunOn(
-      readers_,
-      [this, key = std::move(key), shared]() mutable {
+      key_readers_,
+      [this, key = std::move(key), dropped = layers_dropped_, shared]() mutable {
         bool ignored = false;
-        Answer([shared = std::move(shared), value = GetNow(key, {}, ignored)]() mutable {
-          (*shared)(std::move(value));
+        auto row = GetNow(key, {}, ignored);
+        Answer([this, key = std::move(key), dropped, shared = std::move(shared),
+                row = std::move(row)]() mutable {
+          CacheRow(key, row, dropped);
+          (*shared)(std::move(row));
         });
       },
       shared);
 }
 
 void RocksEngine::Write(WriteBatch batch, Done done) {
+  pace_->NoteRequest();
   if (!failure_.ok()) return done(failure_);
   if (layers_.active_bytes() >= generation_bytes_) {
     if (Stalled()) return done(absl::UnavailableError("the engine is behind with writing out"));
@@ -428,11 +452,23 @@ void RocksEngine::WriteOutForReclaimer() {
   Answer([this] { AfterWriteOut([this](const absl::Status&) { reclaimer_.WrittenOut(); }); });
 }
 
-// If a flush is waited for, or the next generation could be full before this one is written out.
+// The engine is behind if the next generation could be full before this one is written out.
 void RocksEngine::LookAtHurry() {
-  const size_t behind = layers_.frozen_bytes() > 0 ? layers_.active_bytes() : 0;
-  hurry_ = writing_out_ || !after_write_out_.empty() || behind >= generation_bytes_ / 2 ||
-           layers_.frozen_bytes() > 3 * generation_bytes_ / 2;
+  const size_t next = layers_.frozen_bytes() > 0 ? layers_.active_bytes() : 0;
+  if (next >= generation_bytes_ / 2 || layers_.frozen_bytes() > 3 * generation_bytes_ / 2) {
+    urgency_ = Urgency::kBehind;
+  } else {
+    urgency_ = writing_out_ || !after_write_out_.empty() ? Urgency::kFlush : Urgency::kNone;
+  }
+}
+
+// A flush still gives way to requests, since a node also flushes by itself when writes pause.
+Pacer RocksEngine::MaintenancePacer() {
+  return Pacer([this] {
+    const Urgency urgency = urgency_;
+    if (urgency == Urgency::kNone) return Pacer::kRestPieces;
+    return urgency == Urgency::kFlush && pace_->Busy(CompactionPace::Clock::now()) ? 1 : 0;
+  });
 }
 
 void RocksEngine::Freeze() {
@@ -443,7 +479,7 @@ void RocksEngine::Freeze() {
   maintenance_.SubmitAlways(
       [this, generation = std::move(generation),
        directory = absl::StrCat(InstallDirectory(directory_), "/", staged_++)]() mutable {
-        const WriteOutWaits waits{closing_, hurry_,
+        const WriteOutWaits waits{closing_, MaintenancePacer(),
                                   [this](bool full) {
                                     no_space_ = full;
                                     Answer([this] { CheckSpace(); });
@@ -452,7 +488,7 @@ void RocksEngine::Freeze() {
         // None after one that failed: its applied rows would cover the lost generation too, and a
         // restart would not apply that again.
         if (written_out_.ok()) {
-          written_out_ = WriteOut(db_.get(), options_, directory, *generation, waits);
+          written_out_ = WriteOut(db_.get(), options_, directory, *generation, items_, waits);
         }
         Answer([this, generation = std::move(generation), status = written_out_] {
           WrittenOut(generation, status);
@@ -489,12 +525,13 @@ void RocksEngine::WrittenOut(const Generation& generation, const absl::Status& s
 }
 
 void RocksEngine::Destroy(Generation generation) {
+  ++layers_dropped_;
   if (generation == nullptr) return;
   maintenance_.SubmitAlways([this, generation = std::move(generation)] {
     if (generation.use_count() != 1) return;  // A view still has it.
     // Releasing a copy synchronises with the threads that released theirs before.
     Generation(generation).reset();
-    generation->Destroy(Pacer(&hurry_));
+    generation->Destroy(MaintenancePacer());
   });
 }
 
@@ -515,7 +552,8 @@ void RocksEngine::Scan(KeyRange range, ScanOptions options, Scanned done) {
   const auto* pinned = static_cast<const RocksView*>(view.get());
   rocksdb::ReadOptions read;
   read.snapshot = pinned->snapshot;
-  read.fill_cache = options.limit_rows <= kCachedScanRows;
+  read.fill_cache = FillsBlockCache(range, options);
+  pace_->NoteRequest();
   auto scan = std::make_shared<RocksScan>(std::move(range), options, pinned->layers);
   RunScan(std::move(scan), read, std::move(view), std::make_shared<Scanned>(std::move(done)));
 }
@@ -533,7 +571,7 @@ void RocksEngine::RunScan(std::shared_ptr<RocksScan> scan, rocksdb::ReadOptions 
   }
   scan->Prepare();
   RunOn(
-      readers_,
+      scan_readers_,
       [this, scan, read, view = std::move(view), done]() mutable {
         rocksdb::Status status = scan->Merge(db_.get(), read);
         // The view is released on the executor, like every call.
@@ -548,7 +586,7 @@ void RocksEngine::RunScan(std::shared_ptr<RocksScan> scan, rocksdb::ReadOptions 
 
 void RocksEngine::AfterWriteOut(Done then) {
   after_write_out_.push_back(std::move(then));
-  hurry_ = true;
+  LookAtHurry();
   if (!writing_out_) WriteOutForWaiting();
 }
 
@@ -689,12 +727,14 @@ void RocksEngine::CheckSpace() {
   }
 }
 
-// Everything written before is in RocksDB by now. The generation kept for Gets must
-// not answer for the ranges once they are replaced there.
+// Everything written before is in RocksDB by now. Neither the generation kept for Gets nor the
+// item cache may answer for the ranges once they are replaced there.
 void RocksEngine::Ingest(std::shared_ptr<FileCommit> commit) {
   Destroy(layers_.Forget());
+  for (const KeyRange& range : commit->ranges) items_.Forget(range);
+  ++ingests_;
   maintenance_.SubmitAlways([this, commit = std::move(commit)]() mutable {
-    if (!commit->Claim()) return;
+    if (!commit->Claim()) return Answer([this] { --ingests_; });
     std::erase_if(commit->ranges, [this](const KeyRange& range) {
       return BytesInFiles(db_.get(), range) < kReplacedBytes;
     });
@@ -702,6 +742,7 @@ void RocksEngine::Ingest(std::shared_ptr<FileCommit> commit) {
     for (KeyRange& replaced : commit->ranges) reclaimer_.Deleted(std::move(replaced));
     Answer([this, commit = std::move(commit), status] {
       Destroy(layers_.Forget());
+      --ingests_;
       std::erase(commits_, commit);
       rows_deleted_ = true;
       const auto& applied = commit->applied;
@@ -724,6 +765,7 @@ absl::StatusOr<std::unique_ptr<Engine>> OpenRocksEngine(const std::string& direc
   rocks_options.info_log = OpenRocksLog(directory);
   const auto starved = std::make_shared<StarvedCompactions>();
   rocks_options.listeners.push_back(starved);
+  const auto pace = CompactionPace::AddTo(rocks_options);
   rocksdb::DB* db = nullptr;
   const rocksdb::Status status = rocksdb::DB::Open(rocks_options, directory, &db);
   if (!status.ok()) {
@@ -735,7 +777,7 @@ absl::StatusOr<std::unique_ptr<Engine>> OpenRocksEngine(const std::string& direc
   absl::Status cleaned = RemoveInstallLeftovers(directory);
   if (!cleaned.ok()) return cleaned;
   return std::make_unique<RocksEngine>(directory, rocks_options, options, std::move(owned), starved,
-                                       std::make_shared<Token>(), executor);
+                                       pace, std::make_shared<Token>(), executor);
 }
 
 }  // namespace fastpath::storage

@@ -46,7 +46,8 @@ absl::Status InstallFiles::StartFile() {
   }
   if (error) return absl::InternalError(absl::StrCat(directory_, ": ", error.message()));
   files_.push_back(absl::StrCat(directory_, "/", files_.size(), ".sst"));
-  writer_ = std::make_unique<rocksdb::SstFileWriter>(rocksdb::EnvOptions(), options_);
+  writer_ = std::make_unique<rocksdb::SstFileWriter>(rocksdb::EnvOptions(), options_, nullptr,
+                                                     /*invalidate_page_cache=*/false);
   return FromRocks(writer_->Open(files_.back()));
 }
 

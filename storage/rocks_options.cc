@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/strings/numbers.h"
 #include "rocksdb/cache.h"
 #include "rocksdb/convenience.h"
 #include "rocksdb/env.h"
@@ -9,13 +10,14 @@
 #include "rocksdb/sst_file_manager.h"
 #include "rocksdb/table.h"
 #include "storage/cached_reads.h"
+#include "storage/partition_filter.h"
 #include "storage/rocks_reclaim.h"
 
 namespace fastpath::storage {
 namespace {
 
-// Generations merged at once. Each merge also reads and writes the data below them.
-constexpr int kMergedGenerations = 8;
+// Blocks get half of a small cache, since the files' filters and indexes are among them.
+constexpr size_t kSmallBlockCacheBytes = 256u << 20;
 constexpr uint64_t kLeastLevelBytes = 256u << 20;  // Unless compactions must be smaller.
 constexpr uint64_t kFilesPerCompaction = 25;
 constexpr size_t kLeastWriteBufferBytes = 64u << 10;
@@ -28,6 +30,11 @@ rocksdb::Env* EnvWithCachedReads() {
 }
 
 }  // namespace
+
+size_t ItemCacheBytes(const RocksOptions& options) {
+  const size_t all = options.block_cache_bytes;
+  return all - std::max(all / 4, std::min(all / 2, kSmallBlockCacheBytes));
+}
 
 rocksdb::Options RocksDbOptions(const RocksOptions& options) {
   rocksdb::Options out;
@@ -58,7 +65,7 @@ rocksdb::Options RocksDbOptions(const RocksOptions& options) {
   out.max_compaction_bytes = options.compaction_bytes;
   out.target_file_size_base = options.compaction_bytes / kFilesPerCompaction;
   rocksdb::BlockBasedTableOptions table;
-  table.block_cache = rocksdb::NewLRUCache(options.block_cache_bytes);
+  table.block_cache = rocksdb::NewLRUCache(options.block_cache_bytes - ItemCacheBytes(options));
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
   // In pieces of 4 KiB: the whole filter of a million keys is larger than a shard of the cache, and
   // every Get would read all of it.
@@ -81,6 +88,7 @@ rocksdb::Options RocksDbOptions(const RocksOptions& options) {
 rocksdb::Options GenerationFileOptions(rocksdb::Options options) {
   // The file lives until the next compaction of its level, which compresses.
   options.compression = rocksdb::kNoCompression;
+  options.table_properties_collector_factories.push_back(AddPartitionFilters());
   const auto* table = options.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>();
   if (table == nullptr) return options;
   rocksdb::BlockBasedTableOptions whole = *table;
@@ -88,6 +96,13 @@ rocksdb::Options GenerationFileOptions(rocksdb::Options options) {
   whole.index_type = rocksdb::BlockBasedTableOptions::kBinarySearch;
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(whole));
   return options;
+}
+
+uint64_t UnmergedGenerations(rocksdb::DB* db) {
+  std::string said;  // RocksDB gives this number only as text.
+  uint64_t files = 0;
+  db->GetProperty(rocksdb::DB::Properties::kNumFilesAtLevelPrefix + "0", &said);
+  return absl::SimpleAtoi(said, &files) ? files : 0;
 }
 
 }  // namespace fastpath::storage

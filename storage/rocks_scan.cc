@@ -6,6 +6,7 @@
 
 #include "raft/check.h"
 #include "rocksdb/perf_context.h"
+#include "storage/partition_filter.h"
 
 namespace fastpath::storage {
 namespace {
@@ -25,14 +26,16 @@ constexpr size_t kLookedAt = 100'000;
 // checks each place where the first one entered a file.
 class WholeIterator : public rocksdb::Iterator {
  public:
-  // `read` has both bounds.
-  WholeIterator(rocksdb::DB* db, rocksdb::ReadOptions read) : db_(db), look_(read) {
+  // `read` has both bounds. If they lie in one partition, the iterator skips files without it.
+  WholeIterator(rocksdb::DB* db, rocksdb::ReadOptions read,
+                std::optional<PartitionDigest> partition)
+      : db_(db), look_(read) {
     look_.ignore_range_deletions = true;
-    read.table_filter = [this](const rocksdb::TableProperties& table) {
+    read.table_filter = [this, partition](const rocksdb::TableProperties& table) {
       // A seek goes on into a next file only from one that ends with a deleted range.
       crossed_ |= !seeking_ || after_deletes_;
       after_deletes_ |= table.num_range_deletions > 0;
-      return true;
+      return !partition.has_value() || MayHold(table, *partition);
     };
     at_.reset(db->NewIterator(read));
   }
@@ -148,7 +151,7 @@ rocksdb::Status RocksScan::Merge(rocksdb::DB* db, rocksdb::ReadOptions read) {
   read.iterate_upper_bound = &upper;
   const uint64_t& tombstones = rocksdb::get_perf_context()->internal_delete_skipped_count;
   const uint64_t tombstones_before = tombstones;
-  const auto at = std::make_unique<WholeIterator>(db, read);
+  const auto at = std::make_unique<WholeIterator>(db, read, OnlyPartitionOf(step_.range));
   reverse_ ? at->SeekToLast() : at->SeekToFirst();
   auto layer = step_.rows.begin();
   bool room = true;

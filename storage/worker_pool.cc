@@ -2,15 +2,21 @@
 
 #include <pthread.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <utility>
 
 #include "raft/check.h"
 
 namespace fastpath::storage {
+namespace {
+
+constexpr size_t kWakingLimit = 2;  // One of them may get no processor for long.
+
+}  // namespace
 
 WorkerPool::WorkerPool(const char* name, size_t threads, size_t queue_limit)
-    : queue_limit_(queue_limit) {
+    : queue_limit_(queue_limit), idle_(threads) {
   FASTPATH_CHECK(sem_init(&wakes_, 0, 0) == 0, "a semaphore of this process");
   for (size_t i = 0; i < threads; ++i) {
     threads_.emplace_back([this] { Run(); });
@@ -33,27 +39,39 @@ bool WorkerPool::Submit(Task task) { return Push(std::move(task), queue_limit_);
 void WorkerPool::SubmitAlways(Task task) { Push(std::move(task), SIZE_MAX); }
 
 bool WorkerPool::Push(Task task, size_t limit) {
-  {
-    std::lock_guard lock(mutex_);
-    if (stopping_ || queue_.size() >= limit) return false;
-    queue_.push_back(std::move(task));
-  }
-  sem_post(&wakes_);
+  std::unique_lock lock(mutex_);
+  if (stopping_ || queue_.size() >= limit) return false;
+  queue_.push_back(std::move(task));
+  UnlockAndWake(lock);
   return true;
+}
+
+void WorkerPool::UnlockAndWake(std::unique_lock<std::mutex>& lock) {
+  const bool wakes = idle_ > 0 && waking_ < std::min(kWakingLimit, queue_.size());
+  if (wakes) {
+    --idle_;
+    ++waking_;
+  }
+  lock.unlock();
+  if (wakes) sem_post(&wakes_);
 }
 
 void WorkerPool::Run() {
   while (true) {
     while (sem_wait(&wakes_) != 0) {  // A signal came.
     }
-    Task task;
-    {
-      std::lock_guard lock(mutex_);
-      if (stopping_) return;
-      task = std::move(queue_.front());
+    std::unique_lock lock(mutex_);
+    if (stopping_) return;
+    --waking_;
+    while (!stopping_ && !queue_.empty()) {
+      Task task = std::move(queue_.front());
       queue_.pop_front();
+      UnlockAndWake(lock);
+      task();
+      task = nullptr;
+      lock.lock();
     }
-    task();
+    ++idle_;
   }
 }
 

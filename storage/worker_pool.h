@@ -4,6 +4,9 @@
 // in the order of their submission. Destroying it waits for the tasks under way
 // and drops those that have not begun.
 //
+// Only two threads are woken at a time, and each wakes the next if tasks remain. So many threads
+// work while tasks wait for the disk, and few while the processors are the limit.
+//
 // Uses a semaphore, because notifying glibc's condition variable can wait until another thread has
 // woken (__condvar_quiesce_and_switch_g1): up to 83 ms for the submitting thread. absl's would do
 // as well, but Debian's build of it hides its locks from ThreadSanitizer.
@@ -32,12 +35,16 @@ class WorkerPool {
 
  private:
   bool Push(Task task, size_t limit);
+  // Wakes a thread if the queue needs one more.
+  void UnlockAndWake(std::unique_lock<std::mutex>& lock);
   void Run();
 
   const size_t queue_limit_;
-  sem_t wakes_;  // One for each task, and at the end one for each thread.
+  sem_t wakes_;  // One for each thread that shall wake.
   std::mutex mutex_;
-  std::deque<Task> queue_;  // Guarded by mutex_, as is stopping_.
+  std::deque<Task> queue_;  // Guarded by mutex_, as are the next three.
+  size_t idle_;
+  size_t waking_ = 0;
   bool stopping_ = false;
   std::vector<std::thread> threads_;
 };

@@ -1,5 +1,6 @@
 #include "storage/write_out.h"
 
+#include <algorithm>
 #include <chrono>
 #include <filesystem>
 #include <system_error>
@@ -7,7 +8,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/numbers.h"
 #include "rocksdb/sst_file_writer.h"
 #include "storage/rocks_options.h"
 #include "storage/rocks_status.h"
@@ -27,20 +27,40 @@ constexpr milliseconds kFullPause{200};
 // delay the log's syncs, and with them every write, by tens of milliseconds.
 constexpr uint64_t kSyncBytes = 256u << 10;
 
+// The rows lie all over the memory. An entry is fetched first, since it has the value's address.
+void PrefetchRowsAfter(size_t at, const std::vector<WriteTable::Row>& rows, ItemCache& items) {
+  constexpr size_t kAhead = 4, kLineBytes = 64, kValueBytes = 512;
+  if (at + 2 * kAhead >= rows.size()) return;
+  __builtin_prefetch(rows[at + 2 * kAhead].key.data());
+  __builtin_prefetch(rows[at + 2 * kAhead].value);
+  const WriteTable::Row& row = rows[at + kAhead];
+  items.Prefetch(row.key);
+  if (row.value == nullptr) return;
+  for (size_t i = 0; i < std::min(row.value->size(), kValueBytes); i += kLineBytes) {
+    __builtin_prefetch(row.value->data() + i);
+  }
+}
+
 rocksdb::Status WriteFile(const rocksdb::Options& options, const std::string& file,
-                          const WriteTable& generation, Pacer pacer) {
+                          const WriteTable& generation, ItemCache& items, Pacer pacer) {
   rocksdb::EnvOptions env(options);
   env.bytes_per_sync = kSyncBytes;
   env.strict_bytes_per_sync = true;
-  rocksdb::SstFileWriter writer(env, options);
+  rocksdb::SstFileWriter writer(env, options, nullptr, /*invalidate_page_cache=*/false);
   rocksdb::Status status = writer.Open(file);
-  for (const WriteTable::Row& row : generation.Sorted(pacer)) {
+  const std::vector<KeyRange> deleted = generation.DeletedRanges(WriteTable::kNewest);
+  for (const KeyRange& range : deleted) items.Forget(range);
+  const std::vector<WriteTable::Row> rows = generation.Sorted(pacer);
+  for (size_t i = 0; i < rows.size(); ++i) {
     if (!status.ok()) return status;
+    PrefetchRowsAfter(i, rows, items);
+    const WriteTable::Row& row = rows[i];
     status = row.value != nullptr ? writer.Put(row.key, *row.value) : writer.Delete(row.key);
+    items.Update(row.key, row.value);
     pacer.Step();
   }
   // The whole file has one sequence number, so these do not hide its rows.
-  for (const KeyRange& range : generation.DeletedRanges(WriteTable::kNewest)) {
+  for (const KeyRange& range : deleted) {
     if (status.ok()) status = writer.DeleteRange(range.begin, range.end);
   }
   if (status.ok()) status = writer.Finish();
@@ -48,13 +68,14 @@ rocksdb::Status WriteFile(const rocksdb::Options& options, const std::string& fi
 }
 
 rocksdb::Status TryOnce(rocksdb::DB* db, const rocksdb::Options& options,
-                        const std::string& directory, const WriteTable& generation, Pacer pacer) {
+                        const std::string& directory, const WriteTable& generation,
+                        ItemCache& items, Pacer pacer) {
   std::error_code error;
   std::filesystem::create_directories(directory, error);
   if (error == std::errc::no_space_on_device) return rocksdb::Status::NoSpace(directory);
   if (error) return rocksdb::Status::IOError(directory, error.message());
   const std::string file = directory + "/generation.sst";
-  rocksdb::Status status = WriteFile(options, file, generation, pacer);
+  rocksdb::Status status = WriteFile(options, file, generation, items, std::move(pacer));
   if (status.ok()) {
     rocksdb::IngestExternalFileOptions ingest;
     ingest.move_files = true;
@@ -62,13 +83,6 @@ rocksdb::Status TryOnce(rocksdb::DB* db, const rocksdb::Options& options,
   }
   std::filesystem::remove_all(directory, error);  // Else at the next open.
   return status;
-}
-
-bool Behind(rocksdb::DB* db) {
-  std::string said;  // RocksDB gives this number only as text.
-  uint64_t files = 0;
-  return db->GetProperty(rocksdb::DB::Properties::kNumFilesAtLevelPrefix + "0", &said) &&
-         absl::SimpleAtoi(said, &files) && files >= kLevel0Limit;
 }
 
 bool Compacting(rocksdb::DB* db) {
@@ -88,7 +102,7 @@ bool NoSpaceFor(const rocksdb::DB* db, const WriteTable& generation) {
 }  // namespace
 
 absl::Status WriteOut(rocksdb::DB* db, rocksdb::Options options, const std::string& directory,
-                      const WriteTable& generation, const WriteOutWaits& waits) {
+                      const WriteTable& generation, ItemCache& items, const WriteOutWaits& waits) {
   options = GenerationFileOptions(std::move(options));
   bool told = false;
   const auto tell = [&](bool now) {
@@ -97,14 +111,14 @@ absl::Status WriteOut(rocksdb::DB* db, rocksdb::Options options, const std::stri
   milliseconds idle{0};
   while (!waits.closing) {
     waits.make_room();
-    if (idle < kIdleLimit && Behind(db)) {
+    if (idle < kIdleLimit && UnmergedGenerations(db) >= kLevel0Limit) {
       const bool no_space = NoSpaceFor(db, generation);
       tell(no_space);
       idle = no_space || Compacting(db) ? milliseconds(0) : idle + kBehindPause;
       std::this_thread::sleep_for(kBehindPause);
       continue;
     }
-    const rocksdb::Status status = TryOnce(db, options, directory, generation, Pacer(&waits.hurry));
+    const rocksdb::Status status = TryOnce(db, options, directory, generation, items, waits.pacer);
     tell(status.IsNoSpace());
     if (!status.IsNoSpace()) return FromRocks(status);
     std::this_thread::sleep_for(kFullPause);

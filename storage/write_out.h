@@ -13,6 +13,7 @@
 #include "absl/status/status.h"
 #include "rocksdb/db.h"
 #include "rocksdb/options.h"
+#include "storage/item_cache.h"
 #include "storage/write_table.h"
 
 namespace fastpath::storage {
@@ -20,7 +21,7 @@ namespace fastpath::storage {
 // The owner's work while WriteOut waits; called on WriteOut's thread.
 struct WriteOutWaits {
   const std::atomic<bool>& closing;  // True: wait no more.
-  const std::atomic<bool>& hurry;    // See Pacer.
+  Pacer pacer;
   // Called with true once there is no space, for this or for the compactions it
   // waits for, and with false once there is space again.
   std::function<void(bool)> full;
@@ -29,8 +30,10 @@ struct WriteOutWaits {
   std::function<void()> make_room;
 };
 
-// `directory` is made and removed. Cancelled: `closing` became true.
+// `directory` is made and removed. `items` gets the generation's changes before RocksDB does, so
+// the generation must answer for its keys until this has succeeded. Cancelled: `closing` became
+// true.
 absl::Status WriteOut(rocksdb::DB* db, rocksdb::Options options, const std::string& directory,
-                      const WriteTable& generation, const WriteOutWaits& waits);
+                      const WriteTable& generation, ItemCache& items, const WriteOutWaits& waits);
 
 }  // namespace fastpath::storage

@@ -15,6 +15,7 @@ fastpath_test(storage_snapshot snapshot_test.cc LABELS rocksdb)
 fastpath_test(storage_rocks_engine rocks_engine_test.cc
               LABELS rocksdb)
 fastpath_test(storage_reclaim reclaim_test.cc LABELS rocksdb)
-fastpath_test(storage_write_table write_table_test.cc)
+fastpath_test(storage_write_table write_table_test.cc item_cache_test.cc)
 fastpath_test(storage_engine_model engine_model_test.cc LABELS rocksdb)
-fastpath_test(storage_write_out write_out_test.cc install_space_test.cc LABELS rocksdb)
+fastpath_test(storage_write_out write_out_test.cc install_space_test.cc compaction_pace_test.cc
+              LABELS rocksdb)

@@ -1,4 +1,4 @@
-// The engine on RocksDB against a std::map, with generations and a block cache so
+// The engine on RocksDB against a std::map, with generations and caches so
 // small that freezing, writing out and reading from the disk happen all the
 // time, and with reads under way while writes go on. Every answer must be the
 // state of one moment between its call and its completion. After a crash, the state
@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "rocksdb/env.h"
 #include "storage/engine.h"
 #include "storage/keys.h"
 #include "tests/support/sim_executor.h"
@@ -28,6 +29,11 @@ using Values = std::vector<std::optional<std::string>>;
 
 constexpr raft::GroupId kModelGroup = 1;
 constexpr size_t kHistory = 400;  // States kept; more than are ever unpersisted here.
+
+// Items of one table. A letter is a partition.
+std::string ModelKey(char letter, std::string_view rest = {}) {
+  return DataKey(1, static_cast<uint64_t>(letter) << 56, rest, {});
+}
 
 ScanResult Expected(const Map& rows, const KeyRange& range, const ScanOptions& options) {
   ScanResult result;
@@ -62,6 +68,7 @@ class ModelRun {
       StartScan();
     } else if (what < 860) {
       StartMultiGet();
+      for (int i = 0; i < 8; ++i) StartGet();
     } else if (what < 900) {
       pins_.emplace_back(engine_->Pin(), Now());
     } else if (what < 930) {
@@ -87,9 +94,10 @@ class ModelRun {
   raft::Index index() const { return history_.rbegin()->first; }
 
   void Open() {
-    auto engine =
-        OpenRocksEngine(directory_.path() + "/db",
-                        {.memtable_bytes = 6u << 10, .block_cache_bytes = 4u << 10}, &executor_);
+    RocksOptions options{.memtable_bytes = 6u << 10, .block_cache_bytes = 16u << 10};
+    if (random_.OneIn(2)) options.table_install_bytes = 0;
+    if (random_.OneIn(2)) options.env = rocksdb::Env::Default();  // Ignores the page cache.
+    auto engine = OpenRocksEngine(directory_.path() + "/db", options, &executor_);
     ASSERT_TRUE(engine.ok()) << engine.status();
     engine_ = *std::move(engine);
     engine_->SetPersistedListener([this](raft::GroupId group, raft::Index index) {
@@ -131,7 +139,7 @@ class ModelRun {
   }
   ScanResult Scan(ScanOptions options) {
     auto result = Await<absl::StatusOr<ScanResult>>([&](auto done) {
-      engine_->Scan({"a", "z"}, options, std::move(done));
+      engine_->Scan({ModelKey('a'), ModelKey('z')}, options, std::move(done));
     });
     EXPECT_TRUE(result.ok()) << result.status();
     return result.ok() ? *std::move(result) : ScanResult();
@@ -140,8 +148,10 @@ class ModelRun {
     executor_.RunUntil([&] { return under_way_ == 0; });
   }
 
+  char Letter() { return static_cast<char>('a' + random_.Below(16)); }
   std::string Key() {
-    return std::string(1, 'a' + random_.Below(16)) + std::to_string(random_.Below(8));
+    const char letter = Letter();
+    return ModelKey(letter, std::to_string(random_.Below(8)));
   }
 
   // After a row past some digit, to the next letter or one further on.
@@ -149,8 +159,8 @@ class ModelRun {
     const char digit = static_cast<char>('0' + random_.Below(8));
     const int letters = 1 + static_cast<int>(random_.Below(4));
     return [=](std::string_view key) {
-      if (key[1] < digit) return std::string();
-      return std::string(1, static_cast<char>(key[0] + letters));
+      if (key.back() < digit) return std::string();
+      return ModelKey(static_cast<char>((ParseDataKey(key)->hash >> 56) + letters));
     };
   }
 
@@ -202,7 +212,9 @@ class ModelRun {
 
   void StartScan() {
     KeyRange range{Key(), Key()};
-    if (random_.OneIn(3)) range = {"a", "z"};
+    if (random_.OneIn(3)) range = {ModelKey('a'), ModelKey('z')};
+    if (const char letter = Letter(); random_.OneIn(3))
+      range = {ModelKey(letter), ModelKey(letter, "9")};
     constexpr size_t kRows[] = {1, 3, 20, 200};
     constexpr size_t kBytes[] = {1, 300, 1u << 20};
     ScanOptions options{.reverse = random_.OneIn(2),
@@ -229,6 +241,19 @@ class ModelRun {
                         << " rows, " << options.limit_bytes << " bytes, from write " << from
                         << " to " << index();
                   });
+  }
+
+  void StartGet() {
+    const std::string key = Key();
+    ++under_way_;
+    engine_->Get(key, [this, key, from = index()](absl::StatusOr<std::optional<std::string>> got) {
+      --under_way_;
+      ASSERT_TRUE(got.ok()) << got.status();
+      const auto matches = [&](const Map& rows) {
+        return *got == (rows.contains(key) ? std::optional(rows.at(key)) : std::nullopt);
+      };
+      EXPECT_TRUE(SomeMoment(from, matches)) << "one from write " << from << " to " << index();
+    });
   }
 
   void StartMultiGet() {
@@ -263,14 +288,17 @@ class ModelRun {
   // The group does nothing while its rows are replaced, here as in a node.
   void Install() {
     Settle();
-    auto install = engine_->NewInstall({{"c", "f"}, {"h", "k"}});
-    const std::vector<KeyValue> rows{{"c1", std::to_string(index())}, {"i0", "installed"}};
+    const std::vector<KeyRange> ranges{{ModelKey('c'), ModelKey('f')},
+                                       {ModelKey('h'), ModelKey('k')}};
+    auto install = engine_->NewInstall(ranges);
+    const std::vector<KeyValue> rows{{ModelKey('c', "1"), std::to_string(index())},
+                                     {ModelKey('i', "0"), "installed"}};
     auto step = [&](auto call) { ASSERT_TRUE(Await<absl::Status>(call).ok()); };
     step([&](auto done) { install->Add(rows, std::move(done)); });
     step([&](auto done) { install->Commit(std::move(done)); });
     EXPECT_EQ(told_, index()) << "an install takes everything before it along";
     Map& now = history_.rbegin()->second;
-    for (const auto& [begin, end] : {std::pair("c", "f"), std::pair("h", "k")}) {
+    for (const auto& [begin, end] : ranges) {
       now.erase(now.lower_bound(begin), now.lower_bound(end));
     }
     now.insert(rows.begin(), rows.end());

@@ -183,6 +183,90 @@ TEST_F(RocksEngineTest, WhatTheKernelHasCachedIsReadAtOnceAndTheRestIsWaitedFor)
   EXPECT_EQ(*Get("absent"), std::nullopt);
 }
 
+class ItemReadsTest : public RocksEngineTest {
+ protected:
+  static std::string Item(uint64_t partition, std::string_view sort_key = "k") {
+    return DataKey(1, partition << 48, sort_key, {});
+  }
+  // The second generation takes the first one's place in memory.
+  void LeaveTheWriteTable() {
+    ASSERT_TRUE(Flush().ok());
+    ASSERT_TRUE(Put("other", "").ok());
+    ASSERT_TRUE(Flush().ok());
+  }
+  bool IsAnsweredAtOnce(const std::string& key) {
+    bool answered = false;
+    engine_->Get(key, [&](const auto&) { answered = true; });
+    const bool at_once = answered;
+    executor_.RunUntil([&] { return answered; });
+    return at_once;
+  }
+  size_t CountRows(KeyRange range, size_t limit_rows) {
+    const auto scan = [&](auto done) { engine_->Scan(range, {.limit_rows = limit_rows}, done); };
+    return Await<absl::StatusOr<ScanResult>>(scan).value().rows.size();
+  }
+  size_t CountFiles() {
+    return std::ranges::count_if(fs::directory_iterator(path()), [](const auto& file) {
+      return file.path().extension() == ".sst";
+    });
+  }
+};
+
+TEST_F(ItemReadsTest, AnItemThatWasWrittenOutIsReadWithoutItsFile) {
+  ASSERT_TRUE(Open(AsksTheDisk()).ok());
+  for (int i = 0; i < 100; ++i) ASSERT_TRUE(Put(Item(i), std::string(1000, 'v')).ok());
+  LeaveTheWriteTable();
+  for (int i = 0; i < 100; ++i) EXPECT_TRUE(IsAnsweredAtOnce(Item(i))) << i;
+}
+
+TEST_F(ItemReadsTest, ALateAnswerFromTheDiskDoesNotBringBackAnOldValue) {
+  ASSERT_TRUE(Open().ok());
+  ASSERT_TRUE(Put(Item(1), "old").ok());
+  ASSERT_TRUE(Flush().ok());
+  ASSERT_TRUE(Open(AsksTheDisk()).ok());
+  engine_->Get(Item(1), [](const auto&) {});
+  WriteBatch batch;
+  batch.Put(Item(1), "new");
+  engine_->Write(std::move(batch), [](const absl::Status& status) { EXPECT_TRUE(status.ok()); });
+  engine_->Flush([](const absl::Status&) {});
+  while (CountFiles() < 2) std::this_thread::yield();  // The Get's answer waits meanwhile.
+  LeaveTheWriteTable();
+  EXPECT_EQ(*Get(Item(1)), "new");
+}
+
+TEST_F(ItemReadsTest, AQueryFillsTheBlockCacheAndAWalkDoesNot) {
+  ASSERT_TRUE(Open().ok());
+  for (int i = 0; i < 10; ++i) ASSERT_TRUE(Put(Item(i), std::string(5000, 'v')).ok());
+  ASSERT_TRUE(Flush().ok());
+  ASSERT_TRUE(Open(AsksTheDisk()).ok());
+  EXPECT_EQ(CountRows({Item(0), Item(10)}, 64), 10u);
+  EXPECT_FALSE(IsAnsweredAtOnce(Item(3)));
+  EXPECT_EQ(CountRows({Item(6, "a"), Item(6, "z")}, 1000), 1u);
+  EXPECT_TRUE(IsAnsweredAtOnce(Item(6)));
+}
+
+TEST_F(ItemReadsTest, AQuerySkipsGenerationsWithoutItsPartitionButNotTheirDeletions) {
+  constexpr int kFiles = 5, kPartitions = 50;
+  constexpr size_t kItemBytes = 20'000;
+  ASSERT_TRUE(Open({.block_cache_bytes = 0}).ok());
+  for (int file = 0; file < kFiles; ++file) {
+    for (int i = file; i < kPartitions; i += kFiles) {
+      ASSERT_TRUE(Put(Item(i), std::string(kItemBytes, 'v')).ok());
+    }
+    ASSERT_TRUE(Flush().ok());
+  }
+  WriteBatch batch;
+  batch.DeleteRange({Item(19, "z"), Item(21, "a")});
+  batch.Delete(Item(30));
+  ASSERT_TRUE(Await<absl::Status>([&](auto done) { engine_->Write(batch, done); }).ok());
+  ASSERT_TRUE(Flush().ok());
+  const uint64_t before = BytesReadByThisProcess();
+  for (int i = 0; i < kPartitions; ++i) {
+    EXPECT_EQ(CountRows({Item(i, "a"), Item(i, "z")}, 10), i == 20 || i == 30 ? 0u : 1u) << i;
+  }
+  EXPECT_LT(BytesReadByThisProcess() - before, 3 * kPartitions * kItemBytes);
+}
+
 // As earlier versions wrote it: levels of fixed sizes, and other checksums.
 TEST_F(RocksEngineTest, AStoreOfBeforeOpensWhole) {
   constexpr int kFiles = 12, kKeys = 2000;

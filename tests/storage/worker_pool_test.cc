@@ -8,7 +8,10 @@
 
 #include <atomic>
 #include <chrono>
+#include <future>
 #include <thread>
+
+#include "storage/parallel_gets.h"
 
 namespace fastpath::storage {
 namespace {
@@ -84,6 +87,54 @@ TEST(WorkerPool, RefusesWhatIsBeyondItsLimit) {
   pool.SubmitAlways([&] { ++begun; });
   go = true;
   Await(begun, 3);
+}
+
+TEST(WorkerPool, AllThreadsWorkWhileTasksWait) {
+  constexpr int kThreads = 16, kRounds = 3;
+  std::atomic<int> met = 0;
+  WorkerPool pool("test", kThreads, kThreads);
+  for (int round = 1; round <= kRounds; ++round) {
+    for (int i = 0; i < kThreads; ++i) {
+      pool.SubmitAlways([&met, round] {
+        ++met;
+        Await(met, round * kThreads);
+      });
+    }
+    Await(met, round * kThreads);
+  }
+}
+
+// Reads the keys "0" to "9". Each read waits until `threads` reads have begun.
+absl::StatusOr<Lookups::Values> GetTenKeys(int threads, size_t room_bytes, std::string damaged) {
+  Lookups lookups{.values = Lookups::Values(10), .room_bytes = room_bytes};
+  for (size_t i = 0; i < 10; ++i) {
+    lookups.keys.push_back(std::to_string(i));
+    lookups.missing.push_back(i);
+  }
+  std::atomic<int> begun = 0;
+  std::promise<absl::StatusOr<Lookups::Values>> result;
+  WorkerPool pool("test", threads, 1);
+  const auto gets = std::make_shared<ParallelGets>(
+      &pool, threads, std::move(lookups),
+      [&](const std::string& key) -> absl::StatusOr<std::optional<std::string>> {
+        ++begun;
+        Await(begun, threads);
+        if (key == damaged) return absl::DataLossError(key);
+        return key == "1" ? std::nullopt : std::optional(key);
+      },
+      [&](absl::StatusOr<Lookups::Values> values) { result.set_value(std::move(values)); });
+  pool.SubmitAlways([gets] { gets->Run(); });
+  return result.get_future().get();
+}
+
+TEST(ParallelGets, OverlappingReadsAnswerLikeReadsInOrder) {
+  for (const int threads : {1, 6}) {
+    EXPECT_EQ(*GetTenKeys(threads, SIZE_MAX, ""),
+              (Lookups::Values{"0", std::nullopt, "2", "3", "4", "5", "6", "7", "8", "9"}));
+    EXPECT_EQ(*GetTenKeys(threads, 3, ""), (Lookups::Values{"0", std::nullopt, "2", "3"}));
+    EXPECT_TRUE(absl::IsDataLoss(GetTenKeys(threads, SIZE_MAX, "4").status()));
+  }
+  EXPECT_EQ(*GetTenKeys(1, 0, ""), Lookups::Values{"0"});
 }
 
 }  // namespace

@@ -43,8 +43,8 @@ class WriteOutTest : public ::testing::Test {
   }
   absl::Status WriteOutNow() {
     return WriteOut(
-        db_.get(), options_, staging(), generation_,
-        {closing_, hurry_, [this](bool full) { told_full_ = full; }, [this] { make_room_(); }});
+        db_.get(), options_, staging(), generation_, items_,
+        {closing_, Pacer(), [this](bool full) { told_full_ = full; }, [this] { make_room_(); }});
   }
   std::string staging() const { return directory_.path() + "/db/install/0"; }
   std::string Get(const std::string& key) {
@@ -61,8 +61,8 @@ class WriteOutTest : public ::testing::Test {
   rocksdb::Options options_;
   std::unique_ptr<rocksdb::DB> db_;
   WriteTable generation_;
+  ItemCache items_{0};
   std::atomic<bool> closing_ = false;
-  std::atomic<bool> hurry_ = true;
   std::atomic<bool> told_full_ = false;
   std::function<void()> make_room_ = [] {};
 };
@@ -98,7 +98,7 @@ TEST(WriteOutReclaim, DroppedTablesGiveTheirSpaceBack) {
     db->GetIntProperty(rocksdb::DB::Properties::kTotalSstFilesSize, &bytes);
     return bytes;
   };
-  const std::atomic<bool> closing = false, hurry = true;
+  const std::atomic<bool> closing = false;
   std::mt19937_64 random(1);
   for (SpaceId table = 1; table <= kTables; ++table) {
     for (uint64_t generation = 0; generation < kGenerations; ++generation) {
@@ -111,10 +111,11 @@ TEST(WriteOutReclaim, DroppedTablesGiveTheirSpaceBack) {
         batch.DeleteRange({DataKey(table - 1, 0, {}, {}), DataKey(table, 0, {}, {})});
       }
       WriteTable rows;
+      ItemCache items(0);
       rows.Apply(std::move(batch), 1, 0);
-      ASSERT_TRUE(
-          WriteOut(db.get(), options, path + "/new", rows, {closing, hurry, [](bool) {}, [] {}})
-              .ok());
+      ASSERT_TRUE(WriteOut(db.get(), options, path + "/new", rows, items,
+                           {closing, Pacer(), [](bool) {}, [] {}})
+                      .ok());
     }
     // Compactions have a day for it.
     for (int wait = 0; wait < 200 && on_disk() > 2 * kTableBytes; ++wait) {

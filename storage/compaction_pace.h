@@ -1,0 +1,41 @@
+// Makes RocksDB's compactions work in short pieces while the engine serves requests (pacer.h).
+// Otherwise a compaction keeps its processor for a whole time slice, and a write waits for one such
+// slice at each thread that it passes. All replicas compact at about the same time.
+//
+// Threads: any.
+#pragma once
+
+#include <atomic>
+#include <memory>
+
+#include "rocksdb/listener.h"
+#include "rocksdb/options.h"
+#include "storage/pacer.h"
+
+namespace fastpath::storage {
+
+class CompactionPace : public rocksdb::EventListener {
+ public:
+  using Clock = Pacer::Clock;
+
+  // Returns the pace of a database that is opened with `options`.
+  static std::shared_ptr<CompactionPace> AddTo(rocksdb::Options& options);
+
+  void NoteRequest() { requested_.store(true, std::memory_order_relaxed); }
+  // Whether there was a request lately.
+  bool Busy(Clock::time_point now);
+  // For how many pieces a compaction rests after a piece of work. It does not rest if the engine is
+  // idle, if it frees deleted rows, or if the unmerged generations are many.
+  int RestPieces(Clock::time_point now);
+
+  void OnCompactionBegin(rocksdb::DB* db, const rocksdb::CompactionJobInfo& job) override;
+  void OnExternalFileIngested(rocksdb::DB* db, const rocksdb::ExternalFileIngestionInfo&) override;
+
+ private:
+  std::atomic<bool> requested_ = false;  // Since the last call of Busy.
+  std::atomic<Clock::time_point> busy_until_{};
+  std::atomic<bool> reclaims_ = false;  // One compaction runs at a time.
+  std::atomic<uint64_t> unmerged_ = 0;
+};
+
+}  // namespace fastpath::storage

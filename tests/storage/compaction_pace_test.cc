@@ -1,0 +1,66 @@
+// When compactions rest for the sake of requests.
+#include "storage/compaction_pace.h"
+
+#include <gtest/gtest.h>
+
+#include "rocksdb/db.h"
+#include "storage/pacer.h"
+#include "tests/support/temp_directory.h"
+
+namespace fastpath::storage {
+namespace {
+
+class CompactionPaceTest : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    rocksdb::Options options;
+    options.create_if_missing = true;
+    options.disable_auto_compactions = true;
+    pace_ = CompactionPace::AddTo(options);
+    rocksdb::DB* db = nullptr;
+    ASSERT_TRUE(rocksdb::DB::Open(options, directory_.path(), &db).ok());
+    db_.reset(db);
+  }
+  void AddFiles(int count) {
+    for (int i = 0; i < count; ++i) {
+      ASSERT_TRUE(db_->Put({}, "key", "value").ok());
+      ASSERT_TRUE(db_->Flush({}).ok());
+    }
+    pace_->OnExternalFileIngested(db_.get(), {});
+  }
+  int RestAfterARequest() {
+    pace_->NoteRequest();
+    return pace_->RestPieces(now_);
+  }
+
+  const CompactionPace::Clock::time_point now_{std::chrono::hours(1)};
+  testing::TempDirectory directory_;
+  std::shared_ptr<CompactionPace> pace_;
+  std::unique_ptr<rocksdb::DB> db_;
+};
+
+TEST_F(CompactionPaceTest, AnIdleEngineCompactsWithoutRest) {
+  EXPECT_EQ(pace_->RestPieces(now_), 0);
+  EXPECT_EQ(RestAfterARequest(), Pacer::kRestPieces);
+  EXPECT_EQ(pace_->RestPieces(now_ + std::chrono::milliseconds(10)), Pacer::kRestPieces);
+  EXPECT_EQ(pace_->RestPieces(now_ + std::chrono::seconds(1)), 0);
+}
+
+// Writes wait at 24 files.
+TEST_F(CompactionPaceTest, TheRestShrinksAsGenerationsPileUp) {
+  AddFiles(8);
+  EXPECT_EQ(RestAfterARequest(), Pacer::kRestPieces);
+  AddFiles(6);
+  EXPECT_EQ(RestAfterARequest(), 1);
+  AddFiles(3);
+  EXPECT_EQ(RestAfterARequest(), 0);
+}
+
+TEST_F(CompactionPaceTest, FreeingDeletedRowsDoesNotRest) {
+  AddFiles(2);
+  ASSERT_TRUE(db_->CompactRange({}, nullptr, nullptr).ok());
+  EXPECT_EQ(RestAfterARequest(), 0);
+}
+
+}  // namespace
+}  // namespace fastpath::storage
