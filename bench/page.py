@@ -115,6 +115,14 @@ def size(folder: pathlib.Path) -> Iterator[str]:
            f"A node then uses {large[5]} of memory, and its engine {large[6]} of disk.")
 
 
+def beyond_memory(folder: pathlib.Path) -> Iterator[str]:
+    output = Output(folder, "beyond-memory")
+    yield from output.matches(r"^(?:Each server has .*|Data beyond memory was not measured.*)")
+    if "|" in output.text:
+        writes, reads = (short(number(output.row(name)[3])) for name in ("writes", "strong reads"))
+        yield f"Fastpath's strong reads then run at {reads} times PostgreSQL's rate, and its writes at {writes}."
+
+
 def transactions(folder: pathlib.Path) -> Iterator[str]:
     rate = {cells[1]: number(cells[2]) for cells in Output(folder, "transactions").rows(r"64 \|")}
     yield header("two puts in", "without a token", "with a token")
@@ -173,8 +181,8 @@ def streams(folder: pathlib.Path) -> Iterator[str]:
 
 BLOCKS: dict[str, Callable[[pathlib.Path], Iterator[str]]] = {
     block.__name__.replace("_", "-"): block
-    for block in (machine, versions, ratios, rates, gateway, index_queries, size, transactions, pairing,
-                  join, join_upkeep, repository, streams)}
+    for block in (machine, versions, ratios, rates, gateway, index_queries, size, beyond_memory, transactions,
+                  pairing, join, join_upkeep, repository, streams)}
 
 
 def render(page: str, folder: pathlib.Path) -> str:

@@ -9,6 +9,7 @@ import unittest
 
 BENCH = pathlib.Path(__file__).resolve().parents[2] / "bench"
 sys.path.insert(0, str(BENCH))
+import beyond_memory_table  # noqa: E402
 import page  # noqa: E402
 import stream_tables  # noqa: E402
 import summary  # noqa: E402
@@ -70,6 +71,16 @@ class PageTest(unittest.TestCase):
             "<!-- size -->", "These figures are missing, because the part `size` did not finish.", "", "<!-- streams -->",
             "Conditional writes run at 0.98 times their usual rate with a stream of keys, and at 0.84 with both images.",
             "At 5,000 writes a second, a subscription has a record 0.50/12.3 ms after the write began."])
+
+    def test_data_beyond_memory_is_compared_or_said_to_be_skipped(self):
+        rates = {("fastpath", "reads"): 3000, ("postgres", "reads"): 2000, ("fastpath", "writes"): 500, ("postgres", "writes"): 1000}
+        results = [{"system": system, "operation": operation, "result": {operation: figures(rate)}}
+                   for (system, operation), rate in rates.items()]
+        self.keep("beyond-memory", ["Each server has 1 MiB.", *beyond_memory_table.table(results)])
+        self.assertEqual(list(page.beyond_memory(self.folder)), [
+            "Each server has 1 MiB.", "Fastpath's strong reads then run at 1.50 times PostgreSQL's rate, and its writes at 0.50."])
+        self.keep("beyond-memory", ["Data beyond memory was not measured: why."])
+        self.assertEqual(list(page.beyond_memory(self.folder)), ["Data beyond memory was not measured: why."])
 
     def test_output_of_another_form_leaves_the_page_alone(self):
         self.keep("size", ["| something | else |"])
