@@ -67,9 +67,13 @@ static_assert(kChunkLimitBytes / kLeastRowsPerChunk <= UINT16_MAX);
 // keys with one hash, only the later is found. The caller holds `mutex`.
 class ItemCache::Shard {
  public:
-  void SetLimit(size_t bytes) {
-    limit_bytes_ = bytes;
-    chunk_bytes_ = std::min(kChunkLimitBytes, bytes / kLeastChunksPerShard);
+  void SetFirstLimit(size_t limit_bytes) {
+    limit_bytes_ = limit_bytes;
+    chunk_bytes_ = std::min(kChunkLimitBytes, limit_bytes / kLeastChunksPerShard);
+  }
+  void SetLimit(size_t limit_bytes) {
+    limit_bytes_ = limit_bytes;
+    while (bytes() > limit_bytes_ && !chunks_.empty()) TakeOldest(0);
   }
   size_t bytes() const {
     return chunks_.size() * chunk_bytes_ + index_.capacity() * (sizeof(Index::value_type) + 1);
@@ -155,7 +159,7 @@ ItemCache::ItemCache(size_t limit_bytes)
           limit_bytes / (kLeastChunksPerShard * kChunkLimitBytes), 1, kShardsLimit))),
       versions_(std::bit_floor(
           std::clamp(limit_bytes / kCachedBytesPerVersion, kLeastVersions, kVersionsLimit))) {
-  for (Shard& shard : shards_) shard.SetLimit(limit_bytes / shards_.size());
+  for (Shard& shard : shards_) shard.SetFirstLimit(limit_bytes / shards_.size());
 }
 
 ItemCache::~ItemCache() = default;
@@ -211,6 +215,13 @@ void ItemCache::Forget(const KeyRange& range) {
   const uint64_t end =
       std::min({VersionedPrefix(range.end) + 1, kind + prefixes_of_kind, first + versions_.size()});
   for (uint64_t prefix = first; prefix < end; ++prefix) ++VersionOf(prefix);
+}
+
+void ItemCache::SetLimit(size_t limit_bytes) {
+  for (Shard& shard : shards_) {
+    const std::lock_guard lock(shard.mutex);
+    shard.SetLimit(limit_bytes / shards_.size());
+  }
 }
 
 size_t ItemCache::bytes() const {

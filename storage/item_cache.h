@@ -34,6 +34,8 @@ class ItemCache {
   // Forgets all rows in the range, and some near it, without visiting them.
   void Forget(const KeyRange& range);
 
+  // Evicts rows down to a new limit. Only the first limit decides how large a row may be.
+  void SetLimit(size_t limit_bytes);
   size_t bytes() const;  // Of memory, now.
 
  private:

@@ -8,8 +8,10 @@
 #include "absl/container/flat_hash_set.h"
 #include "absl/strings/str_cat.h"
 #include "raft/check.h"
+#include "rocksdb/cache.h"
 #include "rocksdb/db.h"
 #include "rocksdb/snapshot.h"
+#include "rocksdb/table.h"
 #include "storage/cached_reads.h"
 #include "storage/compaction_pace.h"
 #include "storage/engine.h"
@@ -38,6 +40,7 @@ constexpr size_t kFrozenGenerations = 2;         // Wait to be written out; then
 constexpr size_t kFrozenWhileFull = 4;           // The same, while the disk has no space.
 constexpr size_t kCachedReadsAtOnce = 64;        // On the executor: a fraction of a millisecond.
 constexpr size_t kCachedScanRows = 128;          // Limits cached scans outside of tables.
+constexpr uint64_t kQueriesPerCacheDivision = 4096;
 constexpr size_t kRoughRows = 1024;
 constexpr uint64_t kReplacedBytes = 1u << 20;  // Less is not worth rewriting an install's files.
 constexpr uint64_t kSlowScanSteps = 200;  // Deleted rows; they cost as much as a whole small scan.
@@ -90,14 +93,6 @@ absl::Status NoSpaceForInstall() {
   return absl::ResourceExhaustedError("install: the disk is full");
 }
 
-// A query may come again soon. A walk over a table's partitions would only evict other blocks.
-bool FillsBlockCache(const KeyRange& range, const ScanOptions& options) {
-  if (!range.begin.starts_with(static_cast<char>(KeyKind::kData))) {
-    return options.limit_rows <= kCachedScanRows;
-  }
-  return OnlyPartitionOf(range).has_value();
-}
-
 // An install by files that waits for its turn. Answered once, by the first to claim
 // it: the step that puts it in place, or the check that finds the disk full.
 struct FileCommit {
@@ -118,6 +113,7 @@ class RocksEngine : public Engine {
       : directory_(std::move(directory)),
         options_(std::move(options)),
         generation_bytes_(limits.memtable_bytes),
+        cache_bytes_(limits.block_cache_bytes),
         table_install_bytes_(limits.table_install_bytes),
         reads_cached_files_(limits.env == nullptr && limits.max_open_files == 0),
         executor_(executor),
@@ -125,7 +121,7 @@ class RocksEngine : public Engine {
         pace_(std::move(pace)),
         token_(std::move(token)),
         layers_(std::make_shared<WriteTable>(limits.memtable_bytes)),
-        items_(ItemCacheBytes(limits)),
+        items_(cache_bytes_ - BlockCacheBytes(cache_bytes_, 0, 0)),
         db_(std::move(db)),
         views_(db_.get(), &layers_),
         reclaimer_(db_.get(), starved_.get(), [this] { WriteOutForReclaimer(); }),
@@ -134,6 +130,7 @@ class RocksEngine : public Engine {
         maintenance_("engine-write", 1, kMaintenanceQueueLimit) {
     token_->engine = this;
     rows_deleted_ = FileBytes() > 0;  // By the last run, for all we know.
+    DivideCache();
   }
 
   // Members go in reverse order: the pools' threads end before the database.
@@ -225,6 +222,8 @@ class RocksEngine : public Engine {
   // Applies the batch to the active generation, and tells the reclaimer of its deleted ranges.
   void Apply(WriteBatch batch);
   void WriteOutForReclaimer();  // Any thread.
+  // Moves memory between the item cache and the block cache, on the maintenance thread.
+  void DivideCache();
   void LookAtHurry();
   Pacer MaintenancePacer();  // For that thread.
   void Freeze();
@@ -240,6 +239,7 @@ class RocksEngine : public Engine {
   void Destroy(Generation generation);
   void RunScan(std::shared_ptr<RocksScan> scan, rocksdb::ReadOptions read, View view,
                std::shared_ptr<Scanned> done);
+  void CountQuery();
   void CheckWritable();
   void CheckSpace();
   void CommitFiles(std::shared_ptr<FileCommit> commit);
@@ -250,6 +250,7 @@ class RocksEngine : public Engine {
   const std::string directory_;
   const rocksdb::Options options_;
   const size_t generation_bytes_;
+  const size_t cache_bytes_;  // For items and blocks together.
   const size_t table_install_bytes_;
   const bool reads_cached_files_;  // False if a read may have to open its file.
   Executor* executor_;
@@ -261,6 +262,7 @@ class RocksEngine : public Engine {
   ItemCache items_;  // For a key that no layer decides, it has RocksDB's value or nothing.
   uint64_t layers_dropped_ = 0;  // Rises whenever rows may have left the layers.
   size_t ingests_ = 0;           // Installs that may change RocksDB at any moment.
+  uint64_t queries_ = 0;         // Scans within one partition.
   Generation spare_;             // Null: there is none.
   bool making_spare_ = false;
   bool rows_deleted_ = false;  // Of tables, since the last Reclaim.
@@ -452,6 +454,21 @@ void RocksEngine::WriteOutForReclaimer() {
   Answer([this] { AfterWriteOut([this](const absl::Status&) { reclaimer_.WrittenOut(); }); });
 }
 
+void RocksEngine::DivideCache() {
+  maintenance_.SubmitAlways([this, queries = queries_] {
+    const size_t block_bytes = BlockCacheBytes(cache_bytes_, FileBytes(), queries);
+    items_.SetLimit(cache_bytes_ - block_bytes);
+    const auto* table = options_.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>();
+    table->block_cache->SetCapacity(block_bytes);
+  });
+}
+
+void RocksEngine::CountQuery() {
+  if (++queries_ % kQueriesPerCacheDivision != 0) return;
+  const size_t before = BlockCacheBytes(cache_bytes_, 0, queries_ - kQueriesPerCacheDivision);
+  if (BlockCacheBytes(cache_bytes_, 0, queries_) != before) DivideCache();
+}
+
 // The engine is behind if the next generation could be full before this one is written out.
 void RocksEngine::LookAtHurry() {
   const size_t next = layers_.frozen_bytes() > 0 ? layers_.active_bytes() : 0;
@@ -517,6 +534,7 @@ void RocksEngine::WrittenOut(const Generation& generation, const absl::Status& s
   // Later generations must not be reported without this one. Waiting writers learn of the failure.
   if (!failure_.ok()) return CheckWritable();
   Destroy(layers_.WrittenOut());
+  DivideCache();
   LookAtHurry();
   if (listener_) {
     for (const auto& [group, index] : generation->applied()) listener_(group, index);
@@ -552,7 +570,11 @@ void RocksEngine::Scan(KeyRange range, ScanOptions options, Scanned done) {
   const auto* pinned = static_cast<const RocksView*>(view.get());
   rocksdb::ReadOptions read;
   read.snapshot = pinned->snapshot;
-  read.fill_cache = FillsBlockCache(range, options);
+  // A query may come again soon. A walk over a table's partitions would only evict other blocks.
+  const bool query = OnlyPartitionOf(range).has_value();
+  const bool of_table = range.begin.starts_with(static_cast<char>(KeyKind::kData));
+  read.fill_cache = of_table ? query : options.limit_rows <= kCachedScanRows;
+  if (query) CountQuery();
   pace_->NoteRequest();
   auto scan = std::make_shared<RocksScan>(std::move(range), options, pinned->layers);
   RunScan(std::move(scan), read, std::move(view), std::make_shared<Scanned>(std::move(done)));

@@ -16,8 +16,9 @@
 namespace fastpath::storage {
 namespace {
 
-// Blocks get half of a small cache, since the files' filters and indexes are among them.
-constexpr size_t kSmallBlockCacheBytes = 256u << 20;
+constexpr uint64_t kLeastBlockCacheBytes = 128u << 20;  // Unless that is over half of the cache.
+constexpr uint64_t kFileBytesPerBlockCacheByte = 32;  // Filters and indexes are about a hundredth.
+constexpr uint64_t kBlockCacheBytesPerQuery = 4096;
 constexpr uint64_t kLeastLevelBytes = 256u << 20;  // Unless compactions must be smaller.
 constexpr uint64_t kFilesPerCompaction = 25;
 constexpr size_t kLeastWriteBufferBytes = 64u << 10;
@@ -31,9 +32,11 @@ rocksdb::Env* EnvWithCachedReads() {
 
 }  // namespace
 
-size_t ItemCacheBytes(const RocksOptions& options) {
-  const size_t all = options.block_cache_bytes;
-  return all - std::max(all / 4, std::min(all / 2, kSmallBlockCacheBytes));
+size_t BlockCacheBytes(size_t cache_bytes, uint64_t file_bytes, uint64_t queries) {
+  const uint64_t least = std::min<uint64_t>(cache_bytes / 2, kLeastBlockCacheBytes);
+  const uint64_t useful =
+      file_bytes / kFileBytesPerBlockCacheByte + queries * kBlockCacheBytesPerQuery;
+  return std::max(least, std::min<uint64_t>(useful, cache_bytes / 3));
 }
 
 rocksdb::Options RocksDbOptions(const RocksOptions& options) {
@@ -65,7 +68,7 @@ rocksdb::Options RocksDbOptions(const RocksOptions& options) {
   out.max_compaction_bytes = options.compaction_bytes;
   out.target_file_size_base = options.compaction_bytes / kFilesPerCompaction;
   rocksdb::BlockBasedTableOptions table;
-  table.block_cache = rocksdb::NewLRUCache(options.block_cache_bytes - ItemCacheBytes(options));
+  table.block_cache = rocksdb::NewLRUCache(BlockCacheBytes(options.block_cache_bytes, 0, 0));
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
   // In pieces of 4 KiB: the whole filter of a million keys is larger than a shard of the cache, and
   // every Get would read all of it.

@@ -14,8 +14,10 @@ namespace fastpath::storage {
 // Generations merged at once. Each merge also reads and writes the data below them.
 inline constexpr int kMergedGenerations = 8;
 
-// The part of `block_cache_bytes` that holds single items. The rest holds RocksDB's blocks.
-size_t ItemCacheBytes(const RocksOptions& options);
+// Returns the part of `cache_bytes` that holds RocksDB's blocks; the rest holds single items. The
+// kernel caches blocks too, so they get only what the files' indexes and the queries so far can
+// use.
+size_t BlockCacheBytes(size_t cache_bytes, uint64_t file_bytes, uint64_t queries);
 
 rocksdb::Options RocksDbOptions(const RocksOptions& options);
 

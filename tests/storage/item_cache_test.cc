@@ -75,6 +75,17 @@ TEST(ItemCache, OverwritingTakesNoMoreMemory) {
   EXPECT_LT(cache.bytes(), kTestedCacheBytes / 4);
 }
 
+TEST(ItemCache, ALowerLimitEvictsTheOldestRowsAtOnce) {
+  ItemCache cache(kTestedCacheBytes);
+  const std::string value(200, 'v');
+  for (int i = 0; i < 3000; ++i) cache.Update(CachedKey(i), &value);
+  ASSERT_EQ(cache.Find(CachedKey(0)), value);
+  cache.SetLimit(kTestedCacheBytes / 2);
+  EXPECT_LE(cache.bytes(), kTestedCacheBytes / 2);
+  EXPECT_EQ(cache.Find(CachedKey(0)), std::nullopt);
+  EXPECT_EQ(cache.Find(CachedKey(2999)), value);
+}
+
 // Small rows after large ones need a larger index, for which chunks must go.
 TEST(ItemCache, AnswersTheNewestValueOrNothingWithinItsMemory) {
   ItemCache cache(kTestedCacheBytes);

@@ -21,6 +21,7 @@
 #include "rocksdb/sst_file_writer.h"
 #include "storage/engine.h"
 #include "storage/keys.h"
+#include "storage/rocks_options.h"
 #include "tests/support/temp_directory.h"
 #include "tests/support/thread_executor.h"
 
@@ -181,6 +182,14 @@ TEST_F(RocksEngineTest, WhatTheKernelHasCachedIsReadAtOnceAndTheRestIsWaitedFor)
   for (const auto& value : *many) EXPECT_TRUE(value.has_value());
   EXPECT_TRUE(Get("key7")->has_value());
   EXPECT_EQ(*Get("absent"), std::nullopt);
+}
+
+TEST(BlockCache, GrowsWithTheFilesAndTheQueriesUpToAThird) {
+  constexpr uint64_t kGigabyte = 1u << 30;
+  EXPECT_EQ(BlockCacheBytes(3 * kGigabyte, kGigabyte, 0), kGigabyte / 8);
+  EXPECT_EQ(BlockCacheBytes(3 * kGigabyte, 16 * kGigabyte, 0), kGigabyte / 2);
+  EXPECT_EQ(BlockCacheBytes(3 * kGigabyte, kGigabyte, 1'000'000), kGigabyte);
+  EXPECT_EQ(BlockCacheBytes(1000, kGigabyte, 1'000'000), 500u);
 }
 
 class ItemReadsTest : public RocksEngineTest {
