@@ -188,8 +188,20 @@ class Validator {
 
 Value BuildValue(Type type, std::string_view body);
 
+// Decoded values are large, and moving them as a map or list grows would take most of the time. So
+// they are counted first.
+size_t CountEntries(std::string_view in) {
+  size_t count = 0;
+  std::string_view name, body;
+  for (Type type; !in.empty(); ++count) {
+    FASTPATH_MODEL_CHECK(TakeBytes(in, name) && TakeValue(in, type, body));
+  }
+  return count;
+}
+
 AttributeMap BuildMap(std::string_view in) {
   AttributeMap map;
+  map.Reserve(CountEntries(in));
   while (!in.empty()) {
     std::string_view name, body;
     Type type;
@@ -199,8 +211,6 @@ AttributeMap BuildMap(std::string_view in) {
   return map;
 }
 
-// For reserving a list. Decoded values are large, and moving them as the list grows would take most
-// of the time.
 size_t CountElements(std::string_view in) {
   size_t count = 0;
   std::string_view body;

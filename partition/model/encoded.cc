@@ -29,6 +29,15 @@ bool TakePrefix(std::string_view& in, size_t size, std::string_view& bytes) {
   return true;
 }
 
+// Most names and texts are shorter than 128 bytes, so their length is one byte.
+inline bool TakeShortBytes(std::string_view& in, std::string_view& bytes) {
+  const size_t length = in.empty() ? 0 : static_cast<uint8_t>(in[0]);
+  if (length >= 0x80 || length >= in.size()) return false;
+  bytes = {in.data() + 1, length};
+  in.remove_prefix(length + 1);
+  return true;
+}
+
 // The bytes of one character outside ASCII; 0 if malformed (Unicode, table 3-7).
 size_t WideCharacterBytes(std::string_view in) {
   const auto byte = [in](size_t at) { return static_cast<uint8_t>(in[at]); };
@@ -73,6 +82,7 @@ bool TakeLength(std::string_view& in, size_t& length) {
 }
 
 bool TakeBytes(std::string_view& in, std::string_view& bytes) {
+  if (TakeShortBytes(in, bytes)) return true;
   size_t length = 0;
   return TakeLength(in, length) && TakePrefix(in, length, bytes);
 }
@@ -108,7 +118,8 @@ bool TakeValue(std::string_view& in, Type& type, std::string_view& body) {
   if (in.empty() || !IsType(static_cast<uint8_t>(in[0]))) return false;
   type = static_cast<Type>(in[0]);
   in.remove_prefix(1);
-  return TakeBody(in, type, body);
+  const bool text = type == Type::kString || type == Type::kBinary;
+  return (text && TakeShortBytes(in, body)) || TakeBody(in, type, body);
 }
 
 bool IsUtf8(std::string_view text) {

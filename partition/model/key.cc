@@ -136,6 +136,18 @@ void AppendKeyPart(std::string& out, const Value& value) {
   AppendPart(out, value.type(), value.text());  // text() requires S or B.
 }
 
+absl::Status AppendEncodedKeyPart(std::string& out, std::string_view value) {
+  if (absl::Status status = ValidateValue(value); !status.ok()) return status;
+  Type type;
+  std::string_view body;
+  FASTPATH_MODEL_CHECK(TakeValue(value, type, body));
+  if (type != Type::kString && type != Type::kNumber && type != Type::kBinary) {
+    return absl::InvalidArgumentError("a partition key is of type S, N or B");
+  }
+  AppendPart(out, type, body);
+  return absl::OkStatus();
+}
+
 absl::StatusOr<Value> TakeKeyPart(std::string_view& in) {
   const auto malformed = [] { return absl::InvalidArgumentError("malformed key part"); };
   if (in.empty()) return malformed();

@@ -21,6 +21,8 @@ namespace fastpath::model {
 Type KeyModelType(api::KeyType type);  // Requires S, N or B.
 
 void AppendKeyPart(std::string& out, const Value& value);  // S, N or B.
+// The same for an encoded value. InvalidArgument: it is malformed, or not S, N or B.
+absl::Status AppendEncodedKeyPart(std::string& out, std::string_view value);
 absl::StatusOr<Value> TakeKeyPart(std::string_view& in);
 
 // XXH64, seed 0, over the key part of the partition key: fixed for ever, fast

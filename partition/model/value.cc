@@ -84,6 +84,8 @@ void AttributeMap::Set(std::string name, Value value) {
   }
 }
 
+void AttributeMap::Reserve(size_t entries) { entries_.reserve(entries); }
+
 void AttributeMap::Apply(std::vector<Change> changes) {
   std::vector<size_t> gone;
   std::vector<Entry> added;

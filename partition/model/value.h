@@ -42,6 +42,7 @@ class AttributeMap {
   Value* Find(std::string_view name);
   // Inserts or replaces. Appending is cheap; inserting moves all later entries.
   void Set(std::string name, Value value);
+  void Reserve(size_t entries);
   // An attribute's new value; nullopt removes it. A new name is copied.
   using Change = std::pair<std::string_view, std::optional<Value>>;
   // Applies all changes in one pass. Their names must be unique.
