@@ -112,6 +112,29 @@ void Router::Serve(const api::Request& request, const requests::RequestTraits& t
         }));
 }
 
+absl::Span<const std::string> Router::Locate(absl::Span<const api::Request* const> requests) {
+  row_keys_.clear();
+  for (const api::Request* request : requests) {
+    const Replica* replica = request->has_get() ? shard_->Find(request->group()) : nullptr;
+    const bool here = replica != nullptr && replica->machine() != nullptr;
+    row_keys_.push_back(here ? replica->machine()->RowKeyOf(request->get()) : std::string());
+  }
+  if (requests.size() > 1) env_.engine->Prefetch(row_keys_);
+  return row_keys_;
+}
+
+api::Reply* Router::ServeAtOnce(const api::Request& request, const requests::RequestTraits& traits,
+                                const std::string& row_key, Pass& pass, Micros now) {
+  Replica* replica = row_key.empty() ? nullptr : shard_->Find(request.group());
+  if (replica == nullptr || !management_.standing->Refusal().empty() ||
+      JudgeHere(*shard_, request, traits, pass).code != api::OK ||
+      !replica->GetAtOnce(request.get(), row_key, now, at_once_)) {
+    return nullptr;
+  }
+  management_.traffic->Count(request);
+  return &at_once_;
+}
+
 #pragma GCC diagnostic push
 #pragma GCC diagnostic error "-Wswitch"
 void Router::Route(const api::Request& request, const requests::RequestTraits& traits,

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "absl/types/span.h"
 #include "node/cluster/directory.h"
 #include "node/cluster/meta_driver.h"
 #include "node/cluster/traffic.h"
@@ -54,6 +55,14 @@ class Router {
   // never if the replica is destroyed: then the server answers at the deadline.
   void Serve(const api::Request& request, const requests::RequestTraits& traits,
              const std::shared_ptr<Pass>& pass, ReplyDone done);
+  // For each request, the engine's key of the row that it gets; empty for all others. The engine
+  // begins to fetch these rows together. The keys are valid until the next call.
+  absl::Span<const std::string> Locate(absl::Span<const api::Request* const> requests);
+  // Serves a Get that needs no waiting and is not refused, which is most of them. `row_key` is from
+  // Locate, and `now` was read after the request arrived. The reply is valid until the next call.
+  // Null: call Serve.
+  api::Reply* ServeAtOnce(const api::Request& request, const requests::RequestTraits& traits,
+                          const std::string& row_key, Pass& pass, Micros now);
   // Meta's state or role changed: table changes that requests wait for may be complete.
   void MetaChanged();
   void StartDraining() { draining_ = true; }  // New writes are refused from now on.
@@ -112,6 +121,9 @@ class Router {
   bool draining_ = false;
   Micros started_ = 0;
   std::vector<TableWaiter> table_waiters_;
+  // These two are kept for their memory.
+  api::Reply at_once_;
+  std::vector<std::string> row_keys_;
   Lifetime lifetime_;
 };
 

@@ -3,9 +3,11 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 #include <vector>
 
+#include "absl/container/inlined_vector.h"
 #include "absl/strings/str_cat.h"
 #include "node/access/pass.h"
 #include "partition/protocol/frame.h"
@@ -19,6 +21,8 @@ constexpr Micros kMaxDeadline_us = 60'000'000;
 // A connection without a valid key must not keep one of the limited places.
 constexpr Micros kSignInLimit_us = 10'000'000;
 constexpr size_t kSmallReplyBytes = 1024;
+constexpr size_t kCopiedReplyBytes = 4096;  // A larger reply is sent from its own buffer.
+constexpr size_t kUsualFrames = 16;         // More frames in one call cost an allocation.
 constexpr size_t kArenaBlockBytes = 256u << 10;
 constexpr size_t kArenaResetBytes = 128u << 10;
 
@@ -68,8 +72,12 @@ void Server::Accepted(std::unique_ptr<Connection> connection) {
   session->connection = std::move(connection);
   Connection* raw = session->connection.get();
   sessions_.emplace(id, std::move(session));
-  raw->Start({.on_frame = [this, id](std::string_view frame) { OnFrame(id, frame); },
-              .on_close = [this, id](absl::Status why) { Closed(id, why); }});
+  raw->Start({.on_frame =
+                  [this, id](std::string_view frame) {
+                    OnFrames(id, {&frame, 1});
+                  },
+              .on_close = [this, id](absl::Status why) { Closed(id, why); },
+              .on_frames = [this, id](auto frames) { OnFrames(id, frames); }});
 }
 
 // Sends a reply without a request id: the client may not have sent a request yet.
@@ -117,48 +125,70 @@ const char* Server::WritesAreLate(const InFlight& request) {
   return "earlier writes have been waiting too long";
 }
 
-void Server::OnFrame(uint64_t session_id, std::string_view frame) {
-  Session& session = *sessions_.at(session_id);
-  env_.metrics->client_bytes_in += frame.size();
+void Server::OnFrames(uint64_t session_id, std::span<const std::string_view> frames) {
   if (arena_.SpaceUsed() > kArenaResetBytes) arena_.Reset();
-  auto* request = google::protobuf::Arena::CreateMessage<api::Request>(&arena_);
-  if (!request->ParseFromArray(frame.data(), static_cast<int>(frame.size()))) {
-    return Unreadable(session_id, request->id());
+  absl::InlinedVector<const api::Request*, kUsualFrames> requests;
+  absl::InlinedVector<bool, kUsualFrames> parsed;
+  for (const std::string_view frame : frames) {
+    env_.metrics->client_bytes_in += frame.size();
+    auto* request = google::protobuf::Arena::CreateMessage<api::Request>(&arena_);
+    parsed.push_back(request->ParseFromArray(frame.data(), static_cast<int>(frame.size())));
+    requests.push_back(request);
   }
-  const requests::RequestTraits traits = requests::TraitsOf(*request);
-  if (request->has_sign_in()) {
-    api::Reply reply = session.pass->SignIn(request->sign_in(), session.connection->exporter());
-    return Send(session, request->id(), traits.op, /*may_have_written=*/false, reply);
+  const absl::Span<const std::string> row_keys = router_->Locate(requests);
+  for (size_t i = 0; i < requests.size(); ++i) {
+    const auto session = sessions_.find(session_id);
+    if (session == sessions_.end()) return;  // An earlier frame has closed it.
+    if (parsed[i]) {
+      Take(session_id, *session->second, *requests[i], frames[i].size(), row_keys[i]);
+    } else {
+      Unreadable(session_id, requests[i]->id());
+    }
+  }
+}
+
+void Server::Take(uint64_t session_id, Session& session, const api::Request& request, size_t bytes,
+                  const std::string& row_key) {
+  const requests::RequestTraits traits = requests::TraitsOf(request);
+  if (request.has_sign_in()) {
+    api::Reply reply = session.pass->SignIn(request.sign_in(), session.connection->exporter());
+    return Send(session, request.id(), traits.op, /*may_have_written=*/false, reply);
   }
   const Micros now = env_.clock->Monotonic();
-  const Micros asked = static_cast<Micros>(request->deadline_ms()) * 1000;
+  const Micros asked = static_cast<Micros>(request.deadline_ms()) * 1000;
   InFlight taken{
       .session = session_id,
-      .id = request->id(),
+      .id = request.id(),
       .arrived = now,
       .deadline = now + (asked == 0 ? kDefaultDeadline_us : std::min(asked, kMaxDeadline_us)),
-      .bytes = frame.size(),
+      .bytes = bytes,
       .op = traits.op,
       .writes = traits.effect.writes,
-      .group = request->group(),
+      .group = request.group(),
       .table = std::string(traits.table)};
   if (const char* why = Overload(session, taken)) {
     ++env_.metrics->overloaded;
     api::Reply reply;
     reply.set_code(api::OVERLOADED);
     reply.set_message(why);
-    return Send(session, request->id(), taken.op, /*may_have_written=*/false, reply);
+    return Send(session, request.id(), taken.op, /*may_have_written=*/false, reply);
   }
   const uint64_t token = ++last_token_;
-  if (!request->trace().empty()) traces_.Begin(token, request->trace());
+  if (!request.trace().empty()) {
+    traces_.Begin(token, request.trace());
+  } else if (api::Reply* reply =
+                 router_->ServeAtOnce(request, traits, row_key, *session.pass, now)) {
+    Measure(taken, api::OK);
+    return Send(session, taken.id, taken.op, /*may_have_written=*/false, *reply);
+  }
   ++session.in_flight;
-  request_bytes_ += frame.size();
+  request_bytes_ += bytes;
   if (taken.op == Op::kWrite) {
     writes_.push_back(token);
     ++writes_in_flight_;
   }
   requests_.emplace(token, std::move(taken));
-  router_->Serve(*request, traits, session.pass,
+  router_->Serve(request, traits, session.pass,
                  lifetime_.Guard([this, token](api::Reply& reply) { Finish(token, reply); }));
 }
 
@@ -180,13 +210,8 @@ void Server::Finish(uint64_t token, api::Reply& reply) {
   requests_.erase(found);
   request_bytes_ -= request.bytes;
   if (request.op == Op::kWrite) --writes_in_flight_;
-  const Micros now = env_.clock->Monotonic();
-  recent_latency_.Advance(now, env_.metrics->latency);
-  env_.metrics->latency[static_cast<size_t>(request.op)].Observe(now - request.arrived);
+  const Micros now = Measure(request, reply.code());
   if (!traces_.idle()) traces_.End(token, request.op, reply.code(), request.arrived, now);
-  if (IsSlow(request.op, now - request.arrived)) {
-    slow_.Add({request.op, request.table, request.group, reply.code(), request.arrived, now});
-  }
   if (reply.has_hot()) {
     slow_.Describe(now, *reply.mutable_hot());
     recent_latency_.Describe(env_.metrics->latency, *reply.mutable_hot());
@@ -195,6 +220,16 @@ void Server::Finish(uint64_t token, api::Reply& reply) {
   if (session == sessions_.end()) return;
   --session->second->in_flight;
   Send(*session->second, request.id, request.op, request.writes, reply);
+}
+
+Micros Server::Measure(const InFlight& request, api::Code code) {
+  const Micros now = env_.clock->Monotonic();
+  recent_latency_.Advance(now, env_.metrics->latency);
+  env_.metrics->latency[static_cast<size_t>(request.op)].Observe(now - request.arrived);
+  if (IsSlow(request.op, now - request.arrived)) {
+    slow_.Add({request.op, request.table, request.group, code, request.arrived, now});
+  }
+  return now;
 }
 
 // Why a reply of this size cannot be sent; null if it can. Requests that were admitted one by one
@@ -211,20 +246,32 @@ const char* Server::Undeliverable(const Session& session, size_t bytes) const {
 void Server::Send(Session& session, uint64_t id, Op op, bool may_have_written, api::Reply& reply) {
   reply.set_id(id);
   const size_t size = reply.ByteSizeLong();
-  if (const char* why = Undeliverable(session, size)) {
-    const bool too_large = size > kClientFrameLimitBytes;
-    reply.Clear();
-    reply.set_id(id);
-    reply.set_code(may_have_written ? api::UNKNOWN : too_large ? api::TOO_LARGE : api::OVERLOADED);
-    reply.set_message(why);
-  }
+  const char* why = Undeliverable(session, size);
+  if (why == nullptr) return Transmit(session, op, reply, size);
+  const bool too_large = size > kClientFrameLimitBytes;
+  api::Reply refusal;
+  refusal.set_id(id);
+  refusal.set_code(may_have_written ? api::UNKNOWN : too_large ? api::TOO_LARGE : api::OVERLOADED);
+  refusal.set_message(why);
+  Transmit(session, op, refusal, refusal.ByteSizeLong());
+}
+
+void Server::Transmit(Session& session, Op op, const api::Reply& reply, size_t bytes) {
   const size_t code = static_cast<size_t>(reply.code());
   if (code < Metrics::kCodes) ++env_.metrics->requests[static_cast<size_t>(op)][code];
-  std::string bytes;
-  reply.SerializeToString(&bytes);
-  env_.metrics->client_bytes_out += bytes.size();
-  reply_bytes_ += bytes.size();
-  session.connection->Send(absl::Cord(std::move(bytes)));
+  env_.metrics->client_bytes_out += bytes;
+  reply_bytes_ += bytes;
+  const auto serialize = [&reply](char* into) {
+    reply.SerializeWithCachedSizesToArray(reinterpret_cast<uint8_t*>(into));
+  };
+  if (bytes <= kCopiedReplyBytes) {
+    std::array<char, kCopiedReplyBytes> frame;
+    serialize(frame.data());
+    return session.connection->SendCopy({frame.data(), bytes});
+  }
+  std::string frame(bytes, '\0');
+  serialize(frame.data());
+  session.connection->Send(absl::Cord(std::move(frame)));
 }
 
 void Server::Tick() {

@@ -14,6 +14,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <span>
 #include <string>
 
 #include "absl/container/flat_hash_map.h"
@@ -56,14 +57,19 @@ class Server {
   void Accepted(std::unique_ptr<Connection> connection);
   void RefuseConnection(std::unique_ptr<Connection> connection);
   void Closed(uint64_t session, const absl::Status& why);
-  void OnFrame(uint64_t session, std::string_view frame);
+  void OnFrames(uint64_t session, std::span<const std::string_view> frames);
+  void Take(uint64_t session_id, Session& session, const api::Request& request, size_t bytes,
+            const std::string& row_key);
   void Unreadable(uint64_t session, uint64_t id);  // `id`: 0 if it does not parse either.
   // The reason to refuse it; null if there is room.
   const char* Overload(const Session& session, const InFlight& request);
   const char* WritesAreLate(const InFlight& request);
   void Finish(uint64_t token, api::Reply& reply);
+  Micros Measure(const InFlight& request, api::Code code);  // Returns the time of its end.
   const char* Undeliverable(const Session& session, size_t bytes) const;
   void Send(Session& session, uint64_t id, Op op, bool may_have_written, api::Reply& reply);
+  // Requires that `bytes` is the result of the reply's last ByteSizeLong.
+  void Transmit(Session& session, Op op, const api::Reply& reply, size_t bytes);
 
   const Environment env_;
   Network* network_;

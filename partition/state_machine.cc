@@ -43,6 +43,13 @@ class Machine final : public StateMachine {
            absl::AnyInvocable<void(absl::StatusOr<GetAnswer>)> done) override {
     items_.Get(request, at.now, std::move(done));
   }
+  std::string RowKeyOf(const api::GetRequest& request) const override {
+    return items_.RowKeyOf(request);
+  }
+  bool GetAtOnce(const api::GetRequest& request, const std::string& row_key, ReadPoint at,
+                 api::GetResult& result) override {
+    return items_.GetAtOnce(request, row_key, at.now, result);
+  }
   void Observe(const api::TransactGetRequest& request, ReadPoint at,
                absl::AnyInvocable<void(absl::StatusOr<ObserveAnswer>)> done) override {
     items_.Observe(request, at.now, std::move(done));

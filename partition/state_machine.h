@@ -75,6 +75,13 @@ class StateMachine : public raft::StateMachine {
   };
   virtual void Get(const api::GetRequest& request, ReadPoint at,
                    absl::AnyInvocable<void(absl::StatusOr<GetAnswer>)> done) = 0;
+  // The engine's key of the row that a Get reads; empty if the request names none.
+  virtual std::string RowKeyOf(const api::GetRequest& request) const = 0;
+  // Answers as Get does, but during the call. `row_key` is from RowKeyOf, which may have seen an
+  // earlier state. False: ask Get, because the request is refused, its row needs the disk, its item
+  // has just expired, or it is strong and its item is locked.
+  virtual bool GetAtOnce(const api::GetRequest& request, const std::string& row_key, ReadPoint at,
+                         api::GetResult& result) = 0;
   // ResourceExhausted: too many reads wait for the disk.
   virtual void Query(const api::QueryRequest& request, ReadPoint at, GotPage done) = 0;
   virtual void Scan(const api::ScanRequest& request, ReadPoint at, GotPage done) = 0;

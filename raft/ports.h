@@ -5,6 +5,7 @@
 #pragma once
 
 #include <functional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -58,12 +59,16 @@ class Connection {
   struct Handlers {
     std::function<void(std::string_view frame)> on_frame;  // Valid during the call only.
     std::function<void(absl::Status why)> on_close;        // At most once; then nothing more.
+    // Optional. The connection may call it instead of on_frame, for frames that arrived together.
+    std::function<void(std::span<const std::string_view> frames)> on_frames;
   };
   virtual ~Connection() = default;
   virtual void Start(Handlers handlers) = 0;
   // Queues a frame. Large payloads should be shared pieces of the cord, not
   // copies. Never blocks; the owner bounds itself by `buffered_bytes`.
   virtual void Send(absl::Cord frame) = 0;
+  // The same, and cheaper for a small frame.
+  virtual void SendCopy(std::string_view frame) { Send(absl::Cord(std::string(frame))); }
   virtual size_t buffered_bytes() const = 0;
   virtual std::string peer_address() const = 0;
   // A secret of this TLS session that both ends know (RFC 9266). Empty without TLS.

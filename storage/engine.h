@@ -22,8 +22,10 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/types/span.h"
 #include "raft/ports.h"
 #include "storage/disk.h"
 
@@ -128,6 +130,15 @@ class Engine {
   virtual void MultiGet(std::vector<std::string> keys, GotMany done) = 0;
   using Got = absl::AnyInvocable<void(absl::StatusOr<std::optional<std::string>>)>;
   virtual void Get(std::string key, Got done) = 0;
+  // Answers as Get does, but during the call. `found` is called if the key has a
+  // value, and must not use the engine. False: the answer needs the disk, or is an error; ask Get.
+  virtual bool Peek(const std::string& /*key*/,
+                    absl::FunctionRef<void(std::string_view)> /*found*/) {
+    return false;
+  }
+  // A hint that these keys are read next. Their misses in the processor's cache then overlap.
+  // Empty keys are skipped.
+  virtual void Prefetch(absl::Span<const std::string> /*keys*/) const {}
 
   // Unavailable: the engine is stalled and took nothing; offer it again after
   // WhenWritable. After any other error (never DataLoss), stop the node.

@@ -48,6 +48,7 @@ KeyRange DataRange(SpaceId space, const BucketRange& buckets) {
 template <typename Integer>
 void PutBig(std::string& out, Integer value) {
   char bytes[sizeof(Integer)];
+#pragma GCC unroll 8
   for (size_t i = 0; i < sizeof(Integer); ++i) {
     bytes[i] = static_cast<char>(value >> (8 * (sizeof(Integer) - 1 - i)));
   }

@@ -147,6 +147,8 @@ class RocksEngine : public Engine {
   void MultiGetAt(View view, std::vector<std::string> keys, size_t limit_bytes,
                   GotMany done) override;
   void Get(std::string key, Got done) override;
+  bool Peek(const std::string& key, absl::FunctionRef<void(std::string_view)> found) override;
+  void Prefetch(absl::Span<const std::string> keys) const override { layers_.Prefetch(keys); }
   void Write(WriteBatch batch, Done done) override;
   void WhenWritable(Task task) override;
   bool full() const override { return no_space_; }
@@ -418,6 +420,18 @@ void RocksEngine::Get(std::string key, Got done) {
         });
       },
       shared);
+}
+
+bool RocksEngine::Peek(const std::string& key, absl::FunctionRef<void(std::string_view)> found) {
+  if (const WriteTable::Verdict verdict = layers_.Find(key); verdict.decided) {
+    if (verdict.value != nullptr) found(*verdict.value);
+    return true;
+  }
+  const CachedReadsOnly no_disk(true);
+  bool missed = false;
+  const auto value = GetNow(key, MemoryOnly(true), missed);
+  if (value.ok() && value->has_value()) found(**value);
+  return value.ok();
 }
 
 void RocksEngine::Write(WriteBatch batch, Done done) {

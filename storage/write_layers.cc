@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "absl/container/inlined_vector.h"
 #include "raft/check.h"
 
 namespace fastpath::storage {
@@ -98,15 +97,27 @@ WriteTable::Verdict WriteLayers::Find(const WriteTable::Probe& probe) const {
 
 void WriteLayers::FindAll(absl::Span<const std::string> keys,
                           absl::FunctionRef<void(size_t, WriteTable::Verdict)> found) const {
-  absl::InlinedVector<WriteTable::Probe, WriteTable::kPrefetchedTogether> probes;
+  Probes probes;
   for (size_t begin = 0; begin < keys.size(); begin += WriteTable::kPrefetchedTogether) {
     probes.clear();
     for (const std::string& key : keys.subspan(begin, WriteTable::kPrefetchedTogether))
       probes.emplace_back(key);
-    for (int stage = 0; stage < WriteTable::kPrefetchStages; ++stage) {
-      for (const WriteTable::Probe& probe : probes) Prefetch(probe.hash, stage);
-    }
+    PrefetchAll(probes);
     for (size_t i = 0; i < probes.size(); ++i) found(begin + i, Find(probes[i]));
+  }
+}
+
+void WriteLayers::Prefetch(absl::Span<const std::string> keys) const {
+  Probes probes;
+  for (const std::string& key : keys.subspan(0, WriteTable::kPrefetchedTogether)) {
+    if (!key.empty()) probes.emplace_back(key);
+  }
+  PrefetchAll(probes);
+}
+
+void WriteLayers::PrefetchAll(const Probes& probes) const {
+  for (int stage = 0; stage < WriteTable::kPrefetchStages; ++stage) {
+    for (const WriteTable::Probe& probe : probes) Prefetch(probe.hash, stage);
   }
 }
 

@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/container/inlined_vector.h"
 #include "absl/functional/function_ref.h"
 #include "absl/types/span.h"
 #include "storage/engine.h"
@@ -55,6 +56,8 @@ class WriteLayers {
   // The same of many, by their places in `keys`; their cache misses overlap.
   void FindAll(absl::Span<const std::string> keys,
                absl::FunctionRef<void(size_t, WriteTable::Verdict)> found) const;
+  // Starts to fetch the memory that Find will use for these keys, except empty ones.
+  void Prefetch(absl::Span<const std::string> keys) const;
 
   LayerView Now() const;
   // A view that Apply must not disturb, until Unpin of its sequence.
@@ -76,7 +79,10 @@ class WriteLayers {
   Generation Forget() { return std::exchange(written_, nullptr); }
 
  private:
+  using Probes = absl::InlinedVector<WriteTable::Probe, WriteTable::kPrefetchedTogether>;
+
   WriteTable::Verdict Find(const WriteTable::Probe& probe) const;
+  void PrefetchAll(const Probes& probes) const;
   void Prefetch(size_t hash, int stage) const;
 
   Generation active_;

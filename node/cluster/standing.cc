@@ -91,7 +91,8 @@ std::string Standing::WhyStopped() const {
 std::string_view Standing::Refusal() const {
   if (!stopped_.empty()) return stopped_;
   // One table or one more node would keep this cluster serving for good.
-  if (env_.transport->foreign_calls().Recent(env_.clock->Monotonic()) &&
+  const auto& calls = env_.transport->foreign_calls();
+  if (calls.any() && calls.Recent(env_.clock->Monotonic()) &&
       ClusterContents() == Contents::kNothing) {
     return "another cluster has just called this new, empty one; the node waits for more calls";
   }

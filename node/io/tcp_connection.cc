@@ -17,6 +17,8 @@ using asio::ip::tcp;
 
 constexpr size_t kGatherPieces = 64;
 constexpr int kReadsPerWake = 4;  // Then others get their turn.
+constexpr size_t kFramesTogether = 16;
+constexpr size_t kCopiedLimitBytes = 128u << 10;
 
 }  // namespace
 
@@ -35,12 +37,13 @@ struct TcpConnection::Core : std::enable_shared_from_this<Core> {
     Account(0, 0);
   }
 
+  size_t unsent() const { return out.size() + copied.size(); }
   // Updates this connection's part of the shared counts.
-  void Account() { Account(out.size(), decoder.buffered_bytes()); }
-  void Account(size_t unsent, size_t partial) {
-    shared->unsent_bytes += unsent - unsent_counted;
+  void Account() { Account(unsent(), decoder.buffered_bytes()); }
+  void Account(size_t waiting, size_t partial) {
+    shared->unsent_bytes += waiting - unsent_counted;
     shared->partial_bytes += partial - partial_counted;
-    unsent_counted = unsent;
+    unsent_counted = waiting;
     partial_counted = partial;
   }
   size_t PauseAt() const {
@@ -65,7 +68,7 @@ struct TcpConnection::Core : std::enable_shared_from_this<Core> {
       if (error == asio::error::would_block) break;
       if (error) return Fail(error == asio::error::eof ? "closed by peer" : socket.Explain(error));
       decoder.Feed(std::string_view(shared->receive.data(), got));
-      if (!Deliver()) return;
+      if (!DeliverAndFlush()) return;
       decoder.Trim();
       Account();
       if (partial_counted > kPartialAllowedBytes &&
@@ -75,25 +78,67 @@ struct TcpConnection::Core : std::enable_shared_from_this<Core> {
       if (got < shared->receive.size()) break;
     }
     if (closed) return;
-    if (out.size() > PauseAt()) {
+    if (unsent() > PauseAt()) {
       paused = true;
     } else {
       WaitReadable();
     }
   }
 
-  // False if the connection ended.
-  bool Deliver() {
-    while (!closed) {
-      auto frame = decoder.Next();
-      if (!frame.ok()) {
-        Fail(frame.status());
-        return false;
+  // Answers that are ready leave at once: a posted task would wait for the loop's next turn, and so
+  // for two system calls. False if the connection ended.
+  bool DeliverAndFlush() {
+    const bool scheduled = std::exchange(flush_scheduled, true);
+    const size_t before = unsent();
+    Deliver();
+    flush_scheduled = scheduled;
+    if (unsent() > before) Flush();
+    return !closed;
+  }
+
+  void Deliver() {
+    std::array<std::string_view, kFramesTogether> frames;
+    const size_t limit = handlers.on_frames ? frames.size() : 1;
+    for (size_t count = limit; count == limit && !closed;) {
+      absl::Status broken;
+      for (count = 0; count < limit; ++count) {
+        const auto frame = decoder.Next();
+        if (!frame.ok()) broken = frame.status();
+        if (!frame.ok() || !frame->has_value()) break;
+        frames[count] = **frame;
       }
-      if (!frame->has_value()) return true;
-      handlers.on_frame(**frame);
+      if (count == 1) handlers.on_frame(frames[0]);
+      if (count > 1) handlers.on_frames({frames.data(), count});
+      if (!broken.ok()) return Fail(broken);
     }
-    return false;
+  }
+
+  void Copy(std::string_view frame) {
+    if (copied.empty()) copied.swap(shared->spare);
+    copied.append(FrameHeader(frame.size())).append(frame);
+    if (copied.size() >= kCopiedLimitBytes) QueueCopied();
+  }
+
+  // Moves the copied frames to `out`, without their first `sent` bytes.
+  void QueueCopied(size_t sent = 0) {
+    if (copied.empty()) return;
+    out.Append(absl::string_view(copied).substr(sent));
+    copied.clear();
+    if (copied.capacity() > shared->spare.capacity()) copied.swap(shared->spare);
+    std::string().swap(copied);
+  }
+
+  // The socket usually takes all copied frames, so they never enter the cord.
+  void WriteCopied() {
+    size_t sent = 0;
+    if (out.empty() && !writing) {
+      pieces.assign(1, asio::buffer(copied));
+      asio::error_code error;
+      sent = socket.WriteSome(pieces, error);
+      if (error && error != asio::error::would_block) return Fail(socket.Explain(error));
+    }
+    QueueCopied(sent);
+    Account();
   }
 
   void ScheduleFlush() {
@@ -107,6 +152,7 @@ struct TcpConnection::Core : std::enable_shared_from_this<Core> {
 
   // Writes what the socket takes now; waits for it to take more.
   void Flush() {
+    if (!closed && !copied.empty()) WriteCopied();
     while (!closed && !out.empty() && !writing) {
       asio::error_code error;
       const size_t sent = WriteSome(error);
@@ -153,6 +199,7 @@ struct TcpConnection::Core : std::enable_shared_from_this<Core> {
     closed = true;
     socket.Close();
     out.Clear();
+    copied.clear();
     Account(0, 0);
   }
 
@@ -162,6 +209,7 @@ struct TcpConnection::Core : std::enable_shared_from_this<Core> {
   const bool accepted;
   Handlers handlers;
   absl::Cord out;
+  std::string copied;  // Small frames, which follow those in `out`.
   std::vector<asio::const_buffer> pieces;
   std::string peer;
   bool started = false;
@@ -220,12 +268,13 @@ TcpConnection::~TcpConnection() {
 void TcpConnection::Start(Handlers handlers) {
   core_->handlers = std::move(handlers);
   core_->started = true;
-  if (!core_->out.empty()) core_->ScheduleFlush();
+  if (core_->unsent() > 0) core_->ScheduleFlush();
   core_->WaitReadable();
 }
 
 void TcpConnection::Send(absl::Cord frame) {
   if (core_->closed) return;
+  core_->QueueCopied();
   const std::string header = FrameHeader(frame.size());
   core_->out.Append(absl::string_view(header.data(), header.size()));
   core_->out.Append(std::move(frame));
@@ -233,7 +282,14 @@ void TcpConnection::Send(absl::Cord frame) {
   core_->ScheduleFlush();
 }
 
-size_t TcpConnection::buffered_bytes() const { return core_->out.size(); }
+void TcpConnection::SendCopy(std::string_view frame) {
+  if (core_->closed) return;
+  core_->Copy(frame);
+  core_->Account();
+  core_->ScheduleFlush();
+}
+
+size_t TcpConnection::buffered_bytes() const { return core_->unsent(); }
 std::string TcpConnection::peer_address() const { return core_->peer; }
 std::string TcpConnection::exporter() const { return core_->socket.exporter(); }
 std::string TcpConnection::node_key() const { return core_->socket.node_key(); }

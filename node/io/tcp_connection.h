@@ -24,6 +24,7 @@ inline constexpr size_t kPartialAllowedBytes = 64u << 10;
 struct TcpShared {
   AsioExecutor* executor = nullptr;
   std::array<char, 256u << 10> receive;
+  std::string spare;  // Empty. Its memory goes to the next connection that copies frames.
   size_t accepted = 0;
   size_t unsent_bytes = 0;  // Of all connections.
   size_t unsent_limit_bytes = SIZE_MAX;
@@ -40,6 +41,7 @@ class TcpConnection final : public Connection {
 
   void Start(Handlers handlers) override;
   void Send(absl::Cord frame) override;
+  void SendCopy(std::string_view frame) override;
   size_t buffered_bytes() const override;
   std::string peer_address() const override;
   std::string exporter() const override;

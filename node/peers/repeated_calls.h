@@ -23,6 +23,7 @@ class RepeatedCalls {
     caller_ = std::move(caller);
   }
 
+  bool any() const { return count_ > 0; }
   // The latest call is so recent that more may follow.
   bool Recent(Micros now) const { return Within(now, kRecent_us); }
   bool Lasting(Micros now) const {

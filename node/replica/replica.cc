@@ -308,8 +308,7 @@ void Replica::ObserveApplied() {
   log_clock_.Observe(floor, now, LogTarget(now));
 }
 
-partition::Stamp Replica::LogNow() const {
-  const Micros now = env_.clock->Monotonic();
+partition::Stamp Replica::LogTimeAt(Micros now) const {
   return log_clock_.Now(now, LogTarget(now));
 }
 

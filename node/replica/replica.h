@@ -143,6 +143,10 @@ class Replica final : public raft::StateMachine {
   void Write(const api::WriteRequest& request, const auth::SessionIds& ids,
              command::Command* scratch, ReplyDone done);
   void Get(const api::GetRequest& request, ReplyDone done);
+  // Answers as Get does, if that needs no waiting and is no refusal. False: call Get. `now` is the
+  // monotonic time, and was read after the request arrived. See partition::StateMachine::GetAtOnce.
+  bool GetAtOnce(const api::GetRequest& request, const std::string& row_key, Micros now,
+                 api::Reply& reply);
   void Query(const api::QueryRequest& request, ReplyDone done);
   void Scan(const api::ScanRequest& request, ReplyDone done);
   // A strong read. On OK the answer is in `observation`.
@@ -223,7 +227,7 @@ class Replica final : public raft::StateMachine {
   void Describe(api::ReplicaStatus* status) const;
   const absl::Status& failure() const { return failure_; }
   bool stopped() const { return !failure_.ok(); }
-  partition::Stamp LogNow() const;
+  partition::Stamp LogNow() const { return LogTimeAt(env_.clock->Monotonic()); }
   // Log time minus the voters' median wall clock. The shift is part of it.
   int64_t LogAhead_us() const;
   // Whether the voters' clocks have jumped forward, and log time does not follow.
@@ -283,6 +287,7 @@ class Replica final : public raft::StateMachine {
   void HandOverIfSkewed();
   // The time that log time follows: the cautious median of the steady clocks, plus the shift.
   int64_t LogTarget(Micros now) const;
+  partition::Stamp LogTimeAt(Micros now) const;
   // The last applied stamp, or the later one to which a repair has moved log time.
   partition::Stamp LogFloor() const;
 
@@ -353,6 +358,7 @@ class Replica final : public raft::StateMachine {
   ReplyDone Covering(ReplyDone done) const;
   static void SetCovered(storage::BucketRange buckets, api::Reply& reply);
   void Reply(api::Reply& reply, ReplyDone& done) const;  // Adds the stamp and the log time.
+  void SetTimes(partition::Stamp log_now, api::Reply& reply) const;
   void NotLeader(ReplyDone& done) const;
   bool Unusable(ReplyDone& done) const;  // Answers if stopped or uninitialised.
 

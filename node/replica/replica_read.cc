@@ -39,6 +39,23 @@ void Replica::Get(const api::GetRequest& request, ReplyDone done) {
   BeginRead(request, std::move(done));
 }
 
+// The state cannot change during this call. So a strong read takes effect at `now`, and the lease
+// need not be checked again afterwards.
+bool Replica::GetAtOnce(const api::GetRequest& request, const std::string& row_key, Micros now,
+                        api::Reply& reply) {
+  if (stopped() || machine_ == nullptr || replacing_) return false;
+  if (request.eventual()) {
+    if (machine_->applied().stamp < request.min_stamp()) return false;
+  } else {
+    const auto commit = leader() ? raft().LeaseRead(now) : std::nullopt;
+    if (!commit || group_.applied() < *commit) return false;
+  }
+  const partition::Stamp log_now = LogTimeAt(now);
+  if (!machine_->GetAtOnce(request, row_key, {.now = log_now}, *reply.mutable_get())) return false;
+  SetTimes(log_now, reply);
+  return true;
+}
+
 void Replica::Query(const api::QueryRequest& request, ReplyDone done) {
   BeginRead(request, std::move(done));
 }
@@ -224,10 +241,14 @@ void Replica::Answered(ReadPtr read, bool under_lease, absl::StatusOr<Answer> an
 }
 
 void Replica::Reply(api::Reply& reply, ReplyDone& done) const {
-  reply.set_stamp(machine_->applied().stamp);
-  reply.set_log_time(LogNow());
-  reply.set_shift_s(machine_->shifts().seconds());
+  SetTimes(LogNow(), reply);
   std::move(done)(reply);
+}
+
+void Replica::SetTimes(partition::Stamp log_now, api::Reply& reply) const {
+  reply.set_stamp(machine_->applied().stamp);
+  reply.set_log_time(log_now);
+  reply.set_shift_s(machine_->shifts().seconds());
 }
 
 ReplyDone Replica::Covering(ReplyDone done) const {

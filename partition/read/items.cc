@@ -31,6 +31,16 @@ class TtlSetting {
   Stamp since_;
 };
 
+template <class Request>
+std::optional<Refusal> CheckProjection(const Request& request) {
+  if (request.projection_size() > 0) {
+    if (absl::Status valid = expression::ValidateProjection(request.projection()); !valid.ok()) {
+      return Refusal{api::INVALID, ToStd(valid.message())};
+    }
+  }
+  return std::nullopt;
+}
+
 // Checks a GetRequest or TransactGetItem, and finds its table and the key of its row.
 template <class Request>
 std::optional<Refusal> LocateGet(const Catalog& catalog, const Request& request,
@@ -42,10 +52,8 @@ std::optional<Refusal> LocateGet(const Catalog& catalog, const Request& request,
   if (auto refusal = LocateKey(catalog, **table, request.key(), &key)) {
     return refusal;
   }
-  if (request.projection_size() > 0) {
-    if (absl::Status valid = expression::ValidateProjection(request.projection()); !valid.ok()) {
-      return Refusal{api::INVALID, ToStd(valid.message())};
-    }
+  if (auto refusal = CheckProjection(request)) {
+    return refusal;
   }
   *data_key = storage::DataKey((*table)->space(), key.hash, key.partition, key.sort);
   return std::nullopt;
@@ -67,13 +75,30 @@ void FillItem(const api::GetRequest& request, std::string_view item, Stamp versi
   result.set_found(true);
   result.set_version(version);
   if (request.projection_size() == 0) {
-    result.set_item(item.data(), item.size());
+    result.mutable_item()->assign(item);  // Unlike set_item, it reuses the string's memory.
     return;
   }
   result.set_item(expression::PreparedProjection(request.projection()).OfEncoded(item));
 }
 
-// `applied`: the last applied stamp when the row was read.
+// Puts the row's item into `result`, unless it has expired. Returns whether a strong read needs a
+// time entry first. `applied`: the last applied stamp when the row was read.
+absl::StatusOr<bool> FillFromRow(const api::GetRequest& request, Stamp now, Stamp applied,
+                                 const ExpiryRule& rule, std::string_view row,
+                                 api::GetResult& result) {
+  absl::StatusOr<ValueHeader> header = rule.TakeHeader(row);
+  if (!header.ok()) {
+    return header.status();
+  }
+  // An item that had expired by `applied` stays expired, even if this replica's time is behind.
+  // Later stamps do not count: their commands may have given the item a later expiry.
+  if (header->ExpiredAt(std::max(now, applied))) {
+    return !header->ExpiredAt(applied);
+  }
+  FillItem(request, row, header->version, result);
+  return false;
+}
+
 absl::StatusOr<GetAnswer> AnswerOf(const api::GetRequest& request, Stamp now, Stamp applied,
                                    const ExpiryRule& rule, const std::optional<std::string>& row) {
   GetAnswer answer;
@@ -81,18 +106,11 @@ absl::StatusOr<GetAnswer> AnswerOf(const api::GetRequest& request, Stamp now, St
   if (!row.has_value()) {
     return answer;
   }
-  std::string_view item = *row;
-  absl::StatusOr<ValueHeader> header = rule.TakeHeader(item);
-  if (!header.ok()) {
-    return header.status();
+  const auto needs_time_entry = FillFromRow(request, now, applied, rule, *row, answer.result);
+  if (!needs_time_entry.ok()) {
+    return needs_time_entry.status();
   }
-  // An item that had expired by `applied` stays expired, even if this replica's time is behind.
-  // Later stamps do not count: their commands may have given the item a later expiry.
-  if (header->ExpiredAt(std::max(now, applied))) {
-    answer.needs_time_entry = !header->ExpiredAt(applied);
-    return answer;
-  }
-  FillItem(request, item, header->version, answer.result);
+  answer.needs_time_entry = *needs_time_entry;
   return answer;
 }
 
@@ -174,6 +192,38 @@ void ItemReads::Get(const api::GetRequest& request, Stamp now,
     }
     done(AnswerOf(request, now, applied, rule, *row));
   });
+}
+
+std::string ItemReads::RowKeyOf(const api::GetRequest& request) const {
+  const api::Table* table = state_.catalog.FindTable(request.table());
+  if (table == nullptr) {
+    return {};
+  }
+  const absl::StatusOr<model::EncodedKey> key = model::EncodeKey(*table, request.key());
+  return key.ok() ? storage::DataKey(table->space(), key->hash, key->partition, key->sort) : "";
+}
+
+bool ItemReads::GetAtOnce(const api::GetRequest& request, const std::string& row_key, Stamp now,
+                          api::GetResult& result) {
+  // A space keeps its key schema. So the row's key is still right if the name has the same space.
+  const auto parts = storage::ParseDataKey(row_key);
+  const api::Table* table = state_.catalog.FindTable(request.table());
+  if (!parts || table == nullptr || table->space() != parts->space ||
+      !state_.catalog.Owns(storage::BucketOf(parts->hash)) || CheckProjection(request)) {
+    return false;
+  }
+  if (!request.eventual() && state_.locks.Find(row_key) != nullptr) {
+    return false;
+  }
+  result.Clear();
+  FillGetCapacity(request, 0, result);
+  bool answered = true;
+  const auto found = [&](std::string_view row) {
+    const auto needs_time_entry =
+        FillFromRow(request, now, state_.applied.stamp, ExpiryRule(*table), row, result);
+    answered = needs_time_entry.ok() && !*needs_time_entry;
+  };
+  return engine_->Peek(row_key, found) && answered;
 }
 
 void ItemReads::Observe(const api::TransactGetRequest& request, Stamp now,

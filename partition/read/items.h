@@ -6,6 +6,7 @@
 #pragma once
 
 #include <memory>
+#include <string>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
@@ -26,6 +27,9 @@ class ItemReads {
   // As StateMachine's functions of the same names. `now` is log time.
   void Get(const api::GetRequest& request, Stamp now,
            absl::AnyInvocable<void(absl::StatusOr<GetAnswer>)> done);
+  std::string RowKeyOf(const api::GetRequest& request) const;
+  bool GetAtOnce(const api::GetRequest& request, const std::string& row_key, Stamp now,
+                 api::GetResult& result);
   void Observe(const api::TransactGetRequest& request, Stamp now,
                absl::AnyInvocable<void(absl::StatusOr<ObserveAnswer>)> done);
 

@@ -55,6 +55,54 @@ TEST_F(NetworkTest, FramesArriveWholeAndInOrder) {
   EXPECT_EQ(client->buffered_bytes(), 0u);
 }
 
+TEST_F(NetworkTest, CopiedFramesKeepTheirPlaceAlsoIfTheSocketIsFull) {
+  RawClient client(address_);
+  client.Send(kClientPreface);
+  ASSERT_TRUE(RunUntil(executor_, [&] { return server_side_ != nullptr; }));
+  std::string expected;
+  for (size_t i = 0; i < 12'000; ++i) {
+    const std::string frame(i % 4000, static_cast<char>('a' + i % 26));
+    i % 100 == 99 ? server_side_->Send(absl::Cord(frame)) : server_side_->SendCopy(frame);
+    expected += FrameHeader(frame.size()) + frame;
+    if (i % 30 == 0) executor_.context().poll();
+  }
+  EXPECT_GT(server_side_->buffered_bytes(), 0u);
+  ASSERT_TRUE(RunUntil(
+      executor_, [&] { return client.Ended() || client.received().size() >= expected.size(); }));
+  EXPECT_TRUE(client.received() == expected);
+  EXPECT_EQ(server_side_->buffered_bytes(), 0u);
+}
+
+TEST_F(NetworkTest, FramesComeTogetherUpToALyingLengthAndAreAnsweredInTheSameTurn) {
+  RawClient client(address_);
+  ASSERT_TRUE(RunUntil(executor_, [&] { return server_side_ != nullptr; }));
+  size_t most = 0;
+  const auto echo = [&](std::span<const std::string_view> frames) {
+    most = std::max(most, frames.size());
+    for (const std::string_view frame : frames) {
+      frames_.emplace_back(frame);
+      server_side_->SendCopy(frame);
+    }
+  };
+  server_side_->Start({.on_frame =
+                           [&](std::string_view frame) {
+                             echo({&frame, 1});
+                           },
+                       .on_close = [this](absl::Status why) { closed_ = std::move(why); },
+                       .on_frames = echo});
+  std::string sent;
+  for (size_t i = 0; i < 33; ++i) sent += FrameHeader(i) + std::string(i, 'x');
+  client.Send(std::string(kClientPreface) + sent);
+  ASSERT_TRUE(RunUntil(executor_, [&] { return frames_.size() == 33; }));
+  EXPECT_GT(most, 1u);
+  EXPECT_EQ(server_side_->buffered_bytes(), 0u);
+  ASSERT_TRUE(RunUntil(executor_, [&] { return client.Ended() || client.received() == sent; }));
+
+  client.Send(FrameHeader(1) + "a" + FrameHeader(1) + "b" + "\xff\xff\xff\xff");
+  ASSERT_TRUE(RunUntil(executor_, [&] { return closed_.has_value(); }));
+  EXPECT_EQ(frames_.size(), 35u);
+}
+
 TEST_F(NetworkTest, RubbishEndsTheConnectionWithTheReason) {
   RawClient client(address_);
   client.Send("GET / HTTP/1.1\r\n\r\n");

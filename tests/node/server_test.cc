@@ -193,6 +193,42 @@ TEST_F(ServerTest, ManyRequestsOfOneConnectionAreAnsweredByTheirIds) {
   EXPECT_EQ(ok, 250);  // Each key in one of the two groups.
 }
 
+TEST_F(ServerTest, GetsThatArriveTogetherKeepNothingOfEachOther) {
+  Start();
+  ASSERT_EQ(CreateTable("tab").code(), api::OK);
+  constexpr size_t kKeys = 40;
+  // Every third key has no item. The others' sizes lie on both sides of a copied reply's limit.
+  const auto bytes_of = [](size_t i) { return i % 3 == 0 ? 0 : 200 * i; };
+  for (size_t i = 0; i < kKeys; ++i) {
+    const auto put = [&](uint32_t group) {
+      return Put("tab", group, std::to_string(i), bytes_of(i));
+    };
+    ASSERT_TRUE(bytes_of(i) == 0 || AskEither(put).code() == api::OK);
+  }
+  replies_.clear();
+  const uint64_t first = last_id_ + 1;
+  for (size_t i = 0; i < kKeys; ++i) {
+    for (const uint32_t group : {1, 2}) {
+      api::Request get = Get("tab", group, std::to_string(i));
+      get.mutable_get()->set_return_capacity(i % 2 == 0);
+      Send(std::move(get));
+    }
+    Send(Get("missing", 1, "a"));
+  }
+  ASSERT_TRUE(RunUntil(executor_, [&] { return replies_.size() == 3 * kKeys; }));
+  for (size_t i = 0; i < kKeys; ++i) {
+    const uint64_t id = first + 3 * i;
+    const bool in_first = replies_[id].code() == api::OK;
+    EXPECT_EQ(replies_[in_first ? id + 1 : id].code(), api::WRONG_GROUP);
+    EXPECT_EQ(replies_[id + 2].code(), api::TABLE_NOT_FOUND);
+    const api::GetResult& got = replies_[in_first ? id : id + 1].get();
+    EXPECT_EQ(got.has_capacity(), i % 2 == 0);
+    EXPECT_EQ(got.found(), bytes_of(i) != 0);
+    const model::Item item = *model::DecodeItem(got.item());
+    EXPECT_EQ(item.empty() ? 0 : item.Find("v")->text().size(), bytes_of(i));
+  }
+}
+
 TEST_F(ServerTest, PastTheLimitIsOverloadedAtOnce) {
   Limits limits;
   limits.requests_per_connection = 4;

@@ -420,7 +420,14 @@ class Replica {
     machine_->Get(request, {now}, [&](auto got) { answer = std::move(got); });
     host_->Wait([&] { return answer.has_value(); });
     EXPECT_TRUE(answer->ok()) << answer->status();
-    return answer->ok() ? **answer : GetAnswer();
+    if (!answer->ok()) return {};
+    // So every test of Get also tests that GetAtOnce agrees with it.
+    api::GetResult at_once;
+    if (machine_->GetAtOnce(request, machine_->RowKeyOf(request), {now}, at_once)) {
+      EXPECT_FALSE((*answer)->refusal.has_value() || (*answer)->needs_time_entry);
+      EXPECT_EQ(at_once.SerializeAsString(), (*answer)->result.SerializeAsString());
+    }
+    return **answer;
   }
   PageAnswer Query(const api::QueryRequest& request, Stamp now = 0) {
     return PageOf([&](GotPage done) { machine_->Query(request, {now}, std::move(done)); });

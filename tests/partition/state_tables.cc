@@ -48,6 +48,21 @@ TEST_F(StateTables, ATableMadeAndUsedInOneBatchOfEntries) {
   EXPECT_TRUE(replica_->Get(S("a"), 0, "more").result.found());
 }
 
+TEST_F(StateTables, ARowsKeyIsOfNoUseForANewerTableOfTheSameName) {
+  log_.SetTable(TableOf("more", 8));
+  EXPECT_EQ(replica_->Apply(log_).code(), api::OK);
+  api::GetRequest get;
+  get.set_table("more");
+  get.mutable_key()->set_partition(model::EncodeValue(S("a")));
+  const std::string row_key = replica_->machine().RowKeyOf(get);
+  api::GetResult result;
+  EXPECT_TRUE(replica_->machine().GetAtOnce(get, row_key, {}, result));
+  log_.DropTable(8);
+  log_.SetTable(TableOf("more", 9));
+  EXPECT_EQ(replica_->Apply(log_).code(), api::OK);
+  EXPECT_FALSE(replica_->machine().GetAtOnce(get, row_key, {}, result));
+}
+
 TEST_F(StateTables, AWriteToAnUnknownSpaceIsRefused) {
   command::Write write = PutOf(I({{"pk", S("a")}}));
   write.set_space(99);

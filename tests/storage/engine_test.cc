@@ -21,6 +21,29 @@ TEST_P(Contract, GetAnswersTheLastWrite) {
   EXPECT_EQ(Get("empty"), "");
 }
 
+TEST_P(Contract, PeekAnswersFromMemory) {
+  const auto peek = [this](const std::string& key) {
+    std::string seen = "none";
+    return engine_->Peek(key, [&seen](std::string_view value) { seen = value; }) ? seen : "disk";
+  };
+  Put("a", "1");
+  Put("empty", "");
+  Put("gone", "1");
+  WriteBatch batch;
+  batch.Delete("gone");
+  Write(batch);
+  engine_->Prefetch(std::vector<std::string>{"a", "", "b", "gone"});
+  EXPECT_EQ(peek("a"), "1");
+  EXPECT_EQ(peek("empty"), "");
+  EXPECT_EQ(peek("gone"), "none");
+  EXPECT_EQ(peek("b"), "none");
+  ASSERT_TRUE(Flush().ok());
+  Reopen();
+  EXPECT_THAT(peek("a"), ::testing::AnyOf("1", "disk"));
+  EXPECT_EQ(Get("a"), "1");
+  EXPECT_EQ(peek("a"), "1");
+}
+
 TEST_P(Contract, BatchAppliesInOrder) {
   Put("k3", "old");
   WriteBatch batch;

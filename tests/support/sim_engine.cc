@@ -116,6 +116,14 @@ class SimEngine : public Engine {
     });
   }
 
+  bool Peek(const std::string& key, absl::FunctionRef<void(std::string_view)> found) override {
+    if (Damaged(key)) return false;
+    next_read_late_ = OneIn(options_.late_read_one_in);
+    if (next_read_late_) return false;
+    if (const auto value = Find(*rows_, key)) found(*value);
+    return true;
+  }
+
   void Write(WriteBatch batch, Done done) override {
     if (!stalled_ && OneIn(options_.stall_one_in)) {
       stalled_ = true;
@@ -245,7 +253,9 @@ class SimEngine : public Engine {
   }
 
   void AnswerRead(Task answer) {
-    if (OneIn(options_.late_read_one_in)) return Later(std::move(answer));
+    if (std::exchange(next_read_late_, false) || OneIn(options_.late_read_one_in)) {
+      return Later(std::move(answer));
+    }
     answer();
   }
 
@@ -289,6 +299,7 @@ class SimEngine : public Engine {
   uint64_t flushed_ = 0;            // Batches ever moved into the image.
   bool flushing_ = false;
   bool stalled_ = false;
+  bool next_read_late_ = false;  // A Peek has missed, so the Get after it misses too.
   bool full_ = false;
   std::vector<Task> when_writable_;
   std::vector<Task> when_space_;  // In order, each for a prefix of the batches.
