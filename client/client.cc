@@ -64,6 +64,9 @@ absl::Status Validate(const Options& options) {
   if (options.try_timeout <= Milliseconds(0)) {
     return absl::InvalidArgumentError("the timeout of a try is at least 1 ms");
   }
+  if (options.busy_poll.count() < 0 || options.busy_poll > std::chrono::milliseconds(10)) {
+    return absl::InvalidArgumentError("the time of busy polling is 0 to 10 ms");
+  }
   if (options.max_in_flight == 0) {
     return absl::InvalidArgumentError("at least one operation must be allowed in flight");
   }
@@ -265,8 +268,8 @@ Operation<model::Number> Client::Increment(const Key& key, const Path& attribute
   op.set_return_values(api::UPDATED_NEW);
   return Impl::Ask<model::Number>(
       impl_, std::move(request), Target::Key(), options.deadline,
-      [path = attribute.proto(), by = delta.value().number()](Answer answer) {
-        return internal::Incremented(std::move(answer), path, by);
+      [path = attribute.proto(), by = delta.value().number()](const Answer& answer) {
+        return internal::Incremented(answer, path, by);
       });
 }
 

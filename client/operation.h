@@ -12,7 +12,8 @@
 //
 // Threads: begin it on any thread, also in another operation's callback. Callbacks and
 // resumed coroutines run on the client's own thread and must not block it: Wait() aborts
-// there. Ownership: an operation may outlive its client; if it begins after that, it is refused.
+// there. If the client is otherwise idle, Wait() may send and receive on the caller's thread.
+// Ownership: an operation may outlive its client; if it begins after that, it is refused.
 #pragma once
 
 #include <condition_variable>
@@ -29,6 +30,8 @@ namespace fastpath::client {
 namespace internal {
 // Aborts with a message on a client's own thread: it would wait for itself.
 void CheckMayBlock();
+// Marks the constructors that only the library uses.
+struct Own {};
 }  // namespace internal
 
 template <class T>
@@ -36,53 +39,68 @@ class [[nodiscard]] Operation {
  public:
   using Callback = absl::AnyInvocable<void(Result<T>)>;
   using Start = absl::AnyInvocable<void(Callback) &&>;
-  explicit Operation(Start start) : start_(std::move(start)) {}
+  // With `block` it returns only after the callback has run, which may be on the calling thread.
+  using Begin = absl::AnyInvocable<void(Callback, bool block) &&>;
+  explicit Operation(Start start) : begin_(BeginOf(std::move(start))) {}
+  Operation(internal::Own /*own*/, Begin begin) : begin_(std::move(begin)) {}
   Operation(Operation&&) = default;
   Operation& operator=(Operation&&) = default;
 
   // `done` runs once, later, on the client's thread.
-  void Then(Callback done) && { std::move(start_)(std::move(done)); }
+  void Then(Callback done) && { std::move(begin_)(std::move(done), /*block=*/false); }
 
   Result<T> Wait() && {
     internal::CheckMayBlock();
-    std::mutex mutex;
-    std::condition_variable arrived;
     std::optional<Result<T>> result;
-    std::move(start_)([&](Result<T> r) {
-      // Notify under the lock: once it is released, the waiter may return and
-      // destroy these variables.
-      std::lock_guard lock(mutex);
-      result = std::move(r);
-      arrived.notify_one();
-    });
-    std::unique_lock lock(mutex);
-    arrived.wait(lock, [&] { return result.has_value(); });
+    std::move(begin_)([&result](Result<T>&& r) { result.emplace(std::move(r)); }, /*block=*/true);
     return *std::move(result);
   }
 
   class Awaiter {
    public:
-    explicit Awaiter(Start start) : start_(std::move(start)) {}
+    explicit Awaiter(Start start) : begin_(BeginOf(std::move(start))) {}
+    Awaiter(internal::Own /*own*/, Begin begin) : begin_(std::move(begin)) {}
     bool await_ready() const noexcept { return false; }
     void await_suspend(std::coroutine_handle<> waiting) {
       // Moved out first: the coroutine may be resumed, and this awaiter
-      // destroyed, on the client's thread before Start returns here.
-      Start start = std::move(start_);
-      std::move(start)([this, waiting](Result<T> result) {
+      // destroyed, on the client's thread before the call returns here.
+      Begin begin = std::move(begin_);
+      const auto resume = [this, waiting](Result<T>&& result) {
         result_ = std::move(result);
         waiting.resume();
-      });
+      };
+      std::move(begin)(resume, /*block=*/false);
     }
     Result<T> await_resume() { return *std::move(result_); }
 
    private:
-    Start start_;
+    Begin begin_;
     std::optional<Result<T>> result_;
   };
-  Awaiter operator co_await() && { return Awaiter(std::move(start_)); }
+  Awaiter operator co_await() && { return Awaiter(internal::Own(), std::move(begin_)); }
 
  private:
-  Start start_;
+  // A Start may run a program's code in its steps, so the client's thread runs it to its end.
+  static Begin BeginOf(Start start) {
+    return [start = std::move(start)](Callback done, bool block) mutable {
+      if (!block) return std::move(start)(std::move(done));
+      std::mutex mutex;
+      std::condition_variable arrived;
+      bool ended = false;
+      std::move(start)([&](Result<T> result) {
+        done(std::move(result));
+        // Notify under the lock: once it is released, the waiter may return and
+        // destroy these variables.
+        std::lock_guard lock(mutex);
+        ended = true;
+        arrived.notify_one();
+      });
+      std::unique_lock lock(mutex);
+      arrived.wait(lock, [&] { return ended; });
+    };
+  }
+
+  Begin begin_;
 };
 
 }  // namespace fastpath::client

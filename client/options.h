@@ -44,6 +44,10 @@ struct Options {
   std::string access_key;
   std::string key_file;
   std::function<std::string()> key_source;
+
+  // If only one read is in flight, its thread polls for the answer this long before it sleeps.
+  // That saves a wake-up. While answers take longer, it hardly ever polls. 0: it never does.
+  std::chrono::microseconds busy_poll{100};
 };
 
 inline constexpr std::chrono::minutes kDeadlineLimit{9};

@@ -56,7 +56,7 @@ Failure FailureOf(const Answer& answer) {
   return failure;
 }
 
-Result<WriteAnswer> WriteAnswerOf(Answer answer) {
+Result<WriteAnswer> WriteAnswerOf(const Answer& answer) {
   if (answer.outcome != Outcome::kOk) return FailureOf(answer);
   WriteAnswer result{.version = answer.reply.write().version(),
                      .shift_us = answer.reply.shift_s() * kSecond_us};
@@ -78,7 +78,7 @@ Result<ProjectAnswer> ProjectAnswerOf(Answer answer) {
                        .missing = {missing.begin(), missing.end()}};
 }
 
-Result<GetAnswer> GetAnswerOf(Answer answer) {
+Result<GetAnswer> GetAnswerOf(const Answer& answer) {
   if (answer.outcome != Outcome::kOk) return FailureOf(answer);
   const api::GetResult& got = answer.reply.get();
   GetAnswer result;
@@ -222,9 +222,9 @@ Result<Nothing> NothingOf(const Answer& answer) {
   return Nothing{};
 }
 
-Result<model::Number> Incremented(Answer answer, const api::Path& path,
+Result<model::Number> Incremented(const Answer& answer, const api::Path& path,
                                   const model::Number& delta) {
-  Result<WriteAnswer> written = WriteAnswerOf(std::move(answer));
+  Result<WriteAnswer> written = WriteAnswerOf(answer);
   if (!written.ok()) return written.failure();
   const Value* value = nullptr;
   if (written->item && path.steps_size() > 0) value = written->item->Find(path.steps(0).name());
@@ -256,12 +256,12 @@ std::optional<Failure> NothingDone(const BatchEnd& end, const std::vector<BatchL
 
 }  // namespace
 
-Result<BatchGetAnswer> BatchGetAnswerOf(BatchEnd end) {
+Result<BatchGetAnswer> BatchGetAnswerOf(const BatchEnd& end) {
   BatchGetAnswer result;
   result.items.resize(end.answers.size());
   google::protobuf::RepeatedPtrField<api::Capacity> capacity;
   for (size_t i = 0; i < end.answers.size(); ++i) {
-    Result<GetAnswer> got = GetAnswerOf(std::move(end.answers[i]));
+    Result<GetAnswer> got = GetAnswerOf(end.answers[i]);
     if (!got.ok()) {
       result.unprocessed.push_back({i, got.failure()});
       continue;

@@ -8,8 +8,8 @@
 namespace fastpath::client::internal {
 
 Failure FailureOf(const Answer& answer);
-Result<WriteAnswer> WriteAnswerOf(Answer answer);
-Result<GetAnswer> GetAnswerOf(Answer answer);
+Result<WriteAnswer> WriteAnswerOf(const Answer& answer);
+Result<GetAnswer> GetAnswerOf(const Answer& answer);
 // STALE is an answer here, not a failure.
 Result<ProjectAnswer> ProjectAnswerOf(Answer answer);
 Result<Page> PageOf(Answer answer, const std::string& table);
@@ -19,9 +19,10 @@ Result<StreamPage> StreamPageOf(const Answer& answer, const std::string& table);
 Result<OwedPage> OwedPageOf(const Answer& answer, const std::string& table);
 Result<Nothing> NothingOf(const Answer& answer);
 // The number at `path` after `delta` was added to it.
-Result<model::Number> Incremented(Answer answer, const api::Path& path, const model::Number& delta);
+Result<model::Number> Incremented(const Answer& answer, const api::Path& path,
+                                  const model::Number& delta);
 Result<api::Table> TableOf(Answer answer);
-Result<BatchGetAnswer> BatchGetAnswerOf(BatchEnd end);
+Result<BatchGetAnswer> BatchGetAnswerOf(const BatchEnd& end);
 Result<BatchWriteAnswer> BatchWriteAnswerOf(BatchEnd end);
 Result<TransactWriteAnswer> TransactWriteAnswerOf(Answer answer);
 Result<TransactGetAnswer> TransactGetAnswerOf(Answer answer, int asked);  // So many items.

@@ -67,7 +67,7 @@ void Core::Call(api::Request request, Target target, Micros timeout, Done done, 
     op.remember = static_cast<Micros>(op.session().not_after());
   }
   op.started = ports_.clock->Monotonic();
-  op.deadline = DeadlineAfter(timeout);
+  op.deadline = DeadlineAfter(op.started, timeout);
   op.try_timeout = ToMicros(options_.try_timeout) + op.traits.serving.wait_us;
   op.pause = pause;
 
@@ -78,7 +78,7 @@ void Core::Call(api::Request request, Target target, Micros timeout, Done done, 
   }
   ops_.emplace(op.id, std::move(owned));
   if (!waits) {
-    Admit(op);
+    Admit(op, op.started);
     return;
   }
   waiting_.insert(op.id);
@@ -97,8 +97,12 @@ void Core::EndLater(Done done, Answer answer) {
 }
 
 Micros Core::DeadlineAfter(Micros timeout) const {
+  return DeadlineAfter(ports_.clock->Monotonic(), timeout);
+}
+
+Micros Core::DeadlineAfter(Micros now, Micros timeout) const {
   if (timeout == 0) timeout = ToMicros(options_.deadline);
-  return ports_.clock->Monotonic() + std::min(timeout, ToMicros(kDeadlineLimit));
+  return now + std::min(timeout, ToMicros(kDeadlineLimit));
 }
 
 Micros Core::TimeoutUntil(Micros deadline) const {
@@ -137,17 +141,18 @@ std::optional<Failure> Core::WhyNot(const Op& op, bool waits) const {
   return std::nullopt;
 }
 
-void Core::Admit(Op& op) {
+void Core::Admit(Op& op, Micros now) {
   op.admitted = true;
   ++in_flight_;
+  if (op.mutates()) ++writes_in_flight_;
   in_flight_bytes_ += op.bytes;
   if (op.counted() && !op.foreign()) op.sequence = session_.Begin();
   if (op.pause > 0) {
     op.state = Op::State::kBackoff;
-    SetWake(op, ports_.clock->Monotonic() + op.pause);
+    SetWake(op, now + op.pause);
     return;
   }
-  Try(op.id);
+  Try(op, now);
 }
 
 void Core::AdmitWaiting() {
@@ -156,11 +161,11 @@ void Core::AdmitWaiting() {
     if (!HasRoom(op)) return;
     waiting_.erase(waiting_.begin());
     waiting_bytes_ -= op.bytes;
-    Admit(op);
+    Admit(op, ports_.clock->Monotonic());
   }
 }
 
-void Core::Finish(OpId id, Answer answer) {
+void Core::Finish(OpId id, Answer&& answer) {
   auto found = ops_.find(id);
   if (found == ops_.end()) return;
   std::unique_ptr<Op> op = std::move(found->second);
@@ -170,6 +175,7 @@ void Core::Finish(OpId id, Answer answer) {
   if (op->sequence != 0) session_.Finish(op->sequence);
   if (op->admitted) {
     --in_flight_;
+    if (op->mutates()) --writes_in_flight_;
     in_flight_bytes_ -= op->bytes;
   } else if (waiting_.erase(id) != 0) {
     waiting_bytes_ -= op->bytes;
@@ -241,7 +247,7 @@ std::vector<Core::OpId> Core::OpsWhere(const std::function<bool(const Op&)>& mat
 void Core::SetWake(Op& op, Micros at) {
   op.wake_at = std::min(at, op.deadline);
   wakeups_.Push({op.wake_at, op.id}, ops_.size());
-  ArmTimer();
+  if (timer_ == 0 || op.wake_at < timer_at_) ArmTimer();
 }
 
 void Core::ArmTimer() {

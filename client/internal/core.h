@@ -62,7 +62,7 @@ struct Target {
 
 class Core {
  public:
-  using Done = absl::AnyInvocable<void(Answer)>;
+  using Done = absl::AnyInvocable<void(Answer&&)>;
 
   Core(Options options, Ports ports);
   ~Core();
@@ -128,6 +128,8 @@ class Core {
   const Options& options() const { return options_; }
   const Ports& ports() const { return ports_; }
 
+  bool idle() const { return ops_.empty(); }  // It does not even wait for a map.
+  bool writing() const { return writes_in_flight_ > 0; }
   size_t in_flight() const { return in_flight_; }
   size_t waiting() const { return waiting_.size(); }
 
@@ -139,9 +141,10 @@ class Core {
   bool HasRoom(const Op& op) const;
   // Why the operation is refused at once, if it is. `waits`: it has to wait for room.
   std::optional<Failure> WhyNot(const Op& op, bool waits) const;
-  void Admit(Op& op);
+  Micros DeadlineAfter(Micros now, Micros timeout) const;
+  void Admit(Op& op, Micros now);
   void AdmitWaiting();
-  void Finish(OpId id, Answer answer);
+  void Finish(OpId id, Answer&& answer);
   void FinishLater(Op& op, api::Code code, std::string message);
   void GiveUp(OpId id, api::Code code, std::string_view why);
   void SetWake(Op& op, Micros at);
@@ -155,16 +158,17 @@ class Core {
   std::vector<OpId> OpsWhere(const std::function<bool(const Op&)>& matches) const;
 
   // route.cc: choosing a node, and sending.
-  void Try(OpId id);
-  bool RouteKey(Op& op);
+  void Try(OpId id) { Try(*Find(id), ports_.clock->Monotonic()); }
+  void Try(Op& op, Micros now);
+  const api::GroupDescriptor* RouteKey(Op& op);
   bool NameSpace(Op& op);
-  // Each returns the address of a node that is not down, or "".
-  std::string PickAddress(Op& op, Micros now);
-  std::string PickReplica(const api::GroupDescriptor& group, Op& op, Micros now);
-  std::string PickNode(uint32_t node, Op& op, Micros now);
-  std::string PickAny(Op& op, Micros now);
-  void SendVia(Op& op, const std::string& address);
-  void Send(Op& op, Link& link);
+  // Each returns the link to a node that is not down, or null.
+  Link* PickLink(Op& op, Micros now);
+  Link* PickReplica(const api::GroupDescriptor& group, Op& op, Micros now);
+  Link* PickNode(uint32_t node, Op& op, Micros now);
+  Link* PickAny(Op& op, Micros now);
+  void SendVia(Op& op, Link& link, Micros now);
+  void Send(Op& op, Link& link, Micros now);
   void StampSession(Op& op, Micros now);
   void WaitForMap(Op& op, bool of_leader = false);
   void RefreshMap();
@@ -176,8 +180,8 @@ class Core {
   void OnOpened(Link& link);
   void OnFrame(Link& link, std::string_view frame);
   void OnClosed(Link& link);
-  void OnReply(Op& op, bool current, api::Reply reply);
-  void Learn(const Op& op, bool current, const api::Reply& reply);
+  void OnReply(Op& op, bool current, Answer& answer, Micros now);
+  void Learn(const Op& op, bool current, const api::Reply& reply, Micros now);
   void OnError(Op& op, api::Reply reply);
   void Retry(Op& op, const ErrorClass& error, const api::Reply& reply);
   bool Redirected(Op& op, const api::Reply& reply);
@@ -197,6 +201,7 @@ class Core {
   absl::flat_hash_map<OpId, std::unique_ptr<Op>> ops_;
   OpId next_id_ = 1;
   size_t in_flight_ = 0;
+  size_t writes_in_flight_ = 0;
   size_t in_flight_bytes_ = 0;
   std::set<OpId> waiting_;  // For room, oldest first.
   size_t waiting_bytes_ = 0;
@@ -209,6 +214,7 @@ class Core {
   uint64_t any_cursor_;                  // Spreads requests that any node can answer.
   std::string_view trace_;               // See Tracing.
   const api::Caller* caller_ = nullptr;  // See Acting.
+  std::string frame_;  // The last request that was sent. It is kept for its memory.
   bool in_node_ = false;
   bool stopped_ = false;
   std::shared_ptr<char> alive_ = std::make_shared<char>();

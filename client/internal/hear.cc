@@ -8,7 +8,9 @@ namespace fastpath::client::internal {
 void Core::OnOpened(Link& link) {
   for (OpId id : std::exchange(link.waiting, {})) {
     Op* op = Find(id);
-    if (op != nullptr && op->state == Op::State::kDial && op->link == &link) Send(*op, link);
+    if (op != nullptr && op->state == Op::State::kDial && op->link == &link) {
+      Send(*op, link, ports_.clock->Monotonic());
+    }
   }
 }
 
@@ -31,7 +33,8 @@ void Core::OnClosed(Link& link) {
 }
 
 void Core::OnFrame(Link& link, std::string_view frame) {
-  api::Reply reply;
+  Answer answer;
+  api::Reply& reply = answer.reply;
   if (!reply.ParseFromArray(frame.data(), static_cast<int>(frame.size()))) {
     links_.Break(link, "the answer is not in our protocol");
     return;
@@ -44,10 +47,11 @@ void Core::OnFrame(Link& link, std::string_view frame) {
   if (op == nullptr || op->tries == 0) return;  // The operation has ended.
   link.failures = 0;  // Only here: a server that refuses the connection sends a frame too.
   bool current = reply.id() == op->frame_id() && op->state == Op::State::kSent;
-  OnReply(*op, current, std::move(reply));
+  OnReply(*op, current, answer, link.heard_at);
 }
 
-void Core::OnReply(Op& op, bool current, api::Reply reply) {
+void Core::OnReply(Op& op, bool current, Answer& answer, Micros now) {
+  api::Reply& reply = answer.reply;
   // An earlier try's answer counts only if it settles the operation.
   if (!current && (!ClassOf(reply.code()).settles || op.rerouted)) return;
   if (reply.has_map()) {
@@ -66,16 +70,17 @@ void Core::OnReply(Op& op, bool current, api::Reply reply) {
       return false;
     });
   }
-  Learn(op, current, reply);
+  Learn(op, current, reply, now);
   if (reply.code() != api::OK) {
     OnError(op, std::move(reply));
     return;
   }
-  Finish(op.id, Answer{.outcome = Outcome::kOk, .reply = std::move(reply)});
+  answer.outcome = Outcome::kOk;
+  Finish(op.id, std::move(answer));
 }
 
-void Core::Learn(const Op& op, bool current, const api::Reply& reply) {
-  log_time_.Learn(reply.log_time(), ports_.clock->Monotonic());
+void Core::Learn(const Op& op, bool current, const api::Reply& reply, Micros now) {
+  log_time_.Learn(reply.log_time(), now);
   if (op.routed && op.target.kind == Target::Kind::kKey) {
     routing_.SawStamp(op.group, reply.stamp());
   }

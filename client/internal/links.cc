@@ -34,12 +34,6 @@ Link& Links::At(const std::string& address) {
   return *link;
 }
 
-bool Links::Down(const std::string& address, Micros now) const {
-  auto found = links_.find(address);
-  return found != links_.end() && found->second->state == Link::State::kIdle &&
-         now < found->second->retry_at;
-}
-
 void Links::Dial(Link& link) {
   assert(link.state == Link::State::kIdle);
   link.state = Link::State::kDialing;

@@ -20,6 +20,9 @@ namespace fastpath::client::internal {
 struct Link {
   enum class State { kIdle, kDialing, kOpen };
 
+  // Whether the link broke a moment ago, so that a try would only wait.
+  bool Down(Micros now) const { return state == State::kIdle && now < retry_at; }
+
   std::string address;
   State state = State::kIdle;
   std::unique_ptr<Channel> channel;  // Not null if open, or while it signs in.
@@ -45,8 +48,6 @@ class Links {
 
   // Creates the link if there is none. Valid until Retain drops it.
   Link& At(const std::string& address);
-  // Whether the link broke a moment ago, so that a try would only wait.
-  bool Down(const std::string& address, Micros now) const;
   void Dial(Link& link);  // Requires kIdle.
   // Closes an open or dialling link, and runs `closed`.
   void Break(Link& link, std::string why);

@@ -60,8 +60,9 @@ class Channel {
   };
   virtual ~Channel() = default;
   virtual void Start(Handlers handlers) = 0;
-  virtual void Send(std::string frame) = 0;  // Queues. Never blocks; the owner bounds itself.
-  virtual size_t unsent() const = 0;         // Bytes that the network has not taken yet.
+  virtual void Send(
+      std::string_view frame) = 0;    // Queues a copy. Never blocks; the owner bounds itself.
+  virtual size_t unsent() const = 0;  // Bytes that the network has not taken yet.
   // A secret of this TLS session that both ends know (RFC 9266). Empty without TLS.
   virtual std::string exporter() const { return ""; }
 };

@@ -19,6 +19,7 @@ constexpr int kMapsForAKey = 1;
 // Servers remember a write this long past its deadline, because log time may differ from
 // our clock. With kDeadlineLimit this stays within the servers' ten minutes.
 constexpr Micros kNotAfterMargin = 30'000'000;
+constexpr size_t kKeptFrameBytes = 64u << 10;
 
 // A key that is found through the table's schema may be missed, because our schema is out of date:
 // the table may have been deleted and created again.
@@ -29,9 +30,7 @@ int MapsFor(const absl::Status& no_hash, const requests::Route& route) {
 
 }  // namespace
 
-void Core::Try(OpId id) {
-  Op& op = *Find(id);
-  Micros now = ports_.clock->Monotonic();
+void Core::Try(Op& op, Micros now) {
   if (now >= op.deadline) {
     SetWake(op, op.deadline);
     return;
@@ -41,32 +40,35 @@ void Core::Try(OpId id) {
     WaitForMap(op);
     return;
   }
-  if (op.target.kind == Target::Kind::kKey && !RouteKey(op)) return;
+  const bool by_key = op.target.kind == Target::Kind::kKey;
+  const api::GroupDescriptor* group = by_key ? RouteKey(op) : nullptr;
+  if (by_key && group == nullptr) return;
   if (op.tries == 0 && !NameSpace(op)) return;
-  std::string address = PickAddress(op, now);
-  if (address.empty()) {
+  Link* link = by_key ? PickReplica(*group, op, now) : PickLink(op, now);
+  if (link == nullptr) {
     if (needs_map) RefreshMap();
     RetryLater(op, Cause::kRoute, op.last_error.empty() ? "no node can be reached" : op.last_error);
     return;
   }
-  SendVia(op, address);
+  SendVia(op, *link, now);
 }
 
-// Sets the operation's group. False: the operation waits for a map, is retried or ends instead.
-bool Core::RouteKey(Op& op) {
+// Sets and returns the operation's group. Null: the operation waits for a map, is retried or ends
+// instead.
+const api::GroupDescriptor* Core::RouteKey(Op& op) {
   if (!op.hash) {
     absl::StatusOr<uint64_t> hash = routing_.HashOf(op.request, op.traits);
     const int checks = hash.ok() ? 0 : MapsFor(hash.status(), op.traits.route);
     if (op.map_checks < checks) {
       ++op.map_checks;
       WaitForMap(op, /*of_leader=*/op.map_checks == checks);
-      return false;
+      return nullptr;
     }
     if (!hash.ok()) {
       bool missing = absl::IsFailedPrecondition(hash.status());
       FinishLater(op, missing ? api::TABLE_NOT_FOUND : api::INVALID,
                   std::string(hash.status().message()));
-      return false;
+      return nullptr;
     }
     op.hash = *hash;
   }
@@ -74,13 +76,13 @@ bool Core::RouteKey(Op& op) {
   if (group == nullptr) {
     RefreshMap();
     RetryLater(op, Cause::kRoute, "the map has no group for the key");
-    return false;
+    return nullptr;
   }
   if (op.routed && op.group != group->group()) op.rerouted = true;
   op.routed = true;
   op.group = group->group();
   op.epoch = group->epoch();
-  return true;
+  return group;
 }
 
 // Identifies the table or index to change by its space id, the same on every try. The name is not
@@ -112,62 +114,55 @@ bool Core::NameSpace(Op& op) {
   return true;
 }
 
-std::string Core::PickAddress(Op& op, Micros now) {
-  switch (op.target.kind) {
-    case Target::Kind::kAny:
-      return PickAny(op, now);
-    case Target::Kind::kNode:
-      return PickNode(op.target.id, op, now);
-    case Target::Kind::kGroup:
-      op.group = op.target.id;
-      op.routed = true;
-      break;
-    case Target::Kind::kKey:
-      break;
-  }
+// For all targets but keys.
+Link* Core::PickLink(Op& op, Micros now) {
+  if (op.target.kind == Target::Kind::kAny) return PickAny(op, now);
+  if (op.target.kind == Target::Kind::kNode) return PickNode(op.target.id, op, now);
+  op.group = op.target.id;
+  op.routed = true;
   const api::GroupDescriptor* group = routing_.Group(op.group);
   if (group == nullptr) {
     op.last_error = absl::StrCat("there is no group ", op.group);
-    return "";
+    return nullptr;
   }
   return PickReplica(*group, op, now);
 }
 
-std::string Core::PickNode(uint32_t node, Op& op, Micros now) {
+Link* Core::PickNode(uint32_t node, Op& op, Micros now) {
   const std::string* address = routing_.AddressOf(node);
   if (address == nullptr) {
     op.last_error = absl::StrCat("there is no node ", node);
-    return "";
+    return nullptr;
   }
-  if (links_.Down(*address, now)) {
-    op.last_error = absl::StrCat(*address, ": ", links_.At(*address).error);
-    return "";
+  Link& link = links_.At(*address);
+  if (link.Down(now)) {
+    op.last_error = absl::StrCat(link.address, ": ", link.error);
+    return nullptr;
   }
   op.node = node;
-  return *address;
+  return &link;
 }
 
 // The leader if it is known; otherwise the replicas in turn, because each can name the
 // leader. The first try of an eventual read goes to any replica. Silent nodes come last.
-std::string Core::PickReplica(const api::GroupDescriptor& group, Op& op, Micros now) {
+Link* Core::PickReplica(const api::GroupDescriptor& group, Op& op, Micros now) {
   bool eventual = op.eventual() && op.backoffs == 0 && op.redirects == 0;
   if (uint32_t leader = group.leader_node(); leader != 0 && !eventual) {
-    std::string address = PickNode(leader, op, now);
-    if (!address.empty()) return address;
+    if (Link* link = PickNode(leader, op, now)) return link;
     routing_.ForgetLeader(group.group(), leader);
-    if (op.redirects > 0) return "";  // The redirect led to a node that is gone: wait.
+    if (op.redirects > 0) return nullptr;  // The redirect led to a node that is gone: wait.
   }
   size_t count = static_cast<size_t>(group.voters_size());
   uint64_t first = eventual ? ports_.random->Next() : any_cursor_ + op.tries;
   for (size_t i = 0; i < 2 * count; ++i) {
     const api::Member& member = group.voters(static_cast<int>((first + i) % count));
-    std::string address = PickNode(member.node(), op, now);
-    if (!address.empty() && (i >= count || !links_.Avoid(address, now))) return address;
+    Link* link = PickNode(member.node(), op, now);
+    if (link != nullptr && (i >= count || !links_.Avoid(link->address, now))) return link;
   }
-  return "";
+  return nullptr;
 }
 
-std::string Core::PickAny(Op& op, Micros now) {
+Link* Core::PickAny(Op& op, Micros now) {
   std::vector<std::string> candidates;
   for (const auto& [node, address] : routing_.addresses()) candidates.push_back(address);
   for (const std::string& endpoint : options_.endpoints) {
@@ -179,27 +174,27 @@ std::string Core::PickAny(Op& op, Micros now) {
   for (size_t i = 0; i < 2 * candidates.size(); ++i) {  // Silent nodes only in the second round.
     const std::string& address = candidates[any_cursor_++ % candidates.size()];
     const bool avoided = i < candidates.size() && links_.Avoid(address, now);
-    if (!avoided && !links_.Down(address, now)) return address;
-    op.last_error = absl::StrCat(address, ": ", links_.At(address).error);
+    Link& link = links_.At(address);
+    if (!avoided && !link.Down(now)) return &link;
+    op.last_error = absl::StrCat(address, ": ", link.error);
   }
-  return "";
+  return nullptr;
 }
 
-void Core::SendVia(Op& op, const std::string& address) {
-  Link& link = links_.At(address);
+void Core::SendVia(Op& op, Link& link, Micros now) {
   op.link = &link;
   if (link.state == Link::State::kOpen) {
-    Send(op, link);
+    Send(op, link, now);
     return;
   }
   op.state = Op::State::kDial;
-  op.sent_at = ports_.clock->Monotonic();
+  op.sent_at = now;
   link.waiting.push_back(op.id);
   SetWake(op, op.sent_at + (op.try_timeout << std::min(op.timeouts, 4)));
   if (link.state == Link::State::kIdle) links_.Dial(link);
 }
 
-void Core::Send(Op& op, Link& link) {
+void Core::Send(Op& op, Link& link, Micros now) {
   // Servers would take this try for a new write, since a session belongs to its key.
   if (op.counted() && op.maybe_executed && op.owner_changes != links_.owner_changes()) {
     FinishLater(op, api::UNKNOWN, "the client got another access key before the write's answer");
@@ -212,7 +207,6 @@ void Core::Send(Op& op, Link& link) {
                absl::StrCat(link.address, ": ", link.channel->unsent(), " bytes wait to be sent"));
     return;
   }
-  Micros now = ports_.clock->Monotonic();
   ++op.tries;
   op.state = Op::State::kSent;
   op.sent_at = now;
@@ -227,7 +221,9 @@ void Core::Send(Op& op, Link& link) {
   if (const auto set = op.traits.serving.set_min_stamp) set(request, routing_.Stamp(op.group));
   SetWake(op, now + (op.try_timeout << std::min(op.timeouts, 4)));
   if (link.silent_since == 0) link.silent_since = now;
-  link.channel->Send(request.SerializeAsString());
+  request.SerializeToString(&frame_);
+  link.channel->Send(frame_);
+  if (frame_.capacity() > kKeptFrameBytes) std::string().swap(frame_);
 }
 
 // Every try carries the same client, sequence and not_after, so that the write takes effect once.

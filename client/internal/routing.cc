@@ -21,14 +21,8 @@ bool SameRange(const api::GroupDescriptor& a, const api::GroupDescriptor& b) {
 }
 
 absl::StatusOr<uint64_t> HashOfEncoded(std::string_view encoded) {
-  absl::StatusOr<model::Value> value = model::DecodeValue(encoded);
-  if (!value.ok()) return value.status();
-  if (!value->is(model::Type::kString) && !value->is(model::Type::kNumber) &&
-      !value->is(model::Type::kBinary)) {
-    return absl::InvalidArgumentError("a partition key is of type S, N or B");
-  }
   std::string part;
-  model::AppendKeyPart(part, *value);
+  if (absl::Status status = model::AppendEncodedKeyPart(part, encoded); !status.ok()) return status;
   return model::KeyHash(part);
 }
 
@@ -81,6 +75,9 @@ void Routing::IndexRanges() {
   }
   std::sort(by_bucket_.begin(), by_bucket_.end(),
             [](const auto* a, const auto* b) { return a->first_bucket() < b->first_bucket(); });
+  first_buckets_.clear();
+  for (const api::GroupDescriptor* group : by_bucket_)
+    first_buckets_.push_back(group->first_bucket());
 }
 
 // After a split, the new group starts with the stamps of its parent. Otherwise an eventual
@@ -99,7 +96,7 @@ void Routing::InheritStamps(const std::map<uint32_t, api::GroupDescriptor>& befo
       }
     }
   }
-  std::erase_if(stamps_, [&](const auto& entry) { return groups_.count(entry.first) == 0; });
+  absl::erase_if(stamps_, [&](const auto& entry) { return groups_.count(entry.first) == 0; });
 }
 
 bool Routing::Update(const api::GroupDescriptor& descriptor) {
@@ -126,11 +123,9 @@ const api::GroupDescriptor* Routing::Group(uint32_t group) const {
 
 const api::GroupDescriptor* Routing::GroupOfHash(uint64_t hash) const {
   const uint32_t bucket = BucketOfHash(hash);
-  auto after = std::upper_bound(
-      by_bucket_.begin(), by_bucket_.end(), bucket,
-      [](uint32_t b, const api::GroupDescriptor* g) { return b < g->first_bucket(); });
-  if (after == by_bucket_.begin()) return nullptr;
-  const api::GroupDescriptor* group = *(after - 1);
+  const auto after = std::upper_bound(first_buckets_.begin(), first_buckets_.end(), bucket);
+  if (after == first_buckets_.begin()) return nullptr;
+  const api::GroupDescriptor* group = *(by_bucket_.begin() + (after - first_buckets_.begin() - 1));
   return bucket <= group->last_bucket() ? group : nullptr;
 }
 

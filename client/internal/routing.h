@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
 #include "absl/status/statusor.h"
 #include "partition/api.pb.h"
 #include "partition/requests/traits.h"
@@ -62,11 +63,13 @@ class Routing {
   std::map<uint32_t, api::GroupDescriptor> groups_;
   std::map<uint32_t, std::string> addresses_;
   std::map<std::string, api::Table, std::less<>> tables_;
-  std::map<uint32_t, uint64_t> stamps_;
+  absl::flat_hash_map<uint32_t, uint64_t> stamps_;
   // Descriptors from before a refusal showed a new range. A later map names the groups that have
   // the rest of the old range, and these inherit the stamps. Kept until every bucket has a group.
   std::map<uint32_t, api::GroupDescriptor> outgrown_;
   std::vector<const api::GroupDescriptor*> by_bucket_;  // Sorted by first_bucket; into groups_.
+  std::vector<uint32_t>
+      first_buckets_;  // Their first buckets, so that a search reads no descriptor.
 };
 
 }  // namespace fastpath::client::internal

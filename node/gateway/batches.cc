@@ -147,7 +147,7 @@ HttpResponse BatchRead(BatchEnd end, const std::vector<BatchPlace>& places,
     api::Reply& reply = end.answers[i].reply;
     if (reply.has_get()) encoded[i].swap(*reply.mutable_get()->mutable_item());
   }
-  auto result = client::internal::BatchGetAnswerOf(std::move(end));
+  auto result = client::internal::BatchGetAnswerOf(end);
   if (!result.ok()) return Failed(result.failure());
   const client::BatchGetAnswer& answer = *result;
   if (const auto* failure = FailureOf(answer.unprocessed, {})) {

@@ -17,13 +17,13 @@ class SimWorld::SimChannel : public Channel {
     conn_->handlers = {};
   }
   void Start(Handlers handlers) override { conn_->handlers = std::move(handlers); }
-  void Send(std::string frame) override {
+  void Send(std::string_view frame) override {
     if (conn_->closed) return;
     if (world_.nodes_.at(node_).clogged) {
       conn_->unsent += frame.size();
       return;
     }
-    world_.At(world_.now_ + kWire, [this, node = node_, conn = conn_, frame = std::move(frame),
+    world_.At(world_.now_ + kWire, [this, node = node_, conn = conn_, frame = std::string(frame),
                                     &world = world_] { world.Arrived(node, conn, frame); });
   }
   size_t unsent() const override { return conn_->unsent; }

@@ -56,7 +56,7 @@ class ClientChannel : public ports::Channel {
     connection_->Start(
         {.on_frame = std::move(handlers.on_frame), .on_close = std::move(handlers.on_close)});
   }
-  void Send(std::string frame) override { connection_->Send(absl::Cord(std::move(frame))); }
+  void Send(std::string_view frame) override { connection_->SendCopy(frame); }
   size_t unsent() const override { return 0; }
 
  private:

@@ -234,7 +234,7 @@ Answer IndexedTable::TryBatch(std::vector<api::Request> writes) {
       [&](Core& core, Core::Done done) {
         auto ended = [done = std::move(done)](client::internal::BatchEnd end) mutable {
           const auto failed = std::find_if_not(end.answers.begin(), end.answers.end(), Ok);
-          done(failed == end.answers.end() ? end.refusal : *failed);
+          done(std::move(failed == end.answers.end() ? end.refusal : *failed));
         };
         client::internal::RunBatch(core, std::move(writes), kPatience, std::move(ended));
       },

@@ -63,7 +63,7 @@ absl::Status PrepareKey(Options& options) {
   return absl::OkStatus();
 }
 
-KeyWatch::KeyWatch(Core& core) : core_(core), source_(core.options()) {
+KeyWatch::KeyWatch(Core& core, Loop& loop) : core_(core), loop_(loop), source_(core.options()) {
   Use(std::exchange(source_.access_key, ""));
   if (!source_.key_file.empty() || source_.key_source) LookLater();
 }
@@ -79,8 +79,13 @@ void KeyWatch::Use(const std::string& line) {
 
 void KeyWatch::LookLater() {
   timer_ = core_.ports().executor->At(core_.ports().clock->Monotonic() + kKeyLook_us, [this] {
-    Use(ReadKey(source_).value_or(""));
-    LookLater();
+    // The source is the program's code, so it runs on the client's thread.
+    loop_.Submit([this](Core* core, Loop::End end) {
+      if (core == nullptr) return;
+      Use(ReadKey(source_).value_or(""));
+      LookLater();
+      end();
+    });
   });
 }
 

@@ -7,13 +7,14 @@
 #include <string>
 
 #include "client/internal/core.h"
+#include "client/internal/loop.h"
 
 namespace fastpath::client::internal {
 
 class KeyWatch {
  public:
   // `options.access_key` is the first key. Later ones come from `key_file` or `key_source`.
-  explicit KeyWatch(Core& core);
+  KeyWatch(Core& core, Loop& loop);
   ~KeyWatch();
 
  private:
@@ -21,6 +22,7 @@ class KeyWatch {
   void LookLater();
 
   Core& core_;
+  Loop& loop_;
   Options source_;
   TimerId timer_ = 0;
 };

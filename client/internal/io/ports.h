@@ -1,4 +1,4 @@
-// The client's ports on the operating system and asio. One thread runs the io_context;
+// The client's ports on the operating system and asio. One thread at a time runs the io_context;
 // everything here except the clock belongs to that thread.
 #pragma once
 
@@ -53,20 +53,34 @@ class AsioExecutor : public Executor {
   TimerId next_ = 1;
 };
 
+class Outbox;
 class TlsContext;
 
 // TCP to "host:port", with the client preface and frames of partition/protocol/frame.h.
 class TcpDialer : public Dialer {
  public:
   // With `tls` every connection uses TLS.
-  TcpDialer(asio::io_context& io, std::shared_ptr<TlsContext> tls)
-      : io_(io), tls_(std::move(tls)) {}
+  TcpDialer(asio::io_context& io, std::shared_ptr<TlsContext> tls);
+
+  // Frames that are sent during its life leave at its end, instead of in the loop's next turn.
+  class Batch {
+   public:
+    explicit Batch(TcpDialer& dialer);
+    ~Batch();
+    Batch(const Batch&) = delete;
+    Batch& operator=(const Batch&) = delete;
+
+   private:
+    Outbox& outbox_;
+  };
+
   void Dial(const std::string& address,
             std::function<void(absl::StatusOr<std::unique_ptr<Channel>>)> done) override;
 
  private:
   asio::io_context& io_;
   std::shared_ptr<TlsContext> tls_;
+  std::shared_ptr<Outbox> outbox_;
 };
 
 }  // namespace fastpath::client::internal

@@ -1,7 +1,6 @@
 #include <netinet/tcp.h>
 
 #include <chrono>
-#include <deque>
 #include <utility>
 #include <vector>
 
@@ -18,18 +17,51 @@ namespace {
 using asio::ip::tcp;
 
 constexpr size_t kReadBytes = 64u << 10;
-// Frames below this are copied together; larger ones are written where they lie.
-constexpr size_t kGatherBytes = 8u << 10;
+// A larger buffer of unsent frames is freed when it is empty.
+constexpr size_t kKeptSendBytes = 256u << 10;
 // For connecting, and again for TLS. The kernel would try for two minutes, with ever longer pauses.
 constexpr std::chrono::seconds kHandshakeTimeout{10};
+
+class Stream;
+
+}  // namespace
+
+// The streams that have new frames. Each writes them once per turn of the loop or per Batch,
+// however many there are.
+class Outbox : public std::enable_shared_from_this<Outbox> {
+ public:
+  explicit Outbox(asio::io_context& io) : io_(io) {}
+
+  void Add(std::weak_ptr<Stream> stream) {
+    due_.push_back(std::move(stream));
+    if (held_ || std::exchange(posted_, true)) return;
+    asio::post(io_, [self = shared_from_this()] {
+      self->posted_ = false;
+      self->Flush();
+    });
+  }
+  void Hold() { held_ = true; }
+  void Flush();  // It also ends a Hold.
+
+ private:
+  asio::io_context& io_;
+  std::vector<std::weak_ptr<Stream>> due_;
+  std::vector<std::weak_ptr<Stream>> flushing_;  // It is kept for its memory.
+  bool held_ = false;
+  bool posted_ = false;
+};
+
+namespace {
 
 // A connection's state, kept alive by its outstanding asio handlers.
 class Stream : public std::enable_shared_from_this<Stream> {
  public:
-  explicit Stream(Socket socket)
-      : socket_(std::move(socket)), decoder_("", kClientFrameLimitBytes), read_(kReadBytes, '\0') {
-    gathered_.emplace_back(kClientPreface);
-  }
+  Stream(Socket socket, std::shared_ptr<Outbox> outbox)
+      : socket_(std::move(socket)),
+        outbox_(std::move(outbox)),
+        decoder_("", kClientFrameLimitBytes),
+        read_(kReadBytes, '\0'),
+        out_(kClientPreface) {}
 
   void Start(Channel::Handlers handlers) {
     handlers_ = std::move(handlers);
@@ -37,21 +69,28 @@ class Stream : public std::enable_shared_from_this<Stream> {
     FlushLater();
   }
 
-  void Send(std::string frame) {
+  void Send(std::string_view frame) {
     if (closed_) return;
-    std::string header = FrameHeader(frame.size());
-    unsent_ += header.size() + frame.size();
-    if (frame.size() >= kGatherBytes) {
-      Tail().append(header);
-      gathered_.push_back(std::move(frame));
-      gathered_.emplace_back();
-    } else {
-      Tail().append(header).append(frame);
-    }
+    out_.append(FrameHeader(frame.size())).append(frame);
     FlushLater();
   }
 
-  size_t unsent() const { return unsent_; }
+  // Writes what the socket takes now, and waits for it to take the rest.
+  void Flush() {
+    while (!closed_ && unsent() > 0) {
+      asio::error_code error;
+      pieces_.assign(1, asio::buffer(out_) + sent_);
+      sent_ += socket_.WriteSome(pieces_, error);
+      if (error == asio::error::would_block) return WaitWritable();
+      if (error) return Fail(socket_.Explain(error));
+    }
+    flush_due_ = false;
+    sent_ = 0;
+    out_.clear();
+    if (out_.capacity() > kKeptSendBytes) out_.shrink_to_fit();
+  }
+
+  size_t unsent() const { return out_.size() - sent_; }
   std::string exporter() const { return socket_.exporter(); }
 
   void Close() {
@@ -61,38 +100,15 @@ class Stream : public std::enable_shared_from_this<Stream> {
   }
 
  private:
-  std::string& Tail() {
-    if (gathered_.empty()) gathered_.emplace_back();
-    return gathered_.back();
-  }
-
-  // Once per turn of the loop, however many frames the turn sends.
   void FlushLater() {
-    if (flush_due_ || writing_) return;
-    flush_due_ = true;
-    asio::post(socket_.tcp().get_executor(), [self = shared_from_this()] {
-      self->flush_due_ = false;
-      self->Flush();
-    });
+    if (!std::exchange(flush_due_, true)) outbox_->Add(weak_from_this());
   }
 
-  void Flush() {
-    if (closed_ || writing_ || gathered_.empty()) return;
-    writing_ = true;
-    writing_bytes_ = unsent_;
-    leaving_ = std::exchange(gathered_, {});
-    std::vector<asio::const_buffer> buffers;
-    for (const std::string& piece : leaving_) {
-      if (!piece.empty()) buffers.emplace_back(asio::buffer(piece));
-    }
-    socket_.Write(buffers, [self = shared_from_this()](const asio::error_code& error, size_t) {
-      self->writing_ = false;
-      self->unsent_ -= self->writing_bytes_;
-      if (error) {
-        self->Fail(self->socket_.Explain(error));
-      } else {
-        self->Flush();
-      }
+  void WaitWritable() {
+    // The rest moves only when half is sent, so each byte moves a bounded number of times.
+    if (sent_ >= out_.size() / 2) out_.erase(0, std::exchange(sent_, 0));
+    socket_.WhenWritable([self = shared_from_this()](const asio::error_code& error) {
+      error ? self->Fail(self->socket_.Explain(error)) : self->Flush();
     });
   }
 
@@ -131,24 +147,24 @@ class Stream : public std::enable_shared_from_this<Stream> {
   }
 
   Socket socket_;
+  std::shared_ptr<Outbox> outbox_;
   FrameDecoder decoder_;
   Channel::Handlers handlers_;
   std::string read_;
-  std::vector<std::string> gathered_;  // To be written next.
-  std::vector<std::string> leaving_;   // Being written.
-  size_t unsent_ = 0;                  // Bytes of both.
-  size_t writing_bytes_ = 0;           // Bytes of `leaving_`.
-  bool flush_due_ = false;
-  bool writing_ = false;
+  std::string out_;
+  size_t sent_ = 0;  // The socket has taken these first bytes of `out_`.
+  Socket::Pieces pieces_;
+  bool flush_due_ = false;  // The stream is in the outbox, or waits for its socket.
   bool closed_ = false;
 };
 
 class TcpChannel : public Channel {
  public:
-  explicit TcpChannel(Socket socket) : stream_(std::make_shared<Stream>(std::move(socket))) {}
+  TcpChannel(Socket socket, std::shared_ptr<Outbox> outbox)
+      : stream_(std::make_shared<Stream>(std::move(socket), std::move(outbox))) {}
   ~TcpChannel() override { stream_->Close(); }
   void Start(Handlers handlers) override { stream_->Start(std::move(handlers)); }
-  void Send(std::string frame) override { stream_->Send(std::move(frame)); }
+  void Send(std::string_view frame) override { stream_->Send(frame); }
   size_t unsent() const override { return stream_->unsent(); }
   std::string exporter() const override { return stream_->exporter(); }
 
@@ -163,6 +179,7 @@ struct Dialing : std::enable_shared_from_this<Dialing> {
   Socket socket;
   asio::steady_timer timeout;
   std::shared_ptr<TlsContext> tls;
+  std::shared_ptr<Outbox> outbox;
   std::string host;
   std::function<void(absl::StatusOr<std::unique_ptr<Channel>>)> done;
 
@@ -193,16 +210,33 @@ struct Dialing : std::enable_shared_from_this<Dialing> {
       return;
     }
     asio::error_code ignored;
+    socket.tcp().non_blocking(true, ignored);
     socket.tcp().set_option(tcp::no_delay(true), ignored);
     // Notices in seconds that the peer is gone; by default the kernel takes fifteen minutes.
     const int patience_ms = 10'000;
     ::setsockopt(socket.tcp().native_handle(), IPPROTO_TCP, TCP_USER_TIMEOUT, &patience_ms,
                  sizeof patience_ms);
-    ended(std::make_unique<TcpChannel>(std::move(socket)));
+    ended(std::make_unique<TcpChannel>(std::move(socket), outbox));
   }
 };
 
 }  // namespace
+
+// A stream that fails may cause frames on others. They leave in the next turn.
+void Outbox::Flush() {
+  held_ = false;
+  flushing_.swap(due_);
+  for (const std::weak_ptr<Stream>& each : flushing_) {
+    if (const std::shared_ptr<Stream> stream = each.lock()) stream->Flush();
+  }
+  flushing_.clear();
+}
+
+TcpDialer::TcpDialer(asio::io_context& io, std::shared_ptr<TlsContext> tls)
+    : io_(io), tls_(std::move(tls)), outbox_(std::make_shared<Outbox>(io)) {}
+
+TcpDialer::Batch::Batch(TcpDialer& dialer) : outbox_(*dialer.outbox_) { outbox_.Hold(); }
+TcpDialer::Batch::~Batch() { outbox_.Flush(); }
 
 void TcpDialer::Dial(const std::string& address,
                      std::function<void(absl::StatusOr<std::unique_ptr<Channel>>)> done) {
@@ -218,6 +252,7 @@ void TcpDialer::Dial(const std::string& address,
   const std::string& host = parts->host;
   const std::string& port = parts->port;
   dialing->tls = tls_;
+  dialing->outbox = outbox_;
   dialing->host = host;
   // asio resolves names one at a time, so an IP address must not wait behind a name that hangs.
   asio::error_code no_ip;

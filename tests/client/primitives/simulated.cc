@@ -36,11 +36,12 @@ class SimulatedLoop : public Loop {
   }
 
   void Submit(Job job) override {
-    if (stopped_) return job(nullptr);
+    if (stopped_) return job(nullptr, {});
     host_.executor().Post([this, job = std::make_shared<Job>(std::move(job))] {
-      (*job)(stopped_ ? nullptr : &host_.core());
+      (*job)(stopped_ ? nullptr : &host_.core(), {});
     });
   }
+  void Await(Job /*job*/) override { std::abort(); }  // CheckMayBlock has aborted before.
   void Stop() override {
     if (!std::exchange(stopped_, true)) host_.core().Stop();
   }
