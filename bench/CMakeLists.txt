@@ -6,7 +6,7 @@ fastpath_above_model(fastpath_bench_parts)
 
 add_executable(fastpath-fsync-rate fsync_rate.cc)
 
-add_executable(fastpath-bench main.cc fastpath_target.cc delivery_target.cc)
+add_executable(fastpath-bench main.cc fastpath_target.cc delivery_target.cc lane_threads.cc)
 fastpath_above_model(fastpath-bench)
 target_link_libraries(fastpath-bench PRIVATE fastpath_bench_parts fastpath_client)
 

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "bench/keys.h"
+#include "bench/lane_threads.h"
 #include "client/client.h"
 
 namespace fastpath::bench {
@@ -25,10 +26,14 @@ std::string KeptIndexKey(const std::string& key) { return "i-" + key; }
 
 class FastpathTarget : public Target {
  public:
-  FastpathTarget(std::vector<client::Client> clients, const FastpathOptions& options, api::Map map)
-      : options_(options), map_(std::move(map)), clients_(std::move(clients)) {}
+  FastpathTarget(std::vector<client::Client> clients, const FastpathOptions& options, api::Map map,
+                 size_t lanes)
+      : options_(options),
+        map_(std::move(map)),
+        clients_(std::move(clients)),
+        callers_(options.blocking ? lanes : 0) {}
 
-  size_t threads() const override { return clients_.size(); }
+  size_t threads() const override { return options_.blocking ? callers_.size() : clients_.size(); }
   void Listen(Listener* listener) override { listener_ = listener; }
   void Poll(Clock::time_point until) override { std::this_thread::sleep_until(until); }
 
@@ -38,46 +43,51 @@ class FastpathTarget : public Target {
     if (operation.read && options_.read_by != ReadBy::kGet) {
       Query(client, lane, key);
     } else if (operation.read) {
-      client.Get(client::Key(options_.table, key), client::GetOptions().Eventual(options_.eventual))
-          .Then([this, lane](client::Result<client::GetAnswer> result) {
-            End(lane, result, result.ok() && !result->item);
-          });
+      const auto options = client::GetOptions().Eventual(options_.eventual);
+      Run(lane, client.Get(client::Key(options_.table, key), options),
+          [](const client::GetAnswer& answer) { return answer.item.has_value(); });
     } else if (options_.work == Work::kTransact || options_.work == Work::kTransactGroup) {
       client::TransactWrite two = Two(operation);
       if (options_.tokens) two.Token(NewToken());
-      client.TransactWrite(std::move(two), client::TransactOptions().RetryConflicts())
-          .Then([this, lane](client::Result<client::TransactWriteAnswer> result) {
-            End(lane, result, false);
-          });
+      Run(lane, client.TransactWrite(std::move(two), client::TransactOptions().RetryConflicts()));
     } else if (options_.work == Work::kCount) {
-      client.Increment(client::Key(options_.table, key), kCountName)
-          .Then([this, lane](client::Result<model::Number> result) { End(lane, result, false); });
+      Run(lane, client.Increment(client::Key(options_.table, key), kCountName));
     } else if (options_.work == Work::kProject) {
-      client.Project(RowOf(key, operation))
-          .Then([this, lane](client::Result<client::ProjectAnswer> result) {
-            End(lane, result, false);
-          });
+      Run(lane, client.Project(RowOf(key, operation)));
     } else {
       client::PutOptions options;
       if (options_.work == Work::kConditionalPut) options = client::AttrNotExists("other");
-      client.Put(options_.table, ItemOf(key, operation), std::move(options))
-          .Then([this, lane](client::Result<client::WriteAnswer> result) {
-            End(lane, result, false);
-          });
+      Run(lane, client.Put(options_.table, ItemOf(key, operation), std::move(options)));
     }
   }
 
  private:
+  // `found(answer)` says whether a read has found its item.
+  template <class T, class Found>
+  void Run(size_t lane, client::Operation<T> operation, Found found) {
+    auto end = [this, lane, found = std::move(found)](const client::Result<T>& result) {
+      End(lane, result, result.ok() && !found(*result));
+    };
+    if (!options_.blocking) return std::move(operation).Then(std::move(end));
+    callers_.Run(lane, [operation = std::move(operation), end = std::move(end)]() mutable {
+      end(std::move(operation).Wait());
+    });
+  }
+  template <class T>
+  void Run(size_t lane, client::Operation<T> write) {
+    Run(lane, std::move(write), [](const T& /*answer*/) { return true; });
+  }
+
   void Query(client::Client& client, size_t lane, const std::string& key) {
     client::QueryOptions query;
     query.Eventual(options_.eventual);
     const bool by_index = options_.read_by == ReadBy::kIndexQuery;
     if (by_index) query.Index(IndexName(1));
-    client.Query(options_.table, by_index ? KeptIndexKey(key) : key, std::move(query))
-        .Then([this, lane, wanted = client::Value::String(key)](client::Result<client::Page> page) {
+    Run(lane, client.Query(options_.table, by_index ? KeptIndexKey(key) : key, std::move(query)),
+        [wanted = client::Value::String(key)](const client::Page& page) {
           const client::Value* found =
-              page.ok() && page->items.size() == 1 ? page->items[0].Find(kKeyName) : nullptr;
-          End(lane, page, found == nullptr || *found != wanted);
+              page.items.size() == 1 ? page.items[0].Find(kKeyName) : nullptr;
+          return found != nullptr && *found == wanted;
         });
   }
 
@@ -153,6 +163,7 @@ class FastpathTarget : public Target {
   const api::Map map_;  // The map at the start of the run.
   Listener* listener_ = nullptr;
   std::vector<client::Client> clients_;
+  LaneThreads callers_;
 };
 
 absl::Status CreateTable(client::Client& client, const std::string& name, size_t indexes) {
@@ -181,6 +192,7 @@ absl::StatusOr<std::unique_ptr<Target>> MakeFastpath(const FastpathOptions& opti
   client::Options settings;
   settings.endpoints = options.endpoints;
   settings.max_in_flight = std::max<size_t>(lanes, 4096);
+  if (!options.busy_poll) settings.busy_poll = {};
   std::vector<client::Client> clients;
   for (size_t i = 0; i < std::min(options.connections, lanes); ++i) {
     auto client = client::Client::Connect(settings);
@@ -200,7 +212,7 @@ absl::StatusOr<std::unique_ptr<Target>> MakeFastpath(const FastpathOptions& opti
   }
   auto map = clients.front().ClusterMap().Wait();
   if (!map.ok()) return absl::UnavailableError(absl::StrCat("no map: ", map.message()));
-  return std::make_unique<FastpathTarget>(std::move(clients), options, *map);
+  return std::make_unique<FastpathTarget>(std::move(clients), options, *map, lanes);
 }
 
 }  // namespace fastpath::bench

@@ -30,6 +30,8 @@ enum class ReadBy {
 struct FastpathOptions {
   std::vector<std::string> endpoints = {"127.0.0.1:7400"};
   size_t connections = 1;
+  bool blocking = false;  // Each lane is a thread that makes blocking calls.
+  bool busy_poll = true;  // As the client's default. False: a waiting thread sleeps at once.
   bool eventual = false;  // Reads that any replica may answer.
   Work work = Work::kPut;
   bool tokens = false;  // Each transaction has its own token, as with an AWS SDK.

@@ -15,6 +15,8 @@ Puts a load on a Fastpath cluster: writes of whole items, counters, transactions
 
   --endpoints A,B,...  nodes to begin with (default 127.0.0.1:7400)
   --connections N      clients, each with a thread and one connection per node (default 1)
+  --blocking yes       each lane is a thread that makes blocking calls (default: callbacks)
+  --busy-poll no       the client never polls for the answer to a lone read (default yes)
   --eventual yes       reads that any replica may answer (default: strong)
   --work W             kind of write (default put):
                          put             a whole item
@@ -87,6 +89,10 @@ int main(int argc, char** argv) {
          if (work == "transact") fastpath.work = Work::kTransact;
          if (work == "transact-group") fastpath.work = Work::kTransactGroup;
        }},
+      {"--blocking",
+       [&](const std::string& text) { fastpath.blocking = YesOrNo("--blocking", text); }},
+      {"--busy-poll",
+       [&](const std::string& text) { fastpath.busy_poll = YesOrNo("--busy-poll", text); }},
       {"--tokens", [&](const std::string& text) { fastpath.tokens = YesOrNo("--tokens", text); }},
       {"--table", [&](const std::string& text) { fastpath.table = text; }},
   };

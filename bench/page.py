@@ -14,6 +14,8 @@ from index_tables import header, row
 
 PEERS = {"redis-replicated": "Redis, two replicas", "postgres": "PostgreSQL", "etcd": "etcd",
          "redis": "Redis, no replica"}
+LONE_READERS = {"fastpath-blocking": "Fastpath, blocking call", "fastpath-sleeping": "the same without busy polling",
+                "fastpath": "Fastpath, callback", "postgres": "PostgreSQL", "redis": "Redis"}
 BLOCK = re.compile(r"^<!-- ([a-z-]+) -->\n(?:.+\n)*", re.MULTILINE)
 
 
@@ -94,6 +96,14 @@ def rates(folder: pathlib.Path) -> Iterator[str]:
     yield header("in flight", "Fastpath", *PEERS.values())
     for load, systems in compared(folder).items():
         yield row(load, *(f"{short(systems[name][0])} ({latency(*systems[name][1:])})" for name in ("fastpath", *PEERS)))
+
+
+def one_reader(folder: pathlib.Path) -> Iterator[str]:
+    systems = compared(folder)["1 read"]
+    yield header("one strong read", "p50, µs", "p99, µs", "p50 / PostgreSQL's")
+    for name, label in LONE_READERS.items():
+        _, p50_ms, p99_ms = systems[name]
+        yield row(label, f"{1000 * p50_ms:.0f}", f"{1000 * p99_ms:.0f}", short(p50_ms / systems["postgres"][1]))
 
 
 def gateway(folder: pathlib.Path) -> Iterator[str]:
@@ -181,8 +191,8 @@ def streams(folder: pathlib.Path) -> Iterator[str]:
 
 BLOCKS: dict[str, Callable[[pathlib.Path], Iterator[str]]] = {
     block.__name__.replace("_", "-"): block
-    for block in (machine, versions, ratios, rates, gateway, index_queries, size, beyond_memory, transactions,
-                  pairing, join, join_upkeep, repository, streams)}
+    for block in (machine, versions, ratios, rates, one_reader, gateway, index_queries, size, beyond_memory,
+                  transactions, pairing, join, join_upkeep, repository, streams)}
 
 
 def render(page: str, folder: pathlib.Path) -> str:

@@ -16,6 +16,7 @@ RATIOS = [
     ("reads", 64, "per_second", "redis-replicated"),
     ("writes", 64, "per_second", "postgres"),
     ("writes", 1, "p50_ms", "postgres"),
+    ("reads", 1, "p50_ms", "postgres"),
     ("writes", 64, "per_second", "etcd"),
     ("writes", 64, "per_second", "redis"),
     ("writes", 512, "per_second", "redis"),
@@ -44,7 +45,7 @@ def figure_table(middle):
     for (operation, in_flight, system), figures in sorted(
             middle.items(), key=lambda item: (item[0][0] != "writes", item[0][1])):
         yield (f"| {NAMES[operation]} | {in_flight} | {system} | {figures['per_second']:,.0f} | "
-               f"{figures['p50_ms']:.2f} | {figures['p99_ms']:.2f} |")
+               f"{figures['p50_ms']:.3f} | {figures['p99_ms']:.3f} |")
 
 
 def ratios(middle):

@@ -64,6 +64,12 @@ class PageTest(unittest.TestCase):
             "| 64 | item, synchronous standby | 18,000 (0.10/2.00) | 4.50 | 50.0 | 4.00/40.0 |"])
         self.assertIn("500 changes a second take 1.50 of a core in PostgreSQL, and 0.40", *page.join_upkeep(self.folder))
 
+    def test_lone_reads_are_compared_in_microseconds(self):
+        p50_ms = dict.fromkeys(page.LONE_READERS, 0.031) | {"postgres": 0.046}
+        self.keep("compare", summary.figure_table({("reads", 1, name): {"per_second": 1, "p50_ms": p50, "p99_ms": 0.07}
+                                                   for name, p50 in p50_ms.items()}))
+        self.assertEqual(list(page.one_reader(self.folder))[1], "| Fastpath, blocking call | 31 | 70 | 0.67 |")
+
     def test_a_failed_part_loses_its_old_figures_and_no_others(self):
         rates = {"none": 1000, "keys": 980, "both": 840, "answered": 5001, "delivered": 4990}
         self.keep("streams", stream_tables.table({name: [{"reads": figures(rate)}] for name, rate in rates.items()}))

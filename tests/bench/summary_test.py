@@ -37,8 +37,8 @@ class SummaryTest(unittest.TestCase):
     def test_tables_name_every_figure(self):
         middle = summary.medians([line("fastpath", "reads", 1, 12345, 0.5), line("fastpath", "writes", 512, 7)])
         rows = list(summary.figure_table(middle))
-        self.assertEqual(rows[2:], ["| durable writes | 512 | fastpath | 7 | 1.00 | 2.00 |",
-                                    "| strong reads | 1 | fastpath | 12,345 | 0.50 | 1.00 |"])
+        self.assertEqual(rows[2:], ["| durable writes | 512 | fastpath | 7 | 1.000 | 2.000 |",
+                                    "| strong reads | 1 | fastpath | 12,345 | 0.500 | 1.000 |"])
 
 
 class SizeTest(unittest.TestCase):
