@@ -11,6 +11,7 @@ namespace fastpath::storage {
 namespace {
 
 constexpr std::chrono::milliseconds kIdleAfter{100};
+constexpr std::chrono::seconds kShortSpaceLasts{5};
 // Each time so many more generations wait, the rest is one piece shorter.
 constexpr uint64_t kGenerationsPerPiece = 3;
 constexpr size_t kCompactedBytesPerStep = 256;
@@ -60,13 +61,18 @@ std::shared_ptr<CompactionPace> CompactionPace::AddTo(rocksdb::Options& options)
   return pace;
 }
 
+// A sweep of deleted rows waits for the compaction that runs now.
+void CompactionPace::NoteShortSpace(Clock::time_point now) {
+  short_until_ = now + kShortSpaceLasts;
+}
+
 bool CompactionPace::Busy(Clock::time_point now) {
   if (requested_.exchange(false, std::memory_order_relaxed)) busy_until_ = now + kIdleAfter;
   return now < busy_until_.load();
 }
 
 int CompactionPace::RestPieces(Clock::time_point now) {
-  if (reclaims_ || !Busy(now)) return 0;
+  if (reclaims_ || now < short_until_.load() || !Busy(now)) return 0;
   const uint64_t behind = std::max<uint64_t>(unmerged_, kMergedGenerations) - kMergedGenerations;
   return std::max(0, Pacer::kRestPieces - static_cast<int>(behind / kGenerationsPerPiece));
 }

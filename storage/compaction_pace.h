@@ -22,10 +22,12 @@ class CompactionPace : public rocksdb::EventListener {
   static std::shared_ptr<CompactionPace> AddTo(rocksdb::Options& options);
 
   void NoteRequest() { requested_.store(true, std::memory_order_relaxed); }
+  // Space is short. Call it about once a second while that lasts.
+  void NoteShortSpace(Clock::time_point now);
   // Whether there was a request lately.
   bool Busy(Clock::time_point now);
   // For how many pieces a compaction rests after a piece of work. It does not rest if the engine is
-  // idle, if it frees deleted rows, or if the unmerged generations are many.
+  // idle, if space is short, if it frees deleted rows, or if the unmerged generations are many.
   int RestPieces(Clock::time_point now);
 
   void OnCompactionBegin(rocksdb::DB* db, const rocksdb::CompactionJobInfo& job) override;
@@ -34,6 +36,7 @@ class CompactionPace : public rocksdb::EventListener {
  private:
   std::atomic<bool> requested_ = false;  // Since the last call of Busy.
   std::atomic<Clock::time_point> busy_until_{};
+  std::atomic<Clock::time_point> short_until_{};
   std::atomic<bool> reclaims_ = false;  // One compaction runs at a time.
   std::atomic<uint64_t> unmerged_ = 0;
 };

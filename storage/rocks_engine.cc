@@ -30,6 +30,10 @@
 #include "storage/write_layers.h"
 #include "storage/write_out.h"
 
+#if __has_include("rocksdb/advanced_cache.h")
+#include "rocksdb/advanced_cache.h"  // Since RocksDB 8, it defines the class Cache.
+#endif
+
 namespace fastpath::storage {
 namespace {
 
@@ -154,6 +158,7 @@ class RocksEngine : public Engine {
   bool full() const override { return no_space_; }
   EngineUsage usage() const override { return {FileBytes(), starved_->count()}; }
   void Reclaim() override {
+    pace_->NoteShortSpace(CompactionPace::Clock::now());
     if (std::exchange(rows_deleted_, false)) reclaimer_.Sweep();
   }
   void Scan(KeyRange range, ScanOptions options,

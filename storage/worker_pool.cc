@@ -12,16 +12,27 @@ namespace fastpath::storage {
 namespace {
 
 constexpr size_t kWakingLimit = 2;  // One of them may get no processor for long.
+// Stacks of the default size would use up a small limit on the process's address space.
+constexpr size_t kWorkerStackBytes = 512u << 10;
 
 }  // namespace
 
 WorkerPool::WorkerPool(const char* name, size_t threads, size_t queue_limit)
     : queue_limit_(queue_limit), idle_(threads) {
   FASTPATH_CHECK(sem_init(&wakes_, 0, 0) == 0, "a semaphore of this process");
-  for (size_t i = 0; i < threads; ++i) {
-    threads_.emplace_back([this] { Run(); });
-    pthread_setname_np(threads_.back().native_handle(), name);
+  pthread_attr_t attributes;
+  pthread_attr_init(&attributes);
+  pthread_attr_setstacksize(&attributes, kWorkerStackBytes);
+  const auto run = [](void* pool) -> void* {
+    static_cast<WorkerPool*>(pool)->Run();
+    return nullptr;
+  };
+  threads_.resize(threads);
+  for (pthread_t& thread : threads_) {
+    FASTPATH_CHECK(pthread_create(&thread, &attributes, run, this) == 0, "a thread can start");
+    pthread_setname_np(thread, name);
   }
+  pthread_attr_destroy(&attributes);
 }
 
 WorkerPool::~WorkerPool() {
@@ -30,7 +41,7 @@ WorkerPool::~WorkerPool() {
     stopping_ = true;
   }
   for (size_t i = 0; i < threads_.size(); ++i) sem_post(&wakes_);
-  for (std::thread& thread : threads_) thread.join();
+  for (const pthread_t thread : threads_) pthread_join(thread, nullptr);
   sem_destroy(&wakes_);
 }
 

@@ -12,11 +12,11 @@
 // as well, but Debian's build of it hides its locks from ThreadSanitizer.
 #pragma once
 
+#include <pthread.h>
 #include <semaphore.h>
 
 #include <deque>
 #include <mutex>
-#include <thread>
 #include <vector>
 
 #include "raft/ports.h"
@@ -46,7 +46,7 @@ class WorkerPool {
   size_t idle_;
   size_t waking_ = 0;
   bool stopping_ = false;
-  std::vector<std::thread> threads_;
+  std::vector<pthread_t> threads_;
 };
 
 }  // namespace fastpath::storage

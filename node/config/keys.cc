@@ -204,7 +204,7 @@ std::vector<ConfigKey> EngineAndLogKeys(Config& config) {
        .field = &config.block_cache_bytes,
        .range = {0, kKeyMaximum},
        .if_unset = "by the node's memory",
-       .help = "size of the engine's cache of its files"},
+       .help = "size of the engine's caches of items and of blocks"},
       {.name = "log.segment_bytes",
        .field = &config.node.log.segment_bytes,
        .range = {kKeyMiB, kKeyGiB},

@@ -286,7 +286,7 @@ void AddClocks(const Timekeeper::Distances& distances, Families& out) {
 void AddMemory(const storage::RocksOptions& engine, Families& out) {
   out.Gauge("engine_memtable_bytes", "Writes that the engine gathers in memory for one file.",
             engine.memtable_bytes);
-  out.Gauge("engine_block_cache_bytes", "Most that the engine caches of its files.",
+  out.Gauge("engine_block_cache_bytes", "Most that the engine caches of items and blocks.",
             engine.block_cache_bytes);
 }
 

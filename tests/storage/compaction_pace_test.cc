@@ -56,6 +56,13 @@ TEST_F(CompactionPaceTest, TheRestShrinksAsGenerationsPileUp) {
   EXPECT_EQ(RestAfterARequest(), 0);
 }
 
+TEST_F(CompactionPaceTest, NoCompactionRestsWhileSpaceIsShort) {
+  pace_->NoteShortSpace(now_ - std::chrono::minutes(1));
+  EXPECT_EQ(RestAfterARequest(), Pacer::kRestPieces);
+  pace_->NoteShortSpace(now_ - std::chrono::seconds(1));
+  EXPECT_EQ(RestAfterARequest(), 0);
+}
+
 TEST_F(CompactionPaceTest, FreeingDeletedRowsDoesNotRest) {
   AddFiles(2);
   ASSERT_TRUE(db_->CompactRange({}, nullptr, nullptr).ok());

@@ -18,6 +18,7 @@
 
 #include "rocksdb/db.h"
 #include "rocksdb/env.h"
+#include "rocksdb/file_system.h"
 #include "rocksdb/sst_file_writer.h"
 #include "storage/engine.h"
 #include "storage/keys.h"
@@ -202,6 +203,7 @@ class ItemReadsTest : public RocksEngineTest {
     ASSERT_TRUE(Flush().ok());
     ASSERT_TRUE(Put("other", "").ok());
     ASSERT_TRUE(Flush().ok());
+    ASSERT_TRUE(Flush().ok());  // After it, the engine's thread holds no lock of the item cache.
   }
   bool IsAnsweredAtOnce(const std::string& key) {
     bool answered = false;
@@ -241,6 +243,61 @@ TEST_F(ItemReadsTest, ALateAnswerFromTheDiskDoesNotBringBackAnOldValue) {
   while (CountFiles() < 2) std::this_thread::yield();  // The Get's answer waits meanwhile.
   LeaveTheWriteTable();
   EXPECT_EQ(*Get(Item(1)), "new");
+}
+
+TEST_F(ItemReadsTest, NorDoesAnAnswerThatComesAfterTheNewValueHasLeftTheWriteTable) {
+  ASSERT_TRUE(Open().ok());
+  ASSERT_TRUE(Put(Item(1), "old").ok());
+  ASSERT_TRUE(Flush().ok());
+  ASSERT_TRUE(Open(AsksTheDisk()).ok());
+  executor_.RunPosted();
+  std::optional<std::string> late;
+  engine_->Get(Item(1), [&late](const auto& row) { late = *row; });
+  std::vector<Task> held = executor_.Hold();
+  ASSERT_TRUE(Put(Item(1), "new").ok());
+  LeaveTheWriteTable();
+  for (Task& task : held) task();
+  ASSERT_EQ(late, "old");
+  EXPECT_EQ(*Get(Item(1)), "new");
+}
+
+// Calls `before` on the engine's thread, when RocksDB is about to take in a file.
+struct WatchedIngests : rocksdb::FileSystemWrapper {
+  WatchedIngests() : FileSystemWrapper(rocksdb::FileSystem::Default()) {}
+  const char* Name() const override { return "WatchedIngests"; }
+  rocksdb::IOStatus LinkFile(const std::string& from, const std::string& to,
+                             const rocksdb::IOOptions& options,
+                             rocksdb::IODebugContext* debug) override {
+    if (before) std::exchange(before, nullptr)();
+    return FileSystemWrapper::LinkFile(from, to, options, debug);
+  }
+  std::function<void()> before;
+};
+
+TEST_F(ItemReadsTest, AGetDuringAnInstallLeavesNoOldValueBehind) {
+  const auto files = std::make_shared<WatchedIngests>();
+  const std::unique_ptr<rocksdb::Env> env = rocksdb::NewCompositeEnv(files);
+  ASSERT_TRUE(Open({.table_install_bytes = 0, .env = env.get()}).ok());
+  ASSERT_TRUE(Put(Item(1), "old").ok());
+  LeaveTheWriteTable();
+  std::optional<std::string> meanwhile;
+  std::promise<void> read;
+  files->before = [&] {
+    executor_.Post([&] {
+      engine_->Get(Item(1), [&](const auto& row) {
+        meanwhile = *row;
+        read.set_value();
+      });
+    });
+    read.get_future().wait();
+  };
+  auto install = engine_->NewInstall({{Item(0), Item(2)}});
+  EXPECT_TRUE(Await<absl::Status>([&](auto done) { install->Add({{Item(1), "new"}}, done); }).ok());
+  EXPECT_TRUE(Await<absl::Status>([&](auto done) { install->Commit(done); }).ok());
+  EXPECT_EQ(meanwhile, "old");
+  EXPECT_EQ(*Get(Item(1)), "new");
+  install.reset();
+  engine_.reset();  // It uses `env`.
 }
 
 TEST_F(ItemReadsTest, AQueryFillsTheBlockCacheAndAWalkDoesNot) {

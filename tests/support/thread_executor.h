@@ -42,6 +42,8 @@ class ThreadExecutor : public Executor {
   void RunPosted() {
     for (Task& task : TakePosted(/*wait=*/false)) task();
   }
+  // Waits for posted tasks, and returns them without running them.
+  std::vector<Task> Hold() { return TakePosted(/*wait=*/true); }
 
  private:
   std::vector<Task> TakePosted(bool wait) {
