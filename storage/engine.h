@@ -138,7 +138,7 @@ class Engine {
   }
   // A hint that these keys are read next. Their misses in the processor's cache then overlap.
   // Empty keys are skipped.
-  virtual void Prefetch(absl::Span<const std::string> /*keys*/) const {}
+  virtual void Prefetch(absl::Span<const std::string> /*keys*/) {}
 
   // Unavailable: the engine is stalled and took nothing; offer it again after
   // WhenWritable. After any other error (never DataLoss), stop the node.

@@ -12,6 +12,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/hash/hash.h"
 #include "storage/keys.h"
+#include "storage/prefetch.h"
 
 namespace fastpath::storage {
 namespace {
@@ -27,6 +28,8 @@ constexpr size_t kVersionedPrefixBytes = 6;
 constexpr size_t kLeastVersions = 256;  // The prefixes of one space.
 constexpr size_t kVersionsLimit = 1u << 18;
 constexpr size_t kCachedBytesPerVersion = 4096;
+constexpr size_t kPrefetchedRowBytes =
+    384;  // A row's own size is not in the processor's cache yet.
 
 bool IsCacheable(std::string_view key) {
   return key.starts_with(static_cast<char>(KeyKind::kData));
@@ -84,6 +87,9 @@ class ItemCache::Shard {
     return found == index_.end() ? nullptr : found->second;
   }
   void Prefetch(uint64_t hash) const { index_.prefetch(hash); }
+  void PrefetchRow(uint64_t hash) {
+    if (const CachedRow* row = Find(hash)) PrefetchLines(row, kPrefetchedRowBytes);
+  }
   void Erase(uint64_t hash) { index_.erase(hash); }
 
   void Put(uint64_t hash, std::string_view key, std::string_view value, uint32_t version) {
@@ -206,6 +212,19 @@ void ItemCache::Prefetch(std::string_view key) {
   Shard& shard = ShardOf(hash);
   const std::lock_guard lock(shard.mutex);
   shard.Prefetch(hash);
+}
+
+// The first round fetches the keys' places in the index, and the second their rows.
+void ItemCache::PrefetchRows(absl::Span<const std::string> keys) {
+  for (const bool rows : {false, true}) {
+    for (const std::string& key : keys) {
+      if (!IsCacheable(key)) continue;
+      const uint64_t hash = HashOfCachedKey(key);
+      Shard& shard = ShardOf(hash);
+      const std::unique_lock lock(shard.mutex, std::try_to_lock);
+      if (lock.owns_lock()) rows ? shard.PrefetchRow(hash) : shard.Prefetch(hash);
+    }
+  }
 }
 
 void ItemCache::Forget(const KeyRange& range) {

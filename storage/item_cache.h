@@ -31,6 +31,8 @@ class ItemCache {
   void Update(std::string_view key, const std::string* value);
   // Starts to fetch the memory that an Update of the key will need into the processor's cache.
   void Prefetch(std::string_view key);
+  // The same for a Find of each key. It never waits.
+  void PrefetchRows(absl::Span<const std::string> keys);
   // Forgets all rows in the range, and some near it, without visiting them.
   void Forget(const KeyRange& range);
 

@@ -152,7 +152,7 @@ class RocksEngine : public Engine {
                   GotMany done) override;
   void Get(std::string key, Got done) override;
   bool Peek(const std::string& key, absl::FunctionRef<void(std::string_view)> found) override;
-  void Prefetch(absl::Span<const std::string> keys) const override { layers_.Prefetch(keys); }
+  void Prefetch(absl::Span<const std::string> keys) override;
   void Write(WriteBatch batch, Done done) override;
   void WhenWritable(Task task) override;
   bool full() const override { return no_space_; }
@@ -179,6 +179,7 @@ class RocksEngine : public Engine {
     kFlush,   // A flush or an install waits for the maintenance thread.
     kBehind,  // Writes wait for it, or soon will.
   };
+  using Row = absl::StatusOr<std::optional<std::string>>;
   using Scanned = absl::AnyInvocable<void(absl::StatusOr<ScanResult>)>;
 
   // Runs on the executor unless the engine is gone by then. Any thread.
@@ -209,9 +210,10 @@ class RocksEngine : public Engine {
   absl::Status GetWithoutDisk(Lookups& lookups);
   // Without a `view` it reads the present state.
   void GetFromDisk(Lookups lookups, View view, GotMany done);
+  // Reads a key that no layer decides, without the disk. Nullopt: it needs the disk.
+  std::optional<Row> GetBelowLayers(const std::string& key);
   // Offers the item cache a row from RocksDB. `dropped` is layers_dropped_ from before the read.
-  void CacheRow(const std::string& key, const absl::StatusOr<std::optional<std::string>>& row,
-                uint64_t dropped);
+  void CacheRow(const std::string& key, const Row& row, uint64_t dropped);
   absl::StatusOr<std::optional<std::string>> GetNow(const std::string& key,
                                                     const rocksdb::ReadOptions& options,
                                                     bool& missed);
@@ -267,10 +269,14 @@ class RocksEngine : public Engine {
   std::function<void(raft::GroupId, raft::Index)> listener_;
   WriteLayers layers_;
   ItemCache items_;  // For a key that no layer decides, it has RocksDB's value or nothing.
-  uint64_t layers_dropped_ = 0;  // Rises whenever rows may have left the layers.
-  size_t ingests_ = 0;           // Installs that may change RocksDB at any moment.
-  uint64_t queries_ = 0;         // Scans within one partition.
-  Generation spare_;             // Null: there is none.
+  uint64_t layers_dropped_ = 0;     // Rises whenever rows may have left the layers.
+  size_t ingests_ = 0;              // Installs that may change RocksDB at any moment.
+  uint64_t queries_ = 0;            // Scans within one partition.
+  bool read_below_layers_ = false;  // Since the last Prefetch.
+  bool has_missed_ =
+      false;  // The last read below the layers was a Peek of missed_key_, and needed the disk.
+  std::string missed_key_;
+  Generation spare_;  // Null: there is none.
   bool making_spare_ = false;
   bool rows_deleted_ = false;  // Of tables, since the last Reclaim.
   absl::Status failure_;       // Of a write-out: nothing can become durable any more.
@@ -390,11 +396,22 @@ absl::StatusOr<std::optional<std::string>> RocksEngine::GetNow(const std::string
 }
 
 // A write since the read began is still in a layer, unless layers were dropped.
-void RocksEngine::CacheRow(const std::string& key,
-                           const absl::StatusOr<std::optional<std::string>>& row,
-                           uint64_t dropped) {
+void RocksEngine::CacheRow(const std::string& key, const Row& row, uint64_t dropped) {
   if (!row.ok() || !row->has_value() || dropped != layers_dropped_ || ingests_ > 0) return;
   if (!layers_.Find(key).decided) items_.Offer(key, **row);
+}
+
+std::optional<RocksEngine::Row> RocksEngine::GetBelowLayers(const std::string& key) {
+  read_below_layers_ = true;
+  if (std::optional<std::string> cached = items_.Find(key)) return Row(std::move(cached));
+  // A Get follows each Peek that has missed. A second try would miss again.
+  if (std::exchange(has_missed_, false) && key == missed_key_) return std::nullopt;
+  const CachedReadsOnly no_disk(true);
+  bool missed = false;
+  Row row = GetNow(key, MemoryOnly(true), missed);
+  if (missed) return std::nullopt;
+  CacheRow(key, row, layers_dropped_);
+  return row;
 }
 
 void RocksEngine::Get(std::string key, Got done) {
@@ -402,16 +419,7 @@ void RocksEngine::Get(std::string key, Got done) {
   if (const WriteTable::Verdict verdict = layers_.Find(key); verdict.decided) {
     return done(verdict.value != nullptr ? std::optional(*verdict.value) : std::nullopt);
   }
-  if (std::optional<std::string> cached = items_.Find(key)) return done(std::move(cached));
-  bool missed = false;
-  auto value = [&] {
-    const CachedReadsOnly no_disk(true);
-    return GetNow(key, MemoryOnly(true), missed);
-  }();
-  if (!missed) {
-    CacheRow(key, value, layers_dropped_);
-    return done(std::move(value));
-  }
+  if (std::optional<Row> row = GetBelowLayers(key)) return done(*std::move(row));
   auto shared = std::make_shared<Got>(std::move(done));
   RunOn(
       key_readers_,
@@ -428,15 +436,23 @@ void RocksEngine::Get(std::string key, Got done) {
 }
 
 bool RocksEngine::Peek(const std::string& key, absl::FunctionRef<void(std::string_view)> found) {
+  pace_->NoteRequest();
   if (const WriteTable::Verdict verdict = layers_.Find(key); verdict.decided) {
     if (verdict.value != nullptr) found(*verdict.value);
     return true;
   }
-  const CachedReadsOnly no_disk(true);
-  bool missed = false;
-  const auto value = GetNow(key, MemoryOnly(true), missed);
-  if (value.ok() && value->has_value()) found(**value);
-  return value.ok();
+  const std::optional<Row> row = GetBelowLayers(key);
+  has_missed_ = !row.has_value();
+  if (has_missed_) missed_key_ = key;
+  if (has_missed_ || !row->ok()) return false;
+  if (const std::optional<std::string>& value = **row) found(*value);
+  return true;
+}
+
+// While the layers answer all reads, a look into the item cache would only cost time.
+void RocksEngine::Prefetch(absl::Span<const std::string> keys) {
+  layers_.Prefetch(keys);
+  if (std::exchange(read_below_layers_, false)) items_.PrefetchRows(keys);
 }
 
 void RocksEngine::Write(WriteBatch batch, Done done) {

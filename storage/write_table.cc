@@ -11,6 +11,7 @@
 #include "raft/check.h"
 #include "raft/codec.h"
 #include "storage/keys.h"
+#include "storage/prefetch.h"
 
 namespace fastpath::storage {
 namespace {
@@ -26,13 +27,6 @@ constexpr int kControlBits = 7;
 constexpr size_t kErasedAtOnce = 64;
 constexpr size_t kPrefetchValueBytes = 512;
 constexpr size_t kPrefetchKeyBytes = 64;
-constexpr size_t kCacheLineBytes = 64;
-
-// Starts to bring the object into the processor's cache; does not wait.
-void PrefetchLines(const void* object, size_t bytes) {
-  const char* const begin = static_cast<const char*>(object);
-  for (size_t at = 0; at < bytes; at += kCacheLineBytes) __builtin_prefetch(begin + at);
-}
 
 bool Inside(const KeyRange& range, std::string_view key) {
   return range.begin <= key && key < range.end;
