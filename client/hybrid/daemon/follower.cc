@@ -215,19 +215,19 @@ absl::Status Follower::Finish() {
   return absl::OkStatus();
 }
 
-Projector::Done Follower::Sent() {
+Projector::Done Follower::Sent(int64_t since_us) {
   std::lock_guard lock(acknowledged_->mutex);
   acknowledged_->progress.Sent(ticket_);
-  return [shared = acknowledged_, ticket = ticket_, &counters = counters_,
-          since_us = std::exchange(untimed_since_us_, 0)](Projector::End) {
-    if (since_us != 0) {
-      ++counters.delays;
-      counters.delays_us += static_cast<uint64_t>(std::max<int64_t>(NowUs() - since_us, 0));
-    }
-    std::lock_guard written(shared->mutex);
-    shared->progress.Written(ticket);
-    shared->TellWaiting();
-  };
+  return
+      [shared = acknowledged_, ticket = ticket_, &counters = counters_, since_us](Projector::End) {
+        if (since_us != 0) {
+          ++counters.delays;
+          counters.delays_us += static_cast<uint64_t>(std::max<int64_t>(NowUs() - since_us, 0));
+        }
+        std::lock_guard written(shared->mutex);
+        shared->progress.Written(ticket);
+        shared->TellWaiting();
+      };
 }
 
 absl::Status Follower::WaitForRoom() {
@@ -255,6 +255,7 @@ absl::Status Follower::On(const Arrival& arrival) {
   }
   const auto* data = std::get_if<Data>(&arrival);
   if (data == nullptr) return absl::OkStatus();
+  server_clock_.Note(data->sent_us, NowUs());
   const absl::StatusOr<Message> message = DecodeMessage(data->message);
   return message.ok() ? Take(*message) : message.status();
 }
@@ -285,7 +286,7 @@ absl::Status Follower::TakeBegin(const Begin& begin) {
   begin_ = begin;
   position_ = {options_.start.record.generation, begin.commit, 0};
   ++counters_.transactions;
-  untimed_since_us_ = std::min(begin.committed, NowUs());  // PostgreSQL's clock may be ahead.
+  untimed_since_us_ = server_clock_.ToLocalUs(begin.committed);
   std::lock_guard lock(acknowledged_->mutex);
   ticket_ = acknowledged_->progress.Begin(begin.committed);
   return absl::OkStatus();
@@ -393,7 +394,7 @@ absl::Status Follower::Project(const BindingPtr& binding, const RowChange& chang
 
 absl::Status Follower::Submit(std::vector<Change> changes) {
   if (absl::Status status = WaitForRoom(); !status.ok()) return status;
-  projector_.Submit(std::move(changes), Sent());
+  projector_.Submit(std::move(changes), Sent(std::exchange(untimed_since_us_, 0)));
   return absl::OkStatus();
 }
 

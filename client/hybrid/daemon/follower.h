@@ -93,7 +93,8 @@ class Follower {
   bool SlotIsDue();
   absl::Status Finish();
   void SaveLast();
-  Projector::Done Sent();
+  // The time from `since_us` to the write counts as a delay of the pair. 0: it is not timed.
+  Projector::Done Sent(int64_t since_us = 0);
 
   const FollowerOptions options_;
   Mappings& mappings_;
@@ -110,6 +111,7 @@ class Follower {
   Clock::time_point begun_{};
   absl::flat_hash_map<uint32_t, Described> relations_;
   std::optional<uint32_t> just_described_;  // By the message before this one.
+  ServerClock server_clock_;
   Begin begin_;
   uint64_t ticket_ = 0;
   int64_t untimed_since_us_ = 0;  // The transaction's commit time, until its first row is sent.

@@ -17,6 +17,7 @@ constexpr size_t kDataHeaderBytes = 25;
 constexpr size_t kKeepaliveBytes = 18;
 // A server that gets acknowledgements and has no changes sends nothing unless it is asked.
 constexpr std::chrono::seconds kAskForReplyAfter{1};
+constexpr int64_t kDriftDivisor = 1000;  // Two clocks drift apart by at most 1 ms a second.
 
 uint64_t BigEndianAt(std::string_view bytes, size_t offset) {
   uint64_t number = 0;
@@ -32,7 +33,8 @@ void AppendNumber(std::string& out, uint64_t number) {
 
 absl::StatusOr<Arrival> ParseArrival(std::string_view bytes) {
   if (bytes.size() >= kDataHeaderBytes && bytes[0] == 'w') {
-    return Data{std::string(bytes.substr(kDataHeaderBytes))};
+    return Data{std::string(bytes.substr(kDataHeaderBytes)),
+                static_cast<int64_t>(BigEndianAt(bytes, 17) + uint64_t{kPostgresEpochUs})};
   }
   if (bytes.size() == kKeepaliveBytes && bytes[0] == 'k') {
     return Keepalive{BigEndianAt(bytes, 1), bytes[17] != 0};
@@ -40,6 +42,13 @@ absl::StatusOr<Arrival> ParseArrival(std::string_view bytes) {
   return absl::DataLossError(
       absl::StrCat("the replication stream brought a message of ", bytes.size(),
                    " bytes that is neither data nor a keepalive: is this PostgreSQL 14 or later?"));
+}
+
+void ServerClock::Note(int64_t sent_us, int64_t received_us) {
+  const int64_t drift_us = (received_us - measured_at_us_) / kDriftDivisor;
+  if (measured_at_us_ != 0 && received_us - sent_us > offset_us_ + drift_us) return;
+  offset_us_ = received_us - sent_us;
+  measured_at_us_ = received_us;
 }
 
 std::string StatusMessage(Lsn confirmed, int64_t now_us, bool flushed, bool reply_wanted) {

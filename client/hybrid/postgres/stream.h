@@ -30,8 +30,21 @@ struct Keepalive {
 // A message of pgoutput, for DecodeMessage.
 struct Data {
   std::string message;
+  int64_t sent_us = 0;  // Since the Unix epoch, by the server's clock.
 };
 using Arrival = std::variant<Quiet, Keepalive, Data>;
+
+// Converts the server's times to this machine's clock. The fastest recent message tells how the
+// clocks differ. So the time that other messages wait in the socket does not count as a difference.
+class ServerClock {
+ public:
+  void Note(int64_t sent_us, int64_t received_us);
+  int64_t ToLocalUs(int64_t server_us) const { return server_us + offset_us_; }
+
+ private:
+  int64_t offset_us_ = 0;
+  int64_t measured_at_us_ = 0;  // 0: no message has come yet.
+};
 
 // DataLoss: an unknown message.
 absl::StatusOr<Arrival> ParseArrival(std::string_view bytes);

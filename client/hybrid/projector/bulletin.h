@@ -5,7 +5,7 @@
 //                  errors: L of "TIME MAPPING TEXT", delay_us: N}
 //
 // `delay_us` is for repositories: the mean time from a commit to its first item, since the last
-// bulletin. It is 0 if there was no commit.
+// bulletin. Mappings with a query do not count. It is 0 if there was no commit.
 //
 // Threads: any; blocks.
 #pragma once

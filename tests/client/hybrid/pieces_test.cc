@@ -95,12 +95,23 @@ TEST(Stream, MessagesAreReadAsThePlainBytesSay) {
   ASSERT_TRUE(alive.ok());
   EXPECT_EQ(std::get<Keepalive>(*alive).end, 0x1'0000'0002u);
   EXPECT_TRUE(std::get<Keepalive>(*alive).reply_wanted);
-  const auto data = ParseArrival("w" + std::string(24, 'x') + "message");
+  const auto data = ParseArrival("w" + std::string(16, 'x') + std::string(7, '\0') + "\7message");
   ASSERT_TRUE(data.ok());
   EXPECT_EQ(std::get<Data>(*data).message, "message");
+  EXPECT_EQ(std::get<Data>(*data).sent_us, 946'684'800'000'007);
   EXPECT_FALSE(ParseArrival("k").ok());
   EXPECT_FALSE(ParseArrival("").ok());
   EXPECT_FALSE(ParseArrival("wshort").ok());
+}
+
+TEST(Stream, TheFastestRecentMessageTellsHowTheClocksDiffer) {
+  ServerClock clock;
+  clock.Note(1'000'000, 1'205'000);
+  clock.Note(1'010'000, 1'210'000);
+  clock.Note(1'020'000, 1'270'000);  // It has waited in the socket.
+  EXPECT_EQ(clock.ToLocalUs(1'000'000), 1'200'000);
+  clock.Note(61'000'000, 61'250'000);  // The clocks have drifted apart.
+  EXPECT_EQ(clock.ToLocalUs(61'000'000), 61'250'000);
 }
 
 TEST(Stream, TheStatusTellsOnePositionThreeTimes) {
