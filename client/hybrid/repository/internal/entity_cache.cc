@@ -12,6 +12,7 @@ constexpr std::chrono::seconds kOpenStreamLimit{30};
 constexpr std::chrono::milliseconds kBusyTablePause{50};
 constexpr std::chrono::milliseconds kIdleLag{500};  // A reader that misses nothing can report this.
 constexpr std::chrono::seconds kOwnWriteLasts{10};
+constexpr char kSeenRowPrefix[] = "seen/";  // The keys of own writes begin with a digit.
 
 int64_t MicrosOf(Instant time) {
   return std::chrono::duration_cast<std::chrono::microseconds>(time.time_since_epoch()).count();
@@ -111,19 +112,23 @@ Heat EntityCache::HeatOf(const client::Key& key, Instant now) const {
   const ChangeRates::Seconds item_delay =
       pair_delay - std::chrono::microseconds(stores_.round_trip_us);
   // A query's rows are expensive, and an atomic mapping's row must not show before its transaction.
-  const bool may_read_row = !mapping_.query && !mapping_.atomic;
+  // Without a row version, a later read could not tell whether the item has caught up.
+  const bool may_read_row = !mapping_.query && !mapping_.atomic && !mapping_.row_version.empty();
   if (may_read_row && TooStale(row_rate * item_delay.count())) return Heat::kRow;
-  const double share = row_rate * pair_delay.count() + StreamShare(name, now);
+  const double share = row_rate * pair_delay.count() + StreamShare(name, now, StreamDelay(now));
   return TooStale(share) ? Heat::kItem : Heat::kNone;
 }
 
 bool EntityCache::QueriesAreHot(const client::Value* partition, Instant now) const {
+  ChangeRates::Seconds delay = StreamDelay(now);
+  // A process that only queries has no better measure of a round trip than its queries.
+  if (stores_.round_trip_us == 0) delay += std::chrono::microseconds(stores_.query_us) / 2.0;
   return TooStale(
-      StreamShare(partition == nullptr ? prefix_ : KeyOf({mapping_.into, *partition}), now));
+      StreamShare(partition == nullptr ? prefix_ : KeyOf({mapping_.into, *partition}), now, delay));
 }
 
-double EntityCache::StreamShare(const std::string& scope, Instant now) const {
-  const ChangeRates::Seconds delay = StreamDelay(now);
+double EntityCache::StreamShare(const std::string& scope, Instant now,
+                                ChangeRates::Seconds delay) const {
   return item_rates_.Rate(scope, now, delay) * delay.count();
 }
 
@@ -179,18 +184,32 @@ void EntityCache::NoteOwnWrite(const client::Key& key, const WriteToken& token) 
     item_rates_.ExpectOwn(name, stores_.Now(), StreamDelay(stores_.Now()));
     row_rates_.ExpectOwn(name, stores_.Now(), PairDelay());
   }
-  if (token.version >= ticket.floor) {
-    stores_.own_writes.Put(name, ticket,
-                           {std::make_shared<WriteToken>(token), sizeof token + token.entity.size(),
-                            token.version, stores_.Now()});
-  }
+  PutToken(name, ticket, token);
   Bust(key, 0);
 }
 
-WriteToken EntityCache::OwnWrite(const client::Key& key) const {
-  const std::optional<Cached> found = stores_.own_writes.Find(KeyOf(key), [&](const Cached& entry) {
-    return stores_.Now() - entry.read_at < kOwnWriteLasts;
-  });
+WriteToken EntityCache::OwnWrite(const client::Key& key) const { return FindToken(KeyOf(key)); }
+
+void EntityCache::NoteSeenRow(const client::Key& key, const WriteToken& token) {
+  const std::string name = kSeenRowPrefix + KeyOf(key);
+  PutToken(name, stores_.own_writes.Watch(name), token);
+  stores_.entities.Erase(KeyOf(key));
+}
+
+WriteToken EntityCache::SeenRow(const client::Key& key) const {
+  return FindToken(kSeenRowPrefix + KeyOf(key));
+}
+
+void EntityCache::PutToken(const std::string& name, Cache::Ticket ticket, const WriteToken& token) {
+  if (token.version < ticket.floor) return;
+  stores_.own_writes.Put(name, ticket,
+                         {std::make_shared<WriteToken>(token), sizeof token + token.entity.size(),
+                          token.version, stores_.Now()});
+}
+
+WriteToken EntityCache::FindToken(const std::string& name) const {
+  const std::optional<Cached> found = stores_.own_writes.Find(
+      name, [&](const Cached& entry) { return stores_.Now() - entry.read_at < kOwnWriteLasts; });
   return found ? *static_cast<const WriteToken*>(found->value.get()) : WriteToken();
 }
 

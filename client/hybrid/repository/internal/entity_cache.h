@@ -55,10 +55,15 @@ class EntityCache {
   // Remembers a write to PostgreSQL for a few seconds, while its item may still be the old one.
   void NoteOwnWrite(const client::Key& key, const WriteToken& token);
   WriteToken OwnWrite(const client::Key& key) const;
+  // The same for a row that a read has found ahead of its item. Version 0: there is none.
+  void NoteSeenRow(const client::Key& key, const WriteToken& token);
+  WriteToken SeenRow(const client::Key& key) const;
 
  private:
   static constexpr size_t kPartitionCounters = 4096;
   static size_t CounterOf(const client::Value& partition);
+  void PutToken(const std::string& name, Cache::Ticket ticket, const WriteToken& token);
+  WriteToken FindToken(const std::string& name) const;
   void ReadNext();
   void NoteChanges(const std::vector<client::StreamRecord>& records);
   // Returns the keys in `item_rates_` of the entity, its partition and its table.
@@ -67,7 +72,7 @@ class EntityCache {
   ChangeRates::Seconds StreamDelay(Instant now) const;
   ChangeRates::Seconds PairDelay() const;
   // Returns the share of the time in which a change of this scope is on its way in the stream.
-  double StreamShare(const std::string& scope, Instant now) const;
+  double StreamShare(const std::string& scope, Instant now, ChangeRates::Seconds delay) const;
   bool TooStale(double share) const { return std::min(share, 1.0) > stores_.options.stale_share; }
 
   Stores& stores_;

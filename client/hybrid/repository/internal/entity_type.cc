@@ -79,7 +79,7 @@ Expected<client::GetAnswer> Request::GetItem(Instant limit) const {
   Expected<client::GetAnswer> got =
       Await(stores.item_gets, ErrorOfRead,
             stores.fastpath.Get(key, client::GetOptions().Deadline(TimeLeft(limit))));
-  if (got.ok()) stores.NoteRoundTrip(begun);
+  if (got.ok()) stores.NoteTime(stores.round_trip_us, begun);
   return got;
 }
 

@@ -30,7 +30,8 @@ Done CheckPrepared(const EntityType& type, const api::Table& table) {
 
 // The daemon's status item has it (projector/bulletin.h). Without new commits the last one stays.
 void ReadPairDelay(Stores& stores) {
-  auto got = stores.fastpath.Get({kPairTable, stores.config.postgres.slot + "/status"}).Wait();
+  const client::Key key(kPairTable, stores.config.postgres.slot + "/status");
+  auto got = stores.fastpath.Get(key, client::GetOptions().Projection({PathOf("delay_us")})).Wait();
   if (!got.ok() || !got->item) return;
   const int64_t delay_us = Entity{*std::move(got->item)}.Integer("delay_us");
   if (delay_us > 0) stores.pair_delay_us = delay_us;
@@ -93,9 +94,15 @@ Done EntityTypes::Open() {
     if (Done bound = Bind(*type, modes->Of(name).mode, postgres); !bound.ok()) return bound;
   }
   Adopt(*modes);
+  const bool needs_delay =
+      stores_.options.stale_share < 1 &&
+      absl::c_any_of(types_, [](const auto& named) { return named.second->cache.enabled(); });
   modes_.emplace(
       stores_.fastpath, pair, [this](const Modes& now) { Adopt(now); },
-      [this] { ReadPairDelay(stores_); }, stores_.options.modes_every);
+      [this, needs_delay] {
+        if (needs_delay) ReadPairDelay(stores_);
+      },
+      stores_.options.modes_every);
   for (const auto& [name, type] : types_) type->modes = &*modes_;
   return client::Nothing();
 }

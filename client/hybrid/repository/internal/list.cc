@@ -101,7 +101,7 @@ Expected<Cached> ReadPage(Request& request, client::QueryOptions query,
       Await(stores.item_queries, ErrorOfRead,
             stores.fastpath.Query(request.key.table, request.key.partition, std::move(query)));
   if (!found.ok()) return found.error();
-  stores.NoteRoundTrip(entry.read_at);
+  stores.NoteTime(stores.query_us, entry.read_at);
   const auto page = std::make_shared<EntityPage>();
   page->last_key = std::move(found->last_key);
   for (client::Item& item : found->items) {

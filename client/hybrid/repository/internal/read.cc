@@ -9,6 +9,12 @@ namespace {
 constexpr std::chrono::milliseconds kSilentPatience{100};
 constexpr std::chrono::milliseconds kRefillPatience{1000};
 constexpr std::chrono::milliseconds kHotRowPatience{500};
+constexpr std::chrono::seconds kHotRowPause{1};
+
+Instant HalfwayTo(Instant until) {
+  const Instant now = SteadyNow();
+  return now + (until - now) / 2;
+}
 
 bool Serves(const EntityType& type, const Cached& entry, const WriteToken& after,
             const ReadOptions& options, Instant now) {
@@ -43,13 +49,15 @@ class Load {
     if (FastpathLeads(request_.mode)) return Finish(!values_.empty());
     const bool marked = HasRow(type_.binding->mapping, values_);
     const WriteToken own = type_.cache.OwnWrite(request_.key);
-    const bool current =
-        marked && !latest_ && request_.mode != Mode::kPostgres && HasRowOf(after_) && HasRowOf(own);
+    seen_ = type_.cache.SeenRow(request_.key);
+    const bool current = marked && !latest_ && request_.mode != Mode::kPostgres &&
+                         HasRowOf(after_) && HasRowOf(own) && HasRowOf(seen_);
     if (!type_.HasAllDrafts(values_)) {
       if (Done read = AddOwed(); !read.ok()) return read.error();
     }
     if (current && type_.HasAllDrafts(values_)) {
-      return heat_ == Heat::kRow ? FinishWithHotRow() : Finish(true);
+      const bool hot = heat_ == Heat::kRow && stores_.Now() >= stores_.hot_rows_from.load();
+      return hot ? FinishWithHotRow() : Finish(true);
     }
 
     Expected<std::optional<StoredRow>> row = ReadRow(request_.until);
@@ -60,6 +68,7 @@ class Load {
     } else if (*row && !marked && !only_row_ && own.entity.empty()) {
       Refill((*row)->projected);
     }
+    if (marked && (heat_ == Heat::kRow || seen_.version != 0)) NoteIfAhead(*row);
     if (*row) AddRow(**row);
     Cached entry = Finish(row->has_value());
     entry.brief = row->has_value() && !current;
@@ -76,9 +85,8 @@ class Load {
     const bool optional = !FastpathLeads(request_.mode) && !type_.has_drafts();
     Instant limit = request_.until;
     if (optional) {
-      const Instant now = SteadyNow();
-      limit = now + (limit - now) / 2;
-      if (stores_.fastpath_silent) limit = std::min(limit, now + kSilentPatience);
+      limit = HalfwayTo(limit);
+      if (stores_.fastpath_silent) limit = std::min(limit, SteadyNow() + kSilentPatience);
     }
     request_.store = Store::kFastpath;
     Expected<client::GetAnswer> got = request_.GetItem(limit);
@@ -101,12 +109,26 @@ class Load {
 
   // The item is whole, so it answers alone if PostgreSQL does not.
   Cached FinishWithHotRow() {
-    const Instant now = SteadyNow();
     const Expected<std::optional<StoredRow>> row =
-        ReadRow(std::min(now + (request_.until - now) / 2, now + kHotRowPatience));
-    if (!row.ok()) request_.store = Store::kFastpath;
-    if (row.ok() && *row) AddRow(**row);
-    return Finish(!row.ok() || row->has_value());
+        ReadRow(std::min(HalfwayTo(request_.until), SteadyNow() + kHotRowPatience));
+    if (!row.ok()) {
+      // Writes need the same connections, and a read that times out closes them.
+      stores_.hot_rows_from = stores_.Now() + kHotRowPause;
+      request_.store = Store::kFastpath;
+      return Finish(true);
+    }
+    NoteIfAhead(*row);
+    if (*row) AddRow(**row);
+    return Finish(row->has_value());
+  }
+
+  // Keeps later reads from going back to the older item. A deletion counts as one more version.
+  void NoteIfAhead(const std::optional<StoredRow>& row) {
+    if (!row && seen_.deleted) return;
+    const uint64_t known = std::max(type_.VersionIn(values_), seen_.version);
+    const uint64_t version = row ? type_.VersionIn(row->projected.values) : known + 1;
+    if (version <= known) return;
+    type_.cache.NoteSeenRow(request_.key, {.version = version, .deleted = !row});
   }
 
   Expected<std::optional<StoredRow>> ReadRow(Instant limit) {
@@ -165,6 +187,7 @@ class Load {
   const bool latest_;
   const Heat heat_;
   const Instant begun_ = stores_.Now();
+  WriteToken seen_;
   client::Item values_;
   uint64_t item_version_ = 0;
   bool only_row_ = false;
@@ -198,16 +221,22 @@ Expected<EntityPtr> ReadEntity(Request& request, const WriteToken& after,
                                const ReadOptions& options) {
   const EntityType& type = request.type;
   const Instant now = request.stores.Now();
-  const bool cached = type.cache.Allows(options);
-  const Heat heat = cached ? type.cache.HeatOf(request.key, now) : Heat::kNone;
+  const Heat heat =
+      type.cache.enabled() && !options.latest ? type.cache.HeatOf(request.key, now) : Heat::kNone;
   // Callers share the read of a hot entity only if it began after their calls.
   const auto accept = [&](const Cached& entry) {
     return Serves(type, entry, after, options, now) && (heat == Heat::kNone || entry.read_at > now);
   };
   const auto load = [&] { return Load(request, after, options.latest, heat).Run(); };
-  Expected<Cached> entry = cached ? request.stores.entities.Get(type.cache.KeyOf(request.key),
-                                                                request.until, accept, load)
-                                  : load();
+  // Another caller may wait longer for a hot row than this one can. Then the item answers.
+  const Instant until = heat == Heat::kRow ? HalfwayTo(request.until) : request.until;
+  Expected<Cached> entry =
+      type.cache.Allows(options)
+          ? request.stores.entities.Get(type.cache.KeyOf(request.key), until, accept, load)
+          : load();
+  if (heat == Heat::kRow && entry.is(ErrorClass::kDeadline) && SteadyNow() < request.until) {
+    entry = Load(request, after, options.latest, Heat::kItem).Run();
+  }
   if (!entry.ok()) return entry.error();
   return std::static_pointer_cast<const Entity>(std::move(entry->value));
 }

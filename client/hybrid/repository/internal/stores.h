@@ -23,7 +23,7 @@ struct Stores {
 
   Cache entities{options.entity_cache_bytes};
   Cache queries{options.query_cache_bytes};
-  Cache own_writes{kOwnWritesLimitBytes};  // Tokens of this process's recent writes to PostgreSQL.
+  Cache own_writes{kOwnWritesLimitBytes};  // Tokens of rows that were just written or seen.
 
   Metrics metrics{options.observer};
   Metrics::Series& item_gets = metrics.Calls(Store::kFastpath, "get");
@@ -39,16 +39,18 @@ struct Stores {
   std::atomic<bool> read_only{false};
   std::atomic<bool> fastpath_silent{false};  // The last read of an item got no answer.
   std::atomic<int64_t> round_trip_us{0};     // A moving average over the reads of items.
+  std::atomic<int64_t> query_us{0};          // The same over queries.
   std::atomic<int64_t> pair_delay_us{0};  // From a commit to its item, as the daemon last told it.
+  std::atomic<Instant> hot_rows_from{Instant()};  // Reads of hot rows pause after one has failed.
 
   Instant Now() const { return options.clock ? options.clock() : SteadyNow(); }
 
   // Of two calls at the same time, one may be lost. That does not harm an average.
-  void NoteRoundTrip(Instant begun) {
+  void NoteTime(std::atomic<int64_t>& average_us, Instant begun) const {
     const int64_t took_us = std::chrono::ceil<std::chrono::microseconds>(Now() - begun).count();
-    const int64_t mean_us = round_trip_us.load(std::memory_order_relaxed);
-    round_trip_us.store(mean_us == 0 ? took_us : mean_us + (took_us - mean_us) / kRoundTripSamples,
-                        std::memory_order_relaxed);
+    const int64_t mean_us = average_us.load(std::memory_order_relaxed);
+    average_us.store(mean_us == 0 ? took_us : mean_us + (took_us - mean_us) / kRoundTripSamples,
+                     std::memory_order_relaxed);
   }
 };
 

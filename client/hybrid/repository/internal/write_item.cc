@@ -57,7 +57,10 @@ std::optional<Cache::Ticket> TicketFor(const Request& request) {
   if (!cache.enabled() || cache.HeatOf(request.key, request.stores.Now()) != Heat::kNone) {
     return std::nullopt;
   }
-  return request.stores.entities.Watch(cache.KeyOf(request.key));
+  const Cache::Ticket ticket = request.stores.entities.Watch(cache.KeyOf(request.key));
+  // The item may be older than a row that a read has returned. A later such read voids the ticket.
+  if (cache.SeenRow(request.key).version != 0) return std::nullopt;
+  return ticket;
 }
 
 Expected<Saved> ApplyToLeader(Request& request, const client::Update& update, uint64_t seen) {

@@ -36,6 +36,12 @@ void PassWithoutLag(Process& app, const std::string& entity, std::chrono::millis
              [&] { return app.HasMetric("stream_lag_seconds{entity=\"" + entity + "\"} 0\n"); });
 }
 
+// Records can arrive before or after the first step. The second keeps them apart from later ones.
+void PassBetweenChanges(Process& app, const std::string& entity) {
+  PassWithoutLag(app, entity, 1ms);
+  PassWithoutLag(app, entity, 1ms);
+}
+
 TEST(Reads, AFillThatAChangeOvertakesIsNotKept) {
   Process app("notes");
   const Key key = app.Insert("notes", 3);
@@ -83,7 +89,7 @@ TEST(Reads, AnEntityThatOthersChangeFastIsNotCached) {
   for (const char* draft : {"a", "b", "c", "d"}) {
     Must(other->Save(hot, DraftOf(draft), kAnyVersion));
     Must(app->Save(own, DraftOf(draft), kAnyVersion));
-    PassWithoutLag(app, "proposals", 1ms);
+    PassBetweenChanges(app, "proposals");
   }
   const auto query_store = [&](int id) { return Must(app->Query("proposals", id)).store; };
   for (const Store of_cold : {Store::kFastpath, Store::kCache}) {
@@ -101,16 +107,42 @@ TEST(Reads, AnEntityThatOthersChangeFastIsNotCached) {
   EXPECT_EQ(app.Read(hot, "draft"), "e from cache");
 }
 
+TEST(Reads, ASlowQueryDoesNotKeepEntitiesOutOfTheCache) {
+  Process app("proposals");
+  Process other("proposals");
+  const Key key = app.Insert("proposals", 9004);
+  app.After("fastpath query", [&] { app.passed = 100ms; });
+  Must(app->Query("proposals", 9004));
+  PassBetweenChanges(app, "proposals");
+  for (const char* draft : {"a", "b", "c", "d"}) {
+    Must(other->Save(key, DraftOf(draft), kAnyVersion));
+    PassBetweenChanges(app, "proposals");
+  }
+  EXPECT_EQ(app.Read(key, "draft"), "d from fastpath");
+  EXPECT_EQ(app.Read(key, "draft"), "d from cache");
+  for (int i = 0; i < 2; ++i)
+    EXPECT_EQ(Must(app->Query("proposals", 9004)).store, Store::kFastpath);
+}
+
+// Changes a note until reads go to its row. Then its item catches up, with the title "hot".
+void HeatNote(Process& app, int id) {
+  const Key key("notes", id);
+  const std::string rest = absl::StrCat(", version = version + 1 WHERE id = ", id);
+  Eventually("the row is hot", [&] {
+    app.passed = app.passed.load() + 1ms;
+    app.Sql("UPDATE notes SET title = version" + rest);
+    return app.Read(key, "title").ends_with("postgres");
+  });
+  app.Sql("UPDATE notes SET title = 'hot'" + rest);
+  app.AwaitItem(key, "hot");
+}
+
 TEST(Reads, ARowThatChangesFasterThanThePairIsReadItself) {
   EXPECT_THAT(Repository::Open(FromServers("FASTPATH_PAIR_CONFIG"), {.stale_share = 0}),
               Fails(ErrorClass::kInvalid, "stale_share"));
   Process app("notes", {.stale_share = 1e-9});  // Any delay of the pair is too long.
   const Key key = app.Insert("notes", 9001);
-  Eventually("the row is hot", [&] {
-    app.passed = app.passed.load() + 1ms;
-    app.Sql("UPDATE notes SET title = version, version = version + 1 WHERE id = 9001");
-    return app.Read(key, "title").ends_with("postgres");
-  });
+  HeatNote(app, 9001);
   {
     const PausedPair paused;
     app.Sql("UPDATE notes SET title = 'new' WHERE id = 9001");
@@ -121,6 +153,46 @@ TEST(Reads, ARowThatChangesFasterThanThePairIsReadItself) {
   absl::StatusOr<Postgres> open = Postgres::Connect({.url = app->config().postgres.url});
   ASSERT_TRUE(open.ok() && open->Query("BEGIN; LOCK notes", "lock").ok());
   EXPECT_EQ(app.Read(key, "title"), "new from fastpath");
+}
+
+TEST(Reads, AReadDoesNotGoBackFromAHotRowToItsItem) {
+  Process app("notes", {.connections = 1, .stale_share = 1e-9});
+  const Key key = app.Insert("notes", 9002);
+  HeatNote(app, 9002);
+  const auto answers_without_postgres = [&] {
+    const auto only_connection = app->pool().Take(SteadyNow() + kPatience);
+    return app->Get(key, {.deadline = 100ms}).ok();
+  };
+  const PausedPair paused;
+  app.Sql("UPDATE notes SET title = 'new', version = version + 1 WHERE id = 9002");
+  EXPECT_EQ(app.Read(key, "title", {.max_age = 0ms}), "new from postgres");
+  EXPECT_FALSE(answers_without_postgres());
+  app.Sql("DELETE FROM notes WHERE id = 9002");
+  EXPECT_EQ(app.Read(key, "title"), "nothing from postgres");
+  EXPECT_FALSE(answers_without_postgres());
+}
+
+TEST(Reads, HotRowsAreSkippedForASecondAfterAFailure) {
+  Process app("notes", {.connections = 1, .stale_share = 1e-9});
+  const Key key = app.Insert("notes", 9003);
+  HeatNote(app, 9003);
+  {
+    const auto only_connection = app->pool().Take(SteadyNow() + kPatience);
+    EXPECT_EQ(app.Read(key, "title"), "hot from fastpath");
+  }
+  EXPECT_EQ(app.Read(key, "title"), "hot from fastpath");
+  app.passed = app.passed.load() + 1s;
+  HeatNote(app, 9003);
+}
+
+TEST(Reads, AHotReadDoesNotFailWhileItWaitsForASlowerOne) {
+  Process app("notes", {.stale_share = 1e-9});
+  const Key key = app.Insert("notes", 9004);
+  HeatNote(app, 9004);
+  std::string second;
+  app.After("fastpath get", [&] { second = Told(app->Get(key, {.deadline = 3s})); });
+  EXPECT_THAT(app.Read(key, "title"), HasSubstr("hot"));
+  EXPECT_EQ(second, "ok");
 }
 
 TEST(Reads, ATokenReadsItsWriteInAnotherProcess) {
