@@ -2,6 +2,7 @@
 
 #include <sys/prctl.h>
 
+#include <algorithm>
 #include <cmath>
 #include <mutex>
 #include <thread>
@@ -13,8 +14,9 @@
 namespace fastpath::bench {
 namespace {
 
-// The open loop begins unmeasured, while the servers finish the work of the closed one.
-constexpr std::chrono::milliseconds kSettleTime{500};
+// The open loop begins unmeasured, while the servers finish the work of the closed one, and
+// the repositories forget its rates and delays.
+constexpr std::chrono::seconds kSettleTime{4};
 
 class Document {
  public:
@@ -151,7 +153,8 @@ void RunMix(const MixOptions& options, const std::function<std::unique_ptr<Appli
   if (options.offered > 0) {
     const hybrid::Instant now = hybrid::SteadyNow();
     Arrivals arrivals(options.offered, now);
-    const Tally paced = mix.Run(now + kSettleTime, [&] { return arrivals.Await(); });
+    const Tally paced =
+        mix.Run(now + std::min(options.time, kSettleTime), [&] { return arrivals.Await(); });
     fields += ", " + paced.Fields("offered_", options.time);
   }
   absl::PrintF("{%s}\n", fields);
