@@ -50,7 +50,7 @@ struct RepositoryOptions {
   std::chrono::milliseconds modes_every{200};
   // An entity or a query is not cached while it changes so often that its entry would be stale for
   // more than this share of the time. Above 0; with 1, all are cached.
-  double stale_share = 0.01;
+  double stale_share = 0.03;
 };
 
 struct ReadOptions {
