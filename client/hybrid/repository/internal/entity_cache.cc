@@ -53,7 +53,8 @@ Done EntityCache::Follow(const api::Table& table) {
   time.monotonic = [clock = stores_.options.clock] {
     return MicrosOf(clock ? clock() : SteadyNow());
   };
-  reader_.emplace(stores_.fastpath, table.name(), client::ReaderOptions().KeysOnly().AcceptGaps(),
+  reader_.emplace(stores_.streams ? *stores_.streams : stores_.fastpath, table.name(),
+                  client::ReaderOptions().KeysOnly().AcceptGaps(),
                   std::make_shared<client::LogClock>(std::move(time)));
   const auto started = reader_->Started().Wait();
   if (!started.ok()) return ErrorOfRead(started.failure());

@@ -1,5 +1,7 @@
 #include "client/hybrid/repository/repository.h"
 
+#include <cstdlib>
+#include <filesystem>
 #include <fstream>
 #include <sstream>
 
@@ -54,6 +56,17 @@ Expected<EntityPtr> ReadInShape(Request& request, const WriteToken& after,
 bool IsForeign(const WriteToken& token, const std::string& name) {
   return !token.entity.empty() &&
          !(token.entity.starts_with(name) && token.entity[name.size()] == '/');
+}
+
+// There is none if the access key comes from a pipe, which can be read only once.
+std::optional<client::Client> SecondClient(const client::Options& options) {
+  const char* const key_file =
+      options.key_file.empty() ? std::getenv("FASTPATH_KEY_FILE") : options.key_file.c_str();
+  std::error_code ignored;
+  if (key_file != nullptr && std::filesystem::is_other(key_file, ignored)) return std::nullopt;
+  absl::StatusOr<client::Client> second = client::Client::Connect(options);
+  if (!second.ok()) return std::nullopt;
+  return *std::move(second);
 }
 
 }  // namespace
@@ -123,8 +136,8 @@ Expected<Repository> Repository::Open(PairConfig config, RepositoryOptions optio
     postgres.url = config.postgres.url;
     if (postgres.password_file.empty()) postgres.password_file = config.postgres.password_file;
   }
-  std::unique_ptr<Impl> impl(
-      new Impl{{std::move(config), std::move(options), std::move(postgres), *std::move(client)}});
+  std::unique_ptr<Impl> impl(new Impl{{std::move(config), std::move(options), std::move(postgres),
+                                       *std::move(client), SecondClient(to_fastpath)}});
   if (const auto opened = impl->types.Open(); !opened.ok()) return opened.error();
   return Repository(std::move(impl));
 }

@@ -19,6 +19,9 @@ struct Stores {
   const RepositoryOptions options;
   const PostgresOptions postgres;
   client::Client fastpath;
+  // Streams always wait for an answer. On a client of their own, they leave `fastpath` idle, so
+  // that a lone caller does its own I/O. Absent: they use `fastpath` too.
+  std::optional<client::Client> streams;
   Pool pool{postgres, options.connections};
 
   Cache entities{options.entity_cache_bytes};
