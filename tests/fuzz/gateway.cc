@@ -69,7 +69,8 @@ constexpr const char* kOperations[] = {"PutItem",
                                        "DeleteResourcePolicy",
                                        "DescribeGlobalTable",
                                        "ListGlobalTables",
-                                       "DescribeTableReplicaAutoScaling"};
+                                       "DescribeTableReplicaAutoScaling",
+                                       "RestoreTableToPointInTime"};
 
 constexpr client::internal::Micros kPatience = 60'000'000;
 

@@ -1,7 +1,7 @@
 fastpath_test_program(node_tests 0 fastpath_node client_test_sim test_storage rapidcheck)
 target_compile_definitions(node_tests PRIVATE SOURCE_ROOT="${CMAKE_SOURCE_DIR}")
 fastpath_test(node_config config_test.cc)
-fastpath_test(node_background background_budget_test.cc)
+fastpath_test(node_background background_budget_test.cc archive_duty_test.cc)
 fastpath_test(node_expiry_schedule expiry_schedule_test.cc expiry_names_test.cc)
 fastpath_test(node_network network_test.cc http_test.cc transport_test.cc resources_test.cc)
 fastpath_test(node_server server_test.cc)

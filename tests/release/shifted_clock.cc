@@ -1,9 +1,10 @@
 // Preloaded into a program (LD_PRELOAD), adds $RELEASE_CLOCK_SHIFT_S seconds to its wall clock.
-// The data suite sets the clock back to the day of a release, because a stream keeps its records
-// for at most seven days. The monotonic clock stays as it is.
+// They may have a fraction. The data suite sets the clock back to the day of a release, because a
+// stream keeps its records for at most seven days. The monotonic clock stays as it is.
 #include <dlfcn.h>
 #include <time.h>
 
+#include <cstdint>
 #include <cstdlib>
 
 extern "C" int clock_gettime(clockid_t clock, timespec* now) noexcept {
@@ -12,7 +13,10 @@ extern "C" int clock_gettime(clockid_t clock, timespec* now) noexcept {
   static const char* const shift_s = std::getenv("RELEASE_CLOCK_SHIFT_S");
   const int result = read(clock, now);
   if (result == 0 && clock == CLOCK_REALTIME && shift_s != nullptr) {
-    now->tv_sec += std::strtol(shift_s, nullptr, 10);
+    constexpr int64_t kSecond_ns = 1'000'000'000;
+    const int64_t time_ns = now->tv_sec * kSecond_ns + now->tv_nsec +
+                            static_cast<int64_t>(std::strtod(shift_s, nullptr) * 1e3) * 1'000'000;
+    *now = {.tv_sec = time_ns / kSecond_ns, .tv_nsec = time_ns % kSecond_ns};
   }
   return result;
 }

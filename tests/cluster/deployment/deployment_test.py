@@ -8,6 +8,7 @@ import traceback
 import history
 import migration
 import pods
+import point_in_time
 import recovery
 import runbook
 import splits
@@ -26,7 +27,7 @@ def passes(scenario):
     return True
 
 
-chosen = [scenario for module in (runbook, pods, recovery, history, migration, splits) for scenario in module.SCENARIOS
+chosen = [scenario for module in (runbook, pods, recovery, history, migration, splits, point_in_time) for scenario in module.SCENARIOS
           if "".join(sys.argv[1:]) in scenario.__name__]
 with concurrent.futures.ThreadPoolExecutor(len(chosen)) as pool:
     sys.exit(0 if all(list(pool.map(passes, chosen))) else 1)

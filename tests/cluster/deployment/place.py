@@ -18,10 +18,14 @@ from node import ROOT, Node, eventually, folder  # noqa: E402, F401
 BIN = pathlib.Path(os.environ["FASTPATH_BIN"]).resolve()
 
 
-def commands_of(page, heading):
-    """The block of shell commands in a section of a manual."""
+def blocks_of(page, heading):
+    """The blocks of shell commands in a section of a manual."""
     section = (ROOT / "cluster" / page).read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
-    [block] = re.findall(r"```sh\n(.*?)```", section, re.S)
+    return re.findall(r"```sh\n(.*?)```", section, re.S)
+
+
+def commands_of(page, heading):
+    [block] = blocks_of(page, heading)
     return block
 
 

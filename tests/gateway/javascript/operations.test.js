@@ -117,7 +117,7 @@ describe('tables', () => {
 
   it('have no continuous backups, the account has limits, the node an address', async () => {
     const backups = await send(new ddb.DescribeContinuousBackupsCommand({ TableName: hash }));
-    assert.equal(backups.ContinuousBackupsDescription.ContinuousBackupsStatus, 'DISABLED');
+    assert.equal(backups.ContinuousBackupsDescription.PointInTimeRecoveryDescription.PointInTimeRecoveryStatus, 'DISABLED');
     assert.ok((await send(new ddb.DescribeLimitsCommand({}))).TableMaxReadCapacityUnits > 0);
     assert.equal((await send(new ddb.DescribeEndpointsCommand({}))).Endpoints.length, 1);
   });

@@ -43,7 +43,7 @@ class Cluster(support.Cluster):
 
     def __init__(self, nodes, *options):
         data = pathlib.Path(tempfile.mkdtemp(prefix="gateway_", dir=os.getcwd()))
-        super().__init__(os.environ["FASTPATH_BIN"], data, nodes, *options)
+        super().__init__(os.environ["FASTPATH_BIN"], data, nodes, "--config", pathlib.Path(__file__).with_name("node.toml"), *options)
         self.start()
         sourced = subprocess.run(["sh", "-c", '. "$0" && env -0', self.data / "aws.env"], capture_output=True, text=True,
                                  check=True).stdout
@@ -54,6 +54,9 @@ class Cluster(support.Cluster):
 
     def gateway_url(self, node):
         return f"http://127.0.0.1:{self.gateway_port(node)}"
+
+    def metrics(self, node):
+        return support.ask(self.port + support.PORTS_PER_NODE * node + support.PORTS.index("http"), "/metrics")[1]
 
     def group_leaders(self):
         """The lines that `fastpath cluster status` prints."""

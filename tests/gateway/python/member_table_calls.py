@@ -8,6 +8,7 @@ import time
 from harness import cluster, item, shared_table, unique, wait_for
 from indexes import defined, definition, index, settled, units
 from member_ledger import ABSENT, Ledger, present
+from saved import switch_recovery, window_of
 
 ON_DEMAND = dict(OnDemandThroughput=dict(MaxReadRequestUnits=70, MaxWriteRequestUnits=80))
 WARM = dict(WarmThroughput=dict(ReadUnitsPerSecond=13000, WriteUnitsPerSecond=5000))
@@ -113,14 +114,10 @@ def features_that_are_off(ledger):
     table = new_table(by_kind())
     named, of_index = dict(TableName=table), dict(TableName=table, IndexName="by_kind")
     resource, kinesis = dict(ResourceArn=arn_of(table)), dict(StreamArn=f"arn:aws:kinesis:us-east-1:{OWNER}:stream/other")
-    no_recovery = dict(ContinuousBackupsDescription=dict(PointInTimeRecoveryDescription=dict(PointInTimeRecoveryStatus="DISABLED")))
     no_insights = dict(of_index, ContributorInsightsStatus="DISABLED")
     mode = dict(ContributorInsightsMode="ACCESSED_AND_THROTTLED_KEYS")
     insights = dict(named, ContributorInsightsStatus="ENABLED", **mode)
     for operation, request, wanted in (
-            ("DescribeContinuousBackups", named, no_recovery),
-            ("UpdateContinuousBackups",
-             dict(named, PointInTimeRecoverySpecification=dict(PointInTimeRecoveryEnabled=False, RecoveryPeriodInDays=7)), no_recovery),
             ("DescribeContributorInsights", named, insights),
             ("UpdateContributorInsights", dict(of_index, ContributorInsightsAction="DISABLE"), no_insights),
             ("DescribeContributorInsights", of_index, no_insights),
@@ -167,25 +164,52 @@ def backups(ledger):
     ledger.shows("DeleteBackup", dict(BackupArn=other), dict(BackupDescription=dict(BackupDetails=dict(BackupStatus="DELETED"))))
 
 
-def restores(ledger):
-    table = new_table(by_kind(**units(3, 4)), local=[BY_SCORE], **units(1, 2))
-    source = dict(BackupArn=backup_of(table))
+def restorable_table():
+    return new_table(by_kind(**units(3, 4)), local=[BY_SCORE], **units(1, 2))
 
+
+def restore_overrides(ledger, operation, summary, *sources):
+    """Both sources name a table from `restorable_table`."""
     def restored(said):
         settled(created(said)["TableName"])  # A node runs only four jobs at once.
         return created(said)
 
-    def shows(wanted, **overrides):
-        ledger.shows("RestoreTableFromBackup", renamed(dict(source, **overrides), "TargetTableName"), wanted, restored)
+    def shows(source, wanted, **overrides):
+        ledger.shows(operation, renamed(dict(source, **overrides), "TargetTableName"), wanted, restored)
 
-    summary = dict(SourceBackupArn=source["BackupArn"], SourceTableArn=arn_of(table), RestoreInProgress=True)
-    shows(dict(RestoreSummary=summary, LocalSecondaryIndexes=ABSENT, GlobalSecondaryIndexes=[by_kind(**units(7, 8))], **units(5, 6)),
+    shows(sources[0],
+          dict(RestoreSummary=summary, LocalSecondaryIndexes=ABSENT, GlobalSecondaryIndexes=[by_kind(**units(7, 8))], **units(5, 6)),
           ProvisionedThroughputOverride=units(5, 6)["ProvisionedThroughput"], LocalSecondaryIndexOverride=[],
           GlobalSecondaryIndexOverride=[by_kind(**units(7, 8))], SSESpecificationOverride=UNENCRYPTED)
-    shows(dict(LocalSecondaryIndexes=[BY_SCORE], GlobalSecondaryIndexes=[by_kind(**ON_DEMAND, **WARM)], **ON_DEMAND,
+    shows(sources[1],
+          dict(LocalSecondaryIndexes=[BY_SCORE], GlobalSecondaryIndexes=[by_kind(**ON_DEMAND, **WARM)], **ON_DEMAND,
                BillingModeSummary=dict(BillingMode="PAY_PER_REQUEST")),
           BillingModeOverride="PAY_PER_REQUEST", OnDemandThroughputOverride=ON_DEMAND["OnDemandThroughput"],
           LocalSecondaryIndexOverride=[BY_SCORE], GlobalSecondaryIndexOverride=[by_kind(**ON_DEMAND, **WARM)])
+
+
+def restores(ledger):
+    table = restorable_table()
+    source = dict(BackupArn=backup_of(table))
+    summary = dict(SourceBackupArn=source["BackupArn"], SourceTableArn=arn_of(table), RestoreInProgress=True)
+    restore_overrides(ledger, "RestoreTableFromBackup", summary, source, source)
+
+
+def recovery(ledger):
+    table = restorable_table()
+
+    def described_as(**members):
+        return dict(ContinuousBackupsDescription=dict(ContinuousBackupsStatus="ENABLED", PointInTimeRecoveryDescription=members))
+
+    ledger.shows("UpdateContinuousBackups",
+                 dict(TableName=table, PointInTimeRecoverySpecification=dict(PointInTimeRecoveryEnabled=True, RecoveryPeriodInDays=7)),
+                 described_as(PointInTimeRecoveryStatus="ENABLED", RecoveryPeriodInDays=7))
+    earliest, _ = window_of(table)
+    ledger.shows("DescribeContinuousBackups", dict(TableName=table), described_as(EarliestRestorableDateTime=earliest))
+    summary = dict(SourceBackupArn=ABSENT, SourceTableArn=arn_of(table), RestoreDateTime=earliest, RestoreInProgress=True)
+    restore_overrides(ledger, "RestoreTableToPointInTime", summary, dict(SourceTableArn=arn_of(table), RestoreDateTime=earliest),
+                      dict(SourceTableName=table, UseLatestRestorableTime=True))
+    switch_recovery(table, False)
 
 
 def job_end(ledger, kind, description):
@@ -260,11 +284,12 @@ def valid_request(operation):
     """A request that lacks nothing but a refused member, for each operation that has one."""
     table = shared_table("p:S")
     return dict(CreateTable=definition, UpdateTable=lambda: dict(TableName=table, DeletionProtectionEnabled=False),
-                UpdateContinuousBackups=lambda: dict(TableName=table),
                 UpdateContributorInsights=lambda: dict(TableName=table, ContributorInsightsAction="ENABLE"),
                 RestoreTableFromBackup=lambda: dict(TargetTableName=unique("table"), BackupArn=backup_of(table)),
+                RestoreTableToPointInTime=lambda: dict(TargetTableName=unique("table"), SourceTableName=table,
+                                                       UseLatestRestorableTime=True),
                 ExportTableToPointInTime=lambda: dict(TableArn=arn_of(table), S3Bucket=unique("bucket")),
                 ImportTable=lambda: import_of("bad", definition()))[operation]()
 
 
-CALLS = (new_tables, changed_tables, added_indexes, settings, features_that_are_off, backups, restores, exports, imports)
+CALLS = (new_tables, changed_tables, added_indexes, settings, features_that_are_off, backups, restores, recovery, exports, imports)

@@ -8,7 +8,7 @@ import pathlib
 import subprocess
 import tempfile
 
-from harness import cluster, unique
+from harness import call, cluster, unique, wait_for
 
 
 def run(*arguments, text="", on=None):
@@ -48,6 +48,25 @@ def numbered(count, size=1):
 
 def items_of(table, on=None):
     return in_order(map(json.loads, do("--typed", "item", "scan", table, on=on).split("\n")[:-1]))
+
+
+def _recovery_of(answer):
+    assert answer.status == 200, answer.body
+    return answer.json["ContinuousBackupsDescription"]["PointInTimeRecoveryDescription"]
+
+
+def switch_recovery(table, on, **more):
+    return _recovery_of(call("UpdateContinuousBackups", dict(
+        TableName=table, PointInTimeRecoverySpecification=dict(PointInTimeRecoveryEnabled=on, **more))))
+
+
+def window_of(table, reaching=1):
+    """The earliest and the latest restorable second, once the latest is at least `reaching`."""
+    def reached():
+        told = _recovery_of(call("DescribeContinuousBackups", dict(TableName=table)))
+        latest = told.get("LatestRestorableDateTime", 0)
+        return latest >= reaching and (told["EarliestRestorableDateTime"], latest)
+    return wait_for(reached)
 
 
 def read_export(bucket, summary_key):

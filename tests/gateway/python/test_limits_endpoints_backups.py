@@ -26,9 +26,9 @@ class Endpoints(GatewayTest):
 
 
 class Backups(GatewayTest):
-    def test_they_are_off(self):
+    def test_recovery_is_off_at_first(self):
         said = self.db.describe_continuous_backups(TableName=self.hash_table)["ContinuousBackupsDescription"]
-        self.assertEqual(said["ContinuousBackupsStatus"], "DISABLED")
+        self.assertEqual(said["ContinuousBackupsStatus"], "ENABLED")
         self.assertEqual(said["PointInTimeRecoveryDescription"]["PointInTimeRecoveryStatus"], "DISABLED")
 
     def test_no_such_table(self):

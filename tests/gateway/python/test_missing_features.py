@@ -6,7 +6,7 @@ from harness import GatewayTest, NODES, call, cases, unique
 from indexes import definition, index
 
 KINESIS = "arn:aws:kinesis:us-east-1:000000000000:stream/changes"
-NO_RECOVERY = {"ContinuousBackupsDescription": {"ContinuousBackupsStatus": "DISABLED",
+NO_RECOVERY = {"ContinuousBackupsDescription": {"ContinuousBackupsStatus": "ENABLED",
                                                 "PointInTimeRecoveryDescription": {"PointInTimeRecoveryStatus": "DISABLED"}}}
 NAME = unique("plain")
 TABLE = {"TableName": NAME}
@@ -58,8 +58,7 @@ class MissingFeatures(GatewayTest):
     def test_switched_off_by_update_table(self, members):
         self.assertEqual(call("UpdateTable", {**TABLE, **members}).json["TableDescription"]["TableStatus"], "ACTIVE")
 
-    @cases(recovery=("UpdateContinuousBackups", recovery(True), "PointInTimeRecoveryEnabled"),
-           insights=("UpdateContributorInsights", {"ContributorInsightsAction": "ENABLE", "ContributorInsightsMode": "THROTTLED_KEYS"},
+    @cases(insights=("UpdateContributorInsights", {"ContributorInsightsAction": "ENABLE", "ContributorInsightsMode": "THROTTLED_KEYS"},
                      "ContributorInsightsMode"),
            encryption=("UpdateTable", {"SSESpecification": {"Enabled": True}}, "SSESpecification.Enabled"),
            replicas=("UpdateTable", {"ReplicaUpdates": [{"Create": {"RegionName": "eu-west-1"}}]}, "ReplicaUpdates"),
@@ -68,7 +67,7 @@ class MissingFeatures(GatewayTest):
     def test_switching_on_is_refused_by_name(self, operation, members, name):
         self.check_refused(call(operation, {**TABLE, **members}), "ValidationException", re.compile(f"{name}.* not supported$"))
 
-    @cases(restore="RestoreTableToPointInTime", global_table="CreateGlobalTable", kinesis="EnableKinesisStreamingDestination",
+    @cases(global_table="CreateGlobalTable", kinesis="EnableKinesisStreamingDestination",
            scaling="UpdateTableReplicaAutoScaling", policy="PutResourcePolicy", vectors="SearchVectors")
     def test_no_operation(self, operation):
         for node in range(NODES):

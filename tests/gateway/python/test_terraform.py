@@ -5,9 +5,11 @@ import pathlib
 import re
 import shutil
 import subprocess
+import time
 import unittest
 
 from harness import ROOT, Cluster, GatewayTest, call, cluster, unique
+from saved import window_of
 
 PROGRAM = os.environ.get("FASTPATH_TERRAFORM") or shutil.which("tofu") or shutil.which("terraform")
 # conda-forge's package puts the provider beside the folder of programs.
@@ -66,6 +68,17 @@ class Terraform(GatewayTest):
 
         self.do("destroy", "-auto-approve")
         self.assertEqual(self.db.list_tables()["TableNames"], [])
+
+    def test_point_in_time_recovery(self):
+        self.do("init")
+        self.environment["TF_VAR_days"] = "7"
+        self.apply("recovery.tf", "1 added, 0 changed, 0 destroyed")
+        self.put("ledger", id="a")
+        window_of("ledger", time.time())
+        self.environment.update(TF_VAR_days="14", TF_VAR_copies="1")
+        self.apply("recovery.tf", "1 added, 1 changed, 0 destroyed")
+        self.assertEqual(self.get("ledger_copy", id="a"), dict(id="a"))
+        self.do("destroy", "-auto-approve")
 
     def test_server_side_encryption(self):
         configuration = self.folder / "node.toml"
