@@ -161,7 +161,7 @@ class Recovery(GatewayTest):
         window_of(table, second)
         arguments = (archives(), "--at", utc(second))
         self.assertEqual(said("backup", "verify", *arguments, "--table", table), dict(moment=utc(second), tables=[table]))
-        [changes] = pathlib.Path(listed(table)[0]["path"]).glob("changes/*/*.gz")
+        changes = max(pathlib.Path(listed(table)[0]["path"]).glob("changes/*/*.gz"))
         changes.write_bytes(changes.read_bytes()[:-1])
         self.check_fails(1, changes.name, "backup", "verify", *arguments, "--table", table)
         self.check_fails(1, changes.name, "backup", "restore", *arguments, "--table", f"{table}=damaged")
