@@ -294,6 +294,20 @@ TEST(StreamReading, TrimmingHarmsOnlyAReaderThatFellBehind) {
   });
 }
 
+TEST(StreamReading, AJournalHasRestoreTimesAndABound) {
+  World world(3);
+  const Result<api::Table> table = world.Run(world.admin.SetRecoveryWindow(kCounters, 1));
+  ASSERT_TRUE(table.ok());
+  world.WriteEachKey();
+  const auto page =
+      world.Run(world.admin.ReadStream(kCounters, 1, StreamOptions().Journal(*table)));
+  ASSERT_TRUE(page.ok());
+  EXPECT_EQ(page->space, table->journal().space());
+  ASSERT_FALSE(page->records.empty());
+  EXPECT_EQ(page->records.back().restore_time, page->records.back().stamp);
+  EXPECT_GE(page->bound, page->records.back().stamp);
+}
+
 TEST(StreamReading, WaitsForAStreamAndEndsWhenClosed) {
   World world(3);
   StreamReader reader(world.admin, kItems);
