@@ -1,12 +1,15 @@
 // A backup's manifest and the lines of its files; DynamoDB's manifests; the record of a job, the
-// names of objects, and the CSV of ImportTable; the answers of S3, and AWS's files of settings.
+// names of objects, and the CSV of ImportTable; the answers of S3, and AWS's files of settings; an
+// archive's state and its files of changes.
 //
-//   input := u8(modulo 4: items, fences, owed rows, CSV) text | manifest or job as JSON
+//   input := u8(modulo 4: items, fences, owed rows, CSV) text | manifest, job or state as JSON
 //          | "/" bucket "/" key | "#" manifest-files.json ["#" manifest-summary.json]
-//          | XML, which begins with "<" | settings, which begin with "["
+//          | XML, which begins with "<" | settings, which begin with "[" | "%" changes
 #include <string>
 
 #include "absl/strings/escaping.h"
+#include "client/backup/archive/archives.h"
+#include "client/backup/archive/files.h"
 #include "client/backup/export_listing.h"
 #include "client/backup/folder.h"
 #include "client/backup/row_file.h"
@@ -22,6 +25,20 @@ namespace {
 
 namespace backup = client::backup;
 
+void CheckArchive(const std::string& sealed) {
+  backup::ArchiveState state;
+  if (!backup::Unseal(sealed, state).ok() || !backup::CheckArchiveState(state).ok()) return;
+  if (const auto window = backup::WindowOf(state)) FUZZ_CHECK(window->from_s <= window->until_s);
+  backup::SpansText(backup::SpansOf(state));
+  for (const backup::ArchiveStretch& stretch : state.stretches()) {
+    for (const backup::ArchiveBase& base : stretch.bases()) {
+      if (base.first_file() == stretch.end_file()) continue;
+      const auto path = backup::PathOfChanges(backup::FilePath("/a"), state, base.first_file());
+      FUZZ_CHECK(path.string().starts_with("/a/changes/"));
+    }
+  }
+}
+
 void CheckManifest(const std::string& json) {
   backup::Manifest manifest;
   backup::Unseal(json, manifest).IgnoreError();
@@ -30,6 +47,7 @@ void CheckManifest(const std::string& json) {
                              R"(","contents":)" + json + "}\n";
   backup::Job job;
   backup::Unseal(sealed, job).IgnoreError();
+  CheckArchive(sealed);
   if (!backup::Unseal(sealed, manifest).ok() || !backup::CheckManifest(manifest).ok()) return;
   for (const backup::SavedTable& table : manifest.tables()) {
     for (const backup::SavedFile& file : table.files()) {
@@ -106,6 +124,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   std::string_view in = AsText(data, size);
   if (in.starts_with('{')) {
     CheckManifest(std::string(in));
+  } else if (in.starts_with('%')) {
+    backup::ParseChangesFile(in.substr(1)).IgnoreError();
   } else if (in.starts_with('#')) {
     CheckListing(in.substr(1));
   } else if (in.starts_with('<')) {

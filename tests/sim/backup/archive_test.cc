@@ -88,18 +88,23 @@ TEST_F(Archives, AHotItemCostsOneChangeASecond) {
   ExpectMarks();
 }
 
-TEST_F(Archives, ABacklogIsSavedInFilesOfBoundedSize) {
+// The open shards have several pages at first, and the closed ones later.
+TEST_F(Archives, ABacklogIsOfferedOnlyAsFarAsItIsSaved) {
   options.file_bytes = 64 << 10;
   Start();
-  for (int i = 0; i < 80; ++i) {
-    Must(Put("large" + std::to_string(i % 50),
-             std::string(100'000, static_cast<char>('a' + i % 26))));
-    if (i % 30 == 0) Mark();
+  for (const bool splits : {false, true}) {
+    const uint64_t files = state.next_file();
+    for (int i = 0; i < 100; ++i) {
+      Must(Put("large" + std::to_string(i % 40), std::to_string(++writes).append(100'000, 'a')));
+    }
+    if (splits) SplitAll(site.simulation);
+    const uint64_t at_s = ChurnAndMark();
+    site.simulation.RunFor(12 * kSecond);  // All bounds pass that time.
+    StepUntil([&] { return Latest() >= at_s; });
+    EXPECT_GE(state.next_file(), files + 3);
+    EXPECT_TRUE(ItemsAt(at_s).value() == marks[at_s]);
   }
-  Mark();
-  CatchUp();
-  EXPECT_GE(state.next_file(), 3u);
-  ExpectMarks();
+  EXPECT_EQ(state.gaps(), 0u);
 }
 
 TEST_F(Archives, ADeletedTableIsRestoredIntoAnotherCluster) {
