@@ -495,9 +495,11 @@ const api::Table* FindSpace(const Replica& replica, storage::SpaceId space) {
 
 bool StillChanging(const Replica& replica, const api::Table& table, partition::Stamp since,
                    bool with_indexes) {
+  // An earlier lock may be that of a transaction without a restore time.
+  const bool opens_journal = table.has_journal() && !with_indexes;
   return table.ttl_change().under_way() ||
          (with_indexes && partition::FirstUnfilledIndex(table) != nullptr) ||
-         ((table.read_only() || table.has_write_behind()) &&
+         ((table.read_only() || table.has_write_behind() || opens_journal) &&
           replica.machine()->HeldSince(table.space(), since));
 }
 

@@ -126,6 +126,27 @@ def an_archive_that_fails_is_told_and_refuses_no_write(place):
     assert set(items_of(place, "copy")) == place.acknowledged
 
 
+def a_recovered_cluster_begins_new_archives(place):
+    node = start(place, "node", "--groups=2", "--replication-factor=1", folder="lost")
+    use(place, node)
+    tables = {"plain": "", "streamed": "--stream keys"}
+    for table, options in tables.items():
+        place.fastpath(f"table create {table} --partition-key id:N --recovery 1d {options}")
+        put_all(place, table, [dict(id=number) for number in range(20)])
+    node.end(signal.SIGKILL)
+    place.sh("fastpathd recover --data new --from node")
+    use(place, start(place, "new", "--replication-factor=1"))
+    eventually("the archives exist", (place.folder / "archive/archives").exists)
+    await_archives(place, tables)
+    for table in tables:
+        put_all(place, table, [dict(id=number, later=True) for number in range(10, 30)])
+    await_archives(place, tables, math.ceil(time.time()))
+    for table in tables:
+        place.fastpath(f"backup restore archive --at latest --table {table}={table}_copy")
+        items = items_of(place, f"{table}_copy")
+        assert len(items) == 30 and items == items_of(place, table), table
+
+
 @dataclasses.dataclass
 class Transfer:
     """A line of the tellers' own journal. Without an answer it may take effect at any time after it was sent, or never."""
@@ -237,4 +258,5 @@ def a_bank_is_restored_to_every_second(place):
     print(f"the bank was restored to {last + 1 - first} seconds, {different} of them different; {len(earlier)} transfers", flush=True)
 
 
-SCENARIOS = [somebody_overwrote_good_data, an_archive_that_fails_is_told_and_refuses_no_write, a_bank_is_restored_to_every_second]
+SCENARIOS = [somebody_overwrote_good_data, an_archive_that_fails_is_told_and_refuses_no_write,
+             a_recovered_cluster_begins_new_archives, a_bank_is_restored_to_every_second]
