@@ -346,6 +346,9 @@ void AddBackupCommands(CLI::App& app, Context& context, Exit& exit) {
                    "Only items and indexes: no expiry, stream, tags, protection or pairing");
   AddRateOption(restore, arguments->restore_rate);
   AddTimeOptions(verify, *arguments);
+  verify.add_option("--table", arguments->tables, "With --at: only this table; may be repeated")
+      ->allow_extra_args(false)
+      ->needs("--at");
   AddTimeOptions(restore, *arguments);
   for (CLI::App* command : {&create, &verify, &restore}) {
     command->add_flag("--quiet", arguments->quiet, "No progress, no summary");
