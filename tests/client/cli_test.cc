@@ -388,7 +388,7 @@ TEST_F(CliTest, ATransactionReadsAsAsked) {
 
 TEST_F(CliTest, TransactionsInTypedJsonAndFromAFile) {
   CreateTable();
-  const std::string path = testing::TempDir() + "/fastpath_transact.json";
+  const std::string path = ::testing::TempDir() + "/fastpath_transact.json";
   std::ofstream(path) << R"x([
     {"Put": {"table": "books", "item": {"id": {"S": "a"}, "tags": {"SS": ["x"]}, "m": {"M": {}}}}},
     {"Delete": {"table": "books", "key": {"id": {"S": "b"}}}},
@@ -662,7 +662,7 @@ TEST_F(CliTest, ADigestFailsIfAGroupAppearsMeanwhile) {
 TEST_F(CliTest, AnExportThatFailsLeavesTheLastOne) {
   CreateTable();
   ASSERT_EQ(Fastpath(R"(item put books '{"id":"a"}')").code, 0);
-  const std::string folder = testing::TempDir() + "/fastpath_export";
+  const std::string folder = ::testing::TempDir() + "/fastpath_export";
   std::filesystem::create_directories(folder);
   const std::string file = folder + "/books.jsonl";
   const auto content = [&file] {
@@ -724,7 +724,7 @@ TEST_F(CliTest, ImportStopsAtABadLineOrGoesOn) {
 
 // A file as another program saved it.
 std::string SavedAs(const std::string& name, const std::string& bytes) {
-  const std::filesystem::path path = std::filesystem::path(testing::TempDir()) / name;
+  const std::filesystem::path path = std::filesystem::path(::testing::TempDir()) / name;
   std::filesystem::create_directories(path.parent_path());
   std::ofstream(path, std::ios::binary) << bytes;
   return path.string();
@@ -766,7 +766,7 @@ TEST_F(CliTest, ImportReadsAnExportsFolder) {
   SavedAs(folder + "data/a.json",
           "{\"Item\":{\"id\":{\"S\":\"a\"}}}\n{\"Item\":{\"id\":{\"S\":\"b\"}}}\n");
   SavedAs(folder + "data/of-another-export.json", "{\"Item\":{\"id\":{\"S\":\"c\"}}}\n");
-  const std::string top = testing::TempDir() + "/fastpath_import/export";
+  const std::string top = ::testing::TempDir() + "/fastpath_import/export";
   Ran run = Fastpath("import books " + top);
   EXPECT_EQ(run.code, 0) << run.out;
   EXPECT_THAT(run.out, HasSubstr("imported 2 items"));
@@ -781,21 +781,21 @@ TEST_F(CliTest, ImportReadsAnExportsFolder) {
   run = Fastpath("import books " + top);
   EXPECT_EQ(run.code, 1);
   EXPECT_THAT(run.out, HasSubstr("manifest-summary.json: the compressed file ends too early"));
-  std::filesystem::remove(testing::TempDir() + "/" + folder + "manifest-summary.json");
+  std::filesystem::remove(::testing::TempDir() + "/" + folder + "manifest-summary.json");
   EXPECT_EQ(Fastpath("import books " + top).code, 0);
   // Some of the export's items are missing.
   SavedAs(folder + "data/a.json", "{\"Item\":{\"id\":{\"S\":\"a\"}}}\n");
   run = Fastpath("import books " + top);
   EXPECT_EQ(run.code, 1);
   EXPECT_THAT(run.out, HasSubstr("it has 1 items, and the export's manifest says 2"));
-  std::filesystem::remove(testing::TempDir() + "/" + folder + "data/a.json");
+  std::filesystem::remove(::testing::TempDir() + "/" + folder + "data/a.json");
   run = Fastpath("import books " + top);
   EXPECT_EQ(run.code, 1);
   EXPECT_THAT(run.out,
               AllOf(HasSubstr("it lists a.json, which is not there"), Not(HasSubstr("imported"))));
   SavedAs(folder + "manifest-summary.json", R"({"exportType":"INCREMENTAL_EXPORT"})");
   EXPECT_THAT(Fastpath("import books " + top).out, HasSubstr("reads a full export"));
-  std::filesystem::remove_all(testing::TempDir() + "/fastpath_import");
+  std::filesystem::remove_all(::testing::TempDir() + "/fastpath_import");
 }
 
 TEST_F(CliTest, ImportOfAFolderAndOfSeveralFiles) {
@@ -803,7 +803,8 @@ TEST_F(CliTest, ImportOfAFolderAndOfSeveralFiles) {
   const std::string a = SavedAs("fastpath_folder/a.jsonl", "{\"id\":\"a\"}\n");
   const std::string b = SavedAs("fastpath_folder/b.json", "[\n{\"id\":\"b\"},\n{\"id\":3}]\n");
   SavedAs("fastpath_folder/notes.md", "x");
-  Ran run = Fastpath("import books --continue-on-error " + testing::TempDir() + "/fastpath_folder");
+  Ran run =
+      Fastpath("import books --continue-on-error " + ::testing::TempDir() + "/fastpath_folder");
   EXPECT_EQ(run.code, 1);
   EXPECT_THAT(run.out, HasSubstr("1 other file is not read, as notes.md"));
   EXPECT_THAT(run.out, HasSubstr("b.json, line 3: \"id\" is a key of books and must be a text"));
@@ -811,7 +812,7 @@ TEST_F(CliTest, ImportOfAFolderAndOfSeveralFiles) {
   run = Fastpath("import books " + a + " " + a);
   EXPECT_EQ(run.code, 0);
   EXPECT_THAT(run.out, HasSubstr("imported 2 items"));
-  std::filesystem::remove_all(testing::TempDir() + "/fastpath_folder");
+  std::filesystem::remove_all(::testing::TempDir() + "/fastpath_folder");
 }
 
 TEST_F(CliTest, ImportCountsWhatHadExpired) {

@@ -247,7 +247,7 @@ TEST(ImportJson, WhatIsWrongIsNamedWithItsLine) {
            {"{\"id\":\"a\",\"t\":\"\xe9\"}", {"a character here is not UTF-8"}}}) {
     const Files files = Json(bad.text);
     ASSERT_EQ(files.items.size(), bad.items.size())
-        << bad.text << ": " << testing::PrintToString(files.items);
+        << bad.text << ": " << ::testing::PrintToString(files.items);
     for (size_t i = 0; i < bad.items.size(); ++i) {
       EXPECT_THAT(files.items[i], HasSubstr(bad.items[i])) << bad.text;
     }
