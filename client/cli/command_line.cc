@@ -49,14 +49,18 @@ int RunCommandLine(int argc, char** argv, const char* version) {
   app.add_flag("--typed", context.typed, "Items in DynamoDB's typed JSON");
   app.add_option("--key-file", context.key_file,
                  "File of the access key; without it $FASTPATH_KEY or $FASTPATH_KEY_FILE");
+  // A script's unset variable must not select another server, or no encryption.
+  const auto not_empty = [](const std::string& text) { return text.empty() ? "it is empty" : ""; };
   app.add_option("--s3-endpoint", context.s3_endpoint,
-                 "URL of the server for s3:// paths; without it as AWS's variables and files say");
+                 "URL of the server for s3:// paths; without it as AWS's variables and files say")
+      ->check(not_empty);
   app.add_option("--s3-profile", context.s3_profile,
-                 "AWS's profile for s3:// paths; its keys, region and endpoint override $AWS_*");
+                 "AWS's profile for s3:// paths; its keys, region and endpoint override $AWS_*")
+      ->check(not_empty);
   app.add_option("--master-keys", context.master_keys_file,
                  "File of the keys that encrypt and decrypt backups and archives")
       ->envname("FASTPATH_MASTER_KEYS")
-      ->check([](const std::string& file) { return file.empty() ? "it is empty" : ""; });
+      ->check(not_empty);
   app.add_flag("--allow-unencrypted", context.allow_unencrypted,
                "With master keys, also read backups and archives that are not encrypted");
   app.set_version_flag("--version", std::string("fastpath ") + version);

@@ -23,6 +23,10 @@ absl::StatusOr<backup::s3::Server> ConnectToS3(const Context& context) {
   if (!server.ok()) return server;
   PrintNote(
       absl::StrCat("S3 endpoint: ", found->options.endpoint, " (", found->endpoint_source, ")"));
+  if (!found->proxy_source.empty()) {  // Its address may have a password.
+    PrintNote(
+        absl::StrCat("S3 proxy: ", found->proxy_source, ", unless $no_proxy has the endpoint"));
+  }
   return server;
 }
 

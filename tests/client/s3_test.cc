@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <filesystem>
 #include <fstream>
 #include <functional>
 #include <map>
@@ -333,8 +334,12 @@ TEST(S3Store, OnlyAwsGetsTheBucketInTheHost) {
   };
   EXPECT_EQ(url("https://s3.invalid:443/", "s3://b/a b/c"), "https://s3.invalid/b/a%20b/c");
   EXPECT_EQ(url("http://[::1]:9000", "s3://b/a"), "http://[::1]:9000/b/a");
-  EXPECT_EQ(url("https://x.amazonaws.com", "s3://b/a"), "https://b.x.amazonaws.com/a");
-  EXPECT_EQ(url("https://x.amazonaws.com", "s3://b.c/a"), "https://x.amazonaws.com/b.c/a");
+  EXPECT_EQ(url("https://s3.x.amazonaws.com", "s3://b/a"), "https://b.s3.x.amazonaws.com/a");
+  EXPECT_EQ(url("https://s3.x.amazonaws.com", "s3://b.c/a"), "https://s3.x.amazonaws.com/b.c/a");
+  for (const std::string own :
+       {"https://x.compute.amazonaws.com", "https://s3-x.elb.amazonaws.com"}) {
+    EXPECT_EQ(url(own, "s3://b/a"), own + "/b/a");
+  }
 }
 
 TEST(S3Store, RefusesMalformedNames) {
@@ -522,6 +527,45 @@ TEST_F(AwsFiles, AreReadAsPeopleSaveThem) {
   EXPECT_EQ(Find().value().endpoint_source, "$AWS_ENDPOINT_URL");
   EXPECT_EQ(Find("prod").value().options.credentials().id, "ID");
   EXPECT_EQ(Find("prod").value().options.endpoint, "http://s3.invalid");
+}
+
+TEST_F(AwsFiles, AnEndpointThatWasMeantNeverBecomesAmazons) {
+  const std::string key = "aws_access_key_id: A\naws_secret_access_key: B\n";
+  variables["AWS_CONFIG_FILE"] = Write(
+      "config", absl::StrCat("[profile \"my store\"]\n", key,
+                             "s3 =\n  endpoint_url = http://nested.invalid\n", "[profile bare]\n",
+                             key, "[profile typo]\n", key, "services = none\n"));
+  variables["AWS_DEFAULT_PROFILE"] = "my store";
+  EXPECT_EQ(Find().value().options.endpoint, "http://nested.invalid");
+  EXPECT_THAT(std::string(Find("typo").status().message()), HasSubstr("[services none]"));
+  variables["AWS_ENDPOINT_URL_S3"] = "http://set.invalid";
+  EXPECT_EQ(Find("bare").value().options.endpoint, "http://set.invalid");
+  variables["AWS_ENDPOINT_URL_S3"] = "set.invalid";
+  EXPECT_THAT(std::string(Find().status().message()), HasSubstr("$AWS_ENDPOINT_URL_S3: "));
+}
+
+TEST_F(AwsFiles, OnlyTheSchemesProxyAppliesAndNoneOnLoopback) {
+  variables.insert({{"AWS_ACCESS_KEY_ID", "A"},
+                    {"AWS_SECRET_ACCESS_KEY", "B"},
+                    {"all_proxy", "all"},
+                    {"HTTPS_PROXY", "tls"}});
+  const auto proxy_of = [this](const char* endpoint) {
+    variables["AWS_ENDPOINT_URL"] = endpoint;
+    return Find().value().options.proxy;
+  };
+  EXPECT_EQ(proxy_of("http://s3.invalid"), "");
+  EXPECT_EQ(proxy_of("https://127.invalid:9000"), "tls");
+  for (const char* own :
+       {"https://LocalHost", "https://127.0.0.2:9", "https://[::1]", "https://[::1]:9"}) {
+    EXPECT_EQ(proxy_of(own), "") << own;
+  }
+}
+
+// The loop stands for another user's home, which the superuser could enter.
+TEST_F(AwsFiles, AFolderThatCannotBeEnteredHasNone) {
+  std::filesystem::create_symlink(".aws", FilePath(temporary.path()) / ".aws");
+  variables.insert({{"AWS_ACCESS_KEY_ID", "A"}, {"AWS_SECRET_ACCESS_KEY", "B"}});
+  EXPECT_EQ(Find().status(), absl::OkStatus());
 }
 
 TEST_F(AwsFiles, ErrorsSayWhereAndRepeatNoSecret) {

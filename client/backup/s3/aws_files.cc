@@ -4,14 +4,17 @@
 #include <memory>
 #include <mutex>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "client/backup/store.h"
 #include "partition/auth/key_file.h"
+#include "partition/protocol/host_port.h"
 
 namespace fastpath::client::backup::s3 {
 namespace {
@@ -31,10 +34,10 @@ absl::StatusOr<std::string> SettingsText(const std::string& file) {
   return absl::InvalidArgumentError(absl::StrCat(file, ": ", (*input)->status().message()));
 }
 
-// A missing file has no sections.
+// A missing file has no sections. As for AWS's tools, so has one in a folder that is closed to us.
 absl::StatusOr<AwsFile> ReadAwsFile(const std::string& file) {
+  if (!Exists(FilePath(file)).value_or(false)) return AwsFile();
   const absl::StatusOr<std::string> text = SettingsText(file);
-  if (absl::IsNotFound(text.status())) return AwsFile();
   if (!text.ok()) return text.status();
   return ParseAwsFile(*text, file);
 }
@@ -99,6 +102,7 @@ absl::StatusOr<Profile> ReadProfile(const AwsChoice& choice) {
   if (!keys.ok()) return keys.status();
   Profile profile;
   profile.name = choice.profile.empty() ? choice.variable("AWS_PROFILE") : choice.profile;
+  if (profile.name.empty()) profile.name = choice.variable("AWS_DEFAULT_PROFILE");
   const bool named = !profile.name.empty();
   if (!named) profile.name = "default";
   // The first that has a setting wins.
@@ -112,15 +116,26 @@ absl::StatusOr<Profile> ReadProfile(const AwsChoice& choice) {
   if (named && !profile.exists) {
     return absl::InvalidArgumentError("AWS's files have no profile " + profile.name);
   }
-  profile.s3_endpoint = (*config)["services " + profile.settings["services"]]["s3.endpoint_url"];
+  const std::string services = "services " + profile.settings["services"];
+  if (!profile.settings["services"].empty() && !config->contains(services)) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "AWS's profile ", profile.name, " needs the section [", services, "], which is missing"));
+  }
+  profile.s3_endpoint = (*config)[services]["s3.endpoint_url"];
   return profile;
 }
 
-absl::StatusOr<auth::Credentials> FindCredentials(
-    const Profile& profile, const std::function<std::string(const char*)>& variable) {
-  const auth::Credentials set{variable("AWS_ACCESS_KEY_ID"), variable("AWS_SECRET_ACCESS_KEY"),
-                              variable("AWS_SESSION_TOKEN")};
-  if (!set.id.empty() || !set.secret.empty()) return Checked(set, "the environment (AWS_*)");
+std::string VariableOf(const AwsChoice& choice, const char* name) {
+  return std::string(absl::StripAsciiWhitespace(choice.variable(name)));
+}
+
+absl::StatusOr<auth::Credentials> FindCredentials(const AwsChoice& choice, const Profile& profile) {
+  const auth::Credentials set{VariableOf(choice, "AWS_ACCESS_KEY_ID"),
+                              VariableOf(choice, "AWS_SECRET_ACCESS_KEY"),
+                              VariableOf(choice, "AWS_SESSION_TOKEN")};
+  if (choice.profile.empty() && !(set.id.empty() && set.secret.empty())) {
+    return Checked(set, "the environment (AWS_*)");
+  }
   if (profile.settings.contains("aws_access_key_id") && !profile.settings.contains("role_arn")) {
     return CredentialsOf(profile.settings, "AWS's profile " + profile.name);
   }
@@ -129,6 +144,47 @@ absl::StatusOr<auth::Credentials> FindCredentials(
       "AWS's profile ",
       profile.name,
       ". For a role or single sign-on, `aws configure export-credentials` gives them"));
+}
+
+struct AwsSetting {
+  std::string value;
+  std::string source;
+};
+
+// The first that is set. The variables come first, unless the command line has named the profile.
+AwsSetting FindSetting(const AwsChoice& choice, const std::vector<const char*>& variables,
+                       const std::vector<std::string>& of_profile = {}) {
+  const auto saved =
+      std::ranges::find_if_not(of_profile, [](const std::string& value) { return value.empty(); });
+  if (saved == of_profile.end() || choice.profile.empty()) {
+    for (const char* name : variables) {
+      std::string value = VariableOf(choice, name);
+      if (!value.empty()) return {std::move(value), absl::StrCat("$", name)};
+    }
+  }
+  return saved == of_profile.end() ? AwsSetting() : AwsSetting{*saved, "AWS's profile"};
+}
+
+AwsSetting FindEndpoint(const AwsChoice& choice, Profile& profile, const std::string& region) {
+  if (!choice.endpoint.empty()) return {choice.endpoint, "--s3-endpoint"};
+  // Many providers' manuals nest the endpoint below "s3 =" in the profile itself.
+  AwsSetting set = FindSetting(
+      choice, {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"},
+      {profile.s3_endpoint, profile.settings["s3.endpoint_url"], profile.settings["endpoint_url"]});
+  if (!set.value.empty()) return set;
+  const char* domain = region.starts_with("cn-") ? ".amazonaws.com.cn" : ".amazonaws.com";
+  return {absl::StrCat("https://s3.", region, domain), "AWS's default"};
+}
+
+// A proxy would take a loopback address for its own.
+AwsSetting FindProxy(const AwsChoice& choice, const Endpoint& endpoint) {
+  const std::string host = SplitHostPort(endpoint.host).value_or(HostPort{endpoint.host, ""}).host;
+  const bool numeric = host.find_first_not_of("0123456789.") == std::string::npos;
+  if (host == "localhost" || host == "::1" || host == "[::1]" ||
+      (numeric && host.starts_with("127.")))
+    return {};
+  return endpoint.scheme == "https" ? FindSetting(choice, {"https_proxy", "HTTPS_PROXY"})
+                                    : FindSetting(choice, {"http_proxy", "HTTP_PROXY"});
 }
 
 }  // namespace
@@ -145,13 +201,14 @@ absl::StatusOr<AwsFile> ParseAwsFile(std::string_view text, const std::string& f
     const absl::string_view line = WithoutComment(raw);
     if (line.empty()) continue;
     if (line.front() == '[' && line.back() == ']') {
-      section = &sections[absl::StrJoin(absl::StrSplit(line.substr(1, line.size() - 2),
-                                                       absl::ByAnyChar(" \t"), absl::SkipEmpty()),
-                                        " ")];
+      const std::string title =
+          absl::StrReplaceAll(line.substr(1, line.size() - 2), {{"\"", ""}, {"'", ""}});
+      section = &sections[absl::StrJoin(
+          absl::StrSplit(title, absl::ByAnyChar(" \t"), absl::SkipEmpty()), " ")];
       parent.clear();
       continue;
     }
-    const size_t equals = line.find('=');
+    const size_t equals = line.find_first_of("=:");
     if (section == nullptr || equals == absl::string_view::npos) {
       return absl::InvalidArgumentError(absl::StrCat(
           file, ":", number, ": expected ", section == nullptr ? "[SECTION]" : "NAME = VALUE"));
@@ -186,39 +243,30 @@ absl::StatusOr<std::function<auth::Credentials()>> WatchCredentials(const std::s
 absl::StatusOr<FoundOptions> FindAwsOptions(const AwsChoice& choice) {
   absl::StatusOr<Profile> profile = ReadProfile(choice);
   if (!profile.ok()) return profile.status();
-  const auto variable = [&](const char* name) {
-    return choice.profile.empty() ? std::string(absl::StripAsciiWhitespace(choice.variable(name)))
-                                  : "";
-  };
-  const absl::StatusOr<auth::Credentials> credentials = FindCredentials(*profile, variable);
+  const absl::StatusOr<auth::Credentials> credentials = FindCredentials(choice, *profile);
   if (!credentials.ok()) return credentials.status();
   AwsSettings& settings = profile->settings;
   FoundOptions found;
   Options& options = found.options;
   options.credentials = [fixed = *credentials] { return fixed; };
-  options.use_proxy = true;
-  // In both lists, the last that is set wins.
-  for (const std::string& region :
-       {settings["region"], variable("AWS_DEFAULT_REGION"), variable("AWS_REGION")}) {
-    if (!region.empty()) options.region = region;
+  const AwsSetting region =
+      FindSetting(choice, {"AWS_REGION", "AWS_DEFAULT_REGION"}, {settings["region"]});
+  if (!region.value.empty()) options.region = region.value;
+  if (absl::Status valid = CheckRegion(options.region); !valid.ok()) return valid;
+  const AwsSetting endpoint = FindEndpoint(choice, *profile, options.region);
+  const absl::StatusOr<Endpoint> parsed = ParseEndpoint(endpoint.value);
+  if (!parsed.ok()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat(endpoint.source, ": ", parsed.status().message()));
   }
-  const char* domain = options.region.starts_with("cn-") ? ".amazonaws.com.cn" : ".amazonaws.com";
-  const std::pair<std::string, std::string> endpoints[] = {
-      {absl::StrCat("https://s3.", options.region, domain), "AWS's default"},
-      {settings["endpoint_url"], "the profile " + profile->name},
-      {profile->s3_endpoint, "the profile " + profile->name},
-      {variable("AWS_ENDPOINT_URL"), "$AWS_ENDPOINT_URL"},
-      {variable("AWS_ENDPOINT_URL_S3"), "$AWS_ENDPOINT_URL_S3"},
-      {choice.endpoint, "--s3-endpoint"}};
-  for (const auto& [endpoint, source] : endpoints) {
-    if (endpoint.empty()) continue;
-    options.endpoint = endpoint;
-    found.endpoint_source = source;
-  }
-  options.ca_file = variable("AWS_CA_BUNDLE");
-  if (options.ca_file.empty()) options.ca_file = settings["ca_bundle"];
-  std::string attempts = choice.variable("AWS_MAX_ATTEMPTS");
-  if (attempts.empty()) attempts = settings["max_attempts"];
+  options.endpoint = endpoint.value;
+  found.endpoint_source = endpoint.source;
+  const AwsSetting proxy = FindProxy(choice, *parsed);
+  options.proxy = proxy.value;
+  found.proxy_source = proxy.source;
+  options.ca_file = FindSetting(choice, {"AWS_CA_BUNDLE"}, {settings["ca_bundle"]}).value;
+  const std::string attempts =
+      FindSetting(choice, {"AWS_MAX_ATTEMPTS"}, {settings["max_attempts"]}).value;
   if (!attempts.empty() && (!absl::SimpleAtoi(attempts, &options.attempts) ||
                             options.attempts == 0 || options.attempts > kAttemptsLimit)) {
     return absl::InvalidArgumentError("AWS_MAX_ATTEMPTS or max_attempts must be from 1 to 100");

@@ -28,13 +28,14 @@ absl::StatusOr<std::function<auth::Credentials()>> WatchCredentials(const std::s
 // For the command line.
 struct AwsChoice {
   std::string endpoint;  // Overrides everything else.
-  // With a profile, the variables for keys, endpoint, region and authorities are ignored.
+  // Its settings override the variables, and a key in the variables is ignored.
   std::string profile;
   std::function<std::string(const char*)> variable;  // Empty if it is not set.
 };
 struct FoundOptions {
   Options options;
   std::string endpoint_source;  // For people: "$AWS_ENDPOINT_URL", "AWS's default", ...
+  std::string proxy_source;     // Likewise. Empty: there is no proxy.
 };
 absl::StatusOr<FoundOptions> FindAwsOptions(const AwsChoice& choice);
 

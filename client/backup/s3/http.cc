@@ -57,8 +57,7 @@ struct Exchange {
 
 class CurlPool {
  public:
-  explicit CurlPool(const Options& options)
-      : ca_file_(options.ca_file), use_proxy_(options.use_proxy) {}
+  explicit CurlPool(const Options& options) : ca_file_(options.ca_file), proxy_(options.proxy) {}
 
   absl::StatusOr<HttpAnswer> Send(const HttpCall& call) {
     CurlHandle handle = Take();
@@ -101,7 +100,7 @@ class CurlPool {
     curl_easy_setopt(handle, CURLOPT_LOW_SPEED_TIME, kStall_s);
     curl_easy_setopt(handle, CURLOPT_BUFFERSIZE, kCurlBufferBytes);
     curl_easy_setopt(handle, CURLOPT_UPLOAD_BUFFERSIZE, kCurlBufferBytes);
-    if (!use_proxy_) curl_easy_setopt(handle, CURLOPT_PROXY, "");
+    curl_easy_setopt(handle, CURLOPT_PROXY, proxy_.c_str());  // Overrides libcurl's variables.
     if (ca_file_.empty()) return;
     curl_easy_setopt(handle, CURLOPT_CAINFO, ca_file_.c_str());
     curl_easy_setopt(handle, CURLOPT_CAPATH, static_cast<const char*>(nullptr));
@@ -132,13 +131,17 @@ class CurlPool {
     if (exchange.too_large) return absl::FailedPreconditionError("the answer has more than 16 MiB");
     const char* why =
         exchange.error[0] != '\0' ? exchange.error.data() : curl_easy_strerror(result);
-    const bool lasting = result == CURLE_PEER_FAILED_VERIFICATION ||
-                         result == CURLE_SSL_CACERT_BADFILE || result == CURLE_URL_MALFORMAT;
+    if (result == CURLE_PEER_FAILED_VERIFICATION) {
+      return absl::FailedPreconditionError(
+          absl::StrCat("the server's certificate is refused (", why,
+                       "). AWS_CA_BUNDLE, or on a node s3.ca_file, names the trusted authorities"));
+    }
+    const bool lasting = result == CURLE_SSL_CACERT_BADFILE || result == CURLE_URL_MALFORMAT;
     return lasting ? absl::FailedPreconditionError(why) : absl::UnavailableError(why);
   }
 
   const std::string ca_file_;
-  const bool use_proxy_;
+  const std::string proxy_;
   std::mutex mutex_;
   std::vector<CurlHandle> idle_;  // Each keeps its connections.
 };

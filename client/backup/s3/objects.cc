@@ -38,11 +38,14 @@ std::string Sha256Hex(auth::Hasher& hasher, std::string_view bytes) {
   return hex;
 }
 
-// Other servers often lack the wildcard name that a bucket in the host needs. With a dot in the
-// bucket's name, AWS's certificate would not match.
+// Other servers often lack the wildcard name that a bucket in the host needs, also those behind
+// Amazon's names for machines and load balancers. With a dot in the bucket's name, Amazon's
+// certificate would not match.
 bool HasBucketInHost(const Endpoint& endpoint, const std::string& bucket) {
-  return (endpoint.host.ends_with(".amazonaws.com") ||
-          endpoint.host.ends_with(".amazonaws.com.cn")) &&
+  const std::string& host = endpoint.host;
+  return (host.ends_with(".amazonaws.com") || host.ends_with(".amazonaws.com.cn")) &&
+         (host.starts_with("s3.") || host.starts_with("s3-")) &&
+         host.find(".elb.") == std::string::npos &&
          bucket.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") == std::string::npos;
 }
 

@@ -22,7 +22,7 @@ struct Options {
   // Called for each request, from any thread, so temporary credentials can be replaced.
   std::function<auth::Credentials()> credentials;
   std::string ca_file;            // Empty: the system's authorities.
-  bool use_proxy = false;         // That of the variables https_proxy, http_proxy and no_proxy.
+  std::string proxy;              // Empty: none. The variable no_proxy can exclude the endpoint.
   uint32_t attempts = kAttempts;  // Of one request. The pauses between ten add up to about 15 s.
   // All programs that share a folder must agree on it, so only tests change it.
   std::chrono::milliseconds lease_life = std::chrono::seconds(60);
