@@ -1,13 +1,19 @@
 // `fastpath export`: a table's items as JSON lines, group by group.
 #include <cstdio>
 #include <filesystem>
+#include <functional>
 #include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "client/backup/store.h"
 #include "client/cli/backup/commands.h"
+#include "client/cli/backup/parts.h"
 #include "client/cli/commands.h"
 #include "client/cli/progress.h"
+#include "client/cli/storage.h"
 #include "client/walk/blocking_walk.h"
 #include "partition/model/printable.h"
 
@@ -21,12 +27,28 @@ struct ExportArguments {
   bool quiet = false;
 };
 
+struct ExportOutput {
+  std::function<absl::Status(std::string_view)> write;
+  std::function<absl::Status()> finish;  // Only called if all items were written.
+  bool terminal = false;
+};
+
+ExportOutput OutputTo(std::FILE* file) {
+  const auto status = [](bool done) {
+    return done ? absl::OkStatus() : absl::InternalError("writing failed");
+  };
+  return {[=](std::string_view line) {
+            return status(std::fwrite(line.data(), 1, line.size(), file) == line.size());
+          },
+          [=] { return status(std::fflush(file) == 0); }, IsTerminal(fileno(file))};
+}
+
 class Exporter {
  public:
-  Exporter(Context& context, const ExportArguments& arguments, std::FILE* out)
+  Exporter(Context& context, const ExportArguments& arguments, ExportOutput out)
       : context_(context),
         arguments_(arguments),
-        out_(out),
+        out_(std::move(out)),
         progress_(absl::StrCat("exporting ", arguments.table), 0, arguments.quiet) {}
 
   Exit Run() {
@@ -34,7 +56,7 @@ class Exporter {
     if (!Describe(context_, arguments_.table, exit)) return exit;
     if (exit = WritePages(); exit != kOk) return exit;
     progress_.Clear();
-    if (std::fflush(out_) != 0) return WriteFailed();
+    if (const absl::Status whole = out_.finish(); !whole.ok()) return WriteFailed(whole);
     if (!arguments_.quiet) {
       PrintNote(absl::StrCat("exported ", Thousands(items_), " items of ", arguments_.table));
     }
@@ -79,38 +101,61 @@ class Exporter {
     }
     JsonWriter json;
     json.Item(item, context_.dialect());
-    std::string line = terminal_ ? model::Printable(json.text()) : json.Take();
+    std::string line = out_.terminal ? model::Printable(json.text()) : json.Take();
     line += '\n';
-    if (std::fwrite(line.data(), 1, line.size(), out_) != line.size()) return WriteFailed();
+    if (const absl::Status written = out_.write(line); !written.ok()) return WriteFailed(written);
     ++items_;
     bytes_ += line.size();
     return kOk;
   }
 
-  Exit WriteFailed() {
+  Exit WriteFailed(const absl::Status& why) {
     progress_.Clear();
-    PrintError("writing failed");
-    return kRefused;
+    return BackupFailed(why);
   }
 
   Context& context_;
   const ExportArguments& arguments_;
-  std::FILE* out_;
-  const bool terminal_ = IsTerminal(fileno(out_));
+  const ExportOutput out_;
   Progress progress_;
   uint64_t items_ = 0;
   uint64_t bytes_ = 0;
 };
 
+// The object appears only once it is whole.
+Exit ExportToObject(Context& context, const ExportArguments& arguments) {
+  const absl::StatusOr<backup::Location> object = Locate(context, arguments.file);
+  if (!object.ok()) return BackupFailed(object.status());
+  if (arguments.file.ends_with('/') ||
+      arguments.file.find('/', backup::kS3Scheme.size()) == std::string::npos) {
+    PrintError("--format json writes one object: name it, as in s3://BUCKET/items.json");
+    return kUsage;
+  }
+  const std::unique_ptr<backup::WriteBatch> batch =
+      object->store()->NewBatch(object->parent().name());
+  const auto sink = batch->Create(object->name());
+  if (!sink.ok()) return BackupFailed(sink.status());
+  const auto write = [&](std::string_view line) {
+    absl::Status status = (*sink)->Write(line);
+    if (!absl::IsFailedPrecondition(status)) return status;
+    return absl::FailedPreconditionError(
+        absl::StrCat(status.message(), ". --format dynamodb takes a table of any size"));
+  };
+  const auto finish = [&] {
+    const absl::Status closed = (*sink)->Close();
+    return closed.ok() ? batch->Sync() : closed;
+  };
+  return Exporter(context, arguments, {write, finish}).Run();
+}
+
 Exit Export(Context& context, const ExportArguments& arguments) {
   if (arguments.format == "dynamodb") {
     return ExportAsDynamoDb(context, arguments.table, arguments.file, arguments.quiet);
   }
-  if (backup::IsS3Name(arguments.file)) {
-    PrintError("only --format dynamodb writes to S3");
-    return kUsage;
-  }
-  if (arguments.file == "-") return Exporter(context, arguments, stdout).Run();
+  if (backup::IsS3Name(arguments.file)) return ExportToObject(context, arguments);
+  if (const absl::Status known = backup::CheckScheme(arguments.file); !known.ok())
+    return BackupFailed(known);
+  if (arguments.file == "-") return Exporter(context, arguments, OutputTo(stdout)).Run();
   context.client();  // It may end the process, which must leave no file behind.
   // A file gets its name once it is whole: one that fails must not cost the last export.
   std::error_code none;
@@ -124,7 +169,7 @@ Exit Export(Context& context, const ExportArguments& arguments) {
     PrintError(absl::StrCat("cannot write ", path));
     return kRefused;
   }
-  Exit exit = Exporter(context, arguments, file).Run();
+  Exit exit = Exporter(context, arguments, OutputTo(file)).Run();
   bool written = std::fclose(file) == 0;
   if (named && written && exit == kOk) written = std::rename(path.c_str(), target.c_str()) == 0;
   if (!written && exit == kOk) {
@@ -142,7 +187,9 @@ void AddExport(CLI::App& app, Context& context, Exit& exit) {
   CLI::App* command =
       app.add_subcommand("export", "Write a table's items as JSON lines, or as DynamoDB's export");
   command->add_option("table", arguments->table, "The table")->required();
-  command->add_option("file", arguments->file, "Output file or folder; - for standard output")
+  command
+      ->add_option("file", arguments->file,
+                   "Output file or folder, also s3://BUCKET/KEY; - for standard output")
       ->capture_default_str();
   command
       ->add_option("--format", arguments->format,
