@@ -97,7 +97,7 @@ absl::StatusOr<std::vector<ExportedFile>> ParseExportListing(
     if (name.empty() || name == "." || name == "..") {
       return WrongListing(kFilesManifestName, "it has a line without a file in dataFileS3Key");
     }
-    listed.push_back({name, ItemCountIn(*entry)});
+    listed.push_back({name, ItemCountIn(*entry), TextIn(*entry, "md5Checksum")});
   }
   if (!summary && listed.empty()) return WrongListing(kFilesManifestName, "it lists no file");
   const absl::Status fits = summary ? CheckSummary(*summary, listed) : absl::OkStatus();

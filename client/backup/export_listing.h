@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -19,6 +20,7 @@ inline constexpr char kSummaryManifestName[] = "manifest-summary.json";
 struct ExportedFile {
   FilePath path;
   std::optional<uint64_t> items;
+  std::string md5;  // In base64. It may be empty.
 };
 
 // DataLoss: `read` is not the `items` of a file. Nothing else shows a cut between two items.

@@ -29,6 +29,7 @@ absl::Status CheckText(std::string_view first) {
        "7zXZ",
        "compressed by xz: decompress it first"},
       {"BZh91AY&SY", "compressed by bzip2: decompress it first"},
+      {"FPCRYPT\x01", "encrypted: name the file itself to `fastpath import --master-keys`"},
       {"PAR1\x15", "a Parquet file: write its rows as JSON lines or CSV first"},
       {"\xe0\x01\x00\xea", "Amazon Ion: export the table in DynamoDB JSON"}};
   for (const auto& [magic, what] : kKinds) {

@@ -164,6 +164,26 @@ class CommandLine(EncryptionTest):
         for source in (table, table / "data/000001.json.gz"):
             self.check_fails(("import", "saved", source), "needs the master key first")
 
+    def test_an_import_refuses_a_cut_swapped_or_plain_file_before_any_item(self):
+        plain, backup = self.back_up(), self.back_up(*self.keyed)
+        self.node.fastpath("item", "put", "cards", '{"p":"0000"}')
+        other, backup = self.back_up(*self.keyed), backup.rename(self.folder / "renamed")
+        self.node.fastpath("table", "create", "copy", "--partition-key", "p:S")
+        name = max(backup.glob("tables/cards/data/*"), key=lambda file: file.stat().st_size).relative_to(backup)
+        sound = (backup / name).read_bytes()
+        changed = next(file for file in other.glob("tables/cards/data/*") if file.stat().st_size != (
+            backup / file.relative_to(other)).stat().st_size).relative_to(other)
+        for file, wrong, words in ((name, sound[:-1], "is damaged"), (name, b"", "is damaged"),
+                                   (name, (plain / name).read_bytes(), "is not encrypted"),
+                                   (changed, (other / changed).read_bytes(), "its checksum is not the manifest's")):
+            kept = (backup / file).read_bytes()
+            (backup / file).write_bytes(wrong)
+            self.check_fails(("import", "copy", backup / "tables/cards", *self.keyed), words)
+            self.assertEqual(self.node.items("copy"), [])
+            (backup / file).write_bytes(kept)
+        piped = subprocess.run(self.node.command("import", "copy", *self.keyed), input=sound, capture_output=True, check=False)
+        self.assertIn(b"this is encrypted", piped.stderr)
+
 
 class Nodes(EncryptionTest):
     def configuration(self, more=""):

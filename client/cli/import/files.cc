@@ -2,8 +2,10 @@
 
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/backup/disk.h"
 #include "client/backup/encrypted_store.h"
 #include "client/backup/export_listing.h"
 #include "client/cli/storage.h"
@@ -13,6 +15,13 @@ namespace {
 
 using backup::FolderEntry;
 using backup::Location;
+
+constexpr size_t kAuthenticatedPieceBytes = 256u << 10;
+
+// The files of one path on the command line.
+struct PathFiles : ImportFiles {
+  std::optional<Location> manifest;
+};
 
 bool IsData(const Location& path) {
   std::string name = path.filename();
@@ -34,7 +43,8 @@ ImportFile FileOf(const Location& path, const FolderEntry& entry) {
   return file;
 }
 
-absl::Status AddExportedFiles(const Location& manifest, ImportFiles& files) {
+absl::Status AddExportedFiles(const Location& manifest, PathFiles& files) {
+  files.manifest = manifest;
   const auto exported = backup::ReadExportListing(manifest.parent());
   if (absl::IsUnavailable(exported.status())) return exported.status();
   if (!exported.ok()) return WrongFile(manifest.parent(), std::string(exported.status().message()));
@@ -48,6 +58,7 @@ absl::Status AddExportedFiles(const Location& manifest, ImportFiles& files) {
     if (!entry.ok()) return entry.status();
     files.list.push_back(FileOf(manifest.At(file.path), *entry));
     files.list.back().items = file.items;
+    files.list.back().md5 = file.md5;
   }
   return absl::OkStatus();
 }
@@ -71,7 +82,7 @@ absl::Status ReadFolder(const Location& folder, FolderContents& found) {
   });
 }
 
-absl::Status AddFolder(const Location& folder, ImportFiles& files) {
+absl::Status AddFolder(const Location& folder, PathFiles& files) {
   FolderContents found;
   if (absl::Status read = ReadFolder(folder, found); !read.ok()) return read;
   const auto& [manifests, data, others] = found;
@@ -92,31 +103,78 @@ absl::Status AddFolder(const Location& folder, ImportFiles& files) {
   return absl::OkStatus();
 }
 
+absl::Status AddPath(const Location& path, PathFiles& files) {
+  const absl::StatusOr<FolderEntry> entry = path.store()->Stat(path.name());
+  if (absl::IsNotFound(entry.status())) return absl::NotFoundError("cannot read " + path.string());
+  if (!entry.ok()) return entry.status();
+  if (entry->kind == FolderEntry::kFolder) return AddFolder(path, files);
+  files.list.push_back(FileOf(path, *entry));
+  return absl::OkStatus();
+}
+
+// The checksum ties a file to its backup also if the backup's folder was renamed.
+absl::Status AuthenticateFile(const Location& file, const std::string& listed_md5) {
+  const auto source = backup::OpenFile(file);
+  if (!source.ok()) return source.status();
+  backup::Md5 md5;
+  std::string piece(kAuthenticatedPieceBytes, '\0');
+  while (true) {
+    const absl::StatusOr<size_t> got = (*source)->Read(piece.data(), piece.size());
+    if (!got.ok()) return got.status();
+    if (*got == 0) break;
+    md5.Add({piece.data(), *got});
+  }
+  if (listed_md5.empty() || listed_md5 == absl::Base64Escape(md5.Finish())) return absl::OkStatus();
+  return backup::Damaged(file, "its checksum is not the manifest's");
+}
+
+// If one of the files is encrypted, `encryption` must accept them all. `plain` lacks that layer.
+absl::Status AuthenticateFiles(const Location& plain, const backup::Encryption& encryption,
+                               PathFiles& files) {
+  std::vector<ImportFile> all = files.list;
+  std::erase_if(all, [](const ImportFile& file) { return !file.bytes; });  // A pipe is read once.
+  if (files.manifest) all.push_back({*files.manifest, std::nullopt, std::nullopt});
+  bool encrypted = false;
+  for (size_t i = 0; !encrypted && i < all.size(); ++i) {
+    const auto keys = backup::CountFilesByKey(plain.At(all[i].path.name()));
+    if (!keys.ok()) return keys.status();
+    encrypted = !keys->contains("");
+  }
+  if (!encrypted) return absl::OkStatus();
+  const Location strict = backup::WithEncryption(plain, encryption);
+  for (const ImportFile& file : all) {
+    absl::Status sound = AuthenticateFile(strict.At(file.path.name()), file.md5);
+    if (!sound.ok()) return sound;
+  }
+  for (ImportFile& file : files.list) file.path = strict.At(file.path.name());
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::StatusOr<ImportFiles> FindFiles(const Context& context,
                                       const std::vector<std::string>& paths) {
   // The files may be a table of an encrypted backup.
   const auto encryption =
-      backup::Encryption::Read(context.master_keys_file, /*allow_unencrypted=*/true);
+      backup::Encryption::Read(context.master_keys_file, context.allow_unencrypted);
   if (!encryption.ok()) return encryption.status();
   ImportFiles files;
   for (const std::string& text : paths) {
-    absl::StatusOr<Location> path = Locate(context, text);
+    const absl::StatusOr<Location> path = Locate(context, text);
     if (!path.ok()) return path.status();
-    *path = backup::WithEncryption(*path, *encryption);
     if (text == "-") {
       files.list.push_back({*path, std::nullopt, std::nullopt});
       continue;
     }
-    const absl::StatusOr<FolderEntry> entry = path->store()->Stat(path->name());
-    if (absl::IsNotFound(entry.status())) return absl::NotFoundError("cannot read " + text);
-    if (!entry.ok()) return entry.status();
-    if (entry->kind != FolderEntry::kFolder) {
-      files.list.push_back(FileOf(*path, *entry));
-    } else if (absl::Status bad = AddFolder(*path, files); !bad.ok()) {
-      return bad;
-    }
+    PathFiles found;
+    absl::Status status = AddPath(
+        backup::WithEncryption(*path, {.keys = encryption->keys, .allow_unencrypted = true}),
+        found);
+    if (status.ok() && encryption->keys != nullptr)
+      status = AuthenticateFiles(*path, *encryption, found);
+    if (!status.ok()) return status;
+    files.list.insert(files.list.end(), found.list.begin(), found.list.end());
+    files.remarks.insert(files.remarks.end(), found.remarks.begin(), found.remarks.end());
   }
   return files;
 }

@@ -17,6 +17,7 @@ struct ImportFile {
   backup::Location path;          // "-": standard input.
   std::optional<uint64_t> bytes;  // Only of regular files.
   std::optional<uint64_t> items;  // From the manifest, if there is one.
+  std::string md5 = {};           // Likewise, in base64.
 };
 
 struct ImportFiles {
@@ -24,7 +25,8 @@ struct ImportFiles {
   std::vector<std::string> remarks;  // Messages for the user, about files that are not read.
 };
 
-// InvalidArgument or NotFound names the path that is wrong.
+// Errors name the path that is wrong. It reads encrypted files to their end, so that a wrong key or
+// a damaged file is refused before any item is written.
 absl::StatusOr<ImportFiles> FindFiles(const Context& context,
                                       const std::vector<std::string>& paths);
 

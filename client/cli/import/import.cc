@@ -112,6 +112,7 @@ class Import {
     auto input = remote || file.bytes
                      ? backup::OpenText(file.path, arguments_.encoding)
                      : formats::Input::Open(file.path.string(), arguments_.encoding);
+    if (absl::IsUnavailable(input.status())) return importer_.FailToRead(1, input.status());
     if (!input.ok()) {
       const bool explained =
           remote || backup::IsKeyRefusal(input.status()) || absl::IsDataLoss(input.status());
@@ -122,6 +123,8 @@ class Import {
     uint64_t records = 0;
     while (!importer_.stopping()) {
       std::optional<formats::Record> record = reader->Next();
+      if (absl::IsUnavailable((*input)->status()))
+        return importer_.FailToRead((*input)->line(), (*input)->status());
       if (!record) break;
       if (records == 0) TellAbout(*reader);
       importer_.Import(*std::move(record));

@@ -178,6 +178,12 @@ void Importer::Fail(uint64_t line, const std::string& what) {
   Failed(Where(file_, line), what, kRefused);
 }
 
+void Importer::FailToRead(uint64_t line, const absl::Status& outage) {
+  Failed(Where(file_, line), std::string(outage.message()), kUnreachable);
+  if (worst_ == kRefused) worst_ = kUnreachable;
+  stopping_ = true;
+}
+
 void Importer::Failed(const std::string& where, const std::string& what, Exit exit) {
   ++failed_;
   // The most serious outcome counts.

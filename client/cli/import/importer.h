@@ -31,6 +31,8 @@ class Importer {
   void Import(formats::Record record);
   // Reports an error that belongs to no record.
   void Fail(uint64_t line, const std::string& what);
+  // Reports that the storage did not answer. That outweighs wrong items, since a repetition helps.
+  void FailToRead(uint64_t line, const absl::Status& outage);
   // Prints a message unless `quiet` is set.
   void Remark(const std::string& text);
   // `bytes`: how much of the files has been read.
