@@ -185,9 +185,12 @@ std::string BegunOrNewId(Cluster& cluster, const Location& folder) {
 
 // The id of an interrupted backup of this series, or else a new one. Deletes interrupted backups
 // whose pins have expired.
-std::string ResumedOrNewId(Cluster& cluster, const Location& folder, const Manifest& wanted) {
+absl::StatusOr<std::string> ResumedOrNewId(Cluster& cluster, const Location& folder,
+                                           const Manifest& wanted) {
+  const absl::StatusOr<std::vector<Listed>> all = ListBackups(folder);
+  if (absl::IsUnavailable(all.status())) return all.status();
   std::string id = BegunOrNewId(cluster, folder);
-  for (const Listed& old : ListBackups(folder).value_or(std::vector<Listed>())) {
+  for (const Listed& old : all.value_or(std::vector<Listed>())) {
     if (!old.manifest.ok() || !SameSeries(wanted, *old.manifest) || IsBeingWritten(old.path))
       continue;
     const absl::StatusOr<Manifest> now = ReadManifest(old.path);  // Its writer may just have ended.
@@ -253,7 +256,10 @@ absl::StatusOr<Manifest> CreateBackup(Cluster& cluster, const Location& folder,
   if (!series.ok()) return series;
   Manifest manifest = *std::move(series);
   if (options.place) *manifest.mutable_place() = *options.place;
-  manifest.set_id(options.id.empty() ? ResumedOrNewId(cluster, folder, manifest) : options.id);
+  const absl::StatusOr<std::string> id =
+      options.id.empty() ? ResumedOrNewId(cluster, folder, manifest) : options.id;
+  if (!id.ok()) return id.status();
+  manifest.set_id(*id);
   const Location backup = folder / manifest.id();
   const auto lock = LockFolder(backup, Access::kWrite);
   if (!lock.ok()) return lock.status();

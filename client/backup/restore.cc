@@ -5,6 +5,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "client/backup/cipher.h"
 #include "client/backup/row_file.h"
 #include "partition/commands/table_fields.h"
 #include "partition/model/backup_rows.h"
@@ -141,7 +142,7 @@ absl::Status RestoreTables(Cluster& cluster, std::vector<api::Table> wanted,
   if (status.ok() && !options.verify_first) status = verify();
   if (status.ok()) status = fill(made);
   if (status.ok()) status = made.Finish();
-  if (absl::IsDataLoss(status)) made.Discard();
+  if (absl::IsDataLoss(status) || IsKeyRefusal(status)) made.Discard();
   return status.ok() ? made.Open() : status;
 }
 

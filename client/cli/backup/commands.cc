@@ -119,13 +119,15 @@ Micros LastMoment(backup::Cluster& cluster, const BackupArguments& arguments) {
   return static_cast<Micros>(last);
 }
 
-// A script that has lost its variable must not go on unnoticed.
-void WarnIfKeysAreForgotten(const Context& context, const Location& folder) {
-  if (!context.master_keys_file.empty()) return;
+// A script that has lost its variable must not go on unnoticed. Returns the listing's status.
+absl::Status WarnIfKeysAreForgotten(const Context& context, const Location& folder) {
+  if (!context.master_keys_file.empty()) return absl::OkStatus();
   const auto all = backup::ListBackups(folder);
-  if (!all.ok() || all->empty() || !backup::IsKeyRefusal(all->back().manifest.status())) return;
-  PrintNote(
-      "warning: the last backup here is encrypted, but without --master-keys this one is not");
+  if (all.ok() && !all->empty() && backup::IsKeyRefusal(all->back().manifest.status())) {
+    PrintNote(
+        "warning: the last backup here is encrypted, but without --master-keys this one is not");
+  }
+  return all.status();
 }
 
 // After a restart or a failure, the newest backup says when the next is due. Otherwise a program
@@ -135,8 +137,10 @@ Exit CreateBackups(Context& context, const BackupArguments& arguments) {
     PrintError("--allow-unencrypted is for reading; leave it out of `backup create`");
     return kUsage;
   }
-  WarnIfKeysAreForgotten(context, arguments.location);
-  if (arguments.every.empty()) return CreateOnce(context, arguments);
+  const absl::Status listed = WarnIfKeysAreForgotten(context, arguments.location);
+  if (arguments.every.empty()) {
+    return absl::IsUnavailable(listed) ? BackupFailed(listed) : CreateOnce(context, arguments);
+  }
   absl::Duration every;
   if (!absl::ParseDuration(arguments.every, &every) || every < absl::Seconds(1) ||
       every > absl::Hours(366 * 24)) {
@@ -166,7 +170,8 @@ const char* StateOf(const backup::Listed& listed) {
   if (listed.complete()) return "complete";
   if (backup::IsBeingWritten(listed.path)) return "running";
   if (backup::IsKeyRefusal(listed.manifest.status())) return "locked";
-  return listed.manifest.ok() ? "interrupted" : "damaged";
+  if (listed.manifest.ok()) return "interrupted";
+  return backup::IsMissingOrDamaged(listed.manifest.status()) ? "damaged" : "unreadable";
 }
 
 Exit PrintBackups(Context& context, const BackupArguments& arguments) {

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "client/backup/cipher.h"
 
 namespace fastpath::client::cli {
 namespace {
@@ -70,7 +71,7 @@ Exit RunRestore(
     WarnIfAhead(cluster, stamp);
     return kOk;
   }
-  if (begun && !absl::IsDataLoss(status)) {
+  if (begun && !absl::IsDataLoss(status) && !backup::IsKeyRefusal(status)) {
     BackupFailed(status, ". " + repeat + " for the tables that are RESTORING, or delete them");
     return kUnknown;
   }

@@ -3,6 +3,8 @@
 #include <fstream>
 
 #include "absl/strings/str_cat.h"
+#include "client/backup/cipher.h"
+#include "client/backup/encrypted_store.h"
 #include "tests/sim/backup/site.h"
 #include "tests/sim/split_all.h"
 
@@ -335,6 +337,18 @@ TEST_F(BackupPins, NoRowOfADamagedBackupIsWrittenAlsoIfItsTableIsCreatedFirst) {
   EXPECT_TRUE(
       absl::IsDataLoss(site.RestoreAs(path, "copy", {.verify_first = false, .loading = count})));
   EXPECT_EQ(loaded, 0u);
+  site.simulation.RunFor(5 * kSecond);
+  EXPECT_TRUE(absl::IsNotFound(site.Describe("copy", 0).status()));
+}
+
+TEST_F(BackupPins, AFileThatNeedsAMissingKeyLeavesNoTableAlsoIfThatIsCreatedFirst) {
+  site.Ask(Put("key", "value"));
+  const backup::FilePath path = BackUp();
+  std::string encrypted;
+  backup::Encryptor({"lost", backup::RandomSecret(backup::kMasterKeyBytes)}, "").Finish(encrypted);
+  std::ofstream(path / "tables" / kTable / "data/000001.json.gz") << encrypted;
+  EXPECT_TRUE(backup::IsKeyRefusal(
+      site.RestoreAs(backup::WithEncryption(path, {}), "copy", {.verify_first = false})));
   site.simulation.RunFor(5 * kSecond);
   EXPECT_TRUE(absl::IsNotFound(site.Describe("copy", 0).status()));
 }
