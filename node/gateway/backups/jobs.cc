@@ -19,6 +19,8 @@ constexpr size_t kJobsLimit = 10'000;  // Of one kind.
 constexpr uint64_t kTokenLife_us = 8 * 3600 * backup::kSecond_us;
 constexpr uint64_t kRecordLife_us = 90 * 24 * 3600 * backup::kSecond_us;
 constexpr Micros kCutPatience_us = 15 * backup::kSecond_us;  // The caller waits meanwhile.
+// Calls that begin together take turns. In S3 a turn takes several requests.
+constexpr int kTurnTries = 10;
 constexpr int64_t kPageLimit = 25;
 constexpr size_t kNextTokenBytes = 112;  // SDKs accept no shorter one for ListImports.
 
@@ -135,7 +137,10 @@ Refusal Jobs::AnswerPage(const char* member, const char* size_parameter,
 
 // Either records `job` and sets `lock`, or replaces `job` by the earlier one with its token.
 Refusal Jobs::Enter(Job& job, std::unique_ptr<backup::FolderLock>& lock) const {
-  const auto turn = backup::LockFolder(folder_, backup::Access::kWrite);
+  auto turn = backup::LockFolder(folder_, backup::Access::kWrite);
+  for (int tries = 1; tries < kTurnTries && absl::IsAborted(turn.status()); ++tries) {
+    turn = backup::LockFolder(folder_, backup::Access::kWrite);
+  }
   if (!turn.ok()) return RefusalOf(turn.status());
   const absl::StatusOr<std::vector<std::string>> ids = Ids();
   if (!ids.ok()) return RefusalOf(ids.status());
