@@ -219,7 +219,10 @@ start_node() {
   [[ -z $node_config ]] || arguments+=(--config "$node_config")
   # --bin may name a program from before backups or splits.
   help=$("$bin/fastpathd" --help) || true
-  [[ $help != *--backup-folder* ]] || arguments+=(--backup-folder "$data/backup")
+  # The flag would override a folder or bucket in the configuration.
+  if [[ $help == *--backup-folder* ]] && ! grep -Eq '^([^#]*[[:space:].{,])?folder[[:space:]]*=' "${node_config:-/dev/null}"; then
+    arguments+=(--backup-folder "$data/backup")
+  fi
   [[ $help != *--manual-splits* || $manual_splits == no ]] || arguments+=(--manual-splits)
   # Only the first start of node 1 creates a cluster. Later it joins the others like every node, also if
   # its data was lost.

@@ -79,6 +79,8 @@ spec:
           secret: {secretName: fastpath, defaultMode: 0440}
         - name: private
           emptyDir: {medium: Memory, sizeLimit: 1Mi}
+        - name: temporary  # For the encrypted files of a large restore or export of a past time.
+          emptyDir: {}
       containers:
         - name: fastpathd
           image: localhost/fastpath:dev
@@ -98,6 +100,7 @@ spec:
             - {name: data, mountPath: /var/lib/fastpath}
             - {name: secrets, mountPath: /etc/fastpath/secrets, readOnly: true}
             - {name: private, mountPath: /run/fastpath}
+            - {name: temporary, mountPath: /var/tmp}
           env:
             # These first pods keep their replicas when they stop. Never scale below this number.
             - {name: PERMANENT_PODS, value: "3"}
