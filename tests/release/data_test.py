@@ -9,7 +9,7 @@ after another kill. Then it gets two more nodes, which copy what it has, and lea
 After the clean stop, its indexes keep their layout until `cluster enable-splits`, and give the same answers afterwards.
 Then every group splits twice, and the answers are still the same.
 
-A new cluster restores backup.tar.xz, and finds the same state, without stream records and access keys.
+A new cluster restores backup.tar.xz despite a master key, and finds the same state, without stream records and access keys.
 """
 
 import json
@@ -131,7 +131,11 @@ def check_backup(programs, release, below):
     expected = Expected(release, restored=True)
     node = Node(programs, below / "node", "--groups=2", **expected.variables)
     node.fastpath("backup", "verify", below / "backups")
-    node.fastpath("backup", "restore", below / "backups")
+    node.fastpath("master-key", "add", below / "keys")
+    restore = ("backup", "restore", below / "backups", "--master-keys", below / "keys")
+    refused = node.run(*restore)
+    assert refused.returncode == 1 and "--allow-unencrypted" in refused.stderr and not node.tables(), refused.stderr
+    node.fastpath(*restore, "--allow-unencrypted")
     expected.check(node)
     node.end(signal.SIGKILL)
 

@@ -14,6 +14,7 @@ import os
 import pathlib
 import shutil
 import socket
+import ssl
 import subprocess
 import tempfile
 import threading
@@ -137,6 +138,10 @@ class _Relay(http.server.BaseHTTPRequestHandler):
         if fault in ("slow_down", "internal_error"):
             status, code = (503, "SlowDown") if fault == "slow_down" else (500, "InternalError")
             self._answer(status, [], f"<Error><Code>{code}</Code><Message>Try again.</Message></Error>".encode())
+        elif fault == "deny":
+            self._answer(403, [], b"<Error><Code>AccessDenied</Code><Message>No.</Message></Error>")
+        elif fault == "redirect":
+            self._answer(307, [("location", self.server.redirect_to + self.path)], b"<Error><Code>TemporaryRedirect</Code></Error>")
         elif fault == "hold":
             self.server.held.append(lambda: self._forward(body)[0])
         elif fault == "hang":
@@ -151,17 +156,23 @@ class _Relay(http.server.BaseHTTPRequestHandler):
 
 
 class FaultyProxy(http.server.ThreadingHTTPServer):
-    """`fault(method, path)` returns None, one of PASSING, "hang" or "hold". `done` counts the results.
+    """`fault(method, path)` returns None, one of PASSING, "deny", "redirect", "hang" or "hold". `done` counts the results.
 
     A held request loses its connection, and reaches the server only when the test calls its entry of `held`.
+    `certificate` is a pair of files, with which it speaks TLS.
     """
 
     PASSING = ("cut_request", "lose_answer", "cut_answer", "slow_down", "internal_error", "delay", "flip")
     request_queue_size = socket.SOMAXCONN
 
-    def __init__(self, server):
+    def __init__(self, server, certificate=None):
         super().__init__(("127.0.0.1", 0), _Relay)
-        self.target_port, self.url = server.port, f"http://127.0.0.1:{self.server_port}"
+        if certificate:
+            tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            tls.load_cert_chain(*certificate)
+            self.socket = tls.wrap_socket(self.socket, server_side=True, do_handshake_on_connect=False)
+        self.target_port, self.redirect_to = server.port, None
+        self.url = f"{'https' if certificate else 'http'}://127.0.0.1:{self.server_port}"
         self.fault = lambda method, path: None
         self.lock, self.done, self.held = threading.Lock(), collections.Counter(), []
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()

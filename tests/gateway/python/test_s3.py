@@ -1,15 +1,18 @@
 """Backups, exports and imports in a real S3 server, from the command line and from nodes."""
 
 import base64
+import concurrent.futures
 import itertools
 import json
 import os
+import re
 import subprocess
+import time
 
 import boto3
 from botocore.config import Config
 
-from harness import GatewayTest, cluster, support, unique, wait_for
+from harness import Cluster, GatewayTest, cluster, support, unique, wait_for
 from s3_server import SECRET, FaultyProxy, s3_section, s3_server, s3_variables
 from saved import filled, items_of, new_folder, numbered, read_export
 
@@ -20,15 +23,28 @@ def noise(count, size):
     return [{"p": {"S": f"{i:06}"}, "v": {"B": base64.b64encode(os.urandom(size)).decode()}} for i in range(count)]
 
 
+def self_signed(address):
+    """The files of a certificate, which is its own authority, and of its key."""
+    folder = new_folder()
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=store",
+                    "-addext", f"subjectAltName=IP:{address}", "-out", "crt", "-keyout", "key"],
+                   cwd=folder, check=True, capture_output=True)
+    return str(folder / "crt"), str(folder / "key")
+
+
 class S3Test(GatewayTest):
     def setUp(self):
         super().setUp()
         self.server = s3_server()
         self.bucket = self.server.new_bucket()
         self.folder = f"s3://{self.bucket}/{ODD}"
-        self.proxy = FaultyProxy(self.server)
-        self.addCleanup(self.proxy.close)
+        self.proxy = self.new_proxy()
         self.variables = s3_variables(self.proxy.url)
+
+    def new_proxy(self, certificate=None):
+        proxy = FaultyProxy(self.server, certificate)
+        self.addCleanup(proxy.close)
+        return proxy
 
     def fail_first_attempts(self):
         """Every third request fails, in each of the passing ways in turn."""
@@ -125,7 +141,46 @@ class CommandLineInS3(S3Test):
             self.said("import", copy, source)
             self.assertEqual(items_of(copy), items)
         self.proxy.fault = lambda method, path: "cut_answer" if method == "GET" and path.endswith(".gz") else None
-        self.check_fails(["import", filled([]), self.folder], "cannot read", AWS_MAX_ATTEMPTS="1")
+        self.check_fails(["import", filled([]), self.folder], "cannot read", 4, AWS_MAX_ATTEMPTS="1")
+
+    def test_json_lines_are_one_object_and_an_outage_in_its_middle_is_no_wrong_input(self):
+        table, copy, lines = filled(noise(25, 300_000)), filled([]), self.folder + "/items.json"
+        self.proxy.fault = lambda *_: "internal_error"
+        self.check_fails(["--typed", "export", table, lines], "InternalError", 4, AWS_MAX_ATTEMPTS="1")
+        self.proxy.fault = lambda *_: None
+        self.said("--typed", "export", table, lines)
+        self.assertEqual(self.server.keys(self.bucket), [f"{ODD}/items.json"])
+        reads = itertools.count()
+        self.proxy.fault = lambda method, _: "internal_error" if method == "GET" and next(reads) == 1 else None
+        self.check_fails(["import", copy, lines, "--continue-on-error"], "InternalError", 4, AWS_MAX_ATTEMPTS="1")
+        self.assertTrue(0 < len(items_of(copy)) < 25)
+        self.said("import", copy, lines)
+        self.assertEqual(items_of(copy), items_of(table))
+
+    def test_tls_needs_a_trusted_certificate_of_the_endpoint(self):
+        create = ["backup", "create", self.folder, "--table", filled(numbered(3))]
+        right, misnamed = self_signed("127.0.0.1"), self_signed("127.0.0.2")
+        for shown, trusted in ((right, ""), (right, misnamed[0]), (misnamed, misnamed[0])):
+            proxy = self.new_proxy(shown)
+            self.check_fails(create, "the server's certificate is refused", AWS_ENDPOINT_URL_S3=proxy.url, AWS_CA_BUNDLE=trusted)
+            self.assertEqual(proxy.done, {})
+        self.proxy = self.new_proxy(right)
+        self.variables.update(AWS_ENDPOINT_URL_S3=self.proxy.url, AWS_CA_BUNDLE=right[0])
+        self.said(*create)
+        self.check_restores(self.folder, create[-1])
+
+    def test_no_redirect_or_variable_of_a_proxy_leads_away_from_the_endpoint(self):
+        other = self.new_proxy()
+        self.variables.update(dict.fromkeys(("http_proxy", "HTTP_PROXY", "all_proxy"), other.url), no_proxy="", NO_PROXY="")
+        self.said("backup", "create", self.folder, "--table", filled([]))
+        self.proxy.redirect_to, self.proxy.fault = other.url, lambda *_: "redirect"
+        self.check_fails(["backup", "list", self.folder], "TemporaryRedirect")
+        self.assertEqual(other.done, {})
+
+    def test_a_backup_that_may_not_be_read_is_not_called_damaged(self):
+        self.said("backup", "create", self.folder, "--table", filled([]))
+        self.proxy.fault = lambda _, path: "deny" if path.endswith("backup.json") else None
+        self.assertEqual([each["state"] for each in self.said("backup", "list", self.folder)], ["unreadable"])
 
     def test_misuse(self):
         table = filled([])
@@ -135,17 +190,19 @@ class CommandLineInS3(S3Test):
         self.check_fails(["backup", "list", self.folder], "S3 needs an access key", AWS_ACCESS_KEY_ID="", AWS_SECRET_ACCESS_KEY="")
         self.check_fails(["backup", "list", self.folder, "--s3-endpoint", "127.0.0.1"], "must be https://HOST")
         self.check_fails(["backup", "create", f"S3://{self.bucket}"], "s3://BUCKET/PREFIX")
-        self.check_fails(["export", table, self.folder], "--format dynamodb", 2)
+        self.check_fails(["backup", "list", self.folder, "--s3-endpoint", ""], "it is empty", 2)
+        for folder in (self.folder + "/", f"s3://{self.bucket}"):
+            self.check_fails(["export", table, folder], "writes one object", 2)
         self.check_fails(["import", table, self.folder], "cannot read")
         self.check_fails(["backup", "create", self.folder], f"is {cluster().gateway_url(0)} an S3 server?",
                          **cluster().settings, AWS_ENDPOINT_URL_S3="")
 
 
 class NodeInS3(S3Test):
-    def configure(self, *lines):
+    def configure(self, *lines, of_backup=""):
         self.home = new_folder()
         config = self.home / "node.toml"
-        config.write_text(f'[backup]\nfolder = "{self.folder}"\narchive_interval_ms = 300\n'
+        config.write_text(f'[backup]\nfolder = "{self.folder}"\narchive_interval_ms = 300\n{of_backup}\n'
                           + s3_section(self.proxy.url, self.home, *lines))
         return config
 
@@ -183,6 +240,23 @@ class NodeInS3(S3Test):
         wait_for(lambda: not any("_started" in key for key in self.server.keys(self.bucket)))
         self.db.delete_backup(BackupArn=arn)
         wait_for(lambda: not self.server.keys(self.bucket))
+
+    def test_backups_that_begin_together_take_turns(self):
+        self.start()
+        self.proxy.fault = lambda _, path: "delay" if path.endswith("job.json") else None
+        with concurrent.futures.ThreadPoolExecutor() as threads:
+            self.assertEqual(len(set(threads.map(lambda _: self.back_up(), range(4)))), 4)
+
+    def test_a_node_trusts_only_the_authorities_of_its_ca_file(self):
+        right = self_signed("127.0.0.1")
+        self.proxy = self.new_proxy(right)
+        self.start(f'ca_file = "{self_signed("127.0.0.1")[0]}"')
+        with self.invalid(re.compile("the server's certificate is refused")):
+            self.db.list_backups()
+        self.assertEqual(self.proxy.done, {})
+        self.node.kill()
+        self.start(f'ca_file = "{right[0]}"')
+        self.back_up()
 
     def test_exports_and_imports_reach_only_the_listed_buckets(self):
         listed, unlisted = self.server.new_bucket(), self.server.new_bucket()
@@ -222,23 +296,57 @@ class NodeInS3(S3Test):
         self.assertIn("the program is stopping", self.node.log())
         self.assertNotIn(SECRET, self.node.log())
 
-    def test_an_archive_catches_up_after_an_outage(self):
-        def restores_all():
-            copy = unique("copy")
-            done = self.node.run("backup", "restore", self.folder, "--at", "latest", "--table", f"things={copy}",
-                                 **s3_variables(self.server.url))
-            return done.returncode == 0 and self.node.items(copy) == self.node.items("things")
+    def test_an_encrypted_archive_outlasts_an_outage_a_rotation_and_its_cluster(self):
+        keys = new_folder() / "keys"
+        direct = dict(s3_variables(self.server.url), FASTPATH_MASTER_KEYS=str(keys))
+        cluster().fastpath("master-key", "add", keys, "--name", "old")
+        old_keys = keys.read_text()
+        lost = Cluster(1, "--groups", "2", "--config", self.configure("attempts = 2", of_backup=f'master_keys_file = "{keys}"'))
+        self.addCleanup(lost.finish, keep_data=False)
+        lost.fastpath("table", "create", "things", "--partition-key", "p:S", "--recovery", "1d")
+        written, states = itertools.count(), {}
 
-        self.start("attempts = 2")
-        self.node.fastpath("table", "update", "things", "--recovery", "1d")
-        wait_for(restores_all, interval_s=0.5)
+        def write():
+            lost.fastpath("item", "put", "things", json.dumps({"p": str(next(written) % 5), "v": time.time_ns()}))
+
+        def note_state():
+            at_s = int(time.time()) + 1
+            wait_for(lambda: time.time() > at_s + 0.2)
+            states[at_s] = items_of("things", on=lost)
+
+        def await_archive(at):
+            wait_for(lambda: lost.run("backup", "verify", self.folder, "--at", at, **direct).returncode == 0)
+
+        write()
+        await_archive("latest")
         self.proxy.fault = lambda *_: "cut_request"
-        written = itertools.count()
-        while self.proxy.done["cut_request"] < 6:
-            self.put("things", p=f"during {next(written)}")
+        wait_for(lambda: write() or self.proxy.done["cut_request"] >= 6)
+        note_state()
+        write()
         self.proxy.fault = lambda *_: None
-        wait_for(restores_all, interval_s=0.5)
-        self.assertIn("fastpath_archive_gaps_total 0", self.node.ask("/metrics")[1])
+        await_archive(f"@{max(states)}")
+        self.assertIn("fastpath_archive_gaps_total 0", lost.metrics(0))
+
+        lost.stop()
+        cluster().fastpath("master-key", "add", keys, "--name", "new")
+        cluster().fastpath("master-key", "use", keys, "new")
+        lost.start()
+        write()
+        note_state()
+        write()
+        await_archive(f"@{max(states)}")
+        lost.stop()
+        counted = json.loads(cluster().run("--json", "master-key", "list", keys, "--in", self.folder, **direct).stdout)
+        self.assertEqual({each["name"] for each in counted if each["files"]}, {"old", "new"})
+
+        def restore(at_s):
+            return cluster().run("backup", "restore", self.folder, "--at", f"@{at_s}", "--table", f"things={self.p}.{at_s}", **direct)
+
+        for at_s, items in states.items():
+            self.assertEqual(restore(at_s).returncode, 0)
+            self.assertEqual(items_of(f"{self.p}.{at_s}"), items)
+        keys.write_text(old_keys)
+        self.assertIn("needs the master key new", restore(max(states) - 1).stderr)
 
     def test_a_wrong_configuration_stops_the_node(self):
         def check(config):
