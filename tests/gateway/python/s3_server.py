@@ -57,8 +57,9 @@ class S3Server:
                            interval_s=0.1)
 
     def _serves(self):
+        """A new server takes the first bucket's object at once, but stalls the second's for up to 15 s."""
         with contextlib.suppress(BotoCoreError, ClientError):
-            return self.client.put_object(Bucket=self.new_bucket(), Key="first", Body=b"x")
+            return [self.client.put_object(Bucket=self.new_bucket(), Key="first", Body=b"x") for _ in range(2)]
         return False
 
     def _end(self):
