@@ -48,6 +48,21 @@ TEST(PastTimes, AreReadAsPeopleTypeThem) {
       {"1h30m ago", "2026-10-31T22:00:10Z"},
       {"An hour and 5 mins AGO", "2026-10-31T22:25:10Z"},
       {"1 week, 2 days ago", "2026-10-22T23:30:10Z"},
+      {"1.5 hours ago", "2026-10-31T22:00:10Z"},
+      {"half an hour ago", "2026-10-31T23:00:10Z"},
+      {"Now", "2026-10-31T23:30:10Z"},
+      {"2 p.m. yesterday", "2026-10-31T13:00:00Z"},
+      {"14:02 UTC yesterday", "2026-10-30T14:02:00Z"},
+      {"yesterday at noon", "2026-10-31T11:00:00Z"},
+      {"Friday 2pm", "2026-10-30T13:00:00Z"},
+      {"sun 0:02", "2026-10-31T23:02:00Z"},
+      {"last Sunday at 14:02", "2026-10-25T13:02:00Z"},
+      {"2026/10/30 14:02", "2026-10-30T13:02:00Z"},
+      {"Oct 30 14:02:03", "2026-10-30T13:02:03Z"},
+      {"27 December 14:02", "2025-12-27T13:02:00Z"},
+      {"October 30, 2026, 2:02 PM", "2026-10-30T13:02:00Z"},
+      {"Fri Oct 30 14:02:03 UTC 2026", "2026-10-30T14:02:03Z"},
+      {"Fri, 30 Oct 2026 14:02:03 +0200", "2026-10-30T12:02:03Z"},
       {"@1790000000", "2026-09-21T14:13:20Z"},
       {"1790000000.75", "2026-09-21T14:13:20Z"},
   };
@@ -66,6 +81,9 @@ TEST(PastTimes, AreNeverGuessed) {
       {"2026-03-29 02:30", "was skipped"},
       {"2026-02-29 10:00", "a date that does not exist"},
       {"2026-31-10 10:00", "a date that does not exist"},
+      {"31 Sep 10:00", "a date that does not exist"},
+      {"Thu Oct 30 14:02", "a weekday that does not fit"},
+      {"Oct 30 14:02 2027", "in the future"},
       {"2026-10-30", "lacks the time of day"},
       {"yesterday", "lacks the time of day"},
       {"0:02 CST", "zone \"CST\""},
@@ -75,10 +93,27 @@ TEST(PastTimes, AreNeverGuessed) {
       {"9999999 weeks ago", "before 1970"},
   };
   for (const auto& [text, words] : cases) EXPECT_THAT(InBerlin(text), ::testing::HasSubstr(words));
-  for (const std::string text :
-       {"", "14", "1402", "14.02", "0:2", "24:00", "0:60", "0:02:60", "13 pm", "10/11/2026 14:02",
-        "10 minutes", "ago", "10 ago", "10ms ago", "2 months ago", "1.5 hours ago",
-        "-5 minutes ago", "1790000000000", "@"}) {
+  for (const std::string text : {"",
+                                 "14",
+                                 "1402",
+                                 "14.02",
+                                 "0:2",
+                                 "24:00",
+                                 "0:60",
+                                 "0:02:60",
+                                 "13 pm",
+                                 "10/11/2026 14:02",
+                                 "10 minutes",
+                                 "ago",
+                                 "10 ago",
+                                 "10ms ago",
+                                 "2 months ago",
+                                 "1.2.3 hours ago",
+                                 "last 14:02",
+                                 "Oct 14:02",
+                                 "-5 minutes ago",
+                                 "1790000000000",
+                                 "@"}) {
     EXPECT_THAT(InBerlin(text), ::testing::StartsWith("\"" + text + "\" is no time"));
   }
 }

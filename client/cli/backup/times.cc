@@ -1,6 +1,10 @@
-//   time   := ( count unit )+ "ago"  |  ["@"] Unix seconds  |  [day ["at" | "T"]] clock [zone]
-//   day    := "today" | "yesterday" | year "-" month "-" day
+//   time   := "now"  |  ( count unit )+ "ago"  |  ["@"] Unix seconds
+//           | [day ["at" | "T"]] clock [zone] [year]  |  clock [zone] ("today" | "yesterday")
+//   count  := number ["." fraction]  |  "a"  |  "an"  |  "half" ("a" | "an")
+//   day    := "today"  |  "yesterday"  |  ["last"] weekday  |  [weekday] date
+//   date   := year ("-" | "/") month ("-" | "/") day  |  ( day Month | Month day ) [year]
 //   clock  := hour ":" minute [":" second ["." fraction]] ["am" | "pm"]  |  hour ("am" | "pm")
+//           | "noon"
 //   zone   := "Z" | abbreviation | ["UTC" | "GMT"] ("+" | "-") hours [[":"] minutes] | Area/City
 //
 // Blanks may stand between the parts, and only Area/City is case-sensitive.
@@ -13,15 +17,18 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
 #include "absl/time/civil_time.h"
+#include "absl/types/span.h"
 
 namespace fastpath::client::cli {
 namespace {
 
 constexpr int kHour_s = 3600;
+constexpr size_t kCountLimitBytes = 7;
 
 struct NamedSeconds {
   const char* name;
@@ -59,6 +66,12 @@ constexpr NamedSeconds kZoneAbbreviations[] = {{"z", 0},
                                                {"pdt", -7 * kHour_s},
                                                {"pst", -8 * kHour_s}};
 
+constexpr const char* kWeekdayNames[] = {"monday", "tuesday",  "wednesday", "thursday",
+                                         "friday", "saturday", "sunday"};
+constexpr const char* kMonthNames[] = {"january",   "february", "march",    "april",
+                                       "may",       "june",     "july",     "august",
+                                       "september", "october",  "november", "december"};
+
 // The rest of a text. A function that finds no match takes nothing.
 class TimeWords {
  public:
@@ -78,6 +91,25 @@ class TimeWords {
     std::string letters = absl::AsciiStrToLower(rest_.substr(0, count));
     Skip(count);
     return letters;
+  }
+  // The place of a name in the list, from 1. Its first three letters are enough.
+  std::optional<int64_t> TakeName(absl::Span<const char* const> names) {
+    const absl::string_view word = rest_.substr(0, CountOf(absl::ascii_isalpha));
+    for (size_t i = 0; word.size() >= 3 && i < names.size(); ++i) {
+      if (!absl::StartsWithIgnoreCase(names[i], word)) continue;
+      Skip(word.size());
+      return static_cast<int64_t>(i) + 1;
+    }
+    return std::nullopt;
+  }
+  // A whole number, or one with a point.
+  std::optional<double> TakeCount() {
+    const size_t size = std::min(rest_.find_first_not_of("0123456789."), rest_.size());
+    double count = 0;
+    if (size > kCountLimitBytes || !absl::SimpleAtod(rest_.substr(0, size), &count))
+      return std::nullopt;
+    Skip(size);
+    return count;
   }
   // All the digits that follow, if their count is in this range.
   std::optional<int64_t> TakeNumber(size_t fewest, size_t most) {
@@ -115,11 +147,12 @@ std::optional<absl::Duration> UnitOfTime(const std::string& word) {
 
 absl::StatusOr<absl::Time> ReadTimeAgo(TimeWords words, absl::Time now) {
   do {
+    const double share = words.TakeWord("half") ? 0.5 : 1;
     const bool one = words.TakeWord("a") || words.TakeWord("an");
-    const std::optional<int64_t> count = one ? 1 : words.TakeNumber(1, 7);
+    const std::optional<double> count = one ? 1.0 : words.TakeCount();
     const std::optional<absl::Duration> unit = UnitOfTime(words.TakeLetters());
     if (!count || !unit) return NoTime();
-    now -= *count * *unit;
+    now -= share * *count * *unit;
     words.Take(",");
     words.TakeWord("and");
   } while (!words.rest().empty());
@@ -127,6 +160,7 @@ absl::StatusOr<absl::Time> ReadTimeAgo(TimeWords words, absl::Time now) {
 }
 
 std::optional<absl::Duration> ReadTimeOfDay(TimeWords& words) {
+  if (words.TakeWord("noon")) return absl::Hours(12);
   std::optional<int64_t> hour = words.TakeNumber(1, 2), minute = 0, second = 0;
   const bool has_minute = words.Take(":");
   if (has_minute) minute = words.TakeNumber(2, 2);
@@ -136,8 +170,8 @@ std::optional<absl::Duration> ReadTimeOfDay(TimeWords& words) {
   }
   if (!hour || !minute || !second || *hour > 23 || *minute > 59 || *second > 59)
     return std::nullopt;
-  const bool afternoon = words.TakeWord("pm");
-  if (afternoon || words.TakeWord("am")) {
+  const bool afternoon = words.TakeWord("pm") || words.Take("p.m.");
+  if (afternoon || words.TakeWord("am") || words.Take("a.m.")) {
     if (*hour < 1 || *hour > 12) return std::nullopt;
     hour = *hour % 12 + (afternoon ? 12 : 0);
   } else if (!has_minute) {
@@ -176,35 +210,93 @@ absl::StatusOr<absl::TimeZone> ReadTimeZone(absl::string_view name, absl::TimeZo
                                                  "\". Write it like UTC, +01:00 or Europe/Berlin"));
 }
 
-absl::StatusOr<absl::CivilDay> ReadRestOfDate(int64_t year, TimeWords& words) {
-  const auto month = words.Take("-") ? words.TakeNumber(1, 2) : std::nullopt;
-  const auto day = words.Take("-") ? words.TakeNumber(1, 2) : std::nullopt;
-  if (!month || !day) return NoTime();
-  const absl::CivilDay date(year, *month, *day);
-  if (date.month() == *month && date.day() == *day) return date;
-  return absl::InvalidArgumentError("has a date that does not exist. Write it as year-month-day");
+// A day as it was typed. Its meaning depends on the zone, which follows it.
+struct TypedDay {
+  bool yesterday = false;
+  bool last = false;               // "last Monday" is never today.
+  std::optional<int64_t> weekday;  // Monday is 1.
+  std::optional<int64_t> year, month, day;
+};
+
+// False: it begins like a date, but is none.
+bool ReadTypedDay(TimeWords& words, TypedDay& typed) {
+  typed.yesterday = words.TakeWord("yesterday");
+  if (typed.yesterday || words.TakeWord("today")) return true;
+  typed.last = words.TakeWord("last");
+  typed.weekday = words.TakeName(kWeekdayNames);
+  if (typed.weekday) words.Take(",");
+  if (typed.last) return typed.weekday.has_value();
+  typed.year = words.TakeNumber(4, 4);
+  if (typed.year) {
+    const auto next = [&] {
+      return words.Take("-") || words.Take("/") ? words.TakeNumber(1, 2) : std::nullopt;
+    };
+    typed.month = next();
+    typed.day = next();
+    return typed.month && typed.day;
+  }
+  TimeWords ahead = words;
+  const std::optional<int64_t> day = ahead.TakeNumber(1, 2);
+  typed.month = ahead.TakeName(kMonthNames);
+  if (!typed.month) return true;
+  typed.day = day ? day : ahead.TakeNumber(1, 2);
+  ahead.Take(",");
+  typed.year = ahead.TakeNumber(4, 4);
+  words = ahead;
+  return typed.day.has_value();
+}
+
+// A weekday, or a date without a year, is the last such day up to today.
+absl::StatusOr<absl::CivilDay> DayOf(const TypedDay& typed, absl::CivilDay today) {
+  const auto weekday_of = [](absl::CivilDay day) {
+    return static_cast<int64_t>(absl::GetWeekday(day)) + 1;
+  };
+  if (!typed.month || !typed.day) {
+    absl::CivilDay day = today - (typed.yesterday || typed.last ? 1 : 0);
+    while (typed.weekday && weekday_of(day) != *typed.weekday) --day;
+    return day;
+  }
+  const bool to_come = absl::CivilDay(today.year(), *typed.month, *typed.day) > today;
+  const absl::CivilDay date(typed.year.value_or(today.year() - (to_come ? 1 : 0)), *typed.month,
+                            *typed.day);
+  if (date.month() != *typed.month || date.day() != *typed.day) {
+    return absl::InvalidArgumentError("has a date that does not exist. Write it as year-month-day");
+  }
+  if (typed.weekday.value_or(weekday_of(date)) == weekday_of(date)) return date;
+  return absl::InvalidArgumentError("has a weekday that does not fit its date");
+}
+
+// Takes a day or a year from behind the clock, as in "14:02 yesterday" and the output of `date`.
+absl::string_view WithoutLastWord(absl::string_view rest, TypedDay& typed) {
+  const size_t blank = rest.rfind(' '), begin = blank == rest.npos ? 0 : blank + 1;
+  TimeWords last(rest.substr(begin));
+  TypedDay more = typed;
+  if (typed.month && !typed.year) {
+    more.year = last.TakeNumber(4, 4);
+  } else if (!typed.month && !typed.weekday && !typed.yesterday) {
+    more.yesterday = last.TakeWord("yesterday");
+    if (!more.yesterday) last.TakeWord("today");
+  }
+  if (!last.rest().empty()) return rest;
+  typed = more;
+  return absl::StripAsciiWhitespace(rest.substr(0, begin));
 }
 
 absl::StatusOr<absl::Time> ReadCivilTime(TimeWords words, absl::Time now, absl::TimeZone local) {
-  std::optional<absl::CivilDay> date;
-  const bool yesterday = words.TakeWord("yesterday");
-  if (!yesterday && !words.TakeWord("today")) {
-    if (const std::optional<int64_t> year = words.TakeNumber(4, 4)) {
-      const absl::StatusOr<absl::CivilDay> read = ReadRestOfDate(*year, words);
-      if (!read.ok()) return read.status();
-      date = *read;
-    }
-  }
+  TypedDay typed;
+  if (!ReadTypedDay(words, typed)) return NoTime();
   if (words.rest().empty())
     return absl::InvalidArgumentError("lacks the time of day, such as 14:02");
   if (!words.TakeWord("t") && !words.TakeWord("at")) words.Take(",");
   const std::optional<absl::Duration> clock = ReadTimeOfDay(words);
   if (!clock) return NoTime();
-  const absl::StatusOr<absl::TimeZone> zone = ReadTimeZone(words.rest(), local);
+  const absl::StatusOr<absl::TimeZone> zone =
+      ReadTimeZone(WithoutLastWord(words.rest(), typed), local);
   if (!zone.ok()) return zone.status();
-  const absl::CivilDay day = date.value_or(absl::ToCivilDay(now, *zone) - (yesterday ? 1 : 0));
+  const absl::StatusOr<absl::CivilDay> day = DayOf(typed, absl::ToCivilDay(now, *zone));
+  if (!day.ok()) return day.status();
   const absl::TimeZone::TimeInfo found =
-      zone->At(absl::CivilSecond(day) + absl::ToInt64Seconds(*clock));
+      zone->At(absl::CivilSecond(*day) + absl::ToInt64Seconds(*clock));
   if (found.kind == absl::TimeZone::TimeInfo::UNIQUE) return found.pre;
   return absl::InvalidArgumentError(
       absl::StrCat(found.kind == absl::TimeZone::TimeInfo::SKIPPED ? "was skipped" : "came twice",
@@ -215,6 +307,7 @@ absl::StatusOr<absl::Time> ReadCivilTime(TimeWords words, absl::Time now, absl::
 absl::StatusOr<absl::Time> ReadAnyTime(const std::string& text, absl::Time now,
                                        absl::TimeZone local) {
   const absl::string_view bare = absl::StripAsciiWhitespace(text);
+  if (absl::EqualsIgnoreCase(bare, "now")) return now;
   // The name of a zone can end in "ago" too.
   if (absl::EndsWithIgnoreCase(bare, "ago") && !absl::StrContains(bare, '/')) {
     return ReadTimeAgo(TimeWords(bare.substr(0, bare.size() - 3)), now);
@@ -239,8 +332,9 @@ absl::StatusOr<absl::Time> ParsePastTime(const std::string& text, absl::Time now
   if (*time < absl::UnixEpoch()) return refused("is before 1970");
   // A wrong zone is as likely as a time of yesterday, so nothing is guessed.
   if (*time > now) {
-    return refused(absl::StrCat("is ", IsoTimeText(*time), ", which is ", SpanText(*time - now),
-                                " in the future. Add the zone, or \"yesterday\" before it"));
+    return refused(
+        absl::StrCat("is ", IsoTimeText(*time), ", which is ", SpanText(*time - now),
+                     " in the future. Check the day and the zone, as in \"yesterday 14:02 UTC\""));
   }
   return absl::FromUnixSeconds(absl::ToUnixSeconds(*time));
 }
