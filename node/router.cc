@@ -407,7 +407,8 @@ void Router::ChangeNamed(const api::Request& request, const api::AuditEntry& aud
 // Changes the table with the given id, never a newer one with the same name. The leader checks the
 // id before it proposes, so the log's commands need not carry it. That is safe: the table is not
 // DELETING in the state applied here, so its removal cannot have been proposed yet (MetaDriver),
-// and it still has its name when this command is applied.
+// and it still has its name when this command is applied. The end of a DELETING table's journal is
+// safe too: a newer table cannot have a journal by then.
 void Router::ChangeThat(const api::Request& request, const api::AuditEntry& audit, ReplyDone done) {
   FromMeta(std::move(done), [this, request, audit](const Replica&, ReplyDone& done) {
     const Replica* meta = RequireMeta(done);
@@ -421,6 +422,10 @@ void Router::ChangeThat(const api::Request& request, const api::AuditEntry& audi
     }
     if (table->state() != api::DELETING) return ChangeNamed(request, audit, std::move(done));
     if (deleting) return AnswerOnceSettled(*table, deleting, std::move(done));
+    const api::UpdateTableRequest& update = request.update_table();
+    if (table->has_journal() && update.has_recovery_days() && update.recovery_days() == 0) {
+      return UpdateTable(request, audit, std::move(done));
+    }
     Refuse(done, api::TABLE_BUSY, absl::StrCat("Table is being deleted: ", name));
   });
 }
@@ -501,9 +506,10 @@ void Router::TableProposed(const Proposed& proposed, bool deleting, ReplyDone do
   AnswerOnceSettled(proposed.outcome->table(), deleting, std::move(done));
 }
 
-// Answers when every group has the table, or when none has it any more.
+// Answers when every group has the table, or when none has it any more. A deletion that waits for
+// the table's archive can outlast a request, so its client watches the map instead.
 void Router::AnswerOnceSettled(const api::Table& table, bool deleting, ReplyDone done) {
-  if (table_waiters_.size() < kTableWaiterLimit) {
+  if (table_waiters_.size() < kTableWaiterLimit && !(deleting && table.has_journal())) {
     table_waiters_.push_back({table, deleting, std::move(done)});
     return;
   }

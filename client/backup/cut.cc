@@ -61,7 +61,9 @@ Revisions SelectedOf(const api::Map& map, const Manifest& manifest) {
   const auto& names = manifest.selection();
   Revisions selected;
   for (const api::Table& table : map.tables()) {
-    const bool usable = table.state() == api::ACTIVE || table.state() == api::UPDATING;
+    // A deletion waits for the table's archive, which may still need its first backup.
+    const bool usable = table.state() == api::ACTIVE || table.state() == api::UPDATING ||
+                        (table.has_journal() && !names.empty());
     if (usable && table.restoring().empty() &&
         (names.empty() || std::binary_search(names.begin(), names.end(), table.name()))) {
       selected[table.name()] = {table.space(), table.revision()};

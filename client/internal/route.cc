@@ -101,8 +101,8 @@ bool Core::NameSpace(Op& op) {
     FinishLater(op, api::TABLE_NOT_FOUND, absl::StrCat("there is no table \"", name, "\""));
     return false;
   }
-  op.request.set_table_space(table->space());
-  op.request.set_epoch(table->space());  // Older nodes look for it there.
+  if (op.request.table_space() == 0) op.request.set_table_space(table->space());
+  op.request.set_epoch(op.request.table_space());  // Older nodes look for it there.
   if (!op.request.update_table().has_remove_index()) return true;
   api::Index& removed = *op.request.mutable_update_table()->mutable_remove_index();
   const api::Index* index = model::FindIndex(*table, removed.name());

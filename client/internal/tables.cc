@@ -72,20 +72,30 @@ class CreateOrDelete : public MultiCall<CreateOrDelete> {
   }
 
   void Look(Micros pause = 0) {
-    if (Overdue()) {
-      Answer late{.outcome = Outcome::kUnknown};
-      late.reply.set_code(api::DEADLINE);
-      late.reply.set_message(absl::StrCat("table \"", table_.name(), "\" is still being ",
-                                          present_ ? "created" : "deleted"));
-      done_(std::move(late));
-      return;
-    }
+    if (Overdue()) return Late();
     api::Request request;
     request.mutable_map()->set_of_leader(true);
     Call(std::move(request), Target::Group(0), &CreateOrDelete::Looked, pause);
   }
 
+  bool AwaitsArchive() const { return last_.state() == api::DELETING && last_.has_journal(); }
+
+  void Late() {
+    Answer late{.outcome = Outcome::kUnknown};
+    late.reply.set_code(api::DEADLINE);
+    late.reply.set_message(absl::StrCat("table \"", table_.name(), "\" is still being ",
+                                        present_ ? "created" : "deleted"));
+    if (AwaitsArchive()) {
+      late.reply.mutable_message()->append(
+          ". The cluster waits up to two minutes for its archive to get its last writes, and then "
+          "deletes it without them. `fastpath cluster status` tells what is wrong");
+      *late.reply.mutable_table() = last_;
+    }
+    done_(std::move(late));
+  }
+
   void Looked(Answer answer) {
+    if (answer.outcome != Outcome::kOk && AwaitsArchive()) return Late();
     if (answer.outcome != Outcome::kOk) {
       answer.outcome = Outcome::kUnknown;
       done_(std::move(answer));

@@ -298,8 +298,8 @@ groups:
         annotations:
           summary: An archive of {{ $labels.job }} has lost changes, so some times cannot be restored.
           description: >-
-            A journal was trimmed before its changes were archived, or log time was repaired. The archive
-            goes on from a new backup. `fastpath backup windows` shows the times that remain.
+            A journal was trimmed before its changes were archived, log time was repaired, or a file is missing
+            or damaged. The archive goes on from a new backup. `fastpath backup windows` shows what remains.
 
       - alert: FastpathCertificateExpires
         expr: (fastpath_tls_expiry_timestamp_seconds > 0) - time() < 14 * 86400

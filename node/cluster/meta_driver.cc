@@ -28,6 +28,12 @@ constexpr Micros kIdlePlan_us = 1'000'000;
 // A plan looks at every group. This pause leaves most of the time to other work.
 constexpr Micros kPlanPerGroup_us = 10;
 constexpr Micros kSettleRetry_us = 200'000;
+// The groups keep a deleted table so long, unless its archiver gives up the journal earlier.
+constexpr Micros kLastWritesWait_us = 120'000'000;
+
+bool AwaitsArchiver(const api::Table& table) {
+  return table.state() == api::DELETING && table.has_journal();
+}
 
 // A peer with a newer program may send fields that replicas here do not know.
 template <class Message>
@@ -247,7 +253,8 @@ void MetaDriver::SettleTables(Replica& meta) {
     if (settling.state != table.state() || settling.revision != table.revision()) {
       settling = {.state = table.state(),
                   .revision = table.revision(),
-                  .round = FirstRoundOf(table, meta.machine()->version())};
+                  .round = FirstRoundOf(table, meta.machine()->version()),
+                  .retry_at = AwaitsArchiver(table) ? now + kLastWritesWait_us : 0};
     }
     if (!groups) groups = DataGroupsOf(map);
     if (!groups->ok()) continue;
@@ -267,6 +274,10 @@ void MetaDriver::SettleTables(Replica& meta) {
                   .round = settling.round == kClose ? kLearn : kFill};
       DriveSoon();
     } else if (settled && !settling.proposed) {
+      if (AwaitsArchiver(table)) {
+        spdlog::error("table_deleted_unarchived table={} reason=\"{}\"", table.name(),
+                      "its archive did not get its last writes in time");
+      }
       LogTable(meta, settling, table.space());
     }
   }

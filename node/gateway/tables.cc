@@ -374,7 +374,11 @@ absl::Status DeleteTable(Call& call) {
   client::internal::DeleteTable(
       call.core, name, 0,
       [name, arn = ArnOf(call, name), end = call.TakeEnd()](Answer answer) mutable {
-        if (answer.outcome != Outcome::kOk) return end(Render(TableError(answer, name)));
+        const bool awaits_archive =
+            answer.outcome == Outcome::kUnknown && answer.reply.table().state() == api::DELETING;
+        if (answer.outcome != Outcome::kOk && !awaits_archive) {
+          return end(Render(TableError(answer, name)));
+        }
         end(Described("TableDescription", answer.reply.table(), arn, "DELETING"));
       });
   return absl::OkStatus();

@@ -16,6 +16,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "client/backup/archive/archiver.h"
+#include "client/backup/archive/scrubber.h"
 #include "client/client.h"
 #include "node/cluster/archive_duty.h"
 #include "node/gateway/backups/callers_cluster.h"
@@ -76,6 +77,7 @@ class Archivers::Job {
   struct News {
     uint64_t until_s = 0;  // The newest time that can be restored. 0: there is none yet.
     std::string problem;   // Of the last step.
+    bool has_bad_files = false;
   };
 
   // `problem` is why this node's last archiver of the table has just ended, if it has.
@@ -96,6 +98,8 @@ class Archivers::Job {
   const std::string& table() const { return table_.name(); }
   Micros began() const { return began_; }
   bool ended() const { return ended_; }
+  bool deleting() const { return deleting_; }
+  void NoteDeletion() { deleting_ = true; }
   void Interrupt() { thread_.request_stop(); }
   News news() const {
     const std::lock_guard lock(mutex_);
@@ -117,6 +121,7 @@ class Archivers::Job {
     options.save_every = shared_.options.save_every_us;
     options.backup_turn = shared_.backup_turn;
     options.saved = [this](const client::backup::ArchiveState& state) { Saved(state); };
+    options.deletion_begun = [this] { return deleting(); };
     options.remark = [this](const std::string& text) {
       spdlog::warn("archive table={} news=\"{}\"", table_.name(), absl::CEscape(text));
     };
@@ -147,7 +152,8 @@ class Archivers::Job {
     gaps_ = state.gaps();
     const auto window = client::backup::WindowOf(state);
     const std::lock_guard lock(mutex_);
-    news_.until_s = window ? window->until_s : 0;
+    news_.until_s = window && !client::backup::NewestBaseLacksChanges(state) ? window->until_s : 0;
+    news_.has_bad_files = !state.bad_files().empty();
   }
 
   void Sweep(const std::stop_token& stop) {
@@ -170,6 +176,7 @@ class Archivers::Job {
   std::optional<uint64_t> gaps_;
   mutable std::mutex mutex_;
   News news_;  // Guarded by `mutex_`.
+  std::atomic<bool> deleting_ = false;
   std::atomic<bool> ended_ = false;
   std::jthread thread_;  // It is the last member, so it ends before the others.
 };
@@ -196,9 +203,11 @@ void Archivers::Follow(const Node& node, Clock& clock) {
   const bool has_folder = !shared_->options.storage.folder.name().empty();
   std::set<uint32_t> journals;
   for (const api::Table& table : node.directory().Base().tables()) {
-    if (!table.has_journal() || table.state() == api::DELETING) continue;
+    if (!table.has_journal()) continue;
     journals.insert(table.journal().space());
     if (has_folder) StartArchiver(node, table, clock.Monotonic(), ends[table.journal().space()]);
+    const auto job = archivers_.find(table.journal().space());
+    if (table.state() == api::DELETING && job != archivers_.end()) job->second->NoteDeletion();
   }
   if (has_folder) {
     SweepIfDue(node, std::move(journals), clock.Monotonic());
@@ -246,6 +255,17 @@ void Archivers::Report(Clock& clock) {
     if (news.until_s != 0) {
       age_s = now_s - std::min(now_s, news.until_s);
       report_.ages_s[job->table()] = age_s;
+    }
+    if (news.has_bad_files) {
+      report_.warnings.push_back(
+          absl::StrCat("has found missing or damaged files in the archive of table ", job->table(),
+                       ": `fastpath backup windows` names them"));
+    }
+    if (job->deleting() && !news.problem.empty()) {
+      report_.warnings.push_back(absl::StrCat("cannot archive the last writes of table ",
+                                              job->table(),
+                                              ", which is being deleted: ", news.problem));
+      continue;
     }
     if (age_s <= kArchiveBehind_s && (news.until_s != 0 || news.problem.empty())) continue;
     const bool begun = news.until_s != 0;

@@ -38,6 +38,10 @@ void Replica::ReadStream(const api::ReadStreamRequest& request, Micros wait, boo
   Confirm([this, request, until, follows_splits,
            done = std::move(done)](api::Reply& confirmed) mutable {
     if (confirmed.code() != api::OK) return std::move(done)(confirmed);
+    // A reader that asks for a journal's end goes on to wait until the bound has passed it.
+    if (request.journal() && request.from() == api::ReadStreamRequest::NEWEST && serving()) {
+      ProposeTime();
+    }
     PollStream(request, until, follows_splits, std::move(done));
   });
 }

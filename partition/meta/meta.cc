@@ -270,7 +270,15 @@ bool Meta::UpdateTable(const api::UpdateTableRequest& change, Stamp stamp,
     return false;
   }
   bool changed = false;
-  if (table->state() == api::CREATING || table->state() == api::DELETING) {
+  if (table->state() == api::DELETING && table->has_journal() && change.has_recovery_days() &&
+      change.recovery_days() == 0) {
+    // The deletion has waited for this (DESIGN.md "Journals").
+    table->clear_journal();
+    table->clear_recovery_days();
+    table->set_revision(table->revision() + 1);
+    PutTable(*table, batch);
+    changed = true;
+  } else if (table->state() == api::CREATING || table->state() == api::DELETING) {
     Refuse(outcome, api::TABLE_BUSY, BusyMessage(*table));
   } else if (change.if_revision() != 0 && change.if_revision() != table->revision() &&
              !IsSoAlready(change, stamp)) {

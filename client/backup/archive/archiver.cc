@@ -9,6 +9,7 @@
 #include "client/backup/archive/files.h"
 #include "client/backup/archive/follower.h"
 #include "client/backup/archive/history.h"
+#include "client/backup/archive/scrubber.h"
 #include "client/backup/archive/tenure.h"
 
 namespace fastpath::client::backup {
@@ -17,6 +18,10 @@ namespace {
 constexpr Micros kArchiverTimeout_us = 3 * kSecond_us;
 constexpr Micros kArchiverRetry_us = kSecond_us;
 constexpr Micros kIdlePoll_us = 5 * kSecond_us;
+constexpr Micros kDeletionPoll_us = kSecond_us / 4;
+// A table that is deleted in the middle of a change may never allow a first backup.
+constexpr int kRefusalsOfDeletedLimit = 3;
+constexpr int kScrubbingPercent = 1;  // Of the archiver's time.
 constexpr uint64_t kBackupAgeLimit_s = 7 * kDay_s;
 // After each failed backup the archiver waits twice as long, and gives the next cut twice as long.
 // The journal is not read during a cut.
@@ -36,11 +41,12 @@ class Archiver::Impl {
 
   absl::Status Step() {
     if (ended()) return end_;
-    absl::Status status = cluster_.Sleep(std::max<Micros>(0, NextDue() - cluster_.Monotonic()));
+    absl::Status status = PauseUntil(NextDue());
     if (status.ok() && !follower_) status = TakeOver();
     if (status.ok()) status = Follow();
     if (absl::IsCancelled(status)) End(status);
     if (!ended() && BackupIsDue()) status.Update(BackUp());
+    if (!ended() && deleting_ && !unsaved_) status.Update(ArchiveLastWrites(status));
     if (tenure_) end_.Update(tenure_->status());
     const bool stuck = !follower_ || !follower_->following() || unsaved_;
     not_before_ =
@@ -59,19 +65,34 @@ class Archiver::Impl {
   };
 
   ArchiveStretch& stretch() { return *state_.mutable_stretches()->rbegin(); }
+  // Only a new backup lets the present be restored.
+  bool LacksBase() { return stretch().bases().empty() || NewestBaseLacksChanges(state_); }
   uint64_t WallSeconds() { return SecondAbove(static_cast<uint64_t>(cluster_.Wall()), 0); }
 
   Micros NextDue() {
     if (not_before_ != 0 || !follower_) return not_before_;
+    if (deleting_) return cluster_.Monotonic() + kDeletionPoll_us;
     return std::min(save_at_, follower_->next_due());
+  }
+
+  bool DeletionIsNews() const { return !deleting_ && options_.deletion_begun(); }
+
+  absl::Status PauseUntil(Micros due) {
+    absl::Status status;
+    do {
+      status = cluster_.Sleep(std::clamp<Micros>(due - cluster_.Monotonic(), 0, kDeletionPoll_us));
+    } while (status.ok() && cluster_.Monotonic() < due && !DeletionIsNews());
+    return status;
   }
 
   absl::Status TakeOver() {
     const absl::StatusOr<api::Map> map = cluster_.LeadersMap(kArchiverTimeout_us);
     if (!map.ok()) return map.status();
     tenure_.emplace(cluster_, PathOfArchive(folder_, map->cluster_id(), table_), fence_);
-    absl::StatusOr<ArchiveState> found = tenure_->Claim();
+    absl::Status damage;
+    absl::StatusOr<ArchiveState> found = tenure_->Claim(damage);
     if (!found.ok()) return found.status();
+    if (!damage.ok()) Remark(absl::StrCat(damage.message(), ". It goes on from the state before"));
     state_ = *std::move(found);
     if (state_.has_table()) {
       options_.saved(state_);
@@ -93,7 +114,7 @@ class Archiver::Impl {
     absl::Status status = follower_->Read(due);
     const bool saves = due || follower_->full() || !follower_->gap().empty() || OpensSpan();
     const bool refused = !status.ok() && !absl::IsUnavailable(status);
-    if (saves || refused) status.Update(Describe());
+    if (saves || refused || DeletionIsNews()) status.Update(Describe());
     if (!saves || ended()) return status;
     const absl::Status saved = Save();
     return saved.ok() ? status : saved;
@@ -122,16 +143,51 @@ class Archiver::Impl {
         cluster_.Send(std::move(request), Target::Group(0), kArchiverTimeout_us)();
     const absl::Status status = StatusOf(answer, "describe table " + table_.name());
     if (!status.ok() && !absl::IsNotFound(status)) return status;
-    const api::Table& now = answer.reply.table();
-    if (!status.ok() || now.state() == api::DELETING ||
-        now.journal().space() != table_.journal().space()) {
+    api::Table now = answer.reply.table();
+    if (!status.ok() || now.journal().space() != table_.journal().space()) {
       End(absl::NotFoundError(
           absl::StrCat("table ", table_.name(), " was deleted, or its recovery was switched off")));
       return end_;
     }
+    deleting_ = now.state() == api::DELETING;
+    if (deleting_) now.set_state(api::UPDATING);  // A change may have been under way.
     const uint64_t known_s = state_.ttls().empty() ? 0 : state_.ttls().rbegin()->until_s();
     NoteDescription(state_, now, follower_->following() ? follower_->until_s() : known_s,
                     std::max(WallSeconds(), follower_->highest_clock_s()) + 1);
+    return status;
+  }
+
+  // The cluster keeps a deleted table until its journal is given up, or for two minutes.
+  // `step` is the outcome of this step so far.
+  absl::Status ArchiveLastWrites(const absl::Status& step) {
+    if (!follower_->following() || LacksBase()) {
+      if (!step.ok() && !absl::IsUnavailable(step)) ++refusals_of_deleted_;
+      if (refusals_of_deleted_ < kRefusalsOfDeletedLimit) return absl::OkStatus();
+      Remark(absl::StrCat("the table is deleted without a last backup: ", step.message()));
+      return GiveUpJournal();
+    }
+    const absl::StatusOr<uint64_t> present_s = follower_->Present();
+    if (!present_s.ok()) return present_s.status();
+    if (last_s_ == 0) last_s_ = *present_s;
+    absl::Status status = follower_->Read(/*all=*/true);
+    const uint64_t needed_s = std::max(last_s_, stretch().bases().rbegin()->from_s());
+    if (follower_->until_s() < needed_s) return status;
+    if (!(status = Describe()).ok()) return status;
+    status = Save();
+    if (unsaved_ || ended() || !follower_->following() || LacksBase()) return status;
+    status = MarkEnded(tenure_->archive(), stretch().until_s() + 1, /*has_last_writes=*/true);
+    return status.ok() ? GiveUpJournal() : status;
+  }
+
+  absl::Status GiveUpJournal() {
+    api::Request request;
+    request.set_table_space(table_.space());  // Another table may have the name by now.
+    request.mutable_update_table()->set_name(table_.name());
+    request.mutable_update_table()->set_recovery_days(0);
+    const absl::Status status =
+        StatusOf(cluster_.Send(std::move(request), Target::Group(0), kArchiverTimeout_us)(),
+                 "end the journal of table " + table_.name());
+    if (status.ok()) end_ = absl::NotFoundError("table " + table_.name() + " was deleted");
     return status;
   }
 
@@ -149,6 +205,7 @@ class Archiver::Impl {
     absl::Status status = follower_->following() ? SaveChanges() : absl::OkStatus();
     if (status.ok()) status = ForgetLostBases();
     if (!status.ok()) return status;
+    if (!ended() && !deleting_) Scrub();
     untidy_ |= DropOldBases(state_, WallSeconds());
     const uint64_t first_file =
         std::min(FirstNeededFile(state_), begun_ ? begun_->first_file : UINT64_MAX);
@@ -199,10 +256,23 @@ class Archiver::Impl {
     return absl::OkStatus();
   }
 
+  // The state keeps offering the times that need a bad file, since somebody may put it back.
+  void Scrub() {
+    if (cluster_.Monotonic() < scrub_at_) return;
+    scrub_at_ = cluster_.Monotonic() + options_.save_every;
+    const absl::Status found =
+        scrubber_.Check(tenure_->archive(), state_, options_.save_every / 100 * kScrubbingPercent);
+    if (found.ok()) return;
+    Remark(absl::StrCat(found.message(), ". The times up to the next backup cannot be restored"));
+    state_.set_gaps(state_.gaps() + 1);
+  }
+
   bool BackupIsDue() {
     if (!follower_ || !follower_->following() || unsaved_) return false;
     if (cluster_.Monotonic() < backup_at_) return false;
-    if (begun_ || stretch().bases().empty()) return true;
+    if (LacksBase()) return true;
+    if (deleting_) return false;
+    if (begun_) return true;
     const ArchiveBase& base = *stretch().bases().rbegin();
     if (stretch().until_s() < base.from_s()) return false;
     const uint64_t age_s = stretch().until_s() - base.from_s();
@@ -240,8 +310,12 @@ class Archiver::Impl {
 
   // An error ends the backup. Other failures of the archiver go to `followed`.
   absl::Status FollowDuringBackup(absl::Status& followed) {
-    if (cluster_.Monotonic() >= std::min(save_at_, follower_->next_due())) followed = Follow();
-    if (begun_ && !ended()) return absl::OkStatus();
+    const bool due = cluster_.Monotonic() >= std::min(save_at_, follower_->next_due());
+    if (due || DeletionIsNews()) followed = Follow();
+    if (begun_ && !ended()) {
+      if (!deleting_ || LacksBase()) return absl::OkStatus();
+      return absl::FailedPreconditionError("the backup was given up, since the table is deleted");
+    }
     return absl::FailedPreconditionError(
         "the backup was given up, since the journal is not followed");
   }
@@ -280,10 +354,15 @@ class Archiver::Impl {
   ArchiveState state_;                       // Ahead of the published one while `unsaved_`.
   std::optional<JournalFollower> follower_;  // From the takeover on.
   std::optional<Begun> begun_;               // Only while the follower is following.
+  Scrubber scrubber_{cluster_};
   bool unsaved_ = false;
   bool untidy_ = true;  // The folder may have files that the state does not need.
+  bool deleting_ = false;
+  uint64_t last_s_ = 0;  // Not 0: it includes every write from before the deletion.
+  int refusals_of_deleted_ = 0;
   Micros not_before_ = 0;
   Micros save_at_ = 0;
+  Micros scrub_at_ = 0;
   Micros backup_at_ = 0;
   Micros backup_wait_ = kFirstBackupWait_us;
   absl::Status end_;

@@ -32,6 +32,9 @@ struct ArchiverOptions {
   // Runs whenever a state has become durable or was taken over, also within a long step. See
   // WindowOf and ArchiveState.gaps.
   std::function<void(const ArchiveState&)> saved = [](const ArchiveState&) {};
+  // A hint that the table's deletion has begun, which waits for the archiver. It is asked a few
+  // times a second. Without it, the archiver finds out at its next save.
+  std::function<bool()> deletion_begun = [] { return false; };
   // Tells of gaps and backups, in a sentence for the log.
   std::function<void(const std::string&)> remark = [](const std::string&) {};
 };
@@ -47,8 +50,9 @@ class Archiver {
   // Pauses until work is due, and does it. A step takes seconds, or as long as a backup, during
   // which it also follows the journal. After any failure the next step tries again, unless ended().
   absl::Status Step();
-  // The journal is gone, a later archiver has taken over, or the cluster's port was stopped. The
-  // last step's status says which. That step has saved the changes that were read, if it could.
+  // The table or its journal is gone, a later archiver has taken over, or the cluster's port was
+  // stopped. The last step's status says which. That step has saved the changes that were read, if
+  // it could.
   bool ended() const;
 
  private:

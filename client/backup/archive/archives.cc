@@ -114,11 +114,7 @@ absl::Status SweepArchive(const Location& path, const api::Map& map, uint64_t no
   }
   if (!archive.ok()) return archive.status();
   if (archive->state.cluster_id() != map.cluster_id()) return absl::OkStatus();
-  if (archive->ended_s == 0) {
-    ArchiveEnd end;
-    end.set_time_s(now_s);
-    return ReplaceFile(path / kEndedName, Seal(end));
-  }
+  if (archive->ended_s == 0) return MarkEnded(path, now_s, /*has_last_writes=*/false);
   const uint64_t kept_until_s = archive->ended_s + archive->table().recovery_days() * kDay_s;
   return now_s > kept_until_s ? DeleteArchive(path) : absl::OkStatus();
 }
@@ -176,12 +172,29 @@ Location PathOfArchive(const Location& folder, const std::string& cluster_id,
 }
 
 absl::StatusOr<Archive> ReadArchive(const Location& path) {
-  absl::StatusOr<ArchiveState> state = ReadNewestState(path);
+  absl::Status damage;
+  absl::StatusOr<ArchiveState> state = ReadNewestState(path, damage);
   if (!state.ok()) return state.status();
   ArchiveEnd end;
   const absl::Status ended = ReadSealed(path / kEndedName, end);
-  if (!ended.ok() && !absl::IsNotFound(ended)) return ended;
-  return Archive{path, *std::move(state), end.time_s()};
+  if (!ended.ok() && !IsMissingOrDamaged(ended)) return ended;
+  if (absl::IsDataLoss(ended)) damage.Update(ended);
+  if (!ended.ok()) end.Clear();
+  return Archive{path, *std::move(state), end.time_s(), end.has_last_writes(), damage};
+}
+
+absl::Status KnownDamageOf(const Archive& archive) {
+  if (!archive.damage.ok()) return archive.damage;
+  const ArchiveState& state = archive.state;
+  absl::StatusOr<std::vector<uint64_t>> bad =
+      std::vector<uint64_t>(state.bad_files().begin(), state.bad_files().end());
+  if (bad->empty() && !state.stretches().empty() && !state.stretches().rbegin()->bases().empty()) {
+    const ArchiveStretch& last = *state.stretches().rbegin();
+    bad = MissingChanges(archive.path, state, last.bases().rbegin()->first_file(), last.end_file());
+  }
+  if (!bad.ok() || bad->empty()) return bad.status();
+  return absl::DataLossError(PathOfChanges(archive.path, state, bad->front()).string() +
+                             " is missing or damaged");
 }
 
 absl::StatusOr<ArchiveListing> ListArchives(const Location& folder) {
@@ -225,11 +238,13 @@ absl::StatusOr<std::vector<Archive>> ChooseArchives(const ArchiveListing& listin
   std::vector<Archive> chosen;
   for (const std::string& name : tables) {
     const size_t before = fitting.size();
+    std::string more = UnreadableText(listing);
     for (const Archive* archive : candidates->at(name)) {
       if (CheckRestorable(*archive, at_s).ok()) fitting.push_back(archive);
+      if (!archive->damage.ok()) more = absl::StrCat(". ", archive->damage.message());
     }
     if (fitting.size() == before) {
-      return NotAtThatTime(name, SpansOfAll(candidates->at(name)), at_s, UnreadableText(listing));
+      return NotAtThatTime(name, SpansOfAll(candidates->at(name)), at_s, more);
     }
     chosen.push_back(*fitting.back());
   }
@@ -248,6 +263,11 @@ absl::StatusOr<uint64_t> LatestCommonTime(const ArchiveListing& listing,
   for (const auto& [name, archives] : *candidates) {
     all.insert(all.end(), archives.begin(), archives.end());
     const std::vector<TimeSpan> spans = SpansOfAll(archives);
+    if (const absl::Status& damage = archives.back()->damage; !damage.ok()) {
+      return absl::DataLossError(
+          absl::StrCat(damage.message(), ". So the latest time of table ", name, " is not known",
+                       spans.empty() ? "" : ": name a time " + SpansText(spans)));
+    }
     if (tables.empty() && archives.back()->ended_s != 0) {
       if (!spans.empty()) of_ended = std::max(of_ended, spans.back().until_s);
     } else if (spans.empty()) {
@@ -270,9 +290,7 @@ absl::Status SweepArchives(Cluster& cluster, const Location& folder) {
   if (!map.ok()) return map.status();
   std::set<std::string> live;
   for (const api::Table& table : map->tables()) {
-    if (table.has_journal() && table.state() != api::DELETING) {
-      live.insert(ArchiveId(map->cluster_id(), table));
-    }
+    if (table.has_journal()) live.insert(ArchiveId(map->cluster_id(), table));
   }
   const uint64_t now_s = SecondAbove(static_cast<uint64_t>(cluster.Wall()), 0);
   absl::Status failure;

@@ -41,8 +41,16 @@ struct Archive {
   ArchiveState state;
   // Not 0: the table was deleted, or its recovery was switched off, at this time or earlier.
   uint64_t ended_s = 0;
+  bool has_last_writes = false;  // As in ArchiveEnd.
+  // Not ok: the newest state is damaged and `state` is the one before, or the end's file is
+  // damaged.
+  absl::Status damage = {};
   const api::Table& table() const { return state.table(); }
 };
+
+// DataLoss names a file that is known to be damaged, or that the latest time needs and a listing
+// lacks. It reads no file.
+absl::Status KnownDamageOf(const Archive& archive);
 
 // OutOfRange, with the times that the archive has.
 absl::Status CheckRestorable(const Archive& archive, uint64_t at_s);
@@ -70,7 +78,7 @@ absl::StatusOr<std::vector<Archive>> ChooseArchives(const ArchiveListing& listin
                                                     std::vector<std::string> tables, uint64_t at_s,
                                                     const std::string& cluster = "");
 // The latest time for which ChooseArchives may succeed with these arguments. Without `tables`,
-// ended archives count only if there are no others.
+// ended archives count only if there are no others. DataLoss: an archive's newest state is damaged.
 absl::StatusOr<uint64_t> LatestCommonTime(const ArchiveListing& listing,
                                           const std::vector<std::string>& tables,
                                           const std::string& cluster = "");

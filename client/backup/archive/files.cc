@@ -42,6 +42,15 @@ bool StretchIsSound(const ArchiveState& state, const ArchiveStretch& stretch) {
          });
 }
 
+absl::StatusOr<ArchiveState> ReadStateFile(const Location& file) {
+  ArchiveState state;
+  if (absl::Status read = ReadSealed(file, state); !read.ok()) return read;
+  if (absl::Status sound = CheckArchiveState(state); !sound.ok()) {
+    return Damaged(file, sound.message());
+  }
+  return state;
+}
+
 }  // namespace
 
 uint64_t SecondBelow(uint64_t log_time, uint64_t shift_s) {
@@ -99,31 +108,39 @@ absl::Status CheckArchiveState(const ArchiveState& state) {
     return a.first_file() < b.first_file();
   };
   const auto sound = [&](const ArchiveStretch& stretch) { return StretchIsSound(state, stretch); };
+  const auto listed = [&](uint64_t number) {
+    return !state.runs().empty() && state.runs(0).first_file() <= number;
+  };
   if (!std::is_sorted(state.runs().begin(), state.runs().end(), by_file) ||
       !std::all_of(state.stretches().begin(), state.stretches().end(), sound) ||
+      !std::all_of(state.bad_files().begin(), state.bad_files().end(), listed) ||
       (state.stretches().empty() && !state.shards().empty())) {
     return absl::DataLossError("its parts do not fit together");
   }
   return absl::OkStatus();
 }
 
-absl::StatusOr<ArchiveState> ReadNewestState(const Location& archive) {
+absl::StatusOr<ArchiveState> ReadNewestState(const Location& archive, absl::Status& damage) {
   const Location folder = archive / kStateFolder;
   for (int tries = 0; tries < kStateReadTries; ++tries) {
-    const absl::StatusOr<std::vector<std::string>> names = NamesOrNone(folder);
+    absl::StatusOr<std::vector<std::string>> names = NamesOrNone(folder);
     if (!names.ok()) return names.status();
-    const auto newest = std::find_if(names->rbegin(), names->rend(), IsStateName);
-    if (newest == names->rend()) return absl::NotFoundError(archive.string() + " has no archive");
-    ArchiveState state;
-    const absl::Status read = ReadSealed(folder / *newest, state);
-    if (absl::IsNotFound(read)) continue;
-    if (!read.ok()) return read;
-    if (absl::Status sound = CheckArchiveState(state); !sound.ok()) {
-      return Damaged(folder / *newest, sound.message());
-    }
-    return state;
+    std::erase_if(*names, [](const std::string& name) { return !IsStateName(name); });
+    if (names->empty()) return absl::NotFoundError(archive.string() + " has no archive");
+    absl::StatusOr<ArchiveState> state = ReadStateFile(folder / names->back());
+    damage = absl::IsDataLoss(state.status()) ? state.status() : absl::OkStatus();
+    if (!damage.ok() && names->size() > 1) state = ReadStateFile(folder / names->rbegin()[1]);
+    if (absl::IsDataLoss(state.status())) return damage;
+    if (!absl::IsNotFound(state.status())) return state;
   }
   return absl::UnavailableError(folder.string() + " changes faster than it can be read");
+}
+
+absl::Status MarkEnded(const Location& archive, uint64_t time_s, bool has_last_writes) {
+  ArchiveEnd end;
+  end.set_has_last_writes(has_last_writes);
+  end.set_time_s(time_s);
+  return ReplaceFile(archive / kEndedName, Seal(end));
 }
 
 absl::StatusOr<ChangesFile> ParseChangesFile(std::string_view packed) {
@@ -151,6 +168,20 @@ absl::Status WriteChangesFile(const Location& archive, const ChangesFile& change
 
 Location PathOfChanges(const Location& archive, const ArchiveState& state, uint64_t number) {
   return NameOfChanges(archive, number, FenceOfChanges(state, number));
+}
+
+absl::StatusOr<std::vector<uint64_t>> MissingChanges(const Location& archive,
+                                                     const ArchiveState& state, uint64_t first,
+                                                     uint64_t end) {
+  std::vector<uint64_t> missing;
+  absl::StatusOr<std::vector<std::string>> names;
+  for (uint64_t number = first; number < end && missing.size() < kChangesFilesPerFolder; ++number) {
+    const Location file = PathOfChanges(archive, state, number);
+    if (number == first || number % kChangesFilesPerFolder == 0) names = NamesOrNone(file.parent());
+    if (!names.ok()) return names.status();
+    if (!std::ranges::binary_search(*names, file.filename())) missing.push_back(number);
+  }
+  return missing;
 }
 
 absl::StatusOr<ChangesFile> ReadChangesFile(const Location& archive, const ArchiveState& state,

@@ -48,14 +48,20 @@ absl::Status WriteArchiveFile(const Location& file, std::string_view contents);
 
 // Checks all that readers and archivers rely on.
 absl::Status CheckArchiveState(const ArchiveState& state);
-// NotFound: there is none.
-absl::StatusOr<ArchiveState> ReadNewestState(const Location& archive);
+// NotFound: there is none. If the newest is damaged, it takes the one before, and sets `damage`.
+absl::StatusOr<ArchiveState> ReadNewestState(const Location& archive, absl::Status& damage);
+absl::Status MarkEnded(const Location& archive, uint64_t time_s, bool has_last_writes);
 
 // DataLoss: the bytes are no file of changes.
 absl::StatusOr<ChangesFile> ParseChangesFile(std::string_view packed);
 absl::Status WriteChangesFile(const Location& archive, const ChangesFile& changes);
 // Requires that the state lists this number.
 Location PathOfChanges(const Location& archive, const ArchiveState& state, uint64_t number);
+// Likewise. The numbers from `first` to before `end` that their folders' listings lack, ascending.
+// It stops after a folder's worth of them.
+absl::StatusOr<std::vector<uint64_t>> MissingChanges(const Location& archive,
+                                                     const ArchiveState& state, uint64_t first,
+                                                     uint64_t end);
 // Likewise. DataLoss: the file is missing, damaged or another one.
 absl::StatusOr<ChangesFile> ReadChangesFile(const Location& archive, const ArchiveState& state,
                                             uint64_t number);

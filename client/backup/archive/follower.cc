@@ -57,30 +57,45 @@ Cluster::Pending JournalFollower::Ask(uint32_t id, api::ReadStreamRequest::From 
   return cluster_.Send(std::move(request), Target::Group(id), kJournalTimeout_us);
 }
 
-absl::Status JournalFollower::Begin() {
+absl::Status JournalFollower::ReadEnds(
+    absl::FunctionRef<absl::Status(uint32_t id, const api::Reply&)> take) {
   const absl::StatusOr<api::Map> map = cluster_.LeadersMap(kJournalTimeout_us);
   if (!map.ok()) return map.status();
   const absl::StatusOr<GroupRanges> groups = DataGroupsOf(*map);
   if (!groups.ok()) return groups.status();
-  std::map<uint32_t, Shard> shards;
   const auto ask = [&](size_t i) {
     return Ask((*groups)[i].group, api::ReadStreamRequest::NEWEST, 0);
   };
-  const auto take = [&](size_t i, const Answer& answer) {
+  return Overlap(groups->size(), kReadsInFlight, ask, [&](size_t i, const Answer& answer) {
     const GroupRange& range = (*groups)[i];
-    const absl::Status read =
-        StatusOf(answer, absl::StrCat("read the journal of group ", range.group));
-    if (!read.ok()) return read;
-    if (i == 0) shift_s_ = answer.reply.shift_s();
-    if (answer.reply.shift_s() != shift_s_) {
-      return absl::UnavailableError("the cluster's time is being repaired");
-    }
-    shards[range.group].after = answer.reply.read_stream().last();
-    return CheckCovered(range, CoveredBy(answer.reply));
-  };
-  const absl::Status status = Overlap(groups->size(), kReadsInFlight, ask, take);
+    absl::Status status = StatusOf(answer, absl::StrCat("read the journal of group ", range.group));
+    if (status.ok()) status = CheckCovered(range, CoveredBy(answer.reply));
+    return status.ok() ? take(range.group, answer.reply) : status;
+  });
+}
+
+absl::Status JournalFollower::Begin() {
+  std::map<uint32_t, Shard> shards;
+  const absl::Status status = ReadEnds([&](uint32_t id, const api::Reply& reply) {
+    if (shards.empty()) shift_s_ = reply.shift_s();
+    shards[id].after = reply.read_stream().last();
+    return reply.shift_s() == shift_s_
+               ? absl::OkStatus()
+               : absl::UnavailableError("the cluster's time is being repaired");
+  });
   if (status.ok()) shards_ = std::move(shards);
   return status;
+}
+
+// Every restore time was once the stamp of some group, and log time does not fall.
+absl::StatusOr<uint64_t> JournalFollower::Present() {
+  uint64_t present_s = 0;
+  const absl::Status status = ReadEnds([&](uint32_t, const api::Reply& reply) {
+    present_s = std::max(present_s, SecondAbove(reply.log_time(), reply.shift_s()));
+    return absl::OkStatus();
+  });
+  if (!status.ok()) return status;
+  return present_s;
 }
 
 // Those that have waited longest come first, so that a full buffer starves no shard.

@@ -10,7 +10,8 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "absl/status/status.h"
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
 #include "client/backup/archive/archive.pb.h"
 #include "client/backup/cluster.h"
 
@@ -38,6 +39,9 @@ class JournalFollower {
   bool following() const { return !shards_.empty(); }
   // Starts at the present end of every shard. Requires !following().
   absl::Status Begin();
+  // Returns a second that includes every write that was acknowledged before the call. It also lets
+  // idle groups advance their bounds.
+  absl::StatusOr<uint64_t> Present();
   // Reads the shards that are due, or `all`, until it has caught up, is full, or has worked for a
   // second. A shard that fails is tried later, and the others go on.
   absl::Status Read(bool all);
@@ -67,6 +71,8 @@ class JournalFollower {
   };
 
   Cluster::Pending Ask(uint32_t id, api::ReadStreamRequest::From from, uint64_t after);
+  // Asks each group for the end of its shard.
+  absl::Status ReadEnds(absl::FunctionRef<absl::Status(uint32_t id, const api::Reply&)> take);
   std::vector<uint32_t> DueShards(Micros now) const;
   absl::Status Take(uint32_t id, const Answer& answer, Micros asked_at);
   absl::Status Collect(uint32_t id, const api::ReadStreamResult& page);

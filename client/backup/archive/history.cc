@@ -88,6 +88,8 @@ void DropOldNotes(ArchiveState& state, uint64_t first_file) {
   int runs = 0;
   while (runs + 1 < state.runs_size() && state.runs(runs + 1).first_file() <= first_file) ++runs;
   state.mutable_runs()->DeleteSubrange(0, runs);
+  auto& bad = *state.mutable_bad_files();
+  bad.erase(bad.begin(), std::lower_bound(bad.begin(), bad.end(), first_file));
   const std::vector<TimeSpan> spans = SpansOf(state);
   if (spans.empty()) return;
   int ttls = 0;

@@ -25,7 +25,8 @@ bool DropBases(ArchiveState& state, absl::FunctionRef<bool(const ArchiveBase&)> 
 bool DropOldBases(ArchiveState& state, uint64_t now_s);
 // The number of the first file of changes that a restore may need.
 uint64_t FirstNeededFile(const ArchiveState& state);
-// Forgets the runs before `first_file`, and the TTL attributes from before the first base.
+// Forgets the runs and bad files before `first_file`, and the TTL attributes from before the first
+// base.
 void DropOldNotes(ArchiveState& state, uint64_t first_file);
 
 }  // namespace fastpath::client::backup

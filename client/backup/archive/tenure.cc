@@ -36,13 +36,17 @@ absl::StatusOr<std::vector<std::string>> Tenure::ListStates() {
 }
 
 // An archiver that cannot read the archive, for lack of its key, leaves it to the earlier one.
-absl::StatusOr<ArchiveState> Tenure::Claim() {
-  absl::Status status = ReadNewestState(archive_).status();
+absl::StatusOr<ArchiveState> Tenure::Claim(absl::Status& damage) {
+  absl::Status status = ReadNewestState(archive_, damage).status();
+  if (absl::IsDataLoss(status)) {
+    return absl::DataLossError(std::string(status.message()) +
+                               ". Switch the table's recovery off and on for a new archive");
+  }
   if (!status.ok() && !absl::IsNotFound(status)) return status;
   status = WriteArchiveFile(archive_ / kStateFolder / ClaimName(fence_), "");
   if (status.ok()) status = ListStates().status();
   if (!status.ok()) return status;
-  absl::StatusOr<ArchiveState> state = ReadNewestState(archive_);
+  absl::StatusOr<ArchiveState> state = ReadNewestState(archive_, damage);
   if (absl::IsNotFound(state.status())) return ArchiveState();
   return state;
 }

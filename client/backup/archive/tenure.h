@@ -26,8 +26,9 @@ class Tenure {
   // Aborted, once a call has found a successor.
   const absl::Status& status() const { return status_; }
 
-  // Returns the state to continue from, which is empty for a new archive.
-  absl::StatusOr<ArchiveState> Claim();
+  // Returns the state to continue from, which is empty for a new archive. `damage` as for
+  // ReadNewestState.
+  absl::StatusOr<ArchiveState> Claim(absl::Status& damage);
   // Writes the state's next file, and adds it to the state. After a failure, repeat it with the
   // same changes, since the first try may still arrive.
   absl::Status Append(ChangesFile& changes, ArchiveState& state);

@@ -3,7 +3,6 @@
 #include <string>
 
 #include "client/backup/cipher.h"
-#include "client/backup/encrypted_store.h"
 #include "tests/sim/backup/archive_site.h"
 
 namespace fastpath::sim {
@@ -56,12 +55,6 @@ class ArchiveFaults : public ArchiveSite {
       ASSERT_EQ(backup::ReplaceFile(file, whole), absl::OkStatus());
     }
     ExpectMarks();
-  }
-
-  backup::Location UnderKey(char secret) const {
-    const backup::MasterKey key{"first", std::string(backup::kMasterKeyBytes, secret)};
-    return backup::WithEncryption({site.folder, store},
-                                  {.keys = std::make_shared<const backup::MasterKeys>(key)});
   }
 };
 
@@ -188,6 +181,103 @@ TEST_F(ArchiveFaults, AnEmptiedFolderDoesNotLookWhole) {
   CatchUp();
   EXPECT_TRUE(absl::IsOutOfRange(ItemsAt(lost_s).status()));
   ExpectMarks();
+}
+
+TEST_F(ArchiveFaults, ADeletionOutlastsAShortOutageOfTheStore) {
+  Start();
+  Churn();
+  const ItemsByKey last = site.ItemsOf(kTable);
+  FailFrom(0);
+  DeleteTheTable();
+  const Micros end = site.Monotonic() + 60 * kSecond;
+  StepUntil([&] { return site.Monotonic() >= end; });
+  Heal();
+  ASSERT_EQ(backup::SweepArchives(site, folder), absl::OkStatus());
+  EXPECT_EQ(Read().ended_s, 0u);
+  EXPECT_TRUE(absl::IsNotFound(StepToTheEnd()));
+  EXPECT_TRUE(Read().has_last_writes);
+  EXPECT_EQ(ItemsAt(Latest()).value(), last);
+}
+
+TEST_F(ArchiveFaults, ADeletionEndsWithoutItsArchiverAndTheArchiveSaysSo) {
+  Start();
+  Churn();
+  DeleteTheTable();
+  AwaitDeletion();
+  EXPECT_TRUE(absl::IsNotFound(StepToTheEnd()));
+  ASSERT_EQ(backup::SweepArchives(site, folder), absl::OkStatus());
+  EXPECT_NE(Read().ended_s, 0u);
+  EXPECT_FALSE(Read().has_last_writes);
+}
+
+// The archiver's last write takes longer than the deletion waits.
+TEST_F(ArchiveFaults, ALateArchiverSparesTheJournalOfANewTableWithTheName) {
+  Start();
+  DeleteTheTable();
+  bool paused = false;
+  store->fate = [&](const std::string& verb, const backup::FilePath& name) {
+    if (verb == "write" && name == path().name() && !std::exchange(paused, true)) {
+      AwaitDeletion();
+      api::Request create;
+      *create.mutable_create_table()->mutable_table() = backup::PlainCopy(table);
+      EXPECT_EQ(site.Ask(create, Target::Group(0)).code(), api::OK);
+      EXPECT_TRUE(Ok(SetRecoveryDays(site.simulation, kTable, 1)));
+    }
+    return WatchedStore::kWorks;
+  };
+  EXPECT_TRUE(absl::IsNotFound(StepToTheEnd()));
+  EXPECT_TRUE(paused);
+  EXPECT_TRUE(site.Describe(kTable, 0)->has_journal());
+}
+
+TEST_F(ArchiveFaults, ADamagedNewestStateIsToldAndReplaced) {
+  Start();
+  const uint64_t early_s = ChurnAndMark();
+  CatchUp();
+  ChurnAndMark();
+  CatchUp();
+  const backup::FilePath newest = *FilesIn(backup::kStateFolder).rbegin();
+  std::filesystem::resize_file(newest, 100);
+  const absl::Status refused =
+      backup::LatestCommonTime(backup::ListArchives(folder).value(), {kTable}).status();
+  EXPECT_TRUE(absl::IsDataLoss(refused)) << refused;
+  EXPECT_THAT(std::string(refused.message()), HasSubstr(newest.string()));
+  EXPECT_EQ(ItemsAt(early_s).value(), marks[early_s]);
+
+  archiver = NewArchiver();
+  ChurnAndMark();
+  CatchUp();
+  EXPECT_THAT(remarks, HasSubstr(newest.string()));
+  EXPECT_EQ(backup::KnownDamageOf(Read()), absl::OkStatus());
+  EXPECT_EQ(state.gaps(), 0u);
+  ExpectMarks();
+}
+
+TEST_F(ArchiveFaults, ABadFileOfChangesIsToldAndANewBackupFollows) {
+  Start();
+  for (const bool missing : {true, false}) {
+    const uint64_t lost_s = ChurnAndMark();
+    CatchUp();
+    const backup::FilePath file =
+        backup::PathOfChanges(path(), state, state.next_file() - 1).name();
+    const std::string whole = backup::ReadSmallFile(file).value();
+    std::filesystem::resize_file(file, whole.size() - 1);
+    if (missing) std::filesystem::remove(file);
+    EXPECT_EQ(backup::KnownDamageOf(Read()).ok(), !missing);
+    const int bases = state.stretches(0).bases_size();
+    StepUntil([&] { return state.stretches(0).bases_size() > bases; });
+    EXPECT_THAT(remarks, HasSubstr(file.string()));
+    EXPECT_THAT(std::string(backup::KnownDamageOf(Read()).message()), HasSubstr(file.string()));
+    const uint64_t later_s = ChurnAndMark();
+    CatchUp();
+    EXPECT_TRUE(absl::IsDataLoss(ItemsAt(lost_s).status()));
+    EXPECT_EQ(ItemsAt(later_s).value(), marks[later_s]);
+
+    ASSERT_EQ(backup::ReplaceFile(file, whole), absl::OkStatus());
+    StepUntil([&] { return state.bad_files().empty(); });
+    ExpectMarks();
+  }
+  EXPECT_EQ(state.gaps(), 2u);
 }
 
 TEST_F(ArchiveFaults, ARecordBelowItsBoundTakesBackTheTimesThatLackIt) {

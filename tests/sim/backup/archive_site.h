@@ -17,6 +17,7 @@
 #include "client/backup/archive/archiver.h"
 #include "client/backup/archive/files.h"
 #include "client/backup/archive/past.h"
+#include "client/backup/encrypted_store.h"
 #include "tests/sim/backup/site.h"
 #include "tests/sim/journal_check.h"
 
@@ -98,6 +99,7 @@ class ArchiveSite : public ::testing::Test {
     table = site.Describe(kTable, 0).value();
     options.save_every = 2 * kSecond;
     options.saved = [this](const backup::ArchiveState& saved) { state = saved; };
+    options.deletion_begun = [this] { return deleting; };
     options.remark = [this](const std::string& text) { remarks += text + "\n"; };
   }
 
@@ -127,6 +129,32 @@ class ArchiveSite : public ::testing::Test {
   void Must(api::Request request) {
     const api::Reply reply = site.Ask(std::move(request));
     EXPECT_EQ(reply.code(), api::OK) << reply.message();
+  }
+  void PutUntil(const std::string& key, uint64_t expiry_s) {
+    api::Request put = PutExpiring(key, static_cast<int64_t>(expiry_s));
+    put.mutable_write()->set_table(kTable);
+    Must(put);
+  }
+  void SetTtl(const std::string& attribute) {
+    api::UpdateTableRequest change;
+    change.mutable_ttl()->set_attribute(attribute);
+    site.Change(change);
+  }
+  void DeleteTheTable() {
+    api::Request request;
+    request.mutable_delete_table()->set_name(kTable);
+    ASSERT_EQ(site.Ask(request, Target::Group(0)).code(), api::OK);
+    deleting = true;
+  }
+  void AwaitDeletion() {
+    const auto gone = [&] { return absl::IsNotFound(site.Describe(kTable, 0).status()); };
+    for (int tenths = 0; tenths < 1300 && !gone(); ++tenths) site.simulation.RunFor(kSecond / 10);
+    EXPECT_TRUE(gone());
+  }
+  absl::Status StepToTheEnd() {
+    absl::Status last;
+    for (int steps = 0; steps < 100 && !archiver->ended(); ++steps) last = archiver->Step();
+    return last;
   }
   // Overwrites, creates and deletes some items.
   void Churn() {
@@ -184,6 +212,12 @@ class ArchiveSite : public ::testing::Test {
     return files;
   }
 
+  backup::Location UnderKey(char secret) const {
+    const backup::MasterKey key{"first", std::string(backup::kMasterKeyBytes, secret)};
+    return backup::WithEncryption({site.folder, store},
+                                  {.keys = std::make_shared<const backup::MasterKeys>(key)});
+  }
+
   // The whole cluster is switched off, and starts with clocks that are so far ahead of the truth.
   void RestartWithClocks(Micros offset) {
     SimCluster& cluster = site.simulation.cluster();
@@ -206,6 +240,7 @@ class ArchiveSite : public ::testing::Test {
   std::string remarks;
   std::map<uint64_t, ItemsByKey> marks;
   int writes = 0;
+  bool deleting = false;
 };
 
 }  // namespace fastpath::sim

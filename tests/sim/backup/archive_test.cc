@@ -13,29 +13,7 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::Key;
 
-class Archives : public ArchiveSite {
- protected:
-  void PutUntil(const std::string& key, uint64_t expiry_s) {
-    api::Request put = PutExpiring(key, static_cast<int64_t>(expiry_s));
-    put.mutable_write()->set_table(kTable);
-    Must(put);
-  }
-  void SetTtl(const std::string& attribute) {
-    api::UpdateTableRequest change;
-    change.mutable_ttl()->set_attribute(attribute);
-    site.Change(change);
-  }
-  void DeleteTheTable() {
-    api::Request request;
-    request.mutable_delete_table()->set_name(kTable);
-    ASSERT_EQ(site.Ask(request, Target::Group(0)).code(), api::OK);
-  }
-  absl::Status StepToTheEnd() {
-    absl::Status last;
-    for (int steps = 0; steps < 100 && !archiver->ended(); ++steps) last = archiver->Step();
-    return last;
-  }
-};
+using Archives = ArchiveSite;
 
 TEST_F(Archives, RestoreEachSecondAcrossSplits) {
   Churn();
@@ -107,22 +85,37 @@ TEST_F(Archives, ABacklogIsOfferedOnlyAsFarAsItIsSaved) {
   EXPECT_EQ(state.gaps(), 0u);
 }
 
-TEST_F(Archives, ADeletedTableIsRestoredIntoAnotherCluster) {
+TEST_F(Archives, ADeletedTableIsRestoredWithItsLastWritesIntoAnotherCluster) {
   options.save_every = 600 * kSecond;  // So only the archiver's end saves the changes.
   Start();
-  const uint64_t at_s = ChurnAndMark();
+  ChurnAndMark();
   Churn();
-  const Micros end = site.Monotonic() + 20 * kSecond;
-  StepUntil([&] { return site.Monotonic() >= end; });
+  const ItemsByKey last = site.ItemsOf(kTable);
+  const Micros began = site.Monotonic();
   DeleteTheTable();
   EXPECT_TRUE(absl::IsNotFound(StepToTheEnd()));
-  EXPECT_TRUE(archiver->ended());
+  AwaitDeletion();
+  EXPECT_LT(site.Monotonic() - began, 4 * kSecond);  // Idle groups would take ten.
+  EXPECT_TRUE(Read().has_last_writes);
+  ExpectMarks();
 
   Scenario larger = Roomy(2);
   larger.groups = 5;
   Site other(larger);
-  ASSERT_EQ(RestoreInto(other, "copy", at_s), absl::OkStatus());
-  EXPECT_EQ(other.ItemsOf("copy"), marks[at_s]);
+  const auto latest_s = backup::LatestCommonTime(backup::ListArchives(folder).value(), {kTable});
+  ASSERT_EQ(RestoreInto(other, "copy", latest_s.value()), absl::OkStatus());
+  EXPECT_EQ(other.ItemsOf("copy"), last);
+}
+
+TEST_F(Archives, ADeletionWaitsForTheFirstBackup) {
+  Churn();
+  const ItemsByKey last = site.ItemsOf(kTable);
+  DeleteTheTable();
+  site.simulation.RunFor(20 * kSecond);
+  archiver = NewArchiver();
+  EXPECT_TRUE(absl::IsNotFound(StepToTheEnd()));
+  EXPECT_EQ(ItemsAt(Latest()).value(), last);
+  AwaitDeletion();
 }
 
 TEST_F(Archives, AnEndedArchiveIsDeletedAfterItsWindowByItsOwnCluster) {
