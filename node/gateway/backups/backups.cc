@@ -1,10 +1,12 @@
 // CreateBackup, DescribeBackup, ListBackups, DeleteBackup, RestoreTableFromBackup.
 #include <algorithm>
+#include <functional>
 #include <limits>
 #include <utility>
 
 #include "client/backup/restore.h"
 #include "client/backup/s3_manifests.h"
+#include "node/gateway/backups/deleted_tables.h"
 #include "node/gateway/backups/jobs.h"
 #include "node/gateway/backups/restores.h"
 #include "node/gateway/table_results.h"
@@ -30,7 +32,9 @@ void WriteDetails(JsonWriter& json, const Jobs& jobs, const Job& job, const std:
   json.Name("BackupArn").String(jobs.ArnOf(job));
   WriteParameters(json, job, {"BackupName"});
   json.Name("BackupSizeBytes").Number(job.bytes()).Name("BackupStatus").String(status);
-  json.Name("BackupType").String("USER");
+  const bool system = IsSystemBackup(job);
+  json.Name("BackupType").String(system ? "SYSTEM" : "USER");
+  if (system) json.Name("BackupExpiryDateTime").Raw(SecondsText(ExpiryOfSystemBackup(job)));
   json.Name("BackupCreationDateTime").Raw(SecondsText(MomentOf(job)));
 }
 
@@ -86,6 +90,24 @@ double BoundOf(const Task& task, const char* name, double otherwise) {
   return bound ? bound->get_double().value_unsafe() : otherwise;
 }
 
+// As Jobs::List, of the task's BackupType.
+absl::StatusOr<std::vector<Job>> BackupsOfType(const Task& task, const Jobs& jobs,
+                                               const std::string& after, size_t limit,
+                                               const std::function<bool(const Job&)>& wanted) {
+  const std::string type = task.Text("BackupType");
+  absl::StatusOr<std::vector<Job>> all = std::vector<Job>();
+  if (type != "SYSTEM" && type != "AWS_BACKUP") all = jobs.List(after, limit, wanted);
+  if (!all.ok() || (type != "SYSTEM" && type != "ALL")) return all;
+  const absl::StatusOr<std::vector<SystemBackup>> system = ListSystemBackups(task);
+  if (!system.ok()) return system.status();
+  for (const SystemBackup& each : *system) {
+    if ((after.empty() || each.job.id() < after) && wanted(each.job)) all->push_back(each.job);
+  }
+  std::sort(all->begin(), all->end(), [](const Job& a, const Job& b) { return a.id() > b.id(); });
+  all->resize(std::min(all->size(), limit));
+  return all;
+}
+
 }  // namespace
 
 Refusal CreateBackup(Task& task) {
@@ -95,15 +117,17 @@ Refusal CreateBackup(Task& task) {
 
 Refusal DescribeBackup(Task& task) {
   const Jobs jobs(task, "Backup");
-  Job job;
-  Refusal refusal = jobs.Find(job);
+  const auto system = FindSystemBackup(task);
+  if (!system.ok()) return RefusalOf(system.status());
+  Job job = *system ? (*system)->job : Job();
+  Refusal refusal = *system ? std::nullopt : jobs.Find(job);
   if (!refusal) AnswerBackup(task, jobs, job, BackupStatusOf(job));
   return refusal;
 }
 
 Refusal ListBackups(Task& task) {
   const Jobs jobs(task, "Backup");
-  const std::string start = task.Text("ExclusiveStartBackupArn"), type = task.Text("BackupType");
+  const std::string start = task.Text("ExclusiveStartBackupArn");
   const std::string after = start.substr(start.rfind('/') + 1);
   if (!start.empty() && !backup::IsId(after))
     return ValidationError("Invalid backup ARN: " + start);
@@ -111,11 +135,11 @@ Refusal ListBackups(Task& task) {
   const double to = BoundOf(task, "TimeRangeUpperBound", std::numeric_limits<double>::max());
   const auto wanted = [&](const Job& job) {
     const double made = std::stod(SecondsText(MomentOf(job)));
-    return made >= from && made < to && type != "SYSTEM" && type != "AWS_BACKUP" &&
-           IsOfTable(job, task.Text("TableName"));
+    return made >= from && made < to && IsOfTable(job, task.Text("TableName"));
   };
   const auto page = static_cast<size_t>(IntegerOf(task.parameters, "Limit", kBackupsPageLimit));
-  const absl::StatusOr<std::vector<Job>> listed = jobs.List(after, page + 1, wanted);
+  const absl::StatusOr<std::vector<Job>> listed =
+      BackupsOfType(task, jobs, after, page + 1, wanted);
   if (!listed.ok()) return RefusalOf(listed.status());
   const std::vector<Job>& all = *listed;
   const size_t shown = std::min(all.size(), page);
@@ -133,6 +157,9 @@ Refusal ListBackups(Task& task) {
 }
 
 Refusal DeleteBackup(Task& task) {
+  const auto system = FindSystemBackup(task);
+  if (!system.ok()) return RefusalOf(system.status());
+  if (*system) return ValidationError("A system backup cannot be deleted. It expires by itself");
   const Jobs jobs(task, "Backup");
   Job job;
   if (Refusal refusal = FindEnded(jobs, job)) return refusal;
@@ -144,6 +171,12 @@ Refusal DeleteBackup(Task& task) {
 
 Refusal RestoreTableFromBackup(Task& task) {
   const Jobs jobs(task, "Backup");
+  const auto system = FindSystemBackup(task);
+  if (!system.ok()) return RefusalOf(system.status());
+  if (*system) {
+    const auto& [kept, archive] = **system;
+    return RestoreArchived(task, archive.table(), archive, archive.ended_s - 1, jobs.ArnOf(kept));
+  }
   Job job;
   if (Refusal refusal = FindEnded(jobs, job)) return refusal;
   const auto opened = backup::OpenBackup::At(BackupsFolder(task) / job.id());

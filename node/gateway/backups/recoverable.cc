@@ -64,8 +64,17 @@ absl::StatusOr<Recoverable> FindRecoverable(const Task& task, const std::string&
   const absl::StatusOr<api::Map> map = task.cluster.LeadersMap(0);
   if (!map.ok()) return map.status();
   for (const api::Table& table : map->tables()) {
-    if (table.name() != name || table.state() == api::DELETING) continue;
-    return ReadRecoverable(task.storage.folder, map->cluster_id(), table);
+    if (table.name() != name || (table.state() == api::DELETING && !table.has_journal())) continue;
+    if (table.state() == api::DELETING && !at_s) {
+      return absl::AbortedError("Table " + name +
+                                " is being deleted, and its archive still lacks its last writes");
+    }
+    auto present = ReadRecoverable(task.storage.folder, map->cluster_id(), table);
+    if (!present.ok() || !at_s || (present->archive && *at_s >= present->window.from_s)) {
+      return present;
+    }
+    auto earlier = FindDeleted(task.storage.folder, map->cluster_id(), name, at_s);
+    return earlier.ok() && earlier->table.space() != table.space() ? earlier : present;
   }
   auto deleted = FindDeleted(task.storage.folder, map->cluster_id(), name, at_s);
   if (absl::IsNotFound(deleted.status())) return absl::NotFoundError("Table not found: " + name);

@@ -28,8 +28,9 @@ std::optional<uint64_t> SecondOf(const Task& task, const char* parameter);
 // For a table that exists.
 absl::StatusOr<Recoverable> ReadRecoverable(const Location& folder, const std::string& cluster_id,
                                             api::Table table);
-// If no table has the name, it takes a deleted one of this cluster: the one that existed at `at_s`,
-// or else the last. NotFound: there is none. OutOfRange: none has that time.
+// Takes a deleted table of this cluster if that had the name at `at_s`, or the last one if no table
+// has the name. NotFound: there is none. OutOfRange: none has that time. Aborted: the latest time
+// is not known yet, since the table is being deleted.
 absl::StatusOr<Recoverable> FindRecoverable(const Task& task, const std::string& name,
                                             std::optional<uint64_t> at_s);
 

@@ -1,5 +1,6 @@
 #include "node/gateway/backups/restores.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -106,6 +107,15 @@ Error RecoveryUnavailable(const api::Table& table) {
           : "Point in time recovery is not enabled for table '" + table.name() + "'");
 }
 
+bool IsCreatedOrDeleted(const Task& task, const std::string& name) {
+  const absl::StatusOr<api::Map> map = task.cluster.LeadersMap(0);
+  return map.ok() && std::ranges::any_of(map->tables(), [&](const api::Table& table) {
+           return table.name() == name &&
+                  (!table.restoring().empty() || table.state() == api::CREATING ||
+                   table.state() == api::DELETING);
+         });
+}
+
 }  // namespace
 
 Refusal RestoreTable(
@@ -118,8 +128,20 @@ Refusal RestoreTable(
               {.verify_first = source.bytes <= kVerifiedFirstLimitBytes,
                .created = [&](const api::Table& table) { AnswerRestoring(task, source, table); }});
   if (!absl::IsAlreadyExists(status)) return RefusalOf(status);
-  return ServiceError("TableAlreadyExistsException",
-                      "Table already exists: " + task.Text("TargetTableName"));
+  const std::string target = task.Text("TargetTableName");
+  if (source.backup_arn.empty() && IsCreatedOrDeleted(task, target)) {
+    return ServiceError("TableInUseException", "Table is being created or deleted: " + target);
+  }
+  return ServiceError("TableAlreadyExistsException", "Table already exists: " + target);
+}
+
+Refusal RestoreArchived(Task& task, const api::Table& table, const backup::Archive& archive,
+                        uint64_t at_s, const std::string& backup_arn) {
+  return RestoreTable(
+      task, {table, backup_arn, at_s * backup::kSecond_us, BytesToRead(archive.state, at_s)},
+      [&](api::Table wanted, const backup::RestoreOptions& options) {
+        return backup::RestoreAt(task.cluster, {{archive, std::move(wanted)}}, at_s, options);
+      });
 }
 
 Refusal RestoreTableToPointInTime(Task& task) {
@@ -130,16 +152,15 @@ Refusal RestoreTableToPointInTime(Task& task) {
     return ValidationError("Give exactly one of RestoreDateTime and UseLatestRestorableTime");
   }
   const absl::StatusOr<Recoverable> found = FindRecoverable(task, *name, asked_s);
+  if (absl::IsAborted(found.status())) {
+    return ServiceError("TableInUseException", std::string(found.status().message()));
+  }
   if (!found.ok()) return RefusalOfTime(found.status());
   if (!found->archive) return RecoveryUnavailable(found->table);
   const backup::Archive& archive = *found->archive;
   const uint64_t at_s = asked_s.value_or(found->window.until_s);
   if (Refusal refusal = RefusalOfTime(found->Check(at_s))) return refusal;
-  return RestoreTable(
-      task, {found->table, "", at_s * backup::kSecond_us, BytesToRead(archive.state, at_s)},
-      [&](api::Table wanted, const backup::RestoreOptions& options) {
-        return backup::RestoreAt(task.cluster, {{archive, std::move(wanted)}}, at_s, options);
-      });
+  return RestoreArchived(task, found->table, archive, at_s, "");
 }
 
 }  // namespace fastpath::node::gateway::backups

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "absl/functional/function_ref.h"
+#include "client/backup/archive/archives.h"
 #include "client/backup/restore.h"
 #include "node/gateway/backups/task.h"
 
@@ -14,7 +15,7 @@ namespace fastpath::node::gateway::backups {
 
 struct RestoreSource {
   api::Table table;
-  std::string backup_arn;  // Empty: it is an archive.
+  std::string backup_arn;  // Empty: the call names a time.
   uint64_t moment = 0;     // In microseconds.
   uint64_t bytes = 0;      // About so much must be read.
 };
@@ -24,5 +25,8 @@ struct RestoreSource {
 Refusal RestoreTable(
     Task& task, const RestoreSource& source,
     absl::FunctionRef<absl::Status(api::Table wanted, const backup::RestoreOptions&)> restore);
+// The same from the archive of `table`. `backup_arn` as in RestoreSource.
+Refusal RestoreArchived(Task& task, const api::Table& table, const backup::Archive& archive,
+                        uint64_t at_s, const std::string& backup_arn);
 
 }  // namespace fastpath::node::gateway::backups
