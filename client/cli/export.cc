@@ -1,13 +1,15 @@
-// `fastpath export`: a table's items as JSON lines, group by group.
+// `fastpath export`: a table's items as JSON lines, group by group or from its archive.
 #include <cstdio>
 #include <filesystem>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/backup/archive/past.h"
 #include "client/backup/store.h"
 #include "client/cli/backup/commands.h"
 #include "client/cli/backup/parts.h"
@@ -15,6 +17,7 @@
 #include "client/cli/progress.h"
 #include "client/cli/storage.h"
 #include "client/walk/blocking_walk.h"
+#include "partition/model/codec.h"
 #include "partition/model/printable.h"
 
 namespace fastpath::client::cli {
@@ -25,6 +28,8 @@ struct ExportArguments {
   std::string file = "-";
   std::string format = "json";
   bool quiet = false;
+  BackupArguments archive;         // Its `path`, `at` and `cluster`.
+  std::optional<ChosenPast> past;  // Nothing: the present is exported.
 };
 
 struct ExportOutput {
@@ -53,8 +58,9 @@ class Exporter {
 
   Exit Run() {
     Exit exit = kOk;
-    if (!Describe(context_, arguments_.table, exit)) return exit;
-    if (exit = WritePages(); exit != kOk) return exit;
+    if (!arguments_.past && !Describe(context_, arguments_.table, exit)) return exit;
+    if (exit = arguments_.past ? WritePast(*arguments_.past) : WritePages(); exit != kOk)
+      return exit;
     progress_.Clear();
     if (const absl::Status whole = out_.finish(); !whole.ok()) return WriteFailed(whole);
     if (!arguments_.quiet) {
@@ -77,6 +83,19 @@ class Exporter {
     if (!walk.failure()) return kOk;
     progress_.Clear();
     return Report(context_, *walk.failure());
+  }
+
+  Exit WritePast(const ChosenPast& past) {
+    Exit exit = kOk;
+    const absl::Status read =
+        backup::ReadItemsAt(past.archives.front(), past.at_s, [&](const std::string& encoded) {
+          const absl::StatusOr<Item> item = model::DecodeItem(encoded);
+          if (!item.ok()) return item.status();
+          if (exit = WriteItem(*item); exit != kOk) return absl::CancelledError();
+          progress_.Show(items_, bytes_);
+          return absl::OkStatus();
+        });
+    return exit != kOk || read.ok() ? exit : WriteFailed(read);
   }
 
   // A small budget may need longer than one timeout to repay a page.
@@ -148,15 +167,27 @@ Exit ExportToObject(Context& context, const ExportArguments& arguments) {
   return Exporter(context, arguments, {write, finish}).Run();
 }
 
+Exit ChooseExportedPast(const Context& context, ExportArguments& arguments) {
+  const auto location = LocateBackups(context, arguments.archive.path);
+  if (!location.ok()) return BackupFailed(location.status());
+  arguments.archive.location = *location;
+  arguments.archive.tables = {arguments.table};
+  Exit exit = kOk;
+  arguments.past = ChoosePast(arguments.archive, exit);
+  return exit;
+}
+
 Exit Export(Context& context, const ExportArguments& arguments) {
   if (arguments.format == "dynamodb") {
-    return ExportAsDynamoDb(context, arguments.table, arguments.file, arguments.quiet);
+    return ExportAsDynamoDb(context, arguments.table, arguments.file, arguments.quiet,
+                            arguments.past);
   }
   if (backup::IsS3Name(arguments.file)) return ExportToObject(context, arguments);
   if (const absl::Status known = backup::CheckScheme(arguments.file); !known.ok())
     return BackupFailed(known);
   if (arguments.file == "-") return Exporter(context, arguments, OutputTo(stdout)).Run();
-  context.client();  // It may end the process, which must leave no file behind.
+  if (!arguments.past)
+    context.client();  // It may end the process, which must leave no file behind.
   // A file gets its name once it is whole: one that fails must not cost the last export.
   std::error_code none;
   std::filesystem::path target = arguments.file;
@@ -197,7 +228,17 @@ void AddExport(CLI::App& app, Context& context, Exit& exit) {
       ->transform(CLI::IsMember({"json", "dynamodb"}, CLI::ignore_case))
       ->capture_default_str();
   command->add_flag("--quiet", arguments->quiet, "No progress, no summary");
-  command->callback([&, arguments] { exit = Export(context, *arguments); });
+  AddTimeOptions(*command, arguments->archive);
+  CLI::Option* archive =
+      command
+          ->add_option("--archive", arguments->archive.path, "For --at: the nodes' backup.folder")
+          ->option_text("FOLDER")
+          ->needs("--at");
+  command->get_option("--at")->needs(archive);
+  command->callback([&, arguments] {
+    exit = arguments->archive.at.empty() ? kOk : ChooseExportedPast(context, *arguments);
+    if (exit == kOk) exit = Export(context, *arguments);
+  });
 }
 
 }  // namespace fastpath::client::cli

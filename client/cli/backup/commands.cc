@@ -12,6 +12,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
+#include "client/backup/archive/past.h"
 #include "client/backup/cipher.h"
 #include "client/backup/create.h"
 #include "client/backup/restore.h"
@@ -103,6 +104,17 @@ Exit CreateOnce(Context& context, const BackupArguments& arguments,
       arguments.keep > 0 ? Retain(path, *made, arguments) : absl::OkStatus();
   if (!retained.ok()) return BackupFailed(retained);
   PrintDone(context, arguments, "created", path, *made, backup::AllTablesOf(*made));
+  return kOk;
+}
+
+Exit ExportPastOnce(Context& context, const BackupArguments& arguments, const ChosenPast& past,
+                    const backup::ExportPlace& place) {
+  backup::ThreadCluster clocks(context.client());  // No request is sent.
+  const auto made = backup::ExportAt(clocks, past.archives.front(), past.at_s, arguments.location,
+                                     backup::NewId(clocks), place);
+  if (!made.ok()) return BackupFailed(made.status());
+  PrintDone(context, arguments, "created", arguments.location / made->id(), *made,
+            backup::AllTablesOf(*made));
   return kOk;
 }
 
@@ -266,20 +278,6 @@ void AddRateOption(CLI::App& command, double& rate) {
       ->capture_default_str();
 }
 
-void AddTimeOptions(CLI::App& command, BackupArguments& arguments) {
-  CLI::Option* at =
-      command
-          .add_option(
-              "--at", arguments.at,
-              "A time in the archives of point-in-time recovery: 14:02, \"10 minutes ago\", "
-              "\"2026-12-27 14:02 UTC\" or latest")
-          ->option_text("TIME")
-          ->check([](const std::string& time) { return time.empty() ? "it is empty" : ""; });
-  command
-      .add_option("--cluster", arguments.cluster, "Only archives of the cluster whose id begins so")
-      ->needs(at);
-}
-
 constexpr char kBackupFooter[] =
     R"(A backup shows all its tables at one moment, while clients go on.
 If create or restore is interrupted, run the same command again.
@@ -294,7 +292,7 @@ Examples:
 }  // namespace
 
 Exit ExportAsDynamoDb(Context& context, const std::string& table, const std::string& folder,
-                      bool quiet) {
+                      bool quiet, const std::optional<ChosenPast>& past) {
   if (folder == "-" || folder.empty()) {
     PrintError("--format dynamodb writes several files: name a folder");
     return kUsage;
@@ -306,9 +304,24 @@ Exit ExportAsDynamoDb(Context& context, const std::string& table, const std::str
     place.set_bucket(object->bucket);
     place.set_prefix(object->key);
   }
-  return CreateOnce(
-      context, {.location = *location / backup::kExportsFolder, .tables = {table}, .quiet = quiet},
-      place);
+  const BackupArguments arguments{
+      .location = *location / backup::kExportsFolder, .tables = {table}, .quiet = quiet};
+  return past ? ExportPastOnce(context, arguments, *past, place)
+              : CreateOnce(context, arguments, place);
+}
+
+void AddTimeOptions(CLI::App& command, BackupArguments& arguments) {
+  CLI::Option* at =
+      command
+          .add_option(
+              "--at", arguments.at,
+              "A time in the archives of point-in-time recovery: 14:02, \"10 minutes ago\", "
+              "\"2026-12-27 14:02 UTC\" or latest")
+          ->option_text("TIME")
+          ->check([](const std::string& time) { return time.empty() ? "it is empty" : ""; });
+  command
+      .add_option("--cluster", arguments.cluster, "Only archives of the cluster whose id begins so")
+      ->needs(at);
 }
 
 void AddBackupCommands(CLI::App& app, Context& context, Exit& exit) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "client/backup/archive/archives.h"
 #include "client/backup/create.h"
 #include "client/backup/restore.h"
 #include "client/cli/context.h"
@@ -55,6 +56,12 @@ Exit RunRestore(
     absl::FunctionRef<absl::Status(backup::Cluster&, const backup::RestoreOptions&)> restore);
 
 // past_commands.cc
+struct ChosenPast {
+  uint64_t at_s = 0;
+  std::vector<backup::Archive> archives;  // In the order of `arguments.tables`.
+};
+// Tells the time of `arguments.at`, or prints an error and sets `exit`.
+std::optional<ChosenPast> ChoosePast(const BackupArguments& arguments, Exit& exit);
 Exit PrintWindows(Context& context, const BackupArguments& arguments);
 Exit VerifyPast(Context& context, const BackupArguments& arguments);
 Exit RestorePast(Context& context, const BackupArguments& arguments);

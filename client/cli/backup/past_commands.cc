@@ -1,4 +1,5 @@
-// `backup windows`, and `backup restore` and `backup verify` with --at.
+// `backup windows`, and `backup restore` and `backup verify` with --at. `export --at` uses
+// ChoosePast.
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -20,11 +21,6 @@ namespace {
 
 // An archive that is no older than this probably still grows.
 constexpr absl::Duration kLiveArchiveAge = absl::Minutes(2);
-
-struct ChosenPast {
-  uint64_t at_s = 0;
-  std::vector<backup::Archive> archives;  // In the order of the options --table.
-};
 
 absl::Time TimeOfSecond(uint64_t time_s) {
   return absl::FromUnixSeconds(static_cast<int64_t>(time_s));
@@ -69,27 +65,13 @@ absl::StatusOr<ChosenPast> FindPast(const BackupArguments& arguments,
   }
 }
 
-// Tells the time, or prints an error and sets `exit`.
-std::optional<ChosenPast> ChoosePast(const BackupArguments& arguments, Exit& exit) {
-  std::optional<uint64_t> asked_s;
-  if (!absl::EqualsIgnoreCase(absl::StripAsciiWhitespace(arguments.at), "latest")) {
-    const auto time = ParsePastTime(arguments.at, absl::Now(), absl::LocalTimeZone());
-    if (!time.ok()) {
-      PrintError(absl::StrCat("--at: ", time.status().message()));
-      exit = kUsage;
-      return std::nullopt;
-    }
-    asked_s = static_cast<uint64_t>(absl::ToUnixSeconds(*time));
-    TellTime(*asked_s);
-  }
-  absl::StatusOr<ChosenPast> chosen = FindPast(arguments, asked_s);
-  if (chosen.ok() && !asked_s) TellTime(chosen->at_s);
-  if (chosen.ok()) return *std::move(chosen);
-  const bool of_several = absl::StrContains(chosen.status().message(), "several clusters");
-  exit = BackupFailed(chosen.status(), absl::IsNotFound(chosen.status())
-                                           ? " in " + arguments.path
-                                           : std::string(of_several ? " by --cluster" : ""));
-  return std::nullopt;
+void WarnOfLosses(const backup::Archive& archive, bool latest) {
+  if (!archive.damage.ok()) PrintNote(absl::StrCat("warning: ", archive.damage.message()));
+  const auto window = backup::WindowOf(archive.state);
+  if (!latest || !window || archive.ended_s == 0 || archive.has_last_writes) return;
+  PrintNote(absl::StrCat("warning: the archive of table ", archive.table().name(),
+                         " lacks any writes after ", backup::SecondText(window->until_s),
+                         ". Its recovery was switched off, or its deletion could not wait for it"));
 }
 
 void PrintPastDone(const Context& context, const BackupArguments& arguments, const char* verb,
@@ -114,6 +96,31 @@ const char* StateOfArchive(const backup::Archive& archive) {
 
 }  // namespace
 
+std::optional<ChosenPast> ChoosePast(const BackupArguments& arguments, Exit& exit) {
+  std::optional<uint64_t> asked_s;
+  if (!absl::EqualsIgnoreCase(absl::StripAsciiWhitespace(arguments.at), "latest")) {
+    const auto time = ParsePastTime(arguments.at, absl::Now(), absl::LocalTimeZone());
+    if (!time.ok()) {
+      PrintError(absl::StrCat("--at: ", time.status().message()));
+      exit = kUsage;
+      return std::nullopt;
+    }
+    asked_s = static_cast<uint64_t>(absl::ToUnixSeconds(*time));
+    TellTime(*asked_s);
+  }
+  absl::StatusOr<ChosenPast> chosen = FindPast(arguments, asked_s);
+  if (chosen.ok() && !asked_s) TellTime(chosen->at_s);
+  if (chosen.ok()) {
+    for (const backup::Archive& archive : chosen->archives) WarnOfLosses(archive, !asked_s);
+    return *std::move(chosen);
+  }
+  const bool of_several = absl::StrContains(chosen.status().message(), "several clusters");
+  exit = BackupFailed(chosen.status(), absl::IsNotFound(chosen.status())
+                                           ? " in " + arguments.path
+                                           : std::string(of_several ? " by --cluster" : ""));
+  return std::nullopt;
+}
+
 Exit PrintWindows(Context& context, const BackupArguments& arguments) {
   const auto listing = backup::ListArchives(arguments.location);
   if (!listing.ok()) return BackupFailed(listing.status());
@@ -124,7 +131,10 @@ Exit PrintWindows(Context& context, const BackupArguments& arguments) {
   for (const backup::Archive& archive : listing->archives) {
     const api::Table& table = archive.table();
     const std::string cluster = absl::BytesToHexString(archive.state.cluster_id());
-    const char* state = StateOfArchive(archive);
+    const absl::Status damage = backup::KnownDamageOf(archive);
+    if (!damage.ok() && !absl::IsDataLoss(damage)) return BackupFailed(damage);
+    if (!damage.ok()) PrintNote(absl::StrCat("warning: ", damage.message()));
+    const char* state = damage.ok() ? StateOfArchive(archive) : "damaged";
     const auto add_row = [&](const std::string& from, const std::string& until) {
       rows.push_back({table.name(), cluster.substr(0, 8), state,
                       absl::StrCat(table.recovery_days()), from, until});
@@ -153,6 +163,7 @@ Exit VerifyPast(Context& context, const BackupArguments& arguments) {
   if (!past) return exit;
   std::vector<std::string> names;
   for (const backup::Archive& archive : past->archives) {
+    if (!archive.damage.ok()) return BackupFailed(archive.damage);
     const absl::Status sound = backup::ReadItemsAt(
         archive, past->at_s, [](const std::string&) { return absl::OkStatus(); });
     if (!sound.ok()) return BackupFailed(sound);

@@ -1,6 +1,7 @@
 """Point-in-time recovery, through DynamoDB's API and the command line."""
 
 import datetime
+import json
 import math
 import pathlib
 import re
@@ -8,7 +9,7 @@ import time
 
 from harness import NODES, GatewayTest, call, cluster, item, unique, wait_for
 from indexes import settled
-from saved import do, filled, items_of, numbered, read_export, run, said, switch_recovery, window_of
+from saved import do, filled, in_order, items_of, new_folder, numbered, read_export, run, said, switch_recovery, window_of
 
 
 def archives():
@@ -92,6 +93,34 @@ class Recovery(GatewayTest):
         do("backup", "restore", archives(), "--at", "Latest", "--table", f"{self.deleted}={name}")
         self.assertEqual(items_of(name), self.bad)
 
+    def test_a_deleted_table_keeps_its_last_write_also_as_a_system_backup(self):
+        table = filled(self.good, "--recovery", "1")
+        self.put(table, p="last")
+        self.db.delete_table(TableName=table)
+        wait_for(lambda: table not in self.db.list_tables()["TableNames"])
+        last = self.good + [item(p="last")]
+        self.assertEqual(items_of(self.restored(SourceTableName=table, UseLatestRestorableTime=True)["TableName"]), last)
+        self.assertEqual(self.db.list_backups(TableName=table)["BackupSummaries"], [])
+        [kept] = self.db.list_backups(TableName=table, BackupType="SYSTEM")["BackupSummaries"]
+        self.assertEqual(kept["BackupName"], table + "$DeletedTableBackup")
+        details = self.db.describe_backup(BackupArn=kept["BackupArn"])["BackupDescription"]["BackupDetails"]
+        self.assertEqual((details["BackupType"], details["BackupStatus"]), ("SYSTEM", "AVAILABLE"))
+        self.check_refused(call("DeleteBackup", {"BackupArn": kept["BackupArn"]}), "ValidationException")
+        self.db.restore_table_from_backup(BackupArn=kept["BackupArn"], TargetTableName=table)
+        settled(table)
+        self.assertEqual(items_of(table), last)
+        # The name has another table now.
+        again = self.restored(SourceTableName=table, RestoreDateTime=kept["BackupCreationDateTime"])
+        self.assertEqual(items_of(again["TableName"]), last)
+
+    def test_the_command_line_exports_a_past_time(self):
+        past = ("--at", utc(self.before), "--archive", archives())
+        self.assertEqual(in_order(map(json.loads, do("--typed", "export", self.deleted, *past).splitlines())), self.good)
+        folder = new_folder()
+        made = said("export", self.table, folder, "--format", "dynamodb", *past)
+        self.assertEqual(read_export(folder, f"AWSDynamoDB/{made['id']}/manifest-summary.json"), self.good)
+        self.check_fails(2, "--archive", "export", self.table, "--at", "latest")
+
     def test_wrong_restores_are_refused(self):
         earliest, _ = window_of(self.table)
         source, latest = dict(SourceTableName=self.table), dict(UseLatestRestorableTime=True)
@@ -166,6 +195,7 @@ class Recovery(GatewayTest):
         self.check_fails(1, changes.name, "backup", "verify", *arguments, "--table", table)
         self.check_fails(1, changes.name, "backup", "restore", *arguments, "--table", f"{table}=damaged")
         self.assertNotIn("damaged", self.db.list_tables()["TableNames"])
+        wait_for(lambda: listed(table)[0]["state"] == "damaged")
 
     def test_every_node_tells_the_window_and_one_tells_the_age(self):
         def nodes_with(line):
