@@ -216,8 +216,14 @@ Exit PrintBackups(Context& context, const BackupArguments& arguments) {
 
 absl::StatusOr<backup::OpenBackup> OpenChosen(const Location& path) {
   const absl::StatusOr<Location> chosen = backup::ChooseBackup(path);
-  if (!chosen.ok()) return chosen.status();
-  return backup::OpenBackup::At(*chosen);
+  if (chosen.ok()) return backup::OpenBackup::At(*chosen);
+  if (absl::IsUnavailable(chosen.status()) ||
+      !backup::Exists(path / backup::kArchivesFolder).value_or(false)) {
+    return chosen.status();
+  }
+  return absl::Status(
+      chosen.status().code(),
+      absl::StrCat(chosen.status().message(), ". For its archives, add --at TIME or --at latest"));
 }
 
 Exit VerifyBackup(Context& context, const BackupArguments& arguments) {

@@ -153,6 +153,9 @@ Exit PrintWindows(Context& context, const BackupArguments& arguments) {
     if (spans.empty()) add_row("-", "-");
   }
   context.json ? PrintLine(json.EndArray().text()) : PrintColumns(rows);
+  if (listing->archives.empty() && listing->unreadable.empty()) {
+    PrintNote("warning: there is no archive in " + arguments.path);
+  }
   for (const absl::Status& why : listing->unreadable) BackupFailed(why);
   return listing->unreadable.empty() ? kOk : kRefused;
 }
