@@ -53,7 +53,7 @@ HttpRequest Signed() {
   const std::vector<std::string_view> names = {"content-type", "host", "x-amz-date",
                                                "x-amz-target"};
   auth::Hasher hasher;
-  const auth::Scope scope{std::string_view(time).substr(0, 8), "us-east-1", "dynamodb"};
+  const auth::CredentialScope scope{std::string_view(time).substr(0, 8), "us-east-1", "dynamodb"};
   std::string body_hash, request_hash, signature;
   auth::AppendHex(hasher.Sha256(request.body), body_hash);
   auth::AppendHex(hasher.Sha256(auth::CanonicalRequest(

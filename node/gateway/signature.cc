@@ -142,7 +142,7 @@ struct Credential {
   Caller caller;
   std::string_view date, region, service, terminator;
 
-  auth::Scope scope() const { return {date, region, service}; }
+  auth::CredentialScope scope() const { return {date, region, service}; }
 };
 
 std::optional<Credential> Split(std::string_view text) {
@@ -171,9 +171,9 @@ std::string WrongScope(const Credential& credential, const std::string& service,
   if (credential.service != service) {
     absl::StrAppend(&wrong, "Credential should be scoped to correct service: '", service, "'. ");
   }
-  if (credential.terminator != auth::kTerminator) {
+  if (credential.terminator != auth::kScopeEnd) {
     absl::StrAppend(&wrong, "Credential should be scoped with a valid terminator: '",
-                    auth::kTerminator, "', not '", Absl(credential.terminator), "'. ");
+                    auth::kScopeEnd, "', not '", Absl(credential.terminator), "'. ");
   }
   if (credential.date != day) {
     absl::StrAppend(&wrong,

@@ -8,7 +8,7 @@
 namespace fastpath::partition {
 namespace {
 
-void AppendRecord(const GroupState& state, Chunk& chunk, storage::SpaceId space, StreamRow row) {
+void AppendToShard(const GroupState& state, Chunk& chunk, storage::SpaceId space, StreamRow row) {
   Tally& tally = chunk.ChangeTally(state, space);
   row.offset = tally.end_offset();
   ++tally.rows;
@@ -30,7 +30,7 @@ void AppendStreamRow(const GroupState& state, Chunk& chunk, const api::Stream& s
     if (stream.view() != api::Stream::NEW_IMAGE) row.new_item = {};
   }
   row.origin.restore_time = 0;
-  AppendRecord(state, chunk, stream.space(), row);
+  AppendToShard(state, chunk, stream.space(), row);
 }
 
 // The record does not depend on the old item, so a plain put need not read that.
@@ -40,7 +40,7 @@ void AppendJournalRow(const GroupState& state, Chunk& chunk, const api::Stream& 
   if (row.origin.restore_time == 0) {
     row.origin.restore_time = state.restore_clock.At(row.origin.stamp);
   }
-  AppendRecord(state, chunk, journal.space(), row);
+  AppendToShard(state, chunk, journal.space(), row);
 }
 
 }  // namespace

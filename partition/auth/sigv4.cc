@@ -276,16 +276,17 @@ std::string CanonicalRequest(const SignedRequest& request, const Parameters& que
   return out;
 }
 
-std::string StringToSign(std::string_view time, const Scope& scope, std::string_view request_hash) {
+std::string StringToSign(std::string_view time, const CredentialScope& scope,
+                         std::string_view request_hash) {
   return absl::StrCat(kAlgorithm, "\n", Absl(time), "\n", Absl(scope.date), "/", Absl(scope.region),
                       "/", Absl(scope.service), "/") +
-         absl::StrCat(kTerminator, "\n", Absl(request_hash));
+         absl::StrCat(kScopeEnd, "\n", Absl(request_hash));
 }
 
-HmacKey SigningKey(Hasher& hasher, std::string_view secret, const Scope& scope) {
+HmacKey SigningKey(Hasher& hasher, std::string_view secret, const CredentialScope& scope) {
   HmacKey key = hasher.MakeKey(absl::StrCat("AWS4", Absl(secret)));
   for (const std::string_view step :
-       {scope.date, scope.region, scope.service, std::string_view(kTerminator)}) {
+       {scope.date, scope.region, scope.service, std::string_view(kScopeEnd)}) {
     const Digest digest = hasher.Hmac(key, step);
     key = hasher.MakeKey({reinterpret_cast<const char*>(digest.data()), digest.size()});
   }

@@ -18,7 +18,7 @@
 namespace fastpath::auth {
 
 inline constexpr char kAlgorithm[] = "AWS4-HMAC-SHA256";
-inline constexpr char kTerminator[] = "aws4_request";
+inline constexpr char kScopeEnd[] = "aws4_request";
 
 using Digest = std::array<unsigned char, 32>;
 
@@ -74,17 +74,18 @@ std::string CanonicalRequest(const SignedRequest& request, const Parameters& que
                              const std::vector<std::string_view>& headers,
                              std::string_view body_hash);
 
-struct Scope {
+struct CredentialScope {
   std::string_view date;  // "20150830"
   std::string_view region;
   std::string_view service;
 };
 
 // `time` as "20150830T123600Z", `request_hash` in hexadecimal.
-std::string StringToSign(std::string_view time, const Scope& scope, std::string_view request_hash);
+std::string StringToSign(std::string_view time, const CredentialScope& scope,
+                         std::string_view request_hash);
 
 // Of a secret access key.
-HmacKey SigningKey(Hasher& hasher, std::string_view secret, const Scope& scope);
+HmacKey SigningKey(Hasher& hasher, std::string_view secret, const CredentialScope& scope);
 
 // Seconds since the Unix epoch, of "20150830T123600Z", or of a Date header's
 // "Sun, 30 Aug 2015 12:36:00 GMT".

@@ -37,7 +37,7 @@ void CheckSigned(SignatureVerifier& verifier, HttpRequest request) {
   if (!auth::ParseQuery(request.target).empty()) request.target.resize(request.target.find('?'));
   request.headers = {{"host", "h"}, {"x-amz-date", "20150830T123600Z"}};
   auth::Hasher hasher;
-  const auth::Scope scope{"20150830", "us-east-1", "dynamodb"};
+  const auth::CredentialScope scope{"20150830", "us-east-1", "dynamodb"};
   std::string body_hash, request_hash, signature;
   auth::AppendHex(hasher.Sha256(request.body), body_hash);
   auth::AppendHex(

@@ -206,7 +206,7 @@ class SignatureTest : public ::testing::Test {
         hasher.Sha256(auth::CanonicalRequest({request.method, request.target, request.headers},
                                              auth::ParseQuery(request.target), names, body_hash)),
         request_hash);
-    const auth::Scope scope{"20150830", "us-east-1", service};
+    const auth::CredentialScope scope{"20150830", "us-east-1", service};
     auth::HmacKey key = auth::SigningKey(hasher, kSecret, scope);
     auth::AppendHex(hasher.Hmac(key, auth::StringToSign(kTime, scope, request_hash)), signature);
     request.headers.emplace_back("authorization",
@@ -495,7 +495,7 @@ TEST_F(SignatureTest, TheKeyCacheIsBoundedAndOnlyHoldsWhatWasProved) {
   auth::Hasher hasher;
   for (int i = 0; i < 1100; ++i) {
     const std::string region = "r" + std::to_string(i % 1050);
-    const auth::Scope scope{"20150830", region, "service"};
+    const auth::CredentialScope scope{"20150830", region, "service"};
     std::string body_hash, request_hash, signature;
     auth::AppendHex(hasher.Sha256(""), body_hash);
     auth::AppendHex(

@@ -31,7 +31,8 @@ SOURCE_ENDINGS = (".cc", ".h", ".proto", ".py", ".sh", ".md", ".cmake")
 # These belong to other programs or to examples, or only look like a key or a command.
 FOREIGN = {"--force-new-cluster", "LeadingKeys", "NullMetricsFactory", "PodTopologyLabelsAdmission",
            "aws_appautoscaling_target", "endpointOverride", "synchronized_standby_slots",
-           "orders_v2", "seed_N", "gateway.keys", "fastpathd ready"}
+           "orders_v2", "seed_N", "gateway.keys", "fastpathd ready", "DeleteObject", "GetObject", "ListBucket",
+           "PutObject", "KMSMasterKeyArn", "kms_key_arn"}
 
 
 @functools.cache

@@ -49,7 +49,7 @@ bool HasBucketInHost(const Endpoint& endpoint, const std::string& bucket) {
          bucket.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") == std::string::npos;
 }
 
-bool MayPass(int status, const std::string& code) {
+bool IsPassing(int status, const std::string& code) {
   static constexpr std::array<std::string_view, 7> kCodes = {
       "RequestTimeout", "SlowDown",       "OperationAborted",         "ConditionalRequestConflict",
       "BadDigest",      "IncompleteBody", "XAmzContentSHA256Mismatch"};
@@ -125,12 +125,12 @@ HttpCall Objects::Signed(const Request& request, const std::string& body_hash) c
   }
   auth::Hasher hasher;
   const std::string date = time.substr(0, 8);
-  const auth::Scope scope{date, options_.region, "s3"};
+  const auth::CredentialScope scope{date, options_.region, "s3"};
   const std::string canonical = auth::CanonicalRequest(
       {call.method, call.target, call.headers, /*of_s3=*/true}, request.query, names, body_hash);
   auth::HmacKey signing_key = auth::SigningKey(hasher, credentials.secret, scope);
   std::string value = absl::StrCat(auth::kAlgorithm, " Credential=", credentials.id, "/", date, "/",
-                                   options_.region, "/s3/", auth::kTerminator,
+                                   options_.region, "/s3/", auth::kScopeEnd,
                                    ", SignedHeaders=", name_list, ", Signature=");
   auth::AppendHex(
       hasher.Hmac(signing_key, auth::StringToSign(time, scope, Sha256Hex(hasher, canonical))),
@@ -147,7 +147,7 @@ absl::Status Objects::Refusal(const HttpAnswer& answer) const {
   }
   std::string text = error.code.empty() ? absl::StrCat("HTTP status ", answer.status)
                                         : absl::StrCat(error.code, " (", error.message, ")");
-  if (MayPass(answer.status, error.code)) return absl::UnavailableError(text);
+  if (IsPassing(answer.status, error.code)) return absl::UnavailableError(text);
   if (error.code == "NoSuchKey") return absl::NotFoundError("there is no such object");
   const std::string region = answer.Header("x-amz-bucket-region");
   if (!region.empty() && region != options_.region) {

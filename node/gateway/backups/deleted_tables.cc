@@ -49,7 +49,7 @@ absl::StatusOr<std::optional<SystemBackup>> FindSystemBackup(const Task& task) {
   auto archive = backup::ReadArchive(task.storage.folder / backup::kArchivesFolder / id);
   if (absl::IsNotFound(archive.status())) return none;
   if (!archive.ok()) return archive.status();
-  if (archive->table().name() != TableNameOf(arn)) return none;
+  if (!arn.ends_with(":table/" + archive->table().name() + "/backup/" + id)) return none;
   const absl::StatusOr<api::Map> map = task.cluster.LeadersMap(0);
   if (!map.ok()) return map.status();
   return AsSystemBackup(*std::move(archive), *map);

@@ -99,6 +99,7 @@ TEST_F(ArchiveFaults, AnOutageOfTheStoreLosesNothing) {
   Start();
   for (int number = 1; number <= 3; ++number) {
     ChurnAndMark();
+    site.simulation.RunFor(options.save_every);  // So the next step saves.
     FailFrom(number);
     for (int step = 0; step < 3; ++step) {
       EXPECT_TRUE(absl::IsUnavailable(archiver->Step()));

@@ -175,11 +175,11 @@ TEST_F(Archives, ChangesThatOutweighTheTableCauseABackup) {
   options.least_changes_bytes = 1;
   Must(Put("large", std::string(5000, 'a')));
   Start();
-  const uint64_t first_s = ChurnAndMark();
+  ChurnAndMark();
   CatchUp();
   EXPECT_EQ(state.stretches(0).bases_size(), 1);
   Must(Put("large", std::string(5000, 'b')));
-  Mark();
+  const uint64_t changed_s = Mark();
   StepUntil([&] { return state.stretches(0).bases_size() == 2; });
   const backup::ArchiveBase second = state.stretches(0).bases(1);
   ChurnAndMark();
@@ -188,7 +188,7 @@ TEST_F(Archives, ChangesThatOutweighTheTableCauseABackup) {
   // A later time needs none of the earlier files.
   std::filesystem::remove(backup::PathOfChanges(path(), state, second.first_file() - 1).name());
   EXPECT_EQ(ItemsAt(marks.rbegin()->first).value(), marks.rbegin()->second);
-  EXPECT_EQ(ItemsAt(first_s).value(), marks[first_s]);
+  EXPECT_TRUE(absl::IsDataLoss(ItemsAt(changed_s).status()));
 }
 
 TEST_F(Archives, TheJournalIsFollowedDuringALongBackup) {
