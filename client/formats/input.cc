@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <utility>
@@ -66,8 +65,11 @@ Input::Input(Source source, const std::string& encoding)
     : source_(std::move(source)), decoder_(encoding) {}
 
 void Input::Take(size_t bytes) {
-  const auto begin = window_.begin() + static_cast<ptrdiff_t>(at_);
-  line_ += static_cast<uint64_t>(std::count(begin, begin + static_cast<ptrdiff_t>(bytes), '\n'));
+  const std::string_view taken = rest().substr(0, bytes);
+  for (size_t end = taken.find('\n'); end != std::string_view::npos;
+       end = taken.find('\n', end + 1)) {
+    ++line_;
+  }
   at_ += bytes;
 }
 

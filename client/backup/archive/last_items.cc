@@ -4,6 +4,7 @@
 #include "client/backup/archive/last_items.h"
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 #include <string_view>
 
@@ -19,6 +20,21 @@ constexpr size_t kEntryOverheadBytes = 160;  // A slot of a half-empty table, an
 struct SpilledSizes {
   uint32_t key;
   uint32_t item;
+};
+
+// It has the beginning of its key, so that most comparisons read no other memory.
+struct SortedItem {
+  SortedItem(const std::string& its_key, std::string& its_item) : key(&its_key), item(&its_item) {
+    its_key.copy(head.data(), head.size());
+  }
+  bool operator<(const SortedItem& other) const {
+    const int order = std::memcmp(head.data(), other.head.data(), head.size());
+    return order != 0 ? order < 0 : *key < *other.key;
+  }
+
+  std::array<char, 24> head{};
+  const std::string* key;
+  std::string* item;
 };
 
 }  // namespace
@@ -76,15 +92,14 @@ absl::Status LastItems::Drain(Take take) {
     if (status.ok()) status = part.Drain(take);
     drained_share_ += 1.0 / kSpillFiles;
   }
-  std::vector<std::pair<const std::string, std::string>*> living;
-  for (auto& entry : items_) {
-    if (!entry.second.empty()) living.push_back(&entry);
+  std::vector<SortedItem> living;
+  for (auto& [key, item] : items_) {
+    if (!item.empty()) living.emplace_back(key, item);
   }
-  std::sort(living.begin(), living.end(),
-            [](const auto* a, const auto* b) { return a->first < b->first; });
+  std::sort(living.begin(), living.end());
   for (size_t i = 0; status.ok() && i < living.size(); ++i) {
     drained_share_ = static_cast<double>(i) / static_cast<double>(living.size());
-    status = take(living[i]->first, living[i]->second);
+    status = take(*living[i].key, *living[i].item);
   }
   return status;
 }
