@@ -48,14 +48,14 @@ class Cluster:
         spans = [span for archive in json.loads(self.call("backup", "windows", self.folder)) for span in archive["spans"]]
         return max((datetime.fromisoformat(span["until"]).timestamp() for span in spans), default=0)
 
-    def await_archive(self) -> int:
-        """Returns the present second, once the archive has it."""
+    def await_archive(self) -> float:
+        """Returns the latest restorable time, once it has reached the present."""
         now_s = math.ceil(time.time())
-        while self.latest_s() < now_s:
+        while (latest_s := self.latest_s()) < now_s:
             if time.time() > now_s + PATIENCE_S:
                 sys.exit(f"the archive does not reach the present within {PATIENCE_S} s")
             time.sleep(0.5)
-        return now_s
+        return latest_s
 
     def write_at_peak(self) -> tuple[Any, float]:
         """Also returns the greatest age of the latest restorable time, until the archive has all the writes."""

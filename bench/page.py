@@ -194,6 +194,10 @@ def streams(folder: pathlib.Path) -> Iterator[str]:
            f"a subscription has a record {latency(*delivery)} ms after the write began.")
 
 
+def archive(folder: pathlib.Path) -> Iterator[str]:
+    yield from Output(folder, "archive").matches(r"^\|.*")
+
+
 def background(folder: pathlib.Path) -> Iterator[str]:
     measured = Output(folder, "background")
     usual = measured.row("usual")
@@ -207,7 +211,7 @@ def background(folder: pathlib.Path) -> Iterator[str]:
 BLOCKS: dict[str, Callable[[pathlib.Path], Iterator[str]]] = {
     block.__name__.replace("_", "-"): block
     for block in (machine, versions, ratios, rates, one_reader, gateway, index_queries, index_writes, size,
-                  beyond_memory, transactions, pairing, join, join_upkeep, repository, streams, background)}
+                  beyond_memory, transactions, pairing, join, join_upkeep, repository, streams, archive, background)}
 
 
 def render(page: str, folder: pathlib.Path) -> str:

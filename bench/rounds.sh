@@ -49,6 +49,7 @@ stop_clusters() {
       if pid=$(node_pid "$cluster" "${node##*/node}"); then kill -KILL "$pid" || true; fi
     done
     "$root/cluster/down" --data "$cluster" --wipe >/dev/null || true
+    rm -rf "$cluster" # cluster/down keeps backups.
   done
 }
 clean_up() {

@@ -9,6 +9,7 @@ import unittest
 
 BENCH = pathlib.Path(__file__).resolve().parents[2] / "bench"
 sys.path.insert(0, str(BENCH))
+import archive_runs  # noqa: E402
 import background_table  # noqa: E402
 import beyond_memory_table  # noqa: E402
 import page  # noqa: E402
@@ -78,6 +79,14 @@ class PageTest(unittest.TestCase):
             "<!-- size -->", "These figures are missing, because the part `size` did not finish.", "", "<!-- streams -->",
             "Conditional writes run at 0.98 times their usual rate with a stream of keys, and at 0.84 with both images.",
             "At 5,000 writes a second, a subscription has a record 0.50/12.3 ms after the write began."])
+
+    def test_the_archive_shows_medians_and_the_worst_age(self):
+        rounds = [dict(plain=rate, archived=0.9 * rate, ratio=0.9, peak=rate, oldest_s=age_s, items=1, rows=1, changes=1, memory=1)
+                  for rate, age_s in ((1000, 31), (2000, 32), (9000, 50))]
+        self.keep("archive", ["Runs of 20 s.", *archive_runs.table(rounds)])
+        _, _, _, archived, peak, *_ = page.archive(self.folder)
+        self.assertEqual(archived, "| conditional writes, archive on | 1,800 | ratio 0.90 |")
+        self.assertIn("at most 50 s old", peak)
 
     def test_background_work_is_compared_with_the_usual_latency(self):
         def run(reads, writes):
