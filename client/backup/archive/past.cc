@@ -182,8 +182,9 @@ absl::Status WritePastItems(Cluster& cluster, PastItems& items, const Location& 
   const auto open = [&] {
     const SavedFile about = NextFileOf(saved, RowKind::ITEMS);
     absl::StatusOr<std::unique_ptr<FileSink>> sink = batch.Create(place.name() / about.name());
-    if (sink.ok()) writer.emplace(*std::move(sink), about);
-    return sink.status();
+    if (!sink.ok()) return sink.status();
+    writer.emplace(*std::move(sink), about);
+    return absl::OkStatus();
   };
   const auto close = [&] {
     const absl::StatusOr<SavedFile> file = writer->Finish();
