@@ -237,6 +237,7 @@ class IndexUsers {
     if (doubt.request.transact_write().token().empty()) {
       return Send(user, std::move(doubt.request), doubt.items, "write after an equal one");
     }
+    history_.HandOver(doubt.id, user);
     hosts_[user]->core().Call(doubt.request, Target::Key(), 0, [=, this](Answer answer) {
       // A refusal of the retry says nothing about the first try.
       if (Ok(answer)) Written(doubt.id, answer, "retry by token");

@@ -29,6 +29,8 @@ class IndexHistory {
   size_t Begin(size_t client, const ItemList& items, Micros now);
   // After kUnknown, a retry of the write may end it again with kOk.
   void End(size_t id, client::Outcome outcome, Micros now);
+  // This client retries the write, so an acknowledgement binds its eventual reads.
+  void HandOver(size_t id, size_t client) { writes_[id].client = client; }
 
   // A query's first page, without filter or sort condition; or a whole scan.
   struct Read {
