@@ -19,6 +19,9 @@ constexpr Micros kArchiverTimeout_us = 3 * kSecond_us;
 constexpr Micros kArchiverRetry_us = kSecond_us;
 constexpr Micros kIdlePoll_us = 5 * kSecond_us;
 constexpr Micros kDeletionPoll_us = kSecond_us / 4;
+// By then, log time has passed the second from which a new base can be restored.
+constexpr Micros kBaseSecondWait_us = kSecond_us + kSecond_us / 10;
+constexpr Micros kTimeEntryWait_us = kSecond_us / 4;
 // A table that is deleted in the middle of a change may never allow a first backup.
 constexpr int kRefusalsOfDeletedLimit = 3;
 constexpr int kScrubbingPercent = 1;  // Of the archiver's time.
@@ -72,7 +75,7 @@ class Archiver::Impl {
   Micros NextDue() {
     if (not_before_ != 0 || !follower_) return not_before_;
     if (deleting_) return cluster_.Monotonic() + kDeletionPoll_us;
-    return std::min(save_at_, follower_->next_due());
+    return std::min({save_at_, hasten_at_, follower_->next_due()});
   }
 
   bool DeletionIsNews() const { return !deleting_ && options_.deletion_begun(); }
@@ -110,6 +113,7 @@ class Archiver::Impl {
   absl::Status Follow() {
     if (unsaved_) return Save();
     if (!follower_->following()) return BeginStretch();
+    if (cluster_.Monotonic() >= hasten_at_) HastenFirstSpan();
     const bool due = cluster_.Monotonic() >= save_at_;
     absl::Status status = follower_->Read(due);
     const bool saves = due || follower_->full() || !follower_->gap().empty() || OpensSpan();
@@ -118,6 +122,14 @@ class Archiver::Impl {
     if (!saves || ended()) return status;
     const absl::Status saved = Save();
     return saved.ok() ? status : saved;
+  }
+
+  // Idle groups would advance their bounds only after many seconds. They do so at once when they
+  // are asked for the present. If that fails, the span opens at the usual time.
+  void HastenFirstSpan() {
+    hasten_at_ = INT64_MAX;
+    follower_->Present().IgnoreError();
+    save_at_ = std::min(save_at_, cluster_.Monotonic() + kTimeEntryWait_us);
   }
 
   // Whether a save would publish the first restorable time of the stretch.
@@ -326,6 +338,7 @@ class Archiver::Impl {
       return absl::FailedPreconditionError(
           "the table or the cluster's time changed while the backup began");
     }
+    if (stretch().bases().empty()) hasten_at_ = cluster_.Monotonic() + kBaseSecondWait_us;
     ArchiveBase& base = *stretch().add_bases();
     base.set_id(made.id());
     base.set_from_s(SecondAbove(made.restore_time(), made.shift_s()));
@@ -362,6 +375,7 @@ class Archiver::Impl {
   int refusals_of_deleted_ = 0;
   Micros not_before_ = 0;
   Micros save_at_ = 0;
+  Micros hasten_at_ = INT64_MAX;
   Micros scrub_at_ = 0;
   Micros backup_at_ = 0;
   Micros backup_wait_ = kFirstBackupWait_us;

@@ -54,6 +54,14 @@ TEST_F(Archives, AnIdleTableStaysCurrentWithoutFilesOfChanges) {
   EXPECT_EQ(FilesIn(backup::kStateFolder).size(), 2u);
 }
 
+TEST_F(Archives, AnIdleTableIsRestorableSoonAfterItsFirstBackup) {
+  options.save_every = 30 * kSecond;
+  site.simulation.RunFor(3 * kSecond - site.Wall() % kSecond);  // The backup ends within a second.
+  const Micros begun = site.Monotonic();
+  Start();
+  EXPECT_LT(site.Monotonic() - begun, 3 * kSecond);
+}
+
 TEST_F(Archives, AHotItemCostsOneChangeASecond) {
   Start();
   const uint64_t began_s = WallSecondOf(site);
