@@ -74,7 +74,7 @@ class Ledger {
     Micros answered = INT64_MAX;
     client::Outcome outcome = client::Outcome::kUnknown;
   };
-  // What the journal and the restored receipts allow for one account.
+  // The journal and the restored receipts allow these values for one account.
   struct Expected {
     void Note(const Entry& entry, bool there, int64_t change) {
       if (there) {

@@ -1,4 +1,4 @@
-// What an archive restores, on a calm cluster.
+// These tests restore archives on a calm cluster.
 #include <string>
 
 #include "client/backup/export_listing.h"
