@@ -11,7 +11,7 @@
 namespace fastpath::partition {
 
 // The highest command version this binary can apply and propose.
-inline constexpr uint32_t kCommandVersion = 18;
+inline constexpr uint32_t kCommandVersion = 19;
 // Has writes, tables and members.
 inline constexpr uint32_t kFirstVersion = 1;
 // Adds Purge.
@@ -79,6 +79,8 @@ inline constexpr uint32_t kIndexClosingVersion = 17;
 inline constexpr uint32_t kJournalVersion = 18;
 // Tables can ask for encryption at rest.
 inline constexpr uint32_t kEncryptedVersion = 18;
+// Adds global tables: Merge, DropTombstones and their fields in api.Table.
+inline constexpr uint32_t kRegionVersion = 19;
 
 // Whether the change is about an index.
 bool ChangesIndexes(const api::UpdateTableRequest& change);
