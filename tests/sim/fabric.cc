@@ -101,13 +101,19 @@ std::unique_ptr<Network> Fabric::Attach(HostId host, Executor* executor, bool ca
 }
 
 bool Fabric::Cut(HostId from, HostId to) const {
-  return blocked_.count({from, to}) != 0 || !hosts_[to].powered;
+  return blocked_.contains({from, to}) || !hosts_[to].powered ||
+         blocked_places_.contains({hosts_[from].place, hosts_[to].place});
+}
+
+void Fabric::SetDistance(PlaceId a, PlaceId b, Micros one_way) {
+  distances_[{a, b}] = distances_[{b, a}] = one_way;
 }
 
 Micros Fabric::Latency(HostId from, HostId to) {
   const Micros spread = options_.latency_max - options_.latency_min + 1;
+  const auto distance = distances_.find({hosts_[from].place, hosts_[to].place});
   return options_.latency_min + static_cast<Micros>(random_.Below(spread)) + hosts_[from].slowness +
-         hosts_[to].slowness;
+         hosts_[to].slowness + (distance == distances_.end() ? 0 : distance->second);
 }
 
 Fabric::Host* Fabric::FindHost(const std::string& address, HostId* id) {
@@ -328,8 +334,16 @@ void Fabric::Unblock(HostId from, HostId to) {
   ReleaseUncut();
 }
 
+void Fabric::BlockPlaces(PlaceId from, PlaceId to) { blocked_places_.insert({from, to}); }
+
+void Fabric::UnblockPlaces(PlaceId from, PlaceId to) {
+  blocked_places_.erase({from, to});
+  ReleaseUncut();
+}
+
 void Fabric::UnblockAll() {
   blocked_.clear();
+  blocked_places_.clear();
   ReleaseUncut();
 }
 

@@ -3,7 +3,8 @@
 // simulated process; every delay and fault comes from one seed.
 //
 // A connection may meet:
-// - latency per frame, drawn from a range, more on a slowed host; order is kept;
+// - latency per frame, drawn from a range, more on a slowed host and between
+//   distant places; order is kept;
 // - a blocked direction (a partition, one-way or both): frames wait, and
 //   come through after the heal, unless the sender's side gave up first;
 // - loss: a frame comes late, as after a retransmission, or the connection
@@ -47,6 +48,7 @@ struct FabricOptions {
 };
 
 using HostId = uint32_t;
+using PlaceId = uint32_t;  // Names a set of hosts, such as a region. A new host is in place 0.
 
 enum class Death {
   kProcess,  // kill -9: the kernel ends its connections.
@@ -66,6 +68,10 @@ class Fabric {
   // Addresses are "name:anything".
   HostId AddHost(const std::string& name);
 
+  void PutInPlace(HostId host, PlaceId place) { hosts_[host].place = place; }
+  // Frames between the two places take `one_way` longer, in both directions.
+  void SetDistance(PlaceId a, PlaceId b, Micros one_way);
+
   // The Network port of a process on `host`. `carries_raft`: the connections it
   // makes are between servers. Destroyed before its executor.
   std::unique_ptr<Network> Attach(HostId host, Executor* executor, bool carries_raft);
@@ -78,7 +84,10 @@ class Fabric {
   // --- faults
   void Block(HostId from, HostId to);
   void Unblock(HostId from, HostId to);
-  void UnblockAll();
+  // The same for all hosts of two places, in one direction.
+  void BlockPlaces(PlaceId from, PlaceId to);
+  void UnblockPlaces(PlaceId from, PlaceId to);
+  void UnblockAll();  // Hosts and places.
   // Added to the latency of every frame from and to `host`; 0 ends it.
   void Slow(HostId host, Micros extra);
   // Breaks a connection drawn at random; false if there is none.
@@ -104,6 +113,7 @@ class Fabric {
     std::string name;
     bool powered = true;
     Micros slowness = 0;
+    PlaceId place = 0;
     std::map<std::string, std::shared_ptr<Listener>> listeners;  // By address.
     std::vector<std::shared_ptr<Process>> processes;
   };
@@ -138,6 +148,8 @@ class Fabric {
   testing::SimExecutor executor_;  // Of the links themselves.
   std::vector<Host> hosts_;
   std::set<std::pair<HostId, HostId>> blocked_;
+  std::set<std::pair<PlaceId, PlaceId>> blocked_places_;
+  std::map<std::pair<PlaceId, PlaceId>, Micros> distances_;
   std::map<uint64_t, WirePtr> wires_;  // With at least one end alive.
   uint64_t next_wire_ = 1;
   Meddler meddler_;

@@ -4,6 +4,7 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <string>
 
 #include "node/config/options.h"
@@ -89,6 +90,12 @@ struct Scenario {
   uint64_t move_bytes_per_second = 32 << 20;
   uint64_t stream_bytes = 1 << 30;
   node::SplitOptions split;
+
+  // The nodes' hosts are named after it: "node1", "node2". Clusters on one fabric need different
+  // prefixes, and different seeds.
+  std::string host_prefix = "node";
+  // If set, it has the last word on a node's options, at each start. Nodes count from 0.
+  std::function<void(size_t node, node::NodeOptions& options)> configure;
 };
 
 Scenario Draw(uint64_t seed);

@@ -11,13 +11,6 @@
 #include "raft/check.h"
 
 namespace fastpath::sim {
-namespace {
-
-std::string NameOf(size_t node) { return absl::StrCat("node", node + 1); }
-std::string ClientAddress(size_t node) { return NameOf(node) + ":7400"; }
-std::string PeerAddress(size_t node) { return NameOf(node) + ":7401"; }
-
-}  // namespace
 
 // A process: made at each start, destroyed in the reverse order at its death.
 struct Running {
@@ -86,6 +79,10 @@ SimCluster::~SimCluster() {
   for (size_t i = 0; i < machines_.size(); ++i) Kill(i, Death::kProcess);
 }
 
+std::string SimCluster::NameOf(size_t node) const {
+  return absl::StrCat(scenario_.host_prefix, node + 1);
+}
+
 HostId SimCluster::host(size_t node) const { return machines_[node]->host; }
 bool SimCluster::up(size_t node) const { return machines_[node]->running != nullptr; }
 bool SimCluster::healthy(size_t node) const { return machines_[node]->running->node->healthy(); }
@@ -132,6 +129,7 @@ node::NodeOptions SimCluster::OptionsFor(size_t node) const {
   options.log.segment_bytes = scenario_.segment_bytes;
   options.log.rewrite_above_segments = scenario_.rewrite_above_segments;
   options.log.queue_limit_bytes = scenario_.log_queue_bytes;
+  if (scenario_.configure) scenario_.configure(node, options);
   return options;
 }
 

@@ -2,7 +2,8 @@
 // disk and its engine's persisted image; a node is the process on it and may
 // die at any moment.
 //
-// Threads: one. Ownership: loop, fabric and trace outlive it.
+// Threads: one. Ownership: scenario, loop, fabric and trace outlive it. Several clusters may share
+// the last three.
 #pragma once
 
 #include <cstdint>
@@ -123,6 +124,9 @@ class SimCluster {
 
  private:
   struct Machine;
+  std::string NameOf(size_t node) const;
+  std::string ClientAddress(size_t node) const { return NameOf(node) + ":7400"; }
+  std::string PeerAddress(size_t node) const { return NameOf(node) + ":7401"; }
   node::NodeOptions OptionsFor(size_t node) const;
   std::vector<storage::KeyValue> Rows(size_t node, storage::KeyKind first,
                                       storage::KeyKind end) const;

@@ -76,6 +76,8 @@ class Simulation {
   SimCluster& cluster() { return *cluster_; }
   Nemesis& nemesis() { return *nemesis_; }
   History& history() { return history_; }
+  ClientHost& admin() { return *admin_; }  // Ask and Await call from it.
+  const std::vector<std::unique_ptr<SimClient>>& clients() { return clients_; }
   // Makes one call and waits for its answer. The nemesis never cuts off the client that is used.
   client::internal::Answer Ask(api::Request request, client::internal::Target target,
                                Micros deadline);
