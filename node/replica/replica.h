@@ -30,6 +30,7 @@
 #include "node/replica/footprint.h"
 #include "node/replica/membership.h"
 #include "node/replica/stream_waits.h"
+#include "node/replica/wanted_items.h"
 #include "partition/auth/session_owner.h"
 #include "partition/commands/log_time.h"
 #include "partition/state_machine.h"
@@ -55,6 +56,9 @@ struct Proposed {
   std::string message;
   // The group's disks or its outbox are too full for it, so another leader is no help.
   bool lasting = false;
+  // For a Merge that was refused with NOT_READY: the sender's log time is so far ahead of the
+  // group's. 0: the refusal has another reason.
+  Micros ahead_us = 0;
 };
 using ProposedDone = absl::AnyInvocable<void(const Proposed&)>;
 
@@ -169,6 +173,8 @@ class Replica final : public raft::StateMachine {
   // that the group has or had.
   void ReadStream(const api::ReadStreamRequest& request, Micros wait, bool follows_splits,
                   ReplyDone done);
+  // The same for another region. Only a Follow waits.
+  void ReadStates(const api::ReadStatesRequest& request, Micros wait, ReplyDone done);
   void ReadOwed(const api::ReadOwedRequest& request, ReplyDone done);
   // Serves a request that becomes one command and has no session. `admit` checks the request
   // against the leader's tables, and makes the command.
@@ -180,6 +186,12 @@ class Replica final : public raft::StateMachine {
   // Fills in version and stamp, and proposes. While a backup holds the group, a copy of the
   // command waits; the order of proposals stays.
   void Propose(command::Command* command, ProposedDone done);
+  // Proposes a command that holds a Merge. It is read during the call only. The caller repeats it
+  // after a refusal, which has no effect unless its code is UNKNOWN. NOT_READY with `ahead_us`: log
+  // time is not above `sender_stamp` yet. OVERLOADED: an index's backlog, the disk or the log is
+  // full. New transactions are refused on the items that it skips, until a later Merge has them or
+  // a second has passed. So the caller should send those again well within that time.
+  void ProposeMerge(command::Command* command, ProposedDone done);
   // True, after having answered: this replica cannot take writes. It is stopped, uninitialised, not
   // the leader, or not serving yet.
   bool RefusedUnlessServing(ReplyDone& done) const;
@@ -273,6 +285,7 @@ class Replica final : public raft::StateMachine {
 
  private:
   friend class Backups;
+  friend class StatesRead;
 
   struct Proposal {
     raft::Index index = 0;
@@ -344,6 +357,9 @@ class Replica final : public raft::StateMachine {
 
   // --- replica_outbox.cc
   std::optional<Proposed> RefusalForOutbox(const command::Command& command) const;
+
+  // --- replica_merge.cc
+  std::optional<Proposed> RefusalForWanted(const command::Transact& transact);
 
   // --- replica_write.cc
   // A write that waits for a transaction that holds its item.
@@ -450,6 +466,7 @@ class Replica final : public raft::StateMachine {
   std::vector<ReadPtr> stamp_reads_;  // Eventual ones that wait for a stamp.
   uint64_t last_read_ = 0;
   StreamWaits stream_waits_{env_.executor};
+  WantedItems wanted_;
   std::shared_ptr<Backups> backups_;  // Null until the first backup or restore.
 
   raft::Group group_;

@@ -18,6 +18,7 @@
 #include "node/background/index_fill.h"
 #include "node/background/purge.h"
 #include "node/background/retime.h"
+#include "node/background/tombstone_sweep.h"
 #include "node/background/upgrade.h"
 #include "node/environment/environment.h"
 #include "node/environment/lifetime.h"
@@ -89,6 +90,7 @@ class Shard {
   void Split(const peer::SplitGroup& order, Answerer answer);
 
   IndexFill& index_fill() { return index_fill_; }
+  const TombstoneSweep& tombstones() const { return tombstone_sweep_; }
   SnapshotReceiver& snapshots_in() { return snapshots_in_; }
   const SnapshotSender& snapshots_out() const { return snapshots_out_; }
 
@@ -196,6 +198,7 @@ class Shard {
   Retime retime_;
   IndexFill index_fill_;
   FenceSweep fence_sweep_;
+  TombstoneSweep tombstone_sweep_;
   Upgrade upgrade_;
   Lifetime lifetime_;
 };
