@@ -79,3 +79,4 @@ foreach(room linearizability raft storage partition node client gateway bench si
 endforeach()
 
 add_test(NAME support_node COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/support/node_test.py)
+add_test(NAME support_regions COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/support/regions_test.py)
