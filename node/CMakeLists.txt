@@ -8,7 +8,7 @@ pkg_check_modules(JEMALLOC IMPORTED_TARGET jemalloc)
 
 # The folders in order: each uses only those before it (tests/style/rules.py).
 set(logic_folders config environment peers replica background shard access budgets cluster transactions
-                  deliveries)
+                  deliveries regions)
 list(TRANSFORM logic_folders APPEND /*.cc OUTPUT_VARIABLE logic_sources)
 file(GLOB logic CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cc ${logic_sources})
 list(REMOVE_ITEM logic main.cc)
@@ -22,7 +22,8 @@ file(CONFIGURE OUTPUT version.cc @ONLY CONTENT [[
 const char fastpath::node::kVersion[] = "@PROJECT_VERSION@";
 ]])
 target_sources(fastpath_node_core PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/version.cc)
-target_link_libraries(fastpath_node_core PUBLIC fastpath_partition fastpath_storage fastpath_raft
+# regions/ calls other clusters through the client's core.
+target_link_libraries(fastpath_node_core PUBLIC fastpath_partition fastpath_storage fastpath_raft fastpath_client
                       spdlog::spdlog CLI11::CLI11 tomlplusplus::tomlplusplus absl::time)
 
 # DynamoDB's JSON API: a client inside the node.

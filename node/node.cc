@@ -39,6 +39,7 @@ Node::~Node() {
   timekeeper_.reset();
   reporter_.reset();
   stream_trim_.reset();
+  region_links_.reset();
   shard_.reset();
 }
 
@@ -188,6 +189,8 @@ void Node::Build(const storage::RaftLog::Notes& notes) {
                                              &transactions_->calls(), traffic_.get());
   index_waits_ =
       std::make_unique<IndexWaits>(env, shard_.get(), deliveries_.get(), &transactions_->calls());
+  region_peers_ = std::make_unique<RegionPeers>(env, ports_.client_network, ports_.regions);
+  region_links_ = std::make_unique<RegionLinks>(env, shard_.get(), region_peers_.get());
   meta_ = std::make_unique<MetaDriver>(env, shard_.get(), directory_.get());
   budgets_ = std::make_unique<Budgets>(ports_.clock);
   throttle_ =
@@ -377,6 +380,8 @@ void Node::Tick() {
     lag_watch_->Tick();
     stream_trim_->Tick();
     deliveries_->Tick();
+    region_peers_->Tick();
+    region_links_->Tick();
     for (auto it = awaited_walks_.begin(); it != awaited_walks_.end();) {  // Locks may have gone.
       const raft::GroupId group = it->first.first;
       AnswerWalked(group);
@@ -407,6 +412,7 @@ void Node::GroupChanged(raft::GroupId group) {
   reporter_->Changed();
   transactions_->Changed(group);
   deliveries_->Changed(group);
+  region_links_->Changed(group);
   AnswerWalked(group);
 }
 

@@ -34,6 +34,8 @@
 #include "node/environment/environment.h"
 #include "node/environment/lifetime.h"
 #include "node/peers/transport.h"
+#include "node/regions/links.h"
+#include "node/regions/peers.h"
 #include "node/router.h"
 #include "node/server.h"
 #include "node/shard/shard.h"
@@ -56,6 +58,7 @@ struct Ports {
   storage::Engine* engine = nullptr;
   Random* secrets = nullptr;  // Unpredictable. Null: `random`, which will do in a simulation.
   storage::Volume* volume = nullptr;
+  RegionAccess* regions = nullptr;  // Null: other regions are dialled over `client_network`.
 };
 
 class Node {
@@ -113,6 +116,7 @@ class Node {
   const Traffic& traffic() const { return *traffic_; }
   const Budgets& budgets() const { return *budgets_; }
   const Timekeeper& timekeeper() const { return *timekeeper_; }
+  const RegionLinks& region_links() const { return *region_links_; }
   const Server& server() const { return *server_; }
   const Transport& transport() const { return *transport_; }
   const storage::RaftLog* log() const { return log_.get(); }
@@ -205,6 +209,8 @@ class Node {
   std::unique_ptr<TransactGets> transact_gets_;
   std::unique_ptr<Deliveries> deliveries_;
   std::unique_ptr<IndexWaits> index_waits_;
+  std::unique_ptr<RegionPeers> region_peers_;
+  std::unique_ptr<RegionLinks> region_links_;
   std::unique_ptr<Router> router_;
   std::unique_ptr<Server> server_;
   std::unique_ptr<Reporter> reporter_;

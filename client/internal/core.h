@@ -109,6 +109,9 @@ class Core {
   // A call without a caller may only read the map, whatever rights the connection has. A throttled
   // call ends at once, since SDKs have their own backoff.
   void RunInNode() { in_node_ = true; }
+  // For a core that calls another region, whose cluster may be replaced while this node runs. The
+  // caller must check which cluster has answered.
+  void FollowAnyCluster() { routing_.FollowAnyCluster(); }
 
   // Ends every operation: refused if it was never sent, otherwise unknown. Later
   // calls are refused with SHUTTING_DOWN.

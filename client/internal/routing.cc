@@ -33,6 +33,10 @@ absl::Status Routing::Install(const api::Map& map) {
   if (map.cluster_id().empty()) {
     return absl::FailedPreconditionError("the node is not yet a member of a cluster");
   }
+  if (known_ && map.cluster_id() != cluster_id_ && any_cluster_) {
+    *this = Routing();
+    any_cluster_ = true;
+  }
   if (known_ && map.cluster_id() != cluster_id_) {
     return absl::FailedPreconditionError(
         "the node belongs to another cluster; if ours was recovered or restored, restart this "

@@ -23,6 +23,8 @@ class Routing {
   // changes: the map is of another cluster, or of a node that has not joined one yet.
   absl::Status Install(const api::Map& map);
   bool known() const { return known_; }
+  // From now on, a map of another cluster replaces all that is known.
+  void FollowAnyCluster() { any_cluster_ = true; }
 
   // Takes a descriptor from a server, with its hint at the leader (0: it knows none). True
   // if the group's range changed: then the rest of the map is out of date, too.
@@ -60,6 +62,7 @@ class Routing {
   void InheritStamps(const std::map<uint32_t, api::GroupDescriptor>& before);
 
   bool known_ = false;
+  bool any_cluster_ = false;
   bool tables_added_ = false;  // Since the last map.
   std::string cluster_id_;
   uint64_t version_ = 0;

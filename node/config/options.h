@@ -66,6 +66,22 @@ struct SplitOptions {
   Micros postpone = 600'000'000;
 };
 
+// Another cluster with which this one may share global tables.
+struct RegionPeer {
+  std::vector<std::string> endpoints;  // Client addresses of some of its nodes.
+  std::string ca_file;                 // Empty: no TLS.
+  std::string cert_file;               // These two are for a peer that requires a certificate.
+  std::string key_file;
+  std::string crl_file;
+  std::string access_key_file;
+  std::string access_key;  // That file's line at the start. Empty: the peer requires no key.
+};
+
+struct RegionOptions {
+  std::string name;                         // Empty: the cluster is in no region.
+  std::map<std::string, RegionPeer> peers;  // By their regions' names.
+};
+
 // The migration of an index waits until nobody has scanned it for so long.
 inline constexpr Micros kScanQuiet_us = 600'000'000;
 
@@ -85,6 +101,7 @@ struct NodeOptions {
   bool storage_encrypted = false;  // As the operator declares it. The node cannot tell.
   BalanceOptions balance;
   SplitOptions split;
+  RegionOptions region;
   std::map<std::string, std::string> admin_keys;  // Secrets by id. They have all rights here.
   bool require_keys = false;                      // Also while the cluster does not.
   // The highest command version that this program applies. Tests of upgrades lower it.

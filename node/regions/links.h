@@ -1,0 +1,71 @@
+// Runs the links of the groups that this node leads: one for each group, global table and peer
+// (link.h). It starts and stops them as leadership, tables and members change.
+//
+// Threads: the shard's executor. The environment, the shard and the peers outlive it.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "node/environment/environment.h"
+#include "partition/api.pb.h"
+#include "storage/keys.h"
+
+namespace fastpath::node {
+
+class LinkMemory;
+class RegionPeers;
+class Replica;
+class Shard;
+
+// Adds the status of further links of the same table and peer to `sum`, which may be empty.
+void AddLinkStatus(const api::LinkStatus& part, api::LinkStatus& sum);
+
+class RegionLinks {
+ public:
+  struct Counts {
+    uint64_t merged = 0;
+    uint64_t conflicts = 0;
+  };
+  // The metrics of one table and peer.
+  struct Figures {
+    std::string table;
+    std::string peer;
+    api::LinkStatus status;  // It has no buckets if this node runs no such link.
+    Counts counts;           // Of the Merges that this process has made, so they never fall.
+  };
+
+  RegionLinks(const Environment& environment, Shard* shard, RegionPeers* peers);
+  ~RegionLinks();
+
+  void Changed(raft::GroupId group);  // Its role, buckets or tables may have changed.
+  void Tick();
+
+  // Sums over the groups that this node leads, ascending by space and region. A copy that is
+  // `waiting` has no links, and so no status.
+  std::vector<api::LinkStatus> Statuses() const;
+  std::vector<Figures> AllFigures() const;
+
+ private:
+  class Hosted;
+  using LinkId = std::tuple<raft::GroupId, storage::SpaceId, uint32_t>;  // The last: a region's id.
+  using Names = std::pair<std::string, std::string>;                     // Of a table and a peer.
+
+  void StartMissing(Replica& replica);
+  void ForgetDeparted();
+
+  const Environment env_;
+  Shard* const shard_;
+  RegionPeers* const peers_;
+  std::unique_ptr<LinkMemory> memory_;
+  std::map<Names, Counts> counts_;
+  std::map<LinkId, std::unique_ptr<Hosted>> links_;
+  Micros next_look_ = 0;
+};
+
+}  // namespace fastpath::node
