@@ -69,8 +69,10 @@ struct SplitOptions {
 // Another cluster with which this one may share global tables.
 struct RegionPeer {
   std::vector<std::string> endpoints;  // Client addresses of some of its nodes.
-  std::string ca_file;                 // Empty: no TLS.
-  std::string cert_file;               // These two are for a peer that requires a certificate.
+  // The addresses to dial instead of those that its nodes advertise, as behind NAT or a tunnel.
+  std::map<std::string, std::string> addresses;
+  std::string ca_file;    // Empty: no TLS.
+  std::string cert_file;  // These two are for a peer that requires a certificate.
   std::string key_file;
   std::string crl_file;
   std::string access_key_file;
