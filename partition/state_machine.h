@@ -111,9 +111,20 @@ class StateMachine : public raft::StateMachine {
   // The table whose stream records, owed rows or other rows are in this space, or null.
   virtual const api::Table* FindOwner(storage::SpaceId space) const = 0;
 
+  // --- global tables
+  // The links of the table with this space. They are empty unless it is global.
+  virtual const command::Links& links(storage::SpaceId table) const = 0;
+  // The leader calls this before it proposes a Merge, so that a peer's bad bytes stay out of the
+  // log. INVALID names the bad state. The refusals that depend on the log's order come only from
+  // apply.
+  virtual std::optional<Refusal> AdmitMerge(const command::Merge& merge) const = 0;
+  // Reads the applied state, and never waits for a record (read/states.h).
+  virtual void ReadStates(const api::ReadStatesRequest& request, GotStates done) = 0;
+
   // --- transactions
   // Each holder is listed once. An invalid request has none.
   virtual std::vector<Holder> HoldersOf(const command::Write& write) const = 0;
+  virtual std::vector<Holder> HoldersOf(const command::Merge& merge) const = 0;
   virtual std::vector<Holder> HoldersOf(const api::GetRequest& request, Stamp now) const = 0;
   virtual std::vector<Holder> HoldersOf(const api::TransactGetRequest& request,
                                         Stamp now) const = 0;

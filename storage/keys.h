@@ -8,6 +8,7 @@
 //                0x10 space:u32 hash:u64 pk sk source       their fences (partition/rows/fence.h)
 //                0x10 space:u32 hash:u64 ipk isk pk sk      index rows (partition/rows/index_row.h)
 //                0x10 space:u32 hash:u64 pk sk              owed rows (partition/changes/)
+//                0x10 space:u32 hash:u64 pk sk              clock rows (partition/regions/)
 //                0x10 space:u32 hash:u64 sequence:u64       stream records (partition/changes/)
 //   lock      := 0x11 bucket:u16 data                       transaction locks
 //   request   := 0x12 bucket:u16 client:u128 sequence:u64   sessions' answers
@@ -71,6 +72,7 @@ enum class GroupRow : uint8_t {
   kInbox = 9,     // + bucket:u16; how far the index changes from other groups have arrived
   kLineage = 10,  // Its birth and its splits
   kRaised = 11,   // The restore time to which transactions have raised it
+  kLinks = 12,    // + space id; how far the other regions' changes of a global table have arrived
 };
 
 inline Bucket BucketOf(uint64_t hash) { return static_cast<Bucket>(hash >> 48); }

@@ -75,6 +75,11 @@ SpaceNeed NeedOfDelivery(const command::Deliver& deliver) {
   return SpaceNeed::kFrees;
 }
 
+SpaceNeed NeedOfMerge(const command::Merge& merge) {
+  const auto is_tombstone = [](const api::ItemState& state) { return state.item().empty(); };
+  return std::ranges::all_of(merge.states(), is_tombstone) ? SpaceNeed::kFrees : SpaceNeed::kGrows;
+}
+
 uint32_t VersionOfSettled(const command::TableSettled& settled) {
   return VersionIf(settled.revision() != 0 || settled.state() == api::UPDATING,
                    kTableUpdateVersion);
@@ -118,6 +123,10 @@ CommandTraits TraitsOfOperation(const command::Command& command) {
       return {kBackupVersion, SpaceNeed::kGrows};
     case Command::kSplit:
       return {kSplitVersion, SpaceNeed::kGrows};
+    case Command::kMerge:
+      return {kRegionVersion, NeedOfMerge(command.merge())};
+    case Command::kDropTombstones:
+      return {kRegionVersion, SpaceNeed::kFrees};
     case Command::kCreateTable:
       return {VersionOf(command.create_table().table()), SpaceNeed::kGrows};
     case Command::kUpdateTable: {

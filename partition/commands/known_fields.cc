@@ -164,7 +164,17 @@ bool FullyKnown(const command::Command& command) {
   if (command.has_deliver()) {
     return Flat(command) && Known(command.deliver());
   }
+  if (command.has_merge()) {
+    return Flat(command) && FullyKnown(command.merge());
+  }
   return FullyKnownTree(command);
+}
+
+bool FullyKnown(const command::Merge& merge) {
+  return Flat(merge) && Flat(merge.buckets()) &&
+         std::ranges::all_of(merge.states(), [](const api::ItemState& state) {
+           return Flat(state) && Flat(state.key());
+         });
 }
 
 bool FullyKnown(const api::WriteRequest& request) { return KnownWrite(request); }

@@ -61,6 +61,12 @@ struct OwedAnswer {
 };
 using GotOwed = absl::AnyInvocable<void(absl::StatusOr<OwedAnswer>)>;
 
+struct StatesAnswer {
+  std::optional<Refusal> refusal;
+  api::ReadStatesResult result;
+};
+using GotStates = absl::AnyInvocable<void(absl::StatusOr<StatesAnswer>)>;
+
 // A transaction that has locked an item of a request.
 struct Holder {
   std::string id;

@@ -29,6 +29,8 @@ IdRule IdRuleOf(const api::Request& request) {
       return IdRuleOfBackup(request.backup());
     case api::Request::kReadStream:  // The id names a closed shard.
       return {.outdated = api::OK, .postpones = "a read of a stream"};
+    case api::Request::kReadStates:  // Every link follows splits.
+      return {.outdated = request.read_states().has_follow() ? api::OK : api::GROUP_SPLIT};
     default:  // Digests and transfers concern one group's replicas, and no range of rows.
       return {};
   }

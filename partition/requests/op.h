@@ -24,6 +24,8 @@ enum class Op : uint8_t {
   kReadStream,
   kReadOwed,
   kSettleOwed,
+  kReadStates,
+  kRegion,
 };
 
 enum class Workload : uint8_t {
@@ -75,6 +77,10 @@ constexpr OpTraits TraitsOf(Op op) {
       return {"read_owed", Workload::kOther};
     case Op::kSettleOwed:
       return {"settle_owed", Workload::kOther};
+    case Op::kReadStates:
+      return {"read_states", Workload::kLongPolls};
+    case Op::kRegion:
+      return {"region", Workload::kLongPolls};
   }
   return {nullptr, Workload::kOther};
 }

@@ -196,6 +196,34 @@ RequestTraits DescribeRequest(const api::RaiseFloorRequest& request) {
           .version = partition::kProjectVersion};
 }
 
+// --------------------------------------------------------------------- regions
+
+RequestTraits DescribeRequest(const api::ReadStatesRequest& request) {
+  const int64_t wait_us = int64_t{request.follow().wait_ms()} * 1000;
+  return {.op = Op::kReadStates,
+          .effect = kOnlyReads,
+          .table = request.table(),
+          .route = InGroup(request.group()),
+          .serving = {.by = Serving::By::kLeader, .wait_us = wait_us},
+          .access = Access::kReadTable,
+          .version = partition::kFirstVersion};
+}
+
+// A verification shows keys, so it needs `read`. A change needs no session: a repeat completes it.
+RequestTraits DescribeRequest(const api::RegionRequest& request) {
+  const bool changes = request.has_add() || request.has_remove() || request.has_update();
+  return {.op = Op::kRegion,
+          .effect = changes ? kMayWrite : kOnlyReads,
+          .table = request.table(),
+          .route = kInMeta,
+          .serving = {.by = Serving::By::kLeader, .wait_us = kRegionWait_us},
+          .access = changes                   ? Access::kManageTable
+                    : request.has_verify()    ? Access::kReadTable
+                    : request.table().empty() ? Access::kView
+                                              : Access::kDescribeInPart,
+          .version = changes ? partition::kRegionVersion : partition::kFirstVersion};
+}
+
 // ---------------------------------------------------------------------- tables
 
 // The definition may need a newer version, which the router checks after the caller's rights. That
@@ -433,6 +461,10 @@ RequestTraits TraitsOf(const api::Request& request) {
       return DescribeRequest(request.settle_owed());
     case api::Request::kRaiseFloor:
       return DescribeRequest(request.raise_floor());
+    case api::Request::kReadStates:
+      return DescribeRequest(request.read_states());
+    case api::Request::kRegion:
+      return DescribeRequest(request.region());
     case api::Request::kCreateTable:
       return DescribeRequest(request.create_table());
     case api::Request::kDeleteTable:

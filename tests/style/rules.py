@@ -106,8 +106,8 @@ ANNEXES = {
 # Folders of a room in order: each may include only itself and those before it. Files straight in the room,
 # and folders that are not named, come after all of them.
 ORDERS = {
-    "partition": ("model", "protocol", "expression", "commands", "requests", "auth", "rows", "changes", "sessions",
-                  "txn", "outbox", "catalog", "placement", "meta", "state", "read", "apply"),
+    "partition": ("model", "protocol", "expression", "commands", "requests", "auth", "rows", "changes", "regions",
+                  "sessions", "txn", "outbox", "catalog", "placement", "meta", "state", "read", "apply"),
     "node": ("config", "environment", "peers", "replica", "background", "shard", "access", "budgets", "cluster",
              "transactions", "deliveries", "regions"),
     "client/hybrid": ("workers", "metrics", "postgres", "mapping", "join", "state", "rows", "wait", "projector", "verify",
