@@ -37,6 +37,10 @@ struct Options {
   size_t max_waiting = 65536;
   size_t max_waiting_bytes = 64u << 20;
 
+  // The zone that the program runs in, as in the nodes' `node.zone`. Eventual reads then go to a
+  // replica in this zone, if one answers.
+  std::string zone;
+
   TlsFiles tls;
 
   // The access key: the line that `fastpath key` prints, a file with it, or a function that returns

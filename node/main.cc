@@ -267,6 +267,7 @@ class Process {
     options.tls = tls_.DiallingFiles();
     options.async_indexes = config_.gateway.async_indexes;
     options.storage_encrypted = config_.node.storage_encrypted;
+    options.zone = config_.node.zone;
     if (!config_.gateway.insecure_no_auth) options.keys.emplace(config_.gateway.access_keys);
     options.cluster_keys = [this] { return ClusterKeys(); };
     gateway_->Serve([this, options](client::internal::Ports ports) {

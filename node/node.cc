@@ -220,6 +220,12 @@ absl::Status Node::Listen() {
   self_.set_peer_address(Advertised(options_.peer_advertise, *peer));
   self_.set_client_address(Advertised(options_.client_advertise, *client));
   self_.set_http_address(options_.http_advertise);
+  if (options_.command_version >= partition::kZoneVersion) {
+    self_.set_zone(options_.zone);
+    self_.set_strict_zones(options_.strict_zones);
+    self_.mutable_leader_zones()->Assign(options_.leader_zones.begin(),
+                                         options_.leader_zones.end());
+  }
   return absl::OkStatus();
 }
 
@@ -565,9 +571,17 @@ void Node::MoveLeader(const peer::MoveLeader& move, Answerer answer) {
   // Balance can wait. The next leader would start a snapshot under way from its beginning, and may
   // be unable to send one. A replica that has not answered this leader yet may need one too.
   for (const raft::Raft::Progress& progress : replica->raft().progress()) {
+    const bool target = progress.member.node == move.to_node();
+    // A lost zone may stay silent for days.
+    if (move.for_zone() && !progress.active && !target) continue;
     if (!progress.active || progress.needs_snapshot) {
       return AnswerCall(answer, peer::REFUSED,
                         "a replica does not answer, or is receiving a snapshot");
+    }
+    // The group takes no writes until the target has the whole log.
+    if (target && move.for_zone() &&
+        progress.match + Membership::kCaughtUpEntries < replica->raft().last_index()) {
+      return AnswerCall(answer, peer::REFUSED, "the target has not caught up yet");
     }
   }
   const absl::Status begun = replica->TransferTo(move.to_node());

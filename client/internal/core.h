@@ -173,6 +173,7 @@ class Core {
   // Each returns the link to a node that is not down, or null.
   Link* PickLink(Op& op, Micros now);
   Link* PickReplica(const api::GroupDescriptor& group, Op& op, Micros now);
+  Link* PickByZone(const api::GroupDescriptor& group, uint64_t first, Op& op, Micros now);
   Link* PickNode(uint32_t node, Op& op, Micros now);
   Link* PickAny(Op& op, Micros now);
   void SendVia(Op& op, Link& link, Micros now);

@@ -19,6 +19,8 @@ constexpr int kMapsForAKey = 1;
 // Servers remember a write this long past its deadline, because log time may differ from
 // our clock. With kDeadlineLimit this stays within the servers' ten minutes.
 constexpr Micros kNotAfterMargin = 30'000'000;
+// After so many retries, zones no longer count: the preferred replicas may be cut off.
+constexpr int kZoneBackoffsLimit = 8;
 constexpr size_t kKeptFrameBytes = 64u << 10;
 
 // A key that is found through the table's schema may be missed, because our schema is out of date:
@@ -155,10 +157,38 @@ Link* Core::PickReplica(const api::GroupDescriptor& group, Op& op, Micros now) {
   }
   size_t count = static_cast<size_t>(group.voters_size());
   uint64_t first = eventual ? ports_.random->Next() : any_cursor_ + op.tries;
+  if (!eventual || !options_.zone.empty()) {
+    if (Link* link = PickByZone(group, first, op, now)) return link;
+  }
   for (size_t i = 0; i < 2 * count; ++i) {
     const api::Member& member = group.voters(static_cast<int>((first + i) % count));
     Link* link = PickNode(member.node(), op, now);
     if (link != nullptr && (i >= count || !links_.Avoid(link->address, now))) return link;
+  }
+  return nullptr;
+}
+
+// A first try stays in the client's zone. A retry avoids the zones of silent nodes: if a whole zone
+// is lost, each of its nodes would cost another timeout. Null: zones give no reason for a choice.
+Link* Core::PickByZone(const api::GroupDescriptor& group, uint64_t first, Op& op, Micros now) {
+  if (op.backoffs > kZoneBackoffsLimit) return nullptr;
+  const auto silent = [&](const api::Member& voter) {
+    const std::string* address = routing_.AddressOf(voter.node());
+    return address != nullptr && links_.Avoid(*address, now);
+  };
+  const bool first_try = op.backoffs == 0 && op.redirects == 0 && op.timeouts == 0;
+  const size_t count = static_cast<size_t>(group.voters_size());
+  for (size_t i = 0; i < count; ++i) {
+    const api::Member& member = group.voters(static_cast<int>((first + i) % count));
+    const std::string_view zone = routing_.ZoneOf(member.node());
+    if (zone.empty()) continue;
+    const auto silent_there = [&](const api::Member& voter) {
+      return routing_.ZoneOf(voter.node()) == zone && silent(voter);
+    };
+    const bool suits = first_try && !options_.zone.empty()
+                           ? zone == options_.zone && !silent(member)
+                           : std::ranges::none_of(group.voters(), silent_there);
+    if (Link* link = suits ? PickNode(member.node(), op, now) : nullptr) return link;
   }
   return nullptr;
 }

@@ -58,8 +58,10 @@ absl::Status Routing::Install(const api::Map& map) {
     }
   }
   addresses_.clear();
+  zones_.clear();
   for (const api::Node& node : map.nodes()) {
     if (!node.client_address().empty()) addresses_[node.id()] = node.client_address();
+    if (!node.zone().empty()) zones_[node.id()] = node.zone();
   }
   tables_.clear();
   for (const api::Table& table : map.tables()) tables_[table.name()] = table;
@@ -145,6 +147,11 @@ const api::GroupDescriptor* Routing::GroupOfHash(uint64_t hash) const {
 const std::string* Routing::AddressOf(uint32_t node) const {
   auto found = addresses_.find(node);
   return found == addresses_.end() ? nullptr : &found->second;
+}
+
+std::string_view Routing::ZoneOf(uint32_t node) const {
+  const auto found = zones_.find(node);
+  return found == zones_.end() ? std::string_view() : found->second;
 }
 
 const api::Table* Routing::Table(std::string_view name) const {

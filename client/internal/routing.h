@@ -39,6 +39,7 @@ class Routing {
   const std::vector<const api::GroupDescriptor*>& data_groups() const { return by_bucket_; }
   const api::GroupDescriptor* GroupOfHash(uint64_t hash) const;
   const std::string* AddressOf(uint32_t node) const;  // Its address for clients.
+  std::string_view ZoneOf(uint32_t node) const;       // Empty: the map names none.
   const api::Table* Table(std::string_view name) const;
   // The hash that places the request, by its route. FailedPrecondition: needs the schema of a table
   // that is not known. InvalidArgument: no usable key.
@@ -68,6 +69,7 @@ class Routing {
   uint64_t version_ = 0;
   std::map<uint32_t, api::GroupDescriptor> groups_;
   std::map<uint32_t, std::string> addresses_;
+  std::map<uint32_t, std::string> zones_;  // Of the nodes that have one.
   std::map<std::string, api::Table, std::less<>> tables_;
   absl::flat_hash_map<uint32_t, uint64_t> stamps_;
   // Descriptors from before a refusal showed a new range. A later map names the groups that have

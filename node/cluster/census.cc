@@ -6,6 +6,7 @@
 #include "node/peers/transport.h"
 #include "partition/protocol/map.h"
 #include "partition/protocol/successors.h"
+#include "partition/protocol/zones.h"
 
 namespace fastpath::node {
 namespace {
@@ -13,6 +14,8 @@ namespace {
 constexpr Micros kAlive_us = 2'000'000;     // A node counts as alive after a report.
 constexpr Micros kFollowed_us = 1'000'000;  // A follower's word lasts for two more reports.
 constexpr Micros kAway_us = 10'000'000;
+// A zone whose link comes and goes must not get the leaders each time.
+constexpr Micros kReturning_us = 5'000'000;
 constexpr Micros kWeighEvery_us = 1'000'000;
 // A new leader may report before the second follower has answered it.
 constexpr uint64_t kSilentFrom_ms = 300;
@@ -37,10 +40,12 @@ Census::Census(const Environment& environment)
 bool Census::Take(const peer::Report& report) {
   const raft::NodeId from = report.node().id();
   const Micros now = env_.clock->Monotonic();
+  const bool returns = SilenceOf(from) > kAlive_us;
   bool changed = !Live(from);
   if (changed) last_arrival_ = now;
   OfNode& node = nodes_[from];
   const OfNode before = std::exchange(node, {now, report.zone(), report.resting(), report.slow()});
+  node.returning_until = returns ? now + kReturning_us : before.returning_until;
   node.served.assign(report.served().begin(), report.served().end());
   for (const raft::GroupId id : before.led) {
     if (groups_[id].leader == from) groups_[id].leader = 0;
@@ -140,7 +145,7 @@ placement::Node Census::Describe(const api::Node& node, const partition::StateMa
   if (!Live(id)) {
     const auto lives = [this](uint32_t other) { return Live(other); };
     return {.state = settings.state(),
-            .zone = settings.zone(),
+            .zone = node.zone().empty() ? settings.zone() : node.zone(),
             .live = false,
             .away = SilenceOf(id) > kAway_us,
             .gone = SilenceOf(id) > kAlive_us && partition::HasSuccessor(meta.map(), node, lives)};
@@ -150,7 +155,8 @@ placement::Node Census::Describe(const api::Node& node, const partition::StateMa
           .zone = nodes_.at(id).zone,
           .unfit = full || (VersionOf(id) != 0 && VersionOf(id) < meta.version()),
           .resting = nodes_.at(id).resting,
-          .slow = nodes_.at(id).slow};
+          .slow = nodes_.at(id).slow,
+          .returning = env_.clock->Monotonic() < nodes_.at(id).returning_until};
 }
 
 placement::Group Census::Describe(const api::GroupDescriptor& descriptor,
@@ -189,6 +195,8 @@ placement::Layout Census::LayoutOf(const partition::StateMachine& meta) const {
   placement::Layout layout{.replication_factor = env_.options->replication_factor,
                            .paused = meta.placement().paused,
                            .upgrading = meta.version() < partition::kPlaceVersion};
+  layout.strict_zones = env_.options->strict_zones || partition::HasStrictZones(meta.map());
+  layout.leader_zones = partition::LeaderZonesOf(meta.map());
   for (const api::Node& node : meta.map().nodes()) {
     layout.nodes[node.id()] = Describe(node, meta);
     if (Live(node.id()) && VersionOf(node.id()) != meta.version()) layout.upgrading = true;

@@ -56,6 +56,7 @@ class Census {
     std::string zone;
     bool resting = false;
     bool slow = false;
+    Micros returning_until = 0;
     std::vector<raft::GroupId> led;
     std::vector<peer::GroupLoad> served;
   };

@@ -46,6 +46,11 @@ Message AsKnownHere(Message message) {
 api::Node RowOf(const api::Node& node, const Replica& meta) {
   api::Node row = AsKnownHere(node);
   if (meta.machine()->version() < partition::kAccessVersion) row.clear_key();
+  if (meta.machine()->version() < partition::kZoneVersion) {
+    row.clear_zone();
+    row.clear_strict_zones();
+    row.clear_leader_zones();
+  }
   return row;
 }
 

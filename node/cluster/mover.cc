@@ -255,15 +255,19 @@ bool Mover::MoveLeaders(placement::Layout layout) {
     return false;
   }
   next_transfers_ = now + (Loaded() ? kLoadedTransferPause_us : kAskPause_us);
-  for (const placement::GroupOnNode& step : steps) MoveLeader(step);
+  for (const placement::GroupOnNode& step : steps) {
+    const raft::NodeId from = census_->group(step.group).leader;
+    MoveLeader(step, layout.LeaderRank(step.node) < layout.LeaderRank(from));
+  }
   return true;
 }
 
-void Mover::MoveLeader(const placement::GroupOnNode& step) {
+void Mover::MoveLeader(const placement::GroupOnNode& step, bool for_zone) {
   transfers_[step.group] = {step.node, env_.clock->Monotonic() + kTransferWait_us};
   peer::Call call;
   call.mutable_move_leader()->set_group(step.group);
   call.mutable_move_leader()->set_to_node(step.node);
+  call.mutable_move_leader()->set_for_zone(for_zone);
   auto answered = [this, group = step.group](const absl::StatusOr<peer::Answer>& answer) {
     if (answer.ok() && answer->status() == peer::OK) return;
     transfers_.erase(group);

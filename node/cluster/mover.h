@@ -54,7 +54,7 @@ class Mover {
   void EndTurn(raft::GroupId group);
   void AskLeader(raft::GroupId group, raft::Member member, raft::NodeId replaces);
   bool MoveLeaders(placement::Layout layout);
-  void MoveLeader(const placement::GroupOnNode& step);
+  void MoveLeader(const placement::GroupOnNode& step, bool for_zone);
 
   const Environment env_;
   const Directory* const directory_;

@@ -22,6 +22,7 @@
 #include "partition/placement/rows.h"
 #include "partition/protocol/host_port.h"
 #include "partition/protocol/map.h"
+#include "partition/protocol/zones.h"
 #include "raft/check.h"
 
 namespace fastpath::node {
@@ -160,6 +161,38 @@ absl::Status CheckNodeAddresses(const Config& config) {
     if (absl::Status bad = CheckAddress("seeds", seed, false); !bad.ok()) return bad;
   }
   return CheckAdvertised(node);
+}
+
+absl::Status CheckZoneName(const char* key, const std::string& zone) {
+  if (zone.size() <= partition::kZoneLimitBytes &&
+      std::ranges::all_of(zone, [](char c) { return c > ' ' && c <= '~'; })) {
+    return absl::OkStatus();
+  }
+  return absl::InvalidArgumentError(absl::StrCat(key, ": at most ", partition::kZoneLimitBytes,
+                                                 " ASCII characters, without spaces"));
+}
+
+absl::Status CheckZones(const NodeOptions& node) {
+  if (absl::Status bad = CheckZoneName("node.zone", node.zone); !bad.ok()) return bad;
+  if (node.leader_zones.size() > partition::kLeaderZonesLimit) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("balance.leader_zones: at most ", partition::kLeaderZonesLimit, " zones"));
+  }
+  for (const std::string& zone : node.leader_zones) {
+    if (absl::Status bad = CheckZoneName("balance.leader_zones", zone); !bad.ok()) return bad;
+    if (zone.empty() || std::ranges::count(node.leader_zones, zone) > 1) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("balance.leader_zones: \"", zone, "\" is empty, or is named twice"));
+    }
+  }
+  if (!node.strict_zones) return absl::OkStatus();
+  if (node.zone.empty()) {
+    return absl::InvalidArgumentError("balance.strict_zones: the node needs a node.zone (--zone)");
+  }
+  if (node.replication_factor < 3) {
+    return absl::InvalidArgumentError("balance.strict_zones: replication_factor must be 3 or more");
+  }
+  return absl::OkStatus();
 }
 
 absl::Status CheckRaftTimeouts(const raft::Options& raft) {
@@ -315,12 +348,7 @@ absl::Status Validate(const Config& config) {
   if (absl::Status bad = CheckNodeAddresses(config); !bad.ok()) return bad;
   if (absl::Status bad = CheckGateway(config.gateway); !bad.ok()) return bad;
   if (absl::Status bad = CheckTls(config.tls); !bad.ok()) return bad;
-  const std::string& zone = config.node.zone;
-  if (zone.size() > partition::kZoneLimitBytes ||
-      !std::all_of(zone.begin(), zone.end(), [](char c) { return c > ' ' && c <= '~'; })) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        "node.zone: at most ", partition::kZoneLimitBytes, " ASCII characters, without spaces"));
-  }
+  if (absl::Status bad = CheckZones(config.node); !bad.ok()) return bad;
   static const char* const kLevels[] = {"trace", "debug", "info", "warn", "error", "critical"};
   if (std::find(std::begin(kLevels), std::end(kLevels), config.log_level) == std::end(kLevels)) {
     return absl::InvalidArgumentError(absl::StrCat("log_level: \"", config.log_level,

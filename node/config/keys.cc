@@ -279,6 +279,14 @@ std::vector<ConfigKey> PlacementKeys(NodeOptions& node) {
        .flag = "--zone",
        .field = &node.zone,
        .help = "this node's rack or data centre; a group's replicas go to different zones"},
+      {.name = "balance.strict_zones",
+       .flag = "--strict-zones",
+       .field = &node.strict_zones,
+       .help = "no group gets a majority of its replicas in one zone; the same on all nodes"},
+      {.name = "balance.leader_zones",
+       .flag = "--leader-zones",
+       .field = &node.leader_zones,
+       .help = "leaders go to the first of these zones that is live; the same on all nodes"},
       {.name = "balance.bytes_per_second",
        .field = &node.balance.bytes_per_second,
        .range = {kKeyMiB, kKeyMaximum},
@@ -354,6 +362,10 @@ std::vector<ConfigKey> RaftSectionKeys(NodeOptions& node) {
        .range = {kKeyMiB, kKeyMaximum},
        .help =
            "log that all groups keep for members that lack it; past it each keeps an equal share"},
+      {.name = "raft.snapshot_window",
+       .field = &node.limits.snapshot_window,
+       .range = {1, 16},
+       .help = "chunks of 256 KiB that a snapshot sends per round trip; raise it between regions"},
   };
 }
 

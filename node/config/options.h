@@ -100,7 +100,9 @@ struct NodeOptions {
   bool old_index_layout = false;   // A new cluster starts as if an earlier version had made it.
   uint32_t replication_factor = 3;
   std::string zone;
-  bool storage_encrypted = false;  // As the operator declares it. The node cannot tell.
+  bool strict_zones = false;              // No group gets a majority of its voters in one zone.
+  std::vector<std::string> leader_zones;  // Leaders go to the first of these that is live.
+  bool storage_encrypted = false;         // As the operator declares it. The node cannot tell.
   BalanceOptions balance;
   SplitOptions split;
   RegionOptions region;

@@ -34,6 +34,7 @@ client::Options CoreOptions(const GatewayOptions& options) {
   client::Options core;
   core.endpoints = options.endpoints;
   core.tls = options.tls;
+  core.zone = options.zone;
   core.deadline = kDeadline;
   core.max_in_flight = options.requests;
   core.max_waiting = options.requests;

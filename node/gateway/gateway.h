@@ -33,6 +33,7 @@ struct GatewayOptions {
   std::function<std::shared_ptr<const auth::Keys>()> cluster_keys;
   bool async_indexes = false;      // The global indexes that it creates are async.
   bool storage_encrypted = false;  // Tables may ask for encryption at rest.
+  std::string zone;                // The node's. Eventual reads stay in it.
 };
 
 // The operation that a request asks for; "unknown" if there is none of this name.

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "partition/protocol/zones.h"
 
 namespace fastpath::node {
 namespace {
@@ -232,6 +233,8 @@ void AddLoad(const Node& node, Families& out) {
   out.Counter("moves_finished_total", "Replicas placed while this node led meta.",
               metrics.moves_finished);
   out.Counter("moves_cancelled_total", "Moves that it gave up.", metrics.moves_cancelled);
+  out.Gauge("zone_problems", "Ways in which the map fails strict_zones or leader_zones.",
+            partition::ZoneProblems(node.directory().Base()).size());
 }
 
 // A table has its series from its first request on, or while it has a budget.

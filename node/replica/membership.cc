@@ -9,8 +9,6 @@ namespace {
 
 // Short, so that a move that was cancelled is not completed much later.
 constexpr Micros kTimeout_us = 3'000'000;
-// A learner this close to the end keeps up with it after its promotion.
-constexpr raft::Index kCaughtUpEntries = 1000;
 
 const raft::Member* OnNode(const std::vector<raft::Member>& members, raft::NodeId node) {
   const auto found = std::find_if(members.begin(), members.end(),

@@ -18,6 +18,9 @@ namespace fastpath::node {
 
 class Membership {
  public:
+  // A member this close to the end of the log keeps up with it as a voter or as the next leader.
+  static constexpr raft::Index kCaughtUpEntries = 1000;
+
   // FailedPrecondition: not the leader (any more). DeadlineExceeded: not done yet; the copy goes
   // on, and the caller asks again. Aborted: the members have changed since the addition was
   // planned, or another change was asked for.

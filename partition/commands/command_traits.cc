@@ -85,6 +85,11 @@ uint32_t VersionOfSettled(const command::TableSettled& settled) {
                    kTableUpdateVersion);
 }
 
+uint32_t VersionOfNodeRow(const api::Node& node) {
+  const bool zoned = !node.zone().empty() || node.strict_zones() || !node.leader_zones().empty();
+  return std::max(VersionIf(!node.key().empty(), kAccessVersion), VersionIf(zoned, kZoneVersion));
+}
+
 CommandTraits TraitsOfOperation(const command::Command& command) {
   using Command = command::Command;
   switch (command.op_case()) {
@@ -136,8 +141,7 @@ CommandTraits TraitsOfOperation(const command::Command& command) {
     case Command::kTableSettled:
       return {VersionOfSettled(command.table_settled()), SpaceNeed::kVital};
     case Command::kRegisterNode:
-      return {VersionIf(!command.register_node().node().key().empty(), kAccessVersion),
-              SpaceNeed::kVital};
+      return {VersionOfNodeRow(command.register_node().node()), SpaceNeed::kVital};
     case Command::kPlace:
       return {kPlaceVersion, SpaceNeed::kVital};
     case Command::kMigrate:

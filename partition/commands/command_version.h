@@ -81,6 +81,8 @@ inline constexpr uint32_t kJournalVersion = 18;
 inline constexpr uint32_t kEncryptedVersion = 18;
 // Adds global tables: Merge, DropTombstones and their fields in api.Table.
 inline constexpr uint32_t kRegionVersion = 19;
+// A node's row has its zone, `strict_zones` and `leader_zones`.
+inline constexpr uint32_t kZoneVersion = 19;
 
 // Whether the change is about an index.
 bool ChangesIndexes(const api::UpdateTableRequest& change);

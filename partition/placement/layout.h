@@ -21,13 +21,14 @@ inline bool Has(const Nodes& nodes, uint32_t node) {
 
 struct Node {
   api::NodeSettings::State state = api::NodeSettings::SERVING;
-  std::string zone;      // Empty: it shares a zone with no other node.
-  bool live = true;      // It reported lately.
-  bool away = false;     // It has been silent for so long that moves to it are given up.
-  bool gone = false;     // It is silent, and has a successor (partition/protocol/successors.h).
-  bool unfit = false;    // Its disk is full, or its program is too old.
-  bool resting = false;  // It has just started or is stopping, so it cannot take over leaders.
-  bool slow = false;     // Its disk has stalled lately, or its clock is off.
+  std::string zone;        // Empty: it shares a zone with no other node.
+  bool live = true;        // It reported lately.
+  bool away = false;       // It has been silent for so long that moves to it are given up.
+  bool gone = false;       // It is silent, and has a successor (partition/protocol/successors.h).
+  bool unfit = false;      // Its disk is full, or its program is too old.
+  bool resting = false;    // It has just started or is stopping, so it cannot take over leaders.
+  bool slow = false;       // Its disk has stalled lately, or its clock is off.
+  bool returning = false;  // It was silent a moment ago, so `leader_zones` gives it no leaders yet.
 
   bool leaving() const { return state != api::NodeSettings::SERVING; }
   bool takes_replicas() const { return live && !unfit && !leaving(); }
@@ -55,13 +56,20 @@ struct Layout {
   std::vector<Group> groups;
   uint32_t replication_factor = 3;
   bool paused = false;
-  bool upgrading = false;  // Nodes run different programs: only repairs are planned.
+  bool upgrading = false;                 // Nodes run different programs: only repairs are planned.
+  bool strict_zones = false;              // No step gives a zone a majority of a group's voters.
+  std::vector<std::string> leader_zones;  // The most preferred first.
 
   // A node that is not in the map is gone.
   const Node& node(uint32_t id) const {
     static const Node unknown{.live = false, .away = true, .gone = true};
     const auto found = nodes.find(id);
     return found == nodes.end() ? unknown : found->second;
+  }
+  // The place of the node's zone in `leader_zones`. All other zones share the last place.
+  size_t LeaderRank(uint32_t id) const {
+    return static_cast<size_t>(std::ranges::find(leader_zones, node(id).zone) -
+                               leader_zones.begin());
   }
   bool Answers(const Group& group, uint32_t voter) const {
     return node(voter).live && !Has(group.silent, voter);

@@ -35,6 +35,7 @@ class LeaderPlanner {
     for (const Group& group : layout_.groups) {
       if (moves_.size() < limit && layout_.node(group.leader).sheds_leaders()) Evacuate(group);
     }
+    if (!layout_.paused && !layout_.leader_zones.empty()) PreferZones(limit);
     while (!layout_.paused && moves_.size() < limit && Even()) {
     }
     return std::move(moves_);
@@ -55,6 +56,7 @@ class LeaderPlanner {
     led_[to] += LeaderWeight(group);
     std::erase(movable_[group.leader], &group);
     moves_.push_back({group.id, to});
+    moved_.insert(group.id);
   }
 
   // The node that leads least and may lead more, or 0.
@@ -66,9 +68,40 @@ class LeaderPlanner {
     return best;
   }
 
+  // The same within the most preferred zone that has such a node.
+  uint32_t IdlestOfBestZone(Nodes nodes) const {
+    std::erase_if(nodes, [this](uint32_t node) { return !led_.contains(node); });
+    size_t best = SIZE_MAX;
+    for (const uint32_t node : nodes) best = std::min(best, layout_.LeaderRank(node));
+    std::erase_if(nodes, [&](uint32_t node) { return layout_.LeaderRank(node) != best; });
+    return Idlest(nodes);
+  }
+
   void Evacuate(const Group& group) {
-    const uint32_t to = Idlest(group.voters);
+    const uint32_t to = IdlestOfBestZone(group.voters);
     if (to != 0 && Movable(group)) Move(group, to);
+  }
+
+  // Unlike balance, this does not wait for silent voters, since a whole zone may be lost.
+  void PreferZone(const Group& group) {
+    if (group.leader == 0 || moved_.contains(group.id)) return;
+    if (!group.steady || group.move || !group.learners.empty()) return;
+    Nodes better = group.voters;
+    std::erase_if(better, [&](uint32_t voter) {
+      return layout_.LeaderRank(voter) >= layout_.LeaderRank(group.leader) ||
+             !layout_.Answers(group, voter) || layout_.node(voter).returning;
+    });
+    if (const uint32_t to = IdlestOfBestZone(std::move(better))) Move(group, to);
+  }
+
+  // Meta's leader moves last, because its successor plans nothing for a while.
+  void PreferZones(size_t limit) {
+    for (const Group& group : layout_.groups) {
+      if (group.id != kMetaGroup && moves_.size() < limit) PreferZone(group);
+    }
+    for (const Group& group : layout_.groups) {
+      if (group.id == kMetaGroup && moves_.empty() && limit > 0) PreferZone(group);
+    }
   }
 
   bool Even() {
@@ -93,6 +126,7 @@ class LeaderPlanner {
         if (reached.size() == led_.size()) return next;
         if (LeaderWeight(*group) != weight) continue;
         for (const uint32_t voter : group->voters) {
+          if (layout_.LeaderRank(voter) != layout_.LeaderRank(node)) continue;
           if (led_.contains(voter) && reached.emplace(voter, group).second) next.push_back(voter);
         }
       }
@@ -119,6 +153,7 @@ class LeaderPlanner {
   std::map<uint32_t, std::vector<const Group*>> movable_;  // By leader. Each moves once a plan.
   std::set<uint32_t, std::greater<>> weights_;
   std::vector<GroupOnNode> moves_;
+  std::set<uint32_t> moved_;  // The groups of `moves_`.
 };
 
 }  // namespace

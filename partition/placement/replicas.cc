@@ -105,19 +105,24 @@ class ReplicaPlanner {
     }
   }
 
-  // A voter that is due to be replaced, or 0. Nobody waits for a dead node that leaves anyway.
+  // A voter that is due to be replaced, or 0. Nobody waits for a dead node that leaves anyway. With
+  // strict zones only some of them may have a replacement, and those come first.
   uint32_t LostVoter(const Group& group) const {
+    uint32_t first = 0;
     for (const uint32_t voter : group.voters) {
       const Node& node = layout_.node(voter);
       const bool left = node.leaving() && !node.live && Has(group.silent, voter);
-      if (node.gone || left || Has(group.lost, voter)) return voter;
+      if (!node.gone && !left && !Has(group.lost, voter)) continue;
+      if (!layout_.strict_zones || TargetFor(group, voter) != 0) return voter;
+      if (first == 0) first = voter;
     }
-    return 0;
+    return first;
   }
 
   bool Hopeless(const Group& group, const api::Move& move) const {
     const Node& to = layout_.node(move.to());
     if (to.away || to.gone || to.unfit || to.leaving() || Has(group.barred, move.to())) return true;
+    if (!KeepsZonesStrict(group, move.from(), move.to())) return true;
     if (move.from() == 0) return group.voters.size() >= layout_.replication_factor;
     const bool in_the_way = layout_.Answers(group, move.from()) && LostVoter(group) != 0;
     return in_the_way || !Has(group.voters, move.from());
@@ -134,25 +139,44 @@ class ReplicaPlanner {
     CountAsDone(group, move);
   }
 
-  // How many voters, besides `without`, are in the node's zone.
+  // How many voters, besides `without`, are in the node's zone. Strict zones assume the worst of a
+  // node without one.
   size_t Crowding(const Group& group, uint32_t node, uint32_t without) const {
     if (!zoned_) return 0;
     const std::string& zone = layout_.node(node).zone;
-    if (zone.empty()) return 0;
+    if (zone.empty()) return layout_.strict_zones ? group.voters.size() : 0;
     return std::ranges::count_if(group.voters, [&](uint32_t voter) {
       return voter != without && layout_.node(voter).zone == zone;
     });
   }
 
-  static bool MayHold(const Group& group, uint32_t node) {
-    return !Has(group.voters, node) && !Has(group.barred, node);
+  // Whether strict zones allow a voter on `to` instead of that on `from`, which may be 0. Silent
+  // voters count like all others, since they count for a majority.
+  bool KeepsZonesStrict(const Group& group, uint32_t from, uint32_t to) const {
+    if (!layout_.strict_zones) return true;
+    const std::string& zone = layout_.node(to).zone;
+    if (zone.empty()) return false;
+    if (from != 0 && layout_.node(from).zone == zone) return true;
+    const size_t voters = group.voters.size() + (from == 0 ? 1 : 0);
+    return 2 * (Crowding(group, to, from) + 1) <= voters;
+  }
+
+  // A smaller group has a smaller majority, which one zone may then hold.
+  bool MayShrink(const Group& group, uint32_t lost) const {
+    return !layout_.strict_zones || std::ranges::all_of(group.voters, [&](uint32_t voter) {
+      return voter == lost || 2 * Crowding(group, voter, lost) < group.voters.size();
+    });
+  }
+
+  bool MayHold(const Group& group, uint32_t from, uint32_t to) const {
+    return !Has(group.voters, to) && !Has(group.barred, to) && KeepsZonesStrict(group, from, to);
   }
 
   // The best node for the replica that is on `from`, or 0. A learner has its copy already.
   uint32_t TargetFor(const Group& group, uint32_t from) const {
     std::optional<std::tuple<size_t, bool, uint64_t, bool, uint32_t>> best;
     for (const auto& [id, node] : layout_.nodes) {
-      if (!node.takes_replicas() || !MayHold(group, id)) continue;
+      if (!node.takes_replicas() || !MayHold(group, from, id)) continue;
       const Share& share = shares_.at(id);
       const std::tuple rank(Crowding(group, id, from), !Has(group.learners, id), share.weight,
                             share.busy, id);
@@ -179,7 +203,7 @@ class ReplicaPlanner {
         if (learner != to) return Drop(group, learner);
       }
       const bool spare = group.voters.size() > layout_.replication_factor;
-      if (lost != 0 && to == 0 && spare) return Drop(group, lost);
+      if (lost != 0 && to == 0 && spare && MayShrink(group, lost)) return Drop(group, lost);
       if (to == 0 || !Begin(group, lost, to, api::Move::REPAIR)) return;
       group.barred.push_back(lost);
     }
@@ -228,7 +252,7 @@ class ReplicaPlanner {
     const uint64_t first = (to.node * uint64_t{40'503} + to.weight) * 2'654'435'761;
     for (size_t i = 0; i < from.groups.size(); ++i) {
       Group& group = *from.groups[(first + i) % from.groups.size()];
-      if (to.weight + group.weight >= from.weight || !MayHold(group, to.node)) continue;
+      if (to.weight + group.weight >= from.weight || !MayHold(group, from.node, to.node)) continue;
       if (Crowding(group, to.node, from.node) > Crowding(group, from.node, from.node)) continue;
       if (!Busy(group) && group.leader != from.node) return &group;
       if (best == nullptr || Busy(*best)) best = &group;
@@ -270,6 +294,31 @@ class ReplicaPlanner {
   Plan plan_;
 };
 
+// The nodes that can hold a voter of the group once the others have left. A node with a full disk
+// gets no new replica, but it keeps those that it has.
+Nodes StayingFor(const Layout& layout, const Group& group, const Nodes& leaving) {
+  Nodes staying;
+  for (const auto& [id, node] : layout.nodes) {
+    const bool keeps = node.live && !node.leaving() && Has(group.voters, id);
+    if ((keeps || node.takes_replicas()) && !Has(leaving, id)) staying.push_back(id);
+  }
+  return staying;
+}
+
+// A zone may keep the voters that it has, and get more while they are no majority.
+bool FitsStrictZones(const Layout& layout, const Group& group, const Nodes& staying) {
+  std::map<std::string, size_t> voters, nodes;
+  for (const uint32_t id : group.voters) ++voters[layout.node(id).zone];
+  for (const uint32_t id : staying) {
+    if (!layout.node(id).zone.empty() || Has(group.voters, id)) ++nodes[layout.node(id).zone];
+  }
+  size_t room = 0;
+  for (const auto& [zone, count] : nodes) {
+    room += std::min(count, std::max(voters[zone], group.voters.size() / 2));
+  }
+  return room >= group.voters.size();
+}
+
 }  // namespace
 
 Plan PlanReplicas(Layout layout, Scope scope) {
@@ -287,18 +336,19 @@ absl::Status CheckLeaving(const Layout& layout, const Nodes& leaving) {
           "group ", group.id, " has no quorum: ", answering, " of its ", voters,
           " replicas answer, and the others may hold the last copy of a write; start their nodes"));
     }
-    // A node with a full disk gets no new replica, but it keeps those that it has.
-    const size_t staying = std::ranges::count_if(layout.nodes, [&](const auto& entry) {
-      const auto& [id, node] = entry;
-      const bool keeps = node.live && !node.leaving() && Has(group.voters, id);
-      return (keeps || node.takes_replicas()) && !Has(leaving, id);
-    });
-    if (staying >= voters) continue;
+    const Nodes staying = StayingFor(layout, group, leaving);
+    if (staying.size() >= voters) {
+      if (!layout.strict_zones || FitsStrictZones(layout, group, staying)) continue;
+      return absl::FailedPreconditionError(
+          absl::StrCat("one zone would hold a majority of group ", group.id,
+                       ", which strict_zones forbids; add a node in the same or a new zone first"));
+    }
     return absl::FailedPreconditionError(
-        voters == 1 ? absl::StrCat("no other node can take the last copy of group ", group.id,
-                                   "; add a node first")
-                    : absl::StrCat("group ", group.id, " has ", voters, " replicas, and only ",
-                                   staying, " of the other nodes can hold one; add a node first"));
+        voters == 1
+            ? absl::StrCat("no other node can take the last copy of group ", group.id,
+                           "; add a node first")
+            : absl::StrCat("group ", group.id, " has ", voters, " replicas, and only ",
+                           staying.size(), " of the other nodes can hold one; add a node first"));
   }
   return absl::OkStatus();
 }

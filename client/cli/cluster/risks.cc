@@ -10,6 +10,7 @@
 #include "absl/strings/str_join.h"
 #include "client/cli/cluster/parts.h"
 #include "partition/protocol/successors.h"
+#include "partition/protocol/zones.h"
 
 namespace fastpath::client::cli {
 namespace {
@@ -204,6 +205,8 @@ std::vector<std::string> RisksOf(const ClusterView& view) {
   AddPassingRisks(view, risks);
   for (const api::Node& node : view.map.nodes()) AddNodeRisks(view, node, risks);
   AddPlacementRisks(view, risks);
+  for (std::string& problem : partition::ZoneProblems(view.map))
+    risks.push_back(std::move(problem));
   for (const auto& [node, status] : view.nodes) AddRisks(status, risks);
   AddEncryptionRisks(view, risks);
   return risks;

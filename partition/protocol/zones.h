@@ -1,0 +1,32 @@
+// Reads the zone settings of a cluster from its map, where each node's row has those of its own
+// configuration (cluster/STRETCHED.md). For meta's leader, the gateway and operators' tools. Rows
+// have them since command version 19. Thread-safe: no state.
+#pragma once
+
+#include <cstddef>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "partition/api.pb.h"
+
+namespace fastpath::partition {
+
+inline constexpr size_t kLeaderZonesLimit = 8;
+
+// Whether any node sets `strict_zones`, even one that is down. So a node with a wrong configuration
+// cannot weaken the cluster by leading meta.
+bool HasStrictZones(const api::Map& map);
+
+// The list of most nodes that set one. It is the same whichever node leads meta, so leaders do not
+// move back and forth while nodes disagree.
+std::vector<std::string> LeaderZonesOf(const api::Map& map);
+
+// The zones that have a replica of some group.
+std::set<std::string> ZonesOf(const api::Map& map);
+
+// Says, for people, where the cluster fails its zone settings or its nodes disagree on them. If
+// there is no problem and zones are strict, every group keeps a majority when any one zone is lost.
+std::vector<std::string> ZoneProblems(const api::Map& map);
+
+}  // namespace fastpath::partition
