@@ -55,6 +55,7 @@ class MemoryS3 {
     if (options.endpoint.empty()) options.endpoint = "http://127.0.0.1:1";
     options.credentials = [] { return auth::Credentials{"ID", "SECRET", "TOKEN"}; };
     const auto transport = [this, fault](const HttpCall& call) -> absl::StatusOr<HttpAnswer> {
+      std::this_thread::sleep_for(latency);
       const std::lock_guard lock(mutex_);
       const auto instead = fault ? fault(call) : std::nullopt;
       return instead ? *instead : Serve(call);
@@ -106,6 +107,7 @@ class MemoryS3 {
 
   std::atomic<int64_t> now_s = 1'000'000'000;  // Far from this machine's clock.
   std::function<void()> stop;                  // Of the last connection.
+  std::chrono::milliseconds latency{0};
 
  private:
   struct Object {
@@ -448,6 +450,21 @@ TEST(S3Leases, RacingWritersNeverOverlap) {
       }
     });
   }
+}
+
+// A request takes longer than any pause between two tries, so chance cannot separate the jobs.
+TEST(S3Leases, OneOfManyWritersGetsTheFolderOfASlowServer) {
+  MemoryS3 server;
+  server.latency = std::chrono::milliseconds(250);
+  std::atomic<int> turns = 0;
+  std::vector<std::jthread> jobs(8);
+  for (std::jthread& job : jobs) {
+    job = std::jthread([&turns, folder = server.Connect()] {
+      if (LockFolder(folder, Access::kWrite).ok()) ++turns;
+    });
+  }
+  jobs.clear();
+  EXPECT_GT(turns, 0);
 }
 
 TEST(S3Backups, AnOutageIsNeitherDamageNorAnEmptyFolder) {

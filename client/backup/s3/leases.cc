@@ -18,7 +18,7 @@ namespace fastpath::client::backup::s3 {
 namespace {
 
 constexpr int kRenewalsPerLife = 6;
-// Two jobs that begin together both withdraw, and others hold a lock only for a few requests.
+// Rivals need a moment to withdraw, and some jobs hold a lock only for a few requests.
 constexpr int kLeaseTries = 6;
 constexpr unsigned kLeasePauseLimit_ms = 200;
 
@@ -75,19 +75,16 @@ class Leases::Lease final : public FolderLock {
     if (absl::IsCancelled(deleted) || !Check().ok()) objects().TryToDelete(object_);
   }
 
-  // False: another job has the folder.
-  absl::StatusOr<bool> Take() {
-    const absl::Status written = objects().Touch(object_, [this] {
+  absl::Status Write() {
+    absl::Status written = objects().Touch(object_, [this] {
       held_until_ = SinceBoot() + held_time();
       return absl::OkStatus();
     });
-    if (!written.ok()) return written;
-    renewer_ = std::thread([this] { KeepRenewing(); });
-    const absl::StatusOr<bool> conflict = owner_->HasConflict(folder_, access_, key());
-    if (!conflict.ok()) return conflict.status();
-    granted_ = !*conflict;
-    return !*conflict;
+    if (written.ok()) renewer_ = std::thread([this] { KeepRenewing(); });
+    return written;
   }
+
+  void Grant() { granted_ = true; }
 
   absl::Status Check() const {
     if (SinceBoot() < held_until_.load()) return absl::OkStatus();
@@ -144,41 +141,56 @@ bool Leases::IsAbandoned(const std::string& key) {
 }
 
 // A job with a lease of its own also removes those that have expired. Times have whole seconds.
-absl::StatusOr<bool> Leases::HasConflict(const ObjectName& folder, Access access,
-                                         const std::string& own) {
+absl::StatusOr<std::string> Leases::FirstRival(const ObjectName& folder, Access access,
+                                               const std::string& own) {
   const absl::StatusOr<Objects::Listed> listed =
       objects_->List(folder.bucket, LeasePrefix(folder), {});
   if (!listed.ok()) return listed.status();
-  bool conflict = false;
+  std::string first;
   for (const ListedObject& other : listed->listing.objects) {
     if (other.key == own) continue;
     const std::chrono::seconds age(listed->now_s.value_or(0) - other.modified_s);
     if (age <= objects_->options().lease_life && !IsAbandoned(other.key)) {
-      conflict = conflict || access == Access::kWrite ||
-                 other.key.starts_with(LeasePrefix(folder, "write."));
+      const bool conflicts =
+          access == Access::kWrite || other.key.starts_with(LeasePrefix(folder, "write."));
+      if (conflicts && (first.empty() || other.key < first)) first = other.key;
     } else if (!own.empty()) {
       objects_->TryToDelete({folder.bucket, other.key});
     }
   }
-  return conflict;
+  return first;
 }
 
 absl::StatusOr<std::unique_ptr<FolderLock>> Leases::Lock(const ObjectName& folder, Access access) {
+  std::unique_ptr<Lease> lease;
   for (int tries = 0; tries < kLeaseTries; ++tries) {
     if (tries > 0) {
       std::this_thread::sleep_for(
           std::chrono::milliseconds(std::random_device()() % kLeasePauseLimit_ms));
     }
-    auto lease = std::make_unique<Lease>(shared_from_this(), folder, access);
-    const absl::StatusOr<bool> taken = lease->Take();
-    if (!taken.ok()) return taken.status();
-    if (*taken) return lease;
+    if (lease == nullptr) {
+      // Jobs that wait only look, or their leases would keep each other out.
+      const absl::StatusOr<std::string> holder = FirstRival(folder, access, "");
+      if (!holder.ok()) return holder.status();
+      if (!holder->empty()) continue;
+      lease = std::make_unique<Lease>(shared_from_this(), folder, access);
+      if (absl::Status written = lease->Write(); !written.ok()) return written;
+    }
+    const absl::StatusOr<std::string> rival = FirstRival(folder, access, lease->key());
+    if (!rival.ok()) return rival.status();
+    if (rival->empty()) {
+      lease->Grant();
+      return lease;
+    }
+    if (*rival < lease->key()) lease = nullptr;
   }
   return absl::AbortedError(FolderText(folder) + " is in use");
 }
 
 absl::StatusOr<bool> Leases::HasWriter(const ObjectName& folder) {
-  return HasConflict(folder, Access::kRead, "");
+  const absl::StatusOr<std::string> writer = FirstRival(folder, Access::kRead, "");
+  if (!writer.ok()) return writer.status();
+  return !writer->empty();
 }
 
 absl::Status Leases::MayChange(const ObjectName& name) {

@@ -3,8 +3,9 @@
 //
 //   lease := FOLDER "/_started." ( "read" | "write" ) "." hex(process) hex(random)
 //
-// A job first writes its lease, and then lists the others. It withdraws if one conflicts. Of two
-// jobs at least one sees the other, since a listing shows all finished writes. Only the server's
+// A job first writes its lease, and then lists the others. It has the lock if none conflicts. Of
+// two jobs at least one sees the other, since a listing shows all finished writes. Of rivals, the
+// one with the lowest key stays and the others withdraw, so one of them goes on. Only the server's
 // clock says whether a lease has expired. The holder measures by its own clock, and stops changing
 // the folder after two thirds of the lease's life. A process ignores the leases that it has failed
 // to delete, so its jobs go on right after an outage.
@@ -37,7 +38,9 @@ class Leases : public std::enable_shared_from_this<Leases> {
   class Lease;
 
   bool IsAbandoned(const std::string& key);
-  absl::StatusOr<bool> HasConflict(const ObjectName& folder, Access access, const std::string& own);
+  // The lowest key of the leases that conflict with this access; empty if there is none.
+  absl::StatusOr<std::string> FirstRival(const ObjectName& folder, Access access,
+                                         const std::string& own);
 
   const std::shared_ptr<Objects> objects_;
   const std::string process_;

@@ -20,7 +20,7 @@ constexpr uint64_t kTokenLife_us = 8 * 3600 * backup::kSecond_us;
 constexpr uint64_t kRecordLife_us = 90 * 24 * 3600 * backup::kSecond_us;
 constexpr Micros kCutPatience_us = 15 * backup::kSecond_us;  // The caller waits meanwhile.
 // Calls that begin together take turns. In S3 a turn takes several requests.
-constexpr int kTurnTries = 10;
+constexpr Micros kTurnTimeout_us = 15 * backup::kSecond_us;
 constexpr int64_t kPageLimit = 25;
 constexpr size_t kNextTokenBytes = 112;  // SDKs accept no shorter one for ListImports.
 
@@ -137,8 +137,9 @@ Refusal Jobs::AnswerPage(const char* member, const char* size_parameter,
 
 // Either records `job` and sets `lock`, or replaces `job` by the earlier one with its token.
 Refusal Jobs::Enter(Job& job, std::unique_ptr<backup::FolderLock>& lock) const {
+  const Micros give_up = task_.cluster.Monotonic() + kTurnTimeout_us;
   auto turn = backup::LockFolder(folder_, backup::Access::kWrite);
-  for (int tries = 1; tries < kTurnTries && absl::IsAborted(turn.status()); ++tries) {
+  while (absl::IsAborted(turn.status()) && task_.cluster.Monotonic() < give_up) {
     turn = backup::LockFolder(folder_, backup::Access::kWrite);
   }
   if (!turn.ok()) return RefusalOf(turn.status());
