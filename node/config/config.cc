@@ -180,9 +180,9 @@ absl::Status CheckZones(const NodeOptions& node) {
   }
   for (const std::string& zone : node.leader_zones) {
     if (absl::Status bad = CheckZoneName("balance.leader_zones", zone); !bad.ok()) return bad;
-    if (zone.empty() || std::ranges::count(node.leader_zones, zone) > 1) {
+    if (std::ranges::count(node.leader_zones, zone) > 1) {
       return absl::InvalidArgumentError(
-          absl::StrCat("balance.leader_zones: \"", zone, "\" is empty, or is named twice"));
+          absl::StrCat("balance.leader_zones: \"", zone, "\" is named twice"));
     }
   }
   if (!node.strict_zones) return absl::OkStatus();
@@ -296,6 +296,7 @@ void OverrideByFlags(const CLI::App& app, const std::vector<ConfigKey>& flags, C
 // The last step, after the file and the flags: checks `config` and reads its access keys.
 absl::Status CompleteConfig(Config& config) {
   config.node.seeds = model::SplitList(config.node.seeds);
+  config.node.leader_zones = model::SplitList(config.node.leader_zones);
   if (absl::Status bad = Validate(config); !bad.ok()) return bad;
   if (GatewayConfig& gateway = config.gateway; !gateway.keys_file.empty()) {
     absl::Status read = ReadAccessKeys(gateway.keys_file, gateway.access_keys);
