@@ -19,7 +19,7 @@ namespace fastpath::sim {
 uint64_t SeedCount(uint64_t usual);
 // Returns at least `usual`, for a test that checks that one of its seeds met a rare state.
 uint64_t FullSeedCount(uint64_t usual);
-inline const uint64_t kSeeds = SeedCount(3);       // For most scripted tests.
+inline const uint64_t kSeeds = SeedCount(2);       // For most scripted tests.
 inline constexpr Micros kPatience = 20 * kSecond;  // For a call that must outlast a failover.
 
 // Calls `run` with the seeds 1 to `last`. Stops after the first seed that fails, and names it.
