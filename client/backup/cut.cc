@@ -63,7 +63,7 @@ Revisions SelectedOf(const api::Map& map, const Manifest& manifest) {
   for (const api::Table& table : map.tables()) {
     // A deletion waits for the table's archive, which may still need its first backup.
     const bool usable = table.state() == api::ACTIVE || table.state() == api::UPDATING ||
-                        (table.has_journal() && !names.empty());
+                        (table.recovery_days() != 0 && !names.empty());
     if (usable && table.restoring().empty() &&
         (names.empty() || std::binary_search(names.begin(), names.end(), table.name()))) {
       selected[table.name()] = {table.space(), table.revision()};
@@ -79,12 +79,6 @@ bool MayPass(const absl::Status& status) {
 
 absl::Status TablesChanged() {
   return absl::AbortedError("tables were created, changed or deleted while the backup began");
-}
-
-// A backup fits any cluster, and older servers refuse the fields of a layout that they do not know.
-api::Table WithoutLayout(api::Table table) {
-  for (api::Index& index : *table.mutable_indexes()) index = partition::DefinitionOf(index);
-  return table;
 }
 
 absl::Status ListParts(Cluster& cluster, const api::Map& map, const GroupRanges& groups,
@@ -105,7 +99,9 @@ absl::Status ListParts(Cluster& cluster, const api::Map& map, const GroupRanges&
   };
   return Overlap(names.size(), kReadsInFlight, describe, [&](size_t i, const Answer& answer) {
     const absl::Status status = StatusOf(answer, "describe table " + names[i]);
-    if (status.ok()) *manifest.add_tables()->mutable_table() = WithoutLayout(answer.reply.table());
+    if (status.ok()) {
+      *manifest.add_tables()->mutable_table() = partition::SavedInBackups(answer.reply.table());
+    }
     return absl::IsNotFound(status) ? TablesChanged() : status;
   });
 }
@@ -113,10 +109,10 @@ absl::Status ListParts(Cluster& cluster, const api::Map& map, const GroupRanges&
 // Other backups stay without these fields, since older programs refuse a manifest that has them.
 void SetRestoreTime(const std::vector<api::Reply>& held, const std::vector<api::Reply>& pinned,
                     Manifest& manifest) {
-  const auto has_journal = [](const SavedTable& saved) { return saved.table().has_journal(); };
+  const auto archived = [](const SavedTable& saved) { return saved.table().recovery_days() != 0; };
   manifest.clear_restore_time();
   manifest.clear_shift_s();
-  if (std::ranges::none_of(manifest.tables(), has_journal)) return;
+  if (std::ranges::none_of(manifest.tables(), archived)) return;
   for (size_t i = 0; i < pinned.size(); ++i) {
     const uint64_t time = std::max(held[i].backup().stamp(), pinned[i].backup().restore_time());
     manifest.set_restore_time(std::max(manifest.restore_time(), time));

@@ -78,7 +78,9 @@ class CreateOrDelete : public MultiCall<CreateOrDelete> {
     Call(std::move(request), Target::Group(0), &CreateOrDelete::Looked, pause);
   }
 
-  bool AwaitsArchive() const { return last_.state() == api::DELETING && last_.has_journal(); }
+  bool AwaitsArchive() const {
+    return last_.state() == api::DELETING && last_.recovery_days() != 0;
+  }
 
   void Late() {
     Answer late{.outcome = Outcome::kUnknown};

@@ -86,8 +86,8 @@ inline constexpr uint32_t kZoneVersion = 19;
 
 // Whether the change is about an index.
 bool ChangesIndexes(const api::UpdateTableRequest& change);
-// Whether it sets the stream, the recovery window, write-behind, read-only or needs_project_right,
-// or ends a restore.
+// Whether it sets the stream, the recovery window, write-behind, read-only, needs_project_right,
+// regions or counters, or ends a restore.
 bool ChangesWrites(const api::UpdateTableRequest& change);
 
 // The lowest version that knows the request's rights and budget.

@@ -30,6 +30,11 @@ void RestoreReadOnly(const api::Table& saved, TableUpdates& updates) {
   if (saved.read_only()) updates.emplace_back().set_read_only(true);
 }
 
+void RestoreCounters(const api::Table& saved, TableUpdates& updates) {
+  if (saved.counters().empty()) return;
+  *updates.emplace_back().mutable_counters()->mutable_add() = saved.counters();
+}
+
 // clang-format off
 constexpr TableField kFieldsOfTable[] = {
     {.number = api::Table::kNameFieldNumber, .version = kFirstVersion,
@@ -119,6 +124,13 @@ constexpr TableField kFieldsOfTable[] = {
     {.number = api::Table::kJournalFieldNumber, .version = kJournalVersion,
      .set_by = SetBy::kLater, .kept_by = KeptBy::kAll, .identifies = false,
      .in_plain_copy = false, .restored_at = RestoredAt::kNever, .restore = nullptr},
+    // A restore makes a regional table.
+    {.number = api::Table::kRegionsFieldNumber, .version = kRegionVersion,
+     .set_by = SetBy::kLater, .kept_by = KeptBy::kAll, .identifies = false,
+     .in_plain_copy = false, .restored_at = RestoredAt::kNever, .restore = nullptr},
+    {.number = api::Table::kCountersFieldNumber, .version = kRegionVersion,
+     .set_by = SetBy::kLater, .kept_by = KeptBy::kAll, .identifies = false,
+     .in_plain_copy = true, .restored_at = RestoredAt::kBeforeRows, .restore = RestoreCounters},
 };
 
 constexpr TableField kFieldsOfIndex[] = {

@@ -126,6 +126,9 @@ uint32_t VersionOfUpdateCase(const api::UpdateTableRequest& change) {
       return kBudgetVersion;
     case Change::kRecoveryDays:
       return kJournalVersion;
+    case Change::kRegions:
+    case Change::kCounters:
+      return kRegionVersion;
   }
   return kTableUpdateVersion;
 }
@@ -225,6 +228,13 @@ api::Table MetasTable(const api::Table& in_group, const api::Table& before) {
     AssignWhere(IsKeptByMeta, *known, index);
     if (index.partitioned()) index.clear_twin_space();
   }
+  return table;
+}
+
+api::Table SavedInBackups(api::Table table) {
+  for (api::Index& index : *table.mutable_indexes()) index = DefinitionOf(index);
+  table.clear_regions();
+  if (table.recovery_days() == 0) table.clear_journal();
   return table;
 }
 

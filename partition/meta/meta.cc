@@ -10,6 +10,7 @@
 #include "partition/commands/table_fields.h"
 #include "partition/model/changes.h"
 #include "partition/model/cluster_limit.h"
+#include "partition/model/global_table.h"
 #include "partition/model/history.h"
 #include "partition/model/hot_keys.h"
 #include "partition/model/key.h"
@@ -92,7 +93,7 @@ Meta::Meta(const api::Map& map) : map_(map) {
   for (const api::Table& table : map.tables()) {
     next_space_ = std::max({next_space_, table.space() + 1, table.fence_space() + 1,
                             table.stream().space() + 1, table.journal().space() + 1,
-                            table.write_behind().space() + 1});
+                            table.write_behind().space() + 1, table.regions().clock_space() + 1});
     for (const api::Index& index : table.indexes()) {
       next_space_ = std::max({next_space_, index.space() + 1, index.twin_space() + 1});
     }
@@ -270,8 +271,8 @@ bool Meta::UpdateTable(const api::UpdateTableRequest& change, Stamp stamp,
     return false;
   }
   bool changed = false;
-  if (table->state() == api::DELETING && table->has_journal() && change.has_recovery_days() &&
-      change.recovery_days() == 0) {
+  if (table->state() == api::DELETING && table->recovery_days() != 0 &&
+      change.has_recovery_days() && change.recovery_days() == 0) {
     // The deletion has waited for this (partition/DESIGN.md "Journals").
     table->clear_journal();
     table->clear_recovery_days();
@@ -327,7 +328,9 @@ bool Meta::ChangeTtl(const std::string& attribute, api::Table& table, storage::W
   api::Table now = table;
   now.set_ttl_attribute(attribute);
   now.clear_only_indexes_change();
-  if (absl::Status valid = model::ValidateTable(now); !valid.ok()) {
+  absl::Status valid = model::ValidateTable(now);
+  valid.Update(model::ValidateCounters(now));
+  if (!valid.ok()) {
     Refuse(outcome, api::INVALID, ToStd(valid.message()));
     return false;
   }
@@ -350,7 +353,9 @@ bool Meta::ChangeProjection(const api::UpdateTableRequest::Projection& projectio
   auto& names = *now.mutable_protected_attributes();
   names = projection.protect();
   std::sort(names.begin(), names.end());
-  if (absl::Status valid = model::ValidateProtected(now); !valid.ok()) {
+  absl::Status valid = model::ValidateProtected(now);
+  if (table.has_regions()) valid.Update(absl::InvalidArgumentError(model::kGlobalWithFences));
+  if (!valid.ok()) {
     Refuse(outcome, api::INVALID, ToStd(valid.message()));
     return false;
   }
@@ -444,7 +449,8 @@ bool Meta::DeleteTable(const std::string& name, uint32_t version, storage::Write
   const bool updating = table->state() == api::UPDATING;
   const bool busy =
       table->state() == api::CREATING || (updating && version < kDeletionWhileUpdatingVersion);
-  const bool changes = (table->state() == api::ACTIVE || updating) && !table->deletion_protection();
+  const bool changes = (table->state() == api::ACTIVE || updating) &&
+                       !table->deletion_protection() && !table->has_regions();
   if (busy) {
     Refuse(outcome, api::TABLE_BUSY, BusyMessage(*table));
   } else if (table->deletion_protection()) {
@@ -452,6 +458,10 @@ bool Meta::DeleteTable(const std::string& name, uint32_t version, storage::Write
            absl::StrCat("Resource cannot be deleted as it is currently protected against deletion. "
                         "Disable deletion protection first: Table: ",
                         name));
+  } else if (table->has_regions()) {
+    // The other members would keep their tombstones for it for ever.
+    Refuse(outcome, api::INVALID,
+           absl::StrCat("table ", name, " is global; remove this region from it first"));
   } else if (changes) {
     table->set_state(api::DELETING);
     table->clear_only_indexes_change();

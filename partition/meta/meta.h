@@ -159,15 +159,19 @@ class Meta {
   absl::Status Postpone(const api::Postponement& asked, storage::WriteBatch& batch);
 
   // --- meta_writes.cc
-  // Sets the table's stream, write-behind or read-only.
+  // Makes one of the changes that ChangesWrites names.
   bool ChangeWrites(const api::UpdateTableRequest& change, Stamp stamp, api::Table& table,
                     storage::WriteBatch& batch, command::Outcome& outcome);
   // Whether the change asks for the table's current state, as a retry does.
   bool IsSoAlready(api::UpdateTableRequest change, Stamp stamp) const;
   absl::Status HasSpacesFor(const api::Table& table) const;
-  // Issues the spaces that the table's stream and owed rows lack. Requires HasSpacesFor.
+  // Issues the spaces that the table's streams, owed rows and clocks lack. Requires HasSpacesFor.
   void IssueChangeSpaces(api::Table& table, Stamp stamp);
   static std::string BusyMessage(const api::Table& table);
+
+  // --- meta_regions.cc
+  // Gives `now` the next members, or none. FailedPrecondition: it does not have the expected ones.
+  absl::Status SetRegions(const api::UpdateTableRequest::Regions& change, api::Table& now) const;
 
   // --- placement/meta_place.cc
   bool Place(const command::Place& place, Stamp stamp, storage::WriteBatch& batch,

@@ -1,6 +1,6 @@
 // The meta group's part of the settings that decide what a write leaves behind, and whether it is
-// taken: stream, journal, write-behind, read-only and needs_project_right. Each change is a
-// revision of the table.
+// taken: stream, journal, write-behind, read-only, needs_project_right, regions and counters. Each
+// change is a revision of the table.
 #include <algorithm>
 #include <utility>
 
@@ -8,6 +8,7 @@
 #include "partition/commands/table_fields.h"
 #include "partition/meta/meta.h"
 #include "partition/model/changes.h"
+#include "partition/model/global_table.h"
 #include "partition/model/index.h"
 #include "partition/model/key.h"
 #include "partition/model/project.h"
@@ -32,11 +33,14 @@ absl::Status SetStream(const api::Stream& asked, api::Table& now) {
   return absl::OkStatus();
 }
 
-// Another window keeps the journal, so the archive has no gap.
-void SetRecoveryDays(uint32_t days, api::Table& now) {
-  now.set_recovery_days(days);
-  if (days == 0) return now.clear_journal();
-  now.mutable_journal()->set_view(api::Stream::NEW_IMAGE);
+// Recovery needs a journal with images, and regions need one with keys at least. The journal stays
+// while its view does, so that neither the archive nor a link has a gap.
+void FitJournal(api::Table& now) {
+  const bool archived = now.recovery_days() != 0;
+  if (!archived && !now.has_regions()) return now.clear_journal();
+  const api::Stream::View view = archived ? api::Stream::NEW_IMAGE : api::Stream::KEYS_ONLY;
+  if (now.journal().view() != view) now.clear_journal();
+  now.mutable_journal()->set_view(view);
   now.mutable_journal()->set_keep_seconds(model::kStreamKeepSeconds);
 }
 
@@ -72,6 +76,9 @@ void Meta::IssueChangeSpaces(api::Table& table, Stamp stamp) {
     table.mutable_journal()->set_space(next_space_++);
     table.mutable_journal()->set_created(stamp);
   }
+  if (table.has_regions() && table.regions().clock_space() == 0) {
+    table.mutable_regions()->set_clock_space(next_space_++);
+  }
 }
 
 bool Meta::IsSoAlready(api::UpdateTableRequest change, Stamp stamp) const {
@@ -91,9 +98,18 @@ bool Meta::ChangeWrites(const api::UpdateTableRequest& change, Stamp stamp, api:
   } else if (change.has_write_behind()) {
     SetWriteBehind(change.write_behind(), now);
   } else if (change.has_recovery_days()) {
-    SetRecoveryDays(change.recovery_days(), now);
+    now.set_recovery_days(change.recovery_days());
+    FitJournal(now);
+  } else if (change.has_regions()) {
+    valid = SetRegions(change.regions(), now);
+    FitJournal(now);
+  } else if (change.has_counters()) {
+    valid = model::AddCounters(change.counters().add(), now);
   } else if (change.has_restored()) {
     if (change.restored()) now.clear_restoring();
+    if (change.restored() && now.regions().waiting()) {
+      valid = absl::InvalidArgumentError("the table has not begun to copy from its other regions");
+    }
   } else if (change.has_needs_project_right()) {
     now.set_needs_project_right(change.needs_project_right());
   } else {
@@ -102,9 +118,11 @@ bool Meta::ChangeWrites(const api::UpdateTableRequest& change, Stamp stamp, api:
   }
   valid.Update(model::ValidateTable(now));
   valid.Update(model::ValidateProtected(now));
+  if (now.has_regions()) valid.Update(model::CheckMayBeGlobal(now));
   valid.Update(HasSpacesFor(now));
   if (!valid.ok()) {
-    Refuse(outcome, api::INVALID, ToStd(valid.message()));
+    Refuse(outcome, absl::IsFailedPrecondition(valid) ? api::CONDITION_FAILED : api::INVALID,
+           ToStd(valid.message()));
     return false;
   }
   if (now.SerializeAsString() == table.SerializeAsString()) return false;

@@ -14,8 +14,8 @@ namespace fastpath::requests {
 
 // The answer to a change of keys waits no longer for the nodes to confirm it.
 inline constexpr int64_t kKeyChangeWait_us = 6'000'000;
-// Meta's leader may wait so long for other regions before it answers a RegionRequest.
-inline constexpr int64_t kRegionWait_us = 30'000'000;
+// Meta's leader waits so long for other regions before it answers a RegionRequest.
+inline constexpr int64_t kRegionWait_us = 1'000'000;
 
 struct Effect {
   // The request may change something. So its outcome is unknown if its answer is lost.

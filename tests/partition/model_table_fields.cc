@@ -47,13 +47,14 @@ api::Table TableWithAllFields() {
       only_indexes_change: true stream { view: NEW_IMAGE space: 4 created: 1 }
       write_behind { items: true } read_only: true writes_change: true restoring: 'r'
       tuning { table_class: STANDARD class_changed: 1 } needs_project_right: true
-      enforce: true hidden_hot_keys: 'i' recovery_days: 1 journal { space: 7 })");
+      enforce: true hidden_hot_keys: 'i' recovery_days: 1 journal { space: 7 }
+      regions { own: 1 members { id: 1 } } counters: 'c')");
 }
 
 void ExpectFieldsClassified(const google::protobuf::Descriptor* message) {
   // These messages are always copied whole. The numbers count their fields.
-  const std::map<std::string, int> whole = {
-      {"KeyAttribute", 2}, {"Tag", 2}, {"TtlChange", 4}, {"Throughput", 4}, {"Floor", 3}};
+  const std::map<std::string, int> whole = {{"KeyAttribute", 2}, {"Tag", 2},   {"TtlChange", 4},
+                                            {"Throughput", 4},   {"Floor", 3}, {"Membership", 6}};
   if (const auto known = whole.find(message->name()); known != whole.end()) {
     EXPECT_EQ(message->field_count(), known->second)
         << message->name() << " has a new field. If it needs its own command version or setter, "
@@ -105,7 +106,7 @@ TEST(TableFields, MetaAndGroupsKeepTheirOwn) {
   EXPECT_EQ(SetFieldsOf(in_group),
             "name space partition_key sort_key ttl_attribute state created revision fence_space "
             "protected_attributes indexes stream write_behind read_only restoring "
-            "needs_project_right recovery_days journal");
+            "needs_project_right recovery_days journal regions counters");
   EXPECT_EQ(SetFieldsOf(in_group.indexes(0)),
             "name local partition_key sort_key projection included space state partitioned async "
             "more_partition_keys more_sort_keys former_space");
@@ -143,11 +144,20 @@ TEST(TableFields, ARestoreSetsEachFieldAtItsMoment) {
     for (const auto& update : RestoringUpdates(saved, moment)) names += SetFieldsOf(update) + ";";
     return names;
   };
-  EXPECT_EQ(changes(RestoredAt::kBeforeRows), "projection;write_behind;write_behind;");
+  EXPECT_EQ(changes(RestoredAt::kBeforeRows), "projection;write_behind;write_behind;counters;");
   EXPECT_EQ(changes(RestoredAt::kAfterRows), "read_only;");
   EXPECT_EQ(changes(RestoredAt::kOpening), "deletion_protection;");
-  EXPECT_EQ(SetFieldsOf(PlainCopyOf(saved)),
-            "name partition_key sort_key throughput indexes tuning needs_project_right enforce");
+  EXPECT_EQ(
+      SetFieldsOf(PlainCopyOf(saved)),
+      "name partition_key sort_key throughput indexes tuning needs_project_right enforce counters");
+}
+
+TEST(TableFields, ABackupHasNoRegionsAndOnlyTheJournalOfItsArchive) {
+  api::Table table = TableWithAllFields();
+  EXPECT_FALSE(SavedInBackups(table).has_regions());
+  EXPECT_TRUE(SavedInBackups(table).has_journal());
+  table.clear_recovery_days();
+  EXPECT_FALSE(SavedInBackups(table).has_journal());
 }
 
 // Apply compares indexes by model::SameIndex, which must agree with the rows.

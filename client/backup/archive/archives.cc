@@ -290,7 +290,7 @@ absl::Status SweepArchives(Cluster& cluster, const Location& folder) {
   if (!map.ok()) return map.status();
   std::set<std::string> live;
   for (const api::Table& table : map->tables()) {
-    if (table.has_journal()) live.insert(ArchiveId(map->cluster_id(), table));
+    if (table.recovery_days() != 0) live.insert(ArchiveId(map->cluster_id(), table));
   }
   const uint64_t now_s = SecondAbove(static_cast<uint64_t>(cluster.Wall()), 0);
   absl::Status failure;

@@ -23,8 +23,7 @@ void NoteDescription(ArchiveState& state, api::Table table, uint64_t until_s, ui
   ArchiveTtl& ttl = *ttls.rbegin();
   if (settled && ttl.from_s() == 0) ttl.set_from_s(first ? 1 : now_s);
   ttl.set_until_s(until_s);
-  for (api::Index& index : *table.mutable_indexes()) index = partition::DefinitionOf(index);
-  *state.mutable_table() = std::move(table);
+  *state.mutable_table() = partition::SavedInBackups(std::move(table));
 }
 
 std::string TtlAttributeAt(const ArchiveState& state, uint64_t at_s) {
