@@ -18,6 +18,7 @@ std::string ScansOf(const std::string& table) {
 std::string BulkAccountOf(const api::Request& request) {
   if (request.has_scan()) return ScansOf(request.scan().table());
   if (request.has_export_()) return ScansOf(request.export_().table());
+  if (request.has_read_states()) return "regions";
   if (request.has_verify_index()) return "verify";
   return request.backup().has_read() ? "backup" : "load";
 }
@@ -29,8 +30,10 @@ int64_t BulkUnitsOf(const api::Request& request, size_t bytes) {
 
 int64_t BulkUnitsOf(const api::Reply& reply) {
   constexpr uint64_t kVerifiedRow = 4;  // It needs a look-up of its counterpart.
+  constexpr uint64_t kStateRows = 2;    // An item and its clock row.
   const uint64_t rows = reply.page().scanned_count() +
                         static_cast<uint64_t>(reply.export_().items_size()) +
+                        kStateRows * static_cast<uint64_t>(reply.read_states().states_size()) +
                         static_cast<uint64_t>(model::CountRows(reply.backup().rows())) +
                         kVerifiedRow * (reply.verify_index().items() + reply.verify_index().rows());
   return static_cast<int64_t>(rows) + work_units::OfReadBytes(reply.page().scanned_bytes()) +

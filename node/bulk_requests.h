@@ -21,6 +21,8 @@ inline bool IsBulk(const api::Request& request) {
     case api::Request::kExport:
     case api::Request::kVerifyIndex:
       return true;
+    case api::Request::kReadStates:
+      return request.read_states().has_scan();
     case api::Request::kBackup:  // The other steps must not wait: users' writes may wait for them.
       return request.backup().has_read() || request.backup().has_load();
     default:

@@ -224,6 +224,9 @@ class Process {
     options.health = [this](std::function<void(bool)> answer) {
       executor_.Post([this, answer = std::move(answer)] { answer(node_->healthy()); });
     };
+    options.region_health = [this](std::function<void(std::string)> answer) {
+      executor_.Post([this, answer = std::move(answer)] { answer(node_->region_problem()); });
+    };
     gateway_ = std::make_unique<GatewayServer>(std::move(options));
     const auto address = gateway_->Listen(config.listen);
     if (!address.ok()) return address.status();

@@ -191,20 +191,25 @@ void Node::Build(const storage::RaftLog::Notes& notes) {
       std::make_unique<IndexWaits>(env, shard_.get(), deliveries_.get(), &transactions_->calls());
   region_peers_ = std::make_unique<RegionPeers>(env, ports_.client_network, ports_.regions);
   region_links_ = std::make_unique<RegionLinks>(env, shard_.get(), region_peers_.get());
+  region_watch_ = std::make_unique<RegionWatch>(env, shard_.get(), directory_.get(),
+                                                [this] { return region_links_->Statuses(); });
   meta_ = std::make_unique<MetaDriver>(env, shard_.get(), directory_.get());
   budgets_ = std::make_unique<Budgets>(ports_.clock);
   throttle_ =
       std::make_unique<Throttle>(ports_.clock, budgets_.get(), [this] { reporter_->Changed(); });
   strays_ = std::make_unique<Strays>(env, shard_.get(), directory_.get());
-  reporter_ = std::make_unique<Reporter>(env, shard_.get(), directory_.get(), traffic_.get(),
-                                         keys_.get(), budgets_.get(), &self_);
+  reporter_ = std::make_unique<Reporter>(
+      env, shard_.get(), directory_.get(), traffic_.get(), keys_.get(), budgets_.get(), &self_,
+      Reporter::Rider{std::bind_front(&RegionWatch::Fill, region_watch_.get()),
+                      std::bind_front(&RegionWatch::Answered, region_watch_.get())});
   timekeeper_ = std::make_unique<Timekeeper>(env, shard_.get(), reporter_.get());
   router_ = std::make_unique<Router>(
       env, shard_.get(), directory_.get(), transactions_.get(), transact_gets_.get(),
       Router::Management{meta_.get(), traffic_.get(), keys_.get(), key_admin_.get(),
                          standing_.get(), timekeeper_.get(), callbacks_.restart,
                          callbacks_.check_restart, rebuilder_.get(), lag_watch_.get(),
-                         deliveries_.get(), throttle_.get(), reporter_.get()});
+                         deliveries_.get(), throttle_.get(), reporter_.get(), region_watch_.get(),
+                         [this] { return region_problem(); }});
   server_ = std::make_unique<Server>(env, ports_.client_network, router_.get(), index_waits_.get(),
                                      keys_.get(), secrets);
   stream_trim_ = std::make_unique<StreamTrim>(env, &shard_->replicas());
@@ -408,6 +413,14 @@ bool Node::healthy() const {
          directory_->CountLeaderless() == 0;
 }
 
+std::string Node::region_problem() const {
+  if (draining_ || failed_) return "this node is stopping";
+  if (!running_) return "this node is starting";
+  if (!standing_->stopped().empty()) return "this node does not serve; see its log";
+  std::string problem = region_watch_->problem();
+  return problem.empty() && !ready_ ? "this node is starting" : problem;
+}
+
 void Node::GroupChanged(raft::GroupId group) {
   if (!running_) return;
   if (group == raft::kMetaGroup) {
@@ -509,9 +522,11 @@ bool StillChanging(const Replica& replica, const api::Table& table, partition::S
                    bool with_indexes) {
   // An earlier lock may be that of a transaction without a restore time.
   const bool opens_journal = table.has_journal() && !with_indexes;
+  // It may also lack the increments of a counter, or bring a write that a leaving region must send.
+  const bool global = table.has_regions() || !table.counters().empty();
   return table.ttl_change().under_way() ||
          (with_indexes && partition::FirstUnfilledIndex(table) != nullptr) ||
-         ((table.read_only() || table.has_write_behind() || opens_journal) &&
+         ((table.read_only() || table.has_write_behind() || opens_journal || global) &&
           replica.machine()->HeldSince(table.space(), since));
 }
 
@@ -535,11 +550,15 @@ Answerer Node::UnderId(uint32_t id, Answerer answer) {
 }
 
 Answerer Node::WithGrants(raft::NodeId from, const peer::Report& report, Answerer answer) {
-  return lifetime_.Guard([this, from, usage = report.budgets(),
-                          answer = std::move(answer)](peer::Answer reply) mutable {
-    if (reply.has_report()) budgets_->Answer(from, usage, *reply.mutable_report());
-    std::move(answer)(std::move(reply));
-  });
+  // MetaDriver answers during the call, so the report outlives this.
+  return lifetime_.Guard(
+      [this, from, &report, answer = std::move(answer)](peer::Answer reply) mutable {
+        if (reply.has_report()) {
+          budgets_->Answer(from, report.budgets(), *reply.mutable_report());
+          region_watch_->Answer(report, *reply.mutable_report());
+        }
+        std::move(answer)(std::move(reply));
+      });
 }
 
 void Node::AddReplica(const peer::AddReplica& add, Answerer answer) {

@@ -36,6 +36,7 @@
 #include "node/peers/transport.h"
 #include "node/regions/links.h"
 #include "node/regions/peers.h"
+#include "node/regions/region_watch.h"
 #include "node/router.h"
 #include "node/server.h"
 #include "node/shard/shard.h"
@@ -99,6 +100,9 @@ class Node {
 
   bool built() const { return server_ != nullptr; }  // The views below need it.
   bool healthy() const;                              // Ready, not shutting down, all groups led.
+  // Why /healthz/region answers 503. Empty: it answers 200. It may be called before the node is
+  // built.
+  std::string region_problem() const;
   const Identity& identity() const { return identity_; }
   const std::string& client_address() const { return self_.client_address(); }
   const std::string& peer_address() const { return self_.peer_address(); }
@@ -159,14 +163,15 @@ class Node {
   Answerer WithLeader(raft::GroupId group, Answerer answer);
   // Turns an OK into OUTDATED, unless the group has this id at that moment.
   Answerer UnderId(uint32_t id, Answerer answer);
-  // Adds the budgets' grants to the answer of a report, if meta's leader has taken it.
+  // Adds the budgets' grants and the region's news to the answer of a report, if meta's leader has
+  // taken it.
   Answerer WithGrants(raft::NodeId from, const peer::Report& report, Answerer answer);
   void AddReplica(const peer::AddReplica& add, Answerer answer);
   void MoveLeader(const peer::MoveLeader& move, Answerer answer);
   void ProposeTable(const peer::ProposeTable& propose, Answerer answer);
   // Answers once the group's items have the expiry of a new TTL attribute and their rows in new
-  // indexes, or once this node no longer leads the group. For a read-only table, or one that writes
-  // behind, it also waits for the transactions that were prepared by `since`.
+  // indexes, or once this node no longer leads the group. For a table that is read-only or
+  // global, or writes behind, it also waits for the transactions that were prepared by `since`.
   void AwaitWalks(const Awaited& awaited, Awaiter awaiter);
   void AnswerWalked(raft::GroupId group);
 
@@ -211,6 +216,7 @@ class Node {
   std::unique_ptr<IndexWaits> index_waits_;
   std::unique_ptr<RegionPeers> region_peers_;
   std::unique_ptr<RegionLinks> region_links_;
+  std::unique_ptr<RegionWatch> region_watch_;
   std::unique_ptr<Router> router_;
   std::unique_ptr<Server> server_;
   std::unique_ptr<Reporter> reporter_;

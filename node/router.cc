@@ -18,6 +18,7 @@
 #include "node/cluster/timekeeper.h"
 #include "node/config/version.h"
 #include "node/deliveries/deliveries.h"
+#include "node/regions/region_watch.h"
 #include "node/replica/refusal.h"
 #include "partition/apply/write_behind.h"
 #include "partition/auth/needs.h"
@@ -248,6 +249,8 @@ void Router::Route(const api::Request& request, const requests::RequestTraits& t
       return as_command(partition::AdmitFloor, request.raise_floor());
     case api::Request::kReadStream:
       return ReadStream(request, std::move(done));
+    case api::Request::kReadStates:
+      return ReadStates(request, std::move(done));
     case api::Request::kReadOwed:
       return on_replica(&Replica::ReadOwed, request.read_owed());
     case api::Request::kSettleOwed:
@@ -340,12 +343,33 @@ void Router::Scan(uint32_t id, const api::ScanRequest& scan, ReplyDone done) {
 
 void Router::ReadStream(const api::Request& request, ReplyDone done) {
   const api::ReadStreamRequest& read = request.read_stream();
-  const Micros asked = Micros{std::min(read.wait_ms(), model::kStreamWaitLimit_ms)} * 1000;
-  const Micros wait = std::min(asked, (DeadlineOf(request) - env_.clock->Monotonic()) / 2);
+  const Micros wait = WaitOf(request, read.wait_ms());
   if (draining_ && wait > 0) return Refuse(done, api::SHUTTING_DOWN, "this node is shutting down");
   if (Replica* replica = Require(NumberOfId(read.group()), done)) {
     replica->ReadStream(read, wait, request.follows_splits(), std::move(done));
   }
+}
+
+void Router::ReadStates(const api::Request& request, ReplyDone done) {
+  const api::ReadStatesRequest& read = request.read_states();
+  if (env_.identity->cluster_id.empty()) {
+    return Refuse(done, api::NOT_READY, "this node does not know its cluster yet");
+  }
+  if (read.source().cluster_id() != env_.identity->cluster_id) {
+    return Refuse(done, api::TABLE_NOT_FOUND,
+                  absl::StrCat("another cluster answers for region ", read.source().name(),
+                               ". A new or recovered cluster must join anew"));
+  }
+  const Micros wait = WaitOf(request, read.follow().wait_ms());
+  if (draining_ && wait > 0) return Refuse(done, api::SHUTTING_DOWN, "this node is shutting down");
+  if (Replica* replica = Require(read.group(), done)) {
+    replica->ReadStates(read, wait, std::move(done));
+  }
+}
+
+Micros Router::WaitOf(const api::Request& request, uint32_t wait_ms) const {
+  const Micros asked = Micros{std::min(wait_ms, model::kStreamWaitLimit_ms)} * 1000;
+  return std::min(asked, (DeadlineOf(request) - env_.clock->Monotonic()) / 2);
 }
 
 void Router::TransactWrite(const api::Request& request, const Pass& pass, ReplyDone done) {
@@ -423,7 +447,7 @@ void Router::ChangeThat(const api::Request& request, const api::AuditEntry& audi
     if (table->state() != api::DELETING) return ChangeNamed(request, audit, std::move(done));
     if (deleting) return AnswerOnceSettled(*table, deleting, std::move(done));
     const api::UpdateTableRequest& update = request.update_table();
-    if (table->has_journal() && update.has_recovery_days() && update.recovery_days() == 0) {
+    if (table->recovery_days() != 0 && update.has_recovery_days() && update.recovery_days() == 0) {
       return UpdateTable(request, audit, std::move(done));
     }
     Refuse(done, api::TABLE_BUSY, absl::StrCat("Table is being deleted: ", name));
@@ -509,7 +533,7 @@ void Router::TableProposed(const Proposed& proposed, bool deleting, ReplyDone do
 // Answers when every group has the table, or when none has it any more. A deletion that waits for
 // the table's archive can outlast a request, so its client watches the map instead.
 void Router::AnswerOnceSettled(const api::Table& table, bool deleting, ReplyDone done) {
-  if (table_waiters_.size() < kTableWaiterLimit && !(deleting && table.has_journal())) {
+  if (table_waiters_.size() < kTableWaiterLimit && !(deleting && table.recovery_days() != 0)) {
     table_waiters_.push_back({table, deleting, std::move(done)});
     return;
   }
@@ -593,6 +617,9 @@ void Router::FillStatus(api::StatusResult* status) const {
   management_.standing->Describe(*status);
   env_.space->Describe(*status);
   directory_->AddWarnings(*status);
+  status->set_region(env_.options->region.name);
+  status->set_region_problem(management_.region_problem());
+  management_.region_watch->AddWarnings(*status);
   for (const std::string& warning : env_.metrics->archive_warnings) status->add_warnings(warning);
   for (api::ReplicaStatus& replica : *status->mutable_replicas()) {
     replica.set_group(directory_->IdOf(replica.group()));

@@ -34,6 +34,7 @@ class KeyStore;
 class LagWatch;
 class Pass;
 class Rebuilder;
+class RegionWatch;
 class Reporter;
 class Standing;
 class Throttle;
@@ -56,6 +57,8 @@ class Router {
     const Deliveries* deliveries = nullptr;
     Throttle* throttle = nullptr;
     Reporter* reporter = nullptr;
+    const RegionWatch* region_watch = nullptr;
+    std::function<std::string()> region_problem;  // See Node::region_problem.
   };
   Router(const Environment& environment, Shard* shard, Directory* directory,
          Transactions* transactions, TransactGets* transact_gets, Management management);
@@ -100,6 +103,8 @@ class Router {
   void Query(uint32_t id, const api::QueryRequest& query, ReplyDone done);
   void Scan(uint32_t id, const api::ScanRequest& scan, ReplyDone done);
   void ReadStream(const api::Request& request, ReplyDone done);
+  void ReadStates(const api::Request& request, ReplyDone done);
+  Micros WaitOf(const api::Request& request, uint32_t wait_ms) const;  // Of a long poll.
   void TransactWrite(const api::Request& request, const Pass& pass, ReplyDone done);
   Micros DeadlineOf(const api::Request& request) const;
   void CreateOrDelete(const api::Request& request, const api::AuditEntry& audit, ReplyDone done);

@@ -31,8 +31,8 @@ class TableWalker {
   class Walk {
    public:
     virtual ~Walk() = default;
-    // Fills the empty `command`. False: this page needs none. The last page must get a command,
-    // which records that the work is done.
+    // Fills the empty `command`. False: this page needs none. After a last page without a
+    // command, the walker reads on until it is stopped.
     virtual bool MakeCommand(const storage::ScanResult& page, command::Command& command) = 0;
     virtual void Proposing() {}
     // False: read no further page.

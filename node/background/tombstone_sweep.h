@@ -30,6 +30,7 @@ class TombstoneSweep {
 
   void Wake();
   void Advance(raft::GroupId group, OfGroup& led);
+  void StartWalk(raft::GroupId group, storage::KeyRange clocks, storage::SpaceId table);
 
   const Environment env_;
   const TableWalker::Find find_;

@@ -117,10 +117,21 @@ bool Directory::HearsLeader(const Replica& replica) const {
 }
 
 bool Directory::IsLeaderless(const api::GroupDescriptor& group) const {
+  return IsLeaderless(group,
+                      kLeaderNews_us + kElectionsAllowed * env_.options->raft.election_timeout_max);
+}
+
+bool Directory::IsLeaderless(const api::GroupDescriptor& group, Micros for_us) const {
   const auto seen = leader_seen_at_.find(group.group());
   if (seen == leader_seen_at_.end()) return group.born_from() == 0;
-  return seen->second < env_.clock->Monotonic() - kLeaderNews_us -
-                            kElectionsAllowed * env_.options->raft.election_timeout_max;
+  return seen->second < env_.clock->Monotonic() - for_us;
+}
+
+std::optional<raft::GroupId> Directory::FindLeaderless(Micros for_us) const {
+  for (const api::GroupDescriptor& group : Base().groups()) {
+    if (IsLeaderless(group, for_us)) return group.group();
+  }
+  return std::nullopt;
 }
 
 size_t Directory::CountLeaderless() const {

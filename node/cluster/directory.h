@@ -50,6 +50,8 @@ class Directory {
   // The groups of the map that have shown no leader for longer than an election takes.
   // A group whose split the map lacks shows none.
   size_t CountLeaderless() const;
+  // A group of the map that has shown no leader for so long.
+  std::optional<raft::GroupId> FindLeaderless(Micros for_us) const;
   // A replica here has applied a split a moment ago, and the map lacks it.
   bool ExpectsSplit() const;
   void AddWarnings(api::StatusResult& status) const;  // If the map has lacked a split for longer.
@@ -65,6 +67,7 @@ class Directory {
 
  private:
   bool IsLeaderless(const api::GroupDescriptor& group) const;
+  bool IsLeaderless(const api::GroupDescriptor& group, Micros for_us) const;
   bool LacksSplitOf(const Replica& replica) const;
   bool NodesDiffer(const api::Map& map) const;
 

@@ -32,7 +32,7 @@ constexpr Micros kSettleRetry_us = 200'000;
 constexpr Micros kLastWritesWait_us = 120'000'000;
 
 bool AwaitsArchiver(const api::Table& table) {
-  return table.state() == api::DELETING && table.has_journal();
+  return table.state() == api::DELETING && table.recovery_days() != 0;
 }
 
 // A peer with a newer program may send fields that replicas here do not know.

@@ -30,7 +30,7 @@ class MetaDriver {
   ~MetaDriver();
 
   void Join(const peer::Join& join, Answerer answer);
-  void Report(raft::NodeId from, const peer::Report& report, Answerer answer);
+  void Report(raft::NodeId from, const peer::Report& report, Answerer answer);  // Answers at once.
   // An operator's request. The caller has confirmed that this node leads meta.
   void Manage(api::ClusterRequest request, api::AuditEntry audit, ReplyDone done);
   // Meta's role or state changed.

@@ -54,7 +54,8 @@ void AddServed(const Traffic& traffic, peer::Report& report) {
 }  // namespace
 
 Reporter::Reporter(const Environment& environment, const Shard* shard, Directory* directory,
-                   const Traffic* traffic, KeyStore* keys, Budgets* budgets, const api::Node* self)
+                   const Traffic* traffic, KeyStore* keys, Budgets* budgets, const api::Node* self,
+                   Rider rider)
     : env_(environment),
       shard_(shard),
       directory_(directory),
@@ -62,6 +63,7 @@ Reporter::Reporter(const Environment& environment, const Shard* shard, Directory
       keys_(keys),
       budgets_(budgets),
       self_(self),
+      rider_(std::move(rider)),
       watch_(environment, shard) {}
 
 // A replica that has just started ignores a transfer, and its group takes no writes meanwhile.
@@ -112,6 +114,7 @@ void Reporter::Fill(peer::Report& report) {
   report.set_zone(env_.options->zone);
   keys_->Fill(*report.mutable_access());
   budgets_->Fill(report);
+  rider_.fill(report);
   report.set_strained(env_.background->strained());
   const Micros now = env_.clock->Monotonic();
   const bool pauses = now < next_map_ && !directory_->ExpectsSplit();
@@ -186,6 +189,7 @@ void Reporter::Answered(absl::StatusOr<peer::Answer> answer) {
     next_map_ = now + std::min(kMapPauseLimit_us,
                                kMapPausePerNodeAndGroup_us * map.nodes_size() * map.groups_size());
   }
+  rider_.answered(result);
   for (const api::GroupDescriptor& group : result.leaders()) {
     directory_->SetLeader(group.group(), group.leader_node());
     directory_->SawLeader(group.group());

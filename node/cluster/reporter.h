@@ -7,6 +7,8 @@
 // Threads: the shard's executor.
 #pragma once
 
+#include <functional>
+
 #include "node/cluster/directory.h"
 #include "node/cluster/group_watch.h"
 #include "node/cluster/postponements.h"
@@ -23,8 +25,15 @@ class KeyStore;
 
 class Reporter {
  public:
+  // Adds to each report, and hears each answer, before the directory notes their leaders.
+  struct Rider {
+    std::function<void(peer::Report&)> fill;
+    std::function<void(const peer::ReportResult&)> answered;
+  };
+
   Reporter(const Environment& environment, const Shard* shard, Directory* directory,
-           const Traffic* traffic, KeyStore* keys, Budgets* budgets, const api::Node* self);
+           const Traffic* traffic, KeyStore* keys, Budgets* budgets, const api::Node* self,
+           Rider rider);
 
   void Start();
   void Stopping();  // Tells meta to send no more leaders here.
@@ -51,6 +60,7 @@ class Reporter {
   KeyStore* keys_;
   Budgets* budgets_;
   const api::Node* self_;
+  const Rider rider_;
   GroupWatch watch_;
   Postponements postponements_;
   Micros rests_until_ = 0;

@@ -72,7 +72,8 @@ HttpResponse HttpError(int status, std::string_view why) {
 bool AsksForHealth(const HttpRequest& request) {
   if (request.method != "GET" && request.method != "HEAD") return false;
   if (!SignedService(request).empty()) return false;  // S3 lists buckets by GET /.
-  return request.target == "/" || request.target == "/healthz";
+  return request.target == "/" || request.target == "/healthz" ||
+         request.target == kRegionHealthPath;
 }
 
 HttpResponse HealthAnswer(const HttpRequest& request, bool healthy) {
@@ -80,6 +81,12 @@ HttpResponse HealthAnswer(const HttpRequest& request, bool healthy) {
   HttpResponse answer{.status = healthy ? 200 : 503, .content_type = "text/plain"};
   answer.body = absl::StrCat(healthy ? "healthy" : "not ready", ": dynamodb.",
                              host == nullptr ? "local" : host->c_str(), "\n");
+  return answer;
+}
+
+HttpResponse RegionHealthAnswer(const std::string& problem) {
+  HttpResponse answer{.status = problem.empty() ? 200 : 503, .content_type = "text/plain"};
+  answer.body = (problem.empty() ? "ok" : problem) + "\n";
   return answer;
 }
 

@@ -16,9 +16,11 @@ std::string_view ReasonOf(int status);
 // In the form in which SDKs look for an error.
 HttpResponse HttpError(int status, std::string_view why);
 
-// A load balancer's question: GET or HEAD of / or /healthz, without a query.
+// A load balancer's question: GET or HEAD of /, /healthz or /healthz/region, without a query.
 bool AsksForHealth(const HttpRequest& request);
 HttpResponse HealthAnswer(const HttpRequest& request, bool healthy);
+inline constexpr char kRegionHealthPath[] = "/healthz/region";
+HttpResponse RegionHealthAnswer(const std::string& problem);  // Empty: the region is healthy.
 
 // A browser's preflight before a cross-origin request. Any page may ask, because the
 // signature allows a request, not its origin.

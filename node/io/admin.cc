@@ -160,6 +160,8 @@ void AddRaft(const Node& node, Families& out) {
   out.Counter("purge_commands_total", "Commands that did so.", metrics.purge_commands);
   out.Counter("purge_pages_total", "Of the TTL index, read.", metrics.purge_pages);
   out.Counter("purge_rows_total", "Of the TTL index, read.", metrics.purge_rows);
+  out.Counter("region_tombstones_dropped_total", "Tombstones that every region had.",
+              metrics.tombstones_dropped);
   out.Counter("transactions_adopted_total", "Transactions taken over from an earlier leader.",
               metrics.transactions_adopted);
   out.Counter("transactions_settled_total",
@@ -466,6 +468,10 @@ HttpAnswer AnswerAdmin(const Node& node, const std::string& path, const ProcessV
       return {503, "text/plain", node.standing().stopped() + "\n"};
     }
     return {503, "text/plain", "not ready" + end};
+  }
+  if (path == "/healthz/region") {
+    const std::string problem = node.region_problem();
+    return {problem.empty() ? 200 : 503, "text/plain", (problem.empty() ? "ok" : problem) + "\n"};
   }
   if (path != "/metrics" && path != "/status") return {404, "text/plain", "no such page\n"};
   if (!built) return {503, "text/plain", "starting\n"};

@@ -203,7 +203,7 @@ void Archivers::Follow(const Node& node, Clock& clock) {
   const bool has_folder = !shared_->options.storage.folder.name().empty();
   std::set<uint32_t> journals;
   for (const api::Table& table : node.directory().Base().tables()) {
-    if (!table.has_journal()) continue;
+    if (table.recovery_days() == 0) continue;
     journals.insert(table.journal().space());
     if (has_folder) StartArchiver(node, table, clock.Monotonic(), ends[table.journal().space()]);
     const auto job = archivers_.find(table.journal().space());

@@ -81,6 +81,7 @@ struct GatewayServer::Core {
   void Remove(Connection& connection);
   void Respond(const std::shared_ptr<Connection>& connection, HttpStream::Incoming incoming);
   void AskHealth(const std::shared_ptr<Connection>& connection, HttpStream::Incoming incoming);
+  void AskRegionHealth(const std::shared_ptr<Connection>& connection, uint64_t number);
   size_t within_limit() const { return connections.size() - spares.size(); }
   bool over_held() const { return held_bytes > options.held_bytes; }
 
@@ -449,6 +450,9 @@ void GatewayServer::Core::Respond(const std::shared_ptr<Connection>& connection,
 void GatewayServer::Core::AskHealth(const std::shared_ptr<Connection>& connection,
                                     HttpStream::Incoming incoming) {
   const uint64_t number = incoming.number;
+  if (incoming.request->target == gateway::kRegionHealthPath) {
+    return AskRegionHealth(connection, number);
+  }
   if (service == nullptr || draining || !options.health) {
     const bool healthy = service != nullptr && !draining;
     return connection->Answer(number, gateway::HealthAnswer(*incoming.request, healthy));
@@ -457,6 +461,19 @@ void GatewayServer::Core::AskHealth(const std::shared_ptr<Connection>& connectio
   HttpRequest head{.headers = incoming.request->headers};
   options.health([this, connection, number, request = std::move(head)](bool healthy) {
     asio::post(io, [connection, number, answer = gateway::HealthAnswer(request, healthy)] {
+      connection->Answer(number, answer);
+    });
+  });
+}
+
+void GatewayServer::Core::AskRegionHealth(const std::shared_ptr<Connection>& connection,
+                                          uint64_t number) {
+  if (service == nullptr || draining || !options.region_health) {
+    const char* problem = draining ? "this node is stopping" : "this node is starting";
+    return connection->Answer(number, gateway::RegionHealthAnswer(problem));
+  }
+  options.region_health([this, connection, number](const std::string& problem) {
+    asio::post(io, [connection, number, answer = gateway::RegionHealthAnswer(problem)] {
       connection->Answer(number, answer);
     });
   });

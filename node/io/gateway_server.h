@@ -64,6 +64,8 @@ struct GatewayServerOptions {
   int64_t sweep = 500'000;       // How often timeouts are checked.
   // Asks whether the node is healthy; the answer may come from any thread, or never.
   std::function<void(std::function<void(bool)> answer)> health;
+  // Asks in the same way for the region's problem. Empty: it has none.
+  std::function<void(std::function<void(std::string)> answer)> region_health;
 };
 
 class GatewayServer {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "node/regions/links.h"
 
 namespace fastpath::node {
 namespace {
@@ -73,17 +74,7 @@ api::LinkStatus LinkCensus::Sum(uint32_t table, uint32_t peer, Micros now) const
   sum.set_space(table);
   sum.set_region(peer);
   for (const api::LinkStatus* part : PartsOf(table, peer, now)) {
-    if (part->state() > sum.state()) {
-      sum.set_state(part->state());
-      sum.set_problem(part->problem());
-    }
-    sum.set_buckets(sum.buckets() + part->buckets());
-    sum.set_lag_ms(std::max(sum.lag_ms(), part->lag_ms()));
-    sum.set_unmarked(sum.unmarked() || part->unmarked());
-    sum.set_merged(sum.merged() + part->merged());
-    sum.set_conflicts(sum.conflicts() + part->conflicts());
-    sum.set_tombstones(sum.tombstones() + part->tombstones());
-    sum.set_clock_ahead_ms(std::max(sum.clock_ahead_ms(), part->clock_ahead_ms()));
+    AddLinkStatus(*part, sum);
   }
   return sum;
 }
@@ -94,7 +85,10 @@ std::string LinkCensus::WhyBehind(uint32_t table, uint32_t peer, Micros now) con
   for (const api::LinkStatus* part : PartsOf(table, peer, now)) {
     buckets += part->buckets();
     if (part->state() == api::LinkStatus::UNREACHABLE) continue;
-    const std::string problem = part->problem().empty() ? "" : ": " + part->problem();
+    const std::string problem =
+        part->state() <= api::LinkStatus::COPYING
+            ? ""
+            : absl::StrCat(" (", api::LinkStatus::State_Name(part->state()), ")");
     if (part->unmarked() || part->state() == api::LinkStatus::COPYING) {
       return "has no complete copy yet" + problem;
     }
@@ -110,7 +104,7 @@ std::string LinkCensus::Behind(const api::Map& map, Micros now) const {
     if (!table.restoring().empty()) continue;
     for (const api::Region* peer : LinkedPeersOf(table)) {
       const std::string why = WhyBehind(table.space(), peer->id(), now);
-      // The answer of /healthz/region needs no key, so it names no table.
+      // The answer of /healthz/region needs no key, so it names no table and no address.
       if (!why.empty()) return absl::StrCat("a link from region ", peer->name(), " ", why);
     }
   }
@@ -130,11 +124,11 @@ std::vector<std::string> LinkCensus::Warnings(const api::Map& map, Micros now) c
       if (trouble == nullptr) continue;
       Affected& affected = by_trouble[absl::StrCat(peer->name(), " ", trouble)];
       if (affected.tables++ > 0) continue;
-      affected.first = absl::StrCat(
-          "table ", table.name(),
-          link.unmarked() ? " has no complete copy of it"
-                          : absl::StrCat(" lags by ", link.lag_ms() / 1000, " s"),
-          link.problem().empty() ? "" : absl::StrCat(" (", link.problem(), ")"));
+      affected.first =
+          absl::StrCat("table ", table.name(),
+                       link.unmarked() ? " has no complete copy of it"
+                                       : absl::StrCat(" lags by ", link.lag_ms() / 1000, " s"),
+                       link.problem().empty() ? "" : absl::StrCat(" (", link.problem(), ")"));
     }
   }
   std::vector<std::string> warnings;

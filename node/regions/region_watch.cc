@@ -35,9 +35,8 @@ void RegionWatch::NoteLeaders() const {
   }
 }
 
-void RegionWatch::Reporting() { NoteLeaders(); }
-
 void RegionWatch::Fill(peer::Report& report) {
+  NoteLeaders();
   for (api::LinkStatus& link : own_links_()) *report.add_links() = std::move(link);
 }
 

@@ -31,8 +31,9 @@ class RegionWatch {
   ~RegionWatch();
 
   // --- on every node
-  void Tick();
-  void Fill(peer::Report& report) const;  // Requires that `led` is filled.
+  // Call these two before the directory notes the leaders that the report or its answer shows.
+  // After a pause of the process, the gap would otherwise go unnoticed.
+  void Fill(peer::Report& report);
   void Answered(const peer::ReportResult& result);
   // Why traffic should avoid this region, as far as its groups and links go. Empty: it need not.
   std::string problem() const;
@@ -48,12 +49,16 @@ class RegionWatch {
   api::LinkStatus Sum(storage::SpaceId table, uint32_t peer) const;
 
  private:
+  void NoteLeaders() const;
+
   const Environment env_;
   const Shard* const shard_;
   const Directory* const directory_;
   const OwnLinks own_links_;
   const std::unique_ptr<LinkCensus> census_;
   const std::unique_ptr<RegionHealth> health_;
+  std::string behind_;  // The last verdict of meta's leader, if that is this node.
+  Micros next_verdict_ = 0;
 };
 
 }  // namespace fastpath::node

@@ -189,7 +189,8 @@ void Backups::Read(const api::BackupRequest& request, ReplyDone done) {
 void Backups::Load(const api::BackupRequest& request, ReplyDone done) {
   const api::BackupRequest::Load& load = request.load();
   const api::Table* table = replica_.machine()->state().catalog.FindSpace(load.space());
-  if (table == nullptr || table->name() != request.table() || table->restoring().empty()) {
+  if (table == nullptr || table->name() != request.table() || table->restoring().empty() ||
+      table->has_regions()) {
     return RefuseByState(replica_, {api::TABLE_NOT_FOUND, "the table is not being restored"},
                          std::move(done));
   }

@@ -189,8 +189,9 @@ class Replica final : public raft::StateMachine {
   // Proposes a command that holds a Merge. It is read during the call only. The caller repeats it
   // after a refusal, which has no effect unless its code is UNKNOWN. NOT_READY with `ahead_us`: log
   // time is not above `sender_stamp` yet. OVERLOADED: an index's backlog, the disk or the log is
-  // full. New transactions are refused on the items that it skips, until a later Merge has them or
-  // a second has passed. So the caller should send those again well within that time.
+  // full. INVALID: a state is malformed. New transactions are refused on the items that it skips,
+  // until a later Merge has them or a second has passed. So the caller should send those again well
+  // within that time.
   void ProposeMerge(command::Command* command, ProposedDone done);
   // True, after having answered: this replica cannot take writes. It is stopped, uninitialised, not
   // the leader, or not serving yet.
@@ -409,6 +410,7 @@ class Replica final : public raft::StateMachine {
   void FailReads();
 
   // --- replica_changes.cc
+  storage::BucketRange BucketsOfShard(uint32_t id) const;  // An id that the group has or had.
   // `until`: 0 answers at once.
   void PollStream(const api::ReadStreamRequest& request, Micros until, bool follows_splits,
                   ReplyDone done);

@@ -20,15 +20,15 @@ bool NeedsToFollowSplits(const Replica& replica, const api::ReadStreamRequest& r
                                replica.lineage().LastEndOf(stream->space()) != nullptr);
 }
 
-storage::BucketRange BucketsOfShard(const Replica& replica, uint32_t id) {
-  storage::BucketRange buckets = replica.machine()->buckets();
-  if (const partition::Lineage::Split* ending = replica.lineage().Ending(SplitsOfId(id))) {
+}  // namespace
+
+storage::BucketRange Replica::BucketsOfShard(uint32_t id) const {
+  storage::BucketRange buckets = machine_->buckets();
+  if (const partition::Lineage::Split* ending = lineage().Ending(SplitsOfId(id))) {
     buckets.last = static_cast<storage::Bucket>(ending->child().last_bucket());
   }
   return buckets;
 }
-
-}  // namespace
 
 // Leadership is confirmed once, before the wait. A record that is applied is final on any replica.
 void Replica::ReadStream(const api::ReadStreamRequest& request, Micros wait, bool follows_splits,
@@ -57,7 +57,7 @@ void Replica::PollStream(const api::ReadStreamRequest& request, Micros until, bo
                   done);
   }
   auto answered = [this, again = request, until, follows_splits,
-                   buckets = BucketsOfShard(*this, request.group()), done = std::move(done),
+                   buckets = BucketsOfShard(request.group()), done = std::move(done),
                    slot = std::make_unique<PageSlot>(*env_.metrics)](auto answer) mutable {
     slot.reset();
     if (!answer.ok()) return ReadFailed(answer.status(), done);

@@ -38,6 +38,11 @@ bool MustPause(const command::Command& background, const partition::Outbox& outb
     return backlog.changes >= kBackgroundOutboxLimit ||
            backlog.bytes >= kBackgroundOutboxLimitBytes;
   };
+  if (background.has_merge()) {
+    // A link must not starve behind clients' writes, nor fill the outbox until those are refused.
+    const partition::Outbox::Backlog backlog = outbox.BacklogOf(background.merge().space());
+    return backlog.changes >= kTableOutboxLimit / 2 || backlog.bytes >= kTableOutboxLimitBytes / 2;
+  }
   if (background.has_retime()) return is_long(background.retime().space());
   if (background.has_fill_index()) return is_long(background.fill_index().space());
   return std::ranges::any_of(background.purge().items(), [&](const command::Purge::Item& item) {
@@ -51,7 +56,8 @@ bool MustPause(const command::Command& background, const partition::Outbox& outb
 std::optional<Proposed> Replica::RefusalForOutbox(const command::Command& command) const {
   const partition::Outbox& outbox = machine_->outbox();
   if (outbox.empty()) return std::nullopt;
-  if (command.has_purge() || command.has_retime() || command.has_fill_index()) {
+  if (command.has_purge() || command.has_retime() || command.has_fill_index() ||
+      !command.merge().states().empty()) {
     if (!MustPause(command, outbox)) return std::nullopt;
     return Proposed{.code = api::OVERLOADED, .message = "earlier index rows are under way"};
   }

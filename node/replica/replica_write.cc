@@ -164,6 +164,10 @@ void Replica::Propose(command::Command* command, ProposedDone done) {
   if (backups_ != nullptr && backups_->HoldsBack(*command, done)) return;
   if (const auto refusal = RefusalForSpace(*command)) return std::move(done)(*refusal);
   if (const auto refusal = RefusalForOutbox(*command)) return std::move(done)(*refusal);
+  if (!wanted_.empty() && command->has_transact()) {
+    if (const auto refusal = RefusalForWanted(command->transact()))
+      return std::move(done)(*refusal);
+  }
   command->set_version(machine_->version());
   if (!partition::OfItsVersion(*command)) {
     return std::move(done)(

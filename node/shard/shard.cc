@@ -68,6 +68,7 @@ Shard::Shard(const Environment& environment, Hooks hooks)
       retime_(environment, [this](raft::GroupId group) { return Find(group); }),
       index_fill_(environment, [this](raft::GroupId group) { return Find(group); }),
       fence_sweep_(environment, [this](raft::GroupId group) { return Find(group); }),
+      tombstone_sweep_(environment, [this](raft::GroupId group) { return Find(group); }),
       upgrade_(environment) {}
 
 Shard::~Shard() = default;
@@ -123,6 +124,7 @@ void Shard::PostChanged(raft::GroupId group) {
         retime_.Changed(changed);
         index_fill_.Changed(changed);
         fence_sweep_.Changed(changed);
+        tombstone_sweep_.Changed(changed);
         hooks_.changed(changed);
       }
     }));

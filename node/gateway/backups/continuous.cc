@@ -43,7 +43,7 @@ struct RecoveryAnswerer {
   void operator()(const Answer& answer) {
     if (answer.outcome != Outcome::kOk) return end(Render(RecoveryError(answer, name)));
     const backups::Recoverable bare{answer.reply.table(), std::nullopt, {}};
-    if (workers == nullptr || !bare.table.has_journal()) {
+    if (workers == nullptr || bare.table.recovery_days() == 0) {
       return end(RecoveryDescribed(bare, workers != nullptr));
     }
     const auto work = [bare, must_read = !updates](const client::backup::Storage& storage,

@@ -51,7 +51,7 @@ std::optional<uint64_t> SecondOf(const Task& task, const char* parameter) {
 
 absl::StatusOr<Recoverable> ReadRecoverable(const Location& folder, const std::string& cluster_id,
                                             api::Table table) {
-  if (table.has_journal()) {
+  if (table.recovery_days() != 0) {
     auto archive = backup::ReadArchive(backup::PathOfArchive(folder, cluster_id, table));
     if (archive.ok()) return WithArchive(std::move(table), *std::move(archive));
     if (!absl::IsNotFound(archive.status())) return archive.status();
@@ -64,7 +64,8 @@ absl::StatusOr<Recoverable> FindRecoverable(const Task& task, const std::string&
   const absl::StatusOr<api::Map> map = task.cluster.LeadersMap(0);
   if (!map.ok()) return map.status();
   for (const api::Table& table : map->tables()) {
-    if (table.name() != name || (table.state() == api::DELETING && !table.has_journal())) continue;
+    if (table.name() != name || (table.state() == api::DELETING && table.recovery_days() == 0))
+      continue;
     if (table.state() == api::DELETING && !at_s) {
       return absl::AbortedError("Table " + name +
                                 " is being deleted, and its archive still lacks its last writes");

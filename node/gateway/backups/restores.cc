@@ -102,7 +102,7 @@ Refusal RefusalOfTime(const absl::Status& status) {
 Error RecoveryUnavailable(const api::Table& table) {
   return ServiceError(
       "PointInTimeRecoveryUnavailableException",
-      table.has_journal()
+      table.recovery_days() != 0
           ? "The first backup of table '" + table.name() + "' is not complete yet"
           : "Point in time recovery is not enabled for table '" + table.name() + "'");
 }
