@@ -79,6 +79,31 @@ absl::StatusOr<DeliveryRows> CountDeliveryRows(storage::Engine* engine,
   return rows;
 }
 
+void AddRegionLinks(JsonWriter& out, const StateMachine& machine, const api::Table& table) {
+  if (!table.has_regions()) return;
+  const command::Links& links = machine.links(table.space());
+  out.Name("region").Number(table.regions().own());
+  out.Name("clock_space").Number(table.regions().clock_space()).Name("floor").Number(links.floor());
+  out.Name("links").BeginArray();
+  for (const command::Link& link : links.links()) {
+    out.BeginObject().Name("region").Number(link.region()).Name("merges").Number(link.merges());
+    out.Name("mark").Number(link.mark()).Name("acknowledged").Number(link.acknowledged());
+    out.EndObject();
+  }
+  out.EndArray();
+}
+
+void PrintRegionLinks(const StateMachine& machine, const api::Table& table) {
+  if (!table.has_regions()) return;
+  const command::Links& links = machine.links(table.space());
+  PrintLine(absl::StrCat("    global as region ", table.regions().own(), ", clock space ",
+                         table.regions().clock_space(), ", floor ", links.floor()));
+  for (const command::Link& link : links.links()) {
+    PrintLine(absl::StrCat("    link from region ", link.region(), ": ", link.merges(),
+                           " merges, mark ", link.mark(), ", acknowledged ", link.acknowledged()));
+  }
+}
+
 void PrintTables(const StateMachine& machine) {
   for (const api::Table& table : machine.tables()) {
     PrintLine(absl::StrCat("  table ", table.name().empty() ? "(dropped)" : table.name(),
@@ -89,6 +114,7 @@ void PrintTables(const StateMachine& machine) {
                              index.partitioned() ? ", partitioned" : "",
                              index.async() ? ", async" : ""));
     }
+    PrintRegionLinks(machine, table);
   }
 }
 
@@ -128,6 +154,7 @@ void PrintState(const StateMachine& machine, const DeliveryRows& rows, bool json
     out.BeginObject().Name("name").String(table.name()).Name("space").Number(table.space());
     out.Name("state").String(api::TableState_Name(table.state()));
     AddIndexes(out, table);
+    AddRegionLinks(out, machine, table);
     out.EndObject();
   }
   PrintLine(out.EndArray().EndObject().Take());
@@ -171,7 +198,7 @@ bool AddIndexOfRow(JsonWriter& out, const std::vector<GroupState>& groups, const
   return false;
 }
 
-// Whether the key is that of a fence, an index row, a stream record or an owed row.
+// Whether the key is that of a fence, an index row, a stream record, an owed row or a clock.
 bool IsBesideItems(const std::vector<GroupState>& groups, const std::string& key) {
   const auto parsed = storage::ParseDataKey(key);
   return parsed && std::any_of(groups.begin(), groups.end(), [&](const GroupState& group) {

@@ -13,6 +13,7 @@
 #include "node/io/clock.h"
 #include "node/recover/indexes.h"
 #include "node/recover/new_store.h"
+#include "node/recover/regions.h"
 #include "node/recover/splits.h"
 #include "node/recover/streams.h"
 #include "node/recover/tables.h"
@@ -143,12 +144,15 @@ absl::Status WriteCluster(api::Map map, Remnants& remnants, const std::string& d
   const absl::StatusOr<storage::SpaceId> used = ReconcileTables(remnants, map, changes);
   if (!used.ok()) return used.status();
   RenewIndexes(map, *used, remnants, changes);
+  const absl::StatusOr<std::vector<std::string>> left = LeaveRegions(map, remnants, changes);
+  if (!left.ok()) return left.status();
   const NewStreams streams = RenewStreams(map, *used, wall);
   if (absl::Status put = PutNewStreams(streams, map, remnants, changes); !put.ok()) return put;
   meta.PutAsNewCluster(map, *used, changes);
   PutIdentity(identity, changes);
   if (absl::Status written = WriteStore(data, remnants, streams, changes); !written.ok())
     return written;
+  for (const std::string& note : *left) std::fprintf(stderr, "%s\n", note.c_str());
   PrintNotes(streams, NewestStamp(remnants), now);
   debug::PrintLine(absl::StrCat(data, " now holds the only node of the new cluster ",
                                 Hex(identity.cluster_id), "; never start the old nodes again"));

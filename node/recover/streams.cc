@@ -40,13 +40,6 @@ std::vector<api::Stream*> StreamsToRenew(api::Table& table) {
 absl::Status RenewShards(const NewStreams& streams, const Remnant& remnant, api::Table table,
                          storage::WriteBatch& batch) {
   const raft::GroupId group = remnant.state.catalog.group();
-  std::string space;
-  storage::PutBig32(space, table.space());
-  const std::string key = storage::GroupKey(group, storage::GroupRow::kTable, space);
-  storage::KeyRange range{key, key + '\0'};
-  const auto rows = TakeRows(*remnant.engine, range);
-  if (!rows.ok()) return rows.status();
-  if (rows->empty()) return absl::DataLossError("a group lacks the row of table " + table.name());
   for (api::Stream* stream : StreamsToRenew(table)) {
     const auto renewed = streams.find(stream->space());
     if (renewed == streams.end()) continue;
@@ -55,9 +48,7 @@ absl::Status RenewShards(const NewStreams& streams, const Remnant& remnant, api:
     stream->set_space(renewed->second.space());
     stream->set_created(renewed->second.created());
   }
-  const std::string format = rows->front().second.substr(0, 1);
-  batch.Put(key, format + table.SerializeAsString());
-  return absl::OkStatus();
+  return RewriteTable(remnant, table, batch);
 }
 
 // For a group that has not heard of the table's stream. If it is busy with the table, meta's

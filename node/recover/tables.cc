@@ -85,6 +85,21 @@ absl::StatusOr<storage::SpaceId> ReconcileTables(const Remnants& remnants, api::
                   tables.empty() ? 0 : tables.rbegin()->first);
 }
 
+absl::Status RewriteTable(const Remnant& remnant, const api::Table& table,
+                          storage::WriteBatch& batch) {
+  std::string space;
+  storage::PutBig32(space, table.space());
+  const std::string key =
+      storage::GroupKey(remnant.state.catalog.group(), storage::GroupRow::kTable, space);
+  storage::KeyRange range{key, key + '\0'};
+  const auto rows = TakeRows(*remnant.engine, range);
+  if (!rows.ok()) return rows.status();
+  if (rows->empty()) return absl::DataLossError("a group lacks the row of table " + table.name());
+  const std::string format = rows->front().second.substr(0, 1);
+  batch.Put(key, format + table.SerializeAsString());
+  return absl::OkStatus();
+}
+
 partition::Catalog ShiftLostGroup(const api::GroupDescriptor& group,
                                   const partition::GroupState& meta, storage::WriteBatch& batch) {
   partition::Catalog catalog(group, meta.catalog.version());

@@ -15,6 +15,10 @@ namespace fastpath::node::recover {
 absl::StatusOr<storage::SpaceId> ReconcileTables(const Remnants& remnants, api::Map& map,
                                                  storage::WriteBatch& batch);
 
+// Replaces the group's row of a table that it has, without the checks and effects of a change.
+absl::Status RewriteTable(const Remnant& remnant, const api::Table& table,
+                          storage::WriteBatch& batch);
+
 // A group that no folder has starts with the cluster's log time, so it needs meta's shift too.
 // Returns its catalog, which has no tables.
 partition::Catalog ShiftLostGroup(const api::GroupDescriptor& group,
