@@ -124,5 +124,38 @@ TEST_F(Risks, ASharedZoneIfAnotherIsFree) {
   ExpectOnly("two replicas share a zone in groups 0, 1.", false);
 }
 
+TEST_F(Risks, StrictZonesThatAreNotMet) {
+  const auto node = [this](int id) { return view_.map.mutable_nodes(id - 1); };
+  for (int id = 1; id <= 4; ++id) {
+    node(id)->set_zone(std::to_string(id));
+    node(id)->set_strict_zones(true);
+  }
+  ExpectNone();
+  node(2)->set_zone("1");
+  ExpectOnly("strict_zones is not met: zone 1 may hold a majority of groups 0, 1,", false);
+  for (auto& group : *view_.map.mutable_groups()) {
+    group.add_voters()->set_node(4);
+    *view_.nodes[4].add_replicas() = view_.nodes[3].replicas(static_cast<int>(group.group()));
+  }
+  ExpectOnly("strict_zones is not met: zone 1 may hold half of groups 0, 1,", false);
+  node(2)->clear_zone();
+  EXPECT_THAT(RisksOf(view_), ::testing::Contains(::testing::HasSubstr("no node.zone on node 2.")));
+}
+
+TEST_F(Risks, NodesThatDisagreeOnZones) {
+  for (api::Node& node : *view_.map.mutable_nodes()) {
+    node.set_zone(std::to_string(node.id()));
+    node.add_leader_zones("2");
+  }
+  ExpectNone();
+  view_.map.mutable_nodes(1)->set_strict_zones(true);
+  ExpectOnly("strict_zones is in force, but is not set on nodes 1, 3, 4.", false);
+  view_.map.mutable_nodes(1)->set_strict_zones(false);
+  view_.map.mutable_nodes(0)->set_leader_zones(0, "1");
+  ExpectOnly("leader_zones is 2, but differs on node 1.", false);
+  for (api::Node& node : *view_.map.mutable_nodes()) node.set_leader_zones(0, "eest");
+  ExpectOnly("leader_zones names zone eest, which has no node.", false);
+}
+
 }  // namespace
 }  // namespace fastpath::client::cli

@@ -284,6 +284,17 @@ TEST(Config, TimeoutsThatCannotWorkAreRefused) {
   EXPECT_TRUE(Validate(config).ok()) << Validate(config);
 }
 
+TEST(Config, ZoneSettingsThatCannotWorkAreRefused) {
+  EXPECT_THAT(Parse({"--data", "/d", "--strict-zones"}).output, HasSubstr("needs a node.zone"));
+  EXPECT_THAT(
+      Parse({"--data", "/d", "--strict-zones", "--zone=a", "--replication-factor=2"}).output,
+      HasSubstr("3 or more"));
+  EXPECT_THAT(Parse({"--data", "/d", "--leader-zones=a,b,a"}).output, HasSubstr("named twice"));
+  EXPECT_THAT(Parse({"--data", "/d", "--leader-zones=a b"}).output, HasSubstr("without spaces"));
+  EXPECT_THAT(Parse({"--data", "/d", "--leader-zones=b, a"}).config.node.leader_zones,
+              ::testing::ElementsAre("b", "a"));
+}
+
 TEST(Config, AShareOfTheMemoryIsAPartOfOne) {
   EXPECT_EQ(ParseShare("1"), 1.0);
   EXPECT_EQ(ParseShare("1/4"), 0.25);

@@ -36,6 +36,10 @@ Outcome OutcomeOf(const client::internal::Answer& answer) {
 
 ClientHost::ClientHost(testing::SimLoop* loop, Fabric* fabric, const std::string& name,
                        uint64_t seed, std::vector<std::string> endpoints, Micros deadline)
+    : ClientHost(loop, fabric, name, seed, OptionsFor(std::move(endpoints), deadline)) {}
+
+ClientHost::ClientHost(testing::SimLoop* loop, Fabric* fabric, const std::string& name,
+                       uint64_t seed, client::Options options)
     : clock_(loop),
       random_(seed),
       executor_(loop),
@@ -46,7 +50,7 @@ ClientHost::ClientHost(testing::SimLoop* loop, Fabric* fabric, const std::string
       client_executor_(&executor_),
       dialer_(network_.get()),
       core_(std::make_unique<client::internal::Core>(
-          OptionsFor(std::move(endpoints), deadline),
+          std::move(options),
           ports::Ports{&client_clock_, &client_random_, &client_executor_, &dialer_})) {}
 
 ClientHost::~ClientHost() = default;

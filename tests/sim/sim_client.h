@@ -26,6 +26,8 @@ class ClientHost {
  public:
   ClientHost(testing::SimLoop* loop, Fabric* fabric, const std::string& name, uint64_t seed,
              std::vector<std::string> endpoints, Micros deadline);
+  ClientHost(testing::SimLoop* loop, Fabric* fabric, const std::string& name, uint64_t seed,
+             client::Options options);
   ~ClientHost();
 
   client::internal::Core& core() { return *core_; }

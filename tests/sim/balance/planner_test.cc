@@ -44,6 +44,9 @@ class Planner : public ::testing::Test {
       EXPECT_FALSE(Has(group.voters, move.to()));
       EXPECT_EQ(std::erase(group.voters, move.from()), move.from() == 0 ? 0u : 1u);
       group.voters.push_back(move.to());
+      if (layout.strict_zones) {
+        EXPECT_LE(2 * InZoneOf(group, move.to()), group.voters.size()) << move.ShortDebugString();
+      }
       if (group.leader == move.from()) group.leader = group.voters[0];
     }
     return any;
@@ -67,6 +70,42 @@ class Planner : public ::testing::Test {
     }
     ADD_FAILURE() << "the moves do not end";
     return moves;
+  }
+  // Each letter is the zone of one node. All groups begin on node 1, and grow.
+  void Stretch(const std::string& zones, uint32_t replication_factor, uint32_t groups = 6) {
+    Make(static_cast<uint32_t>(zones.size()), groups, {1});
+    for (auto& [id, node] : layout.nodes) node.zone = zones.substr(id - 1, 1);
+    layout.replication_factor = replication_factor;
+    layout.strict_zones = true;
+    Settle();
+  }
+  // The node has been silent for long enough to be replaced.
+  void Lose(uint32_t node) {
+    layout.nodes[node].live = false;
+    for (Group& group : layout.groups) {
+      if (!Has(group.voters, node)) continue;
+      group.silent.push_back(node);
+      group.lost.push_back(node);
+      for (const uint32_t voter : group.voters) {
+        if (!layout.node(group.leader).live) group.leader = voter;
+      }
+    }
+  }
+  size_t InZoneOf(const Group& group, uint32_t node) const {
+    return std::ranges::count_if(group.voters, [&](uint32_t voter) {
+      return layout.node(voter).zone == layout.node(node).zone;
+    });
+  }
+  // For each group its voters' zones, such as "aab". Equal texts count once.
+  std::set<std::string> VotersZones() const {
+    std::set<std::string> all;
+    for (const Group& group : layout.groups) {
+      std::string zones;
+      for (const uint32_t voter : group.voters) zones += layout.node(voter).zone;
+      std::ranges::sort(zones);
+      all.insert(zones);
+    }
+    return all;
   }
   int Replicas(uint32_t node) const {
     return std::ranges::count_if(layout.groups,
@@ -196,6 +235,127 @@ TEST_F(Planner, NoNodeLeavesAGroupWithoutAQuorum) {
   layout.nodes[3].live = false;
   EXPECT_THAT(CheckLeaving(layout, {2}).ToString(), ::testing::HasSubstr("no quorum"));
   EXPECT_TRUE(CheckLeaving(layout, {6}).ok());
+}
+
+TEST_F(Planner, WithStrictZonesGroupsGrowOnlyAsFarAsTheZonesAllow) {
+  Stretch("aaa", 3);
+  EXPECT_THAT(VotersZones(), ElementsAre("a"));
+  Stretch("aabb", 5);
+  EXPECT_THAT(VotersZones(), ElementsAre("ab"));
+  layout.nodes[5];  // A node without a zone may be in any.
+  EXPECT_EQ(Settle(), 0u);
+  layout.nodes[5].zone = "c";
+  Settle();
+  EXPECT_THAT(VotersZones(), ElementsAre("aabbc"));
+}
+
+TEST_F(Planner, ALostStrictZoneIsRepairedOnlyIntoANewZone) {
+  Stretch("aabbc", 3);
+  Lose(5);
+  EXPECT_THAT(PlanReplicas(layout, Scope::kAll).begin, IsEmpty());
+  layout.strict_zones = false;
+  EXPECT_EQ(Next().begin.size(), 6u);
+  layout.strict_zones = true;
+  layout.nodes[6].zone = "d";
+  Settle();
+  EXPECT_THAT(VotersZones(), ElementsAre("abd"));
+}
+
+TEST_F(Planner, ALostStrictZoneHoldsNoOtherRepairBack) {
+  Stretch("caabb", 5);
+  Lose(1);
+  Lose(2);
+  layout.nodes[6].zone = "b";
+  layout.nodes[7].zone = "a";
+  EXPECT_EQ(Settle(), 6u);
+  EXPECT_EQ(Replicas(7), 6);
+  EXPECT_THAT(VotersZones(), ElementsAre("aabbc"));
+}
+
+TEST_F(Planner, NoGroupShrinksIntoAStrictZone) {
+  Stretch("aabbc", 5);
+  layout.replication_factor = 3;
+  Lose(3);
+  layout.nodes.erase(3);
+  for (Group& group : layout.groups) std::erase(group.voters, 3u);
+  Lose(4);
+  EXPECT_THAT(Next().drop, IsEmpty());
+  layout.strict_zones = false;
+  EXPECT_EQ(Next().drop.size(), 6u);
+}
+
+TEST_F(Planner, AMoveFromBeforeStrictZonesIsCancelled) {
+  Stretch("abca", 3, 1);
+  Lose(3);
+  layout.strict_zones = false;
+  layout.groups[0].move = Next().begin.at(0);
+  layout.strict_zones = true;
+  EXPECT_EQ(Next().cancelled.size(), 1u);
+}
+
+TEST_F(Planner, TheLastNodeOfAStrictZoneCannotLeave) {
+  Stretch("aabbc", 3);
+  EXPECT_TRUE(CheckLeaving(layout, {1, 3}).ok());
+  EXPECT_THAT(std::string(CheckLeaving(layout, {5}).message()),
+              ::testing::HasSubstr("strict_zones"));
+  layout.nodes[5].state = api::NodeSettings::DRAINING;
+  EXPECT_EQ(Settle(), 0u);
+  layout.nodes[6].zone = "c";
+  EXPECT_TRUE(CheckLeaving(layout, {5}).ok());
+  Settle();
+  EXPECT_EQ(Replicas(5), 0);
+}
+
+// Advance checks every move.
+TEST_F(Planner, NoMoveGivesAStrictZoneAMajority) {
+  for (int run = 0; run < 200 && !HasFailure(); ++run) {
+    std::string zones = "aabbc";
+    for (uint32_t more = dice() % 6; more > 0; --more) zones += "abcd"[dice() % 4];
+    Stretch(zones, run % 2 == 0 ? 3 : 5, 1 + dice() % 12);
+    for (const Group& group : layout.groups) {
+      EXPECT_EQ(group.voters.size(), layout.replication_factor) << zones;
+    }
+    layout.leader_zones = {"b", "a"};
+    layout.nodes[1 + dice() % zones.size()].state = api::NodeSettings::DRAINING;
+    Settle();
+    const std::string lost(1, zones[dice() % zones.size()]);
+    for (const auto& [id, node] : layout.nodes) {
+      if (node.zone == lost) Lose(id);
+    }
+    Settle();
+  }
+}
+
+TEST_F(Planner, LeadersGoToTheFirstLiveZoneAndComeBack) {
+  Stretch("caabb", 5, 9);
+  layout.leader_zones = {"a", "b"};
+  Settle();
+  EXPECT_THAT((std::multiset{Leaders(2), Leaders(3)}), ElementsAre(4, 5));
+  Lose(2);
+  Lose(3);
+  ASSERT_EQ(Leaders(1), 9);
+  Settle();
+  EXPECT_THAT((std::multiset{Leaders(4), Leaders(5)}), ElementsAre(4, 5));
+  layout.nodes[2].live = layout.nodes[2].returning = true;
+  for (Group& group : layout.groups) group.silent = group.lost = {3};
+  EXPECT_THAT(PlanLeaders(layout, 100), IsEmpty());
+  layout.nodes[2].returning = false;
+  layout.paused = true;
+  EXPECT_THAT(PlanLeaders(layout, 100), IsEmpty());
+  layout.paused = false;
+  EXPECT_EQ(PlanLeaders(layout, 100).size(), 8u) << "meta moves last";
+  Settle();
+  EXPECT_EQ(Leaders(2), 9);
+}
+
+TEST_F(Planner, ASlowNodeGivesItsLeadersToTheNextZone) {
+  Stretch("abc", 3);
+  layout.leader_zones = {"a", "c"};
+  Settle();
+  layout.nodes[1].slow = true;
+  const std::vector<GroupOnNode> steps = PlanLeaders(layout, 100);
+  EXPECT_EQ(std::ranges::count(steps, 3u, &GroupOnNode::node), 6);
+  EXPECT_EQ(steps.size(), 6u);
 }
 
 TEST(GroupWeights, OnlyALargeAndLastingChangeCounts) {
