@@ -10,6 +10,7 @@
 #   aws.env aws/     the first of them, for AWS's tools and SDKs: aws_env.sh
 #   tls/             with --tls: the authority and the nodes' certificates, from make-certs
 #   postgres/ ...    with a PostgreSQL beside it: postgres.sh
+#   regions/         the clusters of --regions, each with a region.toml for its nodes: regions.sh
 
 unset CDPATH # If it is exported, `cd` could go to another folder, and print its name.
 root=$(cd -P "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -18,6 +19,12 @@ say() { printf '%s\n' "$*"; }
 die() {
   printf '%s: %s\n' "${0##*/}" "$*" >&2
   exit 1
+}
+
+shown() { # shown PATH: prints the path as you would type it in this folder.
+  local path=${1#"$PWD/"}
+  [[ $path == */* ]] || path=./$path
+  printf %q "$path"
 }
 
 # need_value OPTION [VALUE]: for options that take one.
@@ -210,17 +217,18 @@ note_pid() {
 
 # start_node DATA I BIN: starts fastpathd as node I of the cluster.
 start_node() {
-  local data=$1 i=$2 bin=$3 j help arguments=()
+  local data=$1 i=$2 bin=$3 j help config=$node_config arguments=()
   arguments=(--data "$data/node$i" --client-listen "127.0.0.1:$(client_port "$i")"
     --peer-listen "127.0.0.1:$(peer_port "$i")" --http-listen "127.0.0.1:$(http_port "$i")"
     --gateway-listen "127.0.0.1:$(gateway_port "$i")" --gateway-keys "$data/gateway.keys")
   [[ $tls == no ]] || arguments+=(--tls-ca "$data/tls/ca.crt" --tls-crl "$data/tls/ca.crl"
     --tls-cert "$data/tls/node$i.crt" --tls-key "$data/tls/node$i.key")
-  [[ -z $node_config ]] || arguments+=(--config "$node_config")
+  [[ -n $config || ! -e $data/region.toml ]] || config=$data/region.toml
+  [[ -z $config ]] || arguments+=(--config "$config")
   # --bin may name a program from before backups or splits.
   help=$("$bin/fastpathd" --help) || true
   # The flag would override a folder or bucket in the configuration.
-  if [[ $help == *--backup-folder* ]] && ! grep -Eq '^([^#]*[[:space:].{,])?folder[[:space:]]*=' "${node_config:-/dev/null}"; then
+  if [[ $help == *--backup-folder* ]] && ! grep -Eq '^([^#]*[[:space:].{,])?folder[[:space:]]*=' "${config:-/dev/null}"; then
     arguments+=(--backup-folder "$data/backup")
   fi
   [[ $help != *--manual-splits* || $manual_splits == no ]] || arguments+=(--manual-splits)

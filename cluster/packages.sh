@@ -117,7 +117,7 @@ install_idle() {
       etcd-server) unit=etcd ;;
       redis-server) unit=redis-server ;;
       postgresql-*) unit=postgresql ;;
-      prometheus) unit=prometheus ;;
+      prometheus | haproxy) unit=$name ;;
       *) continue ;;
     esac
     [[ -e /lib/systemd/system/$unit.service ]] || units+=("$unit") # An existing service stays as it is.

@@ -165,7 +165,7 @@ class Regions:
             if peer.secure:
                 lines.append(f'ca_file = "{peer.ca_file}"')
             if with_keys:
-                lines.append(f'key_file = "{region.data}/{peer.name}.key"')
+                lines.append(f'access_key_file = "{region.data}/{peer.name}.key"')
         region.config_file.write_text("\n".join(lines) + "\n", encoding="utf-8")
 
     def _exchange_keys(self):
