@@ -1,5 +1,6 @@
 #include "bench/delivery_target.h"
 
+#include <optional>
 #include <string>
 #include <thread>
 #include <utility>
@@ -15,8 +16,10 @@ namespace {
 
 class DeliveryTarget : public Target {
  public:
-  DeliveryTarget(client::Client client, std::string table)
+  DeliveryTarget(client::Client client, std::optional<client::Client> remote_writer,
+                 std::string table)
       : client_(std::move(client)),
+        remote_writer_(std::move(remote_writer)),
         table_(std::move(table)),
         worker_(client_, table_, group_, client::SubscriptionOptions().FromNewest()) {
     if (const auto started = worker_.Started().Wait(); !started.ok()) Die(started.message());
@@ -34,13 +37,17 @@ class DeliveryTarget : public Target {
 
   void Begin(size_t lane, const Operation& operation) override {
     if (operation.read) Die("--work deliver has no reads");
+    // Of two writes of one item, a link may send only the later. So no two lanes share an item.
+    std::string key = KeyName(operation.key);
+    if (remote_writer_) key += "-" + std::to_string(lane);
     // Each item is new, because a write that changes nothing leaves no record.
-    const client::Item item = client::MakeItem({{"k", KeyName(operation.key)},
+    const client::Item item = client::MakeItem({{"k", key},
                                                 {"v", client::Binary(std::string(operation.value))},
                                                 {"sent", Clock::now().time_since_epoch().count()},
                                                 {"run", group_},
                                                 {"lane", lane}});
-    client_.Put(table_, item).Then([](const client::Result<client::WriteAnswer>& put) {
+    client::Client& writer = remote_writer_ ? *remote_writer_ : client_;
+    writer.Put(table_, item).Then([](const client::Result<client::WriteAnswer>& put) {
       if (!put.ok() && put.code() != api::SHUTTING_DOWN) Die("a write failed: " + put.message());
     });
   }
@@ -63,6 +70,7 @@ class DeliveryTarget : public Target {
   }
 
   client::Client client_;
+  std::optional<client::Client> remote_writer_;  // In another region than `client_`.
   const std::string table_;
   const std::string group_ = "bench-" + client::NewToken().substr(0, 8);
   client::Subscription worker_;
@@ -71,10 +79,16 @@ class DeliveryTarget : public Target {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<Target>> MakeDelivery(const FastpathOptions& options) {
+absl::StatusOr<std::unique_ptr<Target>> MakeDelivery(const FastpathOptions& options,
+                                                     const std::vector<std::string>& other_region) {
   auto client = client::Client::Connect({.endpoints = options.endpoints});
   if (!client.ok()) return client.status();
-  return std::make_unique<DeliveryTarget>(*std::move(client), options.table);
+  if (other_region.empty()) {
+    return std::make_unique<DeliveryTarget>(*std::move(client), std::nullopt, options.table);
+  }
+  auto reader = client::Client::Connect({.endpoints = other_region});
+  if (!reader.ok()) return reader.status();
+  return std::make_unique<DeliveryTarget>(*std::move(reader), *std::move(client), options.table);
 }
 
 }  // namespace fastpath::bench

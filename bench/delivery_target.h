@@ -3,13 +3,17 @@
 #pragma once
 
 #include <memory>
+#include <string>
+#include <vector>
 
 #include "bench/fastpath_target.h"
 #include "bench/target.h"
 
 namespace fastpath::bench {
 
-// Uses the endpoints and the table of `options`. The table needs a stream with new images.
-absl::StatusOr<std::unique_ptr<Target>> MakeDelivery(const FastpathOptions& options);
+// Uses the endpoints and the table of `options`. The table needs a stream with new images. If
+// `other_region` has endpoints, the subscription reads that region's copy of the table.
+absl::StatusOr<std::unique_ptr<Target>> MakeDelivery(const FastpathOptions& options,
+                                                     const std::vector<std::string>& other_region);
 
 }  // namespace fastpath::bench

@@ -27,6 +27,7 @@ Puts a load on a Fastpath cluster: writes of whole items, counters, transactions
                          transact-group  two items of one group (a key of two tables)
                          deliver         a put that ends when a subscription has its record;
                                          the table needs a stream with new images
+  --deliver-in A,B,... nodes of another region, whose copy the subscription reads
   --tokens yes         each transaction has a token of its own, as with AWS SDKs (default no)
   --read R             kind of read; it fails unless it finds exactly its item (default get):
                          get             by the item's key
@@ -71,6 +72,7 @@ int main(int argc, char** argv) {
   using namespace fastpath::bench;
   FastpathOptions fastpath;
   bool deliver = false;
+  std::vector<std::string> deliver_in;
   Program program;
   program.usage = kUsage;
   program.options = {
@@ -97,6 +99,7 @@ int main(int argc, char** argv) {
          if (work == "transact") fastpath.work = Work::kTransact;
          if (work == "transact-group") fastpath.work = Work::kTransactGroup;
        }},
+      {"--deliver-in", [&](const std::string& text) { deliver_in = absl::StrSplit(text, ','); }},
       {"--blocking",
        [&](const std::string& text) { fastpath.blocking = YesOrNo("--blocking", text); }},
       {"--busy-poll",
@@ -106,7 +109,8 @@ int main(int argc, char** argv) {
   };
   AddIndexOptions(program, fastpath);
   program.make = [&](size_t lanes, bool create) {
-    return deliver && !create ? MakeDelivery(fastpath) : MakeFastpath(fastpath, lanes, create);
+    return deliver && !create ? MakeDelivery(fastpath, deliver_in)
+                              : MakeFastpath(fastpath, lanes, create);
   };
   return RunProgram(argc, argv, program);
 }

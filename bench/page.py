@@ -198,6 +198,10 @@ def archive(folder: pathlib.Path) -> Iterator[str]:
     yield from Output(folder, "archive").matches(r"^\|.*")
 
 
+def regions(folder: pathlib.Path) -> Iterator[str]:
+    yield from Output(folder, "regions").matches(r"^(?:Two regions .*|\|.*)")
+
+
 def background(folder: pathlib.Path) -> Iterator[str]:
     measured = Output(folder, "background")
     usual = measured.row("usual")
@@ -211,7 +215,7 @@ def background(folder: pathlib.Path) -> Iterator[str]:
 BLOCKS: dict[str, Callable[[pathlib.Path], Iterator[str]]] = {
     block.__name__.replace("_", "-"): block
     for block in (machine, versions, ratios, rates, one_reader, gateway, index_queries, index_writes, size,
-                  beyond_memory, transactions, pairing, join, join_upkeep, repository, streams, archive, background)}
+                  beyond_memory, transactions, pairing, join, join_upkeep, repository, streams, archive, regions, background)}
 
 
 def render(page: str, folder: pathlib.Path) -> str:
