@@ -7,12 +7,14 @@
 #include "partition/read/holders.h"
 #include "partition/read/items.h"
 #include "partition/read/ranges.h"
+#include "partition/read/states.h"
 #include "partition/read/table_sizes.h"
 #include "partition/read/verify_index.h"
 #include "partition/rows/require.h"
 #include "partition/state/admission.h"
 #include "partition/state/digests.h"
 #include "partition/state/group_state.h"
+#include "partition/state/merge_admission.h"
 
 namespace fastpath::partition {
 
@@ -85,6 +87,20 @@ class Machine final : public StateMachine {
     return state_.catalog.FindOwner(space);
   }
 
+  const command::Links& links(storage::SpaceId table) const override {
+    return regions::LinksOf(state_.links, table);
+  }
+  std::optional<Refusal> AdmitMerge(const command::Merge& merge) const override {
+    std::vector<std::string> keys;
+    return CheckMerge(state_, merge, &keys);
+  }
+  void ReadStates(const api::ReadStatesRequest& request, GotStates done) override {
+    ReadStatesPage(state_, engine_, request, std::move(done));
+  }
+
+  Holders HoldersOf(const command::Merge& merge) const override {
+    return FindHolders(state_, merge);
+  }
   Holders HoldersOf(const command::Write& write) const override {
     return FindHolders(state_, write);
   }

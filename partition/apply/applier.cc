@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "partition/apply/chunk_builder.h"
 #include "partition/apply/evaluator.h"
+#include "partition/apply/merge_step.h"
 #include "partition/apply/split.h"
 #include "partition/rows/require.h"
 #include "raft/codec.h"
@@ -37,6 +38,13 @@ void Publish(Chunk& chunk, GroupState& state) {
     absl::erase_if(state.tallies, [&](const auto& counted) {
       return state.catalog.FindOwner(counted.first) == nullptr;
     });
+    absl::erase_if(state.links, [&](const auto& linked) {
+      const api::Table* table = state.catalog.FindSpace(linked.first);
+      return table == nullptr || !table->has_regions();
+    });
+  }
+  if (chunk.links.has_value()) {
+    state.links[chunk.links->first] = std::move(chunk.links->second);
   }
   if (chunk.meta.has_value()) {
     state.meta = *std::move(chunk.meta);
@@ -144,6 +152,9 @@ void Applier::Read() {
   if (!chunk_->to_count.empty()) {
     return CountOwed();
   }
+  if (!chunk_->to_load.empty()) {
+    return LoadForMerge();
+  }
   std::vector<std::string> keys = chunk_->KeysToRead();
   const size_t asked = keys.size();
   if (asked == 0) {
@@ -213,6 +224,32 @@ void Applier::CountOwed() {
                   phase_ = Phase::kRead;
                   Advance();
                 });
+}
+
+void Applier::LoadForMerge() {
+  std::vector<std::string> keys;
+  keys.reserve(chunk_->to_load.size());
+  for (const Cell* cell : chunk_->to_load) {
+    keys.push_back(cell->key());
+  }
+  phase_ = Phase::kWaiting;
+  engine_->MultiGetSome(std::move(keys), kMergeReadLimitBytes,
+                        [this, alive = std::weak_ptr<bool>(alive_)](absl::StatusOr<Rows> rows) {
+                          if (alive.expired()) {
+                            return;
+                          }
+                          if (absl::IsResourceExhausted(rows.status())) {
+                            return ResumeLater(Phase::kRead);
+                          }
+                          absl::Status loaded = rows.ok()
+                                                    ? LoadRowsOfMerge(*std::move(rows), *chunk_)
+                                                    : rows.status();
+                          if (!loaded.ok()) {
+                            return Finish(std::move(loaded));
+                          }
+                          phase_ = chunk_->to_load.empty() ? Phase::kEvaluate : Phase::kRead;
+                          Advance();
+                        });
 }
 
 // A thousand updates of large items take seconds. Heartbeats and other groups run in between.

@@ -44,6 +44,7 @@ class Applier {
   void TakeRead(size_t asked, absl::StatusOr<Rows> rows);
   void RaiseEntriesLimit(const Rows& rows);
   void CountOwed();
+  void LoadForMerge();
   void Evaluate();
   void Write();
   void Reload();

@@ -25,7 +25,8 @@ void EvaluatePin(const GroupState& state, const Chunk& chunk, ChunkStep& step) {
 void LocateLoad(const GroupState& state, Chunk& chunk, ChunkStep& step) {
   const api::BackupRows& rows = step.command->load_rows().rows();
   const api::Table* table = state.catalog.FindSpace(step.command->load_rows().space());
-  if (table == nullptr || table->restoring().empty()) {
+  // A region that joins is hidden too, but gets its items only by merges.
+  if (table == nullptr || table->restoring().empty() || table->has_regions()) {
     return Refuse(*step.outcome, api::TABLE_NOT_FOUND, "the table is not being restored");
   }
   const auto keys = model::KeysOfRows(*table, rows);

@@ -3,6 +3,7 @@
 #include "partition/apply/index_changes.h"
 #include "partition/changes/owed_row.h"
 #include "partition/model/changes.h"
+#include "partition/regions/clock_row.h"
 #include "partition/rows/fence.h"
 
 namespace fastpath::partition {
@@ -74,10 +75,13 @@ void Chunk::Clear() {
   asked.Clear();
   to_count.clear();
   counted.clear();
+  to_load.clear();
+  loaded_bytes = 0;
   locks.Clear();
   rows = {};
   tallies.clear();
   configuration.reset();
+  links.reset();
   catalog.reset();
   table.reset();
   meta.reset();
@@ -108,6 +112,9 @@ Cell* Chunk::TouchItem(const api::Table& table, std::string data_key, bool ask) 
   }
   if (table.ttl_change().under_way()) {
     cell->JudgeBy(ExpiryRule(table));
+  }
+  if (table.has_regions()) {
+    cell->SetClock(overlay.Touch(regions::ClockRowKey(table, cell->key()), ask));
   }
   return cell;
 }

@@ -20,6 +20,7 @@
 #include "partition/apply/overlay.h"
 #include "partition/apply/plain_put.h"
 #include "partition/model/key.h"
+#include "partition/regions/increments.h"
 #include "partition/state/group_state.h"
 
 namespace fastpath::partition {
@@ -70,6 +71,8 @@ struct TriedPart {
   std::optional<Cell> fence;      // Only for a Project.
   std::optional<api::Owed> owed;  // The change that the write makes owed.
   bool stale = false;             // The Project is STALE or TOO_OLD, and changes neither row.
+  // Only in a global table. Nullopt there: the write has no effect on the item.
+  std::optional<regions::Increments> increments;
 };
 
 // A transaction's writes, tried on copies of their items (transact_trial.h).
@@ -94,7 +97,7 @@ struct ChunkStep {
   const command::Command* command = nullptr;
   command::Outcome* outcome = nullptr;
 
-  // For a write of one item, as in TransactPart. DropFences and SettleOwed set `table`, too.
+  // For a write of one item, as in TransactPart. Some other commands set `table`, too.
   const api::Table* table = nullptr;
   std::optional<absl::Status> key_error;
   storage::Bucket bucket = 0;
@@ -105,7 +108,8 @@ struct ChunkStep {
   Answers::Rows alias_answers{};         // Those of its session's alias.
 
   std::vector<PurgeTarget> purged;  // One for each item of a Purge.
-  // The rows that any other command names. With SettleOwed, null is a key of another group.
+  // The rows that any other command names. With SettleOwed, null is a key of another group. With a
+  // Merge, it is a locked item.
   std::vector<Cell*> named;
   std::vector<TransactPart> parts;  // The writes of a Begin or Prepare.
 };
@@ -118,7 +122,7 @@ struct Chunk {
 
   // Makes it an empty chunk that follows the applied state.
   void Begin(const GroupState& state);
-  // The cell of an item. `ask`: see Cell::Ask.
+  // The cell of an item. That of its clock row follows it. `ask`: see Cell::Ask.
   Cell* TouchItem(const api::Table& table, std::string data_key, bool ask = true);
   // The cells of those data keys that belong to the table and to this group.
   std::vector<Cell*> TouchItems(const Catalog& group, const api::Table& table,
@@ -151,7 +155,7 @@ struct Chunk {
   Stamp stamp = 0;
 
   // Rows that are read.
-  Overlay overlay;                                         // Items, fences, owed rows.
+  Overlay overlay;                                         // Items, clock rows, fences, owed rows.
   std::vector<std::string> record_keys;                    // Answers recorded before this chunk,
   absl::flat_hash_map<std::string, std::string> recorded;  // and their values.
   std::deque<TtlRow> ttl_rows;
@@ -162,6 +166,8 @@ struct Chunk {
   TokenRows tokens{&asked};
   std::vector<storage::KeyRange> to_count;  // For a Split: owed rows that are not counted yet,
   Tallies counted;                          // and those that are.
+  std::deque<Cell*> to_load;                // For a Merge: rows that are not read yet,
+  size_t loaded_bytes = 0;                  // and the size of those that are.
 
   // Changes, besides those in `overlay`.
   SessionChanges session_changes;
@@ -176,6 +182,7 @@ struct Chunk {
   std::optional<Catalog> catalog;
   std::optional<Catalog::TableChange> table;
   std::optional<Meta> meta;
+  std::optional<std::pair<storage::SpaceId, command::Links>> links;
   std::optional<api::GroupDescriptor> child;  // The step is a Split that is not refused.
   bool digest = false;
 

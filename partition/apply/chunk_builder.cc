@@ -48,8 +48,8 @@ absl::Status AddCommand(const GroupState& state, Chunk& chunk, const raft::Entry
       return parsed.status();
     }
     step.command = *parsed;
-    if (step.command->has_split() && !chunk.steps.empty()) {
-      return absl::AbortedError("a Split reads the written state, so it begins the next chunk");
+    if ((step.command->has_split() || step.command->has_merge()) && !chunk.steps.empty()) {
+      return absl::AbortedError("the command reads the written state, so it begins the next chunk");
     }
   }
   step.version = step.put.has_value() ? step.put->version : step.command->version();
@@ -98,7 +98,7 @@ absl::Status BuildChunk(const GroupState& state, absl::Span<const raft::Entry> e
   for (const raft::Entry& entry : entries.subspan(0, kChunkEntriesLimit)) {
     bool last = false;
     if (absl::Status added = AddStep(state, chunk, entry, &last); !added.ok()) {
-      // The entries before a bad one, or before a Split, are applied first.
+      // The entries before a bad one, a Split or a Merge are applied first.
       return chunk.steps.empty() ? added : absl::OkStatus();
     }
     bytes += entry.payload->size();

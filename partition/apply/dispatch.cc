@@ -3,9 +3,11 @@
 #include <utility>
 
 #include "partition/apply/backup_steps.h"
+#include "partition/apply/clocks.h"
 #include "partition/apply/deliver.h"
 #include "partition/apply/drop_fences.h"
 #include "partition/apply/fill_index.h"
+#include "partition/apply/merge_step.h"
 #include "partition/apply/once.h"
 #include "partition/apply/purge.h"
 #include "partition/apply/retime.h"
@@ -85,6 +87,12 @@ bool LocateCommand(const GroupState& state, Chunk& chunk, ChunkStep& step) {
     case command::Command::kSplit:
       LocateSplit(state, chunk, step);
       return true;
+    case command::Command::kMerge:
+      LocateMerge(state, chunk, step);
+      return true;
+    case command::Command::kDropTombstones:
+      LocateDropTombstones(state, chunk, step);
+      return false;
     case command::Command::kTime:
       return command.time().has_shift();
     case command::Command::kTrimStream:
@@ -127,6 +135,12 @@ absl::Status EvaluateCommand(GroupState& state, Chunk& chunk, ChunkStep& step) {
       return EvaluateReceipts(state, chunk, step);
     case command::Command::kLoadRows:
       return EvaluateLoad(state, chunk, step);
+    case command::Command::kPurge:
+      return EvaluatePurge(state, chunk, step);
+    case command::Command::kMerge:
+      return EvaluateMerge(state, chunk, step);
+    case command::Command::kDropTombstones:
+      return EvaluateDropTombstones(state, step);
     case command::Command::kPin:
       EvaluatePin(state, chunk, step);
       break;
@@ -135,9 +149,6 @@ absl::Status EvaluateCommand(GroupState& state, Chunk& chunk, ChunkStep& step) {
       break;
     case command::Command::kTime:
       if (command.time().has_shift()) ShiftTime(state, chunk, step);
-      break;
-    case command::Command::kPurge:
-      EvaluatePurge(state, chunk, step);
       break;
     case command::Command::kRetime:
       EvaluateRetime(state, chunk, step);
@@ -163,6 +174,7 @@ absl::Status EvaluateCommand(GroupState& state, Chunk& chunk, ChunkStep& step) {
                         : state.catalog.SetTable(command.set_table().table(), step.stamp,
                                                  chunk.rows, *step.outcome);
       if (command.version() >= kHistoryVersion) BeginRestoredStream(state, chunk);
+      FollowMembers(state, chunk);
       break;
     case command::Command::kSetVersion:
       chunk.catalog = state.catalog;

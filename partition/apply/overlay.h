@@ -56,6 +56,9 @@ class Cell {
   // The item's table, if that has indexes; otherwise null. It outlives the cell.
   const api::Table* indexed() const { return indexed_; }
   void SetIndexed(const api::Table* table) { indexed_ = table; }
+  // The cell of the item's clock row, if its table is global; otherwise null.
+  Cell* clock() const { return clock_; }
+  void SetClock(Cell* clock) { clock_ = clock; }
   // Makes the cell's next change add the row as it was to `earlier`.
   void ReportNextChange(std::deque<EarlierRow>* earlier) { earlier_ = earlier; }
   // The item as the engine has it. Empty: there is none.
@@ -124,6 +127,7 @@ class Cell {
   std::deque<EarlierRow>* earlier_ = nullptr;
   ExpiryRule rule_;
   const api::Table* indexed_ = nullptr;
+  Cell* clock_ = nullptr;
   std::string_view stored_item_;  // In row_.
   bool asked_ = false;
   std::string row_;             // As loaded.

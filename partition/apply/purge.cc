@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "partition/apply/clocks.h"
 #include "partition/apply/stream.h"
 #include "partition/model/changes.h"
 #include "partition/rows/ttl.h"
@@ -12,8 +13,8 @@ namespace fastpath::partition {
 namespace {
 
 // Returns whether the item was removed.
-bool PurgeOne(GroupState& state, Chunk& chunk, const command::Purge::Item& item,
-              const PurgeTarget& target, Stamp stamp) {
+absl::StatusOr<bool> PurgeOne(GroupState& state, Chunk& chunk, const command::Purge::Item& item,
+                              const PurgeTarget& target, Stamp stamp) {
   // While a table's TTL attribute changes, the index may still follow the old attribute.
   const Stamp trusted = ExpiryRule(*target.table).IndexTrustedUntil(stamp);
   if (!ValueHeader{.expiry_seconds = item.expiry()}.ExpiredAt(trusted)) {
@@ -24,6 +25,9 @@ bool PurgeOne(GroupState& state, Chunk& chunk, const command::Purge::Item& item,
   if (Cell* cell = chunk.overlay.Find(item.key()); cell != nullptr) {
     if (cell->expiry_move().to_seconds != item.expiry()) {
       return false;
+    }
+    if (target.table->has_regions()) {
+      if (absl::Status kept = ExpireClock(*target.table, *cell, stamp); !kept.ok()) return kept;
     }
     RecordChange(state, chunk, *target.table, *cell, {}, {stamp, api::StreamRecord::EXPIRY});
     cell->Remove();
@@ -72,7 +76,7 @@ void LocatePurge(const GroupState& state, Chunk& chunk, ChunkStep& step) {
   }
 }
 
-void EvaluatePurge(GroupState& state, Chunk& chunk, ChunkStep& step) {
+absl::Status EvaluatePurge(GroupState& state, Chunk& chunk, ChunkStep& step) {
   uint32_t purged = 0;
   chunk.rows.Reserve(2 * step.purged.size());
   for (size_t i = 0; i < step.purged.size(); ++i) {
@@ -85,12 +89,17 @@ void EvaluatePurge(GroupState& state, Chunk& chunk, ChunkStep& step) {
         MoveExpiry(item.key(), item.expiry(), 0, chunk.rows);
         ++purged;
         break;
-      case PurgeTarget::Kind::kOwn:
-        purged += PurgeOne(state, chunk, item, step.purged[i], step.command->stamp()) ? 1 : 0;
+      case PurgeTarget::Kind::kOwn: {
+        const absl::StatusOr<bool> removed =
+            PurgeOne(state, chunk, item, step.purged[i], step.stamp);
+        if (!removed.ok()) return removed.status();
+        purged += *removed ? 1 : 0;
         break;
+      }
     }
   }
   step.outcome->set_purged(purged);
+  return absl::OkStatus();
 }
 
 }  // namespace fastpath::partition

@@ -5,12 +5,14 @@
 // Thread-safe: no state.
 #pragma once
 
+#include "absl/status/status.h"
 #include "partition/apply/chunk.h"
 #include "partition/state/group_state.h"
 
 namespace fastpath::partition {
 
 void LocatePurge(const GroupState& state, Chunk& chunk, ChunkStep& step);
-void EvaluatePurge(GroupState& state, Chunk& chunk, ChunkStep& step);
+// DataLoss: a clock row is damaged.
+absl::Status EvaluatePurge(GroupState& state, Chunk& chunk, ChunkStep& step);
 
 }  // namespace fastpath::partition

@@ -51,6 +51,18 @@ void DivideOwed(const GroupState& state, Chunk& chunk, raft::GroupId child) {
   }
 }
 
+// The links' positions, marks and floor hold for both halves. Their counts stay with the lower one.
+void HandOverLinks(const GroupState& state, raft::GroupId child, storage::WriteBatch& batch) {
+  for (const auto& [table, known] : state.links) {
+    command::Links links = known;
+    for (command::Link& link : *links.mutable_links()) {
+      link.clear_merged();
+      link.clear_conflicts();
+    }
+    batch.Put(regions::LinksKey(child, table), regions::EncodeLinks(links));
+  }
+}
+
 // A record lists only the items of other groups. Those that go to the other half are such now.
 void ListPartedLocks(GroupState& state, storage::Bucket middle, storage::WriteBatch& batch) {
   for (const auto& [id, keys] : state.locks.by_id()) {
@@ -137,6 +149,7 @@ void EvaluateSplit(GroupState& state, Chunk& chunk, const ChunkStep& step) {
 
   CloseShards(state, split, chunk.rows);
   DivideOwed(state, chunk, child);
+  HandOverLinks(state, child, chunk.rows);
   ListPartedLocks(state, MiddleOfGroup(state.catalog), chunk.rows);
   HandOverLowWaters(state, chunk, step.stamp);
   state.answers.Put(child, chunk.rows);

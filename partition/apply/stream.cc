@@ -34,13 +34,14 @@ void AppendStreamRow(const GroupState& state, Chunk& chunk, const api::Stream& s
 }
 
 // The record does not depend on the old item, so a plain put need not read that.
-void AppendJournalRow(const GroupState& state, Chunk& chunk, const api::Stream& journal,
+void AppendJournalRow(const GroupState& state, Chunk& chunk, const api::Table& table,
                       StreamRow row) {
   row.kind = row.new_item.empty() ? api::StreamRecord::REMOVE : api::StreamRecord::MODIFY;
+  if (table.has_regions() && table.recovery_days() == 0) row.new_item = {};  // Links need no image.
   if (row.origin.restore_time == 0) {
     row.origin.restore_time = state.restore_clock.At(row.origin.stamp);
   }
-  AppendToShard(state, chunk, journal.space(), row);
+  AppendToShard(state, chunk, table.journal().space(), row);
 }
 
 }  // namespace
@@ -56,8 +57,7 @@ void RecordChange(const GroupState& state, Chunk& chunk, const api::Table& table
   if (!model::RecordsChanges(table)) return;
   const std::string_view key = storage::ParseDataKey(cell.key())->keys;
   if (table.has_journal()) {
-    AppendJournalRow(state, chunk, table.journal(),
-                     {.origin = origin, .key_parts = key, .new_item = after});
+    AppendJournalRow(state, chunk, table, {.origin = origin, .key_parts = key, .new_item = after});
   }
   if (!model::HasOpenStream(table)) return;
   if (cell.present() && !cell.VisibleAt(origin.stamp)) {
@@ -67,7 +67,7 @@ void RecordChange(const GroupState& state, Chunk& chunk, const api::Table& table
                      .old_item = cell.Encoded()});
   }
   const std::string_view before = cell.EncodedAt(origin.stamp);
-  if (before == after) return;
+  if (before == after && origin.cause != api::StreamRecord::CONFLICT) return;
   AppendStreamRow(state, chunk, table.stream(),
                   {.origin = origin, .key_parts = key, .old_item = before, .new_item = after});
 }

@@ -18,6 +18,7 @@ ChangeOrigin OriginOf(Stamp stamp, std::string_view transaction, std::string_vie
 
 // Records that the item of `cell` is about to become `after`, which is empty for a removal. In the
 // stream, an item that has expired gets a record of that first. Only the stream needs the old item.
+// An item that stays as it is gets a record there only for a conflict.
 void RecordChange(const GroupState& state, Chunk& chunk, const api::Table& table, Cell& cell,
                   std::string_view after, const ChangeOrigin& origin);
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "partition/apply/clocks.h"
 #include "partition/apply/stream.h"
 #include "partition/apply/write.h"
 #include "partition/apply/write_behind.h"
@@ -23,6 +24,10 @@ namespace {
 constexpr size_t kIntendedLimitBytes = 4u << 20;
 
 Intent IntentOf(const Cell& after) { return after.present() ? Intent::kPut : Intent::kDelete; }
+
+bool LeavesItem(const TransactPart& part, const TriedPart& after) {
+  return part.write->has_check() || (part.table->has_regions() && !after.increments.has_value());
+}
 
 // Adds the result of a Project to that of its transaction, and returns whether it is stale. A stale
 // Project does not cancel the transaction.
@@ -49,6 +54,10 @@ absl::Status TryWrite(const GroupState& state, const Chunk& chunk, const ChunkSt
   }
   absl::Status tried = ExecuteWrite(*part.table, *part.write, *step.command, after.item,
                                     after.fence.has_value() ? &*after.fence : nullptr, outcome);
+  if (tried.ok() && part.table->has_regions()) {
+    after.increments =
+        TryGlobalWrite(*part.table, part.write, step.stamp, *part.cell, after.item, outcome);
+  }
   if (!tried.ok() || part.owed == nullptr || !after.item.changed()) {
     return tried;
   }
@@ -75,7 +84,7 @@ absl::StatusOr<api::Code> TryPart(const GroupState& state, const Chunk& chunk,
     Refuse(outcome, api::TABLE_NOT_FOUND, "Requested resource not found");
   } else if (part.key_error.has_value()) {
     Refuse(outcome, api::INVALID, ToStd(part.key_error->message()));
-  } else if (part.table->read_only() && part.fence == nullptr && !part.write->has_check()) {
+  } else if (RefusesWrites(*part.table) && part.fence == nullptr && !part.write->has_check()) {
     Refuse(outcome, api::READ_ONLY, ReadOnlyMessage(part.table->name()));
   } else if (lock != nullptr && lock->id != step.command->transact().id()) {
     Refuse(outcome, api::CONFLICT, "Transaction is ongoing for the item");
@@ -109,8 +118,8 @@ void ExecuteRow(Chunk& chunk, Cell& row, Cell& after) {
 }
 
 // A lock that the transaction holds already stays: the row cannot have changed since.
-void LockRow(Chunk& chunk, const ChunkStep& step, Cell& row, std::string_view after,
-             Intent intent) {
+void LockRow(Chunk& chunk, const ChunkStep& step, Cell& row, std::string_view after, Intent intent,
+             std::string_view increments = {}) {
   if (chunk.locks.Find(row.key()) != nullptr) {
     return;
   }
@@ -120,7 +129,8 @@ void LockRow(Chunk& chunk, const ChunkStep& step, Cell& row, std::string_view af
             .stamp = step.command->stamp(),
             .expiry_seconds = row.present() ? row.header().expiry_seconds : 0,
             .intent = intent};
-  chunk.locks.Put(row.key(), std::move(lock), intent == Intent::kPut ? after : std::string_view());
+  chunk.locks.Put(row.key(), std::move(lock), intent == Intent::kPut ? after : std::string_view(),
+                  increments);
 }
 
 // The source of the Project that writes the item, or empty. Its fence is among the `held` keys.
@@ -136,10 +146,23 @@ std::string_view SourceOfLock(const api::Table& table, const std::string& data_k
                                                            : std::string_view();
 }
 
+// The write takes its time now, because the peers' marks may have passed the Prepare's stamp. A
+// lock from before the table was global, or before a counter was declared, has no increments for
+// it.
+absl::Status CommitClock(const GroupState& state, const api::Table& table, Cell& cell,
+                         std::string_view item, std::string_view increments, Stamp stamp) {
+  absl::StatusOr<regions::Increments> decoded = regions::DecodeIncrements(increments);
+  if (!decoded.ok()) {
+    return decoded.status();
+  }
+  return AdvanceClock(state, table, cell, item, *std::move(decoded), stamp);
+}
+
 // `held`: all data keys that the transaction holds, ascending.
 absl::Status CommitLock(const GroupState& state, Chunk& chunk, const std::string& data_key,
                         const std::vector<std::string>& held, const Lock& lock,
-                        std::string_view item, Stamp stamp, Stamp restore_time) {
+                        std::string_view item, std::string_view increments, Stamp stamp,
+                        Stamp restore_time) {
   const storage::SpaceId space = storage::ParseDataKey(data_key)->space;
   const api::Table* table = state.catalog.FindSpace(space);
   const api::Table* owner = table != nullptr ? table : state.catalog.FindOwner(space);
@@ -152,6 +175,12 @@ absl::Status CommitLock(const GroupState& state, Chunk& chunk, const std::string
     // The lock has the change and not the new row, because receipts pass it.
     absl::StatusOr<api::Owed> change = DecodeOwed(item);
     return change.ok() ? Owe(state, chunk, *std::move(change), stamp, *cell) : change.status();
+  }
+  if (table != nullptr && table->has_regions()) {
+    if (absl::Status timed = CommitClock(state, *table, *cell, item, increments, stamp);
+        !timed.ok()) {
+      return timed;
+    }
   }
   if (table != nullptr && model::RecordsChanges(*table)) {
     RecordChange(state, chunk, *table, *cell, item,
@@ -247,8 +276,16 @@ absl::Status ExecuteParts(const GroupState& state, Chunk& chunk, ChunkStep& step
   for (size_t i = 0; i < step.parts.size(); ++i) {
     const TransactPart& part = step.parts[i];
     TriedPart& after = trial.after[i];
-    if (part.write->has_check() || after.stale) {
+    if (LeavesItem(part, after) || after.stale) {
       continue;
+    }
+    if (after.increments.has_value()) {
+      absl::Status timed =
+          AdvanceClock(state, *part.table, *part.cell, after.item.EncodedIfPresent(),
+                       *std::move(after.increments), step.stamp);
+      if (!timed.ok()) {
+        return timed;
+      }
     }
     RecordChange(
         state, chunk, *part.table, *part.cell, after.item.EncodedIfPresent(),
@@ -275,7 +312,8 @@ void LockParts(Chunk& chunk, ChunkStep& step, Trial& trial) {
       continue;
     }
     LockRow(chunk, step, *part.cell, after.item.EncodedIfPresent(),
-            part.write->has_check() ? Intent::kCheck : IntentOf(after.item));
+            LeavesItem(part, after) ? Intent::kCheck : IntentOf(after.item),
+            after.increments.has_value() ? regions::EncodeIncrements(*after.increments) : "");
     if (part.fence != nullptr) {
       LockRow(chunk, step, *part.fence, after.fence->EncodedIfPresent(), IntentOf(*after.fence));
     }
@@ -316,13 +354,14 @@ absl::Status ReleaseLocks(GroupState& state, Chunk& chunk, const std::string& id
       value = &chunk.lock_values.at(key);
     }
     std::string_view item = *value;
-    absl::StatusOr<Lock> lock = TakeLock(item);
+    std::string_view increments;
+    absl::StatusOr<Lock> lock = TakeLock(item, &increments);
     if (!lock.ok()) {
       return lock.status();
     }
     if (commit) {
       absl::Status committed =
-          CommitLock(state, chunk, key, held, *lock, item, stamp, restore_time);
+          CommitLock(state, chunk, key, held, *lock, item, increments, stamp, restore_time);
       if (!committed.ok()) {
         return committed;
       }

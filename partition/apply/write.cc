@@ -285,7 +285,7 @@ bool AsksForItem(const api::Table& table, const command::Write& write) {
 bool PutAsksForItem(const api::Table& table) {
   return !table.ttl_attribute().empty() || table.ttl_change().at() != 0 ||
          !table.protected_attributes().empty() || !table.indexes().empty() ||
-         model::HasOpenStream(table) || model::WritesBehind(table);
+         model::HasOpenStream(table) || model::WritesBehind(table) || table.has_regions();
 }
 
 namespace {

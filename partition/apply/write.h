@@ -25,10 +25,15 @@ void ExecutePut(const api::Table& table, std::string_view item, Stamp stamp, Cel
                 command::Outcome& outcome);
 
 // Whether the write needs the old item. A plain put needs it only to maintain indexes, also that of
-// expiries, to check protected attributes, or for a stream or write-behind.
+// expiries, to check protected attributes, or for a stream, write-behind or other regions.
 bool AsksForItem(const api::Table& table, const command::Write& write);
 // The same for a plain put.
 bool PutAsksForItem(const api::Table& table);
+
+// Whether the table refuses clients' writes with READ_ONLY.
+inline bool RefusesWrites(const api::Table& table) {
+  return table.read_only() || table.regions().leaving();
+}
 
 // Refuses the write and returns false if model::CheckIndexKeys fails. Admission does not check
 // this: it would refuse the retry of a write that took effect just before an index was added.

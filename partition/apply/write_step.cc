@@ -1,8 +1,10 @@
 #include "partition/apply/write_step.h"
 
+#include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "partition/apply/clocks.h"
 #include "partition/apply/once.h"
 #include "partition/apply/seed.h"
 #include "partition/apply/stream.h"
@@ -34,7 +36,7 @@ bool RefuseWrite(const GroupState& state, const Chunk& chunk, ChunkStep& step) {
   } else if (step.cell == nullptr) {
     Refuse(outcome, api::WRONG_GROUP,
            absl::StrCat("the key is not in the range of group ", state.catalog.group()));
-  } else if (step.table->read_only() && step.fence == nullptr) {
+  } else if (RefusesWrites(*step.table) && step.fence == nullptr) {
     Refuse(outcome, api::READ_ONLY, ReadOnlyMessage(step.table->name()));
   } else if (chunk.locks.Find(step.cell->key()) != nullptr) {
     Refuse(outcome, api::CONFLICT, "a transaction holds the item");
@@ -59,12 +61,31 @@ absl::Status ExecuteOn(ChunkStep& step, Cell& cell) {
                       *step.outcome);
 }
 
+// The deletion of an absent item gets a time and a record too, to beat older writes of other
+// regions.
+absl::Status FinishGlobalWrite(const GroupState& state, Chunk& chunk, ChunkStep& step,
+                               Cell& after) {
+  const command::Write* write = step.put.has_value() ? nullptr : &step.command->write();
+  std::optional<regions::Increments> increments =
+      TryGlobalWrite(*step.table, write, step.stamp, *step.cell, after, *step.outcome);
+  if (!increments.has_value()) return absl::OkStatus();
+  const std::string_view item = after.EncodedIfPresent();
+  absl::Status advanced =
+      AdvanceClock(state, *step.table, *step.cell, item, *std::move(increments), step.stamp);
+  if (!advanced.ok()) return advanced;
+  RecordChange(state, chunk, *step.table, *step.cell, item, {.stamp = step.stamp});
+  if (after.changed()) step.cell->Adopt(after);
+  return absl::OkStatus();
+}
+
 // Works on a copy: the record needs both items, and the write may still be refused for what it
 // owes.
 absl::Status ExecuteWatched(const GroupState& state, Chunk& chunk, ChunkStep& step) {
   Cell after{std::string()};
   after.Borrow(*step.cell);
-  if (absl::Status tried = ExecuteOn(step, after); !tried.ok() || !after.changed()) return tried;
+  if (absl::Status tried = ExecuteOn(step, after); !tried.ok()) return tried;
+  if (step.table->has_regions()) return FinishGlobalWrite(state, chunk, step, after);
+  if (!after.changed()) return absl::OkStatus();
   if (step.owed != nullptr && !IsSeedStep(step)) {
     auto change = TryOwing(state, chunk, *step.table, step.stamp, *step.cell, after, *step.owed,
                            *step.outcome);

@@ -10,6 +10,8 @@
 #include "partition/commands/table_fields.h"
 #include "partition/model/changes.h"
 #include "partition/model/key.h"
+#include "partition/regions/clock.h"
+#include "partition/regions/links_row.h"
 #include "partition/rows/require.h"
 #include "raft/codec.h"
 
@@ -40,7 +42,22 @@ std::vector<storage::SpaceId> OtherSpaces(const api::Table& table) {
   if (table.has_write_behind()) {
     spaces.push_back(table.write_behind().space());
   }
+  if (table.has_regions()) {
+    spaces.push_back(table.regions().clock_space());
+  }
   return spaces;
+}
+
+// Apply relies on these rules of a global table.
+bool CanBeGlobal(const api::Table& table) {
+  uint32_t previous = 0;
+  bool listed = false;
+  for (const api::Region& member : table.regions().members()) {
+    if (member.id() <= previous || member.id() > regions::kRegionIdLimit) return false;
+    previous = member.id();
+    listed = listed || member.id() == table.regions().own();
+  }
+  return listed && table.has_journal() && table.fence_space() == 0 && !table.has_write_behind();
 }
 
 // Whether the space has the records of the table's stream or journal, or its owed rows.
@@ -57,6 +74,8 @@ bool KeepsSpaces(const api::Table& known, const api::Table& now) {
     if (stays && IsCounted(known, space) != IsCounted(now, space)) return false;
     if (stays && (space == known.journal().space()) != (space == now.journal().space()))
       return false;
+    const bool had_clocks = space == known.regions().clock_space();
+    if (stays && had_clocks != (space == now.regions().clock_space())) return false;
   }
   const storage::SpaceId owed = now.write_behind().space();
   return known.has_write_behind() ? owed == known.write_behind().space()
@@ -218,6 +237,11 @@ Catalog::TableChange Catalog::SetTable(const api::Table& table, Stamp stamp,
     Refuse(outcome, api::INVALID, "the attributes to write behind do not ascend");
     return {};
   }
+  if (table.has_regions() && !CanBeGlobal(table)) {
+    Refuse(outcome, api::INVALID,
+           "the table's members or settings are not those of a global table");
+    return {};
+  }
   if (dropped_.contains(table.space())) {
     Refuse(outcome, api::TABLE_NOT_FOUND, "the table was deleted");
     return {};
@@ -294,6 +318,10 @@ Catalog::TableChange Catalog::Update(const api::Table& known, const api::Table& 
     if (model::StreamInSpace(table, stream->space()) == nullptr)
       DropCounted(stream->space(), batch);
   }
+  if (known.has_regions() && known.regions().clock_space() != table.regions().clock_space()) {
+    batch.DeleteRange(DataRange(known.regions().clock_space()));
+    batch.Delete(regions::LinksKey(group_, known.space()));
+  }
   api::Table now = GroupsTable(table);
   KeepGroupsFields(known, now);
   now.mutable_ttl_change();  // The row of an updated table has it, also if it is empty.
@@ -367,6 +395,7 @@ Catalog::TableChange Catalog::Drop(storage::SpaceId space, storage::WriteBatch& 
     for (const storage::SpaceId other : OtherSpaces(*known)) {
       IsCounted(*known, other) ? DropCounted(other, batch) : batch.DeleteRange(DataRange(other));
     }
+    if (known->has_regions()) batch.Delete(regions::LinksKey(group_, space));
   }
   PutDropped(space, batch);
   if (!dropped_.contains(space) && dropped_.size() == kDroppedTablesKept) {

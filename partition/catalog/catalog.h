@@ -60,7 +60,7 @@ class Catalog {
   const api::Table* FindSpace(storage::SpaceId space) const;
   // The table whose fences (fence.h) are in this space.
   const api::Table* FindFenceSpace(storage::SpaceId space) const;
-  // The table whose fences, index rows, stream, journal or owed rows are in this space.
+  // The table whose fences, index rows, stream, journal, owed rows or clock rows are in this space.
   const api::Table* FindOwner(storage::SpaceId space) const;
   bool WasDropped(storage::SpaceId table) const { return dropped_.contains(table); }
   bool has_journals() const { return journals_ > 0; }

@@ -8,6 +8,7 @@ namespace {
 
 constexpr char kStreamRowFormat = 1;
 constexpr char kJournalRowFormat = 2;
+constexpr char kMergedRowFormat = 3;
 constexpr size_t kStreamRowHeadBytes = 48;  // Room for the numbers and lengths.
 
 }  // namespace
@@ -26,8 +27,11 @@ std::string EncodeStreamRow(const StreamRow& row) {
   for (const std::string_view text : texts) bytes += text.size();
   std::string value;
   value.reserve(bytes);
-  value.push_back(row.origin.restore_time == 0 ? kStreamRowFormat : kJournalRowFormat);
-  if (row.origin.restore_time != 0) raft::PutVarint(value, row.origin.restore_time);
+  const bool timed = row.origin.restore_time != 0;
+  const bool merged = timed && row.origin.region != 0;
+  value.push_back(merged ? kMergedRowFormat : timed ? kJournalRowFormat : kStreamRowFormat);
+  if (timed) raft::PutVarint(value, row.origin.restore_time);
+  if (merged) raft::PutVarint(value, row.origin.region);
   raft::PutVarint(value, row.origin.stamp);
   raft::PutVarint(value, row.offset);
   raft::PutVarint(value, static_cast<uint64_t>(row.kind));
@@ -40,7 +44,8 @@ std::string EncodeStreamRow(const StreamRow& row) {
 }
 
 absl::StatusOr<StreamRow> DecodeStreamRow(std::string_view value) {
-  const bool timed = value.starts_with(kJournalRowFormat);
+  const bool merged = value.starts_with(kMergedRowFormat);
+  const bool timed = merged || value.starts_with(kJournalRowFormat);
   if (!timed && !value.starts_with(kStreamRowFormat)) {
     return absl::DataLossError("stream record of an unknown format");
   }
@@ -48,7 +53,9 @@ absl::StatusOr<StreamRow> DecodeStreamRow(std::string_view value) {
   StreamRow row;
   uint64_t kind = 0;
   uint64_t cause = 0;
+  uint64_t region = 0;
   bool whole = !timed || raft::TakeVarint(value, row.origin.restore_time);
+  whole = whole && (!merged || (raft::TakeVarint(value, region) && region <= UINT32_MAX));
   for (uint64_t* number : {&row.origin.stamp, &row.offset, &kind, &cause}) {
     whole = whole && raft::TakeVarint(value, *number);
   }
@@ -62,6 +69,7 @@ absl::StatusOr<StreamRow> DecodeStreamRow(std::string_view value) {
   }
   row.kind = static_cast<api::StreamRecord::Kind>(kind);
   row.origin.cause = static_cast<api::StreamRecord::Cause>(cause);
+  row.origin.region = static_cast<uint32_t>(region);
   return row;
 }
 

@@ -1,8 +1,9 @@
 // A record of a table's change stream or journal, as a group stores it.
 //
 //   key   := data key (storage/keys.h): the stream's space, the group's first hash, sequence:u64
-//   value := u8(format = 1) rest                         in a stream
-//          | u8(format = 2) varint(restore time) rest    in a journal
+//   value := u8(format = 1) rest                                        in a stream
+//          | u8(format = 2) varint(restore time) rest                   in a journal
+//          | u8(format = 3) varint(restore time) varint(region) rest    in a journal, for a merge
 //   rest  := varint(stamp) varint(offset) varint(kind) varint(cause)
 //            text(pk sk) text(transaction) text(source) text(old item) text(new item)
 //   text  := varint(length) bytes
@@ -31,6 +32,7 @@ struct ChangeOrigin {
   std::string_view transaction;
   std::string_view source;
   Stamp restore_time = 0;  // A stream's records have none.
+  uint32_t region = 0;     // The sender of a merged change. Only a journal's records have it.
 };
 
 struct StreamRow {

@@ -65,31 +65,6 @@ std::optional<Refusal> CheckStreamPosition(const api::Table& table, const api::S
   return std::nullopt;
 }
 
-// Describes the shard of the id that the group had after so many splits. The group's rows hold the
-// records of all its shards, one after the other.
-void DescribeShard(const GroupState& state, const api::Stream& stream, uint32_t splits,
-                   api::ReadStreamResult& page) {
-  const Tally tally = TallyOf(state.tallies, stream.space());
-  const Lineage::Split* beginning = state.catalog.lineage().Beginning(splits);
-  const Lineage::Split* ending = state.catalog.lineage().Ending(splits);
-  page.set_space(stream.space());
-  page.set_begins_after(model::OriginOfShard(stream, tally.trimmed));
-  if (const Lineage::End* before = Lineage::EndOf(beginning, stream.space())) {
-    page.set_parent(beginning->id());
-    page.set_begins_after(before->last());
-  }
-  page.set_last(tally.last());
-  page.set_closed(stream.closed() || ending != nullptr);
-  if (ending != nullptr) {
-    const Lineage::End* end = Lineage::EndOf(ending, stream.space());
-    page.set_last(end != nullptr ? end->last() : page.begins_after());
-    page.set_before_stream(end == nullptr);
-    page.add_successors(GroupIdOf(state.catalog.group(), splits + 1));
-    page.add_successors(ending->child().group());
-  }
-  page.set_trimmed(std::clamp(tally.trimmed, page.begins_after(), page.last()));
-}
-
 // A write gets at least its stamp as its restore time, and a transaction at least that of its
 // locks. The locks, the tally and the applied stamp are all of the same moment.
 Stamp BoundOfJournal(const GroupState& state, const api::Table& table) {
@@ -151,6 +126,7 @@ absl::Status AddStreamRecords(const std::vector<std::optional<std::string>>& val
     record.set_sequence(page.after());
     record.set_stamp(row->origin.stamp);
     record.set_restore_time(row->origin.restore_time);
+    record.set_region(row->origin.region);
     record.set_kind(row->kind);
     record.set_cause(row->origin.cause);
     if (!row->origin.transaction.empty()) *record.mutable_transaction() = row->origin.transaction;
@@ -226,6 +202,30 @@ std::optional<Refusal> BeginOwedPage(const GroupState& state, const api::Table& 
 }
 
 }  // namespace
+
+// The group's rows hold the records of all its shards, one after the other.
+void DescribeShard(const GroupState& state, const api::Stream& stream, uint32_t splits,
+                   api::ReadStreamResult& page) {
+  const Tally tally = TallyOf(state.tallies, stream.space());
+  const Lineage::Split* beginning = state.catalog.lineage().Beginning(splits);
+  const Lineage::Split* ending = state.catalog.lineage().Ending(splits);
+  page.set_space(stream.space());
+  page.set_begins_after(model::OriginOfShard(stream, tally.trimmed));
+  if (const Lineage::End* before = Lineage::EndOf(beginning, stream.space())) {
+    page.set_parent(beginning->id());
+    page.set_begins_after(before->last());
+  }
+  page.set_last(tally.last());
+  page.set_closed(stream.closed() || ending != nullptr);
+  if (ending != nullptr) {
+    const Lineage::End* end = Lineage::EndOf(ending, stream.space());
+    page.set_last(end != nullptr ? end->last() : page.begins_after());
+    page.set_before_stream(end == nullptr);
+    page.add_successors(GroupIdOf(state.catalog.group(), splits + 1));
+    page.add_successors(ending->child().group());
+  }
+  page.set_trimmed(std::clamp(tally.trimmed, page.begins_after(), page.last()));
+}
 
 // Records are read by their keys. New ones are then found in the engine's memory, on this thread.
 void ReadStreamPage(const GroupState& state, storage::Engine* engine,

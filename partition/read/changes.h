@@ -8,6 +8,10 @@
 
 namespace fastpath::partition {
 
+// Describes the shard of the id that the group had after so many splits.
+void DescribeShard(const GroupState& state, const api::Stream& stream, uint32_t splits,
+                   api::ReadStreamResult& page);
+
 void ReadStreamPage(const GroupState& state, storage::Engine* engine,
                     const api::ReadStreamRequest& request, GotStream done);
 void ReadOwedPage(const GroupState& state, storage::Engine* engine,

@@ -75,6 +75,27 @@ Holders FindHolders(const GroupState& state, const command::Write& write) {
                       0);
 }
 
+Holders FindHolders(const GroupState& state, const command::Merge& merge) {
+  const api::Table* table = state.locks.empty() ? nullptr : state.catalog.FindSpace(merge.space());
+  if (table == nullptr) {
+    return {};
+  }
+  Holders holders;
+  for (const api::ItemState& sent : merge.states()) {
+    const absl::StatusOr<model::EncodedKey> key = model::EncodeKey(*table, sent.key());
+    if (!key.ok()) {
+      continue;
+    }
+    const std::string row = storage::DataKey(table->space(), key->hash, key->partition, key->sort);
+    for (Holder& holder : HoldersOfKey(state, row, 0)) {
+      if (std::ranges::find(holders, holder.id, &Holder::id) == holders.end()) {
+        holders.push_back(std::move(holder));
+      }
+    }
+  }
+  return holders;
+}
+
 Holders FindHolders(const GroupState& state, const api::GetRequest& request, Stamp now) {
   const api::Table* table = nullptr;
   model::EncodedKey key;

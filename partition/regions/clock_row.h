@@ -18,6 +18,7 @@
 
 #include "absl/status/statusor.h"
 #include "partition/api.pb.h"
+#include "partition/regions/clock.h"
 #include "partition/rows/value_header.h"
 
 namespace fastpath::partition::regions {
@@ -38,5 +39,10 @@ std::string EncodeClockBody(bool tombstone, std::string_view clock);
 // The results point into the argument. DataLoss: not a clock row.
 absl::StatusOr<ClockRow> DecodeClockBody(Stamp changed, std::string_view body);
 absl::StatusOr<ClockRow> DecodeClockRow(std::string_view value);
+
+// A key's clock at `stamp`. `clock` is empty if the key has no clock row, and `item` is null if it
+// has no item. An item that has expired has the clock of its tombstone. DataLoss: not a clock.
+absl::StatusOr<Clock> ClockOfRows(const api::Table& table, std::string_view clock,
+                                  const ValueHeader* item, Stamp stamp);
 
 }  // namespace fastpath::partition::regions

@@ -82,6 +82,10 @@ class Loader : public std::enable_shared_from_this<Loader> {
         scans_.push_back(
             {GroupRows(storage::GroupRow::kTally),
              [this](const storage::KeyValue& row) { return RestoreTally(row, loaded_.tallies); }});
+        scans_.push_back(
+            {GroupRows(storage::GroupRow::kLinks), [this](const storage::KeyValue& row) {
+               return regions::RestoreLinks(row, loaded_.links);
+             }});
       }
     }
     return restored;

@@ -15,6 +15,7 @@
 #include "partition/meta/meta.h"
 #include "partition/outbox/inbox.h"
 #include "partition/outbox/outbox.h"
+#include "partition/regions/links_row.h"
 #include "partition/sessions/answers.h"
 #include "partition/sessions/session.h"
 #include "partition/txn/locks.h"
@@ -49,6 +50,7 @@ struct GroupState {
   Meta meta;
   LockTable locks;
   Tallies tallies;
+  regions::LinksByTable links;
 
   // These change while a chunk is evaluated, so they can be one chunk ahead of the engine.
   SessionTable sessions;

@@ -9,7 +9,8 @@ namespace fastpath::partition {
 
 namespace {
 
-constexpr char kLockFormat = 1;  // Never-change.
+constexpr char kLockFormat = 1;  // Never-change, like the next.
+constexpr char kCountingLockFormat = 2;
 constexpr size_t kPlaceBytes = 2;
 
 }  // namespace
@@ -18,21 +19,26 @@ std::string LockRowKey(const std::string& data_key) {
   return storage::LockKey(storage::BucketOf(storage::ParseDataKey(data_key)->hash), data_key);
 }
 
-std::string EncodeLock(const Lock& lock, std::string_view item) {
+std::string EncodeLock(const Lock& lock, std::string_view item, std::string_view increments) {
   Require(lock.id.size() == kTransactIdBytes, "a transaction's id has its length");
-  std::string value(1, kLockFormat);
+  std::string value(1, increments.empty() ? kLockFormat : kCountingLockFormat);
   value.reserve(1 + kTransactIdBytes + kPlaceBytes + 20 + item.size());
   value += lock.id;
   storage::PutBig16(value, lock.place);
   raft::PutVarint(value, lock.stamp);
   raft::PutVarint(value, lock.expiry_seconds);
   value.push_back(static_cast<char>(lock.intent));
+  if (!increments.empty()) {
+    raft::PutVarint(value, increments.size());
+    value += increments;
+  }
   value += item;
   return value;
 }
 
-absl::StatusOr<Lock> TakeLock(std::string_view& value) {
-  if (value.empty() || value[0] != kLockFormat) {
+absl::StatusOr<Lock> TakeLock(std::string_view& value, std::string_view* increments) {
+  const bool counts = value.starts_with(kCountingLockFormat);
+  if (!counts && !value.starts_with(kLockFormat)) {
     return absl::DataLossError("lock of an unknown format");
   }
   value.remove_prefix(1);
@@ -51,6 +57,17 @@ absl::StatusOr<Lock> TakeLock(std::string_view& value) {
   }
   lock.intent = static_cast<Intent>(value[0]);
   value.remove_prefix(1);
+  if (!counts) {
+    return lock;
+  }
+  uint64_t length = 0;
+  if (!raft::TakeVarint(value, length) || length > value.size()) {
+    return absl::DataLossError("a lock's increments are cut short");
+  }
+  if (increments != nullptr) {
+    *increments = value.substr(0, length);
+  }
+  value.remove_prefix(length);
   return lock;
 }
 
@@ -131,9 +148,10 @@ const std::string* LockChanges::ValueOf(const std::string& data_key) const {
                                                                    : &changed->second->value;
 }
 
-void LockChanges::Put(const std::string& data_key, Lock lock, std::string_view item) {
+void LockChanges::Put(const std::string& data_key, Lock lock, std::string_view item,
+                      std::string_view increments) {
   Require(Find(data_key) == nullptr, "one transaction at a time holds an item");
-  std::string value = EncodeLock(lock, item);
+  std::string value = EncodeLock(lock, item, increments);
   changes_[data_key] = Held{std::move(lock), std::move(value)};
   ++growth_;
 }

@@ -2,7 +2,9 @@
 // (partition/DESIGN.md "Transactions").
 //
 //   key   := lock key (storage/keys.h): bucket, data key
-//   value := u8(format = 1) id:24 place:u16be varint(stamp) varint(expiry) u8(intent) item
+//   value := u8(format = 1) head item
+//          | u8(format = 2) head varint(length) increments item    (regions/increments.h)
+//   head  := id:24 place:u16be varint(stamp) varint(expiry) u8(intent)
 //
 // Never-change. `stamp` is the Prepare's stamp. `expiry` is the item's expiry at the Prepare
 // (seconds; 0: none). `item` is the new item of a put. The table in memory is a function of the
@@ -49,9 +51,10 @@ struct Lock {
 };
 
 std::string LockRowKey(const std::string& data_key);
-std::string EncodeLock(const Lock& lock, std::string_view item);
-// Consumes all but the item. DataLoss: not a lock's value.
-absl::StatusOr<Lock> TakeLock(std::string_view& value);
+std::string EncodeLock(const Lock& lock, std::string_view item, std::string_view increments = {});
+// Consumes all but the item. `increments` is set only if the lock has some. DataLoss: not a lock's
+// value.
+absl::StatusOr<Lock> TakeLock(std::string_view& value, std::string_view* increments = nullptr);
 
 class LockTable {
  public:
@@ -86,7 +89,8 @@ class LockChanges {
   // The number of locks after these changes.
   size_t size() const { return base_->size() + static_cast<size_t>(growth_); }
 
-  void Put(const std::string& data_key, Lock lock, std::string_view item);
+  void Put(const std::string& data_key, Lock lock, std::string_view item,
+           std::string_view increments = {});
   void Drop(const std::string& data_key);
 
   void AppendTo(storage::WriteBatch& batch) const;
