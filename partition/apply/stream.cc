@@ -37,7 +37,7 @@ void AppendStreamRow(const GroupState& state, Chunk& chunk, const api::Stream& s
 void AppendJournalRow(const GroupState& state, Chunk& chunk, const api::Table& table,
                       StreamRow row) {
   row.kind = row.new_item.empty() ? api::StreamRecord::REMOVE : api::StreamRecord::MODIFY;
-  if (table.has_regions() && table.recovery_days() == 0) row.new_item = {};  // Links need no image.
+  if (table.has_regions() && table.journal().view() == api::Stream::KEYS_ONLY) row.new_item = {};
   if (row.origin.restore_time == 0) {
     row.origin.restore_time = state.restore_clock.At(row.origin.stamp);
   }

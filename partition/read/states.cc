@@ -89,6 +89,7 @@ std::optional<Refusal> BeginFollowing(const GroupState& state, const api::Table&
       regions::FindLink(regions::LinksOf(state.links, table.space()), request.asker().id());
   page.mutable_report()->set_stamp(state.applied.stamp);
   page.mutable_report()->set_mark(link != nullptr ? link->mark() : 0);
+  page.mutable_report()->set_leaving(table.regions().leaving());
   return std::nullopt;
 }
 
