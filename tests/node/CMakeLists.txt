@@ -5,6 +5,7 @@ fastpath_test(node_background background_budget_test.cc archive_duty_test.cc)
 fastpath_test(node_expiry_schedule expiry_schedule_test.cc expiry_names_test.cc)
 fastpath_test(node_network network_test.cc http_test.cc transport_test.cc resources_test.cc)
 fastpath_test(node_server server_test.cc)
+fastpath_test(node_region_watch region_watch_test.cc)
 fastpath_test(node_ledger ledger_test.cc)
 fastpath_test(node_gateway_http http_stream_test.cc signature_test.cc)
 fastpath_test(node_gateway_server gateway_server_test.cc)
@@ -18,4 +19,9 @@ fastpath_test(node_gateway_memory gateway/memory_test.cc)
 add_test(NAME node_console
          COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/console/console_test.py)
 set_tests_properties(node_console PROPERTIES TIMEOUT 600 LABELS "slow;rocksdb"
+                     ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
+
+add_test(NAME node_recover_region
+         COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/recover_region_test.py)
+set_tests_properties(node_recover_region PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb"
                      ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")

@@ -145,6 +145,20 @@ TEST_F(GatewayServerTest, TheNodesHealthIsAskedEachTime) {
   ASSERT_TRUE(Hears(client, "HTTP/1.1 200 "));
 }
 
+TEST_F(GatewayServerTest, TheRegionsHealthComesWithItsReason) {
+  GatewayServerOptions options;
+  std::atomic<bool> behind = true;
+  options.region_health = [&](const auto& answer) { answer(behind ? "it is behind" : ""); };
+  Start(options);
+  RawClient client(address_);
+  client.Send("GET /healthz/region HTTP/1.1\r\nHost: a\r\n\r\n");
+  ASSERT_TRUE(Hears(client, "\r\n\r\nit is behind\n"));
+  EXPECT_THAT(client.received(), StartsWith("HTTP/1.1 503 "));
+  behind = false;
+  client.Send("HEAD /healthz/region HTTP/1.1\r\nHost: a\r\n\r\n");
+  ASSERT_TRUE(Hears(client, "HTTP/1.1 200 "));
+}
+
 TEST_F(GatewayServerTest, APreflightIsAnswered) {
   Start();
   RawClient client(address_);

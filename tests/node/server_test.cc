@@ -11,6 +11,7 @@
 #include "node/node.h"
 #include "partition/model/codec.h"
 #include "partition/protocol/frame.h"
+#include "partition/regions/clock.h"
 #include "tests/node/loopback.h"
 #include "tests/support/sim_disk.h"
 #include "tests/support/sim_engine.h"
@@ -369,6 +370,7 @@ TEST_F(ServerTest, MapStatusHealthAndMetrics) {
   map.mutable_map()->set_newer_than(reply.map().version());
   EXPECT_FALSE(Ask(map).has_map());
   EXPECT_EQ(AnswerAdmin(*node_, "/health").status, 200);
+  EXPECT_EQ(AnswerAdmin(*node_, "/healthz/region").status, 200);
   EXPECT_EQ(AnswerAdmin(*node_, "/nope").status, 404);
   EXPECT_THAT(AnswerAdmin(*node_, "/status").body,
               HasSubstr("\"cluster_id\": \"" + Hex(node_->identity().cluster_id) + "\""));
@@ -377,6 +379,111 @@ TEST_F(ServerTest, MapStatusHealthAndMetrics) {
   EXPECT_THAT(
       AnswerAdmin(*node_, "/metrics").body,
       HasSubstr("fastpath_command_version " + std::to_string(partition::kCommandVersion) + "\n"));
+}
+
+// The table "tab" is global, and the test plays its other member.
+class ServerOfRegionTest : public ServerTest {
+ protected:
+  void SetUp() override {
+    Start();
+    const uint32_t space = CreateTable("tab").table().space();
+    api::Request request;
+    request.mutable_update_table()->set_name("tab");
+    api::Membership& next = *request.mutable_update_table()->mutable_regions()->mutable_next();
+    next.set_own(1);
+    next.set_last_id(2);
+    for (const std::string& cluster : {node_->identity().cluster_id, std::string(16, 'w')}) {
+      api::Region& member = *next.add_members();
+      member.set_id(next.members_size());
+      member.set_name(member.id() == 1 ? "east" : "west");
+      member.set_cluster_id(cluster);
+      member.set_space(space);
+    }
+    const api::Reply changed = Ask(request);
+    ASSERT_EQ(changed.code(), api::OK) << changed.message();
+    ASSERT_TRUE(RunUntil(executor_, [&] { return Table().state() == api::ACTIVE; }));
+  }
+
+  const api::Table& Table() const { return node_->directory().Base().tables(0); }
+
+  api::Request Follow(uint32_t journal, uint64_t after, uint32_t wait_ms) const {
+    api::Request request;
+    api::ReadStatesRequest& read = *request.mutable_read_states();
+    read.set_table("tab");
+    read.set_group(1);
+    *read.mutable_source() = Table().regions().members(0);
+    *read.mutable_asker() = Table().regions().members(1);
+    read.mutable_buckets()->set_last(65535);
+    read.mutable_follow()->set_journal(journal);
+    read.mutable_follow()->set_after(after);
+    read.mutable_follow()->set_wait_ms(wait_ms);
+    return request;
+  }
+
+  // Writes one item of group 1, and returns its key.
+  api::Key PutInFirstGroup(const std::string& prefix) {
+    for (std::string id = prefix;; id += "x") {
+      if (Ask(Put("tab", 1, id)).code() != api::WRONG_GROUP) return Get("tab", 1, id).get().key();
+    }
+  }
+
+  Proposed Merge(command::Command command) {
+    command.mutable_merge()->set_space(Table().space());
+    command.mutable_merge()->set_region(2);
+    command.mutable_merge()->mutable_buckets()->set_last(32767);
+    std::optional<Proposed> result;
+    node_->shard().Find(1)->ProposeMerge(&command, [&](const Proposed& proposed) {
+      result = {.code = proposed.code == api::OK ? proposed.outcome->code() : proposed.code,
+                .message = proposed.message,
+                .ahead_us = proposed.ahead_us};
+    });
+    EXPECT_TRUE(RunUntil(executor_, [&] { return result.has_value(); }));
+    return result.value();
+  }
+};
+
+TEST_F(ServerOfRegionTest, OnlyMembersOfThisClusterAreServed) {
+  api::Request request = Follow(0, 0, 0);
+  const api::Reply served = Ask(request);
+  EXPECT_EQ(served.code(), api::OK) << served.message();
+  EXPECT_EQ(served.covered().last(), 32767u);
+  request.mutable_read_states()->mutable_asker()->set_cluster_id(std::string(16, 'r'));
+  EXPECT_EQ(Ask(request).code(), api::CONDITION_FAILED);
+  request.mutable_read_states()->mutable_source()->set_cluster_id(std::string(16, 'r'));
+  EXPECT_EQ(Ask(request).code(), api::TABLE_NOT_FOUND);
+}
+
+TEST_F(ServerOfRegionTest, AFollowSleepsThroughTheAskersOwnChanges) {
+  const api::ReadStatesResult end = Ask(Follow(0, 0, 0)).read_states();
+  const api::Key merged = PutInFirstGroup("merged");
+  const api::ReadStatesResult first = Ask(Follow(end.journal(), end.last(), 0)).read_states();
+  ASSERT_EQ(first.states_size(), 1);
+  const uint64_t poll = Send(Follow(end.journal(), first.after(), 5'000));
+
+  command::Command command;
+  command.mutable_merge()->set_sender_stamp(first.stamp() + 1);
+  api::ItemState& tombstone = *command.mutable_merge()->add_states();
+  *tombstone.mutable_key() = merged;
+  tombstone.set_clock(partition::regions::EncodeClock({.winner = {first.stamp() + 1, 2}}));
+  ASSERT_EQ(Merge(command).code, api::OK);
+  const api::Key own = PutInFirstGroup("own");
+
+  ASSERT_TRUE(RunUntil(executor_, [&] { return replies_.contains(poll); }));
+  const api::ReadStatesResult& page = replies_[poll].read_states();
+  ASSERT_EQ(page.states_size(), 1);
+  EXPECT_EQ(page.states(0).key().partition(), own.partition());
+  EXPECT_EQ(page.after(), first.after() + 2);
+}
+
+TEST_F(ServerOfRegionTest, AMergeFromTheFutureStaysOutOfTheLog) {
+  const Replica& replica = *node_->shard().Find(1);
+  const raft::Index before = replica.raft().last_index();
+  command::Command command;
+  command.mutable_merge()->set_sender_stamp(replica.LogNow() + 3'600'000'000);
+  const Proposed refused = Merge(command);
+  EXPECT_EQ(refused.code, api::NOT_READY);
+  EXPECT_GT(refused.ahead_us, 3'000'000'000);
+  EXPECT_EQ(replica.raft().last_index(), before);
 }
 
 TEST_F(ServerTest, MetricsOfDynamoDbsOperations) {
@@ -407,6 +514,7 @@ TEST_F(ServerTest, ShutdownRefusesWritesAndTurnsHealthOff) {
   bool done = false;
   node_->Shutdown([&] { done = true; });
   EXPECT_EQ(AnswerAdmin(*node_, "/health").status, 503);
+  EXPECT_EQ(AnswerAdmin(*node_, "/healthz/region").body, "this node is stopping\n");
   EXPECT_EQ(Ask(Put("tab", 1, "a")).code(), api::SHUTTING_DOWN);
   EXPECT_TRUE(RunUntil(executor_, [&] { return done; }));
 }

@@ -1,0 +1,197 @@
+// The pure parts of a region's health: the sums of meta's leader, a node's verdict, and the items
+// that links wait for.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "node/regions/link_census.h"
+#include "node/regions/region_health.h"
+#include "node/replica/wanted_items.h"
+
+namespace fastpath::node {
+namespace {
+
+class RegionWatchTest : public ::testing::Test {
+ protected:
+  static constexpr uint32_t kTable = 7;
+  static constexpr uint32_t kWest = 2;
+  static constexpr uint32_t kHalf = 32768;
+
+  RegionWatchTest() {
+    api::Table& table = *map_.add_tables();
+    table.set_name("orders");
+    table.set_space(kTable);
+    table.mutable_regions()->set_own(1);
+    table.mutable_regions()->add_members()->set_id(1);
+    api::Region& west = *table.mutable_regions()->add_members();
+    west.set_id(kWest);
+    west.set_name("west");
+  }
+
+  static api::LinkStatus Link(uint64_t lag_ms, api::LinkStatus::State state = {}) {
+    api::LinkStatus link;
+    link.set_lag_ms(lag_ms);
+    link.set_state(state);
+    link.set_merged(10);
+    return link;
+  }
+
+  // The node leads meta and one data group, which has so many buckets from `first` on.
+  void Report(uint32_t node, uint32_t first, uint32_t buckets, api::LinkStatus link) {
+    peer::Report report;
+    report.mutable_node()->set_id(node);
+    report.add_led()->set_first_bucket(1);
+    api::GroupDescriptor& group = *report.add_led();
+    group.set_group(1 + first / kHalf);
+    group.set_first_bucket(first);
+    group.set_last_bucket(first + buckets - 1);
+    link.set_space(kTable);
+    link.set_region(kWest);
+    link.set_buckets(buckets);
+    *report.add_links() = link;
+    census_.Take(report, now_);
+  }
+  void ReportAll(const api::LinkStatus& link) { Report(1, 0, 2 * kHalf, link); }
+  api::LinkStatus Sum() const { return census_.Sum(kTable, kWest, now_); }
+  std::string Behind() const { return census_.Behind(map_, now_); }
+
+  // Passes the verdict of meta's leader to the node, and returns the node's own.
+  const std::string& Hear() {
+    peer::ReportResult result;
+    result.mutable_region()->set_behind(Behind());
+    health_.Heard(result, map_);
+    return health_.problem();
+  }
+
+  api::Map map_;
+  LinkCensus census_;
+  RegionHealth health_;
+  Micros now_ = 100'000'000;
+};
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+TEST_F(RegionWatchTest, SumsTheLatestReportOfEachNode) {
+  Report(1, 0, kHalf, Link(9'000));
+  Report(1, 0, kHalf, Link(100));
+  EXPECT_EQ(Sum().buckets(), kHalf);
+  EXPECT_THAT(Behind(), HasSubstr("has not reported"));
+  Report(2, kHalf, kHalf, Link(300, api::LinkStatus::BACKLOG));
+  EXPECT_EQ(Sum().buckets(), 2 * kHalf);
+  EXPECT_EQ(Sum().lag_ms(), 300u);
+  EXPECT_EQ(Sum().merged(), 20u);
+  EXPECT_EQ(Sum().state(), api::LinkStatus::BACKLOG);
+  EXPECT_EQ(Behind(), "");
+  EXPECT_EQ(census_.Sum(kTable + 1, kWest, now_).buckets(), 0u);
+}
+
+TEST_F(RegionWatchTest, AGroupThatMovedDoesNotHideOneThatIsSilent) {
+  Report(1, 0, kHalf, Link(0));
+  Report(2, 0, kHalf, Link(0));
+  EXPECT_EQ(Sum().buckets(), kHalf);
+  ReportAll(Link(0));
+  Report(2, kHalf, kHalf, Link(0));  // The child of a split.
+  EXPECT_EQ(Sum().buckets(), kHalf);
+}
+
+TEST_F(RegionWatchTest, ReportsLapse) {
+  ReportAll(Link(0));
+  now_ += LinkCensus::kLapse_us;
+  EXPECT_EQ(Behind(), "");
+  ++now_;
+  EXPECT_EQ(Sum().buckets(), 0u);
+  EXPECT_THAT(Behind(), HasSubstr("has not reported"));
+}
+
+TEST_F(RegionWatchTest, ARestartedNodeWaitsUntilItsRegionHasCaughtUp) {
+  EXPECT_NE(health_.problem(), "");
+  EXPECT_THAT(Hear(), HasSubstr("region west has not reported"));
+  ReportAll(Link(5'001));
+  EXPECT_THAT(Hear(), HasSubstr("region west lags by 5 s"));
+  ReportAll(Link(0, api::LinkStatus::COPYING));
+  EXPECT_THAT(Hear(), HasSubstr("no complete copy"));
+  ReportAll(Link(60'000, api::LinkStatus::REFUSED));
+  EXPECT_THAT(Hear(), HasSubstr("REFUSED"));
+  ReportAll(Link(5'000));
+  EXPECT_EQ(Hear(), "");
+}
+
+TEST_F(RegionWatchTest, LagAndSilenceLeaveAHealthyNodeHealthy) {
+  ReportAll(Link(0));
+  ASSERT_EQ(Hear(), "");
+  ReportAll(Link(3'600'000));
+  health_.NoteLeaderless(std::nullopt);
+  EXPECT_EQ(Hear(), "");
+  now_ += 2 * LinkCensus::kLapse_us;
+  EXPECT_EQ(Hear(), "");
+}
+
+TEST_F(RegionWatchTest, AnUnreachablePeerExcusesOnlyTheLinksThatFoundIt) {
+  Report(1, 0, kHalf, Link(60'000, api::LinkStatus::UNREACHABLE));
+  Report(2, kHalf, kHalf, Link(60'000));
+  EXPECT_THAT(Hear(), HasSubstr("lags by 60 s"));
+  Report(2, kHalf, kHalf, Link(60'000, api::LinkStatus::UNREACHABLE));
+  EXPECT_EQ(Hear(), "");
+}
+
+TEST_F(RegionWatchTest, AfterAnOutageTheLinksCountAgain) {
+  ReportAll(Link(0));
+  ASSERT_EQ(Hear(), "");
+  health_.NoteLeaderless(3);
+  EXPECT_EQ(Hear(), "group 3 has had no leader for five seconds");
+  health_.NoteLeaderless(std::nullopt);
+  EXPECT_THAT(health_.problem(), HasSubstr("waits for news"));
+  ReportAll(Link(8'000));
+  EXPECT_THAT(Hear(), HasSubstr("lags by 8 s"));
+  ReportAll(Link(80));
+  EXPECT_EQ(Hear(), "");
+}
+
+TEST_F(RegionWatchTest, HiddenAndRegionalTablesDoNotCount) {
+  map_.mutable_tables(0)->set_restoring("region west");
+  map_.add_tables()->set_space(kTable + 1);
+  EXPECT_EQ(Hear(), "");
+}
+
+TEST_F(RegionWatchTest, AnOlderLeaderOfMetaIsEnoughOnlyWithoutGlobalTables) {
+  health_.Heard({}, map_);
+  EXPECT_NE(health_.problem(), "");
+  map_.mutable_tables(0)->clear_regions();
+  health_.Heard({}, map_);
+  EXPECT_EQ(health_.problem(), "");
+}
+
+TEST_F(RegionWatchTest, WarnsOfLinksThatFailOrLagLong) {
+  const auto warnings_of = [this](const api::LinkStatus& link) {
+    ReportAll(link);
+    return census_.Warnings(map_, now_);
+  };
+  EXPECT_THAT(warnings_of(Link(LinkCensus::kWarnedLag_ms)), IsEmpty());
+  EXPECT_THAT(warnings_of(Link(31'000)), ElementsAre(HasSubstr("table orders lags by 31 s")));
+  EXPECT_THAT(warnings_of(Link(0, api::LinkStatus::UNREACHABLE)),
+              ElementsAre(HasSubstr("region west cannot be reached")));
+  EXPECT_THAT(warnings_of(Link(0, api::LinkStatus::REFUSED)), ElementsAre(HasSubstr("refuses")));
+  EXPECT_THAT(warnings_of(Link(0, api::LinkStatus::CLOCK)), ElementsAre(HasSubstr("clocks")));
+  api::LinkStatus first_copy = Link(600'000, api::LinkStatus::COPYING);
+  first_copy.set_unmarked(true);
+  EXPECT_THAT(warnings_of(first_copy), IsEmpty());
+}
+
+TEST(WantedItemsTest, AnItemIsWantedUntilEachLinkHasItOrHasEnded) {
+  WantedItems wanted;
+  wanted.Add("a", 2, 0);
+  wanted.Add("a", 3, 10);
+  wanted.Add("b", 2, 10);
+  EXPECT_FALSE(wanted.Has("aa", 10));
+  wanted.Remove("a", 2);
+  wanted.Remove("b", 2);
+  EXPECT_FALSE(wanted.Has("b", 10));
+  EXPECT_TRUE(wanted.Has("a", WantedItems::kLasts_us + 9));
+  EXPECT_FALSE(wanted.Has("a", WantedItems::kLasts_us + 10));
+  EXPECT_FALSE(wanted.Has("a", 3 * WantedItems::kLasts_us));
+  EXPECT_TRUE(wanted.empty());
+}
+
+}  // namespace
+}  // namespace fastpath::node
