@@ -258,7 +258,7 @@ void Router::Route(const api::Request& request, const requests::RequestTraits& t
     case api::Request::kMap:
       return Map(request.map(), std::move(done));
     case api::Request::kStatus:
-      return Status(std::move(done));
+      return Status(request.status(), std::move(done));
     case api::Request::kDigest:
       return on_replica(&Replica::Digest, request.digest());
     case api::Request::kTransfer:
@@ -626,9 +626,15 @@ void Router::FillStatus(api::StatusResult* status) const {
   }
 }
 
-void Router::Status(ReplyDone done) {
+void Router::Status(const api::StatusRequest& request, ReplyDone done) {
   api::Reply reply;
-  FillStatus(reply.mutable_status());
+  if (request.region_only()) {
+    reply.mutable_status()->set_node(env_.identity->node);
+    reply.mutable_status()->set_region(env_.options->region.name);
+    reply.mutable_status()->set_region_problem(management_.region_problem());
+  } else {
+    FillStatus(reply.mutable_status());
+  }
   std::move(done)(reply);
 }
 

@@ -124,7 +124,7 @@ class Router {
   void AnswerOnceSettled(const api::Table& table, bool deleting, ReplyDone done);
   void Map(const api::MapRequest& request, ReplyDone done);
   void KnownMap(uint64_t newer_than, ReplyDone& done) const;
-  void Status(ReplyDone done);
+  void Status(const api::StatusRequest& request, ReplyDone done);
   void Manage(const api::Request& request, const Pass& pass, ReplyDone done);
   void ManageCluster(const api::Request& request, const Pass& pass, ReplyDone done);
   api::HotResult Hot() const;

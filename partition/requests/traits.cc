@@ -316,13 +316,13 @@ RequestTraits DescribeRequest(const api::MapRequest& request) {
           .version = partition::kFirstVersion};
 }
 
-RequestTraits DescribeRequest(const api::StatusRequest&) {
+RequestTraits DescribeRequest(const api::StatusRequest& request) {
   return {.op = Op::kAdmin,
           .effect = kOnlyReads,
           .table = {},
           .route = kNoRoute,
           .serving = kByAskedNode,
-          .access = Access::kView,
+          .access = request.region_only() ? Access::kAnyCaller : Access::kView,
           .version = partition::kFirstVersion};
 }
 
