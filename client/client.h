@@ -132,6 +132,20 @@ struct ExportPage {
   std::optional<api::BucketRange> covered;
 };
 
+// A part of the comparison of a global table's regions.
+struct RegionCheck {
+  struct Difference {
+    Key key;
+    std::string region;   // It differs from this region,
+    std::string problem;  // in this way. For people.
+  };
+  uint64_t keys = 0;                  // They were compared.
+  uint64_t unsettled = 0;             // These kept changing, so they could not be compared.
+  std::vector<std::string> settings;  // Differences of the tables, for people. In the first part.
+  std::vector<Difference> differences;
+  std::string after;  // Pass it to get the next part. Empty: this was the last one.
+};
+
 class Client {
  public:
   // Opens connections only when they are needed. InvalidArgument: no endpoint, one that is
@@ -173,9 +187,9 @@ class Client {
   Operation<Page> Scan(std::string table, ScanOptions options = {});
 
   // --- tables
-  // Reads the name, keys, indexes, stream, TTL attribute, deletion protection, tags, throughput and
-  // tuning of `table`. The last two are its budget if `enforce` is set (cluster/BUDGETS.md).
-  // Ends when every group knows the table.
+  // Reads the name, keys, indexes, stream, TTL attribute, counters, deletion protection, tags,
+  // throughput and tuning of `table`. The last two are its budget if `enforce` is set
+  // (cluster/BUDGETS.md). Ends when every group knows the table.
   Operation<api::Table> CreateTable(api::Table table, CallOptions options = {});
   // Returns the table as it last was.
   Operation<api::Table> DeleteTable(std::string name, CallOptions options = {});
@@ -255,6 +269,29 @@ class Client {
   // Compares a page of one group's items or index rows with the other side. Writes may go on.
   Operation<IndexCheck> VerifyIndex(std::string table, std::string index, uint32_t group,
                                     std::string after = "", CallOptions options = {});
+
+  // --- global tables: client/API.md "Regions"
+  // Changes of indexes, TTL and counters go to all regions of a table; other settings stay in this
+  // one. If a change fails half-way, the same call completes it. IN_PROGRESS: the work goes on past
+  // the deadline, and the same call gets its result. TABLE_BUSY: a region does not answer.
+  //
+  // Gives a peer of this cluster a copy of the table. Does not wait for the items: the copy is
+  // JOINING until it has them, and WaitUntilActive in that region waits so long.
+  Operation<api::RegionResult> AddRegion(std::string table, std::string region,
+                                         CallOptions options = {});
+  // Awaits the region's last writes. It keeps its copy, as a regional table. `force`: a region that
+  // cannot be reached is skipped, and the others never get its unsent writes.
+  Operation<api::RegionResult> RemoveRegion(std::string table, std::string region,
+                                            bool force = false, CallOptions options = {});
+  // The copies of one global table or of all, with the links from each into this region.
+  Operation<api::RegionResult> DescribeRegions(std::string table = "", CallOptions options = {});
+  // Compares a part of the table in all its regions. Writes may go on.
+  Operation<RegionCheck> VerifyRegions(std::string table, std::string after = "",
+                                       CallOptions options = {});
+  // Declares top-level attributes whose increments add up over regions. That cannot be undone. Ends
+  // when every group of this region has the change.
+  Operation<api::Table> AddCounters(std::string table, std::vector<std::string> attributes,
+                                    CallOptions options = {});
 
   // --- the cluster
   Operation<api::Map> ClusterMap(CallOptions options = {});

@@ -154,6 +154,26 @@ Result<IndexCheck> IndexCheckOf(Answer answer, const std::string& table) {
   return check;
 }
 
+Result<api::RegionResult> RegionResultOf(Answer answer) {
+  if (answer.outcome != Outcome::kOk) return FailureOf(answer);
+  return std::move(*answer.reply.mutable_region());
+}
+
+Result<RegionCheck> RegionCheckOf(const Answer& answer, const std::string& table) {
+  if (answer.outcome != Outcome::kOk) return FailureOf(answer);
+  const api::RegionResult::Verified& got = answer.reply.region().verified();
+  RegionCheck check{.keys = got.states(),
+                    .unsettled = got.unsettled(),
+                    .settings = {got.settings().begin(), got.settings().end()},
+                    .after = got.after()};
+  for (const auto& difference : got.differences()) {
+    absl::StatusOr<Key> key = KeyOf(difference.key(), table);
+    if (!key.ok()) return Unreadable(Outcome::kRefused, key.status());
+    check.differences.push_back({*std::move(key), difference.region(), difference.problem()});
+  }
+  return check;
+}
+
 Result<ExportPage> ExportPageOf(Answer answer) {
   if (answer.outcome != Outcome::kOk) return FailureOf(answer);
   ExportPage page;

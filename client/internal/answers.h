@@ -14,6 +14,8 @@ Result<GetAnswer> GetAnswerOf(const Answer& answer);
 Result<ProjectAnswer> ProjectAnswerOf(Answer answer);
 Result<Page> PageOf(Answer answer, const std::string& table);
 Result<IndexCheck> IndexCheckOf(Answer answer, const std::string& table);
+Result<api::RegionResult> RegionResultOf(Answer answer);
+Result<RegionCheck> RegionCheckOf(const Answer& answer, const std::string& table);
 Result<ExportPage> ExportPageOf(Answer answer);
 Result<StreamPage> StreamPageOf(const Answer& answer, const std::string& table);
 Result<OwedPage> OwedPageOf(const Answer& answer, const std::string& table);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -10,6 +11,7 @@
 #include "client/internal/multi_call.h"
 #include "partition/commands/table_fields.h"
 #include "partition/model/backup_rows.h"
+#include "partition/model/global_table.h"
 #include "partition/model/index.h"
 
 namespace fastpath::client::internal {
@@ -61,6 +63,7 @@ class CreateOrDelete : public MultiCall<CreateOrDelete> {
       return;
     }
     if (answer.reply.has_table()) last_ = answer.reply.table();
+    if (!present_ && answer.reply.code() == api::TABLE_BUSY) busy_ = answer;
     // Meta's leader answers a deletion without a table when it is gone everywhere.
     gone_ = !present_ && (answer.reply.code() == api::TABLE_NOT_FOUND ||
                           (answer.outcome == Outcome::kOk && !answer.reply.has_table()));
@@ -108,6 +111,8 @@ class CreateOrDelete : public MultiCall<CreateOrDelete> {
       Fulfilled();
       return;
     }
+    // The table could not leave its regions, so no deletion is under way.
+    if (busy_ && found != nullptr && found->has_regions()) return done_(*std::move(busy_));
     if (present_ && found != nullptr && !partition::SameDefinition(*found, table_)) {
       Answer other{.outcome = Outcome::kRefused};
       other.reply.set_code(api::TABLE_EXISTS);
@@ -139,8 +144,9 @@ class CreateOrDelete : public MultiCall<CreateOrDelete> {
   api::Table table_;  // As requested; for a deletion only the name.
   bool present_;      // True: create. False: delete.
   Core::Done done_;
-  api::Table last_;    // As last seen.
-  bool gone_ = false;  // The deletion is confirmed: a table of this name is a new one.
+  api::Table last_;             // As last seen.
+  bool gone_ = false;           // The deletion is confirmed: a table of this name is a new one.
+  std::optional<Answer> busy_;  // The deletion's answer, if it was TABLE_BUSY.
 };
 
 // Polls a table until it is active or gone.
@@ -208,9 +214,37 @@ Answer SumSizes(std::vector<Answer> answers) {
   return sum;
 }
 
+// Only UpdateTable declares counters. They are checked first, so that bad names leave no table.
+void CreateWithCounters(Core& core, api::Table table, Micros timeout, Core::Done done) {
+  api::UpdateTableRequest change;
+  change.set_name(table.name());
+  change.mutable_counters()->mutable_add()->Swap(table.mutable_counters());
+  api::Table checked = table;
+  if (const absl::Status bad = model::AddCounters(change.counters().add(), checked); !bad.ok()) {
+    return core.EndLater(std::move(done), Refused(api::INVALID, std::string(bad.message())));
+  }
+  auto declare = [&core, deadline = core.DeadlineAfter(timeout), change = std::move(change),
+                  done = std::move(done)](Answer created) mutable {
+    if (created.outcome != Outcome::kOk) return done(std::move(created));
+    ChangeTable(core, std::move(change), core.TimeoutUntil(deadline),
+                [done = std::move(done)](Answer answer) mutable {
+                  if (answer.outcome != Outcome::kOk) {
+                    answer.outcome = Outcome::kUnknown;
+                    answer.reply.mutable_message()->insert(
+                        0, "the table was created, but declaring its counters failed: ");
+                  }
+                  done(std::move(answer));
+                });
+  };
+  CreateTable(core, std::move(table), timeout, std::move(declare));
+}
+
 }  // namespace
 
 void CreateTable(Core& core, api::Table table, Micros timeout, Core::Done done) {
+  if (!table.counters().empty()) {
+    return CreateWithCounters(core, std::move(table), timeout, std::move(done));
+  }
   std::make_shared<CreateOrDelete>(core, std::move(table), true, timeout, std::move(done))->Ask();
 }
 

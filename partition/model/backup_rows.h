@@ -24,6 +24,7 @@ inline int CountRows(const api::BackupRows& rows) {
 // The table's state for people.
 inline std::string StateName(const api::Table& table) {
   const bool restoring = !table.restoring().empty() && table.state() != api::DELETING;
+  if (restoring && table.has_regions()) return "JOINING";
   return restoring ? "RESTORING" : api::TableState_Name(table.state());
 }
 

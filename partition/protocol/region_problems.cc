@@ -1,0 +1,40 @@
+#include "partition/protocol/region_problems.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "partition/protocol/map.h"
+
+namespace fastpath {
+namespace {
+
+using RegionCopy = api::RegionResult::Copy;
+
+// This region's own copy is the one without a link.
+bool IsCopyingAnew(const api::RegionResult::GlobalTable& table, const RegionCopy& copy) {
+  const auto joins_here = [](const RegionCopy& one) {
+    return !one.has_link() && one.state() == RegionCopy::JOINING;
+  };
+  return copy.state() == RegionCopy::JOINING || std::ranges::any_of(table.copies(), joins_here);
+}
+
+}  // namespace
+
+std::string ProblemOfCopy(const api::RegionResult::GlobalTable& table, const RegionCopy& copy,
+                          uint64_t lag_limit_ms) {
+  const api::LinkStatus& link = copy.link();
+  if (!link.problem().empty()) return link.problem();
+  if (copy.state() == RegionCopy::UNKNOWN) return "the region does not answer";
+  if (copy.state() == RegionCopy::LEAVING) return "its removal is not complete";
+  if (!copy.has_link()) return "";
+  if (link.state() > api::LinkStatus::COPYING) {
+    return absl::StrCat("its link is in the state ", api::LinkStatus::State_Name(link.state()));
+  }
+  if (IsCopyingAnew(table, copy)) return "";
+  if (link.buckets() < kBuckets) return "some groups of this region do not report their links";
+  if (link.lag_ms() <= lag_limit_ms) return "";
+  return absl::StrCat("its writes arrive ", link.lag_ms() / 1000, ".", link.lag_ms() / 100 % 10,
+                      " s late");
+}
+
+}  // namespace fastpath
