@@ -76,6 +76,7 @@ int RunCommandLine(int argc, char** argv, const char* version) {
   AddBackupCommands(app, context, exit);
   AddMasterKeyCommands(app, context, exit);
   AddClusterCommands(app, context, exit);
+  AddRegionCommands(app, context, exit);
   AddKeyCommands(app, context, exit);
   AddDebug(app, context, exit);
   try {

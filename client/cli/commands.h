@@ -23,6 +23,8 @@ void AddImport(CLI::App& app, Context& context, Exit& exit);
 void AddExport(CLI::App& app, Context& context, Exit& exit);
 void AddClusterCommands(CLI::App& app, Context& context, Exit& exit);
 void AddVerifyIndex(CLI::App& cluster, Context& context, Exit& exit);
+void AddRegionCommands(CLI::App& app, Context& context, Exit& exit);
+void AddRegionVerify(CLI::App& region, Context& context, Exit& exit);
 void AddKeyCommands(CLI::App& app, Context& context, Exit& exit);
 void AddMasterKeyCommands(CLI::App& app, Context& context, Exit& exit);
 void AddDebug(CLI::App& app, Context& context, Exit& exit);

@@ -15,6 +15,22 @@ namespace {
 
 using IndexSizes = std::map<std::string, IndexSizeAnswer>;
 
+constexpr char kCounterHelp[] =
+    "NAME,NAME: attributes whose increments add up over regions; this cannot be undone";
+
+void DescribeRegionSettings(JsonWriter& json, const api::Table& table) {
+  if (!table.counters().empty()) {
+    json.Name("counters").BeginArray();
+    for (const std::string& name : table.counters()) json.String(name);
+    json.EndArray();
+  }
+  if (!table.has_regions()) return;
+  json.Name("regions").BeginArray();
+  for (const api::Region& member : table.regions().members()) json.String(member.name());
+  json.EndArray();
+  if (table.regions().leaving()) json.Name("leaving").Bool(true);
+}
+
 void WriteTable(JsonWriter& json, const api::Table& table,
                 const api::TableSizeResult* size = nullptr, const IndexSizes& index_sizes = {}) {
   json.BeginObject();
@@ -38,6 +54,7 @@ void WriteTable(JsonWriter& json, const api::Table& table,
     json.EndArray();
   }
   DescribeWriteSettings(json, table);
+  DescribeRegionSettings(json, table);
   if (!table.tags().empty()) {
     json.Name("tags").BeginObject();
     for (const api::Tag& tag : table.tags()) json.Name(tag.key()).String(tag.value());
@@ -123,7 +140,7 @@ Exit List(Context& context) {
 struct CreateArguments {
   std::string name, partition_key, sort_key, ttl;
   bool protect = false;
-  std::vector<std::string> tags;
+  std::vector<std::string> tags, counters;
   IndexOptions indexes;
   WriteSettings writes;
   BudgetSettings budget;
@@ -133,7 +150,7 @@ struct UpdateArguments {
   std::string name, ttl, protection;
   bool no_ttl = false;
   bool project = false;
-  std::vector<std::string> protect;
+  std::vector<std::string> protect, counters;
   std::vector<std::string> words;  // Tags, or their keys.
   WriteSettings writes;
   BudgetSettings budget;
@@ -174,6 +191,11 @@ Exit ChangeTable(Context& context, const UpdateArguments& arguments) {
     exit = PrintTable(context, table,
                       arguments.no_ttl ? "has no TTL attribute any more" : "has its TTL attribute");
   }
+  if (exit == kOk && !arguments.counters.empty()) {
+    const std::vector<std::string> counters = model::SplitList(arguments.counters);
+    exit = PrintTable(context, client.AddCounters(arguments.name, counters).Wait(),
+                      "has its counters");
+  }
   if (exit == kOk && arguments.project) {
     exit = PrintTable(
         context, client.SetProjection(arguments.name, model::SplitList(arguments.protect)).Wait(),
@@ -191,6 +213,7 @@ Exit Create(Context& context, const CreateArguments& arguments) {
     table.add_tags()->set_key(key);
     table.mutable_tags()->rbegin()->set_value(value);
   }
+  for (const std::string& name : model::SplitList(arguments.counters)) table.add_counters(name);
   if (!ParseKeyAttribute(arguments.partition_key, *table.mutable_partition_key())) return kUsage;
   if (!arguments.sort_key.empty() &&
       !ParseKeyAttribute(arguments.sort_key, *table.mutable_sort_key())) {
@@ -209,6 +232,14 @@ Exit Create(Context& context, const CreateArguments& arguments) {
   std::erase_if(changes, [](const SettingChange& change) { return change.request.has_stream(); });
   const Exit exit = PrintTable(context, context.client().CreateTable(table).Wait(), "created");
   return exit == kOk ? MakeChanges(context, changes) : exit;
+}
+
+// A script's unset variable must not leave an attribute undeclared, which would lose increments.
+void AddCounterOption(CLI::App& command, std::vector<std::string>& counters) {
+  const auto has_name = [](const std::string& text) {
+    return model::SplitList({text}).empty() ? "it names no attribute" : "";
+  };
+  command.add_option("--counter", counters, kCounterHelp)->allow_extra_args(false)->check(has_name);
 }
 
 void AddIndexOptions(CLI::App& create, IndexOptions& indexes) {
@@ -239,11 +270,12 @@ void AddChangeCommands(CLI::App& table, Context& context, Exit& exit) {
   sub->add_option("--protect", update->protect,
                   "NAME,NAME: attributes that only projected rows may change; without it none")
       ->needs(project);
+  AddCounterOption(*sub, update->counters);
   AddWriteSettings(*sub, update->writes);
   AddBudgetSettings(*sub, update->budget);
   sub->callback([&, update] {
     if (update->protection.empty() && update->ttl.empty() && !update->no_ttl && !update->project &&
-        !update->writes.any() && !update->budget.any()) {
+        update->counters.empty() && !update->writes.any() && !update->budget.any()) {
       PrintError("nothing to change");
       exit = kUsage;
       return;
@@ -296,6 +328,7 @@ void AddTableCommands(CLI::App& app, Context& context, Exit& exit) {
                   "The attribute with the second (Unix time) at which an item expires");
   sub->add_flag("--protect", create->protect, "Turn deletion protection on");
   sub->add_option("--tag", create->tags, "KEY=VALUE; may be repeated");
+  AddCounterOption(*sub, create->counters);
   AddWriteSettings(*sub, create->writes);
   AddBudgetSettings(*sub, create->budget);
   AddIndexOptions(*sub, create->indexes);
