@@ -1,11 +1,12 @@
-// Operations about features that Fastpath lacks: Kinesis destinations,
-// resource policies and global tables. A question gets its true answer, "off" or "none". Switching
-// off succeeds, and switching on is refused.
+// Operations about features that Fastpath lacks: Kinesis destinations, resource policies, auto
+// scaling and the older version of global tables. A question gets its true answer, "off" or "none".
+// Switching off succeeds, and switching on is refused.
 #include <string>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "node/gateway/operations.h"
+#include "node/gateway/replicas.h"
 #include "node/gateway/streams/names.h"
 #include "node/gateway/table_results.h"
 
@@ -55,6 +56,18 @@ HttpResponse PolicyNotFound(const Call& call) {
       ServiceError("PolicyNotFoundException",
                    absl::StrCat("Resource-based policy not found for the provided ResourceArn: ",
                                 std::string(call.Text("ResourceArn")))));
+}
+
+HttpResponse WithoutAutoScaling(const api::Table& table, const Replicas& replicas) {
+  model::JsonWriter json;
+  json.BeginObject().Name("TableAutoScalingDescription").BeginObject();
+  json.Name("TableName").String(table.name()).Name("TableStatus").String(TableStatusOf(table));
+  json.Name("Replicas").BeginArray();
+  for (const Replicas::One& replica : replicas.others) {
+    json.BeginObject().Name("RegionName").String(replica.region);
+    json.Name("ReplicaStatus").String(replica.status).EndObject();
+  }
+  return Json(json.EndArray().EndObject().EndObject().Take());
 }
 
 }  // namespace
@@ -111,7 +124,9 @@ absl::Status DeleteResourcePolicy(Call& call) {
                         expects_one ? PolicyNotFound(call) : Json("{}"));
 }
 
-// ---------------------------------------------------------------- global tables
+// --------------------------------------------------------- older global tables
+
+// As in DynamoDB, these operations do not know the tables that UpdateTable has made global.
 
 const Shape& DescribeGlobalTableShape() {
   static const Shape shape = Structure({{"GlobalTableName", TableName()}});
@@ -138,13 +153,23 @@ absl::Status ListGlobalTables(Call& call) {
   return absl::OkStatus();
 }
 
+// ----------------------------------------------------------------- auto scaling
+
 absl::Status DescribeTableReplicaAutoScaling(Call& call) {
-  return AnswerOfTable(call, call.Text("TableName"), [](const api::Table& table) {
-    model::JsonWriter json;
-    json.BeginObject().Name("TableAutoScalingDescription").BeginObject();
-    json.Name("TableName").String(table.name()).Name("TableStatus").String(TableStatusOf(table));
-    return Json(json.Name("Replicas").Raw("[]").EndObject().EndObject().Take());
-  });
+  const std::string name(call.Text("TableName"));
+  api::Request request;
+  request.mutable_describe_table()->set_name(name);
+  call.core.Call(std::move(request), Target::Group(0), 0,
+                 [&core = call.core, name, region = RegionOf(call),
+                  end = call.TakeEnd()](const Answer& answer) mutable {
+                   if (answer.outcome != Outcome::kOk) return end(Render(TableError(answer, name)));
+                   const api::Table& table = answer.reply.table();
+                   DescribeReplicas(core, table, region,
+                                    [table, end = std::move(end)](const Replicas& found) mutable {
+                                      end(WithoutAutoScaling(table, found));
+                                    });
+                 });
+  return absl::OkStatus();
 }
 
 }  // namespace fastpath::node::gateway

@@ -69,12 +69,15 @@ constexpr Operation kStreamOperations[] = {
     {"ListStreams", streams::ListStreamsShape, streams::ListStreams},
 };
 
+constexpr char kOldGlobalTables[] =
+    "use UpdateTable with ReplicaUpdates; the older version of global tables is";
+
 // Operations of DynamoDB that Fastpath does not have, with the missing feature.
 constexpr std::pair<std::string_view, const char*> kMissing[] = {
-    {"CreateGlobalTable", "global tables are"},
-    {"UpdateGlobalTable", "global tables are"},
-    {"UpdateGlobalTableSettings", "global tables are"},
-    {"UpdateTableReplicaAutoScaling", "global tables are"},
+    {"CreateGlobalTable", kOldGlobalTables},
+    {"UpdateGlobalTable", kOldGlobalTables},
+    {"UpdateGlobalTableSettings", kOldGlobalTables},
+    {"UpdateTableReplicaAutoScaling", "auto scaling is"},
     {"PutResourcePolicy", "resource policies are"},
     {"EnableKinesisStreamingDestination", "Kinesis streams are"},
     {"UpdateKinesisStreamingDestination", "Kinesis streams are"},

@@ -16,6 +16,7 @@ namespace {
 
 constexpr char kAccount[] = "000000000000";  // The only one.
 constexpr char kDefaultRegion[] = "us-east-1";
+constexpr std::string_view kArnBeginning = "arn:aws:dynamodb:";
 constexpr std::string_view kTablePart = ":table/";
 constexpr uint64_t kMicrosPerSecond = 1'000'000;
 
@@ -148,8 +149,14 @@ std::string ArnOf(const Call& call, const std::string& table) {
 }
 
 std::string ArnInRegion(std::string_view region, const std::string& table) {
-  return absl::StrCat("arn:aws:dynamodb:", std::string(region.empty() ? kDefaultRegion : region),
-                      ":", kAccount, std::string(kTablePart), table);
+  return absl::StrCat(std::string(kArnBeginning),
+                      std::string(region.empty() ? kDefaultRegion : region), ":", kAccount,
+                      std::string(kTablePart), table);
+}
+
+std::string RegionOfArn(std::string_view arn) {
+  arn.remove_prefix(kArnBeginning.size());
+  return std::string(arn.substr(0, arn.find(':')));
 }
 
 absl::StatusOr<std::string> TableOfArn(std::string_view arn) {
@@ -212,6 +219,10 @@ Error TableError(const Answer& answer, std::string_view table) {
   const bool refused = answer.outcome == Outcome::kRefused;
   if (refused && model::TellsClusterLimit(answer.reply.message())) {
     return ClusterLimitExceeded(answer.reply.message());
+  }
+  // A change of all regions goes on. Tools repeat a call after this error, and then get the result.
+  if (answer.reply.code() == api::IN_PROGRESS) {
+    return ServiceError("ResourceInUseException", answer.reply.message());
   }
   if (!refused || answer.reply.code() != api::TABLE_NOT_FOUND) return ErrorOf(answer);
   return ServiceError(

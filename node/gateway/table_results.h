@@ -18,6 +18,8 @@ std::string RegionOf(const Call& call);
 std::string ArnOf(const Call& call, const std::string& table);
 // An empty region stands for the default one.
 std::string ArnInRegion(std::string_view region, const std::string& table);
+// Requires an ARN that one of these two functions has made.
+std::string RegionOfArn(std::string_view arn);
 // The name in a table's ARN. InvalidArgument: it is not one of a table.
 absl::StatusOr<std::string> TableOfArn(std::string_view arn);
 

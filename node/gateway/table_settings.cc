@@ -1,9 +1,16 @@
 // A table's settings besides its keys: time to live and tags.
+#include <memory>
+#include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "client/internal/multi_call.h"
+#include "client/internal/tables.h"
 #include "node/gateway/operations.h"
+#include "node/gateway/own_tags.h"
+#include "node/gateway/replicas.h"
 #include "node/gateway/table_results.h"
 
 namespace fastpath::node::gateway {
@@ -64,6 +71,56 @@ HttpResponse TtlDescribed(const api::Table& table) {
   json.String(set ? (changing ? "ENABLING" : "ENABLED") : (changing ? "DISABLING" : "DISABLED"));
   if (set) json.Name("AttributeName").String(table.ttl_attribute());
   return Json(json.EndObject().EndObject().Take());
+}
+
+// ------------------------------------------------------------------------- tags
+
+// Adds or removes tags, and declares the counters that they name. Those come last, because that
+// cannot be undone.
+class TagChange : public client::internal::MultiCall<TagChange> {
+ public:
+  TagChange(Core& core, api::UpdateTableRequest change, gateway::Call::End end)
+      : MultiCall(core, 0), change_(std::move(change)), end_(std::move(end)) {}
+
+  void Begin() { Call(Describe(change_.name()), Target::Group(0), &TagChange::Check); }
+
+ private:
+  void Check(Answer answer) {
+    if (answer.outcome != Outcome::kOk) return Finish(answer);
+    const api::Table& table = answer.reply.table();
+    auto counters = NewCountersOfTags(change_.tag().tags(), table);
+    const absl::Status bad =
+        counters.ok() ? CheckUntag(change_.untag().keys(), table) : counters.status();
+    if (!bad.ok()) return end_(Render(ErrorOf(bad)));
+    counters_ = *std::move(counters);
+    api::Request request;
+    *request.mutable_update_table() = change_;
+    Call(std::move(request), Target::Group(0), &TagChange::Declare);
+  }
+
+  void Declare(Answer answer) {
+    if (answer.outcome != Outcome::kOk || counters_.empty()) return Finish(answer);
+    change_.mutable_counters()->mutable_add()->Assign(counters_.begin(), counters_.end());
+    client::internal::ChangeTable(
+        core_, change_, TimeLeft(),
+        [self = shared_from_this()](const Answer& declared) { self->Finish(declared); });
+  }
+
+  void Finish(const Answer& answer) {
+    end_(answer.outcome == Outcome::kOk ? Json("{}") : Render(TableError(answer, change_.name())));
+  }
+
+  api::UpdateTableRequest change_;
+  gateway::Call::End end_;
+  std::vector<std::string> counters_;
+};
+
+absl::Status ChangeTags(Call& call, api::UpdateTableRequest change) {
+  absl::Status allowed = call.Require(auth::Right::kManage, change.name());
+  if (allowed.ok()) allowed = RequireOwnRegion(call, change.name());
+  if (!allowed.ok()) return allowed;
+  std::make_shared<TagChange>(call.core, std::move(change), call.TakeEnd())->Begin();
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -134,8 +191,7 @@ absl::Status DescribeTimeToLive(Call& call) {
 absl::Status TagResource(Call& call) {
   auto name = TableOfArn(call.Text("ResourceArn"));
   if (!name.ok()) return name.status();
-  api::Request request;
-  api::UpdateTableRequest& update = *request.mutable_update_table();
+  api::UpdateTableRequest update;
   update.set_name(*name);
   update.mutable_tag();
   for (const dom::element json : ArrayOf(*Find(call.parameters, "Tags"))) {
@@ -143,26 +199,19 @@ absl::Status TagResource(Call& call) {
     tag.set_key(std::string(TextOf(ObjectOf(json), "Key")));
     tag.set_value(std::string(TextOf(ObjectOf(json), "Value")));
   }
-  call.Send(std::move(request), Target::Group(0), [name = *name](Answer answer) {
-    return answer.outcome == Outcome::kOk ? Json("{}") : Render(TableError(answer, name));
-  });
-  return absl::OkStatus();
+  return ChangeTags(call, std::move(update));
 }
 
 absl::Status UntagResource(Call& call) {
   auto name = TableOfArn(call.Text("ResourceArn"));
   if (!name.ok()) return name.status();
-  api::Request request;
-  api::UpdateTableRequest& update = *request.mutable_update_table();
+  api::UpdateTableRequest update;
   update.set_name(*name);
   update.mutable_untag();
   for (const dom::element key : ArrayOf(*Find(call.parameters, "TagKeys"))) {
     update.mutable_untag()->add_keys(std::string(ViewOf(key)));
   }
-  call.Send(std::move(request), Target::Group(0), [name = *name](Answer answer) {
-    return answer.outcome == Outcome::kOk ? Json("{}") : Render(TableError(answer, name));
-  });
-  return absl::OkStatus();
+  return ChangeTags(call, std::move(update));
 }
 
 absl::Status ListTagsOfResource(Call& call) {
@@ -172,7 +221,7 @@ absl::Status ListTagsOfResource(Call& call) {
     if (answer.outcome != Outcome::kOk) return Render(TableError(answer, name));
     model::JsonWriter json;
     json.BeginObject().Name("Tags").BeginArray();
-    for (const api::Tag& tag : answer.reply.table().tags()) {
+    for (const api::Tag& tag : ShownTags(answer.reply.table())) {
       json.BeginObject().Name("Key").String(tag.key()).Name("Value").String(tag.value());
       json.EndObject();
     }

@@ -11,6 +11,8 @@
 #include "absl/strings/str_cat.h"
 #include "client/internal/multi_call.h"
 #include "node/gateway/operations.h"
+#include "node/gateway/own_tags.h"
+#include "node/gateway/replicas.h"
 #include "node/gateway/table_changes.h"
 #include "node/gateway/table_results.h"
 #include "node/gateway/table_schema.h"
@@ -37,7 +39,7 @@ absl::Status RefuseUnbuilt(const dom::object& parameters) {
   const std::string_view mode = TextOf(parameters, "GlobalTableSettingsReplicationMode");
   if (!mode.empty() && mode != "DISABLED") {
     return model::InvalidParameter(
-        "GlobalTableSettingsReplicationMode must be DISABLED: global tables are not supported");
+        "GlobalTableSettingsReplicationMode must be DISABLED: each region has its own settings");
   }
   return absl::OkStatus();
 }
@@ -96,11 +98,23 @@ bool AsksForChange(const dom::object& parameters) {
 }
 
 HttpResponse Described(const char* member, const api::Table& table, const std::string& arn,
-                       std::string_view status, const MeasuredSizes& sizes = {}) {
+                       std::string_view status, const MeasuredSizes& sizes = {},
+                       const Replicas& replicas = {}) {
   model::JsonWriter json;
   json.BeginObject().Name(member).BeginObject();
   WriteTable(json, table, arn, status, sizes);
+  WriteReplicas(json, replicas, table.name());
   return Json(json.EndObject().EndObject().Take());
+}
+
+void AnswerWithReplicas(Core& core, const char* member, const api::Table& table, std::string arn,
+                        MeasuredSizes sizes, Call::End end) {
+  const std::string region = RegionOfArn(arn);
+  DescribeReplicas(core, table, region,
+                   [member, table, arn = std::move(arn), sizes = std::move(sizes),
+                    end = std::move(end)](const Replicas& replicas) mutable {
+                     end(Described(member, table, arn, TableStatusOf(table), sizes, replicas));
+                   });
 }
 
 // The cluster's command version is still too old for the request.
@@ -162,7 +176,7 @@ class TableUpdate : public client::internal::MultiCall<TableUpdate> {
 
   void Step() {
     if (done_ == steps_.size()) {
-      return end_(Described("TableDescription", table_, arn_, TableStatusOf(table_)));
+      return AnswerWithReplicas(core_, "TableDescription", table_, arn_, {}, std::move(end_));
     }
     if (steps_[done_].has_stream()) {  // Writes after the answer must be in the stream.
       return client::internal::ChangeTable(
@@ -210,11 +224,29 @@ void Measure(Core& core, api::Table table, std::string arn, MeasuredSizes sizes,
     const bool known = answer.outcome == Outcome::kOk;
     if (known) sizes[index] = answer.reply.table_size();
     if (!known || std::ssize(sizes) > table.indexes_size()) {
-      return end(Described("Table", table, arn, TableStatusOf(table), sizes));
+      return AnswerWithReplicas(core, "Table", table, std::move(arn), std::move(sizes),
+                                std::move(end));
     }
     Measure(core, std::move(table), std::move(arn), std::move(sizes), deadline, std::move(end));
   };
   client::internal::TableSize(core, name, core.TimeoutUntil(deadline), std::move(measured), index);
+}
+
+absl::Status UpdateReplicas(Call& call) {
+  absl::StatusOr<ReplicaChanges> changes = ReadReplicaUpdates(call.parameters);
+  if (!changes.ok()) return changes.status();
+  if (AsksForChange(call.parameters)) {
+    return model::InvalidParameter("ReplicaUpdates cannot be combined with other changes");
+  }
+  const std::string name(call.Text("TableName"));
+  ChangeReplicas(call.core, name, RegionOf(call), *std::move(changes),
+                 [&core = call.core, name, arn = ArnOf(call, name),
+                  end = call.TakeEnd()](const Answer& answer) mutable {
+                   if (answer.outcome != Outcome::kOk) return end(Render(TableError(answer, name)));
+                   AnswerWithReplicas(core, "TableDescription", answer.reply.table(),
+                                      std::move(arn), {}, std::move(end));
+                 });
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -248,6 +280,8 @@ const Shape& UpdateTableShape() {
                  {"BillingMode", BillingShape()},
                  {"ProvisionedThroughput", ThroughputShape()},
                  {"GlobalSecondaryIndexUpdates", ListOf(IndexUpdateShape())},
+                 {"ReplicaUpdates", ListOf(ReplicaUpdateShape()).AtLeast(1)},
+                 {"MultiRegionConsistency", OneOf({"EVENTUAL", "STRONG"})},
                  {"GlobalTableSettingsReplicationMode", ReplicationModeShape()},
                  {"StreamSpecification", StreamShape()},
                  {"SSESpecification", EncryptionShape()},
@@ -305,6 +339,9 @@ absl::Status CreateTable(Call& call) {
   absl::Status bad = CheckEncryption(call.parameters, call.storage_encrypted);
   if (bad.ok()) bad = ReadNewTable(call.parameters, call.async_indexes, table);
   if (!bad.ok()) return bad;
+  const auto counters = NewCountersOfTags(table.tags(), table);
+  if (!counters.ok()) return counters.status();
+  table.mutable_counters()->Assign(counters->begin(), counters->end());
   std::string arn = ArnOf(call, table.name());
   Create(call.core, std::move(table), std::move(arn), call.TakeEnd());
   return absl::OkStatus();
@@ -327,7 +364,7 @@ absl::Status DescribeTable(Call& call) {
                      return Measure(core, table, std::move(arn), {}, core.DeadlineAfter(0),
                                     std::move(end));
                    }
-                   end(Described("Table", table, arn, TableStatusOf(table)));
+                   AnswerWithReplicas(core, "Table", table, std::move(arn), {}, std::move(end));
                  });
   return absl::OkStatus();
 }
@@ -337,6 +374,10 @@ absl::Status UpdateTable(Call& call) {
       !denied.ok())
     return denied;
   if (absl::Status bad = RefuseUnbuilt(call.parameters); !bad.ok()) return bad;
+  if (Find(call.parameters, "ReplicaUpdates") || Find(call.parameters, "MultiRegionConsistency")) {
+    return UpdateReplicas(call);
+  }
+  if (absl::Status bad = RequireOwnRegion(call, call.Text("TableName")); !bad.ok()) return bad;
   if (absl::Status bad = CheckEncryption(call.parameters, call.storage_encrypted); !bad.ok())
     return bad;
   TableChanges changes;
@@ -371,6 +412,7 @@ absl::Status UpdateTable(Call& call) {
 
 absl::Status DeleteTable(Call& call) {
   const std::string name(call.Text("TableName"));
+  if (absl::Status bad = RequireOwnRegion(call, name); !bad.ok()) return bad;
   client::internal::DeleteTable(
       call.core, name, 0,
       [name, arn = ArnOf(call, name), end = call.TakeEnd()](Answer answer) mutable {

@@ -6,6 +6,7 @@
 #include "client/internal/tables.h"
 #include "node/gateway/backups/recoverable.h"
 #include "node/gateway/operations.h"
+#include "node/gateway/replicas.h"
 #include "partition/model/changes.h"
 
 namespace fastpath::node::gateway {
@@ -101,6 +102,7 @@ absl::Status UpdateContinuousBackups(Call& call) {
   // A call that changes nothing sends no change, so no node would check this right. It also
   // succeeds in a cluster that is too old for journals.
   absl::Status allowed = call.Require(auth::Right::kManage, call.Text("TableName"));
+  if (allowed.ok()) allowed = RequireOwnRegion(call, call.Text("TableName"));
   if (!allowed.ok()) return allowed;
   const dom::object wish = ObjectOf(*Find(call.parameters, "PointInTimeRecoverySpecification"));
   const auto days = static_cast<uint32_t>(

@@ -3,14 +3,18 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <optional>
+#include <string>
 #include <utility>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "partition/model/codec.h"
+#include "partition/model/global_table.h"
 #include "partition/model/json.h"
 #include "partition/protocol/broken_links.h"
 #include "partition/protocol/group_id.h"
+#include "partition/protocol/region_problems.h"
 #include "partition/protocol/split_notes.h"
 #include "partition/protocol/successors.h"
 
@@ -25,6 +29,7 @@ struct Survey {
   Call::End end;
   api::Map map;
   api::ClusterResult placement;  // Empty if meta has no leader.
+  std::optional<api::RegionResult> regions;
   std::map<uint32_t, api::StatusResult> statuses;
   std::map<uint32_t, api::HotResult> loads;
   int unanswered = 0;
@@ -145,10 +150,41 @@ void WriteNode(const api::Node& node, Survey& survey, JsonWriter& json) {
   json.EndObject();
 }
 
+void WriteRegionLink(const api::RegionResult::GlobalTable& table,
+                     const api::RegionResult::Copy& copy, JsonWriter& json) {
+  json.BeginObject().Name("table").String(table.name()).Name("region").String(copy.region().name());
+  json.Name("state").String(api::RegionResult::Copy::State_Name(copy.state()));
+  json.Name("problem").String(ProblemOfCopy(table, copy)).Name("counters").BeginArray();
+  for (const std::string& name : table.counters()) json.String(name);
+  json.EndArray();
+  if (copy.has_link()) {
+    const api::LinkStatus& link = copy.link();
+    json.Name("link").String(api::LinkStatus::State_Name(link.state()));
+    json.Name("lagMs").Number(link.lag_ms()).Name("merged").Number(link.merged());
+    json.Name("conflicts").Number(link.conflicts()).Name("tombstones").Number(link.tombstones());
+  }
+  json.EndObject();
+}
+
+void WriteRegions(const Survey& survey, JsonWriter& json) {
+  const api::RegionResult& regions =
+      survey.regions ? *survey.regions : api::RegionResult::default_instance();
+  json.Name("regions").BeginObject().Name("answered").Bool(survey.regions.has_value());
+  json.Name("globalTables").Number(model::CountGlobalTables(survey.map));
+  json.Name("name").String(regions.name()).Name("peers").BeginArray();
+  for (const std::string& peer : regions.peers()) json.String(peer);
+  json.EndArray().Name("links").BeginArray();
+  for (const api::RegionResult::GlobalTable& table : regions.tables()) {
+    for (const api::RegionResult::Copy& copy : table.copies()) WriteRegionLink(table, copy, json);
+  }
+  json.EndArray().EndObject();
+}
+
 std::string SurveyAsJson(Survey& survey) {
   partition::KeepLinksBetweenAnsweringNodes(survey.map, survey.statuses);
   JsonWriter json;
   json.BeginObject().Name("id").String(absl::BytesToHexString(survey.map.cluster_id()));
+  WriteRegions(survey, json);
   json.Name("nodes").BeginArray();
   for (const api::Node& node : survey.map.nodes()) {
     if (!partition::IsReplaced(survey.map, node)) WriteNode(node, survey, json);
@@ -170,6 +206,7 @@ void AskInto(const std::shared_ptr<Survey>& survey, Core& core, const api::Reque
   ++survey->unanswered;
   core.Call(request, target, kNodePatience_us, [survey, node = target.id](const Answer& answer) {
     if (answer.reply.has_cluster()) survey->placement = answer.reply.cluster();
+    if (answer.reply.has_region()) survey->regions = answer.reply.region();
     if (answer.reply.has_status()) survey->statuses[node] = answer.reply.status();
     if (answer.reply.has_hot()) survey->loads[node] = answer.reply.hot();
     if (--survey->unanswered == 0) survey->end(Json(SurveyAsJson(*survey)));
@@ -179,6 +216,8 @@ void AskInto(const std::shared_ptr<Survey>& survey, Core& core, const api::Reque
 void AskEveryNode(const std::shared_ptr<Survey>& survey, Core& core) {
   api::Request request;
   request.mutable_cluster();
+  AskInto(survey, core, request, Target::Group(0));
+  request.mutable_region();
   AskInto(survey, core, request, Target::Group(0));
   for (const api::Node& node : survey->map.nodes()) {
     if (partition::IsReplaced(survey->map, node)) continue;

@@ -117,6 +117,21 @@ size_t WriteImage(model::JsonWriter& json, std::string_view name, const std::str
   return model::EncodedItemSizeBytes(encoded);
 }
 
+// SDKs drop members that DynamoDB's model lacks, so a record's cause travels as its identity.
+// Null: a client of this region made the change.
+const char* PrincipalOfCause(api::StreamRecord::Cause cause) {
+  switch (cause) {
+    case api::StreamRecord::EXPIRY:
+      return "dynamodb.amazonaws.com";
+    case api::StreamRecord::REPLICATION:
+      return "replication.fastpath";
+    case api::StreamRecord::CONFLICT:
+      return "conflict.fastpath";
+    default:
+      return nullptr;
+  }
+}
+
 void WriteRecord(model::JsonWriter& json, const api::StreamRecord& record, const api::Table& table,
                  uint32_t group, const std::string& region) {
   json.BeginObject().Name("eventID");
@@ -136,8 +151,8 @@ void WriteRecord(model::JsonWriter& json, const api::StreamRecord& record, const
   json.Name("SequenceNumber").String(SequenceNumber(table.stream(), group, record.sequence()));
   json.Name("SizeBytes").Number(bytes);
   json.Name("StreamViewType").String(api::Stream::View_Name(table.stream().view())).EndObject();
-  if (record.cause() == api::StreamRecord::EXPIRY) {
-    json.Name("userIdentity").BeginObject().Name("PrincipalId").String("dynamodb.amazonaws.com");
+  if (const char* principal = PrincipalOfCause(record.cause())) {
+    json.Name("userIdentity").BeginObject().Name("PrincipalId").String(principal);
     json.Name("Type").String("Service").EndObject();
   }
   json.EndObject();

@@ -1,6 +1,7 @@
 // The pages about the cluster. Each turns a survey into elements.
 import { badge, card, el, link, quiet, sparkline, table } from "./dom.js";
 import { NONE, brief, briefTime, bytes, count, duration, plural, visible } from "./format.js";
+import { regionPage, regionSummary, regionWarnings } from "./regions.js";
 import { load } from "./survey.js";
 
 const OVERVIEW_ROWS = 5;
@@ -30,14 +31,15 @@ function freeSpace({ freeBytes, diskBytes, full }) {
   return full ? badge("bad", `full: ${text}`) : text;
 }
 
-const warningsOf = (nodes) => nodes.flatMap((node) =>
-  node.foreign ? [`A node of another cluster answers at the address of node ${node.id}`] : node.warnings);
+const warningsOf = (cluster) => [...cluster.nodes.flatMap((node) =>
+  node.foreign ? [`A node of another cluster answers at the address of node ${node.id}`] : node.warnings), ...regionWarnings(cluster)];
 
-function verdict({ nodes, groups, moves, waitsFor }) {
+function verdict(cluster) {
+  const { nodes, groups, moves, waitsFor } = cluster;
   const having = (tone) => groups.filter((group) => group.tone === tone).length;
   const silent = nodes.filter((node) => !node.answers).length;
   if (having("bad")) return ["bad", "Unavailable", `${plural(having("bad"), "group")} cannot take writes: see the runbook`];
-  if (warningsOf(nodes).length) return ["warn", "Needs attention", `${plural(warningsOf(nodes).length, "warning")} below`];
+  if (warningsOf(cluster).length) return ["warn", "Needs attention", `${plural(warningsOf(cluster).length, "warning")} below`];
   if (having("warn")) return ["warn", "Degraded", `A replica is missing or behind in ${plural(having("warn"), "group")}`];
   if (silent) return ["warn", "Degraded", `No answer from ${plural(silent, "node")}`];
   if (moves) return ["good", "Healthy", `${plural(moves, "replica")} to move`];
@@ -110,8 +112,9 @@ const splitList = (notes) => notes.length === 0 ? []
 
 export const overview = (cluster) => [
   tiles(cluster),
-  ...warningList(warningsOf(cluster.nodes)),
+  ...warningList(warningsOf(cluster)),
   card("Nodes", quiet(`Cluster ${cluster.id.slice(0, 8)}`), nodeTable(cluster)),
+  ...regionSummary(cluster),
   card("Groups", quiet("Stronger colour, more requests"), heatMap(cluster.groups)),
   ...splitList(cluster.splitNotes ?? []),
   card("Latency", quiet("Inside the nodes, in the last one or two minutes"), latencyTable(cluster.latencies)),
@@ -132,6 +135,8 @@ export function groups(cluster) {
     ["Lag", (group) => lag(group.followers), "number"], ...RATES, loadColumn(cluster.groups),
   ], troubledFirst));
 }
+
+export const regions = regionPage;
 
 export const hot = ({ keys }) => card("Hot keys", quiet("Means of the last minutes, estimated from samples"),
   keyTable(keys.slice(0, PAGE_ROWS), ["Group", (row) => row.group, "number"], loadColumn(keys)));

@@ -1,0 +1,210 @@
+// UpdateTable with ReplicaUpdates.
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "client/internal/multi_call.h"
+#include "node/gateway/own_tags.h"
+#include "node/gateway/replicas.h"
+#include "partition/model/global_table.h"
+#include "partition/model/invalid.h"
+#include "partition/protocol/zones.h"
+
+namespace fastpath::node::gateway {
+namespace {
+
+using client::internal::Refused;
+
+absl::Status ReadReplicaUpdate(const dom::object& json, ReplicaChanges& changes) {
+  const auto create = Find(json, "Create");
+  const auto update = Find(json, "Update");
+  const auto erase = Find(json, "Delete");
+  if (create.has_value() + update.has_value() + erase.has_value() != 1) {
+    return model::InvalidParameter(
+        "A ReplicationGroupUpdate must have exactly one of Create, Update and Delete");
+  }
+  // The shape has refused all of an Update's settings. Terraform knows the first words.
+  if (update) {
+    return model::InvalidParameter(
+        absl::StrCat("There are no actions specified in the Replica Update action. Change the "
+                     "settings of region ",
+                     std::string(TextOf(ObjectOf(*update), "RegionName")), " at its own endpoint"));
+  }
+  (create ? changes.created : changes.deleted)
+      .emplace_back(TextOf(ObjectOf(create ? *create : *erase), "RegionName"));
+  return absl::OkStatus();
+}
+
+// Empty: the cluster keeps every acknowledged write when it loses any of these zones.
+std::string WhyNotStrong(const api::Map& map, const std::vector<std::string>& regions) {
+  if (!partition::HasStrictZones(map)) {
+    return "MultiRegionConsistency STRONG needs one cluster whose zones are the regions, with "
+           "strict_zones in its configuration";
+  }
+  if (const auto problems = partition::ZoneProblems(map); !problems.empty()) {
+    return "MultiRegionConsistency STRONG is not possible yet: " + problems.front();
+  }
+  const std::set<std::string> zones = partition::ZonesOf(map);
+  for (const std::string& region : regions) {
+    if (zones.contains(region)) continue;
+    return absl::StrCat("A STRONG replica must name a zone of this cluster, and ", region,
+                        " is none of ", absl::StrJoin(zones, ", "));
+  }
+  return "";
+}
+
+class ReplicaChange : public client::internal::MultiCall<ReplicaChange> {
+ public:
+  ReplicaChange(Core& core, std::string name, std::string region, ReplicaChanges changes,
+                Core::Done done)
+      : MultiCall(core, 0),
+        name_(std::move(name)),
+        region_(std::move(region)),
+        changes_(std::move(changes)),
+        done_(std::move(done)) {}
+
+  void Begin() { Describe(&ReplicaChange::Plan); }
+
+ private:
+  void Describe(void (ReplicaChange::*next)(Answer)) {
+    api::Request request;
+    request.mutable_describe_table()->set_name(name_);
+    Call(std::move(request), Target::Group(0), next);
+  }
+
+  void Plan(Answer answer) {
+    if (answer.outcome != Outcome::kOk) return Finish(std::move(answer));
+    table_ = answer.reply.table();
+    const bool named_zones = !NamesInTag(table_.tags(), kStrongTag).empty();
+    if (!changes_.strong && (!named_zones || table_.has_regions())) return ChangeMember();
+    if (table_.has_regions()) return RefuseMixture();
+    api::Request request;
+    request.mutable_map()->set_of_leader(true);
+    Call(std::move(request), Target::Group(0), &ReplicaChange::ChangeZones);
+  }
+
+  void RefuseMixture() {
+    Finish(
+        Refused(api::INVALID, "All replicas of a table must have the same MultiRegionConsistency"));
+  }
+
+  void ChangeMember() {
+    if (next_ == changes_.created.size() + changes_.deleted.size()) {
+      return Describe(&ReplicaChange::Finish);
+    }
+    api::Request request;
+    api::RegionRequest& change = *request.mutable_region();
+    change.set_table(name_);
+    if (next_ < changes_.deleted.size()) {
+      // The API has no word for force, and a region that is lost must be removable through it.
+      change.mutable_remove()->set_name(changes_.deleted[next_]);
+      change.mutable_remove()->set_force(true);
+    } else {
+      change.set_add(changes_.created[next_ - changes_.deleted.size()]);
+    }
+    ++next_;
+    Call(std::move(request), Target::Group(0), &ReplicaChange::MemberChanged);
+  }
+
+  void MemberChanged(Answer answer) {
+    if (answer.outcome == Outcome::kOk) return ChangeMember();
+    // These end a change for good, also after a try that was told to wait.
+    const api::Code code = answer.reply.code();
+    if (code == api::TABLE_BUSY || code == api::TABLE_EXISTS) answer.outcome = Outcome::kRefused;
+    Finish(std::move(answer));
+  }
+
+  void ChangeZones(Answer answer) {
+    if (answer.outcome != Outcome::kOk) return Finish(std::move(answer));
+    const api::Map& map = answer.reply.map();
+    if (changes_.strong) {
+      const std::string why_not = WhyNotStrong(map, changes_.created);
+      if (!why_not.empty()) return Finish(Refused(api::INVALID, why_not));
+    } else if (!partition::HasStrictZones(map)) {
+      return ChangeMember();  // The table's description shows no STRONG replicas here.
+    } else if (!changes_.created.empty()) {
+      return RefuseMixture();
+    }
+    std::set<std::string> zones = NamesInTag(table_.tags(), kStrongTag);
+    // The caller's zone is a replica for callers in the other zones.
+    if (changes_.strong && partition::ZonesOf(map).contains(region_)) zones.insert(region_);
+    zones.insert(changes_.created.begin(), changes_.created.end());
+    for (const std::string& zone : changes_.deleted) zones.erase(zone);
+    if (zones.size() == zones.count(region_)) zones.clear();
+    StoreZones(zones);
+  }
+
+  void StoreZones(const std::set<std::string>& zones) {
+    api::Request request;
+    api::UpdateTableRequest& update = *request.mutable_update_table();
+    update.set_name(name_);
+    update.set_if_revision(table_.revision());
+    if (zones.empty()) {
+      update.mutable_untag()->add_keys(kStrongTag);
+    } else {
+      api::Tag& tag = *update.mutable_tag()->add_tags();
+      tag.set_key(kStrongTag);
+      tag.set_value(absl::StrJoin(zones, " "));
+    }
+    Call(std::move(request), Target::Group(0), &ReplicaChange::ZonesStored);
+  }
+
+  void ZonesStored(Answer answer) {
+    if (answer.reply.code() == api::CONDITION_FAILED) return Begin();  // It changed meanwhile.
+    Finish(std::move(answer));
+  }
+
+  void Finish(Answer answer) { done_(std::move(answer)); }
+
+  const std::string name_;
+  const std::string region_;
+  const ReplicaChanges changes_;
+  Core::Done done_;
+  api::Table table_;
+  size_t next_ = 0;  // Among the changes of members. Deletions come first, since they make room.
+};
+
+}  // namespace
+
+Shape ReplicaUpdateShape() {
+  const auto action = [] { return Structure({{"RegionName", Text().Required().AtLeast(1)}}); };
+  return Structure({{"Create", action()}, {"Update", action()}, {"Delete", action()}});
+}
+
+absl::StatusOr<ReplicaChanges> ReadReplicaUpdates(const dom::object& parameters) {
+  ReplicaChanges changes;
+  if (const auto updates = Find(parameters, "ReplicaUpdates")) {
+    if (ArrayOf(*updates).size() > size_t{model::kTableRegionsLimit}) {
+      return model::InvalidParameter(
+          absl::StrCat("ReplicaUpdates has more than ", model::kTableRegionsLimit, " elements"));
+    }
+    for (const dom::element json : ArrayOf(*updates)) {
+      if (absl::Status bad = ReadReplicaUpdate(ObjectOf(json), changes); !bad.ok()) return bad;
+    }
+  }
+  std::set<std::string> names(changes.created.begin(), changes.created.end());
+  names.insert(changes.deleted.begin(), changes.deleted.end());
+  if (names.size() < changes.created.size() + changes.deleted.size()) {
+    return model::InvalidParameter("ReplicaUpdates names a region twice");
+  }
+  const std::string_view consistency = TextOf(parameters, "MultiRegionConsistency");
+  if (!consistency.empty() && changes.created.empty()) {
+    return model::InvalidParameter(
+        "MultiRegionConsistency can be given only with a Create in ReplicaUpdates");
+  }
+  changes.strong = consistency == "STRONG";
+  return changes;
+}
+
+void ChangeReplicas(Core& core, std::string table, std::string region, ReplicaChanges changes,
+                    Core::Done done) {
+  std::make_shared<ReplicaChange>(core, std::move(table), std::move(region), std::move(changes),
+                                  std::move(done))
+      ->Begin();
+}
+
+}  // namespace fastpath::node::gateway
