@@ -84,7 +84,7 @@ std::string LinkCensus::WhyBehind(uint32_t table, uint32_t peer, Micros now) con
   uint32_t buckets = 0;
   for (const api::LinkStatus* part : PartsOf(table, peer, now)) {
     buckets += part->buckets();
-    if (part->state() == api::LinkStatus::UNREACHABLE) continue;
+    if (part->state() == api::LinkStatus::UNREACHABLE || part->replaced()) continue;
     const std::string problem =
         part->state() <= api::LinkStatus::COPYING
             ? ""

@@ -25,7 +25,7 @@ class LinkCensus {
   void Take(const peer::Report& report, Micros now);
   api::LinkStatus Sum(uint32_t table, uint32_t peer, Micros now) const;
   // Names a link of a visible table that has not reported or not caught up, unless its peer is
-  // unreachable. Empty: there is none.
+  // unreachable or replaced. Empty: there is none.
   std::string Behind(const api::Map& map, Micros now) const;
   // At most one for each peer and kind of problem. They are worded for StatusResult.
   std::vector<std::string> Warnings(const api::Map& map, Micros now) const;

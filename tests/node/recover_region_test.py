@@ -49,6 +49,9 @@ class RecoverRegionTest(unittest.TestCase):
             eventually("east warns", lambda: "region west refuses this region" in east.fastpath("cluster", "status"), interval_s=0.2)
             self.assertEqual(east.items("orders"), items)
             self.assertEqual([region.ask("/healthz/region")[0] for region in regions], [200, 200])
+            east.kill()
+            east.start()
+            eventually("the survivor is healthy again", lambda: east.ask("/healthz/region")[0] == 200, interval_s=0.1)
 
             east.fastpath("region", "remove", "orders", "west", "--force")
             west.fastpath("table", "delete", "orders")

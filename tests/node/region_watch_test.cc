@@ -135,6 +135,13 @@ TEST_F(RegionWatchTest, AnUnreachablePeerExcusesOnlyTheLinksThatFoundIt) {
   EXPECT_EQ(Hear(), "");
 }
 
+TEST_F(RegionWatchTest, ASurvivorDoesNotWaitForAPeerThatWasReplaced) {
+  api::LinkStatus link = Link(60'000, api::LinkStatus::REFUSED);
+  link.set_replaced(true);
+  ReportAll(link);
+  EXPECT_EQ(Hear(), "");
+}
+
 TEST_F(RegionWatchTest, AfterAnOutageTheLinksCountAgain) {
   ReportAll(Link(0));
   ASSERT_EQ(Hear(), "");
