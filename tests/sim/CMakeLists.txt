@@ -37,3 +37,4 @@ target_sources(${FASTPATH_TEST_PROGRAM} PRIVATE split_site.cc)
 
 add_subdirectory(balance)
 add_subdirectory(backup)
+add_subdirectory(regions)

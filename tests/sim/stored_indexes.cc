@@ -66,7 +66,8 @@ StoredRows DerivedIndexRows(const api::Table& table, const std::vector<StoredRep
   return rows;
 }
 
-// Describes the first fault of the stored rows. Empty: there is none.
+}  // namespace
+
 std::string FaultOfIndexRows(SimCluster& cluster, const api::Table& table) {
   if (const size_t changes = UndeliveredChanges(cluster); changes > 0) {
     return absl::StrCat("the outboxes hold ", changes, " changes");
@@ -95,8 +96,6 @@ std::string FaultOfIndexRows(SimCluster& cluster, const api::Table& table) {
   }
   return "";
 }
-
-}  // namespace
 
 size_t UndeliveredChanges(SimCluster& cluster) {
   size_t changes = 0;

@@ -1,0 +1,402 @@
+#include "tests/sim/regions/world.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <array>
+#include <set>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "client/internal/tables.h"
+#include "partition/model/codec.h"
+#include "partition/protocol/group_id.h"
+#include "raft/check.h"
+
+namespace fastpath::sim {
+namespace {
+
+constexpr std::array kRegionNames = {"east", "west", "north", "south", "centre"};
+constexpr Micros kBetweenRegions = 30'000;
+constexpr Micros kWorldPollEvery = 200'000;
+constexpr uint64_t kWorldEventsAtOnceLimit = 2'000'000;  // More of them mean a livelock.
+
+Scenario ScenarioOfRegion(uint64_t seed, const std::vector<Shape>& shapes, size_t own) {
+  Scenario scenario = Roomy(HashBytes(kRegionNames[own], seed));
+  scenario.host_prefix = absl::StrCat(kRegionNames[own], "-");
+  scenario.nodes = shapes[own].nodes;
+  scenario.groups = shapes[own].groups;
+  scenario.stream_bytes = shapes[own].stream_bytes;
+  node::RegionOptions region{.name = kRegionNames[own]};
+  for (size_t peer = 0; peer < shapes.size(); ++peer) {
+    for (uint32_t node = 1; peer != own && node <= shapes[peer].nodes; ++node) {
+      region.peers[kRegionNames[peer]].endpoints.push_back(
+          absl::StrCat(kRegionNames[peer], "-", node, ":7400"));
+    }
+  }
+  scenario.configure = [region](size_t, node::NodeOptions& options) { options.region = region; };
+  if (shapes[own].edit) shapes[own].edit(scenario);
+  return scenario;
+}
+
+api::Request RegionRequestFor(const std::string& table) {
+  api::Request request;
+  request.mutable_region()->set_table(table);
+  return request;
+}
+
+// Describes the first key whose items differ.
+std::string DifferenceOfItems(const SimRegion::Items& a, const SimRegion::Items& b) {
+  const auto [in_a, in_b] = std::ranges::mismatch(a, b);
+  if (in_a == a.end() && in_b == b.end()) return "";
+  const bool first = in_b == b.end() || (in_a != a.end() && in_a->first < in_b->first);
+  return first ? in_a->first : in_b->first;
+}
+
+}  // namespace
+
+// ---------------------------------------------------------------------- a region
+
+SimRegion::SimRegion(World* world, PlaceId place, Scenario scenario, std::string name)
+    : world_(*world),
+      place_(place),
+      scenario_(std::move(scenario)),
+      name_(std::move(name)),
+      cluster_(scenario_, &world->loop(), &world->fabric(), &world->trace()),
+      admin_(NewClient()) {
+  for (size_t node = 0; node < cluster_.size(); ++node) {
+    world_.fabric().PutInPlace(cluster_.host(node), place_);
+  }
+}
+
+std::unique_ptr<ClientHost> SimRegion::NewClient(Micros deadline) {
+  const std::string host = absl::StrCat(name_, "-client", ++clients_);
+  auto made = std::make_unique<ClientHost>(&world_.loop(), &world_.fabric(), host,
+                                           HashBytes(host, scenario_.seed),
+                                           cluster_.client_endpoints(), deadline);
+  world_.fabric().PutInPlace(made->host(), place_);
+  return made;
+}
+
+SimRegion::Answer SimRegion::Await(
+    const std::function<void(client::internal::Core&, client::internal::Core::Done)>& begin) {
+  std::optional<Answer> answer;
+  begin(admin_->core(), [&answer](Answer result) { answer = std::move(result); });
+  world_.RunUntil([&answer] { return answer.has_value(); });
+  return *std::move(answer);
+}
+
+SimRegion::Answer SimRegion::Ask(api::Request request, Target target, Micros deadline) {
+  return Await([&](client::internal::Core& core, client::internal::Core::Done done) {
+    core.Call(std::move(request), target, deadline, std::move(done));
+  });
+}
+
+SimRegion::Answer SimRegion::AskMeta(api::Request request, Micros deadline) {
+  return Ask(std::move(request), Target::Group(kMetaGroup), deadline);
+}
+
+SimRegion::Answer SimRegion::AddRegion(const std::string& table, const SimRegion& other) {
+  api::Request request = RegionRequestFor(table);
+  request.mutable_region()->set_add(other.name());
+  return AskMeta(std::move(request), kMinute);
+}
+
+SimRegion::Answer SimRegion::RemoveRegion(const std::string& table, const SimRegion& other,
+                                          bool force) {
+  api::Request request = RegionRequestFor(table);
+  request.mutable_region()->mutable_remove()->set_name(other.name());
+  request.mutable_region()->mutable_remove()->set_force(force);
+  return AskMeta(std::move(request), kMinute);
+}
+
+SimRegion::Answer SimRegion::ChangeEverywhere(const api::UpdateTableRequest& change) {
+  api::Request request = RegionRequestFor(change.name());
+  *request.mutable_region()->mutable_update() = change;
+  return AskMeta(std::move(request), kMinute);
+}
+
+SimRegion::Answer SimRegion::ChangeHere(const api::UpdateTableRequest& change) {
+  return Await([&](auto& core, auto done) { ChangeTable(core, change, kMinute, std::move(done)); });
+}
+
+SimRegion::Answer SimRegion::DeleteTable(const std::string& table) {
+  return Await([&](auto& core, auto done) {
+    client::internal::DeleteTable(core, table, kMinute, std::move(done));
+  });
+}
+
+void SimRegion::CreateTable(const api::Table& table) {
+  const Answer answer = Await([&](auto& core, auto done) {
+    client::internal::CreateTable(core, table, kMinute, std::move(done));
+  });
+  EXPECT_TRUE(Ok(answer)) << name_ << " creates no table: " << answer.reply.message();
+}
+
+void SimRegion::Split(uint32_t id) {
+  api::Request order;
+  order.mutable_cluster()->mutable_split()->add_groups(id);
+  std::string refusal;
+  const auto shown = [&] {
+    if (HasSplit(Map(), id)) return true;
+    refusal = AskMeta(order).reply.message();
+    return false;
+  };
+  EXPECT_TRUE(world_.WaitFor(shown)) << name_ << " does not split " << id << ": " << refusal;
+}
+
+void SimRegion::SplitAll() {
+  const api::Map map = Map();
+  for (const api::GroupDescriptor& group : map.groups()) {
+    if (group.group() != kMetaGroup) Split(group.group());
+  }
+}
+
+api::Map SimRegion::Map() {
+  api::Request request;
+  request.mutable_map()->set_of_leader(true);
+  return AskMeta(std::move(request)).reply.map();
+}
+
+std::optional<api::Table> SimRegion::Table(const std::string& name) {
+  const api::Map map = Map();
+  const auto found = std::ranges::find(map.tables(), name, &api::Table::name);
+  return found == map.tables().end() ? std::nullopt : std::optional(*found);
+}
+
+std::optional<api::RegionResult::Copy> SimRegion::CopyIn(const std::string& table,
+                                                         const SimRegion& other) {
+  const Answer answer = AskMeta(RegionRequestFor(table));
+  for (const api::RegionResult::GlobalTable& shown : answer.reply.region().tables()) {
+    for (const api::RegionResult::Copy& copy : shown.copies()) {
+      if (shown.name() == table && copy.region().name() == other.name()) return copy;
+    }
+  }
+  return std::nullopt;
+}
+
+api::LinkStatus SimRegion::LinkFrom(const std::string& table, const SimRegion& other) {
+  return CopyIn(table, other).value_or(api::RegionResult::Copy()).link();
+}
+
+std::optional<SimRegion::Items> SimRegion::Scan(const std::string& table) {
+  Items items;
+  api::Request request;
+  api::ScanRequest& scan = *request.mutable_scan();
+  scan.set_table(table);
+  while (true) {
+    const Answer answer = Ask(request);
+    if (!Ok(answer)) return std::nullopt;
+    const api::PageResult& page = answer.reply.page();
+    for (const std::string& item : page.items()) {
+      items[model::DecodeValue(model::FindEncoded(item, "k"))->text()] = item;
+    }
+    if (page.more()) {
+      if (page.has_last_key()) *scan.mutable_start_after() = page.last_key();
+      continue;
+    }
+    if (page.next_hash() == 0) return items;
+    scan.clear_start_after();
+    scan.set_start_hash(page.next_hash());
+  }
+}
+
+api::RegionResult::Verified SimRegion::Verify(const std::string& table) {
+  api::RegionResult::Verified sum;
+  api::Request request = RegionRequestFor(table);
+  do {
+    request.mutable_region()->mutable_verify()->set_after(sum.after());
+    const Answer answer = AskMeta(request, kMinute);
+    EXPECT_TRUE(Ok(answer)) << name_ << " cannot verify: " << answer.reply.message();
+    const api::RegionResult::Verified& page = answer.reply.region().verified();
+    sum.set_states(sum.states() + page.states());
+    sum.set_unsettled(sum.unsettled() + page.unsettled());
+    sum.mutable_settings()->MergeFrom(page.settings());
+    sum.mutable_differences()->MergeFrom(page.differences());
+    sum.set_after(page.after());
+  } while (!sum.after().empty());
+  return sum;
+}
+
+size_t SimRegion::Tombstones(const std::string& table) {
+  const api::Table known = Table(table).value_or(api::Table());
+  std::set<std::string> tombstones;
+  for (size_t node = 0; node < cluster_.size(); ++node) {
+    if (!cluster_.up(node)) continue;
+    std::set<std::string> items;
+    std::vector<std::string> clocks;
+    for (const auto& [key, value] : cluster_.RowsOf(node, storage::KeyKind::kData)) {
+      const storage::DataKeyParts parts = *storage::ParseDataKey(key);
+      if (parts.space == known.space()) items.emplace(parts.keys);
+      if (parts.space == known.regions().clock_space()) clocks.emplace_back(parts.keys);
+    }
+    for (const std::string& key : clocks) {
+      if (!items.contains(key)) tombstones.insert(key);
+    }
+  }
+  return tombstones.size();
+}
+
+std::string SimRegion::HealthProblem() {
+  for (size_t node = 0; node < cluster_.size(); ++node) {
+    std::string problem = cluster_.StatusOf(node).region_problem();
+    if (!problem.empty()) return problem;
+  }
+  return "";
+}
+
+void SimRegion::Kill() {
+  for (size_t node = 0; node < cluster_.size(); ++node) cluster_.Kill(node, Death::kPower);
+}
+
+void SimRegion::Start() {
+  for (size_t node = 0; node < cluster_.size(); ++node) cluster_.Start(node);
+  EXPECT_TRUE(world_.WaitFor([this] { return Replicated(); })) << name_ << " does not start\n"
+                                                               << cluster_.Describe();
+}
+
+void SimRegion::Destroy() {
+  Kill();
+  for (size_t node = 0; node < cluster_.size(); ++node) {
+    cluster_.LoseDisk(node);
+    cluster_.ForgetSeeds(node);
+  }
+  // A client stays with the cluster that it first met.
+  world_.fabric().Kill(admin_->host(), Death::kProcess);
+  admin_ = NewClient();
+}
+
+bool SimRegion::Replicated() {
+  const api::Map map = Map();
+  const auto placed = [this](const api::GroupDescriptor& group) {
+    return static_cast<uint32_t>(group.voters_size()) == ReplicationFactor(scenario_) &&
+           group.learners().empty() && group.leader_node() != 0;
+  };
+  return map.groups_size() > 1 && std::ranges::all_of(map.groups(), placed);
+}
+
+// --------------------------------------------------------------------- the world
+
+World::World(uint64_t seed, const std::vector<Shape>& shapes, FabricOptions fabric)
+    : fabric_(&loop_, HashBytes("fabric", seed), fabric, &trace_) {
+  FASTPATH_CHECK(shapes.size() <= kRegionNames.size(), "at most five regions");
+  for (PlaceId place = 0; place < shapes.size(); ++place) {
+    regions_.emplace_back(this, place, ScenarioOfRegion(seed, shapes, place), kRegionNames[place]);
+    for (PlaceId other = 0; other < place; ++other) {
+      fabric_.SetDistance(place, other, kBetweenRegions);
+    }
+  }
+  for (SimRegion& region : regions_) region.Start();
+}
+
+World::~World() {
+  for (SimRegion& region : regions_) {
+    SimCluster& cluster = region.cluster();
+    for (size_t node = 0; node < cluster.size(); ++node) cluster.NoteFailedReplicas(node);
+    for (const std::string& why : cluster.failures()) ADD_FAILURE() << region.name() << ": " << why;
+  }
+}
+
+void World::RunFor(Micros duration) {
+  bool over = false;
+  testing::SimExecutor alarm(&loop_);
+  alarm.At(loop_.Now() + duration, [&over] { over = true; });
+  RunUntil([&over] { return over; });
+}
+
+void World::RunUntil(const std::function<bool()>& done) {
+  uint64_t at_once = 0;
+  while (!done()) {
+    const Micros before = loop_.Now();
+    FASTPATH_CHECK(loop_.RunOne(), "something is left to happen");
+    at_once = loop_.Now() == before ? at_once + 1 : 0;
+    FASTPATH_CHECK(at_once < kWorldEventsAtOnceLimit, "events go on without time going on");
+  }
+}
+
+bool World::WaitFor(const std::function<bool()>& done, Micros at_most) {
+  const Micros end = loop_.Now() + at_most;
+  while (!done()) {
+    if (loop_.Now() >= end) return false;
+    RunFor(kWorldPollEvery);
+  }
+  return true;
+}
+
+void World::Cut(const SimRegion& a, const SimRegion& b) {
+  fabric_.BlockPlaces(a.place(), b.place());
+  fabric_.BlockPlaces(b.place(), a.place());
+}
+
+void World::Isolate(const SimRegion& region) {
+  for (const SimRegion& other : regions_) {
+    if (&other != &region) Cut(region, other);
+  }
+}
+
+void World::Heal(const SimRegion& a, const SimRegion& b) {
+  fabric_.UnblockPlaces(a.place(), b.place());
+  fabric_.UnblockPlaces(b.place(), a.place());
+}
+
+void World::Share(const api::Table& table, size_t members) {
+  regions_[0].CreateTable(table);
+  for (size_t next = 1; next < std::min(members, regions_.size()); ++next) {
+    Join(table.name(), regions_[0], regions_[next]);
+  }
+}
+
+void World::Join(const std::string& table, SimRegion& member, SimRegion& joiner) {
+  SimRegion::Answer answer;
+  ASSERT_TRUE(WaitFor([&] { return Ok(answer = member.AddRegion(table, joiner)); }))
+      << joiner.name() << " is not added: " << answer.reply.message();
+  const auto open = [&] {
+    const std::optional<api::Table> copy = joiner.Table(table);
+    return copy && copy->restoring().empty() && copy->state() == api::ACTIVE;
+  };
+  ASSERT_TRUE(WaitFor(open)) << joiner.name() << " does not open its copy: "
+                             << joiner.AskMeta(RegionRequestFor(table)).reply.ShortDebugString();
+}
+
+std::vector<SimRegion*> World::Members(const std::string& table) {
+  std::vector<SimRegion*> members;
+  for (SimRegion& region : regions_) {
+    bool runs = false;
+    for (size_t node = 0; node < region.cluster().size(); ++node) runs |= region.cluster().up(node);
+    if (runs && region.Table(table).value_or(api::Table()).has_regions())
+      members.push_back(&region);
+  }
+  return members;
+}
+
+SimRegion::Items World::AwaitEqual(const std::string& table, std::vector<SimRegion*> regions) {
+  if (regions.empty()) regions = Members(table);
+  std::optional<SimRegion::Items> first;
+  std::string fault = "the table is global nowhere";
+  const auto equal = [&] {
+    for (SimRegion* region : regions) {
+      const std::optional<SimRegion::Items> items = region->Scan(table);
+      if (region == regions[0]) first = items;
+      if (items.has_value() && items == first) continue;
+      fault = !items ? region->name() + " cannot be read"
+                     : absl::StrCat(region->name(), " differs from ", regions[0]->name(), " in ",
+                                    DifferenceOfItems(*first, *items));
+      return false;
+    }
+    return true;
+  };
+  if (!regions.empty() && WaitFor(equal)) return *std::move(first);
+  for (SimRegion* region : regions) {
+    absl::StrAppend(&fault, "\n",
+                    region->AskMeta(RegionRequestFor(table)).reply.ShortDebugString());
+  }
+  ADD_FAILURE() << fault;
+  return {};
+}
+
+uint64_t World::Hash() {
+  for (SimRegion& region : regions_) trace_.Event(loop_.Now(), "disks", 0, region.cluster().Hash());
+  return trace_.hash();
+}
+
+}  // namespace fastpath::sim
