@@ -101,7 +101,7 @@ struct SweptTable {
 
 }  // namespace
 
-struct TombstoneSweep::OfGroup {
+struct TombstoneSweep::LedTables {
   std::map<storage::SpaceId, SweptTable> tables;  // By clock space.
   storage::SpaceId walked = 0;                    // The clock space of the latest walk.
 };
@@ -114,7 +114,7 @@ TombstoneSweep::~TombstoneSweep() = default;
 void TombstoneSweep::Changed(raft::GroupId group) {
   const Replica* replica = find_(group);
   const auto before = groups_.extract(group);
-  auto led = std::make_unique<OfGroup>();
+  auto led = std::make_unique<LedTables>();
   if (!before.empty()) led->walked = before.mapped()->walked;
   if (replica != nullptr && replica->serving() && group != raft::kMetaGroup) {
     for (const api::Table& table : replica->machine()->tables()) {
@@ -152,7 +152,7 @@ void TombstoneSweep::Wake() {
 }
 
 // Takes the result of a walk that has ended, and begins the walk that has waited longest.
-void TombstoneSweep::Advance(raft::GroupId group, OfGroup& led) {
+void TombstoneSweep::Advance(raft::GroupId group, LedTables& led) {
   const Micros now = env_.clock->Monotonic();
   if (const auto* walk = static_cast<const TombstoneWalk*>(walker_.WalkOf(group))) {
     if (!walk->ended()) return;

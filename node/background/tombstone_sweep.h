@@ -12,6 +12,7 @@
 #include "node/background/table_walker.h"
 #include "node/environment/environment.h"
 #include "node/environment/lifetime.h"
+#include "storage/keys.h"
 
 namespace fastpath::node {
 
@@ -26,15 +27,15 @@ class TombstoneSweep {
   uint64_t Kept(raft::GroupId group, storage::SpaceId table) const;
 
  private:
-  struct OfGroup;
+  struct LedTables;
 
   void Wake();
-  void Advance(raft::GroupId group, OfGroup& led);
+  void Advance(raft::GroupId group, LedTables& led);
   void StartWalk(raft::GroupId group, storage::KeyRange clocks, storage::SpaceId table);
 
   const Environment env_;
   const TableWalker::Find find_;
-  std::map<raft::GroupId, std::unique_ptr<OfGroup>> groups_;  // Those with global tables.
+  std::map<raft::GroupId, std::unique_ptr<LedTables>> groups_;  // Those with global tables.
   TableWalker walker_;
   bool waking_ = false;
   Lifetime lifetime_;

@@ -1,5 +1,6 @@
-// One node's answer to /healthz/region, as far as groups and links decide it (node/DESIGN.md "Health
-// of a region"). Links count only while the node returns, from its start or from a group's outage.
+// One node's answer to /healthz/region, as far as groups and links decide it (node/DESIGN.md
+// "Health of a region"). Links count only while the node returns, from its start or from a group's
+// outage.
 //
 // Thread-compatible.
 #pragma once
