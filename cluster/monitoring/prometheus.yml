@@ -10,6 +10,7 @@ global:
 
 rule_files:
   - node_alerts.yml
+  - region_alerts.yml
   - pair_alerts.yml
   - hybrid_alerts.yml
 

@@ -11,6 +11,7 @@ import http.client
 import json
 import os
 import pathlib
+import shutil
 import signal
 import ssl
 import subprocess
@@ -105,6 +106,13 @@ class Region(CommandLine):
     def kill(self):
         for node in self.nodes:
             node.kill()
+
+    def destroy(self):
+        """Kills the nodes and removes their data. `start` then makes a new cluster."""
+        self.kill()
+        for number in range(1, len(self.nodes) + 1):
+            shutil.rmtree(self.data / f"node{number}")
+        self._formed = False
 
     def url(self, port="gateway", place=0):
         """`port` is "gateway" or "http"."""

@@ -1,0 +1,93 @@
+"""Two regions beside PostgreSQL, as cluster/GLOBAL_TABLES.md sets them up: each runs its own pair."""
+
+import json
+import unittest
+
+import pair
+from node import folder, free_ports
+from regions import Regions
+
+CONFIG = """
+[postgres]
+url = "host=127.0.0.1,127.0.0.1 port={ports} dbname=postgres user=pair"
+slot = "fastpath_{region.name}"
+publication = "fastpath_{region.name}"
+[fastpath]
+endpoints = ["{region.endpoint}"]
+[http]
+listen = ""
+[[mapping]]
+name = "{table}"
+from = "public.{table}"
+key = {{ id = "{{id}}" }}
+"""
+
+
+class RegionsTest(unittest.TestCase):
+    def setUp(self):
+        self.data = self.enterContext(folder())
+        self.data.chmod(0o755)
+        self.regions = self.enterContext(Regions(pair.BIN, self.data))
+        self.regions.create("carts", "--partition-key", "id:N")
+        self.port = free_ports(3)
+        self.primary = pair.Postgres(self.data / "primary", self.port)
+        self.addCleanup(self.primary.stop)
+
+    def daemon(self, region, table):
+        config = region.data / f"{table}.toml"
+        config.write_text(CONFIG.format(region=region, table=table, ports=f"{self.port},{self.port + 1}"), encoding="utf-8")
+        made = pair.Daemon(config, region.data / f"{table}.log")
+        self.addCleanup(made.kill)
+        return made
+
+    def await_orders(self, region, *ids):
+        def found():
+            return sorted(json.loads(line)["id"] for line in region.run("export", "--quiet", "orders").stdout.splitlines())
+        pair.eventually(lambda: f"{region.name} has the orders {ids}, and not {found()}", lambda: found() == list(ids))
+
+    def test_the_primary_goes_with_its_region_and_the_other_pair_follows_the_standby(self):
+        east, west = self.regions
+        self.primary.run("CREATE TABLE orders (id int PRIMARY KEY); INSERT INTO orders VALUES (1)")
+        replication = pair.Link(self.port + 2, self.port)
+        standby = pair.Postgres(self.data / "standby", self.port + 1, primary=replication)
+        self.addCleanup(standby.stop)
+        east_pair, west_pair = (self.daemon(region, "orders") for region in self.regions)
+        for region, daemon in ((east, east_pair), (west, west_pair)):
+            daemon.start()
+            self.await_orders(region, 1)
+        pair.eventually("the standby has both publications", lambda: standby.run("SELECT count(*) FROM pg_publication") == "2")
+        replication.close()
+        self.primary.run("INSERT INTO orders VALUES (2)")  # Both pairs get this commit, but the standby does not.
+        for region in self.regions:
+            self.await_orders(region, 1, 2)
+
+        for part in (self.primary, east_pair, east):
+            part.kill()
+        west.fastpath("item", "put", "carts", '{"id":7}')
+        self.await_orders(west, 1, 2)
+        standby.run("SELECT pg_promote(); INSERT INTO orders VALUES (3)")
+        self.await_orders(west, 1, 3)
+
+        east.start()
+        east_pair.start()
+        self.await_orders(east, 1, 3)
+        self.assertEqual(self.regions.converged("carts"), [{"id": 7}])
+        refused = west.run("region", "add", "orders", "east")
+        self.assertEqual(refused.returncode, 1)
+        self.assertIn("projected from another store", refused.stderr)
+
+    def test_a_global_table_gets_neither_fences_nor_write_behind(self):
+        west = self.regions[1]
+        for options in (["--project"], ["--write-behind", "note"]):
+            refused = west.run("table", "update", "carts", *options)
+            self.assertEqual(refused.returncode, 1, options)
+            self.assertIn("global", refused.stderr)
+        self.primary.run("CREATE TABLE carts (id int PRIMARY KEY); INSERT INTO carts VALUES (1)")
+        daemon = self.daemon(west, "carts")
+        daemon.start()
+        pair.eventually("the pair names the reason", lambda: daemon.said("cannot both be global"))
+        self.assertEqual(west.items("carts"), [])
+
+
+if __name__ == "__main__":
+    unittest.main(warnings="ignore")

@@ -1,0 +1,77 @@
+"""cluster/up --regions, cluster/link and cluster/down. FASTPATH_BIN names the folder of the programs."""
+
+import json
+import os
+import pathlib
+import socket
+import subprocess
+import sys
+import unittest
+
+sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
+from node import ROOT, CommandLine, eventually, folder, free_ports  # noqa: E402
+
+BIN = pathlib.Path(os.environ["FASTPATH_BIN"]).resolve()
+
+
+class Launcher(unittest.TestCase):
+    def setUp(self):
+        self.data = self.enterContext(folder()) / "the data"  # The space finds missing quotes.
+        self.addCleanup(self.script, "down")
+
+    def script(self, name, *arguments):
+        return subprocess.run([ROOT / "cluster" / name, "--data", self.data, *arguments], cwd=ROOT, capture_output=True, text=True,
+                              check=False)
+
+    def succeeds(self, name, *arguments):
+        done = self.script(name, *arguments)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        return done.stdout
+
+    def refuses(self, words, name, *arguments):
+        done = self.script(name, *arguments)
+        self.assertEqual(done.returncode, 1, arguments)
+        self.assertIn(words, done.stderr)
+
+    def test_mistakes_are_named_and_leave_nothing(self):
+        for names in ("east", "east,", "east,West", "east,../west", "a,b,c,d,e,f"):
+            self.refuses("two to five names", "up", "--bin", BIN, "--regions", names)
+        self.refuses("a region twice", "up", "--bin", BIN, "--regions", "east,west,east")
+        self.refuses("from 1 to 9", "up", "--bin", BIN, "--regions", "east,west", "--nodes", "10")
+        self.refuses("neither with --tls", "up", "--bin", BIN, "--regions", "east,west", "--tls")
+        self.refuses("needs --regions", "up", "--bin", BIN, "--round-trip", "5")
+        self.refuses("has no regions", "link", "cut")
+        self.assertFalse(self.data.exists())
+
+    def test_a_foreign_folder_is_neither_used_nor_wiped(self):
+        (self.data / "regions").mkdir(parents=True)
+        self.refuses("holds other things", "up", "--bin", BIN, "--regions", "east,west")
+        self.refuses("was not made by cluster/up", "down", "--wipe")
+        self.assertTrue((self.data / "regions").exists())
+
+    def test_the_printed_lines_work_and_down_removes_everything(self):
+        port = free_ports(220)
+        up = ("up", "--bin", BIN, "--regions", "east,west", "--base-port", str(port))
+        printed = self.succeeds(*up, "--nodes", "2", "--groups", "2")
+        lines = [line for line in printed.partition("\nTry ")[2].splitlines() if line.startswith("  ")]
+        done = subprocess.run(["sh", "-euc", "\n".join(lines)], cwd=ROOT, capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, 0, printed + done.stdout + done.stderr)
+        said = done.stdout.splitlines()
+        self.assertEqual([line for line in said if line.isdigit()], ["11", "12"], said)  # Neither region saw the other's increment.
+        self.assertEqual([json.loads(line)["likes"] for line in said if line.startswith("{")], [10, 13, 13], said)
+
+        self.refuses("holds the regions east west", "up", "--bin", BIN, "--regions", "east,north")
+        self.succeeds(*up)
+        self.succeeds("up", "--bin", BIN, "--nodes", "1", "--groups", "1", "--base-port", str(port))  # A single cluster fits beside them.
+        east, west = (CommandLine(BIN, port + offset, {}) for offset in (100, 200))
+        west.fastpath("item", "increment", "posts", "likes", "--key", '"hello"')
+        eventually("the link works after a restart", lambda: "14" in east.fastpath("item", "get", "posts", "--key", '"hello"'))
+
+        self.succeeds("down", "--wipe")
+        self.assertFalse(self.data.exists())
+        for offset in (0, 100, 106, 110, 200, 210):
+            self.assertRaises(ConnectionRefusedError, socket.create_connection, ("127.0.0.1", port + offset))
+
+
+if __name__ == "__main__":
+    unittest.main()
