@@ -25,6 +25,7 @@ os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
 
 def configuration(port: int, gateways: dict[str, list[int]], files: pathlib.Path | None) -> str:
     """The manual's text, with loopback ports for its hosts. `files` stands for /etc/haproxy; without it there is no TLS."""
+    text: str
     (text,) = re.findall(r"^```haproxy\n(.*?)^```", MANUAL.read_text(encoding="utf-8"), re.MULTILINE | re.DOTALL)
 
     def server(line: re.Match[str]) -> str:

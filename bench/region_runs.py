@@ -4,6 +4,7 @@ The runs and the table of bench/regions. Each part gets fresh regions in the fol
 """
 
 import contextlib
+import importlib
 import json
 import os
 import pathlib
@@ -162,13 +163,29 @@ def lose_east(setting: Setting, caller: Caller, number: int) -> float:
         setting.start()
 
 
+def stretched(setting: Setting) -> Iterator[str]:
+    sys.path.append(str(SCRIPTS.parent / "tests/support"))
+    harness = importlib.import_module("stretched")  # The tests' code has no types, so mypy must not follow it.
+    runs = []
+    for number in range(setting.rounds):
+        folder = setting.data.parent / f"stretched{number}"
+        with contextlib.closing(harness.Stretched(setting.programs, folder, setting.round_trip_ms, setting.groups)) as cluster:
+            runs.append(harness.measure(cluster, calls=10 * setting.seconds))
+    for label, figure in (("write", "write_p50_ms"), ("strong read", "strong_read_p50_ms")):
+        yield row(f"stretched cluster: a {label} in the leaders' region, p50", f"{median(runs, figure):.1f} ms",
+                  f"{median(runs, figure) / setting.round_trip_ms:.2f} round trips")
+    yield row("stretched cluster: writes resume after that region falls silent", f"{median(runs, 'resume_s'):.1f} s",
+              f"at most {max(run['resume_s'] for run in runs):.1f} s")
+
+
 def main(programs: str, data: str, *words: str) -> None:
     setting = Setting(programs, pathlib.Path(data), *map(int, words[:9]))
     print(header("figure", "measured", "remark"), flush=True)
     for name in words[9:]:
         print(name, file=sys.stderr)
-        setting.start()
-        for line in {"lag": lag, "write": write, "catch-up": catch_up, "failover": failover}[name](setting):
+        if name != "stretched":
+            setting.start()
+        for line in {"lag": lag, "write": write, "catch-up": catch_up, "failover": failover, "stretched": stretched}[name](setting):
             print(line, flush=True)
         setting.script("down", "--wipe")
 
