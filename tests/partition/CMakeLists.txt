@@ -12,6 +12,7 @@ fastpath_test(partition_state ${sources} LABELS rocksdb)
 fastpath_test(partition_changes changes/cases_test.cc changes/model_test.cc changes/journal_test.cc
               LABELS rocksdb)
 fastpath_test(partition_region_rules region_rules.cc)
+fastpath_test(partition_region_apply region_apply.cc LABELS rocksdb)
 fastpath_test(partition_transact transact_coordinator.cc LABELS rocksdb)
 
 # It replaces operator new, so it is a program of its own.

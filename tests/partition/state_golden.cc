@@ -4,7 +4,7 @@
 // source do not affect them.
 //
 // FASTPATH_UPDATE_GOLDEN=1 writes the files anew: for new ones, never to make a
-// changed outcome pass.
+// changed outcome pass. FASTPATH_GOLDEN_BESIDE names tests/partition in another checkout.
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
@@ -22,6 +22,7 @@
 #include "partition/txn/tokens.h"
 #include "tests/partition/changes/fixture.h"
 #include "tests/partition/outbox_fixture.h"
+#include "tests/partition/region_fixture.h"
 
 namespace fastpath::partition::testing {
 namespace {
@@ -1033,6 +1034,47 @@ void JournalStory(Log& log) {
   log.SetTable(table);
 }
 
+void RegionStory(Log& log) {
+  log.version = kRegionVersion;
+  log.SetTable(TableOf(kTable, kSpace));
+  log.Append(PutOf(I({{"pk", S("a")}, {"n", N(10)}})));  // It has no clock row.
+  log.SetTable(GlobalItems(1, {1, 2, 3}));
+  log.Append(UpdateOf(S("a"), Add("n", 1)));
+  log.Append(UpdateOf(S("a"), Set("n", S("no count"))));
+  log.Append(DeleteOf(S("b")));
+  log.Append(UpdateOf(S("c"), Without("n")));
+  log.Append(PutOf(I({{"pk", S("c")}, {"ttl", N(kStartSeconds + 1)}})));
+  const Transaction transaction{.session = log.NextSession(2)};
+  log.Append(transaction.Begin({UpdateOf(S("a"), Add("n", -3))}, {1}));
+  const regions::Share share{.region = 2, .first = kStart, .last = kStart, .total = 2'000'000'000};
+  const std::vector<api::ItemState> states = {
+      StateOfKey("a", I({{"pk", S("a")}, {"n", N(2)}, {"title", S("west")}}),
+                 {.winner = {log.stamp, 2}, .counters = {{.name = "n", .shares = {share}}}}),
+      StateOfKey("b", I({{"pk", S("b")}}), {.winner = {kStart, 2}}),
+      StateOfKey("d", {}, {.winner = {kStart, 3}, .expired = true})};
+  const auto merge = [&](uint64_t merges) {
+    command::Command command = MergeAfter(log, 2, merges, states);
+    command.mutable_merge()->set_position("here");
+    command.mutable_merge()->set_mark(log.stamp);
+    command.mutable_merge()->set_acknowledged(log.stamp);
+    log.Append(command);
+  };
+  merge(0);  // It skips the locked item.
+  log.Append(transaction.Decide(true));
+  merge(0);  // Late.
+  merge(1);
+  log.stamp += kMicrosPerSecond;
+  log.Purge({{DataKeyOf(kSpace, S("c")), kStartSeconds + 1}});
+  log.Append(DropTombstonesOf({"b"}));  // Region 3 has acknowledged nothing.
+  log.SetTable(GlobalItems(1, {1, 2}, 2));
+  log.Append(DropTombstonesOf({"a", "b", "c"}));
+  log.Append(UpdateOf(S("b"), Add("n", 1)));
+  log.Append(SplitOf(1, 2));
+  api::Table regional = TableOf(kTable, kSpace);
+  regional.set_revision(3);
+  log.SetTable(regional);
+}
+
 void MetaJournalStory(Log& log) {
   log.version = kJournalVersion;
   command::Command create;
@@ -1090,6 +1132,7 @@ const std::vector<Story>& Stories() {
                                                       {"v17_split", SplitStory},
                                                       {"v18_journal", JournalStory},
                                                       {"v18_journal_meta", MetaJournalStory},
+                                                      {"v19_regions", RegionStory},
                                                       {"v9_changes", ChangesStory},
                                                       {"v9_meta", MetaChangesStory},
                                                       {"v10_meta", MetaPlaceStory},
@@ -1100,7 +1143,9 @@ const std::vector<Story>& Stories() {
 }
 
 std::filesystem::path PathOf(const std::string& name) {
-  return std::filesystem::path(FASTPATH_TEST_DIR) / "golden" / (name + ".txt");
+  const char* const other = std::getenv("FASTPATH_GOLDEN_BESIDE");
+  return std::filesystem::path(other != nullptr ? other : FASTPATH_TEST_DIR) / "golden" /
+         (name + ".txt");
 }
 
 std::string Text(const google::protobuf::Message& message) {
