@@ -44,6 +44,7 @@
 #include "node/io/network.h"
 #include "node/io/node_tls.h"
 #include "node/io/operation_counters.h"
+#include "node/io/region_access.h"
 #include "node/io/resources.h"
 #include "node/io/signals.h"
 #include "node/node.h"
@@ -127,8 +128,10 @@ class Process {
       spdlog::critical("cannot_start reason=\"{}\"", kRemovedText);
       return 2;
     }
-    if (const absl::Status status = tls_.Check(); !status.ok()) {
-      spdlog::critical("cannot_start reason=\"{}\"", std::string(status.message()));
+    absl::Status files = tls_.Check();
+    files.Update(CheckRegionFiles(config_.node.region));
+    if (!files.ok()) {
+      spdlog::critical("cannot_start reason=\"{}\"", std::string(files.message()));
       return 2;
     }
     if (!backup_storage_.ok()) {
@@ -188,7 +191,7 @@ class Process {
     node_ = std::make_unique<Node>(
         config_.node,
         Ports{&clock_, &random_, &executor_, &clients_, &peers_, disk_.get(), engine_.get(),
-              &secrets_, volume_.get()},
+              &secrets_, volume_.get(), &regions_},
         Node::Callbacks{.ready = [this] { Ready(); },
                         .failed =
                             [this](const absl::Status&) {
@@ -385,6 +388,7 @@ class Process {
                      .frame_limit_bytes = kPeerFrameLimitBytes,
                      .connection_limit = config_.node.limits.peer_connections,
                      .tls = tls_.ForPeers()}};
+  TcpRegionAccess regions_{&config_.node.region, &executor_};
   std::unique_ptr<storage::Disk> disk_;
   std::unique_ptr<storage::Engine> engine_;
   std::unique_ptr<storage::Volume> volume_;
@@ -404,6 +408,7 @@ class Process {
 // `fastpathd check`, after the configuration was read without an error.
 int CheckFiles(const Config& config) {
   absl::Status status = NodeTls(config).Check();
+  status.Update(CheckRegionFiles(config.node.region));
   status.Update(OpenBackupStorage(config).status());
   if (!status.ok()) std::fprintf(stderr, "fastpathd: %s\n", std::string(status.message()).c_str());
   return status.ok() ? 0 : 2;

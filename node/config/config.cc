@@ -17,6 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/config/keys.h"
 #include "node/config/loopback.h"
+#include "node/config/region.h"
 #include "node/config/text_file.h"
 #include "partition/model/text_list.h"
 #include "partition/placement/rows.h"
@@ -82,6 +83,16 @@ struct TomlFieldReader {
       if (!value) return absl::InvalidArgumentError("must hold strings");
       absl::Status added = AddAccessKey(std::string(id.str()), *value, *out);
       if (!added.ok()) return added;
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status operator()(RegionAddresses* out) const {
+    if (!node.is_table()) return absl::InvalidArgumentError("must be a table");
+    for (const auto& [advertised, dialled] : *node.as_table()) {
+      const auto value = dialled.value_exact<std::string>();
+      if (!value) return absl::InvalidArgumentError("must hold strings under keys in quotes");
+      (*out)[std::string(advertised.str())] = *value;
     }
     return absl::OkStatus();
   }
@@ -306,6 +317,7 @@ absl::Status CompleteConfig(Config& config) {
     absl::Status read = ReadAccessKeys(config.admin_key_file, config.node.admin_keys);
     if (!read.ok()) return read;
   }
+  if (absl::Status read = ReadPeerKeys(config.node.region); !read.ok()) return read;
   // A key's range applies only to the file, and these two numbers may come from flags.
   if (config.node.groups == 0 || config.node.groups > kDataGroupLimit) {
     return absl::InvalidArgumentError(absl::StrCat("groups: must be from 1 to ", kDataGroupLimit));
@@ -325,6 +337,12 @@ absl::Status ApplyToml(std::string_view text, const std::string& file, Config& c
     table = toml::parse(text, file);
   } catch (const toml::parse_error& error) {
     return TomlErrorAt(file, error.source(), std::string(error.description()));
+  }
+  // A peer's keys are known once the configuration has the peer.
+  if (const toml::table* peers = table["region"]["peers"].as_table()) {
+    for (const auto& [name, peer] : *peers) {
+      if (peer.is_table()) config.node.region.peers.try_emplace(std::string(name.str()));
+    }
   }
   return ApplyTable(table, "", file, KeysOf(config));
 }
@@ -349,6 +367,7 @@ absl::Status Validate(const Config& config) {
   if (absl::Status bad = CheckNodeAddresses(config); !bad.ok()) return bad;
   if (absl::Status bad = CheckGateway(config.gateway); !bad.ok()) return bad;
   if (absl::Status bad = CheckTls(config.tls); !bad.ok()) return bad;
+  if (absl::Status bad = CheckRegion(config.node.region); !bad.ok()) return bad;
   if (absl::Status bad = CheckZones(config.node); !bad.ok()) return bad;
   static const char* const kLevels[] = {"trace", "debug", "info", "warn", "error", "critical"};
   if (std::find(std::begin(kLevels), std::end(kLevels), config.log_level) == std::end(kLevels)) {

@@ -369,6 +369,42 @@ std::vector<ConfigKey> RaftSectionKeys(NodeOptions& node) {
   };
 }
 
+std::vector<ConfigKey> RegionSectionKeys(RegionOptions& region) {
+  std::vector<ConfigKey> keys = {
+      {.name = "region.name",
+       .flag = "--region",
+       .field = &region.name,
+       .help = "this cluster's name among the regions of global tables; the same on all nodes"}};
+  for (auto& [name, peer] : region.peers) {
+    const std::string section = absl::StrCat("region.peers.", name, ".");
+    keys.insert(
+        keys.end(),
+        {{.name = section + "endpoints",
+          .field = &peer.endpoints,
+          .help = "client addresses of some nodes of the region NAME"},
+         {.name = section + "access_key_file",
+          .field = &peer.access_key_file,
+          .help = "file of a key of that region with read and manage; readable by its owner only"},
+         {.name = section + "ca_file",
+          .field = &peer.ca_file,
+          .help = "authorities that sign its nodes' certificates; required beyond loopback"},
+         {.name = section + "cert_file",
+          .field = &peer.cert_file,
+          .help = "a client certificate, if its nodes require one"},
+         {.name = section + "key_file",
+          .field = &peer.key_file,
+          .help = "that certificate's private key"},
+         {.name = section + "crl_file",
+          .field = &peer.crl_file,
+          .help = "lists of that region's revoked certificates"},
+         {.name = section + "addresses",
+          .field = &peer.addresses,
+          .help =
+              "a table for NAT or tunnels: \"ADVERTISED\" = \"DIALLED\" for each of its nodes"}});
+  }
+  return keys;
+}
+
 struct KeyFieldPrinter {
   const ConfigKey& key;
 
@@ -378,6 +414,7 @@ struct KeyFieldPrinter {
   std::string operator()(const bool* on) const { return *on ? "true" : ""; }
   std::string operator()(const std::vector<std::string>*) const { return ""; }
   std::string operator()(const AccessKeys*) const { return ""; }
+  std::string operator()(const RegionAddresses*) const { return ""; }
   std::string operator()(const std::optional<uint64_t>* number) const {
     return *number ? (*this)(&**number) : key.if_unset;
   }
@@ -400,7 +437,8 @@ std::vector<ConfigKey> KeysOf(Config& config) {
         GatewaySectionKeys(config.gateway), S3SectionKeys(config.s3),
         LimitsSectionKeys(config.node.limits), EngineAndLogKeys(config),
         RaftSectionKeys(config.node), StreamSectionKeys(config.node.limits),
-        PlacementKeys(config.node), SplitSectionKeys(config.node.split)}) {
+        PlacementKeys(config.node), SplitSectionKeys(config.node.split),
+        RegionSectionKeys(config.node.region)}) {
     keys.insert(keys.end(), part.begin(), part.end());
   }
   return keys;

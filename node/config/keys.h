@@ -20,9 +20,13 @@ namespace fastpath::node {
 
 inline constexpr uint32_t kReplicasLimit = 7;  // Of one group.
 
+// Its comparator makes it another type than AccessKeys, whose values are checked as secrets.
+using RegionAddresses = decltype(RegionPeer::addresses);
+
 struct ConfigKey {
-  using Field = std::variant<std::string*, bool*, uint32_t*, uint64_t*, int64_t*,
-                             std::optional<uint64_t>*, std::vector<std::string>*, AccessKeys*>;
+  using Field =
+      std::variant<std::string*, bool*, uint32_t*, uint64_t*, int64_t*, std::optional<uint64_t>*,
+                   std::vector<std::string>*, AccessKeys*, RegionAddresses*>;
   struct Range {
     int64_t low = 0;
     int64_t high = 0;  // Inclusive.
@@ -38,11 +42,12 @@ struct ConfigKey {
   std::string help;
 };
 
-// All keys, in the order of the manuals. Their fields point into `config`.
+// All keys, in the order of the manuals. Their fields point into `config`. The keys of each region
+// in `config.node.region.peers` come last.
 std::vector<ConfigKey> KeysOf(Config& config);
 
 // The key's current value as the manuals show a default: "16", "64 MiB", or `if_unset`. Empty for a
-// switch that is off, a list, and access keys.
+// switch that is off, a list, and a table.
 std::string ValueInWords(const ConfigKey& key);
 
 }  // namespace fastpath::node

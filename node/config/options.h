@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -70,7 +71,7 @@ struct SplitOptions {
 struct RegionPeer {
   std::vector<std::string> endpoints;  // Client addresses of some of its nodes.
   // The addresses to dial instead of those that its nodes advertise, as behind NAT or a tunnel.
-  std::map<std::string, std::string> addresses;
+  std::map<std::string, std::string, std::less<>> addresses;
   std::string ca_file;    // Empty: no TLS.
   std::string cert_file;  // These two are for a peer that requires a certificate.
   std::string key_file;

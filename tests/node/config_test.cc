@@ -334,7 +334,13 @@ class ConfigKeys : public ::testing::Test {
     EXPECT_EQ(text.substr(begin, length), expected) << "FASTPATH_UPDATE_GOLDEN=1 rewrites " << file;
   }
 
-  Config defaults_;
+  static Config WithOnePeer() {
+    Config config;
+    config.node.region.peers["NAME"];
+    return config;
+  }
+
+  Config defaults_ = WithOnePeer();
   const std::vector<ConfigKey> keys_ = KeysOf(defaults_);
 };
 
