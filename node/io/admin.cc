@@ -376,6 +376,59 @@ void AddArchives(const api::Map& map, const ArchiveReport& report, Families& out
   out.Counter("archive_gaps_total", "Times that an archive lost changes.", report.gaps);
 }
 
+using RegionFigures = std::vector<RegionLinks::Figures>;
+
+// A node that runs no link of a table and peer has no gauges for them.
+void AddLinkGauges(const RegionFigures& links, Families& out) {
+  const auto gauge = [&](const char* name, const char* help, const auto& value_of) {
+    MetricFamily& family = out.Add(name, help, MetricType::Gauge);
+    for (const RegionLinks::Figures& link : links) {
+      if (link.status.buckets() == 0) continue;
+      ClientMetric& metric = family.metric.emplace_back();
+      metric.label = {{"table", link.table}, {"peer", link.peer}};
+      metric.gauge.value = value_of(link.status);
+    }
+  };
+  gauge("region_replication_latency_seconds",
+        "How far the groups led here may be behind the peer. It grows while nothing arrives.",
+        [](const api::LinkStatus& link) { return static_cast<double>(link.lag_ms()) / 1e3; });
+  gauge(
+      "region_clock_ahead_seconds", "The peer's log time is ahead by at least this much.",
+      [](const api::LinkStatus& link) { return static_cast<double>(link.clock_ahead_ms()) / 1e3; });
+  gauge("region_reachable", "0: the peer has not answered for five seconds, or is not configured.",
+        [](const api::LinkStatus& link) { return link.state() != api::LinkStatus::UNREACHABLE; });
+  MetricFamily& states = out.Add(
+      "region_link_state", "1: the worst link from the peer is in this state.", MetricType::Gauge);
+  std::map<std::string, uint64_t> kept;
+  for (const RegionLinks::Figures& link : links) {
+    if (link.status.buckets() == 0) continue;
+    kept[link.table] = link.status.tombstones();
+    for (int state = 0; state <= api::LinkStatus::State_MAX; ++state) {
+      const std::string name = absl::AsciiStrToLower(api::LinkStatus::State_Name(state));
+      Families::Put(states, {{"table", link.table}, {"peer", link.peer}, {"state", name}},
+                    link.status.state() == state);
+    }
+  }
+  MetricFamily& tombstones = out.Add(
+      "region_tombstones", "Deleted keys that the groups led here still keep.", MetricType::Gauge);
+  for (const auto& [table, count] : kept) Families::Put(tombstones, {{"table", table}}, count);
+}
+
+void AddRegionLinks(const RegionFigures& links, Families& out) {
+  AddLinkGauges(links, out);
+  MetricFamily& merged = out.Add("region_merged_total",
+                                 "States of the peer that changed something.", MetricType::Counter);
+  for (const RegionLinks::Figures& link : links) {
+    Families::Put(merged, {{"table", link.table}, {"peer", link.peer}}, link.counts.merged);
+  }
+  MetricFamily& conflicts =
+      out.Add("region_conflicts_total", "Writes that lost to a write that had not seen them.",
+              MetricType::Counter);
+  for (const RegionLinks::Figures& link : links) {
+    Families::Put(conflicts, {{"table", link.table}, {"peer", link.peer}}, link.counts.conflicts);
+  }
+}
+
 void AddMemory(const storage::RocksOptions& engine, Families& out) {
   out.Gauge("engine_memtable_bytes", "Writes that the engine gathers in memory for one file.",
             engine.memtable_bytes);
@@ -451,6 +504,7 @@ std::string RenderMetrics(const Node& node, const ProcessView& process) {
   AddClocks(node.timekeeper().Measure(), out);
   AddStanding(node.standing().state(), out);
   AddTls(node.metrics().tls, out);
+  AddRegionLinks(node.region_links().AllFigures(), out);
   if (process.archives != nullptr) AddArchives(node.directory().Base(), *process.archives, out);
   if (process.engine != nullptr) AddMemory(*process.engine, out);
   if (process.server != nullptr) AddGateway(*process.server, out);

@@ -13,12 +13,12 @@
 #include <vector>
 
 #include "node/environment/environment.h"
+#include "node/regions/link_memory.h"
 #include "partition/api.pb.h"
 #include "storage/keys.h"
 
 namespace fastpath::node {
 
-class LinkMemory;
 class RegionPeers;
 class Replica;
 class Shard;
@@ -56,15 +56,17 @@ class RegionLinks {
   using LinkId = std::tuple<raft::GroupId, storage::SpaceId, uint32_t>;  // The last: a region's id.
   using Names = std::pair<std::string, std::string>;                     // Of a table and a peer.
 
-  void StartMissing(Replica& replica);
+  void StopOutdated(raft::GroupId group);
+  void StartMissing(const Replica& replica);
   void ForgetDeparted();
 
   const Environment env_;
   Shard* const shard_;
   RegionPeers* const peers_;
-  std::unique_ptr<LinkMemory> memory_;
+  std::map<std::string, LinkMemory> memories_;  // By peer, so that no peer holds up another.
   std::map<Names, Counts> counts_;
   std::map<LinkId, std::unique_ptr<Hosted>> links_;
+  bool any_global_ = false;  // A group here has had a global table.
   Micros next_look_ = 0;
 };
 

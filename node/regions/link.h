@@ -1,0 +1,158 @@
+// Brings one peer's changes of one global table into one local group (DESIGN.md "Links"). It
+// follows all shards of the peer that share buckets with the group, and has one Merge in flight.
+//
+// It is an event machine on ports, and keeps nothing that a new link could not rebuild from the
+// group's stored row. So it may be destroyed at any time outside its own callbacks.
+//
+// Threads: the executor's. The ports and the memory outlive it.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "node/environment/lifetime.h"
+#include "node/regions/link_memory.h"
+#include "node/regions/merge_queue.h"
+#include "node/regions/shard_cursor.h"
+#include "partition/api.pb.h"
+#include "partition/command.pb.h"
+#include "raft/ports.h"
+#include "storage/keys.h"
+
+namespace fastpath::node {
+
+// The end of a proposed Merge.
+struct MergeResult {
+  api::Code code = api::OK;  // Of the leader's refusal, or else of apply.
+  std::string message;
+  Micros ahead_us = 0;  // With NOT_READY: the sender's stamp is so far ahead of log time.
+  std::vector<uint32_t> skipped;
+};
+
+// A link's two ends.
+class LinkEnds {
+ public:
+  virtual ~LinkEnds() = default;
+  // Calls the leader of the peer's group with this id, or with 0 any node. `done` runs later, once,
+  // and at the timeout with DEADLINE at the latest.
+  virtual void Ask(api::Request request, uint32_t group, Micros timeout,
+                   std::function<void(api::Reply&)> done) = 0;
+  // Proposes to the local group. `done` runs at most once, maybe during the call.
+  virtual void Propose(command::Command& command, std::function<void(MergeResult)> done) = 0;
+  virtual command::Link Stored() const = 0;  // It may lack the Merge that has just been answered.
+  virtual uint64_t LogNow() const = 0;       // The local group's log time.
+};
+
+struct LinkSpec {
+  std::string table;
+  api::Region own;
+  api::Region peer;
+  storage::BucketRange buckets;  // The local group's.
+};
+
+class RegionLink {
+ public:
+  RegionLink(LinkSpec spec, Clock* clock, Executor* executor, LinkEnds* ends, LinkMemory* memory);
+  ~RegionLink();
+
+  // Sets the state, the problem, the lag, the clock's lead and `replaced`.
+  void Describe(api::LinkStatus& status) const;
+
+ private:
+  // A sequence of calls to the peer, one at a time.
+  struct Line {
+    bool busy = false;
+    Micros not_before = 0;
+    Micros sent_at = 0;
+    Micros wait = 0;                     // The call may wait so long for a record.
+    std::optional<Micros> silent_since;  // The first call since the peer's last answer.
+    enum class End : uint8_t { kServed, kRefused, kUnanswered };
+    End last = End::kServed;
+    std::string message;  // The reason, if the last call was not served.
+  };
+  struct Reader {
+    ShardCursor cursor;
+    Line line;
+    uint32_t limit = 0;       // Of states in a page. It grows while the peer answers in time.
+    bool caught_up = false;   // Its last answer reached the end of the journal.
+    bool has_room = false;    // Memory is kept for the answer.
+    bool needs_room = false;  // Its last answer was dropped for lack of memory.
+  };
+
+  // --- link.cc
+  void Restart(Micros pause);
+  void Resume();
+  void AddReader(ShardCursor cursor);
+  void WakeAt(Micros at);
+  bool IsDue(Micros at, Micros now);  // If not, the link wakes then.
+  void Pump();
+  void Account();
+  LinkProgress Progress() const;
+  uint64_t Mark() const;
+  Micros FetchedFreshAt() const;
+  Micros FreshAt() const;
+  void DescribeLine(const Line& line, Micros now, api::LinkStatus& status) const;
+
+  // --- link_read.cc
+  void Call(Line& line, api::Request request, uint32_t group, Micros timeout,
+            std::function<void(api::Reply&)> done);
+  bool Heard(Line& line, const api::Reply& reply);  // False: the call has failed.
+  void Fail(Line& line, Line::End end, std::string message);
+  void AskForMap(Micros now);
+  void TakeMap(api::Reply& reply);
+  api::Request NewRead(const Reader& reader) const;
+  bool Read(Reader& reader, Micros now);  // False: it waits for the node's memory.
+  void Probe(Reader& reader);
+  void TakeAnswer(uint32_t first_bucket, api::Reply& reply);
+  void TakeRefusal(Reader& reader, const api::Reply& reply);
+  void TakePage(Reader& reader, api::Reply& reply);
+
+  // --- link_merge.cc
+  void MergeIfDue(Micros now);
+  bool BeginMerge(Micros now);
+  void TakeMergeResult(const MergeResult& result);
+  void TakeMergeRefusal(const MergeResult& result, Micros now);
+  bool MergesAreStuck(Micros now) const;
+
+  const LinkSpec spec_;
+  Clock* const clock_;
+  Executor* const executor_;
+  LinkEnds* const ends_;
+  TimerId timer_ = 0;
+  Micros timer_at_ = 0;
+  LinkMemory::Share memory_;
+
+  std::map<uint32_t, Reader> readers_;  // By their first buckets. Empty: the map is needed.
+  uint32_t next_reader_ = 0;            // It gets room first.
+  uint32_t first_limit_;
+  GroupRanges peer_groups_;  // Empty: unknown, or found to be too old.
+  bool wants_map_ = false;
+  bool peer_replaced_ = false;  // The last map was another cluster's.
+  Line map_line_;
+  Micros start_fresh_at_ = 0;         // The lag of a new reader counts from this time.
+  std::optional<Micros> round_trip_;  // The shortest one.
+  Micros peer_ahead_us_ = 0;          // By its last answer.
+  bool peer_leaves_ = false;          // By its last report.
+
+  MergeQueue queue_{{}};
+  command::Command command_;  // The Merge that is begun.
+  uint64_t merges_ = 0;
+  bool proposing_ = false;
+  bool restarting_ = false;
+  Micros next_merge_at_ = 0;  // Also the end of the pause before a restart.
+  Micros gather_until_ = 0;
+  Micros idle_merge_at_ = 0;
+  Micros retry_skipped_at_ = 0;
+  Micros skipped_pause_ = 0;
+  MergeResult refusal_;  // Of the last Merge; OK if it was applied.
+  Micros refused_since_ = 0;
+
+  std::optional<Lifetime> run_;  // Ends at a restart, so that late answers are ignored.
+};
+
+}  // namespace fastpath::node

@@ -1,0 +1,253 @@
+#include "node/regions/links.h"
+
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+#include <functional>
+#include <set>
+
+#include "absl/strings/str_cat.h"
+#include "client/internal/core.h"
+#include "node/regions/link.h"
+#include "node/regions/peers.h"
+#include "node/shard/shard.h"
+#include "partition/model/global_table.h"
+
+namespace fastpath::node {
+namespace {
+
+constexpr Micros kLinksLook_us = 500'000;
+
+bool NeedsLinks(const api::Table& table) {
+  return table.has_regions() && !table.regions().waiting() && table.state() != api::DELETING;
+}
+
+MergeResult ResultOfMerge(const Proposed& proposed) {
+  if (proposed.code != api::OK) return {proposed.code, proposed.message, proposed.ahead_us, {}};
+  const command::Outcome& outcome = *proposed.outcome;
+  return {
+      outcome.code(), outcome.message(), 0, {outcome.skipped().begin(), outcome.skipped().end()}};
+}
+
+}  // namespace
+
+void AddLinkStatus(const api::LinkStatus& part, api::LinkStatus& sum) {
+  sum.set_space(part.space());
+  sum.set_region(part.region());
+  sum.set_buckets(sum.buckets() + part.buckets());
+  if (part.state() > sum.state()) {
+    sum.set_state(part.state());
+    sum.set_problem(part.problem());
+  }
+  sum.set_lag_ms(std::max(sum.lag_ms(), part.lag_ms()));
+  sum.set_unmarked(sum.unmarked() || part.unmarked());
+  sum.set_replaced(sum.replaced() || part.replaced());
+  sum.set_merged(sum.merged() + part.merged());
+  sum.set_conflicts(sum.conflicts() + part.conflicts());
+  sum.set_tombstones(sum.tombstones() + part.tombstones());
+  sum.set_clock_ahead_ms(std::max(sum.clock_ahead_ms(), part.clock_ahead_ms()));
+}
+
+// A link with its real ends. It serves one term of one replica, and one range of buckets.
+class RegionLinks::Hosted final : public LinkEnds {
+ public:
+  Hosted(RegionLinks& owner, const Replica& replica, const api::Table& table,
+         const api::Region& peer)
+      : shard_(*owner.shard_),
+        group_(replica.group()),
+        replica_(replica.id()),
+        term_(replica.raft().term()),
+        clock_space_(table.regions().clock_space()),
+        spec_{table.name(), *model::FindRegion(table.regions(), table.regions().own()), peer,
+              replica.machine()->buckets()},
+        core_(owner.peers_->Find(peer.name())),
+        counts_(owner.counts_[names()]),
+        counted_(Stored()),
+        link_(spec_, owner.env_.clock, owner.env_.executor, this, &owner.memories_[peer.name()]) {}
+
+  Names names() const { return {spec_.table, spec_.peer.name()}; }
+
+  bool IsCurrent() const {
+    const Replica* replica = Leader();
+    if (replica == nullptr || !replica->serving()) return false;
+    const api::Table* table = replica->machine()->FindTable(spec_.table);
+    if (table == nullptr || !NeedsLinks(*table)) return false;
+    const api::Region* peer = model::FindRegion(table->regions(), spec_.peer.id());
+    return table->space() == spec_.own.space() && table->regions().own() == spec_.own.id() &&
+           table->regions().clock_space() == clock_space_ && peer != nullptr &&
+           model::SameRegion(*peer, spec_.peer) && replica->machine()->buckets() == spec_.buckets;
+  }
+
+  // Requires IsCurrent().
+  api::LinkStatus Status() const {
+    api::LinkStatus status;
+    link_.Describe(status);
+    const command::Link stored = Stored();
+    status.set_space(spec_.own.space());
+    status.set_region(spec_.peer.id());
+    status.set_buckets(uint32_t{spec_.buckets.last} - spec_.buckets.first + 1);
+    status.set_unmarked(stored.mark() == 0);
+    status.set_merged(stored.merged());
+    status.set_conflicts(stored.conflicts());
+    status.set_tombstones(shard_.tombstones().Kept(group_, spec_.own.space()));
+    if (core_ == nullptr) {
+      status.set_state(api::LinkStatus::UNREACHABLE);
+      status.set_problem(
+          absl::StrCat("a node's configuration lacks [region.peers.", spec_.peer.name(), "]"));
+    }
+    return status;
+  }
+
+  // Adds the row's growth to the node's counters. Only this link changes the row during its term.
+  void Count() const {
+    const command::Link stored = Stored();
+    if (stored.merges() <= counted_.merges()) return;
+    counts_.merged += stored.merged() - std::min(stored.merged(), counted_.merged());
+    counts_.conflicts += stored.conflicts() - std::min(stored.conflicts(), counted_.conflicts());
+    counted_ = stored;
+  }
+
+  void Ask(api::Request request, uint32_t group, Micros timeout,
+           std::function<void(api::Reply&)> done) override {
+    if (core_ == nullptr) return;  // The link waits for ever, and Status says why.
+    using client::internal::Target;
+    core_->Call(
+        std::move(request), group == 0 ? Target::Any() : Target::Group(group), timeout,
+        [done = std::move(done)](client::internal::Answer&& answer) { done(answer.reply); });
+  }
+
+  void Propose(command::Command& command, std::function<void(MergeResult)> done) override {
+    Replica* replica = Leader();
+    if (replica == nullptr) return done({.code = api::NOT_LEADER});
+    replica->ProposeMerge(&command, [done = std::move(done)](const Proposed& proposed) {
+      done(ResultOfMerge(proposed));
+    });
+  }
+
+  command::Link Stored() const override {
+    const Replica* replica = Leader();
+    if (replica == nullptr) return {};
+    const auto& links = replica->machine()->links(spec_.own.space()).links();
+    const auto found = std::ranges::find(links, spec_.peer.id(), &command::Link::region);
+    return found == links.end() ? command::Link() : *found;
+  }
+
+  uint64_t LogNow() const override {
+    const Replica* replica = Leader();
+    return replica == nullptr ? 0 : replica->LogNow();
+  }
+
+ private:
+  // Null: the link's term has ended, and the link is about to be stopped.
+  Replica* Leader() const {
+    Replica* replica = shard_.Find(group_);
+    const bool same = replica != nullptr && replica->id() == replica_ && replica->leader() &&
+                      replica->raft().term() == term_ && replica->machine() != nullptr;
+    return same ? replica : nullptr;
+  }
+
+  const Shard& shard_;
+  const raft::GroupId group_;
+  const raft::ReplicaId replica_;
+  const raft::Term term_;
+  const storage::SpaceId clock_space_;  // It changes if the table becomes global anew.
+  const LinkSpec spec_;
+  client::internal::Core* const core_;  // Null: the peer is not configured.
+  Counts& counts_;
+  mutable command::Link counted_;
+  RegionLink link_;
+};
+
+RegionLinks::RegionLinks(const Environment& environment, Shard* shard, RegionPeers* peers)
+    : env_(environment), shard_(shard), peers_(peers) {}
+
+RegionLinks::~RegionLinks() = default;
+
+void RegionLinks::Changed(raft::GroupId group) {
+  if (group == raft::kMetaGroup) return;
+  StopOutdated(group);
+  const Replica* replica = shard_->Find(group);
+  if (replica != nullptr && replica->machine() != nullptr) StartMissing(*replica);
+}
+
+// Not every change is announced: a replica may serve again after a Split that was refused.
+void RegionLinks::Tick() {
+  if (!any_global_) return;
+  const Micros now = env_.clock->Monotonic();
+  if (now < next_look_) return;
+  next_look_ = now + kLinksLook_us;
+  std::set<raft::GroupId> groups;
+  for (const auto& [id, link] : links_) groups.insert(std::get<0>(id));
+  for (const auto& [group, replica] : shard_->replicas()) {
+    if (replica->serving()) groups.insert(group);
+  }
+  for (const raft::GroupId group : groups) Changed(group);
+  ForgetDeparted();
+}
+
+void RegionLinks::StopOutdated(raft::GroupId group) {
+  for (auto it = links_.lower_bound({group, 0, 0});
+       it != links_.end() && std::get<0>(it->first) == group;) {
+    it->second->Count();
+    it = it->second->IsCurrent() ? std::next(it) : links_.erase(it);
+  }
+}
+
+void RegionLinks::StartMissing(const Replica& replica) {
+  for (const api::Table& table : replica.machine()->tables()) {
+    if (!table.has_regions()) continue;
+    any_global_ = true;
+    const uint32_t own = table.regions().own();
+    if (!replica.serving() || !NeedsLinks(table)) continue;
+    for (const api::Region& peer : table.regions().members()) {
+      const LinkId id{replica.group(), table.space(), peer.id()};
+      if (peer.id() == own || links_.contains(id)) continue;
+      links_.emplace(id, std::make_unique<Hosted>(*this, replica, table, peer));
+      spdlog::debug("link_started group={} table={} peer={}", replica.group(), table.name(),
+                    peer.name());
+    }
+  }
+}
+
+// A counter stays while its table lists its peer, so that it does not fall when leaders move.
+void RegionLinks::ForgetDeparted() {
+  std::set<Names> linked;
+  for (const auto& [id, link] : links_) linked.insert(link->names());
+  const auto listed = [this](const Names& names) {
+    return std::ranges::any_of(shard_->replicas(), [&](const auto& entry) {
+      const partition::StateMachine* machine = entry.second->machine();
+      const api::Table* table = machine == nullptr ? nullptr : machine->FindTable(names.first);
+      return table != nullptr && model::FindRegion(table->regions(), names.second) != nullptr;
+    });
+  };
+  std::erase_if(counts_, [&](const auto& entry) {
+    return !linked.contains(entry.first) && !listed(entry.first);
+  });
+}
+
+std::vector<api::LinkStatus> RegionLinks::Statuses() const {
+  std::map<std::pair<storage::SpaceId, uint32_t>, api::LinkStatus> sums;
+  for (const auto& [id, link] : links_) {
+    if (link->IsCurrent()) AddLinkStatus(link->Status(), sums[{std::get<1>(id), std::get<2>(id)}]);
+  }
+  std::vector<api::LinkStatus> statuses;
+  statuses.reserve(sums.size());
+  for (auto& [id, sum] : sums) statuses.push_back(std::move(sum));
+  return statuses;
+}
+
+std::vector<RegionLinks::Figures> RegionLinks::AllFigures() const {
+  std::map<Names, api::LinkStatus> sums;
+  for (const auto& [id, link] : links_) {
+    link->Count();
+    if (link->IsCurrent()) AddLinkStatus(link->Status(), sums[link->names()]);
+  }
+  std::vector<Figures> figures;
+  figures.reserve(counts_.size());
+  for (const auto& [names, counts] : counts_) {
+    figures.push_back({names.first, names.second, sums[names], counts});
+  }
+  return figures;
+}
+
+}  // namespace fastpath::node
