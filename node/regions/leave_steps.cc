@@ -1,0 +1,164 @@
+// The steps that remove a region: close its copy to writes, wait until the survivors have its last
+// ones, make it regional, and delist it. The own copy changes last, because a repeat finds the
+// other members through its list.
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "node/regions/member_steps.h"
+#include "partition/model/global_table.h"
+
+namespace fastpath::node {
+namespace {
+
+class LeavePlan {
+ public:
+  LeavePlan(const RegionSurvey& survey, const Removal& removal)
+      : survey_(survey), own_(survey.own_table()), removal_(removal), name_(removal.region) {}
+
+  MemberStep Next() {
+    if (auto refusal = ReadMembers()) return *std::move(refusal);
+    if (!leaver_) return TidyUp();
+    const api::Table* copy = name_ == survey_.own ? &own_ : FellowCopy(*leaver_);
+    if (auto refusal = CheckSurvivors(copy)) return *std::move(refusal);
+    if (copy != nullptr && copy->restoring().empty()) {
+      if (auto step = Drain(*copy)) return *std::move(step);
+    }
+    if (copy != nullptr && name_ != survey_.own) return Release(*copy);
+    for (const api::Region& survivor : survivors_) {
+      if (survivor.name() != survey_.own) return Delist(survivor.name());
+    }
+    return name_ == survey_.own ? Release(own_) : Delist(survey_.own);
+  }
+
+ private:
+  using Maybe = std::optional<MemberStep>;
+
+  // A copy that no longer lists the own one has gone its own way, and must be left alone.
+  const api::Table* FellowCopy(const api::Region& member) const {
+    const api::Table* copy = survey_.CopyOf(member);
+    return copy != nullptr && ListsOwnTable(*copy) ? copy : nullptr;
+  }
+
+  bool ListsOwnTable(const api::Table& table) const {
+    return std::ranges::any_of(table.regions().members(), [this](const api::Region& member) {
+      return member.cluster_id() == survey_.site(survey_.own).cluster_id() &&
+             member.space() == own_.space();
+    });
+  }
+
+  Maybe ReadMembers() {
+    for (const api::Region& member : own_.regions().members()) {
+      const std::string& problem = survey_.of(member.name()).problem;
+      if (!problem.empty() && !removal_.force) {
+        return MemberStep::Refuse(
+            api::TABLE_BUSY,
+            absl::StrCat(problem, "; a forced removal skips it, and does not wait for its writes"));
+      }
+      silent_survivor_ |= !problem.empty() && member.name() != name_;
+      const api::Table* copy = member.name() == survey_.own ? &own_ : FellowCopy(member);
+      const api::Region* listed =
+          copy == nullptr ? nullptr : model::FindRegion(copy->regions(), name_);
+      if (listed == nullptr) continue;
+      leaver_ = *listed;
+      if (member.name() != name_) survivors_.push_back(member);
+    }
+    return std::nullopt;
+  }
+
+  bool IsComplete(const api::Region& survivor) const {
+    return survey_.site(survivor.name()).table().restoring().empty();
+  }
+
+  Maybe CheckSurvivors(const api::Table* copy) const {
+    const bool complete = copy == nullptr || copy->restoring().empty();
+    const auto is_complete = [this](const api::Region& one) { return IsComplete(one); };
+    if (complete && !survivors_.empty() && !silent_survivor_ &&
+        std::ranges::none_of(survivors_, is_complete)) {
+      return MemberStep::Refuse(
+          api::TABLE_BUSY,
+          absl::StrCat("no complete copy of table ", own_.name(), " would be left: region ",
+                       survivors_[0].name(), " is still joining; wait for it, or remove it first"));
+    }
+    if (copy == &own_ && complete && survivors_.empty() && !own_.regions().leaving() &&
+        !removal_.force && !removal_.deleting) {
+      return MemberStep::Refuse(
+          api::INVALID, absl::StrCat("the other regions no longer list region ", name_,
+                                     ", so its last writes cannot reach them; force its removal"));
+    }
+    return std::nullopt;
+  }
+
+  Maybe Drain(const api::Table& copy) const {
+    MemberStep await{.kind = MemberStep::Kind::kAwaitWrites, .leaver = *leaver_};
+    for (const api::Region& survivor : survivors_) {
+      const api::LinkStatus* link = survey_.LinkOf(survivor.name(), leaver_->id());
+      const bool broken = link != nullptr && link->state() >= api::LinkStatus::CLOCK;
+      // A joining copy gets the writes from the complete ones.
+      if (!IsComplete(survivor) || (broken && removal_.force)) continue;
+      if (await.survivors.empty() || broken) {
+        await.words = absl::StrCat("the last writes of region ", name_, " have not reached region ",
+                                   survivor.name(), broken ? ": " + link->problem() : "");
+      }
+      await.survivors.push_back(survivor);
+    }
+    if (await.survivors.empty() || removal_.drained == leaver_->id()) return std::nullopt;
+    if (!copy.regions().leaving()) {
+      api::Membership next = copy.regions();
+      next.set_leaving(true);
+      return MemberStep::List(name_, copy, next, "close the table to writes");
+    }
+    return AllGroupsHave(copy) ? await : MemberStep::AwaitGroups(name_);
+  }
+
+  MemberStep Release(const api::Table& copy) const {
+    return MemberStep::List(name_, copy, {}, "make the table regional");
+  }
+
+  MemberStep Delist(const std::string& region) const {
+    const api::Table& copy = survey_.site(region).table();
+    return MemberStep::List(region, copy, WithoutRegion(copy.regions(), name_),
+                            "delist region " + name_);
+  }
+
+  // No member lists the region. It may still have the hidden table of a join.
+  MemberStep TidyUp() const {
+    if (removal_.deleting) return {};
+    const bool known = name_ == survey_.own || removal_.begun ||
+                       std::ranges::count(survey_.of(survey_.own).result.peers(), name_) > 0;
+    if (!known) {
+      return MemberStep::Refuse(api::INVALID,
+                                absl::StrCat("region ", name_, " is no member of table ",
+                                             own_.name(), ", and not in the configuration"));
+    }
+    const api::Table& left = survey_.site(name_).table();
+    const bool ours = left.has_regions() ? IsJoining(left) && ListsOwnTable(left)
+                                         : IsOurJoin(survey_, left) ||
+                                               left.restoring() == model::kAbandonedJoin;
+    if (ours && left.state() != api::DELETING) {
+      return left.has_regions() ? Release(left) : MemberStep::Delete(name_, left);
+    }
+    // After the answer, the table takes writes again.
+    for (const std::string& region : {survey_.own, name_}) {
+      if (survey_.site(region).table().writes_change()) return MemberStep::AwaitGroups(region);
+    }
+    return {};
+  }
+
+  const RegionSurvey& survey_;
+  const api::Table& own_;
+  const Removal& removal_;
+  const std::string& name_;
+  std::optional<api::Region> leaver_;   // Null: no member lists it.
+  std::vector<api::Region> survivors_;  // Those that have answered, and list the leaver.
+  bool silent_survivor_ = false;
+};
+
+}  // namespace
+
+MemberStep NextLeaveStep(const RegionSurvey& survey, const Removal& removal) {
+  return LeavePlan(survey, removal).Next();
+}
+
+}  // namespace fastpath::node

@@ -1,0 +1,63 @@
+// Chooses the next step of a change of a global table, from a survey (DESIGN.md "Changes of
+// members"). The caller makes the step, surveys again, and asks again.
+//
+// Thread-safe: functions without state. Each requires that the own region has the table, and that
+// the survey has asked the region that the change names.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "node/regions/survey.h"
+
+namespace fastpath::node {
+
+struct MemberStep {
+  enum class Kind : uint8_t { kDone, kRefuse, kWait, kCall, kAwaitWrites };
+
+  static MemberStep Refuse(api::Code code, std::string why);
+  static MemberStep AwaitGroups(const std::string& region);
+  // These change the table as it was surveyed, and nothing newer.
+  static MemberStep Update(const std::string& region, const api::Table& table,
+                           api::UpdateTableRequest change, std::string words);
+  // With fewer than two members in `next`, the table becomes regional.
+  static MemberStep List(const std::string& region, const api::Table& table,
+                         const api::Membership& next, std::string words);
+  static MemberStep Delete(const std::string& region, const api::Table& table);
+
+  Kind kind = Kind::kDone;
+  api::Code code = api::OK;
+  std::string words;   // For people: the refusal, the cause of the wait, or the call.
+  std::string region;  // The one that is called or awaited.
+  api::Request request;
+  // For kAwaitWrites: these members must get all that `leaver` has.
+  api::Region leaver;
+  std::vector<api::Region> survivors;
+};
+
+// join_steps.cc
+MemberStep NextJoinStep(const RegionSurvey& survey, const std::string& newcomer);
+
+// leave_steps.cc
+struct Removal {
+  std::string region;
+  bool force = false;
+  bool deleting = false;  // The caller deletes the own table afterwards.
+  bool begun = false;     // A step has been made.
+  uint32_t drained = 0;   // The survivors have the last writes of the member with this id.
+};
+MemberStep NextLeaveStep(const RegionSurvey& survey, const Removal& removal);
+
+// Whether a change of a global table goes to all its regions.
+bool GoesToAllRegions(const api::UpdateTableRequest& change);
+MemberStep NextUpdateStep(const RegionSurvey& survey, const api::UpdateTableRequest& change);
+
+// The list without the member of that name.
+api::Membership WithoutRegion(api::Membership regions, const std::string& name);
+// Whether the table was created for a join by the own region, or by another member.
+bool IsOurJoin(const RegionSurvey& survey, const api::Table& table);
+// The refusal for a member whose list is not the own one.
+MemberStep RefuseForOtherList(const RegionSurvey& survey, const std::string& region);
+
+}  // namespace fastpath::node

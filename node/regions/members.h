@@ -1,0 +1,59 @@
+// Serves RegionRequest on meta's leader (DESIGN.md "Changes of members"). A change or a verification
+// runs as a job. A request waits a second for its job, and then gets IN_PROGRESS; an equal request
+// waits for the same job.
+//
+// Threads: the shard's executor. The parts outlive it.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "node/regions/sites.h"
+
+namespace fastpath::node {
+
+class JoinOpener;
+class RegionJob;
+
+class RegionMembers {
+ public:
+  RegionMembers(const Environment& environment, RegionParts parts);
+  ~RegionMembers();
+
+  // The caller has confirmed that this node leads meta. `audit` is for a change.
+  void Serve(const api::RegionRequest& request, const api::AuditEntry& audit, Micros deadline,
+             ReplyDone done);
+  // The part of an UpdateTable or DeleteTable that concerns other regions. Nullopt: it has none.
+  std::optional<api::RegionRequest> PartOf(const api::Request& request) const;
+  // Serves that part. After OK, an update is complete, and a table may be deleted.
+  void ServePart(const api::RegionRequest& part, const api::AuditEntry& audit, Micros deadline,
+                 ReplyDone done);
+  void Answer(const api::ReadStatesRequest& request, Answerer answer) {
+    sites_.Answer(request, std::move(answer));
+  }
+  void Tick();
+
+ private:
+  struct Running;
+
+  // Null unless this node leads meta. It drops the jobs of an earlier term.
+  const Replica* Meta();
+  void Describe(const api::Map& map, const api::RegionRequest& request, ReplyDone done);
+  void Run(const api::RegionRequest& request, const api::AuditEntry& audit, bool deleting,
+           Micros deadline, ReplyDone done);
+  void Hold(const std::shared_ptr<Running>& running, Micros deadline, ReplyDone done);
+  void Finished(const std::string& key, const std::shared_ptr<Running>& running);
+
+  const Environment env_;
+  RegionSites sites_;
+  raft::Term term_ = 0;  // In which this node leads. 0: it does not.
+  std::unique_ptr<JoinOpener> opener_;
+  // A change has its table's name as its key, so that each table has one at a time.
+  std::map<std::string, std::shared_ptr<Running>> jobs_;
+  Lifetime lifetime_;
+};
+
+}  // namespace fastpath::node

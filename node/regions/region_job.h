@@ -1,0 +1,33 @@
+// The work for one RegionRequest. It may outlast the request, whose repeats then wait for it.
+//
+// Threads: the shard's executor. Destroying a job ends it after the step that is under way.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "node/regions/sites.h"
+
+namespace fastpath::node {
+
+class RegionJob {
+ public:
+  virtual ~RegionJob() = default;
+  // `done` runs at most once, maybe inline. It must not destroy the job.
+  virtual void Start(ReplyDone done) = 0;
+  virtual std::string progress() const = 0;  // For people.
+};
+
+struct MemberChangeOrder {
+  api::RegionRequest request;  // With `add`, `remove` or `update`.
+  api::AuditEntry audit;
+  uint32_t space = 0;     // The own table's. A newer table of its name is left alone.
+  bool deleting = false;  // The removal of the own region precedes the table's deletion.
+};
+
+// member_change.cc. `sites` outlives the job.
+std::unique_ptr<RegionJob> NewMemberChange(RegionSites* sites, MemberChangeOrder order);
+// verification.cc
+std::unique_ptr<RegionJob> NewVerification(RegionSites* sites, api::RegionRequest request);
+
+}  // namespace fastpath::node

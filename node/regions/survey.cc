@@ -1,0 +1,111 @@
+#include "node/regions/survey.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "partition/commands/table_fields.h"
+#include "partition/model/global_table.h"
+#include "partition/model/index.h"
+
+namespace fastpath::node {
+namespace {
+
+const api::RegionResult::Copy* CopyInResult(const api::RegionResult& result, uint32_t id) {
+  if (result.tables().empty()) return nullptr;
+  const auto& copies = result.tables(0).copies();
+  const auto found = std::find_if(copies.begin(), copies.end(),
+                                  [id](const auto& copy) { return copy.region().id() == id; });
+  return found == copies.end() ? nullptr : &*found;
+}
+
+const api::Index* LastingIndex(const api::Table& table, const std::string& name) {
+  const api::Index* index = model::FindIndex(table, name);
+  return index != nullptr && index->state() != api::DELETING ? index : nullptr;
+}
+
+}  // namespace
+
+const api::Table* RegionSurvey::TableOf(const api::Region& member) const {
+  const auto view = views.find(member.name());
+  if (view == views.end()) return nullptr;
+  const api::RegionResult::Site& there = view->second.result.site();
+  const bool same = there.cluster_id() == member.cluster_id() &&
+                    there.table().space() == member.space() &&
+                    there.table().state() != api::DELETING;
+  return same ? &there.table() : nullptr;
+}
+
+const api::Table* RegionSurvey::CopyOf(const api::Region& member) const {
+  const api::Table* found = TableOf(member);
+  return found != nullptr && found->regions().own() == member.id() ? found : nullptr;
+}
+
+const api::LinkStatus* RegionSurvey::LinkOf(const std::string& region, uint32_t from) const {
+  const api::RegionResult::Copy* copy = CopyInResult(of(region).result, from);
+  return copy != nullptr && copy->has_link() ? &copy->link() : nullptr;
+}
+
+std::string RegionSurvey::ProblemOf(const api::Region& member) const {
+  if (!of(member.name()).problem.empty()) return of(member.name()).problem;
+  if (CopyOf(member) != nullptr) return "";
+  return absl::StrCat("region ", member.name(), " is listed, but has no copy of table ", table,
+                      "; finish adding it, or remove it");
+}
+
+api::RegionResult RegionSurvey::Summary() const {
+  api::RegionResult result = of(own).result;
+  result.clear_site();
+  if (result.tables().empty()) return result;
+  const uint32_t own_id = own_table().regions().own();
+  for (api::RegionResult::Copy& copy : *result.mutable_tables(0)->mutable_copies()) {
+    const api::Region& member = copy.region();
+    const api::Table* there = member.id() == own_id ? nullptr : TableOf(member);
+    if (there == nullptr) continue;
+    const api::RegionResult::Copy* told = CopyInResult(of(member.name()).result, member.id());
+    if (IsJoining(*there)) {
+      copy.set_state(api::RegionResult::Copy::JOINING);
+    } else if (told != nullptr && model::FindRegion(there->regions(), own_id) != nullptr) {
+      copy.set_state(told->state());
+    }
+  }
+  return result;
+}
+
+bool IsJoining(const api::Table& table) {
+  return table.restoring().starts_with(model::kJoinPrefix);
+}
+
+std::vector<SettingGap> SettingGaps(const api::Table& wanted, const api::Table& copy) {
+  std::vector<SettingGap> gaps;
+  const auto add = [&gaps](std::string words) -> api::UpdateTableRequest& {
+    gaps.push_back({{}, std::move(words)});
+    return gaps.back().change;
+  };
+  if (wanted.ttl_attribute() != copy.ttl_attribute()) {
+    add(absl::StrCat("has the TTL attribute \"", copy.ttl_attribute(), "\" instead of \"",
+                     wanted.ttl_attribute(), "\""))
+        .mutable_ttl()
+        ->set_attribute(wanted.ttl_attribute());
+  }
+  for (const std::string& name : wanted.counters()) {
+    if (std::count(copy.counters().begin(), copy.counters().end(), name) > 0) continue;
+    *add("lacks the counter " + name).mutable_counters()->mutable_add() = wanted.counters();
+  }
+  for (const api::Index& index : copy.indexes()) {
+    const api::Index* other = LastingIndex(wanted, index.name());
+    if (index.state() == api::DELETING || (other != nullptr && model::SameIndex(index, *other))) {
+      continue;
+    }
+    add((other == nullptr ? "has the additional index " : "has another index ") + index.name())
+        .mutable_remove_index()
+        ->set_name(index.name());
+  }
+  const api::Table defined = partition::RestoredAtCreation(wanted);
+  for (const api::Index& index : defined.indexes()) {
+    if (LastingIndex(copy, index.name()) != nullptr) continue;
+    *add("lacks the index " + index.name()).mutable_add_index() = index;
+  }
+  return gaps;
+}
+
+}  // namespace fastpath::node
