@@ -8,6 +8,7 @@
 #include "node/access/key_admin.h"
 #include "node/access/key_store.h"
 #include "node/deliveries/index_waits.h"
+#include "node/regions/members.h"
 #include "node/shard/log_progress.h"
 #include "partition/catalog/catalog.h"
 #include "partition/commands/command_version.h"
@@ -209,7 +210,7 @@ void Node::Build(const storage::RaftLog::Notes& notes) {
                          standing_.get(), timekeeper_.get(), callbacks_.restart,
                          callbacks_.check_restart, rebuilder_.get(), lag_watch_.get(),
                          deliveries_.get(), throttle_.get(), reporter_.get(), region_watch_.get(),
-                         [this] { return region_problem(); }});
+                         [this] { return region_problem(); }, region_peers_.get()});
   server_ = std::make_unique<Server>(env, ports_.client_network, router_.get(), index_waits_.get(),
                                      keys_.get(), secrets);
   stream_trim_ = std::make_unique<StreamTrim>(env, &shard_->replicas());
@@ -393,6 +394,7 @@ void Node::Tick() {
     deliveries_->Tick();
     region_peers_->Tick();
     region_links_->Tick();
+    router_->regions().Tick();
     for (auto it = awaited_walks_.begin(); it != awaited_walks_.end();) {  // Locks may have gone.
       const raft::GroupId group = it->first.first;
       AnswerWalked(group);
@@ -500,6 +502,11 @@ void Node::OnCall(raft::NodeId from, const peer::Call& call, Answerer answer) {
     case peer::Call::kDescribeTable:
       return router_->indexes().Answer(call.describe_table(),
                                        WithLeader(raft::kMetaGroup, std::move(answer)));
+    case peer::Call::kReadStates: {
+      const uint32_t id = call.read_states().group();
+      return router_->regions().Answer(call.read_states(),
+                                       UnderId(id, WithLeader(NumberOfId(id), std::move(answer))));
+    }
     case peer::Call::kSnapshotChunk:
       return shard_->snapshots_in().Chunk(call.snapshot_chunk(), std::move(answer));
     default:

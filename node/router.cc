@@ -18,6 +18,7 @@
 #include "node/cluster/timekeeper.h"
 #include "node/config/version.h"
 #include "node/deliveries/deliveries.h"
+#include "node/regions/members.h"
 #include "node/regions/region_watch.h"
 #include "node/replica/refusal.h"
 #include "partition/apply/write_behind.h"
@@ -104,7 +105,13 @@ Router::Router(const Environment& environment, Shard* shard, Directory* director
       ids_(environment, shard, directory, management_.reporter),
       indexes_(environment, shard, directory, &transactions->calls()),
       group_queries_(environment, std::bind_front(&Router::Query, this)),
+      regions_(std::make_unique<RegionMembers>(
+          environment,
+          RegionParts{shard, &transactions->calls(), management_.meta, management_.region_peers,
+                      management_.region_watch, std::bind_front(&Router::ChangeHere, this)})),
       started_(environment.clock->Monotonic()) {}
+
+Router::~Router() = default;
 
 void Router::Serve(const api::Request& request, const requests::RequestTraits& traits,
                    const std::shared_ptr<Pass>& pass, ReplyDone done) {
@@ -236,6 +243,8 @@ void Router::Route(const api::Request& request, const requests::RequestTraits& t
       return ChangeNamed(request, pass.AuditOf(request), std::move(done));
     case api::Request::kDescribeTable:
       return DescribeTable(request.describe_table(), std::move(done));
+    case api::Request::kRegion:
+      return Region(request, pass, std::move(done));
     case api::Request::kTableSize:
       return on_replica(&Replica::TableSize, request.table_size());
     case api::Request::kVerifyIndex:
@@ -424,8 +433,35 @@ Replica* Router::RequireMeta(ReplyDone& done) {
 
 void Router::ChangeNamed(const api::Request& request, const api::AuditEntry& audit,
                          ReplyDone done) {
+  const std::optional<api::RegionRequest> part = regions_->PartOf(request);
+  if (!part) return ChangeHere(request, audit, std::move(done));
+  if (!partition::FullyKnownTree(*part)) return Refuse(done, api::UNIMPLEMENTED, kUnknownField);
+  auto served = [this, request, audit, done = std::move(done)](api::Reply& reply) mutable {
+    if (reply.code() != api::OK) return std::move(done)(reply);
+    if (request.has_update_table()) {
+      api::DescribeTableRequest describe;
+      describe.set_name(request.update_table().name());
+      return DescribeTable(describe, std::move(done));
+    }
+    if (TableSpaceOf(request) != 0) return ChangeThat(request, audit, std::move(done));
+    ChangeHere(request, audit, std::move(done));
+  };
+  regions_->ServePart(*part, audit, DeadlineOf(request), lifetime_.Guard(std::move(served)));
+}
+
+void Router::ChangeHere(const api::Request& request, const api::AuditEntry& audit, ReplyDone done) {
   if (request.has_delete_table()) return CreateOrDelete(request, audit, std::move(done));
   UpdateTable(request, audit, std::move(done));
+}
+
+void Router::Region(const api::Request& request, const Pass& pass, ReplyDone done) {
+  if (!partition::FullyKnownTree(request.region())) {
+    return Refuse(done, api::UNIMPLEMENTED, kUnknownField);
+  }
+  FromMeta(std::move(done), [this, asked = request.region(), audit = pass.AuditOf(request),
+                             deadline = DeadlineOf(request)](const Replica&, ReplyDone& then) {
+    regions_->Serve(asked, audit, deadline, std::move(then));
+  });
 }
 
 // Changes the table with the given id, never a newer one with the same name. The leader checks the
@@ -466,12 +502,21 @@ void Router::UpdateTable(const api::Request& request, const api::AuditEntry& aud
       !KnowsTags(*meta, update.tag().tags())) {
     return Refuse(done, api::UNIMPLEMENTED, kOlderVersion);
   }
+  // A group of an older version would keep the table UPDATING. Only the first members need the
+  // check, so a region can be removed while a group is down.
+  if (update.has_counters() ||
+      (update.regions().has_next() && update.regions().expected().empty())) {
+    if (const auto refusal = management_.meta->CheckGroupsKnow(partition::kRegionVersion)) {
+      return Refuse(done, refusal->code, refusal->message);
+    }
+  }
   if (update.has_throughput() || update.has_tuning() || update.enforce() ||
       model::TagsEnforce(update.tag().tags())) {
     done = OnceBudgetIsKnown(std::move(done));
   }
   command::Command command;
   *command.mutable_update_table()->mutable_change() = update;
+  command.mutable_update_table()->mutable_change()->clear_only_here();
   AddAudit(*meta, audit, command);
   meta->Propose(&command,
                 lifetime_.Guard([this, done = std::move(done)](const Proposed& proposed) mutable {

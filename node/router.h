@@ -34,6 +34,8 @@ class KeyStore;
 class LagWatch;
 class Pass;
 class Rebuilder;
+class RegionMembers;
+class RegionPeers;
 class RegionWatch;
 class Reporter;
 class Standing;
@@ -59,9 +61,11 @@ class Router {
     Reporter* reporter = nullptr;
     const RegionWatch* region_watch = nullptr;
     std::function<std::string()> region_problem;  // See Node::region_problem.
+    RegionPeers* region_peers = nullptr;
   };
   Router(const Environment& environment, Shard* shard, Directory* directory,
          Transactions* transactions, TransactGets* transact_gets, Management management);
+  ~Router();
 
   // `request` and its `traits` are read during the call only. `done` runs once, maybe inline, or
   // never if the replica is destroyed: then the server answers at the deadline.
@@ -84,6 +88,7 @@ class Router {
   // All groups known here have a known leader.
   bool LeadersKnown() const;
   IndexRouter& indexes() { return indexes_; }
+  RegionMembers& regions() { return *regions_; }
 
  private:
   struct TableWaiter {
@@ -112,6 +117,9 @@ class Router {
   // DeleteTable and UpdateTable: of the table that has the name now; or only of the one with the
   // given id.
   void ChangeNamed(const api::Request& request, const api::AuditEntry& audit, ReplyDone done);
+  // The same, but it spares the other regions of a global table.
+  void ChangeHere(const api::Request& request, const api::AuditEntry& audit, ReplyDone done);
+  void Region(const api::Request& request, const Pass& pass, ReplyDone done);
   void ChangeThat(const api::Request& request, const api::AuditEntry& audit, ReplyDone done);
   void TableChanged(const Proposed& proposed, ReplyDone done);
   void DescribeTable(const api::DescribeTableRequest& describe, ReplyDone done);
@@ -145,6 +153,7 @@ class Router {
   IdGate ids_;
   IndexRouter indexes_;
   GroupQueries group_queries_;
+  const std::unique_ptr<RegionMembers> regions_;
   bool draining_ = false;
   Micros started_ = 0;
   std::vector<TableWaiter> table_waiters_;

@@ -9,6 +9,7 @@
 #include "node/replica/replica.h"
 #include "partition/auth/keys.h"
 #include "partition/meta/meta_access.h"
+#include "partition/model/global_table.h"
 #include "raft/check.h"
 
 namespace fastpath::node {
@@ -64,14 +65,33 @@ std::string KeyAction(const api::KeysRequest& request) {
   return "";
 }
 
+std::string UpdateAction(const std::string& table, api::UpdateTableRequest change) {
+  if (change.has_regions()) {
+    const api::Membership& next = change.regions().next();
+    return absl::StrCat("set the regions of table ", table, ": ",
+                        model::NamesOfRegions(next.members()), next.waiting() ? "; waiting" : "",
+                        next.leaving() ? "; leaving" : "");
+  }
+  change.clear_name();
+  return absl::StrCat("update table ", table, ": ", change.ShortDebugString());
+}
+
+std::string RegionAction(const api::RegionRequest& request) {
+  if (request.has_add()) {
+    return absl::StrCat("add region ", request.add(), " to table ", request.table());
+  }
+  if (request.has_update()) return UpdateAction(request.table(), request.update());
+  if (!request.has_remove()) return "";
+  return absl::StrCat("remove region ", request.remove().name(), " from table ", request.table(),
+                      request.remove().force() ? ", forced" : "");
+}
+
 std::string TableAction(const api::Request& request) {
+  if (request.has_region()) return RegionAction(request.region());
   if (request.has_create_table()) return "create table " + request.create_table().table().name();
   if (request.has_delete_table()) return "delete table " + request.delete_table().name();
   FASTPATH_CHECK(request.has_update_table(), "every audited request has its own words");
-  api::UpdateTableRequest change = request.update_table();
-  change.clear_name();
-  return absl::StrCat("update table ", request.update_table().name(), ": ",
-                      change.ShortDebugString());
+  return UpdateAction(request.update_table().name(), request.update_table());
 }
 
 std::string NodeStateAction(const api::ClusterRequest::SetState& request) {

@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "node/access/audit.h"
 #include "node/cluster/migrator.h"
 #include "node/cluster/mover.h"
@@ -232,6 +233,29 @@ void MetaDriver::Drive() {
 }
 
 // --------------------------------------------------------------------- tables
+
+std::optional<partition::Refusal> MetaDriver::CheckGroupsKnow(uint32_t version) {
+  const Replica* meta = Meta();
+  if (meta == nullptr) return partition::Refusal{api::NOT_READY, "meta's leader is new"};
+  const api::Map& map = meta->machine()->map();
+  std::optional<partition::Refusal> refusal;
+  for (const api::GroupDescriptor& group : map.groups()) {
+    const bool own = group.group() == raft::kMetaGroup;
+    const uint32_t has =
+        own ? meta->machine()->version() : census_->group(group.group()).news.version();
+    if (has >= version) continue;
+    for (const api::Member& voter : group.voters()) {
+      const uint32_t program = census_->VersionOf(voter.node());
+      if (program == 0 || program >= version) continue;
+      return partition::Refusal{api::UNIMPLEMENTED,
+                                absl::StrCat("node ", voter.node(), " lacks command version ",
+                                             version, "; upgrade all nodes first")};
+    }
+    refusal = {api::NOT_READY, absl::StrCat("group ", GroupIdOf(group),
+                                            " has not reported command version ", version, " yet")};
+  }
+  return refusal;
+}
 
 MetaDriver::Settling::Round MetaDriver::FirstRoundOf(const api::Table& table,
                                                      uint32_t command_version) {

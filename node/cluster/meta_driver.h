@@ -8,6 +8,7 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 
 #include "node/cluster/directory.h"
@@ -33,6 +34,9 @@ class MetaDriver {
   void Report(raft::NodeId from, const peer::Report& report, Answerer answer);  // Answers at once.
   // An operator's request. The caller has confirmed that this node leads meta.
   void Manage(api::ClusterRequest request, api::AuditEntry audit, ReplyDone done);
+  // Refuses a change that a group could not apply yet. UNIMPLEMENTED: a node has an older program.
+  // NOT_READY: a group has not reported the version, or this node does not lead meta.
+  std::optional<partition::Refusal> CheckGroupsKnow(uint32_t version);
   // Meta's role or state changed.
   void Changed();
   void Tick();

@@ -38,14 +38,16 @@ void JoinOpener::AwaitIndexRows(const api::Map& map, const api::Table& table) {
     int pending = 0;
     bool arrived = true;
   };
-  const auto asked = std::make_shared<Asked>(Asked{table, map.groups_size(), map.groups_size() - 1});
+  const auto asked =
+      std::make_shared<Asked>(Asked{table, map.groups_size(), map.groups_size() - 1});
   const Micros deadline = sites_->env().clock->Monotonic() + RegionSites::kPatience_us;
   const auto heard = [this, asked](const absl::StatusOr<peer::Answer>& answer) {
     asked->arrived &= answer.ok() && answer->status() == peer::OK;
     if (--asked->pending > 0) return;
     // The child of a split takes some of the rows with it.
     const Replica* meta = sites_->LeadingMeta();
-    if (asked->arrived && meta != nullptr && meta->machine()->map().groups_size() == asked->groups) {
+    if (asked->arrived && meta != nullptr &&
+        meta->machine()->map().groups_size() == asked->groups) {
       return Open(asked->table);
     }
     opening_.erase(asked->table.space());

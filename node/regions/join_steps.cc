@@ -44,7 +44,8 @@ class JoinPlan {
 
   Maybe CheckRequest() const {
     if (survey_.own.empty()) {
-      return Refuse(api::INVALID, "this cluster is no region: its configuration has no [region] name");
+      return Refuse(api::INVALID,
+                    "this cluster is no region: its configuration has no [region] name");
     }
     if (newcomer_ == survey_.own) {
       return Refuse(api::INVALID, newcomer_, " is this cluster's own region");
@@ -96,8 +97,9 @@ class JoinPlan {
   }
 
   MemberStep RefuseUnfinished(const std::string& region, const api::Membership& list) const {
-    return Refuse(api::TABLE_BUSY, "another change of table ", own_.name(), " is unfinished: ",
-                  list.leaving() ? "remove" : "add or remove", " region ", region, " first");
+    return Refuse(api::TABLE_BUSY, "another change of table ", own_.name(),
+                  " is unfinished: ", list.leaving() ? "remove" : "add or remove", " region ",
+                  region, " first");
   }
 
   // A link that is not configured would hold back all tombstones.
@@ -160,7 +162,8 @@ class JoinPlan {
   }
 
   MemberStep Create() const {
-    MemberStep step{.kind = MemberStep::Kind::kCall, .words = "create the table", .region = newcomer_};
+    MemberStep step{
+        .kind = MemberStep::Kind::kCall, .words = "create the table", .region = newcomer_};
     api::Table& table = *step.request.mutable_create_table()->mutable_table();
     table = partition::DefinitionOf(partition::RestoredAtCreation(own_));
     table.clear_enforce();  // It follows a tag, and tags stay in their region.
@@ -188,7 +191,8 @@ class JoinPlan {
     if (!abandoned && (!IsOurJoin(survey_, table) || table.has_regions())) {
       return Refuse(api::TABLE_EXISTS, "region ", newcomer_, " has a table ", table.name(),
                     " already; a region joins empty, so ",
-                    IsOurJoin(survey_, table) ? "remove the region" : "delete that table", " first");
+                    IsOurJoin(survey_, table) ? "remove the region" : "delete that table",
+                    " first");
     }
     if (table.state() == api::CREATING) return MemberStep::AwaitGroups(newcomer_);
     if (abandoned || !Fits(table)) return MemberStep::Delete(newcomer_, table);
@@ -234,7 +238,7 @@ class JoinPlan {
   const RegionSurvey& survey_;
   const api::Table& own_;
   const std::string& newcomer_;
-  api::Membership members_;  // Without the newcomer. A regional table is its only member.
+  api::Membership members_;           // Without the newcomer. A regional table is its only member.
   std::optional<api::Region> entry_;  // The newcomer's.
 };
 

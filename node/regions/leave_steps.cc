@@ -128,14 +128,14 @@ class LeavePlan {
     const bool known = name_ == survey_.own || removal_.begun ||
                        std::ranges::count(survey_.of(survey_.own).result.peers(), name_) > 0;
     if (!known) {
-      return MemberStep::Refuse(api::INVALID,
-                                absl::StrCat("region ", name_, " is no member of table ",
-                                             own_.name(), ", and not in the configuration"));
+      return MemberStep::Refuse(
+          api::INVALID, absl::StrCat("region ", name_, " is no member of table ", own_.name(),
+                                     ", and not in the configuration"));
     }
     const api::Table& left = survey_.site(name_).table();
-    const bool ours = left.has_regions() ? IsJoining(left) && ListsOwnTable(left)
-                                         : IsOurJoin(survey_, left) ||
-                                               left.restoring() == model::kAbandonedJoin;
+    const bool ours = left.has_regions()
+                          ? IsJoining(left) && ListsOwnTable(left)
+                          : IsOurJoin(survey_, left) || left.restoring() == model::kAbandonedJoin;
     if (ours && left.state() != api::DELETING) {
       return left.has_regions() ? Release(left) : MemberStep::Delete(name_, left);
     }

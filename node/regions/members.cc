@@ -186,9 +186,9 @@ void RegionMembers::Run(const api::RegionRequest& request, const api::AuditEntry
     const bool same = running->request == bytes && running->space == table->space();
     if (same && !running->result) return Hold(running, deadline, std::move(done));
     if (!running->result && !running->IdleFor(env_.clock->Monotonic(), kChangeYields_us)) {
-      return AnswerWith(done, RegionReply(api::IN_PROGRESS,
-                                          "another change of the table is under way: " +
-                                              running->job->progress()));
+      return AnswerWith(done,
+                        RegionReply(api::IN_PROGRESS, "another change of the table is under way: " +
+                                                          running->job->progress()));
     }
     jobs_.erase(found);
     if (same) return AnswerWith(done, *running->result);

@@ -1,6 +1,6 @@
-// Serves RegionRequest on meta's leader (DESIGN.md "Changes of members"). A change or a verification
-// runs as a job. A request waits a second for its job, and then gets IN_PROGRESS; an equal request
-// waits for the same job.
+// Serves RegionRequest on meta's leader (DESIGN.md "Changes of members"). A change or a
+// verification runs as a job. A request waits a second for its job, and then gets IN_PROGRESS; an
+// equal request waits for the same job.
 //
 // Threads: the shard's executor. The parts outlive it.
 #pragma once

@@ -29,9 +29,9 @@ void ListDataGroups(const api::Map& map, api::RegionResult::Site& site) {
 RegionSurvey::View ViewOfReply(const std::string& region, api::Reply& reply) {
   if (reply.code() == api::OK) return {.result = std::move(*reply.mutable_region())};
   const bool silent = reply.code() == api::DEADLINE;
-  return {.problem = absl::StrCat("region ", region,
-                                  silent ? " does not answer (" : " cannot be asked (",
-                                  reply.message(), ")")};
+  return {.problem =
+              absl::StrCat("region ", region, silent ? " does not answer (" : " cannot be asked (",
+                           reply.message(), ")")};
 }
 
 }  // namespace
@@ -212,6 +212,7 @@ void RegionSites::ReadStates(const std::string& own, std::vector<Read> reads, Re
     const uint32_t group = reads[i].request.group();
     api::Request request;
     *request.mutable_read_states() = std::move(reads[i].request);
+    request.set_follows_splits(true);
     CallPeer(reads[i].region, std::move(request), group, kPatience_us, std::move(heard));
   }
 }
@@ -219,17 +220,17 @@ void RegionSites::ReadStates(const std::string& own, std::vector<Read> reads, Re
 void RegionSites::ReadHere(const api::ReadStatesRequest& request, ReplyDone done) {
   peer::Call call;
   *call.mutable_read_states() = request;
-  parts_.calls->Call(NumberOfId(request.group()), std::move(call),
-                     env_.clock->Monotonic() + kPatience_us,
-                     [done = std::move(done)](absl::StatusOr<peer::Answer> answer) mutable {
-                       if (answer.ok() && answer->status() == peer::OK) {
-                         return std::move(done)(*answer->mutable_read_states());
-                       }
-                       api::Reply reply = RegionReply(
-                           IsOutdated(answer) ? api::GROUP_SPLIT : api::DEADLINE,
-                           answer.ok() ? answer->message() : answer.status().ToString());
-                       std::move(done)(reply);
-                     });
+  parts_.calls->Call(
+      NumberOfId(request.group()), std::move(call), env_.clock->Monotonic() + kPatience_us,
+      [done = std::move(done)](absl::StatusOr<peer::Answer> answer) mutable {
+        if (answer.ok() && answer->status() == peer::OK) {
+          return std::move(done)(*answer->mutable_read_states());
+        }
+        api::Reply reply =
+            RegionReply(IsOutdated(answer) ? api::GROUP_SPLIT : api::DEADLINE,
+                        answer.ok() ? answer->message() : answer.status().ToString());
+        std::move(done)(reply);
+      });
 }
 
 void RegionSites::Answer(const api::ReadStatesRequest& request, Answerer answer) {

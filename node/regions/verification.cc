@@ -88,16 +88,16 @@ class Verification final : public RegionJob {
   // ------------------------------------------------------------------ regions
 
   void Look(Next then) {
-    sites_->Survey({.table = request_.table()},
-                   lifetime_.Guard([this, then, asked = Now()](RegionSurvey survey) {
-                     const bool same = model::SameRegions(
-                         survey.own_table().regions().members(), first_members_);
-                     survey_ = std::move(survey);
-                     surveyed_at_ = asked;
-                     if (first_members_.empty()) first_members_ = members();
-                     else if (!same) return Fail(api::TABLE_BUSY, "the table's regions have changed");
-                     if (AllCanBeRead()) (this->*then)();
-                   }));
+    auto surveyed = [this, then, asked = Now()](RegionSurvey survey) {
+      if (!survey_.views.empty() &&
+          !model::SameRegions(survey.own_table().regions().members(), members())) {
+        return Fail(api::TABLE_BUSY, "the table's regions have changed");
+      }
+      survey_ = std::move(survey);
+      surveyed_at_ = asked;
+      if (AllCanBeRead()) (this->*then)();
+    };
+    sites_->Survey({.table = request_.table()}, lifetime_.Guard(std::move(surveyed)));
   }
 
   bool AllCanBeRead() {
@@ -135,7 +135,8 @@ class Verification final : public RegionJob {
       }
       for (const SettingGap& gap : SettingGaps(own, copy)) add(gap.words);
       for (const std::string& name : copy.counters()) {
-        if (std::ranges::count(own.counters(), name) == 0) add("has the additional counter " + name);
+        if (std::ranges::count(own.counters(), name) == 0)
+          add("has the additional counter " + name);
       }
     }
   }
@@ -163,9 +164,8 @@ class Verification final : public RegionJob {
 
   // After a split the page begins again, with the new groups. Any other failure ends the job.
   bool WasRead(size_t index, const api::Reply& reply) {
-    if (reply.code() == api::OK && !HasSplit(index, reply)) return true;
-    const bool split = reply.code() == api::OK || reply.code() == api::GROUP_SPLIT ||
-                       reply.code() == api::WRONG_GROUP;
+    if (reply.code() == api::OK) return true;
+    const bool split = reply.code() == api::GROUP_SPLIT || reply.code() == api::WRONG_GROUP;
     if (split && Now() - began_ < kLagPatience_us) {
       After(kRereadPauseFirst_us, [this] { Look(&Verification::Scan); });
     } else {
@@ -173,10 +173,6 @@ class Verification final : public RegionJob {
                                          " cannot be read: ", reply.message()));
     }
     return false;
-  }
-
-  bool HasSplit(size_t, const api::Reply& reply) const {
-    return reply.has_covered() && reply.covered().last() < last_bucket_;
   }
 
   // -------------------------------------------------------------------- pages
@@ -200,8 +196,9 @@ class Verification final : public RegionJob {
       reads.push_back(ReadOf(i));
       reads.back().request.mutable_scan()->set_after(after_);
     }
-    sites_->ReadStates(survey_.own, std::move(reads),
-                       lifetime_.Guard([this](std::vector<api::Reply> replies) { Scanned(replies); }));
+    sites_->ReadStates(
+        survey_.own, std::move(reads),
+        lifetime_.Guard([this](std::vector<api::Reply> replies) { Scanned(replies); }));
   }
 
   // A key's place is its data key without the space, which is also the form of a scan's `after`.
@@ -261,8 +258,8 @@ class Verification final : public RegionJob {
       return Scan();
     }
     if (!complete) {
-      verified_.set_after(
-          std::string{static_cast<char>(bucket_ >> 8), static_cast<char>(bucket_)} + after_);
+      verified_.set_after(std::string{static_cast<char>(bucket_ >> 8), static_cast<char>(bucket_)} +
+                          after_);
     }
     api::Reply reply;
     *reply.mutable_region() = survey_.Summary();
@@ -337,8 +334,8 @@ class Verification final : public RegionJob {
       for (const api::Region& from : members()) {
         if (from.id() == to.id()) continue;
         const api::LinkStatus* link = survey_.LinkOf(to.name(), from.id());
-        const bool follows = link != nullptr && link->buckets() > UINT16_MAX &&
-                             !link->unmarked() && link->state() == api::LinkStatus::FOLLOWING;
+        const bool follows = link != nullptr && link->buckets() > UINT16_MAX && !link->unmarked() &&
+                             link->state() == api::LinkStatus::FOLLOWING;
         const uint64_t limit_ms = kLagPatience_us / 1000 * 2;
         const Micros own_lag =
             static_cast<Micros>(follows ? std::min(link->lag_ms(), limit_ms) : limit_ms) * 1000;
@@ -368,10 +365,10 @@ class Verification final : public RegionJob {
     const bool late = Now() - page_.began > kLagPatience_us;
     for (Suspect& suspect : std::exchange(page_.suspects, {})) {
       if (!Differ(suspect.reread)) continue;
-      const bool same = std::ranges::equal(
-          suspect.states, suspect.reread, [](const api::ItemState& a, const api::ItemState& b) {
-            return a.item() == b.item() && a.clock() == b.clock();
-          });
+      const bool same = std::ranges::equal(suspect.states, suspect.reread,
+                                           [](const api::ItemState& a, const api::ItemState& b) {
+                                             return a.item() == b.item() && a.clock() == b.clock();
+                                           });
       if (!same) {
         suspect.states.swap(suspect.reread);
         suspect.since = Now();
@@ -408,8 +405,7 @@ class Verification final : public RegionJob {
   std::string progress_ = "not all regions have answered yet";
   RegionSurvey survey_;
   Micros surveyed_at_ = 0;  // When it began.
-  model::RegionList first_members_;
-  size_t own_ = 0;  // Among the members.
+  size_t own_ = 0;          // Among the members.
   bool compared_settings_ = false;
   uint32_t bucket_ = 0;
   uint32_t last_bucket_ = 0;
