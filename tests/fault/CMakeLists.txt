@@ -78,3 +78,8 @@ add_test(NAME fault_full_disk COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRE
 fastpath_cluster_suite(fault_full_disk)
 set_tests_properties(fault_full_disk PROPERTIES TIMEOUT 400 LABELS "slow;rocksdb" SKIP_RETURN_CODE 77
                      ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
+
+add_test(NAME fault_stretched COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/stretched_test.py)
+fastpath_cluster_suite(fault_stretched)
+set_tests_properties(fault_stretched PROPERTIES TIMEOUT 400 LABELS "slow;rocksdb" ENVIRONMENT
+  "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>;FASTPATH_CHECK_HISTORY=$<TARGET_FILE:check_history>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support")
