@@ -69,8 +69,7 @@ constexpr Operation kStreamOperations[] = {
     {"ListStreams", streams::ListStreamsShape, streams::ListStreams},
 };
 
-constexpr char kOldGlobalTables[] =
-    "use UpdateTable with ReplicaUpdates; the older version of global tables is";
+constexpr char kOldGlobalTables[] = "global tables without ReplicaUpdates are";
 
 // Operations of DynamoDB that Fastpath does not have, with the missing feature.
 constexpr std::pair<std::string_view, const char*> kMissing[] = {

@@ -40,7 +40,8 @@ absl::Status ReadReplicaUpdate(const dom::object& json, ReplicaChanges& changes)
 }
 
 // Empty: the cluster keeps every acknowledged write when it loses any of these zones.
-std::string WhyNotStrong(const api::Map& map, const std::vector<std::string>& regions) {
+std::string WhyNotStrong(const api::Map& map, const std::vector<std::string>& regions,
+                         const std::string& own) {
   if (!partition::HasStrictZones(map)) {
     return "MultiRegionConsistency STRONG needs one cluster whose zones are the regions, with "
            "strict_zones in its configuration";
@@ -50,6 +51,7 @@ std::string WhyNotStrong(const api::Map& map, const std::vector<std::string>& re
   }
   const std::set<std::string> zones = partition::ZonesOf(map);
   for (const std::string& region : regions) {
+    if (region == own) return own + " cannot be a replica, because the call is signed for it";
     if (zones.contains(region)) continue;
     return absl::StrCat("A STRONG replica must name a zone of this cluster, and ", region,
                         " is none of ", absl::StrJoin(zones, ", "));
@@ -122,7 +124,7 @@ class ReplicaChange : public client::internal::MultiCall<ReplicaChange> {
     if (answer.outcome != Outcome::kOk) return Finish(std::move(answer));
     const api::Map& map = answer.reply.map();
     if (changes_.strong) {
-      const std::string why_not = WhyNotStrong(map, changes_.created);
+      const std::string why_not = WhyNotStrong(map, changes_.created, region_);
       if (!why_not.empty()) return Finish(Refused(api::INVALID, why_not));
     } else if (!partition::HasStrictZones(map)) {
       return ChangeMember();  // The table's description shows no STRONG replicas here.
