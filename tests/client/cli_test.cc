@@ -11,6 +11,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
+#include <functional>
 #include <thread>
 #include <utility>
 
@@ -889,6 +890,128 @@ TEST_F(CliTest, TheClusterIsShown) {
   EXPECT_THAT(Fastpath("table list").out, HasSubstr("books"));
   EXPECT_THAT(Fastpath("table describe books").out, HasSubstr("\"id:S\""));
   EXPECT_EQ(Fastpath("table delete books").code, 0);
+}
+
+// Answers as meta's leader in east does, for the table "books" that west also has.
+class CliRegionTest : public CliTest {
+ protected:
+  using Copy = api::RegionResult::Copy;
+  using Change = std::function<void(const api::RegionRequest&, api::Reply&, Copy& west)>;
+
+  void AnswerWith(const Change& change) {
+    server.Intercept([change](const api::Request& request, api::Reply& reply) {
+      if (!request.has_region() && !request.has_describe_table()) return false;
+      api::Table table;
+      table.set_name("books");
+      table.mutable_partition_key()->set_name("id");
+      auto& global = *reply.mutable_region()->add_tables();
+      global.set_name("books");
+      for (const char* name : {"east", "west"}) {
+        table.mutable_regions()->add_members()->set_name(name);
+        global.add_copies()->mutable_region()->set_name(name);
+      }
+      global.mutable_copies(1)->mutable_link()->set_buckets(kBuckets);
+      if (request.has_region()) change(request.region(), reply, *global.mutable_copies(1));
+      if (request.has_describe_table()) *reply.mutable_table() = table;
+      return true;
+    });
+  }
+  Ran StatusWith(const std::function<void(Copy&)>& change, const std::string& options = "") {
+    AnswerWith([change](const api::RegionRequest&, api::Reply&, Copy& west) { change(west); });
+    return Fastpath("region status " + options);
+  }
+};
+
+TEST_F(CliRegionTest, StatusFailsWhenSomethingIsWrong) {
+  Ran run = StatusWith([](Copy& west) { west.mutable_link()->set_conflicts(1200); });
+  EXPECT_EQ(run.code, 0) << run.out;
+  EXPECT_THAT(run.out, ::testing::ContainsRegex("books +west +ACTIVE +following +0.00s +0 +1,200"));
+  const auto late = [](Copy& west) { west.mutable_link()->set_lag_ms(6000); };
+  run = StatusWith(late, "--json");
+  EXPECT_EQ(run.code, 1);
+  EXPECT_THAT(run.out,
+              HasSubstr(R"("problems":["table books, region west: its writes arrive 6.0)"));
+  EXPECT_EQ(StatusWith(late, "--max-lag 6").code, 0);
+  EXPECT_EQ(StatusWith([&](Copy& west) { late(west), west.set_state(Copy::JOINING); }).code, 0);
+  EXPECT_EQ(StatusWith([](Copy& west) { west.set_state(Copy::UNKNOWN); }).code, 1);
+  EXPECT_EQ(StatusWith([](Copy& west) { west.set_state(Copy::LEAVING); }).code, 1);
+  EXPECT_EQ(StatusWith([](Copy& west) { west.mutable_link()->set_buckets(7); }).code, 1);
+  run = StatusWith([](Copy& west) { west.mutable_link()->set_state(api::LinkStatus::CLOCK); });
+  EXPECT_EQ(run.code, 1) << run.out;
+}
+
+TEST_F(CliRegionTest, AddWaitsUntilTheCopyIsActiveAndItsWritesArrive) {
+  std::atomic<int> asked = 0;
+  AnswerWith([&asked](const api::RegionRequest& request, api::Reply&, Copy& west) {
+    EXPECT_EQ(request.add(), asked == 0 ? "west" : "");
+    west.set_state(++asked < 3 ? Copy::JOINING : Copy::ACTIVE);
+    west.mutable_link()->set_unmarked(asked < 4);
+  });
+  EXPECT_THAT(Fastpath("region add books west --no-wait").out, HasSubstr("is being copied to"));
+  asked = 0;
+  EXPECT_EQ(Fastpath("region add books west --quiet").out, "table books is in region west\n");
+  EXPECT_EQ(asked, 4);
+}
+
+TEST_F(CliRegionTest, ARemovalOutlastsTheTimeoutWhileItIsInProgress) {
+  std::atomic<uint64_t> first = 0;
+  server.Intercept([&first](const api::Request& request, api::Reply& reply) {
+    if (!request.has_region()) return false;
+    EXPECT_TRUE(request.region().remove().force());
+    if (first == 0) first = request.id() >> 8;  // The lowest byte counts the tries.
+    if (first == request.id() >> 8) reply.set_code(api::IN_PROGRESS);
+    return true;
+  });
+  const Ran run = Fastpath("--timeout 1 region remove books west --force");
+  EXPECT_EQ(run.code, 0) << run.out;
+  EXPECT_THAT(run.out, AllOf(HasSubstr("still waiting"), HasSubstr("is no longer shared with")));
+}
+
+TEST_F(CliRegionTest, VerifySucceedsOnlyIfEveryPartIsEqual) {
+  const auto with_last_part = [this](const std::function<void(api::Reply&)>& change) {
+    AnswerWith([change](const api::RegionRequest& request, api::Reply& reply, Copy&) {
+      reply.mutable_region()->mutable_verified()->set_states(600);
+      if (request.verify().after() == "half") return change(reply);
+      reply.mutable_region()->mutable_verified()->set_after("half");
+    });
+    return Fastpath("region verify books");
+  };
+  const auto part = [](api::Reply& reply) { return reply.mutable_region()->mutable_verified(); };
+  Ran run = with_last_part([](api::Reply&) {});
+  EXPECT_EQ(run.code, 0);
+  EXPECT_EQ(run.out, "table books is equal in east, west: 1,200 keys\n");
+  run = with_last_part([&part](api::Reply& reply) {
+    auto& difference = *part(reply)->add_differences();
+    *difference.mutable_key() = Key("books", "a1").ToProto();
+    difference.set_region("west");
+    difference.set_problem("it is missing");
+  });
+  EXPECT_EQ(run.code, 1);
+  EXPECT_THAT(run.out, HasSubstr(R"({"id":"a1"} in west: it is missing)"));
+  EXPECT_EQ(with_last_part([&](api::Reply& reply) { part(reply)->add_settings("TTL"); }).code, 1);
+  EXPECT_EQ(with_last_part([&](api::Reply& reply) { part(reply)->set_unsettled(1); }).code, 3);
+  run = with_last_part([](api::Reply& reply) { reply.set_code(api::TABLE_BUSY); });
+  EXPECT_EQ(run.code, 1);
+  EXPECT_THAT(run.out, HasSubstr("NOT FULLY compared"));
+}
+
+TEST_F(CliRegionTest, NothingToVerifyIsNoSuccess) {
+  CreateTable();
+  EXPECT_THAT(Fastpath("region verify books").out, HasSubstr("table books is not global"));
+  EXPECT_EQ(Fastpath("region verify").code, 1);
+}
+
+TEST_F(CliRegionTest, WrongCountersLeaveNoTable) {
+  EXPECT_EQ(Fastpath("table create likes --partition-key id:S --counter ''").code, 2);
+  EXPECT_EQ(Fastpath("table create likes --partition-key id:S --ttl t --counter n,t").code, 1);
+  EXPECT_THAT(Fastpath("table list").out, Not(HasSubstr("likes")));
+  server.Intercept([](const api::Request& request, api::Reply& reply) {
+    if (request.update_table().has_counters()) reply.set_code(api::UNIMPLEMENTED);
+    return request.update_table().has_counters();
+  });
+  const Ran run = Fastpath("table create likes --partition-key id:S --counter n");
+  EXPECT_EQ(run.code, 3);
+  EXPECT_THAT(run.out, HasSubstr("the table was created, but declaring its counters failed"));
 }
 
 }  // namespace

@@ -29,6 +29,9 @@ gateway_python(recovery recovery)
 gateway_python(budgets budgets)
 gateway_python(terraform terraform)
 gateway_python(faults retry_once kill_leader)
+# It starts regions instead of the harness's cluster.
+gateway_suite(gateway_python_replicas ${CMAKE_CURRENT_SOURCE_DIR}/python/test_replicas.py)
+set_property(GLOBAL APPEND PROPERTY FASTPATH_GATEWAY_TESTS test_replicas)
 gateway_suite(gateway_javascript ${CMAKE_CURRENT_SOURCE_DIR}/javascript/run.py
               ${CMAKE_CURRENT_BINARY_DIR}/javascript)
 # Where AWS's provider is installed, it pauses for seconds after each change.

@@ -6,7 +6,7 @@ import pathlib
 import re
 
 Member = collections.namedtuple("Member", "mark required type")
-REFUSED, IDLE, NEVER, RARE = "!", "~", "-", "?"
+REFUSED, IDLE, NEVER, RARE, REGIONAL = "!", "~", "-", "?", "+"
 ONLY_A_MESSAGE = {"message": Member("", False, "string")}
 _SCALARS = dict(string=(str,), blob=(str,), boolean=(bool,), integer=(int,), long=(int,), double=(int, float),
                 timestamp=(int, float))
@@ -21,7 +21,7 @@ def _read_table():
     text = pathlib.Path(__file__).with_suffix(".txt").read_text().replace("\n    ", " ")
     service = None
     for kind, name, entries in re.findall(r"^(\w+) ?([^:\n]*):(.*)", text, re.MULTILINE):
-        parts = re.findall(r"([!~?-]?)(\*?)(\w+)=?(\S*)", entries)
+        parts = re.findall(r"([!~?+-]?)(\*?)(\w+)=?(\S*)", entries)
         if kind == "service":
             service = entries.strip()
         elif kind == "missing":

@@ -61,7 +61,7 @@ class MissingFeatures(GatewayTest):
     @cases(insights=("UpdateContributorInsights", {"ContributorInsightsAction": "ENABLE", "ContributorInsightsMode": "THROTTLED_KEYS"},
                      "ContributorInsightsMode"),
            encryption=("UpdateTable", {"SSESpecification": {"Enabled": True}}, "SSESpecification.Enabled"),
-           replicas=("UpdateTable", {"ReplicaUpdates": [{"Create": {"RegionName": "eu-west-1"}}]}, "ReplicaUpdates"),
+           replicas=("UpdateTable", {"ReplicaUpdates": [{"Create": {"RegionName": "west", "KMSMasterKeyId": "mine"}}]}, "KMSMasterKeyId"),
            replication=("UpdateTable", {"GlobalTableSettingsReplicationMode": "ENABLED"}, "GlobalTableSettingsReplicationMode"),
            policy=("CreateTable", definition(ResourcePolicy="{}"), "ResourcePolicy"))
     def test_switching_on_is_refused_by_name(self, operation, members, name):

@@ -1,20 +1,24 @@
 """AWS's real provider creates, plans, changes and destroys tables. Skipped unless it is installed: see ../README.md."""
 
+import json
 import os
 import pathlib
 import re
 import shutil
+import socket
 import subprocess
 import time
 import unittest
 
-from harness import ROOT, Cluster, GatewayTest, call, cluster, unique
+from harness import ROOT, Cluster, GatewayTest, call, cluster, eventually, support, unique
+from regions import Regions
 from saved import window_of
 
 PROGRAM = os.environ.get("FASTPATH_TERRAFORM") or shutil.which("tofu") or shutil.which("terraform")
 # conda-forge's package puts the provider beside the folder of programs.
 MIRROR = PROGRAM and pathlib.Path(os.environ.get("FASTPATH_TERRAFORM_PLUGINS") or pathlib.Path(PROGRAM).parent.parent / "plugins")
 PROVIDER = MIRROR and next(MIRROR.glob("*/hashicorp/aws"), None)
+HAPROXY = shutil.which("haproxy", path=os.environ["PATH"] + ":/usr/sbin")
 MISSING = "OpenTofu or AWS's provider is not installed: see tests/gateway/README.md"
 
 
@@ -79,6 +83,43 @@ class Terraform(GatewayTest):
         self.apply("recovery.tf", "1 added, 1 changed, 0 destroyed")
         self.assertEqual(self.get("ledger_copy", id="a"), dict(id="a"))
         self.do("destroy", "-auto-approve")
+
+    def balance_by_signed_region(self, regions):
+        """Starts HAProxy as the manual configures it, and returns its URL."""
+        port = support.free_ports(1)
+        text = re.search(r"```haproxy\n(.*?)```", (ROOT / "node/gateway/TERRAFORM.md").read_text(encoding="utf-8"), re.S)[1]
+        for region in regions:
+            text = text.replace(f"{region.name}.example.com:7403", region.nodes[0].address("gateway"))
+        (self.folder / "haproxy.cfg").write_text(text.replace("127.0.0.1:8000", f"127.0.0.1:{port}"))
+        balancer = subprocess.Popen(["setpriv", "--pdeathsig=KILL", HAPROXY, "-db", "-f", self.folder / "haproxy.cfg"])
+        self.addCleanup(balancer.wait)
+        self.addCleanup(balancer.kill)
+
+        def listens():
+            self.assertIsNone(balancer.poll())
+            with socket.socket() as probe:
+                return probe.connect_ex(("127.0.0.1", port)) == 0
+        eventually("HAProxy listens", listens)
+        return f"http://127.0.0.1:{port}"
+
+    @unittest.skipUnless(HAPROXY, "HAProxy is not installed")
+    def test_a_replica(self):
+        keys = f'[gateway.access_keys]\n"{cluster().access_key}" = "{cluster().secret_key}"\n'
+        east, west = regions = self.enterContext(Regions(cluster().programs, self.folder, groups=1, settings=keys))
+        url = self.balance_by_signed_region(regions)
+        self.environment.update({name: url for name in self.environment if name.startswith("AWS_ENDPOINT_URL")},
+                                AWS_REGION="east", AWS_DEFAULT_REGION="east", TF_VAR_replicas='["west"]')
+        self.do("init")
+        self.apply("replica.tf", "1 added, 0 changed, 0 destroyed")
+        here, there = (json.loads(region.fastpath("--json", "table", "describe", "posts")) for region in regions)
+        self.assertEqual((there["regions"], there["counters"], there["tags"]["team"]), (["east", "west"], ["likes"], "feed"))
+        self.assertEqual((here.get("deletion_protection"), there.get("deletion_protection")), (None, True))
+
+        self.environment["TF_VAR_replicas"] = "[]"
+        self.apply("replica.tf", "0 added, 1 changed, 0 destroyed")
+        self.assertNotIn("regions", json.loads(west.fastpath("--json", "table", "describe", "posts")))
+        self.do("destroy", "-auto-approve")
+        self.assertEqual(json.loads(east.fastpath("--json", "table", "list")), [])
 
     def test_server_side_encryption(self):
         configuration = self.folder / "node.toml"

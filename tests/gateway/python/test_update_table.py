@@ -46,9 +46,9 @@ class UpdateTable(GatewayTest):
         call("UpdateTable", {"TableName": name, "DeletionProtectionEnabled": False})
 
     def test_a_member_of_later_is_refused_by_name(self):
-        self.check_refused(call("UpdateTable", {"TableName": self.hash_table, "MultiRegionConsistency": "STRONG"}),
+        self.check_refused(call("UpdateTable", {"TableName": self.hash_table, "GlobalTableWitnessUpdates": []}),
                            "ValidationException",
-                           "One or more parameter values were invalid: MultiRegionConsistency is not supported")
+                           "One or more parameter values were invalid: GlobalTableWitnessUpdates is not supported")
 
     def test_deletion_protection(self):
         name = table()

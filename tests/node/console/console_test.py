@@ -15,6 +15,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 sys.path.append(str(HERE.parents[1] / "support"))
 import npm  # noqa: E402
 from node import ROOT, Node, eventually, folder  # noqa: E402
+from regions import Regions  # noqa: E402
 
 BIN = pathlib.Path(os.environ["FASTPATH_BIN"]).resolve()
 PACKAGES = pathlib.Path("console_javascript").resolve()
@@ -65,6 +66,18 @@ class Console(unittest.TestCase):
             **os.environ, "FASTPATH_BIN": BIN, "FASTPATH_ENDPOINTS": first.endpoint, "FASTPATH_KEY_FILE": key,
             "CHROMIUM": shutil.which("chromium"), "CONSOLE": f"127.0.0.1:{first.port + 2}",
             "PIDS": json.dumps([node.process.pid for node in (first, *others)])})
+
+    def test_the_page_of_regions(self):
+        npm.install(HERE, PACKAGES)
+        shutil.copy(HERE / "regions.test.js", PACKAGES)
+        east, west = regions = self.enterContext(Regions(BIN, self.folder, groups=1, settings="[gateway]\ninsecure_no_auth = true"))
+        regions.create("posts", "--partition-key", "id:S", "--counter", "likes")
+        regions.cut()
+        for region in regions:
+            region.fastpath("item", "put", "posts", json.dumps({"id": "a", "by": region.name}))
+        regions.heal()
+        subprocess.run(["node", PACKAGES / "regions.test.js"], check=True, env={
+            **os.environ, "CHROMIUM": shutil.which("chromium"), "CONSOLE": east.url("http"), "WEST": str(west.nodes[0].process.pid)})
 
     def test_a_node_without_keys_only_reads_and_only_for_this_machine(self):
         node = self.start("1", "--insecure-no-auth", "--groups=1")

@@ -185,7 +185,8 @@ TEST_F(TablesTest, MembersThatAreNotKnownAreRefusedByName) {
 
 TEST_F(TablesTest, OperationsThatAreNotBuiltNameTheFeature) {
   EXPECT_THAT(Ask("ListBackups", "{}").body, HasSubstr("This node has no folder for backups"));
-  EXPECT_THAT(Ask("CreateGlobalTable", "{}").body, HasSubstr("global tables are not supported."));
+  EXPECT_THAT(Ask("CreateGlobalTable", "{}").body,
+              HasSubstr("global tables without ReplicaUpdates are not supported."));
   EXPECT_THAT(Ask("FooBar", "{}").body, HasSubstr(R"(There is no operation \"FooBar\".)"));
   HttpRequest request = RequestOf("ListTables", "{}");
   const auto of_target = [&](const std::string& target) {

@@ -1,0 +1,197 @@
+"""Global tables through boto3, in two regions that require TLS and keys. node/gateway/REPLICAS.md is the manual."""
+
+import json
+import os
+import re
+import unittest
+
+import boto3
+from botocore.config import Config
+
+import api_model
+from harness import GatewayTest, item, plain, support, table
+from regions import Regions
+
+SEEN = set()  # (structure, member) of all answers.
+MISFITS = []
+COUNTERS = "fastpath:counters"
+
+
+def _note_answer(http_response, model, **_):
+    """Reads the body itself, since an SDK drops the members that its model lacks."""
+    if http_response.status_code == 200:
+        MISFITS.extend(api_model.misfits(json.loads(http_response.content), f"answer {model.name}", SEEN, model.name))
+
+
+def client_of(region, signed_for=None, key=None, service="dynamodb"):
+    access_key, secret, token, *_ = [*(key or region.key).split(), None]
+    made = boto3.client(service, endpoint_url=region.url(), verify=str(region.ca_file), region_name=signed_for or region.name,
+                        aws_access_key_id=access_key, aws_secret_access_key=secret, aws_session_token=token,
+                        config=Config(parameter_validation=False, retries={"max_attempts": 0}))
+    made.meta.events.register("after-call", _note_answer)
+    return made
+
+
+def update_with(db, members, **request):
+    """An UpdateTable with more members, which Debian 12's boto3 does not know."""
+    def add(params, **_):
+        params["body"] = json.dumps({**json.loads(params["body"]), **members}).encode()
+    db.meta.events.register("before-call.dynamodb.UpdateTable", add)
+    try:
+        return db.update_table(**request)
+    finally:
+        db.meta.events.unregister("before-call.dynamodb.UpdateTable", add)
+
+
+def updates(action, region):
+    return dict(ReplicaUpdates=[{action: dict(RegionName=region)}])
+
+
+def statuses(db, name):
+    return {each["RegionName"]: each["ReplicaStatus"] for each in db.describe_table(TableName=name)["Table"].get("Replicas", [])}
+
+
+def arn_of(name):
+    return f"arn:aws:dynamodb:east:000000000000:table/{name}"
+
+
+def tags_of(db, name):
+    return {tag["Key"]: tag["Value"] for tag in db.list_tags_of_resource(ResourceArn=arn_of(name))["Tags"]}
+
+
+def when_free(call, **request):
+    """Repeats the call while its change goes on, as Terraform does."""
+    def attempt():
+        try:
+            return call(**request)
+        except call.__self__.exceptions.ResourceInUseException:
+            return None
+    return support.eventually("the change is made", attempt)
+
+
+class Replicas(GatewayTest):
+    @classmethod
+    def setUpClass(cls):
+        os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
+        data = cls.enterClassContext(support.folder())
+        cls.regions = cls.enterClassContext(Regions(os.environ["FASTPATH_BIN"], data, groups=1, secure=True))
+        cls.east, cls.west = map(client_of, cls.regions)
+
+    @classmethod
+    def tearDownClass(cls):
+        assert not MISFITS, MISFITS
+
+    def setUp(self):
+        self.addCleanup(self.regions.heal)
+
+    def shared(self, **more):
+        name = table(db=self.east, **more)
+        self.east.put_item(TableName=name, Item=item(p="old", likes=10))
+        answer = when_free(self.east.update_table, TableName=name, **updates("Create", "west"))
+        self.assertEqual([each["RegionName"] for each in answer["TableDescription"]["Replicas"]], ["west"])
+        support.eventually("west is active", lambda: statuses(self.east, name) == dict(west="ACTIVE"), interval_s=0.1)
+        return name
+
+    def read(self, db, name, key):
+        return plain(db.get_item(TableName=name, Key=item(p=key), ConsistentRead=True).get("Item"))
+
+    def test_a_replica_is_created_described_and_deleted(self):
+        name = self.shared()
+        self.assertEqual(self.read(self.west, name, "old"), dict(p="old", likes=10))
+        self.assertEqual(self.west.describe_table(TableName=name)["Table"]["GlobalTableVersion"], "2019.11.21")
+        self.assertEqual(list(statuses(self.west, name)), ["east"])
+        scaling = self.east.describe_table_replica_auto_scaling(TableName=name)["TableAutoScalingDescription"]
+        self.assertEqual(scaling["Replicas"], [dict(RegionName="west", ReplicaStatus="ACTIVE")])
+        update_with(self.east, dict(MultiRegionConsistency="EVENTUAL"), TableName=name, **updates("Create", "west"))
+
+        self.regions.cut()
+        support.eventually("west is missed", lambda: statuses(self.east, name) == dict(west="REGION_DISABLED"))
+        self.west.put_item(TableName=name, Item=item(p="last"))
+        self.regions.heal()
+        support.eventually("west is back", lambda: statuses(self.east, name) == dict(west="ACTIVE"), interval_s=0.1)
+        self.assertNotIn("Replicas", when_free(self.east.update_table, TableName=name, **updates("Delete", "west"))["TableDescription"])
+        self.assertEqual(self.read(self.east, name, "last"), dict(p="last"))
+        self.assertEqual((statuses(self.west, name), self.read(self.west, name, "last")), ({}, dict(p="last")))
+
+        wanted = {(structure, path[-1]) for root in api_model.STRUCTURES if root.startswith("answer ")
+                  for path, structure, member in api_model.members_below(root) if member.mark == api_model.REGIONAL}
+        self.assertEqual(wanted - SEEN, set())
+
+    def test_counters_add_up_and_a_lost_write_is_in_the_stream(self):
+        name = self.shared(Tags=[dict(Key=COUNTERS, Value="likes")],
+                           StreamSpecification=dict(StreamEnabled=True, StreamViewType="NEW_AND_OLD_IMAGES"))
+        self.west.put_item(TableName=name, Item=item(p="calm"))
+        self.regions.converged(name)
+        self.regions.cut()
+        for db, title, likes in ((self.east, "lost", 1), (self.west, "won", 2)):
+            db.update_item(TableName=name, Key=item(p="old"), UpdateExpression="SET title = :t ADD likes :n",
+                           ExpressionAttributeValues=item({":t": title, ":n": likes}))
+        self.regions.heal()
+        self.assertIn(dict(p="old", title="won", likes=13), self.regions.converged(name))
+
+        streams = client_of(self.regions[0], service="dynamodbstreams")
+        arn = self.east.describe_table(TableName=name)["Table"]["LatestStreamArn"]
+        shard, = streams.describe_stream(StreamArn=arn)["StreamDescription"]["Shards"]
+        start = streams.get_shard_iterator(StreamArn=arn, ShardId=shard["ShardId"], ShardIteratorType="TRIM_HORIZON")
+        records = streams.get_records(ShardIterator=start["ShardIterator"])["Records"]
+        self.assertEqual([record.get("userIdentity", {}).get("PrincipalId") for record in records],
+                         [None, "replication.fastpath", None, "conflict.fastpath"])
+        self.assertEqual(plain(records[-1]["dynamodb"]["OldImage"])["title"], "lost")
+        tail = self.regions[0].fastpath("stream", "tail", name, "--no-follow")
+        self.assertEqual(re.findall(r'"cause":"(\w+)"', tail), ["client", "replication", "client", "conflict"])
+
+    def test_indexes_ttl_and_counters_reach_all_regions_and_other_settings_stay(self):
+        name = self.shared(Tags=[dict(Key=COUNTERS, Value="likes")])
+        when_free(self.west.tag_resource, ResourceArn=arn_of(name), Tags=[dict(Key=COUNTERS, Value="views likes")])
+        self.assertEqual([tags_of(db, name) for db in (self.east, self.west)], [{COUNTERS: "likes views"}, {COUNTERS: "views likes"}])
+        with self.invalid(re.compile("cannot be removed.*likes views$")):
+            self.east.tag_resource(ResourceArn=arn_of(name), Tags=[dict(Key=COUNTERS, Value="likes")])
+        with self.invalid(re.compile("cannot be removed")):
+            self.east.untag_resource(ResourceArn=arn_of(name), TagKeys=[COUNTERS])
+        when_free(self.east.update_time_to_live, TableName=name, TimeToLiveSpecification=dict(Enabled=True, AttributeName="until"))
+        self.assertEqual(self.west.describe_time_to_live(TableName=name)["TimeToLiveDescription"]["AttributeName"], "until")
+        index = dict(IndexName="by_kind", KeySchema=[dict(AttributeName="kind", KeyType="HASH")], Projection=dict(ProjectionType="ALL"))
+        when_free(self.east.update_table, TableName=name, AttributeDefinitions=[dict(AttributeName="kind", AttributeType="S")],
+                  GlobalSecondaryIndexUpdates=[dict(Create=index)])
+        self.assertEqual(len(self.west.describe_table(TableName=name)["Table"]["GlobalSecondaryIndexes"]), 1)
+
+        when_free(self.east.delete_table, TableName=name)
+        self.assertEqual((statuses(self.west, name), self.read(self.west, name, "old")["likes"]), ({}, 10))
+
+    def test_only_the_right_caller_changes_a_region(self):
+        name = self.shared()
+        lost = client_of(self.regions[0], signed_for="west")
+        wrong_region = re.compile("signed for region west, but it reached region east")
+        for call in (lambda: lost.update_table(TableName=name, BillingMode="PAY_PER_REQUEST"),
+                     lambda: lost.delete_table(TableName=name),
+                     lambda: lost.untag_resource(ResourceArn=arn_of(name), TagKeys=["team"]),
+                     lambda: lost.update_continuous_backups(TableName=name,
+                                                            PointInTimeRecoverySpecification=dict(PointInTimeRecoveryEnabled=False))):
+            with self.invalid(wrong_region):
+                call()
+        lost.put_item(TableName=name, Item=item(p="moved"))
+
+        reader = client_of(self.regions[0], key=self.regions[0].fastpath("key", "temporary", "--read", name).split("\n")[0])
+        self.assertEqual(statuses(reader, name), dict(west="ACTIVE"))
+        with self.refused("AccessDeniedException"):
+            reader.update_table(TableName=name, **updates("Delete", "west"))
+
+    def test_wrong_requests_are_named(self):
+        name = table(db=self.east)
+        twice = dict(ReplicaUpdates=[dict(Create=dict(RegionName="west")), dict(Delete=dict(RegionName="west"))])
+        for members, words in ((updates("Create", "north"), "north"), (updates("Update", "west"), "no actions specified"),
+                               (twice, "twice"), (dict(ReplicaUpdates=[{}]), "exactly one"),
+                               (dict(updates("Create", "west"), DeletionProtectionEnabled=True), "cannot be combined"),
+                               (dict(updates("Create", "west"), MultiRegionConsistency="STRONG"), "strict_zones"),
+                               (dict(MultiRegionConsistency="EVENTUAL"), "only with a Create")):
+            with self.subTest(words), self.invalid(re.compile(words)):
+                update_with(self.east, members, TableName=name)
+        for key, value, words in ((COUNTERS, "p", "key"), (COUNTERS, " ", "names no attribute"),
+                                  ("fastpath:strong-replicas", "west", "reserved")):
+            with self.subTest(words), self.invalid(re.compile(words)):
+                self.east.tag_resource(ResourceArn=arn_of(name), Tags=[dict(Key=key, Value=value)])
+        self.assertEqual((statuses(self.east, name), tags_of(self.east, name)), ({}, {}))
+
+
+if __name__ == "__main__":
+    unittest.main(warnings="ignore")
