@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "node/config/keys.h"
+#include "node/config/region.h"
 #include "node/config/text_file.h"
 #include "tests/support/temp_directory.h"
 
@@ -314,6 +315,84 @@ TEST(Config, TheEnvironmentOverridesTheFileButNotAFlag) {
   EXPECT_EQ(Parse({"--config", path.c_str()}).config.memory_share, "1/3");
   EXPECT_EQ(Parse({"--config", path.c_str(), "--memory-share", "1/4"}).config.memory_share, "1/4");
   unsetenv("FASTPATH_MEMORY_SHARE");
+}
+
+// Parses a configuration of the region east, in a folder that also has its peers' files.
+class RegionConfig : public ::testing::Test {
+ protected:
+  CommandLine With(const std::string& toml) {
+    const std::string path = directory_.path() + "/node.toml";
+    std::ofstream(path) << "data = '/d'\n" << toml;
+    return Parse({"--config", path.c_str()});
+  }
+  CommandLine WithWest(const std::string& keys) {
+    return With("[region]\nname = 'east'\n[region.peers.west]\n" + keys);
+  }
+  std::string KeyFile(const std::string& text, mode_t mode) {
+    const std::string path = directory_.path() + "/west.key";
+    std::ofstream(path) << text;
+    chmod(path.c_str(), mode);
+    return "endpoints = ['127.0.0.1:1']\naccess_key_file = '" + path + "'";
+  }
+
+  const testing::TempDirectory directory_;
+};
+
+TEST_F(RegionConfig, TakesEachPeer) {
+  const CommandLine line = WithWest(KeyFile("ID secret\n", 0600) + R"(
+[region.peers.eu-2]
+endpoints = ["a.example:7400", "b.example:7400"]
+addresses = { "10.0.0.1:7400" = "a.example:7400" }
+ca_file = "ca"
+cert_file = "cert"
+key_file = "key"
+crl_file = "crl")");
+  ASSERT_EQ(line.output, "");
+  const RegionOptions& region = line.config.node.region;
+  EXPECT_EQ(region.name, "east");
+  EXPECT_EQ(region.peers.at("west").access_key, "ID secret");
+  const RegionPeer& eu = region.peers.at("eu-2");
+  EXPECT_THAT(eu.endpoints, ::testing::ElementsAre("a.example:7400", "b.example:7400"));
+  EXPECT_EQ(eu.ca_file + eu.cert_file + eu.key_file + eu.crl_file, "cacertkeycrl");
+  EXPECT_EQ(AddressToDial(eu, "10.0.0.1:7400").value(), "a.example:7400");
+  EXPECT_EQ(AddressToDial(eu, "10.0.0.2:7400").value(), "10.0.0.2:7400");
+  // A peer's map must not lead a connection without TLS beyond loopback.
+  EXPECT_FALSE(AddressToDial(region.peers.at("west"), "10.0.0.2:7400").ok());
+  EXPECT_FALSE(AddressToDial(region.peers.at("west"), "no port").ok());
+}
+
+TEST_F(RegionConfig, NamesWhatIsWrongWithAPeer) {
+  const std::string local = "endpoints = ['127.0.0.1:1']\n";
+  const std::pair<std::string, std::string> cases[] = {
+      {"", "region.peers.west: endpoints must name a node"},
+      {"endpoint = 'a:1'", "node.toml:5: unknown key \"region.peers.west.endpoint\""},
+      {"endpoints = 'a:1'", "node.toml:5: \"region.peers.west.endpoints\" must be a list"},
+      {"endpoints = ['a']", "region.peers.west: \"a\" is not an address"},
+      {"endpoints = ['10.0.0.1:1']", "10.0.0.1:1 is beyond loopback, so it needs TLS"},
+      {local + "addresses = { '127.0.0.1:2' = 'a.example:2' }", "a.example:2 is beyond loopback"},
+      {local + "addresses = { 'a' = '127.0.0.1:2' }", "\"a\" is not an address"},
+      {local + "addresses = { 'a:1' = 2 }", "must hold strings"},
+      {local + "ca_file = 'a'\ncert_file = 'c'", "must be given together"},
+      {local + "crl_file = 'c'", "need ca_file"},
+      {local + "access_key_file = '/nowhere'", "region.peers.west: cannot read /nowhere"}};
+  for (const auto& [keys, error] : cases) EXPECT_THAT(WithWest(keys).output, HasSubstr(error));
+  EXPECT_THAT(WithWest(KeyFile("ID secret", 0640)).output, HasSubstr("others than its owner"));
+  EXPECT_THAT(WithWest(KeyFile("A a\nB b", 0600)).output, HasSubstr("exactly one access key"));
+}
+
+TEST_F(RegionConfig, NamesWhatIsWrongWithTheNames) {
+  const auto peer = [](const std::string& name) {
+    return "[region.peers." + name + "]\nendpoints = ['127.0.0.1:1']\n";
+  };
+  const std::string east = "[region]\nname = 'east'\n";
+  EXPECT_THAT(With(peer("west")).output, HasSubstr("needs a name of its own"));
+  EXPECT_THAT(With(east + peer("east")).output, HasSubstr("the cluster's own region"));
+  EXPECT_THAT(With(east + peer("West")).output, HasSubstr("\"West\" must have 1 to 63 lower"));
+  EXPECT_THAT(Parse({"--data", "/d", "--region", "a b"}).output, HasSubstr("region.name: \"a b\""));
+  std::string many = east;
+  for (int i = 0; i < 16; ++i) many += peer(absl::StrCat("r", i));
+  EXPECT_EQ(With(many).output, "");
+  EXPECT_THAT(With(many + peer("r16")).output, HasSubstr("region.peers: at most 16"));
 }
 
 class ConfigKeys : public ::testing::Test {
