@@ -1090,6 +1090,47 @@ void MetaJournalStory(Log& log) {
   }
 }
 
+void MetaRegionsStory(Log& log) {
+  log.version = kRegionVersion;
+  log.Append(CommandOfText(
+      "create_table { table { name: 'items' partition_key { name: 'pk' type: S } counters: 'x' "
+      "regions { own: 1 } } }"));
+  const auto listed = [](const char* field, std::initializer_list<int> ids) {
+    std::string text;
+    for (const int id : ids) {
+      absl::StrAppend(&text, field, " { id: ", id, " name: 'r", id, "' space: 1 cluster_id: '",
+                      id == 1 ? "golden" : absl::StrCat("c", id), "' } ");
+    }
+    return text;
+  };
+  const auto regions = [&](std::initializer_list<int> expected, std::initializer_list<int> next,
+                           const char* more) {
+    return absl::StrCat("regions { ", listed("expected", expected), "next { own: 1 ",
+                        listed("members", next), more, " } }");
+  };
+  int revision = 0;
+  const auto change = [&](const std::string& text, bool revises) {
+    log.Append(CommandOfText(absl::StrCat("update_table { change { name: 'items' ", text, " } }")));
+    if (!revises) return;
+    log.Append(CommandOfText(
+        absl::StrCat("table_settled { space: 1 state: ACTIVE revision: ", ++revision, " }")));
+  };
+  log.Append(CommandOfText("table_settled { space: 1 state: ACTIVE }"));
+  change("counters { add: 'views' add: 'likes' }", true);
+  change("ttl { attribute: 'likes' }", false);
+  change(regions({}, {1, 2, 3}, "last_id: 3 waiting: true"), true);
+  change(regions({}, {1, 2}, "last_id: 2"), false);
+  change(regions({1, 2, 3}, {1, 2}, "last_id: 3"), true);
+  change(regions({1, 2}, {1, 2, 3}, "last_id: 3"), false);
+  change("projection {}", false);
+  change("write_behind { items: true }", false);
+  log.Append(CommandOfText("delete_table { name: 'items' }"));
+  change("recovery_days: 1", true);
+  change("recovery_days: 0", true);
+  change(regions({1, 2}, {1, 2}, "last_id: 3 leaving: true waiting: true"), true);
+  change(absl::StrCat("regions { ", listed("expected", {1, 2}), "}"), true);
+}
+
 api::Map FirstMap() {
   api::Map map;
   map.set_cluster_id("golden");
@@ -1133,6 +1174,7 @@ const std::vector<Story>& Stories() {
                                                       {"v18_journal", JournalStory},
                                                       {"v18_journal_meta", MetaJournalStory},
                                                       {"v19_regions", RegionStory},
+                                                      {"v19_regions_meta", MetaRegionsStory},
                                                       {"v9_changes", ChangesStory},
                                                       {"v9_meta", MetaChangesStory},
                                                       {"v10_meta", MetaPlaceStory},

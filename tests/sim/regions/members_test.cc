@@ -1,0 +1,529 @@
+// Regions join and leave a global table, change its settings, and verify it.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "google/protobuf/text_format.h"
+#include "partition/commands/command_version.h"
+#include "partition/model/codec.h"
+#include "partition/model/global_table.h"
+#include "tests/sim/regions/world.h"
+#include "tests/sim/requests.h"
+
+namespace fastpath::sim {
+namespace members_test {
+
+using Answer = SimRegion::Answer;
+using Copy = api::RegionResult::Copy;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+
+template <class Message>
+Message Parsed(const std::string& text) {
+  Message message;
+  EXPECT_TRUE(google::protobuf::TextFormat::ParseFromString(text, &message)) << text;
+  return message;
+}
+
+api::Table Things(const std::string& more = "") {
+  return Parsed<api::Table>("name: 'things' partition_key { name: 'k' type: S } " + more);
+}
+
+constexpr char kByValue[] = "{ name: 'by_v' partition_key { name: 'v' type: S } }";
+
+api::Request AboutRegions(const std::string& text) {
+  return Parsed<api::Request>("region { table: 'things' " + text + " }");
+}
+
+api::Request PlainUpdate(const std::string& text) {
+  return Parsed<api::Request>("update_table { name: 'things' " + text + " }");
+}
+
+::testing::AssertionResult Works(const Answer& answer) {
+  return Ok(answer) ? ::testing::AssertionSuccess()
+                    : ::testing::AssertionFailure() << answer.reply.ShortDebugString();
+}
+
+void ExpectRefusal(const Answer& answer, api::Code code, const std::string& words) {
+  EXPECT_EQ(answer.reply.code(), code) << answer.reply.message();
+  EXPECT_THAT(answer.reply.message(), HasSubstr(words));
+}
+
+api::Table TableIn(SimRegion& region) { return region.Table(kTable).value_or(api::Table()); }
+
+std::string ListIn(SimRegion& region) {
+  return model::NamesOfRegions(TableIn(region).regions().members());
+}
+
+void PutMany(SimRegion& region, int count) {
+  for (int i = 0; i < count; ++i) {
+    ASSERT_TRUE(Works(region.Ask(Put(absl::StrCat(region.name(), i), "good"))));
+  }
+}
+
+// A request to meta that runs while the test goes on.
+class Pending {
+ public:
+  Pending(SimRegion& region, api::Request request, Micros deadline = kMinute)
+      : client_(region.NewClient()) {
+    client_->core().Call(std::move(request), SimRegion::Target::Group(0), deadline,
+                         [this](Answer answer) { answer_ = std::move(answer); });
+  }
+  bool done() const { return answer_.has_value(); }
+  const Answer& Await(World& world) {
+    world.RunUntil([this] { return done(); });
+    return *answer_;
+  }
+
+ private:
+  std::optional<Answer> answer_;
+  std::unique_ptr<ClientHost> client_;
+};
+
+// Puts one new key after the other, or the same one again and again.
+class Writer {
+ public:
+  Writer(SimRegion& region, bool one_key)
+      : name_(region.name()), one_key_(one_key), client_(region.NewClient()) {
+    Next();
+  }
+  void Stop(World& world) {
+    stopping_ = true;
+    world.RunUntil([this] { return stopped_; });
+  }
+  std::vector<std::string> written;
+  int refused = 0;
+
+ private:
+  void Next() {
+    if ((stopped_ = stopping_)) return;
+    const std::string value = absl::StrCat(name_, "-", ++count_);
+    const std::string key = one_key_ ? "hot" : value;
+    constexpr Micros kPause = 20'000;
+    client_->core().Call(
+        Put(key, value), SimRegion::Target::Key(), 0,
+        [this, key](const Answer& answer) {
+          if (Ok(answer)) written.push_back(key);
+          refused += answer.reply.code() == api::READ_ONLY;
+          Next();
+        },
+        kPause);
+  }
+
+  const std::string name_;
+  const bool one_key_;
+  int count_ = 0;
+  bool stopping_ = false;
+  bool stopped_ = false;
+  std::unique_ptr<ClientHost> client_;
+};
+
+// -------------------------------------------------------------------- joining
+
+TEST(RegionMembers, ACopyGetsTheSettingsAndIsCompleteWhenItIsActive) {
+  World world(1, {{.groups = 2}, {.nodes = 3, .groups = 3}});
+  SimRegion &east = world[0], &west = world[1];
+  east.CreateTable(Things(absl::StrCat("ttl_attribute: 'e' stream { view: NEW_IMAGE } indexes ",
+                                       kByValue, " deletion_protection: true")));
+  ASSERT_TRUE(Works(east.ChangeHere(PlainUpdate("counters { add: 'n' }").update_table())));
+  PutMany(east, 200);
+  const Answer added = east.AddRegion(kTable, west);
+  ASSERT_TRUE(Works(added));
+  ASSERT_EQ(added.reply.region().tables_size(), 1);
+  EXPECT_EQ(added.reply.region().tables(0).copies(1).state(), Copy::JOINING);
+  EXPECT_EQ(west.Ask(Put("early", "x")).reply.code(), api::TABLE_NOT_FOUND);
+  ASSERT_TRUE(world.WaitFor([&] { return east.CopyIn(kTable, west)->state() == Copy::ACTIVE; }));
+  EXPECT_EQ(west.Scan(kTable).value_or(SimRegion::Items()).size(), 200u);
+
+  const api::Table copy = TableIn(west);
+  EXPECT_EQ(copy.ttl_attribute(), "e");
+  EXPECT_THAT(copy.counters(), ElementsAre("n"));
+  EXPECT_EQ(copy.stream().view(), api::Stream::NEW_IMAGE);
+  EXPECT_FALSE(copy.deletion_protection());
+  ASSERT_EQ(copy.indexes_size(), 1);
+  auto query = Parsed<api::Request>("query { table: 'things' index { name: 'by_v' } }");
+  query.mutable_query()->mutable_index()->set_space(copy.indexes(0).space());
+  query.mutable_query()->mutable_index()->set_partitioned(true);
+  query.mutable_query()->set_partition(model::EncodeValue(model::Value::String("good")));
+  EXPECT_EQ(west.Ask(query).reply.page().items_size(), 200);
+
+  EXPECT_TRUE(Works(east.AddRegion(kTable, west)));
+  EXPECT_EQ(TableIn(east).regions().last_id(), 2u);
+  EXPECT_THAT(east.AskMeta(Parsed<api::Request>("audit {}")).reply.ShortDebugString(),
+              HasSubstr("add region west to table things"));
+}
+
+TEST(RegionMembers, LinksStartOnlyWhenAllGroupsOfAllMembersListTheCopy) {
+  World world(1, {{}, {}, {}});
+  SimRegion &east = world[0], &west = world[1], &north = world[2];
+  world.Share(Things(), 2);
+  Pending add(east, AboutRegions("add: 'north'"));
+  while (ListIn(east) == "east, west" && !add.done()) world.RunFor(1000);
+  // A hold for a backup keeps the group from learning of the new member.
+  west.Ask(Parsed<api::Request>("backup { group: 1 pin: 'b' hold { limit_ms: 2000 } }"),
+           SimRegion::Target::Group(1));
+  world.RunFor(1'800'000);
+  EXPECT_EQ(ListIn(west), "east, west, north");
+  EXPECT_TRUE(TableIn(west).writes_change());
+  EXPECT_TRUE(TableIn(north).regions().waiting());
+  EXPECT_TRUE(Works(add.Await(world)));
+  EXPECT_FALSE(TableIn(north).regions().waiting());
+}
+
+TEST(RegionMembers, AJoinThatCannotWorkChangesNothing) {
+  const auto configured = [](std::function<void(node::NodeOptions&)> change) {
+    return Shape{.edit = [change](Scenario& scenario) {
+      scenario.configure = [change, usual = scenario.configure](size_t node, auto& options) {
+        usual(node, options);
+        change(options);
+      };
+    }};
+  };
+  World world(1, {{},
+                  {},
+                  configured([](auto& options) { options.region.peers.erase("east"); }),
+                  configured([](auto& options) { options.region.name = "elsewhere"; }),
+                  configured([](auto& options) { options.command_version = 18; })});
+  SimRegion &east = world[0], &west = world[1];
+  ExpectRefusal(east.AddRegion(kTable, west), api::TABLE_NOT_FOUND, "");
+  east.CreateTable(Things());
+  west.CreateTable(Things());
+  ExpectRefusal(east.AddRegion(kTable, west), api::TABLE_EXISTS, "a region joins empty");
+  ExpectRefusal(east.AddRegion(kTable, east), api::INVALID, "own region");
+  ExpectRefusal(east.AskMeta(AboutRegions("add: 'moon'")), api::INVALID, "[region.peers.moon]");
+  ExpectRefusal(east.AskMeta(AboutRegions("add: ''")), api::INVALID, "names no region");
+  ExpectRefusal(east.AddRegion(kTable, world[2]), api::INVALID, "north has no [region.peers.east]");
+  ExpectRefusal(east.AddRegion(kTable, world[3]), api::INVALID, "elsewhere");
+  ExpectRefusal(east.AddRegion(kTable, world[4]), api::INVALID, "upgrade all nodes");
+  ExpectRefusal(east.AskMeta(AboutRegions("remove { name: 'moon' }")), api::INVALID, "no member");
+  ExpectRefusal(east.AskMeta(AboutRegions("verify {}")), api::INVALID, "not global");
+  world.Cut(east, west);
+  ExpectRefusal(east.AddRegion(kTable, west), api::TABLE_BUSY, "west does not answer");
+  EXPECT_EQ(TableIn(east).revision() + TableIn(west).revision(), 0u);
+  for (size_t other = 2; other < 5; ++other) EXPECT_FALSE(world[other].Table(kTable));
+}
+
+TEST(RegionMembers, OfTwoRivalJoinsOneWinsAndTheOtherCanFollow) {
+  int losers = 0;
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
+    World world(seed, {{}, {}, {}, {}});
+    world.Share(Things(), 2);
+    PutMany(world[0], 5);
+    Pending north(world[0], AboutRegions("add: 'north'"));
+    Pending south(world[1], AboutRegions("add: 'south'"));
+    const bool won[] = {Ok(north.Await(world)), Ok(south.Await(world))};
+    ASSERT_TRUE(won[0] || won[1]);
+    EXPECT_EQ(ListIn(world[0]), ListIn(world[1]));
+    if (won[0] != won[1]) {
+      ++losers;
+      ExpectRefusal((won[0] ? south : north).Await(world), api::TABLE_BUSY, "unfinished");
+      EXPECT_FALSE(TableIn(world[won[0] ? 3 : 2]).has_regions());
+    }
+    world.Join(kTable, world[1], world[2]);
+    world.Join(kTable, world[0], world[3]);
+    for (SimRegion& region : world.regions()) EXPECT_EQ(ListIn(region), ListIn(world[0]));
+    EXPECT_EQ(TableIn(world[0]).regions().last_id(), 4u);
+    EXPECT_EQ(world.AwaitEqual(kTable).size(), 5u);
+  });
+  EXPECT_GT(losers, 0);
+}
+
+// Each round cuts the power of one region a little later in a change. The test then completes a
+// join or takes it back, and completes a removal.
+TEST(RegionMembers, AnInterruptedChangeCanBeCompletedOrRemoved) {
+  ForEachSeed(SeedCount(1), [](uint64_t seed) {
+    World world(seed, {{}, {}, {}});
+    SimRegion &east = world[0], &west = world[1], &north = world[2];
+    world.Share(Things(), 2);
+    PutMany(east, 3);
+    int half_done = 0;
+    const auto interrupt = [&](const std::string& change, int round, SimRegion& victim) {
+      Pending first(west, AboutRegions(change), 100'000);
+      world.RunFor(Micros{round} * 130'000 + static_cast<Micros>(seed) * 17'000);
+      west.Kill();
+      victim.Kill();
+      west.Start();
+      victim.Start();
+      half_done += ListIn(east) != ListIn(west) || TableIn(north).regions().waiting();
+    };
+    for (int round = 1; round <= 12 && !::testing::Test::HasFailure(); ++round) {
+      SCOPED_TRACE(round);
+      interrupt("add: 'north'", round, world[round % 3]);
+      if ((round + seed) % 2 == 0) {
+        world.Join(kTable, world[round / 2 % 2], north);
+        ASSERT_TRUE(Works(north.Ask(Put("last", absl::StrCat(round)))));
+        interrupt("remove { name: 'north' }", round, world[(round + 1) % 3]);
+        ASSERT_TRUE(Works(west.RemoveRegion(kTable, north)));
+        EXPECT_EQ(Content(east.Ask(Get(kTable, "last", false)).reply.get().item()),
+                  absl::StrCat(round));
+        EXPECT_EQ(north.Scan(kTable).value_or(SimRegion::Items()).size(), 4u);
+      } else {
+        ASSERT_TRUE(Works(east.RemoveRegion(kTable, north)));
+      }
+      EXPECT_EQ(ListIn(east) + "; " + ListIn(west), "east, west; east, west");
+      EXPECT_FALSE(TableIn(north).has_regions());
+      if (north.Table(kTable) && TableIn(north).restoring().empty()) {
+        ASSERT_TRUE(Works(north.DeleteTable(kTable)));
+      }
+      EXPECT_TRUE(world.WaitFor([&] { return !north.Table(kTable); }, 5 * kSecond));
+    }
+    EXPECT_GT(half_done, 0);
+  });
+}
+
+TEST(RegionMembers, ChangesOutlastFailoversOfMetaLeaders) {
+  ForEachSeed(SeedCount(1), [](uint64_t seed) {
+    World world(seed, {{.nodes = 3}, {.nodes = 3}});
+    SimRegion &east = world[0], &west = world[1];
+    east.CreateTable(Things());
+    const auto fail_over = [&](SimRegion& region) {
+      const size_t leader = region.Map().groups(0).leader_node() - 1;
+      world.RunFor(300'000 + static_cast<Micros>(seed) * 70'000);
+      region.cluster().Kill(leader % 3, Death::kProcess);
+      world.RunFor(3 * kSecond);
+      region.cluster().Start(leader % 3);
+    };
+    for (const char* change : {"add: 'west'", "remove { name: 'west' }"}) {
+      Pending pending(east, AboutRegions(change));
+      fail_over(east);
+      fail_over(west);
+      ASSERT_TRUE(Works(pending.Await(world)));
+      ASSERT_TRUE(world.WaitFor([&] { return Ok(west.Ask(Put(change, "x"))); }));
+    }
+    EXPECT_EQ(ListIn(east) + ListIn(west), "nonenone");
+    EXPECT_EQ(east.Scan(kTable).value_or(SimRegion::Items()).size(), 1u);
+  });
+}
+
+// -------------------------------------------------------------------- leaving
+
+TEST(RegionMembers, ALeavingRegionHandsOverEveryAcknowledgedWrite) {
+  ForEachSeed(kSeeds, [](uint64_t seed) {
+    World world(seed, {{.groups = 2}, {.groups = 3}, {}});
+    SimRegion &east = world[0], &west = world[1], &north = world[2];
+    world.Share(Things());
+    Writer writer(west, false);
+    world.RunFor(kSecond);
+    // The others refuse to merge while this clock is ahead of theirs.
+    west.Skew(6 * kSecond);
+    world.RunFor(kSecond);
+    Pending remove(world[seed % 2], AboutRegions("remove { name: 'west' }"));
+    world.RunUntil([&] { return writer.refused > 0 || remove.done(); });
+    writer.Stop(world);
+    EXPECT_EQ(north.CopyIn(kTable, west).value_or(Copy()).state(), Copy::LEAVING);
+    EXPECT_LT(east.Scan(kTable)->size(), writer.written.size());
+    ASSERT_TRUE(Works(remove.Await(world)));
+    EXPECT_EQ(east.Scan(kTable)->size(), writer.written.size());
+    EXPECT_EQ(north.Scan(kTable), east.Scan(kTable));
+    EXPECT_EQ(ListIn(east) + "; " + ListIn(north), "east, north; east, north");
+
+    EXPECT_FALSE(TableIn(west).has_regions() || TableIn(west).has_journal());
+    EXPECT_TRUE(Works(west.Ask(Put("regional", "x"))));
+    ASSERT_TRUE(Works(north.RemoveRegion(kTable, east)));
+    EXPECT_EQ(ListIn(east) + ListIn(north), "nonenone");
+    EXPECT_EQ(north.Scan(kTable)->size(), writer.written.size());
+    EXPECT_TRUE(Works(north.RemoveRegion(kTable, east)));
+  });
+}
+
+TEST(RegionMembers, ADeadRegionIsRemovedByForceAndLeavesWhenItReturns) {
+  World world(1, {{}, {}, {}});
+  SimRegion &east = world[0], &west = world[1], &north = world[2];
+  world.Share(Things());
+  PutMany(west, 2);
+  world.AwaitEqual(kTable);
+  west.Kill();
+  EXPECT_EQ(east.CopyIn(kTable, west)->state(), Copy::UNKNOWN);
+  EXPECT_EQ(east.CopyIn(kTable, north)->state(), Copy::ACTIVE);
+  ExpectRefusal(east.RemoveRegion(kTable, west), api::TABLE_BUSY, "west does not answer");
+  ExpectRefusal(east.RemoveRegion(kTable, north), api::TABLE_BUSY, "west does not answer");
+  EXPECT_FALSE(TableIn(north).regions().leaving());
+  // Its link has found the region dead by now, so it is not even asked.
+  EXPECT_TRUE(Works(east.AskMeta(AboutRegions(""), 500'000)));
+  ASSERT_TRUE(Works(east.RemoveRegion(kTable, west, true)));
+  EXPECT_EQ(ListIn(east) + "; " + ListIn(north), "east, north; east, north");
+
+  west.Start();
+  ExpectRefusal(west.RemoveRegion(kTable, west), api::INVALID, "force");
+  ExpectRefusal(east.AddRegion(kTable, west), api::TABLE_EXISTS, "delete that table");
+  ASSERT_TRUE(Works(west.RemoveRegion(kTable, east, true)));  // It must spare the others.
+  ASSERT_TRUE(Works(west.RemoveRegion(kTable, west, true)));
+  EXPECT_EQ(ListIn(west), "none");
+  EXPECT_EQ(west.Scan(kTable)->size(), 2u);
+  EXPECT_EQ(ListIn(east) + "; " + ListIn(north), "east, north; east, north");
+  ASSERT_TRUE(Works(west.DeleteTable(kTable)));
+  world.Join(kTable, north, west);
+  EXPECT_EQ(TableIn(west).regions().own(), 4u);
+}
+
+TEST(RegionMembers, TheOnlyCompleteCopyDoesNotLeave) {
+  World world(1, {{}, {}});
+  SimRegion &east = world[0], &west = world[1];
+  east.Skew(kHour);  // The newcomer can merge nothing.
+  east.CreateTable(Things());
+  PutMany(east, 2);
+  ASSERT_TRUE(Works(east.AddRegion(kTable, west)));
+  world.RunFor(5 * kSecond);
+  EXPECT_EQ(east.CopyIn(kTable, west)->state(), Copy::JOINING);
+  ExpectRefusal(east.AskMeta(AboutRegions("verify {}")), api::TABLE_BUSY, "still joining");
+  ExpectRefusal(east.RemoveRegion(kTable, east), api::TABLE_BUSY, "no complete copy");
+  ExpectRefusal(west.RemoveRegion(kTable, east, true), api::TABLE_BUSY, "no complete copy");
+  ExpectRefusal(east.DeleteTable(kTable), api::INVALID, "no complete copy");
+  ASSERT_TRUE(Works(west.RemoveRegion(kTable, west)));
+  EXPECT_EQ(ListIn(east), "none");
+  EXPECT_TRUE(world.WaitFor([&] { return !west.Table(kTable); }));
+}
+
+TEST(RegionMembers, ADeletionLeavesTheOtherRegionsFirst) {
+  World world(1, {{}, {}});
+  SimRegion &east = world[0], &west = world[1];
+  world.Share(Things("deletion_protection: true"));
+  ExpectRefusal(east.DeleteTable(kTable), api::INVALID, "protected");
+  EXPECT_EQ(ListIn(east), "east, west");
+  world.Cut(east, west);
+  PutMany(west, 3);
+  ExpectRefusal(west.DeleteTable(kTable), api::INVALID, "east does not answer");
+  EXPECT_EQ(TableIn(west).state(), api::ACTIVE);
+  world.Heal();
+  ASSERT_TRUE(Works(west.DeleteTable(kTable)));
+  EXPECT_FALSE(west.Table(kTable));
+  EXPECT_EQ(ListIn(east), "none");
+  EXPECT_EQ(east.Scan(kTable)->size(), 3u);
+}
+
+// ------------------------------------------------------------------- settings
+
+TEST(RegionMembers, APlainUpdateChangesAllRegionsOrNone) {
+  World world(1, {{}, {}, {}});
+  SimRegion &east = world[0], &west = world[1], &north = world[2];
+  world.Share(Things());
+  for (const std::string& change :
+       {absl::StrCat("add_index ", kByValue), std::string("ttl { attribute: 'e' }"),
+        std::string("counters { add: 'n' }")}) {
+    const Answer changed = west.AskMeta(PlainUpdate(change));
+    ASSERT_TRUE(Works(changed));
+    EXPECT_EQ(changed.reply.table().space(), TableIn(west).space());
+  }
+  for (SimRegion& region : world.regions()) {
+    const api::Table table = TableIn(region);
+    EXPECT_EQ(table.indexes_size(), 1);
+    EXPECT_EQ(table.ttl_attribute(), "e");
+    EXPECT_THAT(table.counters(), ElementsAre("n"));
+    EXPECT_FALSE(table.writes_change());
+  }
+  ExpectRefusal(west.AskMeta(PlainUpdate("counters { add: 'e' }")), api::INVALID, "TTL attribute");
+  ExpectRefusal(west.AskMeta(PlainUpdate("ttl {} if_revision: 1")), api::CONDITION_FAILED, "");
+  ExpectRefusal(west.AskMeta(AboutRegions("update { read_only: true }")), api::INVALID, "only");
+
+  world.Cut(west, north);
+  ExpectRefusal(west.AskMeta(PlainUpdate("ttl {}")), api::TABLE_BUSY, "north does not answer");
+  EXPECT_EQ(TableIn(east).ttl_attribute(), "e");
+  ASSERT_TRUE(Works(west.AskMeta(PlainUpdate("ttl {} only_here: true"))));
+  world.Heal();
+  EXPECT_THAT(east.Verify(kTable).settings(),
+              ElementsAre(R"(region west has the TTL attribute "" instead of "e")"));
+  ASSERT_TRUE(Works(north.AskMeta(PlainUpdate("ttl { attribute: 'e' }"))));
+  ASSERT_TRUE(Works(east.AskMeta(PlainUpdate("remove_index { name: 'by_v' }"))));
+  EXPECT_THAT(west.Verify(kTable).settings(), ElementsAre());
+  EXPECT_TRUE(world.WaitFor([&] { return TableIn(north).indexes().empty(); }));
+}
+
+TEST(RegionMembers, AChangeThatRacesAJoinReachesTheNewcomer) {
+  ForEachSeed(SeedCount(4), [](uint64_t seed) {
+    World world(seed, {{}, {}, {}});
+    world.Share(Things(), 2);
+    Pending add(world[0], AboutRegions("add: 'north'"));
+    world.RunFor(static_cast<Micros>(seed % 8) * 100'000);
+    const api::Request change = PlainUpdate("counters { add: 'n' }");
+    ASSERT_TRUE(world.WaitFor([&] { return Ok(world[1].AskMeta(change)); }));
+    ASSERT_TRUE(Works(add.Await(world)));
+    for (SimRegion& region : world.regions()) {
+      EXPECT_THAT(TableIn(region).counters(), ElementsAre("n")) << region.name();
+    }
+  });
+}
+
+// ------------------------------------------------------------------ verifying
+
+TEST(RegionMembers, VerifyFindsNoDifferenceUnderLoadAndSplits) {
+  World world(1, {{.groups = 2}, {.nodes = 3}, {.groups = 3}});
+  SimRegion &east = world[0], &west = world[1];
+  east.CreateTable(Things());
+  PutMany(east, 2500);  // Several pages in each group.
+  world.Join(kTable, east, west);
+  world.Join(kTable, east, world[2]);
+  const api::RegionResult::Verified calm = west.Verify(kTable);
+  EXPECT_EQ(calm.ShortDebugString(), "states: 2500");
+
+  Writer fresh(east, false), hot(west, true), hotter(east, true);
+  for (int round = 0; round < 3; ++round) {
+    for (int i = 0; i < 10; ++i) west.Ask(Delete(absl::StrCat("east", round * 10 + i)));
+    Pending split(world[round], Parsed<api::Request>("cluster { split { groups: 1 } }"));
+    const api::RegionResult::Verified busy = world[round].Verify(kTable);
+    EXPECT_EQ(busy.differences_size(), 0) << busy.ShortDebugString();
+    EXPECT_GE(busy.states(), 2470u);
+    EXPECT_LE(busy.unsettled(), 1u);
+    EXPECT_TRUE(Works(split.Await(world)));
+  }
+  for (Writer* writer : {&fresh, &hot, &hotter}) writer->Stop(world);
+}
+
+TEST(RegionMembers, VerifyReportsDamageButNoTombstone) {
+  World world(1, {{}, {.groups = 2}});
+  SimRegion &east = world[0], &west = world[1];
+  east.CreateTable(Things());
+  PutMany(east, 10);  // These have no clock rows in this region.
+  world.Join(kTable, east, west);
+  ASSERT_TRUE(Works(east.Ask(Delete("east3"))));
+  world.AwaitEqual(kTable);
+  const uint32_t space = TableIn(east).space();
+  east.cluster().Stop(0);
+  ASSERT_TRUE(world.WaitFor([&] { return !east.cluster().up(0); }));
+  auto& rows = const_cast<storage::SimStore::Rows&>(east.cluster().store(0).image());
+  const auto is_row_of = [](const std::string& row, const char* key) {
+    return storage::ParseDataKey(row) && row.find(key) != std::string::npos;
+  };
+  ASSERT_EQ(std::erase_if(rows,
+                          [&](const auto& row) {
+                            return is_row_of(row.first, "east1") || is_row_of(row.first, "east3");
+                          }),
+            2u);
+  for (auto& [row, value] : rows) {
+    if (is_row_of(row, "east2") && storage::ParseDataKey(row)->space == space) {
+      ASSERT_EQ(absl::StrReplaceAll({{"good", "evil"}}, &value), 1);
+    }
+  }
+  east.Start();
+  ASSERT_EQ(west.Tombstones(kTable), 1u);
+  const api::RegionResult::Verified verified = west.Verify(kTable);
+  std::vector<std::string> found;
+  for (const auto& difference : verified.differences()) {
+    found.push_back(absl::StrCat(model::DecodeValue(difference.key().partition())->text(), " in ",
+                                 difference.region(), ": ", difference.problem()));
+  }
+  EXPECT_THAT(found, ::testing::UnorderedElementsAre("east1 in east: that region lacks the item",
+                                                     "east2 in east: the items differ"));
+  EXPECT_EQ(verified.unsettled(), 0u);
+}
+
+TEST(RegionMembers, VerifyGivesNoVerdictWithoutAllRegionsAndLinks) {
+  World world(1, {{}, {}});
+  SimRegion &east = world[0], &west = world[1];
+  world.Share(Things());
+  world.Cut(east, west);
+  ExpectRefusal(east.AskMeta(AboutRegions("verify {}")), api::TABLE_BUSY, "west does not answer");
+  world.Heal();
+  west.Skew(kHour);
+  PutMany(west, 1);
+  ExpectRefusal(east.AskMeta(AboutRegions("verify {}"), kMinute), api::TABLE_BUSY,
+                "east has not caught up with region west");
+  ExpectRefusal(east.AskMeta(AboutRegions("verify { after: 'x' }")), api::INVALID, "`after`");
+}
+
+}  // namespace members_test
+}  // namespace fastpath::sim
