@@ -96,7 +96,9 @@ class LeavePlan {
       const api::LinkStatus* link = survey_.LinkOf(survivor.name(), leaver_->id());
       const bool broken = link != nullptr && link->state() >= api::LinkStatus::CLOCK;
       // A joining copy gets the writes from the complete ones.
-      if (!IsComplete(survivor) || (broken && removal_.force)) continue;
+      if (!IsComplete(survivor)) continue;
+      if (removal_.impatient && (broken || link == nullptr || link->buckets() <= UINT16_MAX))
+        continue;
       if (await.survivors.empty() || broken) {
         await.words = absl::StrCat("the last writes of region ", name_, " have not reached region ",
                                    survivor.name(), broken ? ": " + link->problem() : "");
@@ -139,8 +141,8 @@ class LeavePlan {
     if (ours && left.state() != api::DELETING) {
       return left.has_regions() ? Release(left) : MemberStep::Delete(name_, left);
     }
-    // After the answer, the table takes writes again.
-    for (const std::string& region : {survey_.own, name_}) {
+    // After the answer, the table takes writes and further changes again.
+    for (const std::string& region : {name_, removal_.force ? name_ : survey_.own}) {
       if (survey_.site(region).table().writes_change()) return MemberStep::AwaitGroups(region);
     }
     return {};

@@ -16,7 +16,7 @@ namespace {
 
 constexpr Micros kMemberPauseFirst_us = 10'000;
 constexpr Micros kMemberPauseLimit_us = 250'000;
-// A forced removal skips a region whose groups do not follow its meta group for so long.
+// A forced removal waits so long for a link that does not work, and for the leaver's groups.
 constexpr Micros kStuckLeaver_us = 10'000'000;
 
 // Whether the next survey may show why the step failed, or that it succeeded after all.
@@ -170,7 +170,11 @@ class MemberChange final : public RegionJob {
     }
     std::vector<api::BucketRange> buckets;
     for (const RegionSites::Read& read : reads) buckets.push_back(read.request.buckets());
-    if (std::exchange(draining_, step.leaver.id()) != step.leaver.id()) last_stamps_.clear();
+    if (std::exchange(draining_, step.leaver.id()) != step.leaver.id()) {
+      last_stamps_.clear();
+      draining_since_ = Now();
+    }
+    removal_.impatient = removal_.force && Now() - draining_since_ > kStuckLeaver_us;
     progress_ = step.words;
     sites_->ReadStates(survey.own, std::move(reads),
                        lifetime_.Guard([this, of_leaver, buckets = std::move(buckets)](
@@ -213,6 +217,7 @@ class MemberChange final : public RegionJob {
   Micros pause_ = kMemberPauseFirst_us;
   Micros stuck_since_ = 0;  // Since then the job has waited only for the leaver. 0: it has not.
   uint32_t draining_ = 0;   // The id of the member that `last_stamps_` is from.
+  Micros draining_since_ = 0;
   std::vector<LastStamp> last_stamps_;
   Lifetime lifetime_;
 };

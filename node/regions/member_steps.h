@@ -43,9 +43,10 @@ MemberStep NextJoinStep(const RegionSurvey& survey, const std::string& newcomer)
 struct Removal {
   std::string region;
   bool force = false;
-  bool deleting = false;  // The caller deletes the own table afterwards.
-  bool begun = false;     // A step has been made.
-  uint32_t drained = 0;   // The survivors have the last writes of the member with this id.
+  bool deleting = false;   // The caller deletes the own table afterwards.
+  bool impatient = false;  // A forced removal no longer waits for links that do not work.
+  bool begun = false;      // A step has been made.
+  uint32_t drained = 0;    // The survivors have the last writes of the member with this id.
 };
 MemberStep NextLeaveStep(const RegionSurvey& survey, const Removal& removal);
 

@@ -361,6 +361,22 @@ TEST(RegionMembers, ADeadRegionIsRemovedByForceAndLeavesWhenItReturns) {
   EXPECT_EQ(TableIn(west).regions().own(), 4u);
 }
 
+TEST(RegionMembers, OnlyAForcedRemovalGivesUpWritesThatCannotArrive) {
+  World world(1, {{}, {}});
+  SimRegion &east = world[0], &west = world[1];
+  world.Share(Things());
+  west.Skew(kHour);
+  world.RunFor(3 * kSecond);
+  PutMany(west, 1);
+  ExpectRefusal(east.AskMeta(AboutRegions("remove { name: 'west' }"), 15 * kSecond),
+                api::IN_PROGRESS, "the last writes of region west have not reached region east");
+  EXPECT_EQ(west.Ask(Put("late", "x")).reply.code(), api::READ_ONLY);
+  ExpectRefusal(east.AddRegion(kTable, west), api::TABLE_BUSY, "remove region west first");
+  ASSERT_TRUE(Works(east.RemoveRegion(kTable, west, true)));
+  EXPECT_EQ(ListIn(east) + ListIn(west), "nonenone");
+  EXPECT_EQ(west.Scan(kTable)->size(), 1u);
+}
+
 TEST(RegionMembers, TheOnlyCompleteCopyDoesNotLeave) {
   World world(1, {{}, {}});
   SimRegion &east = world[0], &west = world[1];
