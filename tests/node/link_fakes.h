@@ -44,7 +44,8 @@ class FakePeer {
  public:
   FakePeer(Clock* clock, uint32_t groups) : clock_(*clock), last_number_(groups) {
     for (uint32_t i = 0; i < groups; ++i) {
-      shards_[i + 1].range = {i + 1, kBuckets * i / groups, kBuckets * (i + 1) / groups - 1};
+      shards_[i + 1].range = {i + 1, fastpath::kBuckets * i / groups,
+                              fastpath::kBuckets * (i + 1) / groups - 1};
     }
     Tick();
   }
@@ -300,7 +301,7 @@ class FakeGroup final : public LinkEnds {
   command::Link Stored() const override { return row; }
   uint64_t LogNow() const override { return clock_.Wall(); }
 
-  storage::BucketRange buckets{0, kBuckets - 1};
+  storage::BucketRange buckets{0, fastpath::kBuckets - 1};
   command::Link row;
   std::map<std::string, uint64_t> items;
   std::function<bool(const std::string& name)> locked = [](const std::string&) { return false; };

@@ -320,7 +320,7 @@ void DisturbLinks(TwoEnds& ends, testing::SimRandom& random,
   const size_t chosen = random.Below(children.size() + 1);
   FakeGroup& group = chosen == children.size() ? ends.group : *children[chosen];
   const uint64_t fault = random.Below(100);
-  if (fault < 2) ends.peer.Split(ends.peer.OwnerOf(random.Below(kBuckets)));
+  if (fault < 2) ends.peer.Split(ends.peer.OwnerOf(random.Below(fastpath::kBuckets)));
   if (fault == 2) ends.peer.Trim();
   if (fault == 3 && random.OneIn(2)) ends.peer.OpenAnotherJournal();
   if (fault == 4 && children.size() < 3) children.push_back(group.Split());
