@@ -70,7 +70,8 @@ class RegionLinks::Hosted final : public LinkEnds {
   bool IsCurrent() const {
     const Replica* replica = Leader();
     if (replica == nullptr || !replica->serving()) return false;
-    const api::Table* table = replica->machine()->FindTable(spec_.table);
+    // A joining table is hidden, so its name would not find it.
+    const api::Table* table = replica->machine()->FindOwner(clock_space_);
     if (table == nullptr || !NeedsLinks(*table)) return false;
     const api::Region* peer = model::FindRegion(table->regions(), spec_.peer.id());
     return table->space() == spec_.own.space() && table->regions().own() == spec_.own.id() &&
