@@ -130,7 +130,6 @@ void Trial::AwaitWriter(SimRegion& region, const Written& write) {
 
 void Trial::Admit(SimRegion& region) {
   Join(kShared, *members_[0], region);
-  if (::testing::Test::HasFatalFailure()) return;
   api::UpdateTableRequest change;
   change.set_name(kShared);
   *change.mutable_stream() = SharedTable().stream();
