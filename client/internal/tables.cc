@@ -63,7 +63,6 @@ class CreateOrDelete : public MultiCall<CreateOrDelete> {
       return;
     }
     if (answer.reply.has_table()) last_ = answer.reply.table();
-    if (!present_ && answer.reply.code() == api::TABLE_BUSY) busy_ = answer;
     // Meta's leader answers a deletion without a table when it is gone everywhere.
     gone_ = !present_ && (answer.reply.code() == api::TABLE_NOT_FOUND ||
                           (answer.outcome == Outcome::kOk && !answer.reply.has_table()));
@@ -111,8 +110,6 @@ class CreateOrDelete : public MultiCall<CreateOrDelete> {
       Fulfilled();
       return;
     }
-    // The table could not leave its regions, so no deletion is under way.
-    if (busy_ && found != nullptr && found->has_regions()) return done_(*std::move(busy_));
     if (present_ && found != nullptr && !partition::SameDefinition(*found, table_)) {
       Answer other{.outcome = Outcome::kRefused};
       other.reply.set_code(api::TABLE_EXISTS);
@@ -144,9 +141,8 @@ class CreateOrDelete : public MultiCall<CreateOrDelete> {
   api::Table table_;  // As requested; for a deletion only the name.
   bool present_;      // True: create. False: delete.
   Core::Done done_;
-  api::Table last_;             // As last seen.
-  bool gone_ = false;           // The deletion is confirmed: a table of this name is a new one.
-  std::optional<Answer> busy_;  // The deletion's answer, if it was TABLE_BUSY.
+  api::Table last_;    // As last seen.
+  bool gone_ = false;  // The deletion is confirmed: a table of this name is a new one.
 };
 
 // Polls a table until it is active or gone.
