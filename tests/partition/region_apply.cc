@@ -545,7 +545,7 @@ TEST_F(RegionApply, BothHalvesOfASplitInheritTheLinksAndKeepTheirClocks) {
   EXPECT_EQ(links.links(0).merged(), 2u);
   links.mutable_links(0)->clear_merged();
   EXPECT_EQ(child->links(kSpace).ShortDebugString(), links.ShortDebugString());
-  EXPECT_THAT(child->ranges(), ::testing::Contains(child->DataRange(kClockSpace)));
+  EXPECT_THAT(child->spaces(), ::testing::Contains(kClockSpace));
   EXPECT_EQ(east_.replica->Rows(child->DataRange(kClockSpace)).size(), 1u);
 }
 
