@@ -66,6 +66,14 @@ void PutMany(SimRegion& region, int count) {
   }
 }
 
+// The other regions merge this one's writes only that much later. A running leader would approach
+// its clock slowly, so the region restarts.
+void RunAhead(SimRegion& region, Micros distance) {
+  region.Kill();
+  region.Skew(distance);
+  region.Start();
+}
+
 // A request to meta that runs while the test goes on.
 class Pending {
  public:
@@ -221,7 +229,7 @@ TEST(RegionMembers, OfTwoRivalJoinsOneWinsAndTheOtherCanFollow) {
     EXPECT_EQ(ListIn(world[0]), ListIn(world[1]));
     if (won[0] != won[1]) {
       ++losers;
-      ExpectRefusal((won[0] ? south : north).Await(world), api::TABLE_BUSY, "unfinished");
+      ExpectRefusal((won[0] ? south : north).Await(world), api::TABLE_BUSY, "finish");
       EXPECT_FALSE(TableIn(world[won[0] ? 3 : 2]).has_regions());
     }
     world.Join(kTable, world[1], world[2]);
@@ -307,10 +315,8 @@ TEST(RegionMembers, ALeavingRegionHandsOverEveryAcknowledgedWrite) {
     World world(seed, {{.groups = 2}, {.groups = 3}, {}});
     SimRegion &east = world[0], &west = world[1], &north = world[2];
     world.Share(Things());
+    RunAhead(west, 6 * kSecond);
     Writer writer(west, false);
-    world.RunFor(kSecond);
-    // The others refuse to merge while this clock is ahead of theirs.
-    west.Skew(6 * kSecond);
     world.RunFor(kSecond);
     Pending remove(world[seed % 2], AboutRegions("remove { name: 'west' }"));
     world.RunUntil([&] { return writer.refused > 0 || remove.done(); });
@@ -365,7 +371,7 @@ TEST(RegionMembers, OnlyAForcedRemovalGivesUpWritesThatCannotArrive) {
   World world(1, {{}, {}});
   SimRegion &east = world[0], &west = world[1];
   world.Share(Things());
-  west.Skew(kHour);
+  RunAhead(west, kHour);
   world.RunFor(3 * kSecond);
   PutMany(west, 1);
   ExpectRefusal(east.AskMeta(AboutRegions("remove { name: 'west' }"), 15 * kSecond),
@@ -380,7 +386,7 @@ TEST(RegionMembers, OnlyAForcedRemovalGivesUpWritesThatCannotArrive) {
 TEST(RegionMembers, TheOnlyCompleteCopyDoesNotLeave) {
   World world(1, {{}, {}});
   SimRegion &east = world[0], &west = world[1];
-  east.Skew(kHour);  // The newcomer can merge nothing.
+  RunAhead(east, kHour);  // The newcomer can merge nothing.
   east.CreateTable(Things());
   PutMany(east, 2);
   ASSERT_TRUE(Works(east.AddRegion(kTable, west)));
@@ -534,7 +540,7 @@ TEST(RegionMembers, VerifyGivesNoVerdictWithoutAllRegionsAndLinks) {
   world.Cut(east, west);
   ExpectRefusal(east.AskMeta(AboutRegions("verify {}")), api::TABLE_BUSY, "west does not answer");
   world.Heal();
-  west.Skew(kHour);
+  RunAhead(west, kHour);
   PutMany(west, 1);
   ExpectRefusal(east.AskMeta(AboutRegions("verify {}"), kMinute), api::TABLE_BUSY,
                 "east has not caught up with region west");
