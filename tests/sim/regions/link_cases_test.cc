@@ -3,8 +3,6 @@
 // their own demands.
 #include <gtest/gtest.h>
 
-#include <cstdlib>
-
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "tests/sim/bank.h"
@@ -198,14 +196,13 @@ TEST(Regions, Case17_AnotherClusterAtAMembersAddressIsRefused) {
 
 // West's clock is ahead, so east must wait before each merge. Writes go on meanwhile.
 TEST(Regions, Case18_TombstonesGoAndHealthStaysWhileALinkStaysBehind) {
-  const int minutes = std::getenv("FASTPATH_ALL_REGIONS") != nullptr ? 60 : 10;
   Trial trial(18, {{}, {}});
   trial.Settle();
   trial[1].Kill();
   trial[1].Skew(20 * kSecond);
   trial[1].Start();
   size_t deleted = 0;
-  for (int minute = 0; minute < minutes; ++minute) {
+  for (int minute = 0; minute < 60; ++minute) {
     for (int i = 0; i < 20; ++i) {
       trial.Write(trial[1], {Change::kDelete, absl::StrCat("key", deleted++)});
       trial.RunFor(3 * kSecond);

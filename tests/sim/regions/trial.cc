@@ -181,8 +181,9 @@ void Trial::AwaitLinks() {
       api::LinkStatus link;
       const auto caught_up = [&] {
         link = region->LinkFrom(kShared, *peer);
-        return link.buckets() == kBuckets && link.state() == api::LinkStatus::FOLLOWING &&
-               !link.unmarked() &&
+        const bool works =
+            link.state() == api::LinkStatus::FOLLOWING || link.state() == api::LinkStatus::CLOCK;
+        return works && link.buckets() == kBuckets && !link.unmarked() &&
                loop().Now() - static_cast<Micros>(link.lag_ms()) * 1000 > written;
       };
       ASSERT_TRUE(peer == region || WaitFor(caught_up))
