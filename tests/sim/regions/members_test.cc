@@ -418,6 +418,53 @@ TEST(RegionMembers, ADeletionLeavesTheOtherRegionsFirst) {
   EXPECT_EQ(east.Scan(kTable)->size(), 3u);
 }
 
+// North and south come and go, by rival requests that their clients abandon, while links are cut
+// and regions restart. No removal is forced, so east must get all that they have written as
+// members.
+TEST(RegionMembers, RivalsAndFaultsLoseNoWriteAndLeaveNoDeadEnd) {
+  size_t all_writes = 0;
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
+    World world(seed, {{}, {.groups = 2}, {}, {.groups = 2}});
+    world.Share(Things(), 3);
+    testing::SimRandom random(seed);
+    const auto below = [&random](uint64_t limit) { return random.Next() % limit; };
+    std::vector<std::unique_ptr<Pending>> changes;
+    std::vector<std::string> written;
+    for (int round = 0; round < 60; ++round) {
+      SimRegion &guest = world[2 + below(2)], &any = world[below(4)];
+      const std::string key = absl::StrCat("key", round);
+      if (Ok(guest.Ask(Put(key, "x"))) && TableIn(guest).has_regions()) written.push_back(key);
+      const api::Table table = TableIn(guest);
+      if (table.space() != 0 && !table.has_regions() && table.restoring().empty()) {
+        guest.DeleteTable(kTable);
+      }
+      const bool adds = below(5) < 3;
+      const std::string change = adds ? absl::StrCat("add: '", guest.name(), "'")
+                                      : absl::StrCat("remove { name: '", guest.name(), "' }");
+      changes.push_back(
+          std::make_unique<Pending>(adds ? world[below(2)] : any, AboutRegions(change), kSecond));
+      world.RunFor(static_cast<Micros>(below(below(2) == 0 ? kSecond : 8 * kSecond)));
+      const uint64_t fault = below(8);
+      if (fault == 0) RunAhead(world[below(4)], 0);
+      if (fault == 1 && &any != &guest) world.Cut(any, guest);
+      if (fault > 3) world.Heal();
+    }
+    world.Heal();
+    world.RunFor(40 * kSecond);  // Abandoned changes end.
+    for (const size_t guest : {2, 3, 2, 3}) {
+      ASSERT_TRUE(Works(world[seed % 2].RemoveRegion(kTable, world[guest])));
+      if (!TableIn(world[guest]).regions().leaving()) continue;
+      ASSERT_TRUE(Works(world[guest].RemoveRegion(kTable, world[guest])));
+    }
+    EXPECT_EQ(ListIn(world[0]) + "; " + ListIn(world[1]), "east, west; east, west");
+    EXPECT_EQ(ListIn(world[2]) + ListIn(world[3]), "nonenone");
+    const SimRegion::Items items = world.AwaitEqual(kTable);
+    for (const std::string& key : written) EXPECT_TRUE(items.contains(key)) << key;
+    all_writes += written.size();
+  });
+  EXPECT_GT(all_writes, 0u);
+}
+
 // ------------------------------------------------------------------- settings
 
 TEST(RegionMembers, APlainUpdateChangesAllRegionsOrNone) {
