@@ -20,6 +20,7 @@ class LeavePlan {
   MemberStep Next() {
     if (auto refusal = ReadMembers()) return *std::move(refusal);
     if (!leaver_) return TidyUp();
+    if (auto refusal = CheckOwnStanding()) return *std::move(refusal);
     const api::Table* copy = name_ == survey_.own ? &own_ : FellowCopy(*leaver_);
     if (auto refusal = CheckSurvivors(copy)) return *std::move(refusal);
     if (copy != nullptr && copy->restoring().empty()) {
@@ -67,6 +68,20 @@ class LeavePlan {
     return std::nullopt;
   }
 
+  // A copy that is half removed itself would take members for gone, and lose their last writes.
+  // With force, the loser of a broken network may still tidy up its own side.
+  Maybe CheckOwnStanding() const {
+    const bool going = own_.regions().leaving() || !own_.restoring().empty();
+    if (name_ == survey_.own || (removal_.force && !going)) return std::nullopt;
+    for (const api::Region& member : own_.regions().members()) {
+      if (survey_.CopyOf(member) == nullptr || FellowCopy(member) != nullptr) continue;
+      return MemberStep::Refuse(
+          api::TABLE_BUSY, absl::StrCat("region ", member.name(), " no longer lists region ",
+                                        survey_.own, "; finish removing ", survey_.own, " first"));
+    }
+    return std::nullopt;
+  }
+
   bool IsComplete(const api::Region& survivor) const {
     return survey_.site(survivor.name()).table().restoring().empty();
   }
@@ -97,6 +112,8 @@ class LeavePlan {
       const bool broken = link != nullptr && link->state() >= api::LinkStatus::CLOCK;
       // A joining copy gets the writes from the complete ones.
       if (!IsComplete(survivor)) continue;
+      // This survivor is half removed itself, and its links are refused.
+      if (model::FindRegion(copy.regions(), survivor.id()) == nullptr) continue;
       if (removal_.impatient && (broken || link == nullptr || link->buckets() <= UINT16_MAX))
         continue;
       if (await.survivors.empty() || broken) {

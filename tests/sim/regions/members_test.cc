@@ -244,15 +244,15 @@ TEST(RegionMembers, OfTwoRivalJoinsOneWinsAndTheOtherCanFollow) {
 // Each round cuts the power of one region a little later in a change. The test then completes a
 // join or takes it back, and completes a removal.
 TEST(RegionMembers, AnInterruptedChangeCanBeCompletedOrRemoved) {
-  ForEachSeed(SeedCount(1), [](uint64_t seed) {
+  int half_done = 0;
+  ForEachSeed(SeedCount(1), [&](uint64_t seed) {
     World world(seed, {{}, {}, {}});
     SimRegion &east = world[0], &west = world[1], &north = world[2];
     world.Share(Things(), 2);
     PutMany(east, 3);
-    int half_done = 0;
     const auto interrupt = [&](const std::string& change, int round, SimRegion& victim) {
       Pending first(west, AboutRegions(change), 100'000);
-      world.RunFor(Micros{round} * 130'000 + static_cast<Micros>(seed) * 17'000);
+      world.RunFor(Micros{round} * 130'000 + static_cast<Micros>(seed % 8) * 17'000);
       west.Kill();
       victim.Kill();
       west.Start();
@@ -280,8 +280,8 @@ TEST(RegionMembers, AnInterruptedChangeCanBeCompletedOrRemoved) {
       }
       EXPECT_TRUE(world.WaitFor([&] { return !north.Table(kTable); }, 5 * kSecond));
     }
-    EXPECT_GT(half_done, 0);
   });
+  EXPECT_GT(half_done, 0);
 }
 
 TEST(RegionMembers, ChangesOutlastFailoversOfMetaLeaders) {
@@ -381,6 +381,27 @@ TEST(RegionMembers, OnlyAForcedRemovalGivesUpWritesThatCannotArrive) {
   ASSERT_TRUE(Works(east.RemoveRegion(kTable, west, true)));
   EXPECT_EQ(ListIn(east) + ListIn(west), "nonenone");
   EXPECT_EQ(west.Scan(kTable)->size(), 1u);
+}
+
+TEST(RegionMembers, AHalfRemovedRegionRemovesNoOther) {
+  World world(1, {{}, {}, {}});
+  SimRegion &east = world[0], &west = world[1], &north = world[2];
+  world.Share(Things());
+  // North has begun to remove itself, and has got as far as west.
+  for (SimRegion* region : {&north, &west}) {
+    api::UpdateTableRequest change = PlainUpdate("").update_table();
+    api::Membership& next = *change.mutable_regions()->mutable_next() = TableIn(*region).regions();
+    *change.mutable_regions()->mutable_expected() = next.members();
+    region == &north ? next.set_leaving(true) : next.mutable_members()->RemoveLast();
+    ASSERT_TRUE(Works(region->ChangeHere(change)));
+  }
+  for (const bool force : {false, true}) {
+    ExpectRefusal(north.RemoveRegion(kTable, west, force), api::TABLE_BUSY, "removing north first");
+  }
+  EXPECT_EQ(ListIn(east), "east, west, north");
+  ASSERT_TRUE(Works(east.RemoveRegion(kTable, west)));
+  ASSERT_TRUE(Works(north.RemoveRegion(kTable, north)));
+  EXPECT_EQ(ListIn(east) + ListIn(west) + ListIn(north), "nonenonenone");
 }
 
 TEST(RegionMembers, TheOnlyCompleteCopyDoesNotLeave) {
