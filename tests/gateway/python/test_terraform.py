@@ -104,7 +104,7 @@ class Terraform(GatewayTest):
 
     @unittest.skipUnless(HAPROXY, "HAProxy is not installed")
     def test_a_replica(self):
-        keys = f'[gateway.access_keys]\n"{cluster().access_key}" = "{cluster().secret_key}"\n'
+        keys = f'[gateway]\nkeys_file = "{cluster().data / "gateway.keys"}"'
         east, west = regions = self.enterContext(Regions(cluster().programs, self.folder, groups=1, settings=keys))
         url = self.balance_by_signed_region(regions)
         self.environment.update({name: url for name in self.environment if name.startswith("AWS_ENDPOINT_URL")},
