@@ -29,8 +29,8 @@ class RecoverRegionTest(unittest.TestCase):
             east, west = regions
             regions.create("orders", "--partition-key", "id:S")
             for key in "abcd":
-                west.fastpath("put", "orders", json.dumps({"id": key}))
-            west.fastpath("delete", "orders", '{"id": "d"}')
+                west.fastpath("item", "put", "orders", json.dumps({"id": key}))
+            west.fastpath("item", "delete", "orders", "--key", '{"id": "d"}')
             items = regions.converged("orders")
             self.assertEqual(len(items), 3)
             for port in ("http", "gateway"):
@@ -45,7 +45,7 @@ class RecoverRegionTest(unittest.TestCase):
 
             west.start()
             self.assertEqual(west.items("orders"), items)
-            west.fastpath("put", "orders", '{"id": "only here"}')
+            west.fastpath("item", "put", "orders", '{"id": "only here"}')
             eventually("east warns", lambda: "region west refuses this region" in east.fastpath("cluster", "status"), interval_s=0.2)
             self.assertEqual(east.items("orders"), items)
             self.assertEqual([region.ask("/healthz/region")[0] for region in regions], [200, 200])
