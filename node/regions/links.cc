@@ -217,8 +217,11 @@ void RegionLinks::ForgetDeparted() {
   const auto listed = [this](const Names& names) {
     return std::ranges::any_of(shard_->replicas(), [&](const auto& entry) {
       const partition::StateMachine* machine = entry.second->machine();
-      const api::Table* table = machine == nullptr ? nullptr : machine->FindTable(names.first);
-      return table != nullptr && model::FindRegion(table->regions(), names.second) != nullptr;
+      if (machine == nullptr) return false;
+      // FindTable would miss a table that is still joining.
+      const auto table = std::ranges::find(machine->tables(), names.first, &api::Table::name);
+      return table != machine->tables().end() &&
+             model::FindRegion(table->regions(), names.second) != nullptr;
     });
   };
   std::erase_if(counts_, [&](const auto& entry) {
