@@ -22,7 +22,8 @@ void JoinOpener::Tick(const api::Map& map) {
 
 // An ACTIVE table has filled all its indexes.
 bool JoinOpener::HasCopied(const api::Table& table) const {
-  if (!IsJoining(table) || table.regions().waiting() || table.state() != api::ACTIVE) return false;
+  if (!IsJoining(table) || table.state() != api::ACTIVE) return false;
+  if (table.regions().waiting() || table.regions().leaving()) return false;
   return std::ranges::all_of(table.regions().members(), [&](const api::Region& member) {
     if (member.id() == table.regions().own()) return true;
     const api::LinkStatus links = sites_->parts().watch->Sum(table.space(), member.id());

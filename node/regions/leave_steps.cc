@@ -27,6 +27,8 @@ class LeavePlan {
       if (auto step = Drain(*copy)) return *std::move(step);
     }
     if (copy != nullptr && name_ != survey_.own) return Release(*copy);
+    // The own copy changes last. If it is still joining, it must not open meanwhile.
+    if (copy != nullptr && IsJoining(*copy) && !copy->regions().leaving()) return Close(*copy);
     for (const api::Region& survivor : survivors_) {
       if (survivor.name() != survey_.own) return Delist(survivor.name());
     }
@@ -71,8 +73,7 @@ class LeavePlan {
   // A copy that is half removed itself would take members for gone, and lose their last writes.
   // With force, the loser of a broken network may still tidy up its own side.
   Maybe CheckOwnStanding() const {
-    const bool going = own_.regions().leaving() || !own_.restoring().empty();
-    if (name_ == survey_.own || (removal_.force && !going)) return std::nullopt;
+    if (name_ == survey_.own || (removal_.force && !own_.regions().leaving())) return std::nullopt;
     for (const api::Region& member : own_.regions().members()) {
       if (survey_.CopyOf(member) == nullptr || FellowCopy(member) != nullptr) continue;
       return MemberStep::Refuse(
@@ -123,12 +124,14 @@ class LeavePlan {
       await.survivors.push_back(survivor);
     }
     if (await.survivors.empty() || removal_.drained == leaver_->id()) return std::nullopt;
-    if (!copy.regions().leaving()) {
-      api::Membership next = copy.regions();
-      next.set_leaving(true);
-      return MemberStep::List(name_, copy, next, "close the table to writes");
-    }
+    if (!copy.regions().leaving()) return Close(copy);
     return AllGroupsHave(copy) ? await : MemberStep::AwaitGroups(name_);
+  }
+
+  MemberStep Close(const api::Table& copy) const {
+    api::Membership next = copy.regions();
+    next.set_leaving(true);
+    return MemberStep::List(name_, copy, next, "close the table to writes");
   }
 
   MemberStep Release(const api::Table& copy) const {

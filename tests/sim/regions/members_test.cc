@@ -404,6 +404,19 @@ TEST(RegionMembers, AHalfRemovedRegionRemovesNoOther) {
   EXPECT_EQ(ListIn(east) + ListIn(west) + ListIn(north), "nonenonenone");
 }
 
+TEST(RegionMembers, ACopyThatRemovesItselfDoesNotOpenMeanwhile) {
+  World world(1, {{}, {}, {}});
+  SimRegion &east = world[0], &north = world[2];
+  world.Share(Things(), 2);
+  for (Micros delay = 0; delay <= 600'000; delay += 50'000) {
+    ASSERT_TRUE(Works(east.AddRegion(kTable, north)));
+    world.RunFor(delay);
+    ASSERT_TRUE(Works(north.RemoveRegion(kTable, north))) << delay;
+    ASSERT_FALSE(TableIn(north).has_regions()) << delay;
+    north.DeleteTable(kTable);
+  }
+}
+
 TEST(RegionMembers, TheOnlyCompleteCopyDoesNotLeave) {
   World world(1, {{}, {}});
   SimRegion &east = world[0], &west = world[1];
