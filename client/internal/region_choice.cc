@@ -40,7 +40,8 @@ void RegionChoice::Choose() {
   for (size_t i = 0; i < (must_leave ? regions_.size() : current_); ++i) {
     const Region& region = regions_[i];
     const bool proved = region.last_healthy - region.up_since >= kRegionReturnAfter_us;
-    if (healthy(i) && (must_leave || proved)) {
+    // A region whose last check failed may be going down too.
+    if (healthy(i) && region.failures == 0 && (must_leave || proved)) {
       current_ = i;
       return;
     }
