@@ -62,6 +62,7 @@ NATIVE = {
     "backup { group: 99 table: 'shop_x' load {} }": "manage write",
     "map { of_leader: true }": "",
     "status {}": "view",
+    "status { region_only: true }": "",
     "hot {}": "view",
     "digest { group: 99 }": "view",
     "cluster {}": "view",

@@ -117,6 +117,12 @@ class Replicas(GatewayTest):
                   for path, structure, member in api_model.members_below(root) if member.mark == api_model.REGIONAL}
         self.assertEqual(wanted - SEEN, set())
 
+    def test_a_region_that_is_lost_can_be_deleted(self):
+        name = self.shared()
+        self.regions.cut()
+        when_free(self.east.update_table, TableName=name, **updates("Delete", "west"))
+        self.assertEqual((statuses(self.east, name), self.read(self.east, name, "old")["likes"]), ({}, 10))
+
     def test_counters_add_up_and_a_lost_write_is_in_the_stream(self):
         name = self.shared(Tags=[dict(Key=COUNTERS, Value="likes")],
                            StreamSpecification=dict(StreamEnabled=True, StreamViewType="NEW_AND_OLD_IMAGES"))

@@ -24,6 +24,7 @@ class ReplicasTest : public GatewayTest {
     table.set_space(9);
     table.mutable_partition_key()->set_name("p");
     table.set_state(api::ACTIVE);
+    *world.map.add_tables() = table;
     world.script = [this](uint32_t, const api::Request& request) { return ReplyTo(request); };
   }
 
