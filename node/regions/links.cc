@@ -120,6 +120,7 @@ class RegionLinks::Hosted final : public LinkEnds {
   void Propose(command::Command& command, std::function<void(MergeResult)> done) override {
     Replica* replica = Leader();
     if (replica == nullptr) return done({.code = api::NOT_LEADER});
+    Count();  // The row cannot be trusted after the term, so little may be left uncounted.
     replica->ProposeMerge(&command, [done = std::move(done)](const Proposed& proposed) {
       done(ResultOfMerge(proposed));
     });
