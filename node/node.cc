@@ -419,8 +419,7 @@ std::string Node::region_problem() const {
   if (draining_ || failed_) return "this node is stopping";
   if (!running_) return "this node is starting";
   if (!standing_->stopped().empty()) return "this node does not serve; see its log";
-  std::string problem = region_watch_->problem();
-  return problem.empty() && !ready_ ? "this node is starting" : problem;
+  return ready_ ? region_watch_->problem() : "this node has not seen a leader of every group yet";
 }
 
 void Node::GroupChanged(raft::GroupId group) {

@@ -173,7 +173,8 @@ void RegionLink::Describe(api::LinkStatus& status) const {
 }
 
 void RegionLink::DescribeLine(const Line& line, Micros now, api::LinkStatus& status) const {
-  if (line.silent_since && now - *line.silent_since >= link_limits::kUnreachable_us) {
+  const bool paused = line.busy && now > line.overdue_at;
+  if (!paused && line.silent_since && now - *line.silent_since >= link_limits::kUnreachable_us) {
     RaiseLinkState(api::LinkStatus::UNREACHABLE,
                    absl::StrCat("region ", spec_.peer.name(), " has not answered for ",
                                 (now - *line.silent_since) / 1'000'000, " s",

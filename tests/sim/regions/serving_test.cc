@@ -24,7 +24,7 @@ void ExpectHealthOnlyWithTheWrite(Trial& trial, const std::function<void()>& res
   trial.RunFor(10 * kSecond);
   resume();
   EXPECT_FALSE(TurnsHealthy(trial, west, 4 * kSecond));
-  EXPECT_THAT(west.HealthProblem(), ::testing::HasSubstr("has not caught up"));
+  EXPECT_THAT(west.cluster().StatusOf(0).region_problem(), ::testing::HasSubstr("not caught up"));
   trial.Heal();
   ASSERT_TRUE(TurnsHealthy(trial, west, 10 * kSecond)) << west.HealthProblem();
   trial.Cut(trial[0], west);

@@ -239,7 +239,8 @@ size_t SimRegion::Tombstones(const std::string& table) {
 
 std::string SimRegion::HealthProblem() {
   for (size_t node = 0; node < cluster_.size(); ++node) {
-    std::string problem = cluster_.StatusOf(node).region_problem();
+    const auto* process = cluster_.process(node);
+    std::string problem = process != nullptr ? process->region_problem() : "";
     if (!problem.empty()) return problem;
   }
   return "";
