@@ -39,7 +39,7 @@ absl::Status RefuseUnbuilt(const dom::object& parameters) {
   const std::string_view mode = TextOf(parameters, "GlobalTableSettingsReplicationMode");
   if (!mode.empty() && mode != "DISABLED") {
     return model::InvalidParameter(
-        "GlobalTableSettingsReplicationMode must be DISABLED: each region has its own settings");
+        "GlobalTableSettingsReplicationMode must be DISABLED: shared settings are not supported");
   }
   return absl::OkStatus();
 }
