@@ -14,6 +14,7 @@ namespace fastpath::sim {
 namespace {
 
 constexpr int kRoundsOfARun = 4;
+constexpr Micros kSmallEffort = 10;
 constexpr int kGroupsOfARegionLimit = 7;
 
 // Takes the sizes of buffers and the speeds of disks from the runs of a single cluster.
@@ -121,22 +122,35 @@ class RegionsRun {
     Settle();
   }
 
+  // Roughly the processor time of a quiet second, as a number of idle nodes. Large worlds get short
+  // quiet phases.
+  Micros Effort() {
+    size_t nodes = 0;
+    for (const Shape& shape : shapes_) nodes += shape.nodes;
+    size_t links = 0;
+    for (SimRegion* region : trial_.members()) {
+      links += static_cast<size_t>(region->Map().groups_size()) * (trial_.members().size() - 1);
+    }
+    return static_cast<Micros>(1 + nodes + links / 4);
+  }
+
   // A few writes go on. Often a region is away meanwhile, so the others must keep their tombstones.
   void BeQuiet() {
+    const Micros effort = Effort();
     StartWriters(1, 30 * kSecond);
-    if (random_.OneIn(2)) {
+    if (random_.OneIn(effort > kSmallEffort ? 4 : 2)) {
       Note("absences");
       trial_.Isolate(AnyMember());
       Pass(Upto(6 * kMinute), /*busy=*/false);
       trial_.Heal();
     }
-    Pass(Upto(10 * kMinute), /*busy=*/false);
+    Pass(Upto(24 * kHour / (effort * effort)), /*busy=*/false);
     Settle();
   }
 
   // Items that expire leave new tombstones, so it first outlasts them.
   void AwaitSweep() {
-    Pass(5 * kMinute, /*busy=*/false);
+    Pass(kLongestLife_s * kSecond, /*busy=*/false);
     trial_.AwaitNoTombstones();
     Settle();
   }

@@ -50,7 +50,7 @@ Change Writers::DrawChange() {
                                        : random_.Below(3 + std::min<uint64_t>(family, kGone))];
   change.counts = change.kind == Change::kEdit && random_.OneIn(2);
   if (family >= kTtl && change.names_itself() && random_.OneIn(2)) {
-    const uint64_t longest_s = random_.OneIn(3) ? 300 : 5;
+    const uint64_t longest_s = random_.OneIn(3) ? kLongestLife_s : 5;
     change.expires_s = trial_.InSeconds(1 + static_cast<int64_t>(random_.Below(longest_s)));
   }
   return change;

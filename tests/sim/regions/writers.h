@@ -16,6 +16,8 @@
 
 namespace fastpath::sim {
 
+inline constexpr int64_t kLongestLife_s = 90;  // Of an item that expires.
+
 class Writers {
  public:
   Writers(Trial* trial, SimRegion* region, uint64_t seed);
