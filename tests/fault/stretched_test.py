@@ -45,6 +45,18 @@ class StretchedTest(unittest.TestCase):
                 self.add(program, key)
                 self.read(program, key)
 
+    def test_a_cluster_in_one_zone_does_not_look_healthy(self):
+        data = self.enterContext(node.folder())
+        alone = node.Node(os.environ["FASTPATH_BIN"], data / "alone", "--groups=1", "--zone=east", "--strict-zones", "--insecure-no-auth")
+        self.addCleanup(alone.kill)
+        problem = "strict_zones is not met: zone east may hold a majority of groups 0, 1"
+        status = alone.run("cluster", "status", "--strict")
+        self.assertEqual(status.returncode, 1)
+        self.assertIn(problem, status.stdout)
+        self.assertIn("fastpath_zone_problems 1\n", alone.ask("/metrics")[1])
+        console = alone.ask("/console/api", method="POST", body="{}", headers={"X-Amz-Target": "FastpathConsole.DescribeCluster"})
+        self.assertIn(problem, json.loads(console[1])["zoneProblems"][0])
+
     def test_nothing_is_lost_with_the_leaders_region(self):
         data = self.enterContext(node.folder())
         cluster = self.enterContext(contextlib.closing(stretched.Stretched(os.environ["FASTPATH_BIN"], data, round_trip_ms=60)))

@@ -17,6 +17,7 @@
 #include "partition/protocol/region_problems.h"
 #include "partition/protocol/split_notes.h"
 #include "partition/protocol/successors.h"
+#include "partition/protocol/zones.h"
 
 namespace fastpath::node::gateway::console {
 namespace {
@@ -195,6 +196,8 @@ std::string SurveyAsJson(Survey& survey) {
     for (const api::Member& voter : group.voters()) json.Number(voter.node());
     json.EndArray().EndObject();
   }
+  json.EndArray().Name("zoneProblems").BeginArray();
+  for (const std::string& problem : partition::ZoneProblems(survey.map)) json.String(problem);
   json.EndArray().Name("splitNotes").BeginArray();
   for (const std::string& note : SplitNotes(survey.placement.splits())) json.String(note);
   json.EndArray().Name("moves").Number(survey.placement.moves().size());

@@ -44,7 +44,7 @@ class Planner : public ::testing::Test {
       EXPECT_FALSE(Has(group.voters, move.to()));
       EXPECT_EQ(std::erase(group.voters, move.from()), move.from() == 0 ? 0u : 1u);
       group.voters.push_back(move.to());
-      if (layout.strict_zones) {
+      if (layout.strict_zones && group.voters.size() > 1) {
         EXPECT_LE(2 * InZoneOf(group, move.to()), group.voters.size()) << move.ShortDebugString();
       }
       if (group.leader == move.from()) group.leader = group.voters[0];

@@ -32,7 +32,8 @@ function freeSpace({ freeBytes, diskBytes, full }) {
 }
 
 const warningsOf = (cluster) => [...cluster.nodes.flatMap((node) =>
-  node.foreign ? [`A node of another cluster answers at the address of node ${node.id}`] : node.warnings), ...regionWarnings(cluster)];
+  node.foreign ? [`A node of another cluster answers at the address of node ${node.id}`] : node.warnings),
+...(cluster.zoneProblems ?? []), ...regionWarnings(cluster)];
 
 function verdict(cluster) {
   const { nodes, groups, moves, waitsFor } = cluster;
