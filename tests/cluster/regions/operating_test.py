@@ -105,7 +105,7 @@ class RegionsTest(unittest.TestCase):
         self.assertEqual(self.regions.converged("posts"), [{"id": "first"}])
 
         new_key = self.data / "new.key"
-        east.fastpath("key", "replace", "region-west", "--keep-old", "0", "--out", new_key)
+        east.fastpath("key", "replace", "region_west", "--keep-old", "0", "--out", new_key)
         eventually("west is refused", lambda: link_of(west, "posts")["state"] == "REFUSED", interval_s=0.2)
         put(east, "posts", id="second")
         self.assertEqual(west.run("region", "status").returncode, 1)
