@@ -14,6 +14,10 @@ namespace {
 
 constexpr auto kOneSecond_us = static_cast<int64_t>(partition::kMicrosPerSecond);
 constexpr Micros kTimeNewsAge_us = 2'000'000;  // An older report does not tell a group's time.
+constexpr char kRepairWithGlobalTables[] =
+    "this cluster has global tables, and a repair would keep it ahead of their other regions for "
+    "good. Wait until log time has returned, or first remove this region from those tables. See "
+    "\"The clocks of regions differ\" in RUNBOOK.md";
 
 struct TimeSurvey {
   api::TimeStatus status;
@@ -96,6 +100,11 @@ void RepairTime(Replica& meta, const Census& census, const api::ClusterRequest& 
   if (request.dry_run() || !survey.status.needs_repair()) return std::move(done)(reply);
   if (meta.machine()->version() < partition::kShiftVersion) {
     return RefuseRepair(api::UNIMPLEMENTED, "upgrade all nodes first", done);
+  }
+  // Stamps include the shift, so other regions would hold this one's writes back by it for good.
+  if (survey.repair.seconds() > survey.status.shift_s() &&
+      std::ranges::any_of(meta.machine()->map().tables(), &api::Table::has_regions)) {
+    return RefuseRepair(api::INVALID, kRepairWithGlobalTables, done);
   }
   if (survey.status.behind_ms() > kLogTimeLimit_us / 1000 && !request.repair_time().forward()) {
     return RefuseRepair(api::INVALID, NeedsForward(survey.status), done);
