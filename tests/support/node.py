@@ -192,6 +192,12 @@ class Node(NodeProcess, CommandLine):
         return sorted(self.fastpath("--typed", "export", "--quiet", table, "-").splitlines())
 
 
+def keeper(data):
+    """Starts a process that runs cluster/down when its input closes, which also happens if this process is killed."""
+    return subprocess.Popen(["sh", "-c", 'cat >/dev/null; exec "$0" --data "$1" >/dev/null 2>&1', ROOT / "cluster/down", data],
+                            stdin=subprocess.PIPE, start_new_session=True)
+
+
 class Cluster(CommandLine):
     """The nodes of cluster/up in the folder `data`. They run after `start`. `options` are passed to cluster/up.
 
@@ -202,9 +208,7 @@ class Cluster(CommandLine):
         super().__init__(programs, free_ports(PORTS_PER_NODE * nodes), {})
         self.data = data
         self.options = ["--bin", programs, "--data", data, "--nodes", str(nodes), *options, "--base-port", str(self.port)]
-        # The keeper stops the nodes when its pipe closes, which also happens if this process is killed.
-        self._keeper = subprocess.Popen(["sh", "-c", 'cat >/dev/null; exec "$0" --data "$1" >/dev/null 2>&1',
-                                         ROOT / "cluster/down", data], stdin=subprocess.PIPE, start_new_session=True)
+        self._keeper = keeper(data)
 
     def start(self):
         """Starts the nodes that do not run, and waits until all serve."""

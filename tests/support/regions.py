@@ -193,7 +193,9 @@ class Regions:
         """Creates a table in the first region, with options of `table create`, and adds all other regions to it."""
         self[0].fastpath("table", "create", table, *options)
         for region in self[1:]:
-            self[0].fastpath("--timeout", str(TIMEOUT_S), "region", "add", table, region.name)
+            # The command waits for the copy without a limit.
+            subprocess.run(self[0].command("region", "add", "--quiet", table, region.name), env={**os.environ, **self[0].variables},
+                           stdout=subprocess.DEVNULL, check=True, timeout=TIMEOUT_S)
 
     def converged(self, table):
         """Waits until all regions have the same items, and returns them."""

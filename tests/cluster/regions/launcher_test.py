@@ -1,15 +1,15 @@
 """cluster/up --regions, cluster/link and cluster/down. FASTPATH_BIN names the folder of the programs."""
 
-import json
 import os
 import pathlib
+import re
 import socket
 import subprocess
 import sys
 import unittest
 
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
-from node import ROOT, CommandLine, eventually, folder, free_ports  # noqa: E402
+from node import ROOT, CommandLine, eventually, folder, free_ports, keeper  # noqa: E402
 
 BIN = pathlib.Path(os.environ["FASTPATH_BIN"]).resolve()
 
@@ -17,7 +17,7 @@ BIN = pathlib.Path(os.environ["FASTPATH_BIN"]).resolve()
 class Launcher(unittest.TestCase):
     def setUp(self):
         self.data = self.enterContext(folder()) / "the data"  # The space finds missing quotes.
-        self.addCleanup(self.script, "down")
+        self.enterContext(keeper(self.data))
 
     def script(self, name, *arguments):
         return subprocess.run([ROOT / "cluster" / name, "--data", self.data, *arguments], cwd=ROOT, capture_output=True, text=True,
@@ -54,11 +54,11 @@ class Launcher(unittest.TestCase):
         up = ("up", "--bin", BIN, "--regions", "east,west", "--base-port", str(port))
         printed = self.succeeds(*up, "--nodes", "2", "--groups", "2")
         lines = [line for line in printed.partition("\nTry ")[2].splitlines() if line.startswith("  ")]
-        done = subprocess.run(["sh", "-euc", "\n".join(lines)], cwd=ROOT, capture_output=True, text=True, check=False)
+        done = subprocess.run(["sh", "-euc", "\n".join(lines)], cwd=ROOT, capture_output=True, text=True, check=False, timeout=180)
         self.assertEqual(done.returncode, 0, printed + done.stdout + done.stderr)
         said = done.stdout.splitlines()
         self.assertEqual([line for line in said if line.isdigit()], ["11", "12"], said)  # Neither region saw the other's increment.
-        self.assertEqual([json.loads(line)["likes"] for line in said if line.startswith("{")], [10, 13, 13], said)
+        self.assertEqual(re.findall(r'"likes": ?(\d+)', done.stdout), ["10", "13", "13"], said)
 
         self.refuses("holds the regions east west", "up", "--bin", BIN, "--regions", "east,north")
         self.succeeds(*up)
