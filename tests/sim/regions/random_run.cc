@@ -14,6 +14,7 @@ namespace fastpath::sim {
 namespace {
 
 constexpr int kRoundsOfARun = 4;
+constexpr Micros kQuietLimit = 3 * kHour;
 constexpr Micros kSmallEffort = 10;
 constexpr int kGroupsOfARegionLimit = 7;
 
@@ -144,7 +145,7 @@ class RegionsRun {
       Pass(Upto(6 * kMinute), /*busy=*/false);
       trial_.Heal();
     }
-    Pass(Upto(24 * kHour / (effort * effort)), /*busy=*/false);
+    Pass(Upto(std::min(kQuietLimit, 600 * kHour / (effort * effort * effort))), /*busy=*/false);
     Settle();
   }
 

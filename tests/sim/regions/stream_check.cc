@@ -66,7 +66,6 @@ void StreamCheck::Read(uint32_t shard, std::optional<uint64_t> after, Micros pau
   const auto answered = [this, shard, after](const SimRegion::Answer& answer) {
     if (stopped_) return;
     if (answer.reply.code() == api::TRIMMED) {
-      ++gaps_;
       whole_ = false;
       images_.clear();
       return Read(shard, std::nullopt);
@@ -141,7 +140,9 @@ void StreamCheck::Judge() {
 
 std::string StreamCheck::FaultOf(const api::StreamRecord& record, Past& past) const {
   const std::string key = KeyOfRecord(record);
-  if (record.old_item() == record.new_item()) return "a record changes nothing";
+  if (record.old_item() == record.new_item() && record.cause() != api::StreamRecord::CONFLICT) {
+    return "a record changes nothing";
+  }
   if (record.new_item().empty()) {
     std::string fault = FaultOfRemoval(record, past);
     if (record.cause() == api::StreamRecord::CLIENT) past.stamp = record.stamp();

@@ -37,7 +37,7 @@ class StreamCheck {
 
   std::vector<api::StreamRecord> RecordsOf(const std::string& key) const;
   uint64_t conflicts() const { return conflicts_; }
-  uint64_t gaps() const { return gaps_; }  // Records were trimmed before they were read.
+  bool whole() const { return whole_; }  // It has read every record of the copy.
 
  private:
   struct Past {
@@ -55,14 +55,13 @@ class StreamCheck {
   const CopyId copy_;
   Ledger& ledger_;
   const std::unique_ptr<ClientHost> host_;
-  bool whole_;  // A key without an image has no item.
+  bool whole_;
   bool stopped_ = false;
   std::map<std::string, std::string> images_;  // By key, since the last gap.
   std::map<std::string, Past> pasts_;
   std::vector<api::StreamRecord> records_;
   size_t judged_ = 0;
   uint64_t conflicts_ = 0;
-  uint64_t gaps_ = 0;
 };
 
 }  // namespace fastpath::sim

@@ -238,8 +238,11 @@ void Trial::JudgeKeys(const SimRegion::Items& items, Micros read_from) {
 std::string Trial::FaultOfStatus(SimRegion& region) {
   uint64_t counted = 0;
   for (const SimRegion* peer : members_) counted += region.LinkFrom(kShared, *peer).conflicts();
-  if (lost_members_ || counted >= stream(region).conflicts()) return region.HealthProblem();
-  return absl::StrCat("the stream has ", stream(region).conflicts(), " conflicts, not ", counted);
+  const uint64_t shown = stream(region).conflicts();
+  const bool right =
+      lost_members_ || counted == shown || (counted > shown && !stream(region).whole());
+  return right ? region.HealthProblem()
+               : absl::StrCat("the stream has ", shown, " conflicts, and the status ", counted);
 }
 
 void Trial::Finish() {
