@@ -81,11 +81,11 @@ class Region(CommandLine):
             return [*arguments, "--bootstrap", f"--groups={self.groups}"]
         return [*arguments, *(f"--seed={other.address('peer')}" for other in self.nodes if other is not node)]
 
-    def launch(self):
-        """Starts the nodes that do not run, and does not wait."""
+    def launch(self, **variables):
+        """Starts the nodes that do not run, with more variables in their environment, and does not wait."""
         for place, node in enumerate(self.nodes):
             if not node.process or node.process.poll() is not None:
-                node.launch(*self._arguments(place))
+                node.launch(*self._arguments(place), **variables)
 
     def start(self):
         """Starts the nodes that do not run, and waits until all serve."""

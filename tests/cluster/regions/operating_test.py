@@ -163,6 +163,26 @@ class RegionsTest(unittest.TestCase):
         self.follow(remove + add, east, TABLE="posts", REGION="west")
         self.assertEqual(west.items("posts"), [{"id": "kept"}])
 
+    def test_a_region_whose_log_time_is_ahead_is_reported_and_not_repaired_while_it_is_a_member(self):
+        east, west = self.start(groups=1)
+        west.kill()
+        west.launch(LD_PRELOAD=os.environ["FASTPATH_SHIFTED_CLOCK"], RELEASE_CLOCK_SHIFT_S="28800")
+        west.start()
+        put(west, "posts", id="early")
+        west.kill()
+        west.start()
+        eventually("east waits for its clock", lambda: link_of(east, "posts")["state"] == "CLOCK", interval_s=0.2)
+        self.assertGreater(float(re.search(r"^fastpath_region_clock_ahead_seconds\S* (.*)", east.ask("/metrics")[1], re.M)[1]), 28000)
+        self.assertEqual(east.items("posts"), [])
+        eventually("west refuses the repair", lambda: "has global tables" in west.run("cluster", "repair-time").stderr, interval_s=0.2)
+
+        remove, _ = blocks_of("RUNBOOK.md", "A region is absent")
+        west.kill()
+        self.follow(remove, east, TABLE="posts", REGION="west")
+        west.start()
+        self.follow(remove, west, TABLE="posts", REGION="west")
+        eventually("west is repaired", lambda: "repaired" in west.run("cluster", "repair-time").stdout, interval_s=0.2)
+
 
 if __name__ == "__main__":
     unittest.main(warnings="ignore")
