@@ -11,9 +11,17 @@
 namespace fastpath::model {
 namespace {
 
+// A merge adds other regions' counts to an item of any size, so a counter may pass the limit.
+size_t StoredItemLimitBytes(const api::Table& table) {
+  constexpr size_t kLargestNumberBytes = 22;
+  size_t limit = kItemLimitBytes;
+  for (const std::string& name : table.counters()) limit += name.size() + kLargestNumberBytes;
+  return limit;
+}
+
 absl::StatusOr<EncodedKey> KeyOfRow(const api::Table& table, const std::string& item) {
   if (absl::Status valid = ValidateItem(item); !valid.ok()) return valid;
-  if (EncodedItemSizeBytes(item) > kItemLimitBytes) {
+  if (EncodedItemSizeBytes(item) > StoredItemLimitBytes(table)) {
     return absl::InvalidArgumentError("an item is larger than 400 KB");
   }
   return KeyOfItem(table, item);

@@ -336,6 +336,33 @@ TEST_F(RegionApply, Case16_AMergeIgnoresTheLimitsOfLocalWrites) {
   EXPECT_EQ(east_.Run(load).code(), api::TABLE_NOT_FOUND);
 }
 
+TEST_F(RegionApply, AnItemThatASumHasMadeTooLargeCanBeRestored) {
+  const auto load = [](const std::string& item, bool counts) {
+    api::Table table = TableOf(kTable, kSpace);
+    table.set_restoring("backup");
+    if (counts) table.add_counters("n");
+    Group restored(1);
+    restored.log.SetTable(table);
+    EXPECT_EQ(restored.replica->Apply(restored.log).code(), api::OK);
+    command::Command command;
+    command.mutable_load_rows()->set_space(kSpace);
+    command.mutable_load_rows()->mutable_rows()->add_items(item);
+    return restored.Run(command).code();
+  };
+  const std::string text(model::kItemLimitBytes - 4, 'x');
+  const regions::Share share{.region = 2, .first = kStart, .last = kStart, .total = 123'456'789};
+  const regions::Clock counted{.winner = {kStart, 2}, .counters = {{"n", {}, 0, {share}}}};
+  east_.Run(east_.MergeOf(
+      2, {StateOfKey("a", I({{"pk", S("a")}, {"t", S(text)}}), {.winner = {kStart + 1, 2}}),
+          StateOfKey("a", I({{"pk", S("a")}}), counted)}));
+  const std::string summed = east_.States().at(0).item();
+  ASSERT_GT(model::EncodedItemSizeBytes(summed), model::kItemLimitBytes);
+  EXPECT_EQ(load(summed, /*counts=*/true), api::OK);
+  EXPECT_EQ(load(summed, /*counts=*/false), api::INVALID);
+  const model::Item larger = I({{"pk", S("a")}, {"t", S(text + std::string(100, 'x'))}});
+  EXPECT_EQ(load(model::EncodeItem(larger), /*counts=*/true), api::INVALID);
+}
+
 TEST_F(RegionApply, AMergeThatNamesAKeyTwiceSendsOneIndexRowToAnotherGroup) {
   api::Table table = GlobalItems(1);
   *table.add_indexes() = PartitionedOn(20, "title");
