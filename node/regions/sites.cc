@@ -69,6 +69,11 @@ std::string RegionSites::WhyUnfit(const Replica& meta) const {
   if (model::CountGlobalTables(meta.machine()->map()) >= model::kGlobalTablesLimit) {
     return absl::StrCat("it has its limit of ", model::kGlobalTablesLimit, " global tables");
   }
+  // Stamps include the shift, so the other regions would hold this one's writes back for good.
+  if (const uint64_t shift_s = meta.machine()->shifts().seconds(); shift_s != 0) {
+    return absl::StrCat("a repair has put its log time ", shift_s,
+                        " s ahead for good. Restore a backup of the table in a new cluster");
+  }
   const auto refusal = parts_.meta->CheckGroupsKnow(partition::kRegionVersion);
   return refusal && refusal->code == api::UNIMPLEMENTED ? refusal->message : "";
 }
