@@ -26,6 +26,7 @@ constexpr milliseconds kLongestPause{5000};
 constexpr std::chrono::seconds kRetryTime{60};
 constexpr std::chrono::seconds kLastAttemptTime{2};
 constexpr int kConditionRoundsLimit = 5;
+constexpr size_t kLargeBodyBytes = 64 << 10;  // A smaller one fits the sockets' buffers.
 constexpr size_t kListPagesLimit = 100'000;
 
 std::string ShownName(const ObjectName& name) {
@@ -228,6 +229,27 @@ absl::StatusOr<Objects::Piece> Objects::Get(const ObjectName& name, uint64_t off
   return Piece{*size == 0 ? "" : std::move(answer->body), {*size, answer->Header("etag")}};
 }
 
+absl::StatusOr<std::string> Objects::EtagOf(const ObjectName& name) {
+  const absl::StatusOr<About> present = Head(name);
+  if (absl::IsNotFound(present.status())) return "";
+  if (!present.ok()) return present.status();
+  return present->etag;
+}
+
+// A server may refuse a large body before it has arrived, and reset the connection. The refusal
+// is then lost at every attempt. So a repeat first looks whether its condition still holds.
+Objects::Guard Objects::GuardOfLargePut(const ObjectName& name, const std::string& replaced,
+                                        const Guard& guard) {
+  return [this, name, replaced, guard, repeat = false]() mutable {
+    if (std::exchange(repeat, true)) {
+      const absl::StatusOr<std::string> etag = EtagOf(name);
+      if (!etag.ok()) return etag.status();
+      if (*etag != replaced) return absl::AlreadyExistsError("the object has changed");
+    }
+    return guard ? guard() : absl::OkStatus();
+  };
+}
+
 // Each attempt names the object that it replaces, or says that there is none. Most objects are new,
 // so that is tried first.
 absl::Status Objects::Put(const ObjectName& name, std::string_view contents, const Guard& guard) {
@@ -237,6 +259,9 @@ absl::Status Objects::Put(const ObjectName& name, std::string_view contents, con
     const bool conditional = has_conditions_;
     Request request{
         .method = "PUT", .verb = "write", .name = name, .body = contents, .guard = guard};
+    if (conditional && contents.size() > kLargeBodyBytes) {
+      request.guard = GuardOfLargePut(name, replaced, guard);
+    }
     request.headers = {{"content-md5", md5}};
     if (conditional && replaced.empty()) request.headers.emplace_back("if-none-match", "*");
     if (conditional && !replaced.empty()) request.headers.emplace_back("if-match", replaced);
@@ -245,13 +270,15 @@ absl::Status Objects::Put(const ObjectName& name, std::string_view contents, con
       return IsStored(answer) || (conditional && (unmet || LacksConditions(answer)));
     };
     const absl::StatusOr<HttpAnswer> answer = Send(request);
-    if (!answer.ok() || IsStored(*answer)) return answer.status();
-    const absl::StatusOr<About> present = Head(name);
-    if (!present.ok() && !absl::IsNotFound(present.status())) return present.status();
+    if (answer.ok() ? IsStored(*answer) : !absl::IsAlreadyExists(answer.status())) {
+      return answer.status();
+    }
+    const absl::StatusOr<std::string> present = EtagOf(name);
+    if (!present.ok()) return present.status();
     // Some servers refuse every If-Match, as this one has if it named the present object.
-    const bool refused_wrongly = present.ok() && present->etag == replaced;
-    if (LacksConditions(*answer) || refused_wrongly) has_conditions_ = false;
-    replaced = present.ok() ? present->etag : "";
+    const bool refused_wrongly = !replaced.empty() && *present == replaced;
+    if (answer.ok() && (LacksConditions(*answer) || refused_wrongly)) has_conditions_ = false;
+    replaced = *present;
   }
   return absl::UnavailableError("cannot write " + ShownName(name) + ": others keep replacing it");
 }

@@ -81,6 +81,9 @@ class Objects {
   HttpCall Signed(const Request& request, const std::string& body_hash) const;
   absl::StatusOr<HttpAnswer> Send(const Request& request);
   absl::Status Refusal(const HttpAnswer& answer) const;
+  absl::StatusOr<std::string> EtagOf(const ObjectName& name);  // Empty: there is no such object.
+  // Fails with AlreadyExists if the object is no longer the one that the Put replaces.
+  Guard GuardOfLargePut(const ObjectName& name, const std::string& replaced, const Guard& guard);
   bool Pause(uint32_t attempt);  // False: stopped.
 
   const Options options_;

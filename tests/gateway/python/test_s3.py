@@ -93,6 +93,13 @@ class CommandLineInS3(S3Test):
         self.check_restores(self.folder, table)
         self.assertEqual(set(self.proxy.done), {None, *FaultyProxy.PASSING})
 
+    def test_a_large_file_whose_answer_is_lost_is_written_again(self):
+        """The server refuses a plain repeat before its body has arrived, and resets the connection."""
+        table, first = filled(noise(30, 300_000)), iter(["lose_answer"])
+        self.proxy.fault = lambda method, path: next(first, None) if method == "PUT" and path.endswith(".gz") else None
+        self.said("backup", "create", self.folder, "--table", table, "--rate", "0")
+        self.check_restores(self.folder, table)
+
     def test_a_manifest_that_arrives_late_does_not_reopen_its_backup(self):
         table, first = filled(numbered(3)), iter(["hold"])
         self.proxy.fault = lambda method, path: next(first, None) if method == "PUT" and path.endswith("backup.json") else None
