@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <map>
 
-#include "raft/types.h"
+#include "raft/ports.h"
 
 namespace fastpath::placement {
 

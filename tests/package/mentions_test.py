@@ -32,7 +32,7 @@ SOURCE_ENDINGS = (".cc", ".h", ".proto", ".py", ".sh", ".md", ".cmake")
 FOREIGN = {"--force-new-cluster", "LeadingKeys", "NullMetricsFactory", "PodTopologyLabelsAdmission",
            "aws_appautoscaling_target", "endpointOverride", "synchronized_standby_slots",
            "orders_v2", "seed_N", "gateway.keys", "fastpathd ready", "DeleteObject", "GetObject", "ListBucket",
-           "PutObject", "KMSMasterKeyArn", "kms_key_arn"}
+           "PutObject", "KMSMasterKeyArn", "kms_key_arn", "ReplicationLatency", "global_table_witness"}
 
 
 @functools.cache
@@ -91,7 +91,9 @@ def wrong_commands(line):
 
 @functools.cache
 def node_keys():
-    return set(re.findall(r'\.name = "([\w.]+)"', TREE.text("node/config/keys.cc")))
+    text = TREE.text("node/config/keys.cc")
+    of_peers = {f"region.peers.NAME.{key}" for key in re.findall(r'\.name = section \+ "(\w+)"', text)}
+    return set(re.findall(r'\.name = "([\w.]+)"', text)) | of_peers
 
 
 def is_pair_word(word):
@@ -99,6 +101,7 @@ def is_pair_word(word):
 
 
 def is_key(key):
+    key = re.sub(r"^region\.peers\.\w+", "region.peers.NAME", key)
     return key in node_keys() or all(map(is_pair_word, key.split(".")))
 
 
