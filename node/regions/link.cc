@@ -172,9 +172,16 @@ void RegionLink::Describe(api::LinkStatus& status) const {
   }
 }
 
+void RegionLink::NotePause() {
+  const auto restart = [now = clock_->Monotonic()](Line& line) {
+    if (line.silent_since) line.silent_since = now;
+  };
+  for (auto& [first, reader] : readers_) restart(reader.line);
+  restart(map_line_);
+}
+
 void RegionLink::DescribeLine(const Line& line, Micros now, api::LinkStatus& status) const {
-  const bool paused = line.busy && now > line.overdue_at;
-  if (!paused && line.silent_since && now - *line.silent_since >= link_limits::kUnreachable_us) {
+  if (line.silent_since && now - *line.silent_since >= link_limits::kUnreachable_us) {
     RaiseLinkState(api::LinkStatus::UNREACHABLE,
                    absl::StrCat("region ", spec_.peer.name(), " has not answered for ",
                                 (now - *line.silent_since) / 1'000'000, " s",

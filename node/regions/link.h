@@ -62,6 +62,8 @@ class RegionLink {
 
   // Sets the state, the problem, the lag, the clock's lead and `replaced`.
   void Describe(api::LinkStatus& status) const;
+  // This process has not run for a while, so the peer's silence until now proves nothing.
+  void NotePause();
 
  private:
   // A sequence of calls to the peer, one at a time.
@@ -71,9 +73,6 @@ class RegionLink {
     Micros sent_at = 0;
     Micros wait = 0;                     // The call may wait so long for a record.
     std::optional<Micros> silent_since;  // The first call since the peer's last answer.
-    // The call has ended by then, unless this process was paused. A pause proves nothing about the
-    // peer.
-    Micros overdue_at = 0;
     enum class End : uint8_t { kServed, kRefused, kUnanswered };
     End last = End::kServed;
     std::string message;  // The reason, if the last call was not served.

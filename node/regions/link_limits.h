@@ -16,7 +16,6 @@ inline constexpr Micros kProbeTimeout_us = 1'600'000;  // One try.
 inline constexpr Micros kProbeEvery_us = 1'000'000;    // While a link may not read.
 inline constexpr Micros kRetry_us = 100'000;
 inline constexpr Micros kRefusedRetry_us = 500'000;
-inline constexpr Micros kOverdue_us = 1'000'000;  // Past a call's deadline.
 inline constexpr Micros kUnreachable_us = 5'000'000;
 inline constexpr uint32_t kFirstPageStates = 50;
 inline constexpr uint32_t kPageGrowth = 4;

@@ -12,7 +12,6 @@ void RegionLink::Call(Line& line, api::Request request, uint32_t group, Micros t
   line.busy = true;
   line.sent_at = clock_->Monotonic();
   line.wait = Micros{request.read_states().follow().wait_ms()} * 1000;
-  line.overdue_at = line.sent_at + timeout + line.wait + link_limits::kOverdue_us;
   if (!line.silent_since) line.silent_since = line.sent_at;
   ends_->Ask(std::move(request), group, timeout + line.wait,
              run_->Guard([this, done = std::move(done)](api::Reply& reply) {
@@ -24,7 +23,7 @@ void RegionLink::Call(Line& line, api::Request request, uint32_t group, Micros t
 bool RegionLink::Heard(Line& line, const api::Reply& reply) {
   line.busy = false;
   const bool answered = reply.code() != api::DEADLINE && reply.code() != api::OVERLOADED;
-  if (answered || clock_->Monotonic() > line.overdue_at) line.silent_since.reset();
+  if (answered) line.silent_since.reset();
   if (reply.code() != api::OK) {
     Fail(line, answered ? Line::End::kRefused : Line::End::kUnanswered, reply.message());
     return false;

@@ -18,6 +18,9 @@ namespace {
 
 constexpr Micros kLinksLook_us = 500'000;
 
+// A look that is so late shows that the process has been paused.
+bool WasPaused(Micros next_look, Micros now) { return now > next_look + 2 * kLinksLook_us; }
+
 bool NeedsLinks(const api::Table& table) {
   return table.has_regions() && !table.regions().waiting() && table.state() != api::DELETING;
 }
@@ -66,6 +69,8 @@ class RegionLinks::Hosted final : public LinkEnds {
         link_(spec_, owner.env_.clock, owner.env_.executor, this, &owner.memories_[peer.name()]) {}
 
   Names names() const { return {spec_.table, spec_.peer.name()}; }
+
+  void NotePause() { link_.NotePause(); }
 
   bool IsCurrent() const {
     const Replica* replica = Leader();
@@ -177,9 +182,12 @@ void RegionLinks::Tick() {
   if (!any_global_) return;
   const Micros now = env_.clock->Monotonic();
   if (now < next_look_) return;
-  next_look_ = now + kLinksLook_us;
+  const bool paused = WasPaused(std::exchange(next_look_, now + kLinksLook_us), now);
   std::set<raft::GroupId> groups;
-  for (const auto& [id, link] : links_) groups.insert(std::get<0>(id));
+  for (const auto& [id, link] : links_) {
+    if (paused) link->NotePause();
+    groups.insert(std::get<0>(id));
+  }
   for (const auto& [group, replica] : shard_->replicas()) {
     if (replica->serving()) groups.insert(group);
   }
@@ -232,7 +240,9 @@ void RegionLinks::ForgetDeparted() {
 
 std::vector<api::LinkStatus> RegionLinks::Statuses() const {
   std::map<std::pair<storage::SpaceId, uint32_t>, api::LinkStatus> sums;
+  const bool paused = WasPaused(next_look_, env_.clock->Monotonic());
   for (const auto& [id, link] : links_) {
+    if (paused) link->NotePause();  // The first report may come before the first tick.
     if (link->IsCurrent()) AddLinkStatus(link->Status(), sums[{std::get<1>(id), std::get<2>(id)}]);
   }
   std::vector<api::LinkStatus> statuses;

@@ -17,11 +17,12 @@ bool TurnsUnhealthy(Trial& trial, SimRegion& region, Micros within) {
 }
 
 // West has missed a write of east. `resume` ends west's outage while east cannot be heard yet.
-void ExpectHealthOnlyWithTheWrite(Trial& trial, const std::function<void()>& resume) {
+void ExpectHealthOnlyWithTheWrite(Trial& trial, Micros outage,
+                                  const std::function<void()>& resume) {
   SimRegion& west = trial[1];
   trial.Cut(trial[0], west);
   trial.Write(trial[0], {Change::kPut, "missed"});
-  trial.RunFor(10 * kSecond);
+  trial.RunFor(outage);
   resume();
   EXPECT_FALSE(TurnsHealthy(trial, west, 4 * kSecond));
   EXPECT_THAT(west.cluster().StatusOf(0).region_problem(), ::testing::HasSubstr("not caught up"));
@@ -37,15 +38,19 @@ TEST(RegionServing, ARestartedRegionIsHealthyOnlyOnceItHasCaughtUp) {
   Trial trial(1, {{}, {.groups = 2}});
   trial.Settle();
   trial[1].Kill();
-  ExpectHealthOnlyWithTheWrite(trial, [&] { trial[1].cluster().Start(0); });
+  ExpectHealthOnlyWithTheWrite(trial, 10 * kSecond, [&] { trial[1].cluster().Start(0); });
 }
 
 TEST(RegionServing, AFrozenRegionIsHealthyOnlyOnceItHasCaughtUp) {
-  Trial trial(2, {{}, {.groups = 2}});
-  trial.Settle();
-  trial[1].cluster().Pause(0);
-  // The calls that began before the pause have not proved the peer unreachable.
-  ExpectHealthOnlyWithTheWrite(trial, [&] { trial[1].cluster().Resume(0); });
+  // The calls that began before the pause have not proved the peer unreachable, whether or not
+  // their deadlines have passed.
+  for (const Micros pause : {Micros{5'100'000}, 10 * kSecond}) {
+    SCOPED_TRACE(pause);
+    Trial trial(2, {{}, {.groups = 2}});
+    trial.Settle();
+    trial[1].cluster().Pause(0);
+    ExpectHealthOnlyWithTheWrite(trial, pause, [&] { trial[1].cluster().Resume(0); });
+  }
 }
 
 TEST(RegionServing, AnElectionIsNoOutageButALostMajorityIs) {
