@@ -1,6 +1,8 @@
 #include "client/regions.h"
 
 #include <atomic>
+#include <functional>
+#include <map>
 #include <mutex>
 #include <optional>
 #include <set>
@@ -42,6 +44,12 @@ class HealthBoard {
     settled_ = choice_->settled();
   }
 
+  // Whether a region answers with the first cluster id that it ever gave. Empty is no id.
+  bool IsFirstCluster(size_t region, const std::string& id) {
+    const std::lock_guard lock(mutex_);
+    return id.empty() || first_clusters_.try_emplace(region, id).first->second == id;
+  }
+
   size_t current() const { return current_; }
   bool settled() const { return settled_; }
 
@@ -56,13 +64,47 @@ class HealthBoard {
   mutable std::mutex mutex_;
   std::optional<internal::RegionChoice> choice_;
   std::vector<RegionHealth> rows_;
+  std::map<size_t, std::string> first_clusters_;
   std::atomic<size_t> current_ = 0;
   std::atomic<bool> settled_ = false;
 };
 
-std::string ProblemOfHealthCheck(const internal::Answer& answer) {
-  if (answer.outcome == Outcome::kOk) return answer.reply.status().region_problem();
-  return absl::StrCat(api::Code_Name(answer.reply.code()), ": ", answer.reply.message());
+std::string ProblemOfHealthCheck(HealthBoard& board, size_t region,
+                                 const internal::Answer& answer) {
+  if (answer.outcome != Outcome::kOk) {
+    return absl::StrCat(api::Code_Name(answer.reply.code()), ": ", answer.reply.message());
+  }
+  // A client stays with the cluster that it met first, so all its calls would fail.
+  const api::StatusResult& status = answer.reply.status();
+  if (!board.IsFirstCluster(region, status.cluster_id())) {
+    return "another cluster answers for this region; restart this program to use it";
+  }
+  return status.region_problem();
+}
+
+using RegionTask = std::function<void(internal::Core&, internal::Core::Done)>;
+
+// Runs `task` after a pause, unless the core stops first.
+void AfterPause(internal::Core& core, RegionTask task, internal::Core::Done done) {
+  // A call whose pause lasts until its deadline sends nothing.
+  core.Call(
+      {}, internal::Target::Any(), kHealthCheckPause_us,
+      [&core, task = std::move(task), done = std::move(done)](internal::Answer answer) mutable {
+        if (answer.reply.code() != api::DEADLINE) return done(std::move(answer));
+        task(core, std::move(done));
+      },
+      kHealthCheckPause_us);
+}
+
+// Without a map, a client knows only its endpoints, and their loss would look like the region's.
+void LearnNodesOfRegion(internal::Core& core, internal::Core::Done done) {
+  api::Request request;
+  request.mutable_map();
+  core.Call(std::move(request), internal::Target::Any(), kHealthCheckPatience_us,
+            [&core, done = std::move(done)](internal::Answer answer) mutable {
+              if (core.routing().known()) return done(std::move(answer));
+              AfterPause(core, LearnNodesOfRegion, std::move(done));
+            });
 }
 
 // Runs until the core stops. Checks overlap, so that a silent node does not delay the others'.
@@ -72,25 +114,25 @@ void CheckHealthForever(internal::Core& core, HealthBoard& board, size_t region,
   request.mutable_status()->set_region_only(true);
   core.Call(std::move(request), internal::Target::Any(), kHealthCheckPatience_us,
             [&core, &board, region](const internal::Answer& answer) {
-              board.Note(region, ProblemOfHealthCheck(answer), core.ports().clock->Monotonic());
+              board.Note(region, ProblemOfHealthCheck(board, region, answer),
+                         core.ports().clock->Monotonic());
             });
-  // A call whose pause lasts until its deadline sends nothing.
-  core.Call(
-      {}, internal::Target::Any(), kHealthCheckPause_us,
-      [&core, &board, region, done = std::move(done)](internal::Answer answer) mutable {
-        if (answer.reply.code() != api::DEADLINE) return done(std::move(answer));
-        CheckHealthForever(core, board, region, std::move(done));
-      },
-      kHealthCheckPause_us);
+  const auto again = [&board, region](internal::Core& same, internal::Core::Done rest) {
+    CheckHealthForever(same, board, region, std::move(rest));
+  };
+  AfterPause(core, again, std::move(done));
+}
+
+void RunInBackground(const Client& client, RegionTask task) {
+  Client::Impl::Make<Nothing>(Client::Impl::Of(client), std::move(task), internal::NothingOf)
+      .Then([](const Result<Nothing>&) {});
 }
 
 void StartHealthChecks(const Client& checker, HealthBoard& board, size_t region) {
-  const auto begin = [&board, region](internal::Core& core, internal::Core::Done done) {
+  RunInBackground(checker, [&board, region](internal::Core& core, internal::Core::Done done) {
     board.Start(core.ports().clock->Monotonic());
     CheckHealthForever(core, board, region, std::move(done));
-  };
-  Client::Impl::Make<Nothing>(Client::Impl::Of(checker), begin, internal::NothingOf)
-      .Then([](const Result<Nothing>&) {});
+  });
 }
 
 // The checks reach the same nodes with the same credentials, but have their own limits.
@@ -142,8 +184,11 @@ absl::StatusOr<Regions> Regions::Connect(std::vector<RegionOptions> regions) {
     parts->clients.push_back(*std::move(client));
     parts->checkers.push_back(*std::move(checker));
   }
-  for (size_t i = 0; i < regions.size(); ++i)
+  for (size_t i = 0; i < regions.size(); ++i) {
+    RunInBackground(parts->clients[i], LearnNodesOfRegion);
+    RunInBackground(parts->checkers[i], LearnNodesOfRegion);
     StartHealthChecks(parts->checkers[i], parts->board, i);
+  }
   while (!parts->board.settled()) (void)parts->checkers[0].Sleep(kFirstChoicePause).Wait();
   return Regions(std::move(parts));
 }

@@ -675,6 +675,7 @@ void Router::Status(const api::StatusRequest& request, ReplyDone done) {
   api::Reply reply;
   if (request.region_only()) {
     reply.mutable_status()->set_node(env_.identity->node);
+    reply.mutable_status()->set_cluster_id(env_.identity->cluster_id);
     reply.mutable_status()->set_region(env_.options->region.name);
     reply.mutable_status()->set_region_problem(management_.region_problem());
   } else {

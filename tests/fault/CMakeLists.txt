@@ -49,10 +49,12 @@ fastpath_test(fault_transact_client transact_client_test.cc TIMEOUT 300)
 fastpath_test(fault_transactions transactions_test.cc TIMEOUT 300)
 fastpath_test(fault_indexes indexes_test.cc TIMEOUT 300)
 fastpath_test(fault_subscription subscription_test.cc TIMEOUT 300)
+fastpath_test(fault_regions regions_test.cc TIMEOUT 300)
 target_include_directories(fault_tests PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/readme)
 add_dependencies(fault_tests fastpathd fastpath fastpath_disk_shim)
 foreach(suite fault_kill fault_disk fault_many_groups fault_overload fault_debug fault_bad_input
-        fault_growth fault_pages fault_transact_client fault_transactions fault_indexes fault_subscription)
+        fault_growth fault_pages fault_transact_client fault_transactions fault_indexes fault_subscription
+        fault_regions)
   fastpath_cluster_suite(${suite})
   set_tests_properties(${suite} PROPERTIES LABELS "slow;rocksdb")
 endforeach()
