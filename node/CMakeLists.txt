@@ -34,7 +34,7 @@ file(GLOB gateway CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/gateway/*.cc gat
      ${CMAKE_CURRENT_SOURCE_DIR}/gateway/partiql/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/gateway/streams/*.cc)
 add_library(fastpath_gateway STATIC ${gateway})
 target_link_libraries(fastpath_gateway PUBLIC fastpath_backup
-                      PRIVATE OpenSSL::Crypto ZLIB::ZLIB)
+                      PRIVATE fastpath_partition OpenSSL::Crypto ZLIB::ZLIB)
 target_sources(fastpath_gateway PRIVATE gateway/console/console.cc gateway/console/describe_cluster.cc)
 fastpath_above_model(fastpath_gateway)
 

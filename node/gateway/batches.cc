@@ -12,6 +12,7 @@
 #include "node/gateway/operations.h"
 #include "node/gateway/results.h"
 #include "node/gateway/values.h"
+#include "partition/regions/increments.h"
 
 namespace fastpath::node::gateway {
 namespace {
@@ -211,6 +212,12 @@ absl::Status AddWrite(Call& call, std::string_view name, const dom::element& jso
     const auto table = call.Table(name, auth::Right::kWrite);
     if (!table.ok()) return table.status();
     if (absl::Status bad = CheckKeyOfBatched(to.put().item(), **table); !bad.ok()) return bad;
+    if ((*table)->has_regions()) {
+      // A group would refuse a bad counter too, but only after the other items were written.
+      const auto counted =
+          partition::regions::FindIncrements(**table, nullptr, "", to.put().item());
+      if (!counted.ok()) return counted.status();
+    }
   } else {
     auto attributes = ReadItem(*Find(content, "Key"));
     if (!attributes.ok()) return attributes.status();

@@ -146,6 +146,13 @@ class Replicas(GatewayTest):
         tail = self.regions[0].fastpath("stream", "tail", name, "--no-follow")
         self.assertEqual(re.findall(r'"cause":"(\w+)"', tail), ["client", "replication", "client", "conflict"])
 
+    def test_a_batch_with_a_bad_counter_writes_nothing(self):
+        name = self.shared(Tags=[dict(Key=COUNTERS, Value="likes")])
+        puts = [dict(PutRequest=dict(Item=item(p=key, likes=likes))) for key, likes in (("good", 1), ("bad", "many"))]
+        with self.invalid(re.compile("likes is a counter")):
+            self.east.batch_write_item(RequestItems={name: puts})
+        self.assertIsNone(self.read(self.east, name, "good"))
+
     def test_indexes_ttl_and_counters_reach_all_regions_and_other_settings_stay(self):
         name = self.shared(Tags=[dict(Key=COUNTERS, Value="likes")])
         when_free(self.west.tag_resource, ResourceArn=arn_of(name), Tags=[dict(Key=COUNTERS, Value="views likes")])
