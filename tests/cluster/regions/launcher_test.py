@@ -43,6 +43,14 @@ class Launcher(unittest.TestCase):
         self.refuses("has no regions", "link", "cut")
         self.assertFalse(self.data.exists())
 
+    def test_a_port_that_is_taken_is_found_before_anything_is_saved_or_started(self):
+        port = free_ports(220)
+        for offset in (106, 213):  # The proxy's for east, and the last of west.
+            with socket.create_server(("127.0.0.1", port + offset)):
+                self.refuses(f"port {port + offset} is taken", "up", "--bin", BIN, "--regions", "east,west", "--nodes", "2",
+                             "--base-port", str(port))
+            self.assertEqual(list(self.data.iterdir()), [])
+
     def test_a_foreign_folder_is_neither_used_nor_wiped(self):
         (self.data / "regions").mkdir(parents=True)
         self.refuses("holds other things", "up", "--bin", BIN, "--regions", "east,west")
