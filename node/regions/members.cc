@@ -15,7 +15,9 @@
 namespace fastpath::node {
 namespace {
 
-constexpr size_t kRegionJobsLimit = 128;
+// The two kinds are counted apart, so that a key that may only read cannot hold up a change.
+constexpr ptrdiff_t kMemberChangesLimit = 128;
+constexpr ptrdiff_t kVerificationsLimit = 16;  // Each holds a page of every region.
 constexpr size_t kRegionJobWaitersLimit = 64;
 // These count from the end of the job's last request.
 constexpr Micros kChangeGivenUp_us = 30'000'000;
@@ -193,7 +195,9 @@ void RegionMembers::Run(const api::RegionRequest& request, const api::AuditEntry
     jobs_.erase(found);
     if (same) return AnswerWith(done, *running->result);
   }
-  if (jobs_.size() >= kRegionJobsLimit) {
+  const auto of_its_kind = std::ranges::count_if(
+      jobs_, [&request](const auto& job) { return job.second->verifies == request.has_verify(); });
+  if (of_its_kind >= (request.has_verify() ? kVerificationsLimit : kMemberChangesLimit)) {
     return AnswerWith(done, RegionReply(api::OVERLOADED, "too many requests about regions"));
   }
   const auto running = std::make_shared<Running>();

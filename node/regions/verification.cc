@@ -19,7 +19,9 @@ namespace fastpath::node {
 namespace {
 
 constexpr Micros kVerifiedAnswer_us = 300'000;  // After this time, an answer gets no further page.
-constexpr int kListedDifferencesLimit = 200;
+// A page ends early once its differences could need so much of an answer.
+constexpr size_t kDifferencesBytesLimit = 1u << 20;
+constexpr size_t kDifferenceBytes = 128;  // Besides its key.
 constexpr int kRereadKeys = 1000;
 constexpr int kSuspectChangesLimit = 8;  // A key that has changed so often is unsettled.
 constexpr Micros kRereadPauseFirst_us = 50'000;
@@ -230,12 +232,22 @@ class Verification final : public RegionJob {
         entry.states[i] = std::move(state);
       }
     }
-    page_.states = by_place.size();
-    page_.began = Now();
-    for (auto& [place, entry] : by_place) {
-      if (Differ(entry.states)) page_.suspects.push_back(std::move(entry));
-    }
+    NoteSuspects(by_place);
     Settle();
+  }
+
+  void NoteSuspects(std::map<std::string, Suspect>& by_place) {
+    page_.began = Now();
+    size_t bytes = 0;
+    for (auto& [place, entry] : by_place) {
+      ++page_.states;
+      if (!Differ(entry.states)) continue;
+      bytes += (entry.key.ByteSizeLong() + kDifferenceBytes) * (entry.states.size() - 1);
+      page_.suspects.push_back(std::move(entry));
+      if (bytes < kDifferencesBytesLimit) continue;
+      page_.end = place;
+      return;
+    }
   }
 
   bool Differ(const StatesOfKey& states) const {
@@ -248,7 +260,6 @@ class Verification final : public RegionJob {
     verified_.set_states(verified_.states() + page_.states);
     verified_.set_unsettled(verified_.unsettled() + page_.unsettled);
     for (api::RegionResult::Verified::Difference& difference : page_.differences) {
-      if (verified_.differences_size() == kListedDifferencesLimit) break;
       *verified_.add_differences() = std::move(difference);
     }
     if (page_.end.empty()) bucket_ = last_bucket_ + 1;
