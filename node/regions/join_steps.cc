@@ -108,6 +108,10 @@ class JoinPlan {
     for (const api::Region& member : members_.members()) all.push_back(member.name());
     for (const std::string& region : all) {
       const api::RegionResult& told = survey_.of(region).result;
+      if (told.name().empty()) {
+        return Refuse(api::INVALID, "the configuration of region ", region,
+                      " has no [region] name");
+      }
       if (told.name() != region) {
         return Refuse(api::INVALID, "the cluster of region ", region, " calls its region \"",
                       told.name(), "\"");

@@ -29,9 +29,13 @@ void ListDataGroups(const api::Map& map, api::RegionResult::Site& site) {
 RegionSurvey::View ViewOfReply(const std::string& region, api::Reply& reply) {
   if (reply.code() == api::OK) return {.result = std::move(*reply.mutable_region())};
   const bool silent = reply.code() == api::DEADLINE;
-  return {.problem =
-              absl::StrCat("region ", region, silent ? " does not answer (" : " cannot be asked (",
-                           reply.message(), ")")};
+  std::string problem =
+      absl::StrCat("region ", region, silent ? " does not answer (" : " cannot be asked (",
+                   reply.message(), ")");
+  if (reply.code() == api::UNAUTHENTICATED || reply.code() == api::ACCESS_DENIED) {
+    absl::StrAppend(&problem, "; see access_key_file in [region.peers.", region, "]");
+  }
+  return {.problem = std::move(problem)};
 }
 
 }  // namespace

@@ -18,6 +18,37 @@ const api::RegionResult::Copy* CopyInResult(const api::RegionResult& result, uin
   return found == copies.end() ? nullptr : &*found;
 }
 
+// A member that has missed a removal may have only healthy links, and would go unnoticed.
+void NoteOtherList(const api::Table& own, const api::Table& there, api::RegionResult::Copy& copy) {
+  const model::RegionList& list = there.regions().members();
+  if (copy.state() != api::RegionResult::Copy::ACTIVE || !copy.link().problem().empty() ||
+      model::SameRegions(list, own.regions().members())) {
+    return;
+  }
+  copy.mutable_link()->set_problem(absl::StrCat("it lists other regions (",
+                                                model::NamesOfRegions(list),
+                                                "); repeat the unfinished change of regions"));
+}
+
+// A join depends on the newcomer's links, and its hidden table has no clients who would notice.
+void NoteJoinProblem(const RegionSurvey& survey, const api::Table& there,
+                     api::RegionResult::Copy& copy) {
+  api::LinkStatus& shown = *copy.mutable_link();
+  if (!there.has_regions() || there.regions().waiting()) {
+    return shown.set_problem("it has not begun to copy; unless it is being added, add it again");
+  }
+  // The newcomer has refused this region's links until it got its list a moment ago.
+  if (shown.state() == api::LinkStatus::REFUSED && shown.unmarked()) {
+    shown.set_state(api::LinkStatus::COPYING);
+    shown.clear_problem();
+  }
+  for (const api::Region& member : there.regions().members()) {
+    const api::LinkStatus* link = survey.LinkOf(copy.region().name(), member.id());
+    if (link == nullptr || link->problem().empty()) continue;
+    return shown.set_problem("it cannot copy the table, and says: " + link->problem());
+  }
+}
+
 const api::Index* LastingIndex(const api::Table& table, const std::string& name) {
   const api::Index* index = model::FindIndex(table, name);
   return index != nullptr && index->state() != api::DELETING ? index : nullptr;
@@ -64,8 +95,10 @@ api::RegionResult RegionSurvey::Summary() const {
     const api::RegionResult::Copy* told = CopyInResult(of(member.name()).result, member.id());
     if (IsJoining(*there)) {
       copy.set_state(api::RegionResult::Copy::JOINING);
+      NoteJoinProblem(*this, *there, copy);
     } else if (told != nullptr && model::FindRegion(there->regions(), own_id) != nullptr) {
       copy.set_state(told->state());
+      NoteOtherList(own_table(), *there, copy);
     }
   }
   return result;
