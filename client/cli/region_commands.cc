@@ -97,6 +97,20 @@ Exit RunRegionAdd(Context& context, const RegionArguments& arguments) {
                         copy->state() == RegionCopy::ACTIVE ? " is in" : " is being copied to");
 }
 
+void WarnOfSkipped(const api::RegionResult& removed, const std::string& leaver) {
+  for (const GlobalTable& table : removed.tables()) {
+    for (const RegionCopy& copy : table.copies()) {
+      if (copy.state() != RegionCopy::UNKNOWN) continue;
+      const std::string& name = copy.region().name();
+      PrintNote(absl::StrCat(
+          "region ", name, " was skipped: ",
+          name == leaver ? "its unsent writes stay there, and reach no other region"
+                         : absl::StrCat("it may still list region ", leaver,
+                                        ", and lack its last writes. Repeat the command there")));
+    }
+  }
+}
+
 Exit RunRegionRemove(Context& context, const RegionArguments& arguments) {
   const Result<api::RegionResult> removed = RepeatWhileInProgress(
       [&] {
@@ -104,6 +118,7 @@ Exit RunRegionRemove(Context& context, const RegionArguments& arguments) {
       },
       arguments.quiet);
   if (!removed.ok()) return Report(context, removed.failure());
+  if (arguments.force) WarnOfSkipped(*removed, arguments.region);
   return PrintCopyState(context, arguments, "REMOVED", " is no longer shared with");
 }
 

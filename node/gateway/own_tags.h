@@ -18,6 +18,8 @@ using Tags = google::protobuf::RepeatedPtrField<api::Tag>;
 inline constexpr char kCountersTag[] = "fastpath:counters";
 // The zones that ReplicaUpdates with STRONG has named. SDKs neither see nor set this tag.
 inline constexpr char kStrongTag[] = "fastpath:strong-replicas";
+// The regions whose Delete in ReplicaUpdates is forced.
+inline constexpr char kLostTag[] = "fastpath:lost-regions";
 
 // Empty if the list lacks the tag.
 std::set<std::string> NamesInTag(const Tags& tags, const char* key);

@@ -1,10 +1,12 @@
 // UpdateTable with ReplicaUpdates.
+#include <algorithm>
 #include <memory>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/internal/multi_call.h"
@@ -81,6 +83,10 @@ class ReplicaChange : public client::internal::MultiCall<ReplicaChange> {
   void Plan(Answer answer) {
     if (answer.outcome != Outcome::kOk) return Finish(std::move(answer));
     table_ = answer.reply.table();
+    lost_ = NamesInTag(table_.tags(), kLostTag);
+    // No other region can be removed while a lost one is a member.
+    std::ranges::stable_partition(changes_.deleted,
+                                  [this](const std::string& name) { return lost_.contains(name); });
     const bool named_zones = !NamesInTag(table_.tags(), kStrongTag).empty();
     if (!changes_.strong && (!named_zones || table_.has_regions())) return ChangeMember();
     if (table_.has_regions()) return RefuseMixture();
@@ -102,9 +108,9 @@ class ReplicaChange : public client::internal::MultiCall<ReplicaChange> {
     api::RegionRequest& change = *request.mutable_region();
     change.set_table(name_);
     if (next_ < changes_.deleted.size()) {
-      // The API has no word for force, and a region that is lost must be removable through it.
+      // A short fault of the network looks like a lost region, so only the tag allows force.
       change.mutable_remove()->set_name(changes_.deleted[next_]);
-      change.mutable_remove()->set_force(true);
+      change.mutable_remove()->set_force(lost_.contains(changes_.deleted[next_]));
     } else {
       change.set_add(changes_.created[next_ - changes_.deleted.size()]);
     }
@@ -113,7 +119,17 @@ class ReplicaChange : public client::internal::MultiCall<ReplicaChange> {
   }
 
   void MemberChanged(Answer answer) {
-    if (answer.outcome == Outcome::kOk) return ChangeMember();
+    const bool removal = next_ <= changes_.deleted.size();
+    if (answer.outcome == Outcome::kOk) {
+      if (!removal || lost_.erase(changes_.deleted[next_ - 1]) == 0) return ChangeMember();
+      // The tag must not force the removal of a later member of that name.
+      return Call(NamesRequest(kLostTag, lost_), Target::Group(0), &ReplicaChange::MemberChanged);
+    }
+    if (removal && answer.reply.code() != api::IN_PROGRESS &&
+        absl::StrContains(answer.reply.message(), "force")) {
+      answer.reply.mutable_message()->append(absl::StrCat(
+          ". To force the removal of a region, first name it in the table's tag ", kLostTag));
+    }
     // These end a change for good, also after a try that was told to wait.
     const api::Code code = answer.reply.code();
     if (code == api::TABLE_BUSY || code == api::TABLE_EXISTS) answer.outcome = Outcome::kRefused;
@@ -140,18 +156,24 @@ class ReplicaChange : public client::internal::MultiCall<ReplicaChange> {
     StoreZones(zones);
   }
 
-  void StoreZones(const std::set<std::string>& zones) {
+  // Makes these the names in the tag.
+  api::Request NamesRequest(const char* key, const std::set<std::string>& names) const {
     api::Request request;
     api::UpdateTableRequest& update = *request.mutable_update_table();
     update.set_name(name_);
-    update.set_if_revision(table_.revision());
-    if (zones.empty()) {
-      update.mutable_untag()->add_keys(kStrongTag);
+    if (names.empty()) {
+      update.mutable_untag()->add_keys(key);
     } else {
       api::Tag& tag = *update.mutable_tag()->add_tags();
-      tag.set_key(kStrongTag);
-      tag.set_value(absl::StrJoin(zones, " "));
+      tag.set_key(key);
+      tag.set_value(absl::StrJoin(names, " "));
     }
+    return request;
+  }
+
+  void StoreZones(const std::set<std::string>& zones) {
+    api::Request request = NamesRequest(kStrongTag, zones);
+    request.mutable_update_table()->set_if_revision(table_.revision());
     Call(std::move(request), Target::Group(0), &ReplicaChange::ZonesStored);
   }
 
@@ -164,9 +186,10 @@ class ReplicaChange : public client::internal::MultiCall<ReplicaChange> {
 
   const std::string name_;
   const std::string region_;
-  const ReplicaChanges changes_;
+  ReplicaChanges changes_;
   Core::Done done_;
   api::Table table_;
+  std::set<std::string> lost_;  // The names in kLostTag.
   size_t next_ = 0;  // Among the changes of members. Deletions come first, since they make room.
 };
 

@@ -20,6 +20,7 @@ class LeavePlan {
   MemberStep Next() {
     if (auto refusal = ReadMembers()) return *std::move(refusal);
     if (!leaver_) return TidyUp();
+    if (auto refusal = CheckLeaver()) return *std::move(refusal);
     if (auto refusal = CheckOwnStanding()) return *std::move(refusal);
     const api::Table* copy = name_ == survey_.own ? &own_ : FellowCopy(*leaver_);
     if (auto refusal = CheckSurvivors(copy)) return *std::move(refusal);
@@ -32,7 +33,8 @@ class LeavePlan {
     for (const api::Region& survivor : survivors_) {
       if (survivor.name() != survey_.own) return Delist(survivor.name());
     }
-    return name_ == survey_.own ? Release(own_) : Delist(survey_.own);
+    if (name_ != survey_.own) return Delist(survey_.own);
+    return removal_.deleting && !own_.read_only() ? KeepClosed() : Release(own_);
   }
 
  private:
@@ -51,14 +53,16 @@ class LeavePlan {
     });
   }
 
+  static MemberStep RefuseForSilence(const std::string& problem) {
+    return MemberStep::Refuse(
+        api::TABLE_BUSY,
+        absl::StrCat(problem, "; a forced removal skips it, and does not wait for its writes"));
+  }
+
   Maybe ReadMembers() {
     for (const api::Region& member : own_.regions().members()) {
       const std::string& problem = survey_.of(member.name()).problem;
-      if (!problem.empty() && !removal_.force) {
-        return MemberStep::Refuse(
-            api::TABLE_BUSY,
-            absl::StrCat(problem, "; a forced removal skips it, and does not wait for its writes"));
-      }
+      if (!problem.empty() && !removal_.force) return RefuseForSilence(problem);
       silent_survivor_ |= !problem.empty() && member.name() != name_;
       const api::Table* copy = member.name() == survey_.own ? &own_ : FellowCopy(member);
       const api::Region* listed =
@@ -68,6 +72,18 @@ class LeavePlan {
       if (member.name() != name_) survivors_.push_back(member);
     }
     return std::nullopt;
+  }
+
+  // The leaver may be missing from the own list. And its addresses may lead to a wrong cluster,
+  // while it still takes writes.
+  Maybe CheckLeaver() const {
+    if (removal_.force) return std::nullopt;
+    const std::string& problem = survey_.of(name_).problem;
+    if (!problem.empty()) return RefuseForSilence(problem);
+    if (survey_.site(name_).cluster_id() == leaver_->cluster_id()) return std::nullopt;
+    return MemberStep::Refuse(
+        api::INVALID, absl::StrCat("another cluster answers for region ", name_,
+                                   ", so its last writes cannot be fetched; force its removal"));
   }
 
   // A copy that is half removed itself would take members for gone, and lose their last writes.
@@ -98,7 +114,7 @@ class LeavePlan {
                        survivors_[0].name(), " is still joining; wait for it, or remove it first"));
     }
     if (copy == &own_ && complete && survivors_.empty() && !own_.regions().leaving() &&
-        !removal_.force && !removal_.deleting) {
+        !removal_.force) {
       return MemberStep::Refuse(
           api::INVALID, absl::StrCat("the other regions no longer list region ", name_,
                                      ", so its last writes cannot reach them; force its removal"));
@@ -115,8 +131,6 @@ class LeavePlan {
       if (!IsComplete(survivor)) continue;
       // This survivor is half removed itself, and its links are refused.
       if (model::FindRegion(copy.regions(), survivor.id()) == nullptr) continue;
-      if (removal_.impatient && (broken || link == nullptr || link->buckets() <= UINT16_MAX))
-        continue;
       if (await.survivors.empty() || broken) {
         await.words = absl::StrCat("the last writes of region ", name_, " have not reached region ",
                                    survivor.name(), broken ? ": " + link->problem() : "");
@@ -124,6 +138,7 @@ class LeavePlan {
       await.survivors.push_back(survivor);
     }
     if (await.survivors.empty() || removal_.drained == leaver_->id()) return std::nullopt;
+    if (removal_.force) await.words += "; force skips only a region that does not answer";
     if (!copy.regions().leaving()) return Close(copy);
     return AllGroupsHave(copy) ? await : MemberStep::AwaitGroups(name_);
   }
@@ -132,6 +147,13 @@ class LeavePlan {
     api::Membership next = copy.regions();
     next.set_leaving(true);
     return MemberStep::List(name_, copy, next, "close the table to writes");
+  }
+
+  // Between its release and its deletion, the table would take writes that reach nobody.
+  MemberStep KeepClosed() const {
+    api::UpdateTableRequest change;
+    change.set_read_only(true);
+    return MemberStep::Update(name_, own_, std::move(change), "make the table read-only");
   }
 
   MemberStep Release(const api::Table& copy) const {

@@ -10,14 +10,13 @@
 #include "node/regions/member_steps.h"
 #include "node/regions/region_job.h"
 #include "partition/commands/limits.h"
+#include "partition/model/global_table.h"
 
 namespace fastpath::node {
 namespace {
 
 constexpr Micros kMemberPauseFirst_us = 10'000;
 constexpr Micros kMemberPauseLimit_us = 250'000;
-// A forced removal waits so long for a link that does not work, and for the leaver's groups.
-constexpr Micros kStuckLeaver_us = 10'000'000;
 
 // Whether the next survey may show why the step failed, or that it succeeded after all.
 bool StepMayPass(api::Code code) {
@@ -71,13 +70,8 @@ class MemberChange final : public RegionJob {
     sites_->Survey(plan_, lifetime_.Guard([this](const RegionSurvey& survey) { Decide(survey); }));
   }
 
-  void Wait(const std::string& region, std::string why) {
+  void Wait(std::string why) {
     progress_ = std::move(why);
-    if (region != removal_.region) stuck_since_ = 0;
-    if (region == removal_.region && stuck_since_ == 0) stuck_since_ = Now();
-    if (removal_.force && stuck_since_ != 0 && Now() - stuck_since_ > kStuckLeaver_us) {
-      plan_.skipped[region] = progress_;
-    }
     sites_->env().executor->At(Now() + pause_, lifetime_.Guard([this] { Look(); }));
     pause_ = std::min(2 * pause_, kMemberPauseLimit_us);
   }
@@ -101,20 +95,33 @@ class MemberChange final : public RegionJob {
     }
     MemberStep step = Choose(survey);
     switch (step.kind) {
-      case MemberStep::Kind::kDone: {
-        api::Reply reply;
-        *reply.mutable_region() = survey.Summary();
-        return End(std::move(reply));
-      }
+      case MemberStep::Kind::kDone:
+        return Succeed(survey);
       case MemberStep::Kind::kRefuse:
         return End(RegionReply(step.code, std::move(step.words)));
       case MemberStep::Kind::kWait:
-        return Wait(step.region, std::move(step.words));
+        return Wait(std::move(step.words));
       case MemberStep::Kind::kCall:
         return Make(survey.own, std::move(step));
       case MemberStep::Kind::kAwaitWrites:
         return ReadMarks(survey, step);
     }
+  }
+
+  // The answer lists each region that force has skipped as UNKNOWN, even if it is no member now.
+  void Succeed(const RegionSurvey& survey) {
+    api::Reply reply;
+    api::RegionResult& result = *reply.mutable_region() = survey.Summary();
+    for (const auto& [region, problem] : plan_.skipped) {
+      spdlog::warn("region_skipped table={} removed={} skipped={} reason=\"{}\"", plan_.table,
+                   removal_.region, region, problem);
+      if (model::FindRegion(survey.own_table().regions(), region) != nullptr) continue;
+      if (result.tables().empty()) result.add_tables()->set_name(plan_.table);
+      api::RegionResult::Copy& copy = *result.mutable_tables(0)->add_copies();
+      copy.mutable_region()->set_name(region);
+      copy.set_state(api::RegionResult::Copy::UNKNOWN);
+    }
+    End(std::move(reply));
   }
 
   void Make(const std::string& own, MemberStep step) {
@@ -124,10 +131,10 @@ class MemberChange final : public RegionJob {
                                                            " has undone the step: ", words)));
     }
     progress_ = "the next step is to " + words;
-    auto heard = [this, region = step.region, words = std::move(words)](const api::Reply& reply) {
+    auto heard = [this, words = std::move(words)](const api::Reply& reply) {
       if (reply.code() == api::OK) return Made(words);
       std::string why = absl::StrCat("cannot ", words, ": ", reply.message());
-      if (StepMayPass(reply.code())) return Wait(region, std::move(why));
+      if (StepMayPass(reply.code())) return Wait(std::move(why));
       End(RegionReply(api::INVALID, std::move(why)));
     };
     sites_->Change(own, step.region, std::move(step.request), order_.audit,
@@ -139,7 +146,6 @@ class MemberChange final : public RegionJob {
     made_.insert(words);
     removal_.begun = true;
     pause_ = kMemberPauseFirst_us;
-    stuck_since_ = 0;
     sites_->env().executor->Post(lifetime_.Guard([this] { Look(); }));
   }
 
@@ -170,11 +176,7 @@ class MemberChange final : public RegionJob {
     }
     std::vector<api::BucketRange> buckets;
     for (const RegionSites::Read& read : reads) buckets.push_back(read.request.buckets());
-    if (std::exchange(draining_, step.leaver.id()) != step.leaver.id()) {
-      last_stamps_.clear();
-      draining_since_ = Now();
-    }
-    removal_.impatient = removal_.force && Now() - draining_since_ > kStuckLeaver_us;
+    if (std::exchange(draining_, step.leaver.id()) != step.leaver.id()) last_stamps_.clear();
     progress_ = step.words;
     sites_->ReadStates(survey.own, std::move(reads),
                        lifetime_.Guard([this, of_leaver, buckets = std::move(buckets)](
@@ -185,10 +187,9 @@ class MemberChange final : public RegionJob {
 
   void JudgeMarks(const std::vector<api::BucketRange>& buckets,
                   const std::vector<api::Reply>& replies, size_t of_leaver) {
-    for (size_t i = 0; i < replies.size(); ++i) {
-      if (replies[i].read_states().has_report()) continue;  // A group that has split has none.
-      return Wait(i < of_leaver ? removal_.region : "",
-                  absl::StrCat(progress_, "; a group gives no report: ", replies[i].message()));
+    for (const api::Reply& reply : replies) {
+      if (reply.read_states().has_report()) continue;  // A group that has split has none.
+      return Wait(absl::StrCat(progress_, "; a group gives no report: ", reply.message()));
     }
     for (size_t i = last_stamps_.empty() ? 0 : of_leaver; i < of_leaver; ++i) {
       last_stamps_.push_back({buckets[i], replies[i].read_states().report().stamp()});
@@ -198,7 +199,7 @@ class MemberChange final : public RegionJob {
         const bool overlap =
             last.buckets.first() <= buckets[i].last() && buckets[i].first() <= last.buckets.last();
         if (overlap && replies[i].read_states().report().mark() < last.stamp) {
-          return Wait("", progress_);
+          return Wait(progress_);
         }
       }
     }
@@ -215,9 +216,7 @@ class MemberChange final : public RegionJob {
   std::string progress_ = "not all regions have answered yet";
   std::set<std::string> made_;  // A step that is due again was undone by a rival.
   Micros pause_ = kMemberPauseFirst_us;
-  Micros stuck_since_ = 0;  // Since then the job has waited only for the leaver. 0: it has not.
-  uint32_t draining_ = 0;   // The id of the member that `last_stamps_` is from.
-  Micros draining_since_ = 0;
+  uint32_t draining_ = 0;  // The id of the member that `last_stamps_` is from.
   std::vector<LastStamp> last_stamps_;
   Lifetime lifetime_;
 };

@@ -39,8 +39,7 @@ MemberStep MemberStep::Refuse(api::Code code, std::string why) {
 
 MemberStep MemberStep::AwaitGroups(const std::string& region) {
   return {.kind = Kind::kWait,
-          .words = absl::StrCat("some groups of region ", region, " lack the table's last change"),
-          .region = region};
+          .words = absl::StrCat("some groups of region ", region, " lack the table's last change")};
 }
 
 MemberStep MemberStep::Update(const std::string& region, const api::Table& table,

@@ -29,7 +29,7 @@ struct MemberStep {
   Kind kind = Kind::kDone;
   api::Code code = api::OK;
   std::string words;   // For people: the refusal, the cause of the wait, or the call.
-  std::string region;  // The one that is called or awaited.
+  std::string region;  // The one that is called.
   api::Request request;
   // For kAwaitWrites: these members must get all that `leaver` has.
   api::Region leaver;
@@ -43,10 +43,9 @@ MemberStep NextJoinStep(const RegionSurvey& survey, const std::string& newcomer)
 struct Removal {
   std::string region;
   bool force = false;
-  bool deleting = false;   // The caller deletes the own table afterwards.
-  bool impatient = false;  // A forced removal no longer waits for links that do not work.
-  bool begun = false;      // A step has been made.
-  uint32_t drained = 0;    // The survivors have the last writes of the member with this id.
+  bool deleting = false;  // The caller deletes the own table afterwards.
+  bool begun = false;     // A step has been made.
+  uint32_t drained = 0;   // The survivors have the last writes of the member with this id.
 };
 MemberStep NextLeaveStep(const RegionSurvey& survey, const Removal& removal);
 

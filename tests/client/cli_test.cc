@@ -967,6 +967,15 @@ TEST_F(CliRegionTest, ARemovalOutlastsTheTimeoutWhileItIsInProgress) {
   EXPECT_THAT(run.out, AllOf(HasSubstr("still waiting"), HasSubstr("is no longer shared with")));
 }
 
+TEST_F(CliRegionTest, AForcedRemovalNamesTheRegionsThatItSkipped) {
+  AnswerWith(
+      [](const api::RegionRequest&, api::Reply&, Copy& west) { west.set_state(Copy::UNKNOWN); });
+  EXPECT_THAT(Fastpath("region remove books west --force --quiet").out,
+              HasSubstr("west was skipped: its unsent writes"));
+  EXPECT_THAT(Fastpath("region remove books north --force").out,
+              HasSubstr("west was skipped: it may still list region north"));
+}
+
 TEST_F(CliRegionTest, VerifySucceedsOnlyIfEveryPartIsEqual) {
   const auto with_last_part = [this](const std::function<void(api::Reply&)>& change) {
     AnswerWith([change](const api::RegionRequest& request, api::Reply& reply, Copy&) {

@@ -117,10 +117,15 @@ class Replicas(GatewayTest):
                   for path, structure, member in api_model.members_below(root) if member.mark == api_model.REGIONAL}
         self.assertEqual(wanted - SEEN, set())
 
-    def test_a_region_that_is_lost_can_be_deleted(self):
+    def test_a_silent_region_is_deleted_only_if_it_is_declared_lost(self):
         name = self.shared()
         self.regions.cut()
+        with self.refused("ResourceInUseException"):
+            self.east.update_table(TableName=name, **updates("Delete", "west"))
+        self.assertEqual(list(statuses(self.east, name)), ["west"])
+        self.east.tag_resource(ResourceArn=arn_of(name), Tags=[dict(Key="fastpath:lost-regions", Value="west")])
         when_free(self.east.update_table, TableName=name, **updates("Delete", "west"))
+        self.assertEqual(tags_of(self.east, name), {})
         self.assertEqual((statuses(self.east, name), self.read(self.east, name, "old")["likes"]), ({}, 10))
 
     def test_counters_add_up_and_a_lost_write_is_in_the_stream(self):

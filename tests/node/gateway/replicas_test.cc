@@ -3,6 +3,7 @@
 
 #include <gmock/gmock.h>
 
+#include <algorithm>
 #include <string>
 
 #include "node/gateway/own_tags.h"
@@ -110,6 +111,26 @@ TEST_F(ReplicasTest, AChangeThatGoesOnIsAnErrorThatToolsRepeat) {
   const std::string answer = Updated("Create", "west");
   EXPECT_THAT(answer, HasSubstr("#ResourceInUseException"));
   EXPECT_THAT(answer, HasSubstr("west creates its copy"));
+}
+
+TEST_F(ReplicasTest, OnlyTheTagForcesARemovalAndOnlyOnce) {
+  MakeGlobal();
+  const auto forced = [this](const std::string& region) {
+    return std::ranges::any_of(world.seen, [&region](const auto& seen) {
+      const api::RegionRequest::Remove& remove = seen.request.region().remove();
+      return remove.name() == region && remove.force();
+    });
+  };
+  api::Tag& tag = *table.add_tags();
+  tag.set_key(kLostTag);
+  tag.set_value("north south");
+  of_regions = client::internal::ReplyOf(api::TABLE_BUSY, "a forced removal skips it");
+  EXPECT_THAT(Updated("Delete", "west"), HasSubstr(kLostTag));
+  EXPECT_FALSE(forced("west"));
+  of_regions.emplace();
+  Updated("Delete", "north");
+  EXPECT_TRUE(forced("north"));
+  EXPECT_THAT(NamesInTag(table.tags(), kLostTag), ::testing::ElementsAre("south"));
 }
 
 TEST_F(ReplicasTest, StrongNeedsStrictZonesThatAreMet) {

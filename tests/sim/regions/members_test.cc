@@ -144,6 +144,7 @@ TEST(RegionMembers, ACopyGetsTheSettingsAndIsCompleteWhenItIsActive) {
   ASSERT_TRUE(Works(added));
   ASSERT_EQ(added.reply.region().tables_size(), 1);
   EXPECT_EQ(added.reply.region().tables(0).copies(1).state(), Copy::JOINING);
+  EXPECT_EQ(added.reply.region().tables(0).copies(1).link().problem(), "");
   EXPECT_EQ(west.Ask(Put("early", "x")).reply.code(), api::TABLE_NOT_FOUND);
   ASSERT_TRUE(world.WaitFor([&] { return east.CopyIn(kTable, west)->state() == Copy::ACTIVE; }));
   EXPECT_EQ(west.Scan(kTable).value_or(SimRegion::Items()).size(), 200u);
@@ -356,6 +357,7 @@ TEST(RegionMembers, ADeadRegionIsRemovedByForceAndLeavesWhenItReturns) {
 
   west.Start();
   ExpectRefusal(west.RemoveRegion(kTable, west), api::INVALID, "force");
+  ExpectRefusal(west.DeleteTable(kTable), api::INVALID, "its last writes cannot reach them");
   ExpectRefusal(east.AddRegion(kTable, west), api::TABLE_EXISTS, "delete that table");
   ASSERT_TRUE(Works(west.RemoveRegion(kTable, east, true)));  // It must spare the others.
   ASSERT_TRUE(Works(west.RemoveRegion(kTable, west, true)));
@@ -367,7 +369,7 @@ TEST(RegionMembers, ADeadRegionIsRemovedByForceAndLeavesWhenItReturns) {
   EXPECT_EQ(TableIn(west).regions().own(), 4u);
 }
 
-TEST(RegionMembers, OnlyAForcedRemovalGivesUpWritesThatCannotArrive) {
+TEST(RegionMembers, EvenForceGivesUpWritesOnlyOfASilentRegionAndSaysSo) {
   World world(1, {{}, {}});
   SimRegion &east = world[0], &west = world[1];
   world.Share(Things());
@@ -378,9 +380,46 @@ TEST(RegionMembers, OnlyAForcedRemovalGivesUpWritesThatCannotArrive) {
                 api::IN_PROGRESS, "the last writes of region west have not reached region east");
   EXPECT_EQ(west.Ask(Put("late", "x")).reply.code(), api::READ_ONLY);
   ExpectRefusal(east.AddRegion(kTable, west), api::TABLE_BUSY, "remove region west first");
-  ASSERT_TRUE(Works(east.RemoveRegion(kTable, west, true)));
+  ExpectRefusal(east.AskMeta(AboutRegions("remove { name: 'west' force: true }"), 25 * kSecond),
+                api::IN_PROGRESS, "force skips only a region that does not answer");
+  world.Cut(east, west);
+  const Answer forced = east.RemoveRegion(kTable, west, true);
+  ASSERT_TRUE(Works(forced));
+  EXPECT_THAT(forced.reply.ShortDebugString(),
+              HasSubstr(R"(copies { region { name: "west" } state: UNKNOWN })"));
+  world.Heal();
+  ASSERT_TRUE(Works(west.RemoveRegion(kTable, west, true)));
   EXPECT_EQ(ListIn(east) + ListIn(west), "nonenone");
   EXPECT_EQ(west.Scan(kTable)->size(), 1u);
+}
+
+TEST(RegionMembers, ASkippedSurvivorIsNoticedAndARepeatMendsIt) {
+  World world(1, {{}, {}, {}});
+  SimRegion &east = world[0], &west = world[1], &north = world[2];
+  world.Share(Things());
+  world.Isolate(east);
+  ASSERT_TRUE(Works(east.RemoveRegion(kTable, west, true)));
+  world.Heal(east, north);
+  world.RunFor(10 * kSecond);
+  EXPECT_THAT(east.LinkFrom(kTable, north).problem(), HasSubstr("(east, west, north)"));
+  EXPECT_THAT(north.LinkFrom(kTable, east).problem(), HasSubstr("(east, north)"));
+  PutMany(west, 2);
+  ExpectRefusal(east.RemoveRegion(kTable, west), api::TABLE_BUSY, "west does not answer");
+  world.Heal();
+  ASSERT_TRUE(Works(east.RemoveRegion(kTable, west)));
+  EXPECT_EQ(ListIn(north) + "; " + ListIn(west), "east, north; none");
+  EXPECT_EQ(world.AwaitEqual(kTable).size(), 2u);
+  EXPECT_EQ(east.LinkFrom(kTable, north).problem(), "");
+}
+
+TEST(RegionMembers, OnlyForceRemovesARegionForWhichAnotherClusterAnswers) {
+  World world(1, {{}, {}});
+  SimRegion &east = world[0], &west = world[1];
+  world.Share(Things());
+  west.Destroy();
+  west.Start();
+  ExpectRefusal(east.RemoveRegion(kTable, west), api::INVALID, "another cluster answers");
+  EXPECT_TRUE(Works(east.RemoveRegion(kTable, west, true)));
 }
 
 TEST(RegionMembers, AHalfRemovedRegionRemovesNoOther) {
@@ -426,6 +465,7 @@ TEST(RegionMembers, TheOnlyCompleteCopyDoesNotLeave) {
   ASSERT_TRUE(Works(east.AddRegion(kTable, west)));
   world.RunFor(5 * kSecond);
   EXPECT_EQ(east.CopyIn(kTable, west)->state(), Copy::JOINING);
+  EXPECT_THAT(east.LinkFrom(kTable, west).problem(), HasSubstr("it cannot copy the table"));
   ExpectRefusal(east.AskMeta(AboutRegions("verify {}")), api::TABLE_BUSY, "still joining");
   ExpectRefusal(east.RemoveRegion(kTable, east), api::TABLE_BUSY, "no complete copy");
   ExpectRefusal(west.RemoveRegion(kTable, east, true), api::TABLE_BUSY, "no complete copy");
@@ -450,6 +490,17 @@ TEST(RegionMembers, ADeletionLeavesTheOtherRegionsFirst) {
   EXPECT_FALSE(west.Table(kTable));
   EXPECT_EQ(ListIn(east), "none");
   EXPECT_EQ(east.Scan(kTable)->size(), 3u);
+}
+
+TEST(RegionMembers, ADeletionThatIsNotRepeatedLeavesNoTableThatTakesWrites) {
+  World world(1, {{}, {}});
+  SimRegion &east = world[0], &west = world[1];
+  world.Share(Things());
+  Pending abandoned(west, Parsed<api::Request>("delete_table { name: 'things' }"), 50'000);
+  ASSERT_TRUE(world.WaitFor([&] { return ListIn(east) + ListIn(west) == "nonenone"; }));
+  world.RunFor(kSecond);
+  EXPECT_EQ(west.Ask(Put("late", "x")).reply.code(), api::READ_ONLY);
+  EXPECT_TRUE(Works(west.DeleteTable(kTable)));
 }
 
 // North and south come and go, by rival requests that their clients abandon, while links are cut
@@ -612,6 +663,39 @@ TEST(RegionMembers, VerifyReportsDamageButNoTombstone) {
   EXPECT_THAT(found, ::testing::UnorderedElementsAre("east1 in east: that region lacks the item",
                                                      "east2 in east: the items differ"));
   EXPECT_EQ(verified.unsettled(), 0u);
+}
+
+TEST(RegionMembers, VerifyReportsEveryDifferenceOnce) {
+  World world(1, {{}, {}});
+  SimRegion &east = world[0], &west = world[1];
+  east.CreateTable(Things());
+  const std::string stem(2000, 'k');  // So many long keys need several answers.
+  for (int i = 0; i < 600; ++i) ASSERT_TRUE(Works(east.Ask(Put(absl::StrCat(stem, i), "x"))));
+  world.Join(kTable, east, west);
+  east.cluster().Stop(0);
+  ASSERT_TRUE(world.WaitFor([&] { return !east.cluster().up(0); }));
+  std::erase_if(
+      const_cast<storage::SimStore::Rows&>(east.cluster().store(0).image()), [&](const auto& row) {
+        return storage::ParseDataKey(row.first) && row.first.find(stem) != std::string::npos;
+      });
+  east.Start();
+  const api::RegionResult::Verified verified = west.Verify(kTable);
+  EXPECT_EQ(verified.differences_size(), 600);
+  EXPECT_EQ(verified.states(), 600u);
+}
+
+TEST(RegionMembers, VerifiersDoNotHoldUpAChange) {
+  World world(1, {{}, {}});
+  world.Share(Things());
+  world.Cut(world[0], world[1]);
+  const std::unique_ptr<ClientHost> reader = world[0].NewClient();
+  for (int i = 100; i < 240; ++i) {
+    reader->core().Call(AboutRegions(absl::StrCat("verify { after: '", i, "' }")),
+                        SimRegion::Target::Group(0), 4 * kSecond, [](const Answer&) {});
+  }
+  world.RunFor(kSecond);
+  ExpectRefusal(world[0].AskMeta(AboutRegions("remove { name: 'west' }"), 2 * kSecond),
+                api::IN_PROGRESS, "not all regions have answered");
 }
 
 TEST(RegionMembers, VerifyGivesNoVerdictWithoutAllRegionsAndLinks) {
