@@ -130,9 +130,8 @@ class ReplicaChange : public client::internal::MultiCall<ReplicaChange> {
       answer.reply.mutable_message()->append(absl::StrCat(
           ". To force the removal of a region, first name it in the table's tag ", kLostTag));
     }
-    // These end a change for good, also after a try that was told to wait.
-    const api::Code code = answer.reply.code();
-    if (code == api::TABLE_BUSY || code == api::TABLE_EXISTS) answer.outcome = Outcome::kRefused;
+    // This ends a change for good, also after a try that was told to wait.
+    if (answer.reply.code() == api::TABLE_EXISTS) answer.outcome = Outcome::kRefused;
     Finish(std::move(answer));
   }
 

@@ -220,8 +220,8 @@ Error TableError(const Answer& answer, std::string_view table) {
   if (refused && model::TellsClusterLimit(answer.reply.message())) {
     return ClusterLimitExceeded(answer.reply.message());
   }
-  // A change of all regions goes on. Tools repeat a call after this error, and then get the result.
-  if (answer.reply.code() == api::IN_PROGRESS) {
+  // Tools repeat a call after this error, so it also fits a change that may be partly made.
+  if (answer.reply.code() == api::IN_PROGRESS || answer.reply.code() == api::TABLE_BUSY) {
     return ServiceError("ResourceInUseException", answer.reply.message());
   }
   if (!refused || answer.reply.code() != api::TABLE_NOT_FOUND) return ErrorOf(answer);

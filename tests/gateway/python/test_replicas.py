@@ -128,6 +128,16 @@ class Replicas(GatewayTest):
         self.assertEqual(tags_of(self.east, name), {})
         self.assertEqual((statuses(self.east, name), self.read(self.east, name, "old")["likes"]), ({}, 10))
 
+    def test_no_setting_of_all_regions_changes_while_one_is_silent(self):
+        name = self.shared()
+        self.regions.cut()
+        with self.refused("ResourceInUseException"):
+            self.east.update_time_to_live(TableName=name, TimeToLiveSpecification=dict(Enabled=True, AttributeName="until"))
+        with self.refused("ResourceInUseException"):
+            self.east.tag_resource(ResourceArn=arn_of(name), Tags=[dict(Key=COUNTERS, Value="likes")])
+        self.assertEqual(self.east.describe_time_to_live(TableName=name)["TimeToLiveDescription"]["TimeToLiveStatus"], "DISABLED")
+        self.assertEqual(tags_of(self.east, name), {})
+
     def test_counters_add_up_and_a_lost_write_is_in_the_stream(self):
         name = self.shared(Tags=[dict(Key=COUNTERS, Value="likes")],
                            StreamSpecification=dict(StreamEnabled=True, StreamViewType="NEW_AND_OLD_IMAGES"))
