@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/internal/core.h"
 #include "node/cluster/meta_driver.h"
@@ -29,11 +30,12 @@ void ListDataGroups(const api::Map& map, api::RegionResult::Site& site) {
 RegionSurvey::View ViewOfReply(const std::string& region, api::Reply& reply) {
   if (reply.code() == api::OK) return {.result = std::move(*reply.mutable_region())};
   const bool silent = reply.code() == api::DEADLINE;
-  std::string problem =
-      absl::StrCat("region ", region, silent ? " does not answer (" : " cannot be asked (",
-                   reply.message(), ")");
+  std::string problem = absl::StrCat(
+      "region ", region, silent ? " does not answer: " : " cannot be asked: ", reply.message());
   if (reply.code() == api::UNAUTHENTICATED || reply.code() == api::ACCESS_DENIED) {
     absl::StrAppend(&problem, "; see access_key_file in [region.peers.", region, "]");
+  } else if (absl::StrContains(reply.message(), "TLS")) {
+    absl::StrAppend(&problem, "; see ca_file in [region.peers.", region, "]");
   }
   return {.problem = std::move(problem)};
 }

@@ -204,6 +204,19 @@ class Replicas(GatewayTest):
         with self.refused("AccessDeniedException"):
             reader.update_table(TableName=name, **updates("Delete", "west"))
 
+    def test_a_peer_without_its_authority_is_named(self):
+        east, name = self.regions[0], table(db=self.east)
+
+        def restart_with(config):
+            east.kill()
+            east.config_file.write_text(config)
+            east.start()
+        whole = east.config_file.read_text()
+        self.addCleanup(restart_with, whole)
+        restart_with(re.sub("(?m)^ca_file.*$", "", whole))
+        with self.assertRaisesRegex(self.east.exceptions.ResourceInUseException, r"see ca_file in \[region.peers.west\]"):
+            self.east.update_table(TableName=name, **updates("Create", "west"))
+
     def test_wrong_requests_are_named(self):
         name = table(db=self.east)
         twice = dict(ReplicaUpdates=[dict(Create=dict(RegionName="west")), dict(Delete=dict(RegionName="west"))])
