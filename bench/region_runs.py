@@ -56,7 +56,7 @@ class Setting:
 
     def call(self, region: str, *words: str, check: bool = True) -> str:
         command = [f"{self.programs}/fastpath", "--endpoints", f"127.0.0.1:{self.port(region)}", "--timeout", "120", "--json", *words]
-        return subprocess.run(command, check=check, stdout=subprocess.PIPE, text=True).stdout
+        return subprocess.run(command, check=check, stdout=subprocess.PIPE, stderr=None if check else subprocess.DEVNULL, text=True).stdout
 
     def create(self, table: str) -> None:
         self.call("east", "table", "create", table, "--partition-key", "k:S")
