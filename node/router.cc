@@ -25,6 +25,7 @@
 #include "partition/auth/needs.h"
 #include "partition/commands/known_fields.h"
 #include "partition/commands/table_fields.h"
+#include "partition/meta/memos.h"
 #include "partition/meta/meta.h"
 #include "partition/model/budget.h"
 #include "partition/model/changes.h"
@@ -279,6 +280,9 @@ void Router::Route(const api::Request& request, const requests::RequestTraits& t
     case api::Request::kKeys:
     case api::Request::kAudit:
       return Access(request, pass, std::move(done));
+    case api::Request::kMemos:
+      return ServeMemos(request, pass, std::move(done));
+    case api::Request::kHistory:
     case api::Request::kSignIn:  // The server answers it.
     case api::Request::OP_NOT_SET:
       break;
@@ -567,6 +571,35 @@ void Router::DescribeTable(const api::DescribeTableRequest& describe, ReplyDone 
     }
     Refuse(done, api::TABLE_NOT_FOUND, partition::TableNotFoundMessage(name));
   });
+}
+
+void Router::ServeMemos(const api::Request& request, const Pass& pass, ReplyDone done) {
+  constexpr int kPrefixesLimit = 16;
+  const api::MemosRequest& asked = request.memos();
+  if (!partition::FullyKnownTree(asked)) return Refuse(done, api::UNIMPLEMENTED, kUnknownField);
+  if (asked.prefixes_size() > kPrefixesLimit) {
+    return Refuse(done, api::INVALID, absl::StrCat("more than ", kPrefixesLimit, " prefixes"));
+  }
+  auto read = [asked](const Replica& meta, ReplyDone& then) {
+    if (!Knows(meta, partition::kMemoVersion)) {
+      return Refuse(then, api::UNIMPLEMENTED, kOlderVersion);
+    }
+    api::Reply reply;
+    *reply.mutable_memos() = meta.machine()->memos().Read(asked);
+    std::move(then)(reply);
+  };
+  if (!asked.has_set()) return FromMeta(std::move(done), read);
+  Replica* meta = RequireMeta(done);
+  if (meta == nullptr || meta->RefusedUnlessServing(done)) return;
+  if (!Knows(*meta, partition::kMemoVersion)) return read(*meta, done);
+  command::Command command;
+  *command.mutable_set_memo() = asked.set();
+  if (!asked.action().empty()) AddAudit(*meta, pass.AuditOf(request), command);
+  auto applied = [this, read, done = std::move(done)](const Proposed& proposed) mutable {
+    const bool made = proposed.code == api::OK && proposed.outcome->code() == api::OK;
+    made ? FromMeta(std::move(done), read) : TableChanged(proposed, std::move(done));
+  };
+  meta->Propose(&command, lifetime_.Guard(std::move(applied)));
 }
 
 void Router::TableProposed(const Proposed& proposed, bool deleting, ReplyDone done) {

@@ -123,6 +123,7 @@ class Router {
   void ChangeThat(const api::Request& request, const api::AuditEntry& audit, ReplyDone done);
   void TableChanged(const Proposed& proposed, ReplyDone done);
   void DescribeTable(const api::DescribeTableRequest& describe, ReplyDone done);
+  void ServeMemos(const api::Request& request, const Pass& pass, ReplyDone done);
   // The local meta replica. If it does not lead, refuses the request and returns null.
   Replica* RequireMeta(ReplyDone& done);
   // Calls `answer` with meta's state after confirming leadership, as for a strong read.

@@ -158,6 +158,7 @@ class Machine final : public StateMachine {
   const api::Map& map() const override { return state_.meta.map(); }
   const PlacementRows& placement() const override { return state_.meta.placement(); }
   bool migration_forced() const override { return state_.meta.migration_forced(); }
+  const Memos& memos() const override { return state_.meta.memos(); }
   const MetaAccess& access() const override { return state_.meta.access(); }
   const api::TagList& tags(storage::SpaceId space) const override {
     return state_.meta.tags(space);

@@ -38,6 +38,7 @@
 
 namespace fastpath::partition {
 
+class Memos;
 class MetaAccess;
 class Outbox;
 
@@ -169,6 +170,7 @@ class StateMachine : public raft::StateMachine {
   // Only in the meta group: a table's tags, by key.
   virtual const api::TagList& tags(storage::SpaceId space) const = 0;
   virtual const PlacementRows& placement() const = 0;  // Only in the meta group.
+  virtual const Memos& memos() const = 0;              // Likewise.
   virtual bool migration_forced() const = 0;           // Likewise.
   virtual const MetaAccess& access() const = 0;        // Likewise.
 

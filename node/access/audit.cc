@@ -151,6 +151,9 @@ std::string Printable(std::string_view text) {
 api::AuditEntry DescribeChange(const api::Request& request) {
   if (request.has_keys()) return EntryOf(api::AuditEntry::KEYS, KeyAction(request.keys()));
   if (request.has_restart()) return EntryOf(api::AuditEntry::MEMBERS, "restart node");
+  if (request.has_memos()) {
+    return EntryOf(api::AuditEntry::TABLES, "backups: " + request.memos().action());
+  }
   if (request.has_cluster()) {
     const bool of_tables = request.cluster().has_hold_tables();
     return EntryOf(of_tables ? api::AuditEntry::TABLES : api::AuditEntry::MEMBERS,

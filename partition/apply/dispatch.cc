@@ -114,6 +114,7 @@ bool LocateCommand(const GroupState& state, Chunk& chunk, ChunkStep& step) {
     case command::Command::kPlace:
     case command::Command::kMigrate:
     case command::Command::kPlanSplits:
+    case command::Command::kSetMemo:
     case command::Command::kKeys:
     case command::Command::kNote:
     case command::Command::OP_NOT_SET:
@@ -193,6 +194,7 @@ absl::Status EvaluateCommand(GroupState& state, Chunk& chunk, ChunkStep& step) {
     case command::Command::kPlace:
     case command::Command::kMigrate:
     case command::Command::kPlanSplits:
+    case command::Command::kSetMemo:
     case command::Command::kKeys:
     case command::Command::kNote:
       ChangeMeta(state, chunk, step);

@@ -148,6 +148,8 @@ CommandTraits TraitsOfOperation(const command::Command& command) {
       return {kMigrationVersion, SpaceNeed::kVital};
     case Command::kPlanSplits:
       return {kSplitVersion, SpaceNeed::kVital};
+    case Command::kSetMemo:
+      return {kMemoVersion, SpaceNeed::kVital};
     case Command::kKeys:
       return {VersionOfKeys(command.keys()), SpaceNeed::kVital};
     case Command::kNote:

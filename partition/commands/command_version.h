@@ -11,7 +11,7 @@
 namespace fastpath::partition {
 
 // The highest command version this binary can apply and propose.
-inline constexpr uint32_t kCommandVersion = 19;
+inline constexpr uint32_t kCommandVersion = 20;
 // Has writes, tables and members.
 inline constexpr uint32_t kFirstVersion = 1;
 // Adds Purge.
@@ -83,6 +83,10 @@ inline constexpr uint32_t kEncryptedVersion = 18;
 inline constexpr uint32_t kRegionVersion = 19;
 // A node's row has its zone, `strict_zones` and `leader_zones`.
 inline constexpr uint32_t kZoneVersion = 19;
+// Groups record their reigns, and give witnesses.
+inline constexpr uint32_t kReignVersion = 20;
+// Adds meta's memos.
+inline constexpr uint32_t kMemoVersion = 20;
 
 // Whether the change is about an index.
 bool ChangesIndexes(const api::UpdateTableRequest& change);

@@ -146,6 +146,9 @@ bool Meta::Apply(const command::Command& command, raft::Index index, storage::Wr
     case command::Command::kPlanSplits:
       changed = PlanSplits(command.plan_splits(), batch, outcome);
       break;
+    case command::Command::kSetMemo:
+      memos_.Set(command.set_memo(), index, batch, outcome);
+      break;
     case command::Command::kKeys:
       if (absl::Status valid = access_.Change(command.keys(), command.stamp(), batch);
           !valid.ok()) {

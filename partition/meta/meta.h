@@ -18,6 +18,7 @@
 //   splits    := 0x0E             u8(format = 1) u8(api.Splits) u8(forced); none while they are off
 //   order     := 0x0F group:u32be u8(format = 1) api.SplitOrder
 //   postponed := 0x10 call        u8(format = 1) api.Postponement
+//   0x11: memos.h
 //
 // Never-change. Ids come from counters and are never reused. A repeated request for the same group
 // and node gets the same replica id while the group's epoch in the map is unchanged. The group's
@@ -38,6 +39,7 @@
 #include "absl/status/statusor.h"
 #include "partition/api.pb.h"
 #include "partition/command.pb.h"
+#include "partition/meta/memos.h"
 #include "partition/meta/meta_access.h"
 #include "partition/placement/rows.h"
 #include "partition/rows/value_header.h"
@@ -75,6 +77,7 @@ class Meta {
   const api::TagList& tags(storage::SpaceId space) const;
   const PlacementRows& placement() const { return placement_; }
   const MetaAccess& access() const { return access_; }
+  const Memos& memos() const { return memos_; }
   storage::SpaceId next_space() const { return next_space_; }  // All lower ones were issued.
   bool migration_forced() const { return migration_forced_; }  // No switch waits for scans.
 
@@ -88,7 +91,7 @@ class Meta {
   absl::Status Restore(std::string_view suffix, std::string_view value);
   void PutAll(storage::WriteBatch& batch) const;
   // Turns the rows of this state into those of a new cluster with `map`, after a lost majority.
-  // Rows that do not describe nodes or groups stay. No space up to `used` is issued again.
+  // Only the memos and the rows of nodes and groups go. No space up to `used` is issued again.
   void PutAsNewCluster(const api::Map& map, storage::SpaceId used,
                        storage::WriteBatch& batch) const;
 
@@ -220,6 +223,7 @@ class Meta {
   std::map<IssuedFor, Issued> issued_;
   PlacementRows placement_;
   MetaAccess access_;
+  Memos memos_;
   bool migration_forced_ = false;
   // Not in the map, which every client gets. Shared, because every command copies Meta.
   std::map<storage::SpaceId, std::shared_ptr<const api::TagList>> tags_;

@@ -208,6 +208,7 @@ void Meta::PutAsNewCluster(const api::Map& map, storage::SpaceId used,
     batch.Delete(RowKey(Row::kTable, {table.space()}));
     batch.Delete(RowKey(Row::kTags, {table.space()}));
   }
+  memos_.DeleteRows(batch);
   Meta next(map);
   next.next_space_ =
       model::RandomSpaceAbove(std::max({next.next_space_, next_space_, used}), map.cluster_id());
@@ -220,6 +221,7 @@ absl::Status Meta::Restore(std::string_view suffix, std::string_view value) {
     return Malformed();
   }
   value.remove_prefix(1);
+  if (Memos::OwnsRow(suffix)) return memos_.Restore(value);
   if (MetaAccess::OwnsRow(suffix)) {
     return access_.Restore(suffix, value);
   }

@@ -174,6 +174,17 @@ RequestTraits DescribeRequest(const api::ReadOwedRequest& request) {
           .version = partition::kFirstVersion};
 }
 
+// A witness tells no more than the stamps in other answers.
+RequestTraits DescribeRequest(const api::HistoryRequest& request) {
+  return {.op = Op::kAdmin,
+          .effect = kOnlyReads,
+          .table = {},
+          .route = InGroup(request.group()),
+          .serving = kByLeader,
+          .access = Access::kAnyCaller,
+          .version = partition::kFirstVersion};
+}
+
 // It needs no session: a receipt names a version, so a repeat changes nothing.
 RequestTraits DescribeRequest(const api::SettleOwedRequest& request) {
   return {.op = Op::kSettleOwed,
@@ -301,6 +312,17 @@ RequestTraits DescribeRequest(const api::BackupRequest& request) {
                     : request.has_read() ? Access::kBackUpTable
                                          : Access::kManageAllTables,
           .version = partition::kBackupVersion};
+}
+
+// It needs no session: a change names the memo's serial, so a repeat is refused.
+RequestTraits DescribeRequest(const api::MemosRequest& request) {
+  return {.op = Op::kAdmin,
+          .effect = request.has_set() ? kMayWrite : kOnlyReads,
+          .table = {},
+          .route = kInMeta,
+          .serving = kByLeader,
+          .access = request.has_set() ? Access::kOperate : Access::kView,
+          .version = partition::kMemoVersion};
 }
 
 // --------------------------------------------------------------------- cluster
@@ -457,6 +479,8 @@ RequestTraits TraitsOf(const api::Request& request) {
       return DescribeRequest(request.read_stream());
     case api::Request::kReadOwed:
       return DescribeRequest(request.read_owed());
+    case api::Request::kHistory:
+      return DescribeRequest(request.history());
     case api::Request::kSettleOwed:
       return DescribeRequest(request.settle_owed());
     case api::Request::kRaiseFloor:
@@ -479,6 +503,8 @@ RequestTraits TraitsOf(const api::Request& request) {
       return DescribeRequest(request.verify_index());
     case api::Request::kBackup:
       return DescribeRequest(request.backup());
+    case api::Request::kMemos:
+      return DescribeRequest(request.memos());
     case api::Request::kMap:
       return DescribeRequest(request.map());
     case api::Request::kStatus:
