@@ -283,6 +283,7 @@ void Router::Route(const api::Request& request, const requests::RequestTraits& t
     case api::Request::kMemos:
       return ServeMemos(request, pass, std::move(done));
     case api::Request::kHistory:
+      return on_replica(&Replica::History, request.history());
     case api::Request::kSignIn:  // The server answers it.
     case api::Request::OP_NOT_SET:
       break;

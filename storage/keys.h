@@ -73,6 +73,7 @@ enum class GroupRow : uint8_t {
   kLineage = 10,  // Its birth and its splits
   kRaised = 11,   // The restore time to which transactions have raised it
   kLinks = 12,    // + space id; how far the other regions' changes of a global table have arrived
+  kReign = 13,    // + number:u64; one leader's part of its log
 };
 
 inline Bucket BucketOf(uint64_t hash) { return static_cast<Bucket>(hash >> 48); }

@@ -10,6 +10,7 @@
 #include "partition/model/json.h"
 #include "partition/protocol/group_id.h"
 #include "partition/rows/value_header.h"
+#include "partition/state/group_state.h"
 #include "storage/keys.h"
 #include "storage/snapshot.h"
 
@@ -123,6 +124,8 @@ void PrintState(const StateMachine& machine, const DeliveryRows& rows, bool json
   const api::GroupDescriptor own = machine.descriptor();
   const raft::Configuration& members = applied.configuration;
   const storage::BucketRange buckets = machine.buckets();
+  const partition::Reigns& reigns = machine.state().reigns;
+  const std::string reign = absl::StrFormat("%016x", reigns.present());
   if (!json) {
     PrintLine(absl::StrCat(
         "group ", own.group(), ": applied ", applied.index, ", term ", applied.term, ", stamp ",
@@ -134,6 +137,7 @@ void PrintState(const StateMachine& machine, const DeliveryRows& rows, bool json
     if (own.splits() != 0) PrintLine(absl::StrCat("  id ", GroupIdOf(own)));
     if (own.born_from() != 0) PrintLine(absl::StrCat("  born from id ", own.born_from()));
     PrintTables(machine);
+    if (reigns.count() != 0) PrintLine(absl::StrCat("  reign ", reigns.count(), ", id ", reign));
     if (rows.outbox + rows.inbox == 0) return;
     return PrintLine(absl::StrCat("  outbox ", rows.outbox, " rows, inbox ", rows.inbox, " rows"));
   }
@@ -145,6 +149,7 @@ void PrintState(const StateMachine& machine, const DeliveryRows& rows, bool json
     out.Name("first_bucket").Number(buckets.first).Name("last_bucket").Number(buckets.last);
   }
   out.Name("id").Number(GroupIdOf(own)).Name("born_from").Number(own.born_from());
+  out.Name("reigns").Number(reigns.count()).Name("reign").String(reign);
   AddMembers(out, "voters", members.voters);
   AddMembers(out, "outgoing", members.outgoing);
   AddMembers(out, "learners", members.learners);

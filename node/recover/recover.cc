@@ -120,6 +120,8 @@ void TakeOverGroups(const Remnants& remnants, partition::Stamp now, api::Map& ma
       continue;
     }
     group = found->second.state.catalog.Descriptor(alone);
+    // The raised stamp would make the witnesses of lost writes hold.
+    found->second.state.reigns.DeleteAll(group.group(), batch);
     storage::AppliedRow applied = found->second.state.applied;
     applied.configuration = alone;
     applied.stamp = PastLostWrites(applied.stamp, now);

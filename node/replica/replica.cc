@@ -147,6 +147,7 @@ void Replica::RoleChanged() {
   }
   if (leads && (!was_leader_ || raft().term() != leader_term_)) {
     leader_term_ = raft().term();
+    reign_ = {};
     ready_index_ = raft().last_index();
     ++env_.metrics->elections_won;
   }

@@ -176,6 +176,7 @@ class Replica final : public raft::StateMachine {
   // The same for another region. Only a Follow waits.
   void ReadStates(const api::ReadStatesRequest& request, Micros wait, ReplyDone done);
   void ReadOwed(const api::ReadOwedRequest& request, ReplyDone done);
+  void History(const api::HistoryRequest& request, ReplyDone done);
   // Serves a request that becomes one command and has no session. `admit` checks the request
   // against the leader's tables, and makes the command.
   using Admission = absl::FunctionRef<std::optional<partition::Refusal>(const partition::Catalog&,
@@ -209,6 +210,8 @@ class Replica final : public raft::StateMachine {
   // Commits a time entry if an idle group needs one, to drop recorded answers or to advance the
   // bounds of its journals. Call it about once a second.
   void AdvanceIdleTime();
+  // Call it as often. After a pause or a jump of the clock, the next command begins a reign.
+  void ProlongReign();
   absl::Status TransferTo(raft::NodeId node);
   bool ClockIsOff(raft::NodeId node) const;  // Another node's, so that it may not lead.
   // Hands leadership to the voter best able to lead, with space on its disk if any has. False: no
@@ -414,6 +417,22 @@ class Replica final : public raft::StateMachine {
   // `until`: 0 answers at once.
   void PollStream(const api::ReadStreamRequest& request, Micros until, bool follows_splits,
                   ReplyDone done);
+  void AnswerOwed(api::Reply& reply, ReplyDone& done) const;
+
+  // --- replica_reigns.cc
+  struct OwnReign {
+    uint64_t id = 0;
+    Micros until = INT64_MIN;   // From this time on, a command begins another reign.
+    int64_t wall_ahead_us = 0;  // The wall clock minus the monotonic one, at the last look.
+  };
+  using Witnesses = google::protobuf::RepeatedPtrField<api::Witness>;
+  uint64_t NextReign(const command::Command& command) const;  // 0: its version has no reigns.
+  void ReignProposed(uint64_t id, Micros now);
+  std::optional<api::Witness> AppliedWitness() const;
+  // These two require that Confirm has succeeded since the witnesses arrived.
+  void RefuseWitness(const api::Witness& witness, ReplyDone& done) const;
+  bool RefusedForWitnesses(const Witnesses& witnesses, ReplyDone& done) const;
+  void AnswerHistory(ReplyDone& done) const;
 
   // --- backups.cc
   Backups& backups();
@@ -446,6 +465,7 @@ class Replica final : public raft::StateMachine {
   bool serving_ = false;
   raft::Index ready_index_ = 0;  // Serving once this is applied.
   raft::Term leader_term_ = 0;
+  OwnReign reign_;
 
   LogClock log_clock_;
   // The median wall clock minus our monotonic one, so that a jump of our wall

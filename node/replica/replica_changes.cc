@@ -1,4 +1,5 @@
 // Requests for a table's changes: stream records and owed rows.
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -61,9 +62,11 @@ void Replica::PollStream(const api::ReadStreamRequest& request, Micros until, bo
                    slot = std::make_unique<PageSlot>(*env_.metrics)](auto answer) mutable {
     slot.reset();
     if (!answer.ok()) return ReadFailed(answer.status(), done);
-    if (answer->refusal) return RefuseByState(*this, *answer->refusal, std::move(done));
+    const bool unseen = answer->refusal && answer->refusal->code == api::OTHER_HISTORY;
+    if (unseen && !again.eventual()) return RefuseWitness(again.witness(), done);
+    if (answer->refusal && !unseen) return RefuseByState(*this, *answer->refusal, std::move(done));
     api::ReadStreamResult& page = answer->result;
-    if (page.after() > page.last()) {
+    if (unseen || page.after() > page.last()) {
       // Only the leader knows whether this replica is behind, or the position is wrong.
       again.set_eventual(false);
       return ReadStream(again, until - env_.clock->Monotonic(), follows_splits, std::move(done));
@@ -94,10 +97,27 @@ void Replica::ReadOwed(const api::ReadOwedRequest& request, ReplyDone done) {
   Confirm([this, request, done = std::move(done)](api::Reply& confirmed) mutable {
     if (confirmed.code() != api::OK) return std::move(done)(confirmed);
     if (Unusable(done) || RefusedForPages(done)) return;
-    machine_->ReadOwed(request,
-                       AnswerInto(&api::Reply::mutable_read_owed, Covering(std::move(done)),
-                                  std::make_unique<PageSlot>(*env_.metrics)));
+    if (RefusedForWitnesses(request.witnesses(), done)) return;
+    auto read = [this, done = Covering(std::move(done))](api::Reply& reply) mutable {
+      AnswerOwed(reply, done);
+    };
+    machine_->ReadOwed(request, AnswerInto(&api::Reply::mutable_read_owed, std::move(read),
+                                           std::make_unique<PageSlot>(*env_.metrics)));
   });
+}
+
+// The witness must cover all rows, and the engine can be one chunk ahead of the applied stamp.
+void Replica::AnswerOwed(api::Reply& reply, ReplyDone& done) const {
+  std::optional<api::Witness> witness = reply.code() == api::OK ? AppliedWitness() : std::nullopt;
+  if (!witness) return std::move(done)(reply);
+  const auto later = [stamp = witness->stamp()](const api::Owed& row) {
+    return row.version() > stamp;
+  };
+  if (std::ranges::any_of(reply.read_owed().rows(), later)) {
+    return Refuse(api::NOT_READY, "the owed rows are being changed", done);
+  }
+  *reply.mutable_read_owed()->mutable_witness() = *std::move(witness);
+  std::move(done)(reply);
 }
 
 }  // namespace fastpath::node

@@ -182,6 +182,8 @@ void Replica::Propose(command::Command* command, ProposedDone done) {
   command->set_stamp(stamp);
   const bool shifts = command->time().has_shift();
   if (shifts) SetLift(stamp, now, *command->mutable_time()->mutable_shift());
+  const uint64_t reign = now < reign_.until ? 0 : NextReign(*command);
+  command->set_reign(reign);
   auto payload = std::make_shared<std::string>();
   command->SerializeToString(payload.get());
   const auto index = group_.Propose(std::move(payload));
@@ -189,6 +191,7 @@ void Replica::Propose(command::Command* command, ProposedDone done) {
     return std::move(done)(
         {.code = CodeOf(index.status()), .message = std::string(index.status().message())});
   }
+  if (reign != 0) ReignProposed(reign, now);
   if (shifts) shift_index_ = *index;
   proposals_.push_back({*index, raft().term(), stamp, std::move(done)});
 }

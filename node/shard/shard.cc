@@ -198,6 +198,7 @@ void Shard::Sweep() {
   for (const auto& [group, replica] : replicas_) {
     if (replica->tick_slot == Replica::kNoTickSlot) replica->Tick();
     upgrade_.Look(*replica);
+    replica->ProlongReign();
     replica->AdvanceIdleTime();
     snapshots_out_.OfferToFullNodes(*replica);
     Rouse(*replica);

@@ -49,6 +49,9 @@ void Publish(Chunk& chunk, GroupState& state) {
   if (chunk.meta.has_value()) {
     state.meta = *std::move(chunk.meta);
   }
+  if (chunk.reigns.has_value()) {
+    state.reigns = *std::move(chunk.reigns);
+  }
   chunk.locks.CommitTo(state.locks);
   for (const Cell& cell : chunk.overlay.cells()) {
     if (cell.removed()) {

@@ -85,6 +85,7 @@ void Chunk::Clear() {
   catalog.reset();
   table.reset();
   meta.reset();
+  reigns.reset();
   child.reset();
   digest = false;
   decoded_bytes = 0;

@@ -177,6 +177,7 @@ struct Chunk {
   std::deque<std::string> intended;  // Owns the bytes of the items that transactions commit.
   std::vector<std::pair<Cell*, const api::Index*>> filled;  // Items that a FillIndex named.
   std::deque<EarlierRow> earlier;  // The step changed these items, which have partitioned indexes.
+  std::optional<Reigns> reigns;    // Only the first step may begin a reign.
   // Only the last step may set these.
   std::optional<raft::Configuration> configuration;
   std::optional<Catalog> catalog;

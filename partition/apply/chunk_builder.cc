@@ -39,6 +39,16 @@ absl::StatusOr<const command::Command*> ParseCommand(Chunk& chunk, std::string_v
   return command;
 }
 
+bool BeginsChunk(const command::Command& command) {
+  return command.has_split() || command.has_merge() || command.reign() != 0;
+}
+
+// The reign begins even if its first command is refused.
+void BeginReign(const GroupState& state, Chunk& chunk, uint64_t id) {
+  chunk.reigns = state.reigns;
+  chunk.reigns->Begin(state.catalog.group(), id, state.applied.stamp, chunk.rows);
+}
+
 absl::Status AddCommand(const GroupState& state, Chunk& chunk, const raft::Entry& entry,
                         ChunkStep& step, bool* last_of_chunk) {
   step.put = ReadPlainPut(*entry.payload);
@@ -48,7 +58,7 @@ absl::Status AddCommand(const GroupState& state, Chunk& chunk, const raft::Entry
       return parsed.status();
     }
     step.command = *parsed;
-    if ((step.command->has_split() || step.command->has_merge()) && !chunk.steps.empty()) {
+    if (BeginsChunk(*step.command) && !chunk.steps.empty()) {
       return absl::AbortedError("the command reads the written state, so it begins the next chunk");
     }
   }
@@ -62,6 +72,7 @@ absl::Status AddCommand(const GroupState& state, Chunk& chunk, const raft::Entry
   if (step.put.has_value()) {
     LocatePut(state, chunk, step);
   } else {
+    if (step.command->reign() != 0) BeginReign(state, chunk, step.command->reign());
     *last_of_chunk = LocateCommand(state, chunk, step);
   }
   return absl::OkStatus();
@@ -98,7 +109,7 @@ absl::Status BuildChunk(const GroupState& state, absl::Span<const raft::Entry> e
   for (const raft::Entry& entry : entries.subspan(0, kChunkEntriesLimit)) {
     bool last = false;
     if (absl::Status added = AddStep(state, chunk, entry, &last); !added.ok()) {
-      // The entries before a bad one, a Split or a Merge are applied first.
+      // The entries before a bad one, or one that begins a chunk, are applied first.
       return chunk.steps.empty() ? added : absl::OkStatus();
     }
     bytes += entry.payload->size();

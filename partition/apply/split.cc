@@ -156,6 +156,7 @@ void EvaluateSplit(GroupState& state, Chunk& chunk, const ChunkStep& step) {
   state.token_count.Put(child, chunk.rows);
   state.restore_clock.Put(child, chunk.rows);
   state.inbox.Put(child, chunk.rows);
+  chunk.reigns.value_or(state.reigns).PutAll(child, chunk.rows);
   state.catalog.PutUpperHalf(split, chunk.rows);
   chunk.rows.Put(storage::AppliedKey(child),
                  storage::EncodeAppliedRow(

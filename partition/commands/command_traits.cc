@@ -169,6 +169,10 @@ CommandTraits TraitsOfOperation(const command::Command& command) {
 
 CommandTraits TraitsOf(const command::Command& command) {
   CommandTraits traits = TraitsOfOperation(command);
+  // The first reign begins with the command that raises the version, which no older program passes.
+  if (command.reign() != 0 && command.set_version().version() < kReignVersion) {
+    traits.version = std::max(traits.version, kReignVersion);
+  }
   if (command.has_audit()) {
     const uint32_t audit = command.audit().temporary() ? kAuditRoomVersion : kAccessVersion;
     traits.version = std::max(traits.version, audit);

@@ -90,6 +90,15 @@ std::optional<Refusal> CheckStreamSpace(const api::Table& table, const api::Stre
   return Refusal{api::STREAM_NOT_FOUND, std::move(message)};
 }
 
+// A closed shard has the witness of its Split, which both halves accept.
+std::optional<api::Witness> WitnessOfShard(const GroupState& state, uint32_t splits) {
+  storage::BucketRange buckets = state.catalog.buckets();
+  const Lineage::Split* ending = state.catalog.lineage().Ending(splits);
+  if (ending == nullptr) return state.reigns.WitnessOf(buckets, state.applied.stamp);
+  buckets.last = static_cast<storage::Bucket>(ending->child().last_bucket());
+  return state.reigns.WitnessOf(buckets, ending->stamp());
+}
+
 // Fills all of the result but the records.
 std::optional<Refusal> BeginStreamPage(const GroupState& state, const api::Table& table,
                                        const api::ReadStreamRequest& request,
@@ -100,6 +109,10 @@ std::optional<Refusal> BeginStreamPage(const GroupState& state, const api::Table
     return Refusal{api::NOT_READY, absl::StrCat("there is no group ", request.group(), " yet")};
   }
   if (auto refusal = CheckStreamSpace(table, stream, request)) return refusal;
+  if (!state.reigns.Holds(request.witness(), state.applied.stamp)) {
+    return Refusal{api::OTHER_HISTORY, "the witness fails on this replica"};
+  }
+  if (auto witness = WitnessOfShard(state, splits)) *page.mutable_witness() = *std::move(witness);
   DescribeShard(state, *stream, splits, page);
   if (request.journal() && !page.closed()) page.set_bound(BoundOfJournal(state, table));
   const uint64_t after = request.after() == 0 ? page.begins_after() : request.after();

@@ -65,6 +65,10 @@ class Loader : public std::enable_shared_from_this<Loader> {
                  [this](const storage::KeyValue& row) {
                    return loaded_.catalog.RestoreTable(row.second);
                  }},
+                {GroupRows(storage::GroupRow::kReign),
+                 [this](const storage::KeyValue& row) {
+                   return loaded_.reigns.Restore(row.first, row.second);
+                 }},
                 {GroupRows(storage::GroupRow::kMeta), [this](const storage::KeyValue& row) {
                    std::string_view key = row.first;
                    const size_t prefix = storage::GroupKey(group_, storage::GroupRow::kMeta).size();

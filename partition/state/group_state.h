@@ -10,6 +10,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "partition/catalog/catalog.h"
+#include "partition/catalog/reigns.h"
 #include "partition/changes/restore_clock.h"
 #include "partition/changes/tally.h"
 #include "partition/meta/meta.h"
@@ -47,6 +48,7 @@ struct GroupState {
   // These change after a chunk is written, so reads see them together with its rows.
   storage::AppliedRow applied;
   Catalog catalog;
+  Reigns reigns;
   Meta meta;
   LockTable locks;
   Tallies tallies;

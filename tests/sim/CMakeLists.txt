@@ -8,7 +8,7 @@ target_link_libraries(fastpath_sim PUBLIC fastpath_node_core fastpath_client fas
 fastpath_above_model(fastpath_sim)
 
 fastpath_test_program(sim_changes_tests 0 fastpath_sim)
-fastpath_test(sim_changes changes/changes_test.cc TIMEOUT 600)
+fastpath_test(sim_changes changes/changes_test.cc changes/reigns_test.cc TIMEOUT 600)
 
 fastpath_test_program(sim_tests 1 fastpath_sim)
 fastpath_test(sim_answers answers_test.cc sessions_test.cc TIMEOUT 600)

@@ -110,10 +110,11 @@ void JournalCheck::Write(ClientHost* host) {
       std::move(request), Target::Key(), 0, [this, host](const Answer&) { Write(host); }, Pause());
 }
 
-void JournalCheck::Read(Mirror* mirror, Position at) {
+void JournalCheck::Read(Mirror* mirror, const Position& at) {
   mirror->bounds[at.id] = at.bound;
   api::Request request = ReadJournal(mirror->table, at.id, at.after);
   request.mutable_read_stream()->set_wait_ms(2000);
+  *request.mutable_read_stream()->mutable_witness() = at.witness;
   request.mutable_read_stream()->set_eventual(random_.OneIn(3));
   request.mutable_read_stream()->set_limit(random_.OneIn(3) ? 2 : 0);
   const auto answered = [this, mirror, at](const Answer& answer) {
@@ -125,6 +126,7 @@ void JournalCheck::Read(Mirror* mirror, Position at) {
 }
 
 void JournalCheck::TakePage(Mirror* mirror, Position at, const api::ReadStreamResult& page) {
+  at.witness = page.witness();
   const auto reach_bound = [&at] {
     if (at.after >= at.next_last) at.bound = std::max(at.bound, at.next_bound);
   };

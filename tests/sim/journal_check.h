@@ -35,6 +35,7 @@ class JournalCheck {
     uint64_t bound = 0;       // It holds for the records that follow `after`.
     uint64_t next_bound = 0;  // It holds for those that follow `next_last`.
     uint64_t next_last = 0;
+    api::Witness witness;  // No fault of a run may make it fail.
   };
   struct Mirror {
     api::Table table;
@@ -45,7 +46,7 @@ class JournalCheck {
   ClientHost* NewHost();
   Micros Pause();
   void Write(ClientHost* host);
-  void Read(Mirror* mirror, Position at);
+  void Read(Mirror* mirror, const Position& at);
   void TakePage(Mirror* mirror, Position at, const api::ReadStreamResult& page);
   void TakeRecord(Mirror& mirror, const Position& at, const api::StreamRecord& record);
   uint64_t LowestBound() const;

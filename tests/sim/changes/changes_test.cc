@@ -127,6 +127,7 @@ class ChangeUsers {
     uint64_t after = 0;
     uint32_t parent = 0;
     size_t checked = 0;  // A strong page has had the shard's writes among so many acknowledged.
+    api::Witness witness;
   };
   struct Acknowledged {
     std::string key;
@@ -176,6 +177,7 @@ class ChangeUsers {
     request.set_follows_splits(true);
     const bool eventual = random_.OneIn(3);
     request.mutable_read_stream()->set_eventual(eventual);
+    *request.mutable_read_stream()->mutable_witness() = at.witness;
     request.mutable_read_stream()->set_limit(static_cast<uint32_t>(random_.Below(5)));
     const size_t due = acknowledged_.size();
     host->core().Call(
@@ -185,6 +187,8 @@ class ChangeUsers {
           EXPECT_TRUE(Ok(answer) || answer.reply.code() == api::DEADLINE) << answer.reply.message();
           if (!Ok(answer)) return Read(host, at);
           EXPECT_EQ(page.parent(), at.parent);
+          EXPECT_TRUE(page.has_witness());
+          at.witness = page.witness();
           for (const api::StreamRecord& record : page.records()) {
             EXPECT_EQ(record.sequence(), ++at.after);
             Take(record);
@@ -201,7 +205,7 @@ class ChangeUsers {
     EXPECT_EQ(page.successors_size(), 2);
     ++seen_["closed shard"];
     for (const uint32_t half : page.successors())
-      Read(host, {half, end.after, end.id, end.checked});
+      Read(host, {half, end.after, end.id, end.checked, end.witness});
   }
 
   void ExpectAcknowledged(const api::BucketRange& buckets, size_t due, Position& at) {
@@ -229,8 +233,12 @@ class ChangeUsers {
     request.set_follows_splits(true);
     request.mutable_read_owed()->set_table(kWatched);
     request.mutable_read_owed()->set_group(group);
+    for (const auto& [id, witness] : witnesses_)
+      *request.mutable_read_owed()->add_witnesses() = witness;
     host->core().Call(request, Target::Group(group), 0, [=, this](const Answer& answer) {
+      EXPECT_NE(answer.reply.code(), api::OTHER_HISTORY);
       if (!Ok(answer)) return ConsumeAfterFailure(host, group);
+      witnesses_[group] = answer.reply.read_owed().witness();
       owed_[group] = answer.reply.read_owed().waiting();
       api::Request settle;
       settle.set_follows_splits(true);
@@ -272,8 +280,9 @@ class ChangeUsers {
   std::map<std::string, std::string> mirror_;  // The items, by the stream.
   Versions newest_;
   Versions consumed_;
-  std::vector<Acknowledged> acknowledged_;  // Puts, in the order of their answers.
-  std::map<uint32_t, uint64_t> owed_;       // Rows, by id.
+  std::vector<Acknowledged> acknowledged_;      // Puts, in the order of their answers.
+  std::map<uint32_t, uint64_t> owed_;           // Rows, by id.
+  std::map<uint32_t, api::Witness> witnesses_;  // From the pages of owed rows, by id.
   std::vector<std::unique_ptr<ClientHost>> hosts_;
 };
 

@@ -1,0 +1,100 @@
+// A leader begins reigns, and judges witnesses (partition/DESIGN.md "Reigns").
+#include <algorithm>
+#include <cstdlib>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "node/peers/transport.h"
+#include "node/replica/replica.h"
+#include "partition/state/group_state.h"
+
+namespace fastpath::node {
+namespace {
+
+constexpr int kWitnessesLimit = 4096;
+constexpr Micros kReignPause_us = 5'000'000;  // A longer pause of the process ends its reigns.
+
+}  // namespace
+
+// The process's random number separates copies of a disk, and the clock separates copies of the
+// process's memory.
+uint64_t Replica::NextReign(const command::Command& command) const {
+  const uint32_t version = std::max(command.version(), command.set_version().version());
+  if (version < partition::kReignVersion) return 0;
+  return std::max<uint64_t>(env_.transport->boot() ^ static_cast<uint64_t>(env_.clock->Wall()), 1);
+}
+
+void Replica::ReignProposed(uint64_t id, Micros now) {
+  reign_ = {.id = id, .until = now + kReignPause_us, .wall_ahead_us = env_.clock->Wall() - now};
+}
+
+// A machine that resumes from a snapshot of its memory still leads. Only its clocks show the break.
+void Replica::ProlongReign() {
+  const Micros now = env_.clock->Monotonic();
+  if (now >= reign_.until) return;
+  if (std::abs(env_.clock->Wall() - now - reign_.wall_ahead_us) > ClockJump::kStep_us) {
+    reign_ = {};
+  } else {
+    ReignProposed(reign_.id, now);
+  }
+}
+
+std::optional<api::Witness> Replica::AppliedWitness() const {
+  return machine_->state().reigns.WitnessOf(machine_->buckets(), machine_->applied().stamp);
+}
+
+void Replica::RefuseWitness(const api::Witness& witness, ReplyDone& done) const {
+  api::Reply reply;
+  reply.set_code(api::OTHER_HISTORY);
+  reply.set_message(
+      absl::StrCat("group ", applied_id(),
+                   " lacks changes that this reader has seen: the cluster runs on "
+                   "older or cloned disks. Rebuild the reader's state from the table"));
+  *reply.mutable_history() =
+      machine_->state().reigns.PartingFrom(witness, machine_->applied().stamp);
+  SetCovered(machine_->buckets(), reply);
+  Reply(reply, done);
+}
+
+bool Replica::RefusedForWitnesses(const Witnesses& witnesses, ReplyDone& done) const {
+  if (witnesses.size() > kWitnessesLimit) {
+    Refuse(api::INVALID, absl::StrCat("more than ", kWitnessesLimit, " witnesses"), done);
+    return true;
+  }
+  for (const api::Witness& witness : witnesses) {
+    if (!partition::JudgesWitness(machine_->buckets(), witness)) continue;
+    if (machine_->state().reigns.Holds(witness, machine_->applied().stamp)) continue;
+    RefuseWitness(witness, done);
+    return true;
+  }
+  return false;
+}
+
+// The witness is of this leader's own reign, so that it fails on an idle copy of the disks too. If
+// the disk has no room for that reign, the last one serves.
+void Replica::History(const api::HistoryRequest& request, ReplyDone done) {
+  Confirm([this, request, done = std::move(done)](api::Reply& confirmed) mutable {
+    if (confirmed.code() != api::OK) return std::move(done)(confirmed);
+    if (Unusable(done) || RefusedForWitnesses(request.witnesses(), done)) return;
+    const bool begun =
+        env_.clock->Monotonic() < reign_.until && machine_->state().reigns.present() == reign_.id;
+    if (begun || machine_->version() < partition::kReignVersion) return AnswerHistory(done);
+    auto read = std::make_unique<Read>();
+    read->request = std::monostate();
+    read->done = [this, done = std::move(done)](api::Reply& committed) mutable {
+      const bool full = committed.code() == api::OVERLOADED && AppliedWitness().has_value();
+      committed.code() == api::OK || full ? AnswerHistory(done) : std::move(done)(committed);
+    };
+    CommitTime(std::move(read));
+  });
+}
+
+void Replica::AnswerHistory(ReplyDone& done) const {
+  api::Reply reply;
+  api::HistoryResult& result = *reply.mutable_history();
+  if (auto witness = AppliedWitness()) *result.mutable_witness() = *std::move(witness);
+  SetCovered(machine_->buckets(), reply);
+  Reply(reply, done);
+}
+
+}  // namespace fastpath::node
