@@ -6,10 +6,10 @@ usage: data_test.py BIN SHIFTED_CLOCK
 Each release has two archives of one node's folder: stopped.tar.xz after a clean stop, killed.tar.xz after
 kill -9. A node of today starts on each and finds exactly the recorded state, takes writes, and finds all of it again
 after another kill. Then it gets two more nodes, which copy what it has, and leaves.
-After the clean stop, its indexes keep their layout until `cluster enable-splits`, and give the same answers afterwards.
-Then every group splits twice, and the answers are still the same.
+After the clean stop, indexes from before splits keep their layout until `cluster enable-splits`, and give the same answers
+afterwards. Then every group splits twice, and the answers are still the same.
 
-A new cluster restores backup.tar.xz despite a master key, and finds the same state, without stream records and access keys.
+A new cluster restores backup.tar.xz, and finds the same state, without stream records and access keys.
 """
 
 import json
@@ -21,7 +21,7 @@ import time
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from frames import Connection  # noqa: E402
 from node import Node, folder  # noqa: E402
-from recorded import check_answer, contains, json_lines, releases, unpack  # noqa: E402
+from recorded import check_answer, contains, json_lines, master_key_flags, releases, split_groups, unpack  # noqa: E402
 
 
 class Expected:
@@ -126,16 +126,24 @@ def check_splits(node, expected):
     expected.check(node)
 
 
+def check_refused_restore(node, below):
+    """Another master key alone does not restore the backup. Returns the flags that do."""
+    node.fastpath("master-key", "add", below / "keys")
+    own, other = master_key_flags(below), ["--master-keys", below / "keys"]
+    refused = node.run("backup", "restore", below / "backups", *other)
+    advice = "needs the master key" if own else "--allow-unencrypted"
+    assert refused.returncode == 1 and advice in refused.stderr and not node.tables(), refused.stderr
+    return own or [*other, "--allow-unencrypted"]
+
+
 def check_backup(programs, release, below):
     unpack(release / "backup.tar.xz", below)
     expected = Expected(release, restored=True)
     node = Node(programs, below / "node", "--groups=2", **expected.variables)
-    node.fastpath("backup", "verify", below / "backups")
-    node.fastpath("master-key", "add", below / "keys")
-    restore = ("backup", "restore", below / "backups", "--master-keys", below / "keys")
-    refused = node.run(*restore)
-    assert refused.returncode == 1 and "--allow-unencrypted" in refused.stderr and not node.tables(), refused.stderr
-    node.fastpath(*restore, "--allow-unencrypted")
+    for group in split_groups(release):  # stored.txt names the halves.
+        node.fastpath("cluster", "split", str(group))
+    node.fastpath("backup", "verify", below / "backups", *master_key_flags(below))
+    node.fastpath("backup", "restore", below / "backups", *check_refused_restore(node, below))
     expected.check(node)
     node.end(signal.SIGKILL)
 
@@ -149,7 +157,8 @@ def main():
                 if archive.startswith("killed"):
                     check_replacement(programs, node, expected, below)
                 else:
-                    check_migration(node, expected)
+                    if not split_groups(release):
+                        check_migration(node, expected)
                     check_splits(node, expected)
                     node.end()
             print(f"{release.name}: {archive}")

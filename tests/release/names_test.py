@@ -133,7 +133,8 @@ class Operations:
         if "ARN" in request:
             request = request.replace("ARN", call("DescribeTable", '{"TableName":"books"}')["Table"]["TableArn"])
         request = string.Template(request).substitute(self.named)
-        if operation in ("DescribeBackup", "DescribeExport", "DescribeImport", "DescribeTable"):  # They show the progress of jobs.
+        if operation in ("DescribeBackup", "DescribeExport", "DescribeImport", "DescribeTable",
+                         "DescribeContinuousBackups"):  # They show the progress of jobs.
             eventually(line, lambda: fits(call(operation, request)))
         else:
             answer = call(operation, request)
@@ -143,6 +144,9 @@ class Operations:
 
 
 def check_node_metric(node, line):
+    name, _, *labels = line.split()
+    if labels:  # The node collects some series only once a second.
+        eventually(f"{name} has a series", lambda: f"\n{name}" in node.ask("/metrics")[1])
     check_metric(node.ask("/metrics")[1], line)
 
 
@@ -164,7 +168,9 @@ def main():
     for release in releases():
         with folder() as below:
             configured = start_configured(programs, release, below)
-            unsigned = Node(programs, below / "unsigned", "--groups=2", "--insecure-no-auth", "--backup-folder", below / "backup")
+            (below / "quick.toml").write_text("[backup]\narchive_interval_ms = 200\n", encoding="utf-8")
+            unsigned = Node(programs, below / "unsigned", "--groups=2", "--insecure-no-auth", "--backup-folder", below / "backup",
+                            "--config", below / "quick.toml")
             # Metrics come last, because some appear only after requests.
             for name, check, node in (("commands", check_command, configured), ("variables", check_variable, configured),
                                       ("routes", check_route, configured), ("operations", Operations().check, unsigned),

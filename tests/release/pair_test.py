@@ -16,7 +16,7 @@ import sys
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from daemon import Daemon, start_postgres  # noqa: E402
 from node import TIMEOUT_S, Node, ask, eventually, folder  # noqa: E402
-from recorded import check_answer, check_metric, json_lines, lines_of, releases, unpack  # noqa: E402
+from recorded import check_answer, check_metric, json_lines, lines_of, master_key_flags, releases, split_groups, unpack  # noqa: E402
 
 SLOT = "shop"  # As in each pair.toml. It is also the key of the pair's item.
 
@@ -31,10 +31,27 @@ def copies_of(state):
     return state[SLOT]["generation"], {key: item.get("run") for key, item in state.items() if "/mapping/" in key}
 
 
+def adopt_facts(node, postgres):
+    """Puts the ids of the new server's publication into each mapping's facts about the catalogue.
+
+    Another version of PostgreSQL also numbers the transactions of schema.sql differently. The facts are then removed.
+    """
+    published = dict(line.split("=") for line in postgres.run(
+        "SELECT format('published %s=%s:%s %s', prrelid, p.oid, p.xmin, r.oid) FROM pg_publication p, pg_publication_rel r").splitlines())
+    versions = set(postgres.run("SELECT format('version %s %s=%s', attrelid, attnum, xmin) FROM pg_attribute").splitlines())
+    for key, item in state_of(node).items():
+        if "facts" not in item:
+            continue
+        recorded = (fact["S"].split("=", 1) for fact in item["facts"]["L"])
+        facts = [f"{name}={published.get(name, value)}" for name, value in recorded]
+        change = ("--set", f"facts={json.dumps(facts)}") if versions & set(facts) else ("--remove", "facts")
+        node.fastpath("item", "update", "fastpath_pair", "--key", json.dumps(key), *change)
+
+
 def adopt(node, postgres):
     """Makes the new server stand for the recorded one, whose files are too large to keep.
 
-    Only two attributes of the state change: the server's id, and the position of its slot.
+    Only the server's id, the position of its slot and the ids of its catalogue change in the state.
     """
     confirmed = state_of(node)[SLOT]["confirmed"]["S"]
     while postgres.run(f"SELECT pg_switch_wal() > '{confirmed}'") != "t":
@@ -43,6 +60,7 @@ def adopt(node, postgres):
     system = postgres.run("SELECT system_identifier FROM pg_control_system()")
     node.fastpath("item", "update", "fastpath_pair", "--key", json.dumps(SLOT), "--if-exists",
                   "--set", f'system="{system}"', "--set", f'confirmed="{position}"')
+    adopt_facts(node, postgres)
 
 
 def check_both_stores(node, postgres, daemon, expected):
@@ -98,7 +116,7 @@ def check_restore(programs, release, expected, postgres, below):
     postgres.run(expected["while_stopped"])
     unpack(release / "backup.tar.xz", below)
     node = Node(programs, below / "restored", "--groups=3")
-    node.fastpath("backup", "restore", below / "backups")
+    node.fastpath("backup", "restore", below / "backups", *master_key_flags(below))
     generation = int(state_of(node)[SLOT]["generation"]["N"])
     with Daemon(release, node, postgres) as daemon:
         daemon.catch_up()
@@ -117,6 +135,8 @@ def main():
             for check in (check_upgrade, check_restore):
                 check(programs, release, expected, postgres, below)
                 print(f"{release.name}: {check.__name__}")
+        if split_groups(release):
+            continue
         with folder() as below, start_postgres(release, below) as postgres:
             check_upgrade(programs, release, expected, postgres, below, split=True)
             print(f"{release.name}: check_upgrade after a split")

@@ -24,6 +24,7 @@ from daemon import Daemon, harness, start_postgres  # noqa: E402
 from frames import Connection, protoc  # noqa: E402
 from node import ROOT, Node, folder  # noqa: E402
 from recorded import json_lines  # noqa: E402
+from sites import start_sites  # noqa: E402
 
 # Members of the commands' output that change with time, with the tests' writes or by a restore, or that are only for people.
 CHANGING = ("bytes", "created", "space", "keyless", "action")
@@ -62,9 +63,10 @@ def lasting(value):
     return [lasting(each) for each in value] if isinstance(value, list) else value
 
 
-def pack(archive, data):
+def pack(archive, *paths):
     with tarfile.open(archive, "w:xz") as packed:
-        packed.add(data, data.name)
+        for path in paths:
+            packed.add(path, path.name)
 
 
 def record_answers(release, node, fill, keys):
@@ -110,6 +112,19 @@ def record_postgres(release, postgres, below):
                                           encoding="utf-8")
 
 
+def record_sites(programs, release, fill, master_keys):
+    sites = master_keys.parent / "sites"
+    sites.mkdir()
+    shutil.copy(master_keys, sites)
+    with start_sites(programs, sites) as regions:
+        expected = fill["fill_sites"](regions)
+    for region in regions:
+        region.config_file.unlink()
+        region.nodes[0].log_file.unlink()
+    pack(release / "sites.tar.xz", sites)
+    (release / "sites.json").write_text(json.dumps({**expected, "ended_s": int(time.time()) + 1}) + "\n", encoding="utf-8")
+
+
 def main():
     programs, release = (pathlib.Path(argument).resolve() for argument in sys.argv[1:])
     fill = runpy.run_path(release / "fill.py")
@@ -128,17 +143,21 @@ def main():
         node.start()
         keys = fill["make_keys"](node)
         fill["fill_pair"](node, postgres, Daemon(release, node, postgres, keys["pair"]))
-        node.fastpath("backup", "create", below / "backups")
+        master_keys = below / "master.keys"
+        node.fastpath("master-key", "add", master_keys)
+        node.fastpath("backup", "create", below / "backups", "--master-keys", master_keys)
         record_answers(release, node, fill, keys)
         record_frames(release, node, fill, keys)
         record_postgres(release, postgres, below)
-        pack(release / "backup.tar.xz", below / "backups")
+        pack(release / "backup.tar.xz", below / "backups", master_keys)
         node.end(signal.SIGKILL)
         pack(release / "killed.tar.xz", node.data)
         node.start()
         node.end()
         pack(release / "stopped.tar.xz", node.data)
-    recording = {"note": "These keys are only for this recorded data.", "keys": keys, "ended_s": int(time.time()) + 1}
+        record_sites(programs, release, fill, master_keys)
+    recording = {"note": "These keys are only for this recorded data.", "keys": keys, "split": fill["SPLIT"],
+                 "ended_s": int(time.time()) + 1}
     (release / "recording.json").write_text(json.dumps(recording, indent=2) + "\n", encoding="utf-8")
 
 

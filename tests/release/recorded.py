@@ -60,6 +60,17 @@ def check_metric(text, line):
         assert re.search(rf"^{name}(_count)?{{(.*,)?{label}", text, re.M), f"{name} lacks the label {label}"
 
 
+def split_groups(release):
+    """The ids of the groups that were split during the recording."""
+    file = release / "recording.json"
+    return json.loads(file.read_text(encoding="utf-8")).get("split", []) if file.exists() else []
+
+
+def master_key_flags(below):
+    """The flags for a backup.tar.xz that was unpacked here. An encrypted one comes with its keys."""
+    return ["--master-keys", below / "master.keys"] if (below / "master.keys").exists() else []
+
+
 def unpack(archive, below):
     with tarfile.open(archive) as packed:
         packed.extractall(below)

@@ -56,7 +56,7 @@ class Region(CommandLine):
     """
 
     def __init__(self, programs, data, nodes, groups, secure):
-        data.mkdir()
+        data.mkdir(exist_ok=True)
         self.name, self.data, self.groups, self.secure = data.name, data, groups, secure
         self.nodes = [NodeProcess(programs, data / f"node{number}.log") for number in range(1, nodes + 1)]
         self.config_file, self.ca_file, self.key, self._formed = data / "fastpathd.toml", None, None, False
