@@ -3,7 +3,7 @@ file(GLOB library CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc
      ${CMAKE_CURRENT_SOURCE_DIR}/primitives/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/streams/*.cc
      ${CMAKE_CURRENT_SOURCE_DIR}/internal/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/internal/io/*.cc
      ${CMAKE_CURRENT_SOURCE_DIR}/internal/io/tls/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/primitives/internal/*.cc
-     ${CMAKE_CURRENT_SOURCE_DIR}/walk/*.cc)
+     ${CMAKE_CURRENT_SOURCE_DIR}/walk/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/health/*.cc)
 find_package(OpenSSL 3 REQUIRED)
 add_library(fastpath_client STATIC ${library})
 add_library(fastpath::client ALIAS fastpath_client)

@@ -1,10 +1,12 @@
 // The warnings of `cluster status`, for states that real nodes reach only under rare faults.
-#include "client/cli/cluster/risks.h"
+#include "client/health/risks.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <string>
+
+#include "client/cli/cluster/view.h"
 
 namespace fastpath::client::cli {
 namespace {

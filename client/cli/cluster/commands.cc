@@ -8,8 +8,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "client/cli/cluster/parts.h"
-#include "client/cli/cluster/risks.h"
 #include "client/cli/cluster/view.h"
+#include "client/health/risks.h"
 #include "client/walk/blocking_walk.h"
 #include "partition/protocol/successors.h"
 

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "client/cli/context.h"
+#include "client/health/cluster_view.h"
 
 namespace fastpath::client::cli {
 
@@ -29,7 +30,6 @@ void WriteSplitProgress(const api::SplitsStatus& status, JsonWriter& json);  // 
 bool RefusedAsSplit(const api::Map& map, uint32_t id);
 
 // --- shares.cc: shows meta's description of the cluster
-const api::ClusterResult::NodeStatus* ShareOf(const api::ClusterResult& result, uint32_t node);
 std::string StateName(api::NodeSettings::State state);
 std::string BytesInWords(uint64_t bytes);
 // "3 moves left (1.2 GiB), about 40s", or "balanced".

@@ -17,13 +17,6 @@ std::string MoveReasonName(const api::Move& move) {
 
 }  // namespace
 
-const api::ClusterResult::NodeStatus* ShareOf(const api::ClusterResult& result, uint32_t node) {
-  for (const api::ClusterResult::NodeStatus& share : result.nodes()) {
-    if (share.settings().node() == node) return &share;
-  }
-  return nullptr;
-}
-
 std::string StateName(api::NodeSettings::State state) {
   return absl::AsciiStrToLower(api::NodeSettings::State_Name(state));
 }

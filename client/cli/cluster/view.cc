@@ -8,47 +8,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "partition/protocol/broken_links.h"
-#include "partition/protocol/group_id.h"
-#include "partition/protocol/map.h"
 #include "partition/protocol/successors.h"
 
 namespace fastpath::client::cli {
-
-const api::ReplicaStatus* ClusterView::Replica(uint32_t node, uint32_t group) const {
-  auto found = nodes.find(node);
-  if (found == nodes.end()) return nullptr;
-  for (const api::ReplicaStatus& replica : found->second.replicas()) {
-    // The node may know of a split that the map lacks, or the reverse.
-    if (NumberOfId(replica.group()) == NumberOfId(group)) return &replica;
-  }
-  return nullptr;
-}
-
-uint32_t ClusterView::LeaderNode(uint32_t group) const {
-  uint32_t leader = 0;
-  uint64_t term = 0;
-  for (const auto& [node, status] : nodes) {
-    const api::ReplicaStatus* replica = Replica(node, group);
-    if (replica == nullptr || replica->role() != "leader" || replica->term() < term) continue;
-    leader = node;
-    term = replica->term();
-  }
-  return leader;
-}
-
-const api::ReplicaStatus* ClusterView::Leader(uint32_t group) const {
-  uint32_t node = LeaderNode(group);
-  return node == 0 ? nullptr : Replica(node, group);
-}
-
-const api::ReplicaStatus::Follower* ClusterView::Follower(uint32_t node, uint32_t group) const {
-  const api::ReplicaStatus* leader = Leader(group);
-  if (leader == nullptr) return nullptr;
-  for (const api::ReplicaStatus::Follower& follower : leader->followers()) {
-    if (follower.node() == node) return &follower;
-  }
-  return nullptr;
-}
 
 Result<ClusterView> Look(Client& client, std::chrono::milliseconds patience) {
   Result<api::Map> map = client.ClusterMap().Wait();
@@ -117,10 +79,6 @@ std::string WhyGroupNotReady(const ClusterView& view, const api::GroupDescriptor
 }
 
 }  // namespace
-
-std::string FaultOfMap(const ClusterView& view) {
-  return std::string(DataGroupsOf(view.map).status().message());
-}
 
 std::string WhyNotReady(const ClusterView& view, size_t nodes) {
   size_t there = view.nodes.size();

@@ -9,6 +9,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "client/health/risks.h"
 #include "partition/model/codec.h"
 #include "partition/model/global_table.h"
 #include "partition/model/json.h"
@@ -181,10 +182,23 @@ void WriteRegions(const Survey& survey, JsonWriter& json) {
   json.EndArray().EndObject();
 }
 
+// These include the nodes' `warnings` and the `zoneProblems`, which older pages read instead.
+void WriteRisks(const Survey& survey, JsonWriter& json) {
+  client::ClusterView view{.map = survey.map, .placement = survey.placement};
+  for (const auto& [node, status] : survey.statuses) {
+    const bool ours = status.cluster_id().empty() || status.cluster_id() == survey.map.cluster_id();
+    if (ours && status.node() == node) view.nodes[node] = status;
+  }
+  json.Name("unsettled").Bool(client::HasPassingRisks(view)).Name("warnings").BeginArray();
+  for (const std::string& risk : client::RisksOf(view)) json.String(risk);
+  json.EndArray();
+}
+
 std::string SurveyAsJson(Survey& survey) {
   partition::KeepLinksBetweenAnsweringNodes(survey.map, survey.statuses);
   JsonWriter json;
   json.BeginObject().Name("id").String(absl::BytesToHexString(survey.map.cluster_id()));
+  WriteRisks(survey, json);
   WriteRegions(survey, json);
   json.Name("nodes").BeginArray();
   for (const api::Node& node : survey.map.nodes()) {

@@ -31,18 +31,18 @@ function freeSpace({ freeBytes, diskBytes, full }) {
   return full ? badge("bad", `full: ${text}`) : text;
 }
 
-const warningsOf = (cluster) => [...cluster.nodes.flatMap((node) =>
-  node.foreign ? [`A node of another cluster answers at the address of node ${node.id}`] : node.warnings),
-...(cluster.zoneProblems ?? []), ...regionWarnings(cluster)];
+const warningsOf = (cluster) => [
+  ...cluster.nodes.filter((node) => node.foreign).map((node) => `A node of another cluster answers at the address of node ${node.id}`),
+  ...cluster.warnings ?? cluster.nodes.flatMap((node) => node.warnings), ...regionWarnings(cluster)];
 
 function verdict(cluster) {
   const { nodes, groups, moves, waitsFor } = cluster;
   const having = (tone) => groups.filter((group) => group.tone === tone).length;
   const silent = nodes.filter((node) => !node.answers).length;
   if (having("bad")) return ["bad", "Unavailable", `${plural(having("bad"), "group")} cannot take writes: see the runbook`];
-  if (warningsOf(cluster).length) return ["warn", "Needs attention", `${plural(warningsOf(cluster).length, "warning")} below`];
   if (having("warn")) return ["warn", "Degraded", `A replica is missing or behind in ${plural(having("warn"), "group")}`];
   if (silent) return ["warn", "Degraded", `No answer from ${plural(silent, "node")}`];
+  if (warningsOf(cluster).length) return ["warn", "Needs attention", `${plural(warningsOf(cluster).length, "warning")} below`];
   if (moves) return ["good", "Healthy", `${plural(moves, "replica")} to move`];
   return ["good", "Healthy", waitsFor || `${plural(nodes.length, "node")}, every group has a leader`];
 }

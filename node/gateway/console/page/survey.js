@@ -3,6 +3,7 @@ import { call } from "./api.js";
 
 const HISTORY_POINTS = 60;
 const BURST_MS = 1000;
+const SETTLING_MS = 500;
 const BEHIND_MS = 10000;
 const OPERATORS_REQUESTS = ["admin", "map", "table", "unknown"];
 const history = [];
@@ -81,8 +82,15 @@ function percentiles(latencies) {
     ({ ...row, p50: percentileMs(row, 0.5), p99: percentileMs(row, 0.99), p999: percentileMs(row, 0.999) }));
 }
 
+// As in `fastpath cluster status`: an election gets a moment to end before it is a warning.
+async function describeCluster() {
+  const look = () => call("DescribeCluster", {}, "FastpathConsole");
+  const first = await look();
+  return first.unsettled ? new Promise((resolve) => setTimeout(resolve, SETTLING_MS)).then(look) : first;
+}
+
 export async function survey() {
-  const cluster = await call("DescribeCluster", {}, "FastpathConsole");
+  const cluster = await describeCluster();
   const { nodes } = cluster;
   const ofAllNodes = (list) => nodes.flatMap((node) => node[list].map((row) => ({ ...row, node: node.id })));
   const groups = new Map(cluster.groups.map((group) => [group.id, { ...group, replicas: [], reads: 0, writes: 0 }]));

@@ -1,13 +1,13 @@
-// The warnings of `cluster status`: the states in which a cluster has less safety than it should.
-// With --strict, any of them decides the exit code.
+// The warnings of `cluster status` and the console: the states in which a cluster has less safety
+// than it should. With --strict, any of them decides the exit code.
 #pragma once
 
 #include <string>
 #include <vector>
 
-#include "client/cli/cluster/view.h"
+#include "client/health/cluster_view.h"
 
-namespace fastpath::client::cli {
+namespace fastpath::client {
 
 inline constexpr char kLostMajorityAdvice[] =
     "Start the missing nodes. If they are lost for good, follow \"Lost majority\" in the runbook "
@@ -25,4 +25,4 @@ std::vector<std::string> RisksOf(const ClusterView& view);
 // off, accept, send or require. Older programs report nothing, and have no TLS.
 std::string TlsModeOf(const api::StatusResult& status);
 
-}  // namespace fastpath::client::cli
+}  // namespace fastpath::client

@@ -1,4 +1,4 @@
-#include "client/cli/cluster/risks.h"
+#include "client/health/risks.h"
 
 #include <algorithm>
 #include <ctime>
@@ -8,11 +8,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "client/cli/cluster/parts.h"
 #include "partition/protocol/successors.h"
 #include "partition/protocol/zones.h"
 
-namespace fastpath::client::cli {
+namespace fastpath::client {
 namespace {
 
 constexpr int64_t kCertificateDay_s = 86'400;
@@ -216,4 +215,4 @@ std::string TlsModeOf(const api::StatusResult& status) {
   return status.tls().mode().empty() ? "off" : status.tls().mode();
 }
 
-}  // namespace fastpath::client::cli
+}  // namespace fastpath::client
