@@ -22,6 +22,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -46,6 +47,7 @@
 #include "node/io/operation_counters.h"
 #include "node/io/region_access.h"
 #include "node/io/resources.h"
+#include "node/io/shared_settings.h"
 #include "node/io/signals.h"
 #include "node/node.h"
 #include "node/recover/recover.h"
@@ -305,13 +307,24 @@ class Process {
     }
   }
 
+  // Some settings matter only while the cluster requires no keys, so it waits until that is known.
+  void ShareSettings() {
+    const auto keys = ClusterKeys();
+    if (keys == nullptr) return;
+    const KeysInUse now{backup_storage_->master_keys, tls_.in_use(), keys->required()};
+    if (std::exchange(shared_, now) != now)
+      node_->SetSharedSettings(SharedSettingsOf(config_, now));
+  }
+
   void WatchTls() {
     tls_.Inform(*node_);
+    ShareSettings();
     executor_.At(clock_.Monotonic() + kTlsWatch_us, [this] { WatchTls(); });
   }
 
   void Ready() {
     tls_.WarnOfMissingKeys(*node_);
+    ShareSettings();
     ServeGateway();
     StartArchivers();
     std::fprintf(
@@ -400,6 +413,7 @@ class Process {
   std::string gateway_address_;
   std::unique_ptr<Archivers> archivers_;  // From the time at which the node is ready.
   int exit_code_ = 0;
+  std::optional<KeysInUse> shared_;  // As of the last SetSharedSettings.
   bool stopping_ = false;
   std::vector<std::function<void(absl::Status)>> awaiting_check_;
   std::jthread checker_;

@@ -54,7 +54,19 @@ void Node::Fail(absl::Status why) {
 Environment Node::MakeEnvironment() {
   return {ports_.clock, ports_.random,    ports_.executor, ports_.engine,
           log_.get(),   transport_.get(), &options_,       &identity_,
-          &metrics_,    space_.get(),     &background_};
+          &metrics_,    space_.get(),     &background_,    &failing_};
+}
+
+Reporter::Rider Node::MakeRider() {
+  const auto fill = [this](peer::Report& report) {
+    region_watch_->Fill(report);
+    settings_.Fill(report);
+  };
+  const auto answered = [this](const peer::ReportResult& result) {
+    region_watch_->Answered(result);
+    settings_.Answered(result);
+  };
+  return {fill, answered};
 }
 
 void Node::Start() {
@@ -199,10 +211,8 @@ void Node::Build(const storage::RaftLog::Notes& notes) {
   throttle_ =
       std::make_unique<Throttle>(ports_.clock, budgets_.get(), [this] { reporter_->Changed(); });
   strays_ = std::make_unique<Strays>(env, shard_.get(), directory_.get());
-  reporter_ = std::make_unique<Reporter>(
-      env, shard_.get(), directory_.get(), traffic_.get(), keys_.get(), budgets_.get(), &self_,
-      Reporter::Rider{std::bind_front(&RegionWatch::Fill, region_watch_.get()),
-                      std::bind_front(&RegionWatch::Answered, region_watch_.get())});
+  reporter_ = std::make_unique<Reporter>(env, shard_.get(), directory_.get(), traffic_.get(),
+                                         keys_.get(), budgets_.get(), &self_, MakeRider());
   timekeeper_ = std::make_unique<Timekeeper>(env, shard_.get(), reporter_.get());
   router_ = std::make_unique<Router>(
       env, shard_.get(), directory_.get(), transactions_.get(), transact_gets_.get(),
@@ -210,7 +220,7 @@ void Node::Build(const storage::RaftLog::Notes& notes) {
                          standing_.get(), timekeeper_.get(), callbacks_.restart,
                          callbacks_.check_restart, rebuilder_.get(), lag_watch_.get(),
                          deliveries_.get(), throttle_.get(), reporter_.get(), region_watch_.get(),
-                         [this] { return region_problem(); }, region_peers_.get()});
+                         [this] { return region_problem(); }, region_peers_.get(), &settings_});
   server_ = std::make_unique<Server>(env, ports_.client_network, router_.get(), index_waits_.get(),
                                      keys_.get(), secrets);
   stream_trim_ = std::make_unique<StreamTrim>(env, &shard_->replicas());
@@ -562,6 +572,7 @@ Answerer Node::WithGrants(raft::NodeId from, const peer::Report& report, Answere
         if (reply.has_report()) {
           budgets_->Answer(from, report.budgets(), *reply.mutable_report());
           region_watch_->Answer(report, *reply.mutable_report());
+          settings_.Answer(report, *reply.mutable_report());
         }
         std::move(answer)(std::move(reply));
       });

@@ -26,6 +26,7 @@
 #include "node/cluster/meta_driver.h"
 #include "node/cluster/rebuilder.h"
 #include "node/cluster/reporter.h"
+#include "node/cluster/settings_watch.h"
 #include "node/cluster/standing.h"
 #include "node/cluster/strays.h"
 #include "node/cluster/timekeeper.h"
@@ -87,6 +88,11 @@ class Node {
   // 27 seconds at most (drain.cc), then `done`.
   void Shutdown(std::function<void()> done);
 
+  // Call it at the start, and again when they change.
+  void SetSharedSettings(std::vector<peer::SharedSetting> settings) {
+    settings_.Set(std::move(settings));
+  }
+
   // The state of TLS, and the key of this node's certificate (api.Node). Call it before Start, and
   // again when they change.
   void SetTls(api::TlsStatus status, std::string key) {
@@ -111,6 +117,8 @@ class Node {
   }
   const Metrics& metrics() const { return metrics_; }
   const BackgroundBudget& background() const { return background_; }
+  const FailingJobs& failing() const { return failing_; }
+  const SettingsWatch& settings() const { return settings_; }
   const Shard& shard() const { return *shard_; }
   const Directory& directory() const { return *directory_; }
   const Standing& standing() const { return *standing_; }
@@ -138,6 +146,7 @@ class Node {
 
   void Fail(absl::Status why);
   Environment MakeEnvironment();
+  Reporter::Rider MakeRider();
   absl::Status Listen();
   // Tries again while the disk has no space for a log segment.
   void OpenLog();
@@ -163,8 +172,8 @@ class Node {
   Answerer WithLeader(raft::GroupId group, Answerer answer);
   // Turns an OK into OUTDATED, unless the group has this id at that moment.
   Answerer UnderId(uint32_t id, Answerer answer);
-  // Adds the budgets' grants and the region's news to the answer of a report, if meta's leader has
-  // taken it.
+  // Adds the budgets' grants, and the news of the region and of settings, to the answer of a
+  // report, if meta's leader has taken it.
   Answerer WithGrants(raft::NodeId from, const peer::Report& report, Answerer answer);
   void AddReplica(const peer::AddReplica& add, Answerer answer);
   void MoveLeader(const peer::MoveLeader& move, Answerer answer);
@@ -185,6 +194,8 @@ class Node {
   api::Node self_;
   Metrics metrics_;
   BackgroundBudget background_{ports_.clock, ports_.executor};
+  FailingJobs failing_{ports_.clock};
+  SettingsWatch settings_{ports_.clock};
   bool failed_ = false;
   bool waits_for_space_ = false;
   bool running_ = false;

@@ -696,6 +696,8 @@ void Router::FillStatus(api::StatusResult* status) const {
   management_.standing->Describe(*status);
   env_.space->Describe(*status);
   directory_->AddWarnings(*status);
+  env_.failing->Describe([this](raft::GroupId group) { return directory_->IdOf(group); }, *status);
+  for (const auto& each : management_.settings->differences()) status->add_warnings(each.warning());
   status->set_region(env_.options->region.name);
   status->set_region_problem(management_.region_problem());
   management_.region_watch->AddWarnings(*status);

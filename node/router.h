@@ -15,6 +15,7 @@
 #include "absl/types/span.h"
 #include "node/cluster/directory.h"
 #include "node/cluster/meta_driver.h"
+#include "node/cluster/settings_watch.h"
 #include "node/cluster/traffic.h"
 #include "node/environment/environment.h"
 #include "node/environment/lifetime.h"
@@ -62,6 +63,7 @@ class Router {
     const RegionWatch* region_watch = nullptr;
     std::function<std::string()> region_problem;  // See Node::region_problem.
     RegionPeers* region_peers = nullptr;
+    const SettingsWatch* settings = nullptr;
   };
   Router(const Environment& environment, Shard* shard, Directory* directory,
          Transactions* transactions, TransactGets* transact_gets, Management management);

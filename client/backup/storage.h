@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "client/backup/master_keys.h"
 #include "client/backup/store.h"
 
 namespace fastpath::client::backup {
@@ -20,7 +21,8 @@ struct Storage {
   std::vector<std::string> buckets;
   // Makes all requests to S3 fail with Cancelled, now and later.
   std::function<void()> stop = [] {};
-  std::shared_ptr<Store> below_encryption;  // Null: `folder` has no such layer.
+  std::shared_ptr<Store> below_encryption;        // Null: `folder` has no such layer.
+  std::shared_ptr<const MasterKeys> master_keys;  // Null: the node has none.
 
   // `folder` encrypts if the node has master keys. Exports, imports and the records of jobs use
   // this one instead.

@@ -146,6 +146,28 @@ groups:
             The group that they belong to takes no writes, so writes to their table fail, or an
             async index falls behind. Follow "Index rows wait" in the runbook.
 
+      - alert: FastpathJobFails
+        expr: fastpath_job_failing_seconds > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: The job {{ $labels.name }} keeps failing on the Fastpath node {{ $labels.instance }}.
+          description: >-
+            `fastpath cluster status` gives its last error. Follow "A background job keeps failing"
+            in the runbook.
+
+      - alert: FastpathSettingsDiffer
+        expr: fastpath_setting_differs == 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: The Fastpath node {{ $labels.instance }} differs from the others in {{ $labels.key }}.
+          description: >-
+            This key must be the same on all nodes. `fastpath cluster status` shows the difference.
+            Follow "Settings differ" in the runbook.
+
       - alert: FastpathGroupCannotSplit
         expr: fastpath_groups_unsplit > 0
         for: 5m

@@ -87,6 +87,7 @@ void KeyStore::Store() {
 void KeyStore::Stored(uint64_t version, const absl::Status& status) {
   storing_ = false;
   if (!status.ok()) {
+    env_.failing->Failed("access_keys", FailingJobs::kNoGroup, status.message());
     store_after_ = ticked_ + kStoreRetry_us;
     return;
   }

@@ -325,9 +325,10 @@ void Purge::Look(Job& job, std::string from) {
                                      id = job.id](absl::StatusOr<storage::ScanResult> page) {
                       Job* living = Living(group, id);
                       if (living == nullptr) return;
-                      // A failed read is tried again. If the engine is broken, its writes stop the
-                      // node.
-                      if (!page.ok()) return Retry(*living, kRefusedPause_us);
+                      if (!page.ok()) {
+                        env_.failing->Failed(kPurgeAccount, group, page.status().message());
+                        return Retry(*living, kRefusedPause_us);
+                      }
                       env_.metrics->purge_rows += page->rows.size();
                       Looked(*living, *page);
                     }));
@@ -432,6 +433,7 @@ void Purge::Propose(Job& job) {
                                                   id = job.id](const Proposed& proposed) {
     Job* living = Living(group, id);
     if (living == nullptr) return;
+    env_.failing->NoteProposal(kPurgeAccount, group, proposed.code, proposed.message);
     if (proposed.code != api::OK) return Retry(*living, kRefusedPause_us);
     living->busy = false;
     env_.metrics->purged_items += proposed.outcome->purged();

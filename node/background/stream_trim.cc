@@ -112,6 +112,9 @@ void StreamTrim::Probe(const Search& search) {
                      const auto row =
                          partition::DecodeStreamRow(found ? std::string_view(**value) : "");
                      if (!row.ok()) {
+                       // An absent row is no failure: it was trimmed meanwhile.
+                       const absl::Status why = found ? row.status() : value.status();
+                       if (!why.ok()) env_.failing->Failed("trim", next.place.first, why.message());
                        --searches_;
                        return;
                      }
@@ -138,6 +141,7 @@ void StreamTrim::Cut(const Search& search) {
   command.mutable_trim_stream()->set_through(search.high - 1);
   command.mutable_trim_stream()->set_offset(search.high_offset);
   found->second->Propose(&command, lifetime_.Guard([this, search](const Proposed& proposed) {
+    env_.failing->NoteProposal("trim", search.place.first, proposed.code, proposed.message);
     if (proposed.code != api::OK) return;
     oldest_[search.place] = search.high_stamp;
     ++env_.metrics->stream_trims;

@@ -109,9 +109,9 @@ void TableWalker::Read(Job& job) {
                                      id = job.id](absl::StatusOr<storage::ScanResult> page) {
                       Job* living = Living(group, id);
                       if (living == nullptr) return;
-                      // If the engine is broken, its writes stop the node.
-                      if (!page.ok()) return Retry(*living);
-                      TakePage(*living, *page);
+                      if (page.ok()) return TakePage(*living, *page);
+                      env_.failing->Failed(account_, group, page.status().message());
+                      Retry(*living);
                     }));
 }
 
@@ -137,6 +137,7 @@ void TableWalker::Propose(Job& job) {
                                                   id = job.id](const Proposed& proposed) {
     Job* living = Living(group, id);
     if (living == nullptr) return;
+    env_.failing->NoteProposal(account_, group, proposed.code, proposed.message);
     if (proposed.code != api::OK) return Retry(*living);
     if (!living->walk->Applied(living->command)) return;
     living->rest.begin = living->after;

@@ -39,7 +39,7 @@ class TableWalker {
     virtual bool Applied(const command::Command& command) = 0;
   };
 
-  // `account` pays for the pages.
+  // `account` pays for the pages, and names the job if it keeps failing.
   TableWalker(const Environment& environment, Find find, std::string account);
   ~TableWalker();
 

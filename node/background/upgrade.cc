@@ -38,8 +38,7 @@ void Upgrade::Propose(Replica& replica, uint32_t version) {
   command.mutable_set_version()->set_version(version);
   replica.Propose(&command, lifetime_.Guard([this, group](const Proposed& proposed) {
     under_way_.erase(group);
-    if (proposed.code == api::OK) return;
-    spdlog::debug("group_upgrade_put_off group={} reason=\"{}\"", group, proposed.message);
+    env_.failing->NoteProposal("upgrade", group, proposed.code, proposed.message);
   }));
 }
 

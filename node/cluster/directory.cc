@@ -55,6 +55,7 @@ void Directory::Update(const api::Map& map) {
   if (map.version() <= heard_.version() && !heard_.cluster_id().empty()) return;
   if (const absl::Status valid = ValidateMap(map); !valid.ok()) {
     spdlog::warn("map_refused reason=\"{}\"", std::string(valid.message()));
+    env_.failing->Failed("map", FailingJobs::kNoGroup, valid.message());
     return;
   }
   const bool nodes_differ = NodesDiffer(map);

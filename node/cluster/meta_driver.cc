@@ -168,6 +168,8 @@ void MetaDriver::Register(Replica& meta, const api::Node& node) {
     registering_.erase(id);
     if (proposed.code == api::OK && proposed.outcome->code() != api::OK) {
       spdlog::warn("node_refused node={} reason=\"{}\"", id, proposed.outcome->message());
+      env_.failing->Failed("map", FailingJobs::kNoGroup,
+                           absl::StrCat("node ", id, ": ", proposed.outcome->message()));
     }
   }));
 }
@@ -334,6 +336,9 @@ void MetaDriver::SettleIn(const api::Table& table, uint32_t id) {
           return;
         }
         settling.asked.erase(id);
+        if (answer.ok() && answer->status() == peer::REFUSED) {
+          env_.failing->Failed("table_change", NumberOfId(id), answer->message());
+        }
         if (!answer.ok() || answer->status() != peer::OK) return;
         settling.done.insert(id);
         DriveSoon();

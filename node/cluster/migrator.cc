@@ -103,7 +103,13 @@ void Migrator::Drive(Replica& meta) {
   *command.mutable_migrate() = *std::move(step);
   meta.Propose(&command, lifetime_.Guard([this](const Proposed& proposed) {
     proposing_ = false;
-    if (proposed.code != api::OK || proposed.outcome->code() == api::OK) return;
+    env_.failing->NoteProposal("migration", FailingJobs::kNoGroup, proposed.code, proposed.message);
+    if (proposed.code != api::OK) return;
+    if (proposed.outcome->code() == api::OK) {
+      return env_.failing->Succeeded("migration", FailingJobs::kNoGroup);
+    }
+    env_.failing->Failed("migration", FailingJobs::kNoGroup, proposed.outcome->message(),
+                         kRefusedStepPause_us);
     spdlog::warn("index_migration_refused reason=\"{}\"", proposed.outcome->message());
     next_step_ = env_.clock->Monotonic() + kRefusedStepPause_us;
   }));

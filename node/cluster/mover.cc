@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "node/peers/transport.h"
 
 namespace fastpath::node {
@@ -153,6 +154,7 @@ void Mover::Begin(Replica& meta, const api::Move& move) {
 void Mover::End(Replica& meta, const api::Move& move, bool finished) {
   LogMove(finished ? "move_finished" : "move_cancelled", move);
   ++(finished ? env_.metrics->moves_finished : env_.metrics->moves_cancelled);
+  if (finished) env_.failing->Succeeded("move", move.group());
   if (!finished) invited_[move.to()] = env_.clock->Monotonic() + kAskLasts_us;
   if (unrecorded_.erase(move.group()) > 0) return wake_();
   command::Place place;
@@ -173,6 +175,9 @@ void Mover::WatchHeadway(const api::Move& move) {
   if (copied < std::exchange(known.copied_bytes, copied)) ++known.restarts;
   if (now - known.at > kStalled_us || (known.restarts > kRestartsLimit && copied > 0)) {
     barred_[{move.group(), move.to()}] = now + kBarred_us;
+    env_.failing->Failed("move", move.group(),
+                         absl::StrCat("the copy to node ", move.to(), " makes no headway"),
+                         kBarred_us + 2 * kStalled_us);
   }
   if (move.reason() == api::Move::BALANCE) moved_at_ = now;
 }

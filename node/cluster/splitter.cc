@@ -102,6 +102,7 @@ void Splitter::Enter(Replica& meta, const api::GroupDescriptor& child) {
     if (proposed.outcome->code() != api::OK) {
       spdlog::error("split_not_entered child={} reason=\"{}\"", number,
                     proposed.outcome->message());
+      env_.failing->Failed("split", NumberOfId(parent), proposed.outcome->message());
       return;
     }
     spdlog::info("split_finished group={} lower={} upper={}", parent, parent + kIdsPerSplit,
@@ -351,6 +352,9 @@ void Splitter::Ask(const api::GroupDescriptor& group, const api::SplitOrder& ord
   call.mutable_split_group()->set_epoch(group.epoch());
   call.mutable_split_group()->set_child(order.child());
   auto answered = [this, id = order.group()](const absl::StatusOr<peer::Answer>& answer) {
+    if (answer.ok() && answer->status() == peer::REFUSED) {
+      env_.failing->Failed("split", NumberOfId(id), answer->message());
+    }
     asked_[id] = {
         .again_at = env_.clock->Monotonic() + kSplitCallPause_us,
         .flushed_until = asked_[id].flushed_until,

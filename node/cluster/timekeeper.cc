@@ -105,7 +105,9 @@ void Timekeeper::SpreadShift() {
     command::Command command;
     command.mutable_time()->mutable_shift()->set_serial(shift.serial());
     command.mutable_time()->mutable_shift()->set_seconds(shift.seconds());
-    replica->Propose(&command, [](const Proposed&) {});
+    replica->Propose(&command, [failing = env_.failing, group = group](const Proposed& proposed) {
+      failing->NoteProposal("time_repair", group, proposed.code, proposed.message);
+    });
   }
 }
 

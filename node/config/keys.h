@@ -23,6 +23,17 @@ inline constexpr uint32_t kReplicasLimit = 7;  // Of one group.
 // Its comparator makes it another type than AccessKeys, whose values are checked as secrets.
 using RegionAddresses = decltype(RegionPeer::addresses);
 
+// Whether nodes may differ in a key.
+enum class KeyScope {
+  kUndecided,  // The suite node_config fails.
+  kNode,       // They may.
+  // They must not, and status shows the values if they do. So a file or a secret needs a form in
+  // node/io/shared_settings.cc.
+  kCluster,
+  // They must not, and the value is compared in the map or as a part of another key.
+  kClusterIndirectly,
+};
+
 struct ConfigKey {
   using Field =
       std::variant<std::string*, bool*, uint32_t*, uint64_t*, int64_t*, std::optional<uint64_t>*,
@@ -32,7 +43,8 @@ struct ConfigKey {
     int64_t high = 0;  // Inclusive.
   };
 
-  std::string name;      // With its section: "listen.client".
+  std::string name;  // With its section: "listen.client".
+  KeyScope scope = KeyScope::kUndecided;
   std::string flag;      // Empty: only the file sets the key.
   std::string variable;  // The environment variable that is read if the flag is absent.
   Field field;           // Where the value goes. The field's initial value is the default.

@@ -3,6 +3,7 @@
 
 #include "node/config/options.h"
 #include "node/environment/disk_space.h"
+#include "node/environment/failing_jobs.h"
 #include "node/environment/identity.h"
 #include "node/environment/metrics.h"
 #include "raft/ports.h"
@@ -26,6 +27,7 @@ struct Environment {
   Metrics* metrics = nullptr;
   DiskSpace* space = nullptr;
   BackgroundBudget* background = nullptr;
+  FailingJobs* failing = nullptr;
 
   // This node refuses writes that add data.
   bool disk_full() const { return space->full(); }

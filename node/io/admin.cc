@@ -201,6 +201,21 @@ void AddDisk(const DiskSpace& space, Families& out) {
             space.free_reserve_bytes());
 }
 
+void AddSettings(const SettingsWatch& settings, Families& out) {
+  MetricFamily& family =
+      out.Add("setting_differs", "1: most other nodes have another value.", MetricType::Gauge);
+  for (const auto& each : settings.differences()) Families::Put(family, {{"key", each.key()}}, 1);
+}
+
+// Prometheus reserves the label "job".
+void AddFailingJobs(const FailingJobs& jobs, Families& out) {
+  MetricFamily& family = out.Add("job_failing_seconds",
+                                 "How long a background job has kept failing.", MetricType::Gauge);
+  for (const auto& [name, job] : jobs.List()) {
+    Families::Put(family, {{"name", name}}, job.lasted / 1'000'000);
+  }
+}
+
 void AddTls(const api::TlsStatus& tls, Families& out) {
   out.Gauge("tls_expiry_timestamp_seconds", "The end of this node's certificate; 0: it has none.",
             tls.expires_s());
@@ -496,6 +511,8 @@ std::string RenderMetrics(const Node& node, const ProcessView& process) {
   AddLeaderless(node.directory(), out);
   AddRaft(node, out);
   AddDisk(node.space(), out);
+  AddSettings(node.settings(), out);
+  AddFailingJobs(node.failing(), out);
   AddSplits(node, out);
   AddLoad(node, out);
   AddBudgets(node.budgets(), out);

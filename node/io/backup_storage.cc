@@ -84,6 +84,7 @@ absl::StatusOr<client::backup::Storage> OpenBackupStorage(const Config& config) 
   if (!encryption.ok()) {
     return WrongStorageKey("backup.master_keys_file", encryption.status().message());
   }
+  storage.master_keys = encryption->keys;
   storage.below_encryption = storage.folder.store();
   storage.folder = client::backup::WithEncryption(storage.folder, *encryption);
   return storage;

@@ -28,6 +28,8 @@ class NodeTls {
 
   // Call it before the node starts, and then every second.
   void Inform(Node& node);
+  // As of the last Inform. Null: TLS is off.
+  std::shared_ptr<const client::internal::TlsCredentials> in_use() const { return in_use_; }
   // Logs the ports beyond loopback that lack TLS or keys. Keys are known once the node is ready.
   void WarnOfPlainPorts() const;
   void WarnOfMissingKeys(const Node& node) const;

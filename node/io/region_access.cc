@@ -21,13 +21,9 @@ client::TlsFiles TlsFilesOfPeer(const RegionPeer& peer) {
 // keep plain connections on loopback.
 class RegionDialer final : public client::internal::Dialer {
  public:
-  RegionDialer(const RegionPeer& peer, AsioExecutor& executor)
-      : peer_(peer),
-        executor_(executor),
-        tcp_(executor.context(),
-             peer.ca_file.empty()
-                 ? nullptr
-                 : std::make_shared<client::internal::TlsContext>(TlsFilesOfPeer(peer))) {}
+  RegionDialer(const RegionPeer& peer, AsioExecutor& executor,
+               std::shared_ptr<client::internal::TlsContext> tls)
+      : peer_(peer), executor_(executor), tcp_(executor.context(), std::move(tls)) {}
 
   void Dial(const std::string& address,
             std::function<void(absl::StatusOr<std::unique_ptr<client::internal::Channel>>)> done)
@@ -57,15 +53,23 @@ absl::Status CheckRegionFiles(const RegionOptions& region) {
 }
 
 std::unique_ptr<client::internal::Dialer> TcpRegionAccess::NewDialer(const std::string& peer) {
-  return std::make_unique<RegionDialer>(region_.peers.at(peer), executor_);
+  const RegionPeer& options = region_.peers.at(peer);
+  if (!options.ca_file.empty()) {
+    tls_[peer] = std::make_shared<client::internal::TlsContext>(TlsFilesOfPeer(options));
+  }
+  return std::make_unique<RegionDialer>(options, executor_, tls_[peer]);
 }
 
-std::string TcpRegionAccess::ReadKey(const std::string& peer) {
+absl::Status TcpRegionAccess::CheckTls(const std::string& peer) {
+  return tls_[peer] == nullptr ? absl::OkStatus() : tls_[peer]->Current().problem;
+}
+
+absl::StatusOr<std::string> TcpRegionAccess::ReadKey(const std::string& peer) {
   const std::string& file = region_.peers.at(peer).access_key_file;
   // A second read of a pipe would block the node.
   struct stat info {};
-  if (stat(file.c_str(), &info) != 0 || !S_ISREG(info.st_mode)) return "";
-  return ReadPeerKey(file).value_or("");
+  if (file.empty() || (stat(file.c_str(), &info) == 0 && !S_ISREG(info.st_mode))) return "";
+  return ReadPeerKey(file);
 }
 
 }  // namespace fastpath::node

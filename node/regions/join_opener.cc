@@ -73,6 +73,8 @@ void JoinOpener::Open(const api::Table& table) {
       MemberStep::Update("", table, change, "").request, audit,
       lifetime_.Guard([this, space = table.space(), name = table.name()](const api::Reply& reply) {
         if (reply.code() == api::OK) spdlog::info("region_joined table={}", name);
+        sites_->env().failing->NoteProposal("region_join", FailingJobs::kNoGroup, reply.code(),
+                                            "table " + name + ": " + reply.message());
         opening_.erase(space);
       }));
 }

@@ -65,7 +65,7 @@ client::internal::Core* RegionPeers::Find(const std::string& name) {
   auto client = std::make_unique<Client>(
       env_, peer->second,
       access_ != nullptr ? access_->NewDialer(name) : std::make_unique<ClientDialer>(network_));
-  if (access_ != nullptr) client->SignIn(access_->ReadKey(name));
+  if (access_ != nullptr) ReadFiles(name, *client);
   return &clients_.emplace(name, std::move(client)).first->second->core;
 }
 
@@ -74,7 +74,14 @@ void RegionPeers::Tick() {
   const Micros now = env_.clock->Monotonic();
   if (now < next_key_look_) return;
   next_key_look_ = now + kPeerKeyLook_us;
-  for (const auto& [name, client] : clients_) client->SignIn(access_->ReadKey(name));
+  for (const auto& [name, client] : clients_) ReadFiles(name, *client);
+}
+
+void RegionPeers::ReadFiles(const std::string& name, Client& client) {
+  const absl::StatusOr<std::string> key = access_->ReadKey(name);
+  if (key.ok()) client.SignIn(*key);
+  const absl::Status files = key.ok() ? access_->CheckTls(name) : key.status();
+  if (!files.ok()) env_.failing->Failed("region_files", FailingJobs::kNoGroup, files.message());
 }
 
 }  // namespace fastpath::node

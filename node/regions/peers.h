@@ -9,6 +9,7 @@
 #include <memory>
 #include <string>
 
+#include "absl/status/statusor.h"
 #include "node/environment/environment.h"
 
 namespace fastpath::client::internal {
@@ -18,15 +19,17 @@ class Dialer;
 
 namespace fastpath::node {
 
-// The port to other regions. `peer` is a name in RegionOptions::peers. Both methods run on the
+// The port to other regions. `peer` is a name in RegionOptions::peers. All methods run on the
 // node's executor.
 class RegionAccess {
  public:
   virtual ~RegionAccess() = default;
   // The dialer's callbacks run on the node's executor too.
   virtual std::unique_ptr<client::internal::Dialer> NewDialer(const std::string& peer) = 0;
-  // The line that the peer's file of an access key has now. Empty: there is no usable one.
-  virtual std::string ReadKey(const std::string& peer) = 0;
+  // The line that the peer's file of an access key has now. Empty: it has no file to read again.
+  virtual absl::StatusOr<std::string> ReadKey(const std::string& peer) = 0;
+  // An error says why the peer's dialer still uses its earlier TLS files.
+  virtual absl::Status CheckTls(const std::string& peer) = 0;
 };
 
 class RegionPeers {
@@ -43,6 +46,8 @@ class RegionPeers {
 
  private:
   struct Client;
+
+  void ReadFiles(const std::string& name, Client& client);
 
   const Environment env_;
   Network* const network_;

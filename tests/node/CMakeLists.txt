@@ -1,6 +1,6 @@
 fastpath_test_program(node_tests 0 fastpath_node client_test_sim test_storage rapidcheck)
 target_compile_definitions(node_tests PRIVATE SOURCE_ROOT="${CMAKE_SOURCE_DIR}")
-fastpath_test(node_config config_test.cc)
+fastpath_test(node_config config_test.cc shared_settings_test.cc)
 fastpath_test(node_background background_budget_test.cc archive_duty_test.cc)
 fastpath_test(node_expiry_schedule expiry_schedule_test.cc expiry_names_test.cc)
 fastpath_test(node_network network_test.cc http_test.cc transport_test.cc resources_test.cc)
@@ -20,6 +20,10 @@ fastpath_test(node_gateway_memory gateway/memory_test.cc)
 add_test(NAME node_console
          COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/console/console_test.py)
 set_tests_properties(node_console PROPERTIES TIMEOUT 600 LABELS "slow;rocksdb"
+                     ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
+
+add_test(NAME node_settings COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/settings_test.py)
+set_tests_properties(node_settings PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb"
                      ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
 
 add_test(NAME node_recover_region

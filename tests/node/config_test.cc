@@ -432,6 +432,10 @@ TEST_F(ConfigKeys, NoTwoShareANameOrAField) {
   }
 }
 
+TEST_F(ConfigKeys, EachSaysWhetherNodesMayDiffer) {
+  for (const ConfigKey& key : keys_) EXPECT_NE(key.scope, KeyScope::kUndecided) << key.name;
+}
+
 TEST_F(ConfigKeys, HelpShowsEveryFlagWithItsDefault) {
   const std::string help = Parse({"--help"}).output;
   for (const ConfigKey& key : keys_) {

@@ -54,7 +54,7 @@ class Changeover(Case):
             shutil.copy(file, self.ours.folder)
         eventually("the new keys in the rows", lambda: not old_keys & {node["key"] for node in status()["nodes"]})
         self.trust(self.theirs)
-        self.assertEqual(status()["warnings"], [])
+        eventually("no warning is left", lambda: not status()["warnings"])
         self.assertEqual([node.log().count("restarting") for node in self.nodes], [3] * 3)
 
     def test_no_write_fails_or_is_lost(self):

@@ -165,6 +165,30 @@ tests:
         exp_samples: [{labels: '{alertname="FastpathIndexRowsWait"}', value: 1}]
       - {eval_time: 40m, expr: ALERTS, exp_samples: []}
 
+  - name: FastpathJobFails
+    interval: 1m
+    input_series:
+      - {series: 'up{job="fastpath-node", instance="a"}', values: 1x50}
+      - {series: 'fastpath_job_failing_seconds{job="fastpath-node", instance="a", name="purge"}', values: _x11 30+60x20 stale}
+    promql_expr_test:
+      - {eval_time: 10m, expr: ALERTS, exp_samples: []}
+      - eval_time: 25m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{labels: '{alertname="FastpathJobFails"}', value: 1}]
+      - {eval_time: 40m, expr: ALERTS, exp_samples: []}
+
+  - name: FastpathSettingsDiffer
+    interval: 1m
+    input_series:
+      - {series: 'up{job="fastpath-node", instance="a"}', values: 1x50}
+      - {series: 'fastpath_setting_differs{job="fastpath-node", instance="a", key="region.name"}', values: _x11 1x20 stale}
+    promql_expr_test:
+      - {eval_time: 10m, expr: ALERTS, exp_samples: []}
+      - eval_time: 25m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{labels: '{alertname="FastpathSettingsDiffer"}', value: 1}]
+      - {eval_time: 40m, expr: ALERTS, exp_samples: []}
+
   - name: FastpathGroupCannotSplit
     interval: 1m
     input_series:

@@ -115,17 +115,20 @@ bool NamesHost(X509* certificate, const std::string& host) {
   return X509_check_host(certificate, host.c_str(), length, kFlags, nullptr) == 1;
 }
 
+std::string PublicKeyHashOf(X509* certificate) {
+  unsigned char digest[EVP_MAX_MD_SIZE];
+  unsigned length = 0;
+  X509_pubkey_digest(certificate, EVP_sha256(), digest, &length);
+  return {digest, digest + length};
+}
+
 std::string NodeKeyOf(X509* certificate) {
   X509_NAME* subject = X509_get_subject_name(certificate);
   for (int i = -1; (i = X509_NAME_get_index_by_NID(subject, NID_organizationalUnitName, i)) >= 0;) {
     const ASN1_STRING* unit = X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, i));
     const std::string_view text(reinterpret_cast<const char*>(ASN1_STRING_get0_data(unit)),
                                 ASN1_STRING_length(unit));
-    if (text != kNodeUnit) continue;
-    unsigned char digest[EVP_MAX_MD_SIZE];
-    unsigned length = 0;
-    X509_pubkey_digest(certificate, EVP_sha256(), digest, &length);
-    return {digest, digest + length};
+    if (text == kNodeUnit) return PublicKeyHashOf(certificate);
   }
   return "";
 }
@@ -162,7 +165,26 @@ absl::StatusOr<std::shared_ptr<const TlsCredentials>> TlsCredentials::Read(
   if (status.ok()) status = ReadOwnCertificate(files, context);
   if (status.ok() && !node_hosts.empty()) status = read->VerifyOwn(files.cert_file, node_hosts);
   if (!status.ok()) return status;
+  if (!node_hosts.empty()) read->ListTrust();
   return read;
+}
+
+void TlsCredentials::ListTrust() {
+  STACK_OF(X509_OBJECT)* objects = X509_STORE_get0_objects(SSL_CTX_get_cert_store(context()));
+  for (int i = 0; i < sk_X509_OBJECT_num(objects); ++i) {
+    X509_OBJECT* object = sk_X509_OBJECT_value(objects, i);
+    if (X509* authority = X509_OBJECT_get0_X509(object))
+      authorities_.insert(PublicKeyHashOf(authority));
+    X509_CRL* list = X509_OBJECT_get0_X509_CRL(object);
+    if (list == nullptr) continue;
+    STACK_OF(X509_REVOKED)* entries = X509_CRL_get_REVOKED(list);
+    for (int j = 0; j < sk_X509_REVOKED_num(entries); ++j) {
+      const ASN1_INTEGER* serial =
+          X509_REVOKED_get0_serialNumber(sk_X509_REVOKED_value(entries, j));
+      const unsigned char* bytes = ASN1_STRING_get0_data(serial);
+      revoked_.emplace(bytes, bytes + ASN1_STRING_length(serial));
+    }
+  }
 }
 
 // Judges the certificate as the other nodes will.

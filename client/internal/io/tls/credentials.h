@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -47,12 +48,19 @@ class TlsCredentials {
 
   ssl_ctx_st* context() const { return context_.get(); }
   const TlsIdentity& own() const { return own_; }  // Set for nodes only.
+  // These two are for comparing the files of nodes: the hashes of the authorities' public keys,
+  // and the serial numbers of the revoked certificates.
+  const std::set<std::string>& authorities() const { return authorities_; }
+  const std::set<std::string>& revoked() const { return revoked_; }
 
  private:
+  void ListTrust();
   absl::Status VerifyOwn(const std::string& file, const std::vector<std::string>& hosts);
 
   std::shared_ptr<ssl_ctx_st> context_;
   TlsIdentity own_;
+  std::set<std::string> authorities_;
+  std::set<std::string> revoked_;
 };
 
 // Returns the first of this thread's OpenSSL errors, and clears them.
