@@ -22,6 +22,7 @@
 #include "node/regions/region_watch.h"
 #include "node/replica/refusal.h"
 #include "partition/apply/write_behind.h"
+#include "partition/auth/credentials.h"
 #include "partition/auth/needs.h"
 #include "partition/commands/known_fields.h"
 #include "partition/commands/table_fields.h"
@@ -356,7 +357,9 @@ void Router::Scan(uint32_t id, const api::ScanRequest& scan, ReplyDone done) {
 }
 
 void Router::ReadStream(const api::Request& request, ReplyDone done) {
-  const api::ReadStreamRequest& read = request.read_stream();
+  api::ReadStreamRequest read = request.read_stream();
+  // Only a node can name this caller (access/pass.cc).
+  if (request.caller().key() != auth::kNodeKey || !read.journal()) read.clear_archived();
   const Micros wait = WaitOf(request, read.wait_ms());
   if (draining_ && wait > 0) return Refuse(done, api::SHUTTING_DOWN, "this node is shutting down");
   if (Replica* replica = Require(NumberOfId(read.group()), done)) {

@@ -4,12 +4,14 @@
 
 #include "partition/changes/stream_row.h"
 #include "partition/model/changes.h"
+#include "partition/regions/links_row.h"
 
 namespace fastpath::node {
 namespace {
 
 constexpr Micros kTrimPause_us = 1'000'000;
 constexpr size_t kTrimSearchesLimit = 256;
+constexpr uint64_t kArchivedPartOfLimit = 16;
 
 // Null: the tally counts owed rows.
 const api::Stream* StreamOfTally(const Replica& replica, storage::SpaceId space) {
@@ -26,6 +28,8 @@ struct StreamTrim::Search {
   uint64_t trimmed = 0;
   partition::Stamp min_stamp = 0;
   uint64_t min_offset = 0;
+  Spare spare;
+  bool loses = false;  // The cut takes a record only for lack of room.
   uint64_t low = 0;
   uint64_t high = 0;  // At first that of the next record to be written.
   partition::Stamp high_stamp = 0;
@@ -46,8 +50,8 @@ void StreamTrim::Tick() {
   const Micros now = env_.clock->Monotonic();
   if (now < next_look_) return;
   next_look_ = now + kTrimPause_us;
-  const uint64_t share = Measure();
-  std::erase_if(oldest_, [this](const auto& known) {
+  const Shares shares = Measure();
+  std::erase_if(searched_, [this](const auto& known) {
     const auto found = replicas_.find(known.first.first);
     return found == replicas_.end() || !found->second->serving() ||
            !found->second->machine()->tallies().contains(known.first.second);
@@ -56,41 +60,72 @@ void StreamTrim::Tick() {
     if (!replica->serving()) continue;
     for (const auto& [space, tally] : replica->machine()->tallies()) {
       if (const api::Stream* stream = StreamOfTally(*replica, space)) {
-        Look(*replica, *stream, tally, share);
+        Look(*replica, *stream, tally, shares);
       }
     }
   }
 }
 
-uint64_t StreamTrim::Measure() {
-  std::vector<uint64_t> sizes;
-  Metrics& metrics = *env_.metrics;
-  metrics.stream_bytes = metrics.owed_bytes = 0;
+StreamTrim::Shares StreamTrim::Measure() {
+  std::vector<uint64_t> streams, journals;
+  uint64_t stream_bytes = 0, journal_bytes = 0;
+  env_.metrics->owed_bytes = 0;
   for (const auto& [group, replica] : replicas_) {
     if (replica->machine() == nullptr) continue;
     for (const auto& [space, tally] : replica->machine()->tallies()) {
-      const bool stream = StreamOfTally(*replica, space) != nullptr;
-      (stream ? metrics.stream_bytes : metrics.owed_bytes) += tally.bytes;
-      if (stream) sizes.push_back(tally.bytes);
+      if (StreamOfTally(*replica, space) == nullptr) {
+        env_.metrics->owed_bytes += tally.bytes;
+        continue;
+      }
+      const bool journal = replica->machine()->FindOwner(space)->journal().space() == space;
+      (journal ? journals : streams).push_back(tally.bytes);
+      (journal ? journal_bytes : stream_bytes) += tally.bytes;
     }
   }
-  return FairShare(std::move(sizes), env_.options->limits.stream_bytes);
+  env_.metrics->stream_bytes = stream_bytes + journal_bytes;
+  const uint64_t limit = env_.options->limits.stream_bytes;
+  const uint64_t for_journals = limit - std::min(stream_bytes, limit / 2);
+  return {.stream = FairShare(streams, limit),
+          .journal = FairShare(journals, for_journals),
+          .archived = limit / kArchivedPartOfLimit / std::max<size_t>(journals.size(), 1),
+          .crowded = journal_bytes > for_journals / 2 || stream_bytes + journal_bytes > limit};
+}
+
+// A global table's peers acknowledge all the time, so cuts without need would be many and small.
+StreamTrim::Spare StreamTrim::SpareOf(const Replica& replica, const api::Table& table,
+                                      const partition::Tally& tally, const Shares& shares) {
+  if (!shares.crowded && (table.has_regions() || tally.bytes <= shares.archived)) return {};
+  Spare spare{.through = UINT64_MAX, .before = UINT64_MAX};
+  if (table.recovery_days() != 0) spare.through = replica.ArchivedOf(table.journal().space());
+  const command::Links& peers =
+      partition::regions::LinksOf(replica.machine()->state().links, table.space());
+  for (const command::Link& link : peers.links()) {
+    spare.before = std::min(spare.before, link.acknowledged());
+  }
+  return spare;
 }
 
 void StreamTrim::Look(const Replica& replica, const api::Stream& stream,
-                      const partition::Tally& tally, uint64_t share) {
+                      const partition::Tally& tally, const Shares& shares) {
   if (tally.rows == 0 || searches_ >= kTrimSearchesLimit) return;
   const Place place{replica.group(), stream.space()};
   const partition::Stamp now = replica.LogNow();
   const partition::Stamp keep = stream.keep_seconds() * partition::kMicrosPerSecond;
+  const api::Table& table = *replica.machine()->FindOwner(stream.space());
+  const bool journal = table.journal().space() == stream.space();
+  const uint64_t share = journal ? shares.journal : shares.stream;
+  const Spare spare = journal ? SpareOf(replica, table, tally, shares) : Spare{};
+  const Searched& searched = searched_[place];
+  const bool has_spare = spare.through > tally.trimmed && spare != searched.gone;
   const bool too_long = tally.bytes > share;
   const partition::TimeShifts& shifts = replica.machine()->shifts();
-  if (!too_long && shifts.Before(now, keep + keep / 16) < oldest_[place]) return;
+  if (!too_long && !has_spare && shifts.Before(now, keep + keep / 16) < searched.oldest) return;
   const Search search{.place = place,
                       .buckets = replica.machine()->buckets(),
                       .trimmed = tally.trimmed,
                       .min_stamp = shifts.Before(now, keep),
                       .min_offset = too_long ? tally.end_offset() - (share - share / 8) : 0,
+                      .spare = spare,
                       .low = tally.trimmed + 1,
                       .high = tally.last() + 1,
                       .high_stamp = replica.machine()->applied().stamp,
@@ -106,34 +141,38 @@ void StreamTrim::Probe(const Search& search) {
     return Cut(search);
   }
   const uint64_t middle = search.low + (search.high - search.low) / 2;
-  env_.engine->Get(partition::StreamRowKey(search.place.second, search.buckets, middle),
-                   lifetime_.Guard([this, next = search, middle](const auto& value) mutable {
-                     const bool found = value.ok() && value->has_value();
-                     const auto row =
-                         partition::DecodeStreamRow(found ? std::string_view(**value) : "");
-                     if (!row.ok()) {
-                       // An absent row is no failure: it was trimmed meanwhile.
-                       const absl::Status why = found ? row.status() : value.status();
-                       if (!why.ok()) env_.failing->Failed("trim", next.place.first, why.message());
-                       --searches_;
-                       return;
-                     }
-                     if (row->origin.stamp < next.min_stamp || row->offset < next.min_offset) {
-                       next.low = middle + 1;
-                     } else {
-                       next.high = middle;
-                       next.high_stamp = row->origin.stamp;
-                       next.high_offset = row->offset;
-                     }
-                     Probe(next);
-                   }));
+  env_.engine->Get(
+      partition::StreamRowKey(search.place.second, search.buckets, middle),
+      lifetime_.Guard([this, next = search, middle](const auto& value) mutable {
+        const bool found = value.ok() && value->has_value();
+        const auto row = partition::DecodeStreamRow(found ? std::string_view(**value) : "");
+        if (!row.ok()) {
+          // An absent row is no failure: it was trimmed meanwhile.
+          const absl::Status why = found ? row.status() : value.status();
+          if (!why.ok()) env_.failing->Failed("trim", next.place.first, why.message());
+          --searches_;
+          return;
+        }
+        const partition::Stamp stamp = row->origin.stamp;
+        const bool needless =
+            stamp < next.min_stamp || (middle <= next.spare.through && stamp < next.spare.before);
+        if (needless || row->offset < next.min_offset) {
+          next.loses = !needless;
+          next.low = middle + 1;
+        } else {
+          next.high = middle;
+          next.high_stamp = row->origin.stamp;
+          next.high_offset = row->offset;
+        }
+        Probe(next);
+      }));
 }
 
 void StreamTrim::Cut(const Search& search) {
   const auto found = replicas_.find(search.place.first);
   if (found == replicas_.end()) return;
   if (search.high - 1 == search.trimmed) {
-    oldest_[search.place] = search.high_stamp;
+    searched_[search.place] = {search.high_stamp, search.spare};
     return;
   }
   command::Command command;
@@ -143,9 +182,9 @@ void StreamTrim::Cut(const Search& search) {
   found->second->Propose(&command, lifetime_.Guard([this, search](const Proposed& proposed) {
     env_.failing->NoteProposal("trim", search.place.first, proposed.code, proposed.message);
     if (proposed.code != api::OK) return;
-    oldest_[search.place] = search.high_stamp;
+    searched_[search.place] = {search.high_stamp, search.spare};
     ++env_.metrics->stream_trims;
-    if (search.min_offset != 0) ++env_.metrics->stream_early_trims;
+    if (search.loses) ++env_.metrics->stream_early_trims;
   }));
 }
 

@@ -175,6 +175,8 @@ class Replica final : public raft::StateMachine {
                   ReplyDone done);
   // The same for another region. Only a Follow waits.
   void ReadStates(const api::ReadStatesRequest& request, Micros wait, ReplyDone done);
+  // The archiver has told this replica that it needs no record up to this sequence. 0: it has not.
+  uint64_t ArchivedOf(storage::SpaceId journal) const;
   void ReadOwed(const api::ReadOwedRequest& request, ReplyDone done);
   void History(const api::HistoryRequest& request, ReplyDone done);
   // Serves a request that becomes one command and has no session. `admit` checks the request
@@ -415,6 +417,7 @@ class Replica final : public raft::StateMachine {
   // --- replica_changes.cc
   storage::BucketRange BucketsOfShard(uint32_t id) const;  // An id that the group has or had.
   // `until`: 0 answers at once.
+  void NoteArchived(const api::ReadStreamRequest& served);
   void PollStream(const api::ReadStreamRequest& request, Micros until, bool follows_splits,
                   ReplyDone done);
   void AnswerOwed(api::Reply& reply, ReplyDone& done) const;
@@ -488,6 +491,7 @@ class Replica final : public raft::StateMachine {
   std::vector<ReadPtr> stamp_reads_;  // Eventual ones that wait for a stamp.
   uint64_t last_read_ = 0;
   StreamWaits stream_waits_{env_.executor};
+  std::map<storage::SpaceId, uint64_t> archived_;  // By journal.
   WantedItems wanted_;
   std::shared_ptr<Backups> backups_;  // Null until the first backup or restore.
 

@@ -71,6 +71,7 @@ void Replica::PollStream(const api::ReadStreamRequest& request, Micros until, bo
       again.set_eventual(false);
       return ReadStream(again, until - env_.clock->Monotonic(), follows_splits, std::move(done));
     }
+    NoteArchived(again);
     if (until == 0 || !page.records().empty() || page.closed()) {
       for (api::StreamRecord& record : *page.mutable_records()) {
         record.set_shift_s(machine_->shifts().SecondsAt(record.stamp()));
@@ -91,6 +92,21 @@ void Replica::PollStream(const api::ReadStreamRequest& request, Micros until, bo
         });
   };
   machine_->ReadStream(request, lifetime_.Guard(std::move(answered)));
+}
+
+void Replica::NoteArchived(const api::ReadStreamRequest& served) {
+  if (served.archived() == 0 || machine_ == nullptr) return;
+  if (!archived_.contains(served.space())) {
+    std::erase_if(archived_, [this](const auto& known) {
+      return machine_->FindOwner(known.first) == nullptr;
+    });
+  }
+  archived_[served.space()] = std::min(served.archived(), served.after());
+}
+
+uint64_t Replica::ArchivedOf(storage::SpaceId journal) const {
+  const auto found = archived_.find(journal);
+  return found == archived_.end() ? 0 : found->second;
 }
 
 void Replica::ReadOwed(const api::ReadOwedRequest& request, ReplyDone done) {

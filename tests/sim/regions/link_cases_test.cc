@@ -5,6 +5,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "node/node.h"
 #include "tests/sim/bank.h"
 #include "tests/sim/journal_check.h"
 #include "tests/sim/regions/writers.h"
@@ -80,6 +81,30 @@ TEST(Regions, Case04_ARegionThatWasAwayBeyondTheJournalHeals) {
   trial.Heal();
   EXPECT_EQ(trial.Settle().size(), 51u);
   trial.AwaitNoTombstones();
+  trial.Finish();
+}
+
+TEST(Regions, ACrowdedJournalLosesOnlyTheRecordsThatAllPeersHave) {
+  constexpr uint64_t kLimitBytes = 16 << 10;
+  const auto one_group = Shape{.groups = 1, .stream_bytes = kLimitBytes};
+  Trial trial(4, {one_group, {}, {}});
+  trial.Isolate(trial[2]);
+  trial.RunFor(15 * kSecond);
+  const auto first_record = [&] {
+    const api::Request read = ReadJournal(*trial[0].Table(kShared), 1, /*after=*/0);
+    return trial[0].Ask(read, SimRegion::Target::Group(1)).reply.code();
+  };
+  // The table's stream has the larger part of these bytes.
+  while (trial[0].cluster().process(0)->metrics().stream_bytes <= kLimitBytes) {
+    WriteMany(trial, trial[0], Change::kPut, 10);
+    trial.RunFor(2 * kSecond);
+  }
+  trial.RunFor(3 * kMinute);
+  EXPECT_EQ(first_record(), api::OK);
+  trial.Heal();
+  trial.RunFor(3 * kMinute);
+  EXPECT_EQ(first_record(), api::TRIMMED);
+  trial.Settle();
   trial.Finish();
 }
 
