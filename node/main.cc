@@ -176,7 +176,7 @@ class Process {
     http_ = std::make_unique<HttpServer>(
         &executor_,
         [this](const std::string& path) {
-          ProcessView view{.engine = &config_.engine};
+          ProcessView view{.engine = &config_.engine, .background = backup_storage_->memory.get()};
           if (archivers_ != nullptr) view.archives = &archivers_->report();
           if (gateway_ != nullptr) view.server = &gateway_->counters();
           if (gateway_ != nullptr) view.operations = &operations_;

@@ -91,8 +91,8 @@ struct ThreadCluster::Signal {
   bool stopped = false;
 };
 
-ThreadCluster::ThreadCluster(const Client& client)
-    : client_(client), signal_(std::make_shared<Signal>()) {}
+ThreadCluster::ThreadCluster(const Client& client, MemoryBudget& memory)
+    : client_(client), memory_(memory), signal_(std::make_shared<Signal>()) {}
 
 Cluster::Pending ThreadCluster::Begin(Start start) {
   auto slot = std::make_shared<std::optional<Answer>>();

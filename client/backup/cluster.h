@@ -12,6 +12,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
+#include "client/backup/memory_budget.h"
 #include "client/internal/core.h"
 
 namespace fastpath::client {
@@ -42,6 +43,7 @@ class Cluster {
   virtual Micros Wall() = 0;
   virtual uint64_t Random() = 0;
   virtual absl::Status Sleep(Micros time) = 0;  // Cancelled: the job must end.
+  virtual MemoryBudget& memory() { return MemoryBudget::Unlimited(); }
 
   // `timeout` as in Core::Call.
   Pending Send(api::Request request, Target target, Micros timeout);
@@ -60,21 +62,23 @@ absl::Status StatusOf(const Answer& answer, const std::string& trying);
 absl::Status Overlap(size_t count, size_t limit, absl::FunctionRef<Cluster::Pending(size_t)> begin,
                      absl::FunctionRef<absl::Status(size_t, const Answer&)> take);
 
-// Any threads may share it. The client outlives it.
+// Any threads may share it. The client and the budget outlive it.
 class ThreadCluster final : public Cluster {
  public:
-  explicit ThreadCluster(const Client& client);
+  explicit ThreadCluster(const Client& client, MemoryBudget& memory = MemoryBudget::Unlimited());
 
   Pending Begin(Start start) override;
   Micros Monotonic() override;
   Micros Wall() override;
   uint64_t Random() override;
   absl::Status Sleep(Micros time) override;
+  MemoryBudget& memory() override { return memory_; }
   void Stop();  // Ends all waits, now and later.
 
  private:
   struct Signal;
   const Client& client_;
+  MemoryBudget& memory_;
   const std::shared_ptr<Signal> signal_;
 };
 

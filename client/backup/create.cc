@@ -127,7 +127,7 @@ class Copy {
     for (const api::Floor& floor : page->floors()) NoteFloor(floor, *saved.mutable_table());
     const bool last = Advance(manifest_, page->after(), next());
     if (model::CountRows(page->rows()) > 0) status = writer_->Add(page->rows());
-    const bool full = writer_->bytes() >= kFileEndBytes || cluster_.Monotonic() >= close_at_;
+    const bool full = writer_->bytes() >= file_bytes_ || cluster_.Monotonic() >= close_at_;
     if (status.ok() && (last || full)) status = CloseFile(saved);
     items_ += static_cast<uint64_t>(page->rows().items_size());
     options_.progress(items_, static_cast<double>(items_) /
@@ -157,6 +157,9 @@ class Copy {
   const Location backup_;
   const CreateOptions& options_;
   Manifest& manifest_;
+  const size_t file_bytes_ = cluster_.memory().file_bytes();
+  const MemoryBudget::Share memory_ =
+      cluster_.memory().NoteCopy(MemoryBudget::kFilesOfWriter * file_bytes_);
   PinReader reader_{cluster_, manifest_};
   const std::unique_ptr<WriteBatch> files_ = backup_.store()->NewBatch(backup_.name());
   Throttle throttle_{cluster_, options_.bytes_per_second};

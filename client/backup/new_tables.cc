@@ -132,7 +132,9 @@ NewTables::NewTables(Cluster& cluster, std::vector<api::Table> wanted, uint64_t 
     : cluster_(cluster),
       wanted_(std::move(wanted)),
       tables_(wanted_.size()),
-      throttle_(cluster, bytes_per_second) {}
+      throttle_(cluster, bytes_per_second),
+      memory_(cluster.memory().NoteCopy(
+          std::min(2 * kBatchedLimitBytes, cluster.memory().job_bytes() / 4))) {}
 
 size_t NewTables::TablesAtOnce() const {
   return std::clamp<size_t>(kGroupChangesLimit / (batches_.size() + 1), 1, kTablesAtOnceLimit);
@@ -206,7 +208,7 @@ absl::Status NewTables::Add(size_t index, api::BackupRows& rows) {
       status = Send(batch);
     }
   }
-  return status.ok() && batched_bytes_ > kBatchedLimitBytes ? SendAll() : status;
+  return status.ok() && batched_bytes_ > memory_.bytes() / 2 ? SendAll() : status;
 }
 
 absl::Status NewTables::Send(Batch& batch) {

@@ -62,6 +62,7 @@ class NewTables {
   const std::vector<api::Table> wanted_;
   std::vector<api::Table> tables_;
   Throttle throttle_;
+  const MemoryBudget::Share memory_;  // The batches that are being filled get half of it.
   api::Map map_;
   bool outdated_ = false;              // The batches are for the groups of an older map.
   size_t filling_ = 0;                 // The index of the table whose rows are in the batches.

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "client/backup/master_keys.h"
+#include "client/backup/memory_budget.h"
 #include "client/backup/store.h"
 
 namespace fastpath::client::backup {
@@ -23,6 +24,7 @@ struct Storage {
   std::function<void()> stop = [] {};
   std::shared_ptr<Store> below_encryption;        // Null: `folder` has no such layer.
   std::shared_ptr<const MasterKeys> master_keys;  // Null: the node has none.
+  std::shared_ptr<MemoryBudget> memory;           // All jobs of the node share it.
 
   // `folder` encrypts if the node has master keys. Exports, imports and the records of jobs use
   // this one instead.

@@ -64,6 +64,8 @@ struct Config {
   std::string memory_share = "1";
   std::optional<uint64_t> memtable_bytes;     // If unset, FitInto chooses (resources.h).
   std::optional<uint64_t> block_cache_bytes;  // Likewise.
+  // For archives, backups, restores, exports and imports. FitInto lowers it.
+  uint64_t background_bytes = uint64_t{4} << 30;
   NodeOptions node;
   storage::RocksOptions engine;  // Set by FitInto.
   GatewayConfig gateway;

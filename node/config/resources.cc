@@ -85,6 +85,8 @@ void FitInto(const Resources& resources, Config& config) {
   AtMost(limits.partial_bytes, memory / 16);
   AtMost(limits.peer_buffer_bytes, memory / 32);
   AtMost(config.gateway.held_bytes, memory / 16);
+  // Beyond 2 GiB the cache takes a growing part of the memory.
+  AtMost(config.background_bytes, std::min(memory / 4, memory / 8 + kForAllElseBytes / 4));
   AtMost(raft.uncommitted_limit_bytes, std::max(memory / 32, kLeastUncommittedBytes));
   AtMost(raft.memory_limit_bytes, std::max(memory / 256, kLeastCacheBytes));
   // A memtable should be written because it is full, not because the log is long: a forced flush

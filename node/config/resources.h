@@ -20,8 +20,8 @@ struct Resources {
 };
 
 // Gives the engine its part of the node's memory (Config::memory_share), unless the configuration
-// says how much, and lowers every limit of `config` that exceeds its part. The parts add up to less
-// than the whole. A write that is in memory several times (log, messages to peers, state) counts
+// says how much, and lowers every limit of `config` that exceeds its part. The parts add up to at
+// most the whole. A write that is in memory several times (log, messages to peers, state) counts
 // several times.
 void FitInto(const Resources& resources, Config& config);
 

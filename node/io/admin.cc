@@ -391,6 +391,13 @@ void AddArchives(const api::Map& map, const ArchiveReport& report, Families& out
   out.Counter("archive_gaps_total", "Times that an archive lost changes.", report.gaps);
 }
 
+void AddBackgroundMemory(const client::backup::MemoryBudget& budget, Families& out) {
+  out.Gauge("background_memory_bytes", "Memory that archives, backups and restores have reserved.",
+            budget.used_bytes());
+  out.Gauge("background_memory_limit_bytes", "The most that they may reserve.",
+            budget.limit_bytes());
+}
+
 using RegionFigures = std::vector<RegionLinks::Figures>;
 
 // A node that runs no link of a table and peer has no gauges for them.
@@ -523,6 +530,7 @@ std::string RenderMetrics(const Node& node, const ProcessView& process) {
   AddTls(node.metrics().tls, out);
   AddRegionLinks(node.region_links().AllFigures(), out);
   if (process.archives != nullptr) AddArchives(node.directory().Base(), *process.archives, out);
+  if (process.background != nullptr) AddBackgroundMemory(*process.background, out);
   if (process.engine != nullptr) AddMemory(*process.engine, out);
   if (process.server != nullptr) AddGateway(*process.server, out);
   if (process.operations != nullptr) AddOperations(*process.operations, out);

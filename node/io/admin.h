@@ -19,6 +19,7 @@ struct ProcessView {
   const OperationCounters* operations = nullptr;
   const storage::RocksOptions* engine = nullptr;
   const ArchiveReport* archives = nullptr;
+  const client::backup::MemoryBudget* background = nullptr;
 };
 
 HttpAnswer AnswerAdmin(const Node& node, const std::string& path, const ProcessView& process = {});

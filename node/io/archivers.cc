@@ -20,6 +20,7 @@
 #include "client/client.h"
 #include "node/cluster/archive_duty.h"
 #include "node/gateway/backups/callers_cluster.h"
+#include "node/io/resources.h"
 #include "node/node.h"
 #include "partition/auth/credentials.h"
 #include "partition/model/encoded.h"
@@ -45,7 +46,7 @@ struct Archivers::Shared {
                            absl::FunctionRef<absl::Status(client::backup::Cluster&)> work) {
     const absl::StatusOr<std::shared_ptr<client::Client>> connected = Connect();
     if (!connected.ok()) return connected.status();
-    client::backup::ThreadCluster nodes(**connected);
+    client::backup::ThreadCluster nodes(**connected, *options.storage.memory);
     const std::stop_callback interrupt(stop, [&nodes] { nodes.Stop(); });
     api::Caller caller;
     caller.set_key(auth::kNodeKey);
@@ -110,6 +111,7 @@ class Archivers::Job {
   void Launch(std::function<void(const std::stop_token&)> work) {
     thread_ = std::jthread([this, work = std::move(work)](const std::stop_token& stop) {
       pthread_setname_np(pthread_self(), "archive");
+      UseArenaOfJobs();
       work(stop);
       ended_ = true;
     });

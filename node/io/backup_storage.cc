@@ -20,7 +20,7 @@ absl::Status WrongStorageKey(const char* key, absl::string_view why) {
   return absl::InvalidArgumentError(absl::StrCat(key, ": ", why));
 }
 
-absl::StatusOr<s3::Server> ConnectToS3(const S3Config& config) {
+absl::StatusOr<s3::Server> ConnectToS3(const S3Config& config, size_t buffer_bytes) {
   if (config.endpoint.empty() || config.credentials_file.empty()) {
     return WrongStorageKey("s3", "endpoint and credentials_file must both be given");
   }
@@ -40,7 +40,8 @@ absl::StatusOr<s3::Server> ConnectToS3(const S3Config& config) {
                              .region = config.region,
                              .credentials = *std::move(credentials),
                              .ca_file = config.ca_file,
-                             .attempts = config.attempts});
+                             .attempts = config.attempts,
+                             .buffer_bytes = buffer_bytes});
   if (!server.ok()) return WrongStorageKey("s3", server.status().message());
   return server;
 }
@@ -69,10 +70,11 @@ absl::StatusOr<client::backup::Storage> OpenBackupStorage(const Config& config) 
   const std::string& folder = config.gateway.backup_folder;
   if (absl::Status valid = CheckStorageNames(folder, config.s3); !valid.ok()) return valid;
   client::backup::Storage storage;
+  storage.memory = std::make_shared<client::backup::MemoryBudget>(config.background_bytes);
   storage.folder = client::backup::Location(folder);
   const bool in_s3 = client::backup::IsS3Name(folder);
   if (in_s3 || !config.s3.buckets.empty() || !config.s3.endpoint.empty()) {
-    const absl::StatusOr<s3::Server> server = ConnectToS3(config.s3);
+    const absl::StatusOr<s3::Server> server = ConnectToS3(config.s3, storage.memory->file_bytes());
     if (!server.ok()) return server.status();
     if (in_s3) storage.folder = client::backup::Location(folder, server->store);
     storage.s3 = server->store;

@@ -14,11 +14,12 @@
 #include "client/client.h"
 #include "node/environment/lifetime.h"
 #include "node/gateway/error.h"
+#include "node/io/resources.h"
 
 namespace fastpath::node {
 namespace {
 
-constexpr int kCopyingThreadsLimit = 4;
+constexpr int kCopyingThreadsLimit = client::backup::MemoryBudget::kJobs;
 constexpr int kOtherBackupThreadsLimit = 16;
 
 class BackupThreads final : public gateway::BackupWorkers {
@@ -44,7 +45,7 @@ class BackupThreads final : public gateway::BackupWorkers {
     if (workers_.empty()) {
       absl::StatusOr<client::Client> made = client::Client::Connect(access);
       if (!made.ok()) return end(Render(gateway::InternalError(made.status().ToString())));
-      cluster_.emplace(client_.emplace(*std::move(made)));
+      cluster_.emplace(client_.emplace(*std::move(made)), *storage_.memory);
     }
     const auto worker = workers_.insert(workers_.end(), Worker{copies, std::move(end)});
     worker->thread = std::thread([this, worker, work = std::move(work)] { Run(worker, work); });
@@ -60,6 +61,7 @@ class BackupThreads final : public gateway::BackupWorkers {
   // On the worker's thread.
   void Run(std::list<Worker>::iterator worker, const Work& work) {
     pthread_setname_np(pthread_self(), "backup");
+    UseArenaOfJobs();
     const std::string failure =
         work(storage_, *cluster_, [&](const gateway::HttpResponse& response) {
           executor_->Post(lifetime_.Guard(

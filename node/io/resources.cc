@@ -125,6 +125,12 @@ void WakeWithoutPreempting() {
   sched_setscheduler(0, SCHED_BATCH, &parameters);  // If refused, it is only slower.
 }
 
+void UseArenaOfJobs() {
+  static unsigned arena = 0;
+  static const bool created = AskAllocator("arenas.create", arena);
+  if (created) mallctl("thread.arena", nullptr, nullptr, &arena, sizeof arena);
+}
+
 void FreedMemory::ReturnIfQuiet() {
   uint64_t freed = 0;
   unsigned arena = 0;

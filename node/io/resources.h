@@ -28,6 +28,10 @@ size_t ProbeConnectionLimit();
 // the process is kept.
 void WakeWithoutPreempting();
 
+// The threads of jobs call it first, so that each reuses the memory that the others have freed.
+// jemalloc would otherwise keep it in four arenas for each core.
+void UseArenaOfJobs();
+
 // Gives the memory that a thread has freed back to the system, once the thread is quiet. jemalloc
 // does that only while a thread goes on allocating. With another allocator this does nothing.
 // Threads: the one that it watches.

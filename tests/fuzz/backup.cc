@@ -9,6 +9,7 @@
 
 #include "absl/strings/escaping.h"
 #include "client/backup/archive/archives.h"
+#include "client/backup/archive/changes_codec.h"
 #include "client/backup/archive/files.h"
 #include "client/backup/export_listing.h"
 #include "client/backup/folder.h"
@@ -125,7 +126,10 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (in.starts_with('{')) {
     CheckManifest(std::string(in));
   } else if (in.starts_with('%')) {
-    backup::ParseChangesFile(in.substr(1)).IgnoreError();
+    backup::ChangesUnpacker unpacker;
+    backup::ChangesFile file;
+    for (std::string_view rest = in.substr(1); unpacker.Step(rest, file).value_or(false);)
+      file.Clear();
   } else if (in.starts_with('#')) {
     CheckListing(in.substr(1));
   } else if (in.starts_with('<')) {

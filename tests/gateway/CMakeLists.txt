@@ -26,6 +26,7 @@ gateway_python(streams streams stream_commands paused_writes splits)
 gateway_python(backups backup_commands backup_api backup_bank)
 gateway_python(s3 s3)
 gateway_python(recovery recovery)
+gateway_python(memory background_memory)
 gateway_python(budgets budgets)
 gateway_python(terraform terraform)
 gateway_python(faults retry_once kill_leader)
@@ -37,7 +38,7 @@ gateway_suite(gateway_javascript ${CMAKE_CURRENT_SOURCE_DIR}/javascript/run.py
 # Where AWS's provider is installed, it pauses for seconds after each change.
 set_tests_properties(gateway_python_terraform PROPERTIES TIMEOUT 900 SKIP_REGULAR_EXPRESSION "skipped: ")
 set_tests_properties(gateway_python_recovery PROPERTIES TIMEOUT 600)
-set_tests_properties(gateway_python_s3 PROPERTIES TIMEOUT 900 SKIP_REGULAR_EXPRESSION "skipped: ")
+set_tests_properties(gateway_python_s3 gateway_python_memory PROPERTIES TIMEOUT 900 SKIP_REGULAR_EXPRESSION "skipped: ")
 # They kill nodes and wait for them.
 fastpath_cluster_suite(gateway_python_backups gateway_python_faults gateway_javascript)
 

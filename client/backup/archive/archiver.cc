@@ -223,6 +223,7 @@ class Archiver::Impl {
         std::min(FirstNeededFile(state_), begun_ ? begun_->first_file : UINT64_MAX);
     DropOldNotes(state_, first_file);
     if (!(status = tenure_->Publish(state_)).ok()) return status;
+    follower_->NotePublished(state_);
     unsaved_ = false;
     save_at_ = cluster_.Monotonic() + options_.save_every;
     options_.saved(state_);

@@ -7,9 +7,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "client/backup/archive/changes_codec.h"
 #include "client/backup/folder.h"
-#include "client/backup/gzip.h"
-#include "client/formats/gunzip.h"
 #include "partition/model/changes.h"
 #include "partition/model/key.h"
 
@@ -17,7 +16,7 @@ namespace fastpath::client::backup {
 namespace {
 
 constexpr size_t kStateNameBytes = 36;
-constexpr size_t kUnpackStepBytes = 1u << 20;
+constexpr size_t kChangesReadBytes = 64u << 10;
 // The archiver may delete a state between a reader's listing and its reading.
 constexpr int kStateReadTries = 5;
 
@@ -143,27 +142,13 @@ absl::Status MarkEnded(const Location& archive, uint64_t time_s, bool has_last_w
   return ReplaceFile(archive / kEndedName, Seal(end));
 }
 
-absl::StatusOr<ChangesFile> ParseChangesFile(std::string_view packed) {
-  formats::Gunzip gunzip;
-  std::string bytes;
-  while (!packed.empty() || !gunzip.whole()) {
-    const size_t left = packed.size(), had = bytes.size();
-    if (absl::Status step = gunzip.Step(packed, kUnpackStepBytes, bytes); !step.ok()) return step;
-    if (packed.size() == left && bytes.size() == had) return absl::DataLossError("it is cut off");
-    if (bytes.size() > kFileLimitBytes) return absl::DataLossError("it has more than 256 MiB");
-  }
-  ChangesFile changes;
-  if (!changes.ParseFromString(bytes)) return absl::DataLossError("its changes do not decode");
-  return changes;
-}
-
 absl::Status WriteChangesFile(const Location& archive, const ChangesFile& changes) {
   const Location file = NameOfChanges(archive, changes.number(), changes.fence());
-  std::string packed;
-  if (!Gzip().Add(changes.SerializeAsString(), /*last=*/true, packed)) {
-    return absl::InternalError("cannot compress " + file.string());
-  }
-  return WriteArchiveFile(file, packed);
+  if (absl::Status made = MakeFolder(file.parent()); !made.ok()) return made;
+  const std::unique_ptr<WriteBatch> batch = file.store()->NewBatch(file.parent().name());
+  const absl::StatusOr<std::unique_ptr<FileSink>> sink = batch->Create(file.name());
+  const absl::Status packed = sink.ok() ? PackChanges(changes, **sink) : sink.status();
+  return packed.ok() ? batch->Sync() : packed;
 }
 
 Location PathOfChanges(const Location& archive, const ArchiveState& state, uint64_t number) {
@@ -185,14 +170,29 @@ absl::StatusOr<std::vector<uint64_t>> MissingChanges(const Location& archive,
 }
 
 absl::StatusOr<ChangesFile> ReadChangesFile(const Location& archive, const ArchiveState& state,
-                                            uint64_t number) {
+                                            uint64_t number, const TakeChanges& take) {
   const Location file = PathOfChanges(archive, state, number);
-  const absl::StatusOr<std::string> packed = ReadSmallFile(file);
-  if (!packed.ok()) return MissingAsDamage(packed.status());
-  absl::StatusOr<ChangesFile> changes = ParseChangesFile(*packed);
-  if (!changes.ok()) return Damaged(file, changes.status().message());
-  if (changes->archive() != ArchiveId(state.cluster_id(), state.table()) ||
-      changes->number() != number || changes->fence() != FenceOfChanges(state, number)) {
+  const absl::StatusOr<std::unique_ptr<FileSource>> source = OpenFile(file);
+  if (!source.ok()) return MissingAsDamage(source.status());
+  ChangesFile changes;
+  ChangesUnpacker unpacker;
+  std::string piece(kChangesReadBytes, '\0');
+  for (std::string_view packed;;) {
+    const absl::StatusOr<bool> more = unpacker.Step(packed, changes);
+    if (!more.ok()) return Damaged(file, more.status().message());
+    if (take) {
+      if (absl::Status taken = take(changes); !taken.ok()) return taken;
+      changes.mutable_changes()->DeleteSubrange(0, changes.changes_size());
+    }
+    if (*more) continue;
+    const absl::StatusOr<size_t> got = (*source)->Read(piece.data(), piece.size());
+    if (!got.ok()) return MissingAsDamage(got.status());
+    if (*got == 0) break;
+    packed = {piece.data(), *got};
+  }
+  if (absl::Status whole = unpacker.Finish(); !whole.ok()) return Damaged(file, whole.message());
+  if (changes.archive() != ArchiveId(state.cluster_id(), state.table()) ||
+      changes.number() != number || changes.fence() != FenceOfChanges(state, number)) {
     return Damaged(file, "it has the contents of another file");
   }
   return changes;

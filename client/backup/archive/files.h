@@ -12,6 +12,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -52,8 +53,6 @@ absl::Status CheckArchiveState(const ArchiveState& state);
 absl::StatusOr<ArchiveState> ReadNewestState(const Location& archive, absl::Status& damage);
 absl::Status MarkEnded(const Location& archive, uint64_t time_s, bool has_last_writes);
 
-// DataLoss: the bytes are no file of changes.
-absl::StatusOr<ChangesFile> ParseChangesFile(std::string_view packed);
 absl::Status WriteChangesFile(const Location& archive, const ChangesFile& changes);
 // Requires that the state lists this number.
 Location PathOfChanges(const Location& archive, const ArchiveState& state, uint64_t number);
@@ -62,8 +61,10 @@ Location PathOfChanges(const Location& archive, const ArchiveState& state, uint6
 absl::StatusOr<std::vector<uint64_t>> MissingChanges(const Location& archive,
                                                      const ArchiveState& state, uint64_t first,
                                                      uint64_t end);
-// Likewise. DataLoss: the file is missing, damaged or another one.
+// Likewise. DataLoss: the file is missing, damaged or another one. With `take`, the result has no
+// changes. `take` gets them a few at a time, before the file is known to be sound.
+using TakeChanges = std::function<absl::Status(ChangesFile&)>;
 absl::StatusOr<ChangesFile> ReadChangesFile(const Location& archive, const ArchiveState& state,
-                                            uint64_t number);
+                                            uint64_t number, const TakeChanges& take = nullptr);
 
 }  // namespace fastpath::client::backup

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/backup/archive/files.h"
+#include "partition/model/changes.h"
 #include "partition/model/key.h"
 #include "partition/protocol/bucket_walk.h"
 
@@ -18,33 +19,49 @@ constexpr Micros kReadingSlice_us = kSecond_us;
 // takes only a part of the time of the others.
 constexpr int kRestsPerWait = 3;
 constexpr size_t kChangeOverheadBytes = 192;
+constexpr size_t kCopiesOfChange = 3;  // In the buffer, in the upload, and while that grows.
+constexpr Micros kStarvedLimit_us = 30 * kSecond_us;
+
+absl::Status NoMemoryForJournal() {
+  return absl::UnavailableError("other archives hold the node's memory for background work");
+}
 
 }  // namespace
 
 // A change replaces the item's last one if every restore that includes that also includes this.
-void ChangeBuffer::Add(uint64_t time_s, std::string key, const std::string& item) {
+bool ChangeBuffer::Add(uint64_t time_s, std::string key, const std::string& item,
+                       MemoryBudget& budget) {
+  const size_t entry_bytes = 2 * key.size() + kChangeOverheadBytes;
+  if (!budget.Grow(share_, kCopiesOfChange * (memory_bytes_ + entry_bytes + item.size()))) {
+    overflowed_ = memory_bytes_ > 0;
+    return false;
+  }
   ChangesFile::Change*& last = last_[key];
   if (last == nullptr || last->time_s() < time_s) {
-    memory_bytes_ += 2 * key.size() + kChangeOverheadBytes;
+    memory_bytes_ += entry_bytes;
     last = file_.add_changes();
     last->set_key(std::move(key));
   }
   memory_bytes_ += item.size() - std::min(item.size(), last->item().size());
   last->set_time_s(time_s);
   last->set_item(item);
+  return true;
 }
 
 JournalFollower::JournalFollower(Cluster& cluster, const ArchiveState& state, size_t file_bytes,
                                  Micros idle_poll)
-    : cluster_(cluster), table_(state.table()), file_bytes_(file_bytes), idle_poll_(idle_poll) {
+    : cluster_(cluster),
+      table_(state.table()),
+      file_bytes_(file_bytes),
+      idle_poll_(idle_poll),
+      page_records_(model::kChangePageRows) {
   for (const ArchiveShard& shard : state.shards()) {
     shards_[shard.id()] = {.after = shard.after(), .until_s = shard.until_s()};
   }
   if (following()) shift_s_ = state.stretches().rbegin()->shift_s();
 }
 
-Cluster::Pending JournalFollower::Ask(uint32_t id, api::ReadStreamRequest::From from,
-                                      uint64_t after) {
+Cluster::Pending JournalFollower::Ask(uint32_t id, api::ReadStreamRequest::From from) {
   api::Request request;
   request.set_follows_splits(true);
   api::ReadStreamRequest& read = *request.mutable_read_stream();
@@ -53,7 +70,13 @@ Cluster::Pending JournalFollower::Ask(uint32_t id, api::ReadStreamRequest::From 
   read.set_journal(true);
   read.set_space(table_.journal().space());
   read.set_from(from);
-  read.set_after(after);
+  if (from == api::ReadStreamRequest::AFTER) {
+    const Shard& shard = shards_.at(id);
+    read.set_after(shard.after);
+    read.set_archived(shard.archived);
+    read.set_keys_only(shard.quiet);
+    read.set_limit(shard.quiet ? 1 : page_records_);
+  }
   return cluster_.Send(std::move(request), Target::Group(id), kJournalTimeout_us);
 }
 
@@ -64,7 +87,7 @@ absl::Status JournalFollower::ReadEnds(
   const absl::StatusOr<GroupRanges> groups = DataGroupsOf(*map);
   if (!groups.ok()) return groups.status();
   const auto ask = [&](size_t i) {
-    return Ask((*groups)[i].group, api::ReadStreamRequest::NEWEST, 0);
+    return Ask((*groups)[i].group, api::ReadStreamRequest::NEWEST);
   };
   return Overlap(groups->size(), kReadsInFlight, ask, [&](size_t i, const Answer& answer) {
     const GroupRange& range = (*groups)[i];
@@ -113,21 +136,40 @@ absl::Status JournalFollower::Read(bool all) {
   absl::Status failure;
   Micros now = cluster_.Monotonic();
   std::vector<uint32_t> ids = DueShards(all ? INT64_MAX : now);
-  const auto ask = [&](size_t i) {
-    return Ask(ids[i], api::ReadStreamRequest::AFTER, shards_.at(ids[i]).after);
-  };
-  const auto take = [&](size_t i, const Answer& answer) {
-    failure.Update(Take(ids[i], answer, now));
-    return full() ? absl::ResourceExhaustedError("the buffer is full") : absl::OkStatus();
-  };
   // The slice begins after the first round, which may have waited for a group in vain.
   for (Micros end = 0; !full() && gap_.empty(); ids = DueShards(now)) {
     behind_ = false;
-    Overlap(ids.size(), kReadsInFlight, ask, take).IgnoreError();
+    failure.Update(ReadRound(ids));
     now = cluster_.Monotonic();
     if (end == 0) end = now + kReadingSlice_us;
     if (!behind_ || now >= end) break;
   }
+  return failure;
+}
+
+absl::Status JournalFollower::ReadRound(std::vector<uint32_t> ids) {
+  std::vector<uint32_t> quiet = ids;
+  std::erase_if(quiet, [&](uint32_t id) { return !shards_.at(id).quiet; });
+  absl::Status failure = ReadShards(quiet, kReadsInFlight);
+  std::erase_if(ids, [&](uint32_t id) { return !shards_.contains(id) || shards_.at(id).quiet; });
+  if (ids.empty()) return failure;
+  MemoryBudget& budget = cluster_.memory();
+  const size_t fitting = budget.RoomFor(buffer_.share()) / page_bytes_;
+  const MemoryBudget::Share pages =
+      budget.AwaitPages(std::min({ids.size(), kReadsInFlight, fitting}));
+  if (pages.bytes() == 0) return NoMemoryForJournal();
+  failure.Update(ReadShards(ids, pages.bytes() / MemoryBudget::kPageBytes));
+  return failure;
+}
+
+absl::Status JournalFollower::ReadShards(const std::vector<uint32_t>& ids, size_t at_once) {
+  absl::Status failure;
+  const Micros now = cluster_.Monotonic();
+  const auto ask = [&](size_t i) { return Ask(ids[i], api::ReadStreamRequest::AFTER); };
+  Overlap(ids.size(), at_once, ask, [&](size_t i, const Answer& answer) {
+    failure.Update(Take(ids[i], answer, now));
+    return full() ? absl::ResourceExhaustedError("the buffer is full") : absl::OkStatus();
+  }).IgnoreError();
   return failure;
 }
 
@@ -143,19 +185,36 @@ absl::Status JournalFollower::Take(uint32_t id, const Answer& answer, Micros ask
     repaired_ = true;
     return status;
   }
-  if (status.ok()) status = Collect(id, reply.read_stream());
+  Shard& shard = shards_.at(id);
+  const api::ReadStreamResult& page = reply.read_stream();
+  const bool only_keys = std::exchange(shard.quiet, page.records().empty());
+  if (only_keys && !shard.quiet) return status;
+  const uint64_t before = shard.after;
+  if (status.ok()) status = Collect(id, page);
   if (!status.ok()) {
     const Micros now = cluster_.Monotonic();
-    shards_.at(id).due = now + std::max(kBusyPoll_us, kRestsPerWait * (now - asked_at));
+    shard.due = now + std::max(kBusyPoll_us, kRestsPerWait * (now - asked_at));
     return status;
   }
   highest_clock_s_ = std::max(highest_clock_s_, SecondAbove(reply.log_time(), shift_s_));
-  MovePast(id, reply.read_stream());
+  if (!shard.quiet && shard.after == before) return LackRoom(shard);
+  MovePast(id, page);
   return status;
 }
 
+// After an overflow the shard stays due, so it is the first after the save.
+absl::Status JournalFollower::LackRoom(Shard& shard) {
+  if (buffer_.overflowed()) return absl::OkStatus();
+  const Micros now = cluster_.Monotonic();
+  shard.due = now + kBusyPoll_us;
+  starved_since_ = std::min(starved_since_, now);
+  return now - starved_since_ < kStarvedLimit_us ? absl::OkStatus() : NoMemoryForJournal();
+}
+
+// Takes the records that fit. The others are read again.
 absl::Status JournalFollower::Collect(uint32_t id, const api::ReadStreamResult& page) {
   Shard& shard = shards_.at(id);
+  if (!page.records().empty()) page_bytes_ = kCopiesOfChange * page.ByteSizeLong();
   for (const api::StreamRecord& record : page.records()) {
     absl::StatusOr<model::EncodedKey> key = model::EncodeKey(table_, record.key());
     if (!key.ok()) return key.status();
@@ -166,17 +225,23 @@ absl::Status JournalFollower::Collect(uint32_t id, const api::ReadStreamResult& 
       shard.until_s = std::max<uint64_t>(time_s, 1) - 1;
       return absl::InternalError(gap_);
     }
-    buffer_.Add(time_s, std::move(key->partition.append(key->sort)), record.new_item());
+    if (!buffer_.Add(time_s, std::move(key->partition.append(key->sort)), record.new_item(),
+                     cluster_.memory())) {
+      page_records_ = static_cast<uint32_t>(buffer_.file().changes_size()) + 1;
+      return absl::OkStatus();
+    }
     shard.after = record.sequence();
+    starved_since_ = INT64_MAX;
   }
+  shard.after = page.after();
+  page_records_ = std::min<uint32_t>(2 * page_records_, model::kChangePageRows);
   return absl::OkStatus();
 }
 
 void JournalFollower::MovePast(uint32_t id, const api::ReadStreamResult& page) {
   Shard& shard = shards_.at(id);
   const uint64_t bound_s = SecondBelow(page.bound(), shift_s_);
-  const bool more = page.after() < page.last();
-  shard.after = page.after();
+  const bool more = shard.after < page.last();
   if (shard.after >= shard.promised_after) {
     shard.until_s = std::max(shard.until_s, shard.promised_s);
     shard.promised_after = page.last();
@@ -191,6 +256,20 @@ void JournalFollower::MovePast(uint32_t id, const api::ReadStreamResult& page) {
   const Shard successor{.after = page.before_stream() ? 0 : page.last(), .until_s = shard.until_s};
   shards_.erase(id);
   for (const uint32_t next : page.successors()) shards_[next] = successor;
+}
+
+bool JournalFollower::full() const {
+  return buffer_.memory_bytes() >= file_bytes_ || buffer_.overflowed() ||
+         cluster_.memory().WantsBack(buffer_.share());
+}
+
+// The lower half of a split keeps the closed shard's records, and continues their sequences.
+void JournalFollower::NotePublished(const ArchiveState& state) {
+  for (const ArchiveShard& saved : state.shards()) {
+    const auto found = shards_.find(saved.id());
+    if (found == shards_.end()) continue;
+    found->second.archived = std::exchange(found->second.published, saved.after());
+  }
 }
 
 Micros JournalFollower::next_due() const {

@@ -21,11 +21,17 @@ namespace fastpath::client::backup {
 // each second.
 class ChangeBuffer {
  public:
-  void Add(uint64_t time_s, std::string key, const std::string& item);
+  // False: the budget has no room for the change.
+  bool Add(uint64_t time_s, std::string key, const std::string& item,
+           MemoryBudget& budget = MemoryBudget::Unlimited());
   ChangesFile& file() { return file_; }
   size_t memory_bytes() const { return memory_bytes_; }  // Roughly.
+  const MemoryBudget::Share& share() const { return share_; }
+  bool overflowed() const { return overflowed_; }  // It has changes, and has refused another.
 
  private:
+  MemoryBudget::Share share_;  // It also covers the copies that a save makes.
+  bool overflowed_ = false;
   ChangesFile file_;
   absl::flat_hash_map<std::string, ChangesFile::Change*> last_;  // By key.
   size_t memory_bytes_ = 0;
@@ -49,7 +55,7 @@ class JournalFollower {
   void Stop();              // Forgets the shards and the gap.
 
   ChangeBuffer& buffer() { return buffer_; }
-  bool full() const { return buffer_.memory_bytes() >= file_bytes_; }
+  bool full() const;  // The buffer must be saved before more is read.
   // Not empty: the journal cannot be followed without a gap, for this reason.
   const std::string& gap() const { return gap_; }
   bool time_was_repaired() const { return repaired_; }  // That is the gap's reason.
@@ -58,6 +64,9 @@ class JournalFollower {
   uint64_t until_s() const;
   uint64_t highest_clock_s() const { return highest_clock_s_; }  // Of the groups that answered.
   void PutShardsInto(ArchiveState& state) const;
+  // Call it once for each state that has become durable. Later reads let the groups drop the
+  // records of the state before, since an archiver goes back to that if the newest is damaged.
+  void NotePublished(const ArchiveState& state);
 
  private:
   struct Shard {
@@ -68,14 +77,22 @@ class JournalFollower {
     // reaches `promised_after`.
     uint64_t promised_after = 0;
     uint64_t promised_s = 0;
+    uint64_t published = 0;  // `after` in the newest durable state,
+    uint64_t archived = 0;   // and in the one before.
+    // Its last answer had no records, or failed. It is asked only for one key, which needs no share
+    // of the memory budget.
+    bool quiet = true;
   };
 
-  Cluster::Pending Ask(uint32_t id, api::ReadStreamRequest::From from, uint64_t after);
+  Cluster::Pending Ask(uint32_t id, api::ReadStreamRequest::From from);
   // Asks each group for the end of its shard.
   absl::Status ReadEnds(absl::FunctionRef<absl::Status(uint32_t id, const api::Reply&)> take);
   std::vector<uint32_t> DueShards(Micros now) const;
+  absl::Status ReadRound(std::vector<uint32_t> ids);
+  absl::Status ReadShards(const std::vector<uint32_t>& ids, size_t at_once);
   absl::Status Take(uint32_t id, const Answer& answer, Micros asked_at);
   absl::Status Collect(uint32_t id, const api::ReadStreamResult& page);
+  absl::Status LackRoom(Shard& shard);
   void MovePast(uint32_t id, const api::ReadStreamResult& page);
 
   Cluster& cluster_;
@@ -86,6 +103,9 @@ class JournalFollower {
   uint64_t shift_s_ = 0;
   uint64_t highest_clock_s_ = 0;
   ChangeBuffer buffer_;
+  uint32_t page_records_;  // It asks for fewer while pages do not fit into the buffer.
+  size_t page_bytes_ = MemoryBudget::kPageBytes;  // The last page with records took so much budget.
+  Micros starved_since_ = INT64_MAX;              // Since then, not even one change has fitted.
   std::string gap_;
   bool repaired_ = false;
   bool behind_ = false;  // A shard of this round has more records.

@@ -40,6 +40,14 @@ absl::StatusOr<PastSource> SourceOf(const Archive& archive, uint64_t at_s) {
   return source;
 }
 
+// The items, the buffers of their temporary files, and the files being read each take a quarter of
+// a job's memory. The last quarter is for the new table or the export's files.
+constexpr size_t kPartsOfPast = 3;
+MemoryBudget::Share MemoryOfPast(Cluster* cluster, const PastOptions& options) {
+  MemoryBudget& budget = cluster == nullptr ? MemoryBudget::Unlimited() : cluster->memory();
+  return budget.NoteCopy(kPartsOfPast * std::min(options.memory_bytes, budget.job_bytes() / 4));
+}
+
 // The items of some tables at one time. Each table's backup comes first, and then its changes up to
 // that time in the journal's order. The last value of each key counts.
 class PastItems {
@@ -48,7 +56,10 @@ class PastItems {
 
   // A `cluster` that is stopped ends the work. It may be null.
   PastItems(Cluster* cluster, uint64_t at_s, const PastOptions& options)
-      : cluster_(cluster), at_s_(at_s), items_(options.memory_bytes, options.temporary_folder) {}
+      : cluster_(cluster),
+        at_s_(at_s),
+        memory_(MemoryOfPast(cluster, options)),
+        items_(memory_.bytes() / kPartsOfPast, options.temporary_folder) {}
 
   // `progress` gets the rows of all tables so far, and the share of this one.
   absl::Status Read(const PastSource& source, const OnProgress& progress) {
@@ -163,6 +174,7 @@ class PastItems {
 
   Cluster* const cluster_;
   const uint64_t at_s_;
+  const MemoryBudget::Share memory_;
   LastItems items_;  // A key begins with its table's number and a dash.
   size_t tables_ = 0;
   uint64_t rows_read_ = 0;
@@ -195,7 +207,7 @@ absl::Status WritePastItems(Cluster& cluster, PastItems& items, const Location& 
   if (!status.ok()) return status;
   status = items.Drain([&](size_t, const api::BackupRows& page) {
     absl::Status added = cluster.Sleep(0);
-    if (added.ok() && writer->bytes() >= kFileEndBytes) {
+    if (added.ok() && writer->bytes() >= cluster.memory().file_bytes()) {
       added = close();
       if (added.ok()) added = open();
     }

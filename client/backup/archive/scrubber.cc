@@ -24,6 +24,8 @@ bool RestoresNeed(const ArchiveState& state, uint64_t number) {
 }  // namespace
 
 absl::Status Scrubber::Check(const Location& archive, ArchiveState& state, Micros time) {
+  const MemoryBudget::Share memory = cluster_.memory().AwaitCheck();
+  if (memory.bytes() == 0) return absl::OkStatus();
   const Micros stop_at = cluster_.Monotonic() + time;
   const uint64_t first = FirstNeededFile(state), end = state.next_file();
   std::set<uint64_t> bad(state.bad_files().begin(), state.bad_files().end());
@@ -31,7 +33,9 @@ absl::Status Scrubber::Check(const Location& archive, ArchiveState& state, Micro
   absl::Status news;
   const auto read = [&](uint64_t number) {
     if (!RestoresNeed(state, number)) return;
-    const absl::Status status = ReadChangesFile(archive, state, number).status();
+    const absl::Status status = ReadChangesFile(archive, state, number, [](ChangesFile&) {
+                                  return absl::OkStatus();
+                                }).status();
     if (status.ok()) bad.erase(number);
     if ((!absl::IsDataLoss(status) && !IsKeyRefusal(status)) || !bad.insert(number).second) return;
     if (bad.size() > kBadFilesLimit) bad.erase(bad.begin());

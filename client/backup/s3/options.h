@@ -26,6 +26,8 @@ struct Options {
   uint32_t attempts = kAttempts;  // Of one request. The pauses between ten add up to about 15 s.
   // All programs that share a folder must agree on it, so only tests change it.
   std::chrono::milliseconds lease_life = std::chrono::seconds(60);
+  // A batch uploads at most so much at once, or one file. It also bounds the pieces of a read.
+  size_t buffer_bytes = 32u << 20;
 };
 
 struct Endpoint {

@@ -19,7 +19,6 @@ namespace {
 constexpr uint64_t kReadPieceBytes = 8u << 20;
 static_assert(kReadPieceBytes <= kAnswerLimitBytes);
 constexpr size_t kChangesInFlight = 8;
-constexpr size_t kUploadBytesInFlight = 32u << 20;  // A larger file goes alone.
 
 struct Session {
   Objects::Guard GuardOf(const ObjectName& name) const {
@@ -28,15 +27,18 @@ struct Session {
 
   std::shared_ptr<Objects> objects;
   std::shared_ptr<Leases> leases;
+  size_t buffer_bytes = 0;
 };
 
 // Requests that run beside the caller. The destructor waits for them.
 class Changes {
  public:
+  explicit Changes(size_t limit_bytes = 0) : limit_bytes_(limit_bytes) {}
+
   // Waits for room. Returns the failure of an earlier change, and then starts nothing.
   absl::Status Start(size_t bytes, std::function<absl::Status()> change) {
     while (!running_.empty() &&
-           (running_.size() == kChangesInFlight || bytes_ + bytes > kUploadBytesInFlight)) {
+           (running_.size() == kChangesInFlight || bytes_ + bytes > limit_bytes_)) {
       AwaitOldest();
     }
     if (!status_.ok()) return status_;
@@ -57,6 +59,7 @@ class Changes {
     running_.pop_front();
   }
 
+  const size_t limit_bytes_;  // A larger change goes alone.
   std::deque<std::pair<size_t, std::future<absl::Status>>> running_;
   size_t bytes_ = 0;
   absl::Status status_;
@@ -69,7 +72,7 @@ class ObjectSource final : public FileSource {
 
   absl::StatusOr<size_t> Read(char* to, size_t bytes) override {
     if (at_ == piece_.bytes.size() && offset_ + at_ < piece_.object.bytes) {
-      auto next = objects_->Get(name_, offset_ + at_, kReadPieceBytes, piece_.object.etag);
+      auto next = objects_->Get(name_, offset_ + at_, piece_.bytes.size(), piece_.object.etag);
       if (!next.ok()) return next.status();
       offset_ += std::exchange(at_, 0);
       piece_ = *std::move(next);
@@ -134,7 +137,7 @@ class ObjectBatch final : public WriteBatch {
 
  private:
   const Session session_;
-  Changes uploads_;
+  Changes uploads_{session_.buffer_bytes};
 };
 
 // An object whose key ends with a slash only marks a folder, so it is left out. Parts that no name
@@ -173,7 +176,8 @@ class ObjectStore final : public Store {
   absl::StatusOr<std::unique_ptr<FileSource>> Open(const FilePath& name) override {
     absl::StatusOr<ObjectName> object = NameOfFile(name);
     if (!object.ok()) return object.status();
-    absl::StatusOr<Objects::Piece> first = objects().Get(*object, 0, kReadPieceBytes, "");
+    absl::StatusOr<Objects::Piece> first =
+        objects().Get(*object, 0, std::min<uint64_t>(kReadPieceBytes, session_.buffer_bytes), "");
     if (!first.ok()) return first.status();
     return std::make_unique<ObjectSource>(session_.objects, *std::move(object), *std::move(first));
   }
@@ -262,7 +266,8 @@ absl::StatusOr<Server> Connect(const Options& options, Transport transport) {
   if (absl::Status valid = CheckRegion(options.region); !valid.ok()) return valid;
   auto objects = std::make_shared<Objects>(
       options, *std::move(endpoint), transport ? std::move(transport) : CurlTransport(options));
-  return Server{std::make_shared<ObjectStore>(Session{objects, std::make_shared<Leases>(objects)}),
+  return Server{std::make_shared<ObjectStore>(
+                    Session{objects, std::make_shared<Leases>(objects), options.buffer_bytes}),
                 [objects] { objects->Stop(); }};
 }
 

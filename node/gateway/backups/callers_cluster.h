@@ -31,6 +31,7 @@ class CallersCluster final : public client::backup::Cluster {
   Micros Wall() override { return nodes_.Wall(); }
   uint64_t Random() override { return nodes_.Random(); }
   absl::Status Sleep(Micros time) override { return nodes_.Sleep(time); }
+  client::backup::MemoryBudget& memory() override { return nodes_.memory(); }
 
  private:
   Cluster& nodes_;

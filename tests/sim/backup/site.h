@@ -56,6 +56,7 @@ class Site final : public backup::Cluster {
     simulation.RunFor(time);
     return stopping ? absl::CancelledError("stopping") : absl::OkStatus();
   }
+  backup::MemoryBudget& memory() override { return *budget; }
 
   api::Reply Ask(api::Request request, Target target = Target::Key()) {
     return Send(std::move(request), target, 0)().reply;
@@ -123,6 +124,7 @@ class Site final : public backup::Cluster {
   const backup::FilePath folder = temporary.path();
   std::function<void()> before_call = [] {};
   std::function<void(Answer&)> edit_answer = [](Answer&) {};
+  std::unique_ptr<backup::MemoryBudget> budget = std::make_unique<backup::MemoryBudget>(SIZE_MAX);
   Micros wall_offset = 0;  // Of the job's clock.
   bool stopping = false;   // A job ends at its next pause.
   struct Traffic {
