@@ -101,6 +101,9 @@ class Store {
   virtual absl::StatusOr<std::unique_ptr<FolderLock>> Lock(const FilePath& folder,
                                                            Access access) = 0;
   virtual absl::StatusOr<bool> HasWriter(const FilePath& folder) = 0;
+
+  // So many calls are worth making at once (parallel.h).
+  virtual size_t width() const { return 1; }
 };
 
 // Passes every call on. A layer overrides those that it changes.
@@ -117,6 +120,7 @@ class StoreLayer : public Store {
   absl::Status RemoveAll(const FilePath& name) override;
   absl::StatusOr<std::unique_ptr<FolderLock>> Lock(const FilePath& folder, Access access) override;
   absl::StatusOr<bool> HasWriter(const FilePath& folder) override;
+  size_t width() const override { return below_->width(); }
 
  private:
   const std::shared_ptr<Store> below_;

@@ -19,7 +19,7 @@ constexpr CurlLong kConnectTimeout_s = 5;
 constexpr CurlLong kSlowestBytesPerSecond = 1024;
 constexpr CurlLong kStall_s = 15;
 constexpr CurlLong kCurlBufferBytes = 512 << 10;
-constexpr size_t kIdleHandlesLimit = 16;
+constexpr size_t kIdleHandlesLimit = 32;
 constexpr size_t kAnswerHeadersLimit = 200;
 
 using CurlHandle = std::unique_ptr<CURL, decltype(&curl_easy_cleanup)>;

@@ -18,6 +18,7 @@ namespace {
 // A failed request repeats only its own piece of a large file.
 constexpr uint64_t kReadPieceBytes = 8u << 20;
 static_assert(kReadPieceBytes <= kAnswerLimitBytes);
+constexpr size_t kFetchesInFlight = 32;
 constexpr size_t kChangesInFlight = 8;
 
 struct Session {
@@ -251,6 +252,8 @@ class ObjectStore final : public Store {
     if (!object.ok()) return object.status();
     return session_.leases->HasWriter(*object);
   }
+
+  size_t width() const override { return kFetchesInFlight; }
 
  private:
   Objects& objects() const { return *session_.objects; }
