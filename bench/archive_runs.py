@@ -35,7 +35,10 @@ class Cluster:
         return [f"{self.programs}/fastpath", "--endpoints", self.address, "--timeout", "60", "--json", *words]
 
     def call(self, *words: str) -> str:
-        return subprocess.run(self.command(*words), check=True, stdout=subprocess.PIPE, text=True).stdout
+        done = subprocess.run(self.command(*words), check=False, capture_output=True, text=True)
+        if done.returncode != 0:
+            sys.exit(done.stderr)
+        return done.stdout
 
     def write(self, in_flight: int) -> Any:
         command = [f"{self.programs}/fastpath-bench", "--endpoints", self.address, "--keys", str(self.keys), "--prepare", "no",
