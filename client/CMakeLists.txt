@@ -25,7 +25,7 @@ find_package(CURL REQUIRED)
 find_package(EXPAT REQUIRED)
 file(GLOB backup CONFIGURE_DEPENDS backup/*.cc backup/s3/*.cc backup/archive/*.cc formats/*.cc)
 add_library(fastpath_backup STATIC ${backup})
-fastpath_protos(fastpath_backup backup/manifest.proto backup/archive/archive.proto)
+fastpath_protos(fastpath_backup backup/manifest.proto backup/filling.proto backup/archive/archive.proto)
 target_link_libraries(fastpath_backup PUBLIC fastpath_client simdjson::simdjson absl::str_format absl::time
                       PRIVATE OpenSSL::Crypto ZLIB::ZLIB CURL::libcurl EXPAT::EXPAT)
 fastpath_above_model(fastpath_backup)

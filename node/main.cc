@@ -47,6 +47,7 @@
 #include "node/io/operation_counters.h"
 #include "node/io/region_access.h"
 #include "node/io/resources.h"
+#include "node/io/resumer.h"
 #include "node/io/shared_settings.h"
 #include "node/io/signals.h"
 #include "node/node.h"
@@ -153,6 +154,7 @@ class Process {
     });
     executor_.Run();
     gateway_.reset();
+    resumer_.reset();
     archivers_.reset();
     http_.reset();
     node_.reset();
@@ -257,6 +259,7 @@ class Process {
       const auto key = keys != nullptr ? keys->NodeKey() : std::nullopt;
       return key ? auth::LineOf(*key) : "";
     };
+    resumer_ = std::make_unique<Resumer>(*backup_storage_, access);
     archivers_ = std::make_unique<Archivers>(Archivers::Options{
         *backup_storage_, std::move(access), config_.gateway.archive_interval_us});
     WatchArchives();
@@ -265,7 +268,10 @@ class Process {
   void WatchArchives() {
     if (stopping_) return;
     archivers_->Follow(*node_, clock_);
-    node_->SetArchiveWarnings(archivers_->report().warnings);
+    resumer_->Follow(*node_);
+    std::vector<std::string> warnings = archivers_->report().warnings;
+    WarnOfFillings(*node_, clock_, warnings);
+    node_->SetArchiveWarnings(std::move(warnings));
     executor_.At(clock_.Monotonic() + kArchiveWatch_us, [this] { WatchArchives(); });
   }
 
@@ -412,6 +418,7 @@ class Process {
   std::unique_ptr<GatewayServer> gateway_;
   std::string gateway_address_;
   std::unique_ptr<Archivers> archivers_;  // From the time at which the node is ready.
+  std::unique_ptr<Resumer> resumer_;      // Likewise.
   int exit_code_ = 0;
   std::optional<KeysInUse> shared_;  // As of the last SetSharedSettings.
   bool stopping_ = false;

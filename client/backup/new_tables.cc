@@ -162,6 +162,19 @@ absl::Status NewTables::Create(const api::Map& map,
   return status.ok() ? Change(ChangesBeforeRows) : status;
 }
 
+absl::Status NewTables::Adopt(const api::Map& map) {
+  *map_.mutable_groups() = map.groups();
+  if (absl::Status used = UseGroups(); !used.ok()) return used;
+  for (size_t i = 0; i < wanted_.size(); ++i) {
+    const auto found = std::ranges::find(map.tables(), wanted_[i].name(), &api::Table::name);
+    if (found == map.tables().end() || !CheckNameIsFree(map, wanted_[i]).ok()) {
+      return absl::NotFoundError("table " + wanted_[i].name() + " is no longer being filled");
+    }
+    tables_[i] = *found;
+  }
+  return Change(ChangesBeforeRows);
+}
+
 absl::Status NewTables::Change(Changes (*changes_of)(const api::Table& wanted)) {
   std::vector<size_t> changing;
   for (size_t i = 0; i < wanted_.size(); ++i) {

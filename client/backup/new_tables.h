@@ -25,6 +25,9 @@ class NewTables {
 
   // Reports every table that it has created, also if another one fails.
   absl::Status Create(const api::Map& map, absl::FunctionRef<void(const api::Table&)> created);
+  // Instead of Create: takes the tables of an earlier try. NotFound: one is open or deleted.
+  absl::Status Adopt(const api::Map& map);
+  const std::vector<api::Table>& wanted() const { return wanted_; }
   const api::Table& table(size_t index) const { return tables_[index]; }  // As created.
   // Takes the rows' contents. InvalidArgument: one of them does not fit the table; none is added.
   absl::Status Add(size_t index, api::BackupRows& rows);

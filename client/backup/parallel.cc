@@ -16,8 +16,8 @@ std::atomic<size_t> fetch_threads = 0;  // In this process.
 class Fetchers {
  public:
   Fetchers(size_t width, size_t count, absl::FunctionRef<void(size_t)> fetch,
-           const BytesOfFetch& bytes)
-      : count_(count), fetch_(fetch), bytes_(bytes), fetched_(width) {
+           const BytesOfFetch& bytes, uint64_t room_bytes)
+      : count_(count), room_bytes_(room_bytes), fetch_(fetch), bytes_(bytes), fetched_(width) {
     while (threads_.size() + 1 < std::min(width, count) && AddThread()) {
     }
   }
@@ -51,7 +51,7 @@ class Fetchers {
 
   bool HasRoom() const {
     return begun_ < std::min(count_, taken_ + fetched_.size()) &&
-           ahead_bytes_ + BytesOf(begun_) <= kFetchAheadLimitBytes;
+           ahead_bytes_ + BytesOf(begun_) <= room_bytes_;
   }
 
   bool AddThread() {
@@ -86,6 +86,7 @@ class Fetchers {
   }
 
   const size_t count_;
+  const uint64_t room_bytes_;
   const absl::FunctionRef<void(size_t)> fetch_;
   const BytesOfFetch& bytes_;
   std::vector<std::thread> threads_;
@@ -102,8 +103,9 @@ class Fetchers {
 }  // namespace
 
 absl::Status RunInOrder(size_t width, size_t count, absl::FunctionRef<void(size_t)> fetch,
-                        absl::FunctionRef<absl::Status(size_t)> take, const BytesOfFetch& bytes) {
-  Fetchers fetchers(width, count, fetch, bytes);
+                        absl::FunctionRef<absl::Status(size_t)> take, const BytesOfFetch& bytes,
+                        uint64_t room_bytes) {
+  Fetchers fetchers(width, count, fetch, bytes, std::min(room_bytes, kFetchAheadLimitBytes));
   for (size_t i = 0; i < count; ++i) {
     fetchers.AwaitOldest();
     if (absl::Status taken = take(i); !taken.ok()) return taken;

@@ -28,13 +28,16 @@ using BytesOfFetch = std::function<uint64_t(size_t)>;
 
 // FetchInOrder without results. fetch(i + width) begins only after take(i) has returned.
 absl::Status RunInOrder(size_t width, size_t count, absl::FunctionRef<void(size_t)> fetch,
-                        absl::FunctionRef<absl::Status(size_t)> take, const BytesOfFetch& bytes);
+                        absl::FunctionRef<absl::Status(size_t)> take, const BytesOfFetch& bytes,
+                        uint64_t room_bytes);
 
 // Calls take(i, fetch(i)) for each i below `count`, ascending. `fetch` uses the store of `place`.
 // Returns the first failure of `take`. Some later fetches may have run by then.
+// A job with little memory lowers kFetchAheadLimitBytes by `room_bytes`.
 template <class Fetch, class Take>
 absl::Status FetchInOrder(const Location& place, size_t count, const Fetch& fetch, const Take& take,
-                          const BytesOfFetch& bytes = nullptr) {
+                          const BytesOfFetch& bytes = nullptr,
+                          uint64_t room_bytes = kFetchAheadLimitBytes) {
   const size_t width = place.store()->width();
   std::vector<std::optional<std::invoke_result_t<Fetch, size_t>>> slots(width);
   const auto fill = [&](size_t i) { slots[i % width].emplace(fetch(i)); };
@@ -42,7 +45,7 @@ absl::Status FetchInOrder(const Location& place, size_t count, const Fetch& fetc
     auto result = std::exchange(slots[i % width], std::nullopt);
     return take(i, *std::move(result));  // NOLINT(bugprone-unchecked-optional-access)
   };
-  return RunInOrder(width, count, fill, empty, bytes);
+  return RunInOrder(width, count, fill, empty, bytes, room_bytes);
 }
 
 // For calls that return only a status. Stops at the first failure, as above.

@@ -46,7 +46,15 @@ struct RestoreOptions {
   // Otherwise the tables are created first, and deleted again if the backup is damaged. No row is
   // written before all are verified.
   bool verify_first = true;
+  // Not 0: the tables are created once the verification has taken so long.
+  Micros verify_first_limit_us = 0;
+  // The wanted tables exist, and have their `restoring`. None is created or deleted.
+  bool resumes = false;
   OnProgress verifying = [](uint64_t, double) {};
+  // Gets each table with its `restoring`, before any is created. Its error ends the restore.
+  std::function<absl::Status(const api::Table&)> creating = [](const api::Table&) {
+    return absl::OkStatus();
+  };
   std::function<void(const api::Table&)> created = [](const api::Table&) {};
   OnProgress loading = [](uint64_t, double) {};
 };
@@ -55,10 +63,16 @@ struct RestoreOptions {
 absl::Status Restore(Cluster& cluster, const OpenBackup& backup, std::vector<Restored> tables,
                      const RestoreOptions& options);
 
+// Whether a restore that has failed so has deleted its tables, unless it resumed them.
+bool DiscardsTables(const absl::Status& failure);
+
+// As OnProgress. Its error ends the verification.
+using OnVerified = std::function<absl::Status(uint64_t items, double share)>;
 // The steps of every restore. Each table has a `restoring`, which only a restore of the same rows
 // and settings may share. `verify` checks all rows, and `fill` then adds them.
 absl::Status RestoreTables(Cluster& cluster, std::vector<api::Table> wanted,
-                           const RestoreOptions& options, absl::FunctionRef<absl::Status()> verify,
+                           const RestoreOptions& options,
+                           absl::FunctionRef<absl::Status(const OnVerified&)> verify,
                            absl::FunctionRef<absl::Status(NewTables&)> fill);
 
 }  // namespace fastpath::client::backup

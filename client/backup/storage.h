@@ -22,6 +22,8 @@ struct Storage {
   std::vector<std::string> buckets;
   // Makes all requests to S3 fail with Cancelled, now and later.
   std::function<void()> stop = [] {};
+  // Logs news of a job for which DynamoDB's answers have no place.
+  std::function<void(const std::string&)> remark = [](const std::string&) {};
   std::shared_ptr<Store> below_encryption;        // Null: `folder` has no such layer.
   std::shared_ptr<const MasterKeys> master_keys;  // Null: the node has none.
   std::shared_ptr<MemoryBudget> memory;           // All jobs of the node share it.

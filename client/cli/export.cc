@@ -87,14 +87,15 @@ class Exporter {
 
   Exit WritePast(const ChosenPast& past) {
     Exit exit = kOk;
-    const absl::Status read =
-        backup::ReadItemsAt(past.archives.front(), past.at_s, [&](const std::string& encoded) {
-          const absl::StatusOr<Item> item = model::DecodeItem(encoded);
-          if (!item.ok()) return item.status();
-          if (exit = WriteItem(*item); exit != kOk) return absl::CancelledError();
-          progress_.Show(items_, bytes_);
-          return absl::OkStatus();
-        });
+    const auto write = [&](const std::string& encoded) {
+      const absl::StatusOr<Item> item = model::DecodeItem(encoded);
+      if (!item.ok()) return item.status();
+      if (exit = WriteItem(*item); exit != kOk) return absl::CancelledError();
+      progress_.Show(items_, bytes_);
+      return absl::OkStatus();
+    };
+    const absl::Status read = backup::ReadItemsAt(past.archives.front(), past.at_s, write,
+                                                  {.remark = PrintBackupWarning});
     return exit != kOk || read.ok() ? exit : WriteFailed(read);
   }
 

@@ -1,11 +1,13 @@
 #include "node/io/backup_storage.h"
 
+#include <spdlog/spdlog.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <string>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "client/backup/encrypted_store.h"
 #include "client/backup/s3/aws_files.h"
@@ -87,6 +89,9 @@ absl::StatusOr<client::backup::Storage> OpenBackupStorage(const Config& config) 
     return WrongStorageKey("backup.master_keys_file", encryption.status().message());
   }
   storage.master_keys = encryption->keys;
+  storage.remark = [](const std::string& text) {
+    spdlog::warn("backup_job news=\"{}\"", absl::CEscape(text));
+  };
   storage.below_encryption = storage.folder.store();
   storage.folder = client::backup::WithEncryption(storage.folder, *encryption);
   return storage;

@@ -233,7 +233,6 @@ api::Table MetasTable(const api::Table& in_group, const api::Table& before) {
 
 api::Table SavedInBackups(api::Table table) {
   for (api::Index& index : *table.mutable_indexes()) index = DefinitionOf(index);
-  table.clear_regions();
   if (table.recovery_days() == 0) table.clear_journal();
   return table;
 }

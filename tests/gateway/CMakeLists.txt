@@ -24,7 +24,7 @@ gateway_python(frame errors messages authentication aws_env members still_accept
 gateway_python(partiql partiql_select partiql_writes)
 gateway_python(streams streams stream_commands paused_writes splits)
 gateway_python(backups backup_commands backup_api backup_bank)
-gateway_python(s3 s3)
+gateway_python(s3 s3 resuming)
 gateway_python(recovery recovery)
 gateway_python(memory background_memory)
 gateway_python(budgets budgets)

@@ -152,9 +152,10 @@ TEST(TableFields, ARestoreSetsEachFieldAtItsMoment) {
       "name partition_key sort_key throughput indexes tuning needs_project_right enforce counters");
 }
 
-TEST(TableFields, ABackupHasNoRegionsAndOnlyTheJournalOfItsArchive) {
+TEST(TableFields, ABackupNamesItsRegionsAndHasOnlyTheJournalOfItsArchive) {
   api::Table table = TableWithAllFields();
-  EXPECT_FALSE(SavedInBackups(table).has_regions());
+  EXPECT_TRUE(SavedInBackups(table).has_regions());
+  EXPECT_FALSE(RestoredAtCreation(SavedInBackups(table)).has_regions());
   EXPECT_TRUE(SavedInBackups(table).has_journal());
   table.clear_recovery_days();
   EXPECT_FALSE(SavedInBackups(table).has_journal());

@@ -12,11 +12,13 @@
 #include "absl/time/time.h"
 #include "client/backup/archive/files.h"
 #include "client/backup/folder.h"
+#include "client/backup/parallel.h"
 
 namespace fastpath::client::backup {
 namespace {
 
 constexpr size_t kSpansInTextLimit = 5;
+constexpr size_t kTablesInTextLimit = 10;
 constexpr size_t kShortClusterIdBytes = 4;
 
 using ArchivesByTable = std::map<std::string, std::vector<const Archive*>>;
@@ -67,18 +69,41 @@ absl::StatusOr<ArchivesByTable> CandidatesFor(const ArchiveListing& listing,
     return absl::NotFoundError(absl::StrCat("table ", name, " has no archive", where));
   }
   if (candidates.empty()) return absl::NotFoundError("there is no archive" + where);
+  for (auto& [name, archives] : candidates) {
+    std::ranges::stable_sort(
+        archives, [](const Archive* a, const Archive* b) { return IsOlderArchive(*a, *b); });
+  }
   return candidates;
 }
 
+std::string TablesAndTimes(const ArchivesByTable& tables) {
+  std::vector<std::string> parts;
+  for (const auto& [name, archives] : tables) {
+    if (parts.size() == kTablesInTextLimit) {
+      parts.push_back(absl::StrCat(tables.size() - parts.size(), " more in `backup windows`"));
+      break;
+    }
+    const std::vector<TimeSpan> spans = SpansOfAll(archives);
+    parts.push_back(name + " " + (spans.empty() ? "without a restorable time" : SpansText(spans)));
+  }
+  return absl::StrJoin(parts, "; ");
+}
+
 absl::Status CheckOneCluster(const std::vector<const Archive*>& archives) {
-  std::set<std::string> ids;
-  for (const Archive* archive : archives) ids.insert(archive->state.cluster_id());
-  if (ids.size() <= 1) return absl::OkStatus();
-  const auto shortened = [](std::string* text, const std::string& id) {
-    text->append(absl::BytesToHexString(id.substr(0, kShortClusterIdBytes)));
-  };
-  return absl::FailedPreconditionError(absl::StrCat(
-      "the archives are from several clusters: name one of ", absl::StrJoin(ids, ", ", shortened)));
+  std::map<std::string, ArchivesByTable> clusters;
+  for (const Archive* archive : archives) {
+    clusters[archive->state.cluster_id()][archive->table().name()].push_back(archive);
+  }
+  if (clusters.size() <= 1) return absl::OkStatus();
+  std::vector<std::string> ids;
+  std::string contents;
+  for (const auto& [id, tables] : clusters) {
+    ids.push_back(ShortClusterId(*tables.begin()->second.front()));
+    absl::StrAppend(&contents, " Cluster ", ids.back(), " has ", TablesAndTimes(tables), ".");
+  }
+  return absl::FailedPreconditionError(absl::StrCat("the archives are from several clusters.",
+                                                    contents, " So name one of ",
+                                                    absl::StrJoin(ids, ", ")));
 }
 
 bool WasOnAt(const Archive& archive, uint64_t at_s) {
@@ -157,6 +182,23 @@ std::string SpansText(const std::vector<TimeSpan>& spans) {
   return absl::StrCat(text, ", and with gaps back to ", SecondText(spans.front().from_s));
 }
 
+uint64_t LatestTimeOf(const Archive& archive) {
+  return WindowOf(archive.state).value_or(TimeSpan()).until_s;
+}
+
+std::string ShortClusterId(const Archive& archive) {
+  return absl::BytesToHexString(archive.state.cluster_id().substr(0, kShortClusterIdBytes));
+}
+
+bool IsOlderArchive(const Archive& a, const Archive& b) {
+  const auto order = [](const Archive& archive) {
+    const auto& stretches = archive.state.stretches();
+    return std::pair(archive.table().journal().created(),
+                     stretches.empty() ? 0 : stretches.rbegin()->until_s());
+  };
+  return order(a) < order(b);
+}
+
 absl::Status CheckRestorable(const Archive& archive, uint64_t at_s) {
   const std::vector<TimeSpan> spans = SpansOf(archive.state);
   const auto has = [&](const TimeSpan& span) {
@@ -210,13 +252,20 @@ absl::StatusOr<ArchiveListing> ListArchives(const Location& folder) {
     if (IsId(name)) paths.push_back(folder / name);
   }
   ArchiveListing listing;
-  for (const Location& path : paths) {
-    absl::StatusOr<Archive> archive = ReadArchive(path);
-    const absl::Status status = archive.status();
+  const auto read = [&](size_t i) { return ReadArchive(paths[i]); };
+  const auto take = [&](size_t i, absl::StatusOr<Archive> archive) {
+    absl::Status status = archive.status();
     if (absl::IsUnavailable(status) || absl::IsCancelled(status)) return status;
-    if (status.ok()) listing.archives.push_back(*std::move(archive));
-    if (!status.ok() && !absl::IsNotFound(status)) listing.unreadable.push_back(status);
-  }
+    if (status.ok()) {
+      listing.archives.push_back(*std::move(archive));
+    } else if (absl::IsNotFound(status)) {
+      listing.without_state.push_back(paths[i]);
+    } else {
+      listing.unreadable.push_back(status);
+    }
+    return absl::OkStatus();
+  };
+  if (absl::Status all = FetchInOrder(folder, paths.size(), read, take); !all.ok()) return all;
   return listing;
 }
 
@@ -258,10 +307,14 @@ absl::StatusOr<uint64_t> LatestCommonTime(const ArchiveListing& listing,
   const absl::StatusOr<ArchivesByTable> candidates = CandidatesFor(listing, tables, cluster);
   if (!candidates.ok()) return candidates.status();
   std::vector<const Archive*> all;
+  for (const auto& [name, archives] : *candidates) {
+    all.insert(all.end(), archives.begin(), archives.end());
+  }
+  // After a loss, the latest time of all would be that of the new and empty cluster.
+  if (absl::Status one = CheckOneCluster(all); !one.ok()) return one;
   std::optional<uint64_t> of_needed;
   uint64_t of_ended = 0;
   for (const auto& [name, archives] : *candidates) {
-    all.insert(all.end(), archives.begin(), archives.end());
     const std::vector<TimeSpan> spans = SpansOfAll(archives);
     if (const absl::Status& damage = archives.back()->damage; !damage.ok()) {
       return absl::DataLossError(
@@ -276,8 +329,6 @@ absl::StatusOr<uint64_t> LatestCommonTime(const ArchiveListing& listing,
       of_needed = std::min(of_needed.value_or(UINT64_MAX), spans.back().until_s);
     }
   }
-  // After a loss, the latest time of all would be that of the new and empty cluster.
-  if (absl::Status one = CheckOneCluster(all); !one.ok()) return one;
   if (!of_needed && of_ended == 0) return absl::OutOfRangeError("no archive has a complete backup");
   return of_needed.value_or(of_ended);
 }

@@ -52,6 +52,11 @@ struct Archive {
 // lacks. It reads no file.
 absl::Status KnownDamageOf(const Archive& archive);
 
+uint64_t LatestTimeOf(const Archive& archive);       // 0: no time can be restored.
+std::string ShortClusterId(const Archive& archive);  // As people give it to choose a cluster.
+// Orders the archives of one name: by their journals, and those of one journal by their progress.
+bool IsOlderArchive(const Archive& a, const Archive& b);
+
 // OutOfRange, with the times that the archive has.
 absl::Status CheckRestorable(const Archive& archive, uint64_t at_s);
 
@@ -64,6 +69,7 @@ absl::StatusOr<Archive> ReadArchive(const Location& path);
 struct ArchiveListing {
   std::vector<Archive> archives;         // The oldest first.
   std::vector<absl::Status> unreadable;  // Damaged, or under another key. Each names its file.
+  std::vector<Location> without_state = {};
 };
 // `folder` may also be its part "archives", or one archive. A missing folder has no archives.
 absl::StatusOr<ArchiveListing> ListArchives(const Location& folder);
@@ -73,7 +79,7 @@ absl::StatusOr<ArchiveListing> ListArchives(const Location& folder);
 // is the beginning of a cluster's id in hexadecimal. Errors tell the times that would do:
 // - NotFound: a table has no archive.
 // - OutOfRange: a table cannot be restored to that time.
-// - FailedPrecondition: the archives are from several clusters.
+// - FailedPrecondition: the archives are from several clusters. It tells their tables and times.
 absl::StatusOr<std::vector<Archive>> ChooseArchives(const ArchiveListing& listing,
                                                     std::vector<std::string> tables, uint64_t at_s,
                                                     const std::string& cluster = "");

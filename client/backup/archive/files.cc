@@ -9,6 +9,7 @@
 #include "absl/strings/str_format.h"
 #include "client/backup/archive/changes_codec.h"
 #include "client/backup/folder.h"
+#include "client/backup/parallel.h"
 #include "partition/model/changes.h"
 #include "partition/model/key.h"
 
@@ -155,17 +156,43 @@ Location PathOfChanges(const Location& archive, const ArchiveState& state, uint6
   return NameOfChanges(archive, number, FenceOfChanges(state, number));
 }
 
+absl::Status VisitChanges(const Location& archive, const ArchiveState& state, uint64_t first,
+                          uint64_t end,
+                          const std::function<bool(uint64_t, const FolderEntry*)>& visit) {
+  if (first >= end) return absl::OkStatus();
+  const uint64_t first_folder = first / kChangesFilesPerFolder;
+  const auto begin_of = [&](size_t i) {
+    return std::clamp((first_folder + i) * kChangesFilesPerFolder, first, end);
+  };
+  const auto list = [&](size_t i) {
+    return archive.store()->List(PathOfChanges(archive, state, begin_of(i)).parent().name(), "");
+  };
+  bool wanted = true;
+  const auto take = [&](size_t i, absl::StatusOr<std::vector<FolderEntry>> entries) {
+    if (absl::IsNotFound(entries.status())) entries.emplace();
+    if (!entries.ok()) return entries.status();
+    for (uint64_t number = begin_of(i); wanted && number < begin_of(i + 1); ++number) {
+      const std::string name = PathOfChanges(archive, state, number).filename();
+      const auto found = std::ranges::lower_bound(*entries, name, {}, &FolderEntry::name);
+      wanted = visit(number, found != entries->end() && found->name == name ? &*found : nullptr);
+    }
+    return wanted ? absl::OkStatus() : absl::CancelledError("the visitor has enough");
+  };
+  const absl::Status status =
+      FetchInOrder(archive, (end - 1) / kChangesFilesPerFolder - first_folder + 1, list, take);
+  return wanted ? status : absl::OkStatus();
+}
+
 absl::StatusOr<std::vector<uint64_t>> MissingChanges(const Location& archive,
                                                      const ArchiveState& state, uint64_t first,
                                                      uint64_t end) {
   std::vector<uint64_t> missing;
-  absl::StatusOr<std::vector<std::string>> names;
-  for (uint64_t number = first; number < end && missing.size() < kChangesFilesPerFolder; ++number) {
-    const Location file = PathOfChanges(archive, state, number);
-    if (number == first || number % kChangesFilesPerFolder == 0) names = NamesOrNone(file.parent());
-    if (!names.ok()) return names.status();
-    if (!std::ranges::binary_search(*names, file.filename())) missing.push_back(number);
-  }
+  const absl::Status listed =
+      VisitChanges(archive, state, first, end, [&](uint64_t number, const FolderEntry* entry) {
+        if (entry == nullptr) missing.push_back(number);
+        return missing.size() < kChangesFilesPerFolder;
+      });
+  if (!listed.ok()) return listed;
   return missing;
 }
 

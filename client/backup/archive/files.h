@@ -56,6 +56,11 @@ absl::Status MarkEnded(const Location& archive, uint64_t time_s, bool has_last_w
 absl::Status WriteChangesFile(const Location& archive, const ChangesFile& changes);
 // Requires that the state lists this number.
 Location PathOfChanges(const Location& archive, const ArchiveState& state, uint64_t number);
+// Likewise. Lists the folders of the numbers from `first` to before `end`. Passes on each number
+// with its entry, or null, until `visit` returns false.
+absl::Status VisitChanges(const Location& archive, const ArchiveState& state, uint64_t first,
+                          uint64_t end,
+                          const std::function<bool(uint64_t, const FolderEntry*)>& visit);
 // Likewise. The numbers from `first` to before `end` that their folders' listings lack, ascending.
 // It stops after a folder's worth of them.
 absl::StatusOr<std::vector<uint64_t>> MissingChanges(const Location& archive,

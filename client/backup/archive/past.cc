@@ -1,6 +1,6 @@
 #include "client/backup/archive/past.h"
 
-#include <algorithm>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -8,37 +8,15 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "client/backup/archive/files.h"
-#include "client/backup/archive/history.h"
 #include "client/backup/archive/last_items.h"
+#include "client/backup/archive/past_reader.h"
 #include "client/backup/row_file.h"
 #include "client/backup/s3_manifests.h"
-#include "partition/model/backup_rows.h"
-#include "partition/model/codec.h"
-#include "partition/model/expiry.h"
 
 namespace fastpath::client::backup {
 namespace {
 
 constexpr size_t kPastPageBytes = 256u << 10;
-constexpr uint64_t kRowsBetweenStops = 4096;  // A job notices so often that it must end.
-
-// The files from which one table is restored.
-struct PastSource {
-  const Archive* archive = nullptr;
-  const ArchiveStretch* stretch = nullptr;
-  const ArchiveBase* base = nullptr;
-};
-
-absl::StatusOr<PastSource> SourceOf(const Archive& archive, uint64_t at_s) {
-  if (absl::Status has = CheckRestorable(archive, at_s); !has.ok()) return has;
-  PastSource source{&archive};
-  for (const ArchiveStretch& stretch : archive.state.stretches()) {
-    for (const ArchiveBase& base : stretch.bases()) {
-      if (base.from_s() <= at_s && at_s <= stretch.until_s()) source = {&archive, &stretch, &base};
-    }
-  }
-  return source;
-}
 
 // The items, the buffers of their temporary files, and the files being read each take a quarter of
 // a job's memory. The last quarter is for the new table or the export's files.
@@ -48,8 +26,7 @@ MemoryBudget::Share MemoryOfPast(Cluster* cluster, const PastOptions& options) {
   return budget.NoteCopy(kPartsOfPast * std::min(options.memory_bytes, budget.job_bytes() / 4));
 }
 
-// The items of some tables at one time. Each table's backup comes first, and then its changes up to
-// that time in the journal's order. The last value of each key counts.
+// The items of some tables at one time.
 class PastItems {
  public:
   using Take = absl::FunctionRef<absl::Status(size_t table, api::BackupRows& page)>;
@@ -57,20 +34,18 @@ class PastItems {
   // A `cluster` that is stopped ends the work. It may be null.
   PastItems(Cluster* cluster, uint64_t at_s, const PastOptions& options)
       : cluster_(cluster),
-        at_s_(at_s),
         memory_(MemoryOfPast(cluster, options)),
-        items_(memory_.bytes() / kPartsOfPast, options.temporary_folder) {}
+        items_(memory_.bytes() / kPartsOfPast, options.temporary_folder),
+        reader_(at_s, memory_.bytes() / kPartsOfPast,
+                {std::bind_front(&PastItems::Put, this), std::bind_front(&PastItems::Report, this),
+                 options.remark}) {}
 
-  // `progress` gets the rows of all tables so far, and the share of this one.
-  absl::Status Read(const PastSource& source, const OnProgress& progress) {
-    ttl_attribute_ = TtlAttributeAt(source.archive->state, at_s_);
-    absl::Status status = ReadBase(source, progress);
-    if (status.ok()) status = ReadChanges(source, progress);
-    ++tables_;
-    return status;
+  absl::Status Read(std::vector<PastSource> sources, OnVerified progress) {
+    progress_ = std::move(progress);
+    return reader_.Read(std::move(sources));
   }
 
-  // Tables are numbered in the order of their reading.
+  // Tables are numbered as their sources.
   absl::Status Drain(Take take) {
     api::BackupRows page;
     size_t table = 0, bytes = 0;
@@ -81,11 +56,13 @@ class PastItems {
       return status;
     };
     const absl::Status status = items_.Drain([&](const std::string& key, std::string& item) {
-      uint64_t owner = 0;
-      LeadingNumber(key, owner);
+      uint64_t reading = 0;
+      LeadingNumber(key, reading);
+      const std::optional<size_t> owner = reader_.TableOf(reading);
+      if (!owner) return absl::OkStatus();
       absl::Status passed =
           owner != table || bytes >= kPastPageBytes ? pass_on() : absl::OkStatus();
-      table = owner;
+      table = *owner;
       bytes += item.size();
       page.add_items(std::move(item));
       return passed;
@@ -93,98 +70,29 @@ class PastItems {
     return status.ok() ? pass_on() : status;
   }
 
-  const Manifest& last_backup() const { return last_backup_; }
+  const Manifest& last_backup() const { return reader_.last_base(); }
   double drained_share() const { return items_.drained_share(); }
 
  private:
-  absl::Status ReadBase(const PastSource& source, const OnProgress& progress) {
-    const Location path = source.archive->path / kBasesFolder / source.base->id();
-    const absl::StatusOr<OpenBackup> backup = OpenBackup::At(path);
-    if (!backup.ok()) return MissingAsDamage(backup.status());
-    last_backup_ = backup->manifest;
-    if (last_backup_.id() != source.base->id() || last_backup_.tables_size() != 1 ||
-        last_backup_.tables(0).table().space() != source.archive->table().space()) {
-      return Damaged(path / kManifestName, "it is the manifest of another backup");
-    }
-    const SavedTable& saved = last_backup_.tables(0);
-    const uint64_t before = rows_read_;
-    const auto all = static_cast<double>(TotalsOf(last_backup_).items + 1);
-    const auto take = [&](api::BackupRows& rows) {
-      const auto keys = model::KeysOfRows(saved.table(), rows);
-      absl::Status status = keys.status();
-      for (int i = 0; status.ok() && i < rows.items_size(); ++i) {
-        status = Put((*keys)[i].partition + (*keys)[i].sort, std::move(*rows.mutable_items(i)));
-      }
-      progress(rows_read_, static_cast<double>(rows_read_ - before) / all / 2);
-      return status;
-    };
-    for (const SavedFile& file : saved.files()) {
-      if (file.kind() != RowKind::ITEMS) continue;
-      absl::Status status = ReadRowFile(FolderOf(path, last_backup_, saved), file, take);
-      if (!status.ok()) return status;
-    }
-    return absl::OkStatus();
+  absl::Status Put(size_t reading, const std::string& key, std::string item) {
+    return items_.Put(absl::StrCat(reading, "-", key), std::move(item));
   }
 
-  // The first files also have changes that the backup has already. They do no harm: all of them are
-  // up to the backup's time, so each item's last one is among them.
-  absl::Status ReadChanges(const PastSource& source, const OnProgress& progress) {
-    const Archive& archive = *source.archive;
-    const uint64_t first = source.base->first_file(), end = source.stretch->end_file();
-    for (uint64_t number = first; number < end; ++number) {
-      absl::StatusOr<ChangesFile> file = ReadChangesFile(archive.path, archive.state, number);
-      if (!file.ok()) return file.status();
-      for (ChangesFile::Change& change : *file->mutable_changes()) {
-        if (change.time_s() > at_s_) continue;
-        if (!change.item().empty() && !HasKey(archive.table(), change.item(), change.key())) {
-          return Damaged(PathOfChanges(archive.path, archive.state, number),
-                         "an item does not fit the table");
-        }
-        absl::Status status = Put(change.key(), std::move(*change.mutable_item()));
-        if (!status.ok()) return status;
-      }
-      progress(rows_read_,
-               (1 + static_cast<double>(number - first) / static_cast<double>(end - first)) / 2);
-      if (file->until_s() >= at_s_) break;
-    }
-    return absl::OkStatus();
-  }
-
-  static bool HasKey(const api::Table& table, const std::string& item, const std::string& key) {
-    if (!model::ValidateItem(item).ok()) return false;
-    const absl::StatusOr<model::EncodedKey> own = model::KeyOfItem(table, item);
-    return own.ok() && own->partition + own->sort == key;
-  }
-
-  bool IsExpired(const std::string& item) const {
-    if (ttl_attribute_.empty()) return false;
-    const std::string_view encoded = model::FindEncoded(item, ttl_attribute_);
-    if (encoded.empty()) return false;
-    const absl::StatusOr<model::Value> expiry = model::DecodeValue(encoded);
-    return expiry.ok() && model::HasExpired(*expiry, at_s_);
-  }
-
-  absl::Status Put(const std::string& key, std::string item) {
-    if (++rows_read_ % kRowsBetweenStops == 0 && cluster_ != nullptr) {
-      if (absl::Status going = cluster_->Sleep(0); !going.ok()) return going;
-    }
-    if (!item.empty() && IsExpired(item)) item.clear();
-    return items_.Put(absl::StrCat(tables_, "-", key), std::move(item));
+  absl::Status Report(uint64_t rows, double share) {
+    const absl::Status going = cluster_ == nullptr ? absl::OkStatus() : cluster_->Sleep(0);
+    return going.ok() && progress_ ? progress_(rows, share) : going;
   }
 
   Cluster* const cluster_;
-  const uint64_t at_s_;
   const MemoryBudget::Share memory_;
-  LastItems items_;  // A key begins with its table's number and a dash.
-  size_t tables_ = 0;
-  uint64_t rows_read_ = 0;
-  std::string ttl_attribute_;  // Of the table that is being read.
-  Manifest last_backup_;
+  LastItems items_;  // A key begins with its reading's number and a dash.
+  PastReader reader_;
+  OnVerified progress_;  // It may be null.
 };
 
 absl::Status ReadOneTable(const Archive& archive, uint64_t at_s, PastItems& items) {
-  const absl::StatusOr<PastSource> source = SourceOf(archive, at_s);
-  return source.ok() ? items.Read(*source, [](uint64_t, double) {}) : source.status();
+  const absl::StatusOr<PastSource> source = PastSource::Of(archive, at_s);
+  return source.ok() ? items.Read({*source}, nullptr) : source.status();
 }
 
 // Writes the items into the files of the manifest's only table.
@@ -235,7 +143,7 @@ absl::Status RestoreAt(Cluster& cluster, std::vector<PastTable> tables, uint64_t
   std::vector<PastSource> sources;
   std::vector<api::Table> wanted;
   for (PastTable& table : tables) {
-    const absl::StatusOr<PastSource> source = SourceOf(table.archive, at_s);
+    const absl::StatusOr<PastSource> source = PastSource::Of(table.archive, at_s);
     if (!source.ok()) return source.status();
     sources.push_back(*source);
     if (source->stretch->shift_s() != sources[0].stretch->shift_s()) {
@@ -243,22 +151,15 @@ absl::Status RestoreAt(Cluster& cluster, std::vector<PastTable> tables, uint64_t
                                                 SecondText(at_s), ": choose another time"));
     }
     const std::string settings = Md5().Add(table.wanted.SerializeAsString()).Finish();
-    table.wanted.set_restoring(
-        absl::StrCat(ArchiveId(table.archive.state.cluster_id(), table.archive.table()), "@", at_s,
-                     "/", absl::BytesToHexString(settings)));
+    if (!options.resumes) {
+      table.wanted.set_restoring(
+          absl::StrCat(ArchiveId(table.archive.state.cluster_id(), table.archive.table()), "@",
+                       at_s, "/", absl::BytesToHexString(settings)));
+    }
     wanted.push_back(std::move(table.wanted));
   }
   PastItems items(&cluster, at_s, past);
-  const auto read = [&] {
-    absl::Status status;
-    for (size_t i = 0; status.ok() && i < sources.size(); ++i) {
-      status = items.Read(sources[i], [&](uint64_t rows, double share) {
-        options.verifying(rows,
-                          (static_cast<double>(i) + share) / static_cast<double>(sources.size()));
-      });
-    }
-    return status;
-  };
+  const auto read = [&](const OnVerified& progress) { return items.Read(sources, progress); };
   const auto fill = [&](NewTables& made) {
     uint64_t loaded = 0;
     return items.Drain([&](size_t table, api::BackupRows& page) {
@@ -292,6 +193,19 @@ absl::StatusOr<Manifest> ExportAt(Cluster& cluster, const Archive& archive, uint
   if (written.ok()) return manifest;
   RemoveAll(folder / id).IgnoreError();
   return written;
+}
+
+absl::Status VerifyAt(const std::vector<Archive>& archives, uint64_t at_s,
+                      const PastOptions& past) {
+  std::vector<PastSource> sources;
+  for (const Archive& archive : archives) {
+    absl::StatusOr<PastSource> source = PastSource::Of(archive, at_s);
+    if (!source.ok()) return source.status();
+    sources.push_back(*std::move(source));
+  }
+  const auto ignore = [](const auto&...) { return absl::OkStatus(); };
+  return PastReader(at_s, past.memory_bytes, {ignore, ignore, past.remark})
+      .Read(std::move(sources));
 }
 
 absl::Status ReadItemsAt(const Archive& archive, uint64_t at_s,

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -23,6 +24,8 @@ struct PastOptions {
   // changes without compression.
   size_t memory_bytes = 128u << 20;
   std::string temporary_folder = {};  // As for TemporaryFile::In.
+  // Tells of a base that cannot be read. An earlier one then gives the same items.
+  std::function<void(const std::string&)> remark = [](const std::string&) {};
 };
 
 struct PastTable {
@@ -40,8 +43,10 @@ absl::StatusOr<Manifest> ExportAt(Cluster& cluster, const Archive& archive, uint
                                   const Location& folder, const std::string& id,
                                   const ExportPlace& place, const PastOptions& past = {});
 
-// Passes on each encoded item once, in any order. So it also checks all files that a restore to
-// this time needs.
+// Checks all files that a restore to this time needs.
+absl::Status VerifyAt(const std::vector<Archive>& archives, uint64_t at_s, const PastOptions& past);
+
+// Passes on each encoded item once, in any order.
 absl::Status ReadItemsAt(const Archive& archive, uint64_t at_s,
                          absl::FunctionRef<absl::Status(std::string item)> take,
                          const PastOptions& past = {});

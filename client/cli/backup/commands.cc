@@ -111,7 +111,7 @@ Exit ExportPastOnce(Context& context, const BackupArguments& arguments, const Ch
                     const backup::ExportPlace& place) {
   backup::ThreadCluster clocks(context.client());  // No request is sent.
   const auto made = backup::ExportAt(clocks, past.archives.front(), past.at_s, arguments.location,
-                                     backup::NewId(clocks), place);
+                                     backup::NewId(clocks), place, {.remark = PrintBackupWarning});
   if (!made.ok()) return BackupFailed(made.status());
   PrintDone(context, arguments, "created", arguments.location / made->id(), *made,
             backup::AllTablesOf(*made));
@@ -226,10 +226,25 @@ absl::StatusOr<backup::OpenBackup> OpenChosen(const Location& path) {
       absl::StrCat(chosen.status().message(), ". For its archives, add --at TIME or --at latest"));
 }
 
+// A folder's newest complete backup may be neither its newest, nor one of all tables.
+void TellBackupsLeftOut(const BackupArguments& arguments, const backup::OpenBackup& chosen) {
+  if (arguments.tables.empty() && !chosen.manifest.selection().empty()) {
+    PrintNote("this backup was made with --table, so it has only " +
+              absl::StrJoin(chosen.manifest.selection(), ", "));
+  }
+  if (chosen.path == arguments.location) return;
+  for (const std::string& name : NamesIn(arguments.location).value_or(std::vector<std::string>())) {
+    if (!backup::IsId(name) || name <= chosen.path.filename()) continue;
+    PrintNote(absl::StrCat("the newer backup ", name, " is left out, since it is not complete. ",
+                           "This one is as of ", backup::TimeText(chosen.manifest.moment())));
+  }
+}
+
 Exit VerifyBackup(Context& context, const BackupArguments& arguments) {
   if (!arguments.at.empty()) return VerifyPast(context, arguments);
   const auto opened = OpenChosen(arguments.location);
   if (!opened.ok()) return BackupFailed(opened.status());
+  TellBackupsLeftOut(arguments, *opened);
   const auto tables = backup::AllTablesOf(opened->manifest);
   const absl::Status sound =
       backup::Verify(*opened, tables, BackupProgress(arguments.quiet).Of("verifying"));
@@ -263,6 +278,7 @@ Exit RestoreBackup(Context& context, const BackupArguments& arguments) {
   if (!opened.ok()) return BackupFailed(opened.status());
   const auto tables = ChooseTables(opened->manifest, arguments);
   if (!tables.ok()) return BackupFailed(tables.status());
+  TellBackupsLeftOut(arguments, *opened);
   if (tables->empty()) {
     PrintNote("warning: this backup has no tables; `backup list` shows the others");
   }
@@ -273,9 +289,12 @@ Exit RestoreBackup(Context& context, const BackupArguments& arguments) {
                  [&](backup::Cluster& cluster, const backup::RestoreOptions& options) {
                    return backup::Restore(cluster, *opened, *tables, options);
                  });
-  if (exit == kOk)
-    PrintDone(context, arguments, "restored", opened->path, opened->manifest, *tables);
-  return exit;
+  if (exit != kOk) return exit;
+  for (const backup::Restored& table : *tables) {
+    TellSettingsLeftOut(table.saved->table(), table.wanted);
+  }
+  PrintDone(context, arguments, "restored", opened->path, opened->manifest, *tables);
+  return kOk;
 }
 
 void AddRateOption(CLI::App& command, double& rate) {

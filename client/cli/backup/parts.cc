@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "client/backup/cipher.h"
+#include "client/backup/left_out.h"
 
 namespace fastpath::client::cli {
 namespace {
@@ -50,6 +50,13 @@ void BackupProgress::Clear() {
   if (bar_) bar_->Clear();
 }
 
+void PrintBackupWarning(const std::string& text) { PrintNote("warning: " + text); }
+
+void TellSettingsLeftOut(const api::Table& saved, const api::Table& wanted) {
+  const std::string sentence = backup::SettingsLeftOut(saved, wanted);
+  if (!sentence.empty()) PrintNote(sentence);
+}
+
 Exit BackupFailed(const absl::Status& why, const std::string& advice) {
   PrintError(absl::StrCat(why.message(), advice));
   return absl::IsUnavailable(why) ? kUnreachable : kRefused;
@@ -71,7 +78,7 @@ Exit RunRestore(
     WarnIfAhead(cluster, stamp);
     return kOk;
   }
-  if (begun && !absl::IsDataLoss(status) && !backup::IsKeyRefusal(status)) {
+  if (begun && !backup::DiscardsTables(status)) {
     BackupFailed(status, ". " + repeat + " for the tables that are RESTORING, or delete them");
     return kUnknown;
   }

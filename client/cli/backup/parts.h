@@ -47,6 +47,10 @@ class BackupProgress {
   double log_at_s_ = 0;
 };
 
+// --quiet hides neither of these.
+void PrintBackupWarning(const std::string& text);
+void TellSettingsLeftOut(const api::Table& saved, const api::Table& wanted);
+
 Exit BackupFailed(const absl::Status& why, const std::string& advice = "");
 
 // Runs `restore` with a progress bar, and prints any failure. `stamp` is the log time of the
@@ -60,7 +64,7 @@ struct ChosenPast {
   uint64_t at_s = 0;
   std::vector<backup::Archive> archives;  // In the order of `arguments.tables`.
 };
-// Tells the time of `arguments.at`, or prints an error and sets `exit`.
+// Tells the time of `arguments.at` and all that it leaves out, or prints an error and sets `exit`.
 std::optional<ChosenPast> ChoosePast(const BackupArguments& arguments, Exit& exit);
 Exit PrintWindows(Context& context, const BackupArguments& arguments);
 Exit VerifyPast(Context& context, const BackupArguments& arguments);

@@ -13,6 +13,8 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "client/backup/archive/past.h"
+#include "client/backup/left_out.h"
+#include "client/backup/parallel.h"
 #include "client/cli/backup/parts.h"
 #include "client/cli/backup/times.h"
 
@@ -44,7 +46,7 @@ bool WillReach(const backup::ArchiveListing& listing, const std::vector<std::str
   });
 }
 
-// Without `asked_s` it takes the latest time.
+// Without `asked_s` it takes the latest time, and tells it.
 absl::StatusOr<ChosenPast> FindPast(const BackupArguments& arguments,
                                     std::optional<uint64_t> asked_s) {
   std::vector<std::string> names;
@@ -56,22 +58,20 @@ absl::StatusOr<ChosenPast> FindPast(const BackupArguments& arguments,
         asked_s ? *asked_s : backup::LatestCommonTime(*listing, names, arguments.cluster);
     if (!at_s.ok()) return at_s.status();
     auto archives = backup::ChooseArchives(*listing, names, *at_s, arguments.cluster);
-    if (archives.ok()) return ChosenPast{*at_s, *std::move(archives)};
+    if (archives.ok()) {
+      if (!asked_s) TellTime(*at_s);
+      const backup::PastChoice choice{*at_s, !asked_s, names.empty()};
+      for (const std::string& sentence : backup::PastLeftOut(*listing, *archives, choice)) {
+        PrintNote(sentence);
+      }
+      return ChosenPast{*at_s, *std::move(archives)};
+    }
     if (!absl::IsOutOfRange(archives.status()) || !WillReach(*listing, names, *at_s)) {
       return archives.status();
     }
     if (!told) PrintNote("waiting for the archives to reach that time, for two minutes at most");
     absl::SleepFor(absl::Milliseconds(500));
   }
-}
-
-void WarnOfLosses(const backup::Archive& archive, bool latest) {
-  if (!archive.damage.ok()) PrintNote(absl::StrCat("warning: ", archive.damage.message()));
-  const auto window = backup::WindowOf(archive.state);
-  if (!latest || !window || archive.ended_s == 0 || archive.has_last_writes) return;
-  PrintNote(absl::StrCat("warning: the archive of table ", archive.table().name(),
-                         " lacks any writes after ", backup::SecondText(window->until_s),
-                         ". Its recovery was switched off, or its deletion could not wait for it"));
 }
 
 void PrintPastDone(const Context& context, const BackupArguments& arguments, const char* verb,
@@ -109,11 +109,7 @@ std::optional<ChosenPast> ChoosePast(const BackupArguments& arguments, Exit& exi
     TellTime(*asked_s);
   }
   absl::StatusOr<ChosenPast> chosen = FindPast(arguments, asked_s);
-  if (chosen.ok() && !asked_s) TellTime(chosen->at_s);
-  if (chosen.ok()) {
-    for (const backup::Archive& archive : chosen->archives) WarnOfLosses(archive, !asked_s);
-    return *std::move(chosen);
-  }
+  if (chosen.ok()) return *std::move(chosen);
   const bool of_several = absl::StrContains(chosen.status().message(), "several clusters");
   exit = BackupFailed(chosen.status(), absl::IsNotFound(chosen.status())
                                            ? " in " + arguments.path
@@ -124,15 +120,22 @@ std::optional<ChosenPast> ChoosePast(const BackupArguments& arguments, Exit& exi
 Exit PrintWindows(Context& context, const BackupArguments& arguments) {
   const auto listing = backup::ListArchives(arguments.location);
   if (!listing.ok()) return BackupFailed(listing.status());
+  std::vector<absl::Status> damages(listing->archives.size());
+  const absl::Status looked =
+      backup::CallForEach(arguments.location, damages.size(), [&](size_t i) {
+        damages[i] = backup::KnownDamageOf(listing->archives[i]);
+        return absl::IsDataLoss(damages[i]) ? absl::OkStatus() : damages[i];
+      });
+  if (!looked.ok()) return BackupFailed(looked);
   std::vector<std::vector<std::string>> rows = {
       {"TABLE", "CLUSTER", "STATE", "DAYS", "FROM", "UNTIL"}};
   JsonWriter json;
   json.BeginArray();
-  for (const backup::Archive& archive : listing->archives) {
+  for (size_t i = 0; i < damages.size(); ++i) {
+    const backup::Archive& archive = listing->archives[i];
     const api::Table& table = archive.table();
     const std::string cluster = absl::BytesToHexString(archive.state.cluster_id());
-    const absl::Status damage = backup::KnownDamageOf(archive);
-    if (!damage.ok() && !absl::IsDataLoss(damage)) return BackupFailed(damage);
+    const absl::Status& damage = damages[i];
     if (!damage.ok()) PrintNote(absl::StrCat("warning: ", damage.message()));
     const char* state = damage.ok() ? StateOfArchive(archive) : "damaged";
     const auto add_row = [&](const std::string& from, const std::string& until) {
@@ -167,10 +170,18 @@ Exit VerifyPast(Context& context, const BackupArguments& arguments) {
   std::vector<std::string> names;
   for (const backup::Archive& archive : past->archives) {
     if (!archive.damage.ok()) return BackupFailed(archive.damage);
-    const absl::Status sound = backup::ReadItemsAt(
-        archive, past->at_s, [](const std::string&) { return absl::OkStatus(); });
-    if (!sound.ok()) return BackupFailed(sound);
     names.push_back(archive.table().name());
+  }
+  bool whole = true;
+  const auto passed_over = [&](const std::string& text) {
+    PrintBackupWarning(text);
+    whole = false;
+  };
+  const absl::Status sound = backup::VerifyAt(past->archives, past->at_s, {.remark = passed_over});
+  if (!sound.ok()) return BackupFailed(sound);
+  if (!whole) {
+    return BackupFailed(absl::DataLossError(
+        "a backup cannot be read. That time can still be restored from an earlier one"));
   }
   PrintPastDone(context, arguments, "verified", past->at_s, names);
   return kOk;
@@ -195,11 +206,18 @@ Exit RestorePast(Context& context, const BackupArguments& arguments) {
   exit = RunRestore(context, arguments, (past->at_s + shift_s) * backup::kSecond_us,
                     "Repeat the command with --at " + backup::SecondText(past->at_s),
                     [&](backup::Cluster& cluster, const backup::RestoreOptions& options) {
-                      return backup::RestoreAt(cluster, tables, past->at_s, options);
+                      return backup::RestoreAt(cluster, tables, past->at_s, options,
+                                               {.remark = PrintBackupWarning});
                     });
   if (exit != kOk) return exit;
-  BackupProgress(arguments.quiet)
-      .Remark("restored tables have no expiry, stream, tags or recovery: see `table update`");
+  for (const backup::PastTable& table : tables) {
+    TellSettingsLeftOut(table.archive.table(), table.wanted);
+  }
+  BackupProgress(arguments.quiet).Remark("`table update` switches settings on again");
+  if (arguments.tables.empty()) {
+    PrintNote(
+        "tables without point-in-time recovery are in no archive: restore them from a backup");
+  }
   PrintPastDone(context, arguments, "restored", past->at_s, names);
   return kOk;
 }

@@ -18,8 +18,6 @@ namespace {
 
 constexpr int64_t kBackupsPageLimit = 100;
 
-Location BackupsFolder(const Task& task) { return task.storage.folder / "backups"; }
-
 // DynamoDB has no status for a backup that has failed.
 std::string BackupStatusOf(const Job& job) {
   if (!job.failure().empty()) return "DELETED";
@@ -108,11 +106,33 @@ absl::StatusOr<std::vector<Job>> BackupsOfType(const Task& task, const Jobs& job
   return all;
 }
 
+Refusal BeginRestoreOfBackup(Task& task) {
+  const Jobs jobs(task, "Backup");
+  const auto system = FindSystemBackup(task);
+  if (!system.ok()) return RefusalOf(system.status());
+  if (*system) {
+    const auto& [kept, archive] = **system;
+    return RestoreArchived(task, archive.table(), archive, archive.ended_s - 1, jobs.ArnOf(kept));
+  }
+  Job job;
+  if (Refusal refusal = FindEnded(jobs, job)) return refusal;
+  const auto opened = backup::OpenBackup::At(BackupsFolder(task.storage) / job.id());
+  if (!opened.ok()) return RefusalOf(opened.status(), "BackupNotFoundException");
+  std::vector<backup::Restored> tables = backup::AllTablesOf(opened->manifest);
+  if (tables.size() != 1) return ValidationError("The backup is not that of one table");
+  return RestoreTable(task,
+                      {tables[0].wanted, jobs.ArnOf(job), MomentOf(job), job.bytes(), job.id()},
+                      [&](api::Table wanted, const backup::RestoreOptions& options) {
+                        tables[0].wanted = std::move(wanted);
+                        return backup::Restore(task.cluster, *opened, tables, options);
+                      });
+}
+
 }  // namespace
 
 Refusal CreateBackup(Task& task) {
   return Jobs(task, "Backup")
-      .RunCopy(TableNameOf(task.Text("TableName")), AnswerCreated, BackupsFolder(task), {});
+      .RunCopy(TableNameOf(task.Text("TableName")), AnswerCreated, BackupsFolder(task.storage), {});
 }
 
 Refusal DescribeBackup(Task& task) {
@@ -163,31 +183,12 @@ Refusal DeleteBackup(Task& task) {
   const Jobs jobs(task, "Backup");
   Job job;
   if (Refusal refusal = FindEnded(jobs, job)) return refusal;
-  absl::Status status = backup::DeleteBackup(BackupsFolder(task) / job.id());
+  absl::Status status = backup::DeleteBackup(BackupsFolder(task.storage) / job.id());
   if (status.ok()) status = jobs.Remove(job);
   if (status.ok()) AnswerBackup(task, jobs, job, "DELETED");
   return RefusalOf(status, "BackupNotFoundException", "BackupInUseException");
 }
 
-Refusal RestoreTableFromBackup(Task& task) {
-  const Jobs jobs(task, "Backup");
-  const auto system = FindSystemBackup(task);
-  if (!system.ok()) return RefusalOf(system.status());
-  if (*system) {
-    const auto& [kept, archive] = **system;
-    return RestoreArchived(task, archive.table(), archive, archive.ended_s - 1, jobs.ArnOf(kept));
-  }
-  Job job;
-  if (Refusal refusal = FindEnded(jobs, job)) return refusal;
-  const auto opened = backup::OpenBackup::At(BackupsFolder(task) / job.id());
-  if (!opened.ok()) return RefusalOf(opened.status(), "BackupNotFoundException");
-  std::vector<backup::Restored> tables = backup::AllTablesOf(opened->manifest);
-  if (tables.size() != 1) return ValidationError("The backup is not that of one table");
-  return RestoreTable(task, {tables[0].wanted, jobs.ArnOf(job), MomentOf(job), job.bytes()},
-                      [&](api::Table wanted, const backup::RestoreOptions& options) {
-                        tables[0].wanted = std::move(wanted);
-                        return backup::Restore(task.cluster, *opened, tables, options);
-                      });
-}
+Refusal RestoreTableFromBackup(Task& task) { return RestoreOnce(task, BeginRestoreOfBackup); }
 
 }  // namespace fastpath::node::gateway::backups

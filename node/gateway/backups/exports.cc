@@ -67,7 +67,8 @@ Refusal ExportPast(Task& task, const Recoverable& source, uint64_t at_s, const L
     begun();
     const absl::StatusOr<backup::Archive> archive = AwaitArchive(task, *source.archive, at_s);
     if (!archive.ok()) return archive.status();
-    const auto made = backup::ExportAt(task.cluster, *archive, at_s, folder, job.id(), place);
+    const auto made = backup::ExportAt(task.cluster, *archive, at_s, folder, job.id(), place,
+                                       {.remark = task.storage.remark});
     if (!made.ok()) return made.status();
     job.set_items(backup::TotalsOf(*made).items);
     job.set_bytes(backup::TotalsOf(*made).item_bytes);

@@ -8,6 +8,8 @@
 #include "node/gateway/backups/buckets.h"
 #include "node/gateway/backups/csv_objects.h"
 #include "node/gateway/backups/jobs.h"
+#include "node/gateway/backups/operations.h"
+#include "node/gateway/backups/resume.h"
 #include "node/gateway/messages.h"
 #include "node/gateway/operations.h"
 #include "node/gateway/table_tuning.h"
@@ -95,29 +97,70 @@ absl::Status ImportObject(const Task& task, const DataObject& file, backup::NewT
   return backup::Damaged(file.path.name().filename(), read.message());
 }
 
-absl::Status RunImport(Task& task, api::Table table, Job& job, const std::function<void()>& begun) {
+absl::StatusOr<std::vector<DataObject>> FilesToImport(const Task& task) {
   const dom::object source = ObjectOf(*Find(task.parameters, "S3BucketSource"));
-  const auto files = DataObjects(task.storage, std::string(TextOf(source, "S3Bucket")),
-                                 std::string(TextOf(source, "S3KeyPrefix")));
-  if (!files.ok()) return files.status();
-  table.set_restoring(job.id());
-  backup::NewTables made(task.cluster, {table}, 0);
-  const absl::StatusOr<api::Map> map = task.cluster.LeadersMap(0);
-  absl::Status status = map.ok() ? made.Create(*map, [](const api::Table&) {}) : map.status();
-  if (!status.ok()) return status;
+  return DataObjects(task.storage, std::string(TextOf(source, "S3Bucket")),
+                     std::string(TextOf(source, "S3KeyPrefix")));
+}
+
+absl::Status FillImported(const Task& task, const std::vector<DataObject>& files,
+                          backup::NewTables& made, Job& job, const std::function<void()>& begun) {
   *job.mutable_table() = made.table(0);
   begun();
-  for (const DataObject& file : *files) {
+  absl::Status status;
+  for (const DataObject& file : files) {
     if (status.ok()) status = ImportObject(task, file, made, job);
   }
   if (status.ok()) status = made.Finish();
   if (status.ok()) return made.Open();
-  made.Discard();
+  if (!absl::IsCancelled(status)) made.Discard();
   job.clear_items();
   return status;
 }
 
+absl::Status RunImport(Task& task, api::Table table, Job& job, const std::function<void()>& begun) {
+  const auto files = FilesToImport(task);
+  if (!files.ok()) return files.status();
+  const absl::StatusOr<api::Map> map = task.cluster.LeadersMap(0);
+  if (!map.ok()) return map.status();
+  table.set_restoring(job.id());
+  backup::Filling filling;
+  *filling.mutable_table() = table;
+  filling.set_job(job.id());
+  backup::FillingClaim claim(task.cluster);
+  backup::NewTables made(task.cluster, {table}, 0);
+  absl::Status status = claim.Begin(std::move(filling));
+  if (status.ok()) status = made.Create(*map, [](const api::Table&) {});
+  if (status.ok()) status = FillImported(task, *files, made, job, begun);
+  claim.End(status);
+  return status;
+}
+
 }  // namespace
+
+absl::Status ResumeImport(const backup::Storage& storage, backup::Cluster& cluster,
+                          const backup::Filling& filling) {
+  backup::NewTables made(cluster, {filling.table()}, 0);
+  const absl::StatusOr<api::Map> map = cluster.LeadersMap(0);
+  if (!map.ok()) return map.status();
+  if (absl::Status adopted = made.Adopt(*map); !adopted.ok()) return adopted;
+  dom::parser parser;
+  Task task{.storage = storage, .cluster = cluster};
+  return Jobs(task, "Import").Resume(filling.job(), [&](Job& job, const auto& begun) {
+    if (job.ended() != 0) {  // If the table is not open, its worker has failed to delete it.
+      made.Discard();
+      return absl::OkStatus();
+    }
+    dom::element call;
+    if (parser.parse(job.parameters()).get(call) != simdjson::SUCCESS ||
+        Check(call, backups::FindOperation("ImportTable")->shape())) {
+      return absl::DataLossError("the record of the import has wrong parameters");
+    }
+    task.parameters = ObjectOf(call);
+    const auto files = FilesToImport(task);
+    return files.ok() ? FillImported(task, *files, made, job, begun) : files.status();
+  });
+}
 
 Refusal ImportTable(Task& task) {
   api::Table table;

@@ -6,6 +6,8 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "client/backup/fillings.h"
+#include "client/backup/parallel.h"
 #include "node/gateway/table_results.h"
 #include "partition/model/encoded.h"
 #include "partition/model/hex.h"
@@ -21,6 +23,7 @@ constexpr uint64_t kRecordLife_us = 90 * 24 * 3600 * backup::kSecond_us;
 constexpr Micros kCutPatience_us = 15 * backup::kSecond_us;  // The caller waits meanwhile.
 // Calls that begin together take turns. In S3 a turn takes several requests.
 constexpr Micros kTurnTimeout_us = 15 * backup::kSecond_us;
+constexpr Micros kLockExpiry_us = 90 * backup::kSecond_us;  // In S3 a lock outlasts its process.
 constexpr int64_t kPageLimit = 25;
 constexpr size_t kNextTokenBytes = 112;  // SDKs accept no shorter one for ListImports.
 
@@ -40,6 +43,27 @@ absl::StatusOr<Job> ReadJobRecord(const Location& folder) {
 // An id begins with the millisecond in which its job started.
 bool IsOlderThan(const std::string& id, uint64_t age_us, const Job& newer) {
   return (std::stoull(id) + 1) * 1000 + age_us < newer.started();
+}
+
+absl::StatusOr<bool> IsBeingFilled(backup::Cluster& cluster, const Job& job) {
+  const auto fillings = backup::ReadFillings(cluster, job.id());
+  if (!fillings.ok()) return fillings.status();
+  if (fillings->empty()) return false;
+  const absl::StatusOr<api::Map> map = cluster.LeadersMap(0);
+  if (!map.ok()) return map.status();
+  return UnfinishedTableOf(fillings->front(), *map) != nullptr;
+}
+
+// Each try pauses by itself.
+absl::StatusOr<std::unique_ptr<backup::FolderLock>> AwaitLock(backup::Cluster& cluster,
+                                                              const Location& folder,
+                                                              Micros timeout) {
+  const Micros give_up = cluster.Monotonic() + timeout;
+  while (true) {
+    auto lock = backup::LockFolder(folder, backup::Access::kWrite);
+    if (!absl::IsAborted(lock.status()) || cluster.Monotonic() >= give_up) return lock;
+    if (absl::Status going = cluster.Sleep(0); !going.ok()) return going;
+  }
 }
 
 }  // namespace
@@ -62,13 +86,21 @@ absl::StatusOr<std::vector<std::string>> Jobs::Ids() const {
   return ids;
 }
 
-// A worker records the end before it unlocks. So a record without an end is read again once the
-// lock is known to be free.
 absl::StatusOr<Job> Jobs::Read(const std::string& id) const {
   if (!backup::IsId(id)) return absl::NotFoundError(id);
-  const Location folder = folder_ / id;
-  absl::StatusOr<Job> job = ReadJobRecord(folder);
+  return Settle(ReadJobRecord(folder_ / id));
+}
+
+// A worker records the end before it unlocks. So a record without an end is read again once the
+// lock is known to be free.
+absl::StatusOr<Job> Jobs::Settle(absl::StatusOr<Job> job) const {
   if (!job.ok() || job->ended() != 0) return job;
+  if (kind_ == "Import") {
+    const absl::StatusOr<bool> filling = IsBeingFilled(task_.cluster, *job);
+    if (!filling.ok()) return filling.status();
+    if (*filling) return job;
+  }
+  const Location folder = folder_ / job->id();
   const absl::StatusOr<bool> running = folder.store()->HasWriter(folder.name());
   if (!running.ok()) return running.status();
   if (*running) return job;
@@ -98,16 +130,26 @@ Refusal Jobs::Find(Job& job) const {
 
 absl::StatusOr<std::vector<Job>> Jobs::List(const std::string& after, size_t limit,
                                             const std::function<bool(const Job&)>& wanted) const {
-  const absl::StatusOr<std::vector<std::string>> ids = Ids();
+  absl::StatusOr<std::vector<std::string>> ids = Ids();
   if (!ids.ok()) return ids.status();
+  std::erase_if(*ids, [&](const std::string& id) { return !after.empty() && id >= after; });
+  return ReadMany(*ids, limit, wanted);
+}
+
+absl::StatusOr<std::vector<Job>> Jobs::ReadMany(
+    const std::vector<std::string>& ids, size_t limit,
+    const std::function<bool(const Job&)>& wanted) const {
   std::vector<Job> jobs;
-  for (const std::string& id : *ids) {
-    if (jobs.size() == limit) break;
-    if (!after.empty() && id >= after) continue;
-    absl::StatusOr<Job> job = Read(id);
-    if (!job.ok() && !absl::IsNotFound(job.status())) return job.status();
-    if (job.ok() && wanted(*job)) jobs.push_back(*std::move(job));
-  }
+  const auto read = [&](size_t i) { return ReadJobRecord(folder_ / ids[i]); };
+  const auto take = [&](size_t, absl::StatusOr<Job> job) {
+    if (job.ok() && !wanted(*job)) return absl::OkStatus();
+    job = Settle(std::move(job));
+    if (!job.ok()) return absl::IsNotFound(job.status()) ? absl::OkStatus() : job.status();
+    jobs.push_back(*std::move(job));
+    return jobs.size() < limit ? absl::OkStatus() : absl::CancelledError("the page is full");
+  };
+  const absl::Status status = backup::FetchInOrder(folder_, ids.size(), read, take);
+  if (!status.ok() && jobs.size() < limit) return status;
   return jobs;
 }
 
@@ -137,28 +179,28 @@ Refusal Jobs::AnswerPage(const char* member, const char* size_parameter,
 
 // Either records `job` and sets `lock`, or replaces `job` by the earlier one with its token.
 Refusal Jobs::Enter(Job& job, std::unique_ptr<backup::FolderLock>& lock) const {
-  const Micros give_up = task_.cluster.Monotonic() + kTurnTimeout_us;
-  auto turn = backup::LockFolder(folder_, backup::Access::kWrite);
-  while (absl::IsAborted(turn.status()) && task_.cluster.Monotonic() < give_up) {
-    turn = backup::LockFolder(folder_, backup::Access::kWrite);
-  }
+  const auto turn = AwaitLock(task_.cluster, folder_, kTurnTimeout_us);
   if (!turn.ok()) return RefusalOf(turn.status());
   const absl::StatusOr<std::vector<std::string>> ids = Ids();
   if (!ids.ok()) return RefusalOf(ids.status());
-  size_t kept = 0;
+  std::vector<std::string> over, recent;
   for (const std::string& id : *ids) {
-    const bool over = kind_ != "Backup" && IsOlderThan(id, kRecordLife_us, job);
-    if (!over || !backup::RemoveAll(folder_ / id).ok()) ++kept;
-    if (job.token().empty() || IsOlderThan(id, kTokenLife_us, job)) continue;
-    const absl::StatusOr<Job> old = Read(id);
-    if (!old.ok() && !absl::IsNotFound(old.status())) return RefusalOf(old.status());
-    if (!old.ok() || old->token() != job.token()) continue;
-    if (old->parameters() != job.parameters()) {
+    if (kind_ != "Backup" && IsOlderThan(id, kRecordLife_us, job)) over.push_back(id);
+    if (!job.token().empty() && !IsOlderThan(id, kTokenLife_us, job)) recent.push_back(id);
+  }
+  const auto old =
+      ReadMany(recent, 1, [&](const Job& each) { return each.token() == job.token(); });
+  if (!old.ok()) return RefusalOf(old.status());
+  if (!old->empty()) {
+    if (old->front().parameters() != job.parameters()) {
       return ServiceError(kind_ + "ConflictException", "The token was used with other parameters");
     }
-    job = *old;
+    job = old->front();
     return std::nullopt;
   }
+  const auto remove = [&](size_t i) { return backup::RemoveAll(folder_ / over[i]); };
+  const bool removed = backup::CallForEach(folder_, over.size(), remove).ok();
+  const size_t kept = ids->size() - (removed ? over.size() : 0);
   if (kept >= kJobsLimit) {
     return ServiceError("LimitExceededException",
                         absl::StrCat("The folder has its limit of ", kJobsLimit, " such jobs"));
@@ -193,10 +235,29 @@ Refusal Jobs::Run(const std::string& table, Describe describe, const Work& work)
     status.Update(Remove(job));
     return RefusalOf(status);
   }
+  return RefusalOf(SaveEnd(job, status));
+}
+
+absl::Status Jobs::Resume(const std::string& id, const Work& work) const {
+  if (!backup::IsId(id)) return absl::InvalidArgumentError("its record names no job");
+  // The lock would make the folder on a node that does not share it.
+  if (!ReadJobRecord(folder_ / id).ok()) {
+    return absl::UnavailableError("cannot read " + (folder_ / id / kJobName).string());
+  }
+  const auto lock = AwaitLock(task_.cluster, folder_ / id, kLockExpiry_us);
+  if (!lock.ok()) return lock.status();
+  absl::StatusOr<Job> job = ReadJobRecord(folder_ / id);
+  if (!job.ok()) return job.status();
+  const absl::Status status = work(*job, [&] { Save(*job).IgnoreError(); });
+  return job->ended() != 0 ? status : SaveEnd(*job, status);
+}
+
+absl::Status Jobs::SaveEnd(Job& job, absl::Status status) const {
+  if (kind_ == "Import" && absl::IsCancelled(status)) return status;  // A node will resume it.
   job.set_ended(static_cast<uint64_t>(task_.cluster.Wall()));
   if (!status.ok()) SetFailure(job, "InternalServerError", std::string(status.message()));
   status.Update(Save(job));
-  return RefusalOf(status);
+  return status;
 }
 
 Refusal Jobs::RunCopy(const std::string& table, Describe describe, const Location& folder,

@@ -1,5 +1,6 @@
 // The records of backups, exports and imports: FOLDER/jobs/KIND/ID/job.json. Nodes that share the
-// folder see the same jobs. A job runs while its worker holds the lock of that folder.
+// folder see the same jobs. A job runs while its worker holds the lock of that folder. An
+// import also counts as running while it waits to be resumed.
 //
 // Threads: the task's. Ownership: the task outlives it.
 #pragma once
@@ -39,10 +40,17 @@ class Jobs {
   // Runs a backup or export into `folder`, and answers when its moment is fixed.
   Refusal RunCopy(const std::string& table, Describe describe, const Location& folder,
                   std::optional<backup::ExportPlace> place) const;
+  // Runs `work` for a job whose worker has stopped, once that worker's lock has expired. It records
+  // the end, unless the job has one already.
+  absl::Status Resume(const std::string& id, const Work& work) const;
 
  private:
   absl::StatusOr<std::vector<std::string>> Ids() const;   // The newest first.
   absl::StatusOr<Job> Read(const std::string& id) const;  // NotFound also if it is damaged.
+  absl::StatusOr<Job> Settle(absl::StatusOr<Job> job) const;
+  absl::StatusOr<std::vector<Job>> ReadMany(const std::vector<std::string>& ids, size_t limit,
+                                            const std::function<bool(const Job&)>& wanted) const;
+  absl::Status SaveEnd(Job& job, absl::Status status) const;
   absl::Status Save(const Job& job) const;
   Refusal Enter(Job& job, std::unique_ptr<backup::FolderLock>& lock) const;
 

@@ -5,8 +5,10 @@
 #include <utility>
 
 #include "client/backup/archive/past.h"
+#include "client/backup/left_out.h"
 #include "node/gateway/backups/jobs.h"
 #include "node/gateway/backups/recoverable.h"
+#include "node/gateway/backups/resume.h"
 #include "node/gateway/table_results.h"
 #include "node/gateway/table_schema.h"
 #include "node/gateway/table_tuning.h"
@@ -16,8 +18,9 @@
 namespace fastpath::node::gateway::backups {
 namespace {
 
-// The caller waits while the files are verified. Larger ones are verified after the answer.
+// The caller waits while the files are verified. Beyond these limits that ends after the answer.
 constexpr uint64_t kVerifiedFirstLimitBytes = 128u << 20;
+constexpr Micros kVerifiedFirstLimit_us = 2 * backup::kSecond_us;
 
 // The list names the indexes of its kind that stay.
 absl::Status OverrideIndexes(const Task& task, bool local, api::Table& table) {
@@ -116,35 +119,45 @@ bool IsCreatedOrDeleted(const Task& task, const std::string& name) {
          });
 }
 
-}  // namespace
+std::string HashOfCall(const Task& task) {
+  return backup::Md5().Add(simdjson::minify(task.parameters)).Finish();
+}
 
-Refusal RestoreTable(
-    Task& task, const RestoreSource& source,
-    absl::FunctionRef<absl::Status(api::Table wanted, const backup::RestoreOptions&)> restore) {
-  api::Table wanted = backup::PlainCopy(source.table);
-  if (Refusal refusal = RefusalOf(Override(task, wanted))) return refusal;
-  const absl::Status status =
-      restore(std::move(wanted),
-              {.verify_first = source.bytes <= kVerifiedFirstLimitBytes,
-               .created = [&](const api::Table& table) { AnswerRestoring(task, source, table); }});
-  if (!absl::IsAlreadyExists(status)) return RefusalOf(status);
-  const std::string target = task.Text("TargetTableName");
-  if (source.backup_arn.empty() && IsCreatedOrDeleted(task, target)) {
-    return ServiceError("TableInUseException", "Table is being created or deleted: " + target);
+backup::Filling FillingOf(const Task& task, const RestoreSource& source, const api::Table& table) {
+  backup::Filling filling;
+  *filling.mutable_table() = table;
+  source.archived ? filling.set_archive(source.folder) : filling.set_backup(source.folder);
+  filling.set_source_table(source.table.name());
+  filling.set_moment(source.moment);
+  filling.set_call(HashOfCall(task));
+  filling.set_identity(task.identity);
+  return filling;
+}
+
+// Returns whether it has answered.
+absl::StatusOr<bool> AnswerIfRepeated(Task& task) {
+  const absl::StatusOr<api::Map> map = task.cluster.LeadersMap(0);
+  if (!map.ok()) return map.status();
+  const auto table =
+      std::ranges::find(map->tables(), task.Text("TargetTableName"), &api::Table::name);
+  if (table == map->tables().end() || table->state() == api::DELETING) return false;
+  const auto fillings = backup::ReadFillings(task.cluster);
+  if (!fillings.ok()) return fillings.status();
+  const std::string call = HashOfCall(task);
+  for (const backup::Filling& filling : *fillings) {
+    if (filling.call() != call || (filling.ended() && !filling.failure().empty())) continue;
+    const bool retry = !task.identity.empty() && filling.identity() == task.identity &&
+                       filling.space() == table->space();
+    if (!retry && UnfinishedTableOf(filling, *map) == nullptr) continue;
+    RestoreSource source{.backup_arn = task.Text("BackupArn"), .moment = filling.moment()};
+    source.table.set_name(filling.source_table());
+    AnswerRestoring(task, source, *table);
+    return true;
   }
-  return ServiceError("TableAlreadyExistsException", "Table already exists: " + target);
+  return false;
 }
 
-Refusal RestoreArchived(Task& task, const api::Table& table, const backup::Archive& archive,
-                        uint64_t at_s, const std::string& backup_arn) {
-  return RestoreTable(
-      task, {table, backup_arn, at_s * backup::kSecond_us, BytesToRead(archive.state, at_s)},
-      [&](api::Table wanted, const backup::RestoreOptions& options) {
-        return backup::RestoreAt(task.cluster, {{archive, std::move(wanted)}}, at_s, options);
-      });
-}
-
-Refusal RestoreTableToPointInTime(Task& task) {
+Refusal BeginRestoreToTime(Task& task) {
   const absl::StatusOr<std::string> name = NameOfSource(task);
   if (!name.ok()) return RefusalOf(name.status());
   const std::optional<uint64_t> asked_s = SecondOf(task, "RestoreDateTime");
@@ -161,6 +174,77 @@ Refusal RestoreTableToPointInTime(Task& task) {
   const uint64_t at_s = asked_s.value_or(found->window.until_s);
   if (Refusal refusal = RefusalOfTime(found->Check(at_s))) return refusal;
   return RestoreArchived(task, found->table, archive, at_s, "");
+}
+
+}  // namespace
+
+Refusal RestoreOnce(Task& task, Refusal (*begin)(Task&)) {
+  const absl::StatusOr<bool> repeated = AnswerIfRepeated(task);
+  return repeated.value_or(true) ? RefusalOf(repeated.status()) : begin(task);
+}
+
+Refusal RestoreTable(
+    Task& task, const RestoreSource& source,
+    absl::FunctionRef<absl::Status(api::Table wanted, const backup::RestoreOptions&)> restore) {
+  api::Table wanted = backup::PlainCopy(source.table);
+  if (Refusal refusal = RefusalOf(Override(task, wanted))) return refusal;
+  const std::string left_out = backup::SettingsLeftOut(source.table, wanted);
+  backup::FillingClaim claim(task.cluster);
+  const auto creating = [&](const api::Table& table) {
+    return claim.Begin(FillingOf(task, source, table));
+  };
+  const auto created = [&](const api::Table& table) {
+    claim.NoteCreated(table);
+    if (!left_out.empty()) task.storage.remark(left_out);
+    AnswerRestoring(task, source, table);
+  };
+  const absl::Status status =
+      restore(std::move(wanted), {.verify_first = source.bytes <= kVerifiedFirstLimitBytes,
+                                  .verify_first_limit_us = kVerifiedFirstLimit_us,
+                                  .creating = creating,
+                                  .created = created});
+  claim.End(status, backup::DiscardsTables(status));
+  if (!absl::IsAlreadyExists(status)) return RefusalOf(status);
+  // Another try of this call may have taken the name meanwhile.
+  if (AnswerIfRepeated(task).value_or(false)) return std::nullopt;
+  const std::string target = task.Text("TargetTableName");
+  if (source.backup_arn.empty() && IsCreatedOrDeleted(task, target)) {
+    return ServiceError("TableInUseException", "Table is being created or deleted: " + target);
+  }
+  return ServiceError("TableAlreadyExistsException", "Table already exists: " + target);
+}
+
+Refusal RestoreArchived(Task& task, const api::Table& table, const backup::Archive& archive,
+                        uint64_t at_s, const std::string& backup_arn) {
+  return RestoreTable(
+      task,
+      {table, backup_arn, at_s * backup::kSecond_us, BytesToRead(archive.state, at_s),
+       archive.path.filename(), /*archived=*/true},
+      [&](api::Table wanted, const backup::RestoreOptions& options) {
+        return backup::RestoreAt(task.cluster, {{archive, std::move(wanted)}}, at_s, options,
+                                 {.remark = task.storage.remark});
+      });
+}
+
+Refusal RestoreTableToPointInTime(Task& task) { return RestoreOnce(task, BeginRestoreToTime); }
+
+absl::Status ResumeRestore(const backup::Storage& storage, backup::Cluster& cluster,
+                           const backup::Filling& filling) {
+  const std::string& id = filling.has_archive() ? filling.archive() : filling.backup();
+  if (!backup::IsId(id)) return absl::InvalidArgumentError("its record names no source");
+  const backup::RestoreOptions options{.verify_first = false, .resumes = true};
+  if (filling.has_archive()) {
+    const auto archive = backup::ReadArchive(storage.folder / backup::kArchivesFolder / id);
+    if (!archive.ok()) return archive.status();
+    return backup::RestoreAt(cluster, {{*archive, filling.table()}},
+                             filling.moment() / backup::kSecond_us, options,
+                             {.remark = storage.remark});
+  }
+  const auto opened = backup::OpenBackup::At(BackupsFolder(storage) / id);
+  if (!opened.ok()) return opened.status();
+  if (opened->manifest.tables_size() != 1) return Damaged(opened->path, "it has other tables");
+  return backup::Restore(cluster, *opened, {{&opened->manifest.tables(0), filling.table()}},
+                         options);
 }
 
 }  // namespace fastpath::node::gateway::backups

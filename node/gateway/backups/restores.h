@@ -18,7 +18,15 @@ struct RestoreSource {
   std::string backup_arn;  // Empty: the call names a time.
   uint64_t moment = 0;     // In microseconds.
   uint64_t bytes = 0;      // About so much must be read.
+  std::string folder;      // The name of the backup's or the archive's folder.
+  bool archived = false;
 };
+
+inline Location BackupsFolder(const backup::Storage& storage) { return storage.folder / "backups"; }
+
+// Answers the task if it repeats a restore that is under way, or is an SDK's retry of a finished
+// one. Otherwise it lets `begin` start the restore.
+Refusal RestoreOnce(Task& task, Refusal (*begin)(Task&));
 
 // Applies the task's overrides to a plain copy of the source, and lets `restore` make that table.
 // It answers the task as soon as the table is created.

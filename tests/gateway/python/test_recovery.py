@@ -7,7 +7,7 @@ import pathlib
 import re
 import time
 
-from harness import NODES, GatewayTest, call, cluster, item, unique, wait_for
+from harness import NODES, GatewayTest, call, cluster, item, send, sign, unique, wait_for
 from indexes import settled
 from saved import do, filled, in_order, items_of, new_folder, numbered, read_export, run, said, switch_recovery, window_of
 
@@ -84,6 +84,24 @@ class Recovery(GatewayTest):
         self.assertEqual(self.db.scan(TableName=name, IndexName="by_n")["Count"], len(self.good))
         self.assertFalse({"ttl_attribute", "recovery_days"} & set(said("table", "describe", name)))
         self.assertEqual(items_of(self.restored(SourceTableName=self.table, UseLatestRestorableTime=True)["TableName"]), self.bad)
+
+    def test_only_the_retry_of_a_finished_restore_succeeds(self):
+        name = unique("table")
+        body = json.dumps(dict(SourceTableName=self.table, TargetTableName=name, UseLatestRestorableTime=True)).encode()
+
+        def attempt(node, invocation):
+            headers = sign("RestoreTableToPointInTime", body, node, headers={"amz-sdk-invocation-id": invocation})
+            return send(node, "POST", "/", headers, body)
+        first = attempt(0, "one").json["TableDescription"]
+        settled(name)
+        self.assertEqual(attempt(1, "one").json["TableDescription"]["RestoreSummary"], first["RestoreSummary"])
+        self.check_refused(attempt(1, "another"), "TableAlreadyExistsException")
+
+    def test_restores_name_the_settings_that_they_switch_off(self):
+        folder, lost = new_folder(), "is restored without point-in-time recovery (--recovery 7d)"
+        do("backup", "create", folder, "--table", self.table)
+        for words, source in ((f"{lost}\n", [folder]), (f"{lost}, expiry (--ttl until)", [archives(), "--at", "latest"])):
+            self.check_fails(0, words, "backup", "restore", *source, "--quiet", "--table", f"{self.table}={unique('table')}")
 
     def test_a_deleted_table_is_restored(self):
         self.assertEqual(items_of(self.restored(SourceTableName=self.deleted, RestoreDateTime=self.before)["TableName"]), self.good)

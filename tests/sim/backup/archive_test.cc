@@ -303,8 +303,9 @@ TEST_F(Archives, AnInterruptedRestoreGoesOnOnlyToTheSameTime) {
   const uint64_t at_s = ChurnAndMark();
   const uint64_t later_s = ChurnAndMark();
   CatchUp();
-  site.stopping = true;
-  EXPECT_TRUE(absl::IsCancelled(RestoreInto(site, "copy", at_s, {.bytes_per_second = 1000})));
+  const auto stop = [&](const api::Table&) { site.stopping = true; };
+  EXPECT_TRUE(absl::IsCancelled(
+      RestoreInto(site, "copy", at_s, {.bytes_per_second = 1000, .created = stop})));
   site.stopping = false;
   EXPECT_TRUE(absl::IsAlreadyExists(RestoreInto(site, "copy", later_s)));
   ASSERT_EQ(RestoreInto(site, "copy", at_s), absl::OkStatus());

@@ -1,0 +1,19 @@
+// Fills the table of an interrupted restore or import from the start, and opens it. The caller has
+// claimed the filling. Neither function creates a table.
+//
+// Threads: any that may block.
+#pragma once
+
+#include "client/backup/fillings.h"
+#include "client/backup/storage.h"
+
+namespace fastpath::node::gateway::backups {
+
+// restores.cc
+absl::Status ResumeRestore(const client::backup::Storage& storage, client::backup::Cluster& cluster,
+                           const client::backup::Filling& filling);
+// imports.cc
+absl::Status ResumeImport(const client::backup::Storage& storage, client::backup::Cluster& cluster,
+                          const client::backup::Filling& filling);
+
+}  // namespace fastpath::node::gateway::backups
