@@ -12,6 +12,7 @@
 
 #include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
+#include "client/backup/store.h"
 
 namespace fastpath::client::backup {
 namespace {
@@ -21,6 +22,7 @@ constexpr size_t kKeyCheckBytes = 8;
 constexpr size_t kSaltBytes = 32;
 constexpr size_t kCipherHeaderLimitBytes = kCipherMagic.size() + 2 + kMasterKeyNameLimitBytes +
                                            kKeyCheckBytes + kSaltBytes + 2 + kCipherLabelLimitBytes;
+static_assert(kCipherHeaderLimitBytes <= kHeadBytes);
 constexpr size_t kTaggedChunkBytes = kCipherChunkBytes + kCipherTagBytes;
 constexpr char kKeyRefusalMark[] = "fastpath/key-refusal";
 
@@ -133,7 +135,7 @@ absl::StatusOr<std::optional<CipherHeader>> ParseCipherHeader(std::string_view s
 }
 
 absl::Status KeyRefusal(std::string_view message) {
-  absl::Status status = absl::FailedPreconditionError(std::string(message));
+  absl::Status status = Withheld(absl::FailedPreconditionError(std::string(message)));
   status.SetPayload(kKeyRefusalMark, absl::Cord());
   return status;
 }

@@ -47,6 +47,7 @@ std::string Md5::Finish() {
 absl::Status DiskError(const char* verb, const FilePath& path, int error) {
   const std::string text = absl::StrCat("cannot ", verb, " ", path.string(), ": ",
                                         std::generic_category().message(error));
+  if (error == EACCES || error == EPERM) return Withheld(absl::InternalError(text));
   return error == ENOENT ? absl::NotFoundError(text) : absl::InternalError(text);
 }
 
@@ -64,7 +65,7 @@ absl::StatusOr<size_t> File::Read(char* to, size_t bytes) {
   while (true) {
     const ssize_t got = read(fd_, to, bytes);
     if (got >= 0) return static_cast<size_t>(got);
-    if (errno != EINTR) return absl::DataLossError(DiskError("read", path_).message());
+    if (errno != EINTR) return Withheld(absl::DataLossError(DiskError("read", path_).message()));
   }
 }
 

@@ -77,14 +77,14 @@ absl::StatusOr<std::optional<CipherHeader>> ReadHeaderOf(FileSource& source, con
   }
 }
 
-// A plain file whose first bytes were read already.
+// A file whose first bytes were read already. Without `rest` it ends after them.
 class BegunSource final : public FileSource {
  public:
   BegunSource(std::string start, std::unique_ptr<FileSource> rest)
       : start_(std::move(start)), rest_(std::move(rest)) {}
 
   absl::StatusOr<size_t> Read(char* to, size_t bytes) override {
-    if (start_.empty()) return rest_->Read(to, bytes);
+    if (start_.empty() && rest_ != nullptr) return rest_->Read(to, bytes);
     const size_t copied = start_.copy(to, bytes);
     start_.erase(0, copied);
     return copied;
@@ -196,7 +196,25 @@ class EncryptedStore final : public StoreLayer {
       : StoreLayer(std::move(below)), encryption_(std::move(encryption)) {}
 
   absl::StatusOr<std::unique_ptr<FileSource>> Open(const FilePath& name) override {
-    absl::StatusOr<std::unique_ptr<FileSource>> source = StoreLayer::Open(name);
+    return Decrypted(name, StoreLayer::Open(name));
+  }
+
+  absl::Status Probe(const FilePath& name) override {
+    absl::StatusOr<std::string> head = ReadHead(name);
+    if (!head.ok()) return head.status();
+    return Decrypted(name, std::make_unique<BegunSource>(*std::move(head), nullptr)).status();
+  }
+
+  std::unique_ptr<WriteBatch> NewBatch(const FilePath& root) override {
+    std::unique_ptr<WriteBatch> batch = StoreLayer::NewBatch(root);
+    if (encryption_.keys == nullptr) return batch;
+    return std::make_unique<EncryptingBatch>(encryption_.keys, std::move(batch));
+  }
+
+ private:
+  // Reads only the header.
+  absl::StatusOr<std::unique_ptr<FileSource>> Decrypted(
+      const FilePath& name, absl::StatusOr<std::unique_ptr<FileSource>> source) const {
     if (!source.ok()) return source;
     std::string start;
     const auto header = ReadHeaderOf(**source, name, start);
@@ -218,13 +236,6 @@ class EncryptedStore final : public StoreLayer {
     return source;
   }
 
-  std::unique_ptr<WriteBatch> NewBatch(const FilePath& root) override {
-    std::unique_ptr<WriteBatch> batch = StoreLayer::NewBatch(root);
-    if (encryption_.keys == nullptr) return batch;
-    return std::make_unique<EncryptingBatch>(encryption_.keys, std::move(batch));
-  }
-
- private:
   absl::Status CheckPlain(const FilePath& name, std::string_view start) const {
     if (encryption_.keys == nullptr || encryption_.allow_unencrypted) return absl::OkStatus();
     if (kCipherMagic.starts_with(start)) return Damaged(name, "it is cut off");

@@ -3,9 +3,15 @@
 #include <array>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
 
 namespace fastpath::client::backup {
+namespace {
+
+constexpr char kWithheldMark[] = "fastpath/withheld";
+
+}  // namespace
 
 absl::Status TooManyEntries(const FilePath& folder) {
   return absl::FailedPreconditionError(
@@ -19,9 +25,28 @@ absl::Status WriteBatch::Put(const FilePath& name, std::string_view contents) {
   return written.ok() ? (*file)->Close() : written;
 }
 
+absl::StatusOr<std::string> Store::ReadHead(const FilePath& name) {
+  const absl::StatusOr<std::unique_ptr<FileSource>> source = Open(name);
+  if (!source.ok()) return source.status();
+  std::string head(kHeadBytes, '\0');
+  for (size_t size = 0; size < head.size();) {
+    const absl::StatusOr<size_t> got = (*source)->Read(head.data() + size, head.size() - size);
+    if (!got.ok()) return got.status();
+    if (*got == 0) head.resize(size);
+    size += *got;
+  }
+  return head;
+}
+
 absl::StatusOr<std::unique_ptr<FileSource>> StoreLayer::Open(const FilePath& name) {
   return below_->Open(name);
 }
+
+absl::StatusOr<std::string> StoreLayer::ReadHead(const FilePath& name) {
+  return below_->ReadHead(name);
+}
+
+absl::Status StoreLayer::Probe(const FilePath& name) { return below_->Probe(name); }
 
 std::unique_ptr<WriteBatch> StoreLayer::NewBatch(const FilePath& root) {
   return below_->NewBatch(root);
@@ -71,8 +96,23 @@ bool IsMissingOrDamaged(const absl::Status& status) {
 }
 
 absl::Status MissingAsDamage(const absl::Status& status) {
-  return absl::IsNotFound(status) ? absl::DataLossError(status.message()) : status;
+  return absl::IsNotFound(status) ? Withheld(absl::DataLossError(status.message())) : status;
 }
+
+bool IsUnreadable(const absl::Status& status) {
+  return IsMissingOrDamaged(status) || status.GetPayload(kWithheldMark).has_value();
+}
+
+absl::Status Withheld(absl::Status status) {
+  status.SetPayload(kWithheldMark, absl::Cord());
+  return status;
+}
+
+bool IsProvenDamage(const absl::Status& status) {
+  return absl::IsDataLoss(status) && !status.GetPayload(kWithheldMark).has_value();
+}
+
+absl::Status ProbeFile(const Location& file) { return file.store()->Probe(file.name()); }
 
 absl::StatusOr<std::unique_ptr<FileSource>> OpenFile(const Location& file) {
   return file.store()->Open(file.name());

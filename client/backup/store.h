@@ -29,6 +29,7 @@ using FilePath = std::filesystem::path;
 // a store may refuse to write more than kFileLimitBytes. Files of any size can be read.
 inline constexpr uint64_t kFileEndBytes = 64u << 20;
 inline constexpr uint64_t kFileLimitBytes = 256u << 20;
+inline constexpr size_t kHeadBytes = 4608;  // Enough for the header of an encrypted file.
 inline constexpr size_t kFolderEntriesLimit = 1'000'000;
 absl::Status TooManyEntries(const FilePath& folder);  // The error of a listing past that limit.
 
@@ -84,6 +85,12 @@ class Store {
   virtual ~Store() = default;
 
   virtual absl::StatusOr<std::unique_ptr<FileSource>> Open(const FilePath& name) = 0;
+  // The first kHeadBytes of a file as it is stored, or all of a shorter one. No layer decrypts
+  // them.
+  virtual absl::StatusOr<std::string> ReadHead(const FilePath& name);
+  // Proves with one small request that the file can be opened and read now. Stat does not, since it
+  // also succeeds for cold storage. Damage further on in the file goes unnoticed.
+  virtual absl::Status Probe(const FilePath& name) { return ReadHead(name).status(); }
   // For files below `root`, which MakeFolder or a lock for writing has made.
   virtual std::unique_ptr<WriteBatch> NewBatch(const FilePath& root) = 0;
   // Follows symbolic links.
@@ -112,6 +119,8 @@ class StoreLayer : public Store {
   explicit StoreLayer(std::shared_ptr<Store> below) : below_(std::move(below)) {}
 
   absl::StatusOr<std::unique_ptr<FileSource>> Open(const FilePath& name) override;
+  absl::StatusOr<std::string> ReadHead(const FilePath& name) override;
+  absl::Status Probe(const FilePath& name) override;
   std::unique_ptr<WriteBatch> NewBatch(const FilePath& root) override;
   absl::StatusOr<FolderEntry> Stat(const FilePath& name) override;
   absl::StatusOr<std::vector<FolderEntry>> List(const FilePath& folder,
@@ -162,7 +171,15 @@ absl::Status Damaged(const Location& file, absl::string_view how);
 bool IsMissingOrDamaged(const absl::Status& status);
 // For a file that a manifest lists: NotFound becomes DataLoss.
 absl::Status MissingAsDamage(const absl::Status& status);
+// Whether a failure to read concerns this very file: it is missing, damaged, in cold storage,
+// forbidden, or needs an unknown master key. False for outages, throttling and bad credentials.
+bool IsUnreadable(const absl::Status& status);
+// Marks the failure for a file that is withheld, but may be sound. Its code stays.
+absl::Status Withheld(absl::Status status);
+// Whether the file's bytes were read, and are wrong. A missing file or a failed read is no proof.
+bool IsProvenDamage(const absl::Status& status);
 
+absl::Status ProbeFile(const Location& file);
 absl::StatusOr<std::unique_ptr<FileSource>> OpenFile(const Location& file);
 absl::StatusOr<std::string> ReadSmallFile(const Location& file);  // At most kFileLimitBytes.
 // Durable. After a crash the file has either its old or its new contents. Its folder must exist.

@@ -58,6 +58,13 @@ bool IsPassing(int status, const std::string& code) {
          std::ranges::find(kCodes, code) != kCodes.end();
 }
 
+// The server knows the caller, and refuses this object.
+bool IsAboutObject(const std::string& code) {
+  return code == "InvalidObjectState" || code == "AccessDenied" ||
+         code == "KMS.DisabledException" || code == "KMS.NotFoundException" ||
+         code == "KMS.KMSInvalidStateException";
+}
+
 bool LacksConditions(const HttpAnswer& answer) {
   return answer.status == 501 ||
          (answer.status == 400 && ParseServerError(answer.body).code == "NotImplemented");
@@ -157,8 +164,9 @@ absl::Status Objects::Refusal(const HttpAnswer& answer) const {
   } else if (error.code.empty()) {
     absl::StrAppend(&text, "; is ", options_.endpoint, " an S3 server?");
   }
-  return answer.status == 403 ? absl::PermissionDeniedError(text)
-                              : absl::FailedPreconditionError(text);
+  const absl::Status refusal = answer.status == 403 ? absl::PermissionDeniedError(text)
+                                                    : absl::FailedPreconditionError(text);
+  return IsAboutObject(error.code) ? Withheld(refusal) : refusal;
 }
 
 bool Objects::Pause(uint32_t attempt) {
@@ -189,8 +197,9 @@ absl::StatusOr<HttpAnswer> Objects::Send(const Request& request) {
   }
   if (stopped_) return absl::CancelledError("the program is stopping");
   const std::string name = request.shown.empty() ? ShownName(request.name) : request.shown;
-  return absl::Status(failure.code(),
-                      absl::StrCat("cannot ", request.verb, " ", name, ": ", failure.message()));
+  const absl::Status named(
+      failure.code(), absl::StrCat("cannot ", request.verb, " ", name, ": ", failure.message()));
+  return IsUnreadable(failure) ? Withheld(named) : named;
 }
 
 absl::StatusOr<Objects::About> Objects::Head(const ObjectName& name) {

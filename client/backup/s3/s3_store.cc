@@ -183,6 +183,14 @@ class ObjectStore final : public Store {
     return std::make_unique<ObjectSource>(session_.objects, *std::move(object), *std::move(first));
   }
 
+  absl::StatusOr<std::string> ReadHead(const FilePath& name) override {
+    const absl::StatusOr<ObjectName> object = NameOfFile(name);
+    if (!object.ok()) return object.status();
+    const absl::StatusOr<Objects::Piece> head = objects().Get(*object, 0, kHeadBytes, "");
+    if (!head.ok()) return head.status();
+    return head->bytes.substr(0, kHeadBytes);
+  }
+
   std::unique_ptr<WriteBatch> NewBatch(const FilePath& /*root*/) override {
     return std::make_unique<ObjectBatch>(session_);
   }
