@@ -1,5 +1,31 @@
 # A cluster with TLS and access keys. cluster/DEPLOYING.md tells how to make its image and its secret.
 apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: fastpath
+data:
+  # A node reads it when it starts. The flags in the container's command override it.
+  # Add each file that it names to the secret.
+  fastpathd.toml: |
+    log_level = "warn"
+
+    #[backup]
+    #folder = "s3://company-backups/fastpath"
+    #master_keys_file = "/etc/fastpath/secrets/backup.keys"
+
+    #[s3]
+    #endpoint = "https://s3.eu-west-1.amazonaws.com"
+    #region = "eu-west-1"
+    #credentials_file = "/etc/fastpath/secrets/s3.credentials"
+
+    #[region]
+    #name = "east"
+    #[region.peers.west]
+    #endpoints = ["fastpath.west.example.com:7400"]
+    #ca_file = "/etc/fastpath/secrets/west-ca.crt"
+    #access_key_file = "/etc/fastpath/secrets/west.key"
+---
+apiVersion: v1
 kind: Service
 metadata:
   name: fastpath
@@ -77,8 +103,8 @@ spec:
       volumes:
         - name: secrets
           secret: {secretName: fastpath, defaultMode: 0440}
-        - name: private
-          emptyDir: {medium: Memory, sizeLimit: 1Mi}
+        - name: config
+          configMap: {name: fastpath}
         - name: temporary  # For the encrypted files of a large restore or export of a past time.
           emptyDir: {}
       containers:
@@ -99,7 +125,7 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/fastpath}
             - {name: secrets, mountPath: /etc/fastpath/secrets, readOnly: true}
-            - {name: private, mountPath: /run/fastpath}
+            - {name: config, mountPath: /etc/fastpath/config, readOnly: true}
             - {name: temporary, mountPath: /var/tmp}
           env:
             # These first pods keep their replicas when they stop. Never scale below this number.
@@ -113,16 +139,16 @@ spec:
             - {name: DOMAIN, value: fastpath.$(NAMESPACE).svc}
             - {name: HOST, value: $(POD).$(DOMAIN)}
             - {name: DATA, value: /var/lib/fastpath}
+            - {name: CONFIG, value: /etc/fastpath/config/fastpathd.toml}
             - {name: SECRETS, value: /etc/fastpath/secrets}
             # For the command line, also under `kubectl exec`.
             - {name: FASTPATH_ENDPOINTS, value: "$(HOST):7400"}
             - {name: FASTPATH_TLS_CA, value: $(SECRETS)/ca.crt}
-            - {name: FASTPATH_KEY_FILE, value: /run/fastpath/admin.key}
+            - {name: FASTPATH_KEY_FILE, value: $(SECRETS)/admin.key}
           command:
             - sh
             - -ec
             - |
-              install -m 600 "$SECRETS/admin.key" "$FASTPATH_KEY_FILE"
               own_id() { fastpath cluster status | sed -n "s/^\([0-9]*\)  *$HOST:7400 .* up\$/\1/p"; }
               if [ -e "$DATA/DRAINED" ]; then
                 (until fastpath cluster add --no-wait "`own_id`"; do sleep 1; done; rm "$DATA/DRAINED") &
@@ -130,7 +156,7 @@ spec:
               if [ "$POD" = fastpath-0 ]; then set -- --bootstrap --groups "$DATA_GROUPS"; fi
               case $POD_IP in *:*) all='[::]' ;; *) all=0.0.0.0 ;; esac
               ip=${LISTEN_IP:-$all}
-              exec fastpathd "$@" --data "$DATA" ${ZONE:+--zone "$ZONE"} \
+              exec fastpathd "$@" --config "$CONFIG" --data "$DATA" ${ZONE:+--zone "$ZONE"} \
                 --seed "fastpath-0.$DOMAIN:7401,fastpath-1.$DOMAIN:7401,fastpath-2.$DOMAIN:7401" \
                 --client-listen "$ip:7400" --client-advertise "$HOST:7400" \
                 --peer-listen "$ip:7401" --peer-advertise "$HOST:7401" \

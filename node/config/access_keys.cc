@@ -1,6 +1,7 @@
 #include "node/config/access_keys.h"
 
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "absl/strings/str_cat.h"
 #include "node/config/text_file.h"
@@ -17,7 +18,9 @@ absl::Status ReadAccessKeys(const std::string& file, AccessKeys& keys) {
   if (stat(file.c_str(), &info) != 0) {
     return absl::NotFoundError(absl::StrCat("cannot read ", file));
   }
-  if ((info.st_mode & (S_IRWXG | S_IRWXO)) != 0) {
+  const bool writable = info.st_uid == geteuid() && (info.st_mode & S_IWUSR) != 0;
+  const mode_t forbidden = S_IRWXO | (writable ? S_IRWXG : S_IWGRP | S_IXGRP);
+  if ((info.st_mode & forbidden) != 0) {
     return absl::InvalidArgumentError(absl::StrCat(
         file, " holds access keys, and others than its owner may read it: chmod go= ", file));
   }

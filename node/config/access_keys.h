@@ -12,7 +12,8 @@ using auth::AccessKeys;
 using auth::AddAccessKey;
 using auth::ParseAccessKeys;
 
-// Reads and parses a key file. Refuses a file that is open to anyone but its owner.
+// Reads and parses a key file. Refuses a file that is open to anyone but its owner, except
+// that its group may read a file which this process cannot write, such as a secret of Kubernetes.
 absl::Status ReadAccessKeys(const std::string& file, AccessKeys& keys);
 
 }  // namespace fastpath::node

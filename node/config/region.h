@@ -17,7 +17,7 @@ inline constexpr size_t kRegionNameLimitBytes = 63;
 
 absl::Status CheckRegion(const RegionOptions& region);
 
-// Returns the line "ID SECRET". The file must hold one key, and be closed to all but its owner.
+// Returns the line "ID SECRET". The file must hold one key, and pass ReadAccessKeys.
 absl::StatusOr<std::string> ReadPeerKey(const std::string& file);
 absl::Status ReadPeerKeys(RegionOptions& region);
 

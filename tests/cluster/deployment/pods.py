@@ -16,6 +16,7 @@ from place import ROOT, commands_of, eventually, new_address
 
 MANIFEST = list(yaml.safe_load_all((ROOT / "cluster/container/kubernetes.yaml").read_text()))
 [SET] = [part for part in MANIFEST if part["kind"] == "StatefulSet"]
+[CONFIG] = [part["data"] for part in MANIFEST if part["kind"] == "ConfigMap"]
 POD = SET["spec"]["template"]["spec"]
 [CONTAINER] = POD["containers"]
 NAMESPACE = "shop"
@@ -33,10 +34,19 @@ class Pod:
         self.folder = place.folder / self.name
         for mount in CONTAINER["volumeMounts"]:
             (self.folder / mount["name"]).mkdir(parents=True)
-        [volume] = [volume for volume in POD["volumes"] if "secret" in volume]
+        for name, text in CONFIG.items():
+            (self.folder / "config" / name).write_text(text)
         for name in ("ca.crt", "ca.crl", "node.crt", "node.key", "admin.key"):
-            shutil.copy(place.folder / "made" / name, self.folder / volume["name"])
-            (self.folder / volume["name"] / name).chmod(volume["secret"]["defaultMode"])
+            self.add_secret(name, place.folder / "made" / name)
+
+    def add_secret(self, name, source):
+        """The kubelet puts each file behind a link."""
+        [volume] = [volume for volume in POD["volumes"] if "secret" in volume]
+        file = self.folder / volume["name"] / "..data" / name
+        file.parent.mkdir(exist_ok=True)
+        shutil.copy(source, file)
+        file.chmod(volume["secret"]["defaultMode"])
+        (file.parent.parent / name).symlink_to(f"..data/{name}")
 
     def environment(self):
         fields = {"metadata.name": self.name, "metadata.namespace": NAMESPACE, "status.podIP": self.address,
@@ -146,4 +156,22 @@ def a_further_pod_is_drained_before_it_stops(place):
         eventually("its mark is gone", lambda: not (extra.folder / "data/DRAINED").exists())
 
 
-SCENARIOS = [permanent_pods_restart_in_turn, a_further_pod_is_drained_before_it_stops]
+def a_pods_example_settings_pass_the_check(place):
+    """The check reads every secret, and sends nothing."""
+    made = place.folder / "made"
+    place.sh(commands_of("DEPLOYING.md", "Kubernetes"), cwd=ROOT, NAMESPACE=NAMESPACE, SECRETS=str(made))
+    place.sh("fastpath master-key add backup.keys", cwd=made)
+    pod = Pod(place, 0)
+    for name, source in {"backup.keys": "backup.keys", "s3.credentials": "admin.key", "west.key": "admin.key",
+                         "west-ca.crt": "ca.crt"}.items():
+        pod.add_secret(name, made / source)
+    config = pod.folder / "config/fastpathd.toml"
+    config.write_text(config.read_text().replace("#", "").replace("/etc/fastpath", str(pod.folder)))
+    check = [word.replace("exec fastpathd", "exec fastpathd check") for word in CONTAINER["command"]]
+    assert check != CONTAINER["command"]
+    subprocess.run(check, env=pod.environment(), check=True)
+    (pod.folder / "secrets/west.key").chmod(0o444)
+    assert b"west.key" in subprocess.run(check, env=pod.environment(), capture_output=True, check=False).stderr
+
+
+SCENARIOS = [permanent_pods_restart_in_turn, a_further_pod_is_drained_before_it_stops, a_pods_example_settings_pass_the_check]
