@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/backup/cut.h"
+#include "client/backup/parallel.h"
 #include "client/backup/row_file.h"
 #include "client/backup/s3_manifests.h"
 #include "partition/model/backup_rows.h"
@@ -50,18 +51,20 @@ uint64_t EstimateItems(Cluster& cluster, const Manifest& manifest) {
 
 // Removes the files that an interrupted backup wrote after it last saved its manifest.
 absl::Status RemoveUnlisted(const Location& backup, const Manifest& manifest) {
-  absl::Status status;
-  for (int i = static_cast<int>(manifest.next().table()); i < manifest.tables_size(); ++i) {
-    const Location folder = FolderOf(backup, manifest, manifest.tables(i));
+  const size_t first = manifest.next().table();
+  return CallForEach(backup, static_cast<size_t>(manifest.tables_size()) - first, [&](size_t i) {
+    const SavedTable& table = manifest.tables(static_cast<int>(first + i));
+    const Location folder = FolderOf(backup, manifest, table);
     std::set<FilePath> listed;
-    for (const SavedFile& file : manifest.tables(i).files()) listed.insert(file.name());
+    for (const SavedFile& file : table.files()) listed.insert(file.name());
+    absl::Status status;
     for (const FilePath part : {kItemsFolder, kOtherRowsFolder}) {
       for (const std::string& name : NamesIn(folder / part).value_or(std::vector<std::string>())) {
         if (!listed.contains(part / name)) status.Update(RemoveAll(folder / part / name));
       }
     }
-  }
-  return status;
+    return status;
+  });
 }
 
 // The source has asked all groups for the highest floor, even if some have not raised it yet.
@@ -88,12 +91,7 @@ class Copy {
     while (status.ok() && !AtEnd(manifest_, next())) status = CopyPage();
     if (status.ok()) status = files_->Sync();  // DynamoDB's manifests also list only durable files.
     manifest_.set_saved(static_cast<uint64_t>(cluster_.Wall()));  // Their end time.
-    for (SavedTable& saved : *manifest_.mutable_tables()) {
-      if (status.ok()) status = WriteS3Manifests(backup_, manifest_, saved, *files_);
-    }
-    if (!status.ok()) return status;
-    manifest_.clear_next();
-    return Save();
+    return status.ok() ? WriteManifests(backup_, manifest_, *files_) : status;
   }
 
  private:
@@ -186,6 +184,16 @@ std::string BegunOrNewId(Cluster& cluster, const Location& folder) {
   return free ? newest : NewId(cluster);
 }
 
+// Aborted: an interrupted backup can never be completed. Only the replicas can say so, since this
+// machine's clock may be wrong.
+absl::Status CheckResumable(Cluster& cluster, Manifest manifest) {
+  const Micros age = cluster.Wall() - static_cast<Micros>(manifest.saved());
+  if (age >= 0 && age < kPinLife_s * kSecond_us) return absl::OkStatus();
+  if (manifest.tables().empty()) return absl::AbortedError("it has no tables");
+  manifest.mutable_next()->Clear();
+  return PinReader(cluster, manifest).Read().status();
+}
+
 // The id of an interrupted backup of this series, or else a new one. Deletes interrupted backups
 // whose pins have expired.
 absl::StatusOr<std::string> ResumedOrNewId(Cluster& cluster, const Location& folder,
@@ -194,27 +202,39 @@ absl::StatusOr<std::string> ResumedOrNewId(Cluster& cluster, const Location& fol
   if (absl::IsUnavailable(all.status())) return all.status();
   std::string id = BegunOrNewId(cluster, folder);
   for (const Listed& old : all.value_or(std::vector<Listed>())) {
-    if (!old.manifest.ok() || !SameSeries(wanted, *old.manifest) || IsBeingWritten(old.path))
-      continue;
+    if (!old.manifest.ok() || old.complete() || !SameSeries(wanted, *old.manifest)) continue;
+    if (IsBeingWritten(old.path)) continue;
     const absl::StatusOr<Manifest> now = ReadManifest(old.path);  // Its writer may just have ended.
     if (!now.ok() || !now->has_next()) continue;
-    if (cluster.Wall() < static_cast<Micros>(now->saved()) + kPinLife_s * kSecond_us) {
-      id = now->id();
-    } else {
-      DeleteBackup(old.path).IgnoreError();
-    }
+    const absl::Status resumable = CheckResumable(cluster, *now);
+    if (resumable.ok()) id = now->id();
+    if (absl::IsAborted(resumable)) DeleteBackup(old.path).IgnoreError();
   }
   return id;
 }
 
 // The old manifest goes first: no crash may leave it with files of the new moment.
-absl::Status StartAfresh(Cluster& cluster, const Location& backup, Micros patience,
-                         Manifest& manifest) {
+absl::Status RemoveEarlierTry(const Location& backup) {
   for (const char* name : {kManifestName, "tables", kItemsFolder, kOtherRowsFolder}) {
     if (absl::Status removed = RemoveAll(backup / name); !removed.ok()) return removed;
   }
-  manifest.mutable_next()->Clear();
-  return TakeCut(cluster, patience, manifest);
+  return absl::OkStatus();
+}
+
+// Requires the lock of `backup`. Returns the manifest of an earlier try. If there is certainly no
+// sound one, it clears the folder and returns NotFound.
+absl::StatusOr<Manifest> ReadEarlierTry(const Location& backup) {
+  const absl::StatusOr<std::vector<std::string>> names = NamesIn(backup);
+  if (!names.ok()) return names.status();
+  if (std::ranges::find(*names, kManifestName) != names->end()) {
+    absl::StatusOr<Manifest> begun = ReadManifest(backup);
+    if (begun.ok()) return begun;
+    if (!IsProvenDamage(begun.status())) return MissingAsDamage(begun.status());
+  }
+  if (!std::ranges::all_of(*names, IsLockName)) {
+    if (absl::Status removed = RemoveEarlierTry(backup); !removed.ok()) return removed;
+  }
+  return absl::NotFoundError(backup.string() + " is new");
 }
 
 // Requires the lock of `backup`. A manifest with a cursor is resumed.
@@ -222,7 +242,9 @@ absl::Status Complete(Cluster& cluster, const Location& backup, const CreateOpti
                       Manifest& manifest) {
   for (int starts = 0;; ++starts) {
     if (starts > 0 || !manifest.has_next()) {
-      absl::Status cut = StartAfresh(cluster, backup, options.cut_patience, manifest);
+      absl::Status cut = starts > 0 ? RemoveEarlierTry(backup) : absl::OkStatus();
+      manifest.mutable_next()->Clear();
+      if (cut.ok()) cut = TakeCut(cluster, options.cut_patience, manifest);
       if (!cut.ok()) {
         RemoveAll(backup).IgnoreError();
         return cut;
@@ -230,6 +252,7 @@ absl::Status Complete(Cluster& cluster, const Location& backup, const CreateOpti
     }
     absl::Status status = Copy(cluster, backup, options, manifest).Run();
     if (absl::IsUnavailable(status) || absl::IsCancelled(status)) return status;
+    if (absl::IsPermissionDenied(status) && options.id.empty()) return status;
     DropPins(cluster, manifest);
     if (!absl::IsAborted(status) || starts == options.fresh_starts) {
       if (!status.ok()) RemoveAll(backup).IgnoreError();
@@ -269,8 +292,8 @@ absl::StatusOr<Manifest> CreateBackup(Cluster& cluster, const Location& folder,
   const absl::StatusOr<bool> doomed = IsMarkedDeleted(backup);
   if (!doomed.ok()) return doomed.status();
   if (*doomed) return absl::AbortedError(backup.string() + " is being deleted");
-  absl::StatusOr<Manifest> begun = ReadManifest(backup);
-  if (!begun.ok() && !IsMissingOrDamaged(begun.status())) return begun;
+  absl::StatusOr<Manifest> begun = ReadEarlierTry(backup);
+  if (!begun.ok() && !absl::IsNotFound(begun.status())) return begun;
   if (begun.ok()) {
     if (!SameSeries(manifest, *begun)) return absl::AbortedError(backup.string() + " is in use");
     if (!begun->has_next()) return begun;  // Another process has resumed it meanwhile.

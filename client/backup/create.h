@@ -33,7 +33,8 @@ struct CreateOptions {
 absl::StatusOr<Manifest> NewSeries(Cluster& cluster, const std::vector<std::string>& tables);
 
 // The backup is then durable in `folder`/ID. After Unavailable and Cancelled, or a crash, it can be
-// resumed. After other errors its files are removed.
+// resumed. Without `options.id` that also holds after the store's PermissionDenied. After other
+// errors its files are removed.
 absl::StatusOr<Manifest> CreateBackup(Cluster& cluster, const Location& folder,
                                       const CreateOptions& options);
 

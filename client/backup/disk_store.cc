@@ -219,6 +219,7 @@ class FileSystem final : public Store {
 
   absl::StatusOr<bool> HasWriter(const FilePath& folder) override {
     const absl::StatusOr<File> file = File::Open(folder / kLockName, O_RDONLY | O_NOFOLLOW);
+    if (!file.ok() && !absl::IsNotFound(file.status())) return file.status();
     return file.ok() && flock(file->fd(), LOCK_NB | LOCK_SH) != 0;
   }
 };

@@ -12,6 +12,7 @@
 #include "absl/strings/str_split.h"
 #include "client/backup/cipher.h"
 #include "client/backup/folder.h"
+#include "client/backup/parallel.h"
 
 namespace fastpath::client::backup {
 namespace {
@@ -247,38 +248,43 @@ class EncryptedStore final : public StoreLayer {
   const Encryption encryption_;
 };
 
-absl::Status CountOneFile(const Location& file, std::map<std::string, uint64_t>& counts) {
-  const absl::StatusOr<std::unique_ptr<FileSource>> source = file.store()->Open(file.name());
-  if (!source.ok()) return source.status();
+using KeyCounts = std::map<std::string, uint64_t>;
+
+absl::StatusOr<KeyCounts> CountOneFile(const Location& file) {
+  absl::StatusOr<std::string> head = file.store()->ReadHead(file.name());
+  if (!head.ok()) return head.status();
+  BegunSource source(*std::move(head), nullptr);
   std::string start;
-  const auto header = ReadHeaderOf(**source, file.name(), start);
-  if (header.ok()) ++counts[header->has_value() ? (*header)->key_name : ""];
-  return header.status();
+  const auto header = ReadHeaderOf(source, file.name(), start);
+  if (!header.ok()) return header.status();
+  return KeyCounts{{header->has_value() ? (*header)->key_name : "", 1}};
 }
 
 // Entries may vanish meanwhile. One that cannot be counted is an error, since it may need a key.
-absl::Status CountFilesIn(const Location& folder, int depth,
-                          std::map<std::string, uint64_t>& counts) {
+// So is a link without a target, which may be on a volume that is not mounted.
+absl::StatusOr<KeyCounts> CountFilesIn(const Location& folder, int depth) {
   if (depth > kCountedDepthLimit) {
     return absl::FailedPreconditionError(folder.string() + " is more than 32 folders deep");
   }
   const absl::StatusOr<std::vector<FolderEntry>> entries = folder.store()->List(folder.name(), "");
   if (!entries.ok()) return entries.status();
-  for (const FolderEntry& entry : *entries) {
-    const Location below = folder / entry.name;
-    FolderEntry::Kind kind = entry.kind;
-    absl::Status status;
-    if (kind == FolderEntry::kOther) {
-      const absl::StatusOr<FolderEntry> target = below.store()->Stat(below.name());
-      status = target.status();
-      if (target.ok()) kind = target->kind;
-    }
-    const bool is_data = !IsLockName(entry.name) && !entry.name.ends_with(".new");
-    if (kind == FolderEntry::kFile && is_data) status = CountOneFile(below, counts);
-    if (kind == FolderEntry::kFolder) status = CountFilesIn(below, depth + 1, counts);
-    if (!status.ok() && !absl::IsNotFound(status)) return status;
-  }
-  return absl::OkStatus();
+  const auto count = [&](size_t i) -> absl::StatusOr<KeyCounts> {
+    absl::StatusOr<FolderEntry> entry = (*entries)[i];
+    const Location below = folder / entry->name;
+    if (entry->kind == FolderEntry::kOther) entry = below.store()->Stat(below.name());
+    if (!entry.ok()) return MissingAsDamage(entry.status());
+    if (entry->kind == FolderEntry::kFolder) return CountFilesIn(below, depth + 1);
+    const bool is_data = !IsLockName(entry->name) && !entry->name.ends_with(".new");
+    return entry->kind == FolderEntry::kFile && is_data ? CountOneFile(below) : KeyCounts();
+  };
+  KeyCounts all;
+  const auto add = [&](size_t, const absl::StatusOr<KeyCounts>& counts) {
+    for (const auto& [key, files] : counts.value_or(KeyCounts())) all[key] += files;
+    return absl::IsNotFound(counts.status()) ? absl::OkStatus() : counts.status();
+  };
+  const absl::Status status = FetchInOrder(folder, entries->size(), count, add);
+  if (!status.ok()) return status;
+  return all;
 }
 
 }  // namespace
@@ -298,12 +304,7 @@ Location WithEncryption(const Location& location, Encryption encryption) {
 absl::StatusOr<std::map<std::string, uint64_t>> CountFilesByKey(const Location& location) {
   const absl::StatusOr<FolderEntry> entry = location.store()->Stat(location.name());
   if (!entry.ok()) return entry.status();
-  std::map<std::string, uint64_t> counts;
-  const absl::Status status = entry->kind == FolderEntry::kFolder
-                                  ? CountFilesIn(location, 0, counts)
-                                  : CountOneFile(location, counts);
-  if (!status.ok()) return status;
-  return counts;
+  return entry->kind == FolderEntry::kFolder ? CountFilesIn(location, 0) : CountOneFile(location);
 }
 
 }  // namespace fastpath::client::backup

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "client/backup/parallel.h"
 #include "client/formats/input.h"
 #include "client/formats/json.h"
 #include "client/formats/json_cut.h"
@@ -119,12 +120,15 @@ absl::StatusOr<std::vector<ExportedFile>> ReadExportListing(const Location& fold
   // People also move the files out of data/.
   const auto beside = NamesIn(folder);
   if (!beside.ok()) return beside.status();
-  for (ExportedFile& file : *listed) {
+  const auto locate = [&](size_t i) {
+    ExportedFile& file = (*listed)[i];
     const Location usual = folder / "data" / file.path;
     const bool moved =
         std::ranges::binary_search(*beside, file.path.native()) && !Exists(usual).value_or(true);
     file.path = moved ? folder.name() / file.path : usual.name();
-  }
+    return absl::OkStatus();
+  };
+  CallForEach(folder, listed->size(), locate).IgnoreError();
   return listed;
 }
 

@@ -1,6 +1,8 @@
 #include "client/backup/folder.h"
 
 #include <algorithm>
+#include <map>
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -8,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/time/time.h"
+#include "client/backup/parallel.h"
 #include "client/backup/row_file.h"
 #include "partition/model/key.h"
 
@@ -17,6 +20,7 @@ namespace {
 constexpr size_t kIdDigits = 14;
 constexpr size_t kIdBytes = 23;
 constexpr size_t kChoicesLimit = 5;
+constexpr uint64_t kProbedWholeBytes = 64u << 10;
 constexpr char kDeletedSuffix[] = ".deleted";
 
 bool IsSound(const SavedFile& file) {
@@ -67,6 +71,72 @@ absl::Status RemoveMarked(const Location& backup) {
     if (absl::Status removed = RemoveAll(part); !removed.ok()) return removed;
   }
   return absl::OkStatus();
+}
+
+// An encrypted file is larger than its manifest says.
+absl::Status ProbeSaved(const Location& file, const SavedFile& about) {
+  if (about.bytes() <= kProbedWholeBytes) {
+    const absl::StatusOr<std::string> text = ReadSmallFile(file);
+    if (!text.ok() || Md5().Add(*text).Finish() == about.md5()) return text.status();
+    return Damaged(file, "its checksum is not the manifest's");
+  }
+  const absl::StatusOr<FolderEntry> entry = file.store()->Stat(file.name());
+  if (!entry.ok()) return entry.status();
+  return entry->bytes < about.bytes() ? Damaged(file, "it is cut off") : ProbeFile(file);
+}
+
+// The backups of each cluster change places only with each other.
+void OrderByLogTime(std::vector<Listed>& all) {
+  std::map<std::string, std::vector<size_t>> places_by_cluster;
+  for (size_t i = 0; i < all.size(); ++i) {
+    if (all[i].manifest.ok()) places_by_cluster[all[i].manifest->cluster_id()].push_back(i);
+  }
+  for (const auto& [cluster, places] : places_by_cluster) {
+    std::multimap<uint64_t, Listed> by_time;
+    for (const size_t place : places) {
+      const uint64_t time = LogTimeOf(*all[place].manifest);
+      by_time.emplace(time, std::move(all[place]));
+    }
+    auto place = places.begin();
+    for (auto& [time, listed] : by_time) all[*place++] = std::move(listed);
+  }
+}
+
+// The complete backups that precede `made` in its series, the newest first.
+std::vector<const Listed*> PredecessorsOf(const Manifest& made, const std::vector<Listed>& all,
+                                          const RetentionEvents& events) {
+  std::vector<const Listed*> older;
+  for (auto old = all.rbegin(); old != all.rend(); ++old) {
+    if (!old->complete() || !SameSeries(made, *old->manifest)) continue;
+    if (LogTimeOf(*old->manifest) > LogTimeOf(made)) {
+      events.warn(old->path.string() + " is dated after the new backup, so a restore prefers it");
+    } else if (old->manifest->id() != made.id()) {
+      older.push_back(&*old);
+    }
+  }
+  return older;
+}
+
+// The number of backups at the front of `older` that it takes to have `wanted` readable ones.
+absl::StatusOr<size_t> CountKept(const std::vector<const Listed*>& older, size_t wanted,
+                                 const RetentionEvents& events) {
+  size_t kept = 0;
+  const auto probe = [&](size_t i) {
+    return ProbeBackup(older[kept + i]->path, *older[kept + i]->manifest);
+  };
+  const auto count = [&](size_t, const absl::Status& probed) {
+    if (probed.ok()) --wanted;
+    if (!IsUnreadable(probed)) return probed;
+    events.warn(
+        absl::StrCat("a backup cannot be restored, and does not count: ", probed.message()));
+    return absl::OkStatus();
+  };
+  while (const size_t more = std::min(wanted, older.size() - kept)) {
+    const absl::Status status = FetchInOrder(older[kept]->path, more, probe, count);
+    if (!status.ok()) return status;
+    kept += more;
+  }
+  return kept;
 }
 
 }  // namespace
@@ -142,21 +212,58 @@ bool SameSeries(const Manifest& a, const Manifest& b) {
                     b.selection().end());
 }
 
+uint64_t LogTimeOf(const Manifest& manifest) {
+  uint64_t time = 0;
+  for (const SavedGroup& group : manifest.groups()) time = std::max(time, group.stamp());
+  return time;
+}
+
+absl::Status ProbeBackup(const Location& backup, const Manifest& manifest, size_t files_limit) {
+  std::vector<std::pair<const SavedTable*, const SavedFile*>> files;
+  for (const SavedTable& table : manifest.tables()) {
+    for (const SavedFile& file : table.files()) files.emplace_back(&table, &file);
+    for (const SavedFile& file : table.manifests()) files.emplace_back(&table, &file);
+  }
+  const size_t count = std::min(files.size(), files_limit);
+  return CallForEach(backup, count, [&](size_t i) {
+    const auto [table, file] = files[i * files.size() / count];
+    return MissingAsDamage(ProbeSaved(FolderOf(backup, manifest, *table) / file->name(), *file));
+  });
+}
+
+// An export of AWS has an id and no such manifest either. Ours may be appearing just now.
 bool Listed::only_begun() const {
-  return absl::IsNotFound(manifest.status()) && !Exists(path / "tables").value_or(true);
+  if (!absl::IsNotFound(manifest.status())) return false;
+  const absl::StatusOr<std::vector<std::string>> names = NamesIn(path);
+  if (!names.ok()) return absl::IsNotFound(names.status());
+  return std::ranges::all_of(*names, [this](const std::string& name) {
+    // Some servers still list the empty folders of a deleted backup.
+    return IsLockName(name) || name.starts_with(kManifestName) ||
+           !Exists(path / name).value_or(true);
+  });
 }
 
 absl::StatusOr<std::vector<Listed>> ListBackups(const Location& folder) {
   const auto names = NamesIn(folder);
   if (!names.ok()) return names.status();
+  std::vector<std::string> ids = *names;
+  std::erase_if(ids, [&](const std::string& name) {
+    return !IsId(name) || std::ranges::binary_search(*names, name + kDeletedSuffix);
+  });
+  const auto read = [&](size_t i) -> std::optional<Listed> {
+    Listed listed{folder / ids[i], ReadManifest(folder / ids[i])};
+    if (listed.only_begun()) return std::nullopt;
+    return listed;
+  };
   std::vector<Listed> all;
-  for (const std::string& name : *names) {
-    if (!IsId(name) || std::ranges::binary_search(*names, name + kDeletedSuffix)) continue;
-    Listed listed{folder / name, ReadManifest(folder / name)};
-    const absl::Status& read = listed.manifest.status();
-    if (absl::IsUnavailable(read) || absl::IsCancelled(read)) return read;
-    if (!listed.only_begun()) all.push_back(std::move(listed));
-  }
+  const auto add = [&](size_t, std::optional<Listed> listed) {
+    if (!listed) return absl::OkStatus();
+    const absl::Status& status = all.emplace_back(*std::move(listed)).manifest.status();
+    return absl::IsUnavailable(status) || absl::IsCancelled(status) ? status : absl::OkStatus();
+  };
+  if (absl::Status status = FetchInOrder(folder, ids.size(), read, add); !status.ok())
+    return status;
+  OrderByLogTime(all);
   return all;
 }
 
@@ -183,7 +290,11 @@ absl::StatusOr<Location> ChooseBackup(const Location& path) {
 }
 
 absl::StatusOr<bool> IsMarkedDeleted(const Location& backup) {
-  return Exists(DeletionMarkOf(backup));
+  // In S3, Exists would take two requests.
+  const Location mark = DeletionMarkOf(backup);
+  const auto entries = mark.store()->List(mark.parent().name(), mark.filename());
+  if (!entries.ok() && !absl::IsNotFound(entries.status())) return entries.status();
+  return entries.ok() && !entries->empty() && entries->front().name == mark.filename();
 }
 
 absl::Status DeleteBackup(const Location& backup) {
@@ -195,23 +306,24 @@ absl::Status DeleteBackup(const Location& backup) {
 }
 
 absl::Status DeleteOldBackups(const Location& folder, const Manifest& made, size_t keep,
-                              absl::FunctionRef<void(const Location&)> deleted) {
+                              const RetentionEvents& events) {
   const auto all = ListBackups(folder);
   if (!all.ok()) return all.status();
   for (const std::string& name : NamesIn(folder).value_or(std::vector<std::string>())) {
     const std::string id = name.substr(0, kIdBytes);
     if (IsId(id) && name == id + kDeletedSuffix) RemoveMarked(folder / id).IgnoreError();
   }
+  const std::vector<const Listed*> older = PredecessorsOf(made, *all, events);
+  const absl::StatusOr<size_t> kept = CountKept(older, keep - 1, events);
+  if (!kept.ok()) return kept.status();
   absl::Status failure;
-  size_t kept = 1;
-  for (auto old = all->rbegin(); old != all->rend(); ++old) {
-    if (!old->complete() || !SameSeries(made, *old->manifest)) continue;
-    if (old->manifest->id() == made.id() || ++kept <= keep) continue;
-    if (old->manifest->moment() > made.moment()) continue;
-    const absl::Status status = DeleteBackup(old->path);
-    if (status.ok()) deleted(old->path);
+  const auto remove = [&](size_t i) { return DeleteBackup(older[*kept + i]->path); };
+  const auto tell = [&](size_t i, const absl::Status& status) {
+    if (status.ok()) events.deleted(older[*kept + i]->path);
     if (!absl::IsAborted(status)) failure.Update(status);
-  }
+    return absl::OkStatus();
+  };
+  FetchInOrder(folder, older.size() - *kept, remove, tell).IgnoreError();
   return failure;
 }
 

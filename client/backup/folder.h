@@ -4,11 +4,11 @@
 // Threads: any.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "absl/functional/function_ref.h"
 #include "client/backup/cluster.h"
 #include "client/backup/disk.h"
 #include "client/backup/manifest.pb.h"
@@ -42,13 +42,24 @@ Totals TotalsOf(const Manifest& manifest);
 // Whether both are of the same cluster and the same selection of tables.
 bool SameSeries(const Manifest& a, const Manifest& b);
 
+// The cluster's log time at the backup's moment. It orders the backups of one cluster, also if a
+// clock was wrong: ids and moments may go back, but log time does not.
+uint64_t LogTimeOf(const Manifest& manifest);
+
+// Checks that the files of a complete backup can be read now, at much less cost than Verify. It
+// compares the checksums of small files, and the first bytes and sizes of the others. Beyond
+// `files_limit` it takes a sample. IsUnreadable tells a bad backup from an outage.
+absl::Status ProbeBackup(const Location& backup, const Manifest& manifest,
+                         size_t files_limit = kFolderEntriesLimit);
+
 struct Listed {
   Location path;
   absl::StatusOr<Manifest> manifest;
   bool complete() const { return manifest.ok() && !manifest->has_next(); }
   bool only_begun() const;  // It has certainly not saved its first manifest yet.
 };
-absl::StatusOr<std::vector<Listed>> ListBackups(const Location& folder);  // The oldest first.
+// The oldest first: by log time within a cluster, and otherwise by id.
+absl::StatusOr<std::vector<Listed>> ListBackups(const Location& folder);
 // `path` if it is a backup, otherwise the newest complete one in it. That is refused if a newer one
 // is unreadable, or if the folder has several series.
 absl::StatusOr<Location> ChooseBackup(const Location& path);
@@ -57,9 +68,14 @@ absl::StatusOr<Location> ChooseBackup(const Location& path);
 absl::StatusOr<bool> IsMarkedDeleted(const Location& backup);
 // Aborted: it is being written or read.
 absl::Status DeleteBackup(const Location& backup);
-// Deletes the complete backups of a series that are older than `made`, except those among the
-// `keep` - 1 newest others. Skips those in use. Goes on after a failure, and returns the first.
+// Deletes the complete backups of a series that are older than `made` and than `keep` - 1 others
+// that pass ProbeBackup. Skips those in use. Goes on after a failed deletion, and returns the
+// first.
+struct RetentionEvents {
+  std::function<void(const Location&)> deleted = [](const Location&) {};
+  std::function<void(const std::string&)> warn = [](const std::string&) {};
+};
 absl::Status DeleteOldBackups(const Location& folder, const Manifest& made, size_t keep,
-                              absl::FunctionRef<void(const Location&)> deleted);
+                              const RetentionEvents& events);
 
 }  // namespace fastpath::client::backup

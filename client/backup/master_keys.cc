@@ -116,7 +116,9 @@ absl::Status ChangeKeyFile(const std::string& given, bool may_create,
   if (flock(folder->fd(), LOCK_EX) != 0) return KeyFileFailure("lock the folder of", given);
   struct stat info {};
   absl::StatusOr<std::string> text = ReadKeyFile(given, info);
-  const bool is_new = may_create && absl::IsNotFound(text.status());
+  // A link whose target is missing may lead to keys on a volume that is not mounted.
+  const bool is_new =
+      may_create && absl::IsNotFound(text.status()) && !std::filesystem::is_symlink(file, failed);
   if (text.ok() && !S_ISREG(info.st_mode)) return KeyFileFailure("change", given, EINVAL);
   if (text.ok()) text = DecodeKeyFile(*text, given);
   if (is_new) text = std::string(kKeyFileComment);

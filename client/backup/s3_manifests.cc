@@ -62,24 +62,35 @@ std::string ExportKey(const std::string& prefix, const std::string& id) {
   return FilePath(prefix) / kExportsFolder / id;
 }
 
-absl::Status WriteS3Manifests(const Location& backup, const Manifest& manifest, SavedTable& table,
-                              WriteBatch& batch) {
-  const std::string key = manifest.has_place()
-                              ? ExportKey(manifest.place().prefix(), manifest.id())
-                              : FolderOf(FilePath(manifest.id()), manifest, table).string();
+absl::Status WriteManifests(const Location& backup, Manifest& manifest, WriteBatch& batch) {
   absl::Status status;
-  const auto write = [&](const std::string& name, const std::string& text) {
-    SavedFile& file = *table.add_manifests();
-    file.set_name(name);
-    file.set_bytes(text.size());
-    file.set_md5(Md5().Add(text).Finish());
-    if (status.ok()) status = batch.Put(FolderOf(backup, manifest, table).name() / name, text);
-    return absl::Base64Escape(file.md5());
-  };
-  write("manifest-files.checksum", write(kFilesManifestName, FilesManifest(table, key)));
-  write("manifest-summary.checksum",
-        write(kSummaryManifestName, SummaryManifest(manifest, table, key)));
-  return status;
+  std::string exports_summary;
+  for (SavedTable& table : *manifest.mutable_tables()) {
+    const std::string key = manifest.has_place()
+                                ? ExportKey(manifest.place().prefix(), manifest.id())
+                                : FolderOf(FilePath(manifest.id()), manifest, table).string();
+    const auto write = [&](const std::string& name, const std::string& text) {
+      SavedFile& file = *table.add_manifests();
+      file.set_name(name);
+      file.set_bytes(text.size());
+      file.set_md5(Md5().Add(text).Finish());
+      if (manifest.has_place() && name == kSummaryManifestName) {
+        exports_summary = text;
+      } else if (status.ok()) {
+        status = batch.Put(FolderOf(backup, manifest, table).name() / name, text);
+      }
+      return absl::Base64Escape(file.md5());
+    };
+    write("manifest-files.checksum", write(kFilesManifestName, FilesManifest(table, key)));
+    write("manifest-summary.checksum",
+          write(kSummaryManifestName, SummaryManifest(manifest, table, key)));
+  }
+  if (status.ok()) status = batch.Sync();
+  if (!status.ok()) return status;
+  manifest.clear_next();
+  status = ReplaceFile(backup / kManifestName, Seal(manifest));
+  if (!status.ok() || !manifest.has_place()) return status;
+  return ReplaceFile(backup / kSummaryManifestName, exports_summary);
 }
 
 }  // namespace fastpath::client::backup

@@ -15,8 +15,9 @@ std::string TableId(const api::Table& table);
 // "PREFIX/AWSDynamoDB/ID"
 std::string ExportKey(const std::string& prefix, const std::string& id);
 
-// Writes them for a table whose files are complete, and lists them in `table`.
-absl::Status WriteS3Manifests(const Location& backup, const Manifest& manifest, SavedTable& table,
-                              WriteBatch& batch);
+// Completes a backup or an export whose rows are durable: writes these manifests, lists them in
+// `manifest`, and saves that without a cursor. An export's summary appears last, since readers take
+// it as the sign that all is there.
+absl::Status WriteManifests(const Location& backup, Manifest& manifest, WriteBatch& batch);
 
 }  // namespace fastpath::client::backup

@@ -1,15 +1,47 @@
 #include "client/backup/store.h"
 
+#include <algorithm>
 #include <array>
+#include <atomic>
+#include <iterator>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
+#include "client/backup/parallel.h"
 
 namespace fastpath::client::backup {
 namespace {
 
 constexpr char kWithheldMark[] = "fastpath/withheld";
+
+using FilesFound = std::vector<std::pair<FilePath, FolderEntry>>;
+
+// Lists the folders below it at once. `seen` counts the entries of the whole walk.
+absl::StatusOr<FilesFound> FindFilesBelow(const Location& folder, const std::string& begin,
+                                          std::atomic<size_t>& seen) {
+  const auto entries = folder.store()->List(folder.name(), begin);
+  if (absl::IsNotFound(entries.status())) return FilesFound();
+  if (!entries.ok()) return entries.status();
+  if ((seen += entries->size()) > kFolderEntriesLimit) return TooManyEntries(folder.name());
+  FilesFound files;
+  std::vector<Location> folders;
+  for (const FolderEntry& entry : *entries) {
+    if (entry.kind == FolderEntry::kFolder) {
+      folders.push_back(folder / entry.name);
+    } else {
+      files.emplace_back(folder.name() / entry.name, entry);
+    }
+  }
+  const absl::Status status = FetchInOrder(
+      folder, folders.size(), [&](size_t i) { return FindFilesBelow(folders[i], "", seen); },
+      [&](size_t, absl::StatusOr<FilesFound> below) {
+        if (below.ok()) std::ranges::move(*below, std::back_inserter(files));
+        return below.status();
+      });
+  if (!status.ok()) return status;
+  return files;
+}
 
 }  // namespace
 
@@ -155,14 +187,11 @@ absl::StatusOr<std::vector<std::string>> NamesIn(const Location& folder) {
 
 absl::Status VisitFiles(const Location& folder, const std::string& begin,
                         const FileVisitor& visit) {
-  const auto entries = folder.store()->List(folder.name(), begin);
-  if (!entries.ok())
-    return absl::IsNotFound(entries.status()) ? absl::OkStatus() : entries.status();
-  for (const FolderEntry& entry : *entries) {
-    const Location below = folder / entry.name;
-    absl::Status status =
-        entry.kind == FolderEntry::kFolder ? VisitFiles(below, "", visit) : visit(below, entry);
-    if (!status.ok()) return status;
+  std::atomic<size_t> seen = 0;
+  const absl::StatusOr<FilesFound> files = FindFilesBelow(folder, begin, seen);
+  if (!files.ok()) return files.status();
+  for (const auto& [name, entry] : *files) {
+    if (absl::Status status = visit(folder.At(name), entry); !status.ok()) return status;
   }
   return absl::OkStatus();
 }

@@ -57,6 +57,13 @@ int RunCommandLine(int argc, char** argv, const char* version) {
   app.add_option("--s3-profile", context.s3_profile,
                  "AWS's profile for s3:// paths; its keys, region and endpoint override $AWS_*")
       ->check(not_empty);
+  app.add_option("--s3-addressing-style", context.s3_addressing_style,
+                 "virtual puts the bucket into the host's name, and path into the path")
+      ->check(CLI::IsMember({"auto", "path", "virtual"}));
+  app.add_option("--s3-sse", context.s3_sse, "Server-side encryption of new objects in S3")
+      ->check(CLI::IsMember({"AES256", "aws:kms", "aws:kms:dsse"}));
+  app.add_option("--s3-sse-kms-key-id", context.s3_sse_kms_key_id, "The KMS key for --s3-sse")
+      ->check(not_empty);
   app.add_option("--master-keys", context.master_keys_file,
                  "File of the keys that encrypt and decrypt backups and archives")
       ->envname("FASTPATH_MASTER_KEYS")

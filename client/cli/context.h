@@ -34,6 +34,9 @@ struct Context {
   std::string key_file;
   std::string s3_endpoint;
   std::string s3_profile;
+  std::string s3_addressing_style;
+  std::string s3_sse;
+  std::string s3_sse_kms_key_id;
   std::string master_keys_file;
   bool allow_unencrypted = false;
   bool background = false;  // See Options. Set it before the first use of the client.

@@ -19,7 +19,11 @@ absl::StatusOr<backup::s3::Server> ConnectToS3(const Context& context) {
   const auto found =
       backup::s3::FindAwsOptions({context.s3_endpoint, context.s3_profile, variable});
   if (!found.ok()) return found.status();
-  absl::StatusOr<backup::s3::Server> server = backup::s3::Connect(found->options);
+  backup::s3::Options options = found->options;
+  if (!context.s3_addressing_style.empty()) options.addressing_style = context.s3_addressing_style;
+  options.sse = context.s3_sse;
+  options.sse_kms_key_id = context.s3_sse_kms_key_id;
+  absl::StatusOr<backup::s3::Server> server = backup::s3::Connect(options);
   if (!server.ok()) return server;
   PrintNote(
       absl::StrCat("S3 endpoint: ", found->options.endpoint, " (", found->endpoint_source, ")"));

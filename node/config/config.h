@@ -31,6 +31,7 @@ struct GatewayConfig {
   std::string backup_folder;     // For backups, exports and imports. Empty: they are refused.
   std::string master_keys_file;  // Empty: backups and archives are not encrypted.
   bool allow_unencrypted = false;
+  std::vector<std::string> allowed_buckets;  // Empty: all.
   int64_t archive_interval_us = 30'000'000;
 };
 
@@ -49,7 +50,15 @@ struct TlsConfig {
 struct S3Config {
   std::string endpoint;  // Empty: there is none.
   std::string region = "us-east-1";
+  // Exactly one of these three gives the key.
   std::string credentials_file;
+  std::string credential_process;
+  std::string web_identity_token_file;
+  std::string role_arn;
+  std::string sts_endpoint;
+  std::string addressing_style = "auto";
+  std::string sse;
+  std::string sse_kms_key_id;
   std::string ca_file;
   std::vector<std::string> buckets;  // For exports and imports.
   uint32_t attempts = 10;

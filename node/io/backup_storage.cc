@@ -4,28 +4,63 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <chrono>
+#include <deque>
+#include <memory>
+#include <mutex>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "client/backup/encrypted_store.h"
 #include "client/backup/s3/aws_files.h"
 #include "client/backup/s3/s3_store.h"
+#include "client/backup/s3/temporary_keys.h"
 
 namespace fastpath::node {
 namespace {
 
 namespace s3 = client::backup::s3;
 
+constexpr std::chrono::hours kExportWarningLife{24};
+constexpr size_t kExportWarningsLimit = 8;
+
+class ExportWarnings {
+ public:
+  void Add(const std::string& text) {
+    spdlog::warn("export_to_unlisted_bucket reason=\"{}\"", text);
+    const std::lock_guard lock(mutex_);
+    std::erase_if(newest_, [&](const Entry& entry) { return entry.text == text; });
+    newest_.push_back({text, std::chrono::steady_clock::now() + kExportWarningLife});
+    if (newest_.size() > kExportWarningsLimit) newest_.pop_front();
+  }
+
+  std::vector<std::string> Recent() {
+    const std::lock_guard lock(mutex_);
+    std::vector<std::string> texts;
+    for (const Entry& entry : newest_) {
+      if (std::chrono::steady_clock::now() < entry.until) texts.push_back(entry.text);
+    }
+    return texts;
+  }
+
+ private:
+  struct Entry {
+    std::string text;
+    std::chrono::steady_clock::time_point until;
+  };
+
+  std::mutex mutex_;
+  std::deque<Entry> newest_;
+};
+
 absl::Status WrongStorageKey(const char* key, absl::string_view why) {
   return absl::InvalidArgumentError(absl::StrCat(key, ": ", why));
 }
 
-absl::StatusOr<s3::Server> ConnectToS3(const S3Config& config, size_t buffer_bytes) {
-  if (config.endpoint.empty() || config.credentials_file.empty()) {
-    return WrongStorageKey("s3", "endpoint and credentials_file must both be given");
-  }
+absl::StatusOr<s3::KeySource> KeysOfCredentialsFile(const S3Config& config) {
   auto credentials = s3::WatchCredentials(config.credentials_file);
   if (!credentials.ok()) {
     return WrongStorageKey("s3.credentials_file", credentials.status().message());
@@ -35,17 +70,59 @@ absl::StatusOr<s3::Server> ConnectToS3(const S3Config& config, size_t buffer_byt
     return WrongStorageKey("s3.credentials_file",
                            "everybody may read it: chmod o= " + config.credentials_file);
   }
+  return credentials;
+}
+
+absl::StatusOr<s3::KeySource> KeysForS3(const S3Config& config, const s3::Options& options) {
+  const std::string& token_file = config.web_identity_token_file;
+  const int sources = int{!config.credentials_file.empty()} +
+                      int{!config.credential_process.empty()} + int{!token_file.empty()};
+  if (config.endpoint.empty() || sources != 1) {
+    return WrongStorageKey("s3",
+                           "endpoint and credentials_file must both be given; either "
+                           "credential_process or web_identity_token_file may replace the latter");
+  }
+  if (token_file.empty() != config.role_arn.empty()) {
+    return WrongStorageKey("s3", "web_identity_token_file and role_arn must both be given");
+  }
+  if (!config.credentials_file.empty()) return KeysOfCredentialsFile(config);
+  if (!config.credential_process.empty()) return s3::KeysOfProcess(config.credential_process);
+  if (access(token_file.c_str(), R_OK) != 0) {
+    return WrongStorageKey("s3.web_identity_token_file", "cannot read " + token_file);
+  }
+  const auto sts = s3::StsEndpoint(config.sts_endpoint, "s3.sts_endpoint", options);
+  if (!sts.ok()) return sts.status();
+  return s3::KeysOfWebIdentity({token_file, config.role_arn}, *sts, s3::CurlTransport(options));
+}
+
+absl::StatusOr<s3::Server> ConnectToS3(const S3Config& config, size_t buffer_bytes) {
   if (!config.ca_file.empty() && access(config.ca_file.c_str(), R_OK) != 0) {
     return WrongStorageKey("s3.ca_file", "cannot read " + config.ca_file);
   }
-  auto server = s3::Connect({.endpoint = config.endpoint,
-                             .region = config.region,
-                             .credentials = *std::move(credentials),
-                             .ca_file = config.ca_file,
-                             .attempts = config.attempts,
-                             .buffer_bytes = buffer_bytes});
+  s3::Options options{.endpoint = config.endpoint,
+                      .region = config.region,
+                      .ca_file = config.ca_file,
+                      .attempts = config.attempts,
+                      .buffer_bytes = buffer_bytes,
+                      .addressing_style = config.addressing_style,
+                      .sse = config.sse,
+                      .sse_kms_key_id = config.sse_kms_key_id};
+  absl::StatusOr<s3::KeySource> keys = KeysForS3(config, options);
+  if (!keys.ok()) return keys.status();
+  options.credentials = *std::move(keys);
+  auto server = s3::Connect(options);
   if (!server.ok()) return WrongStorageKey("s3", server.status().message());
   return server;
+}
+
+absl::Status CheckBucketNames(const char* key, const std::vector<std::string>& buckets) {
+  for (const std::string& bucket : buckets) {
+    const std::string name = std::string(client::backup::kS3Scheme) + bucket;
+    if (bucket.find('/') != std::string::npos || !s3::ParseObjectName(name).ok()) {
+      return WrongStorageKey(key, "\"" + bucket + "\" is not the name of a bucket");
+    }
+  }
+  return absl::OkStatus();
 }
 
 absl::Status CheckStorageNames(const std::string& folder, const S3Config& config) {
@@ -54,9 +131,6 @@ absl::Status CheckStorageNames(const std::string& folder, const S3Config& config
   if (!valid.ok()) return WrongStorageKey("backup.folder", valid.message());
   for (const std::string& bucket : config.buckets) {
     const std::string name = std::string(client::backup::kS3Scheme) + bucket;
-    if (bucket.find('/') != std::string::npos || !s3::ParseObjectName(name).ok()) {
-      return WrongStorageKey("s3.buckets", "\"" + bucket + "\" is not the name of a bucket");
-    }
     if ((folder + "/").starts_with(name + "/")) {
       return WrongStorageKey("s3.buckets",
                              bucket + " has backup.folder, so an import could read every backup");
@@ -70,7 +144,10 @@ absl::Status CheckStorageNames(const std::string& folder, const S3Config& config
 
 absl::StatusOr<client::backup::Storage> OpenBackupStorage(const Config& config) {
   const std::string& folder = config.gateway.backup_folder;
-  if (absl::Status valid = CheckStorageNames(folder, config.s3); !valid.ok()) return valid;
+  absl::Status valid = CheckBucketNames("s3.buckets", config.s3.buckets);
+  valid.Update(CheckBucketNames("backup.allowed_buckets", config.gateway.allowed_buckets));
+  valid.Update(CheckStorageNames(folder, config.s3));
+  if (!valid.ok()) return valid;
   client::backup::Storage storage;
   storage.memory = std::make_shared<client::backup::MemoryBudget>(config.background_bytes);
   storage.folder = client::backup::Location(folder);
@@ -94,6 +171,10 @@ absl::StatusOr<client::backup::Storage> OpenBackupStorage(const Config& config) 
   };
   storage.below_encryption = storage.folder.store();
   storage.folder = client::backup::WithEncryption(storage.folder, *encryption);
+  storage.allowed_buckets = config.gateway.allowed_buckets;
+  const auto warnings = std::make_shared<ExportWarnings>();
+  storage.warn_of_export = [warnings](const std::string& text) { warnings->Add(text); };
+  storage.export_warnings = [warnings] { return warnings->Recent(); };
   return storage;
 }
 

@@ -20,9 +20,11 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "client/backup/disk.h"
+#include "client/backup/encrypted_store.h"
 #include "client/backup/folder.h"
 #include "client/backup/s3/aws_files.h"
 #include "client/backup/s3/s3_store.h"
+#include "client/backup/s3/temporary_keys.h"
 #include "client/backup/s3/xml.h"
 #include "partition/auth/sigv4.h"
 #include "tests/support/temp_directory.h"
@@ -53,7 +55,11 @@ class MemoryS3 {
   // `fault` runs under the server's lock. If it returns an answer, the server sees nothing.
   Location Connect(Fault fault = nullptr, Options options = {.attempts = 3}) {
     if (options.endpoint.empty()) options.endpoint = "http://127.0.0.1:1";
-    options.credentials = [] { return auth::Credentials{"ID", "SECRET", "TOKEN"}; };
+    if (!options.credentials) {
+      options.credentials = [](const KeyRequest&) {
+        return auth::Credentials{"ID", "SECRET", "TOKEN"};
+      };
+    }
     const auto transport = [this, fault](const HttpCall& call) -> absl::StatusOr<HttpAnswer> {
       std::this_thread::sleep_for(latency);
       const std::lock_guard lock(mutex_);
@@ -244,6 +250,81 @@ TEST(S3Store, RetriesOnlyWhatMayPass) {
   }
 }
 
+TEST(S3Store, AProbeTellsAnUnreadableFileFromAnOutage) {
+  const std::pair<HttpAnswer, bool> cases[] = {
+      {S3Error(404, "NoSuchKey"), true},           {S3Error(403, "InvalidObjectState"), true},
+      {S3Error(403, "AccessDenied"), true},        {S3Error(404, "NoSuchBucket"), false},
+      {S3Error(503, "SlowDown"), false},           {S3Error(400, "ExpiredToken"), false},
+      {S3Error(403, "InvalidAccessKeyId"), false}, {S3Error(403, "RequestTimeTooSkewed"), false}};
+  for (const auto& each : cases) {
+    MemoryS3 server;
+    const auto fault = [&](const HttpCall&) -> S3Outcome { return each.first; };
+    const absl::Status probed = ProbeFile(server.Connect(fault, {.attempts = 1}) / "a");
+    EXPECT_FALSE(probed.ok());
+    EXPECT_EQ(IsUnreadable(probed), each.second) << probed;
+    EXPECT_FALSE(IsProvenDamage(MissingAsDamage(probed))) << probed;
+  }
+}
+
+TEST(S3Store, AProbeChecksTheMasterKeyWithOneSmallRequest) {
+  MemoryS3 server;
+  std::vector<std::string> ranges;
+  const Location folder = server.Connect([&](const HttpCall& call) -> S3Outcome {
+    if (call.method != "PUT") ranges.push_back(HeaderOfCall(call, "range"));
+    return {};
+  });
+  const auto under = [&](const char* key) {
+    const MasterKey only{key, std::string(kMasterKeyBytes, 'k')};
+    return WithEncryption(folder / "a", {std::make_shared<MasterKeys>(only)});
+  };
+  ASSERT_EQ(ReplaceFile(under("old"), std::string(100'000, 'x')), absl::OkStatus());
+  EXPECT_EQ(ProbeFile(under("old")), absl::OkStatus());
+  EXPECT_THAT(ranges, ElementsAre("bytes=0-4607"));
+  EXPECT_TRUE(IsUnreadable(ProbeFile(under("new"))));
+}
+
+TEST(S3Store, AKeyIsAlsoReplacedIfHeadIsRefusedWithoutAReason) {
+  MemoryS3 server;
+  ASSERT_TRUE(ReplaceFile(server.Connect() / "a", "abc").ok());
+  const auto fault = [](const HttpCall& call) -> S3Outcome {
+    if (HeaderOfCall(call, "x-amz-security-token") == "new") return {};
+    return call.method == "HEAD" ? HttpAnswer{403, {}, ""} : S3Error(403, "InvalidAccessKeyId");
+  };
+  const auto keys = [](const KeyRequest& request) {
+    return auth::Credentials{"ID", "SECRET", request.refused ? "new" : "old"};
+  };
+  EXPECT_EQ(server.Connect(fault, {.credentials = keys}).store()->Stat("s3://b/f/a").value().bytes,
+            3u);
+}
+
+TEST(S3Store, ReplacesItsOwnFileAlsoAfterOthersHaveChangedIt) {
+  MemoryS3 server;
+  const Location ours = server.Connect() / "a", theirs = server.Connect() / "a";
+  ASSERT_TRUE(ReplaceFile(ours, "1").ok() && ReplaceFile(theirs, "2").ok());
+  ASSERT_TRUE(ReplaceFile(ours, "3").ok() && RemoveAll(theirs).ok());
+  ASSERT_TRUE(ReplaceFile(ours, "4").ok());
+  EXPECT_EQ(ReadSmallFile(theirs).value(), "4");
+}
+
+TEST(S3Store, OnlyWritesAskForEncryptionAndOnlyIfItIsConfigured) {
+  for (const Options& options : {Options(), Options{.sse = "aws:kms", .sse_kms_key_id = "k"}}) {
+    MemoryS3 server;
+    const auto check = [&](const HttpCall& call) -> S3Outcome {
+      const std::string name = "x-amz-server-side-encryption";
+      const bool asks = call.method == "PUT" && !options.sse.empty();
+      EXPECT_EQ(HeaderOfCall(call, name), asks ? "aws:kms" : "");
+      EXPECT_EQ(HeaderOfCall(call, name + "-aws-kms-key-id"), asks ? "k" : "");
+      EXPECT_EQ(HeaderOfCall(call, "authorization").find(name) != std::string::npos, asks);
+      return {};
+    };
+    const Location folder = server.Connect(check, options);
+    EXPECT_TRUE(LockFolder(folder, Access::kWrite).ok() && ReplaceFile(folder / "a", "x").ok() &&
+                ProbeFile(folder / "a").ok());
+  }
+  EXPECT_FALSE(CheckOptions({.sse = "kms"}).ok());
+  EXPECT_FALSE(CheckOptions({.sse = "AES256", .sse_kms_key_id = "k"}).ok());
+}
+
 TEST(S3Store, ErrorsNameTheRegionAndNoToken) {
   MemoryS3 server;
   const Location folder = server.Connect([](const HttpCall&) -> S3Outcome {
@@ -323,21 +404,27 @@ TEST(S3Store, StoppingEndsTheRetries) {
   EXPECT_TRUE(absl::IsCancelled(NamesIn(server.Connect(fault, {.attempts = 100})).status()));
 }
 
-TEST(S3Store, OnlyAwsGetsTheBucketInTheHost) {
-  const auto url = [](const std::string& endpoint, const std::string& name) {
+TEST(S3Store, ByDefaultOnlyAwsGetsTheBucketInTheHost) {
+  const auto url = [](const std::string& endpoint, const std::string& name,
+                      const char* style = "") {
     MemoryS3 server;
     std::string seen;
     const auto note = [&](const HttpCall& call) -> S3Outcome {
       seen = call.origin + call.target;
       return S3Error(404, "NoSuchKey");
     };
-    OpenFile(server.Connect(note, {.endpoint = endpoint}).At(name)).IgnoreError();
+    OpenFile(server.Connect(note, {.endpoint = endpoint, .addressing_style = style}).At(name))
+        .IgnoreError();
     return seen;
   };
   EXPECT_EQ(url("https://s3.invalid:443/", "s3://b/a b/c"), "https://s3.invalid/b/a%20b/c");
   EXPECT_EQ(url("http://[::1]:9000", "s3://b/a"), "http://[::1]:9000/b/a");
   EXPECT_EQ(url("https://s3.x.amazonaws.com", "s3://b/a"), "https://b.s3.x.amazonaws.com/a");
   EXPECT_EQ(url("https://s3.x.amazonaws.com", "s3://b.c/a"), "https://s3.x.amazonaws.com/b.c/a");
+  EXPECT_EQ(url("https://s3.x.amazonaws.com", "s3://b/a", "path"),
+            "https://s3.x.amazonaws.com/b/a");
+  EXPECT_EQ(url("http://s3.invalid:9", "s3://b/a", "virtual"), "http://b.s3.invalid:9/a");
+  EXPECT_EQ(url("http://127.0.0.1:9", "s3://b/a", "virtual"), "http://127.0.0.1:9/b/a");
   for (const std::string own :
        {"https://x.compute.amazonaws.com", "https://s3-x.elb.amazonaws.com"}) {
     EXPECT_EQ(url(own, "s3://b/a"), own + "/b/a");
@@ -498,7 +585,7 @@ TEST(S3Backups, AnInterruptedDeletionLeavesTheBackupWholeOrHidden) {
       break;
     }
     EXPECT_EQ(ListBackups(folder).value().size(), changes == 0 ? 1u : 0u);
-    EXPECT_TRUE(DeleteOldBackups(folder, Manifest(), 1, [](const Location&) {}).ok());
+    EXPECT_TRUE(DeleteOldBackups(folder, Manifest(), 1, {}).ok());
     EXPECT_EQ(server.Keys().size(), changes == 0 ? 3u : 0u);
   }
 }
@@ -533,16 +620,16 @@ TEST_F(AwsFiles, AreReadAsPeopleSaveThem) {
   EXPECT_EQ(Find().value().options.endpoint, "https://s3.us-east-1.amazonaws.com");
   variables["AWS_PROFILE"] = "prod";
   const Options options = Find().value().options;
-  EXPECT_EQ(options.credentials(), (auth::Credentials{"ID", "s/e#c+=", "T"}));
+  EXPECT_EQ(options.credentials({}).value(), (auth::Credentials{"ID", "s/e#c+=", "T"}));
   EXPECT_EQ(options.region, "eu-west-3");
   EXPECT_EQ(options.endpoint, "http://s3.invalid");
 
   variables.insert_or_assign("AWS_ACCESS_KEY_ID", "E");
   variables.insert_or_assign("AWS_SECRET_ACCESS_KEY", "F");
   variables.insert_or_assign("AWS_ENDPOINT_URL", "http://fastpath.invalid");
-  EXPECT_EQ(Find().value().options.credentials(), (auth::Credentials{"E", "F", ""}));
+  EXPECT_EQ(Find().value().options.credentials({}).value(), (auth::Credentials{"E", "F", ""}));
   EXPECT_EQ(Find().value().endpoint_source, "$AWS_ENDPOINT_URL");
-  EXPECT_EQ(Find("prod").value().options.credentials().id, "ID");
+  EXPECT_EQ(Find("prod").value().options.credentials({}).value().id, "ID");
   EXPECT_EQ(Find("prod").value().options.endpoint, "http://s3.invalid");
 }
 
@@ -596,12 +683,49 @@ TEST_F(AwsFiles, ErrorsSayWhereAndRepeatNoSecret) {
   EXPECT_THAT(said(), Not(HasSubstr("HIDDEN")));
 }
 
+TEST_F(AwsFiles, AProcessRunsAgainOnlyWhenItsKeyEnds) {
+  const auto offer = [this](const char* token, const char* year) {
+    return Write("key",
+                 absl::StrCat(R"({"Version": 1, "AccessKeyId": "A", "SecretAccessKey": "B",)",
+                              R"("SessionToken": ")", token, R"(", "Expiration": ")", year,
+                              "-01-01T00:00:00+00:00\"}\n"));
+  };
+  const KeySource lasting = KeysOfProcess("cat " + offer("first", "2999"));
+  const auth::Credentials first = lasting({}).value();
+  const KeySource ended = KeysOfProcess("cat " + offer("second", "2001"));
+  EXPECT_EQ(ended({}).value().token, "second");
+  offer("third", "2999");
+  while (ended({}).value().token != "third")
+    std::this_thread::sleep_for(std::chrono::milliseconds(20));
+  EXPECT_EQ(lasting({}).value().token, "first");
+  Write("key", "");
+  EXPECT_TRUE(absl::IsUnavailable(lasting({.refused = first}).status()));
+}
+
+TEST(S3Keys, AFailingProcessIsBoundedAndRepeatsNoSecret) {
+  const auto said = [](const char* command, const KeyRequest& request = {}) {
+    return std::string(KeysOfProcess(command)(request).status().message());
+  };
+  EXPECT_EQ(said("echo HIDDEN; exit 3"), "credential_process exited with 3");
+  EXPECT_EQ(said("echo HIDDEN"), R"(credential_process must print JSON with "Version": 1)");
+  EXPECT_THAT(said(R"(echo '{"Version": 1}')"), HasSubstr("must have an access key's id"));
+  EXPECT_THAT(said("yes"), HasSubstr("more than 64 KiB"));
+  EXPECT_THAT(said("sleep 1000", {.abandoned = [] { return true; }}), HasSubstr("in time"));
+}
+
+TEST_F(AwsFiles, TheTokenForAnotherProviderGetsNoDefaultEndpoint) {
+  variables.insert({{"AWS_WEB_IDENTITY_TOKEN_FILE", Write("token", "T")},
+                    {"AWS_ROLE_ARN", "role"},
+                    {"AWS_ENDPOINT_URL_S3", "http://127.0.0.1:1"}});
+  EXPECT_THAT(std::string(Find().status().message()), HasSubstr("needs AWS_ENDPOINT_URL_STS"));
+}
+
 TEST_F(AwsFiles, ANodeFollowsItsFileAndSurvivesAHalfWrittenOne) {
   const auto credentials = WatchCredentials(Write("keys", "FIRST secret-of-the-first\n")).value();
   Write("keys", "[default]\naws_access_key_id = SECOND\n");
-  EXPECT_EQ(credentials().id, "FIRST");
+  EXPECT_EQ(credentials({}).value().id, "FIRST");
   Write("keys", "[default]\naws_access_key_id = SECOND\naws_secret_access_key = S\n");
-  EXPECT_EQ(credentials().id, "SECOND");
+  EXPECT_EQ(credentials({}).value().id, "SECOND");
 }
 
 }  // namespace

@@ -131,9 +131,7 @@ absl::Status WritePastExport(Cluster& cluster, PastItems& items, const Location&
   absl::Status status = WritePastItems(cluster, items, place, *batch, saved);
   if (status.ok()) status = batch->Sync();  // Each manifest lists only durable files.
   manifest.set_saved(static_cast<uint64_t>(cluster.Wall()));
-  if (status.ok()) status = WriteS3Manifests(place, manifest, saved, *batch);
-  if (status.ok()) status = batch->Sync();
-  return status.ok() ? ReplaceFile(place / kManifestName, Seal(manifest)) : status;
+  return status.ok() ? WriteManifests(place, manifest, *batch) : status;
 }
 
 }  // namespace

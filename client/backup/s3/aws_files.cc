@@ -12,6 +12,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
+#include "client/backup/s3/temporary_keys.h"
 #include "client/backup/store.h"
 #include "partition/auth/key_file.h"
 #include "partition/protocol/host_port.h"
@@ -49,22 +50,24 @@ absl::string_view WithoutComment(absl::string_view line) {
   return !line.empty() && (line[0] == '#' || line[0] == ';') ? "" : line;
 }
 
-// They go into headers, so they must be printable.
-absl::StatusOr<auth::Credentials> Checked(auth::Credentials credentials,
-                                          const std::string& source) {
-  if (credentials.id.empty() || credentials.secret.empty()) {
-    return absl::InvalidArgumentError(source + " must have an access key's id and its secret");
-  }
-  if (!std::ranges::all_of(credentials.id + credentials.token, absl::ascii_isgraph)) {
-    return absl::InvalidArgumentError(source + " has a blank or an unusual character in its key");
-  }
-  return credentials;
+// Reads the key again at each call, and keeps the last good one while that fails.
+absl::StatusOr<KeySource> FollowKey(
+    const absl::StatusOr<auth::Credentials>& first,
+    const std::function<absl::StatusOr<auth::Credentials>()>& read) {
+  if (!first.ok()) return first.status();
+  const auto mutex = std::make_shared<std::mutex>();
+  const auto last = std::make_shared<auth::Credentials>(*first);
+  return KeySource([read, mutex, last](const KeyRequest&) {
+    const std::lock_guard lock(*mutex);
+    *last = read().value_or(*last);
+    return *last;
+  });
 }
 
 absl::StatusOr<auth::Credentials> CredentialsOf(AwsSettings profile, const std::string& source) {
-  return Checked({profile["aws_access_key_id"], profile["aws_secret_access_key"],
-                  profile["aws_session_token"]},
-                 source);
+  return CheckedKey({profile["aws_access_key_id"], profile["aws_secret_access_key"],
+                     profile["aws_session_token"]},
+                    source);
 }
 
 absl::StatusOr<auth::Credentials> ReadNodeCredentials(const std::string& file) {
@@ -78,7 +81,7 @@ absl::StatusOr<auth::Credentials> ReadNodeCredentials(const std::string& file) {
   auth::AccessKeys keys;
   if (absl::Status parsed = auth::ParseAccessKeys(*text, file, keys); !parsed.ok()) return parsed;
   if (keys.size() != 1) return absl::InvalidArgumentError(file + " must have exactly one key");
-  return Checked({keys.begin()->first, keys.begin()->second, ""}, file);
+  return CheckedKey({keys.begin()->first, keys.begin()->second, ""}, file);
 }
 
 // One profile, from both files.
@@ -86,7 +89,7 @@ struct Profile {
   std::string name;
   bool exists = false;
   AwsSettings settings;
-  std::string s3_endpoint;  // From its section "services".
+  AwsSettings services;  // The section that it names.
 };
 
 absl::StatusOr<Profile> ReadProfile(const AwsChoice& choice) {
@@ -121,29 +124,12 @@ absl::StatusOr<Profile> ReadProfile(const AwsChoice& choice) {
     return absl::InvalidArgumentError(absl::StrCat(
         "AWS's profile ", profile.name, " needs the section [", services, "], which is missing"));
   }
-  profile.s3_endpoint = (*config)[services]["s3.endpoint_url"];
+  profile.services = (*config)[services];
   return profile;
 }
 
 std::string VariableOf(const AwsChoice& choice, const char* name) {
   return std::string(absl::StripAsciiWhitespace(choice.variable(name)));
-}
-
-absl::StatusOr<auth::Credentials> FindCredentials(const AwsChoice& choice, const Profile& profile) {
-  const auth::Credentials set{VariableOf(choice, "AWS_ACCESS_KEY_ID"),
-                              VariableOf(choice, "AWS_SECRET_ACCESS_KEY"),
-                              VariableOf(choice, "AWS_SESSION_TOKEN")};
-  if (choice.profile.empty() && !(set.id.empty() && set.secret.empty())) {
-    return Checked(set, "the environment (AWS_*)");
-  }
-  if (profile.settings.contains("aws_access_key_id") && !profile.settings.contains("role_arn")) {
-    return CredentialsOf(profile.settings, "AWS's profile " + profile.name);
-  }
-  return absl::InvalidArgumentError(absl::StrCat(
-      "S3 needs an access key: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or put them into "
-      "AWS's profile ",
-      profile.name,
-      ". For a role or single sign-on, `aws configure export-credentials` gives them"));
 }
 
 struct AwsSetting {
@@ -168,12 +154,12 @@ AwsSetting FindSetting(const AwsChoice& choice, const std::vector<const char*>& 
 AwsSetting FindEndpoint(const AwsChoice& choice, Profile& profile, const std::string& region) {
   if (!choice.endpoint.empty()) return {choice.endpoint, "--s3-endpoint"};
   // Many providers' manuals nest the endpoint below "s3 =" in the profile itself.
-  AwsSetting set = FindSetting(
-      choice, {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"},
-      {profile.s3_endpoint, profile.settings["s3.endpoint_url"], profile.settings["endpoint_url"]});
+  AwsSetting set =
+      FindSetting(choice, {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"},
+                  {profile.services["s3.endpoint_url"], profile.settings["s3.endpoint_url"],
+                   profile.settings["endpoint_url"]});
   if (!set.value.empty()) return set;
-  const char* domain = region.starts_with("cn-") ? ".amazonaws.com.cn" : ".amazonaws.com";
-  return {absl::StrCat("https://s3.", region, domain), "AWS's default"};
+  return {AmazonsEndpoint("s3", region), "AWS's default"};
 }
 
 // A proxy would take a loopback address for its own.
@@ -185,6 +171,59 @@ AwsSetting FindProxy(const AwsChoice& choice, const Endpoint& endpoint) {
     return {};
   return endpoint.scheme == "https" ? FindSetting(choice, {"https_proxy", "HTTPS_PROXY"})
                                     : FindSetting(choice, {"http_proxy", "HTTP_PROXY"});
+}
+
+absl::StatusOr<KeySource> FindWebIdentity(const AwsChoice& choice, Profile& profile,
+                                          const WebIdentity& identity, Options options) {
+  if (identity.role_arn.empty()) {
+    return absl::InvalidArgumentError(
+        "a web identity needs AWS_ROLE_ARN, or role_arn in its profile");
+  }
+  const AwsSetting set =
+      FindSetting(choice, {"AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL"},
+                  {profile.services["sts.endpoint_url"], profile.settings["endpoint_url"]});
+  const absl::StatusOr<Endpoint> sts = StsEndpoint(set.value, "AWS_ENDPOINT_URL_STS", options);
+  if (!sts.ok()) return sts.status();
+  options.proxy = FindProxy(choice, *sts).value;
+  return KeysOfWebIdentity(identity, *sts, CurlTransport(options));
+}
+
+absl::StatusOr<auth::Credentials> KeyOfProfile(const absl::StatusOr<Profile>& profile) {
+  if (!profile.ok()) return profile.status();
+  return CredentialsOf(profile->settings, "AWS's profile " + profile->name);
+}
+
+// `options` has all but the key.
+absl::StatusOr<KeySource> FindCredentials(const AwsChoice& choice, Profile& profile,
+                                          const Options& options) {
+  const auto variable = [&](const char* name) {
+    return choice.profile.empty() ? VariableOf(choice, name) : "";
+  };
+  const auth::Credentials set{variable("AWS_ACCESS_KEY_ID"), variable("AWS_SECRET_ACCESS_KEY"),
+                              variable("AWS_SESSION_TOKEN")};
+  if (!set.id.empty() || !set.secret.empty()) {
+    return FollowKey(CheckedKey(set, "the environment (AWS_*)"), [set] { return set; });
+  }
+  AwsSettings& settings = profile.settings;
+  const bool has_role = !settings["role_arn"].empty();
+  if (settings.contains("aws_access_key_id") && !has_role) {
+    return FollowKey(KeyOfProfile(profile), [choice] { return KeyOfProfile(ReadProfile(choice)); });
+  }
+  WebIdentity identity{variable("AWS_WEB_IDENTITY_TOKEN_FILE"), variable("AWS_ROLE_ARN"),
+                       variable("AWS_ROLE_SESSION_NAME")};
+  if (identity.token_file.empty()) {
+    identity = {settings["web_identity_token_file"], settings["role_arn"],
+                settings["role_session_name"]};
+  }
+  if (!identity.token_file.empty()) return FindWebIdentity(choice, profile, identity, options);
+  const std::string& command = settings["credential_process"];
+  if (!command.empty() && !has_role) return KeysOfProcess(command);
+  return absl::InvalidArgumentError(absl::StrCat(
+      "S3 needs an access key: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or put them into "
+      "AWS's profile ",
+      profile.name,
+      ". For a role or single sign-on, let credential_process run `aws configure "
+      "export-credentials`"));
 }
 
 }  // namespace
@@ -228,27 +267,17 @@ absl::StatusOr<AwsFile> ParseAwsFile(std::string_view text, const std::string& f
   return sections;
 }
 
-absl::StatusOr<std::function<auth::Credentials()>> WatchCredentials(const std::string& file) {
-  absl::StatusOr<auth::Credentials> first = ReadNodeCredentials(file);
-  if (!first.ok()) return first.status();
-  const auto mutex = std::make_shared<std::mutex>();
-  const auto last = std::make_shared<auth::Credentials>(*std::move(first));
-  return std::function([file, mutex, last] {
-    const std::lock_guard lock(*mutex);
-    *last = ReadNodeCredentials(file).value_or(*last);
-    return *last;
-  });
+absl::StatusOr<KeySource> WatchCredentials(const std::string& file) {
+  return FollowKey(ReadNodeCredentials(file), [file] { return ReadNodeCredentials(file); });
 }
 
 absl::StatusOr<FoundOptions> FindAwsOptions(const AwsChoice& choice) {
   absl::StatusOr<Profile> profile = ReadProfile(choice);
   if (!profile.ok()) return profile.status();
-  const absl::StatusOr<auth::Credentials> credentials = FindCredentials(choice, *profile);
-  if (!credentials.ok()) return credentials.status();
   AwsSettings& settings = profile->settings;
   FoundOptions found;
   Options& options = found.options;
-  options.credentials = [fixed = *credentials] { return fixed; };
+  options.addressing_style = settings["s3.addressing_style"];
   const AwsSetting region =
       FindSetting(choice, {"AWS_REGION", "AWS_DEFAULT_REGION"}, {settings["region"]});
   if (!region.value.empty()) options.region = region.value;
@@ -271,6 +300,9 @@ absl::StatusOr<FoundOptions> FindAwsOptions(const AwsChoice& choice) {
                             options.attempts == 0 || options.attempts > kAttemptsLimit)) {
     return absl::InvalidArgumentError("AWS_MAX_ATTEMPTS or max_attempts must be from 1 to 100");
   }
+  absl::StatusOr<KeySource> credentials = FindCredentials(choice, *profile, options);
+  if (!credentials.ok()) return credentials.status();
+  options.credentials = *std::move(credentials);
   return found;
 }
 

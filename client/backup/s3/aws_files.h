@@ -1,6 +1,6 @@
 // Reads the settings that AWS's tools share: the files "credentials" and "config", and the
-// variables AWS_*. It follows "AWS SDKs and Tools Reference Guide", for credentials that are
-// written down. It runs no program and asks no server. No message contains a secret.
+// variables AWS_*. It follows "AWS SDKs and Tools Reference Guide". No program runs and no server
+// is asked before the first request to S3. No message contains a secret.
 //
 // Threads: any.
 #pragma once
@@ -23,7 +23,7 @@ absl::StatusOr<AwsFile> ParseAwsFile(std::string_view text, const std::string& f
 // For nodes: the profile "default" of a file like AWS's "credentials", or a file with one key as in
 // partition/auth/key_file.h. The result reads the file again at each call, and keeps the last good
 // credentials while that fails.
-absl::StatusOr<std::function<auth::Credentials()>> WatchCredentials(const std::string& file);
+absl::StatusOr<KeySource> WatchCredentials(const std::string& file);
 
 // For the command line.
 struct AwsChoice {

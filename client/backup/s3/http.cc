@@ -112,7 +112,7 @@ class CurlPool {
     curl_easy_setopt(handle, CURLOPT_PATH_AS_IS, 1L);
     curl_easy_setopt(handle, CURLOPT_CUSTOMREQUEST, call.method.c_str());
     if (call.method == "HEAD") curl_easy_setopt(handle, CURLOPT_NOBODY, 1L);
-    if (call.method == "PUT") {
+    if (call.method == "PUT" || call.method == "POST") {
       curl_easy_setopt(handle, CURLOPT_POSTFIELDSIZE_LARGE,
                        static_cast<curl_off_t>(call.body.size()));
       curl_easy_setopt(handle, CURLOPT_POSTFIELDS, call.body.empty() ? "" : call.body.data());

@@ -134,6 +134,11 @@ class Leases::Lease final : public FolderLock {
 Leases::Leases(std::shared_ptr<Objects> objects)
     : objects_(std::move(objects)), process_(RandomLeasePart()) {}
 
+bool Leases::HasListed(const std::string& bucket) {
+  const std::lock_guard lock(mutex_);
+  return listed_buckets_.contains(bucket);
+}
+
 bool Leases::IsAbandoned(const std::string& key) {
   const std::lock_guard lock(mutex_);
   return key.substr(key.rfind('.') + 1).starts_with(process_) &&
@@ -158,6 +163,8 @@ absl::StatusOr<std::string> Leases::FirstRival(const ObjectName& folder, Access 
       objects_->TryToDelete({folder.bucket, other.key});
     }
   }
+  const std::lock_guard lock(mutex_);
+  listed_buckets_.insert(folder.bucket);
   return first;
 }
 
@@ -168,11 +175,14 @@ absl::StatusOr<std::unique_ptr<FolderLock>> Leases::Lock(const ObjectName& folde
       std::this_thread::sleep_for(
           std::chrono::milliseconds(std::random_device()() % kLeasePauseLimit_ms));
     }
-    if (lease == nullptr) {
-      // Jobs that wait only look, or their leases would keep each other out.
+    if (lease == nullptr && (tries > 0 || !HasListed(folder.bucket))) {
+      // Jobs that wait only look, or their leases would keep each other out. A bucket's first
+      // lock looks too, since some servers create a mistyped bucket at its first write.
       const absl::StatusOr<std::string> holder = FirstRival(folder, access, "");
       if (!holder.ok()) return holder.status();
       if (!holder->empty()) continue;
+    }
+    if (lease == nullptr) {
       lease = std::make_unique<Lease>(shared_from_this(), folder, access);
       if (absl::Status written = lease->Write(); !written.ok()) return written;
     }

@@ -16,6 +16,7 @@
 #include <list>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 
 #include "client/backup/s3/objects.h"
@@ -37,6 +38,7 @@ class Leases : public std::enable_shared_from_this<Leases> {
  private:
   class Lease;
 
+  bool HasListed(const std::string& bucket);
   bool IsAbandoned(const std::string& key);
   // The lowest key of the leases that conflict with this access; empty if there is none.
   absl::StatusOr<std::string> FirstRival(const ObjectName& folder, Access access,
@@ -46,6 +48,7 @@ class Leases : public std::enable_shared_from_this<Leases> {
   const std::string process_;
   std::mutex mutex_;
   std::list<const Lease*> leases_;  // From before their objects are written.
+  std::set<std::string> listed_buckets_;
 };
 
 }  // namespace fastpath::client::backup::s3

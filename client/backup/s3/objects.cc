@@ -27,6 +27,7 @@ constexpr std::chrono::seconds kRetryTime{60};
 constexpr std::chrono::seconds kLastAttemptTime{2};
 constexpr int kConditionRoundsLimit = 5;
 constexpr size_t kLargeBodyBytes = 64 << 10;  // A smaller one fits the sockets' buffers.
+constexpr size_t kRememberedEtagsLimit = 1024;
 constexpr size_t kListPagesLimit = 100'000;
 
 std::string ShownName(const ObjectName& name) {
@@ -42,12 +43,36 @@ std::string Sha256Hex(auth::Hasher& hasher, std::string_view bytes) {
 // Other servers often lack the wildcard name that a bucket in the host needs, also those behind
 // Amazon's names for machines and load balancers. With a dot in the bucket's name, Amazon's
 // certificate would not match.
-bool HasBucketInHost(const Endpoint& endpoint, const std::string& bucket) {
+bool HasBucketInHost(const Endpoint& endpoint, const std::string& style,
+                     const std::string& bucket) {
   const std::string& host = endpoint.host;
-  return (host.ends_with(".amazonaws.com") || host.ends_with(".amazonaws.com.cn")) &&
+  const bool numeric =
+      host[0] == '[' || host.find_first_not_of("0123456789.:") == std::string::npos;
+  if (style == "virtual") return !numeric;
+  return style != "path" && endpoint.IsAmazons() &&
          (host.starts_with("s3.") || host.starts_with("s3-")) &&
          host.find(".elb.") == std::string::npos &&
          bucket.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") == std::string::npos;
+}
+
+// A bucket's policy may demand encryption of every object, so leases ask for it too.
+auth::Parameters HeadersOfPut(const Options& options, std::string_view contents) {
+  auth::Parameters headers = {{"content-md5", absl::Base64Escape(Md5().Add(contents).Finish())}};
+  if (!options.sse.empty()) headers.emplace_back("x-amz-server-side-encryption", options.sse);
+  if (!options.sse_kms_key_id.empty()) {
+    headers.emplace_back("x-amz-server-side-encryption-aws-kms-key-id", options.sse_kms_key_id);
+  }
+  return headers;
+}
+
+bool IsExpiredKey(const std::string& code) {
+  return code == "ExpiredToken" || code == "TokenRefreshRequired";
+}
+
+// Some servers forget a temporary key when it expires, and then call it invalid.
+bool IsAboutKey(const std::string& code) {
+  return IsExpiredKey(code) || code == "InvalidToken" || code == "InvalidTokenId" ||
+         code == "InvalidAccessKeyId" || code == "SignatureDoesNotMatch";
 }
 
 bool IsPassing(int status, const std::string& code) {
@@ -55,7 +80,7 @@ bool IsPassing(int status, const std::string& code) {
       "RequestTimeout", "SlowDown",       "OperationAborted",         "ConditionalRequestConflict",
       "BadDigest",      "IncompleteBody", "XAmzContentSHA256Mismatch"};
   return status == 408 || status == 429 || (status >= 500 && status != 501 && status != 507) ||
-         std::ranges::find(kCodes, code) != kCodes.end();
+         std::ranges::find(kCodes, code) != kCodes.end() || IsExpiredKey(code);
 }
 
 // The server knows the caller, and refuses this object.
@@ -99,9 +124,10 @@ Objects::Objects(Options options, Endpoint endpoint, Transport transport)
       endpoint_(std::move(endpoint)),
       transport_(std::move(transport)) {}
 
-HttpCall Objects::Signed(const Request& request, const std::string& body_hash) const {
+HttpCall Objects::Signed(const Request& request, const std::string& body_hash,
+                         const auth::Credentials& credentials) const {
   const auto& [bucket, key] = request.name;
-  const bool in_host = HasBucketInHost(endpoint_, bucket);
+  const bool in_host = HasBucketInHost(endpoint_, options_.addressing_style, bucket);
   const std::string host = in_host ? bucket + "." + endpoint_.host : endpoint_.host;
   HttpCall call{request.method,
                 endpoint_.scheme + "://" + host,
@@ -118,7 +144,6 @@ HttpCall Objects::Signed(const Request& request, const std::string& body_hash) c
     absl::StrAppend(&call.target, i == 0 ? "?" : "&", request.query[i].first, "=",
                     auth::UriEncoded(request.query[i].second));
   }
-  const auth::Credentials credentials = options_.credentials();
   const std::string time = auth::BasicTime(absl::ToUnixSeconds(absl::Now()));
   call.headers.insert(call.headers.end(),
                       {{"host", host}, {"x-amz-content-sha256", body_hash}, {"x-amz-date", time}});
@@ -164,8 +189,9 @@ absl::Status Objects::Refusal(const HttpAnswer& answer) const {
   } else if (error.code.empty()) {
     absl::StrAppend(&text, "; is ", options_.endpoint, " an S3 server?");
   }
-  const absl::Status refusal = answer.status == 403 ? absl::PermissionDeniedError(text)
-                                                    : absl::FailedPreconditionError(text);
+  const absl::Status refusal = answer.status == 403 || IsAboutKey(error.code)
+                                   ? absl::PermissionDeniedError(text)
+                                   : absl::FailedPreconditionError(text);
   return IsAboutObject(error.code) ? Withheld(refusal) : refusal;
 }
 
@@ -177,18 +203,35 @@ bool Objects::Pause(uint32_t attempt) {
   return !stopping_.wait_for(lock, pause, [this] { return stopped_.load(); });
 }
 
+absl::StatusOr<HttpAnswer> Objects::Attempt(const Request& request, const std::string& body_hash,
+                                            const auth::Credentials& used, KeyRequest& key) {
+  key.refused.reset();
+  absl::StatusOr<HttpAnswer> answer = transport_(Signed(request, body_hash, used));
+  if (!answer.ok() || request.accept(*answer)) return answer;
+  const absl::Status refusal = Refusal(*answer);
+  if (!IsAboutKey(ParseServerError(answer->body).code)) return refusal;
+  key.refused = used;
+  const absl::StatusOr<auth::Credentials> next = options_.credentials(key);
+  if (!next.ok()) return next.status();
+  return *next == used ? refusal : absl::UnavailableError(refusal.message());
+}
+
 absl::StatusOr<HttpAnswer> Objects::Send(const Request& request) {
   auth::Hasher hasher;
   const std::string body_hash = Sha256Hex(hasher, request.body);
   std::optional<steady_clock::time_point> give_up_at;
   absl::Status failure;
+  KeyRequest key{.abandoned = [this] { return stopped_.load(); }};
   for (uint32_t attempt = 1; !stopped_; ++attempt) {
+    // This may take long, so the guard comes after it.
+    const absl::StatusOr<auth::Credentials> used = options_.credentials(key);
     if (absl::Status allowed = request.guard ? request.guard() : absl::OkStatus(); !allowed.ok()) {
       return allowed;
     }
-    absl::StatusOr<HttpAnswer> answer = transport_(Signed(request, body_hash));
-    if (answer.ok() && request.accept(*answer)) return answer;
-    failure = answer.ok() ? Refusal(*answer) : answer.status();
+    absl::StatusOr<HttpAnswer> answer =
+        used.ok() ? Attempt(request, body_hash, *used, key) : used.status();
+    if (answer.ok()) return answer;
+    failure = answer.status();
     if (!give_up_at) give_up_at = steady_clock::now() + kRetryTime;
     if (!absl::IsUnavailable(failure) || attempt >= options_.attempts ||
         steady_clock::now() > *give_up_at || !Pause(attempt)) {
@@ -206,12 +249,18 @@ absl::StatusOr<Objects::About> Objects::Head(const ObjectName& name) {
   About about;
   const auto accept = [&](const HttpAnswer& answer) {
     about.etag = answer.Header("etag");
-    return answer.status == 404 ||
+    return answer.status == 400 || answer.status == 403 || answer.status == 404 ||
            (answer.status == 200 &&
             absl::SimpleAtoi(answer.Header("content-length"), &about.bytes));
   };
   const auto answer = Send({.method = "HEAD", .verb = "open", .name = name, .accept = accept});
   if (!answer.ok()) return answer.status();
+  if (answer->status == 400 || answer->status == 403) {
+    // Only the answer to GET has the reason, which may be an expired key.
+    const absl::StatusOr<Piece> first = Get(name, 0, 1, "");
+    if (!first.ok()) return first.status();
+    return first->object;
+  }
   // Servers that keep real folders answer for those too, but without an ETag.
   if (answer->status == 200 && !about.etag.empty()) return about;
   return absl::NotFoundError("cannot open " + ShownName(name) + ": there is no such object");
@@ -245,6 +294,18 @@ absl::StatusOr<std::string> Objects::EtagOf(const ObjectName& name) {
   return present->etag;
 }
 
+void Objects::RememberEtag(const ObjectName& name, std::string etag) {
+  const std::lock_guard lock(mutex_);
+  if (etags_.size() == kRememberedEtagsLimit) etags_.clear();
+  etags_[ShownName(name)] = std::move(etag);
+}
+
+std::string Objects::TakeRememberedEtag(const ObjectName& name) {
+  const std::lock_guard lock(mutex_);
+  const auto entry = etags_.extract(ShownName(name));
+  return entry.empty() ? "" : entry.mapped();
+}
+
 // A server may refuse a large body before it has arrived, and reset the connection. The refusal
 // is then lost at every attempt. So a repeat first looks whether its condition still holds.
 Objects::Guard Objects::GuardOfLargePut(const ObjectName& name, const std::string& replaced,
@@ -260,10 +321,10 @@ Objects::Guard Objects::GuardOfLargePut(const ObjectName& name, const std::strin
 }
 
 // Each attempt names the object that it replaces, or says that there is none. Most objects are new,
-// so that is tried first.
+// or were last written by this process, so that is tried first.
 absl::Status Objects::Put(const ObjectName& name, std::string_view contents, const Guard& guard) {
-  const std::string md5 = absl::Base64Escape(Md5().Add(contents).Finish());
-  std::string replaced;
+  const auth::Parameters headers = HeadersOfPut(options_, contents);
+  std::string replaced = TakeRememberedEtag(name);
   for (int round = 0; round < kConditionRoundsLimit; ++round) {
     const bool conditional = has_conditions_;
     Request request{
@@ -271,7 +332,7 @@ absl::Status Objects::Put(const ObjectName& name, std::string_view contents, con
     if (conditional && contents.size() > kLargeBodyBytes) {
       request.guard = GuardOfLargePut(name, replaced, guard);
     }
-    request.headers = {{"content-md5", md5}};
+    request.headers = headers;
     if (conditional && replaced.empty()) request.headers.emplace_back("if-none-match", "*");
     if (conditional && !replaced.empty()) request.headers.emplace_back("if-match", replaced);
     request.accept = [&](const HttpAnswer& answer) {
@@ -280,6 +341,7 @@ absl::Status Objects::Put(const ObjectName& name, std::string_view contents, con
     };
     const absl::StatusOr<HttpAnswer> answer = Send(request);
     if (answer.ok() ? IsStored(*answer) : !absl::IsAlreadyExists(answer.status())) {
+      if (answer.ok()) RememberEtag(name, answer->Header("etag"));
       return answer.status();
     }
     const absl::StatusOr<std::string> present = EtagOf(name);
@@ -295,11 +357,12 @@ absl::Status Objects::Put(const ObjectName& name, std::string_view contents, con
 absl::Status Objects::Touch(const ObjectName& name, const Guard& guard) {
   Request request{
       .method = "PUT", .verb = "write", .name = name, .guard = guard, .accept = IsStored};
-  request.headers = {{"content-md5", absl::Base64Escape(Md5().Finish())}};
+  request.headers = HeadersOfPut(options_, "");
   return Send(request).status();
 }
 
 absl::Status Objects::Delete(const ObjectName& name, const Guard& guard) {
+  TakeRememberedEtag(name);
   const auto accept = [](const HttpAnswer& answer) {
     return answer.status / 100 == 2 || ParseServerError(answer.body).code == "NoSuchKey";
   };
@@ -309,12 +372,15 @@ absl::Status Objects::Delete(const ObjectName& name, const Guard& guard) {
 }
 
 void Objects::TryToDelete(const ObjectName& name) {
-  auth::Hasher hasher;
-  HttpCall call =
-      Signed({.method = "DELETE", .verb = "remove", .name = name}, Sha256Hex(hasher, ""));
-  call.abandoned = [end = steady_clock::now() + kLastAttemptTime] {
+  const auto late = [end = steady_clock::now() + kLastAttemptTime] {
     return steady_clock::now() > end;
   };
+  const absl::StatusOr<auth::Credentials> key = options_.credentials({.abandoned = late});
+  if (!key.ok()) return;
+  auth::Hasher hasher;
+  HttpCall call =
+      Signed({.method = "DELETE", .verb = "remove", .name = name}, Sha256Hex(hasher, ""), *key);
+  call.abandoned = late;
   transport_(call).IgnoreError();
 }
 

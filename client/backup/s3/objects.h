@@ -8,6 +8,7 @@
 #include <chrono>
 #include <condition_variable>
 #include <functional>
+#include <map>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -78,10 +79,16 @@ class Objects {
     std::string shown = {};  // The name in errors, if it is not `name`.
   };
 
-  HttpCall Signed(const Request& request, const std::string& body_hash) const;
+  HttpCall Signed(const Request& request, const std::string& body_hash,
+                  const auth::Credentials& credentials) const;
+  // Sets `key.refused` if the server refuses `used`, and clears it otherwise.
+  absl::StatusOr<HttpAnswer> Attempt(const Request& request, const std::string& body_hash,
+                                     const auth::Credentials& used, KeyRequest& key);
   absl::StatusOr<HttpAnswer> Send(const Request& request);
   absl::Status Refusal(const HttpAnswer& answer) const;
   absl::StatusOr<std::string> EtagOf(const ObjectName& name);  // Empty: there is no such object.
+  void RememberEtag(const ObjectName& name, std::string etag);
+  std::string TakeRememberedEtag(const ObjectName& name);  // Empty: there is none.
   // Fails with AlreadyExists if the object is no longer the one that the Put replaces.
   Guard GuardOfLargePut(const ObjectName& name, const std::string& replaced, const Guard& guard);
   bool Pause(uint32_t attempt);  // False: stopped.
@@ -93,6 +100,7 @@ class Objects {
   std::atomic<bool> stopped_ = false;
   std::mutex mutex_;
   std::condition_variable stopping_;
+  std::map<std::string, std::string> etags_;  // From recent writes. They may be out of date.
 };
 
 }  // namespace fastpath::client::backup::s3

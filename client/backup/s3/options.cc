@@ -25,6 +25,29 @@ bool HasOnlyLettersDigitsAnd(std::string_view text, std::string_view others) {
 
 }  // namespace
 
+absl::Status CheckOptions(const Options& options) {
+  const std::string& style = options.addressing_style;
+  if (!style.empty() && style != "auto" && style != "path" && style != "virtual") {
+    return absl::InvalidArgumentError("the addressing style of S3 must be auto, path or virtual");
+  }
+  const bool kms = options.sse == "aws:kms" || options.sse == "aws:kms:dsse";
+  if (!kms && !options.sse.empty() && options.sse != "AES256") {
+    return absl::InvalidArgumentError(
+        "the server-side encryption of S3 must be AES256, aws:kms or aws:kms:dsse");
+  }
+  if (!kms && !options.sse_kms_key_id.empty()) {
+    return absl::InvalidArgumentError("a KMS key needs the server-side encryption aws:kms");
+  }
+  if (!std::ranges::all_of(options.sse_kms_key_id, absl::ascii_isgraph)) {
+    return absl::InvalidArgumentError("the id of the KMS key has a blank or an unusual character");
+  }
+  return CheckRegion(options.region);
+}
+
+bool Endpoint::IsAmazons() const {
+  return host.ends_with(".amazonaws.com") || host.ends_with(".amazonaws.com.cn");
+}
+
 absl::StatusOr<Endpoint> ParseEndpoint(std::string_view text) {
   const absl::Status wrong = absl::InvalidArgumentError(
       "the endpoint of S3 must be https://HOST or http://HOST, with an optional :PORT");
@@ -46,6 +69,11 @@ absl::StatusOr<Endpoint> ParseEndpoint(std::string_view text) {
 absl::Status CheckRegion(std::string_view region) {
   if (!region.empty() && HasOnlyLettersDigitsAnd(region, "-_")) return absl::OkStatus();
   return absl::InvalidArgumentError("the region of S3 must be a name such as eu-west-1");
+}
+
+std::string AmazonsEndpoint(const char* service, const std::string& region) {
+  return absl::StrCat("https://", service, ".", region, ".amazonaws.com",
+                      region.starts_with("cn-") ? ".cn" : "");
 }
 
 absl::StatusOr<ObjectName> ParseObjectName(std::string_view name) {

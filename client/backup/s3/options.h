@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -16,11 +17,17 @@ namespace fastpath::client::backup::s3 {
 inline constexpr uint32_t kAttempts = 10;
 inline constexpr uint32_t kAttemptsLimit = 100;
 
+struct KeyRequest {
+  std::optional<auth::Credentials> refused;                // The server has just refused this key.
+  std::function<bool()> abandoned = [] { return false; };  // Polled while the source waits.
+};
+// Called for each attempt of a request, from any thread. Unavailable: a later call may succeed.
+using KeySource = std::function<absl::StatusOr<auth::Credentials>(const KeyRequest&)>;
+
 struct Options {
   std::string endpoint;  // "https://s3.eu-west-1.amazonaws.com", "http://127.0.0.1:8333"
   std::string region = "us-east-1";
-  // Called for each request, from any thread, so temporary credentials can be replaced.
-  std::function<auth::Credentials()> credentials;
+  KeySource credentials;
   std::string ca_file;            // Empty: the system's authorities.
   std::string proxy;              // Empty: none. The variable no_proxy can exclude the endpoint.
   uint32_t attempts = kAttempts;  // Of one request. The pauses between ten add up to about 15 s.
@@ -28,15 +35,24 @@ struct Options {
   std::chrono::milliseconds lease_life = std::chrono::seconds(60);
   // A batch uploads at most so much at once, or one file. It also bounds the pieces of a read.
   size_t buffer_bytes = 32u << 20;
+  // "virtual" puts the bucket into the host's name, and "path" into the path. Empty or "auto": the
+  // first for Amazon's usual endpoints, and otherwise the second.
+  std::string addressing_style;
+  std::string sse;  // "AES256", "aws:kms" or "aws:kms:dsse". Empty: the bucket's default.
+  std::string sse_kms_key_id;
 };
+absl::Status CheckOptions(const Options& options);  // All but the endpoint.
 
 struct Endpoint {
   std::string scheme;  // "http" or "https".
   std::string host;    // With its port, unless that is the scheme's usual one.
+
+  bool IsAmazons() const;
 };
 // InvalidArgument. The message never repeats the text, which may have a password.
 absl::StatusOr<Endpoint> ParseEndpoint(std::string_view text);
 absl::Status CheckRegion(std::string_view region);
+std::string AmazonsEndpoint(const char* service, const std::string& region);
 
 struct ObjectName {
   std::string bucket;

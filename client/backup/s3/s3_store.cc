@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "client/backup/parallel.h"
 #include "client/backup/s3/leases.h"
 #include "client/backup/s3/objects.h"
 
@@ -170,7 +171,7 @@ absl::Status NothingAt(const FilePath& name) {
   return absl::NotFoundError("there is nothing at " + name.string());
 }
 
-class ObjectStore final : public Store {
+class ObjectStore final : public Store, public std::enable_shared_from_this<ObjectStore> {
  public:
   explicit ObjectStore(Session session) : session_(std::move(session)) {}
 
@@ -234,19 +235,19 @@ class ObjectStore final : public Store {
     if (!top.ok()) return top.status();
     const auto listed = objects().List(top->bucket, top->key, {});
     if (!listed.ok()) return listed.status();
-    Changes deletions;
-    absl::Status status;
-    for (const bool leases : {false, true}) {
-      for (const ListedObject& found : listed->listing.objects) {
-        if (found.key != top->key && !found.key.starts_with(top->key + "/")) continue;
-        if (!status.ok() || IsLockName(FilePath(found.key).filename().native()) != leases) continue;
-        status = deletions.Start(0, [this, object = ObjectName{top->bucket, found.key}] {
-          return objects().Delete(object, session_.GuardOf(object));
-        });
-      }
-      status = deletions.Finish();
+    std::vector<ObjectName> files, leases;
+    for (const ListedObject& found : listed->listing.objects) {
+      if (found.key != top->key && !found.key.starts_with(top->key + "/")) continue;
+      const bool lease = IsLockName(FilePath(found.key).filename().native());
+      (lease ? leases : files).push_back({top->bucket, found.key});
     }
-    return status;
+    const auto remove = [&](const std::vector<ObjectName>& all) {
+      return CallForEach({name, shared_from_this()}, all.size(), [&](size_t i) {
+        return objects().Delete(all[i], session_.GuardOf(all[i]));
+      });
+    };
+    const absl::Status removed = remove(files);
+    return removed.ok() ? remove(leases) : removed;
   }
 
   absl::StatusOr<std::unique_ptr<FolderLock>> Lock(const FilePath& folder, Access access) override {
@@ -274,7 +275,7 @@ class ObjectStore final : public Store {
 absl::StatusOr<Server> Connect(const Options& options, Transport transport) {
   absl::StatusOr<Endpoint> endpoint = ParseEndpoint(options.endpoint);
   if (!endpoint.ok()) return endpoint.status();
-  if (absl::Status valid = CheckRegion(options.region); !valid.ok()) return valid;
+  if (absl::Status valid = CheckOptions(options); !valid.ok()) return valid;
   auto objects = std::make_shared<Objects>(
       options, *std::move(endpoint), transport ? std::move(transport) : CurlTransport(options));
   return Server{std::make_shared<ObjectStore>(

@@ -105,11 +105,11 @@ struct ListingParts {
 
 }  // namespace
 
-ServerError ParseServerError(std::string_view text) {
+ServerError ParseServerError(std::string_view text, const std::string& element) {
   ServerError error;
   const bool parsed = XmlWalk::Run(text, [&](const std::string& path, const std::string& value) {
-    if (path != "/Error/Code" && path != "/Error/Message") return;
-    (path == "/Error/Code" ? error.code : error.message) =
+    if (path != element + "/Code" && path != element + "/Message") return;
+    (path.ends_with("Code") ? error.code : error.message) =
         absl::CHexEscape(value.substr(0, kErrorTextLimitBytes));
   });
   return parsed ? error : ServerError();
@@ -130,6 +130,18 @@ std::optional<Listing> ParseListing(std::string_view text) {
     for (std::string& prefix : page.prefixes) DecodeListedKey(prefix);
   }
   return std::move(page);
+}
+
+std::map<std::string, std::string> ParseStsCredentials(std::string_view text) {
+  std::map<std::string, std::string> members;
+  const bool parsed = XmlWalk::Run(text, [&](std::string_view path, const std::string& value) {
+    const size_t slash = path.rfind('/');
+    if (path.substr(0, slash).ends_with("Result/Credentials")) {
+      members.emplace(path.substr(slash + 1), value);
+    }
+  });
+  if (!parsed) members.clear();
+  return members;
 }
 
 }  // namespace fastpath::client::backup::s3

@@ -1,9 +1,10 @@
-// The two XML documents of S3's that a store reads: an error, and a page of ListObjectsV2.
+// The XML documents that a store reads: an error, a page of ListObjectsV2, and a key from STS.
 //
 // Threads: any.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,7 +17,7 @@ struct ServerError {
   std::string message;
 };
 // Both are empty if the text is not such a document. Both are short and printable.
-ServerError ParseServerError(std::string_view text);
+ServerError ParseServerError(std::string_view text, const std::string& element = "/Error");
 
 struct ListedObject {
   std::string key;
@@ -31,5 +32,8 @@ struct Listing {
 };
 // Nothing: the text is not a whole page.
 std::optional<Listing> ParseListing(std::string_view text);
+
+// The members of "Credentials" in an answer of STS. Empty if the text is not whole.
+std::map<std::string, std::string> ParseStsCredentials(std::string_view text);
 
 }  // namespace fastpath::client::backup::s3

@@ -15,6 +15,7 @@
 #include "client/backup/archive/past.h"
 #include "client/backup/cipher.h"
 #include "client/backup/create.h"
+#include "client/backup/parallel.h"
 #include "client/backup/restore.h"
 #include "client/backup/s3/options.h"
 #include "client/cli/backup/parts.h"
@@ -73,15 +74,24 @@ absl::Status ReadBack(const Location& made, BackupProgress& progress) {
   return backup::Verify(*opened, backup::AllTablesOf(opened->manifest), progress.Of("verifying"));
 }
 
-// No backup is deleted before the new one has been read back. If that fails, the new one is
-// deleted: later it would count among the kept ones.
+// No backup is deleted before the new one has been read back. The new one is deleted only if two
+// reads give wrong bytes, since later it might count among the kept ones.
 absl::Status Retain(const Location& path, const backup::Manifest& made,
                     const BackupArguments& arguments) {
   BackupProgress progress(arguments.quiet);
   const auto deleted = [&](const Location& gone) { progress.Remark("deleted " + gone.string()); };
   absl::Status sound = ReadBack(path, progress);
-  if (sound.ok())
-    return backup::DeleteOldBackups(arguments.location, made, arguments.keep, deleted);
+  if (backup::IsProvenDamage(sound)) sound = ReadBack(path, progress);
+  progress.Clear();
+  if (sound.ok()) {
+    const auto warn = [](const std::string& text) { PrintNote("warning: " + text); };
+    return backup::DeleteOldBackups(arguments.location, made, arguments.keep, {deleted, warn});
+  }
+  if (!backup::IsProvenDamage(sound)) {
+    return {sound.code(),
+            absl::StrCat(sound.message(), ". No backup was deleted. The new one is ",
+                         "not verified: run `fastpath backup verify ", path.string(), "`")};
+  }
   if (backup::DeleteBackup(path).ok()) deleted(path);
   return sound;
 }
@@ -118,7 +128,7 @@ Exit ExportPastOnce(Context& context, const BackupArguments& arguments, const Ch
   return kOk;
 }
 
-// The moment of the series' newest backup, or 0.
+// The moment of the series' newest backup, or 0. One with a date in the future delays no other.
 Micros LastMoment(backup::Cluster& cluster, const BackupArguments& arguments) {
   const auto series = backup::NewSeries(cluster, arguments.tables);
   const auto all = backup::ListBackups(arguments.location);
@@ -126,7 +136,9 @@ Micros LastMoment(backup::Cluster& cluster, const BackupArguments& arguments) {
   uint64_t last = 0;
   for (const backup::Listed& old : *all) {
     if (!old.complete() || !backup::SameSeries(*series, *old.manifest)) continue;
-    last = std::max(last, old.manifest->moment());
+    const uint64_t moment = std::min(old.manifest->moment(), old.manifest->saved());
+    if (static_cast<Micros>(moment) <= cluster.Wall() + kRetryAfter_us)
+      last = std::max(last, moment);
   }
   return static_cast<Micros>(last);
 }
@@ -178,23 +190,40 @@ Exit CreateBackups(Context& context, const BackupArguments& arguments) {
   }
 }
 
-const char* StateOf(const backup::Listed& listed) {
-  if (listed.complete()) return "complete";
-  if (backup::IsBeingWritten(listed.path)) return "running";
-  if (backup::IsKeyRefusal(listed.manifest.status())) return "locked";
-  if (listed.manifest.ok()) return "interrupted";
-  return backup::IsMissingOrDamaged(listed.manifest.status()) ? "damaged" : "unreadable";
+struct BackupState {
+  const char* name = "";
+  absl::Status problem;
+};
+
+BackupState StateOf(const backup::Listed& listed) {
+  const Location& path = listed.path;
+  if (!listed.complete() && path.store()->HasWriter(path.name()).value_or(listed.manifest.ok())) {
+    return {"running"};
+  }
+  const absl::Status read =
+      listed.complete() ? backup::ProbeBackup(path, *listed.manifest) : listed.manifest.status();
+  if (read.ok()) return {listed.complete() ? "complete" : "interrupted"};
+  if (backup::IsKeyRefusal(read)) return {"locked", read};
+  return {backup::IsMissingOrDamaged(read) ? "damaged" : "unreadable", read};
 }
 
 Exit PrintBackups(Context& context, const BackupArguments& arguments) {
   const auto all = backup::ListBackups(arguments.location);
   if (!all.ok()) return BackupFailed(all.status());
+  std::vector<BackupState> states(all->size());
+  const absl::Status probed = backup::CallForEach(arguments.location, all->size(), [&](size_t i) {
+    states[i] = StateOf((*all)[i]);
+    return absl::IsUnavailable(states[i].problem) ? states[i].problem : absl::OkStatus();
+  });
+  if (!probed.ok()) return BackupFailed(probed);
   std::vector<std::vector<std::string>> rows = {
       {"BACKUP", "STATE", "MOMENT", "CLUSTER", "ITEMS", "SIZE", "TABLES"}};
   JsonWriter json;
   json.BeginArray();
-  for (const backup::Listed& listed : *all) {
-    std::vector<std::string> row = {listed.path.filename(), StateOf(listed)};
+  for (size_t i = 0; i < all->size(); ++i) {
+    const backup::Listed& listed = (*all)[i];
+    if (!states[i].problem.ok()) PrintNote(absl::StrCat("warning: ", states[i].problem.message()));
+    std::vector<std::string> row = {listed.path.filename(), states[i].name};
     json.BeginObject().Name("path").String(listed.path.string()).Name("state").String(row[1]);
     if (listed.manifest.ok()) {
       const Manifest& manifest = *listed.manifest;

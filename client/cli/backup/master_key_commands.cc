@@ -80,6 +80,10 @@ absl::StatusOr<FilesByKey> CountFilesAt(const Context& context,
     if (!location.ok()) return location.status();
     const absl::StatusOr<FilesByKey> counted = backup::CountFilesByKey(*location);
     if (!counted.ok()) return counted.status();
+    if (counted->empty()) {
+      PrintNote("warning: " + place +
+                " has no files. Check that it is mounted before you delete a key");
+    }
     for (const auto& [name, files] : *counted) all[name] += files;
   }
   return all;

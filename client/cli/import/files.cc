@@ -1,5 +1,6 @@
 #include "client/cli/import/files.h"
 
+#include <atomic>
 #include <utility>
 
 #include "absl/strings/escaping.h"
@@ -8,6 +9,7 @@
 #include "client/backup/disk.h"
 #include "client/backup/encrypted_store.h"
 #include "client/backup/export_listing.h"
+#include "client/backup/parallel.h"
 #include "client/cli/storage.h"
 
 namespace fastpath::client::cli {
@@ -48,8 +50,9 @@ absl::Status AddExportedFiles(const Location& manifest, PathFiles& files) {
   const auto exported = backup::ReadExportListing(manifest.parent());
   if (absl::IsUnavailable(exported.status())) return exported.status();
   if (!exported.ok()) return WrongFile(manifest.parent(), std::string(exported.status().message()));
-  for (const backup::ExportedFile& file : *exported) {
-    const absl::StatusOr<FolderEntry> entry = manifest.store()->Stat(file.path);
+  const auto stat = [&](size_t i) { return manifest.store()->Stat((*exported)[i].path); };
+  const auto add = [&](size_t i, const absl::StatusOr<FolderEntry>& entry) {
+    const backup::ExportedFile& file = (*exported)[i];
     if (absl::IsNotFound(entry.status())) {
       return WrongFile(
           manifest, absl::StrCat("it lists ", file.path.filename().string(),
@@ -59,8 +62,9 @@ absl::Status AddExportedFiles(const Location& manifest, PathFiles& files) {
     files.list.push_back(FileOf(manifest.At(file.path), *entry));
     files.list.back().items = file.items;
     files.list.back().md5 = file.md5;
-  }
-  return absl::OkStatus();
+    return absl::OkStatus();
+  };
+  return backup::FetchInOrder(manifest, exported->size(), stat, add);
 }
 
 struct FolderContents {
@@ -134,18 +138,21 @@ absl::Status AuthenticateFiles(const Location& plain, const backup::Encryption& 
   std::vector<ImportFile> all = files.list;
   std::erase_if(all, [](const ImportFile& file) { return !file.bytes; });  // A pipe is read once.
   if (files.manifest) all.push_back({*files.manifest, std::nullopt, std::nullopt});
-  bool encrypted = false;
-  for (size_t i = 0; !encrypted && i < all.size(); ++i) {
+  std::atomic<bool> encrypted = false;
+  absl::Status status = backup::CallForEach(plain, all.size(), [&](size_t i) {
+    if (encrypted) return absl::OkStatus();
     const auto keys = backup::CountFilesByKey(plain.At(all[i].path.name()));
-    if (!keys.ok()) return keys.status();
-    encrypted = !keys->contains("");
-  }
-  if (!encrypted) return absl::OkStatus();
+    if (keys.ok() && !keys->contains("")) encrypted = true;
+    return keys.status();
+  });
+  if (!status.ok() || !encrypted) return status;
   const Location strict = backup::WithEncryption(plain, encryption);
-  for (const ImportFile& file : all) {
-    absl::Status sound = AuthenticateFile(strict.At(file.path.name()), file.md5);
-    if (!sound.ok()) return sound;
-  }
+  status = backup::FetchInOrder(
+      strict, all.size(),
+      [&](size_t i) { return AuthenticateFile(strict.At(all[i].path.name()), all[i].md5); },
+      [](size_t, absl::Status sound) { return sound; },
+      [&](size_t i) { return all[i].bytes.value_or(0); });
+  if (!status.ok()) return status;
   for (ImportFile& file : files.list) file.path = strict.At(file.path.name());
   return absl::OkStatus();
 }

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/backup/cipher.h"
 #include "client/backup/export_listing.h"
+#include "client/backup/parallel.h"
 #include "client/cli/commands.h"
 #include "client/cli/import/files.h"
 #include "client/cli/import/importer.h"
@@ -62,15 +63,27 @@ class Import {
 
   Exit Run() {
     for (const std::string& remark : files_.remarks) importer_.Remark(remark);
-    for (const ImportFile& file : files_.list) {
-      if (importer_.stopping()) break;
-      importer_.SetFile(file.path.string() == "-" ? "" : file.path.string());
-      Read(file);
-    }
+    const std::vector<ImportFile>& all = files_.list;
+    const auto read = [&](size_t i, const Opened& input) {
+      importer_.SetFile(all[i].path.string() == "-" ? "" : all[i].path.string());
+      Read(all[i], input);
+      return importer_.stopping() ? absl::CancelledError() : absl::OkStatus();
+    };
+    // Objects are opened ahead. Local files are not, since opening a pipe may block.
+    const bool remote = !all.empty() && std::ranges::all_of(all, IsRemote);
+    backup::FetchInOrder(
+        remote ? all[0].path : backup::Location(), all.size(),
+        [&](size_t i) { return Open(all[i]); }, read,
+        [&](size_t i) { return all[i].bytes.value_or(0); })
+        .IgnoreError();
     return importer_.Finish();
   }
 
  private:
+  using Opened = absl::StatusOr<std::unique_ptr<formats::Input>>;
+
+  static bool IsRemote(const ImportFile& file) { return backup::IsS3Name(file.path.string()); }
+
   // Returns 0 unless the sizes of all files are known.
   static uint64_t TotalBytes(const ImportFiles& files) {
     uint64_t total = 0;
@@ -106,16 +119,18 @@ class Import {
     for (const std::string& note : reader.Notes()) importer_.Remark(note);
   }
 
-  void Read(const ImportFile& file) {
-    // A local file may be a pipe or standard input, which a store does not wait for.
-    const bool remote = backup::IsS3Name(file.path.string());
-    auto input = remote || file.bytes
-                     ? backup::OpenText(file.path, arguments_.encoding)
-                     : formats::Input::Open(file.path.string(), arguments_.encoding);
+  // A local file may be a pipe or standard input, which a store does not wait for.
+  Opened Open(const ImportFile& file) const {
+    return IsRemote(file) || file.bytes
+               ? backup::OpenText(file.path, arguments_.encoding)
+               : formats::Input::Open(file.path.string(), arguments_.encoding);
+  }
+
+  void Read(const ImportFile& file, const Opened& input) {
     if (absl::IsUnavailable(input.status())) return importer_.FailToRead(1, input.status());
     if (!input.ok()) {
-      const bool explained =
-          remote || backup::IsKeyRefusal(input.status()) || absl::IsDataLoss(input.status());
+      const bool explained = IsRemote(file) || backup::IsKeyRefusal(input.status()) ||
+                             absl::IsDataLoss(input.status());
       return importer_.Fail(
           1, explained ? std::string(input.status().message()) : "it cannot be read");
     }

@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "client/backup/parallel.h"
 #include "client/backup/restore.h"
 #include "client/backup/s3_manifests.h"
 #include "node/gateway/backups/deleted_tables.h"
@@ -17,11 +18,24 @@ namespace fastpath::node::gateway::backups {
 namespace {
 
 constexpr int64_t kBackupsPageLimit = 100;
+constexpr size_t kProbedFilesLimit = 2000;  // For one answer.
 
 // DynamoDB has no status for a backup that has failed.
 std::string BackupStatusOf(const Job& job) {
   if (!job.failure().empty()) return "DELETED";
   return job.ended() == 0 ? "CREATING" : "AVAILABLE";
+}
+
+// A backup is not offered while its files cannot be read. Its record stays, since they may return.
+absl::StatusOr<std::string> ProbedStatusOf(const Task& task, const Job& job, size_t files_limit) {
+  const std::string recorded = BackupStatusOf(job);
+  if (recorded != "AVAILABLE" || IsSystemBackup(job)) return recorded;
+  const Location path = BackupsFolder(task) / job.id();
+  const absl::StatusOr<backup::Manifest> manifest = backup::ReadManifest(path);
+  const absl::Status read =
+      manifest.ok() ? backup::ProbeBackup(path, *manifest, files_limit) : manifest.status();
+  if (!read.ok() && !backup::IsUnreadable(read)) return read;
+  return read.ok() && !manifest->has_next() ? recorded : "DELETED";
 }
 
 uint64_t MomentOf(const Job& job) { return job.moment() != 0 ? job.moment() : job.started(); }
@@ -140,9 +154,10 @@ Refusal DescribeBackup(Task& task) {
   const auto system = FindSystemBackup(task);
   if (!system.ok()) return RefusalOf(system.status());
   Job job = *system ? (*system)->job : Job();
-  Refusal refusal = *system ? std::nullopt : jobs.Find(job);
-  if (!refusal) AnswerBackup(task, jobs, job, BackupStatusOf(job));
-  return refusal;
+  if (Refusal refusal = *system ? std::nullopt : jobs.Find(job)) return refusal;
+  const absl::StatusOr<std::string> status = ProbedStatusOf(task, job, kProbedFilesLimit);
+  if (status.ok()) AnswerBackup(task, jobs, job, *status);
+  return RefusalOf(status.status());
 }
 
 Refusal ListBackups(Task& task) {
@@ -165,11 +180,18 @@ Refusal ListBackups(Task& task) {
   const size_t shown = std::min(all.size(), page);
   JsonWriter json;
   json.BeginObject().Name("BackupSummaries").BeginArray();
-  for (size_t i = 0; i < shown; ++i) {
+  const auto probe = [&](size_t i) {
+    return ProbedStatusOf(task, all[i], kProbedFilesLimit / shown);
+  };
+  const auto write = [&](size_t i, const absl::StatusOr<std::string>& status) {
+    if (!status.ok()) return status.status();
     WriteSourceNames(json.BeginObject(), task, all[i].table());
-    WriteDetails(json, jobs, all[i], BackupStatusOf(all[i]));
+    WriteDetails(json, jobs, all[i], *status);
     json.EndObject();
-  }
+    return absl::OkStatus();
+  };
+  const absl::Status probed = backup::FetchInOrder(task.storage.folder, shown, probe, write);
+  if (!probed.ok()) return RefusalOf(probed);
   json.EndArray();
   if (shown < all.size()) json.Name("LastEvaluatedBackupArn").String(jobs.ArnOf(all[shown - 1]));
   task.Answer(json);

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/backup/export_listing.h"
 #include "client/backup/folder.h"
+#include "client/backup/parallel.h"
 
 namespace fastpath::node::gateway::backups {
 namespace {
@@ -20,6 +21,7 @@ namespace fs = std::filesystem;
 using client::backup::FolderEntry;
 using client::backup::Location;
 using Objects = std::map<fs::path, DataObject>;
+using ExportedFiles = std::vector<client::backup::ExportedFile>;
 
 constexpr size_t kObjectsLimit = 50'000;  // Of one import, as in DynamoDB.
 constexpr size_t kKeyPartLimitBytes = 255;
@@ -29,6 +31,10 @@ bool IsBucketName(const std::string& name) {
          std::all_of(name.begin(), name.end(), [](unsigned char c) {
            return absl::ascii_isalnum(c) || c == '.' || c == '-' || c == '_';
          });
+}
+
+bool HasBucket(const std::vector<std::string>& list, const std::string& bucket) {
+  return std::ranges::find(list, bucket) != list.end();
 }
 
 bool IsAboutData(const std::string& name) {
@@ -50,11 +56,12 @@ absl::Status BadExport(const std::string& prefix, const absl::Status& why) {
   return absl::IsInvalidArgument(why) ? BadKey(prefix, absl::CHexEscape(why.message())) : why;
 }
 
-// DynamoDB's manifest has no sizes, so its numbers of items go to `objects`, for the reader.
-absl::Status CheckForeignExport(const Location& export_folder, const fs::path& begin,
-                                const std::string& prefix, Objects& objects) {
+// DynamoDB's manifest has no sizes, so this returns its numbers of items, for the reader.
+absl::StatusOr<ExportedFiles> CheckForeignExport(const Location& export_folder,
+                                                 const fs::path& begin, const std::string& prefix,
+                                                 const Objects& objects) {
   const auto manifests = export_folder.store()->List(export_folder.name(), "manifest-");
-  if (absl::IsNotFound(manifests.status())) return absl::OkStatus();
+  if (absl::IsNotFound(manifests.status())) return ExportedFiles();
   if (!manifests.ok()) return manifests.status();
   bool listed = false;
   for (const FolderEntry& entry : *manifests) {
@@ -63,26 +70,26 @@ absl::Status CheckForeignExport(const Location& export_folder, const fs::path& b
     if (entry.kind != FolderEntry::kFile) return BadKey(entry.name, "it is not a regular file");
     listed = listed || lists;
   }
-  if (!listed) return absl::OkStatus();
-  const auto files = client::backup::ReadExportListing(export_folder);
+  if (!listed) return ExportedFiles();
+  auto files = client::backup::ReadExportListing(export_folder);
   if (!files.ok()) return BadExport(prefix, files.status());
+  std::erase_if(*files,
+                [&](const auto& file) { return !file.path.native().starts_with(begin.native()); });
   for (const client::backup::ExportedFile& file : *files) {
-    if (!file.path.native().starts_with(begin.native())) continue;
     const auto object = objects.find(file.path);
     if (object == objects.end() || (object->second.bytes == 0 && file.items > 0u)) {
       return NotWhole(prefix, file.path);
     }
-    object->second.items = file.items;
   }
-  return absl::OkStatus();
+  return files;
 }
 
 // If `export_folder` has an export, its files of items below `begin` must all be there, and whole.
 // A file that is missing, or cut between two parts, would otherwise go unnoticed.
-absl::Status CheckExport(const Location& export_folder, const fs::path& begin,
-                         const std::string& prefix, Objects& objects) {
+absl::StatusOr<ExportedFiles> CheckExport(const Location& export_folder, const fs::path& begin,
+                                          const std::string& prefix, const Objects& objects) {
   const absl::StatusOr<client::backup::Manifest> ours = client::backup::ReadManifest(export_folder);
-  if (client::backup::IsMissingOrDamaged(ours.status())) {
+  if (absl::IsNotFound(ours.status()) || client::backup::IsProvenDamage(ours.status())) {
     return CheckForeignExport(export_folder, begin, prefix, objects);
   }
   if (!ours.ok()) return ours.status();
@@ -97,7 +104,7 @@ absl::Status CheckExport(const Location& export_folder, const fs::path& begin,
       }
     }
   }
-  return absl::OkStatus();
+  return ExportedFiles();
 }
 
 // Whether the file makes its folder an export. A file of data may be named backup.json too.
@@ -119,7 +126,11 @@ absl::StatusOr<Location> ObjectPath(const client::backup::Storage& storage,
   if (key.starts_with('/') || std::any_of(key.begin(), key.end(), absl::ascii_iscntrl)) {
     return BadKey(key, "it begins with a slash or has a control character");
   }
-  const bool real = std::ranges::find(storage.buckets, bucket) != storage.buckets.end();
+  const bool real = HasBucket(storage.buckets, bucket);
+  if (!real && !storage.allowed_buckets.empty() && !HasBucket(storage.allowed_buckets, bucket)) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "Invalid S3Bucket: ", bucket, " is neither in backup.allowed_buckets nor in s3.buckets"));
+  }
   const bool on_disk = !real && !client::backup::IsS3Name(storage.folder.string());
   if (real && key.find("//") != std::string::npos)
     return BadKey(key, "it has two slashes in a row");
@@ -135,6 +146,11 @@ absl::StatusOr<Location> ObjectPath(const client::backup::Storage& storage,
   }
   if (!real) return storage.plain_folder().At(path);
   return Location(std::string(client::backup::kS3Scheme) + bucket + "/" + key, storage.s3);
+}
+
+bool IsStrayBucket(const client::backup::Storage& storage, const std::string& bucket) {
+  return (storage.master_keys != nullptr || storage.s3 != nullptr) &&
+         !HasBucket(storage.buckets, bucket) && !HasBucket(storage.allowed_buckets, bucket);
 }
 
 absl::StatusOr<std::vector<DataObject>> DataObjects(const client::backup::Storage& storage,
@@ -157,9 +173,17 @@ absl::StatusOr<std::vector<DataObject>> DataObjects(const client::backup::Storag
     return absl::OkStatus();
   };
   absl::Status status = VisitFiles(begin->parent(), begin->filename(), note);
-  for (const fs::path& each : exports) {
-    if (status.ok()) status = CheckExport(begin->At(each), begin->name(), prefix, objects);
-  }
+  if (!status.ok()) return status;
+  const std::vector<fs::path> folders(exports.begin(), exports.end());
+  const auto check = [&](size_t i) {
+    return CheckExport(begin->At(folders[i]), begin->name(), prefix, objects);
+  };
+  const auto note_counts = [&](size_t, const absl::StatusOr<ExportedFiles>& listed) {
+    if (!listed.ok()) return listed.status();
+    for (const auto& file : *listed) objects.at(file.path).items = file.items;
+    return absl::OkStatus();
+  };
+  status = FetchInOrder(*begin, folders.size(), check, note_counts);
   if (!status.ok()) return status;
   if (objects.empty()) return BadKey(prefix, "no object of the bucket has this prefix");
   std::vector<DataObject> files;

@@ -14,10 +14,14 @@
 namespace fastpath::node::gateway::backups {
 
 // InvalidArgument: the bucket's name is malformed, the key begins with a slash or has a part "." or
-// "..", or the path leads through a symbolic link.
+// "..", the path leads through a symbolic link, or the configuration does not allow the bucket.
 absl::StatusOr<client::backup::Location> ObjectPath(const client::backup::Storage& storage,
                                                     const std::string& bucket,
                                                     const std::string& key);
+
+// Whether an export to this bucket stays below FOLDER although the operator has not listed it, on a
+// node that has S3 or encrypts. The caller has probably mistyped the name of a real bucket.
+bool IsStrayBucket(const client::backup::Storage& storage, const std::string& bucket);
 
 struct DataObject {
   client::backup::Location path;

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 
+#include "absl/strings/str_cat.h"
 #include "client/backup/archive/past.h"
 #include "client/backup/s3_manifests.h"
 #include "node/gateway/backups/buckets.h"
@@ -45,6 +46,19 @@ void AnswerExport(Task& task, const Jobs& jobs, const Job& job) {
   task.Answer(json.EndObject());
 }
 
+void AnswerBegunExport(Task& task, const Jobs& jobs, const Job& job) {
+  const std::string bucket = task.Text("S3Bucket");
+  if (IsStrayBucket(task.storage, bucket)) {
+    task.storage.warn_of_export(absl::StrCat("table ", job.table().name(),
+                                             " was exported, not encrypted, to ",
+                                             (task.storage.folder / "buckets" / bucket).string(),
+                                             ", since s3.buckets lacks the bucket ", bucket,
+                                             ". If that is a mistake, delete those files. List the "
+                                             "intended buckets in backup.allowed_buckets"));
+  }
+  AnswerExport(task, jobs, job);
+}
+
 // The newest changes are not in the archive yet.
 absl::StatusOr<backup::Archive> AwaitArchive(const Task& task, const backup::Archive& archive,
                                              uint64_t at_s) {
@@ -74,7 +88,7 @@ Refusal ExportPast(Task& task, const Recoverable& source, uint64_t at_s, const L
     job.set_bytes(backup::TotalsOf(*made).item_bytes);
     return absl::OkStatus();
   };
-  return Jobs(task, "Export").Run(source.table.name(), AnswerExport, work);
+  return Jobs(task, "Export").Run(source.table.name(), AnswerBegunExport, work);
 }
 
 // Nothing: the time means the present. OutOfRange: it cannot be exported.
@@ -113,7 +127,7 @@ Refusal ExportTableToPointInTime(Task& task) {
     if (!source.ok()) return RefusalOf(source.status());
     if (source->has_value()) return ExportPast(task, **source, *at_s, *folder, place);
   }
-  return Jobs(task, "Export").RunCopy(table, AnswerExport, *folder, place);
+  return Jobs(task, "Export").RunCopy(table, AnswerBegunExport, *folder, place);
 }
 
 Refusal DescribeExport(Task& task) {

@@ -1,8 +1,10 @@
 // ImportTable, DescribeImport, ListImports.
+#include <algorithm>
 #include <memory>
 
 #include "absl/strings/str_cat.h"
 #include "client/backup/new_tables.h"
+#include "client/backup/parallel.h"
 #include "client/backup/s3_manifests.h"
 #include "client/formats/json_reader.h"
 #include "node/gateway/backups/buckets.h"
@@ -69,11 +71,9 @@ absl::Status AddItem(backup::NewTables& made, const absl::StatusOr<model::Item>&
 }
 
 // As in DynamoDB, an invalid item is skipped and makes the import FAILED, but the table stays.
-absl::Status ImportObject(const Task& task, const DataObject& file, backup::NewTables& made,
-                          Job& job) {
-  const auto input = backup::OpenText(file.path);
-  if (!input.ok()) return input.status();
-  const std::unique_ptr<formats::Reader> reader = ReaderOf(task, made.table(0), **input);
+absl::Status ImportObject(const Task& task, const DataObject& file, formats::Input& input,
+                          backup::NewTables& made, Job& job) {
+  const std::unique_ptr<formats::Reader> reader = ReaderOf(task, made.table(0), input);
   uint64_t records = 0;
   while (const std::optional<formats::Record> record = reader->Next()) {
     ++records;
@@ -91,7 +91,7 @@ absl::Status ImportObject(const Task& task, const DataObject& file, backup::NewT
                absl::StrCat(file.path.filename(), ", line ", record->line, ": ",
                             MistakeForSdk(std::string(added.message()))));
   }
-  absl::Status read = (*input)->status();
+  absl::Status read = input.status();
   read.Update(backup::CheckItemCount(file.items, records));
   if (read.ok() || absl::IsUnavailable(read) || absl::IsCancelled(read)) return read;
   return backup::Damaged(file.path.name().filename(), read.message());
@@ -107,10 +107,16 @@ absl::Status FillImported(const Task& task, const std::vector<DataObject>& files
                           backup::NewTables& made, Job& job, const std::function<void()>& begun) {
   *job.mutable_table() = made.table(0);
   begun();
-  absl::Status status;
-  for (const DataObject& file : files) {
-    if (status.ok()) status = ImportObject(task, file, made, job);
-  }
+  backup::MemoryBudget& memory = task.cluster.memory();
+  const backup::MemoryBudget::Share room =
+      memory.NoteCopy(std::min<size_t>(backup::kFetchAheadLimitBytes, memory.job_bytes() / 2));
+  const auto open = [&](size_t i) { return backup::OpenText(files[i].path); };
+  const auto load = [&](size_t i, const absl::StatusOr<std::unique_ptr<formats::Input>>& input) {
+    return input.ok() ? ImportObject(task, files[i], **input, made, job) : input.status();
+  };
+  absl::Status status = backup::FetchInOrder(
+      files.front().path, files.size(), open, load, [&](size_t i) { return files[i].bytes; },
+      room.bytes());
   if (status.ok()) status = made.Finish();
   if (status.ok()) return made.Open();
   if (!absl::IsCancelled(status)) made.Discard();

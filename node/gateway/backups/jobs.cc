@@ -35,7 +35,7 @@ std::string NextTokenOf(std::string id) {
 absl::StatusOr<Job> ReadJobRecord(const Location& folder) {
   Job job;
   const absl::Status read = backup::ReadSealed(folder / kJobName, job);
-  if (!read.ok() && !backup::IsMissingOrDamaged(read)) return read;
+  if (!read.ok() && !absl::IsNotFound(read) && !backup::IsProvenDamage(read)) return read;
   if (!read.ok() || job.id() != folder.filename()) return absl::NotFoundError(folder.string());
   return job;
 }
@@ -184,8 +184,11 @@ Refusal Jobs::Enter(Job& job, std::unique_ptr<backup::FolderLock>& lock) const {
   const absl::StatusOr<std::vector<std::string>> ids = Ids();
   if (!ids.ok()) return RefusalOf(ids.status());
   std::vector<std::string> over, recent;
+  size_t count = 0;
   for (const std::string& id : *ids) {
-    if (kind_ != "Backup" && IsOlderThan(id, kRecordLife_us, job)) over.push_back(id);
+    // The clock may be wrong, so an old record goes only when its room is needed.
+    const bool surplus = ++count >= kJobsLimit && kind_ != "Backup";
+    if (surplus && IsOlderThan(id, kRecordLife_us, job)) over.push_back(id);
     if (!job.token().empty() && !IsOlderThan(id, kTokenLife_us, job)) recent.push_back(id);
   }
   const auto old =

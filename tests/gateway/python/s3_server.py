@@ -20,6 +20,7 @@ import tempfile
 import threading
 import time
 import unittest
+import urllib.parse
 
 import boto3
 from botocore.config import Config
@@ -30,6 +31,8 @@ from harness import ROOT, support, unique
 WEED = pathlib.Path(os.environ.get("FASTPATH_WEED") or ROOT / ".build/seaweedfs/bin/weed")
 MISSING = "SeaweedFS is not installed, so nothing was tested against a real S3 server: see tests/gateway/README.md"
 KEY_ID, SECRET, REGION = "BACKUPKEY", "a/secret+of=the/backups", "eu-test-1"
+OLD_KEY_ID = "EXPIRINGKEY"  # It has the same secret.
+DELAY_S = 0.03  # S3 is so far away.
 
 
 class S3Server:
@@ -37,7 +40,8 @@ class S3Server:
 
     def __init__(self):
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="s3_", dir=os.getcwd()))
-        identity = dict(name="backups", credentials=[dict(accessKey=KEY_ID, secretKey=SECRET)], actions=["Admin"])
+        identity = dict(name="backups", credentials=[dict(accessKey=key, secretKey=SECRET) for key in (KEY_ID, OLD_KEY_ID)],
+                        actions=["Admin"])
         (self.folder / "keys.json").write_text(json.dumps(dict(identities=[identity])))
         names = [f"{part}.{kind}" for part in ("s3", "master", "volume", "filer") for kind in ("port", "port.grpc")]
         self.port = support.free_ports(len(names))
@@ -45,7 +49,7 @@ class S3Server:
             self._process = subprocess.Popen(
                 ["setpriv", "--pdeathsig=KILL", WEED, "server", "-s3", "-dir=.", "-s3.config=keys.json", "-ip=127.0.0.1",
                  *(f"-{name}={self.port + i}" for i, name in enumerate(names)), "-s3.port.iceberg=0", "-master.peers=none",
-                 "-master.telemetry=false", "-master.volumeSizeLimitMB=1000", "-volume.max=200", "-volume.minFreeSpace=0",
+                 "-master.telemetry=false", "-master.volumeSizeLimitMB=1000", "-volume.max=999", "-volume.minFreeSpace=0",
                  "-filer.localSocket=filer.sock", "-s3.localSocket=s3.sock"],
                 cwd=self.folder, env={"PATH": os.environ["PATH"]}, stdout=log, stderr=log, stdin=subprocess.DEVNULL)
         atexit.register(self._end)
@@ -132,15 +136,23 @@ class _Relay(http.server.BaseHTTPRequestHandler):
     def _relay(self):
         with self.server.lock:
             fault = self.server.fault(self.command, self.path)
+            if self.server.old_key_expired and OLD_KEY_ID in self.headers["Authorization"]:
+                fault = "expired"
             self.server.done[fault] += 1
+            self.server.overlaps += any(path.endswith(self.path[-5:]) for path in self.server.waiting)
+            self.server.waiting.append(self.path)
+        time.sleep(DELAY_S)
+        with self.server.lock:
+            self.server.waiting.remove(self.path)
         length = int(self.headers.get("Content-Length", 0))
         body = self.rfile.read(length // 2 if fault == "cut_request" else length)
         self.close_connection = fault in ("cut_request", "lose_answer", "cut_answer", "hold", "hang")
         if fault in ("slow_down", "internal_error"):
             status, code = (503, "SlowDown") if fault == "slow_down" else (500, "InternalError")
             self._answer(status, [], f"<Error><Code>{code}</Code><Message>Try again.</Message></Error>".encode())
-        elif fault == "deny":
-            self._answer(403, [], b"<Error><Code>AccessDenied</Code><Message>No.</Message></Error>")
+        elif fault in FaultyProxy.REFUSALS:
+            status, code = FaultyProxy.REFUSALS[fault]
+            self._answer(status, [], f"<Error><Code>{code}</Code><Message>No.</Message></Error>".encode())
         elif fault == "redirect":
             self._answer(307, [("location", self.server.redirect_to + self.path)], b"<Error><Code>TemporaryRedirect</Code></Error>")
         elif fault == "hold":
@@ -155,15 +167,28 @@ class _Relay(http.server.BaseHTTPRequestHandler):
 
     do_GET = do_PUT = do_HEAD = do_DELETE = _relay
 
+    def do_POST(self):
+        form = dict(urllib.parse.parse_qsl(self.rfile.read(int(self.headers["Content-Length"])).decode()))
+        key = self.server.web_tokens.get(form["WebIdentityToken"])
+        if not key or self.headers["Content-Type"] != "application/x-www-form-urlencoded":
+            return self._answer(400, [], b"<ErrorResponse><Error><Code>InvalidIdentityToken</Code></Error></ErrorResponse>")
+        action = form["Action"]
+        self._answer(200, [], (f"<{action}Response><{action}Result><Credentials><AccessKeyId>{key}</AccessKeyId>"
+                               f"<SecretAccessKey>{SECRET}</SecretAccessKey></Credentials></{action}Result></{action}Response>").encode())
+
 
 class FaultyProxy(http.server.ThreadingHTTPServer):
-    """`fault(method, path)` returns None, one of PASSING, "deny", "redirect", "hang" or "hold". `done` counts the results.
+    """`fault(method, path)` returns None, one of PASSING or REFUSALS, "redirect", "hang" or "hold". `done` counts the results.
 
     A held request loses its connection, and reaches the server only when the test calls its entry of `held`.
     `certificate` is a pair of files, with which it speaks TLS.
+    Each request waits for DELAY_S. `overlaps` counts those that met another whose path has the same ending.
+    It also acts as STS, and gives the key that `web_tokens` has for a token.
     """
 
     PASSING = ("cut_request", "lose_answer", "cut_answer", "slow_down", "internal_error", "delay", "flip")
+    REFUSALS = dict(deny=(403, "AccessDenied"), cold=(403, "InvalidObjectState"), missing=(404, "NoSuchKey"),
+                    expired=(400, "ExpiredToken"), revoked=(403, "InvalidAccessKeyId"))
     request_queue_size = socket.SOMAXCONN
 
     def __init__(self, server, certificate=None):
@@ -176,6 +201,7 @@ class FaultyProxy(http.server.ThreadingHTTPServer):
         self.url = f"{'https' if certificate else 'http'}://127.0.0.1:{self.server_port}"
         self.fault = lambda method, path: None
         self.lock, self.done, self.held = threading.Lock(), collections.Counter(), []
+        self.waiting, self.overlaps, self.old_key_expired, self.web_tokens = [], 0, False, {}
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
 
     def handle_error(self, *_):

@@ -58,6 +58,15 @@ class Backups(GatewayTest):
             with self.refused("BackupNotFoundException"):
                 self.db.delete_backup(BackupArn=gone)
 
+    def test_a_backup_is_not_offered_while_a_file_is_missing(self):
+        table = filled([])
+        arn = self.back_up(table)
+        file, away = next((cluster().data / "backup/backups" / arn.rsplit("/", 1)[1]).rglob("*.gz")), new_folder() / "file"
+        for source, target, status in ((file, away, "DELETED"), (away, file, "AVAILABLE")):
+            source.rename(target)
+            self.assertEqual(self.describe(arn)["BackupDetails"]["BackupStatus"], status)
+            self.assertEqual(self.db.list_backups(TableName=table)["BackupSummaries"][0]["BackupStatus"], status)
+
     def test_list(self):
         table = filled([])
         arns = [self.back_up(table) for _ in range(3)][::-1]
@@ -101,6 +110,12 @@ class ExportsAndImports(GatewayTest):
             return self.db.describe_import(ImportArn=begun["ImportArn"])["ImportTableDescription"]
         wait_for(lambda: described()["ImportStatus"] != "IN_PROGRESS")
         return described()
+
+    def test_a_clock_alone_deletes_no_record(self):
+        old = cluster().data / "backup/jobs/export/00000000000001-00000001"
+        old.mkdir(parents=True)
+        self.export(filled([]))
+        self.assertTrue(old.exists())
 
     def test_out_and_in_again(self):
         table = filled(numbered(100), "--write-behind", "v")

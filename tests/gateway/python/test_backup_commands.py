@@ -200,6 +200,51 @@ class BackupCommands(GatewayTest):
         last = back_up(table, folder, "--keep", "2")
         self.assertEqual(paths_in(folder), [good, last])
 
+    def test_a_backup_that_lacks_a_file_is_neither_offered_nor_counted_nor_deleted(self):
+        table, folder = filled([]), new_folder()
+        _, good, bad = (back_up(table, folder) for _ in range(3))
+        next(bad.rglob("*.gz")).unlink()
+        last = back_up(table, folder, "--keep", "2")
+        self.assertEqual(paths_in(folder), [good, bad, last])
+        self.assertEqual([each["state"] for each in said("backup", "list", folder)], ["complete", "damaged", "complete"])
+
+    def test_a_backup_with_a_date_in_the_future_displaces_no_later_one(self):
+        table, folder = filled([]), new_folder()
+        made = back_up(table, folder)
+        ahead = made.rename(folder / ("09" + made.name[2:]))
+        rewrite_manifest(ahead, made.name, ahead.name)
+        rewrite_manifest(ahead, r'"(moment|saved)": "\d', r'"\1": "9')
+        with killed_at_the_end("backup", "create", folder, "--table", table, "--every", "8000h"):
+            wait_for(lambda: [each["state"] for each in said("backup", "list", folder)] == ["complete"] * 2)
+        later = min(paths_in(folder))
+        self.assertEqual(said("backup", "verify", folder)["id"], later.name)
+        last = back_up(table, folder, "--keep", "2")
+        self.assertEqual(paths_in(folder), [later, last])
+
+    def test_a_clock_alone_deletes_no_interrupted_backup(self):
+        table, folder = filled(numbered(2000, 1000)), new_folder()
+        begun = interrupt(table, folder)
+        rewrite_manifest(begun, r'"saved": "\d+"', '"saved": "1"')
+        unpinned = shutil.copytree(begun, folder / "00000000000001-00000001")
+        rewrite_manifest(unpinned, begun.name, unpinned.name)
+        back_up(table, folder)
+        self.assertEqual(paths_in(folder), [begun])
+
+    def test_an_export_spares_one_of_aws_in_the_same_folder(self):
+        table, folder = filled(numbered(3)), new_folder()
+        theirs = pathlib.Path(said("export", table, folder, "--format", "dynamodb")["path"])
+        (theirs / "backup.json").unlink()
+        do("export", filled([]), folder, "--format", "dynamodb")
+        self.assertEqual(read_export(folder, theirs / "manifest-summary.json"), numbered(3))
+
+    def test_master_keys_take_no_absent_volume_for_an_empty_one(self):
+        keys, folder = new_folder() / "keys", new_folder()
+        do("master-key", "add", keys)
+        self.check_fails(["master-key", "list", keys, "--in", folder], "is mounted", 0)
+        (folder / "link").symlink_to(keys.parent / "unmounted")
+        self.check_fails(["master-key", "list", keys, "--in", folder], "link")
+        self.check_fails(["master-key", "add", folder / "link"], "link")
+
     def test_exports_and_backups_are_in_dynamodbs_format(self):
         table, folder = filled([noise(str(i)) for i in range(40)] + [EVERY_TYPE]), new_folder()
         export = said("export", table, folder, "--format", "dynamodb")["id"]

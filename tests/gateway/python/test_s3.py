@@ -12,8 +12,8 @@ import time
 import boto3
 from botocore.config import Config
 
-from harness import Cluster, GatewayTest, cluster, support, unique, wait_for
-from s3_server import SECRET, FaultyProxy, s3_section, s3_server, s3_variables
+from harness import Cluster, GatewayTest, cases, cluster, support, unique, wait_for
+from s3_server import KEY_ID, OLD_KEY_ID, SECRET, FaultyProxy, s3_section, s3_server, s3_variables
 from saved import filled, items_of, new_folder, numbered, read_export
 
 ODD = "a b+c%41&d=é?#~(x)"
@@ -45,6 +45,26 @@ class S3Test(GatewayTest):
         proxy = FaultyProxy(self.server, certificate)
         self.addCleanup(proxy.close)
         return proxy
+
+    def expiring_key(self, kind):
+        """Settings for a key that expires at the first file of data. Its source has a new one by then."""
+        file = new_folder() / "key"
+        self.proxy.web_tokens = {f"a+{key}&": key for key in (OLD_KEY_ID, KEY_ID)}
+
+        def offer(key):
+            file.write_text(dict(file=f"[default]\naws_access_key_id = {key}\naws_secret_access_key = {SECRET}\n", web=f"a+{key}&\n",
+                                 process=json.dumps(dict(Version=1, AccessKeyId=key, SecretAccessKey=SECRET)))[kind])
+
+        def expire(_, path):
+            if path.endswith(".gz") and not self.proxy.old_key_expired:
+                self.proxy.old_key_expired = True
+                offer(KEY_ID)
+
+        offer(OLD_KEY_ID)
+        file.chmod(0o600)
+        self.proxy.fault = expire
+        return dict(file=dict(credentials_file=file), process=dict(credential_process=f"cat '{file}'"),
+                    web=dict(web_identity_token_file=file, role_arn="arn:aws:iam::1:role/a", sts_endpoint=self.proxy.url))[kind]
 
     def fail_first_attempts(self):
         """Every third request fails, in each of the passing ways in turn."""
@@ -117,6 +137,74 @@ class CommandLineInS3(S3Test):
         self.assertEqual(self.said("backup", "create", self.folder, "--table", table)["moment"], begun["moment"])
         self.proxy.fault = outage
         self.check_fails(["backup", "verify", self.folder], "cannot read", 4, AWS_MAX_ATTEMPTS="1")
+
+    def states(self):
+        return [each["state"] for each in self.said("backup", "list", self.folder)]
+
+    @cases(slow_down=("slow_down", 4), deny=("deny", 1), missing=("missing", 1))
+    def test_keep_deletes_nothing_after_a_failed_read(self, fault, code):
+        self.proxy.fault = lambda method, path: fault if method == "GET" and path.endswith(".gz") else None
+        self.check_fails(["backup", "create", self.folder, "--table", filled([]), "--keep", "7"], "cannot read", code, AWS_MAX_ATTEMPTS="1")
+        self.proxy.fault = lambda *_: None
+        self.assertEqual(self.states(), ["complete"])
+
+    def test_keep_does_not_count_a_backup_in_cold_storage(self):
+        create = ["backup", "create", self.folder, "--table", filled(noise(1, 100_000))]
+        cold = [self.said(*create) for _ in range(2)][1]["id"]
+        for fault, words, code in (("slow_down", "SlowDown", 4), ("cold", "does not count", 0)):
+            self.proxy.fault = lambda method, path: fault if method == "GET" and cold in path and path.endswith(".gz") else None
+            self.check_fails([*create, "--keep", "3"], words, code, AWS_MAX_ATTEMPTS="1")
+        self.assertEqual(self.states(), ["complete", "unreadable", "complete", "complete"])
+
+    @cases(file=("file",), process=("process",), web=("web",))
+    def test_a_key_that_expires_is_replaced(self, kind):
+        settings, config = self.expiring_key(kind), new_folder() / "config"
+        config.write_text("[default]\n" + "".join(f"{name} = {value}\n" for name, value in settings.items()))
+        self.variables.update(AWS_ACCESS_KEY_ID="", AWS_SECRET_ACCESS_KEY="", AWS_ENDPOINT_URL_STS=self.proxy.url,
+                              AWS_CONFIG_FILE=str(settings.get("credentials_file", config)))
+        self.assertEqual(self.said("backup", "create", self.folder, "--table", filled(numbered(3)))["items"], 3)
+        self.assertGreater(self.proxy.done["expired"], 0)
+
+    def test_a_key_that_ends_leaves_its_backup_to_be_resumed(self):
+        create, moments = ["backup", "create", self.folder, "--table", filled(numbered(3))], set()
+        for fault, code in (("revoked", 1), ("expired", 4)):
+            self.proxy.fault = lambda _, path: fault if path.endswith(".gz") else None
+            self.check_fails(create, FaultyProxy.REFUSALS[fault][1], code, AWS_MAX_ATTEMPTS="1")
+            moments |= {each["moment"] for each in self.said("backup", "list", self.folder)}
+        self.proxy.fault = lambda *_: None
+        self.assertEqual(moments, {self.said(*create)["moment"]})
+
+    def test_an_exports_summary_appears_last(self):
+        before = []
+
+        def look(method, path):
+            if method == "PUT" and path.endswith("manifest-summary.json"):
+                before.append(written())
+
+        def written():
+            listed = self.server.client.list_objects_v2(Bucket=self.bucket)["Contents"]
+            return {each["Key"]: each["ETag"] for each in listed if not re.search("_started|summary.json", each["Key"])}
+
+        self.proxy.fault = look
+        self.said("export", filled(numbered(3)), self.folder, "--format", "dynamodb")
+        self.assertEqual(before, [written()])
+
+    def test_many_objects_are_fetched_at_once(self):
+        table, keys = filled([]), new_folder() / "keys"
+        cluster().fastpath("master-key", "add", keys)
+        for i in range(20):
+            for key in (f"in/{i:02}.json", f"backups/{i:014}-00000000/backup.json"):
+                self.server.client.put_object(Bucket=self.bucket, Key=f"{ODD}/{key}", Body=json.dumps({"p": "same", "v": i}))
+        for command in (["import", table, self.folder + "/in"], ["backup", "list", self.folder + "/backups"],
+                        ["master-key", "list", keys, "--in", self.folder + "/in"]):
+            self.proxy.overlaps = 0
+            self.said(*command)
+            self.assertGreater(self.proxy.overlaps, 0, command)
+        self.assertEqual(items_of(table)[0]["v"], {"N": "19"})
+
+    def test_a_tiny_backup_takes_few_requests(self):
+        self.said("backup", "create", self.folder, "--table", filled([]))
+        self.assertLessEqual(self.proxy.done[None], 19)  # 16, and on a slow machine a further file, manifest and renewal.
 
     def test_damage_is_refused_before_anything_is_written(self):
         table, copy = filled(numbered(30)), unique("copy")
@@ -213,9 +301,12 @@ class NodeInS3(S3Test):
                           + s3_section(self.proxy.url, self.home, *lines))
         return config
 
-    def start(self, *lines):
+    def start(self, *lines, of_backup="", key=None):
         """The variables name another server and key, which a node must ignore."""
-        config = self.configure(*lines)
+        config = self.configure(*lines, of_backup=of_backup)
+        if key:
+            settings = "\n".join(f'{name} = "{value}"' for name, value in key.items())
+            config.write_text(re.sub("credentials_file = .*", settings, config.read_text()))
         self.node = support.Node(os.environ["FASTPATH_BIN"], self.home / "data", "--config", config, "--groups=2",
                                  "--insecure-no-auth", AWS_ENDPOINT_URL_S3=cluster().gateway_url(0), AWS_ACCESS_KEY_ID="other",
                                  http_proxy=cluster().gateway_url(0), no_proxy="")
@@ -247,6 +338,22 @@ class NodeInS3(S3Test):
         wait_for(lambda: not any("_started" in key for key in self.server.keys(self.bucket)))
         self.db.delete_backup(BackupArn=arn)
         wait_for(lambda: not self.server.keys(self.bucket))
+
+    @cases(file=("file",), process=("process",), web=("web",))
+    def test_a_key_that_expires_is_replaced(self, kind):
+        self.start(key=self.expiring_key(kind))
+        self.back_up()
+        self.assertGreater(self.proxy.done["expired"], 0)
+        self.assertNotIn(SECRET, self.node.log())
+
+    def test_a_list_of_allowed_buckets_refuses_a_mistyped_one(self):
+        self.start(of_backup='allowed_buckets = ["exports"]')
+        table = self.db.describe_table(TableName="things")["Table"]["TableArn"]
+        with self.invalid(re.compile("exprots is neither in backup.allowed_buckets")):
+            self.db.export_table_to_point_in_time(TableArn=table, S3Bucket="exprots")
+        self.assertEqual(self.server.keys(self.bucket, f"{ODD}/buckets"), [])
+        self.db.export_table_to_point_in_time(TableArn=table, S3Bucket="exports")
+        self.assertNotIn("export_to_unlisted_bucket", self.node.log())
 
     def test_backups_that_begin_together_take_turns(self):
         self.start()
@@ -284,6 +391,8 @@ class NodeInS3(S3Test):
             wait_for(lambda: self.db.describe_import(ImportArn=arn)["ImportTableDescription"]["ImportStatus"] != "IN_PROGRESS")
             self.assertEqual(self.node.items(bucket), self.node.items("things"))
         self.assertEqual(self.server.keys(unlisted), [])
+        self.assertEqual(self.node.log().count("export_to_unlisted_bucket"), 1)
+        wait_for(lambda: f"s3.buckets lacks the bucket {unlisted}" in self.node.run("--json", "cluster", "status").stdout)
 
     def test_an_outage_refuses_no_write_and_hides_no_backup(self):
         self.start("attempts = 1")
@@ -292,7 +401,7 @@ class NodeInS3(S3Test):
         for call in (self.db.list_backups, lambda: self.status_of(arn), self.back_up):
             with self.refused("InternalServerError", status=500):
                 call()
-        self.proxy.fault = lambda _, path: "hang" if path.endswith(".gz") else None
+        self.proxy.fault = lambda method, path: "hang" if method == "PUT" and path.endswith(".gz") else None
         self.db.create_backup(TableName="things", BackupName="stuck")
         wait_for(lambda: self.proxy.done["hang"])
         for i in range(50):

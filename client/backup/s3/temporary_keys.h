@@ -1,0 +1,32 @@
+// Keys that a program or STS gives, as in "AWS SDKs and Tools Reference Guide". A source fetches
+// its first key at its first call. It fetches another shortly before that expires, or when S3
+// refuses it. No message contains a secret.
+//
+// Threads: any.
+#pragma once
+
+#include <string>
+
+#include "client/backup/s3/http.h"
+#include "client/backup/s3/options.h"
+
+namespace fastpath::client::backup::s3 {
+
+// A key goes into headers, so it must be printable. `source` names it in errors.
+absl::StatusOr<auth::Credentials> CheckedKey(auth::Credentials key, const std::string& source);
+
+KeySource KeysOfProcess(const std::string& command);
+
+struct WebIdentity {
+  std::string token_file;  // It is read again for each key.
+  std::string role_arn;
+  std::string session_name;  // Empty: "fastpath".
+};
+// `configured` if it is not empty. Amazon's STS is the default only beside Amazon's S3, so that the
+// token for another provider never goes to Amazon. `setting` names `configured` in errors.
+absl::StatusOr<Endpoint> StsEndpoint(const std::string& configured, const char* setting,
+                                     const Options& options);
+KeySource KeysOfWebIdentity(const WebIdentity& identity, const Endpoint& sts,
+                            const Transport& transport);
+
+}  // namespace fastpath::client::backup::s3
