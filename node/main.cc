@@ -71,6 +71,7 @@ constexpr char kRemovedText[] =
 constexpr int kRunAgain = -1;  // Instead of an exit code.
 constexpr size_t kAwaitingCheckLimit = 64;
 constexpr Micros kTlsWatch_us = 1'000'000;
+constexpr Micros kArchiveSaving_us = 5'000'000;  // One save takes less.
 constexpr Micros kArchiveWatch_us = 1'000'000;
 
 // The store holds items and the secrets of access keys, so only the owner may read new files. A
@@ -168,6 +169,8 @@ class Process {
     // An idle group's time entries let its archives advance.
     config_.node.journal_time_every =
         std::min(config_.node.journal_time_every, config_.gateway.archive_interval_us);
+    config_.node.archive_start_wait =
+        config_.gateway.archive_interval_us + config_.node.journal_time_every + kArchiveSaving_us;
     auto disk = storage::OpenPosixDisk(config_.data + "/log", &executor_);
     if (!disk.ok()) return disk.status();
     disk_ = *std::move(disk);
@@ -260,8 +263,9 @@ class Process {
       return key ? auth::LineOf(*key) : "";
     };
     resumer_ = std::make_unique<Resumer>(*backup_storage_, access);
-    archivers_ = std::make_unique<Archivers>(Archivers::Options{
-        *backup_storage_, std::move(access), config_.gateway.archive_interval_us});
+    archivers_ = std::make_unique<Archivers>(Archivers::Options{*backup_storage_, std::move(access),
+                                                                config_.gateway.archive_interval_us,
+                                                                config_.node.archive_start_wait});
     WatchArchives();
   }
 

@@ -89,6 +89,7 @@ class Copy {
     if (status.ok()) options_.pinned(manifest_);
     if (status.ok()) expected_items_ = EstimateItems(cluster_, manifest_);
     while (status.ok() && !AtEnd(manifest_, next())) status = CopyPage();
+    if (status.ok()) options_.after_last_page(manifest_);
     if (status.ok()) status = files_->Sync();  // DynamoDB's manifests also list only durable files.
     manifest_.set_saved(static_cast<uint64_t>(cluster_.Wall()));  // Their end time.
     return status.ok() ? WriteManifests(backup_, manifest_, *files_) : status;
@@ -244,6 +245,7 @@ absl::Status Complete(Cluster& cluster, const Location& backup, const CreateOpti
     if (starts > 0 || !manifest.has_next()) {
       absl::Status cut = starts > 0 ? RemoveEarlierTry(backup) : absl::OkStatus();
       manifest.mutable_next()->Clear();
+      if (cut.ok()) cut = options.before_cut();
       if (cut.ok()) cut = TakeCut(cluster, options.cut_patience, manifest);
       if (!cut.ok()) {
         RemoveAll(backup).IgnoreError();

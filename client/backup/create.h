@@ -27,6 +27,9 @@ struct CreateOptions {
   OnProgress progress = [](uint64_t, double) {};
   // For other work of the same thread. Its error is that of the backup.
   std::function<absl::Status()> after_page = [] { return absl::OkStatus(); };
+  // The backup needs its pins only between these two.
+  std::function<absl::Status()> before_cut = [] { return absl::OkStatus(); };
+  std::function<void(const Manifest&)> after_last_page = [](const Manifest&) {};
 };
 
 // The start of a manifest, enough for SameSeries.

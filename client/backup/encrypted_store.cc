@@ -201,9 +201,14 @@ class EncryptedStore final : public StoreLayer {
   }
 
   absl::Status Probe(const FilePath& name) override {
-    absl::StatusOr<std::string> head = ReadHead(name);
-    if (!head.ok()) return head.status();
-    return Decrypted(name, std::make_unique<BegunSource>(*std::move(head), nullptr)).status();
+    absl::Status status;
+    for (const size_t bytes : {kProbeBytes, kHeadBytes}) {
+      absl::StatusOr<std::string> head = ReadHead(name, bytes);
+      if (!head.ok()) return head.status();
+      status = Decrypted(name, std::make_unique<BegunSource>(*std::move(head), nullptr)).status();
+      if (status.ok()) break;
+    }
+    return status;
   }
 
   std::unique_ptr<WriteBatch> NewBatch(const FilePath& root) override {
@@ -251,7 +256,7 @@ class EncryptedStore final : public StoreLayer {
 using KeyCounts = std::map<std::string, uint64_t>;
 
 absl::StatusOr<KeyCounts> CountOneFile(const Location& file) {
-  absl::StatusOr<std::string> head = file.store()->ReadHead(file.name());
+  absl::StatusOr<std::string> head = file.store()->ReadHead(file.name(), kHeadBytes);
   if (!head.ok()) return head.status();
   BegunSource source(*std::move(head), nullptr);
   std::string start;

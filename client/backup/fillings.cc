@@ -7,9 +7,9 @@
 #include <mutex>
 #include <utility>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "partition/model/encoded.h"
+#include "client/backup/archive/files.h"
+#include "client/backup/memos.h"
 
 namespace fastpath::client::backup {
 namespace {
@@ -22,21 +22,17 @@ constexpr size_t kFillingFailureLimitBytes = 1000;
 constexpr int kFillingTries = 5;
 
 // An empty value removes the memo.
-Cluster::Pending SendFilling(Cluster& cluster, const Filling& filling, std::string value) {
-  api::Request request;
-  api::Memo& memo = *request.mutable_memos()->mutable_set();
+absl::Status SetFilling(Cluster& cluster, const Filling& filling, std::string value) {
+  api::Memo memo;
   memo.set_name(kFillingPrefix + filling.table().restoring());
   memo.set_serial(filling.serial());
   memo.set_value(std::move(value));
-  return cluster.Send(std::move(request), Target::Group(0), 0);
+  return SetMemo(cluster, memo);
 }
 
-// Aborted: the memo has another serial. Unimplemented: the cluster has no memos.
 absl::Status SaveFilling(Cluster& cluster, Filling filling) {
   filling.set_changed(static_cast<uint64_t>(cluster.Wall()));
-  const Answer answer = SendFilling(cluster, filling, filling.SerializeAsString())();
-  if (answer.reply.code() == api::UNIMPLEMENTED) return absl::UnimplementedError("no memos");
-  return StatusOf(answer, "record the work on table " + filling.table().name());
+  return SetFilling(cluster, filling, filling.SerializeAsString());
 }
 
 bool IsLongPast(const Filling& filling, Micros now) {
@@ -49,15 +45,13 @@ void ForgetPastFillings(Cluster& cluster) {
   const absl::StatusOr<api::Map> map = cluster.LeadersMap(0);
   if (!map.ok()) return;
   std::ranges::sort(all, std::greater(), &Filling::serial);
-  std::vector<Cluster::Pending> removals;
   size_t kept = 0;
   for (const Filling& filling : all) {
-    if (UnfinishedTableOf(filling, *map) != nullptr || removals.size() == kReadsInFlight) continue;
+    if (UnfinishedTableOf(filling, *map) != nullptr) continue;
     if (IsLongPast(filling, cluster.Wall()) || ++kept > kPastFillingsLimit) {
-      removals.push_back(SendFilling(cluster, filling, ""));
+      if (!SetFilling(cluster, filling, "").ok()) return;
     }
   }
-  for (const Cluster::Pending& removal : removals) removal();
 }
 
 }  // namespace
@@ -74,13 +68,9 @@ std::vector<Filling> FillingsIn(const api::MemosResult& memos) {
 }
 
 absl::StatusOr<std::vector<Filling>> ReadFillings(Cluster& cluster, const std::string& restoring) {
-  api::Request request;
-  request.mutable_memos()->add_prefixes(kFillingPrefix + restoring);
-  const Answer answer = cluster.Send(std::move(request), Target::Group(0), 0)();
-  if (answer.outcome != Outcome::kOk && answer.reply.code() != api::UNIMPLEMENTED) {
-    return StatusOf(answer, "read the records of restores and imports");
-  }
-  return FillingsIn(answer.reply.memos());
+  const auto memos = ReadMemos(cluster, {kFillingPrefix + restoring});
+  if (!memos.ok() && !absl::IsUnimplemented(memos.status())) return memos.status();
+  return FillingsIn(memos.value_or(api::MemosResult()));
 }
 
 const api::Table* UnfinishedTableOf(const Filling& filling, const api::Map& map) {
@@ -142,7 +132,7 @@ void FillingClaim::End(const absl::Status& status, bool discarded) {
   ChangeOwn([&](Filling& filling) {
     filling.clear_worker();
     if (absl::IsCancelled(status)) return;
-    filling.set_failure(model::IsUtf8(why) ? why : absl::CHexEscape(why));
+    filling.set_failure(AsUtf8(why));
     if (!status.ok() && !discarded) return;
     filling.set_ended(true);
     api::Table brief;

@@ -73,16 +73,18 @@ absl::Status RemoveMarked(const Location& backup) {
   return absl::OkStatus();
 }
 
-// An encrypted file is larger than its manifest says.
-absl::Status ProbeSaved(const Location& file, const SavedFile& about) {
-  if (about.bytes() <= kProbedWholeBytes) {
-    const absl::StatusOr<std::string> text = ReadSmallFile(file);
-    if (!text.ok() || Md5().Add(*text).Finish() == about.md5()) return text.status();
-    return Damaged(file, "its checksum is not the manifest's");
+absl::Status CompareChecksum(const Location& file, const std::string& expected) {
+  const absl::StatusOr<std::unique_ptr<FileSource>> source = OpenFile(file);
+  if (!source.ok()) return source.status();
+  Md5 md5;
+  for (std::string piece(kProbedWholeBytes, '\0');;) {
+    const absl::StatusOr<size_t> got = (*source)->Read(piece.data(), piece.size());
+    if (!got.ok()) return got.status();
+    if (*got == 0) break;
+    md5.Add({piece.data(), *got});
   }
-  const absl::StatusOr<FolderEntry> entry = file.store()->Stat(file.name());
-  if (!entry.ok()) return entry.status();
-  return entry->bytes < about.bytes() ? Damaged(file, "it is cut off") : ProbeFile(file);
+  if (md5.Finish() == expected) return absl::OkStatus();
+  return Damaged(file, "its checksum is not the manifest's");
 }
 
 // The backups of each cluster change places only with each other.
@@ -218,6 +220,17 @@ uint64_t LogTimeOf(const Manifest& manifest) {
   return time;
 }
 
+// An encrypted file is larger than its manifest says.
+absl::Status ProbeSaved(const Location& table_folder, const SavedFile& about,
+                        uint64_t whole_bytes) {
+  const Location file = table_folder / about.name();
+  if (about.bytes() <= whole_bytes) return CompareChecksum(file, about.md5());
+  if (absl::Status readable = ProbeFile(file); !readable.ok()) return readable;
+  const absl::StatusOr<FolderEntry> entry = file.store()->Stat(file.name());
+  return entry.ok() && entry->bytes < about.bytes() ? Damaged(file, "it is cut off")
+                                                    : entry.status();
+}
+
 absl::Status ProbeBackup(const Location& backup, const Manifest& manifest, size_t files_limit) {
   std::vector<std::pair<const SavedTable*, const SavedFile*>> files;
   for (const SavedTable& table : manifest.tables()) {
@@ -227,7 +240,8 @@ absl::Status ProbeBackup(const Location& backup, const Manifest& manifest, size_
   const size_t count = std::min(files.size(), files_limit);
   return CallForEach(backup, count, [&](size_t i) {
     const auto [table, file] = files[i * files.size() / count];
-    return MissingAsDamage(ProbeSaved(FolderOf(backup, manifest, *table) / file->name(), *file));
+    return MissingAsDamage(
+        ProbeSaved(FolderOf(backup, manifest, *table), *file, kProbedWholeBytes));
   });
 }
 

@@ -46,6 +46,8 @@ bool SameSeries(const Manifest& a, const Manifest& b);
 // clock was wrong: ids and moments may go back, but log time does not.
 uint64_t LogTimeOf(const Manifest& manifest);
 
+// Compares the checksum of a file of up to `whole_bytes`, or else its first bytes and its size.
+absl::Status ProbeSaved(const Location& table_folder, const SavedFile& about, uint64_t whole_bytes);
 // Checks that the files of a complete backup can be read now, at much less cost than Verify. It
 // compares the checksums of small files, and the first bytes and sizes of the others. Beyond
 // `files_limit` it takes a sample. IsUnreadable tells a bad backup from an outage.

@@ -57,10 +57,10 @@ absl::Status WriteBatch::Put(const FilePath& name, std::string_view contents) {
   return written.ok() ? (*file)->Close() : written;
 }
 
-absl::StatusOr<std::string> Store::ReadHead(const FilePath& name) {
+absl::StatusOr<std::string> Store::ReadHead(const FilePath& name, size_t bytes) {
   const absl::StatusOr<std::unique_ptr<FileSource>> source = Open(name);
   if (!source.ok()) return source.status();
-  std::string head(kHeadBytes, '\0');
+  std::string head(bytes, '\0');
   for (size_t size = 0; size < head.size();) {
     const absl::StatusOr<size_t> got = (*source)->Read(head.data() + size, head.size() - size);
     if (!got.ok()) return got.status();
@@ -74,8 +74,8 @@ absl::StatusOr<std::unique_ptr<FileSource>> StoreLayer::Open(const FilePath& nam
   return below_->Open(name);
 }
 
-absl::StatusOr<std::string> StoreLayer::ReadHead(const FilePath& name) {
-  return below_->ReadHead(name);
+absl::StatusOr<std::string> StoreLayer::ReadHead(const FilePath& name, size_t bytes) {
+  return below_->ReadHead(name, bytes);
 }
 
 absl::Status StoreLayer::Probe(const FilePath& name) { return below_->Probe(name); }

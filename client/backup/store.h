@@ -30,6 +30,7 @@ using FilePath = std::filesystem::path;
 inline constexpr uint64_t kFileEndBytes = 64u << 20;
 inline constexpr uint64_t kFileLimitBytes = 256u << 20;
 inline constexpr size_t kHeadBytes = 4608;  // Enough for the header of an encrypted file.
+inline constexpr size_t kProbeBytes = 512;  // Enough for a usual one.
 inline constexpr size_t kFolderEntriesLimit = 1'000'000;
 absl::Status TooManyEntries(const FilePath& folder);  // The error of a listing past that limit.
 
@@ -85,12 +86,12 @@ class Store {
   virtual ~Store() = default;
 
   virtual absl::StatusOr<std::unique_ptr<FileSource>> Open(const FilePath& name) = 0;
-  // The first kHeadBytes of a file as it is stored, or all of a shorter one. No layer decrypts
+  // The first bytes of a file as it is stored, or all of a shorter one. No layer decrypts
   // them.
-  virtual absl::StatusOr<std::string> ReadHead(const FilePath& name);
+  virtual absl::StatusOr<std::string> ReadHead(const FilePath& name, size_t bytes);
   // Proves with one small request that the file can be opened and read now. Stat does not, since it
   // also succeeds for cold storage. Damage further on in the file goes unnoticed.
-  virtual absl::Status Probe(const FilePath& name) { return ReadHead(name).status(); }
+  virtual absl::Status Probe(const FilePath& name) { return ReadHead(name, kProbeBytes).status(); }
   // For files below `root`, which MakeFolder or a lock for writing has made.
   virtual std::unique_ptr<WriteBatch> NewBatch(const FilePath& root) = 0;
   // Follows symbolic links.
@@ -119,7 +120,7 @@ class StoreLayer : public Store {
   explicit StoreLayer(std::shared_ptr<Store> below) : below_(std::move(below)) {}
 
   absl::StatusOr<std::unique_ptr<FileSource>> Open(const FilePath& name) override;
-  absl::StatusOr<std::string> ReadHead(const FilePath& name) override;
+  absl::StatusOr<std::string> ReadHead(const FilePath& name, size_t bytes) override;
   absl::Status Probe(const FilePath& name) override;
   std::unique_ptr<WriteBatch> NewBatch(const FilePath& root) override;
   absl::StatusOr<FolderEntry> Stat(const FilePath& name) override;

@@ -313,6 +313,17 @@ groups:
             Its archive is behind, or has no first backup yet. Clients are not affected.
             Follow "An archive is behind" in the runbook.
 
+      - alert: FastpathArchiveTrouble
+        expr: sum by (job) (fastpath_archive_warnings) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: An archive of {{ $labels.job }} may not give back all that it should.
+          description: >-
+            A node lacks the archives' folder, cannot read or write a file, or has met another history.
+            `fastpath cluster status` names the table, the cause and the section of the runbook.
+
       - alert: FastpathArchiveGap
         expr: sum by (job) (increase(fastpath_archive_gaps_total[1h])) > 0
         labels:
@@ -320,7 +331,7 @@ groups:
         annotations:
           summary: An archive of {{ $labels.job }} has lost changes, so some times cannot be restored.
           description: >-
-            A journal was trimmed before its changes were archived, log time was repaired, or a file is missing
+            A journal was trimmed before its changes were archived, the clocks were wrong, or a file is missing
             or damaged. The archive goes on from a new backup. `fastpath backup windows` shows what remains.
 
       - alert: FastpathCertificateExpires

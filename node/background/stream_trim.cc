@@ -27,6 +27,7 @@ struct StreamTrim::Search {
   storage::BucketRange buckets;
   uint64_t trimmed = 0;
   partition::Stamp min_stamp = 0;
+  uint64_t aging_through = 0;  // Later records stay, whatever their stamps.
   uint64_t min_offset = 0;
   Spare spare;
   bool loses = false;  // The cut takes a record only for lack of room.
@@ -119,11 +120,19 @@ void StreamTrim::Look(const Replica& replica, const api::Stream& stream,
   const bool has_spare = spare.through > tally.trimmed && spare != searched.gone;
   const bool too_long = tally.bytes > share;
   const partition::TimeShifts& shifts = replica.machine()->shifts();
-  if (!too_long && !has_spare && shifts.Before(now, keep + keep / 16) < searched.oldest) return;
+  // A node that starts with a wrong date takes all records for old. An archive must not lose any
+  // so.
+  const bool young = env_.clock->Monotonic() - started_ < static_cast<Micros>(keep);
+  const bool guarded = journal && young && table.recovery_days() != 0;
+  const uint64_t aging_through = guarded ? replica.ArchivedOf(stream.space()) : UINT64_MAX;
+  const bool has_old =
+      aging_through > tally.trimmed && shifts.Before(now, keep + keep / 16) >= searched.oldest;
+  if (!too_long && !has_spare && !has_old) return;
   const Search search{.place = place,
                       .buckets = replica.machine()->buckets(),
                       .trimmed = tally.trimmed,
                       .min_stamp = shifts.Before(now, keep),
+                      .aging_through = aging_through,
                       .min_offset = too_long ? tally.end_offset() - (share - share / 8) : 0,
                       .spare = spare,
                       .low = tally.trimmed + 1,
@@ -154,8 +163,8 @@ void StreamTrim::Probe(const Search& search) {
           return;
         }
         const partition::Stamp stamp = row->origin.stamp;
-        const bool needless =
-            stamp < next.min_stamp || (middle <= next.spare.through && stamp < next.spare.before);
+        const bool needless = (stamp < next.min_stamp && middle <= next.aging_through) ||
+                              (middle <= next.spare.through && stamp < next.spare.before);
         if (needless || row->offset < next.min_offset) {
           next.loses = !needless;
           next.low = middle + 1;

@@ -64,6 +64,7 @@ class StreamTrim {
 
   const Environment env_;
   const Replicas& replicas_;
+  const Micros started_ = env_.clock->Monotonic();
   Micros next_look_ = 0;
   std::map<Place, Searched> searched_;
   size_t searches_ = 0;  // Under way.

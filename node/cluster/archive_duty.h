@@ -11,8 +11,8 @@ namespace fastpath::node {
 // groups split. 0: the map has no data group.
 uint32_t GroupOfArchiver(const api::Map& map, const api::Table& table);
 
-// `term` is that group's, and `start` counts the archivers of this process. A term has one leader,
-// which is one process, so each new archiver of a table gets a higher fence.
+// `term` is that group's, and `start` counts the archivers of this process, from any number. A term
+// has one leader, which is one process, so each new archiver of a table gets a higher fence.
 constexpr uint64_t FenceOfArchiver(uint64_t term, uint32_t start) { return term << 32 | start; }
 
 }  // namespace fastpath::node

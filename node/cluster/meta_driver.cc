@@ -275,6 +275,8 @@ MetaDriver::Settling::Round MetaDriver::FirstRoundOf(const api::Table& table,
 void MetaDriver::SettleTables(Replica& meta) {
   const api::Map& map = meta.machine()->map();
   const Micros now = env_.clock->Monotonic();
+  const Micros last_writes_wait =
+      std::max(kLastWritesWait_us, env_.options->archive_start_wait + kLastWritesWait_us / 2);
   std::set<uint32_t> unsettled;
   std::optional<absl::StatusOr<GroupRanges>> groups;  // Most calls find no table to settle.
   for (const api::Table& table : map.tables()) {
@@ -285,7 +287,7 @@ void MetaDriver::SettleTables(Replica& meta) {
       settling = {.state = table.state(),
                   .revision = table.revision(),
                   .round = FirstRoundOf(table, meta.machine()->version()),
-                  .retry_at = AwaitsArchiver(table) ? now + kLastWritesWait_us : 0};
+                  .retry_at = AwaitsArchiver(table) ? now + last_writes_wait : 0};
     }
     if (!groups) groups = DataGroupsOf(map);
     if (!groups->ok()) continue;

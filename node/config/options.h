@@ -114,6 +114,8 @@ struct NodeOptions {
   Micros scan_quiet = kScanQuiet_us;  // Tests lower it.
   // An idle group with a journal commits a time entry so often, which advances the journal's bound.
   Micros journal_time_every = 10'000'000;
+  // After its start, a node leaves the existing archives alone for so long.
+  Micros archive_start_wait = 0;
   Limits limits;
   // Timeouts and limits; ids and seed are filled in per replica.
   raft::Options raft = {.quiet_after = 2'000'000};

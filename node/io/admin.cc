@@ -388,6 +388,8 @@ void AddArchives(const api::Map& map, const ArchiveReport& report, Families& out
               MetricType::Gauge);
   for (const auto& [table, age_s] : report.ages_s) Families::Put(ages, {{"table", table}}, age_s);
   out.Counter("archive_failures_total", "Failed steps of archivers.", report.failures);
+  out.Gauge("archive_warnings", "Warnings of `cluster status` about archives.",
+            report.warnings.size());
   out.Counter("archive_gaps_total", "Times that an archive lost changes.", report.gaps);
 }
 

@@ -5,9 +5,10 @@
 
 #include <algorithm>
 #include <atomic>
-#include <functional>
+#include <chrono>
 #include <mutex>
 #include <optional>
+#include <random>
 #include <stop_token>
 #include <thread>
 #include <utility>
@@ -16,14 +17,14 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "client/backup/archive/archiver.h"
-#include "client/backup/archive/scrubber.h"
+#include "client/backup/archive/damage.h"
+#include "client/backup/archive/files.h"
+#include "client/backup/archive/keeper.h"
 #include "client/client.h"
 #include "node/cluster/archive_duty.h"
 #include "node/gateway/backups/callers_cluster.h"
 #include "node/io/resources.h"
 #include "node/node.h"
-#include "partition/auth/credentials.h"
-#include "partition/model/encoded.h"
 
 namespace fastpath::node {
 namespace {
@@ -31,9 +32,18 @@ namespace {
 using client::backup::kSecond_us;
 
 constexpr uint64_t kArchiveBehind_s = 120;  // The alert has the same limit.
-constexpr size_t kArchiveWarningsLimit = 5;
+constexpr size_t kArchiveWarningsLimit = 10;
 constexpr Micros kArchiveLogEvery_us = 60 * kSecond_us;
-constexpr Micros kArchiveSweepEvery_us = 3600 * kSecond_us;
+constexpr Micros kArchiveSearchEvery_us = 3600 * kSecond_us;
+constexpr Micros kArchiveSettling_us = 15 * kSecond_us;
+
+void LimitArchiveWarnings(std::vector<std::string>& warnings) {
+  for (std::string& warning : warnings) warning = client::backup::AsUtf8(warning);
+  if (warnings.size() <= kArchiveWarningsLimit) return;
+  const size_t more = warnings.size() - kArchiveWarningsLimit;
+  warnings.resize(kArchiveWarningsLimit);
+  warnings.push_back(absl::StrCat("has ", more, " more such warnings about archives"));
+}
 
 }  // namespace
 
@@ -48,9 +58,7 @@ struct Archivers::Shared {
     if (!connected.ok()) return connected.status();
     client::backup::ThreadCluster nodes(**connected, *options.storage.memory);
     const std::stop_callback interrupt(stop, [&nodes] { nodes.Stop(); });
-    api::Caller caller;
-    caller.set_key(auth::kNodeKey);
-    gateway::backups::CallersCluster cluster(nodes, std::move(caller));
+    gateway::backups::CallersCluster cluster(nodes);
     return work(cluster);
   }
 
@@ -64,36 +72,58 @@ struct Archivers::Shared {
     return living;
   }
 
+  client::backup::ArchiverOptions CommonOptions() const {
+    return {.save_every = options.save_every_us,
+            .turns = turns,
+            .not_before = started + options.start_wait_us};
+  }
+
+  // True: it is time to log one.
+  bool CountFailure(Micros now, Micros& log_at) {
+    ++failures;
+    if (now < log_at) return false;
+    log_at = now + kArchiveLogEvery_us;
+    return true;
+  }
+
   const Options options;
-  const std::shared_ptr<std::mutex> backup_turn = std::make_shared<std::mutex>();
+  // By the clock of a ThreadCluster, which is not the node's.
+  const Micros started =
+      std::chrono::steady_clock::now().time_since_epoch() / std::chrono::microseconds(1);
+  const std::shared_ptr<client::backup::BaseTurns> turns =
+      std::make_shared<client::backup::BaseTurns>();
   std::atomic<uint64_t> failures = 0;
   std::atomic<uint64_t> gaps = 0;
   std::mutex mutex;
   std::weak_ptr<client::Client> shared_client;  // It lives while a job runs. Guarded by `mutex`.
 };
 
-// One archiver or sweep, with its thread.
+// One archiver, with its thread.
 class Archivers::Job {
  public:
   struct News {
     uint64_t until_s = 0;  // The newest time that can be restored. 0: there is none yet.
-    std::string problem;   // Of the last step.
-    bool has_bad_files = false;
+    bool has_saved = false;
+    absl::Status problem;  // The outcome of the last step.
+    std::vector<std::string> warnings;
   };
 
   // `problem` is why this node's last archiver of the table has just ended, if it has.
-  Job(Shared& shared, api::Table table, uint64_t fence, Micros now, std::string problem)
-      : shared_(shared), table_(std::move(table)), began_(now), news_{0, std::move(problem)} {
-    Launch([this, fence](const std::stop_token& stop) {
+  Job(Shared& shared, api::Table table, uint64_t fence, Micros now, absl::Status problem)
+      : shared_(shared),
+        table_(std::move(table)),
+        began_(now),
+        news_{.problem = std::move(problem)} {
+    thread_ = std::jthread([this, fence](const std::stop_token& stop) {
+      pthread_setname_np(pthread_self(), "archive");
+      UseArenaOfJobs();
       const absl::Status end =
           shared_.WithCluster(stop, [&](auto& cluster) { return Archive(cluster, fence); });
       spdlog::info("archiver_ended table={} reason=\"{}\"", table_.name(),
                    absl::CEscape(end.message()));
       SetProblem(end);
+      ended_ = true;
     });
-  }
-  explicit Job(Shared& shared) : shared_(shared) {
-    Launch([this](const std::stop_token& stop) { Sweep(stop); });
   }
 
   const std::string& table() const { return table_.name(); }
@@ -108,20 +138,16 @@ class Archivers::Job {
   }
 
  private:
-  void Launch(std::function<void(const std::stop_token&)> work) {
-    thread_ = std::jthread([this, work = std::move(work)](const std::stop_token& stop) {
-      pthread_setname_np(pthread_self(), "archive");
-      UseArenaOfJobs();
-      work(stop);
-      ended_ = true;
-    });
-  }
-
   absl::Status Archive(client::backup::Cluster& cluster, uint64_t fence) {
     spdlog::info("archiver_started table={} fence={}", table_.name(), fence);
-    client::backup::ArchiverOptions options;
-    options.save_every = shared_.options.save_every_us;
-    options.backup_turn = shared_.backup_turn;
+    client::backup::ArchiverOptions options = shared_.CommonOptions();
+    options.warn = [this](const std::vector<std::string>& warnings) {
+      const std::lock_guard lock(mutex_);
+      news_.warnings = warnings;
+    };
+    options.inform = [this](const std::string& text) {
+      spdlog::info("archive table={} news=\"{}\"", table_.name(), absl::CEscape(text));
+    };
     options.saved = [this](const client::backup::ArchiveState& state) { Saved(state); };
     options.deletion_begun = [this] { return deleting(); };
     options.remark = [this](const std::string& text) {
@@ -133,43 +159,25 @@ class Archivers::Job {
       absl::Status status = archiver.Step();
       if (archiver.ended()) return status;
       SetProblem(status);
-      if (status.ok()) continue;
-      ++shared_.failures;
-      if (cluster.Monotonic() < log_at) continue;
-      log_at = cluster.Monotonic() + kArchiveLogEvery_us;
+      if (status.ok() || !shared_.CountFailure(cluster.Monotonic(), log_at)) continue;
       spdlog::error("archive_failed table={} reason=\"{}\"", table_.name(),
                     absl::CEscape(status.message()));
     }
   }
 
   void SetProblem(const absl::Status& status) {
-    const std::string message(status.message());
     const std::lock_guard lock(mutex_);
-    news_.problem = model::IsUtf8(message) ? message : absl::CHexEscape(message);
+    news_.problem = status;
   }
 
   // The first state is the predecessor's, whose gaps were counted already.
   void Saved(const client::backup::ArchiveState& state) {
     if (gaps_ && state.gaps() > *gaps_) shared_.gaps += state.gaps() - *gaps_;
-    gaps_ = state.gaps();
     const auto window = client::backup::WindowOf(state);
     const std::lock_guard lock(mutex_);
-    news_.until_s = window && !client::backup::NewestBaseLacksChanges(state) ? window->until_s : 0;
-    news_.has_bad_files = !state.bad_files().empty();
-  }
-
-  void Sweep(const std::stop_token& stop) {
-    const client::backup::Location& folder = shared_.options.storage.folder;
-    // Most clusters have no archives, and then need no client.
-    const absl::StatusOr<bool> any = Exists(folder / client::backup::kArchivesFolder);
-    absl::Status status = any.status();
-    if (any.value_or(false)) {
-      status = shared_.WithCluster(
-          stop, [&](auto& cluster) { return client::backup::SweepArchives(cluster, folder); });
-    }
-    if (status.ok() || stop.stop_requested()) return;
-    ++shared_.failures;
-    spdlog::error("archive_sweep_failed reason=\"{}\"", absl::CEscape(status.message()));
+    news_.has_saved = std::exchange(gaps_, state.gaps()).has_value();
+    news_.until_s = window && !client::backup::NewestBaseIsUseless(state) ? window->until_s : 0;
+    news_.problem = absl::OkStatus();
   }
 
   Shared& shared_;
@@ -183,24 +191,91 @@ class Archivers::Job {
   std::jthread thread_;  // It is the last member, so it ends before the others.
 };
 
-Archivers::Archivers(Options options) : shared_(std::make_unique<Shared>(std::move(options))) {}
+// The node's keeper, with its thread.
+class Archivers::Keeping {
+ public:
+  struct Duty {
+    bool leads = false;
+    bool has_journals = false;
+    uint64_t journals = 0;  // Counts their changes.
+  };
+
+  Keeping(Shared& shared, Duty duty) : shared_(shared), duty_(duty) {
+    thread_ = std::jthread([this](const std::stop_token& stop) {
+      pthread_setname_np(pthread_self(), "archive");
+      UseArenaOfJobs();
+      // Most clusters have no archives, and then need no client.
+      if (CurrentDuty().has_journals ||
+          Exists(folder() / client::backup::kArchivesFolder).value_or(false)) {
+        shared_.WithCluster(stop, [&](auto& cluster) { return Keep(cluster); }).IgnoreError();
+      }
+      ended_ = true;
+    });
+  }
+
+  bool ended() const { return ended_; }
+  void Interrupt() { thread_.request_stop(); }
+  std::vector<std::string> Exchange(Duty duty) {
+    const std::lock_guard lock(mutex_);
+    duty_ = duty;
+    return warnings_;
+  }
+
+ private:
+  const client::backup::Location& folder() const { return shared_.options.storage.folder; }
+  Duty CurrentDuty() {
+    const std::lock_guard lock(mutex_);
+    return duty_;
+  }
+
+  absl::Status Keep(client::backup::Cluster& cluster) {
+    client::backup::ArchiverOptions options = shared_.CommonOptions();
+    options.remark = [](const std::string& text) {
+      spdlog::warn("archive_sweep news=\"{}\"", absl::CEscape(text));
+    };
+    client::backup::Keeper keeper(cluster, folder(), options);
+    Micros log_at = 0;
+    for (Duty duty = CurrentDuty(); duty.leads || duty.has_journals; duty = CurrentDuty()) {
+      const absl::Status status = keeper.Step(duty.leads, duty.journals);
+      {
+        const std::lock_guard lock(mutex_);
+        warnings_ = keeper.Warnings();
+      }
+      if (!cluster.Sleep(kSecond_us).ok()) break;
+      if (status.ok() || !shared_.CountFailure(cluster.Monotonic(), log_at)) continue;
+      spdlog::error("archive_sweep_failed reason=\"{}\"", absl::CEscape(status.message()));
+    }
+    return absl::OkStatus();
+  }
+
+  Shared& shared_;
+  std::mutex mutex_;  // Guards the next two.
+  Duty duty_;
+  std::vector<std::string> warnings_;
+  std::atomic<bool> ended_ = false;
+  std::jthread thread_;  // It is the last member, so it ends before the others.
+};
+
+// A clone of this node may reach the same terms, so its fences must differ in their lower half.
+Archivers::Archivers(Options options)
+    : shared_(std::make_unique<Shared>(std::move(options))), starts_(std::random_device()() / 2) {}
 
 Archivers::~Archivers() {
   for (const auto& [journal, job] : archivers_) job->Interrupt();
-  if (sweep_ != nullptr) sweep_->Interrupt();
+  if (keeping_ != nullptr) keeping_->Interrupt();
   shared_->options.storage.stop();
 }
 
 // An archiver is never stopped here. It ends by itself once it sees a successor's files, or has
 // saved the last changes of a deleted table.
 void Archivers::Follow(const Node& node, Clock& clock) {
-  std::map<uint32_t, std::string> ends;
+  if (waits_until_ == 0) waits_until_ = clock.Monotonic() + shared_->options.start_wait_us;
+  std::map<uint32_t, absl::Status> ends;
   std::erase_if(archivers_, [&](const auto& entry) {
     if (!entry.second->ended()) return false;
     ends[entry.first] = entry.second->news().problem;
     return true;
   });
-  if (sweep_ != nullptr && sweep_->ended()) sweep_.reset();
   report_ = {.failures = shared_->failures, .gaps = shared_->gaps};
   const bool has_folder = !shared_->options.storage.folder.name().empty();
   std::set<uint32_t> journals;
@@ -211,18 +286,22 @@ void Archivers::Follow(const Node& node, Clock& clock) {
     const auto job = archivers_.find(table.journal().space());
     if (table.state() == api::DELETING && job != archivers_.end()) job->second->NoteDeletion();
   }
+  for (const auto& [journal, job] : archivers_) {
+    // The archive of an earlier table with this name says nothing about the present one.
+    if (journals.contains(journal)) Report(*job, clock);
+  }
+  LimitArchiveWarnings(report_.warnings);
   if (has_folder) {
-    SweepIfDue(node, std::move(journals), clock.Monotonic());
+    FollowKeeper(node, std::move(journals), clock.Monotonic());
   } else if (!journals.empty()) {
     report_.warnings.emplace_back(
         "cannot archive the tables with point-in-time recovery: give all nodes the same "
         "backup.folder");
   }
-  Report(clock);
 }
 
 void Archivers::StartArchiver(const Node& node, const api::Table& table, Micros now,
-                              const std::string& last_end) {
+                              const absl::Status& last_end) {
   if (archivers_.contains(table.journal().space())) return;
   const uint32_t group = GroupOfArchiver(node.directory().Base(), table);
   const Replica* replica = group == 0 ? nullptr : node.shard().Find(group);
@@ -238,49 +317,50 @@ void Archivers::StartArchiver(const Node& node, const api::Table& table, Micros 
       std::make_unique<Job>(*shared_, table, fence, now, last_end);
 }
 
-void Archivers::SweepIfDue(const Node& node, std::set<uint32_t> journals, Micros now) {
-  if (!std::ranges::includes(journals, journals_)) sweep_at_ = now;  // A journal is gone.
+void Archivers::FollowKeeper(const Node& node, std::set<uint32_t> journals, Micros now) {
+  if (journals != journals_) ++journal_changes_;
   journals_ = std::move(journals);
   const Replica* meta = node.shard().Find(0);
-  if (meta == nullptr || !meta->leader() || sweep_ != nullptr || now < sweep_at_) return;
-  sweep_at_ = now + kArchiveSweepEvery_us;
-  sweep_ = std::make_unique<Job>(*shared_);
+  const Keeping::Duty duty{meta != nullptr && meta->leader(), !journals_.empty(), journal_changes_};
+  if (!duty.leads) keep_at_ = 0;
+  if (keeping_ != nullptr && keeping_->ended()) keeping_.reset();
+  if (keeping_ == nullptr && (duty.has_journals || (duty.leads && now >= keep_at_))) {
+    keep_at_ = now + kArchiveSearchEvery_us;
+    keeping_ = std::make_unique<Keeping>(*shared_, duty);
+  }
+  if (keeping_ == nullptr) return;
+  std::vector<std::string> warnings = keeping_->Exchange(duty);
+  LimitArchiveWarnings(warnings);
+  report_.warnings.insert(report_.warnings.begin(), warnings.begin(), warnings.end());
 }
 
-void Archivers::Report(Clock& clock) {
+void Archivers::Report(const Job& job, Clock& clock) {
+  const Job::News news = job.news();
   const auto now_s = static_cast<uint64_t>(clock.Wall() / kSecond_us);
-  for (const auto& [journal, job] : archivers_) {
-    // The archive of an earlier table with this name says nothing about the present one.
-    if (!journals_.contains(journal)) continue;
-    const Job::News news = job->news();
-    auto age_s = static_cast<uint64_t>((clock.Monotonic() - job->began()) / kSecond_us);
-    if (news.until_s != 0) {
-      age_s = now_s - std::min(now_s, news.until_s);
-      report_.ages_s[job->table()] = age_s;
-    }
-    if (news.has_bad_files) {
-      report_.warnings.push_back(
-          absl::StrCat("has found missing or damaged files in the archive of table ", job->table(),
-                       ": `fastpath backup windows` names them"));
-    }
-    if (job->deleting() && !news.problem.empty()) {
-      report_.warnings.push_back(absl::StrCat("cannot archive the last writes of table ",
-                                              job->table(),
-                                              ", which is being deleted: ", news.problem));
-      continue;
-    }
-    if (age_s <= kArchiveBehind_s && (news.until_s != 0 || news.problem.empty())) continue;
-    const bool begun = news.until_s != 0;
-    const char* usual =
-        begun ? "see \"An archive is behind\" in RUNBOOK.md" : "it has no complete backup";
-    report_.warnings.push_back(absl::StrCat(
-        begun ? absl::StrCat("is ", age_s, " s behind with") : "has no restorable time in",
-        " the archive of table ", job->table(), ": ", news.problem.empty() ? usual : news.problem));
+  const Micros working = clock.Monotonic() - std::max(job.began(), waits_until_);
+  const bool begun = news.until_s != 0;
+  const uint64_t age_s = begun ? now_s - std::min(now_s, news.until_s)
+                               : static_cast<uint64_t>(std::max<Micros>(0, working) / kSecond_us);
+  if (begun) report_.ages_s[job.table()] = age_s;
+  report_.warnings.insert(report_.warnings.end(), news.warnings.begin(), news.warnings.end());
+  const auto warn = [&](const std::string& trouble, const char* usual) {
+    report_.warnings.push_back(absl::StrCat(trouble, " the archive of table ", job.table(), ": ",
+                                            news.problem.ok() ? usual : news.problem.message()));
+  };
+  // After a restart, the predecessor's state is old, and groups may still elect their leaders.
+  const bool passing = news.problem.ok() || absl::IsUnavailable(news.problem);
+  const bool settling = passing && !news.has_saved && working < kArchiveSettling_us;
+  if (job.deleting() && !news.problem.ok()) {
+    report_.warnings.push_back(absl::StrCat("cannot archive the last writes of table ", job.table(),
+                                            ", which is being deleted: ", news.problem.message()));
+  } else if (client::backup::IsMisplaced(news.problem)) {
+    warn("cannot continue", "");
+  } else if (begun && age_s > kArchiveBehind_s && !settling) {
+    warn(absl::StrCat("is ", age_s, " s behind with"),
+         "see \"An archive is behind\" in RUNBOOK.md");
+  } else if (!begun && (age_s > kArchiveBehind_s || (!news.problem.ok() && !settling))) {
+    warn("has no restorable time in", "it has no complete backup");
   }
-  if (report_.warnings.size() <= kArchiveWarningsLimit) return;
-  const size_t more = report_.warnings.size() - kArchiveWarningsLimit;
-  report_.warnings.resize(kArchiveWarningsLimit);
-  report_.warnings.push_back(absl::StrCat("has such warnings for ", more, " more tables"));
 }
 
 }  // namespace fastpath::node

@@ -1,5 +1,5 @@
-// Runs the archivers of the tables whose duty this node has, each on a thread of its own. On meta's
-// leader it also sweeps the archives of deleted tables (node/DESIGN.md "Archivers").
+// Runs the archivers of the tables whose duty this node has, each on a thread of its own. It also
+// runs the node's keeper of their place (node/DESIGN.md "Archivers").
 //
 // Threads: the node's executor, which it never blocks. Ownership: the destructor interrupts the
 // threads and waits for them.
@@ -37,6 +37,7 @@ class Archivers {
     client::backup::Storage storage;  // Without a folder, it only warns. The destructor stops it.
     client::Options access;           // Of the archivers' client.
     Micros save_every_us = 0;
+    Micros start_wait_us = 0;  // See ArchiverOptions::not_before.
   };
   explicit Archivers(Options options);
   ~Archivers();
@@ -47,20 +48,23 @@ class Archivers {
 
  private:
   class Job;
+  class Keeping;
   struct Shared;
 
   // Does nothing unless this node has the duty, and no archiver for the table.
   void StartArchiver(const Node& node, const api::Table& table, Micros now,
-                     const std::string& last_end);
-  void SweepIfDue(const Node& node, std::set<uint32_t> journals, Micros now);
-  void Report(Clock& clock);
+                     const absl::Status& last_end);
+  void FollowKeeper(const Node& node, std::set<uint32_t> journals, Micros now);
+  void Report(const Job& job, Clock& clock);
 
   const std::unique_ptr<Shared> shared_;
   std::map<uint32_t, std::unique_ptr<Job>> archivers_;  // By the space of their journal.
-  std::unique_ptr<Job> sweep_;
+  std::unique_ptr<Keeping> keeping_;
   std::set<uint32_t> journals_;  // The spaces of all journals in the last map.
-  Micros sweep_at_ = 0;
-  uint32_t starts_ = 0;
+  uint64_t journal_changes_ = 0;
+  Micros waits_until_ = 0;  // The end of the start's wait, by the node's clock.
+  Micros keep_at_ = 0;
+  uint32_t starts_;
   ArchiveReport report_;
 };
 

@@ -2,21 +2,26 @@
 
 #include <algorithm>
 #include <optional>
-#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "client/backup/archive/base_taker.h"
+#include "client/backup/archive/deletion.h"
 #include "client/backup/archive/files.h"
 #include "client/backup/archive/follower.h"
 #include "client/backup/archive/history.h"
 #include "client/backup/archive/scrubber.h"
 #include "client/backup/archive/tenure.h"
+#include "client/backup/archive/trouble.h"
 
 namespace fastpath::client::backup {
 namespace {
 
 constexpr Micros kArchiverTimeout_us = 3 * kSecond_us;
 constexpr Micros kArchiverRetry_us = kSecond_us;
+constexpr Micros kClaimRetry_us = 3 * kSecond_us;
+constexpr Micros kBasePoll_us = kSecond_us / 4;
 constexpr Micros kIdlePoll_us = 5 * kSecond_us;
 constexpr Micros kDeletionPoll_us = kSecond_us / 4;
 // By then, log time has passed the second from which a new base can be restored.
@@ -24,12 +29,8 @@ constexpr Micros kBaseSecondWait_us = kSecond_us + kSecond_us / 10;
 constexpr Micros kTimeEntryWait_us = kSecond_us / 4;
 // A table that is deleted in the middle of a change may never allow a first backup.
 constexpr int kRefusalsOfDeletedLimit = 3;
-constexpr int kScrubbingPercent = 1;  // Of the archiver's time.
-constexpr uint64_t kBackupAgeLimit_s = 7 * kDay_s;
-// After each failed backup the archiver waits twice as long, and gives the next cut twice as long.
-// The journal is not read during a cut.
-constexpr Micros kFirstBackupWait_us = 2 * kSecond_us;
-constexpr Micros kBackupWaitLimit_us = 30 * kSecond_us;
+constexpr Micros kTroublePatience_us = 60 * kSecond_us;
+constexpr Micros kUpgradePatience_us = 3600 * kSecond_us;
 
 }  // namespace
 
@@ -37,45 +38,38 @@ class Archiver::Impl {
  public:
   Impl(Cluster& cluster, Location folder, api::Table table, uint64_t fence, ArchiverOptions options)
       : cluster_(cluster),
-        folder_(std::move(folder)),
         table_(std::move(table)),
-        fence_(fence),
-        options_(std::move(options)) {}
+        options_(std::move(options)),
+        tenure_(cluster, std::move(folder), table_, fence) {}
 
   absl::Status Step() {
     if (ended()) return end_;
     absl::Status status = PauseUntil(NextDue());
     if (status.ok() && !follower_) status = TakeOver();
-    if (status.ok()) status = Follow();
-    if (absl::IsCancelled(status)) End(status);
-    if (!ended() && BackupIsDue()) status.Update(BackUp());
+    if (status.ok() && follower_) status = Follow();
+    if (!absl::IsCancelled(status) && !ended() && BaseIsDue()) status.Update(TakeBase());
+    if (absl::IsCancelled(status)) end_.Update(status);
     if (!ended() && deleting_ && !unsaved_) status.Update(ArchiveLastWrites(status));
-    if (tenure_) end_.Update(tenure_->status());
+    end_.Update(tenure_.status());
     const bool stuck = !follower_ || !follower_->following() || unsaved_;
-    not_before_ =
-        stuck ? cluster_.Monotonic() + std::min(kArchiverRetry_us, options_.save_every) : 0;
+    const Micros pause =
+        std::min(follower_ ? kArchiverRetry_us : kClaimRetry_us, options_.save_every);
+    not_before_ = stuck ? cluster_.Monotonic() + pause : 0;
+    Warn();
     return ended() ? end_ : status;
   }
 
-  bool ended() const { return !end_.ok() || (tenure_ && !tenure_->status().ok()); }
+  bool ended() const { return !end_.ok() || !tenure_.status().ok(); }
 
  private:
-  // A backup that is not complete yet. The archiver followed the journal before it began.
-  struct Begun {
-    std::string id;
-    uint64_t first_file = 0;
-    uint64_t bytes_before = 0;
-  };
-
   ArchiveStretch& stretch() { return *state_.mutable_stretches()->rbegin(); }
-  // Only a new backup lets the present be restored.
-  bool LacksBase() { return stretch().bases().empty() || NewestBaseLacksChanges(state_); }
   uint64_t WallSeconds() { return SecondAbove(static_cast<uint64_t>(cluster_.Wall()), 0); }
 
   Micros NextDue() {
     if (not_before_ != 0 || !follower_) return not_before_;
     if (deleting_) return cluster_.Monotonic() + kDeletionPoll_us;
-    return std::min({save_at_, hasten_at_, follower_->next_due()});
+    const Micros base_at = BaseIsDue() ? cluster_.Monotonic() + kBasePoll_us : INT64_MAX;
+    return std::min({save_at_, hasten_at_, base_at, follower_->next_due()});
   }
 
   bool DeletionIsNews() const { return !deleting_ && options_.deletion_begun(); }
@@ -89,21 +83,23 @@ class Archiver::Impl {
   }
 
   absl::Status TakeOver() {
-    const absl::StatusOr<api::Map> map = cluster_.LeadersMap(kArchiverTimeout_us);
-    if (!map.ok()) return map.status();
-    tenure_.emplace(cluster_, PathOfArchive(folder_, map->cluster_id(), table_), fence_);
     absl::Status damage;
-    absl::StatusOr<ArchiveState> found = tenure_->Claim(damage);
-    if (!found.ok()) return found.status();
+    auto found = tenure_.Claim(/*only_new=*/cluster_.Monotonic() < options_.not_before, damage);
+    if (!found.ok() || !found->has_value()) return found.status();
     if (!damage.ok()) Remark(absl::StrCat(damage.message(), ". It goes on from the state before"));
-    state_ = *std::move(found);
+    state_ = **std::move(found);
     if (state_.has_table()) {
       options_.saved(state_);
+      const auto unknown = UnknownBases(tenure_.archive(), state_);
+      if (unknown.ok() && !unknown->empty()) {
+        Remark(absl::StrCat("no state names ", (tenure_.archive() / kBasesFolder).string(), "/",
+                            absl::StrJoin(*unknown, ", "), ", so no node will delete that"));
+      }
     } else {
-      state_.set_format(kArchiveFormat);
-      state_.set_cluster_id(map->cluster_id());
       *state_.mutable_table() = table_;
     }
+    bases_.Abandon();  // Its writer may still run.
+    scrubber_.emplace(tenure_.archive(), state_, cluster_.memory());
     follower_.emplace(cluster_, state_, std::min<size_t>(options_.file_bytes, kFileEndBytes),
                       std::min(kIdlePoll_us, options_.save_every));
     return absl::OkStatus();
@@ -111,9 +107,13 @@ class Archiver::Impl {
 
   // While a save has failed, nothing is read. So memory is bounded, and the journal keeps the rest.
   absl::Status Follow() {
-    if (unsaved_) return Save();
+    if (unsaved_) return SaveAgain();
     if (!follower_->following()) return BeginStretch();
     if (cluster_.Monotonic() >= hasten_at_) HastenFirstSpan();
+    if (cluster_.Monotonic() >= listen_at_) {  // An operator may ask for a base, or a new place.
+      tenure_.ReadMemos().IgnoreError();
+      listen_at_ = cluster_.Monotonic() + kIdlePoll_us / 2;
+    }
     const bool due = cluster_.Monotonic() >= save_at_;
     absl::Status status = follower_->Read(due);
     const bool saves = due || follower_->full() || !follower_->gap().empty() || OpensSpan();
@@ -124,6 +124,13 @@ class Archiver::Impl {
     return saved.ok() ? status : saved;
   }
 
+  // The folder may never return, and the archiver must still end with its journal.
+  absl::Status SaveAgain() {
+    absl::Status status = Save();
+    if (unsaved_ && !ended() && !absl::IsUnavailable(status)) Describe().IgnoreError();
+    return status;
+  }
+
   // Idle groups would advance their bounds only after many seconds. They do so at once when they
   // are asked for the present. If that fails, the span opens at the usual time.
   void HastenFirstSpan() {
@@ -132,10 +139,10 @@ class Archiver::Impl {
     save_at_ = std::min(save_at_, cluster_.Monotonic() + kTimeEntryWait_us);
   }
 
-  // Whether a save would publish the first restorable time of the stretch.
+  // Whether a save would publish the first time of the newest base.
   bool OpensSpan() {
     if (stretch().bases().empty()) return false;
-    const uint64_t from_s = stretch().bases(0).from_s();
+    const uint64_t from_s = stretch().bases().rbegin()->from_s();
     return stretch().until_s() < from_s && from_s <= follower_->until_s();
   }
 
@@ -157,8 +164,7 @@ class Archiver::Impl {
     if (!status.ok() && !absl::IsNotFound(status)) return status;
     api::Table now = answer.reply.table();
     if (!status.ok() || now.journal().space() != table_.journal().space()) {
-      End(absl::NotFoundError(
-          absl::StrCat("table ", table_.name(), " was deleted, or its recovery was switched off")));
+      EndWithJournal();
       return end_;
     }
     deleting_ = now.state() == api::DELETING;
@@ -172,7 +178,7 @@ class Archiver::Impl {
   // The cluster keeps a deleted table until its journal is given up, or for two minutes.
   // `step` is the outcome of this step so far.
   absl::Status ArchiveLastWrites(const absl::Status& step) {
-    if (!follower_->following() || LacksBase()) {
+    if (!follower_->following() || bases_.lacking()) {
       if (!step.ok() && !absl::IsUnavailable(step)) ++refusals_of_deleted_;
       if (refusals_of_deleted_ < kRefusalsOfDeletedLimit) return absl::OkStatus();
       Remark(absl::StrCat("the table is deleted without a last backup: ", step.message()));
@@ -186,8 +192,8 @@ class Archiver::Impl {
     if (follower_->until_s() < needed_s) return status;
     if (!(status = Describe()).ok()) return status;
     status = Save();
-    if (unsaved_ || ended() || !follower_->following() || LacksBase()) return status;
-    status = MarkEnded(tenure_->archive(), stretch().until_s() + 1, /*has_last_writes=*/true);
+    if (unsaved_ || ended() || !follower_->following() || bases_.lacking()) return status;
+    status = MarkEnded(tenure_.archive(), stretch().until_s() + 1, /*has_last_writes=*/true);
     return status.ok() ? GiveUpJournal() : status;
   }
 
@@ -203,10 +209,10 @@ class Archiver::Impl {
     return status;
   }
 
-  void End(const absl::Status& why) {
+  void EndWithJournal() {
     if (ended()) return;
-    end_ = why;
-    if (!follower_ || !follower_->following()) return;
+    end_ = JournalIsGone(table_);
+    if (!follower_->following()) return;
     const absl::Status saved = Save();
     if (!saved.ok()) Remark(absl::StrCat("the last changes were not saved: ", saved.message()));
   }
@@ -214,32 +220,54 @@ class Archiver::Impl {
   // The changes are durable before the state that names them, and that before anything is deleted.
   absl::Status Save() {
     unsaved_ = true;
-    absl::Status status = follower_->following() ? SaveChanges() : absl::OkStatus();
-    if (status.ok()) status = ForgetLostBases();
+    absl::Status status = tenure_.Check();
+    if (status.ok()) status = TakeWitnesses();
+    if (status.ok() && follower_->following()) status = SaveChanges();
     if (!status.ok()) return status;
     if (!ended() && !deleting_) Scrub();
-    untidy_ |= DropOldBases(state_, WallSeconds());
-    const uint64_t first_file =
-        std::min(FirstNeededFile(state_), begun_ ? begun_->first_file : UINT64_MAX);
+    if (tenure_.unadopted().ok()) DropOldBases(state_, WallSeconds(), tenure_.place().running_s());
+    const uint64_t first_file = std::min(FirstNeededFile(state_), bases_.first_file());
     DropOldNotes(state_, first_file);
-    if (!(status = tenure_->Publish(state_)).ok()) return status;
+    if (WantsBase() && !bases_.named()) bases_.Name();
+    if (!(status = tenure_.Publish(state_)).ok()) return status;
     follower_->NotePublished(state_);
     unsaved_ = false;
     save_at_ = cluster_.Monotonic() + options_.save_every;
     options_.saved(state_);
     if (ended()) return status;
-    if (!(status = tenure_->DeleteOldStates()).ok() || !untidy_) return status;
-    const absl::StatusOr<bool> tidy =
-        tenure_->DeleteUnlisted(state_, first_file, begun_ ? begun_->id : "");
-    untidy_ = !tidy.value_or(false);
-    return tidy.status();
+    status = Tidy(first_file);
+    tidying_.Note(status, cluster_.Monotonic());
+    adoption_.Note(tenure_.unadopted(), cluster_.Monotonic());
+    Warn();
+    return status;
+  }
+
+  absl::Status TakeWitnesses() {
+    const absl::StatusOr<std::optional<ClockReading>> clocks = tenure_.Witness(state_);
+    if (!clocks.ok() || !clocks->has_value()) return clocks.status();
+    const Micros now = cluster_.Monotonic();
+    const Micros elapsed = now - std::exchange(compared_at_, now).value_or(now);
+    if (!CompareClocks(state_, **clocks, static_cast<uint64_t>(elapsed / kSecond_us))) return {};
+    Remark("log time and the clocks have differed, so the seconds of that period are refused");
+    state_.set_gaps(state_.gaps() + 1);
+    return absl::OkStatus();
+  }
+
+  absl::Status Tidy(uint64_t first_file) {
+    absl::Status status =
+        tenure_.Anchor(state_, taking_.Lasts(kTroublePatience_us) ? AsUtf8(taking_.text()) : "");
+    const bool tidy = state_.notes().discarded().empty() && first_file == deleted_below_;
+    if (!status.ok() || !tenure_.unadopted().ok() || tidy) return status;
+    const auto all = DeleteDiscarded(cluster_, tenure_.archive(), state_, first_file);
+    if (all.value_or(false)) deleted_below_ = first_file;
+    return all.status();
   }
 
   absl::Status SaveChanges() {
     ChangesFile& changes = follower_->buffer().file();
     if (!changes.changes().empty()) {
       changes.set_until_s(follower_->until_s());
-      if (absl::Status added = tenure_->Append(changes, state_); !added.ok()) return added;
+      if (absl::Status added = tenure_.Append(changes, state_); !added.ok()) return added;
       follower_->buffer() = ChangeBuffer();
     }
     stretch().set_until_s(follower_->until_s());
@@ -253,70 +281,42 @@ class Archiver::Impl {
                         ", until its next backup: ", follower_->gap()));
     EndStretch(state_, limit_s);
     follower_->Stop();
-    AbandonBackup();
+    bases_.Abandon();
     return absl::OkStatus();
   }
 
-  // Otherwise an archive whose folder was emptied would go on showing its window.
-  absl::Status ForgetLostBases() {
-    const absl::StatusOr<std::set<std::string>> lost = tenure_->LostBases(state_);
-    if (!lost.ok() || lost->empty()) return lost.status();
-    Remark(absl::StrCat("another program has removed backups from ", tenure_->archive().string(),
-                        ", so the times that need them cannot be restored"));
-    DropBases(state_, [&](const ArchiveBase& base) { return lost->contains(base.id()); });
-    state_.set_gaps(state_.gaps() + 1);
-    AbandonBackup();
-    return absl::OkStatus();
-  }
-
-  // The state keeps offering the times that need a bad file, since somebody may put it back.
+  // The state keeps listing a file that cannot be read, since it may return.
   void Scrub() {
     if (cluster_.Monotonic() < scrub_at_) return;
     scrub_at_ = cluster_.Monotonic() + options_.save_every;
-    const absl::Status found =
-        scrubber_.Check(tenure_->archive(), state_, options_.save_every / 100 * kScrubbingPercent);
-    if (found.ok()) return;
-    Remark(absl::StrCat(found.message(), ". The times up to the next backup cannot be restored"));
+    const ArchiveState before = state_;
+    const Scrubber::Found found = scrubber_->Check();
+    scrubbing_.Note(found.failure, cluster_.Monotonic());
+    if (found.damage.ok()) return;
+    if (!tenure_.Check().ok()) {  // The whole folder is gone, so the finding means nothing.
+      *state_.mutable_notes() = before.notes();
+      *state_.mutable_bad_files() = before.bad_files();
+      return;
+    }
+    Remark(absl::StrCat(found.damage.message(), ". The times that need it cannot be restored"));
     state_.set_gaps(state_.gaps() + 1);
+    state_.mutable_notes()->set_acknowledgements_due(tenure_.place().acknowledgements() + 1);
   }
 
-  bool BackupIsDue() {
-    if (!follower_ || !follower_->following() || unsaved_) return false;
-    if (cluster_.Monotonic() < backup_at_) return false;
-    if (LacksBase()) return true;
-    if (deleting_) return false;
-    if (begun_) return true;
-    const ArchiveBase& base = *stretch().bases().rbegin();
-    if (stretch().until_s() < base.from_s()) return false;
-    const uint64_t age_s = stretch().until_s() - base.from_s();
-    return age_s >= kBackupAgeLimit_s ||
-           (age_s >= options_.least_backup_age_s &&
-            state_.bytes_since_base() >= std::max(base.bytes(), options_.least_changes_bytes));
+  bool WantsBase() {
+    return follower_ && follower_->following() && bases_.IsDue(tenure_.bases_asked(), deleting_);
   }
+  bool BaseIsDue() { return !unsaved_ && WantsBase(); }
 
-  // The changes that are not saved yet go into the file `next_file`. So that file begins before the
-  // backup's moment in every shard.
-  absl::Status BackUp() {
-    const std::unique_lock turn(*options_.backup_turn, std::try_to_lock);
-    if (!turn.owns_lock()) return absl::OkStatus();
-    if (!begun_) begun_ = Begun{NewId(cluster_), state_.next_file(), state_.bytes_since_base()};
-    absl::Status followed;
-    CreateOptions create{.tables = {table_.name()},
-                         .id = begun_->id,
-                         .bytes_per_second = options_.backup_bytes_per_second,
-                         .cut_patience = backup_wait_};
-    create.after_page = [&] { return FollowDuringBackup(followed); };
-    const absl::StatusOr<Manifest> made =
-        CreateBackup(cluster_, tenure_->archive() / kBasesFolder, create);
-    if (ended()) return followed;
-    const absl::Status status = made.ok() ? AddBase(*made) : made.status();
-    // A next try with the same id resumes the backup, or replaces the pins that it has left.
-    const bool keeps_id = absl::IsUnavailable(status) || absl::IsAborted(status);
-    if (!status.ok() && !keeps_id) AbandonBackup();
-    backup_at_ = status.ok() ? 0 : cluster_.Monotonic() + backup_wait_;
-    backup_wait_ =
-        status.ok() ? kFirstBackupWait_us : std::min(2 * backup_wait_, kBackupWaitLimit_us);
-    if (!status.ok()) return status;
+  absl::Status TakeBase() {
+    absl::Status followed = bases_.named() ? absl::OkStatus() : Save();
+    if (ended() || !BaseIsDue() || !bases_.named()) return followed;
+    const absl::StatusOr<bool> taken =
+        bases_.Take(tenure_, [&] { return FollowDuringBackup(followed); });
+    if (ended() || !taken.value_or(true)) return followed;
+    taking_.Note(taken.status(), cluster_.Monotonic());
+    if (!taken.ok()) return taken.status();
+    hasten_at_ = cluster_.Monotonic() + kBaseSecondWait_us;
     const absl::Status saved = Save();
     return saved.ok() ? followed : saved;
   }
@@ -324,53 +324,52 @@ class Archiver::Impl {
   // An error ends the backup. Other failures of the archiver go to `followed`.
   absl::Status FollowDuringBackup(absl::Status& followed) {
     const bool due = cluster_.Monotonic() >= std::min(save_at_, follower_->next_due());
-    if (due || DeletionIsNews()) followed = Follow();
-    if (begun_ && !ended()) {
-      if (!deleting_ || LacksBase()) return absl::OkStatus();
+    if ((due || DeletionIsNews()) && cluster_.Monotonic() >= not_before_) {
+      followed = Follow();
+      not_before_ = unsaved_ ? cluster_.Monotonic() + kArchiverRetry_us : 0;
+    }
+    if (bases_.named() && !ended()) {
+      if (!deleting_ || bases_.lacking()) return absl::OkStatus();
       return absl::FailedPreconditionError("the backup was given up, since the table is deleted");
     }
     return absl::FailedPreconditionError(
         "the backup was given up, since the journal is not followed");
   }
 
-  absl::Status AddBase(const Manifest& made) {
-    if (made.tables(0).table().space() != table_.space() || made.restore_time() == 0 ||
-        made.shift_s() != stretch().shift_s()) {
-      return absl::FailedPreconditionError(
-          "the table or the cluster's time changed while the backup began");
+  void Warn() {
+    std::vector<std::string> warnings;
+    const auto add = [&](const char* trouble, absl::string_view why) {
+      warnings.push_back(absl::StrCat(trouble, " the archive of table ", table_.name(), ": ", why));
+    };
+    const absl::Status damage = NotedDamageOf(tenure_.archive(), state_);
+    const bool news = tenure_.place().acknowledgements() < state_.notes().acknowledgements_due() ||
+                      tenure_.place().acknowledgements() == 0;
+    if (!damage.ok() && (news || NewestBaseIsUseless(state_))) {
+      add("has found missing or damaged files in",
+          absl::StrCat(damage.message(), ". See \"An archive is damaged\" in RUNBOOK.md"));
     }
-    if (stretch().bases().empty()) hasten_at_ = cluster_.Monotonic() + kBaseSecondWait_us;
-    ArchiveBase& base = *stretch().add_bases();
-    base.set_id(made.id());
-    base.set_from_s(SecondAbove(made.restore_time(), made.shift_s()));
-    base.set_first_file(begun_->first_file);
-    base.set_bytes(TotalsOf(made).item_bytes);
-    state_.set_bytes_since_base(state_.bytes_since_base() - begun_->bytes_before);
-    begun_.reset();
-    untidy_ = true;
-    Remark(absl::StrCat("the archive has a new backup as of ", SecondText(base.from_s())));
-    return absl::OkStatus();
-  }
-
-  void AbandonBackup() {
-    begun_.reset();
-    untidy_ = true;
+    if (taking_.Lasts(kTroublePatience_us)) add("cannot take a new backup for", taking_.text());
+    if (scrubbing_.Lasts(kTroublePatience_us)) add("cannot check the files of", scrubbing_.text());
+    if (tidying_.Lasts(kTroublePatience_us)) add("cannot delete old files of", tidying_.text());
+    if (adoption_.Lasts(absl::IsUnimplemented(adoption_.status()) ? kUpgradePatience_us : 0)) {
+      add("saves, but neither guards nor shortens", adoption_.text());
+    }
+    options_.warn(warnings);
   }
 
   void Remark(const std::string& text) const { options_.remark(text); }
 
   Cluster& cluster_;
-  const Location folder_;
   const api::Table table_;
-  const uint64_t fence_;
   const ArchiverOptions options_;
-  std::optional<Tenure> tenure_;
+  Tenure tenure_;
   ArchiveState state_;                       // Ahead of the published one while `unsaved_`.
-  std::optional<JournalFollower> follower_;  // From the takeover on.
-  std::optional<Begun> begun_;               // Only while the follower is following.
-  Scrubber scrubber_{cluster_};
+  std::optional<JournalFollower> follower_;  // These two exist from the takeover on.
+  std::optional<Scrubber> scrubber_;
+  BaseTaker bases_{cluster_, options_, state_};
+  Trouble taking_, scrubbing_, tidying_, adoption_;
   bool unsaved_ = false;
-  bool untidy_ = true;  // The folder may have files that the state does not need.
+  uint64_t deleted_below_ = 0;  // The files of changes before this number are gone.
   bool deleting_ = false;
   uint64_t last_s_ = 0;  // Not 0: it includes every write from before the deletion.
   int refusals_of_deleted_ = 0;
@@ -378,8 +377,8 @@ class Archiver::Impl {
   Micros save_at_ = 0;
   Micros hasten_at_ = INT64_MAX;
   Micros scrub_at_ = 0;
-  Micros backup_at_ = 0;
-  Micros backup_wait_ = kFirstBackupWait_us;
+  Micros listen_at_ = 0;
+  std::optional<Micros> compared_at_;
   absl::Status end_;
 };
 

@@ -7,16 +7,24 @@
 // Threads: the job's; the callbacks run there. Ownership: the cluster outlives it.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <string>
+#include <vector>
 
 #include "client/backup/archive/archives.h"
 #include "client/backup/create.h"
 
 namespace fastpath::client::backup {
+
+// The archivers that share it take only a few bases at once. One of them has pins at a time, since
+// a group has few.
+struct BaseTurns {
+  std::atomic<int> taking = 0;
+  std::atomic<bool> pinning = false;
+};
 
 struct ArchiverOptions {
   // The latest restorable time trails by this, and by up to ten seconds for idle groups.
@@ -27,15 +35,21 @@ struct ArchiverOptions {
   uint64_t least_changes_bytes = 64u << 20;
   uint64_t least_backup_age_s = 3600;
   uint64_t backup_bytes_per_second = kBackupBytesPerSecond;
-  // The archivers that share it take their backups in turn, since a group has few pins.
-  std::shared_ptr<std::mutex> backup_turn = std::make_shared<std::mutex>();
+  std::shared_ptr<BaseTurns> turns = std::make_shared<BaseTurns>();
+  // No existing archive is changed before this time of the monotonic clock. By then, the original
+  // of a cloned cluster has saved a witness that the clone fails.
+  Micros not_before = 0;
   // Runs whenever a state has become durable or was taken over, also within a long step. See
   // WindowOf and ArchiveState.gaps.
   std::function<void(const ArchiveState&)> saved = [](const ArchiveState&) {};
   // A hint that the table's deletion has begun, which waits for the archiver. It is asked a few
   // times a second. Without it, the archiver finds out at its next save.
   std::function<bool()> deletion_begun = [] { return false; };
-  // Tells of gaps and backups, in a sentence for the log.
+  // Gets the lasting troubles of an archive that may still be current, after each step and save.
+  // Each continues a sentence that begins with "node 3 ".
+  std::function<void(const std::vector<std::string>&)> warn = [](const auto&) {};
+  // These two get sentences for the log: good news, and gaps or damage.
+  std::function<void(const std::string&)> inform = [](const std::string&) {};
   std::function<void(const std::string&)> remark = [](const std::string&) {};
 };
 
@@ -50,9 +64,9 @@ class Archiver {
   // Pauses until work is due, and does it. A step takes seconds, or as long as a backup, during
   // which it also follows the journal. After any failure the next step tries again, unless ended().
   absl::Status Step();
-  // The table or its journal is gone, a later archiver has taken over, or the cluster's port was
-  // stopped. The last step's status says which. That step has saved the changes that were read, if
-  // it could.
+  // The table or its journal is gone, another archiver must go on, or the cluster's port was
+  // stopped. The last step's status says which. If the journal is gone, that step has tried to save
+  // the changes that were read.
   bool ended() const;
 
  private:

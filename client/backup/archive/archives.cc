@@ -10,7 +10,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
+#include "client/backup/archive/clocks.h"
 #include "client/backup/archive/files.h"
+#include "client/backup/archive/place.h"
 #include "client/backup/folder.h"
 #include "client/backup/parallel.h"
 
@@ -19,7 +21,6 @@ namespace {
 
 constexpr size_t kSpansInTextLimit = 5;
 constexpr size_t kTablesInTextLimit = 10;
-constexpr size_t kShortClusterIdBytes = 4;
 
 using ArchivesByTable = std::map<std::string, std::vector<const Archive*>>;
 
@@ -121,37 +122,12 @@ absl::Status NotAtThatTime(const std::string& table, const std::vector<TimeSpan>
                                             SecondText(at_s), ": its archive ", has, more));
 }
 
-// The states go first, so that a crash leaves nothing that looks whole.
-absl::Status DeleteArchive(const Location& archive) {
-  const absl::Status status = RemoveAll(archive / kStateFolder);
-  if (!status.ok()) return status;
-  for (const char* part : {kChangesFolder, kBasesFolder}) {
-    if (absl::Status removed = RemoveAll(archive / part); !removed.ok()) return removed;
-  }
-  return RemoveAll(archive);
-}
-
-absl::Status SweepArchive(const Location& path, const api::Map& map, uint64_t now_s) {
-  const absl::StatusOr<Archive> archive = ReadArchive(path);
-  if (absl::IsNotFound(archive.status())) {
-    const absl::StatusOr<bool> half_deleted = Exists(path / kEndedName);
-    return half_deleted.value_or(false) ? DeleteArchive(path) : half_deleted.status();
-  }
-  if (!archive.ok()) return archive.status();
-  if (archive->state.cluster_id() != map.cluster_id()) return absl::OkStatus();
-  if (archive->ended_s == 0) return MarkEnded(path, now_s, /*has_last_writes=*/false);
-  const uint64_t kept_until_s = archive->ended_s + archive->table().recovery_days() * kDay_s;
-  return now_s > kept_until_s ? DeleteArchive(path) : absl::OkStatus();
-}
-
 }  // namespace
 
 std::vector<TimeSpan> SpansOf(const ArchiveState& state) {
   std::vector<TimeSpan> spans;
   for (const ArchiveStretch& stretch : state.stretches()) {
-    if (!stretch.bases().empty() && stretch.bases(0).from_s() <= stretch.until_s()) {
-      spans.push_back({stretch.bases(0).from_s(), stretch.until_s()});
-    }
+    for (const TimeSpan& span : TrustedSpansOf(state, stretch)) spans.push_back(span);
   }
   return JoinSpans(std::move(spans));
 }
@@ -186,9 +162,7 @@ uint64_t LatestTimeOf(const Archive& archive) {
   return WindowOf(archive.state).value_or(TimeSpan()).until_s;
 }
 
-std::string ShortClusterId(const Archive& archive) {
-  return absl::BytesToHexString(archive.state.cluster_id().substr(0, kShortClusterIdBytes));
-}
+std::string ShortClusterId(const Archive& archive) { return OwnerText(archive.state.cluster_id()); }
 
 bool IsOlderArchive(const Archive& a, const Archive& b) {
   const auto order = [](const Archive& archive) {
@@ -208,11 +182,6 @@ absl::Status CheckRestorable(const Archive& archive, uint64_t at_s) {
   return NotAtThatTime(archive.table().name(), spans, at_s);
 }
 
-Location PathOfArchive(const Location& folder, const std::string& cluster_id,
-                       const api::Table& table) {
-  return folder / kArchivesFolder / ArchiveId(cluster_id, table);
-}
-
 absl::StatusOr<Archive> ReadArchive(const Location& path) {
   absl::Status damage;
   absl::StatusOr<ArchiveState> state = ReadNewestState(path, damage);
@@ -223,20 +192,6 @@ absl::StatusOr<Archive> ReadArchive(const Location& path) {
   if (absl::IsDataLoss(ended)) damage.Update(ended);
   if (!ended.ok()) end.Clear();
   return Archive{path, *std::move(state), end.time_s(), end.has_last_writes(), damage};
-}
-
-absl::Status KnownDamageOf(const Archive& archive) {
-  if (!archive.damage.ok()) return archive.damage;
-  const ArchiveState& state = archive.state;
-  absl::StatusOr<std::vector<uint64_t>> bad =
-      std::vector<uint64_t>(state.bad_files().begin(), state.bad_files().end());
-  if (bad->empty() && !state.stretches().empty() && !state.stretches().rbegin()->bases().empty()) {
-    const ArchiveStretch& last = *state.stretches().rbegin();
-    bad = MissingChanges(archive.path, state, last.bases().rbegin()->first_file(), last.end_file());
-  }
-  if (!bad.ok() || bad->empty()) return bad.status();
-  return absl::DataLossError(PathOfChanges(archive.path, state, bad->front()).string() +
-                             " is missing or damaged");
 }
 
 absl::StatusOr<ArchiveListing> ListArchives(const Location& folder) {
@@ -331,26 +286,6 @@ absl::StatusOr<uint64_t> LatestCommonTime(const ArchiveListing& listing,
   }
   if (!of_needed && of_ended == 0) return absl::OutOfRangeError("no archive has a complete backup");
   return of_needed.value_or(of_ended);
-}
-
-// The map is read after the listing, so it knows the journal of every listed archive.
-absl::Status SweepArchives(Cluster& cluster, const Location& folder) {
-  const absl::StatusOr<std::vector<std::string>> names = NamesOrNone(folder / kArchivesFolder);
-  if (!names.ok() || names->empty()) return names.status();
-  const absl::StatusOr<api::Map> map = cluster.LeadersMap(0);
-  if (!map.ok()) return map.status();
-  std::set<std::string> live;
-  for (const api::Table& table : map->tables()) {
-    if (table.recovery_days() != 0) live.insert(ArchiveId(map->cluster_id(), table));
-  }
-  const uint64_t now_s = SecondAbove(static_cast<uint64_t>(cluster.Wall()), 0);
-  absl::Status failure;
-  for (const std::string& name : *names) {
-    if (IsId(name) && !live.contains(name)) {
-      failure.Update(SweepArchive(folder / kArchivesFolder / name, *map, now_s));
-    }
-  }
-  return failure;
 }
 
 }  // namespace fastpath::client::backup

@@ -48,10 +48,6 @@ struct Archive {
   const api::Table& table() const { return state.table(); }
 };
 
-// DataLoss names a file that is known to be damaged, or that the latest time needs and a listing
-// lacks. It reads no file.
-absl::Status KnownDamageOf(const Archive& archive);
-
 uint64_t LatestTimeOf(const Archive& archive);       // 0: no time can be restored.
 std::string ShortClusterId(const Archive& archive);  // As people give it to choose a cluster.
 // Orders the archives of one name: by their journals, and those of one journal by their progress.
@@ -60,9 +56,6 @@ bool IsOlderArchive(const Archive& a, const Archive& b);
 // OutOfRange, with the times that the archive has.
 absl::Status CheckRestorable(const Archive& archive, uint64_t at_s);
 
-// Requires that the table has a journal. `cluster_id` is the map's.
-Location PathOfArchive(const Location& folder, const std::string& cluster_id,
-                       const api::Table& table);
 // NotFound: no archiver has saved anything there yet.
 absl::StatusOr<Archive> ReadArchive(const Location& path);
 
@@ -88,10 +81,5 @@ absl::StatusOr<std::vector<Archive>> ChooseArchives(const ArchiveListing& listin
 absl::StatusOr<uint64_t> LatestCommonTime(const ArchiveListing& listing,
                                           const std::vector<std::string>& tables,
                                           const std::string& cluster = "");
-
-// Marks this cluster's archives whose journal is gone as ended, and deletes those that ended longer
-// ago than their window. It leaves the archives of other clusters alone. Any node may call it at
-// any time. Goes on after a failure, and returns the first.
-absl::Status SweepArchives(Cluster& cluster, const Location& folder);
 
 }  // namespace fastpath::client::backup

@@ -5,12 +5,14 @@
 #include <iterator>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "client/backup/archive/changes_codec.h"
 #include "client/backup/folder.h"
 #include "client/backup/parallel.h"
 #include "partition/model/changes.h"
+#include "partition/model/encoded.h"
 #include "partition/model/key.h"
 
 namespace fastpath::client::backup {
@@ -18,6 +20,7 @@ namespace {
 
 constexpr size_t kStateNameBytes = 36;
 constexpr size_t kChangesReadBytes = 64u << 10;
+constexpr std::string_view kNotesPrefix = "notes:";
 // The archiver may delete a state between a reader's listing and its reading.
 constexpr int kStateReadTries = 5;
 
@@ -42,9 +45,22 @@ bool StretchIsSound(const ArchiveState& state, const ArchiveStretch& stretch) {
          });
 }
 
+bool UnpackNotes(ArchiveState& state) {
+  if (state.ttls().empty() || state.ttls(0).from_s() != 0 || state.ttls(0).until_s() != 0 ||
+      !state.ttls(0).attribute().starts_with(kNotesPrefix)) {
+    return true;
+  }
+  std::string bytes;
+  const bool decodes =
+      absl::Base64Unescape(state.ttls(0).attribute().substr(kNotesPrefix.size()), &bytes);
+  state.mutable_ttls()->DeleteSubrange(0, 1);
+  return decodes && state.mutable_notes()->ParseFromString(bytes);
+}
+
 absl::StatusOr<ArchiveState> ReadStateFile(const Location& file) {
   ArchiveState state;
   if (absl::Status read = ReadSealed(file, state); !read.ok()) return read;
+  if (!UnpackNotes(state)) return Damaged(file, "its notes do not decode");
   if (absl::Status sound = CheckArchiveState(state); !sound.ok()) {
     return Damaged(file, sound.message());
   }
@@ -61,8 +77,8 @@ uint64_t SecondAbove(uint64_t log_time, uint64_t shift_s) {
   return SecondBelow(log_time + uint64_t{kSecond_us} - 1, shift_s);
 }
 
-std::string ArchiveId(const std::string& cluster_id, const api::Table& table) {
-  const uint64_t hash = model::XxHash64(cluster_id, table.journal().space());
+std::string ArchiveId(const std::string& owner, const api::Table& table) {
+  const uint64_t hash = model::XxHash64(owner, table.journal().space());
   return absl::StrFormat("%014d-%08x", table.journal().created() / 1000,
                          static_cast<uint32_t>(hash));
 }
@@ -78,10 +94,19 @@ bool IsStateName(std::string_view name) {
          name.find_first_not_of("0123456789-") == name.find('.');
 }
 
+bool IsClaimName(std::string_view name) {
+  uint64_t fence = 0;
+  return LeadingNumber(name, fence) && name == ClaimName(fence);
+}
+
 bool LeadingNumber(std::string_view name, uint64_t& number) {
   const char* const end = name.data() + name.size();
   const auto [rest, error] = std::from_chars(name.data(), end, number);
   return error == std::errc() && (rest == end || *rest == '-');
+}
+
+std::string AsUtf8(const std::string& text) {
+  return model::IsUtf8(text) ? text : absl::CHexEscape(text);
 }
 
 absl::StatusOr<std::vector<std::string>> NamesOrNone(const Location& folder) {
@@ -114,10 +139,21 @@ absl::Status CheckArchiveState(const ArchiveState& state) {
   if (!std::is_sorted(state.runs().begin(), state.runs().end(), by_file) ||
       !std::all_of(state.stretches().begin(), state.stretches().end(), sound) ||
       !std::all_of(state.bad_files().begin(), state.bad_files().end(), listed) ||
+      !std::ranges::all_of(state.notes().discarded(), IsId) ||
+      (!state.notes().begun().empty() && !IsId(state.notes().begun())) ||
       (state.stretches().empty() && !state.shards().empty())) {
     return absl::DataLossError("its parts do not fit together");
   }
   return absl::OkStatus();
+}
+
+std::string SealState(ArchiveState state) {
+  auto& ttls = *state.mutable_ttls();
+  ttls.Add()->set_attribute(std::string(kNotesPrefix) +
+                            absl::Base64Escape(state.notes().SerializeAsString()));
+  std::rotate(ttls.pointer_begin(), ttls.pointer_end() - 1, ttls.pointer_end());
+  state.clear_notes();
+  return Seal(state);
 }
 
 absl::StatusOr<ArchiveState> ReadNewestState(const Location& archive, absl::Status& damage) {

@@ -1,12 +1,18 @@
 // The names and formats of an archive's files. Never-change:
 //
 //   archives/ID/state/FENCE-SERIAL.json         ArchiveState, sealed. The highest name counts.
-//   archives/ID/state/FENCE-0000000000.claim    empty; an archiver with this fence has begun
-//   archives/ID/changes/FOLDER/NUMBER-FENCE.gz  ChangesFile. FOLDER is NUMBER / 256.
+//   archives/ID/state/FENCE-0000000000.claim    an archiver has begun. ArchiveNotes, sealed; or
+//   empty archives/ID/changes/FOLDER/NUMBER-FENCE.gz  ChangesFile. FOLDER is NUMBER / 256.
 //   archives/ID/backups/ID/                     a backup of the table
 //   archives/ID/ended.json                      ArchiveEnd, sealed
+//   archives/ID/retention.json                  ArchiveRetention, sealed
+//   archives/place-HEX, archives/probe-HEX      the marker and the probe. Only their names count.
+//   archives/tables-OWNER.json                  ArchiveRoster, sealed
 //
 // Numbers are decimal, and padded with zeros. `archive` is the folder archives/ID.
+//
+// A state's notes are stored as its first TTL attribute, "notes:" base64(ArchiveNotes). That entry
+// has no times, so released programs pass over it.
 //
 // Threads: any.
 #pragma once
@@ -28,19 +34,25 @@ inline constexpr char kStateFolder[] = "state";
 inline constexpr char kChangesFolder[] = "changes";
 inline constexpr char kBasesFolder[] = "backups";
 inline constexpr char kEndedName[] = "ended.json";
+inline constexpr char kRetentionName[] = "retention.json";
 inline constexpr uint64_t kChangesFilesPerFolder = 256;
 
 // The whole second that a log time has reached, and the first one that includes it.
 uint64_t SecondBelow(uint64_t log_time, uint64_t shift_s);
 uint64_t SecondAbove(uint64_t log_time, uint64_t shift_s);
 
-std::string ArchiveId(const std::string& cluster_id, const api::Table& table);
+// The name of the first archive that an owner makes of the table's journal.
+std::string ArchiveId(const std::string& owner, const api::Table& table);
 std::string StateName(uint64_t fence, uint64_t serial);
 std::string ClaimName(uint64_t fence);
 bool IsStateName(std::string_view name);
+bool IsClaimName(std::string_view name);
 // The number with which a name begins: a state's fence, or the number of a file or folder of
 // changes. False: the name is foreign.
 bool LeadingNumber(std::string_view name, uint64_t& number);
+
+// Escapes a message that names a file, if protobuf would refuse it.
+std::string AsUtf8(const std::string& text);
 
 // As NamesIn, but a missing folder is empty.
 absl::StatusOr<std::vector<std::string>> NamesOrNone(const Location& folder);
@@ -49,6 +61,7 @@ absl::Status WriteArchiveFile(const Location& file, std::string_view contents);
 
 // Checks all that readers and archivers rely on.
 absl::Status CheckArchiveState(const ArchiveState& state);
+std::string SealState(ArchiveState state);
 // NotFound: there is none. If the newest is damaged, it takes the one before, and sets `damage`.
 absl::StatusOr<ArchiveState> ReadNewestState(const Location& archive, absl::Status& damage);
 absl::Status MarkEnded(const Location& archive, uint64_t time_s, bool has_last_writes);

@@ -10,6 +10,29 @@
 #include "partition/commands/table_fields.h"
 
 namespace fastpath::client::backup {
+namespace {
+
+constexpr int kDiscardedLimit = 1024;  // Older ones stay in the store as unknown files.
+
+template <class Repeated, class Test>
+void EraseFields(Repeated& fields, const Test& test) {
+  fields.erase(std::remove_if(fields.begin(), fields.end(), test), fields.end());
+}
+
+// It also forgets the ended stretches that have no other bases.
+void DiscardBases(ArchiveState& state, const std::set<std::string>& ids) {
+  const auto named = [&](const auto& base) { return ids.contains(base.id()); };
+  auto& stretches = *state.mutable_stretches();
+  for (int i = stretches.size() - 1; i >= 0; --i) {
+    EraseFields(*stretches[i].mutable_bases(), named);
+    const bool open = i == stretches.size() - 1 && !state.shards().empty();
+    if (stretches[i].bases().empty() && !open) stretches.DeleteSubrange(i, 1);
+  }
+  EraseFields(*state.mutable_notes()->mutable_bases(), named);
+  state.mutable_notes()->mutable_discarded()->Add(ids.begin(), ids.end());
+}
+
+}  // namespace
 
 // The archiver sees a change of the attribute only some time later. Neither attribute counts in
 // between, so a restore may keep an expired item, but never drops a living one.
@@ -35,45 +58,75 @@ std::string TtlAttributeAt(const ArchiveState& state, uint64_t at_s) {
   return "";
 }
 
+const ArchiveBase* NewestBaseOf(const ArchiveState& state) {
+  if (state.stretches().empty() || state.stretches().rbegin()->bases().empty()) return nullptr;
+  return &*state.stretches().rbegin()->bases().rbegin();
+}
+
+const BaseNotes& NotesOf(const ArchiveState& state, const ArchiveBase& base) {
+  const auto& all = state.notes().bases();
+  const auto found = std::ranges::find(all, base.id(), &BaseNotes::id);
+  return found == all.end() ? BaseNotes::default_instance() : *found;
+}
+
+BaseNotes& MutableNotesOf(ArchiveState& state, const std::string& id) {
+  auto& all = *state.mutable_notes()->mutable_bases();
+  const auto found = std::ranges::find(all, id, &BaseNotes::id);
+  BaseNotes& notes = found == all.end() ? *all.Add() : *found;
+  notes.set_id(id);
+  return notes;
+}
+
+bool IsReadable(const ArchiveState& state, const ArchiveBase& base) {
+  return NotesOf(state, base).problem().empty();
+}
+
+ArchiveState WithoutUnreadableBases(ArchiveState state) {
+  std::set<std::string> unreadable;
+  for (const BaseNotes& base : state.notes().bases()) {
+    if (!base.problem().empty()) unreadable.insert(base.id());
+  }
+  DiscardBases(state, unreadable);
+  return state;
+}
+
+void DiscardBegun(ArchiveState& state) {
+  ArchiveNotes& notes = *state.mutable_notes();
+  if (!notes.begun().empty()) notes.add_discarded(notes.begun());
+  notes.clear_begun();
+}
+
+// The limit comes from a clock, so it discards nothing.
 void EndStretch(ArchiveState& state, uint64_t limit_s) {
   ArchiveStretch& stretch = *state.mutable_stretches()->rbegin();
-  stretch.set_until_s(std::min(stretch.until_s(), limit_s));
-  state.clear_shards();
-  state.set_gaps(state.gaps() + 1);
   std::set<std::string> unreached;
   for (const ArchiveBase& base : stretch.bases()) {
     if (base.from_s() > stretch.until_s()) unreached.insert(base.id());
   }
-  DropBases(state, [&](const ArchiveBase& base) { return unreached.contains(base.id()); });
+  stretch.set_until_s(std::min(stretch.until_s(), limit_s));
+  state.clear_shards();
+  state.set_gaps(state.gaps() + 1);
+  DiscardBases(state, unreached);
 }
 
-bool DropBases(ArchiveState& state, absl::FunctionRef<bool(const ArchiveBase&)> dropped) {
-  bool any = false;
-  auto& stretches = *state.mutable_stretches();
-  for (int i = stretches.size() - 1; i >= 0; --i) {
-    auto& bases = *stretches[i].mutable_bases();
-    const auto kept_end = std::remove_if(bases.begin(), bases.end(), dropped);
-    any |= kept_end != bases.end();
-    bases.erase(kept_end, bases.end());
-    const bool open = i == stretches.size() - 1 && !state.shards().empty();
-    if (bases.empty() && !open) stretches.DeleteSubrange(i, 1);
-  }
-  return any;
-}
-
-bool DropOldBases(ArchiveState& state, uint64_t now_s) {
+bool DropOldBases(ArchiveState& state, uint64_t now_s, uint64_t running_s) {
   const std::optional<TimeSpan> window = WindowOf(state);
   if (!window) return false;
+  const uint64_t length_s = state.table().recovery_days() * kDay_s;
   const uint64_t end_s = std::min(window->until_s, now_s);
-  const uint64_t edge_s = end_s - std::min(end_s, state.table().recovery_days() * kDay_s);
+  const uint64_t edge_s = end_s - std::min(end_s, length_s);
   std::set<std::string> earlier, old;
   for (const ArchiveStretch& stretch : state.stretches()) {
     for (const ArchiveBase& base : stretch.bases()) {
-      if (base.from_s() <= edge_s) old.merge(earlier);
+      if (base.from_s() <= std::min(edge_s, stretch.until_s()) && IsReadable(state, base) &&
+          NotesOf(state, base).running_s() + length_s <= running_s) {
+        old.merge(earlier);
+      }
       earlier.insert(base.id());
     }
   }
-  return DropBases(state, [&](const ArchiveBase& base) { return old.contains(base.id()); });
+  DiscardBases(state, old);
+  return !old.empty();
 }
 
 uint64_t FirstNeededFile(const ArchiveState& state) {
@@ -89,6 +142,16 @@ void DropOldNotes(ArchiveState& state, uint64_t first_file) {
   state.mutable_runs()->DeleteSubrange(0, runs);
   auto& bad = *state.mutable_bad_files();
   bad.erase(bad.begin(), std::lower_bound(bad.begin(), bad.end(), first_file));
+  auto& discarded = *state.mutable_notes()->mutable_discarded();
+  discarded.DeleteSubrange(0, std::max(0, discarded.size() - kDiscardedLimit));
+  const auto is_past = [&](const ArchiveSeconds& seconds) {
+    return !state.shards().empty() &&
+           std::ranges::none_of(state.stretches(), [&](const ArchiveStretch& stretch) {
+             return stretch.shift_s() == seconds.shift_s() &&
+                    (stretch.bases().empty() || stretch.bases(0).from_s() <= seconds.until_s());
+           });
+  };
+  EraseFields(*state.mutable_notes()->mutable_clocks()->mutable_withdrawn(), is_past);
   const std::vector<TimeSpan> spans = SpansOf(state);
   if (spans.empty()) return;
   int ttls = 0;

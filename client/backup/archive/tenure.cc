@@ -2,57 +2,221 @@
 
 #include <algorithm>
 
+#include "absl/strings/str_cat.h"
 #include "client/backup/archive/files.h"
-#include "client/backup/cut.h"
+#include "client/backup/archive/history.h"
 #include "client/backup/folder.h"
 
 namespace fastpath::client::backup {
 namespace {
 
-// The journal is not read meanwhile.
-constexpr Micros kDeletingSlice_us = 2 * kSecond_us;
+constexpr Micros kTenureTimeout_us = 3 * kSecond_us;
+constexpr Micros kLostArchiveWait_us = 600 * kSecond_us;
 
-std::vector<std::string> IdsOfBases(const ArchiveState& state) {
-  std::vector<std::string> ids;
-  for (const ArchiveStretch& stretch : state.stretches()) {
-    for (const ArchiveBase& base : stretch.bases()) ids.push_back(base.id());
-  }
-  return ids;
+absl::Status NotUpgraded() { return absl::UnimplementedError("some nodes are not upgraded yet"); }
+
+const api::Table* WithSameJournal(const api::Map& map, const api::Table& table) {
+  const auto found = std::ranges::find_if(map.tables(), [&](const api::Table& other) {
+    return other.journal().space() == table.journal().space();
+  });
+  return found == map.tables().end() ? nullptr : &*found;
 }
 
 }  // namespace
 
-absl::StatusOr<std::vector<std::string>> Tenure::ListStates() {
-  absl::StatusOr<std::vector<std::string>> names = NamesOrNone(archive_ / kStateFolder);
-  if (!names.ok()) return names;
-  for (const std::string& name : *names) {
-    uint64_t fence = 0;
-    if (LeadingNumber(name, fence) && fence > fence_) {
-      status_ = absl::AbortedError("a later archiver has taken " + archive_.string());
-    }
-  }
-  if (!status_.ok()) return status_;
-  return names;
+absl::Status JournalIsGone(const api::Table& table) {
+  return absl::NotFoundError(
+      absl::StrCat("table ", table.name(), " was deleted, or its recovery was switched off"));
 }
 
-// An archiver that cannot read the archive, for lack of its key, leaves it to the earlier one.
-absl::StatusOr<ArchiveState> Tenure::Claim(absl::Status& damage) {
-  absl::Status status = ReadNewestState(archive_, damage).status();
-  if (absl::IsDataLoss(status)) {
-    return absl::DataLossError(std::string(status.message()) +
-                               ". Switch the table's recovery off and on for a new archive");
+absl::Status Tenure::FindPlace() {
+  const absl::StatusOr<api::Map> map = cluster_.LeadersMap(kTenureTimeout_us);
+  if (!map.ok()) return map.status();
+  if (WithSameJournal(*map, table_) == nullptr) return status_ = JournalIsGone(table_);
+  cluster_id_ = map->cluster_id();
+  absl::StatusOr<PlaceView> view = ReadPlace(cluster_, cluster_id_, table_.journal().space());
+  if (!view.ok()) return view.status();
+  view_ = *std::move(view);
+  archive_ = view_.PathOf(folder_, table_);
+  return MakePlace(cluster_, folder_, *map, view_);
+}
+
+// An upgrade stops no archive. So one that was never adopted goes on without the marker.
+absl::Status Tenure::CheckPlace(bool has_states) {
+  unadopted_ = view_.upgraded ? CheckMarker(folder_, view_.place) : NotUpgraded();
+  const bool inherited = view_.AnchorOf(table_).state().empty() &&
+                         (has_states || table_.journal().space() <= view_.place.inherited());
+  const bool goes_on = !view_.upgraded || (inherited && IsMisplaced(unadopted_));
+  return goes_on ? absl::OkStatus() : unadopted_;
+}
+
+absl::StatusOr<ArchiveState> Tenure::ReadAnchored(const std::vector<std::string>& names,
+                                                  absl::Status& damage) {
+  const std::string anchor = view_.AnchorOf(table_).state();
+  const auto newest = std::find_if(names.rbegin(), names.rend(), IsStateName);
+  if (!anchor.empty() && (newest == names.rend() || *newest < anchor)) {
+    return absl::DataLossError(absl::StrCat(
+        "its last state ", (archive_ / kStateFolder / anchor).string(), " is missing"));
   }
-  if (!status.ok() && !absl::IsNotFound(status)) return status;
-  status = WriteArchiveFile(archive_ / kStateFolder / ClaimName(fence_), "");
-  if (status.ok()) status = ListStates().status();
-  if (!status.ok()) return status;
-  absl::StatusOr<ArchiveState> state = ReadNewestState(archive_, damage);
-  if (absl::IsNotFound(state.status())) return ArchiveState();
+  if (newest != names.rend()) return ReadNewestState(archive_, damage);
+  ArchiveState state;
+  state.set_format(kArchiveFormat);
+  state.set_cluster_id(view_.owner);
   return state;
 }
 
+// The files may return, and another node may have them. So the archive counts as lost only after
+// its anchor has stood still for long. A refusal may come from this node's configuration, and a new
+// archive might not be encrypted then. So that case needs an operator.
+absl::Status Tenure::ReplaceIfLost(const absl::Status& why) {
+  if (!unadopted_.ok() || !IsUnreadable(why)) return why;
+  const ArchiveAnchor old = view_.AnchorOf(table_);
+  if (!lost_ || lost_->anchor != old.state()) lost_ = Lost{old.state(), cluster_.Monotonic()};
+  const bool by_itself = absl::IsDataLoss(why);
+  const bool due = by_itself && cluster_.Monotonic() >= lost_->since + kLostArchiveWait_us;
+  if (!due && old.bases_asked() <= old.bases_done()) {
+    absl::Status told(
+        why.code(),
+        absl::StrCat(why.message(), ". If that cannot be mended, `fastpath backup base ",
+                     table_.name(), "` begins another archive",
+                     by_itself ? ", as the node does after ten minutes" : ""));
+    why.ForEachPayload([&](auto kind, const absl::Cord& value) { told.SetPayload(kind, value); });
+    return told;
+  }
+  const std::string notice = absl::StrCat(
+      "table ", table_.name(),
+      " has begun another archive, and its earlier times may be lost: ", why.message());
+  const auto replace = [&, id = NewId(cluster_)](ArchiveAnchor& anchor) {
+    if (anchor.archive() != old.archive() || anchor.state() != old.state()) return;
+    anchor.set_archive(id);
+    anchor.clear_state();
+  };
+  absl::Status status =
+      ChangePlace(cluster_, [&](ArchivePlace& place) { AddNotice(place, notice); }).status();
+  if (status.ok()) status = ChangeAnchor(cluster_, view_, table_, replace).status();
+  return status.ok() ? status_ = absl::AbortedError(notice) : status;
+}
+
+absl::Status Tenure::Leave() {
+  absl::Status left = LeaveArchives(cluster_, view_, table_.name());
+  if (!left.ok()) return left;
+  return status_ = absl::AbortedError(archive_.string() + " is from another history");
+}
+
+absl::StatusOr<Testimony> Tenure::Judge(const ArchiveWitnesses& witnesses) {
+  if (!view_.upgraded && witnesses.empty()) return Testimony();
+  absl::StatusOr<Testimony> testimony = JudgeWitnesses(cluster_, witnesses);
+  if (testimony.ok() && testimony->other_history) return Leave();
+  return testimony;
+}
+
+absl::StatusOr<Testimony> Tenure::JudgeFiles(const std::vector<std::string>& names,
+                                             const ArchiveState& state) {
+  // Only another history can have ended the archive of a table that lives afterwards.
+  const absl::StatusOr<bool> ended =
+      state.has_table() && view_.upgraded ? Exists(archive_ / kEndedName) : false;
+  if (!ended.ok()) return ended.status();
+  if (*ended) {
+    const absl::StatusOr<api::Map> map = cluster_.LeadersMap(kTenureTimeout_us);
+    if (!map.ok()) return map.status();
+    const api::Table* now = WithSameJournal(*map, table_);
+    if (now != nullptr && now->state() != api::DELETING) return Leave();
+  }
+  ArchiveNotes claim;
+  if (const auto name = std::find_if(names.rbegin(), names.rend(), IsClaimName);
+      name != names.rend()) {
+    const absl::Status read = ReadSealed(archive_ / kStateFolder / *name, claim);
+    if (!read.ok() && !IsUnreadable(read)) return read;  // Released programs' claims are empty.
+  }
+  claim.mutable_witnesses()->MergeFrom(state.notes().witnesses());
+  return Judge(claim.witnesses());
+}
+
+absl::Status Tenure::CheckAlone(const std::vector<std::string>& names) {
+  for (const std::string& name : names) {
+    uint64_t fence = 0;
+    if (LeadingNumber(name, fence) && fence > fence_ && !name.ends_with(".new")) {
+      status_ = absl::AbortedError("a later archiver has taken " + archive_.string());
+    }
+  }
+  return status_;
+}
+
+// It makes the same checks before and after it writes the claim. So an archiver that cannot read
+// the archive leaves it to the earlier one. Fences of two histories say nothing, so witnesses go
+// first.
+absl::StatusOr<std::optional<ArchiveState>> Tenure::Claim(bool only_new, absl::Status& damage) {
+  if (absl::Status found = FindPlace(); !found.ok()) return found;
+  for (bool claimed = false;; claimed = true) {
+    const absl::StatusOr<std::vector<std::string>> names = NamesOrNone(archive_ / kStateFolder);
+    absl::Status status = names.status();
+    if (status.ok()) status = CheckPlace(std::ranges::any_of(*names, IsStateName));
+    if (!status.ok()) {
+      lost_.reset();
+      return status;
+    }
+    absl::StatusOr<ArchiveState> state = ReadAnchored(*names, damage);
+    if (!state.ok()) {
+      if (!CheckAlone({view_.AnchorOf(table_).state()}).ok()) return status_;
+      return ReplaceIfLost(state.status());
+    }
+    absl::StatusOr<Testimony> testimony = JudgeFiles(*names, *state);
+    status = testimony.ok() ? CheckAlone(*names) : testimony.status();
+    if (!status.ok()) return status;
+    if (claimed) return *std::move(state);
+    if (only_new && state->has_table()) return std::nullopt;
+    ArchiveNotes claim;
+    *claim.mutable_witnesses() = std::move(testimony->witnesses);
+    published_ = ClaimName(fence_);
+    if (std::ranges::binary_search(*names, published_)) continue;
+    status = WriteArchiveFile(archive_ / kStateFolder / published_, Seal(claim));
+    if (!status.ok()) return status;
+  }
+}
+
+absl::Status Tenure::ReadMemos() {
+  absl::StatusOr<PlaceView> view = ReadPlace(cluster_, cluster_id_, table_.journal().space());
+  if (!view.ok()) return view.status();
+  if (view->owner != view_.owner || view->PathOf(folder_, table_) != archive_) {
+    return status_ = absl::AbortedError("the table begins another archive");
+  }
+  view_ = *std::move(view);
+  return CheckAlone({view_.AnchorOf(table_).state()});
+}
+
+// The next archiver begins with the files that it finds, if they reach the anchor.
+absl::Status Tenure::EndForLostFiles() {
+  return status_ = absl::AbortedError(
+             absl::StrCat((archive_ / kStateFolder / published_).string(),
+                          " is gone: a later archiver has taken over, or the folder has changed"));
+}
+
+absl::Status Tenure::Check() {
+  absl::Status status = ReadMemos();
+  if (status.ok() && view_.upgraded && view_.place.id().empty()) {
+    const absl::StatusOr<api::Map> map = cluster_.LeadersMap(kTenureTimeout_us);
+    status = map.ok() ? MakePlace(cluster_, folder_, *map, view_) : map.status();
+  }
+  if (status.ok()) status = CheckPlace(/*has_states=*/true);
+  if (!status.ok()) return status;
+  const absl::StatusOr<bool> there = Exists(archive_ / kStateFolder / published_);
+  return there.value_or(true) ? there.status() : EndForLostFiles();
+}
+
+absl::StatusOr<std::optional<ClockReading>> Tenure::Witness(ArchiveState& state) {
+  absl::StatusOr<Testimony> testimony = Judge(state.notes().witnesses());
+  if (!testimony.ok()) return testimony.status();
+  if (testimony->witnesses.empty()) {
+    unadopted_.Update(NotUpgraded());
+  } else if (state.notes().witnesses().empty() && WindowOf(state)) {
+    state.mutable_notes()->set_wants_base(true);  // The earlier files may mix two histories.
+  }
+  *state.mutable_notes()->mutable_witnesses() = std::move(testimony->witnesses);
+  return testimony->clocks;
+}
+
 absl::Status Tenure::Append(ChangesFile& changes, ArchiveState& state) {
-  changes.set_archive(archive_.filename());
+  changes.set_archive(ArchiveId(state.cluster_id(), state.table()));
   changes.set_number(state.next_file());
   changes.set_fence(fence_);
   if (absl::Status written = WriteChangesFile(archive_, changes); !written.ok()) return written;
@@ -66,92 +230,45 @@ absl::Status Tenure::Append(ChangesFile& changes, ArchiveState& state) {
   return absl::OkStatus();
 }
 
+// A state counts only beside its predecessor, since a mount may change at any moment.
 absl::Status Tenure::Publish(const ArchiveState& state) {
   const std::string newest = StateName(fence_, ++serial_);
-  const absl::Status written = WriteArchiveFile(archive_ / kStateFolder / newest, Seal(state));
-  if (!written.ok()) return written;
-  const absl::StatusOr<std::vector<std::string>> names = ListStates();
-  if (!names.ok()) return names.status();
-  old_states_.assign(names->begin(), std::lower_bound(names->begin(), names->end(), newest));
-  return absl::OkStatus();
+  absl::Status status = ReplaceFile(archive_ / kStateFolder / newest, SealState(state));
+  if (!status.ok()) return status;
+  const absl::StatusOr<std::vector<std::string>> names = NamesOrNone(archive_ / kStateFolder);
+  status = names.ok() ? CheckAlone(*names) : names.status();
+  if (!status.ok()) return status;
+  if (!std::ranges::binary_search(*names, newest)) return EndForLostFiles();
+  if (!std::ranges::binary_search(*names, published_)) {
+    RemoveAll(archive_ / kStateFolder / newest).IgnoreError();  // It would hide that folder's own.
+    return EndForLostFiles();
+  }
+  published_ = newest;
+  old_states_.assign(names->begin(), std::ranges::lower_bound(*names, newest));
+  return status;
 }
 
-absl::Status Tenure::DeleteOldStates() {
+absl::Status Tenure::Anchor(const ArchiveState& state, const std::string& base_failure) {
+  if (unadopted_.ok()) {
+    // A base counts as done once the latest time is restored from it.
+    const ArchiveBase* base = NewestBaseOf(state);
+    const bool reached = base != nullptr && base->from_s() <= state.stretches().rbegin()->until_s();
+    const auto now = ChangeAnchor(cluster_, view_, table_, [&](ArchiveAnchor& anchor) {
+      if (anchor.archive() != archive_.filename() || anchor.state() > published_) return;
+      anchor.set_state(published_);
+      if (reached) anchor.set_bases_done(std::max(anchor.bases_done(), state.notes().bases_done()));
+      anchor.set_base_failure(base_failure);
+    });
+    if (!now.ok()) return now.status();
+    if (now->state() != published_) return status_ = absl::AbortedError("the anchor has moved on");
+  }
   bool kept = false;
   for (auto name = old_states_.rbegin(); name != old_states_.rend(); ++name) {
     if (IsStateName(*name) && !std::exchange(kept, true)) continue;
-    const absl::Status removed = RemoveAll(archive_ / kStateFolder / *name);
+    absl::Status removed = RemoveAll(archive_ / kStateFolder / *name);
     if (!removed.ok()) return removed;
   }
   return absl::OkStatus();
-}
-
-absl::StatusOr<std::set<std::string>> Tenure::LostBases(const ArchiveState& state) {
-  const std::vector<std::string> ids = IdsOfBases(state);
-  std::set<std::string> lost;
-  if (ids.empty()) return lost;
-  absl::Status status;
-  const auto look_at = [&](const std::string& id) {
-    const absl::StatusOr<bool> there = Exists(archive_ / kBasesFolder / id / kManifestName);
-    status.Update(there.status());
-    if (!there.value_or(true)) lost.insert(id);
-  };
-  for (const std::string& id : std::set{ids.front(), ids.back()}) look_at(id);
-  if (!lost.empty()) std::for_each(ids.begin(), ids.end(), look_at);
-  if (!status.ok()) return status;
-  return lost;
-}
-
-// The backups are listed before the check for a successor, so none of them is a successor's.
-absl::StatusOr<bool> Tenure::DeleteUnlisted(const ArchiveState& state, uint64_t first_file,
-                                            const std::string& begun) {
-  absl::StatusOr<std::vector<std::string>> names = NamesOrNone(archive_ / kBasesFolder);
-  if (!names.ok()) return names.status();
-  if (absl::Status alone = ListStates().status(); !alone.ok()) return alone;
-  for (const std::string& id : IdsOfBases(state)) std::erase(*names, id);
-  std::erase(*names, begun);
-  const absl::StatusOr<bool> backups = DeleteBackups(*names);
-  const absl::StatusOr<bool> changes = DeleteChanges(first_file);
-  if (!backups.ok()) return backups.status();
-  if (!changes.ok()) return changes.status();
-  return *backups && *changes;
-}
-
-absl::StatusOr<bool> Tenure::DeleteBackups(const std::vector<std::string>& names) {
-  bool all = true;
-  for (const std::string& name : names) {
-    const Location backup = archive_ / kBasesFolder / name;
-    const absl::StatusOr<Manifest> manifest = ReadManifest(backup);
-    if (manifest.ok() && manifest->has_next()) DropPins(cluster_, *manifest);
-    const absl::Status deleted = IsId(name) ? DeleteBackup(backup) : RemoveAll(backup);
-    if (!deleted.ok() && !absl::IsAborted(deleted)) return deleted;
-    all &= deleted.ok();
-  }
-  return all;
-}
-
-absl::StatusOr<bool> Tenure::DeleteChanges(uint64_t first_file) {
-  const Micros end = cluster_.Monotonic() + kDeletingSlice_us;
-  const absl::StatusOr<std::vector<std::string>> folders = NamesOrNone(archive_ / kChangesFolder);
-  if (!folders.ok()) return folders.status();
-  const uint64_t first_folder = first_file / kChangesFilesPerFolder;
-  for (const std::string& name : *folders) {
-    const Location folder = archive_ / kChangesFolder / name;
-    uint64_t number = 0;
-    if (!LeadingNumber(name, number) || number > first_folder) continue;
-    if (number < first_folder) {
-      if (absl::Status removed = RemoveAll(folder); !removed.ok()) return removed;
-      if (cluster_.Monotonic() >= end) return false;
-      continue;
-    }
-    const absl::StatusOr<std::vector<std::string>> files = NamesOrNone(folder);
-    if (!files.ok()) return files.status();
-    for (const std::string& file : *files) {
-      if (!LeadingNumber(file, number) || number >= first_file) continue;
-      if (absl::Status removed = RemoveAll(folder / file); !removed.ok()) return removed;
-    }
-  }
-  return true;
 }
 
 }  // namespace fastpath::client::backup

@@ -184,12 +184,12 @@ class ObjectStore final : public Store, public std::enable_shared_from_this<Obje
     return std::make_unique<ObjectSource>(session_.objects, *std::move(object), *std::move(first));
   }
 
-  absl::StatusOr<std::string> ReadHead(const FilePath& name) override {
+  absl::StatusOr<std::string> ReadHead(const FilePath& name, size_t bytes) override {
     const absl::StatusOr<ObjectName> object = NameOfFile(name);
     if (!object.ok()) return object.status();
-    const absl::StatusOr<Objects::Piece> head = objects().Get(*object, 0, kHeadBytes, "");
+    const absl::StatusOr<Objects::Piece> head = objects().Get(*object, 0, bytes, "");
     if (!head.ok()) return head.status();
-    return head->bytes.substr(0, kHeadBytes);
+    return head->bytes.substr(0, bytes);
   }
 
   std::unique_ptr<WriteBatch> NewBatch(const FilePath& /*root*/) override {

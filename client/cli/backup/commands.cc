@@ -422,6 +422,7 @@ void AddBackupCommands(CLI::App& app, Context& context, Exit& exit) {
       ->allow_extra_args(false)
       ->needs("--at");
   AddTimeOptions(restore, *arguments);
+  AddPlaceCommands(*family, context, exit);
   for (CLI::App* command : {&create, &verify, &restore}) {
     command->add_flag("--quiet", arguments->quiet, "No progress, no summary");
   }

@@ -10,6 +10,7 @@
 #include "client/backup/archive/archives.h"
 #include "client/backup/create.h"
 #include "client/backup/restore.h"
+#include "client/cli/commands.h"
 #include "client/cli/context.h"
 #include "client/cli/progress.h"
 
@@ -58,6 +59,9 @@ Exit BackupFailed(const absl::Status& why, const std::string& advice = "");
 Exit RunRestore(
     Context& context, const BackupArguments& arguments, uint64_t stamp, const std::string& repeat,
     absl::FunctionRef<absl::Status(backup::Cluster&, const backup::RestoreOptions&)> restore);
+
+// place_commands.cc
+void AddPlaceCommands(CLI::App& family, Context& context, Exit& exit);
 
 // past_commands.cc
 struct ChosenPast {

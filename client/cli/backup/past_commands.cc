@@ -2,6 +2,7 @@
 // ChoosePast.
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -12,7 +13,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
+#include "client/backup/archive/clocks.h"
+#include "client/backup/archive/damage.h"
+#include "client/backup/archive/history.h"
 #include "client/backup/archive/past.h"
+#include "client/backup/archive/roster.h"
 #include "client/backup/left_out.h"
 #include "client/backup/parallel.h"
 #include "client/cli/backup/parts.h"
@@ -46,13 +51,39 @@ bool WillReach(const backup::ArchiveListing& listing, const std::vector<std::str
   });
 }
 
+absl::StatusOr<backup::ArchiveListing> ListByOwnClock(const backup::Location& folder) {
+  absl::StatusOr<backup::ArchiveListing> listing = backup::ListArchives(folder);
+  if (!listing.ok()) return listing;
+  const auto now_s = static_cast<uint64_t>(absl::ToUnixSeconds(absl::Now()));
+  for (backup::Archive& archive : listing->archives) backup::WithdrawIfAhead(archive.state, now_s);
+  return listing;
+}
+
+// It looks at the clusters of these `archives`.
+void WarnOfMissingArchives(const backup::Location& folder, const backup::ArchiveListing& listing,
+                           const std::vector<backup::Archive>& archives) {
+  std::set<std::string> owners;
+  for (const backup::Archive& archive : archives) owners.insert(archive.state.cluster_id());
+  for (const std::string& owner : owners) {
+    const auto tables = backup::TablesWithoutArchive(folder, owner, listing);
+    if (!tables.ok()) {
+      PrintNote(absl::StrCat("warning: cannot tell whether archives are missing: ",
+                             tables.status().message()));
+    }
+    for (const std::string& table : tables.value_or(std::vector<std::string>())) {
+      PrintNote(absl::StrCat("warning: table ", table, " is left out. Its recovery was on, but ",
+                             folder.string(), " has no readable archive of it"));
+    }
+  }
+}
+
 // Without `asked_s` it takes the latest time, and tells it.
 absl::StatusOr<ChosenPast> FindPast(const BackupArguments& arguments,
                                     std::optional<uint64_t> asked_s) {
   std::vector<std::string> names;
   for (const std::string& text : arguments.tables) names.push_back(text.substr(0, text.find('=')));
   for (bool told = false;; told = true) {
-    const auto listing = backup::ListArchives(arguments.location);
+    const auto listing = ListByOwnClock(arguments.location);
     if (!listing.ok()) return listing.status();
     const absl::StatusOr<uint64_t> at_s =
         asked_s ? *asked_s : backup::LatestCommonTime(*listing, names, arguments.cluster);
@@ -64,6 +95,7 @@ absl::StatusOr<ChosenPast> FindPast(const BackupArguments& arguments,
       for (const std::string& sentence : backup::PastLeftOut(*listing, *archives, choice)) {
         PrintNote(sentence);
       }
+      if (names.empty()) WarnOfMissingArchives(arguments.location, *listing, *archives);
       return ChosenPast{*at_s, *std::move(archives)};
     }
     if (!absl::IsOutOfRange(archives.status()) || !WillReach(*listing, names, *at_s)) {
@@ -118,7 +150,7 @@ std::optional<ChosenPast> ChoosePast(const BackupArguments& arguments, Exit& exi
 }
 
 Exit PrintWindows(Context& context, const BackupArguments& arguments) {
-  const auto listing = backup::ListArchives(arguments.location);
+  const auto listing = ListByOwnClock(arguments.location);
   if (!listing.ok()) return BackupFailed(listing.status());
   std::vector<absl::Status> damages(listing->archives.size());
   const absl::Status looked =
@@ -145,7 +177,8 @@ Exit PrintWindows(Context& context, const BackupArguments& arguments) {
     json.BeginObject().Name("table").String(table.name()).Name("cluster").String(cluster);
     json.Name("path").String(archive.path.string()).Name("state").String(state);
     json.Name("days").Number(table.recovery_days()).Name("spans").BeginArray();
-    const std::vector<backup::TimeSpan> spans = backup::SpansOf(archive.state);
+    const std::vector<backup::TimeSpan> spans =
+        backup::SpansOf(backup::WithoutUnreadableBases(archive.state));
     for (const backup::TimeSpan& span : spans) {
       const std::string from = backup::SecondText(span.from_s);
       const std::string until = backup::SecondText(span.until_s);
@@ -156,6 +189,7 @@ Exit PrintWindows(Context& context, const BackupArguments& arguments) {
     if (spans.empty()) add_row("-", "-");
   }
   context.json ? PrintLine(json.EndArray().text()) : PrintColumns(rows);
+  WarnOfMissingArchives(arguments.location, *listing, listing->archives);
   if (listing->archives.empty() && listing->unreadable.empty()) {
     PrintNote("warning: there is no archive in " + arguments.path);
   }

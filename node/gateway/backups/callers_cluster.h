@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "client/backup/cluster.h"
+#include "partition/auth/credentials.h"
 
 namespace fastpath::node::gateway::backups {
 
@@ -20,6 +21,11 @@ class CallersCluster final : public client::backup::Cluster {
     caller_.set_all_rights(true);
     if (caller_.has_temporary()) caller_.mutable_temporary()->set_expires(UINT64_MAX);
   }
+  // The node itself calls.
+  explicit CallersCluster(Cluster& nodes) : CallersCluster(nodes, {}) {
+    caller_.set_key(auth::kNodeKey);
+  }
+
   Pending Begin(Start start) override {
     return nodes_.Begin(
         [caller = caller_, start = std::move(start)](Core& core, Core::Done done) mutable {

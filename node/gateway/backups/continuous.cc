@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/internal/tables.h"
+#include "node/gateway/backups/callers_cluster.h"
 #include "node/gateway/backups/recoverable.h"
 #include "node/gateway/operations.h"
 #include "node/gateway/replicas.h"
@@ -50,10 +51,12 @@ struct RecoveryAnswerer {
     const auto work = [bare, must_read = !updates](const client::backup::Storage& storage,
                                                    client::backup::Cluster& nodes,
                                                    const BackupWorkers::Respond& respond) {
+      backups::CallersCluster as_node(nodes);
       const absl::StatusOr<api::Map> map = nodes.LeadersMap(0);
       const absl::StatusOr<backups::Recoverable> found =
-          map.ok() ? backups::ReadRecoverable(storage.folder, map->cluster_id(), bare.table)
-                   : map.status();
+          map.ok()
+              ? backups::ReadRecoverable(as_node, storage.folder, map->cluster_id(), bare.table)
+              : map.status();
       respond(!found.ok() && must_read
                   ? Render(InternalError(std::string(found.status().message())))
                   : RecoveryDescribed(found.value_or(bare), true));

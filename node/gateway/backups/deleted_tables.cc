@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "client/backup/archive/place.h"
 #include "node/gateway/backups/jobs.h"
 
 namespace fastpath::node::gateway::backups {
@@ -10,9 +11,17 @@ namespace {
 
 constexpr char kSystemBackupSuffix[] = "$DeletedTableBackup";  // No user's backup has a dollar.
 
-std::optional<SystemBackup> AsSystemBackup(backup::Archive archive, const api::Map& map) {
+absl::StatusOr<std::string> OwnerOfArchives(const Task& task) {
+  const absl::StatusOr<api::Map> map = task.cluster.LeadersMap(0);
+  if (!map.ok()) return map.status();
+  const auto place = backup::ReadPlace(task.cluster, map->cluster_id(), backup::kNoAnchor);
+  if (!place.ok()) return place.status();
+  return place->owner;
+}
+
+std::optional<SystemBackup> AsSystemBackup(backup::Archive archive, const std::string& owner) {
   const std::optional<backup::TimeSpan> window = backup::WindowOf(archive.state);
-  if (!archive.has_last_writes || !window || archive.state.cluster_id() != map.cluster_id()) {
+  if (!archive.has_last_writes || !window || archive.state.cluster_id() != owner) {
     return std::nullopt;
   }
   Job job;
@@ -33,11 +42,11 @@ std::optional<SystemBackup> AsSystemBackup(backup::Archive archive, const api::M
 absl::StatusOr<std::vector<SystemBackup>> ListSystemBackups(const Task& task) {
   auto listing = backup::ListArchives(task.storage.folder / backup::kArchivesFolder);
   if (!listing.ok()) return listing.status();
-  const absl::StatusOr<api::Map> map = task.cluster.LeadersMap(0);
-  if (!map.ok()) return map.status();
+  const absl::StatusOr<std::string> owner = OwnerOfArchives(task);
+  if (!owner.ok()) return owner.status();
   std::vector<SystemBackup> all;
   for (backup::Archive& archive : listing->archives) {
-    if (auto found = AsSystemBackup(std::move(archive), *map)) all.push_back(*std::move(found));
+    if (auto found = AsSystemBackup(std::move(archive), *owner)) all.push_back(*std::move(found));
   }
   return all;
 }
@@ -50,9 +59,9 @@ absl::StatusOr<std::optional<SystemBackup>> FindSystemBackup(const Task& task) {
   if (absl::IsNotFound(archive.status())) return none;
   if (!archive.ok()) return archive.status();
   if (!arn.ends_with(":table/" + archive->table().name() + "/backup/" + id)) return none;
-  const absl::StatusOr<api::Map> map = task.cluster.LeadersMap(0);
-  if (!map.ok()) return map.status();
-  return AsSystemBackup(*std::move(archive), *map);
+  const absl::StatusOr<std::string> owner = OwnerOfArchives(task);
+  if (!owner.ok()) return owner.status();
+  return AsSystemBackup(*std::move(archive), *owner);
 }
 
 bool IsSystemBackup(const Job& job) {

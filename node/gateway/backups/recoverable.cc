@@ -5,30 +5,37 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "client/backup/archive/clocks.h"
+#include "client/backup/archive/history.h"
 #include "client/backup/archive/past.h"
+#include "client/backup/archive/place.h"
 
 namespace fastpath::node::gateway::backups {
 namespace {
 
 constexpr double kLastSecond_s = 253'402'300'799;  // The end of the year 9999.
 
-Recoverable WithArchive(api::Table table, backup::Archive archive) {
-  const std::optional<backup::TimeSpan> window = backup::WindowOf(archive.state);
+Recoverable WithArchive(backup::Cluster& cluster, api::Table table, backup::Archive archive) {
+  backup::WithdrawIfAhead(archive.state,
+                          static_cast<uint64_t>(cluster.Wall() / backup::kSecond_us));
+  const auto window = backup::WindowOf(backup::WithoutUnreadableBases(archive.state));
   if (!window) return {std::move(table), std::nullopt, {}};
   return {std::move(table), std::move(archive), *window};
 }
 
-absl::StatusOr<Recoverable> FindDeleted(const Location& folder, const std::string& cluster_id,
+absl::StatusOr<Recoverable> FindDeleted(const Task& task, const std::string& cluster_id,
                                         const std::string& name, std::optional<uint64_t> at_s) {
-  const absl::StatusOr<backup::ArchiveListing> listing = backup::ListArchives(folder);
+  const absl::StatusOr<backup::ArchiveListing> listing = backup::ListArchives(task.storage.folder);
   if (!listing.ok()) return listing.status();
-  const std::string cluster = absl::BytesToHexString(cluster_id);
+  const auto place = backup::ReadPlace(task.cluster, cluster_id, backup::kNoAnchor);
+  if (!place.ok()) return place.status();
+  const std::string cluster = absl::BytesToHexString(place->owner);
   const absl::StatusOr<uint64_t> time_s =
       at_s ? absl::StatusOr<uint64_t>(*at_s) : backup::LatestCommonTime(*listing, {name}, cluster);
   if (!time_s.ok()) return time_s.status();
   const auto chosen = backup::ChooseArchives(*listing, {name}, *time_s, cluster);
   if (!chosen.ok()) return chosen.status();
-  return WithArchive(chosen->front().table(), chosen->front());
+  return WithArchive(task.cluster, chosen->front().table(), chosen->front());
 }
 
 }  // namespace
@@ -49,11 +56,13 @@ std::optional<uint64_t> SecondOf(const Task& task, const char* parameter) {
   return static_cast<uint64_t>(std::clamp(time->get_double().value_unsafe(), 0.0, kLastSecond_s));
 }
 
-absl::StatusOr<Recoverable> ReadRecoverable(const Location& folder, const std::string& cluster_id,
-                                            api::Table table) {
+absl::StatusOr<Recoverable> ReadRecoverable(backup::Cluster& cluster, const Location& folder,
+                                            const std::string& cluster_id, api::Table table) {
   if (table.recovery_days() != 0) {
-    auto archive = backup::ReadArchive(backup::PathOfArchive(folder, cluster_id, table));
-    if (archive.ok()) return WithArchive(std::move(table), *std::move(archive));
+    const auto place = backup::ReadPlace(cluster, cluster_id, table.journal().space());
+    if (!place.ok()) return place.status();
+    auto archive = backup::ReadArchive(place->PathOf(folder, table));
+    if (archive.ok()) return WithArchive(cluster, std::move(table), *std::move(archive));
     if (!absl::IsNotFound(archive.status())) return archive.status();
   }
   return Recoverable{std::move(table), std::nullopt, {}};
@@ -70,14 +79,14 @@ absl::StatusOr<Recoverable> FindRecoverable(const Task& task, const std::string&
       return absl::AbortedError("Table " + name +
                                 " is being deleted, and its archive still lacks its last writes");
     }
-    auto present = ReadRecoverable(task.storage.folder, map->cluster_id(), table);
+    auto present = ReadRecoverable(task.cluster, task.storage.folder, map->cluster_id(), table);
     if (!present.ok() || !at_s || (present->archive && *at_s >= present->window.from_s)) {
       return present;
     }
-    auto earlier = FindDeleted(task.storage.folder, map->cluster_id(), name, at_s);
+    auto earlier = FindDeleted(task, map->cluster_id(), name, at_s);
     return earlier.ok() && earlier->table.space() != table.space() ? earlier : present;
   }
-  auto deleted = FindDeleted(task.storage.folder, map->cluster_id(), name, at_s);
+  auto deleted = FindDeleted(task, map->cluster_id(), name, at_s);
   if (absl::IsNotFound(deleted.status())) return absl::NotFoundError("Table not found: " + name);
   return deleted;
 }

@@ -26,8 +26,8 @@ struct Recoverable {
 std::optional<uint64_t> SecondOf(const Task& task, const char* parameter);
 
 // For a table that exists.
-absl::StatusOr<Recoverable> ReadRecoverable(const Location& folder, const std::string& cluster_id,
-                                            api::Table table);
+absl::StatusOr<Recoverable> ReadRecoverable(backup::Cluster& cluster, const Location& folder,
+                                            const std::string& cluster_id, api::Table table);
 // Takes a deleted table of this cluster if that had the name at `at_s`, or the last one if no table
 // has the name. NotFound: there is none. OutOfRange: none has that time. Aborted: the latest time
 // is not known yet, since the table is being deleted.

@@ -5,6 +5,7 @@ import sys
 import time
 import traceback
 
+import archive_days
 import history
 import migration
 import pods
@@ -27,7 +28,7 @@ def passes(scenario):
     return True
 
 
-chosen = [scenario for module in (runbook, pods, recovery, history, migration, splits, point_in_time) for scenario in module.SCENARIOS
-          if "".join(sys.argv[1:]) in scenario.__name__]
+MODULES = (runbook, pods, recovery, history, migration, splits, point_in_time, archive_days)
+chosen = [scenario for module in MODULES for scenario in module.SCENARIOS if "".join(sys.argv[1:]) in scenario.__name__]
 with concurrent.futures.ThreadPoolExecutor(len(chosen)) as pool:
     sys.exit(0 if all(list(pool.map(passes, chosen))) else 1)

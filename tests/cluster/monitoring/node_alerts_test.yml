@@ -352,6 +352,18 @@ tests:
         exp_samples: [{labels: '{alertname="FastpathArchiveBehind"}', value: 1}]
       - {eval_time: 40m, expr: ALERTS, exp_samples: []}
 
+  - name: FastpathArchiveTrouble
+    interval: 1m
+    input_series:
+      - {series: 'up{job="fastpath-node", instance="a"}', values: 1x50}
+      - {series: 'fastpath_archive_warnings{job="fastpath-node", instance="a"}', values: 0x10 2x20 0x20}
+    promql_expr_test:
+      - {eval_time: 10m, expr: ALERTS, exp_samples: []}
+      - eval_time: 20m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{labels: '{alertname="FastpathArchiveTrouble"}', value: 1}]
+      - {eval_time: 40m, expr: ALERTS, exp_samples: []}
+
   - name: FastpathArchiveGap
     interval: 1m
     input_series:

@@ -7,3 +7,4 @@ fastpath_test(sim_backup bank_test.cc history_test.cc index_rows_test.cc many_ta
 fastpath_test(sim_archive archive_bank_test.cc archive_faults_test.cc archive_golden_test.cc archive_parts_test.cc
               archive_test.cc TIMEOUT 600)
 fastpath_test(sim_archive_room journal_room_test.cc memory_budget_test.cc TIMEOUT 600)
+fastpath_test(sim_archive_laws archive_clock_test.cc archive_damage_test.cc archive_place_test.cc TIMEOUT 600)

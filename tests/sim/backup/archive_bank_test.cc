@@ -196,6 +196,7 @@ struct LedgerCounts {
 void CountBases(const backup::ArchiveListing& listing, LedgerCounts& counts) {
   for (const backup::Archive& archive : listing.archives) {
     EXPECT_EQ(archive.state.gaps(), 0u);
+    EXPECT_FALSE(archive.state.notes().witnesses().empty());
     for (const backup::ArchiveBase& base : archive.state.stretches(0).bases()) {
       ++counts.backups;
       const auto manifest = backup::ReadManifest(archive.path / backup::kBasesFolder / base.id());
@@ -271,6 +272,8 @@ void RunLedger(uint64_t seed, LedgerCounts& counts) {
   ExpectEachSecond(ledger, crew.List(), first_s, seed, counts);
   CountBases(crew.List(), counts);
   const api::Map map = site.LeadersMap(0).value();
+  EXPECT_EQ(backup::ReadPlace(site, map.cluster_id(), backup::kNoAnchor)->owner, map.cluster_id())
+      << "a false alarm of another history";
   const auto on_drained = [&](const api::Member& voter) { return voter.node() == drained; };
   counts.moves += std::ranges::none_of(HolderOfId(map, 1)->voters(), on_drained) ? 1 : 0;
   const Report report = ExpectConsistent(site.simulation);

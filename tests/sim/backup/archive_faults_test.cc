@@ -119,7 +119,8 @@ TEST_F(ArchiveFaults, AStoreThatRefusesToDeleteStillArchives) {
     return verb == "remove" ? WatchedStore::kFails : WatchedStore::kWorks;
   };
   ChurnAndMark();
-  EXPECT_FALSE(archiver->Step().ok());
+  StepUntil([&] { return !warnings.empty(); });
+  EXPECT_THAT(warnings.at(0), HasSubstr("cannot delete old files"));
   ChurnAndMark();
   CatchUp();
   ExpectMarks();
@@ -135,7 +136,7 @@ TEST_F(ArchiveFaults, AnEarlierArchiverOverwritesNothingAndEnds) {
   ChurnAndMark();
   EXPECT_TRUE(absl::IsAborted(earlier->Step()));
   EXPECT_TRUE(earlier->ended());
-  EXPECT_EQ(FilesIn(backup::kChangesFolder).size(), 3u);
+  EXPECT_EQ(FilesIn(backup::kChangesFolder).size(), 2u);
   CatchUp();
   ExpectMarks();
   EXPECT_TRUE(absl::IsAborted(backup::Archiver(site, folder, table, 1).Step()));
@@ -146,8 +147,7 @@ TEST_F(ArchiveFaults, AnEarlierArchiverSparesTheBackupOfItsSuccessor) {
   const std::unique_ptr<backup::Archiver> earlier = NewArchiver();
   bool paused = false;
   store->fate = [&](const std::string& verb, const backup::FilePath& name) {
-    if (verb == "list" && name.filename() == backup::kBasesFolder && !std::exchange(paused, true)) {
-      options.backup_turn = std::make_shared<std::mutex>();
+    if (verb == "remove" && name.extension() == ".claim" && !std::exchange(paused, true)) {
       Start();
     }
     return WatchedStore::kWorks;
@@ -169,21 +169,6 @@ TEST_F(ArchiveFaults, ASuccessorFreesThePinsOfAnUnfinishedBackup) {
   EXPECT_EQ(backup::NamesIn(path() / backup::kBasesFolder)->size(), 1u);
 }
 
-TEST_F(ArchiveFaults, AnEmptiedFolderDoesNotLookWhole) {
-  Start();
-  const uint64_t lost_s = ChurnAndMark();
-  CatchUp();
-  std::filesystem::remove_all(path().name());
-  marks.clear();
-  StepUntil([&] { return state.gaps() > 0; });
-  EXPECT_THAT(remarks, HasSubstr("removed backups"));
-  CatchUp();
-  ChurnAndMark();
-  CatchUp();
-  EXPECT_TRUE(absl::IsOutOfRange(ItemsAt(lost_s).status()));
-  ExpectMarks();
-}
-
 TEST_F(ArchiveFaults, ADeletionOutlastsAShortOutageOfTheStore) {
   Start();
   Churn();
@@ -193,7 +178,7 @@ TEST_F(ArchiveFaults, ADeletionOutlastsAShortOutageOfTheStore) {
   const Micros end = site.Monotonic() + 60 * kSecond;
   StepUntil([&] { return site.Monotonic() >= end; });
   Heal();
-  ASSERT_EQ(backup::SweepArchives(site, folder), absl::OkStatus());
+  ASSERT_EQ(Sweep(), absl::OkStatus());
   EXPECT_EQ(Read().ended_s, 0u);
   EXPECT_TRUE(absl::IsNotFound(StepToTheEnd()));
   EXPECT_TRUE(Read().has_last_writes);
@@ -206,7 +191,7 @@ TEST_F(ArchiveFaults, ADeletionEndsWithoutItsArchiverAndTheArchiveSaysSo) {
   DeleteTheTable();
   AwaitDeletion();
   EXPECT_TRUE(absl::IsNotFound(StepToTheEnd()));
-  ASSERT_EQ(backup::SweepArchives(site, folder), absl::OkStatus());
+  ASSERT_EQ(Sweep(), absl::OkStatus());
   EXPECT_NE(Read().ended_s, 0u);
   EXPECT_FALSE(Read().has_last_writes);
 }
@@ -307,7 +292,7 @@ TEST_F(ArchiveFaults, ARepairOfTimeBeginsAnotherStretch) {
   api::Request repair;
   repair.mutable_cluster()->mutable_repair_time();
   ASSERT_EQ(site.Ask(repair, Target::Group(0)).code(), api::OK);
-  StepUntil([&] { return backup::SpansOf(state).size() == 2; });
+  StepUntil([&] { return state.stretches_size() == 2 && backup::SpansOf(state).size() == 2; });
   EXPECT_THAT(remarks, HasSubstr("time was repaired"));
   EXPECT_LE(Latest(), WallSecondOf(site) + 1);
   site.simulation.RunFor(2 * kSecond);  // A shift has whole seconds.

@@ -65,8 +65,8 @@ class FrozenArchive : public ArchiveSite {
       EXPECT_EQ(backup::KnownDamageOf(archive), absl::OkStatus());
       EXPECT_TRUE(archive.has_last_writes);
       EXPECT_EQ(backup::TtlAttributeAt(archive.state, at_s), "e");
-      EXPECT_EQ(archive.path,
-                backup::PathOfArchive(folder, archive.state.cluster_id(), archive.table()));
+      EXPECT_EQ(archive.path.filename(),
+                backup::ArchiveId(archive.state.cluster_id(), archive.table()));
       api::Table wanted = backup::PlainCopy(archive.table());
       wanted.set_name("at" + std::to_string(at_s));
       ASSERT_EQ(backup::RestoreAt(site, {{archive, wanted}}, at_s, {}), absl::OkStatus());

@@ -125,10 +125,14 @@ TEST(ArchiveChoice, DoesNotGuessBetweenClusters) {
 
 TEST(ArchiveHistory, AWrongClockAloneDropsNoBase) {
   ArchiveState state = ArchiveWith("a", {{100, 200}, {300, 400}}).state;
-  EXPECT_FALSE(DropOldBases(state, 1000 * kDay_s));
+  EXPECT_FALSE(DropOldBases(state, 1000 * kDay_s, kDay_s));
   state.mutable_stretches(1)->set_until_s(1000 * kDay_s);
-  EXPECT_FALSE(DropOldBases(state, 299 + kDay_s));
-  EXPECT_TRUE(DropOldBases(state, 300 + kDay_s));
+  EXPECT_FALSE(DropOldBases(state, 299 + kDay_s, kDay_s));
+  EXPECT_FALSE(DropOldBases(state, 1000 * kDay_s, kDay_s - 1));
+  MutableNotesOf(state, "300").set_problem("it is in cold storage");
+  EXPECT_FALSE(DropOldBases(state, 300 + kDay_s, kDay_s));
+  MutableNotesOf(state, "300").clear_problem();
+  EXPECT_TRUE(DropOldBases(state, 300 + kDay_s, kDay_s));
   EXPECT_EQ(SpansOf(state), (std::vector<TimeSpan>{{300, 1000 * kDay_s}}));
 }
 

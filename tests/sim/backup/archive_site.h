@@ -15,8 +15,11 @@
 #include <vector>
 
 #include "client/backup/archive/archiver.h"
+#include "client/backup/archive/damage.h"
+#include "client/backup/archive/deletion.h"
 #include "client/backup/archive/files.h"
 #include "client/backup/archive/past.h"
+#include "client/backup/archive/place.h"
 #include "client/backup/encrypted_store.h"
 #include "tests/sim/backup/site.h"
 #include "tests/sim/journal_check.h"
@@ -39,6 +42,19 @@ class WatchedStore final : public backup::StoreLayer {
     if (fate("list", folder) != kWorks) return Outage();
     return StoreLayer::List(folder, begin);
   }
+  absl::StatusOr<std::unique_ptr<backup::FileSource>> Open(const backup::FilePath& name) override {
+    if (absl::Status refused = refusal(name); !refused.ok()) return refused;
+    read_bytes += Stat(name).value_or(backup::FolderEntry()).bytes;
+    return StoreLayer::Open(name);
+  }
+  absl::StatusOr<std::string> ReadHead(const backup::FilePath& name, size_t bytes) override {
+    if (absl::Status refused = refusal(name); !refused.ok()) return refused;
+    read_bytes += bytes;
+    return StoreLayer::ReadHead(name, bytes);
+  }
+  absl::Status Probe(const backup::FilePath& name) override {
+    return ReadHead(name, backup::kProbeBytes).status();
+  }
   absl::Status RemoveAll(const backup::FilePath& name) override {
     return Do(fate("remove", name), [&] { return StoreLayer::RemoveAll(name); });
   }
@@ -46,6 +62,11 @@ class WatchedStore final : public backup::StoreLayer {
   // Runs before each "write", "list" and "remove". A write names its batch's folder.
   std::function<Fate(const std::string& verb, const backup::FilePath& name)> fate =
       [](const std::string&, const backup::FilePath&) { return kWorks; };
+  // Runs before each reading.
+  std::function<absl::Status(const backup::FilePath& name)> refusal = [](const backup::FilePath&) {
+    return absl::OkStatus();
+  };
+  uint64_t read_bytes = 0;
 
  private:
   class Batch final : public backup::WriteBatch {
@@ -80,6 +101,7 @@ class WatchedStore final : public backup::StoreLayer {
     return fate == kLosesAnswer ? Outage() : status;
   }
   void NoteWritten(const backup::FilePath& name) {
+    if (name.extension() != ".gz" && !backup::IsStateName(name.filename().native())) return;
     if (name.string().find("/backups/") != std::string::npos) return;
     const std::string contents = backup::ReadSmallFile(name).value();
     if (contents.starts_with("FPCRYPT")) return;  // Each try has another salt.
@@ -94,13 +116,16 @@ inline uint64_t WallSecondOf(Site& site) { return static_cast<uint64_t>(site.Wal
 // The table `things` has a window of one day.
 class ArchiveSite : public ::testing::Test {
  protected:
-  explicit ArchiveSite(const Scenario& scenario = Roomy(1)) : site(scenario) {
+  explicit ArchiveSite(const Scenario& scenario = Roomy(1),
+                       uint32_t version = partition::kCommandVersion)
+      : site(scenario, version) {
     EXPECT_TRUE(Ok(SetRecoveryDays(site.simulation, kTable, 1)));
     table = site.Describe(kTable, 0).value();
     options.save_every = 2 * kSecond;
     options.saved = [this](const backup::ArchiveState& saved) { state = saved; };
     options.deletion_begun = [this] { return deleting; };
     options.remark = [this](const std::string& text) { remarks += text + "\n"; };
+    options.warn = [this](const std::vector<std::string>& now) { warnings = now; };
   }
 
   std::unique_ptr<backup::Archiver> NewArchiver() {
@@ -119,6 +144,27 @@ class ArchiveSite : public ::testing::Test {
       ASSERT_LT(site.Monotonic(), end) << last << "\n" << remarks << state.DebugString();
       last = archiver->Step();
     }
+  }
+  // As a node does, it replaces an archiver that ends. Returns the outcome of the last step.
+  absl::Status WorkFor(Micros time) {
+    absl::Status last;
+    for (const Micros end = site.Monotonic() + time; site.Monotonic() < end;) {
+      if (archiver == nullptr || archiver->ended()) archiver = NewArchiver();
+      last = archiver->Step();
+    }
+    return last;
+  }
+  absl::Status Sweep() { return backup::SweepArchives(site, folder, swept); }
+  backup::PlaceView Place() {
+    return backup::ReadPlace(site, site.LeadersMap(0)->cluster_id(), backup::kAllAnchors).value();
+  }
+  void AddRunningHours(uint64_t hours) {
+    const auto add = [&](auto& place) { place.set_running_s(place.running_s() + hours * 3600); };
+    ASSERT_EQ(backup::ChangePlace(site, add).status(), absl::OkStatus());
+  }
+  void AskForBase() {
+    const auto ask = [](auto& anchor) { anchor.set_bases_asked(anchor.bases_asked() + 1); };
+    ASSERT_EQ(backup::ChangeAnchor(site, Place(), table, ask).status(), absl::OkStatus());
   }
   uint64_t Latest() const { return backup::WindowOf(state).value_or(backup::TimeSpan()).until_s; }
   void CatchUp() {
@@ -175,11 +221,14 @@ class ArchiveSite : public ::testing::Test {
     return Mark();
   }
 
-  backup::Location path() const { return backup::PathOfArchive(folder, state.cluster_id(), table); }
+  backup::Location path() const {
+    return folder / backup::kArchivesFolder / backup::ArchiveId(state.cluster_id(), table);
+  }
   backup::Archive Read() const { return backup::ReadArchive(path()).value(); }
-  absl::StatusOr<ItemsByKey> ItemsAt(uint64_t at_s) const {
+  absl::StatusOr<ItemsByKey> ItemsAt(uint64_t at_s) const { return ItemsIn(Read(), at_s); }
+  static absl::StatusOr<ItemsByKey> ItemsIn(const backup::Archive& archive, uint64_t at_s) {
     ItemsByKey items;
-    const absl::Status status = backup::ReadItemsAt(Read(), at_s, [&](const std::string& item) {
+    const absl::Status status = backup::ReadItemsAt(archive, at_s, [&](const std::string& item) {
       EXPECT_TRUE(items.emplace(model::DecodeItem(item)->Find("k")->text(), item).second);
       return absl::OkStatus();
     });
@@ -227,7 +276,10 @@ class ArchiveSite : public ::testing::Test {
     site.simulation.RunFor(8 * kSecond);
     site.ItemsOf(kTable);  // A write on a dead connection would end as unknown.
   }
-  void LetHoursPass(int hours) { RestartWithClocks(site.wall_offset + hours * 3600 * kSecond); }
+  void LetHoursPass(int hours) {
+    RestartWithClocks(site.wall_offset + hours * 3600 * kSecond);
+    AddRunningHours(hours);
+  }
 
   Site site;
   const std::shared_ptr<WatchedStore> store = std::make_shared<WatchedStore>();
@@ -238,6 +290,8 @@ class ArchiveSite : public ::testing::Test {
   std::unique_ptr<backup::Archiver> archiver;
   backup::ArchiveState state;  // The last one that an archiver has reported.
   std::string remarks;
+  std::vector<std::string> warnings;
+  backup::SweepNews swept;
   std::map<uint64_t, ItemsByKey> marks;
   int writes = 0;
   bool deleting = false;

@@ -130,7 +130,7 @@ TEST_F(Archives, AnEndedArchiveIsDeletedAfterItsWindowByItsOwnCluster) {
   Start();
   ChurnAndMark();
   CatchUp();
-  ASSERT_EQ(backup::SweepArchives(site, folder), absl::OkStatus());
+  ASSERT_EQ(Sweep(), absl::OkStatus());
   EXPECT_EQ(Read().ended_s, 0u);
   ASSERT_TRUE(Ok(SetRecoveryDays(site.simulation, kTable, 0)));
   ASSERT_TRUE(Ok(SetRecoveryDays(site.simulation, kTable, 1)));
@@ -139,16 +139,24 @@ TEST_F(Archives, AnEndedArchiveIsDeletedAfterItsWindowByItsOwnCluster) {
   Site other(Roomy(2));
   for (const Micros days : {0, 2}) {
     other.wall_offset = days * 86'400 * kSecond;
-    ASSERT_EQ(backup::SweepArchives(other, folder), absl::OkStatus());
+    ASSERT_EQ(backup::SweepArchives(other, folder, swept), absl::OkStatus());
   }
   for (const Micros hours : {0, 23}) {
     site.wall_offset = hours * 3600 * kSecond;
-    ASSERT_EQ(backup::SweepArchives(site, folder), absl::OkStatus());
+    ASSERT_EQ(Sweep(), absl::OkStatus());
     EXPECT_NE(Read().ended_s, 0u);
     ExpectMarks();
   }
   site.wall_offset = 25 * 3600 * kSecond;
-  ASSERT_EQ(backup::SweepArchives(site, folder), absl::OkStatus());
+  ASSERT_EQ(Sweep(), absl::OkStatus());
+  ExpectMarks();  // Neither the date nor running time is enough by itself.
+  AddRunningHours(25);
+  site.wall_offset = 0;
+  ASSERT_EQ(Sweep(), absl::OkStatus());
+  ExpectMarks();
+  EXPECT_TRUE(Place().anchors.empty());
+  site.wall_offset = 25 * 3600 * kSecond;
+  ASSERT_EQ(Sweep(), absl::OkStatus());
   EXPECT_FALSE(std::filesystem::exists(path().name()));
 }
 
@@ -216,12 +224,16 @@ TEST_F(Archives, TheJournalIsFollowedDuringALongBackup) {
 }
 
 TEST_F(Archives, ArchiversTakeTheirBackupsInTurn) {
-  archiver = NewArchiver();
-  std::unique_lock turn(*options.backup_turn);
-  for (int step = 0; step < 5; ++step) EXPECT_EQ(archiver->Step(), absl::OkStatus());
-  EXPECT_TRUE(state.stretches(0).bases().empty());
-  turn.unlock();
-  CatchUp();
+  options.turns->pinning = true;
+  int saves_without_base = 0;
+  options.saved = [&](const backup::ArchiveState& saved) {
+    state = saved;
+    if (saved.stretches(0).bases().empty() && ++saves_without_base == 5)
+      options.turns->pinning = false;
+  };
+  Start();
+  EXPECT_EQ(saves_without_base, 5);
+  EXPECT_FALSE(options.turns->pinning);
 }
 
 TEST_F(Archives, ItemsThatHadExpiredAreLeftOut) {

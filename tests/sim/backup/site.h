@@ -15,6 +15,7 @@
 
 #include "client/backup/create.h"
 #include "client/backup/restore.h"
+#include "partition/commands/command_version.h"
 #include "partition/model/codec.h"
 #include "tests/sim/bank.h"
 #include "tests/support/temp_directory.h"
@@ -27,10 +28,13 @@ using backup::Target;
 
 class Site final : public backup::Cluster {
  public:
-  explicit Site(const Scenario& scenario)
+  explicit Site(const Scenario& scenario, uint32_t version = partition::kCommandVersion)
       : simulation(scenario),
         host(&simulation.loop(), &simulation.fabric(), "backup", scenario.seed + 77,
              simulation.cluster().client_endpoints(), backup::kPatience_us) {
+    for (size_t node = 0; node < simulation.cluster().size(); ++node) {
+      simulation.cluster().UseProgram(node, version);
+    }
     StartCluster(simulation);
   }
 

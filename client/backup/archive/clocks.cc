@@ -1,0 +1,125 @@
+#include "client/backup/archive/clocks.h"
+
+#include <algorithm>
+
+namespace fastpath::client::backup {
+namespace {
+
+constexpr uint64_t kClockTolerance_s = 5;  // Nodes warn of the same distance.
+constexpr uint64_t kReaderTolerance_s = 120;
+constexpr uint64_t kForEver_s = UINT64_MAX / 2;
+constexpr int kLeapsLimit = 16;
+constexpr int kWithdrawalsLimit = 256;  // Beyond it, the last one grows.
+
+uint64_t LengthOfLeap(const ArchiveSeconds& leap) { return leap.until_s() - leap.from_s() + 1; }
+
+void WithdrawSeconds(ClockNotes& notes, uint64_t from_s, uint64_t until_s) {
+  auto& all = *notes.mutable_withdrawn();
+  const auto joins = [&](const ArchiveSeconds& other) {
+    return other.shift_s() == notes.shift_s() &&
+           (all.size() >= kWithdrawalsLimit ||
+            (other.from_s() <= until_s + 1 && from_s <= other.until_s() + 1));
+  };
+  const auto found = std::find_if(all.rbegin(), all.rend(), joins);
+  if (found != all.rend()) {
+    from_s = std::min(from_s, found->from_s());
+    until_s = std::max(until_s, found->until_s());
+  }
+  ArchiveSeconds& seconds = found == all.rend() ? *all.Add() : *found;
+  seconds.set_from_s(from_s);
+  seconds.set_until_s(until_s);
+  seconds.set_shift_s(notes.shift_s());
+}
+
+// Most leaps are only pauses of the cluster or of its archivers. The longest ones are kept.
+void NoteLeap(ClockNotes& notes, uint64_t log_s) {
+  auto& leaps = *notes.mutable_leaps();
+  if (leaps.size() >= kLeapsLimit) leaps.erase(std::ranges::min_element(leaps, {}, LengthOfLeap));
+  leaps.Add()->set_from_s(notes.log_s() + 1);
+  leaps.rbegin()->set_until_s(log_s - 1);
+}
+
+// Log time is ahead of the clock. If a leap explains that, its seconds are wrong, and so are those
+// from `since_s` on. False: none does, so the clock may be the wrong one.
+bool WithdrawLeap(ClockNotes& notes, uint64_t log_s, uint64_t since_s, uint64_t now_s) {
+  for (auto leap = notes.leaps().rbegin(); leap != notes.leaps().rend(); ++leap) {
+    const bool explains =
+        leap->until_s() >= now_s || now_s + LengthOfLeap(*leap) + kClockTolerance_s >= log_s;
+    if (leap->from_s() > now_s + kClockTolerance_s || !explains) continue;
+    WithdrawSeconds(notes, leap->from_s(), leap->until_s());
+    WithdrawSeconds(notes, std::max(since_s, leap->from_s()), std::max(now_s, leap->from_s()));
+    return true;
+  }
+  return false;
+}
+
+void EndDifference(ClockNotes& notes, uint64_t log_s) {
+  if (notes.differs_from_s() != 0) WithdrawSeconds(notes, notes.differs_from_s(), log_s);
+  notes.clear_differs_from_s();
+}
+
+// `log_s` is without the shift of the notes.
+void CompareWithWall(ClockNotes& notes, uint64_t log_s, TimeSpan wall, uint64_t elapsed_s) {
+  log_s = std::max(log_s, notes.log_s());
+  const uint64_t advance_s = log_s - notes.log_s();
+  if (advance_s > elapsed_s + kClockTolerance_s) NoteLeap(notes, log_s);
+  const uint64_t since_s =
+      wall.from_s - std::min(wall.from_s, std::max(advance_s, elapsed_s) + kClockTolerance_s);
+  const bool ahead = log_s > wall.until_s + kClockTolerance_s;
+  if (!ahead && log_s + kClockTolerance_s >= wall.from_s) {
+    EndDifference(notes, log_s);
+  } else if (!ahead || !WithdrawLeap(notes, log_s, since_s, wall.until_s)) {
+    if (notes.differs_from_s() == 0) notes.set_differs_from_s(std::min(notes.log_s() + 1, log_s));
+  }
+  notes.set_log_s(log_s);
+}
+
+}  // namespace
+
+bool CompareClocks(ArchiveState& state, const ClockReading& reading, uint64_t elapsed_s) {
+  ClockNotes& notes = *state.mutable_notes()->mutable_clocks();
+  if (notes.log_s() == 0) {
+    const bool older = !state.stretches().empty() && state.stretches().rbegin()->until_s() != 0;
+    notes.set_log_s(older ? state.stretches().rbegin()->until_s() : reading.log_s);
+    notes.set_shift_s(older ? state.stretches().rbegin()->shift_s() : reading.shift_s);
+  }
+  const int before = notes.withdrawn_size();
+  CompareWithWall(notes, reading.log_s + reading.shift_s - notes.shift_s(), reading.wall,
+                  elapsed_s);
+  // A repair declares that the clocks are right, so the earlier stretches end now at the latest.
+  if (reading.shift_s != notes.shift_s()) {
+    EndDifference(notes, kForEver_s);
+    WithdrawSeconds(notes, reading.wall.from_s, kForEver_s);
+    notes.clear_leaps();
+    notes.set_log_s(reading.log_s);
+    notes.set_shift_s(reading.shift_s);
+  }
+  return notes.withdrawn_size() > before;
+}
+
+void WithdrawIfAhead(ArchiveState& state, uint64_t now_s) {
+  const uint64_t log_s = state.notes().clocks().log_s();
+  if (log_s <= now_s + kReaderTolerance_s) return;
+  WithdrawLeap(*state.mutable_notes()->mutable_clocks(), log_s, now_s, now_s);
+}
+
+std::vector<TimeSpan> TrustedSpansOf(const ArchiveState& state, const ArchiveStretch& stretch) {
+  if (stretch.bases().empty() || stretch.bases(0).from_s() > stretch.until_s()) return {};
+  std::vector<TimeSpan> holes, spans;
+  for (const ArchiveSeconds& seconds : state.notes().clocks().withdrawn()) {
+    if (seconds.shift_s() != stretch.shift_s() || seconds.from_s() > stretch.until_s()) continue;
+    holes.push_back({seconds.from_s(), std::min(seconds.until_s(), stretch.until_s())});
+  }
+  std::ranges::sort(holes, {}, &TimeSpan::from_s);
+  uint64_t from_s = stretch.bases(0).from_s();
+  for (const TimeSpan& hole : holes) {
+    if (hole.from_s > from_s) spans.push_back({from_s, hole.from_s - 1});
+    from_s = std::max(from_s, hole.until_s + 1);
+  }
+  const bool open = &stretch == &*state.stretches().rbegin() && !state.shards().empty();
+  if (open) from_s = std::min(from_s, stretch.until_s());
+  if (from_s <= stretch.until_s()) spans.push_back({from_s, stretch.until_s()});
+  return spans;
+}
+
+}  // namespace fastpath::client::backup

@@ -1,0 +1,30 @@
+// Withdraws the seconds during which log time and the clocks differed. The writes of such a second
+// bear another time, so a restore to it would be wrong (DESIGN.md "Wrong clocks").
+//
+// Threads: any; no state.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "client/backup/archive/archives.h"
+
+namespace fastpath::client::backup {
+
+struct ClockReading {
+  uint64_t log_s = 0;  // The highest log time of the groups, without its shift.
+  uint64_t shift_s = 0;
+  TimeSpan wall;  // The archiver's clock before it asked, and after the answers.
+};
+
+// `elapsed_s` have passed since the last reading by a monotonic clock; 0 if another archiver took
+// it. Call it before the stretch grows. True: a new range of seconds is withdrawn.
+bool CompareClocks(ArchiveState& state, const ClockReading& reading, uint64_t elapsed_s);
+// For a reader, since no archiver may have run after the clocks were set right.
+void WithdrawIfAhead(ArchiveState& state, uint64_t now_s);
+
+// The seconds from the stretch's first base on that are not withdrawn, ascending. The archive's
+// last second always stays: it stands for the latest state, whatever the time was.
+std::vector<TimeSpan> TrustedSpansOf(const ArchiveState& state, const ArchiveStretch& stretch);
+
+}  // namespace fastpath::client::backup

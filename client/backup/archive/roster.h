@@ -1,0 +1,23 @@
+// The list of the tables whose recovery is on, beside their archives. After the loss of a cluster
+// nothing else tells of a table whose archive is missing.
+//
+// `folder` is the nodes' backup.folder. Threads: any.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "client/backup/archive/archives.h"
+
+namespace fastpath::client::backup {
+
+Location PathOfRoster(const Location& folder, const std::string& owner);
+absl::Status WriteRoster(const Location& folder, const std::string& owner, const api::Map& map);
+// The owner's tables of which the listing has no archive. Older clusters have no roster, and give
+// none.
+absl::StatusOr<std::vector<std::string>> TablesWithoutArchive(const Location& folder,
+                                                              const std::string& owner,
+                                                              const ArchiveListing& listing);
+
+}  // namespace fastpath::client::backup

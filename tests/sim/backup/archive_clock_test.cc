@@ -1,0 +1,110 @@
+// Archives of a cluster that has run with a wrong date.
+#include "client/backup/archive/clocks.h"
+#include "tests/sim/backup/archive_site.h"
+
+namespace fastpath::sim {
+namespace {
+
+constexpr Micros kMonth = Micros{30} * 86'400 * kSecond;
+
+class ArchiveClocks : public ArchiveSite {
+ protected:
+  ArchiveClocks() {
+    Start();
+    ChurnAndMark();
+    CatchUp();
+  }
+
+  void Boot(Micros offset) {
+    archiver.reset();
+    RestartWithClocks(offset);
+  }
+  // Writes, and returns a true second after that.
+  uint64_t ChurnAtWrongTime() {
+    Churn();
+    site.simulation.RunFor(3 * kSecond);
+    return static_cast<uint64_t>(site.host.Wall() / kSecond) - 1;
+  }
+  bool IsRefused(uint64_t at_s) const { return absl::IsOutOfRange(ItemsAt(at_s).status()); }
+  void Repair() {
+    api::Request repair;
+    repair.mutable_cluster()->mutable_repair_time();
+    ASSERT_EQ(site.Ask(repair, Target::Group(0)).code(), api::OK);
+    site.simulation.RunFor(3 * kSecond);
+  }
+};
+
+TEST_F(ArchiveClocks, ADateFarAheadDeletesNothingAndItsSecondsAreRefused) {
+  AskForBase();  // It would let the first one go.
+  WorkFor(10 * kSecond).IgnoreError();
+  Churn();  // Only the journal has these changes.
+  Boot(kMonth);
+  const uint64_t during_s = ChurnAtWrongTime();
+  WorkFor(20 * kSecond).IgnoreError();
+  EXPECT_EQ(state.gaps(), 0u);
+  ExpectMarks();
+
+  backup::Archive lost = Read();  // As a reader finds it if the cluster is lost now.
+  backup::WithdrawIfAhead(lost.state, during_s + 30);
+  EXPECT_TRUE(absl::IsOutOfRange(backup::CheckRestorable(lost, during_s)));
+
+  Boot(0);
+  const uint64_t after_s = ChurnAtWrongTime();
+  for (const bool repaired : {false, true}) {
+    if (repaired) Repair();
+    WorkFor(25 * kSecond).IgnoreError();
+    EXPECT_TRUE(IsRefused(during_s) && IsRefused(after_s)) << state.DebugString();
+    EXPECT_EQ(ItemsAt(Latest()).value(), site.ItemsOf(kTable));
+    ExpectMarks();
+  }
+  EXPECT_LE(Latest(), WallSecondOf(site) + 1);
+  EXPECT_FALSE(IsRefused(Latest() - 5));
+}
+
+TEST_F(ArchiveClocks, ARepairBeforeTheNextArchiverRefusesThemToo) {
+  Boot(kMonth);
+  const uint64_t during_s = ChurnAtWrongTime();
+  WorkFor(20 * kSecond).IgnoreError();
+  Boot(0);
+  Repair();
+  WorkFor(20 * kSecond).IgnoreError();
+  EXPECT_TRUE(IsRefused(during_s));
+  EXPECT_LE(Latest(), WallSecondOf(site) + 1);
+  ExpectMarks();
+}
+
+TEST_F(ArchiveClocks, SecondsAfterAShortLeapAreRefusedWhileLogTimeStaysAhead) {
+  Boot(40 * kSecond);
+  Churn();
+  Boot(0);
+  WorkFor(80 * kSecond).IgnoreError();
+  const uint64_t wrong_s = ChurnAtWrongTime();
+  WorkFor(5 * kSecond).IgnoreError();
+  EXPECT_TRUE(IsRefused(wrong_s)) << state.DebugString();
+  ExpectMarks();
+}
+
+TEST_F(ArchiveClocks, APauseOfTheClusterWithdrawsNothing) {
+  const uint64_t paused_s = WallSecondOf(site) + 1800;
+  marks[paused_s] = site.ItemsOf(kTable);
+  Boot(3600 * kSecond);
+  ChurnAndMark();
+  WorkFor(20 * kSecond).IgnoreError();
+  EXPECT_EQ(state.gaps(), 0u);
+  ExpectMarks();
+}
+
+TEST_F(ArchiveClocks, OneArchiversWrongClockCostsOnlyItsOwnPeriod) {
+  for (const Micros offset : {-kMonth, kMonth}) {
+    site.wall_offset = offset;
+    WorkFor(6 * kSecond).IgnoreError();
+    site.wall_offset = 0;
+    WorkFor(6 * kSecond).IgnoreError();
+    ChurnAndMark();
+    CatchUp();
+    ExpectMarks();
+  }
+}
+
+}  // namespace
+}  // namespace fastpath::sim

@@ -1,0 +1,259 @@
+// Archives whose folder is absent, copied or emptied, and clusters on older disks or programs.
+#include <filesystem>
+#include <string>
+
+#include "client/backup/archive/keeper.h"
+#include "client/backup/archive/roster.h"
+#include "partition/commands/command_version.h"
+#include "tests/sim/backup/archive_site.h"
+#include "tests/sim/split_all.h"
+
+namespace fastpath::sim {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+class ArchivePlace : public ArchiveSite {
+ protected:
+  ArchivePlace() { folder = folder / "mount"; }
+
+  void StartWithPast() {
+    Start();
+    ChurnAndMark();
+    CatchUp();
+  }
+  void ExpectItGoesOn() {
+    ChurnAndMark();
+    EXPECT_EQ(WorkFor(20 * kSecond), absl::OkStatus());
+    EXPECT_EQ(state.gaps(), 0u);
+    EXPECT_THAT(warnings, IsEmpty());
+    ExpectMarks();
+  }
+  void Unmount() const {
+    std::filesystem::rename(folder.name(), site.folder / "share");
+    std::filesystem::create_directory(folder.name());
+  }
+  void Mount() const {
+    std::filesystem::remove_all(folder.name());
+    std::filesystem::rename(site.folder / "share", folder.name());
+  }
+  backup::Location CopyOfFolder() const {
+    using enum std::filesystem::copy_options;
+    std::filesystem::copy(folder.name(), site.folder / "copy", recursive | overwrite_existing);
+    return folder.At(site.folder / "copy");
+  }
+
+  void SaveDisks() {
+    SimCluster& cluster = site.simulation.cluster();
+    for (size_t node = 0; node < cluster.size(); ++node) cluster.SaveDisk(node);
+  }
+  // A second call brings back the disks that the first has replaced.
+  void SwapDisks() {
+    archiver.reset();
+    SimCluster& cluster = site.simulation.cluster();
+    for (size_t node = 0; node < cluster.size(); ++node) cluster.Kill(node, Death::kProcess);
+    for (size_t node = 0; node < cluster.size(); ++node) cluster.RestoreDisk(node, DiskPart::kAll);
+    RestartWithClocks(0);
+  }
+  void RunKeepers(const std::vector<backup::Keeper*>& keepers, int seconds) {
+    for (int second = 0; second < seconds; ++second, site.simulation.RunFor(kSecond)) {
+      for (backup::Keeper* keeper : keepers) keeper->Step(keeper == keepers[0], 1).IgnoreError();
+    }
+  }
+};
+
+TEST_F(ArchivePlace, AnEmptyMountPointGetsNothingAndTheShareLosesNothing) {
+  StartWithPast();
+  for (const bool restarts : {true, false}) {
+    Unmount();
+    if (restarts) archiver.reset();
+    ChurnAndMark();
+    EXPECT_TRUE(backup::IsMisplaced(WorkFor(10 * kSecond)));
+    EXPECT_EQ(Sweep(), absl::OkStatus());
+    EXPECT_TRUE(std::filesystem::is_empty(folder.name()));
+    Mount();
+    ExpectItGoesOn();
+  }
+}
+
+TEST_F(ArchivePlace, TheShareMayGoAtEveryOperation) {
+  StartWithPast();
+  for (int number = 1; number <= 16; ++number) {
+    AskForBase();
+    ChurnAndMark();
+    int left = number;
+    store->fate = [&](const std::string&, const backup::FilePath&) {
+      if (--left == 0) Unmount();
+      return WatchedStore::kWorks;
+    };
+    while (left > 0) WorkFor(kSecond).IgnoreError();
+    store->fate = WatchedStore().fate;
+    Mount();
+    WorkFor(8 * kSecond).IgnoreError();
+  }
+  ExpectItGoesOn();
+}
+
+TEST_F(ArchivePlace, AMoveWaitsUntilTheLastStateHasArrived) {
+  StartWithPast();
+  const backup::Location old = folder, copy = CopyOfFolder();
+  ExpectItGoesOn();
+  folder = copy;
+  archiver.reset();
+  ChurnAndMark();
+  EXPECT_THAT(WorkFor(20 * kSecond).ToString(), HasSubstr(Place().AnchorOf(table).state()));
+  folder = old;
+  folder = CopyOfFolder();
+  ExpectItGoesOn();
+}
+
+TEST_F(ArchivePlace, ALostArchiveGetsASuccessorBesideItAfterTenMinutes) {
+  StartWithPast();
+  const std::set<backup::FilePath> bases = FilesIn(backup::kBasesFolder);
+  std::filesystem::rename(path().name() / backup::kStateFolder, site.folder / "states");
+  EXPECT_TRUE(absl::IsDataLoss(WorkFor(590 * kSecond)));
+  EXPECT_EQ(WorkFor(40 * kSecond), absl::OkStatus());
+  EXPECT_THAT(Place().place.notices(), ElementsAre(HasSubstr("things has begun another archive")));
+  ASSERT_EQ(Sweep(), absl::OkStatus());
+  EXPECT_EQ(FilesIn(backup::kBasesFolder), bases);
+
+  std::filesystem::rename(site.folder / "states", path().name() / backup::kStateFolder);
+  ChurnAndMark();
+  CatchUp();
+  for (const auto& [at_s, items] : marks) {
+    const auto chosen = backup::ChooseArchives(backup::ListArchives(folder).value(), {}, at_s);
+    EXPECT_EQ(ItemsIn(chosen.value().at(0), at_s).value(), items);
+  }
+}
+
+TEST_F(ArchivePlace, FilesThatNoStateNamesStay) {
+  StartWithPast();
+  const backup::Location stranger = path() / backup::kBasesFolder / backup::NewId(site) / "file";
+  ASSERT_EQ(backup::WriteArchiveFile(stranger, "kept"), absl::OkStatus());
+  archiver.reset();
+  ExpectItGoesOn();
+  EXPECT_THAT(remarks, HasSubstr(stranger.parent().filename()));
+  // So looks an ended archive whose copy is not complete yet.
+  DeleteTheTable();
+  ASSERT_TRUE(absl::IsNotFound(StepToTheEnd()));
+  ASSERT_EQ(Sweep(), absl::OkStatus());
+  std::filesystem::remove_all(path().name() / backup::kStateFolder);
+  ASSERT_EQ(Sweep(), absl::OkStatus());
+  EXPECT_TRUE(backup::Exists(stranger).value());
+}
+
+TEST_F(ArchivePlace, ANodeWithAnotherFolderOrACopyIsNamed) {
+  StartWithPast();
+  backup::Keeper leader(site, folder, options), sharing(site, folder, options);
+  RunKeepers({&leader, &sharing}, 5);
+  backup::Keeper copied(site, CopyOfFolder(), options), apart(site, site.folder / "own", options);
+  RunKeepers({&leader, &sharing, &copied, &apart}, 120);
+  EXPECT_THAT(leader.Warnings(), IsEmpty());
+  EXPECT_THAT(sharing.Warnings(), IsEmpty());
+  EXPECT_THAT(copied.Warnings(), ElementsAre(HasSubstr("only a copy")));
+  EXPECT_THAT(apart.Warnings(), ElementsAre(HasSubstr("is not mounted")));
+  EXPECT_NEAR(static_cast<double>(Place().place.running_s()), 120, 3);
+
+  const auto lacking = [&] {
+    return backup::TablesWithoutArchive(folder, state.cluster_id(), *backup::ListArchives(folder));
+  };
+  EXPECT_THAT(lacking().value(), IsEmpty());
+  std::filesystem::remove_all(path().name());
+  EXPECT_THAT(lacking().value(), ElementsAre(kTable));
+}
+
+TEST_F(ArchivePlace, OlderDisksBeginANewArchiveAndLeaveTheOldOne) {
+  StartWithPast();
+  SaveDisks();
+  Must(Put("undone", "x"));
+  ExpectItGoesOn();
+  const backup::Archive old = Read();
+  const auto old_marks = std::exchange(marks, {});
+  SwapDisks();
+  for (int round = 0; round < 4; ++round) Churn();  // The journals grow past the old positions.
+  fence = 0;                                        // The terms have gone back too.
+  EXPECT_EQ(WorkFor(10 * kSecond), absl::OkStatus());
+  EXPECT_THAT(Place().place.notices(), ElementsAre(HasSubstr("things is from another history")));
+  ExpectItGoesOn();
+  EXPECT_FALSE(ItemsAt(Latest())->contains("undone"));
+
+  ASSERT_EQ(Sweep(), absl::OkStatus());
+  const backup::Archive left = backup::ReadArchive(old.path).value();
+  EXPECT_EQ(left.ended_s, 0u);
+  EXPECT_EQ(left.state.DebugString(), old.state.DebugString());
+  for (const auto& [at_s, items] : old_marks) EXPECT_EQ(ItemsIn(left, at_s).value(), items);
+  EXPECT_TRUE(absl::IsFailedPrecondition(
+      backup::LatestCommonTime(backup::ListArchives(folder).value(), {}).status()));
+}
+
+TEST_F(ArchivePlace, ACloneThatEndsRecoveryLeavesTheOriginalsArchive) {
+  StartWithPast();
+  SaveDisks();
+  ExpectItGoesOn();
+  SwapDisks();
+  ASSERT_TRUE(Ok(SetRecoveryDays(site.simulation, kTable, 0)));
+  ASSERT_EQ(Sweep(), absl::OkStatus());
+  EXPECT_EQ(Read().ended_s, 0u);
+  EXPECT_NE(Place().owner, state.cluster_id());
+  SwapDisks();
+  ExpectItGoesOn();
+  EXPECT_THAT(Place().place.notices(), IsEmpty());
+}
+
+TEST_F(ArchivePlace, ARestartWaitsAndRaisesNoAlarm) {
+  StartWithPast();
+  SplitAll(site.simulation);
+  SaveDisks();
+  SwapDisks();  // Nothing was written in between, so this is a power cut.
+  options.not_before = site.Monotonic() + 17 * kSecond;
+  const std::set<backup::FilePath> states = FilesIn(backup::kStateFolder);
+  EXPECT_EQ(WorkFor(13 * kSecond), absl::OkStatus());
+  EXPECT_EQ(FilesIn(backup::kStateFolder), states);
+  ExpectItGoesOn();
+  EXPECT_THAT(Place().place.notices(), IsEmpty());
+}
+
+class ArchiveUpgrade : public ArchiveSite {
+ protected:
+  ArchiveUpgrade() : ArchiveSite(Roomy(1), partition::kMemoVersion - 1) {
+    Start();
+    ChurnAndMark();
+    CatchUp();
+    EXPECT_FALSE(Place().upgraded);
+    SimCluster& cluster = site.simulation.cluster();
+    for (size_t node = 0; node < cluster.size(); ++node) {
+      cluster.UseProgram(node, partition::kCommandVersion);
+    }
+    RestartWithClocks(0);
+  }
+};
+
+TEST_F(ArchiveUpgrade, AnArchiveIsAdoptedAndTakesANewBase) {
+  ChurnAndMark();
+  EXPECT_EQ(WorkFor(20 * kSecond), absl::OkStatus());
+  EXPECT_NE(Place().AnchorOf(table).state(), "");
+  EXPECT_EQ(state.stretches(0).bases_size(), 2);
+  EXPECT_EQ(state.gaps(), 0u);
+  EXPECT_THAT(warnings, IsEmpty());
+  ExpectMarks();
+  // Released programs refuse a field that they do not know.
+  backup::ArchiveState stored;
+  ASSERT_EQ(backup::ReadSealed(*FilesIn(backup::kStateFolder).rbegin(), stored), absl::OkStatus());
+  EXPECT_FALSE(stored.has_notes());
+}
+
+TEST_F(ArchiveUpgrade, AnArchiveOnAnotherDiskThanTheMarkerGoesOnAndWarns) {
+  backup::PlaceView view = Place();
+  ASSERT_EQ(backup::MakePlace(site, site.folder / "other", site.LeadersMap(0).value(), view),
+            absl::OkStatus());
+  archiver.reset();
+  ChurnAndMark();
+  EXPECT_EQ(WorkFor(20 * kSecond), absl::OkStatus());
+  EXPECT_THAT(warnings, ElementsAre(HasSubstr("the marker")));
+  ExpectMarks();
+}
+
+}  // namespace
+}  // namespace fastpath::sim
