@@ -43,6 +43,8 @@ std::optional<api::Witness> Replica::AppliedWitness() const {
   return machine_->state().reigns.WitnessOf(machine_->buckets(), machine_->applied().stamp);
 }
 
+// The histories have surely parted before this leader's own reign, also if that is yet to begin.
+// The reign of an earlier leader may be in both.
 void Replica::RefuseWitness(const api::Witness& witness, ReplyDone& done) const {
   api::Reply reply;
   reply.set_code(api::OTHER_HISTORY);
@@ -52,6 +54,9 @@ void Replica::RefuseWitness(const api::Witness& witness, ReplyDone& done) const 
                    "older or cloned disks. Rebuild the reader's state from the table"));
   *reply.mutable_history() =
       machine_->state().reigns.PartingFrom(witness, machine_->applied().stamp);
+  if (!reply.history().reign_known() && machine_->state().reigns.present() != reign_.id) {
+    reply.mutable_history()->set_parted(machine_->applied().stamp);
+  }
   SetCovered(machine_->buckets(), reply);
   Reply(reply, done);
 }

@@ -29,12 +29,12 @@ TEST(RequestTraits, TheseRequestsMayWrite) {
        {"write {}", "transact_write {}", "create_table {}", "delete_table {}", "update_table {}",
         "raise_floor {}", "settle_owed {}", "transfer {}", "restart {}", "keys { revoke: 'a' }",
         "cluster { pause: false }", "backup { load {} }", "backup { hold {} }",
-        "backup { take {} }", "backup { keep {} }"}) {
+        "backup { take {} }", "backup { keep {} }", "memos { set {} }"}) {
     EXPECT_TRUE(writes(text)) << text;
   }
-  for (const char* text :
-       {"", "get {}", "transact_get {}", "describe_table {}", "table_size {}", "keys {}",
-        "cluster {}", "cluster { pause: true dry_run: true }", "backup { read {} }", "digest {}"}) {
+  for (const char* text : {"", "get {}", "transact_get {}", "describe_table {}", "table_size {}",
+                           "keys {}", "cluster {}", "cluster { pause: true dry_run: true }",
+                           "backup { read {} }", "digest {}", "history {}", "memos {}"}) {
     EXPECT_FALSE(writes(text)) << text;
   }
 }
@@ -123,7 +123,10 @@ TEST(CommandTraits, ACommandNeedsTheVersionOfItsNewestPart) {
       {"create_table { table { indexes {} indexes { tuning {} } } }", 14},
       {"update_table { change { add_index { tuning {} } } }", 14},
       {"transact { revoke { session { alias: 'a' } } }", 15},
-      {"note {} audit { temporary: true }", 15}};
+      {"note {} audit { temporary: true }", 15},
+      {"set_memo {}", 20},
+      {"time {} reign: 1", 20},
+      {"set_version { version: 20 } reign: 1", 1}};
   for (const auto& [text, version] : cases) {
     EXPECT_EQ(partition::TraitsOf(MessageOfText<command::Command>(text)).version, version) << text;
   }

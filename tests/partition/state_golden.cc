@@ -1131,6 +1131,34 @@ void MetaRegionsStory(Log& log) {
   change(absl::StrCat("regions { ", listed("expected", {1, 2}), "}"), true);
 }
 
+void ReignStory(Log& log) {
+  const auto begin = [&](uint64_t id, command::Command command) {
+    command.set_reign(id);
+    log.Append(std::move(command));
+  };
+  command::Command rise;
+  rise.mutable_set_version()->set_version(kReignVersion);
+  log.version = kReignVersion - 1;
+  begin(0xa1, rise);
+  log.version = kReignVersion;
+  log.Time();
+  begin(0xb2, SplitOf(2, 2));  // It is refused.
+  begin(0xc3, SplitOf(1, 2));
+}
+
+void MemoStory(Log& log) {
+  const auto set = [&](uint64_t serial, const char* value) {
+    command::Command command;
+    command.mutable_set_memo()->set_name("place");
+    command.mutable_set_memo()->set_serial(serial);
+    command.mutable_set_memo()->set_value(value);
+    return log.Append(command);
+  };
+  const raft::Index first = set(0, "first");
+  set(0, "refused");
+  set(set(first, "second"), "");
+}
+
 api::Map FirstMap() {
   api::Map map;
   map.set_cluster_id("golden");
@@ -1175,6 +1203,8 @@ const std::vector<Story>& Stories() {
                                                       {"v18_journal_meta", MetaJournalStory},
                                                       {"v19_regions", RegionStory},
                                                       {"v19_regions_meta", MetaRegionsStory},
+                                                      {"v20_reigns", ReignStory},
+                                                      {"v20_memos_meta", MemoStory},
                                                       {"v9_changes", ChangesStory},
                                                       {"v9_meta", MetaChangesStory},
                                                       {"v10_meta", MetaPlaceStory},

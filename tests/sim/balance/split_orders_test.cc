@@ -178,6 +178,7 @@ TEST_F(SplitOrders, AnOldIdIsRefusedWithTheRemedy) {
       {"settle_owed { table: 'things' group: 1 }", api::GROUP_SPLIT},
       {"raise_floor { table: 'things' group: 1 }", api::GROUP_SPLIT},
       {"backup { table: 'things' group: 1 load {} }", api::GROUP_SPLIT},
+      {"history { group: 1 }", api::GROUP_SPLIT},
       {"digest { group: 1 }", api::GROUP_SPLIT},
       {"transfer { group: 1 node: 1 }", api::GROUP_SPLIT},
       {"backup { group: 1 pin: 'p' hold {} }", api::CONDITION_FAILED},
