@@ -38,6 +38,7 @@
 #include "client/stream.h"
 #include "client/trace.h"
 #include "client/transaction.h"
+#include "client/witness.h"
 #include "partition/api.pb.h"
 
 namespace fastpath::client {
@@ -249,6 +250,7 @@ class Client {
   Operation<api::Table> SetRecoveryWindow(std::string table, uint32_t days,
                                           CallOptions options = {});
   // TRIMMED: the reader fell behind. STREAM_NOT_FOUND: the table has no stream, or a newer one.
+  // OTHER_HISTORY: the cluster has lost changes that the options' witness has seen.
   Operation<StreamPage> ReadStream(std::string table, uint32_t group, StreamOptions options = {});
   // Both are strong reads. A table without write-behind owes nothing.
   Operation<OwedPage> ReadOwed(std::string table, uint32_t group, OwedOptions options = {});
@@ -256,6 +258,9 @@ class Client {
   // Up to 1,000 receipts for items of one group. A row that is newer than its receipt stays owed.
   Operation<Nothing> SettleOwed(std::string table, uint32_t group,
                                 const std::vector<Receipt>& receipts, CallOptions options = {});
+  // Lets the present owners of their buckets judge the witnesses of earlier pages.
+  Operation<HistoryAnswer> CheckHistory(std::vector<api::Witness> witnesses,
+                                        CallOptions options = {});
 
   // --- indexes: client/index.h
   // Adds an index to a table that is in use. The index is CREATING and the table UPDATING until the

@@ -44,6 +44,7 @@ struct OwedPage {
   uint64_t shift_us = 0;  // Log time minus real time. Not 0 after `fastpath cluster repair-time`.
   // The buckets that the group owned when it answered. Older servers do not tell them.
   std::optional<api::BucketRange> covered;
+  api::Witness witness = {};  // For Client::CheckHistory. Older servers give none.
 };
 
 struct OwedOptions {

@@ -54,17 +54,22 @@ struct StreamPage {
   uint32_t parent = 0;         // This shard continues that one. 0: the stream began here, or later.
   bool before_stream = false;  // The shard had closed before the stream was opened, so it is empty.
   uint64_t bound = 0;          // Only of a journal; see api::ReadStreamResult.
+  api::Witness witness = {};   // Store it with `after` (client/witness.h). Older servers give none.
 
   bool more() const { return after < last; }
 };
 
 struct StreamOptions {
   StreamOptions() {}
-  StreamOptions& Newest() { return from = api::ReadStreamRequest::NEWEST, *this; }
+  StreamOptions& Newest() { return from = api::ReadStreamRequest::NEWEST, Witness({}); }
   StreamOptions& After(uint64_t sequence) {
-    return from = api::ReadStreamRequest::AFTER, after = sequence, *this;
+    return from = api::ReadStreamRequest::AFTER, after = sequence, Witness({});
   }
-  StreamOptions& After(const StreamPage& page) { return After(page.after).Space(page.space); }
+  StreamOptions& After(const StreamPage& page) {
+    return After(page.after).Space(page.space).Witness(page.witness);
+  }
+  // It belongs to the position, so call After first.
+  StreamOptions& Witness(const api::Witness& value) { return witness = value, *this; }
   StreamOptions& Space(uint32_t value) { return space = value, *this; }
   // Reads the table's journal instead of its stream.
   StreamOptions& Journal(const api::Table& table) {
@@ -92,6 +97,7 @@ struct StreamOptions {
   // is refused GROUP_SPLIT if the group has split since the stream was opened.
   bool follows_splits = false;
   bool journal = false;
+  api::Witness witness;
 };
 
 }  // namespace fastpath::client

@@ -38,7 +38,8 @@ struct GroupReport {
 
 Result<Unread> UnreadOf(const Result<StreamPage>& page) {
   if (page.code() == api::TRIMMED || page.code() == api::STREAM_NOT_FOUND ||
-      page.code() == api::TABLE_NOT_FOUND || page.code() == api::INVALID) {
+      page.code() == api::TABLE_NOT_FOUND || page.code() == api::INVALID ||
+      page.code() == api::OTHER_HISTORY) {
     return Unread{.gap = true};
   }
   if (!page.ok()) return page.failure();
@@ -55,14 +56,15 @@ Result<GroupReport> MeasureGroup(Client& client, const api::Map& map, const std:
     if (start) report.group.shards[id] = {.space = start->space, .after = start->after};
   }
   Arrivals<StreamPage> pages;
-  const auto read = [&](size_t counted_for, uint32_t id, uint32_t space, uint64_t after) {
-    const auto first = StreamOptions().Space(space).After(after).Limit(1).KeysOnly().FollowSplits();
+  const auto read = [&](size_t counted_for, uint32_t id, const internal::ShardPosition& at) {
+    auto first = StreamOptions().Space(at.space).After(at.after).Witness(at.witness);
+    first.Limit(1).KeysOnly().FollowSplits();
     pages.Begin(counted_for, client.ReadStream(table, id, first));
   };
   for (const auto& [id, shard] : report.group.shards) {
     report.held += report.group.workers.count(shard.holder);
     if (RangeOfId(map, id)) {
-      read(id, id, shard.space, shard.after);
+      read(id, id, {shard.space, shard.after, shard.witness});
     } else {
       report.shards[id].gap = report.all.gap = true;  // It was restored from a larger cluster.
     }
@@ -78,7 +80,8 @@ Result<GroupReport> MeasureGroup(Client& client, const api::Map& map, const std:
     report.shards[static_cast<uint32_t>(id)].Add(*unread);
     report.all.Add(*unread);
     if (!page.ok()) continue;
-    for (const uint32_t successor : page->successors) read(id, successor, page->space, page->last);
+    for (const uint32_t successor : page->successors)
+      read(id, successor, {page->space, page->last});
   }
   if (failure) return *failure;
   return report;

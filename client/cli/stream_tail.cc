@@ -204,8 +204,9 @@ void AddStreamTail(CLI::App& stream, Context& context, Exit& exit) {
       ->check(CLI::Range(int64_t{1}, INT64_MAX))
       ->option_text("N");
   sub->add_flag("--keys-only", tail->keys_only, "Leave the old and new items out");
-  sub->add_flag("--accept-gaps", tail->accept_gaps,
-                "If records were trimmed or the stream was replaced, print a GAP line and go on");
+  sub->add_flag(
+      "--accept-gaps", tail->accept_gaps,
+      "If records were trimmed or undone, or the stream was replaced, print a GAP line and go on");
   const CLI::Option* group =
       sub->add_option(
              "--group", tail->group,

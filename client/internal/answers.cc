@@ -196,6 +196,7 @@ Result<StreamPage> StreamPageOf(const Answer& answer, const std::string& table) 
   page.parent = got.parent();
   page.before_stream = got.before_stream();
   page.bound = got.bound();
+  page.witness = got.witness();
   page.records.reserve(static_cast<size_t>(got.records_size()));
   for (const api::StreamRecord& proto : got.records()) {
     absl::StatusOr<Key> key = KeyOf(proto.key(), table);
@@ -226,7 +227,8 @@ Result<OwedPage> OwedPageOf(const Answer& answer, const std::string& table) {
                 .limit_bytes = got.limit_bytes(),
                 .now = answer.reply.log_time(),
                 .shift_us = answer.reply.shift_s() * kSecond_us,
-                .covered = CoveredBy(answer.reply)};
+                .covered = CoveredBy(answer.reply),
+                .witness = got.witness()};
   for (const api::Owed& proto : got.rows()) {
     absl::StatusOr<Key> key = KeyOf(proto.key(), table);
     if (!key.ok()) return Unreadable(Outcome::kRefused, key.status());

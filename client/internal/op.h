@@ -47,6 +47,7 @@ struct Core::Op {
   bool rerouted = false;  // An earlier try went to another group.
   Micros sent_at = 0;
   uint64_t owner_changes = 0;  // Links::owner_changes() when it was sent.
+  uint64_t known_map = 0;      // For the map of meta's leader: our map's version at the first try.
 
   std::optional<uint64_t> hash;  // Of its key, once known.
   int tries = 0;

@@ -238,6 +238,7 @@ void Core::Send(Op& op, Link& link, Micros now) {
                absl::StrCat(link.address, ": ", link.channel->unsent(), " bytes wait to be sent"));
     return;
   }
+  if (op.request.has_map() && op.tries == 0) op.known_map = routing_.installed_version();
   ++op.tries;
   op.state = Op::State::kSent;
   op.sent_at = now;

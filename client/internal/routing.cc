@@ -75,6 +75,11 @@ absl::Status Routing::Install(const api::Map& map) {
   return absl::OkStatus();
 }
 
+void Routing::ForgetIfUndone(const api::Map& of_leader, uint64_t known) {
+  if (of_leader.cluster_id() != cluster_id_ || of_leader.version() >= known) return;
+  any_cluster_ = std::exchange(*this, Routing()).any_cluster_;
+}
+
 void Routing::IndexRanges() {
   by_bucket_.clear();
   for (const auto& [id, group] : groups_) {

@@ -22,6 +22,10 @@ class Routing {
   // Keeps descriptors that are known in a newer epoch. FailedPrecondition, and nothing
   // changes: the map is of another cluster, or of a node that has not joined one yet.
   absl::Status Install(const api::Map& map);
+  // Meta's leader gave this map after we had version `known`. If it is older, the cluster runs on
+  // older disks, and the next Install replaces all that we know.
+  void ForgetIfUndone(const api::Map& of_leader, uint64_t known);
+  uint64_t installed_version() const { return version_; }
   bool known() const { return known_; }
   // From now on, a map of another cluster replaces all that is known.
   void FollowAnyCluster() { any_cluster_ = true; }

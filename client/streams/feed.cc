@@ -12,6 +12,9 @@ namespace fastpath::client::internal {
 namespace {
 
 constexpr Milliseconds kShortestPoll{10};
+constexpr char kOlderDisks[] =
+    "the cluster runs on older or cloned disks, and lacks changes that were read. Rebuild the "
+    "reader's state from the table";
 
 Failure FeedClosed() { return {Outcome::kRefused, api::SHUTTING_DOWN, "the reader is closed"}; }
 
@@ -50,9 +53,9 @@ Operation<api::Map> Feed::ListShards() {
 }
 
 void Feed::Add(uint32_t shard, std::optional<ShardPosition> position, uint64_t fence) {
-  shards_[shard] = {.generation = ++issued_, .fence = fence, .position = position};
-  caught_up_times_.insert(StreamReader::kNever);
   if (!position) ++without_position_;
+  shards_[shard] = {.generation = ++issued_, .fence = fence, .position = std::move(position)};
+  caught_up_times_.insert(StreamReader::kNever);
   end_due_ = false;
   Read(shard);
 }
@@ -106,6 +109,8 @@ void Feed::MarkStarted() {
 
 void Feed::Fail(Failure failure) {
   if (failure.code == api::SHUTTING_DOWN) closed_ = true;
+  // After an undone split, no group answers for the shards of its halves.
+  if (failure.code == api::DEADLINE) CheckHistory();
   failure.outcome = Outcome::kRefused;  // The caller only reads.
   for (auto& done : std::exchange(waiting_for_start_, {})) done(failure);
   failure_ = std::move(failure);
@@ -136,7 +141,7 @@ void Feed::Read(uint32_t id, bool past_gap) {
       StreamOptions().Limit(options_.limit).KeysOnly(options_.keys_only).FollowSplits();
   if (!shard.position && !options_.from_oldest) read.Newest();
   if (shard.position && !past_gap) {
-    read.Space(shard.position->space).After(shard.position->after);
+    read.Space(shard.position->space).After(shard.position->after).Witness(shard.position->witness);
     read.WaitFor(std::max(options_.poll, kShortestPoll));
   }
   client_.ReadStream(table_, id, read)
@@ -156,7 +161,13 @@ void Feed::ReadLater(uint32_t id) {
 void Feed::OnRead(uint32_t id, bool past_gap, int64_t sent, Result<StreamPage> page) {
   Shard& shard = shards_.at(id);
   const bool gone = page.code() == api::TRIMMED || page.code() == api::STREAM_NOT_FOUND;
-  if ((gone || page.code() == api::INVALID) && shard.position && !past_gap) {
+  const bool undone = page.code() == api::OTHER_HISTORY;
+  if (lost_history_) return;
+  if (undone) CheckHistory();
+  // The check will make a reader begin again. A worker may have its position from another worker.
+  if (undone && !finished_) return ReadLater(id);
+  if ((gone || undone || page.code() == api::INVALID) && shard.position && !past_gap) {
+    shard.undone = undone;
     shard.past_end = !gone;
     return Read(id, true);
   }
@@ -172,13 +183,14 @@ void Feed::OnRead(uint32_t id, bool past_gap, int64_t sent, Result<StreamPage> p
     return ReadLater(id);
   }
   shard.past_end = false;
-  shard.next = {page->space, page->after};
+  shard.next = {page->space, page->after, page->witness};
+  seen_[id] = page->witness;
   shard.newest = {page->last, sent};
   shard.closed = page->closed;
   shard.successors = page->successors;
   if (!shard.goal || past_gap) shard.goal = shard.newest;
   const bool first = !shard.position;
-  if (first) shard.position = {page->space, page->after - page->records.size()};
+  if (first) shard.position = {page->space, page->after - page->records.size(), page->witness};
   if (page->records.empty() && !past_gap) {
     Advance(id, first);
   } else {
@@ -198,6 +210,8 @@ Failure Feed::GapFailure(uint32_t id, const StreamPage& page) const {
                                   " to ", page.trimmed, " are gone");
   if (page.space != position.space) {
     what = absl::StrCat("a new stream replaced the one that was read. ", model::kOtherStreamAdvice);
+  } else if (shards_.at(id).undone) {
+    what = kOlderDisks;
   } else if (shards_.at(id).past_end) {
     what = absl::StrCat("position ", position.after, " was past the end, so it is from another ",
                         "stream. ", model::kOtherStreamAdvice);
@@ -216,6 +230,64 @@ void Feed::CheckShards() {
   });
 }
 
+void Feed::CheckHistory() {
+  if (closed_ || checks_history_) return;
+  std::vector<api::Witness> witnesses;
+  for (const auto& [id, witness] : seen_) {
+    if (witness.reign() != 0) witnesses.push_back(witness);
+  }
+  checks_history_ = !witnesses.empty();
+  if (checks_history_) ShowWitnesses(witnesses);
+}
+
+// A retry shows the same witnesses, because `seen_` may have those of another history by then.
+void Feed::ShowWitnesses(const std::vector<api::Witness>& witnesses) {
+  client_.CheckHistory(witnesses).Then([self = shared_from_this(),
+                                        witnesses](const Result<HistoryAnswer>& answer) {
+    if (!answer.ok()) {
+      return self->Later(kPauseAfterFailure, [self, witnesses] { self->ShowWitnesses(witnesses); });
+    }
+    self->checks_history_ = self->lost_history_ = !answer->partings.empty();
+    if (self->lost_history_) self->LeaveLostHistory();
+  });
+}
+
+void Feed::LeaveLostHistory() {
+  const auto fail = [self = shared_from_this()](Failure failure) {
+    self->Fail(std::move(failure));
+    self->Later(kPauseAfterFailure, [self] { self->LeaveLostHistory(); });
+  };
+  if (!options_.accept_gaps) {
+    return fail(
+        {Outcome::kRefused, api::TRIMMED, absl::StrCat("table \"", table_, "\": ", kOlderDisks)});
+  }
+  ListShards().Then([this, fail](const Result<api::Map>& map) {
+    map.ok() ? BeginAgain(*map) : fail(map.failure());
+  });
+}
+
+// Groups may have split in another way, so a reader begins at the roots. A worker's shards and
+// positions come from its consumer group, which went back with the cluster.
+void Feed::BeginAgain(const api::Map& map) {
+  seen_.clear();
+  ready_.clear();
+  checks_history_ = lost_history_ = false;
+  gap_due_ = true;
+  if (finished_) {
+    for (auto& [id, shard] : shards_) {
+      shard.generation = ++issued_;
+      if (shard.ticket == 0) Read(id);
+    }
+    return Serve();
+  }
+  shards_.clear();
+  caught_up_times_.clear();
+  without_position_ = 0;
+  options_.from_oldest = true;
+  for (const uint32_t root : RootShards(map)) Add(root);
+  Serve();
+}
+
 // While CheckShards runs, the page may be from another cluster, and CheckShards reports that.
 absl::Status Feed::CheckBuckets(uint32_t id, const StreamPage& page) const {
   const auto listed = listed_.find(id);
@@ -230,7 +302,8 @@ void Feed::Advance(uint32_t id, bool untouched) {
   const bool at_goal = shard.next.after >= shard.goal->last;
   const bool at_newest = shard.next.after >= shard.newest.last;
   // A closed stream says nothing about later writes.
-  if (at_goal && !shard.closed) SetCaughtUp(shard, (at_newest ? shard.newest : *shard.goal).sent);
+  if (at_goal && !shard.closed && !gap_due_)
+    SetCaughtUp(shard, (at_newest ? shard.newest : *shard.goal).sent);
   if (at_goal) shard.goal.reset();
   if (at_newest && !shard.successors.empty()) {
     shard.finished = true;
@@ -274,6 +347,8 @@ void Feed::SetCaughtUp(Shard& shard, int64_t time) {
 std::optional<Result<StreamBatch>> Feed::Take() {
   if (closed_) return FeedClosed();
   if (failure_) return *std::exchange(failure_, std::nullopt);
+  if (lost_history_) return std::nullopt;
+  if (std::exchange(gap_due_, false)) return StreamBatch{.gap = true};
   if (std::exchange(end_due_, false)) {
     closed_ = options_.until_now;
     return StreamBatch{.end = true};

@@ -27,9 +27,12 @@ inline constexpr Milliseconds kPauseAfterFailure{500};
 inline constexpr size_t kWaitingCallsLimit = 4096;
 
 struct ShardPosition {
-  uint32_t space = 0;  // Identifies the stream.
-  uint64_t after = 0;  // The records up to this sequence are done.
-  bool operator==(const ShardPosition&) const = default;
+  uint32_t space = 0;    // Identifies the stream.
+  uint64_t after = 0;    // The records up to this sequence are done.
+  api::Witness witness;  // From the page that gave `after`.
+  bool operator==(const ShardPosition& other) const {
+    return space == other.space && after == other.after;
+  }
 };
 
 // The shards that continue no other, ascending. Splits may have closed them.
@@ -66,6 +69,9 @@ class Feed : public std::enable_shared_from_this<Feed> {
   void MarkStarted();
   // Reports the failure to one Next. Only the newest is kept. SHUTTING_DOWN closes the feed.
   void Fail(Failure failure);
+  // Asks whether the cluster still has all that the feed has read, also in shards that it no longer
+  // has. If not, the feed reports a gap or stops for good.
+  void CheckHistory();
   // Runs `work` after the pause, unless the feed is closed by then.
   void Later(Milliseconds pause, absl::AnyInvocable<void()> work);
   // Ends all waiting and later calls. Positions can still be read.
@@ -94,6 +100,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
     std::vector<uint32_t> successors;  // From the newest page.
     bool finished = false;             // It has successors, and all its records are done.
     bool past_end = false;  // The position is no record's, even if the shard grows up to it.
+    bool undone = false;    // Its position's witness has failed.
     bool paused = false;
     bool closed = false;
     bool ended = false;
@@ -106,6 +113,9 @@ class Feed : public std::enable_shared_from_this<Feed> {
   void OnRead(uint32_t id, bool past_gap, int64_t sent, Result<StreamPage> page);
   Failure GapFailure(uint32_t id, const StreamPage& page) const;
   void CheckShards();
+  void ShowWitnesses(const std::vector<api::Witness>& witnesses);
+  void LeaveLostHistory();
+  void BeginAgain(const api::Map& map);
   absl::Status CheckBuckets(uint32_t id, const StreamPage& page) const;
   // `untouched`: the page was the shard's first, and had no record.
   void Advance(uint32_t id, bool untouched = false);
@@ -117,12 +127,13 @@ class Feed : public std::enable_shared_from_this<Feed> {
 
   Client& client_;
   const std::string table_;
-  const ReaderOptions options_;
+  ReaderOptions options_;
   const LogClockPtr clock_;
 
   std::function<void()> finished_;
   std::map<uint32_t, GroupRange> listed_;  // ListShards found these shards.
   std::map<uint32_t, Shard> shards_;
+  std::map<uint32_t, api::Witness> seen_;  // From the newest page of each shard that it has had.
   size_t without_position_ = 0;
   uint64_t issued_ = 0;            // Generations and tickets.
   std::deque<StreamBatch> ready_;  // At most one of each shard.
@@ -134,7 +145,10 @@ class Feed : public std::enable_shared_from_this<Feed> {
   int64_t until_us_ = INT64_MAX;
   bool started_ = false;
   bool checks_shards_ = false;
+  bool checks_history_ = false;
+  bool lost_history_ = false;  // A witness in `seen_` has failed. No batch is handed out.
   bool end_due_ = false;
+  bool gap_due_ = false;
   bool closed_ = false;
 };
 

@@ -13,6 +13,7 @@ namespace {
 constexpr char kRowEntry[] = "entry";
 constexpr char kRowSpace[] = "space";
 constexpr char kRowAfter[] = "after";
+constexpr char kRowWitness[] = "witness";
 constexpr char kRowTurn[] = "turn";
 constexpr char kRowHolder[] = "holder";
 constexpr char kRowUpper[] = "upper";
@@ -42,9 +43,15 @@ Result<Nothing> CheckConsumerTable(const Result<api::Table>& table) {
                               kRowEntry, "\" and the TTL attribute \"", kRowExpires, "\"")};
 }
 
-Update PositionUpdate(ShardPosition position) {
+std::string WitnessPrefix(uint32_t space, uint64_t after) {
+  return absl::StrCat(space, "/", after, "/");
+}
+
+Update PositionUpdate(const ShardPosition& position) {
   Update update;
   update.Set(kRowSpace, position.space).Set(kRowAfter, position.after);
+  update.Set(kRowWitness,
+             WitnessPrefix(position.space, position.after) + EncodeWitness(position.witness));
   return update;
 }
 
@@ -89,10 +96,16 @@ void AddConsumerRow(const Item& row, ConsumerGroups& groups) {
 }
 
 ConsumerGroup::Shard ShardOfRow(const Item& row) {
-  return {.space = static_cast<uint32_t>(IntegerAt(row, kRowSpace)),
-          .after = static_cast<uint64_t>(IntegerAt(row, kRowAfter)),
-          .holder = TextAt(row, kRowHolder),
-          .turn = static_cast<uint64_t>(IntegerAt(row, kRowTurn))};
+  ConsumerGroup::Shard shard{.space = static_cast<uint32_t>(IntegerAt(row, kRowSpace)),
+                             .after = static_cast<uint64_t>(IntegerAt(row, kRowAfter)),
+                             .holder = TextAt(row, kRowHolder),
+                             .turn = static_cast<uint64_t>(IntegerAt(row, kRowTurn))};
+  const std::string witness = TextAt(row, kRowWitness);
+  const std::string prefix = WitnessPrefix(shard.space, shard.after);
+  if (witness.starts_with(prefix)) {
+    shard.witness = DecodeWitness(witness.substr(prefix.size())).value_or(api::Witness());
+  }
+  return shard;
 }
 
 int64_t ExpiryOfWorkerRow(const Item& row) { return IntegerAt(row, kRowExpires); }
@@ -118,12 +131,13 @@ Operation<WriteAnswer> GroupRows::Leave(const std::string& worker) const {
   return client_->Delete(WorkerKey(worker), DeleteOptions().Deadline(deadline_));
 }
 
-Operation<WriteAnswer> GroupRows::Create(uint32_t shard, ShardPosition position) const {
+Operation<WriteAnswer> GroupRows::Create(uint32_t shard, const ShardPosition& position) const {
   return client_->Update(ShardKey(shard), PositionUpdate(position).Set(kRowTurn, 0),
                          UpdateOptions(AttrNotExists(kRowEntry)).Deadline(deadline_));
 }
 
-Operation<WriteAnswer> GroupRows::Skip(uint32_t shard, ShardPosition end, uint32_t upper) const {
+Operation<WriteAnswer> GroupRows::Skip(uint32_t shard, const ShardPosition& end,
+                                       uint32_t upper) const {
   return client_->Update(
       ShardKey(shard),
       PositionUpdate(end).Set(kRowTurn, 0).Set(kRowUpper, upper).Set(kRowSkipped, true),
@@ -138,7 +152,8 @@ Operation<WriteAnswer> GroupRows::Take(uint32_t shard, uint64_t turn,
 }
 
 Operation<WriteAnswer> GroupRows::Save(uint32_t shard, uint64_t turn, const std::string& worker,
-                                       ShardPosition position, bool release, uint64_t saved) const {
+                                       const ShardPosition& position, bool release,
+                                       uint64_t saved) const {
   Update update = PositionUpdate(position);
   if (release) update.Remove(kRowHolder);
   const Condition held = Attr(kRowTurn) == turn && Attr(kRowHolder) == worker;
@@ -149,7 +164,7 @@ Operation<WriteAnswer> GroupRows::Save(uint32_t shard, uint64_t turn, const std:
                          UpdateOptions(held && forward).Deadline(deadline_));
 }
 
-Operation<WriteAnswer> GroupRows::Finish(uint32_t shard, uint64_t turn, ShardPosition end,
+Operation<WriteAnswer> GroupRows::Finish(uint32_t shard, uint64_t turn, const ShardPosition& end,
                                          uint32_t upper) const {
   return client_->Update(
       ShardKey(shard),

@@ -2,8 +2,10 @@
 // versions share these items, so the format must not change:
 //
 //   {"table": S, "entry": "GROUP/shard/NUMBER", "space": N, "after": N, "turn": N, "holder": S,
-//    "upper": N, "skipped": true}
+//    "upper": N, "skipped": true, "witness": "SPACE/AFTER/WITNESS"}
 //   {"table": S, "entry": "GROUP/worker/ID", "name": S, "expires": N, "renewed": true}
+//
+// Older workers move the position without its witness, so a witness repeats its position.
 //
 // A finished shard has "upper", the id of its second successor. Its item stays, so that no late
 // worker can create it again.
@@ -50,17 +52,18 @@ class GroupRows {
   Operation<WriteAnswer> Leave(const std::string& worker) const;
 
   // CONDITION_FAILED: it exists.
-  Operation<WriteAnswer> Create(uint32_t shard, ShardPosition position) const;
+  Operation<WriteAnswer> Create(uint32_t shard, const ShardPosition& position) const;
   // Likewise, for a closed shard that ends before the group's start.
-  Operation<WriteAnswer> Skip(uint32_t shard, ShardPosition end, uint32_t upper) const;
+  Operation<WriteAnswer> Skip(uint32_t shard, const ShardPosition& end, uint32_t upper) const;
   // For the others, CONDITION_FAILED means that the shard was taken since `turn`.
   // Returns the new item.
   Operation<WriteAnswer> Take(uint32_t shard, uint64_t turn, const std::string& worker) const;
   // Within a stream the position only goes forward, except from `saved`, which may be past the end.
   Operation<WriteAnswer> Save(uint32_t shard, uint64_t turn, const std::string& worker,
-                              ShardPosition position, bool release, uint64_t saved = 0) const;
+                              const ShardPosition& position, bool release,
+                              uint64_t saved = 0) const;
   // Ends the turn too, so that a worker that has not seen this cannot take the shard.
-  Operation<WriteAnswer> Finish(uint32_t shard, uint64_t turn, ShardPosition end,
+  Operation<WriteAnswer> Finish(uint32_t shard, uint64_t turn, const ShardPosition& end,
                                 uint32_t upper) const;
   Operation<WriteAnswer> Reopen(uint32_t shard, uint64_t turn) const;  // Undoes Finish or Skip.
   Operation<WriteAnswer> Delete(uint32_t shard, uint64_t turn) const;

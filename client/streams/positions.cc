@@ -25,13 +25,14 @@ bool NeedsNoItem(const ConsumerGroup& group, const api::Map& map, uint32_t shard
 std::map<uint32_t, std::optional<ShardPosition>> MissingShards(const ConsumerGroup& group,
                                                                const std::vector<uint32_t>& roots) {
   std::map<uint32_t, std::optional<ShardPosition>> missing;
-  const auto need = [&](uint32_t shard, std::optional<ShardPosition> start) {
+  const auto need = [&](uint32_t shard, const std::optional<ShardPosition>& start) {
     if (!group.shards.contains(shard) && !group.finished.contains(shard)) missing[shard] = start;
   };
   for (const uint32_t root : roots) need(root, std::nullopt);
   for (const auto& [shard, finished] : group.finished) {
     std::optional<ShardPosition> start;
-    if (!finished.skipped) start = ShardPosition{finished.end.space, finished.end.after};
+    if (!finished.skipped)
+      start = ShardPosition{finished.end.space, finished.end.after, finished.end.witness};
     for (const uint32_t successor : finished.successors) need(successor, start);
   }
   return missing;

@@ -232,7 +232,7 @@ Operation<ConsumerGroup> Subscription::Worker::CompleteGroup() {
 // reports the gap like the others.
 WorkerStep Subscription::Worker::Begin(uint32_t shard, uint32_t known_space) {
   return AndThen<Nothing>(RangeOf(shard), [this, shard, known_space](const StreamPage& page) {
-    ShardPosition start{page.space, options_.from_newest ? page.last : page.trimmed};
+    ShardPosition start{page.space, options_.from_newest ? page.last : page.trimmed, page.witness};
     const bool skipped = start.after == page.last && !page.successors.empty();
     if (known_space != 0 && known_space != page.space) start = {known_space, 0};
     return Then<Nothing>(
@@ -278,11 +278,14 @@ WorkerStep Subscription::Worker::Renew() {
   });
 }
 
+// A shard leaves a worker that has its lease only if the cluster was put back, or after a lost
+// answer.
 WorkerStep Subscription::Worker::Balance(const ConsumerGroup& group) {
   std::map<uint32_t, std::string> assigned = internal::AssignShards(group);
   std::vector<WorkerStep> steps;
   for (const auto& [shard, row] : group.shards) {
     const bool wanted = assigned[shard] == id_;
+    if (row.holder != id_ && held_.contains(shard)) feed->CheckHistory();
     if (row.holder != id_) Drop(shard);
     if (held_.contains(shard)) {
       feed->Pause(shard, !wanted);
@@ -295,7 +298,9 @@ WorkerStep Subscription::Worker::Balance(const ConsumerGroup& group) {
   // Until the successors are taken, their parent keeps the feed from telling the stream's end.
   std::vector<uint32_t> finished;
   for (const auto& [shard, held] : held_) {
-    if (!group.shards.contains(shard)) finished.push_back(shard);
+    if (group.shards.contains(shard)) continue;
+    if (!group.finished.contains(shard)) feed->CheckHistory();
+    finished.push_back(shard);
   }
   return AndThen<Nothing>(AllOf(std::move(steps)), [this, finished](Nothing) {
     for (const uint32_t shard : finished) Drop(shard);
@@ -308,7 +313,7 @@ WorkerStep Subscription::Worker::Take(uint32_t shard, uint64_t turn) {
                        [this, shard](const Result<WriteAnswer>& taken) {
                          if (taken.ok() && taken->item) {
                            const ConsumerGroup::Shard row = internal::ShardOfRow(*taken->item);
-                           held_[shard] = {row.turn, {row.space, row.after}};
+                           held_[shard] = {row.turn, {row.space, row.after, row.witness}};
                            feed->Add(shard, held_[shard].saved, taken->version);
                          }
                          return UnlessOvertaken(taken);
@@ -320,7 +325,9 @@ WorkerStep Subscription::Worker::Save(uint32_t shard, bool release) {
   if (!successors.empty()) return Finish(shard, successors.back());
   const Held held = held_.at(shard);
   const ShardPosition position = feed->PositionOf(shard);
-  if (position == held.saved && !release) return Finished<Nothing>(Nothing{});
+  const bool same =
+      position == held.saved && position.witness.reign() == held.saved.witness.reign();
+  if (same && !release) return Finished<Nothing>(Nothing{});
   return Then<Nothing>(rows_.Save(shard, held.turn, id_, position, release, held.saved.after),
                        [this, shard, position, release](const Result<WriteAnswer>& saved) {
                          if (saved.ok()) held_.at(shard).saved = position;

@@ -108,6 +108,7 @@ Error ErrorOf(const Answer& answer) {
     case api::TABLE_NOT_FOUND:
       return ServiceError("ResourceNotFoundException", "Requested resource not found");
     case api::STREAM_NOT_FOUND:
+    case api::OTHER_HISTORY:
       return ServiceError("ResourceNotFoundException", "Requested resource not found: " + message);
     case api::TRIMMED:
       return ServiceError("TrimmedDataAccessException", message);

@@ -618,6 +618,84 @@ TEST(StreamSplits, AGroupFromAClusterThatSplitOtherwiseGetsAGapAndEachItemInOrde
   EXPECT_EQ(world.Group().shards.size(), 4);
 }
 
+// All disks go back to the time before `undone`. The consumers return when the stream has grown
+// past their positions again.
+void PutBackAfter(World& world, const std::function<void()>& undone) {
+  sim::SimCluster& nodes = world.simulation().cluster();
+  world.WriteEachKey();
+  world.RunFor(3 * kSecond);
+  for (size_t node = 0; node < 3; ++node) nodes.SaveDisk(node);
+  undone();
+  world.WriteEachKey();
+  world.ExpectAllHandled();
+  for (const Consumer& consumer : world.consumers) world.CutOff(consumer);
+  for (size_t node = 0; node < 3; ++node) {
+    nodes.Kill(node, sim::Death::kPower);
+    nodes.RestoreDisk(node, sim::DiskPart::kAll);
+  }
+  for (size_t node = 0; node < 3; ++node) nodes.Start(node);
+  ASSERT_TRUE(world.Run(world.admin.CheckHistory({})).ok());  // It gets the older map.
+  for (int round = 0; round < 3; ++round) world.WriteEachKey();
+  world.ledger.next.clear();
+  world.simulation().fabric().UnblockAll();
+}
+
+TEST(OlderDisks, AConsumerThatAcceptsGapsIsToldAndGetsEveryNewRecord) {
+  for (const bool in_group : {false, true}) {
+    for (const bool splits : {false, true}) {
+      SCOPED_TRACE(::testing::Message() << "in a group: " << in_group << ", splits: " << splits);
+      World world(1, 0, 2);
+      in_group ? world.Join(SubscriptionOptions().AcceptGaps())
+               : world.Read(ReaderOptions().FromOldest().AcceptGaps());
+      PutBackAfter(world, [&] {
+        if (splits) world.SplitAll();
+      });
+      ASSERT_TRUE(world.Eventually([&] { return world.ledger.with_gap.contains(0); }));
+      world.ExpectAllHandled();
+      EXPECT_GE(world.ledger.repeats, kKeys) << "the records in the place of the undone ones";
+      const int gaps = world.ledger.gaps;
+      world.KillLeadersFor(10 * kSecond);
+      world.WriteEachKey();
+      world.ExpectAllHandled();
+      EXPECT_EQ(world.ledger.gaps, gaps);
+    }
+  }
+}
+
+TEST(OlderDisks, OtherConsumersStop) {
+  for (const bool in_group : {false, true}) {
+    World world(2, 0, 2);
+    const Consumer& strict = in_group ? world.Join() : world.Read(ReaderOptions().FromOldest());
+    PutBackAfter(world, [] {});
+    world.RunFor(15 * kSecond);
+    const int batches = strict.batches;
+    world.ledger.failures.clear();
+    world.WriteEachKey();
+    world.RunFor(2 * kSecond);
+    EXPECT_THAT(world.ledger.failures[api::TRIMMED], HasSubstr("older or cloned disks"));
+    EXPECT_EQ(strict.batches, batches);
+  }
+}
+
+TEST(OlderDisks, APositionThatWasSavedFromTheLostHistoryIsAGapForTheNextWorker) {
+  World world(3, 0, 1);
+  world.WriteEachKey();
+  StreamPage page = *world.Run(world.admin.ReadStream(kCounters, 1));
+  page.witness.set_reign(page.witness.reign() + 1);
+  EXPECT_EQ(world.Run(world.admin.ReadStream(kCounters, 1, StreamOptions().After(page))).code(),
+            api::OTHER_HISTORY);
+  ASSERT_TRUE(world.Run(internal::EnsureConsumerTable(world.admin)).ok());
+  const internal::GroupRows rows(world.admin, kCounters, kGroup);
+  ASSERT_TRUE(world.Run(rows.Create(1, {page.space, page.after, page.witness})).ok());
+  for (int workers = 0; workers < 2; ++workers) {
+    Consumer& worker = world.Join(SubscriptionOptions().AcceptGaps());
+    world.RunFor(3 * kSecond);
+    world.ExpectAllHandled();
+    world.Leave(worker);
+  }
+  EXPECT_EQ(world.ledger.gaps, 1);
+}
+
 TEST(Subscribing, RefusesBadNames) {
   World world(9);
   for (const std::string& name : {std::string(), std::string("a/shard"), std::string(256, 'x')}) {

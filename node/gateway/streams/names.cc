@@ -6,6 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "client/witness.h"
 #include "node/gateway/table_results.h"
 #include "node/gateway/views.h"
 #include "partition/model/history.h"
@@ -100,15 +101,18 @@ std::optional<uint64_t> ParseSequenceNumber(std::string_view text, const api::St
 
 std::string EncodeIterator(const api::ReadStreamRequest& read) {
   const bool oldest = read.from() == api::ReadStreamRequest::OLDEST;
-  return absl::StrCat(read.table(), "|", read.space(), "|", read.group(), "|",
-                      oldest ? kOldest : absl::StrCat(read.after()));
+  return absl::StrCat(
+      read.table(), "|", read.space(), "|", read.group(), "|",
+      oldest ? kOldest : absl::StrCat(read.after()),
+      read.witness().reign() == 0 ? "" : "|" + client::EncodeWitness(read.witness()));
 }
 
 std::optional<api::ReadStreamRequest> DecodeIterator(std::string_view text) {
   const std::vector<std::string> parts = absl::StrSplit(Absl(text), '|');
   uint32_t space = 0, group = 0;
   uint64_t after = 0;
-  if (parts.size() != 4 || !absl::SimpleAtoi(parts[1], &space) || space == 0 ||
+  const auto witness = parts.size() == 5 ? client::DecodeWitness(parts[4]) : std::nullopt;
+  if ((parts.size() != 4 && !witness) || !absl::SimpleAtoi(parts[1], &space) || space == 0 ||
       !absl::SimpleAtoi(parts[2], &group) || group == 0 ||
       (parts[3] != kOldest && !absl::SimpleAtoi(parts[3], &after))) {
     return std::nullopt;
@@ -118,6 +122,7 @@ std::optional<api::ReadStreamRequest> DecodeIterator(std::string_view text) {
   read.set_space(space);
   read.set_group(group);
   read.set_after(after);
+  if (witness) *read.mutable_witness() = *witness;
   if (parts[3] == kOldest) read.set_from(api::ReadStreamRequest::OLDEST);
   return read;
 }

@@ -4,7 +4,8 @@
 //   ARN      := the table's ARN "/stream/" label
 //   shard id := "shardId-" creation time in ms + birth (20 digits) "-" group (8 digits)
 //   number   := "1" offset + sequence (20 digits) the group's number (5 digits)
-//   iterator := table "|" space "|" group "|" (sequence | "oldest")
+//   iterator := table "|" space "|" group "|" (sequence | "oldest") ["|" witness
+//   (client/witness.h)]
 //
 // A group is named by its id. The birth is the number of the child whose split made that id, or 0.
 // So a shard's id sorts after its parent's, as in DynamoDB.
@@ -61,7 +62,7 @@ std::optional<uint64_t> ParseSequenceNumber(std::string_view text, const api::St
 // NotFound. If the table's stream is not the one that was asked for, it also says what to do.
 absl::Status NotFoundInStream(const std::string& what, bool replaced);
 
-// An iterator is a request's table, space, group and position, which is OLDEST or AFTER.
+// An iterator is a request's table, space, group, witness and position, which is OLDEST or AFTER.
 std::string EncodeIterator(const api::ReadStreamRequest& read);
 std::optional<api::ReadStreamRequest> DecodeIterator(std::string_view text);
 

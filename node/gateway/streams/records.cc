@@ -75,7 +75,9 @@ uint64_t PositionOf(const ShardStart& start, const api::ReadStreamResult& range)
   return of_record && (start.type == "AT_SEQUENCE_NUMBER" || unwritten) ? sequence - 1 : sequence;
 }
 
-std::string IteratorAfter(api::ReadStreamRequest read, uint64_t sequence) {
+std::string IteratorAfter(api::ReadStreamRequest read, uint64_t sequence,
+                          const api::Witness& witness) {
+  *read.mutable_witness() = witness;
   read.set_from(api::ReadStreamRequest::AFTER);
   read.set_after(sequence);
   return EncodeIterator(read);
@@ -93,7 +95,8 @@ HttpResponse IteratorFor(api::ReadStreamRequest read, const ShardStart& start,
   if (after < range.trimmed()) return Render(ErrorOf(client::internal::Refused(api::TRIMMED, "")));
   model::JsonWriter json;
   json.BeginObject().Name("ShardIterator");
-  json.String(start.type == "TRIM_HORIZON" ? EncodeIterator(read) : IteratorAfter(read, after));
+  json.String(start.type == "TRIM_HORIZON" ? EncodeIterator(read)
+                                           : IteratorAfter(read, after, range.witness()));
   return Json(json.EndObject().Take());
 }
 
@@ -215,23 +218,22 @@ absl::Status GetRecords(Call& call) {
   if (call.core.routing().Holder(read->group()) == nullptr)
     return LookForShard(call, read->table());
   read->set_limit(static_cast<uint32_t>(IntegerOf(call.parameters, "Limit")));
-  SendRead(call, *read,
-           [read = *read, table = **table, region = RegionOf(call)](const Answer& answer) {
-             // The iterator is past the end of the shard, so no gateway has issued it.
-             if (answer.reply.code() == api::INVALID)
-               return Render(ValidationError(kInvalidIterator));
-             if (answer.outcome != Outcome::kOk) return Render(ErrorOf(answer));
-             const api::ReadStreamResult& page = answer.reply.read_stream();
-             model::JsonWriter json;
-             json.BeginObject().Name("Records").BeginArray();
-             for (const api::StreamRecord& record : page.records())
-               WriteRecord(json, record, table, read.group(), region);
-             json.EndArray();
-             if (!page.closed() || page.after() < page.last()) {
-               json.Name("NextShardIterator").String(IteratorAfter(read, page.after()));
-             }
-             return Json(json.EndObject().Take());
-           });
+  SendRead(
+      call, *read, [read = *read, table = **table, region = RegionOf(call)](const Answer& answer) {
+        // The iterator is past the end of the shard, so no gateway has issued it.
+        if (answer.reply.code() == api::INVALID) return Render(ValidationError(kInvalidIterator));
+        if (answer.outcome != Outcome::kOk) return Render(ErrorOf(answer));
+        const api::ReadStreamResult& page = answer.reply.read_stream();
+        model::JsonWriter json;
+        json.BeginObject().Name("Records").BeginArray();
+        for (const api::StreamRecord& record : page.records())
+          WriteRecord(json, record, table, read.group(), region);
+        json.EndArray();
+        if (!page.closed() || page.after() < page.last()) {
+          json.Name("NextShardIterator").String(IteratorAfter(read, page.after(), page.witness()));
+        }
+        return Json(json.EndObject().Take());
+      });
   return absl::OkStatus();
 }
 
