@@ -41,7 +41,7 @@ Exit RunDaemon(const RunOptions& options) {
   }
   const ClusterWatch watch(*config, stop);
   Daemon daemon({*std::move(config), options.config, std::move(text), options.parallel_copies,
-                 options.rows_per_second},
+                 options.rows_per_second, [&watch] { return watch.Vouches(); }},
                 *std::move(client), watch.end());
   const absl::Status status = daemon.Run();
   if (status.ok()) return kOk;

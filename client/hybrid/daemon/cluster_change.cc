@@ -2,6 +2,7 @@
 
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -9,13 +10,24 @@
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/state/record_fields.h"
 #include "client/hybrid/write_behind/launch.h"
+#include "partition/model/key.h"
+#include "partition/protocol/map.h"
 
 namespace fastpath::hybrid {
 namespace {
 
 constexpr char kClusterAttribute[] = "cluster";
 constexpr std::chrono::milliseconds kClusterLookLimit{2000};
-constexpr std::chrono::seconds kClusterLookEvery{2};
+constexpr std::chrono::milliseconds kClusterLookEvery{2000};
+constexpr std::chrono::milliseconds kWitnessEvery{400};
+constexpr std::chrono::seconds kWitnessLasts{2};
+constexpr char kLostHistory[] = "older disks";  // It equals no cluster's id.
+
+api::Witness ForOneBucket(api::Witness witness, uint32_t bucket) {
+  witness.mutable_buckets()->set_first(bucket);
+  witness.mutable_buckets()->set_last(bucket);
+  return witness;
+}
 
 }  // namespace
 
@@ -26,7 +38,7 @@ absl::StatusOr<PairCluster> ReadPairCluster(Records& records) {
   if (!got.ok()) return ToStatus(got.failure(), "read the pair's state");
   const std::string id = absl::BytesToHexString(map->cluster_id());
   const std::string saved = got->item ? TextAt(*got->item, kClusterAttribute) : "";
-  return PairCluster{id, !saved.empty() && saved != id};
+  return PairCluster{id, !saved.empty() && saved != id, saved == id};
 }
 
 absl::Status SavePairCluster(Records& records, const std::string& id, const std::string& owner) {
@@ -47,12 +59,13 @@ ClusterWatch::ClusterWatch(const PairConfig& config, const std::stop_token& stop
 }
 
 template <class T>
-std::optional<T> ClusterWatch::Ask(client::Operation<T> call) const {
+std::optional<T> ClusterWatch::Ask(client::Operation<T> call, api::Code* code) const {
   Pending<T> pending = Launch(std::move(call));
   while (pending.wait_for(kSlice) != std::future_status::ready) {
     if (end().stop_requested()) return std::nullopt;
   }
   client::Result<T> result = pending.get();
+  if (code != nullptr) *code = result.code();
   return result.ok() ? std::optional<T>(*std::move(result)) : std::nullopt;
 }
 
@@ -60,13 +73,60 @@ void ClusterWatch::Run(const std::stop_token& stop) {
   absl::StatusOr<client::Client> client = client::Client::Connect(options_);
   if (!client.ok()) return;
   std::string cluster_id;
-  for (; !stop.stop_requested(); SleepFor(kClusterLookEvery, stop)) {
+  for (; !stop.stop_requested();
+       SleepFor(witness_.reign() != 0 ? kWitnessEvery : kClusterLookEvery, stop)) {
+    if (RenewWitness(*client)) continue;
     if (const auto map = Ask(client->ClusterMap(kClusterLookLimit))) {
       cluster_id = map->cluster_id();
+      if (witness_.reign() == 0) TakeFirstWitness(*client, *map);
     } else if (!cluster_id.empty() && FindsSuccessor(cluster_id)) {
       worker_.RequestStop();
     }
   }
+}
+
+bool ClusterWatch::Vouches() const { return Clock::now() < vouches_until_.load(); }
+
+// Older servers know this read too, and give no witness.
+void ClusterWatch::TakeFirstWitness(client::Client& client, const api::Map& map) {
+  std::string lease;
+  model::AppendKeyPart(lease, client::Value::String(Records(client, pair_).LeaseName()));
+  const uint32_t bucket = BucketOfHash(model::KeyHash(lease));
+  const auto count = client::OwedOptions()
+                         .Rows(api::ReadOwedRequest::COUNT_ONLY)
+                         .FollowSplits()
+                         .Deadline(kClusterLookLimit);
+  for (const api::GroupDescriptor& group : map.groups()) {
+    if (bucket < group.first_bucket() || bucket > group.last_bucket()) continue;
+    const auto page = Ask(client.ReadOwed(kPairTable, group.group(), count));
+    if (page) witness_ = ForOneBucket(page->witness, bucket);
+  }
+}
+
+// The daemon may have saved progress in the older state already. So the record must tell its
+// successor to copy all rows.
+bool ClusterWatch::RenewWitness(client::Client& client) {
+  if (witness_.reign() == 0) return false;
+  const Clock::time_point until = Clock::now() + kWitnessLasts;
+  vouches_until_ = std::min(vouches_until_.load(), until);
+  const auto answer = Ask(client.CheckHistory({witness_}, kClusterLookLimit));
+  if (!answer) return false;
+  if (!answer->witnesses.empty()) {
+    witness_ = ForOneBucket(answer->witnesses.front(), witness_.buckets().first());
+    vouches_until_ = until;
+    return true;
+  }
+  vouches_until_ = Clock::time_point::min();
+  api::Code code = api::DEADLINE;
+  Ask(client.Update(client::Key(kPairTable, pair_),
+                    client::Update().Set(kClusterAttribute, kLostHistory),
+                    client::AttrExists("owner")),
+      &code);
+  if (code != api::OK && code != api::CONDITION_FAILED && code != api::TABLE_NOT_FOUND)
+    return false;
+  spdlog::warn("cluster_changed reason=\"Fastpath runs on older or cloned disks\"");
+  worker_.RequestStop();
+  return true;
 }
 
 bool ClusterWatch::FindsSuccessor(const std::string& cluster_id) const {

@@ -1,10 +1,13 @@
 // Notices that Fastpath's cluster was recovered, or restored into another one. Such a cluster may
 // lack rows that the pair has acknowledged, although it has the saved position: its groups may have
-// ended at different times. So the pair's record names the cluster that has the rows.
+// ended at different times. So the pair's record names the cluster that has the rows. A cluster on
+// older disks keeps its id, so a running daemon also holds a witness.
 //
 // Threads: the caller's; a ClusterWatch has its own. Ownership: all arguments outlive the callee.
 #pragma once
 
+#include <atomic>
+#include <chrono>
 #include <optional>
 #include <stop_token>
 #include <string>
@@ -19,7 +22,8 @@ namespace fastpath::hybrid {
 
 struct PairCluster {
   std::string id;        // Of the client's cluster, in hexadecimal digits.
-  bool changed = false;  // The record names another one.
+  bool changed = false;  // The record names another one, or a lost history.
+  bool named = false;    // The record names this one.
 };
 absl::StatusOr<PairCluster> ReadPairCluster(Records& records);
 // Call it once the record has a generation that is right for this cluster.
@@ -31,18 +35,26 @@ class ClusterWatch {
  public:
   ClusterWatch(const PairConfig& config, const std::stop_token& stop);
 
-  // The token is stopped with `stop`, or when the watch has found such a cluster.
+  // The token is stopped with `stop`, or when the watch has found such a cluster or older disks.
   std::stop_token end() const { return end_.token(); }
+  // Whether the witness has held in the last two seconds, or there is none yet. Any thread.
+  bool Vouches() const;
 
  private:
+  using Clock = std::chrono::steady_clock;
+
   void Run(const std::stop_token& stop);
   // Nothing: the call failed, or the watch has to end.
   template <class T>
-  std::optional<T> Ask(client::Operation<T> call) const;
+  std::optional<T> Ask(client::Operation<T> call, api::Code* code = nullptr) const;
+  void TakeFirstWitness(client::Client& client, const api::Map& map);
+  bool RenewWitness(client::Client& client);  // False: it has none, or got no answer.
   bool FindsSuccessor(const std::string& cluster_id) const;
 
   const client::Options options_;
   const std::string pair_;
+  api::Witness witness_;  // For the bucket of the pair's lease, whose renewals advance the stamp.
+  std::atomic<Clock::time_point> vouches_until_ = Clock::time_point::max();
   const AnyStop end_;
   Worker worker_{end_.source()};
 };

@@ -57,7 +57,9 @@ void BeginInNewCluster(Start& start) {
     start.record = {saved.system, saved.timeline, NextGeneration(saved.generation, NowS()),
                     start.slot};
   }
-  start.new_start = "Fastpath's cluster was recovered or restored, so it may have lost rows";
+  start.new_start =
+      "Fastpath's cluster was recovered or restored, or runs on older disks, so it may have lost "
+      "rows";
 }
 
 }  // namespace
@@ -68,7 +70,7 @@ Daemon::Daemon(DaemonOptions options, client::Client client, const std::stop_tok
       postgres_{.url = options_.config.postgres.url,
                 .password_file = options_.config.postgres.password_file,
                 .stop_token = stop},
-      waiting_(counters_, NamesOf(options_.config.mappings)),
+      waiting_(counters_, NamesOf(options_.config.mappings), options_.history_holds),
       client_(std::move(client)),
       records_(*client_, options_.config.postgres.slot),
       rereader_(postgres_),
@@ -225,8 +227,10 @@ absl::StatusOr<Start> Daemon::Prepare(Mappings& mappings) {
   } else if (failed_over) {
     spdlog::info("slot_survived_failover timeline={}", now.timeline);
   }
-  if (!start->new_start.empty() || failed_over) status = records_.SavePair(now, holder_->token());
-  if (status.ok()) status = SavePairCluster(records_, cluster->id, holder_->token());
+  const bool rewrites = !start->new_start.empty() || failed_over;
+  if (rewrites) status = records_.SavePair(now, holder_->token());
+  if (status.ok() && (rewrites || !cluster->named))
+    status = SavePairCluster(records_, cluster->id, holder_->token());
   if (!status.ok()) return status;
   set_back_ = false;
   status = mappings.Begin(now, *new_pair);

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <stop_token>
@@ -36,6 +37,7 @@ struct DaemonOptions {
   std::string text;  // and its text from which `config` was made.
   size_t parallel_copies = 4;
   uint64_t backfill_rows_per_second = 0;  // 0: no limit.
+  std::function<bool()> history_holds;    // See WaitRoom.
 };
 
 class Daemon {

@@ -135,7 +135,9 @@ absl::Status Follower::Tick(bool reply_now) {
   Lsn saved = 0;
   {
     std::lock_guard lock(acknowledged_->mutex);
-    if (acknowledged_->lost) return absl::AbortedError("another daemon has taken the pair over");
+    if (acknowledged_->lost)
+      return absl::AbortedError(
+          "another daemon has taken the pair over, or Fastpath runs on older disks");
     saved = acknowledged_->saved;
     counters_.waiting_since_us = acknowledged_->progress.waiting_since_us();
   }
@@ -150,6 +152,7 @@ absl::Status Follower::Tick(bool reply_now) {
 bool Follower::Save(bool now) {
   if (!history_.proved()) return false;
   const Witness witness = history_.witness();
+  Lsn before = 0;
   Lsn confirmed = 0;
   {
     std::lock_guard lock(acknowledged_->mutex);
@@ -158,10 +161,12 @@ bool Follower::Save(bool now) {
     if (state.lost || (confirmed <= state.saved && state.saved_witness == witness)) return false;
     if (state.saving || (!now && Clock::now() - state.saved_at < kSaveEvery)) return true;
     state.saving = true;
+    before = state.saved;
   }
   // A new stream begins before the saved position, which must not go back.
   records_
-      .SaveConfirmed(std::max(confirmed, options_.start.record.confirmed), witness, options_.owner)
+      .SaveConfirmed(before, std::max(confirmed, options_.start.record.confirmed), witness,
+                     options_.owner)
       .Then(
           [shared = acknowledged_, confirmed, witness](client::Result<client::WriteAnswer> result) {
             std::lock_guard lock(shared->mutex);

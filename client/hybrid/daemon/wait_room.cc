@@ -14,8 +14,10 @@ constexpr std::chrono::milliseconds kHopeForLook{1000};
 
 }  // namespace
 
-WaitRoom::WaitRoom(const Counters& counters, std::vector<std::string> mappings)
+WaitRoom::WaitRoom(const Counters& counters, std::vector<std::string> mappings,
+                   std::function<bool()> history_holds)
     : counters_(counters),
+      history_holds_(std::move(history_holds)),
       mappings_(std::move(mappings)),
       worker_([this](const std::stop_token& stop) { Run(stop); }) {}
 
@@ -166,7 +168,8 @@ std::optional<HttpAnswer> WaitRoom::JudgeLocked(Lsn position, const Waiter& wait
   const auto hold_up = FindHoldUpLocked(waiter.mapping);
   const bool free = hold_up == hold_ups_.end();
   const bool looked = !LacksLookLocked(waiter, now);
-  if (reached && free && looked) return WaitAnswer(200, served, "");
+  const bool kept = !history_holds_ || history_holds_();
+  if (reached && free && looked && kept) return WaitAnswer(200, served, "");
   const std::string why =
       free ? "" : absl::StrCat("mapping ", hold_up->first, " ", hold_up->second.why);
   // The next look may find that the mapping can go on.
@@ -177,6 +180,7 @@ std::optional<HttpAnswer> WaitRoom::JudgeLocked(Lsn position, const Waiter& wait
     return WaitAnswer(504, served, "the stream of PostgreSQL is broken: look at the log");
   }
   if (!reached) return WaitAnswer(504, served, "timed out");
+  if (!kept) return WaitAnswer(504, served, "Fastpath does not confirm that it still has the rows");
   return WaitAnswer(504, served,
                     free ? "the pair has not read PostgreSQL's catalogue in time" : why);
 }

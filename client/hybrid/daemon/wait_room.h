@@ -16,6 +16,7 @@
 #include <condition_variable>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -41,7 +42,9 @@ class WaitRoom {
   static constexpr std::chrono::seconds kLookAge{2};
   using Clock = std::chrono::steady_clock;
 
-  WaitRoom(const Counters& counters, std::vector<std::string> mappings);
+  // Requests wait while `history_holds` is false, because Fastpath may have lost served rows.
+  WaitRoom(const Counters& counters, std::vector<std::string> mappings,
+           std::function<bool()> history_holds = nullptr);
   ~WaitRoom();  // Answers 503 to all open requests.
 
   // A new stream can belong to another history of PostgreSQL. So positions count only from Open to
@@ -101,6 +104,7 @@ class WaitRoom {
   void DropClosedLocked();
 
   const Counters& counters_;
+  const std::function<bool()> history_holds_;
   std::atomic<bool> eager_{false};
   std::atomic<bool> open_{false};
   std::atomic<Lsn> served_{0};

@@ -195,7 +195,7 @@ Verdict Judge(const std::optional<PairRecord>& record, const ServerState& server
     verdict.new_start =
         absl::StrCat("the replication slot stands at ", LsnText(slot->confirmed),
                      ", past the acknowledged position, ", LsnText(record->confirmed),
-                     ": another program read it or recreated it");
+                     ": another program read it or recreated it, or Fastpath runs on older disks");
   }
   return verdict;
 }

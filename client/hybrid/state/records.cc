@@ -176,12 +176,18 @@ absl::Status Records::SavePair(const PairRecord& record, const std::string& owne
   return Outcome(client_->Put(kPairTable, item).Wait(), "save the pair's state");
 }
 
-client::Operation<client::WriteAnswer> Records::SaveConfirmed(Lsn confirmed, const Witness& witness,
+client::Operation<client::WriteAnswer> Records::SaveConfirmed(Lsn before, Lsn confirmed,
+                                                              const Witness& witness,
                                                               const std::string& owner) {
   const client::Update update = client::Update()
                                     .Set("confirmed", LsnText(confirmed))
+                                    .Set("saved", confirmed)
                                     .Set("witness", WitnessText(confirmed, witness));
-  return client_->Update(KeyOf(pair_), update, Attr("owner") == owner);
+  const client::Condition ours = Attr("owner") == owner;
+  if (before == 0) return client_->Update(KeyOf(pair_), update, ours);
+  // The upper bound keeps a late try from lowering the position.
+  return client_->Update(KeyOf(pair_), update,
+                         ours && Attr("saved") >= before && Attr("saved") <= confirmed);
 }
 
 absl::Status Records::NoteSnapshot(const Position& position) {

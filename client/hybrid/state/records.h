@@ -127,8 +127,10 @@ class Records {
   // From now on only `owner` may save the confirmed position. Returns nothing for a new pair.
   absl::StatusOr<std::optional<PairRecord>> TakePair(const std::string& owner);
   absl::Status SavePair(const PairRecord& record, const std::string& owner);
-  // Refused with CONDITION_FAILED: another daemon owns the pair.
-  client::Operation<client::WriteAnswer> SaveConfirmed(Lsn confirmed, const Witness& witness,
+  // Refused with CONDITION_FAILED: another daemon owns the pair, or the record has lost the
+  // position `before`, which this stream has saved. With 0 it has saved none.
+  client::Operation<client::WriteAnswer> SaveConfirmed(Lsn before, Lsn confirmed,
+                                                       const Witness& witness,
                                                        const std::string& owner);
   // Call it before rows of a snapshot are written. After a failover it tells whether Fastpath may
   // have rows that the new primary lacks.

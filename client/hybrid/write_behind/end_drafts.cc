@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/write_behind/backlog.h"
+#include "client/hybrid/write_behind/owed_history.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -51,7 +52,8 @@ absl::Status ForgetVersions(Postgres& postgres, const std::vector<Mapping>& mapp
   if (!own.ok() || own->size() == 0) return own.status();
   std::string targets = "NULL";
   for (const Mapping& mapping : mappings)
-    absl::StrAppend(&targets, ", ", postgres.Quote(mapping.into));
+    absl::StrAppend(&targets, ", ", postgres.Quote(mapping.into), ", ",
+                    postgres.Quote(HistoryTarget(mapping.into)));
   return postgres
       .Query(absl::StrCat("DELETE FROM fastpath_pair.versions WHERE target IN (", targets, ")"),
              "delete the versions of drafts")

@@ -24,7 +24,13 @@ OwedRows RowsAt(const OwedRows& rows, const RowPlaces& places) {
   return chosen;
 }
 
-// PostgreSQL's version is above the log time at which the row was read.
+// PostgreSQL's version is from the future. Or the lost history may have given it, and the row was
+// written after that one had parted.
+bool MayBeLost(uint64_t version, const client::OwedRow& row, const RowTimes& times) {
+  return version > times.read_at ||
+         (times.lost.parted < row.version && row.version < version && version <= times.lost.last);
+}
+
 struct VersionSuspect {
   size_t place;
   uint64_t version;
@@ -42,14 +48,16 @@ absl::StatusOr<RowPlaces> KeepLost(const OwedRows& rows, std::vector<VersionSusp
     const auto item = suspect.item.get();
     if (!item.ok()) return ToStatus(item.failure(), "read the version of an item");
     const bool unchanged = *owed && (*owed)->version == rows[suspect.place]->version;
-    if (unchanged && item->version < suspect.version) lost.push_back(suspect.place);
+    // Only a restore gives an item a lower version than its owed row. That row is old too.
+    const bool restored = item->item && item->version < rows[suspect.place]->version;
+    if (unchanged && !restored && item->version < suspect.version) lost.push_back(suspect.place);
   }
   return lost;
 }
 
 // Returns the rows whose versions it has lowered. A row whose version is locked is tried again.
 absl::StatusOr<RowPlaces> LowerLost(client::Client& client, Postgres& postgres,
-                                    const OwedRows& rows, const std::vector<uint64_t>& read_at,
+                                    const OwedRows& rows, const std::vector<RowTimes>& times,
                                     const RowPlaces& stale, std::vector<RowOutcome>& outcomes) {
   absl::Status status = postgres.Query("BEGIN", "begin a transaction").status();
   if (!status.ok()) return status;
@@ -60,7 +68,7 @@ absl::StatusOr<RowPlaces> LowerLost(client::Client& client, Postgres& postgres,
     const client::Key& key = rows[stale[i]]->key;
     if (!(*versions)[i]) {
       outcomes[stale[i]].kind = RowOutcome::Kind::kLocked;
-    } else if (*(*versions)[i] > read_at[stale[i]]) {
+    } else if (MayBeLost(*(*versions)[i], *rows[stale[i]], times[stale[i]])) {
       suspects.push_back(
           {stale[i], *(*versions)[i], Launch(client.GetOwed(key, kSuspectCallLimit)),
            Launch(client.Get(key, client::GetOptions().Deadline(kSuspectCallLimit)))});
@@ -76,19 +84,21 @@ absl::StatusOr<RowPlaces> LowerLost(client::Client& client, Postgres& postgres,
 
 }  // namespace
 
-absl::StatusOr<std::vector<RowOutcome>> CommitOverLostVersions(
-    client::Client& client, Postgres& postgres, const EntityTable& table, Led led,
-    const OwedRows& rows, const std::vector<uint64_t>& read_at) {
+absl::StatusOr<std::vector<RowOutcome>> CommitOverLostVersions(client::Client& client,
+                                                               Postgres& postgres,
+                                                               const EntityTable& table, Led led,
+                                                               const OwedRows& rows,
+                                                               const std::vector<RowTimes>& times) {
   absl::StatusOr<std::vector<RowOutcome>> outcomes = CommitRows(postgres, table, led, rows);
   RowPlaces stale;
   for (size_t i = 0; outcomes.ok() && i < rows.size(); ++i) {
     // A row from the future is of the earlier history too, so its version can be compared.
-    if ((*outcomes)[i].kind == RowOutcome::Kind::kStale && rows[i]->version <= read_at[i]) {
+    if ((*outcomes)[i].kind == RowOutcome::Kind::kStale && rows[i]->version <= times[i].read_at) {
       stale.push_back(i);
     }
   }
   if (stale.empty()) return outcomes;
-  const auto lost = LowerLost(client, postgres, rows, read_at, stale, *outcomes);
+  const auto lost = LowerLost(client, postgres, rows, times, stale, *outcomes);
   if (!lost.ok()) return lost.status();
   if (lost->empty()) return outcomes;
   spdlog::warn("lost_versions_replaced table={} rows={}", rows.front()->key.table, lost->size());

@@ -9,14 +9,21 @@
 #include <vector>
 
 #include "client/client.h"
+#include "client/hybrid/write_behind/owed_history.h"
 #include "client/hybrid/write_behind/write_rows.h"
 
 namespace fastpath::hybrid {
 
-// Like CommitRows, but a row also replaces such a version. `read_at` has the log time at which each
-// row was read.
-absl::StatusOr<std::vector<RowOutcome>> CommitOverLostVersions(
-    client::Client& client, Postgres& postgres, const EntityTable& table, Led led,
-    const OwedRows& rows, const std::vector<uint64_t>& read_at);
+struct RowTimes {
+  uint64_t read_at = 0;  // The log time at which the row was read.
+  LostStamps lost;       // In the row's group.
+};
+
+// Like CommitRows, but a row also replaces such a version.
+absl::StatusOr<std::vector<RowOutcome>> CommitOverLostVersions(client::Client& client,
+                                                               Postgres& postgres,
+                                                               const EntityTable& table, Led led,
+                                                               const OwedRows& rows,
+                                                               const std::vector<RowTimes>& times);
 
 }  // namespace fastpath::hybrid

@@ -161,24 +161,36 @@ size_t TableFeed::WriterOf(const client::Key& key) const {
   return index;
 }
 
+absl::Status TableFeed::NoteHistory(const std::vector<GroupPage>& pages) {
+  if (!links_.postgres) return absl::OkStatus();
+  std::vector<const client::OwedPage*> read;
+  read.reserve(pages.size());
+  for (const GroupPage& each : pages) read.push_back(&each.page);
+  return history_.Note(links_.client, *links_.postgres, read);
+}
+
 absl::Status TableFeed::Write(std::vector<GroupPage>& pages) {
   const bool idle = std::all_of(pages.begin(), pages.end(),
                                 [](const GroupPage& read) { return read.page.rows.empty(); });
+  // Without rows the check only warns early, so its failure is no error.
+  if (idle && !NoteHistory(pages).ok()) links_.postgres.reset();
   // A mapping that cannot be written is reported before its first draft.
   if (idle && (prepared_ || mappings_.front().drafts_of_table.empty())) return absl::OkStatus();
   if (absl::Status status = Prepare(); !status.ok() || idle) return status;
   if (writers_.empty())
     return absl::FailedPreconditionError(
         "rows are owed, but no mapping of the table has write_behind");
+  if (absl::Status noted = NoteHistory(pages); !noted.ok()) return noted;
   std::vector<OwedRows> rows(writers_.size());
   std::vector<std::vector<RowOutcome*>> outcomes(writers_.size());
-  std::vector<std::vector<uint64_t>> read_at(writers_.size());
+  std::vector<std::vector<RowTimes>> times(writers_.size());
   for (GroupPage& read : pages) {
+    const LostStamps lost = history_.LostBefore(read.page);
     for (size_t i = 0; i < read.page.rows.size(); ++i) {
       const size_t writer = WriterOf(read.page.rows[i].key);
       rows[writer].push_back(&read.page.rows[i]);
       outcomes[writer].push_back(&read.outcomes[i]);
-      read_at[writer].push_back(read.page.now);
+      times[writer].push_back({read.page.now, lost});
     }
   }
   for (size_t writer = 0; writer < writers_.size(); ++writer) {
@@ -187,9 +199,9 @@ absl::Status TableFeed::Write(std::vector<GroupPage>& pages) {
     const size_t first = random_() % rows[writer].size();
     absl::c_rotate(rows[writer], rows[writer].begin() + first);
     absl::c_rotate(outcomes[writer], outcomes[writer].begin() + first);
-    absl::c_rotate(read_at[writer], read_at[writer].begin() + first);
+    absl::c_rotate(times[writer], times[writer].begin() + first);
     auto committed = CommitOverLostVersions(links_.client, *links_.postgres, writers_[writer], led_,
-                                            rows[writer], read_at[writer]);
+                                            rows[writer], times[writer]);
     if (!committed.ok()) return committed.status();
     for (size_t i = 0; i < committed->size(); ++i)
       *outcomes[writer][i] = std::move((*committed)[i]);

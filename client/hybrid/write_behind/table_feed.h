@@ -16,6 +16,7 @@
 
 #include "absl/status/status.h"
 #include "client/client.h"
+#include "client/hybrid/write_behind/owed_history.h"
 #include "client/hybrid/write_behind/owed_metrics.h"
 #include "client/hybrid/write_behind/write_rows.h"
 #include "partition/protocol/bucket_walk.h"
@@ -79,6 +80,7 @@ class TableFeed {
   absl::Status PlanRest(FeedPass& pass);
   absl::Status Read(FeedPass& pass, std::vector<GroupPage>& pages);
   absl::Status Prepare();
+  absl::Status NoteHistory(const std::vector<GroupPage>& pages);
   absl::Status Write(std::vector<GroupPage>& pages);
   size_t WriterOf(const client::Key& key) const;
   std::vector<client::Receipt> ReceiptsOf(const GroupPage& read, FeedPass& pass);
@@ -87,6 +89,7 @@ class TableFeed {
 
   FeedLinks& links_;
   std::string table_;
+  OwedHistory history_{table_};
   std::vector<Mapping> mappings_;
   std::vector<EntityTable> writers_;
   Led led_ = Led::kDrafts;

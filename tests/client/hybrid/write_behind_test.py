@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import re
+import shutil
 import subprocess
 import time
 import urllib.request
@@ -140,6 +141,57 @@ class WriteBehind(drafts.Case):
         self.save(7, draft="after")
         self.drain()
         self.assertEqual(self.row(7), "first|after|")
+
+    @contextlib.contextmanager
+    def undone(self):
+        """At its end, Fastpath's disk goes back to its beginning."""
+        fastpath, copy = self.world.fastpath, self.world.folder / "copy"
+        fastpath.stop()
+        shutil.copytree(fastpath.data / "node1", copy)
+        fastpath.start()
+        self.client = drafts.sdk(self.world)
+        yield
+        fastpath.stop()
+        shutil.rmtree(fastpath.data / "node1")
+        copy.rename(fastpath.data / "node1")
+        fastpath.start()
+        self.client = drafts.sdk(self.world)
+
+    def test_a_running_daemon_and_an_iterator_notice_older_disks(self):
+        self.begin("older")
+        self.world.fastpath.do("table", "update", "older", "--stream", "keys")
+        with self.undone():
+            self.sql("UPDATE older SET title = 'second' WHERE id = 3; DELETE FROM older WHERE id = 4")
+            self.projected()
+            for key in range(5, 41):
+                self.save(key, draft="undone")
+            self.drain()
+            self.assertFalse(self.daemon.said("disks"), "a restart is no alarm")
+            streams = drafts.sdk(self.world, service="dynamodbstreams")
+            arn = self.client.describe_table(TableName="older")["Table"]["LatestStreamArn"]
+            shard = streams.describe_stream(StreamArn=arn)["StreamDescription"]["Shards"][0]["ShardId"]
+            iterator = streams.get_shard_iterator(StreamArn=arn, ShardId=shard, ShardIteratorType="LATEST")["ShardIterator"]
+            iterator = streams.get_records(ShardIterator=iterator)["NextShardIterator"]
+        pair.eventually("the daemon warns", lambda: self.daemon.said("cluster_changed") and self.daemon.said("drafts_of_another_history"))
+        self.projected()
+        self.assertEqual((self.item(3)["title"], self.item(4)), ({"S": "second"}, None))
+        with self.assertRaisesRegex(botocore.exceptions.ClientError, "ResourceNotFoundException.*older or cloned disks"):
+            drafts.sdk(self.world, service="dynamodbstreams").get_records(ShardIterator=iterator)
+
+    def test_after_older_disks_only_later_drafts_replace_those_of_the_lost_history(self):
+        self.begin("forked")
+        self.daemon.end()
+        self.save(1, draft="early")
+        with self.undone():
+            for key in (1, 2):
+                self.save(key, draft="lost")
+            self.daemon.do("owed", "--write")
+        self.save(2, draft="late")
+        # As if the lost history's clocks had been ahead, and log time had passed them since.
+        self.sql(f"UPDATE fastpath_pair.versions SET version = {self.owed('--all')['2']['version']} + 1 "
+                 "WHERE target = 'forked' OR (target = 'fastpath:history:forked' AND key[3] = 'stamp')")
+        self.daemon.do("owed", "--write")
+        self.assertEqual([self.row(key, "body").strip() for key in (1, 2)], ["lost", "late"])
 
     def test_a_draft_replaces_a_version_from_a_history_whose_clocks_were_ahead(self):
         self.begin("ahead")
