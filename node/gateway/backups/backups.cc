@@ -30,7 +30,7 @@ std::string BackupStatusOf(const Job& job) {
 absl::StatusOr<std::string> ProbedStatusOf(const Task& task, const Job& job, size_t files_limit) {
   const std::string recorded = BackupStatusOf(job);
   if (recorded != "AVAILABLE" || IsSystemBackup(job)) return recorded;
-  const Location path = BackupsFolder(task) / job.id();
+  const Location path = BackupsFolder(task.storage) / job.id();
   const absl::StatusOr<backup::Manifest> manifest = backup::ReadManifest(path);
   const absl::Status read =
       manifest.ok() ? backup::ProbeBackup(path, *manifest, files_limit) : manifest.status();
