@@ -20,6 +20,12 @@ expect 'RequiresMountsFor="/var/lib/fastpath"' <"$package/fastpathd.toml"
 printf '\xef\xbb\xbfdata="/my 100%%"\r\n[ backup ] # "x"\r\n#folder = "/old"\r\n folder = %s # NFS\r\n' "'/mnt/a-b/'" |
   expect 'RequiresMountsFor="/my 100%%"' 'After=mnt-a\x2db.mount' 'After=mnt.mount'
 echo 'backup.folder = "/share"' | expect 'After=share.mount'
+echo 'backup = { allowed_buckets = ["a"], folder = "/share" }' | expect 'After=share.mount'
+echo 'backup.folder = "/a/b/../..//./share"' | expect 'After=share.mount'
 echo 'backup.folder = "s3://bucket/prefix"' | expect
 echo 'FASTPATHD_OPTIONS="--require-tls --backup-folder /flag"' >"$etc/default/fastpathd"
 echo 'backup.folder = "/share"' | expect 'After=flag.mount'
+for options in \''--data "/e f"'\' "\"--data='/e f'\"" '"--data \"/e f\""'; do
+  echo "FASTPATHD_OPTIONS=$options" >"$etc/default/fastpathd"
+  echo 'data = "/d"' | expect 'RequiresMountsFor="/e f"'
+done
