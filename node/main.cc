@@ -274,7 +274,7 @@ class Process {
     archivers_->Follow(*node_, clock_);
     resumer_->Follow(*node_);
     std::vector<std::string> warnings = archivers_->report().warnings;
-    WarnOfFillings(*node_, clock_, warnings);
+    WarnOfBackupJobs(*node_, clock_, warnings);
     for (const std::string& text : backup_storage_->export_warnings()) warnings.push_back(text);
     node_->SetArchiveWarnings(std::move(warnings));
     executor_.At(clock_.Monotonic() + kArchiveWatch_us, [this] { WatchArchives(); });

@@ -126,6 +126,20 @@ void FillingClaim::NoteCreated(const api::Table& table) {
   ChangeOwn([&](Filling& filling) { filling.set_space(table.space()); }).IgnoreError();
 }
 
+void FillingClaim::NoteOutcome(const Job& job) {
+  Job end;
+  end.set_ended(static_cast<uint64_t>(cluster_.Wall()));
+  end.set_items(job.items());
+  end.set_bytes(job.bytes());
+  end.set_errors(job.errors());
+  end.set_failure_code(job.failure_code());
+  end.set_failure(AsUtf8(job.failure().substr(0, kFillingFailureLimitBytes)));
+  ChangeOwn([&](Filling& filling) {
+    filling.set_space(job.table().space());
+    filling.set_outcome(end.SerializeAsString());
+  }).IgnoreError();
+}
+
 void FillingClaim::End(const absl::Status& status, bool discarded) {
   renewer_ = {};
   const std::string why(status.message().substr(0, kFillingFailureLimitBytes));

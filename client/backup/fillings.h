@@ -12,6 +12,7 @@
 
 #include "client/backup/cluster.h"
 #include "client/backup/filling.pb.h"
+#include "client/backup/manifest.pb.h"
 
 namespace fastpath::client::backup {
 
@@ -38,9 +39,11 @@ class FillingClaim {
   absl::Status Begin(Filling filling);
   // Aborted: the memo has changed since `filling` was read.
   absl::Status TakeOver(Filling filling);
+  bool recorded() const { return !restoring_.empty(); }
 
   // These do nothing without a claim. If they fail, the table's state tells the others enough.
   void NoteCreated(const api::Table& table);
+  void NoteOutcome(const Job& job);
   // After a failure a node tries again, unless the table is gone. `discarded`: this worker has
   // deleted it, and the caller can learn why only from the cluster's status.
   void End(const absl::Status& status, bool discarded = false);

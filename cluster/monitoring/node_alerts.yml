@@ -319,10 +319,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: An archive of {{ $labels.job }} may not give back all that it should.
+          summary: An archive, backup, restore, export or import of {{ $labels.job }} is in trouble.
           description: >-
             A node lacks the archives' folder, cannot read or write a file, or has met another history.
-            `fastpath cluster status` names the table, the cause and the section of the runbook.
+            Or a job of DynamoDB's API has failed, or has exported to an unlisted bucket.
+            `fastpath cluster status` names the table and the cause.
 
       - alert: FastpathArchiveGap
         expr: sum by (job) (increase(fastpath_archive_gaps_total[1h])) > 0

@@ -156,6 +156,8 @@ void AddRaft(const Node& node, Families& out) {
   out.Counter("snapshot_out_bytes_total", "Sent in snapshots.", metrics.snapshot_bytes_out);
   out.Gauge("background_units_per_second", "The limit on background work; 0: there is none.",
             node.background().limited() ? static_cast<uint64_t>(node.background().rate()) : 0);
+  out.Gauge("archive_warnings", "Warnings about archives, backups, restores, exports and imports.",
+            metrics.archive_warnings.size());
   out.Counter("purged_items_total", "Expired items taken out.", metrics.purged_items);
   out.Counter("purge_commands_total", "Commands that did so.", metrics.purge_commands);
   out.Counter("purge_pages_total", "Of the TTL index, read.", metrics.purge_pages);
@@ -388,8 +390,6 @@ void AddArchives(const api::Map& map, const ArchiveReport& report, Families& out
               MetricType::Gauge);
   for (const auto& [table, age_s] : report.ages_s) Families::Put(ages, {{"table", table}}, age_s);
   out.Counter("archive_failures_total", "Failed steps of archivers.", report.failures);
-  out.Gauge("archive_warnings", "Warnings of `cluster status` about archives.",
-            report.warnings.size());
   out.Counter("archive_gaps_total", "Times that an archive lost changes.", report.gaps);
 }
 

@@ -11,6 +11,7 @@
 #include "client/backup/fillings.h"
 #include "client/client.h"
 #include "node/gateway/backups/callers_cluster.h"
+#include "node/gateway/backups/job_warnings.h"
 #include "node/gateway/backups/resume.h"
 #include "node/io/resources.h"
 #include "node/node.h"
@@ -24,7 +25,10 @@ using client::backup::Filling;
 
 // A node pauses so long after a failed try, plus that try's time. Other nodes get their turn then.
 constexpr Micros kResumePause_us = 10 * client::backup::kSecond_us;
-constexpr size_t kFillingWarningsLimit = 5;
+// Damage seldom passes, and each try reads the source again. So this pause doubles.
+constexpr Micros kFirstDamagePause_us = 60 * client::backup::kSecond_us;
+constexpr Micros kLongestDamagePause_us = 3600 * client::backup::kSecond_us;
+constexpr size_t kShownJobWarningsLimit = 8;
 
 // Notices the memos that no longer change, by this node's monotonic clock.
 class FillingWatch {
@@ -34,9 +38,12 @@ class FillingWatch {
 
   void Look() {
     const auto fillings = client::backup::ReadFillings(cluster_);
-    std::map<std::string, Seen> before = std::exchange(seen_, {});
-    if (!fillings.ok()) return;  // The workers cannot renew their claims either.
     const Micros now = cluster_.Monotonic();
+    if (!fillings.ok()) {  // The workers cannot renew their claims either.
+      for (auto& [id, seen] : seen_) seen.since = now;
+      return;
+    }
+    std::map<std::string, Seen> before = std::exchange(seen_, {});
     for (const Filling& filling : *fillings) {
       if (filling.ended()) continue;
       const std::string& id = filling.table().restoring();
@@ -45,9 +52,9 @@ class FillingWatch {
       const bool silent = now - seen.since >= client::backup::kFillingSilence_us;
       if ((filling.worker() != 0 && !silent) || now < seen.next_try) continue;
       const Micros began = cluster_.Monotonic();
-      Resume(filling);
+      Resume(filling, seen.pause);
       const Micros ended = cluster_.Monotonic();
-      seen.next_try = ended + kResumePause_us + (ended - began);
+      seen.next_try = ended + seen.pause + (ended - began);
     }
   }
 
@@ -56,9 +63,10 @@ class FillingWatch {
     uint64_t serial = 0;
     Micros since = 0;
     Micros next_try = 0;
+    Micros pause = kResumePause_us;
   };
 
-  void Resume(Filling filling) {
+  void Resume(Filling filling, Micros& pause) {
     const absl::StatusOr<api::Map> map = cluster_.LeadersMap(0);
     const api::Table* table = map.ok() ? UnfinishedTableOf(filling, *map) : nullptr;
     if (table == nullptr || table->state() == api::CREATING) return;
@@ -66,13 +74,16 @@ class FillingWatch {
     client::backup::FillingClaim claim(cluster_);
     if (!claim.TakeOver(filling).ok()) return;
     spdlog::warn("backup_job_resumed table={}", table->name());
-    const absl::Status status = filling.has_job()
-                                    ? gateway::backups::ResumeImport(storage_, cluster_, filling)
-                                    : gateway::backups::ResumeRestore(storage_, cluster_, filling);
+    const absl::Status status =
+        filling.has_job() ? gateway::backups::ResumeImport(storage_, cluster_, filling, claim)
+                          : gateway::backups::ResumeRestore(storage_, cluster_, filling);
     claim.End(status);
     if (status.ok() || absl::IsCancelled(status)) return;
-    spdlog::error("backup_job_failed table={} reason=\"{}\"", table->name(),
-                  absl::CEscape(status.message()));
+    pause = absl::IsDataLoss(status)
+                ? std::clamp(2 * pause, kFirstDamagePause_us, kLongestDamagePause_us)
+                : kResumePause_us;
+    spdlog::error("backup_job_failed table={} pause_s={} reason=\"{}\"", table->name(),
+                  pause / client::backup::kSecond_us, absl::CEscape(status.message()));
   }
 
   const client::backup::Storage& storage_;
@@ -112,21 +123,25 @@ void Resumer::Watch(const std::stop_token& stop) {
   while (cluster.Sleep(client::backup::kSecond_us).ok() && needed_) watch.Look();
 }
 
-void WarnOfFillings(const Node& node, Clock& clock, std::vector<std::string>& warnings) {
+void WarnOfBackupJobs(const Node& node, Clock& clock, std::vector<std::string>& warnings) {
   const Replica* meta = node.shard().Find(0);
   if (meta == nullptr || !meta->leader() || meta->machine() == nullptr) return;
   api::MemosRequest all;
   all.add_prefixes(client::backup::kFillingPrefix);
+  const partition::Memos& memos = meta->machine()->memos();
+  const api::Map& map = meta->machine()->map();
   size_t failed = 0;
-  for (const Filling& filling : client::backup::FillingsIn(meta->machine()->memos().Read(all))) {
-    std::string warning = WarningOf(filling, meta->machine()->map(), clock.Wall());
-    if (!warning.empty() && ++failed <= kFillingWarningsLimit) {
-      warnings.push_back(std::move(warning));
-    }
+  const auto add = [&](const std::string& warning) {
+    if (!warning.empty() && ++failed <= kShownJobWarningsLimit) warnings.push_back(warning);
+  };
+  for (const Filling& filling : client::backup::FillingsIn(memos.Read(all))) {
+    add(WarningOf(filling, map, clock.Wall()));
   }
-  if (failed <= kFillingWarningsLimit) return;
-  warnings.push_back(
-      absl::StrCat("reports ", failed - kFillingWarningsLimit, " more failed restores or imports"));
+  const api::Memo& others = memos.Get(gateway::backups::kJobWarningsMemo);
+  std::ranges::for_each(gateway::backups::JobWarningsIn(others, map, clock.Wall()), add);
+  if (failed <= kShownJobWarningsLimit) return;
+  warnings.push_back(absl::StrCat("reports ", failed - kShownJobWarningsLimit,
+                                  " more failed backups, restores, exports or imports"));
 }
 
 }  // namespace fastpath::node

@@ -39,7 +39,7 @@ class Resumer {
   std::jthread thread_;
 };
 
-// If the node leads meta, adds warnings of the restores and imports that have failed.
-void WarnOfFillings(const Node& node, Clock& clock, std::vector<std::string>& warnings);
+// If the node leads meta, adds warnings of failed backups, restores, exports and imports.
+void WarnOfBackupJobs(const Node& node, Clock& clock, std::vector<std::string>& warnings);
 
 }  // namespace fastpath::node

@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "client/backup/fillings.h"
 #include "client/backup/parallel.h"
 #include "client/backup/restore.h"
 #include "client/backup/s3_manifests.h"
@@ -95,6 +96,20 @@ Refusal FindEnded(const Jobs& jobs, Job& job) {
   if (Refusal refusal = jobs.Find(job)) return refusal;
   if (BackupStatusOf(job) != "CREATING") return std::nullopt;
   return ServiceError("BackupInUseException", "The backup is being created");
+}
+
+// An interrupted restore holds no lock on its backup.
+absl::Status CheckNoRestoreNeeds(backup::Cluster& cluster, const Job& job) {
+  const auto fillings = backup::ReadFillings(cluster);
+  if (!fillings.ok()) return fillings.status();
+  for (const backup::Filling& filling : *fillings) {
+    if (filling.ended() || filling.backup() != job.id()) continue;
+    const absl::StatusOr<api::Map> map = cluster.LeadersMap(0);
+    if (!map.ok()) return map.status();
+    if (UnfinishedTableOf(filling, *map) == nullptr) continue;
+    return absl::AbortedError("The backup is being restored to table " + filling.table().name());
+  }
+  return absl::OkStatus();
 }
 
 double BoundOf(const Task& task, const char* name, double otherwise) {
@@ -205,7 +220,8 @@ Refusal DeleteBackup(Task& task) {
   const Jobs jobs(task, "Backup");
   Job job;
   if (Refusal refusal = FindEnded(jobs, job)) return refusal;
-  absl::Status status = backup::DeleteBackup(BackupsFolder(task.storage) / job.id());
+  absl::Status status = CheckNoRestoreNeeds(task.cluster, job);
+  if (status.ok()) status = backup::DeleteBackup(BackupsFolder(task.storage) / job.id());
   if (status.ok()) status = jobs.Remove(job);
   if (status.ok()) AnswerBackup(task, jobs, job, "DELETED");
   return RefusalOf(status, "BackupNotFoundException", "BackupInUseException");

@@ -103,6 +103,39 @@ absl::StatusOr<std::vector<DataObject>> FilesToImport(const Task& task) {
                      std::string(TextOf(source, "S3KeyPrefix")));
 }
 
+// Nodes may mount the folder at different paths, so its own name is left out.
+std::string HashOfObjects(const Task& task, const std::vector<DataObject>& files) {
+  const std::string folder = (task.storage.folder / "buckets").string();
+  backup::Md5 hash;
+  for (const DataObject& file : files) {
+    std::string key = file.path.string();
+    if (key.starts_with(folder)) key.erase(0, folder.size());
+    hash.Add(absl::StrCat(key.size(), " ", key, " ", file.bytes, " "));
+  }
+  return hash.Finish();
+}
+
+// Opens the table, leaves it for another try, or deletes it.
+absl::Status EndImport(backup::Cluster& cluster, absl::Status status, backup::NewTables& made,
+                       backup::FillingClaim& claim, Job& job) {
+  if (status.ok()) {
+    claim.NoteOutcome(job);
+    status = made.Open();
+  }
+  const bool resumable =
+      absl::IsCancelled(status) || (absl::IsUnavailable(status) && claim.recorded());
+  const bool discards = !status.ok() && !resumable;
+  const absl::StatusOr<api::Map> map = discards ? cluster.LeadersMap(0) : api::Map();
+  const bool deleted_by_user =
+      map.ok() && std::ranges::none_of(map->tables(), [&](const api::Table& table) {
+        return table.restoring() == job.id() && table.state() != api::DELETING;
+      });
+  if (discards) made.Discard();
+  if (!status.ok()) job.clear_items();
+  claim.End(status, discards && !deleted_by_user);
+  return status;
+}
+
 absl::Status FillImported(const Task& task, const std::vector<DataObject>& files,
                           backup::NewTables& made, Job& job, const std::function<void()>& begun) {
   *job.mutable_table() = made.table(0);
@@ -114,14 +147,10 @@ absl::Status FillImported(const Task& task, const std::vector<DataObject>& files
   const auto load = [&](size_t i, const absl::StatusOr<std::unique_ptr<formats::Input>>& input) {
     return input.ok() ? ImportObject(task, files[i], **input, made, job) : input.status();
   };
-  absl::Status status = backup::FetchInOrder(
+  const absl::Status status = backup::FetchInOrder(
       files.front().path, files.size(), open, load, [&](size_t i) { return files[i].bytes; },
       room.bytes());
-  if (status.ok()) status = made.Finish();
-  if (status.ok()) return made.Open();
-  if (!absl::IsCancelled(status)) made.Discard();
-  job.clear_items();
-  return status;
+  return status.ok() ? made.Finish() : status;
 }
 
 absl::Status RunImport(Task& task, api::Table table, Job& job, const std::function<void()>& begun) {
@@ -133,11 +162,14 @@ absl::Status RunImport(Task& task, api::Table table, Job& job, const std::functi
   backup::Filling filling;
   *filling.mutable_table() = table;
   filling.set_job(job.id());
+  filling.set_objects(HashOfObjects(task, *files));
   backup::FillingClaim claim(task.cluster);
   backup::NewTables made(task.cluster, {table}, 0);
   absl::Status status = claim.Begin(std::move(filling));
   if (status.ok()) status = made.Create(*map, [](const api::Table&) {});
-  if (status.ok()) status = FillImported(task, *files, made, job, begun);
+  if (status.ok()) {
+    return EndImport(task.cluster, FillImported(task, *files, made, job, begun), made, claim, job);
+  }
   claim.End(status);
   return status;
 }
@@ -145,7 +177,7 @@ absl::Status RunImport(Task& task, api::Table table, Job& job, const std::functi
 }  // namespace
 
 absl::Status ResumeImport(const backup::Storage& storage, backup::Cluster& cluster,
-                          const backup::Filling& filling) {
+                          const backup::Filling& filling, backup::FillingClaim& claim) {
   backup::NewTables made(cluster, {filling.table()}, 0);
   const absl::StatusOr<api::Map> map = cluster.LeadersMap(0);
   if (!map.ok()) return map.status();
@@ -164,7 +196,13 @@ absl::Status ResumeImport(const backup::Storage& storage, backup::Cluster& clust
     }
     task.parameters = ObjectOf(call);
     const auto files = FilesToImport(task);
-    return files.ok() ? FillImported(task, *files, made, job, begun) : files.status();
+    absl::Status status = files.status();
+    if (status.ok() && HashOfObjects(task, *files) != filling.objects()) {
+      status =
+          absl::FailedPreconditionError("the source's objects have changed since the import began");
+    }
+    if (status.ok()) status = FillImported(task, *files, made, job, begun);
+    return EndImport(cluster, status, made, claim, job);
   });
 }
 

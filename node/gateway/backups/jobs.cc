@@ -6,8 +6,13 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "client/backup/archive/place.h"
+#include "client/backup/export_listing.h"
 #include "client/backup/fillings.h"
 #include "client/backup/parallel.h"
+#include "node/gateway/backups/buckets.h"
+#include "node/gateway/backups/job_warnings.h"
+#include "node/gateway/backups/restores.h"
 #include "node/gateway/table_results.h"
 #include "partition/model/encoded.h"
 #include "partition/model/hex.h"
@@ -24,6 +29,7 @@ constexpr Micros kCutPatience_us = 15 * backup::kSecond_us;  // The caller waits
 // Calls that begin together take turns. In S3 a turn takes several requests.
 constexpr Micros kTurnTimeout_us = 15 * backup::kSecond_us;
 constexpr Micros kLockExpiry_us = 90 * backup::kSecond_us;  // In S3 a lock outlasts its process.
+constexpr Micros kSaveEndPatience_us = 30 * backup::kSecond_us;
 constexpr int64_t kPageLimit = 25;
 constexpr size_t kNextTokenBytes = 112;  // SDKs accept no shorter one for ListImports.
 
@@ -52,6 +58,56 @@ absl::StatusOr<bool> IsBeingFilled(backup::Cluster& cluster, const Job& job) {
   const absl::StatusOr<api::Map> map = cluster.LeadersMap(0);
   if (!map.ok()) return map.status();
   return UnfinishedTableOf(fillings->front(), *map) != nullptr;
+}
+
+// The next three functions give the job its end, if its work is complete.
+absl::Status RecoverEndOfCopy(const Location& path, Job& job) {
+  const absl::StatusOr<backup::Manifest> manifest = backup::ReadManifest(path);
+  if (!manifest.ok() || manifest->has_next()) return manifest.status();
+  if (manifest->tables_size() == 1) *job.mutable_table() = manifest->tables(0).table();
+  if (job.moment() == 0) job.set_moment(manifest->moment());
+  job.set_ended(std::max(manifest->saved(), job.started()));
+  job.set_items(backup::TotalsOf(*manifest).items);
+  job.set_bytes(backup::TotalsOf(*manifest).item_bytes);
+  return absl::OkStatus();
+}
+
+absl::Status RecoverEndOfExport(const backup::Storage& storage, Job& job) {
+  const auto path =
+      ObjectPath(storage, ParameterOf(job, "S3Bucket"),
+                 FilePath(ParameterOf(job, "S3Prefix")) / backup::kExportsFolder / job.id());
+  if (!path.ok()) return path.status();
+  const absl::StatusOr<bool> whole = backup::Exists(*path / backup::kSummaryManifestName);
+  return whole.value_or(false) ? RecoverEndOfCopy(*path, job) : whole.status();
+}
+
+absl::Status RecoverEndOfImport(backup::Cluster& cluster, Job& job) {
+  const auto fillings = backup::ReadFillings(cluster, job.id());
+  if (!fillings.ok() || fillings->empty()) return fillings.status();
+  const backup::Filling& filling = fillings->front();
+  const absl::StatusOr<api::Map> map = cluster.LeadersMap(0);
+  if (!map.ok()) return map.status();
+  const auto is_open = [&](const api::Table& table) {
+    return table.space() == filling.space() && table.restoring().empty();
+  };
+  const bool opened =
+      (filling.ended() && filling.failure().empty()) || std::ranges::any_of(map->tables(), is_open);
+  if (Job end; opened && end.ParseFromString(filling.outcome())) job.MergeFrom(end);
+  return absl::OkStatus();
+}
+
+// The other failures before an answer may be the caller's mistakes.
+bool IsOperatorsConcern(const absl::Status& status) {
+  return absl::IsUnavailable(status) || absl::IsInternal(status) ||
+         absl::IsResourceExhausted(status) || absl::IsPermissionDenied(status) ||
+         (backup::IsUnreadable(status) && !absl::IsNotFound(status));
+}
+
+bool HasRecovery(backup::Cluster& cluster) {
+  const absl::StatusOr<api::Map> map = cluster.LeadersMap(0);
+  return map.ok() && std::ranges::any_of(map->tables(), [](const api::Table& table) {
+           return table.recovery_days() != 0;
+         });
 }
 
 // Each try pauses by itself.
@@ -105,10 +161,51 @@ absl::StatusOr<Job> Jobs::Settle(absl::StatusOr<Job> job) const {
   if (!running.ok()) return running.status();
   if (*running) return job;
   job = ReadJobRecord(folder);
-  if (job.ok() && job->ended() == 0) {
-    SetFailure(*job, "InternalServerError", "the node stopped before the end");
+  if (!job.ok() || job->ended() != 0) return job;
+  if (absl::Status asked = RecoverEnd(*job);
+      absl::IsUnavailable(asked) || absl::IsCancelled(asked)) {
+    return asked;
   }
+  if (job->ended() == 0) SetFailure(*job, "InternalServerError", "the node stopped before the end");
   return job;
+}
+
+absl::Status Jobs::RecoverEnd(Job& job) const {
+  if (kind_ == "Backup") return RecoverEndOfCopy(BackupsFolder(task_.storage) / job.id(), job);
+  absl::Status status = kind_ == "Export" ? RecoverEndOfExport(task_.storage, job)
+                                          : RecoverEndOfImport(task_.cluster, job);
+  if (job.ended() == 0) return status;
+  // The record outlasts the export's files and the import's memo.
+  const auto lock = backup::LockFolder(folder_ / job.id(), backup::Access::kWrite);
+  if (lock.ok()) Save(job).IgnoreError();
+  return status;
+}
+
+// Fails if the job would write its data into a folder that lacks the cluster's marker.
+absl::Status Jobs::CheckPlace() const {
+  if (kind_ == "Import" || std::ranges::count(task_.storage.buckets, task_.Text("S3Bucket")) > 0) {
+    return absl::OkStatus();
+  }
+  const auto view = backup::ReadPlace(task_.cluster, "", backup::kNoAnchor);
+  if (!view.ok() || view->place.id().empty()) return view.status();
+  return backup::CheckMarker(task_.storage.folder, view->place);
+}
+
+void Jobs::Warn(const std::string& table, const std::string& what) const {
+  const std::string subject =
+      absl::StrCat("the last ", absl::AsciiStrToLower(kind_), " of table ", table);
+  if (what.empty()) return SetJobWarning(task_.cluster, subject, "");
+  const std::string text = absl::StrCat(subject, " ", what);
+  if (kind_ == "Import") return SetJobWarning(task_.cluster, subject, text);
+  const absl::StatusOr<api::Map> map = task_.cluster.LeadersMap(0);
+  if (!map.ok()) return;
+  const auto found = std::ranges::find(map->tables(), table, &api::Table::name);
+  if (found != map->tables().end()) SetJobWarning(task_.cluster, subject, text, found->space());
+}
+
+Refusal Jobs::RefuseAndWarn(const Job& job, const absl::Status& status) const {
+  if (!status.ok()) Warn(job.table().name(), absl::StrCat("has failed: ", status.message()));
+  return RefusalOf(status);
 }
 
 absl::Status Jobs::Save(const Job& job) const {
@@ -133,23 +230,42 @@ absl::StatusOr<std::vector<Job>> Jobs::List(const std::string& after, size_t lim
   absl::StatusOr<std::vector<std::string>> ids = Ids();
   if (!ids.ok()) return ids.status();
   std::erase_if(*ids, [&](const std::string& id) { return !after.empty() && id >= after; });
-  return ReadMany(*ids, limit, wanted);
+  return ReadMany(*ids, after.empty(), limit, wanted);
 }
 
 absl::StatusOr<std::vector<Job>> Jobs::ReadMany(
-    const std::vector<std::string>& ids, size_t limit,
+    const std::vector<std::string>& ids, bool all, size_t limit,
     const std::function<bool(const Job&)>& wanted) const {
   std::vector<Job> jobs;
+  absl::Status unreadable;
+  size_t skipped = 0;
   const auto read = [&](size_t i) { return ReadJobRecord(folder_ / ids[i]); };
   const auto take = [&](size_t, absl::StatusOr<Job> job) {
     if (job.ok() && !wanted(*job)) return absl::OkStatus();
     job = Settle(std::move(job));
-    if (!job.ok()) return absl::IsNotFound(job.status()) ? absl::OkStatus() : job.status();
+    if (absl::IsNotFound(job.status())) return absl::OkStatus();
+    if (backup::IsUnreadable(job.status())) {
+      unreadable.Update(job.status());
+      ++skipped;
+      return absl::OkStatus();
+    }
+    if (!job.ok()) return job.status();
     jobs.push_back(*std::move(job));
     return jobs.size() < limit ? absl::OkStatus() : absl::CancelledError("the page is full");
   };
   const absl::Status status = backup::FetchInOrder(folder_, ids.size(), read, take);
   if (!status.ok() && jobs.size() < limit) return status;
+  const std::string listing = absl::StrCat("List", kind_, "s");
+  if (skipped > 0) {
+    SetJobWarning(
+        task_.cluster, listing,
+        absl::StrCat(listing, " leaves out ", skipped, " of its records: ", unreadable.message(),
+                     ". Make the file readable, or remove its folder"));
+  } else if (all && status.ok()) {
+    SetJobWarning(task_.cluster, listing, "");
+  }
+  // The node has probably lost its right to read. An empty list would mislead.
+  if (all && skipped > 1 && skipped == ids.size()) return unreadable;
   return jobs;
 }
 
@@ -180,9 +296,9 @@ Refusal Jobs::AnswerPage(const char* member, const char* size_parameter,
 // Either records `job` and sets `lock`, or replaces `job` by the earlier one with its token.
 Refusal Jobs::Enter(Job& job, std::unique_ptr<backup::FolderLock>& lock) const {
   const auto turn = AwaitLock(task_.cluster, folder_, kTurnTimeout_us);
-  if (!turn.ok()) return RefusalOf(turn.status());
+  if (!turn.ok()) return RefuseAndWarn(job, turn.status());
   const absl::StatusOr<std::vector<std::string>> ids = Ids();
-  if (!ids.ok()) return RefusalOf(ids.status());
+  if (!ids.ok()) return RefuseAndWarn(job, ids.status());
   std::vector<std::string> over, recent;
   size_t count = 0;
   for (const std::string& id : *ids) {
@@ -191,9 +307,9 @@ Refusal Jobs::Enter(Job& job, std::unique_ptr<backup::FolderLock>& lock) const {
     if (surplus && IsOlderThan(id, kRecordLife_us, job)) over.push_back(id);
     if (!job.token().empty() && !IsOlderThan(id, kTokenLife_us, job)) recent.push_back(id);
   }
-  const auto old =
-      ReadMany(recent, 1, [&](const Job& each) { return each.token() == job.token(); });
-  if (!old.ok()) return RefusalOf(old.status());
+  const auto old = ReadMany(recent, /*all=*/false, 1,
+                            [&](const Job& each) { return each.token() == job.token(); });
+  if (!old.ok()) return RefuseAndWarn(job, old.status());
   if (!old->empty()) {
     if (old->front().parameters() != job.parameters()) {
       return ServiceError(kind_ + "ConflictException", "The token was used with other parameters");
@@ -205,13 +321,13 @@ Refusal Jobs::Enter(Job& job, std::unique_ptr<backup::FolderLock>& lock) const {
   const bool removed = backup::CallForEach(folder_, over.size(), remove).ok();
   const size_t kept = ids->size() - (removed ? over.size() : 0);
   if (kept >= kJobsLimit) {
-    return ServiceError("LimitExceededException",
-                        absl::StrCat("The folder has its limit of ", kJobsLimit, " such jobs"));
+    return RefuseAndWarn(job, absl::AbortedError(absl::StrCat("The folder has its limit of ",
+                                                              kJobsLimit, " such jobs")));
   }
   auto own = backup::LockFolder(folder_ / job.id(), backup::Access::kWrite);
-  if (!own.ok()) return RefusalOf(own.status());
+  if (!own.ok()) return RefuseAndWarn(job, own.status());
   lock = *std::move(own);
-  return RefusalOf(Save(job));
+  return RefuseAndWarn(job, Save(job));
 }
 
 Refusal Jobs::Run(const std::string& table, Describe describe, const Work& work) const {
@@ -222,6 +338,12 @@ Refusal Jobs::Run(const std::string& table, Describe describe, const Work& work)
   if (job.token().empty()) job.set_token(absl::BytesToHexString(task_.identity));
   job.set_parameters(simdjson::minify(task_.parameters));
   job.set_started(static_cast<uint64_t>(task_.cluster.Wall()));
+  // Without recovery, each node may have a folder of its own.
+  const absl::Status placed = CheckPlace();
+  const bool misplaced = backup::IsMisplaced(placed);
+  if (misplaced ? HasRecovery(task_.cluster) : absl::IsUnavailable(placed)) {
+    return RefuseAndWarn(job, placed);
+  }
   std::unique_ptr<backup::FolderLock> lock;
   if (Refusal refusal = Enter(job, lock)) return refusal;
   if (!lock) {
@@ -236,7 +358,12 @@ Refusal Jobs::Run(const std::string& table, Describe describe, const Work& work)
   });
   if (task_.respond) {
     status.Update(Remove(job));
-    return RefusalOf(status);
+    return IsOperatorsConcern(status) ? RefuseAndWarn(job, status) : RefusalOf(status);
+  }
+  if (status.ok() || kind_ == "Import") {  // An import's filling has its own warning.
+    Warn(table, misplaced ? absl::StrCat("may be in the wrong place: ", placed.message()) : "");
+  } else {
+    Warn(table, absl::StrCat("has failed: ", status.message()));
   }
   return RefusalOf(SaveEnd(job, status));
 }
@@ -256,10 +383,20 @@ absl::Status Jobs::Resume(const std::string& id, const Work& work) const {
 }
 
 absl::Status Jobs::SaveEnd(Job& job, absl::Status status) const {
-  if (kind_ == "Import" && absl::IsCancelled(status)) return status;  // A node will resume it.
+  if (kind_ == "Import" && (absl::IsCancelled(status) || absl::IsUnavailable(status))) {
+    // A node will resume it, or its table was opened after all.
+    const auto fillings = backup::ReadFillings(task_.cluster, job.id());
+    if (!fillings.ok() || !fillings->empty()) return status;
+  }
   job.set_ended(static_cast<uint64_t>(task_.cluster.Wall()));
   if (!status.ok()) SetFailure(job, "InternalServerError", std::string(status.message()));
-  status.Update(Save(job));
+  const Micros give_up = task_.cluster.Monotonic() + kSaveEndPatience_us;
+  absl::Status saved = Save(job);
+  while (absl::IsUnavailable(saved) && task_.cluster.Monotonic() < give_up &&
+         task_.cluster.Sleep(backup::kSecond_us).ok()) {
+    saved = Save(job);
+  }
+  status.Update(saved);
   return status;
 }
 

@@ -48,8 +48,15 @@ class Jobs {
   absl::StatusOr<std::vector<std::string>> Ids() const;   // The newest first.
   absl::StatusOr<Job> Read(const std::string& id) const;  // NotFound also if it is damaged.
   absl::StatusOr<Job> Settle(absl::StatusOr<Job> job) const;
-  absl::StatusOr<std::vector<Job>> ReadMany(const std::vector<std::string>& ids, size_t limit,
+  // Skips unreadable records, and warns of them. `all`: there are no other ids.
+  absl::StatusOr<std::vector<Job>> ReadMany(const std::vector<std::string>& ids, bool all,
+                                            size_t limit,
                                             const std::function<bool(const Job&)>& wanted) const;
+  absl::Status RecoverEnd(Job& job) const;
+  absl::Status CheckPlace() const;
+  // Sets or ends the warning about the table's jobs of this kind.
+  void Warn(const std::string& table, const std::string& what) const;
+  Refusal RefuseAndWarn(const Job& job, const absl::Status& status) const;
   absl::Status SaveEnd(Job& job, absl::Status status) const;
   absl::Status Save(const Job& job) const;
   Refusal Enter(Job& job, std::unique_ptr<backup::FolderLock>& lock) const;

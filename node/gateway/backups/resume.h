@@ -14,6 +14,7 @@ absl::Status ResumeRestore(const client::backup::Storage& storage, client::backu
                            const client::backup::Filling& filling);
 // imports.cc
 absl::Status ResumeImport(const client::backup::Storage& storage, client::backup::Cluster& cluster,
-                          const client::backup::Filling& filling);
+                          const client::backup::Filling& filling,
+                          client::backup::FillingClaim& claim);
 
 }  // namespace fastpath::node::gateway::backups

@@ -1,4 +1,4 @@
-"""Restores and imports of DynamoDB's API whose node dies. A proxy before S3 holds them at a known step."""
+"""Jobs of DynamoDB's API whose node dies or whose store fails. A proxy before S3 holds them at a known step."""
 
 import collections
 import json
@@ -89,25 +89,120 @@ class Resuming(GatewayTest):
             self.assertEqual(items_of(name, on=nodes), numbered(2))
         wait_for(lambda: not warned())
 
-    def test_an_import_goes_on_after_a_restart(self):
-        node = support.Node(os.environ["FASTPATH_BIN"], self.home / "data", "--groups=2", "--insecure-no-auth",
-                            "--config", self.configure(self.home / "backup", f'buckets = ["{self.bucket}"]'))
-        self.addCleanup(node.kill)
-        db = connect(f"http://{node.address('gateway')}")
+    def start_node(self, folder=None):
+        config = self.configure(folder or f"s3://{self.server.new_bucket()}/f", f'buckets = ["{self.bucket}"]', "attempts = 1")
+        self.node = support.Node(os.environ["FASTPATH_BIN"], self.home / "data", "--groups=2", "--insecure-no-auth",
+                                 "--replication-factor=1", "--config", config)
+        self.addCleanup(self.node.kill)
+        self.api = connect(f"http://{self.node.address('gateway')}")
+        self.node.fastpath("table", "create", "shop", "--partition-key", "p:S")
+        self.api.put_item(TableName="shop", Item=numbered(1)[0])
+
+    def fail_requests(self, fault, method=None, ending=""):
+        self.proxy.fault = lambda used, path: fault if used == method and path.endswith(ending) else None
+
+    def refuse_records_after(self, ending):
+        self.proxy.fault = lambda _, path: self.fail_requests("deny", "PUT", "job.json") if path.endswith(ending) else None
+
+    def warns(self, words):
+        status = self.node.run("cluster", "status")
+        return words in status.stdout + status.stderr
+
+    def back_up(self, expected="AVAILABLE"):
+        arn = self.api.create_backup(TableName="shop", BackupName="daily")["BackupDetails"]["BackupArn"]
+
+        def ended():
+            status = self.api.describe_backup(BackupArn=arn)["BackupDescription"]["BackupDetails"]["BackupStatus"]
+            return status != "CREATING" and status
+        self.assertEqual(wait_for(ended), expected)
+        return arn
+
+    def put_source(self, count):
         self.server.client.put_object(Bucket=self.bucket, Key="items.json",
-                                      Body="\n".join(json.dumps({"Item": each}) for each in numbered(9)))
-        self.proxy.fault = lambda method, path: "hang" if method == "GET" and path.endswith("/items.json") else None
-        arn = db.import_table(
-            S3BucketSource=dict(S3Bucket=self.bucket), InputFormat="DYNAMODB_JSON",
+                                      Body="\n".join(json.dumps({"Item": each}) for each in numbered(count)))
+
+    def begin_import(self):
+        self.put_source(9)
+        return self.api.import_table(
+            S3BucketSource=dict(S3Bucket=self.bucket, S3KeyPrefix="items"), InputFormat="DYNAMODB_JSON",
             TableCreationParameters=dict(TableName="things", KeySchema=[dict(AttributeName="p", KeyType="HASH")],
                                          AttributeDefinitions=[dict(AttributeName="p", AttributeType="S")],
                                          BillingMode="PAY_PER_REQUEST"))["ImportTableDescription"]["ImportArn"]
-        node.end()
-        self.proxy.fault = lambda *_: None
-        node.start()
 
+    def end_of_import(self, arn):
         def ended():
-            job = db.describe_import(ImportArn=arn)["ImportTableDescription"]
+            job = self.api.describe_import(ImportArn=arn)["ImportTableDescription"]
             return job["ImportStatus"] != "IN_PROGRESS" and (job["ImportStatus"], job["ImportedItemCount"])
-        self.assertEqual(wait_for(ended), ("COMPLETED", 9))
-        self.assertEqual(items_of("things", on=node), numbered(9))
+        return wait_for(ended)
+
+    def test_an_import_goes_on_after_a_restart(self):
+        self.start_node(self.home / "backup")
+        self.fail_requests("hang", "GET", "/items.json")
+        arn = self.begin_import()
+        self.node.end()
+        self.fail_requests(None)
+        self.node.start()
+        self.assertEqual(self.end_of_import(arn), ("COMPLETED", 9))
+        self.assertEqual(items_of("things", on=self.node), numbered(9))
+
+    def test_an_import_outlasts_an_outage_but_not_a_change_of_its_source(self):
+        self.start_node()
+
+        def fault(method, path):
+            if method != "GET" or not path.endswith("/items.json"):
+                return None
+            self.put_source(5)
+            self.fail_requests(None)
+            return "slow_down"
+        self.proxy.fault = fault
+        self.assertEqual(self.end_of_import(self.begin_import()), ("FAILED", 0))
+        wait_for(lambda: self.warns("the import of table things has failed: the source's objects have changed"))
+        self.assertNotIn("things", self.node.tables())
+
+    def test_finished_jobs_are_complete_without_their_last_record(self):
+        self.start_node()
+        self.refuse_records_after(".gz")
+        self.back_up()
+        self.refuse_records_after("/items.json")
+        self.assertEqual(self.end_of_import(self.begin_import()), ("COMPLETED", 9))
+        self.refuse_records_after(".gz")
+        table = self.api.describe_table(TableName="shop")["Table"]["TableArn"]
+        self.api.export_table_to_point_in_time(TableArn=table, S3Bucket=self.bucket)
+        wait_for(lambda: self.api.list_exports()["ExportSummaries"][0]["ExportStatus"] == "COMPLETED")
+
+    def test_failed_backups_and_unreadable_records_warn_until_they_are_mended(self):
+        self.start_node()
+        self.fail_requests("deny", "PUT", ".gz")
+        failed = self.back_up("DELETED")
+        wait_for(lambda: self.warns("the last backup of table shop has failed"))
+        self.assertIn("\nfastpath_archive_warnings 1\n", self.node.ask("/metrics")[1])
+        self.fail_requests("deny", "GET", failed.split("/")[-1] + "/job.json")
+        made = self.back_up()
+        self.assertEqual([each["BackupArn"] for each in self.api.list_backups()["BackupSummaries"]], [made])
+        wait_for(lambda: self.warns("ListBackups leaves out 1"))
+        self.fail_requests(None)
+        self.api.list_backups()
+        wait_for(lambda: not self.warns("reports"))
+
+    def test_an_interrupted_restore_keeps_its_backup_and_pauses_after_damage(self):
+        self.start_node()
+        arn = self.back_up()
+        faults = iter([None, "slow_down"])
+        self.proxy.fault = lambda method, path: next(faults, "missing") if method == "GET" and path.endswith(".gz") else None
+        self.api.restore_table_from_backup(TargetTableName="copy", BackupArn=arn)
+        wait_for(lambda: "backup_job_failed table=copy pause_s=60" in self.node.log())
+        with self.refused("BackupInUseException"):
+            self.api.delete_backup(BackupArn=arn)
+        self.api.delete_table(TableName="copy")
+        self.api.delete_backup(BackupArn=arn)
+
+    def test_a_folder_without_the_marker_is_refused_or_warned_of(self):
+        self.start_node(self.home / "backup")
+        self.node.fastpath("table", "create", "things", "--partition-key", "p:S", "--recovery", "1d")
+        self.await_archive(self.api)
+        (self.home / "backup").rename(self.home / "unmounted")
+        with self.refused("ValidationException"):
+            self.back_up()
+        self.node.fastpath("table", "update", "things", "--recovery", "off")
+        self.back_up()
+        wait_for(lambda: self.warns("the last backup of table shop may be in the wrong place"))

@@ -1,0 +1,25 @@
+// The warnings about backups, exports and imports of DynamoDB's API. Meta keeps them in one memo,
+// so they outlast a restart, and a success on any node ends them. A cluster below command version
+// 20 keeps none.
+//
+// Threads: the job's.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "client/backup/cluster.h"
+
+namespace fastpath::node::gateway::backups {
+
+inline constexpr char kJobWarningsMemo[] = "job-warnings";
+
+// Replaces the warning of `subject`. An empty text ends it. With a table's `space` it lasts eight
+// days, or until that table is deleted, and otherwise a day. It is lost if meta does not answer.
+void SetJobWarning(client::backup::Cluster& cluster, const std::string& subject,
+                   const std::string& text, uint32_t space = 0);
+// For a node's status, the newest first. `now` is the wall clock.
+std::vector<std::string> JobWarningsIn(const api::Memo& memo, const api::Map& map,
+                                       client::backup::Micros now);
+
+}  // namespace fastpath::node::gateway::backups
