@@ -320,9 +320,10 @@ absl::Status DeleteBackup(const Location& backup) {
 }
 
 absl::Status DeleteOldBackups(const Location& folder, const Manifest& made, size_t keep,
-                              const RetentionEvents& events) {
-  const auto all = ListBackups(folder);
+                              const RetentionEvents& events, const std::set<std::string>& rivals) {
+  auto all = ListBackups(folder);
   if (!all.ok()) return all.status();
+  std::erase_if(*all, [&](const Listed& other) { return rivals.contains(other.path.filename()); });
   for (const std::string& name : NamesIn(folder).value_or(std::vector<std::string>())) {
     const std::string id = name.substr(0, kIdBytes);
     if (IsId(id) && name == id + kDeletedSuffix) RemoveMarked(folder / id).IgnoreError();

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <functional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -71,13 +72,14 @@ absl::StatusOr<bool> IsMarkedDeleted(const Location& backup);
 // Aborted: it is being written or read.
 absl::Status DeleteBackup(const Location& backup);
 // Deletes the complete backups of a series that are older than `made` and than `keep` - 1 others
-// that pass ProbeBackup. Skips those in use. Goes on after a failed deletion, and returns the
-// first.
+// that pass ProbeBackup. Skips those in use, and `rivals`. Goes on after a failed deletion, and
+// returns the first.
 struct RetentionEvents {
   std::function<void(const Location&)> deleted = [](const Location&) {};
   std::function<void(const std::string&)> warn = [](const std::string&) {};
 };
 absl::Status DeleteOldBackups(const Location& folder, const Manifest& made, size_t keep,
-                              const RetentionEvents& events);
+                              const RetentionEvents& events,
+                              const std::set<std::string>& rivals = {});
 
 }  // namespace fastpath::client::backup

@@ -17,6 +17,7 @@
 #include "client/backup/create.h"
 #include "client/backup/parallel.h"
 #include "client/backup/restore.h"
+#include "client/backup/rivals.h"
 #include "client/backup/s3/options.h"
 #include "client/cli/backup/parts.h"
 #include "client/cli/progress.h"
@@ -74,18 +75,39 @@ absl::Status ReadBack(const Location& made, BackupProgress& progress) {
   return backup::Verify(*opened, backup::AllTablesOf(opened->manifest), progress.Of("verifying"));
 }
 
+using Rivals = absl::StatusOr<std::set<std::string>>;
+
+Rivals TellRivals(backup::Cluster& cluster, const Location& folder, const Manifest& made) {
+  Rivals rivals = made.has_place() ? std::set<std::string>() : NoteRivals(cluster, folder, made);
+  if (!rivals.ok()) {
+    PrintNote(
+        absl::StrCat("warning: cannot tell whether the earlier backups are from this history: ",
+                     rivals.status().message()));
+  } else if (!rivals->empty()) {
+    PrintNote(
+        absl::StrCat("warning: these backups are from another history, since a cluster runs on "
+                     "older or cloned disks. --keep neither counts nor deletes them: ",
+                     absl::StrJoin(*rivals, ", ")));
+  }
+  return rivals;
+}
+
 // No backup is deleted before the new one has been read back. The new one is deleted only if two
 // reads give wrong bytes, since later it might count among the kept ones.
 absl::Status Retain(const Location& path, const backup::Manifest& made,
-                    const BackupArguments& arguments) {
+                    const BackupArguments& arguments, const Rivals& rivals) {
   BackupProgress progress(arguments.quiet);
   const auto deleted = [&](const Location& gone) { progress.Remark("deleted " + gone.string()); };
   absl::Status sound = ReadBack(path, progress);
   if (backup::IsProvenDamage(sound)) sound = ReadBack(path, progress);
   progress.Clear();
   if (sound.ok()) {
+    if (!rivals.ok())
+      return {rivals.status().code(),
+              absl::StrCat(rivals.status().message(), ". No backup was deleted")};
     const auto warn = [](const std::string& text) { PrintNote("warning: " + text); };
-    return backup::DeleteOldBackups(arguments.location, made, arguments.keep, {deleted, warn});
+    return backup::DeleteOldBackups(arguments.location, made, arguments.keep, {deleted, warn},
+                                    *rivals);
   }
   if (!backup::IsProvenDamage(sound)) {
     return {sound.code(),
@@ -110,8 +132,9 @@ Exit CreateOnce(Context& context, const BackupArguments& arguments,
   progress.Clear();
   if (!made.ok()) return BackupFailed(made.status());
   const Location path = arguments.location / made->id();
+  const Rivals rivals = TellRivals(cluster, arguments.location, *made);
   const absl::Status retained =
-      arguments.keep > 0 ? Retain(path, *made, arguments) : absl::OkStatus();
+      arguments.keep > 0 ? Retain(path, *made, arguments, rivals) : absl::OkStatus();
   if (!retained.ok()) return BackupFailed(retained);
   PrintDone(context, arguments, "created", path, *made, backup::AllTablesOf(*made));
   return kOk;
@@ -245,7 +268,12 @@ Exit PrintBackups(Context& context, const BackupArguments& arguments) {
 
 absl::StatusOr<backup::OpenBackup> OpenChosen(const Location& path) {
   const absl::StatusOr<Location> chosen = backup::ChooseBackup(path);
-  if (chosen.ok()) return backup::OpenBackup::At(*chosen);
+  if (chosen.ok()) {
+    absl::StatusOr<backup::OpenBackup> opened = backup::OpenBackup::At(*chosen);
+    if (!opened.ok() || *chosen == path) return opened;
+    if (absl::Status one = CheckNoRival(*chosen, opened->manifest); !one.ok()) return one;
+    return opened;
+  }
   if (absl::IsUnavailable(chosen.status()) ||
       !backup::Exists(path / backup::kArchivesFolder).value_or(false)) {
     return chosen.status();
@@ -264,6 +292,8 @@ void TellBackupsLeftOut(const BackupArguments& arguments, const backup::OpenBack
   if (chosen.path == arguments.location) return;
   for (const std::string& name : NamesIn(arguments.location).value_or(std::vector<std::string>())) {
     if (!backup::IsId(name) || name <= chosen.path.filename()) continue;
+    const Location other = arguments.location / name;
+    if (backup::Listed{other, ReadManifest(other)}.complete()) continue;  // Only its date is later.
     PrintNote(absl::StrCat("the newer backup ", name, " is left out, since it is not complete. ",
                            "This one is as of ", backup::TimeText(chosen.manifest.moment())));
   }
