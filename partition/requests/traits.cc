@@ -1,5 +1,7 @@
 #include "partition/requests/traits.h"
 
+#include <algorithm>
+
 #include "partition/commands/command_version.h"
 #include "partition/commands/table_fields.h"
 
@@ -316,12 +318,18 @@ RequestTraits DescribeRequest(const api::BackupRequest& request) {
 
 // It needs no session: a change names the memo's serial, so a repeat is refused.
 RequestTraits DescribeRequest(const api::MemosRequest& request) {
+  // The other memos describe jobs that nodes resume with all rights.
+  const auto of_archives = [](const std::string& name) { return name.starts_with("archive"); };
+  const bool open = std::ranges::all_of(request.prefixes(), of_archives) &&
+                    (!request.has_set() || of_archives(request.set().name()));
   return {.op = Op::kAdmin,
           .effect = request.has_set() ? kMayWrite : kOnlyReads,
           .table = {},
           .route = kInMeta,
           .serving = kByLeader,
-          .access = request.has_set() ? Access::kOperate : Access::kView,
+          .access = !open               ? Access::kAdmin
+                    : request.has_set() ? Access::kOperate
+                                        : Access::kView,
           .version = partition::kMemoVersion};
 }
 
