@@ -279,7 +279,7 @@ TEST(S3Store, AProbeChecksTheMasterKeyWithOneSmallRequest) {
   };
   ASSERT_EQ(ReplaceFile(under("old"), std::string(100'000, 'x')), absl::OkStatus());
   EXPECT_EQ(ProbeFile(under("old")), absl::OkStatus());
-  EXPECT_THAT(ranges, ElementsAre("bytes=0-4607"));
+  EXPECT_THAT(ranges, ElementsAre("bytes=0-511"));
   EXPECT_TRUE(IsUnreadable(ProbeFile(under("new"))));
 }
 
