@@ -66,7 +66,8 @@ std::string TableLeftOut(const Archive& archive, const std::string& owner, uint6
   if (archive.state.cluster_id() != owner) {
     return because("it was archived by cluster " + ShortClusterId(archive));
   }
-  if (archive.ended_s == 0 || at_s < archive.ended_s) {
+  if (archive.ended_s == 0 ||
+      (at_s < archive.ended_s && archive.table().journal().created() / kSecond_us >= at_s)) {
     return "warning: " + because("its recovery began after that time");
   }
   if (archive.has_last_writes) return because("it was deleted");

@@ -347,7 +347,13 @@ void AddTableCommands(CLI::App& app, Context& context, Exit& exit) {
   sub = table->add_subcommand("delete", "Delete a table and its items");
   sub->add_option("name", *name, "The table")->required();
   sub->callback([&, name] {
-    exit = PrintTable(context, context.client().DeleteTable(*name).Wait(), "deleted");
+    CallOptions options;
+    if (app.count("--timeout") == 0) {  // The archiver of a node that has just started waits 45 s.
+      const Result<api::Table> known =
+          context.client().DescribeTable(*name, Milliseconds(1000)).Wait();
+      if (known.ok() && known->recovery_days() != 0) options.deadline = std::chrono::minutes(1);
+    }
+    exit = PrintTable(context, context.client().DeleteTable(*name, options).Wait(), "deleted");
   });
 }
 

@@ -92,7 +92,8 @@ class CreateOrDelete : public MultiCall<CreateOrDelete> {
     if (AwaitsArchive()) {
       late.reply.mutable_message()->append(
           ". The cluster waits up to two minutes for its archive to get its last writes, and then "
-          "deletes it without them. `fastpath cluster status` tells what is wrong");
+          "deletes it without them. A node that has just started needs up to a minute. Otherwise "
+          "`fastpath cluster status` tells what is wrong");
       *late.reply.mutable_table() = last_;
     }
     done_(std::move(late));

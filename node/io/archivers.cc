@@ -75,7 +75,7 @@ struct Archivers::Shared {
   client::backup::ArchiverOptions CommonOptions() const {
     return {.save_every = options.save_every_us,
             .turns = turns,
-            .not_before = started + options.start_wait_us};
+            .start = {options.start_wait_us, started + options.start_wait_us, had_journals}};
   }
 
   // True: it is time to log one.
@@ -92,6 +92,7 @@ struct Archivers::Shared {
       std::chrono::steady_clock::now().time_since_epoch() / std::chrono::microseconds(1);
   const std::shared_ptr<client::backup::BaseTurns> turns =
       std::make_shared<client::backup::BaseTurns>();
+  bool had_journals = false;  // At the start. It is set before any thread begins.
   std::atomic<uint64_t> failures = 0;
   std::atomic<uint64_t> gaps = 0;
   std::mutex mutex;
@@ -229,11 +230,7 @@ class Archivers::Keeping {
   }
 
   absl::Status Keep(client::backup::Cluster& cluster) {
-    client::backup::ArchiverOptions options = shared_.CommonOptions();
-    options.remark = [](const std::string& text) {
-      spdlog::warn("archive_sweep news=\"{}\"", absl::CEscape(text));
-    };
-    client::backup::Keeper keeper(cluster, folder(), options);
+    client::backup::Keeper keeper(cluster, folder(), shared_.CommonOptions());
     Micros log_at = 0;
     for (Duty duty = CurrentDuty(); duty.leads || duty.has_journals; duty = CurrentDuty()) {
       const absl::Status status = keeper.Step(duty.leads, duty.journals);
@@ -269,11 +266,16 @@ Archivers::~Archivers() {
 // An archiver is never stopped here. It ends by itself once it sees a successor's files, or has
 // saved the last changes of a deleted table.
 void Archivers::Follow(const Node& node, Clock& clock) {
-  if (waits_until_ == 0) waits_until_ = clock.Monotonic() + shared_->options.start_wait_us;
-  std::map<uint32_t, absl::Status> ends;
+  if (waits_until_ == 0) {
+    shared_->had_journals =
+        std::ranges::any_of(node.directory().Base().tables(), &api::Table::recovery_days);
+    waits_until_ = clock.Monotonic() + (shared_->had_journals ? shared_->options.start_wait_us : 0);
+  }
+  std::map<uint32_t, End> ends;
   std::erase_if(archivers_, [&](const auto& entry) {
     if (!entry.second->ended()) return false;
-    ends[entry.first] = entry.second->news().problem;
+    const Job::News news = entry.second->news();
+    ends[entry.first] = {news.problem, news.has_saved ? INT64_MAX : entry.second->began()};
     return true;
   });
   report_ = {.failures = shared_->failures, .gaps = shared_->gaps};
@@ -301,7 +303,7 @@ void Archivers::Follow(const Node& node, Clock& clock) {
 }
 
 void Archivers::StartArchiver(const Node& node, const api::Table& table, Micros now,
-                              const absl::Status& last_end) {
+                              const End& last_end) {
   if (archivers_.contains(table.journal().space())) return;
   const uint32_t group = GroupOfArchiver(node.directory().Base(), table);
   const Replica* replica = group == 0 ? nullptr : node.shard().Find(group);
@@ -313,8 +315,8 @@ void Archivers::StartArchiver(const Node& node, const api::Table& table, Micros 
     return;
   }
   const uint64_t fence = FenceOfArchiver(replica->raft().term(), ++starts_);
-  archivers_[table.journal().space()] =
-      std::make_unique<Job>(*shared_, table, fence, now, last_end);
+  archivers_[table.journal().space()] = std::make_unique<Job>(
+      *shared_, table, fence, std::min(now, last_end.failing_since), last_end.why);
 }
 
 void Archivers::FollowKeeper(const Node& node, std::set<uint32_t> journals, Micros now) {
@@ -348,9 +350,10 @@ void Archivers::Report(const Job& job, Clock& clock) {
                                             news.problem.ok() ? usual : news.problem.message()));
   };
   // After a restart, the predecessor's state is old, and groups may still elect their leaders.
-  const bool passing = news.problem.ok() || absl::IsUnavailable(news.problem);
-  const bool settling = passing && !news.has_saved && working < kArchiveSettling_us;
-  if (job.deleting() && !news.problem.ok()) {
+  const bool passing =
+      news.problem.ok() || absl::IsUnavailable(news.problem) || absl::IsAborted(news.problem);
+  const bool settling = passing && !(begun && news.has_saved) && working < kArchiveSettling_us;
+  if (job.deleting() && !news.problem.ok() && !job.ended() && !settling) {
     report_.warnings.push_back(absl::StrCat("cannot archive the last writes of table ", job.table(),
                                             ", which is being deleted: ", news.problem.message()));
   } else if (client::backup::IsMisplaced(news.problem)) {

@@ -37,7 +37,7 @@ class Archivers {
     client::backup::Storage storage;  // Without a folder, it only warns. The destructor stops it.
     client::Options access;           // Of the archivers' client.
     Micros save_every_us = 0;
-    Micros start_wait_us = 0;  // See ArchiverOptions::not_before.
+    Micros start_wait_us = 0;  // See StartWait.
   };
   explicit Archivers(Options options);
   ~Archivers();
@@ -50,10 +50,13 @@ class Archivers {
   class Job;
   class Keeping;
   struct Shared;
+  struct End {
+    absl::Status why;
+    Micros failing_since = INT64_MAX;  // This node's archivers have saved nothing since then.
+  };
 
   // Does nothing unless this node has the duty, and no archiver for the table.
-  void StartArchiver(const Node& node, const api::Table& table, Micros now,
-                     const absl::Status& last_end);
+  void StartArchiver(const Node& node, const api::Table& table, Micros now, const End& last_end);
   void FollowKeeper(const Node& node, std::set<uint32_t> journals, Micros now);
   void Report(const Job& job, Clock& clock);
 

@@ -1,5 +1,7 @@
 #include "partition/apply/dispatch.h"
 
+#include <algorithm>
+#include <string>
 #include <utility>
 
 #include "partition/apply/backup_steps.h"
@@ -36,6 +38,23 @@ void ChangeMeta(const GroupState& state, Chunk& chunk, ChunkStep& step) {
     return;
   }
   ApplyToMeta(state, chunk, step, *step.command, state.catalog.shifts().RealTime(step.stamp));
+}
+
+// Older programs have archived the present journals without a marker
+// (client/backup/archive/place.h).
+void NoteInheritedJournals(const GroupState& state, Chunk& chunk, ChunkStep& step) {
+  if (state.catalog.version() >= kMemoVersion ||
+      step.command->set_version().version() < kMemoVersion)
+    return;
+  uint32_t newest = 0;
+  for (const api::Table& table : state.meta.map().tables()) {
+    if (table.recovery_days() != 0) newest = std::max(newest, table.journal().space());
+  }
+  if (newest == 0) return;
+  command::Command note;
+  note.mutable_set_memo()->set_name("archive-inherited");
+  note.mutable_set_memo()->set_value(std::to_string(newest));
+  ApplyToMeta(state, chunk, step, std::move(note), step.stamp);
 }
 
 void ShiftTime(const GroupState& state, Chunk& chunk, ChunkStep& step) {
@@ -180,6 +199,7 @@ absl::Status EvaluateCommand(GroupState& state, Chunk& chunk, ChunkStep& step) {
     case command::Command::kSetVersion:
       chunk.catalog = state.catalog;
       chunk.catalog->SetVersion(command.set_version().version(), chunk.rows);
+      NoteInheritedJournals(state, chunk, step);
       break;
     case command::Command::kRaiseFloor:
       chunk.table = state.catalog.RaiseFloor(command.raise_floor(), chunk.rows, *step.outcome);

@@ -84,7 +84,7 @@ class Archiver::Impl {
 
   absl::Status TakeOver() {
     absl::Status damage;
-    auto found = tenure_.Claim(/*only_new=*/cluster_.Monotonic() < options_.not_before, damage);
+    auto found = tenure_.Claim(options_.start, damage);
     if (!found.ok() || !found->has_value()) return found.status();
     if (!damage.ok()) Remark(absl::StrCat(damage.message(), ". It goes on from the state before"));
     state_ = **std::move(found);
@@ -347,6 +347,11 @@ class Archiver::Impl {
     if (!damage.ok() && (news || NewestBaseIsUseless(state_))) {
       add("has found missing or damaged files in",
           absl::StrCat(damage.message(), ". See \"An archive is damaged\" in RUNBOOK.md"));
+    }
+    const std::optional<TimeSpan> window = WindowOf(state_);
+    if (window && (state_.shards().empty() || NewestBaseOf(state_) == nullptr)) {
+      add("has a gap in", "no write after " + SecondText(window->until_s) +
+                              " can be restored until its new backup is complete");
     }
     if (taking_.Lasts(kTroublePatience_us)) add("cannot take a new backup for", taking_.text());
     if (scrubbing_.Lasts(kTroublePatience_us)) add("cannot check the files of", scrubbing_.text());

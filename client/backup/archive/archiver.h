@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "client/backup/archive/archives.h"
+#include "client/backup/archive/tenure.h"
 #include "client/backup/create.h"
 
 namespace fastpath::client::backup {
@@ -36,9 +37,7 @@ struct ArchiverOptions {
   uint64_t least_backup_age_s = 3600;
   uint64_t backup_bytes_per_second = kBackupBytesPerSecond;
   std::shared_ptr<BaseTurns> turns = std::make_shared<BaseTurns>();
-  // No existing archive is changed before this time of the monotonic clock. By then, the original
-  // of a cloned cluster has saved a witness that the clone fails.
-  Micros not_before = 0;
+  StartWait start;
   // Runs whenever a state has become durable or was taken over, also within a long step. See
   // WindowOf and ArchiveState.gaps.
   std::function<void(const ArchiveState&)> saved = [](const ArchiveState&) {};

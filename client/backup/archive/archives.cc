@@ -114,6 +114,20 @@ bool WasOnAt(const Archive& archive, uint64_t at_s) {
          (archive.ended_s == 0 || at_s < archive.ended_s);
 }
 
+// An archive that has ended while log time was ahead has times that are still to come.
+bool EndedBeforeARepair(const ArchiveListing& listing, const Archive& archive, uint64_t at_s) {
+  if (archive.ended_s == 0 || archive.state.stretches().empty()) return false;
+  const auto repaired = [&](const ArchiveStretch& stretch) {
+    return stretch.shift_s() > archive.state.stretches().rbegin()->shift_s() &&
+           !stretch.bases().empty() && stretch.bases(0).from_s() <= at_s &&
+           at_s <= stretch.until_s();
+  };
+  return std::ranges::any_of(listing.archives, [&](const Archive& other) {
+    return other.state.cluster_id() == archive.state.cluster_id() &&
+           std::ranges::any_of(other.state.stretches(), repaired);
+  });
+}
+
 absl::Status NotAtThatTime(const std::string& table, const std::vector<TimeSpan>& spans,
                            uint64_t at_s, const std::string& more = "") {
   const std::string has =
@@ -167,7 +181,7 @@ std::string ShortClusterId(const Archive& archive) { return OwnerText(archive.st
 bool IsOlderArchive(const Archive& a, const Archive& b) {
   const auto order = [](const Archive& archive) {
     const auto& stretches = archive.state.stretches();
-    return std::pair(archive.table().journal().created(),
+    return std::pair(archive.table().journal().space(),
                      stretches.empty() ? 0 : stretches.rbegin()->until_s());
   };
   return order(a) < order(b);
@@ -231,7 +245,8 @@ absl::StatusOr<std::vector<Archive>> ChooseArchives(const ArchiveListing& listin
   if (!candidates.ok()) return candidates.status();
   if (tables.empty()) {
     const auto was_on = [&](const Archive* archive) {
-      return WasOnAt(*archive, at_s) || CheckRestorable(*archive, at_s).ok();
+      return (WasOnAt(*archive, at_s) || CheckRestorable(*archive, at_s).ok()) &&
+             !EndedBeforeARepair(listing, *archive, at_s);
     };
     for (const auto& [name, archives] : *candidates) {
       if (std::any_of(archives.begin(), archives.end(), was_on)) tables.push_back(name);
@@ -270,7 +285,10 @@ absl::StatusOr<uint64_t> LatestCommonTime(const ArchiveListing& listing,
   std::optional<uint64_t> of_needed;
   uint64_t of_ended = 0;
   for (const auto& [name, archives] : *candidates) {
-    const std::vector<TimeSpan> spans = SpansOfAll(archives);
+    std::vector<TimeSpan> spans;  // Those of the newest archive that has any.
+    for (auto archive = archives.rbegin(); archive != archives.rend() && spans.empty(); ++archive) {
+      spans = SpansOf((*archive)->state);
+    }
     if (const absl::Status& damage = archives.back()->damage; !damage.ok()) {
       return absl::DataLossError(
           absl::StrCat(damage.message(), ". So the latest time of table ", name, " is not known",

@@ -66,7 +66,7 @@ void CompareWithWall(ClockNotes& notes, uint64_t log_s, TimeSpan wall, uint64_t 
   const uint64_t since_s =
       wall.from_s - std::min(wall.from_s, std::max(advance_s, elapsed_s) + kClockTolerance_s);
   const bool ahead = log_s > wall.until_s + kClockTolerance_s;
-  if (!ahead && log_s + kClockTolerance_s >= wall.from_s) {
+  if (!ClocksDiffer({.log_s = log_s, .wall = wall})) {
     EndDifference(notes, log_s);
   } else if (!ahead || !WithdrawLeap(notes, log_s, since_s, wall.until_s)) {
     if (notes.differs_from_s() == 0) notes.set_differs_from_s(std::min(notes.log_s() + 1, log_s));
@@ -95,6 +95,21 @@ bool CompareClocks(ArchiveState& state, const ClockReading& reading, uint64_t el
     notes.set_shift_s(reading.shift_s);
   }
   return notes.withdrawn_size() > before;
+}
+
+bool ClocksDiffer(const ClockReading& reading) {
+  return reading.log_s > reading.wall.until_s + kClockTolerance_s ||
+         reading.log_s + kClockTolerance_s < reading.wall.from_s;
+}
+
+void NoteDifference(ArchiveState& state) {
+  ClockNotes& notes = *state.mutable_notes()->mutable_clocks();
+  if (notes.log_s() != 0 && notes.differs_from_s() == 0)
+    notes.set_differs_from_s(notes.log_s() + 1);
+}
+
+void WithdrawOpenDifference(ArchiveState& state) {
+  EndDifference(*state.mutable_notes()->mutable_clocks(), kForEver_s);
 }
 
 void WithdrawIfAhead(ArchiveState& state, uint64_t now_s) {

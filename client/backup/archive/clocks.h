@@ -20,6 +20,12 @@ struct ClockReading {
 // `elapsed_s` have passed since the last reading by a monotonic clock; 0 if another archiver took
 // it. Call it before the stretch grows. True: a new range of seconds is withdrawn.
 bool CompareClocks(ArchiveState& state, const ClockReading& reading, uint64_t elapsed_s);
+bool ClocksDiffer(const ClockReading& reading);
+// They have differed at some time since the last reading.
+void NoteDifference(ArchiveState& state);
+// For a reader that names a time: also withdraws the period of a difference that still lasts. The
+// latest time that several tables share lies within that.
+void WithdrawOpenDifference(ArchiveState& state);
 // For a reader, since no archiver may have run after the clocks were set right.
 void WithdrawIfAhead(ArchiveState& state, uint64_t now_s);
 

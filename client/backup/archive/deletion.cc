@@ -78,7 +78,8 @@ class Sweep {
   absl::Status Visit(const Location& path, const absl::StatusOr<Archive>& archive) {
     if (!archive.ok() && !IsUnreadable(archive.status())) return archive.status();
     if (!archive.ok() && !absl::IsNotFound(archive.status())) {
-      news_.unreadable.push_back(archive.status());
+      news_.damaged.push_back(absl::StrCat("an archive, which stops restores of all tables: ",
+                                           archive.status().message()));
       return absl::OkStatus();
     }
     if (left_ || (archive.ok() && archive->state.cluster_id() != view_.owner)) {
@@ -92,6 +93,8 @@ class Sweep {
       status = CheckPlace();
       return status.ok() ? DeleteArchive(path) : status;
     }
+    if (noted && !archive.ok())
+      news_.damaged.push_back("an ended archive: " + path.string() + " has lost its states");
     if (!archive.ok()) return absl::OkStatus();
     return noted && archive->ended_s != 0 ? KeepOrDelete(*archive, retention) : End(*archive);
   }
@@ -112,7 +115,8 @@ class Sweep {
     if (!testimony.ok()) return testimony.status();
     if (!testimony->other_history) return true;
     left_ = true;
-    const absl::Status status = LeaveArchives(cluster_, view_, archive.table().name());
+    const absl::Status status =
+        LeaveArchives(cluster_, view_, "the archive of table " + archive.table().name());
     if (!status.ok()) return status;
     return false;
   }
@@ -137,7 +141,8 @@ class Sweep {
         view_.place.running_s() <= retention.running_s() + length_s) {
       absl::Status damage = DamageOfLatest(archive);
       if (!absl::IsDataLoss(damage)) return damage;
-      news_.damaged.push_back(absl::StrCat(archive.table().name(), ": ", damage.message()));
+      news_.damaged.push_back(absl::StrCat("the ended archive of table ", archive.table().name(),
+                                           ": ", damage.message()));
       return absl::OkStatus();
     }
     const absl::StatusOr<bool> ours = IsOurs(archive);

@@ -24,9 +24,7 @@ absl::StatusOr<std::vector<std::string>> UnknownBases(const Location& archive,
                                                       const ArchiveState& state);
 
 struct SweepNews {
-  std::vector<std::string> damaged;  // Each names an ended archive's table, and the cause.
-  // These archives may belong to another cluster, so they are no failure.
-  std::vector<absl::Status> unreadable;
+  std::vector<std::string> damaged;  // Each names an archive that cannot be read, and the cause.
 };
 // Marks the owner's archives whose journal is gone as ended, checks them, and deletes those that
 // ended longer ago than their window. Any node may call it at any time. Goes on after a failure,

@@ -40,8 +40,11 @@ absl::Status Keeper::Step(bool leads, uint64_t journals) {
   if (std::exchange(leads_, leads) != leads) leading_ = {};
   if (absl::Status known = Learn(journals); !known.ok()) return known;
   const auto archived = [](const api::Table& table) { return table.recovery_days() != 0; };
-  if (view_.place.id().empty() || std::ranges::none_of(map_.tables(), archived)) {
+  if (std::ranges::none_of(map_.tables(), archived)) {
     marker_ = probe_ = leading_.probing = {};
+  } else if (view_.place.id().empty()) {
+    // After an upgrade, the archivers' nodes may not be those that have the files.
+    Do(marker_, look_every(), [&] { return MakePlace(cluster_, folder_, map_, view_); });
   } else {
     Do(marker_, look_every(), [&] { return CheckMarker(folder_, view_.place); });
     if (marker_.trouble.status().ok()) {
@@ -94,11 +97,10 @@ void Keeper::Lead() {
   const bool placed = !view_.place.id().empty();
   if (placed) Do(leading_.counting, kCountingEvery_us, [&] { return AdvanceRunningTime(); });
   if (!marker_.trouble.status().ok()) return;
-  const bool waits = cluster_.Monotonic() < options_.not_before;
-  if (placed) Do(leading_.renewing, 24 * kHourly_us, [&] { return RenewFiles(); });
-  if (waits) {
-    leading_.renewing.due = std::min(leading_.renewing.due, options_.not_before);
-    return;
+  if (cluster_.Monotonic() < options_.start.until && options_.start.had_journals) return;
+  // The sweep goes first. It may find another history, which only the next step learns.
+  if (placed && leading_.sweeping.due != 0) {
+    Do(leading_.renewing, 24 * kHourly_us, [&] { return RenewFiles(); });
   }
   Do(leading_.sweeping, kHourly_us, [&] { return Sweep(); });
   if (leading_.damaged.empty()) return;
@@ -141,23 +143,19 @@ absl::Status Keeper::RenewFiles() {
   if (IsMisplaced(status)) return absl::OkStatus();  // It has its own warning.
   if (status.ok()) status = RenewMarker(folder_, view_.place);
   if (!status.ok()) return status;
-  // A clone must not replace the roster before it knows that it is one.
-  if (!leading_.wrote_roster && cluster_.Monotonic() < options_.not_before) {
-    const absl::StatusOr<bool> there = Exists(PathOfRoster(folder_, view_.owner));
-    if (there.value_or(true)) return there.status();
-  }
-  leading_.wrote_roster = true;
-  return WriteRoster(folder_, view_.owner, map_);
+  const absl::StatusOr<ArchiveWitnesses> earlier = WitnessesOfRoster(folder_, view_.owner);
+  if (!earlier.ok()) return earlier.status();
+  const absl::StatusOr<Testimony> testimony = JudgeWitnesses(cluster_, *earlier);
+  if (!testimony.ok()) return testimony.status();
+  if (testimony->other_history)
+    return LeaveArchives(cluster_, view_, "the list of the archived tables");
+  return WriteRoster(folder_, view_.owner, map_, testimony->witnesses);
 }
 
 absl::Status Keeper::Sweep() {
   SweepNews news;
   absl::Status status = SweepArchives(cluster_, folder_, news);
   if (status.ok() || !news.damaged.empty()) leading_.damaged = std::move(news.damaged);
-  if (!news.unreadable.empty()) {
-    options_.remark(absl::StrCat(news.unreadable.size(), " archives cannot be read, and stay: ",
-                                 news.unreadable.front().message()));
-  }
   return status;
 }
 
@@ -183,8 +181,8 @@ std::vector<std::string> Keeper::Warnings() const {
     break;
   }
   for (const std::string& damage : leading_.damaged) {
-    warnings.push_back(absl::StrCat("has found damage in the ended archive of table ", damage,
-                                    ". Put the file back, or remove that archive's folder"));
+    warnings.push_back(absl::StrCat(
+        "cannot read ", damage, ". Make the file readable, or move that archive's folder away"));
   }
   return warnings;
 }

@@ -18,7 +18,7 @@ namespace fastpath::client::backup {
 
 class Keeper {
  public:
-  // It uses `save_every`, `not_before` and `remark`.
+  // It uses `save_every` and `start`.
   Keeper(Cluster& cluster, Location folder, ArchiverOptions options)
       : cluster_(cluster), folder_(std::move(folder)), options_(std::move(options)) {}
 
@@ -62,7 +62,6 @@ class Keeper {
     Chore counting, probing, renewing, sweeping;
     Micros counted_until = 0;
     uint64_t running_s = 0;  // As of `counted_until`.
-    bool wrote_roster = false;
     std::vector<std::string> damaged;
   };
   bool leads_ = false;

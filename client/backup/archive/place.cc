@@ -16,6 +16,7 @@ namespace fastpath::client::backup {
 namespace {
 
 constexpr char kPlaceMemo[] = "archive-place";
+constexpr char kInheritedMemo[] = "archive-inherited";
 constexpr char kAnchorMemos[] = "archive/";
 constexpr char kMarkerText[] = "A Fastpath cluster archives here while it finds this file.\n";
 constexpr char kPlaceAdvice[] = ". See \"The archives' folder is missing\" in RUNBOOK.md";
@@ -84,20 +85,25 @@ absl::StatusOr<PlaceView> ReadPlace(Cluster& cluster, const std::string& cluster
                                     uint32_t journal) {
   PlaceView view{.owner = cluster_id};
   const auto memos = ReadMemos(
-      cluster, {kPlaceMemo, journal == kAllAnchors ? kAnchorMemos : NameOfAnchor(journal)});
+      cluster,
+      {kPlaceMemo, kInheritedMemo, journal == kAllAnchors ? kAnchorMemos : NameOfAnchor(journal)});
   if (absl::IsUnimplemented(memos.status())) return view;
   if (!memos.ok()) return memos.status();
   view.upgraded = true;
   absl::Status status;
   for (const api::Memo& memo : memos->memos()) {
     const std::string& name = memo.name();
+    if (name == kInheritedMemo && !absl::SimpleAtoi(memo.value(), &view.inherited))
+      view.inherited = 0;
     if (name == kPlaceMemo) status.Update(ParseMemo(memo, view.place));
     if (absl::SimpleAtoi(absl::StripSuffix(absl::StripPrefix(name, kAnchorMemos), "/"), &journal)) {
       status.Update(ParseMemo(memo, view.anchors[journal]));
     }
   }
   if (!status.ok()) return status;
-  if (!view.place.owner().empty()) view.owner = view.place.owner();
+  if (view.place.owner().empty()) return view;
+  view.owner = view.place.owner();
+  view.inherited = 0;
   return view;
 }
 
@@ -152,10 +158,10 @@ void AddNotice(ArchivePlace& place, const std::string& text) {
   place.add_notices(notice);
 }
 
-absl::Status LeaveArchives(Cluster& cluster, const PlaceView& view, const std::string& table) {
+absl::Status LeaveArchives(Cluster& cluster, const PlaceView& view, const std::string& witness) {
   const std::string owner = RandomId(cluster);
   const std::string notice = absl::StrCat(
-      "the archive of table ", table,
+      witness,
       " is from another history, so this cluster or another one runs on older or cloned disks. "
       "All tables have begun new archives (--cluster ",
       OwnerText(owner), "), and the old ones stay (--cluster ", OwnerText(view.owner),
@@ -163,7 +169,6 @@ absl::Status LeaveArchives(Cluster& cluster, const PlaceView& view, const std::s
   const auto leave = [&](ArchivePlace& place) {
     if (place.owner() != view.place.owner()) return;
     place.set_owner(owner);
-    place.clear_inherited();
     AddNotice(place, notice);
   };
   return ChangePlace(cluster, leave, "leave the archives of another history").status();
@@ -180,11 +185,16 @@ absl::Status MakePlace(Cluster& cluster, const Location& folder, const api::Map&
   if (!view.upgraded || !view.place.id().empty()) return absl::OkStatus();
   const absl::StatusOr<std::vector<std::string>> names = NamesOrNone(folder / kArchivesFolder);
   if (!names.ok()) return names.status();
-  uint32_t newest_journal = 0;
-  bool inherits = false;
+  bool expected = false, found = false;
   for (const api::Table& table : map.tables()) {
-    newest_journal = std::max(newest_journal, table.journal().space());
-    inherits |= std::ranges::binary_search(*names, ArchiveId(view.owner, table));
+    if (table.recovery_days() == 0 || table.journal().space() > view.inherited) continue;
+    expected = true;
+    found |= std::ranges::binary_search(*names, ArchiveId(view.owner, table));
+  }
+  if (expected && !found) {
+    return Misplaced(folder.string() +
+                     " has none of the archives from before the upgrade, so it is not mounted, or "
+                     "is another folder");
   }
   const std::string id = RandomId(cluster);
   absl::Status written = WriteArchiveFile(MarkerOf(folder, id), kMarkerText);
@@ -192,7 +202,6 @@ absl::Status MakePlace(Cluster& cluster, const Location& folder, const api::Map&
   const absl::StatusOr<ArchivePlace> now = ChangePlace(cluster, [&](ArchivePlace& place) {
     if (!place.id().empty() || place.owner() != view.place.owner()) return;
     place.set_id(id);
-    place.set_inherited(inherits ? newest_journal : 0);
   });
   if (!now.ok()) return now.status();
   if (now->id() != id) RemoveAll(MarkerOf(folder, id)).IgnoreError();

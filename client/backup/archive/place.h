@@ -2,6 +2,7 @@
 // anchor (DESIGN.md "The place"). The names of the memos never change:
 //
 //   archive-place        ArchivePlace
+//   archive-inherited    the newest JOURNAL at the upgrade to command version 20
 //   archive/JOURNAL/     ArchiveAnchor. JOURNAL is the journal's space, in decimal.
 //
 // `folder` is the nodes' backup.folder. Threads: the job's.
@@ -23,6 +24,7 @@ struct PlaceView {
   bool upgraded = false;  // False: meta is too old for memos, and the place is empty.
   ArchivePlace place;
   std::string owner;
+  uint32_t inherited = 0;  // The owner has archived journals up to this one without a marker.
   std::map<uint32_t, ArchiveAnchor> anchors;  // By journal. Some may have an earlier owner.
 
   // The anchor of the table's journal. If none counts, it names the first archive, and no state.
@@ -50,11 +52,13 @@ absl::Status DropAnchor(Cluster& cluster, uint32_t journal);
 std::string RandomId(Cluster& cluster);           // For an owner, a marker or a probe.
 std::string OwnerText(const std::string& owner);  // As --cluster takes it.
 void AddNotice(ArchivePlace& place, const std::string& text);
-// The table's archive is from another history. All tables leave the view's archives for new ones.
-absl::Status LeaveArchives(Cluster& cluster, const PlaceView& view, const std::string& table);
+// `witness` names a thing that is from another history. All tables leave the view's archives for
+// new ones.
+absl::Status LeaveArchives(Cluster& cluster, const PlaceView& view, const std::string& witness);
 
 Location MarkerOf(const Location& folder, const std::string& id);
-// Gives the view's place a marker, if it has never had one.
+// Gives the view's place a marker, if it has never had one. A folder that lacks all inherited
+// archives gets none.
 absl::Status MakePlace(Cluster& cluster, const Location& folder, const api::Map& map,
                        PlaceView& view);
 // The error for a folder that lacks a file of the place. It ends with advice.

@@ -6,13 +6,26 @@
 #include "client/backup/disk.h"
 
 namespace fastpath::client::backup {
+namespace {
 
 Location PathOfRoster(const Location& folder, const std::string& owner) {
   return folder / kArchivesFolder / ("tables-" + absl::BytesToHexString(owner) + ".json");
 }
 
-absl::Status WriteRoster(const Location& folder, const std::string& owner, const api::Map& map) {
+}  // namespace
+
+absl::StatusOr<ArchiveWitnesses> WitnessesOfRoster(const Location& folder,
+                                                   const std::string& owner) {
   ArchiveRoster roster;
+  const absl::Status read = ReadSealed(PathOfRoster(folder, owner), roster);
+  if (!read.ok() && !IsUnreadable(read)) return read;
+  return roster.witnesses();
+}
+
+absl::Status WriteRoster(const Location& folder, const std::string& owner, const api::Map& map,
+                         const ArchiveWitnesses& witnesses) {
+  ArchiveRoster roster;
+  *roster.mutable_witnesses() = witnesses;
   for (const api::Table& table : map.tables()) {
     if (table.recovery_days() == 0) continue;
     roster.add_tables()->set_name(table.name());

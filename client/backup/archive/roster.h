@@ -9,11 +9,16 @@
 #include <vector>
 
 #include "client/backup/archive/archives.h"
+#include "client/backup/archive/witnesses.h"
 
 namespace fastpath::client::backup {
 
-Location PathOfRoster(const Location& folder, const std::string& owner);
-absl::Status WriteRoster(const Location& folder, const std::string& owner, const api::Map& map);
+absl::Status WriteRoster(const Location& folder, const std::string& owner, const api::Map& map,
+                         const ArchiveWitnesses& witnesses);
+// A new archive has no files yet, so only these show that another history uses its owner's id.
+// Empty: there is no readable roster.
+absl::StatusOr<ArchiveWitnesses> WitnessesOfRoster(const Location& folder,
+                                                   const std::string& owner);
 // The owner's tables of which the listing has no archive. Older clusters have no roster, and give
 // none.
 absl::StatusOr<std::vector<std::string>> TablesWithoutArchive(const Location& folder,

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/backup/archive/files.h"
 #include "client/backup/archive/history.h"
+#include "client/backup/archive/roster.h"
 #include "client/backup/folder.h"
 
 namespace fastpath::client::backup {
@@ -45,7 +46,7 @@ absl::Status Tenure::FindPlace() {
 absl::Status Tenure::CheckPlace(bool has_states) {
   unadopted_ = view_.upgraded ? CheckMarker(folder_, view_.place) : NotUpgraded();
   const bool inherited = view_.AnchorOf(table_).state().empty() &&
-                         (has_states || table_.journal().space() <= view_.place.inherited());
+                         (has_states || table_.journal().space() <= view_.inherited);
   const bool goes_on = !view_.upgraded || (inherited && IsMisplaced(unadopted_));
   return goes_on ? absl::OkStatus() : unadopted_;
 }
@@ -98,7 +99,7 @@ absl::Status Tenure::ReplaceIfLost(const absl::Status& why) {
 }
 
 absl::Status Tenure::Leave() {
-  absl::Status left = LeaveArchives(cluster_, view_, table_.name());
+  absl::Status left = LeaveArchives(cluster_, view_, "the archive of table " + table_.name());
   if (!left.ok()) return left;
   return status_ = absl::AbortedError(archive_.string() + " is from another history");
 }
@@ -128,7 +129,10 @@ absl::StatusOr<Testimony> Tenure::JudgeFiles(const std::vector<std::string>& nam
     const absl::Status read = ReadSealed(archive_ / kStateFolder / *name, claim);
     if (!read.ok() && !IsUnreadable(read)) return read;  // Released programs' claims are empty.
   }
-  claim.mutable_witnesses()->MergeFrom(state.notes().witnesses());
+  const absl::StatusOr<ArchiveWitnesses> others =
+      state.has_table() ? state.notes().witnesses() : WitnessesOfRoster(folder_, view_.owner);
+  if (!others.ok()) return others.status();
+  claim.mutable_witnesses()->MergeFrom(*others);
   return Judge(claim.witnesses());
 }
 
@@ -142,10 +146,28 @@ absl::Status Tenure::CheckAlone(const std::vector<std::string>& names) {
   return status_;
 }
 
+// The wait counts from the first start without a save, or frequent restarts would stop the archive.
+// A boot may end before the first save, so the anchor also keeps the news of a wrong clock.
+absl::StatusOr<bool> Tenure::MustWait(const StartWait& start, const ArchiveState& state,
+                                      const Testimony& testimony) {
+  const bool provable =
+      !(state.has_table() ? state.notes().witnesses() : testimony.witnesses).empty();
+  if (!provable || !start.had_journals || cluster_.Monotonic() >= start.until) return false;
+  const uint64_t now_s = SecondBelow(static_cast<uint64_t>(cluster_.Wall()), 0);
+  const auto noted = ChangeAnchor(cluster_, view_, table_, [&](ArchiveAnchor& anchor) {
+    if (anchor.waiting_since_s() == 0 || anchor.waiting_since_s() > now_s)
+      anchor.set_waiting_since_s(now_s);
+    if (testimony.clocks && ClocksDiffer(*testimony.clocks)) anchor.set_clocks_differed(true);
+  });
+  if (!noted.ok()) return noted.status();
+  return static_cast<Micros>(now_s - noted->waiting_since_s()) * kSecond_us <= start.length;
+}
+
 // It makes the same checks before and after it writes the claim. So an archiver that cannot read
 // the archive leaves it to the earlier one. Fences of two histories say nothing, so witnesses go
 // first.
-absl::StatusOr<std::optional<ArchiveState>> Tenure::Claim(bool only_new, absl::Status& damage) {
+absl::StatusOr<std::optional<ArchiveState>> Tenure::Claim(const StartWait& start,
+                                                          absl::Status& damage) {
   if (absl::Status found = FindPlace(); !found.ok()) return found;
   for (bool claimed = false;; claimed = true) {
     const absl::StatusOr<std::vector<std::string>> names = NamesOrNone(archive_ / kStateFolder);
@@ -163,8 +185,11 @@ absl::StatusOr<std::optional<ArchiveState>> Tenure::Claim(bool only_new, absl::S
     absl::StatusOr<Testimony> testimony = JudgeFiles(*names, *state);
     status = testimony.ok() ? CheckAlone(*names) : testimony.status();
     if (!status.ok()) return status;
+    if (claimed && view_.AnchorOf(table_).clocks_differed()) NoteDifference(*state);
     if (claimed) return *std::move(state);
-    if (only_new && state->has_table()) return std::nullopt;
+    const absl::StatusOr<bool> waits = MustWait(start, *state, *testimony);
+    if (!waits.ok()) return waits.status();
+    if (*waits) return std::nullopt;
     ArchiveNotes claim;
     *claim.mutable_witnesses() = std::move(testimony->witnesses);
     published_ = ClaimName(fence_);
@@ -257,6 +282,8 @@ absl::Status Tenure::Anchor(const ArchiveState& state, const std::string& base_f
       if (anchor.archive() != archive_.filename() || anchor.state() > published_) return;
       anchor.set_state(published_);
       if (reached) anchor.set_bases_done(std::max(anchor.bases_done(), state.notes().bases_done()));
+      anchor.clear_waiting_since_s();
+      anchor.clear_clocks_differed();
       anchor.set_base_failure(base_failure);
     });
     if (!now.ok()) return now.status();

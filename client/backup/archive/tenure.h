@@ -19,6 +19,14 @@ namespace fastpath::client::backup {
 
 absl::Status JournalIsGone(const api::Table& table);
 
+// After its start, a node leaves the archives alone for a while. By then, the original of a cloned
+// cluster has saved a witness that the clone fails.
+struct StartWait {
+  Micros length = 0;
+  Micros until = 0;           // By the monotonic clock.
+  bool had_journals = false;  // Otherwise an original has nothing to save, and nobody waits.
+};
+
 class Tenure {
  public:
   Tenure(Cluster& cluster, Location folder, const api::Table& table, uint64_t fence)
@@ -28,10 +36,10 @@ class Tenure {
   // on.
   const absl::Status& status() const { return status_; }
 
-  // Returns the state to continue from, which is nearly empty for a new archive. Nothing: the
-  // archive exists, and `only_new` is set. `damage` as for ReadNewestState. After a failure, call
-  // it again: a lost archive is replaced after a while. The other calls need its success.
-  absl::StatusOr<std::optional<ArchiveState>> Claim(bool only_new, absl::Status& damage);
+  // Returns the state to continue from, which is nearly empty for a new archive. Nothing: the node
+  // must still wait. `damage` as for ReadNewestState. After a failure, call it again: a lost
+  // archive is replaced after a while. The other calls need its success.
+  absl::StatusOr<std::optional<ArchiveState>> Claim(const StartWait& start, absl::Status& damage);
   const Location& archive() const { return archive_; }
   const ArchivePlace& place() const { return view_.place; }
   uint64_t bases_asked() const { return view_.AnchorOf(table_).bases_asked(); }
@@ -59,6 +67,8 @@ class Tenure {
   absl::StatusOr<Testimony> JudgeFiles(const std::vector<std::string>& names,
                                        const ArchiveState& state);
   absl::StatusOr<Testimony> Judge(const ArchiveWitnesses& witnesses);
+  absl::StatusOr<bool> MustWait(const StartWait& start, const ArchiveState& state,
+                                const Testimony& testimony);
   absl::Status Leave();
   absl::Status CheckAlone(const std::vector<std::string>& names);
   absl::Status EndForLostFiles();

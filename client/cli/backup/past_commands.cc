@@ -51,11 +51,15 @@ bool WillReach(const backup::ArchiveListing& listing, const std::vector<std::str
   });
 }
 
-absl::StatusOr<backup::ArchiveListing> ListByOwnClock(const backup::Location& folder) {
+absl::StatusOr<backup::ArchiveListing> ListByOwnClock(const backup::Location& folder,
+                                                      bool for_latest) {
   absl::StatusOr<backup::ArchiveListing> listing = backup::ListArchives(folder);
   if (!listing.ok()) return listing;
   const auto now_s = static_cast<uint64_t>(absl::ToUnixSeconds(absl::Now()));
-  for (backup::Archive& archive : listing->archives) backup::WithdrawIfAhead(archive.state, now_s);
+  for (backup::Archive& archive : listing->archives) {
+    backup::WithdrawIfAhead(archive.state, now_s);
+    if (!for_latest) backup::WithdrawOpenDifference(archive.state);
+  }
   return listing;
 }
 
@@ -83,8 +87,11 @@ absl::StatusOr<ChosenPast> FindPast(const BackupArguments& arguments,
   std::vector<std::string> names;
   for (const std::string& text : arguments.tables) names.push_back(text.substr(0, text.find('=')));
   for (bool told = false;; told = true) {
-    const auto listing = ListByOwnClock(arguments.location);
+    const auto listing = ListByOwnClock(arguments.location, !asked_s);
     if (!listing.ok()) return listing.status();
+    if (names.empty() && !listing->unreadable.empty() && !listing->archives.empty()) {
+      PrintNote("not all archives can be read. Choose the other tables with --table");
+    }
     const absl::StatusOr<uint64_t> at_s =
         asked_s ? *asked_s : backup::LatestCommonTime(*listing, names, arguments.cluster);
     if (!at_s.ok()) return at_s.status();
@@ -150,7 +157,7 @@ std::optional<ChosenPast> ChoosePast(const BackupArguments& arguments, Exit& exi
 }
 
 Exit PrintWindows(Context& context, const BackupArguments& arguments) {
-  const auto listing = ListByOwnClock(arguments.location);
+  const auto listing = ListByOwnClock(arguments.location, /*for_latest=*/false);
   if (!listing.ok()) return BackupFailed(listing.status());
   std::vector<absl::Status> damages(listing->archives.size());
   const absl::Status looked =

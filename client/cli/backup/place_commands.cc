@@ -44,7 +44,6 @@ class PlaceCommands {
         place.set_owner(owner);
         place.clear_id();
         place.clear_probe();
-        place.clear_inherited();
       };
       absl::Status status = ChangePlace(cluster_, renew, "begin a new place").status();
       if (status.ok()) status = Read();

@@ -18,6 +18,7 @@ constexpr double kLastSecond_s = 253'402'300'799;  // The end of the year 9999.
 Recoverable WithArchive(backup::Cluster& cluster, api::Table table, backup::Archive archive) {
   backup::WithdrawIfAhead(archive.state,
                           static_cast<uint64_t>(cluster.Wall() / backup::kSecond_us));
+  backup::WithdrawOpenDifference(archive.state);
   const auto window = backup::WindowOf(backup::WithoutUnreadableBases(archive.state));
   if (!window) return {std::move(table), std::nullopt, {}};
   return {std::move(table), std::move(archive), *window};
@@ -27,6 +28,8 @@ absl::StatusOr<Recoverable> FindDeleted(const Task& task, const std::string& clu
                                         const std::string& name, std::optional<uint64_t> at_s) {
   const absl::StatusOr<backup::ArchiveListing> listing = backup::ListArchives(task.storage.folder);
   if (!listing.ok()) return listing.status();
+  // It may be that of a later table with this name.
+  if (!at_s && !listing->unreadable.empty()) return listing->unreadable.front();
   const auto place = backup::ReadPlace(task.cluster, cluster_id, backup::kNoAnchor);
   if (!place.ok()) return place.status();
   const std::string cluster = absl::BytesToHexString(place->owner);

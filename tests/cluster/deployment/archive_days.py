@@ -92,7 +92,11 @@ def a_clone_leaves_the_archive_to_its_original(place):
     original = start(place, "node", *ALONE)  # At another address, since a clone that reaches its original does not serve.
     use(place, original)
     ours = archived(place, put(place, 2))["cluster"]
+    backup = json.loads(place.fastpath("--json backup create backups"))["path"]
     use(place, start(place, "clone", *ALONE))
+    assert "another history" in place.fastpath("backup create backups --keep 1 2>&1")
+    place.fastpath(f"backup verify {backup}")
+    assert "two histories" in place.sh("fastpath backup restore backups --table shop=guessed", code=1)
     await_warning(place, "table shop is from another history")
     theirs = archived(place, put(place, 3))["cluster"]
     place.fastpath("backup acknowledge")
@@ -112,7 +116,8 @@ def a_node_with_its_own_folder_is_named_and_a_lost_place_is_replaced(place):
     await_warning(place, "node 2 does not find the archives' place")
     second.end()
     assert not (place.folder / "own").exists()
-    start(place, "second", "--replication-factor=1", f"--seed=127.0.0.1:{first.port + 1}")
+    second.arguments = [place.folder / "archive" if each == place.folder / "own" else each for each in second.arguments]
+    second.start()
     await_calm(place)
 
     (place.folder / "archive/archives").rename(place.folder / "lost")

@@ -5,6 +5,7 @@ import json
 import math
 import pathlib
 import re
+import shutil
 import time
 
 from harness import NODES, GatewayTest, call, cluster, item, send, sign, unique, wait_for
@@ -130,6 +131,15 @@ class Recovery(GatewayTest):
         # The name has another table now.
         again = self.restored(SourceTableName=table, RestoreDateTime=kept["BackupCreationDateTime"])
         self.assertEqual(items_of(again["TableName"]), last)
+
+    def test_the_latest_time_of_a_deleted_table_is_refused_beside_an_unreadable_archive(self):
+        states = archives() / "archives/09999999999999-00000000/state"
+        states.mkdir(parents=True)
+        self.addCleanup(shutil.rmtree, states.parent)
+        (states / f"{1:020}-{1:010}.json").write_text("it may be of a later table with that name")
+        request = dict(SourceTableName=self.deleted, UseLatestRestorableTime=True, TargetTableName="guessed")
+        self.assertIn(states.parent.name, str(call("RestoreTableToPointInTime", request).json))
+        self.assertNotIn("guessed", self.db.list_tables()["TableNames"])
 
     def test_the_command_line_exports_a_past_time(self):
         past = ("--at", utc(self.before), "--archive", archives())

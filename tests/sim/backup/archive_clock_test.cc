@@ -84,6 +84,35 @@ TEST_F(ArchiveClocks, SecondsAfterAShortLeapAreRefusedWhileLogTimeStaysAhead) {
   ExpectMarks();
 }
 
+TEST_F(ArchiveClocks, AShortBootWithADateBehindIsNoticedWithoutASave) {
+  const uint64_t before_s = WallSecondOf(site) + 30;
+  Boot(-kMonth);
+  RestartArchiver();
+  Churn();  // Log time has gone on from its last stamp, although an hour has passed.
+  WorkFor(4 * kSecond).IgnoreError();
+  Boot(3600 * kSecond);
+  WorkFor(30 * kSecond).IgnoreError();
+  EXPECT_TRUE(IsRefused(before_s));
+  EXPECT_FALSE(IsRefused(Latest() - 2));
+  ExpectMarks();
+}
+
+TEST_F(ArchiveClocks, AnArchiveThatEndedInTheFutureIsNotTheLatest) {
+  Boot(kMonth);
+  WorkFor(10 * kSecond).IgnoreError();
+  ASSERT_TRUE(Ok(SetRecoveryDays(site.simulation, kTable, 0)));
+  ASSERT_EQ(Sweep(), absl::OkStatus());
+  Boot(0);
+  Repair();
+  ASSERT_TRUE(Ok(SetRecoveryDays(site.simulation, kTable, 1)));
+  table = site.Describe(kTable, 0).value();
+  WorkFor(10 * kSecond).IgnoreError();
+  backup::ArchiveListing listing = backup::ListArchives(folder).value();
+  EXPECT_EQ(backup::LatestCommonTime(listing, {kTable}).value(), Latest());
+  listing.archives.at(0).state.mutable_table()->set_name("deleted");
+  EXPECT_EQ(backup::ChooseArchives(listing, {}, Latest()).value().size(), 1u);
+}
+
 TEST_F(ArchiveClocks, APauseOfTheClusterWithdrawsNothing) {
   const uint64_t paused_s = WallSecondOf(site) + 1800;
   marks[paused_s] = site.ItemsOf(kTable);

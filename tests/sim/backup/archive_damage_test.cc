@@ -129,6 +129,11 @@ TEST_F(ArchiveDamage, TheSweepChecksAnEndedArchive) {
   std::filesystem::remove(file);
   ASSERT_EQ(Sweep(), absl::OkStatus());
   EXPECT_THAT(swept.damaged, ElementsAre(HasSubstr(file.string())));
+  store->refusal = [](const auto&) {
+    return backup::Withheld(absl::PermissionDeniedError("cold"));
+  };
+  ASSERT_EQ(Sweep(), absl::OkStatus());
+  EXPECT_THAT(swept.damaged.back(), HasSubstr("stops restores of all tables: cold"));
 }
 
 TEST_F(ArchiveDamage, AWeekOfScrubbingReadsLittleAndFindsAFlippedBit) {

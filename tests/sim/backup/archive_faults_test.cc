@@ -321,6 +321,8 @@ TEST_F(ArchiveGaps, TimesThatWereTrimmedAreRefused) {
   const uint64_t trimmed_s = Mark();
   marks.erase(trimmed_s);
   site.simulation.RunFor(5 * kSecond);
+  StepUntil([&] { return !warnings.empty(); });
+  EXPECT_THAT(warnings.at(0), HasSubstr("until its new backup is complete"));
   StepUntil([&] { return backup::SpansOf(state).size() == 2; });
   EXPECT_EQ(state.gaps(), 1u);
   EXPECT_THAT(remarks, HasSubstr("has a gap after"));

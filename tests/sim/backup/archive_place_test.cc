@@ -207,12 +207,41 @@ TEST_F(ArchivePlace, ARestartWaitsAndRaisesNoAlarm) {
   SplitAll(site.simulation);
   SaveDisks();
   SwapDisks();  // Nothing was written in between, so this is a power cut.
-  options.not_before = site.Monotonic() + 17 * kSecond;
+  RestartArchiver();
   const std::set<backup::FilePath> states = FilesIn(backup::kStateFolder);
   EXPECT_EQ(WorkFor(13 * kSecond), absl::OkStatus());
   EXPECT_EQ(FilesIn(backup::kStateFolder), states);
   ExpectItGoesOn();
   EXPECT_THAT(Place().place.notices(), IsEmpty());
+}
+
+TEST_F(ArchivePlace, FrequentRestartsDoNotStopAnArchive) {
+  StartWithPast();
+  ChurnAndMark();
+  for (int starts = 0; starts < 4; ++starts) {
+    RestartArchiver();
+    EXPECT_EQ(WorkFor(12 * kSecond), absl::OkStatus());
+  }
+  ExpectMarks();
+}
+
+TEST_F(ArchivePlace, ACloneBeginsNoArchiveUnderTheOriginalsId) {
+  const auto switch_on = [&] {
+    ASSERT_TRUE(Ok(SetRecoveryDays(site.simulation, kTable, 1)));
+    table = site.Describe(kTable, 0).value();
+  };
+  ASSERT_TRUE(Ok(SetRecoveryDays(site.simulation, kTable, 0)));
+  SaveDisks();
+  switch_on();
+  StartWithPast();
+  backup::Keeper keeper(site, folder, options);
+  RunKeepers({&keeper}, 3);
+  const std::string original = state.cluster_id();
+  SwapDisks();
+  switch_on();
+  EXPECT_EQ(WorkFor(10 * kSecond), absl::OkStatus());
+  EXPECT_NE(state.cluster_id(), original);
+  EXPECT_EQ(backup::ListArchives(folder)->archives.size(), 2u);
 }
 
 class ArchiveUpgrade : public ArchiveSite {
@@ -244,8 +273,21 @@ TEST_F(ArchiveUpgrade, AnArchiveIsAdoptedAndTakesANewBase) {
   EXPECT_FALSE(stored.has_notes());
 }
 
+TEST_F(ArchiveUpgrade, AnEmptyMountPointDoesNotGetTheMarker) {
+  const backup::Location share = std::exchange(folder, folder / "empty");
+  archiver.reset();
+  ChurnAndMark();
+  EXPECT_TRUE(backup::IsMisplaced(WorkFor(5 * kSecond)));
+  folder = share;
+  archiver.reset();
+  EXPECT_EQ(WorkFor(20 * kSecond), absl::OkStatus());
+  EXPECT_THAT(warnings, IsEmpty());
+  ExpectMarks();
+}
+
 TEST_F(ArchiveUpgrade, AnArchiveOnAnotherDiskThanTheMarkerGoesOnAndWarns) {
   backup::PlaceView view = Place();
+  std::filesystem::create_directories(view.PathOf(site.folder / "other", table).name());
   ASSERT_EQ(backup::MakePlace(site, site.folder / "other", site.LeadersMap(0).value(), view),
             absl::OkStatus());
   archiver.reset();

@@ -154,6 +154,11 @@ class ArchiveSite : public ::testing::Test {
     }
     return last;
   }
+  // As if its node had just started.
+  void RestartArchiver() {
+    archiver.reset();
+    options.start = {17 * kSecond, site.Monotonic() + 17 * kSecond, /*had_journals=*/true};
+  }
   absl::Status Sweep() { return backup::SweepArchives(site, folder, swept); }
   backup::PlaceView Place() {
     return backup::ReadPlace(site, site.LeadersMap(0)->cluster_id(), backup::kAllAnchors).value();
