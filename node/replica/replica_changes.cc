@@ -122,12 +122,13 @@ void Replica::ReadOwed(const api::ReadOwedRequest& request, ReplyDone done) {
   });
 }
 
-// The witness must cover all rows, and the engine can be one chunk ahead of the applied stamp.
+// The witness must cover all rows, and the engine can be one chunk ahead of the applied stamp. A
+// restored row may have a version that this group has not reached, which is no such case.
 void Replica::AnswerOwed(api::Reply& reply, ReplyDone& done) const {
   std::optional<api::Witness> witness = reply.code() == api::OK ? AppliedWitness() : std::nullopt;
   if (!witness) return std::move(done)(reply);
-  const auto later = [stamp = witness->stamp()](const api::Owed& row) {
-    return row.version() > stamp;
+  const auto later = [this, stamp = witness->stamp()](const api::Owed& row) {
+    return row.version() > stamp && row.version() <= log_clock_.last();
   };
   if (std::ranges::any_of(reply.read_owed().rows(), later)) {
     return Refuse(api::NOT_READY, "the owed rows are being changed", done);

@@ -81,7 +81,7 @@ absl::Status Tenure::ReplaceIfLost(const absl::Status& why) {
         absl::StrCat(why.message(), ". If that cannot be mended, `fastpath backup base ",
                      table_.name(), "` begins another archive",
                      by_itself ? ", as the node does after ten minutes" : ""));
-    why.ForEachPayload([&](auto kind, const absl::Cord& value) { told.SetPayload(kind, value); });
+    why.ForEachPayload([&](auto kind, const auto& value) { told.SetPayload(kind, value); });
     return told;
   }
   const std::string notice = absl::StrCat(
