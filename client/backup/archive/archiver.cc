@@ -273,9 +273,12 @@ class Archiver::Impl {
     stretch().set_until_s(follower_->until_s());
     stretch().set_end_file(state_.next_file());
     follower_->PutShardsInto(state_);
+    CutRepairedStretches(state_);
     if (follower_->gap().empty()) return absl::OkStatus();
-    // Before a repair, log time may have reached times that are still to come.
-    const uint64_t limit_s = follower_->time_was_repaired() ? WallSeconds() - 1 : UINT64_MAX;
+    // Before a repair, log time may have reached times that are still to come. An adopted archive
+    // withdraws them instead.
+    const bool cuts = follower_->time_was_repaired() && state_.notes().witnesses().empty();
+    const uint64_t limit_s = cuts ? WallSeconds() - 1 : UINT64_MAX;
     Remark(absl::StrCat("the archive has a gap after ",
                         SecondText(std::min(stretch().until_s(), limit_s)),
                         ", until its next backup: ", follower_->gap()));

@@ -74,6 +74,16 @@ void CompareWithWall(ClockNotes& notes, uint64_t log_s, TimeSpan wall, uint64_t 
   notes.set_log_s(log_s);
 }
 
+bool StretchServes(const ArchiveStretch& stretch) {
+  return !stretch.bases().empty() && stretch.bases(0).from_s() <= stretch.until_s();
+}
+
+const ArchiveStretch* NewestServingStretch(const ArchiveState& state) {
+  const auto found =
+      std::find_if(state.stretches().rbegin(), state.stretches().rend(), StretchServes);
+  return found == state.stretches().rend() ? nullptr : &*found;
+}
+
 }  // namespace
 
 bool CompareClocks(ArchiveState& state, const ClockReading& reading, uint64_t elapsed_s) {
@@ -95,6 +105,15 @@ bool CompareClocks(ArchiveState& state, const ClockReading& reading, uint64_t el
     notes.set_shift_s(reading.shift_s);
   }
   return notes.withdrawn_size() > before;
+}
+
+void CutRepairedStretches(ArchiveState& state) {
+  const ArchiveStretch* newest = NewestServingStretch(state);
+  for (ArchiveStretch& stretch : *state.mutable_stretches()) {
+    if (newest == nullptr || stretch.shift_s() >= newest->shift_s()) continue;
+    const std::vector<TimeSpan> spans = TrustedSpansOf(state, stretch);
+    stretch.set_until_s(spans.empty() ? 0 : spans.back().until_s);
+  }
 }
 
 bool ClocksDiffer(const ClockReading& reading) {
@@ -119,7 +138,7 @@ void WithdrawIfAhead(ArchiveState& state, uint64_t now_s) {
 }
 
 std::vector<TimeSpan> TrustedSpansOf(const ArchiveState& state, const ArchiveStretch& stretch) {
-  if (stretch.bases().empty() || stretch.bases(0).from_s() > stretch.until_s()) return {};
+  if (!StretchServes(stretch)) return {};
   std::vector<TimeSpan> holes, spans;
   for (const ArchiveSeconds& seconds : state.notes().clocks().withdrawn()) {
     if (seconds.shift_s() != stretch.shift_s() || seconds.from_s() > stretch.until_s()) continue;
@@ -131,8 +150,7 @@ std::vector<TimeSpan> TrustedSpansOf(const ArchiveState& state, const ArchiveStr
     if (hole.from_s > from_s) spans.push_back({from_s, hole.from_s - 1});
     from_s = std::max(from_s, hole.until_s + 1);
   }
-  const bool open = &stretch == &*state.stretches().rbegin() && !state.shards().empty();
-  if (open) from_s = std::min(from_s, stretch.until_s());
+  if (&stretch == NewestServingStretch(state)) from_s = std::min(from_s, stretch.until_s());
   if (from_s <= stretch.until_s()) spans.push_back({from_s, stretch.until_s()});
   return spans;
 }

@@ -20,6 +20,9 @@ struct ClockReading {
 // `elapsed_s` have passed since the last reading by a monotonic clock; 0 if another archiver took
 // it. Call it before the stretch grows. True: a new range of seconds is withdrawn.
 bool CompareClocks(ArchiveState& state, const ClockReading& reading, uint64_t elapsed_s);
+// Takes the withdrawn ends off the stretches from before a repair, for released programs. It waits
+// until a later stretch can be restored, since those ends have the latest state.
+void CutRepairedStretches(ArchiveState& state);
 bool ClocksDiffer(const ClockReading& reading);
 // They have differed at some time since the last reading.
 void NoteDifference(ArchiveState& state);

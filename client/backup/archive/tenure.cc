@@ -150,9 +150,9 @@ absl::Status Tenure::CheckAlone(const std::vector<std::string>& names) {
 // A boot may end before the first save, so the anchor also keeps the news of a wrong clock.
 absl::StatusOr<bool> Tenure::MustWait(const StartWait& start, const ArchiveState& state,
                                       const Testimony& testimony) {
-  const bool provable =
-      !(state.has_table() ? state.notes().witnesses() : testimony.witnesses).empty();
-  if (!provable || !start.had_journals || cluster_.Monotonic() >= start.until) return false;
+  const bool unprovable = state.has_table() && state.notes().witnesses().empty();
+  if (unprovable || !start.had_journals || cluster_.Monotonic() >= start.until) return false;
+  if (!view_.upgraded) return true;  // An upgrade may soon tell that the folder is the wrong one.
   const uint64_t now_s = SecondBelow(static_cast<uint64_t>(cluster_.Wall()), 0);
   const auto noted = ChangeAnchor(cluster_, view_, table_, [&](ArchiveAnchor& anchor) {
     if (anchor.waiting_since_s() == 0 || anchor.waiting_since_s() > now_s)

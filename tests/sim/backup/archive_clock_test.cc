@@ -67,6 +67,10 @@ TEST_F(ArchiveClocks, ARepairBeforeTheNextArchiverRefusesThemToo) {
   WorkFor(20 * kSecond).IgnoreError();
   Boot(0);
   Repair();
+  options.turns->taking = 1000;  // No new base begins.
+  WorkFor(5 * kSecond).IgnoreError();
+  EXPECT_EQ(ItemsAt(Latest()).value(), site.ItemsOf(kTable));
+  options.turns->taking = 0;
   WorkFor(20 * kSecond).IgnoreError();
   EXPECT_TRUE(IsRefused(during_s));
   EXPECT_LE(Latest(), WallSecondOf(site) + 1);

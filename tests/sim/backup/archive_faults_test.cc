@@ -292,9 +292,9 @@ TEST_F(ArchiveFaults, ARepairOfTimeBeginsAnotherStretch) {
   api::Request repair;
   repair.mutable_cluster()->mutable_repair_time();
   ASSERT_EQ(site.Ask(repair, Target::Group(0)).code(), api::OK);
-  StepUntil([&] { return state.stretches_size() == 2 && backup::SpansOf(state).size() == 2; });
+  StepUntil(
+      [&] { return backup::SpansOf(state).size() == 2 && Latest() <= WallSecondOf(site) + 1; });
   EXPECT_THAT(remarks, HasSubstr("time was repaired"));
-  EXPECT_LE(Latest(), WallSecondOf(site) + 1);
   site.simulation.RunFor(2 * kSecond);  // A shift has whole seconds.
   Churn();
   site.simulation.RunFor(2 * kSecond);

@@ -251,6 +251,10 @@ class ArchiveUpgrade : public ArchiveSite {
     ChurnAndMark();
     CatchUp();
     EXPECT_FALSE(Place().upgraded);
+    // A new program may run for a moment before the version rises.
+    const backup::StartWait wait{kSecond, site.Monotonic() + kSecond, /*had_journals=*/true};
+    backup::Archiver early(site, folder / "empty", table, ++fence, {.start = wait});
+    EXPECT_EQ(early.Step(), absl::OkStatus());
     SimCluster& cluster = site.simulation.cluster();
     for (size_t node = 0; node < cluster.size(); ++node) {
       cluster.UseProgram(node, partition::kCommandVersion);
