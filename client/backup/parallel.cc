@@ -18,7 +18,8 @@ class Fetchers {
   Fetchers(size_t width, size_t count, absl::FunctionRef<void(size_t)> fetch,
            const BytesOfFetch& bytes, uint64_t room_bytes)
       : count_(count), room_bytes_(room_bytes), fetch_(fetch), bytes_(bytes), fetched_(width) {
-    while (threads_.size() + 1 < std::min(width, count) && AddThread()) {
+    const size_t at_once = std::min(width, count);
+    while (at_once > 1 && threads_.size() < at_once && AddThread()) {
     }
   }
 
