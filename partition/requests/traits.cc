@@ -1,6 +1,7 @@
 #include "partition/requests/traits.h"
 
 #include <algorithm>
+#include <string>
 
 #include "partition/commands/command_version.h"
 #include "partition/commands/table_fields.h"

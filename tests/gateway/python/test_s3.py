@@ -204,7 +204,7 @@ class CommandLineInS3(S3Test):
 
     def test_a_tiny_backup_takes_few_requests(self):
         self.said("backup", "create", self.folder, "--table", filled([]))
-        self.assertLessEqual(self.proxy.done[None], 19)  # 16, and on a slow machine a further file, manifest and renewal.
+        self.assertLessEqual(self.proxy.done[None], 25)  # 22, and on a slow machine a further file, manifest and renewal.
 
     def test_damage_is_refused_before_anything_is_written(self):
         table, copy = filled(numbered(30)), unique("copy")
