@@ -21,7 +21,7 @@ namespace fastpath::node {
 
 class Node;
 
-inline constexpr size_t kArchiversLimit = client::backup::MemoryBudget::kArchivers;  // Of one node.
+inline constexpr size_t kArchiversLimit = client::backup::MemoryBudget::kArchivers;  // Per node.
 
 struct ArchiveReport {
   // By table: the age of the newest time that can be restored. Only for archivers of this node.
