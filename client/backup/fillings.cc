@@ -2,13 +2,12 @@
 
 #include <algorithm>
 #include <chrono>
-#include <condition_variable>
 #include <functional>
-#include <mutex>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "client/backup/archive/files.h"
+#include "client/backup/heartbeat.h"
 #include "client/backup/memos.h"
 
 namespace fastpath::client::backup {
@@ -118,7 +117,7 @@ absl::Status FillingClaim::TakeOver(Filling filling) {
   filling.set_worker(worker_);
   if (absl::Status saved = SaveFilling(cluster_, filling); !saved.ok()) return saved;
   restoring_ = filling.table().restoring();
-  renewer_ = std::jthread([this](const std::stop_token& stop) { KeepRenewing(stop); });
+  renewer_ = StartHeartbeat(kFillingRenewal, [this] { ChangeOwn([](Filling&) {}).IgnoreError(); });
   return absl::OkStatus();
 }
 
@@ -164,15 +163,6 @@ absl::Status FillingClaim::ChangeOwn(absl::FunctionRef<void(Filling&)> change) {
     change(found->front());
     absl::Status saved = SaveFilling(cluster_, std::move(found->front()));
     if (!absl::IsAborted(saved) || tries == kFillingTries) return saved;
-  }
-}
-
-void FillingClaim::KeepRenewing(const std::stop_token& stop) {
-  std::mutex mutex;
-  std::unique_lock lock(mutex);
-  std::condition_variable_any stopping;
-  while (!stopping.wait_for(lock, stop, kFillingRenewal, [&] { return stop.stop_requested(); })) {
-    ChangeOwn([](Filling&) {}).IgnoreError();
   }
 }
 

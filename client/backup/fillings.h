@@ -50,7 +50,6 @@ class FillingClaim {
 
  private:
   absl::Status ChangeOwn(absl::FunctionRef<void(Filling&)> change);
-  void KeepRenewing(const std::stop_token& stop);
 
   Cluster& cluster_;
   const uint64_t worker_;

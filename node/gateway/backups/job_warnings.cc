@@ -1,19 +1,25 @@
 #include "node/gateway/backups/job_warnings.h"
 
 #include <algorithm>
+#include <utility>
 
+#include "absl/functional/function_ref.h"
 #include "client/backup/archive/files.h"
 #include "client/backup/filling.pb.h"
+#include "client/backup/heartbeat.h"
 #include "client/backup/memos.h"
 
 namespace fastpath::node::gateway::backups {
 namespace {
 
 using client::backup::JobWarnings;
+using JobWarning = JobWarnings::Warning;
 
 constexpr int kJobWarningsLimit = 40;
 constexpr size_t kJobWarningLimitBytes = 1000;
-constexpr int kJobWarningTries = 8;
+constexpr int kJobWarningTries = 32;
+constexpr std::chrono::seconds kJobHeartbeat{3};
+constexpr int64_t kJobSilenceLimit_us = 15 * client::backup::kSecond_us;
 constexpr int64_t kJobWarningLife_us = 24 * 3600 * client::backup::kSecond_us;
 constexpr int64_t kTableWarningLife_us = 8 * kJobWarningLife_us;  // Some jobs are weekly.
 
@@ -23,26 +29,29 @@ JobWarnings ParseJobWarnings(const api::Memo& memo) {
   return warnings;
 }
 
-}  // namespace
+JobWarning NewJobWarning(const std::string& subject, const std::string& text, uint32_t space,
+                         int64_t now) {
+  JobWarning warning;
+  warning.set_subject(subject);
+  warning.set_text(client::backup::AsUtf8(text.substr(0, kJobWarningLimitBytes)));
+  warning.set_space(space);
+  warning.set_until(now + (space != 0 ? kTableWarningLife_us : kJobWarningLife_us));
+  return warning;
+}
 
-void SetJobWarning(client::backup::Cluster& cluster, const std::string& subject,
-                   const std::string& text, uint32_t space) {
+// Removes the warnings that are `outdated`, and adds `added` if it has a text.
+void ReplaceJobWarnings(client::backup::Cluster& cluster, const JobWarning& added,
+                        absl::FunctionRef<bool(const JobWarning&)> outdated) {
   for (int tries = 0; tries < kJobWarningTries; ++tries) {
     const auto memos = client::backup::ReadMemos(cluster, {kJobWarningsMemo});
     if (!memos.ok()) return;
     api::Memo memo = memos->memos().empty() ? api::Memo() : memos->memos(0);
     const JobWarnings before = ParseJobWarnings(memo);
     JobWarnings after;
-    if (!text.empty()) {
-      JobWarnings::Warning& added = *after.add_warnings();
-      added.set_subject(subject);
-      added.set_text(client::backup::AsUtf8(text.substr(0, kJobWarningLimitBytes)));
-      added.set_space(space);
-      added.set_until(cluster.Wall() + (space != 0 ? kTableWarningLife_us : kJobWarningLife_us));
-    }
-    for (const JobWarnings::Warning& each : before.warnings()) {
-      if (each.subject() == subject || after.warnings_size() == kJobWarningsLimit) continue;
-      *after.add_warnings() = each;
+    if (!added.text().empty()) *after.add_warnings() = added;
+    for (const JobWarning& each : before.warnings()) {
+      if (!outdated(each) && after.warnings_size() < kJobWarningsLimit)
+        *after.add_warnings() = each;
     }
     if (after.SerializeAsString() == memo.value()) return;
     memo.set_name(kJobWarningsMemo);
@@ -51,12 +60,43 @@ void SetJobWarning(client::backup::Cluster& cluster, const std::string& subject,
   }
 }
 
+}  // namespace
+
+// This also removes the warnings of the subject's running jobs, which put them back.
+void SetJobWarning(client::backup::Cluster& cluster, const std::string& subject,
+                   const std::string& text, uint32_t space) {
+  ReplaceJobWarnings(cluster, NewJobWarning(subject, text, space, cluster.Wall()),
+                     [&](const JobWarning& each) { return each.subject() == subject; });
+}
+
+WarningIfStopped::WarningIfStopped(client::backup::Cluster& cluster, std::string job,
+                                   const std::string& subject, uint32_t space)
+    : cluster_(cluster), job_(std::move(job)) {
+  const auto renew = [this, subject, space] {
+    JobWarning warning = NewJobWarning(
+        subject, subject + " has failed: its node stopped before the end. Call it again", space,
+        cluster_.Wall());
+    warning.set_job(job_);
+    warning.set_from(cluster_.Wall() + kJobSilenceLimit_us);
+    ReplaceJobWarnings(cluster_, warning,
+                       [&](const JobWarning& each) { return each.job() == job_; });
+  };
+  renew();
+  renewer_ = client::backup::StartHeartbeat(kJobHeartbeat, renew);
+}
+
+// On a node that is stopping, the cluster takes no further call. So the warning stays.
+WarningIfStopped::~WarningIfStopped() {
+  renewer_ = {};
+  ReplaceJobWarnings(cluster_, {}, [&](const JobWarning& each) { return each.job() == job_; });
+}
+
 std::vector<std::string> JobWarningsIn(const api::Memo& memo, const api::Map& map,
                                        client::backup::Micros now) {
   std::vector<std::string> texts;
   const JobWarnings all = ParseJobWarnings(memo);
-  for (const JobWarnings::Warning& each : all.warnings()) {
-    if (now >= each.until()) continue;
+  for (const JobWarning& each : all.warnings()) {
+    if (now < each.from() || now >= each.until()) continue;
     if (each.space() == 0 ||
         std::ranges::count(map.tables(), each.space(), &api::Table::space) > 0) {
       texts.push_back("reports that " + each.text());

@@ -103,6 +103,10 @@ bool IsOperatorsConcern(const absl::Status& status) {
          (backup::IsUnreadable(status) && !absl::IsNotFound(status));
 }
 
+std::string SubjectOfJob(const std::string& kind, const std::string& table) {
+  return absl::StrCat("the last ", absl::AsciiStrToLower(kind), " of table ", table);
+}
+
 bool HasRecovery(backup::Cluster& cluster) {
   const absl::StatusOr<api::Map> map = cluster.LeadersMap(0);
   return map.ok() && std::ranges::any_of(map->tables(), [](const api::Table& table) {
@@ -192,8 +196,7 @@ absl::Status Jobs::CheckPlace() const {
 }
 
 void Jobs::Warn(const std::string& table, const std::string& what) const {
-  const std::string subject =
-      absl::StrCat("the last ", absl::AsciiStrToLower(kind_), " of table ", table);
+  const std::string subject = SubjectOfJob(kind_, table);
   if (what.empty()) return SetJobWarning(task_.cluster, subject, "");
   const std::string text = absl::StrCat(subject, " ", what);
   if (kind_ == "Import") return SetJobWarning(task_.cluster, subject, text);
@@ -352,8 +355,12 @@ Refusal Jobs::Run(const std::string& table, Describe describe, const Work& work)
     describe(task_, *this, job);
     return std::nullopt;
   }
+  std::optional<WarningIfStopped> running;  // An import needs none, since a node resumes it.
   absl::Status status = work(job, [&] {
     Save(job).IgnoreError();  // It is saved again at its end.
+    if (kind_ != "Import") {
+      running.emplace(task_.cluster, job.id(), SubjectOfJob(kind_, table), job.table().space());
+    }
     describe(task_, *this, job);
   });
   if (task_.respond) {

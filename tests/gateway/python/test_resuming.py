@@ -184,6 +184,18 @@ class Resuming(GatewayTest):
         self.api.list_backups()
         wait_for(lambda: not self.warns("reports"))
 
+    def test_a_backup_that_dies_with_its_node_warns_until_the_next_one(self):
+        self.start_node()
+        self.fail_requests("hang", "PUT", ".gz")
+        self.api.create_backup(TableName="shop", BackupName="daily")
+        self.assertFalse(self.warns("reports"))
+        self.node.end()
+        self.fail_requests(None)
+        self.node.start()
+        wait_for(lambda: self.warns("the last backup of table shop has failed"))
+        self.back_up()
+        wait_for(lambda: not self.warns("reports"))
+
     def test_an_interrupted_restore_keeps_its_backup_and_pauses_after_damage(self):
         self.start_node()
         arn = self.back_up()
