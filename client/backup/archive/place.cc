@@ -19,6 +19,7 @@ constexpr char kPlaceMemo[] = "archive-place";
 constexpr char kInheritedMemo[] = "archive-inherited";
 constexpr char kAnchorMemos[] = "archive/";
 constexpr char kMarkerText[] = "A Fastpath cluster archives here while it finds this file.\n";
+constexpr char kJobsMarkerText[] = "A Fastpath cluster keeps its backups here.\n";
 constexpr char kPlaceAdvice[] = ". See \"The archives' folder is missing\" in RUNBOOK.md";
 constexpr size_t kOwnerBytes = 16;
 constexpr size_t kOwnerTextBytes = 4;
@@ -59,6 +60,15 @@ absl::StatusOr<Message> ChangeArchiveMemo(Cluster& cluster, const std::string& n
     if (!absl::IsAborted(status)) return status;
   }
   return absl::UnavailableError("meta's memo " + name + " keeps changing");
+}
+
+absl::Status FindMarker(const Location& marker) {
+  const absl::StatusOr<bool> there = Exists(marker);
+  if (there.value_or(true)) return there.status();
+  return Misplaced(absl::StrCat(
+      "the marker ", marker.string(),
+      " is missing, so backup.folder is not mounted, or is not the place that the other nodes "
+      "share"));
 }
 
 ArchiveAnchor CountingAnchor(const ArchiveAnchor& stored, const std::string& owner,
@@ -221,13 +231,28 @@ bool IsMisplaced(const absl::Status& status) {
 }
 
 absl::Status CheckMarker(const Location& folder, const ArchivePlace& place) {
-  const Location marker = MarkerOf(folder, place.id());
-  const absl::StatusOr<bool> there = Exists(marker);
-  if (there.value_or(true)) return there.status();
-  return Misplaced(absl::StrCat(
-      "the marker ", marker.string(),
-      " is missing, so backup.folder is not mounted, or is not the place that the other nodes "
-      "share"));
+  return FindMarker(MarkerOf(folder, place.id()));
+}
+
+absl::Status CheckMarkerOfJobs(Cluster& cluster, const Location& folder) {
+  const absl::StatusOr<PlaceView> view = ReadPlace(cluster, "", kNoAnchor);
+  if (!view.ok() || !view->upgraded) return view.status();
+  if (!view->place.id().empty()) return CheckMarker(folder, view->place);
+  const auto marker_of = [&](const std::string& id) {
+    return folder / "jobs" / ("place-" + absl::BytesToHexString(id));
+  };
+  const bool marked = view->place.jobs_folder() == folder.string();
+  const std::string id = marked ? view->place.jobs_id() : RandomId(cluster);
+  absl::Status status = marked ? FindMarker(marker_of(id)) : absl::OkStatus();
+  // An existing marker gets a new date, for lifecycle rules.
+  if (status.ok()) status = WriteArchiveFile(marker_of(id), kJobsMarkerText);
+  if (!status.ok() || marked) return status;
+  const auto mark = [&](ArchivePlace& place) {
+    if (place.jobs_folder() == folder.string()) return;
+    place.set_jobs_folder(folder.string());
+    place.set_jobs_id(id);
+  };
+  return ChangePlace(cluster, mark).status();
 }
 
 absl::Status RenewMarker(const Location& folder, const ArchivePlace& place) {

@@ -65,6 +65,9 @@ absl::Status MakePlace(Cluster& cluster, const Location& folder, const api::Map&
 absl::Status Misplaced(const std::string& how);
 bool IsMisplaced(const absl::Status& status);
 absl::Status CheckMarker(const Location& folder, const ArchivePlace& place);
+// For backups and exports. Without archives, the first call for a folder's name makes a marker.
+// That one does not bind the archives, which may begin elsewhere.
+absl::Status CheckMarkerOfJobs(Cluster& cluster, const Location& folder);
 // Gives the marker a new date, for lifecycle rules. Requires CheckMarker.
 absl::Status RenewMarker(const Location& folder, const ArchivePlace& place);
 

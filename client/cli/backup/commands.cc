@@ -118,6 +118,14 @@ absl::Status Retain(const Location& path, const backup::Manifest& made,
   return sound;
 }
 
+// The command remembers nothing between its runs, so it cannot tell the two cases apart.
+void TellIfFolderIsNew(const Location& folder) {
+  const absl::StatusOr<std::vector<std::string>> names = backup::NamesIn(folder);
+  if (!names.ok() || std::ranges::count_if(*names, backup::IsId) != 1) return;
+  PrintNote(absl::StrCat("this is the first backup in ", folder.string(),
+                         ". If it should have earlier ones, check that it is mounted"));
+}
+
 Exit CreateOnce(Context& context, const BackupArguments& arguments,
                 std::optional<backup::ExportPlace> place = std::nullopt) {
   backup::ThreadCluster cluster(context.client());
@@ -133,6 +141,7 @@ Exit CreateOnce(Context& context, const BackupArguments& arguments,
   if (!made.ok()) return BackupFailed(made.status());
   const Location path = arguments.location / made->id();
   const Rivals rivals = TellRivals(cluster, arguments.location, *made);
+  if (arguments.keep > 0) TellIfFolderIsNew(arguments.location);
   const absl::Status retained =
       arguments.keep > 0 ? Retain(path, *made, arguments, rivals) : absl::OkStatus();
   if (!retained.ok()) return BackupFailed(retained);

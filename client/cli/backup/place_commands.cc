@@ -44,6 +44,7 @@ class PlaceCommands {
         place.set_owner(owner);
         place.clear_id();
         place.clear_probe();
+        place.clear_jobs_folder();
       };
       absl::Status status = ChangePlace(cluster_, renew, "begin a new place").status();
       if (status.ok()) status = Read();

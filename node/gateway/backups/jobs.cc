@@ -190,9 +190,7 @@ absl::Status Jobs::CheckPlace() const {
   if (kind_ == "Import" || std::ranges::count(task_.storage.buckets, task_.Text("S3Bucket")) > 0) {
     return absl::OkStatus();
   }
-  const auto view = backup::ReadPlace(task_.cluster, "", backup::kNoAnchor);
-  if (!view.ok() || view->place.id().empty()) return view.status();
-  return backup::CheckMarker(task_.storage.folder, view->place);
+  return backup::CheckMarkerOfJobs(task_.cluster, task_.storage.folder);
 }
 
 void Jobs::Warn(const std::string& table, const std::string& what) const {
@@ -341,7 +339,7 @@ Refusal Jobs::Run(const std::string& table, Describe describe, const Work& work)
   if (job.token().empty()) job.set_token(absl::BytesToHexString(task_.identity));
   job.set_parameters(simdjson::minify(task_.parameters));
   job.set_started(static_cast<uint64_t>(task_.cluster.Wall()));
-  // Without recovery, each node may have a folder of its own.
+  // Without recovery, released programs let each node have a folder of its own.
   const absl::Status placed = CheckPlace();
   const bool misplaced = backup::IsMisplaced(placed);
   if (misplaced ? HasRecovery(task_.cluster) : absl::IsUnavailable(placed)) {

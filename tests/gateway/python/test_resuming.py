@@ -218,3 +218,15 @@ class Resuming(GatewayTest):
         self.node.fastpath("table", "update", "things", "--recovery", "off")
         self.back_up()
         wait_for(lambda: self.warns("the last backup of table shop may be in the wrong place"))
+
+    def test_a_cluster_without_recovery_notices_an_empty_mount_point(self):
+        self.start_node(self.home / "backup")
+        self.back_up()
+        (self.home / "backup").rename(self.home / "unmounted")
+        self.back_up()
+        wait_for(lambda: self.warns("the last backup of table shop may be in the wrong place"))
+        self.node.fastpath("backup", "place", "--new")
+        self.back_up()
+        wait_for(lambda: not self.warns("reports"))
+        notes = [self.node.run("backup", "create", self.home / "own", "--keep", "1", "--quiet").stderr for _ in range(2)]
+        self.assertEqual(["check that it is mounted" in note for note in notes], [True, False])
