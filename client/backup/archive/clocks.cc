@@ -127,8 +127,10 @@ void NoteDifference(ArchiveState& state) {
     notes.set_differs_from_s(notes.log_s() + 1);
 }
 
-void WithdrawOpenDifference(ArchiveState& state) {
-  EndDifference(*state.mutable_notes()->mutable_clocks(), kForEver_s);
+void WithdrawForNamedTime(ArchiveState& state) {
+  ClockNotes& notes = *state.mutable_notes()->mutable_clocks();
+  EndDifference(notes, kForEver_s);
+  notes.set_for_named_time(true);
 }
 
 void WithdrawIfAhead(ArchiveState& state, uint64_t now_s) {
@@ -150,7 +152,9 @@ std::vector<TimeSpan> TrustedSpansOf(const ArchiveState& state, const ArchiveStr
     if (hole.from_s > from_s) spans.push_back({from_s, hole.from_s - 1});
     from_s = std::max(from_s, hole.until_s + 1);
   }
-  if (&stretch == NewestServingStretch(state)) from_s = std::min(from_s, stretch.until_s());
+  if (&stretch == NewestServingStretch(state) && !state.notes().clocks().for_named_time()) {
+    from_s = std::min(from_s, stretch.until_s());
+  }
   if (from_s <= stretch.until_s()) spans.push_back({from_s, stretch.until_s()});
   return spans;
 }

@@ -26,14 +26,14 @@ void CutRepairedStretches(ArchiveState& state);
 bool ClocksDiffer(const ClockReading& reading);
 // They have differed at some time since the last reading.
 void NoteDifference(ArchiveState& state);
-// For a reader that names a time: also withdraws the period of a difference that still lasts. The
-// latest time that several tables share lies within that.
-void WithdrawOpenDifference(ArchiveState& state);
+// For a reader that names a time: also withdraws the period of a difference that still lasts, and
+// makes no exception for the last second. Only a restore of the latest state may use these.
+void WithdrawForNamedTime(ArchiveState& state);
 // For a reader, since no archiver may have run after the clocks were set right.
 void WithdrawIfAhead(ArchiveState& state, uint64_t now_s);
 
 // The seconds from the stretch's first base on that are not withdrawn, ascending. The archive's
-// last second always stays: it stands for the latest state, whatever the time was.
+// last second stays: it stands for the latest state, whatever the time was.
 std::vector<TimeSpan> TrustedSpansOf(const ArchiveState& state, const ArchiveStretch& stretch);
 
 }  // namespace fastpath::client::backup

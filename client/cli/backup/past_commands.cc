@@ -58,7 +58,7 @@ absl::StatusOr<backup::ArchiveListing> ListByOwnClock(const backup::Location& fo
   const auto now_s = static_cast<uint64_t>(absl::ToUnixSeconds(absl::Now()));
   for (backup::Archive& archive : listing->archives) {
     backup::WithdrawIfAhead(archive.state, now_s);
-    if (!for_latest) backup::WithdrawOpenDifference(archive.state);
+    if (!for_latest) backup::WithdrawForNamedTime(archive.state);
   }
   return listing;
 }

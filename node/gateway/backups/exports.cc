@@ -5,6 +5,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "client/backup/archive/clocks.h"
 #include "client/backup/archive/past.h"
 #include "client/backup/s3_manifests.h"
 #include "node/gateway/backups/buckets.h"
@@ -70,6 +71,7 @@ absl::StatusOr<backup::Archive> AwaitArchive(const Task& task, const backup::Arc
     if (absl::Status slept = task.cluster.Sleep(backup::kSecond_us); !slept.ok()) return slept;
     read = backup::ReadArchive(archive.path);
   }
+  if (read.ok()) backup::WithdrawForNamedTime(read->state);
   return read;
 }
 
@@ -103,7 +105,7 @@ absl::StatusOr<std::optional<Recoverable>> SourceOfExport(const Task& task,
         "The table has no window of point-in-time recovery, so only the present can be exported: "
         "leave ExportTime out");
   }
-  const bool coming = at_s > found->window.until_s && ahead_s <= kPresent_s;
+  const bool coming = at_s > found->latest_s && ahead_s <= kPresent_s;
   if (absl::Status bad = found->Check(at_s); !bad.ok() && !coming) return bad;
   return std::optional(*found);
 }

@@ -18,10 +18,12 @@ constexpr double kLastSecond_s = 253'402'300'799;  // The end of the year 9999.
 Recoverable WithArchive(backup::Cluster& cluster, api::Table table, backup::Archive archive) {
   backup::WithdrawIfAhead(archive.state,
                           static_cast<uint64_t>(cluster.Wall() / backup::kSecond_us));
-  backup::WithdrawOpenDifference(archive.state);
-  const auto window = backup::WindowOf(backup::WithoutUnreadableBases(archive.state));
-  if (!window) return {std::move(table), std::nullopt, {}};
-  return {std::move(table), std::move(archive), *window};
+  backup::ArchiveState readable = backup::WithoutUnreadableBases(archive.state);
+  const auto whole = backup::WindowOf(readable);
+  if (!whole) return {std::move(table), std::nullopt, {}};
+  backup::WithdrawForNamedTime(readable);
+  return {std::move(table), std::move(archive), backup::WindowOf(readable).value_or(*whole),
+          whole->until_s};
 }
 
 absl::StatusOr<Recoverable> FindDeleted(const Task& task, const std::string& cluster_id,
@@ -45,7 +47,9 @@ absl::StatusOr<Recoverable> FindDeleted(const Task& task, const std::string& clu
 
 absl::Status Recoverable::Check(uint64_t at_s) const {
   if (at_s >= window.from_s && at_s <= window.until_s) {
-    return backup::CheckRestorable(*archive, at_s);
+    backup::Archive named = *archive;
+    backup::WithdrawForNamedTime(named.state);
+    return backup::CheckRestorable(named, at_s);
   }
   return absl::OutOfRangeError(
       absl::StrCat(backup::SecondText(at_s), " is not between EarliestRestorableDateTime ",

@@ -17,6 +17,8 @@ struct Recoverable {
   // Nothing: its recovery is off, or no time can be restored yet. Otherwise it has a window.
   std::optional<backup::Archive> archive;
   backup::TimeSpan window;
+  uint64_t latest_s =
+      0;  // It stands for the latest state. With wrong clocks it is past the window.
 
   // OutOfRange tells the times that can be restored. Requires an archive.
   absl::Status Check(uint64_t at_s) const;

@@ -171,8 +171,8 @@ Refusal BeginRestoreToTime(Task& task) {
   if (!found.ok()) return RefusalOfTime(found.status());
   if (!found->archive) return RecoveryUnavailable(found->table);
   const backup::Archive& archive = *found->archive;
-  const uint64_t at_s = asked_s.value_or(found->window.until_s);
-  if (Refusal refusal = RefusalOfTime(found->Check(at_s))) return refusal;
+  const uint64_t at_s = asked_s.value_or(found->latest_s);
+  if (Refusal refusal = asked_s ? RefusalOfTime(found->Check(at_s)) : Refusal()) return refusal;
   return RestoreArchived(task, found->table, archive, at_s, "");
 }
 

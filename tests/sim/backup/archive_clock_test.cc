@@ -101,6 +101,17 @@ TEST_F(ArchiveClocks, AShortBootWithADateBehindIsNoticedWithoutASave) {
   ExpectMarks();
 }
 
+TEST_F(ArchiveClocks, WhileTheClocksDifferTheLastSecondCannotBeNamed) {
+  Boot(-kMonth);
+  RestartArchiver();
+  Churn();
+  WorkFor(20 * kSecond).IgnoreError();
+  EXPECT_EQ(ItemsAt(Latest()).value(), site.ItemsOf(kTable));
+  backup::Archive named = Read();
+  backup::WithdrawForNamedTime(named.state);
+  EXPECT_TRUE(absl::IsOutOfRange(backup::CheckRestorable(named, Latest())));
+}
+
 TEST_F(ArchiveClocks, AnArchiveThatEndedInTheFutureIsNotTheLatest) {
   Boot(kMonth);
   WorkFor(10 * kSecond).IgnoreError();
