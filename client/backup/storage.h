@@ -27,8 +27,8 @@ struct Storage {
   std::shared_ptr<Store> below_encryption;        // Null: `folder` has no such layer.
   std::shared_ptr<const MasterKeys> master_keys;  // Null: the node has none.
   std::shared_ptr<MemoryBudget> memory;           // All jobs of the node share it.
-  // If it has any, exports and imports may name only these and `buckets`.
-  std::vector<std::string> allowed_buckets;
+  // Exports and imports may name only these and `buckets`. "*" stands for all.
+  std::vector<std::string> allowed_buckets = {"*"};
   // The first logs a warning, and the second returns the recent ones for the node's status.
   std::function<void(const std::string&)> warn_of_export = [](const std::string&) {};
   std::function<std::vector<std::string>()> export_warnings = [] {

@@ -31,7 +31,7 @@ struct GatewayConfig {
   std::string backup_folder;     // For backups, exports and imports. Empty: they are refused.
   std::string master_keys_file;  // Empty: backups and archives are not encrypted.
   bool allow_unencrypted = false;
-  std::vector<std::string> allowed_buckets;  // Empty: all.
+  std::vector<std::string> allowed_buckets = {"*"};
   int64_t archive_interval_us = 30'000'000;
 };
 

@@ -203,7 +203,7 @@ std::vector<ConfigKey> GatewaySectionKeys(GatewayConfig& gateway) {
       {.name = "backup.allowed_buckets",
        .scope = kCluster,
        .field = &gateway.allowed_buckets,
-       .help = "if it has any, exports and imports may name only these buckets and s3.buckets"},
+       .help = "if it is set, exports and imports may name only these buckets and s3.buckets"},
       {.name = "backup.archive_interval_ms",
        .scope = kCluster,
        .field = &gateway.archive_interval_us,

@@ -145,7 +145,9 @@ absl::Status CheckStorageNames(const std::string& folder, const S3Config& config
 absl::StatusOr<client::backup::Storage> OpenBackupStorage(const Config& config) {
   const std::string& folder = config.gateway.backup_folder;
   absl::Status valid = CheckBucketNames("s3.buckets", config.s3.buckets);
-  valid.Update(CheckBucketNames("backup.allowed_buckets", config.gateway.allowed_buckets));
+  std::vector<std::string> allowed = config.gateway.allowed_buckets;
+  std::erase(allowed, "*");
+  valid.Update(CheckBucketNames("backup.allowed_buckets", allowed));
   valid.Update(CheckStorageNames(folder, config.s3));
   if (!valid.ok()) return valid;
   client::backup::Storage storage;

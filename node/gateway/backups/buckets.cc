@@ -127,7 +127,8 @@ absl::StatusOr<Location> ObjectPath(const client::backup::Storage& storage,
     return BadKey(key, "it begins with a slash or has a control character");
   }
   const bool real = HasBucket(storage.buckets, bucket);
-  if (!real && !storage.allowed_buckets.empty() && !HasBucket(storage.allowed_buckets, bucket)) {
+  if (!real && !HasBucket(storage.allowed_buckets, "*") &&
+      !HasBucket(storage.allowed_buckets, bucket)) {
     return absl::InvalidArgumentError(absl::StrCat(
         "Invalid S3Bucket: ", bucket, " is neither in backup.allowed_buckets nor in s3.buckets"));
   }

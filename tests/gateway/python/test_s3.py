@@ -355,6 +355,12 @@ class NodeInS3(S3Test):
         self.db.export_table_to_point_in_time(TableArn=table, S3Bucket="exports")
         self.assertNotIn("export_to_unlisted_bucket", self.node.log())
 
+    def test_an_empty_list_allows_no_further_bucket(self):
+        self.start(of_backup="allowed_buckets = []")
+        table = self.db.describe_table(TableName="things")["Table"]["TableArn"]
+        with self.invalid(re.compile("exports is neither in backup.allowed_buckets")):
+            self.db.export_table_to_point_in_time(TableArn=table, S3Bucket="exports")
+
     def test_backups_that_begin_together_take_turns(self):
         self.start()
         self.proxy.fault = lambda _, path: "delay" if path.endswith("job.json") else None
