@@ -152,8 +152,10 @@ void Subscription::Worker::Round() {
   std::move(balanced).Then([this, self = shared_from_this()](const Result<Nothing>& round) {
     busy_ = false;
     if (!closing_.empty()) return Leave();
-    if (round.code() == api::TABLE_NOT_FOUND) prepared_ = false;
-    if (!round.ok()) feed->Fail(round.failure());
+    // Older disks may lack the table of the consumer groups, which the next round makes again.
+    const bool lost = round.code() == api::TABLE_NOT_FOUND && std::exchange(prepared_, false);
+    if (lost) feed->CheckHistory();
+    if (!round.ok() && !(lost && options_.accept_gaps)) feed->Fail(round.failure());
     const Milliseconds usual = hurry_ ? Milliseconds() : options_.lease / kRoundsPerLease;
     feed->Later(round.ok() ? usual : internal::kPauseAfterFailure, [self, last = rounds_] {
       if (self->rounds_ == last) self->Round();

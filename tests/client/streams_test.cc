@@ -662,6 +662,14 @@ TEST(OlderDisks, AConsumerThatAcceptsGapsIsToldAndGetsEveryNewRecord) {
   }
 }
 
+TEST(OlderDisks, AWorkerThatAcceptsGapsMakesTheTableOfGroupsAgain) {
+  World world(1, 0, 2);
+  PutBackAfter(world, [&] { world.Join(SubscriptionOptions().AcceptGaps()); });
+  ASSERT_TRUE(world.Eventually([&] { return world.ledger.with_gap.contains(0); }));
+  world.ExpectAllHandled();
+  EXPECT_FALSE(world.ledger.failures.contains(api::TABLE_NOT_FOUND));
+}
+
 TEST(OlderDisks, OtherConsumersStop) {
   for (const bool in_group : {false, true}) {
     World world(2, 0, 2);
