@@ -83,6 +83,8 @@ struct RegionPeer {
 struct RegionOptions {
   std::string name;                         // Empty: the cluster is in no region.
   std::map<std::string, RegionPeer> peers;  // By their regions' names.
+  // The links from one peer hold up to twice this (regions/link_memory.h). FitInto lowers it.
+  size_t link_bytes = 32u << 20;
 };
 
 // The migration of an index waits until nobody has scanned it for so long.

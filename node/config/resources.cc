@@ -69,6 +69,15 @@ void FitIntoDisk(uint64_t disk, Config& config) {
   AtMost(limits.catchup_total_bytes, disk / 16);
 }
 
+// Links run on the node's thread, so they get a fixed part: a quarter of the budget at most.
+void GiveToLinks(Config& config) {
+  RegionOptions& region = config.node.region;
+  if (region.peers.empty()) return;
+  const size_t parts = 2 * region.peers.size();
+  AtMost(region.link_bytes, config.background_bytes / 4 / parts);
+  config.background_bytes -= parts * region.link_bytes;
+}
+
 }  // namespace
 
 void FitInto(const Resources& resources, Config& config) {
@@ -87,6 +96,7 @@ void FitInto(const Resources& resources, Config& config) {
   AtMost(config.gateway.held_bytes, memory / 16);
   // Beyond 2 GiB the cache takes a growing part of the memory.
   AtMost(config.background_bytes, std::min(memory / 4, memory / 8 + kForAllElseBytes / 4));
+  GiveToLinks(config);
   AtMost(raft.uncommitted_limit_bytes, std::max(memory / 32, kLeastUncommittedBytes));
   AtMost(raft.memory_limit_bytes, std::max(memory / 256, kLeastCacheBytes));
   // A memtable should be written because it is full, not because the log is long: a forced flush

@@ -14,8 +14,6 @@ namespace fastpath::node {
 
 class LinkMemory {
  public:
-  static constexpr size_t kLimitBytes = 32u << 20;
-
   // One link's part.
   class Share {
    public:
@@ -44,7 +42,7 @@ class LinkMemory {
     std::optional<std::list<Share*>::iterator> place_;  // In the line.
   };
 
-  explicit LinkMemory(size_t limit_bytes = kLimitBytes) : limit_(limit_bytes) {}
+  explicit LinkMemory(size_t limit_bytes) : limit_(limit_bytes) {}
   size_t used() const { return used_; }
 
  private:

@@ -66,7 +66,9 @@ class RegionLinks::Hosted final : public LinkEnds {
         core_(owner.peers_->Find(peer.name())),
         counts_(owner.counts_[names()]),
         counted_(Stored()),
-        link_(spec_, owner.env_.clock, owner.env_.executor, this, &owner.memories_[peer.name()]) {}
+        link_(spec_, owner.env_.clock, owner.env_.executor, this,
+              &owner.memories_.try_emplace(peer.name(), owner.env_.options->region.link_bytes)
+                   .first->second) {}
 
   Names names() const { return {spec_.table, spec_.peer.name()}; }
 

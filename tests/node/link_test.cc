@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "node/config/options.h"
 #include "node/regions/link_position.h"
 #include "tests/node/link_fakes.h"
 #include "tests/support/hex.h"
@@ -21,7 +22,7 @@ constexpr Micros kMs = 1000;
 constexpr Micros kSecond = 1000 * kMs;
 
 struct TwoEnds {
-  explicit TwoEnds(uint32_t peer_groups = 1, size_t memory_bytes = LinkMemory::kLimitBytes)
+  explicit TwoEnds(uint32_t peer_groups = 1, size_t memory_bytes = RegionOptions().link_bytes)
       : peer(&clock, peer_groups), memory(memory_bytes) {}
 
   void Write(int count) {
@@ -341,7 +342,7 @@ TEST(Link, KeepsItsPromisesAndConvergesUnderRandomFaults) {
   for (uint64_t seed = 1; seed <= 40 && !HasFailure(); ++seed) {
     SCOPED_TRACE(absl::StrCat("seed ", seed));
     testing::SimRandom random(seed);
-    TwoEnds ends(1 + random.Below(3), random.OneIn(2) ? 2000 : LinkMemory::kLimitBytes);
+    TwoEnds ends(1 + random.Below(3), random.OneIn(2) ? 2000 : RegionOptions().link_bytes);
     std::vector<std::unique_ptr<FakeGroup>> children;
     ends.peer.page_limit = 2 + random.Below(30);
     ends.Write(100);

@@ -37,6 +37,15 @@ TEST(Resources, TheEngineGrowsWithTheMachine) {
 }
 
 // The engine's memtables, with those being written, and its cache leave room for the rest.
+TEST(Resources, LinksFromOtherRegionsArePartOfTheMemoryBudget) {
+  Config config;
+  config.node.region.peers = {{"west", {}}, {"north", {}}};
+  FitInto({.memory_bytes = 512 * kMiB}, config);
+  EXPECT_EQ(config.node.region.link_bytes, 8 * kMiB);
+  EXPECT_EQ(config.background_bytes + 32 * kMiB,
+            Fitted({.memory_bytes = 512 * kMiB}).background_bytes);
+}
+
 TEST(Resources, TheEngineFitsIntoAnyMemory) {
   for (uint64_t memory = 64 * kMiB; memory <= 1024 * kGiB; memory += memory / 3) {
     const Config config = Fitted({.memory_bytes = memory});
