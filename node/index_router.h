@@ -25,6 +25,8 @@ class IndexRouter {
   void Query(Replica& replica, const api::QueryRequest& request, ReplyDone done);
   void Scan(Replica& replica, const api::ScanRequest& request, ReplyDone done);
   void VerifyIndex(Replica& replica, const api::VerifyIndexRequest& request, ReplyDone done);
+  // Lets that group's leader serve a scan, of an index or a table.
+  void Forward(raft::GroupId group, api::ScanRequest scan, ReplyDone done);
 
   // These serve the calls of other nodes.
   void Answer(const peer::ReadRows& read, Answerer answer) {
@@ -53,7 +55,6 @@ class IndexRouter {
   void Serve(Replica& replica, const Found& found, const api::QueryRequest& request,
              ReplyDone done);
   void Serve(Replica& replica, const Found& found, api::ScanRequest request, ReplyDone done);
-  void Forward(raft::GroupId group, api::ScanRequest scan, ReplyDone done);
 
   const Environment env_;
   Shard* const shard_;

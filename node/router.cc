@@ -107,6 +107,7 @@ Router::Router(const Environment& environment, Shard* shard, Directory* director
       ids_(environment, shard, directory, management_.reporter),
       indexes_(environment, shard, directory, &transactions->calls()),
       group_queries_(environment, std::bind_front(&Router::Query, this)),
+      short_pages_(&transactions->calls(), &indexes_, std::bind_front(&Router::ReadPage, this)),
       regions_(std::make_unique<RegionMembers>(
           environment,
           RegionParts{shard, &transactions->calls(), management_.meta, management_.region_peers,
@@ -198,6 +199,9 @@ void Router::RouteWithinBudgets(const api::Request& request, const requests::Req
       return Route(request, traits, pass, std::move(done));
     case Throttle::Verdict::kServeWithCapacity:
       return Route(AskingForCapacity(request), traits, pass, std::move(done));
+    case Throttle::Verdict::kServeShortPage:
+      management_.traffic->Count(request);
+      return short_pages_.Serve(request, throttle.ReadUnitsFor(request, key), std::move(done));
   }
 }
 
@@ -222,11 +226,11 @@ void Router::Route(const api::Request& request, const requests::RequestTraits& t
     case api::Request::kGet:
       return on_replica(&Replica::Get, request.get());
     case api::Request::kQuery:
-      return Query(group, request.query(), std::move(done));
+    case api::Request::kScan:
+    case api::Request::kExport:
+      return ReadPage(request, std::move(done));
     case api::Request::kQueryGroups:
       return group_queries_.Serve(request.query_groups(), DeadlineOf(request), std::move(done));
-    case api::Request::kScan:
-      return Scan(group, request.scan(), std::move(done));
     case api::Request::kTransactWrite:
       return TransactWrite(request, pass, std::move(done));
     case api::Request::kTransactGet:
@@ -234,8 +238,6 @@ void Router::Route(const api::Request& request, const requests::RequestTraits& t
         transact_gets_->Get(*replica, request.transact_get(), DeadlineOf(request), std::move(done));
       }
       return;
-    case api::Request::kExport:
-      return on_replica(&Replica::Export, request.export_());
     case api::Request::kCreateTable:
       return CreateOrDelete(request, pass.AuditOf(request), OnceBudgetIsKnown(std::move(done)));
     case api::Request::kDeleteTable:
@@ -337,6 +339,14 @@ void Router::Write(const api::Request& request, const Pass& pass, ReplyDone done
   replica->Write(request.write(), pass.IdsOf(request, request.write().session()), command,
                  std::move(done));
   if (request.GetArena() == nullptr) delete command;
+}
+
+void Router::ReadPage(const api::Request& request, ReplyDone done) {
+  if (request.has_query()) return Query(request.group(), request.query(), std::move(done));
+  if (request.has_scan()) return Scan(request.group(), request.scan(), std::move(done));
+  if (Replica* replica = Require(request.export_().group(), done)) {
+    replica->Export(request.export_(), std::move(done));
+  }
 }
 
 void Router::Query(uint32_t id, const api::QueryRequest& query, ReplyDone done) {

@@ -23,6 +23,7 @@
 #include "node/id_gate.h"
 #include "node/index_router.h"
 #include "node/shard/shard.h"
+#include "node/short_pages.h"
 #include "node/transactions/transact_get.h"
 #include "node/transactions/transactions.h"
 #include "partition/requests/traits.h"
@@ -107,6 +108,7 @@ class Router {
   void Route(const api::Request& request, const requests::RequestTraits& traits, const Pass& pass,
              ReplyDone done);
   void Write(const api::Request& request, const Pass& pass, ReplyDone done);
+  void ReadPage(const api::Request& request, ReplyDone done);  // For a query, scan or export.
   void Query(uint32_t id, const api::QueryRequest& query, ReplyDone done);
   void Scan(uint32_t id, const api::ScanRequest& scan, ReplyDone done);
   void ReadStream(const api::Request& request, ReplyDone done);
@@ -156,6 +158,7 @@ class Router {
   IdGate ids_;
   IndexRouter indexes_;
   GroupQueries group_queries_;
+  ShortPages short_pages_;
   const std::unique_ptr<RegionMembers> regions_;
   bool draining_ = false;
   Micros started_ = 0;

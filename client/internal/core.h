@@ -29,6 +29,7 @@
 #include "client/internal/retry.h"
 #include "client/internal/routing.h"
 #include "client/internal/session.h"
+#include "client/internal/short_page_ends.h"
 #include "client/internal/wakeups.h"
 #include "client/options.h"
 #include "client/result.h"
@@ -132,6 +133,7 @@ class Core {
   bool MayBeThrottled(const api::Table& table) const {
     return table.enforce() || table.name() == throttled_table_;
   }
+  const ShortPageEnds& short_page_ends() const { return short_page_ends_; }
   const Routing& routing() const { return routing_; }
   const Options& options() const { return options_; }
   const Ports& ports() const { return ports_; }
@@ -219,6 +221,7 @@ class Core {
   size_t parked_ = 0;
   size_t parked_bytes_ = 0;
   std::string throttled_table_;  // Of the last throttled request.
+  ShortPageEnds short_page_ends_;
 
   OpId refresh_ = 0;         // The request for a map that is under way; 0: none.
   Micros refreshed_at_ = 0;  // When the last such request ended; 0: never.

@@ -79,6 +79,11 @@ void Core::OnReply(Op& op, bool current, Answer& answer, Micros now) {
     OnError(op, std::move(reply));
     return;
   }
+  if (reply.has_page() && reply.page().shortened()) {
+    short_page_ends_.Note(
+        op.request.has_scan() ? op.request.scan().table() : op.request.query().table(),
+        reply.page().last_key());
+  }
   answer.outcome = Outcome::kOk;
   Finish(op.id, std::move(answer));
 }

@@ -170,6 +170,7 @@ class IndexQuery : public MultiCall<IndexQuery> {
 }  // namespace
 
 void QueryPage(Core& core, api::QueryRequest request, Micros timeout, Core::Done done) {
+  core.short_page_ends().Mark(request);
   if (request.has_index()) {
     return std::make_shared<IndexQuery>(core, std::move(request), timeout, std::move(done))
         ->Begin();

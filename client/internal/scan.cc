@@ -134,6 +134,7 @@ class IndexScan : public MultiCall<IndexScan> {
 }  // namespace
 
 void ScanPage(Core& core, api::ScanRequest request, Micros timeout, Core::Done done) {
+  core.short_page_ends().Mark(request);
   if (request.has_index()) {
     return std::make_shared<IndexScan>(core, std::move(request), timeout, std::move(done))->Begin();
   }

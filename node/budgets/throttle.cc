@@ -1,6 +1,7 @@
 #include "node/budgets/throttle.h"
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -42,7 +43,18 @@ Throttle::Verdict Throttle::Admit(const Arrival& arrival, ReplyDone& done) {
     bill.Settle(reply);
     std::move(answer)(reply);
   };
-  return verdict;
+  const api::Request& request = arrival.request;
+  const bool page = request.has_query() || request.has_scan() || request.has_export_();
+  return limited && page ? Verdict::kServeShortPage : verdict;
+}
+
+double Throttle::ReadUnitsFor(const api::Request& request, const std::string& key) {
+  const auto rate = [](const std::shared_ptr<Allowance>& allowance) {
+    return allowance == nullptr ? HUGE_VAL : allowance->units_per_second();
+  };
+  return std::min(
+      rate(budgets_->FindOrAdd(LeastCharges(request, {}).front().table)->reads.allowance),
+      rate(budgets_->OfKey(key, /*write=*/false)));
 }
 
 Throttle::Bill Throttle::BillOf(const Arrival& arrival) {

@@ -42,9 +42,12 @@ class Throttle {
     kThrottled,  // `done` has been called.
     kServe,
     kServeWithCapacity,  // Serve AskingForCapacity(request) instead.
+    kServeShortPage,     // Serve it by ShortPages.
   };
   // Unless it throttles the request, it wraps `done` to settle the cost.
   Verdict Admit(const Arrival& arrival, ReplyDone& done);
+  // The lower one of the budgets for a read's table and key. Requires kServeShortPage.
+  double ReadUnitsFor(const api::Request& request, const std::string& key);
 
  private:
   // A request's part in one table.

@@ -2,10 +2,13 @@
 // load.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <functional>
 #include <memory>
+#include <numeric>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "client/internal/scan.h"
@@ -85,6 +88,32 @@ class BudgetsTest : public ::testing::Test {
     return ends_;
   }
   static api::Request PutAnywhere(int i) { return Put(absl::StrCat("key", i % 97), "v"); }
+
+  // Each item costs five units in a strong read.
+  void StartWithLargeItems(int count, uint64_t units) {
+    Start();
+    for (int i = 0; i < count; ++i) {
+      const api::Request put = Put(absl::StrCat("large", i), std::string(20'000, 'x'));
+      ASSERT_TRUE(Ok(simulation_.Ask(put, Target::Key(), kPatience)));
+    }
+    Provision(units);
+    Enforce(true);
+  }
+  // The number of items in each page.
+  std::vector<uint32_t> ScanAll(uint32_t limit = 0) {
+    api::ScanRequest scan;
+    scan.set_table(kTable);
+    scan.set_limit(limit);
+    const auto begin = [&scan](client::internal::Core& core, client::internal::Core::Done done) {
+      client::internal::ScanPage(core, scan, kPatience, std::move(done));
+    };
+    for (std::vector<uint32_t> counts;;) {
+      const api::PageResult page = simulation_.Await(begin, kPatience).reply.page();
+      counts.push_back(page.count());
+      if (!page.has_last_key()) return counts;
+      *scan.mutable_start_after() = page.last_key();
+    }
+  }
 
   uint64_t ConsumedHalfUnits(bool write) {
     uint64_t sum = 0;
@@ -172,6 +201,21 @@ TEST_F(BudgetsTest, EveryKindOfRequestPaysItsUnits) {
   EXPECT_EQ(simulation_.Await(begin, kPatience).reply.page().count(), 3u);
   EXPECT_EQ(ConsumedHalfUnits(false) - before, 6u) << "the page of six groups is rounded once";
   EXPECT_EQ(cost(true, Delete("large")), 9);
+}
+
+// No single group has enough to fill a page.
+TEST_F(BudgetsTest, NoPageOfALongScanCostsMoreThanASecond) {
+  StartWithLargeItems(60, 20);
+  for (const uint32_t limit : {0, 30}) {
+    const std::vector<uint32_t> counts = ScanAll(limit);
+    EXPECT_EQ(std::reduce(counts.begin(), counts.end()), 60u);
+    EXPECT_LE(std::ranges::max(counts), 4u + 1) << "a group gives at least one item";
+  }
+}
+
+TEST_F(BudgetsTest, AScanThatFitsIntoOnePageStaysWhole) {
+  StartWithLargeItems(50, 20);
+  EXPECT_EQ(ScanAll(), std::vector<uint32_t>{50});
 }
 
 TEST_F(BudgetsTest, AKeyHasItsOwnBudget) {
