@@ -20,7 +20,7 @@ bool Allowance::Admits(raft::Micros now, double overdraft) {
   const double seconds = static_cast<double>(now - std::exchange(refilled_at_, now)) / 1e6;
   // The node saves at most one second of its rate by itself.
   balance_ = std::max(balance_, std::min(balance_ + rate * seconds, rate));
-  return balance_ + overdraft > 0;
+  return balance_ + overdraft > static_cast<double>(reserved_);
 }
 
 void Allowance::Spend(double units) {

@@ -5,6 +5,9 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <utility>
 
 #include "raft/types.h"
 
@@ -37,6 +40,9 @@ class Allowance {
   // large for a budget. `overdraft` is the debt that this request may find.
   bool Admits(raft::Micros now, double overdraft);
   void Spend(double units);  // A negative amount is a refund.
+  // Keeps units back for a request under way; a negative amount frees them. No report counts them,
+  // so a wrong guess has no effect beyond that request.
+  void Reserve(int64_t units) { reserved_ += units; }
   void NoteRefused(double units) { usage_.refused += units; }
 
   // True if demand has grown so much that the next regular report would come too late.
@@ -49,9 +55,28 @@ class Allowance {
   const double units_per_second_;
   Grant grant_;
   double balance_ = 0;
+  int64_t reserved_ = 0;
   raft::Micros refilled_at_ = 0;
   Usage usage_;
   bool was_idle_ = true;  // The last report had no usage.
+};
+
+// Reserves units while it lives.
+class Reservation {
+ public:
+  Reservation(std::shared_ptr<Allowance> allowance, int64_t units)
+      : allowance_(std::move(allowance)), units_(units) {
+    allowance_->Reserve(units_);
+  }
+  Reservation(Reservation&&) noexcept = default;
+  Reservation& operator=(Reservation&&) = delete;
+  ~Reservation() {
+    if (allowance_ != nullptr) allowance_->Reserve(-units_);
+  }
+
+ private:
+  std::shared_ptr<Allowance> allowance_;
+  int64_t units_;
 };
 
 }  // namespace fastpath::node

@@ -11,6 +11,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "absl/container/flat_hash_map.h"
 #include "node/budgets/allowance.h"
@@ -35,8 +36,9 @@ struct TableMeters {
   uint64_t map_version = 0;  // Of the last map that had the table; 0: none had it.
   Meter reads;
   Meter writes;
-  // By operation: a moving mean of the units by which requests exceeded their least cost.
-  std::array<double, kOps> surcharge{};
+  // By access key and operation: a moving mean of the units by which limited requests exceeded
+  // their least cost.
+  absl::flat_hash_map<std::pair<std::string, Op>, double> surcharges;
 
   Meter& of(bool write) { return write ? writes : reads; }
 };

@@ -12,10 +12,17 @@ namespace {
 
 constexpr Micros kEarlyReportPause_us = 50'000;
 constexpr double kSurchargeWeight = 0.25;  // Of the newest request in the moving mean.
+constexpr size_t kSurchargesLimit = 1024;  // For one table. Beyond it they are learned again.
 // Two kinds of request may find a debt of one second and these units: the rest of a page that was
 // admitted, and a retry that looks for the result of an earlier try.
 constexpr uint64_t kPageOverdraftUnits = model::kPageLimitBytes / model::kReadUnitBytes;
 constexpr uint64_t kRetryOverdraftUnits = 16;
+
+struct Payment {
+  std::shared_ptr<Allowance> allowance;
+  double least = 0;
+  double surcharge = 0;
+};
 
 double UnitsOf(uint64_t half_units) { return static_cast<double>(half_units) / 2; }
 
@@ -59,7 +66,6 @@ double Throttle::ReadUnitsFor(const api::Request& request, const std::string& ke
 
 Throttle::Bill Throttle::BillOf(const Arrival& arrival) {
   Bill bill;
-  bill.op = arrival.op;
   bill.pricing = PricingOf(arrival.request, arrival.first_group);
   const bool write = bill.pricing.write;
   const bool exempt = arrival.request.caller().follow_up();
@@ -71,15 +77,12 @@ Throttle::Bill Throttle::BillOf(const Arrival& arrival) {
     // One throttled table would stop the projection of all tables, which come in one order.
     if (!charge.projects && !exempt) line.allowance = line.meters->of(write).allowance;
     line.least_half_units = charge.half_units;
-    line.prepaid = UnitsOf(charge.half_units);
-    if (!bill.pricing.continues) {
-      line.prepaid += line.meters->surcharge[static_cast<size_t>(bill.op)];
-    }
   }
+  if (bill.limited()) bill.kind = {arrival.key, arrival.op};
   return bill;
 }
 
-bool Throttle::Prepay(const Arrival& arrival, const Bill& bill, ReplyDone& done) {
+bool Throttle::Prepay(const Arrival& arrival, Bill& bill, ReplyDone& done) {
   const Micros now = clock_->Monotonic();
   const bool in_doubt = bill.pricing.write && sdk_tries_.InDoubt(arrival.request);
   const auto extra = static_cast<double>(in_doubt ? kRetryOverdraftUnits : kPageOverdraftUnits);
@@ -87,16 +90,18 @@ bool Throttle::Prepay(const Arrival& arrival, const Bill& bill, ReplyDone& done)
     const bool may_overdraw = in_doubt || bill.pricing.continues;
     return allowance.Admits(now, may_overdraw ? allowance.units_per_second() + extra : 0);
   };
-  absl::InlinedVector<std::pair<Allowance*, double>, 2> payments;
-  double total = 0;
+  absl::InlinedVector<Payment, 2> payments;
+  Payment total{bill.of_key};
   for (const Line& line : bill.lines) {
-    total += line.prepaid;
-    if (line.allowance != nullptr) payments.emplace_back(line.allowance.get(), line.prepaid);
+    Payment payment{line.allowance, UnitsOf(line.least_half_units), bill.SurchargeOf(line)};
+    total.least += payment.least;
+    total.surcharge += payment.surcharge;
+    if (line.allowance != nullptr) payments.push_back(std::move(payment));
   }
-  if (bill.of_key != nullptr) payments.emplace_back(bill.of_key.get(), total);
-  for (const auto& [allowance, units] : payments) {
+  if (bill.of_key != nullptr) payments.push_back(std::move(total));
+  for (const auto& [allowance, least, surcharge] : payments) {
     if (admits(*allowance)) continue;
-    allowance->NoteRefused(units);
+    allowance->NoteRefused(least + surcharge);
     AskIfNeeded(*allowance, now);
     api::Reply reply = Refusal(arrival, bill, *allowance);
     if (in_doubt) {
@@ -107,8 +112,9 @@ bool Throttle::Prepay(const Arrival& arrival, const Bill& bill, ReplyDone& done)
     std::move(done)(reply);
     return false;
   }
-  for (const auto& [allowance, units] : payments) {
-    allowance->Spend(units);
+  for (const auto& [allowance, least, surcharge] : payments) {
+    allowance->Spend(least);
+    if (surcharge >= 0.5) bill.reservations.emplace_back(allowance, std::lround(surcharge));
     AskIfNeeded(*allowance, now);
   }
   sdk_tries_.NoteAdmitted(arrival.request);
@@ -152,17 +158,24 @@ bool Throttle::Bill::limited() const {
          });
 }
 
-void Throttle::Bill::Settle(api::Reply& reply) const {
+double Throttle::Bill::SurchargeOf(const Line& line) const {
+  const auto found = line.meters->surcharges.find(kind);
+  return pricing.continues || found == line.meters->surcharges.end() ? 0 : found->second;
+}
+
+void Throttle::Bill::Settle(api::Reply& reply) {
+  reservations.clear();
   for (const Line& line : lines) {
     TableMeters& meters = *line.meters;
     const uint64_t cost = CostOf(reply, pricing, meters.name, line.least_half_units);
     meters.of(pricing.write).consumed_half_units += cost;
-    if (line.allowance != nullptr) line.allowance->Spend(UnitsOf(cost) - line.prepaid);
-    if (of_key != nullptr) of_key->Spend(UnitsOf(cost) - line.prepaid);
-    if (cost == 0 || pricing.continues) continue;
-    double& surcharge = meters.surcharge[static_cast<size_t>(op)];
-    surcharge +=
-        kSurchargeWeight * (UnitsOf(cost - std::min(cost, line.least_half_units)) - surcharge);
+    const double rest = UnitsOf(cost) - UnitsOf(line.least_half_units);
+    if (line.allowance != nullptr) line.allowance->Spend(rest);
+    if (of_key != nullptr) of_key->Spend(rest);
+    if (cost == 0 || pricing.continues || !limited()) continue;
+    if (meters.surcharges.size() >= kSurchargesLimit) meters.surcharges.clear();
+    double& surcharge = meters.surcharges[kind];
+    surcharge += kSurchargeWeight * (std::max(rest, 0.0) - surcharge);
   }
   if (hides_capacity) HideCapacity(reply);
 }

@@ -1,6 +1,7 @@
 // Admits clients' requests by the budgets of their tables and their key, and counts their units. An
-// admitted request pays an estimate at once, so that many concurrent ones cannot overdraw a budget.
-// Its reply settles the difference. Calls between nodes never come here.
+// admitted request pays its least cost at once, and reserves the usual surcharge of its key, so
+// that many concurrent ones cannot overdraw a budget. Its reply settles the difference. Calls
+// between nodes never come here.
 //
 // Threads: the shard's executor.
 #pragma once
@@ -8,6 +9,8 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "absl/container/inlined_vector.h"
 #include "node/budgets/budgets.h"
@@ -55,22 +58,23 @@ class Throttle {
     std::shared_ptr<TableMeters> meters;
     std::shared_ptr<Allowance> allowance;  // Null: the table's budget does not apply.
     uint64_t least_half_units = 0;
-    double prepaid = 0;
   };
   struct Bill {
-    Op op = Op::kUnknown;
+    std::pair<std::string, Op> kind;  // As in TableMeters::surcharges. Set only if it is limited.
     Pricing pricing;
     std::shared_ptr<Allowance> of_key;  // Null: the key has no budget.
     absl::InlinedVector<Line, 1> lines;
+    std::vector<Reservation> reservations;
     bool hides_capacity = false;  // The client has not asked for it.
 
     bool limited() const;
-    void Settle(api::Reply& reply) const;
+    double SurchargeOf(const Line& line) const;
+    void Settle(api::Reply& reply);
   };
 
   Bill BillOf(const Arrival& arrival);
   // False if the request was throttled, and `done` called.
-  bool Prepay(const Arrival& arrival, const Bill& bill, ReplyDone& done);
+  bool Prepay(const Arrival& arrival, Bill& bill, ReplyDone& done);
   // `exhausted` is the allowance of the key or of one of the bill's lines.
   static api::Reply Refusal(const Arrival& arrival, const Bill& bill, const Allowance& exhausted);
   void AskIfNeeded(const Allowance& allowance, Micros now);

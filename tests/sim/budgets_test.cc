@@ -70,6 +70,18 @@ class BudgetsTest : public ::testing::Test {
     ASSERT_EQ(Enforce(true).code(), api::OK);
   }
 
+  void CreateKey(const std::string& id, uint64_t units) {
+    api::Request request;
+    api::AccessKey& key = *request.mutable_keys()->mutable_create();
+    key.set_id(id);
+    key.set_secret(std::string(40, 's'));
+    key.mutable_rights()->add_read("*");
+    key.mutable_rights()->add_write("*");
+    key.mutable_budget()->set_read_units(units);
+    key.mutable_budget()->set_write_units(units);
+    ASSERT_TRUE(Ok(simulation_.Ask(request, Target::Group(0), kPatience)));
+  }
+
   void Send(api::Request request, Micros deadline) {
     host_->core().Call(std::move(request), Target::Key(), deadline, [this](const Answer& answer) {
       ends_.ok += Ok(answer) ? 1 : 0;
@@ -220,13 +232,7 @@ TEST_F(BudgetsTest, AScanThatFitsIntoOnePageStaysWhole) {
 
 TEST_F(BudgetsTest, AKeyHasItsOwnBudget) {
   Start();
-  api::Request request;
-  api::AccessKey& key = *request.mutable_keys()->mutable_create();
-  key.set_id("shop");
-  key.set_secret(std::string(40, 's'));
-  key.mutable_rights()->add_write("*");
-  key.mutable_budget()->set_write_units(20);
-  ASSERT_TRUE(Ok(simulation_.Ask(request, Target::Group(0), kPatience)));
+  CreateKey("shop", 20);
   const auto as_shop = [](int i) {
     api::Request put = PutAnywhere(i);
     put.mutable_caller()->set_key("shop");
@@ -235,6 +241,33 @@ TEST_F(BudgetsTest, AKeyHasItsOwnBudget) {
   EXPECT_NEAR(Offer(60, 10, as_shop).ok, 200, 20);
   simulation_.RunFor(kSecond);  // The key's last requests end.
   EXPECT_EQ(Offer(60, 2, PutAnywhere).throttled, 0);
+}
+
+TEST_F(BudgetsTest, AKeyDoesNotPayForAnotherKeysLargeQueries) {
+  Start();
+  CreateKey("shop", 40);
+  CreateKey("reports", 100'000);
+  ASSERT_TRUE(
+      Ok(simulation_.Ask(Put("large", std::string(300'000, 'x')), Target::Key(), kPatience)));
+  std::string small = "small";
+  while (GroupOfKey(6, small) != GroupOfKey(6, "large")) small += "l";
+  const auto query = [](const char* caller, const std::string& key) {
+    api::Request request = QueryOne(kTable, key);
+    request.mutable_caller()->set_key(caller);
+    return request;
+  };
+  for (int round = 0; round < 20; ++round) {
+    for (int i = 0; i < 4; ++i)
+      simulation_.Ask(query("reports", "large"), Target::Key(), kPatience);
+    for (int i = 0; i < 2; ++i) Send(query("shop", small), kSecond);
+    simulation_.RunFor(kSecond / 2);
+  }
+  EXPECT_EQ(ends_.ok, 40);
+  for (size_t i = 0; i < simulation_.cluster().size(); ++i) {
+    EXPECT_EQ(
+        simulation_.cluster().process(i)->budgets().tables().at(kTable)->reads.throttled_by_key,
+        0u);
+  }
 }
 
 // Answers are lost while most tries are throttled.
