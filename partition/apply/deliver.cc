@@ -83,7 +83,21 @@ void EvaluateDelivered(GroupState& state, Chunk& chunk, ChunkStep& step) {
     arrived.Raise(*to, OutboxPosition::Of(receipt.through()),
                   [](storage::Bucket, OutboxPosition) {});
   }
-  state.outbox.RemoveArrived(arrived, chunk.rows);
+  const auto has_arrived = [&](OutboxPosition position, const Outbox::Change& change) {
+    return position <= arrived.At(change.row_bucket());
+  };
+  state.outbox.RemoveIf(has_arrived, chunk.rows);
+}
+
+void ForgetRemovedIndexes(GroupState& state, Chunk& chunk) {
+  const std::optional<api::Table>& table = chunk.table->put;
+  const auto is_removed = [&](OutboxPosition, const Outbox::Change& change) {
+    if (!change.async) return false;
+    if (!table || table->space() != change.table) return chunk.table->dropped == change.table;
+    return std::ranges::count(table->indexes(), storage::ParseDataKey(change.key)->space,
+                              &api::Index::space) == 0;
+  };
+  state.outbox.RemoveIf(is_removed, chunk.rows);
 }
 
 }  // namespace fastpath::partition

@@ -10,5 +10,8 @@ namespace fastpath::partition {
 
 void EvaluateDeliver(GroupState& state, Chunk& chunk, ChunkStep& step);
 void EvaluateDelivered(GroupState& state, Chunk& chunk, ChunkStep& step);
+// Removes the outbox's rows of the async indexes that the chunk's SetTable drops. Behind another
+// index's rows for a dead group they would never leave, and their table would stay at its limit.
+void ForgetRemovedIndexes(GroupState& state, Chunk& chunk);
 
 }  // namespace fastpath::partition

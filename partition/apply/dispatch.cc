@@ -194,6 +194,7 @@ absl::Status EvaluateCommand(GroupState& state, Chunk& chunk, ChunkStep& step) {
                         : state.catalog.SetTable(command.set_table().table(), step.stamp,
                                                  chunk.rows, *step.outcome);
       if (command.version() >= kHistoryVersion) BeginRestoredStream(state, chunk);
+      if (command.version() >= kOutboxRemovalVersion) ForgetRemovedIndexes(state, chunk);
       FollowMembers(state, chunk);
       break;
     case command::Command::kSetVersion:

@@ -11,7 +11,7 @@
 namespace fastpath::partition {
 
 // The highest command version this binary can apply and propose.
-inline constexpr uint32_t kCommandVersion = 20;
+inline constexpr uint32_t kCommandVersion = 21;
 // Has writes, tables and members.
 inline constexpr uint32_t kFirstVersion = 1;
 // Adds Purge.
@@ -87,6 +87,8 @@ inline constexpr uint32_t kZoneVersion = 19;
 inline constexpr uint32_t kReignVersion = 20;
 // Adds meta's memos.
 inline constexpr uint32_t kMemoVersion = 20;
+// Removing an async index or its table also removes its rows from the outbox.
+inline constexpr uint32_t kOutboxRemovalVersion = 21;
 
 // Whether the change is about an index.
 bool ChangesIndexes(const api::UpdateTableRequest& change);

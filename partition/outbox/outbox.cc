@@ -60,10 +60,11 @@ void Outbox::Insert(OutboxPosition position, Change change) {
   changes_.emplace_hint(changes_.end(), position, std::move(change));
 }
 
-void Outbox::RemoveArrived(const BucketPositions& arrived, storage::WriteBatch& batch) {
+void Outbox::RemoveIf(absl::FunctionRef<bool(OutboxPosition, const Change&)> matches,
+                      storage::WriteBatch& batch) {
   absl::erase_if(changes_, [&](const auto& entry) {
     const auto& [position, change] = entry;
-    if (position > arrived.At(change.row_bucket())) return false;
+    if (!matches(position, change)) return false;
     batch.Delete(OutboxRowKey(change.item_bucket, position));
     bytes_ -= change.bytes();
     Backlog& backlog = backlogs_.at(change.table);

@@ -15,6 +15,7 @@
 
 #include "absl/container/btree_map.h"
 #include "absl/container/flat_hash_map.h"
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "partition/outbox/position.h"
 #include "storage/engine.h"
@@ -45,8 +46,8 @@ class Outbox {
 
   // Requires a stamp that is not below that of any change.
   void Add(Stamp stamp, Change change, storage::WriteBatch& batch);
-  // Removes each change that is not after the position of its row's bucket.
-  void RemoveArrived(const BucketPositions& arrived, storage::WriteBatch& batch);
+  void RemoveIf(absl::FunctionRef<bool(OutboxPosition, const Change&)> matches,
+                storage::WriteBatch& batch);
   // Takes one row while the group loads. DataLoss: the row is malformed.
   absl::Status Restore(std::string_view key, std::string_view value);
 

@@ -246,6 +246,22 @@ TEST_F(IndexDeliveries, ANodeWarnsWhileItsRowsDoNotArrive) {
   EXPECT_TRUE(simulation_->WaitFor([&] { return !warns(); }, kPatience));
 }
 
+TEST_F(IndexDeliveries, ARemovedAsyncIndexLeavesTheBacklogBehindAnotherIndexsRow) {
+  Start({AsAsync(index_), AsAsync(IndexOn("sparse", "v", ""))});
+  passing_ = 0;
+  uninformed_ = destination_;
+  model::Item first = ItemOf(0, Far());
+  first.Set("v", model::Value::String(Far()));
+  Write(first);
+  for (int i = 1; i < 50; ++i) Write(ItemOf(i, Far()));
+  table_->Change(IndexRemoval(index_));
+  simulation_->RunFor(kPatience);
+  EXPECT_LE(UndeliveredChanges(cluster()), cluster().size()) << "one row on each replica";
+  passing_ = SIZE_MAX;
+  uninformed_ = 0;
+  ExpectRightIndexRows(*simulation_, table_->AwaitActive());
+}
+
 TEST_F(IndexDeliveries, OneTablesBacklogHoldsUpNoBackgroundWorkOfAnother) {
   Start({AsAsync(index_)});
   passing_ = 0;
