@@ -43,6 +43,10 @@ struct ProjectAnswer {
   // Only in transactions; Client::Project is refused TOO_OLD instead. The table no longer knows
   // whether the row was deleted since (Client::RaiseFloor): read it again. Nothing changed.
   bool too_old = false;
+  // With `stale`, if the source's newest row is a deletion: the log time at which that arrived.
+  // Later writes of the item have higher versions. Otherwise 0, as in transactions, and before
+  // command version 21.
+  uint64_t cut = 0;
 };
 
 // The row as a message. InvalidArgument names what is wrong with it.

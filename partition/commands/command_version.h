@@ -89,6 +89,10 @@ inline constexpr uint32_t kReignVersion = 20;
 inline constexpr uint32_t kMemoVersion = 20;
 // Removing an async index or its table also removes its rows from the outbox.
 inline constexpr uint32_t kOutboxRemovalVersion = 21;
+// A stale Project tells the cut of a deleted row.
+inline constexpr uint32_t kCutVersion = 21;
+// Projected rows and seeds may have values that an index key cannot take.
+inline constexpr uint32_t kUnfitKeysVersion = 21;
 
 // Whether the change is about an index.
 bool ChangesIndexes(const api::UpdateTableRequest& change);

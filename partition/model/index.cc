@@ -132,19 +132,24 @@ absl::Status CheckIndexKey(const api::Index& index, const api::KeyAttribute& key
 
 // Checks the attributes of the partition key or of the sort key.
 absl::Status CheckKeyOfIndex(const api::Index& index, const KeyAttributeList& key,
-                             size_t limit_bytes, std::string_view item, std::string_view before) {
+                             size_t limit_bytes, std::string_view item, std::string_view before,
+                             bool may_stay_long) {
   const api::KeyAttribute* changed = nullptr;
   size_t bytes = 0;
+  size_t old_bytes = 0;
   for (const api::KeyAttribute* attribute : key) {
     const std::string_view value = FindEncoded(item, attribute->name());
     if (value.empty()) continue;
+    const std::string_view old = FindEncoded(before, attribute->name());
     if (key.size() > 1) bytes += EncodedValueSizeBytes(value);
-    if (value == FindEncoded(before, attribute->name())) continue;
+    if (key.size() > 1 && !old.empty()) old_bytes += EncodedValueSizeBytes(old);
+    if (value == old) continue;
     changed = attribute;
     absl::Status valid = CheckIndexKey(index, *attribute, limit_bytes, value);
     if (!valid.ok()) return valid;
   }
   if (changed == nullptr || bytes <= limit_bytes) return absl::OkStatus();
+  if (may_stay_long && old_bytes > limit_bytes) return absl::OkStatus();
   return InvalidParameter(absl::StrCat("Size limit exceeded for Index Key ", changed->name(),
                                        " and the other attributes of its key. Actual Size: ", bytes,
                                        " bytes Max Size: ", limit_bytes,
@@ -264,16 +269,24 @@ void AppendIndexed(const api::Table& table, const api::Index& index, std::string
   }
 }
 
-absl::Status CheckIndexKeys(const api::Table& table, std::string_view item,
-                            std::string_view before) {
+absl::Status CheckIndexKeys(const api::Table& table, std::string_view item, std::string_view before,
+                            bool may_stay_long) {
   for (const api::Index& index : table.indexes()) {
     const KeySchema keys(index);
-    absl::Status valid =
-        CheckKeyOfIndex(index, keys.partition, kPartitionKeyLimitBytes, item, before);
-    if (valid.ok()) valid = CheckKeyOfIndex(index, keys.sort, kSortKeyLimitBytes, item, before);
+    absl::Status valid = CheckKeyOfIndex(index, keys.partition, kPartitionKeyLimitBytes, item,
+                                         before, may_stay_long);
+    if (valid.ok())
+      valid = CheckKeyOfIndex(index, keys.sort, kSortKeyLimitBytes, item, before, may_stay_long);
     if (!valid.ok()) return valid;
   }
   return absl::OkStatus();
+}
+
+absl::Status CheckIndexKeysOfPut(const api::Table& table, std::string_view item) {
+  const auto& names = table.protected_attributes();
+  if (names.empty() || table.indexes().empty()) return CheckIndexKeys(table, item);
+  const std::string kept = WithValues({}, item, AttributeNames(names.begin(), names.end()));
+  return CheckIndexKeys(table, item, kept, /*may_stay_long=*/true);
 }
 
 std::optional<size_t> IndexPartsBytes(const api::Index& index, std::string_view order) {

@@ -55,8 +55,11 @@ void AppendIndexed(const api::Table& table, const api::Index& index, std::string
 // InvalidArgument, in DynamoDB's words: an attribute of `item` is in the key of an index, and has
 // the wrong type, is empty or makes the key too long. A value that `before` has too is not checked,
 // so that an item from before the index can still be updated. Both are valid encoded items.
+// `may_stay_long`: a key of several attributes may also change if it was too long before.
 absl::Status CheckIndexKeys(const api::Table& table, std::string_view item,
-                            std::string_view before = {});
+                            std::string_view before = {}, bool may_stay_long = false);
+// The same before a put is sent. It spares protected attributes, which the put has to repeat.
+absl::Status CheckIndexKeysOfPut(const api::Table& table, std::string_view item);
 
 // The order of an index's rows is that of these bytes: the key parts of the index's keys, and then
 // those of the table's. Returns the length of the former, or nullopt if they are malformed.

@@ -72,9 +72,12 @@ struct Mapping {
   CacheTimes cache;
 
   bool seed_drafts = false;  // Drafts that an item lacks get the values of their columns.
+  // A deleted row's unwritten drafts do not go to the next row of its key. Requires `seed_drafts`.
+  bool delete_ends_drafts = false;
 
   const std::string& ttl_attribute() const { return ttl ? ttl->attribute : expires; }
   bool Seeds() const { return seed_drafts && !write_behind.empty(); }
+  bool EndsDrafts() const { return delete_ends_drafts && Seeds(); }
   bool WritesColumnBehind(std::string_view column) const;
 };
 
