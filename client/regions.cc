@@ -222,4 +222,13 @@ Client* Regions::Find(std::string_view name) {
 
 std::vector<RegionHealth> Regions::Health() const { return parts_->board.Rows(); }
 
+Operation<Nothing> DismissLostTable(Client& client, std::string table, CallOptions options) {
+  api::Request request;
+  request.mutable_region()->set_table(std::move(table));
+  request.mutable_region()->set_dismiss(true);
+  return Client::Impl::Ask<Nothing>(Client::Impl::Of(client), std::move(request),
+                                    internal::Target::Group(0), options.deadline,
+                                    internal::NothingOf);
+}
+
 }  // namespace fastpath::client

@@ -62,4 +62,8 @@ class Regions {
   std::unique_ptr<Parts> parts_;
 };
 
+// A region that has lost a global table counts as unhealthy until it has a new copy. This call lets
+// the client's region do without the table. It needs the right `manage`, and changes no item.
+Operation<Nothing> DismissLostTable(Client& client, std::string table, CallOptions options = {});
+
 }  // namespace fastpath::client

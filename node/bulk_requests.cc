@@ -29,11 +29,14 @@ int64_t BulkUnitsOf(const api::Request& request, size_t bytes) {
 }
 
 int64_t BulkUnitsOf(const api::Reply& reply) {
-  constexpr uint64_t kVerifiedRow = 4;  // It needs a look-up of its counterpart.
-  constexpr uint64_t kStateRows = 2;    // An item and its clock row.
+  constexpr uint64_t kVerifiedRow = 4;        // It needs a look-up of its counterpart.
+  constexpr uint64_t kStateRows = 2;          // An item and its clock row.
+  constexpr uint64_t kSamePageStates = 1000;  // Such an answer does not tell how many it has read.
+  const uint64_t states = reply.read_states().same()
+                              ? kSamePageStates
+                              : static_cast<uint64_t>(reply.read_states().states_size());
   const uint64_t rows = reply.page().scanned_count() +
-                        static_cast<uint64_t>(reply.export_().items_size()) +
-                        kStateRows * static_cast<uint64_t>(reply.read_states().states_size()) +
+                        static_cast<uint64_t>(reply.export_().items_size()) + kStateRows * states +
                         static_cast<uint64_t>(model::CountRows(reply.backup().rows())) +
                         kVerifiedRow * (reply.verify_index().items() + reply.verify_index().rows());
   return static_cast<int64_t>(rows) + work_units::OfReadBytes(reply.page().scanned_bytes()) +

@@ -204,8 +204,10 @@ void Node::Build(const storage::RaftLog::Notes& notes) {
       std::make_unique<IndexWaits>(env, shard_.get(), deliveries_.get(), &transactions_->calls());
   region_peers_ = std::make_unique<RegionPeers>(env, ports_.client_network, ports_.regions);
   region_links_ = std::make_unique<RegionLinks>(env, shard_.get(), region_peers_.get());
-  region_watch_ = std::make_unique<RegionWatch>(env, shard_.get(), directory_.get(),
-                                                [this] { return region_links_->Statuses(); });
+  region_watch_ = std::make_unique<RegionWatch>(
+      env, shard_.get(), directory_.get(), region_peers_.get(),
+      RegionWatch::Sources{[this] { return region_links_->Statuses(); },
+                           [this] { return WhyDown(); }});
   meta_ = std::make_unique<MetaDriver>(env, shard_.get(), directory_.get());
   budgets_ = std::make_unique<Budgets>(ports_.clock);
   throttle_ =
@@ -220,7 +222,7 @@ void Node::Build(const storage::RaftLog::Notes& notes) {
                          standing_.get(), timekeeper_.get(), callbacks_.restart,
                          callbacks_.check_restart, rebuilder_.get(), lag_watch_.get(),
                          deliveries_.get(), throttle_.get(), reporter_.get(), region_watch_.get(),
-                         [this] { return region_problem(); }, region_peers_.get(), &settings_});
+                         region_peers_.get(), &settings_});
   server_ = std::make_unique<Server>(env, ports_.client_network, router_.get(), index_waits_.get(),
                                      keys_.get(), secrets);
   stream_trim_ = std::make_unique<StreamTrim>(env, &shard_->replicas());
@@ -404,6 +406,7 @@ void Node::Tick() {
     deliveries_->Tick();
     region_peers_->Tick();
     region_links_->Tick();
+    region_watch_->Tick();
     router_->regions().Tick();
     for (auto it = awaited_walks_.begin(); it != awaited_walks_.end();) {  // Locks may have gone.
       const raft::GroupId group = it->first.first;
@@ -425,11 +428,13 @@ bool Node::healthy() const {
          directory_->CountLeaderless() == 0;
 }
 
-std::string Node::region_problem() const {
+std::string Node::region_problem() const { return running_ ? region_watch_->Problem() : WhyDown(); }
+
+std::string Node::WhyDown() const {
   if (draining_ || failed_) return "this node is stopping";
   if (!running_) return "this node is starting";
   if (!standing_->stopped().empty()) return "this node does not serve; see its log";
-  return ready_ ? region_watch_->problem() : "this node has not seen a leader of every group yet";
+  return ready_ ? "" : "this node has not seen a leader of every group yet";
 }
 
 void Node::GroupChanged(raft::GroupId group) {
@@ -438,6 +443,7 @@ void Node::GroupChanged(raft::GroupId group) {
     directory_->Remember();
     meta_->Changed();
     router_->MetaChanged();
+    region_watch_->MetaChanged();
   }
   reporter_->Changed();
   transactions_->Changed(group);

@@ -129,6 +129,8 @@ class Node {
   const Budgets& budgets() const { return *budgets_; }
   const Timekeeper& timekeeper() const { return *timekeeper_; }
   const RegionLinks& region_links() const { return *region_links_; }
+  RegionWatch& region_watch() const { return *region_watch_; }
+  RegionMembers& region_members() const { return router_->regions(); }
   const Server& server() const { return *server_; }
   const Transport& transport() const { return *transport_; }
   const storage::RaftLog* log() const { return log_.get(); }
@@ -145,6 +147,7 @@ class Node {
   };
 
   void Fail(absl::Status why);
+  std::string WhyDown() const;  // Empty: this node serves.
   Environment MakeEnvironment();
   Reporter::Rider MakeRider();
   absl::Status Listen();

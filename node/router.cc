@@ -18,6 +18,7 @@
 #include "node/cluster/timekeeper.h"
 #include "node/config/version.h"
 #include "node/deliveries/deliveries.h"
+#include "node/regions/comparisons.h"
 #include "node/regions/members.h"
 #include "node/regions/region_watch.h"
 #include "node/replica/refusal.h"
@@ -271,7 +272,7 @@ void Router::Route(const api::Request& request, const requests::RequestTraits& t
     case api::Request::kMap:
       return Map(request.map(), std::move(done));
     case api::Request::kStatus:
-      return Status(request.status(), std::move(done));
+      return Status(request, pass, std::move(done));
     case api::Request::kDigest:
       return on_replica(&Replica::Digest, request.digest());
     case api::Request::kTransfer:
@@ -724,21 +725,26 @@ void Router::FillStatus(api::StatusResult* status) const {
   env_.failing->Describe([this](raft::GroupId group) { return directory_->IdOf(group); }, *status);
   for (const auto& each : management_.settings->differences()) status->add_warnings(each.warning());
   status->set_region(env_.options->region.name);
-  status->set_region_problem(management_.region_problem());
+  status->set_region_problem(management_.region_watch->Problem());
   management_.region_watch->AddWarnings(*status);
+  if (Comparisons* comparisons = regions_->comparisons()) comparisons->AddWarnings(*status);
   for (const std::string& warning : env_.metrics->archive_warnings) status->add_warnings(warning);
   for (api::ReplicaStatus& replica : *status->mutable_replicas()) {
     replica.set_group(directory_->IdOf(replica.group()));
   }
 }
 
-void Router::Status(const api::StatusRequest& request, ReplyDone done) {
+void Router::Status(const api::Request& request, const Pass& pass, ReplyDone done) {
   api::Reply reply;
-  if (request.region_only()) {
+  if (request.status().region_only()) {
+    if (request.status().has_standing()) {
+      *reply.mutable_status()->mutable_standing() = management_.region_watch->AnswerProbe(
+          request.status().standing(), pass.PermitFor(request));
+    }
     reply.mutable_status()->set_node(env_.identity->node);
     reply.mutable_status()->set_cluster_id(env_.identity->cluster_id);
     reply.mutable_status()->set_region(env_.options->region.name);
-    reply.mutable_status()->set_region_problem(management_.region_problem());
+    reply.mutable_status()->set_region_problem(management_.region_watch->Problem());
   } else {
     FillStatus(reply.mutable_status());
   }

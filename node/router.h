@@ -61,8 +61,7 @@ class Router {
     const Deliveries* deliveries = nullptr;
     Throttle* throttle = nullptr;
     Reporter* reporter = nullptr;
-    const RegionWatch* region_watch = nullptr;
-    std::function<std::string()> region_problem;  // See Node::region_problem.
+    RegionWatch* region_watch = nullptr;
     RegionPeers* region_peers = nullptr;
     const SettingsWatch* settings = nullptr;
   };
@@ -137,7 +136,7 @@ class Router {
   void AnswerOnceSettled(const api::Table& table, bool deleting, ReplyDone done);
   void Map(const api::MapRequest& request, ReplyDone done);
   void KnownMap(uint64_t newer_than, ReplyDone& done) const;
-  void Status(const api::StatusRequest& request, ReplyDone done);
+  void Status(const api::Request& request, const Pass& pass, ReplyDone done);
   void Manage(const api::Request& request, const Pass& pass, ReplyDone done);
   void ManageCluster(const api::Request& request, const Pass& pass, ReplyDone done);
   api::HotResult Hot() const;

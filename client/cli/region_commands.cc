@@ -13,6 +13,7 @@
 #include "client/cli/commands.h"
 #include "client/cli/in_progress.h"
 #include "client/cli/progress.h"
+#include "client/cli/region_findings.h"
 #include "partition/protocol/region_problems.h"
 
 namespace fastpath::client::cli {
@@ -133,6 +134,7 @@ std::vector<std::string> ProblemsOfRegions(const api::RegionResult& described, d
           absl::StrCat("table ", table.name(), ", region ", copy.region().name(), ": ", problem));
     }
   }
+  AddProblemsOfFindings(described, problems);
   return problems;
 }
 
@@ -168,6 +170,7 @@ void PrintRegionsJson(const api::RegionResult& described,
   for (const GlobalTable& table : described.tables()) {
     json.BeginObject().Name("name").String(table.name());
     list("counters", table.counters());
+    WriteComparison(json, table);
     json.Name("regions").BeginArray();
     for (const RegionCopy& copy : table.copies()) WriteRegionCopy(json, copy);
     json.EndArray().EndObject();
@@ -204,6 +207,7 @@ void PrintRegions(const api::RegionResult& described) {
     for (const RegionCopy& copy : table.copies()) rows.push_back(RowOfCopy(table, copy));
   }
   PrintColumns(std::move(rows));
+  PrintComparisons(described);
 }
 
 Exit RunRegionStatus(Context& context, const RegionArguments& arguments) {
@@ -261,6 +265,7 @@ void AddRegionCommands(CLI::App& app, Context& context, Exit& exit) {
   status->callback([&, arguments] { exit = RunRegionStatus(context, *arguments); });
 
   AddRegionVerify(*region, context, exit);
+  AddRegionDismiss(*region, context, exit);
 }
 
 }  // namespace fastpath::client::cli

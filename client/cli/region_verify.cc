@@ -145,7 +145,7 @@ Exit RunRegionVerify(Context& context, const RegionVerifyArguments& arguments) {
     }
   }
   if (!differ) return exit;
-  PrintError("the regions differ. Run `fastpath region status` in each: a link may be stuck");
+  PrintError("the regions differ. See 'Regions differ' in the runbook (RUNBOOK.md)");
   return kRefused;
 }
 

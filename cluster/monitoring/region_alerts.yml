@@ -60,6 +60,39 @@ groups:
             Its writes arrive here late by that distance, and win against newer ones from here.
             Follow "The clocks of regions differ" in the runbook.
 
+      # Only meta's leader shows a comparison, so these two look back over an election.
+      - alert: FastpathRegionsDiffer
+        expr: max by (job, table) (max_over_time(fastpath_region_differs[2m])) == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The table {{ $labels.table }} of {{ $labels.job }} differs from its copy in another region.
+          description: >-
+            Lag does not explain it, and it does not end by itself. Follow "Regions differ" in the runbook.
+
+      - alert: FastpathRegionComparisonStuck
+        expr: >-
+          max by (job, table) (max_over_time(fastpath_region_comparison_stuck[2m])) == 1
+          unless on (job, table) fastpath_region_link_state{state=~"unreachable|refused|clock"} == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.job }} cannot compare the table {{ $labels.table }} with its other regions."
+          description: >-
+            A difference would go unnoticed. Follow "Regions differ" in the runbook.
+
+      - alert: FastpathRegionLostTable
+        expr: min by (job) (fastpath_region_rank) == 5
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.job }} has no current copy of a global table."
+          description: >-
+            It takes traffic only if no other region can. Follow "A region has lost a table" in the runbook.
+
       - alert: FastpathZonesUnsafe
         expr: max by (job) (fastpath_zone_problems) > 0
         for: 10m

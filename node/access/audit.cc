@@ -77,6 +77,7 @@ std::string UpdateAction(const std::string& table, api::UpdateTableRequest chang
 }
 
 std::string RegionAction(const api::RegionRequest& request) {
+  if (request.has_dismiss()) return "dismiss the lost global table " + request.table();
   if (request.has_add()) {
     return absl::StrCat("add region ", request.add(), " to table ", request.table());
   }

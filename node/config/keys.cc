@@ -479,7 +479,13 @@ std::vector<ConfigKey> RegionSectionKeys(RegionOptions& region) {
        .scope = kCluster,
        .flag = "--region",
        .field = &region.name,
-       .help = "this cluster's name among the regions of global tables"}};
+       .help = "this cluster's name among the regions of global tables"},
+      {.name = "region.compare_every_s",
+       .scope = kCluster,
+       .field = &region.compare_every,
+       .range = {0, 365 * 86'400},
+       .scale = 1000 * kKeyMicrosPerMs,
+       .help = "rest between the background comparisons of a global table; 0: never compare"}};
   for (auto& [name, peer] : region.peers) {
     const std::string section = absl::StrCat("region.peers.", name, ".");
     keys.insert(

@@ -99,6 +99,7 @@ struct Metrics {
   uint64_t stream_trims = 0;
   uint64_t stream_early_trims = 0;  // Those for lack of room.
 
+  uint64_t region_differences = 0;
   uint64_t tombstones_dropped = 0;
 
   // These two are as of the last second.

@@ -11,6 +11,9 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "node/regions/comparisons.h"
+#include "node/regions/members.h"
+#include "node/regions/region_watch.h"
 #include "partition/protocol/zones.h"
 
 namespace fastpath::node {
@@ -164,6 +167,9 @@ void AddRaft(const Node& node, Families& out) {
   out.Counter("purge_rows_total", "Of the TTL index, read.", metrics.purge_rows);
   out.Counter("region_tombstones_dropped_total", "Tombstones that every region had.",
               metrics.tombstones_dropped);
+  out.Counter("region_differences_total",
+              "Times that this node has found a global table to differ.",
+              metrics.region_differences);
   out.Counter("transactions_adopted_total", "Transactions taken over from an earlier leader.",
               metrics.transactions_adopted);
   out.Counter("transactions_settled_total",
@@ -438,6 +444,27 @@ void AddLinkGauges(const RegionFigures& links, Families& out) {
   for (const auto& [table, count] : kept) Families::Put(tombstones, {{"table", table}}, count);
 }
 
+// Only meta's leader shows the comparisons.
+void AddRegionFindings(const Node& node, Families& out) {
+  out.Gauge("region_rank", "This node's rank for /healthz/region, from 0 (sound) to 6 (down).",
+            node.region_watch().Rank());
+  Comparisons* comparisons = node.region_members().comparisons();
+  if (comparisons == nullptr) return;
+  const std::map<std::string, api::RegionComparison> all = comparisons->Shown();
+  const auto gauge = [&](const char* name, const char* help, const auto& value_of) {
+    MetricFamily& family = out.Add(name, help, MetricType::Gauge);
+    for (const auto& [table, shown] : all) {
+      Families::Put(family, {{"table", table}}, static_cast<uint64_t>(value_of(shown)));
+    }
+  };
+  gauge("region_equal_timestamp_seconds", "When all copies were last found equal. 0: never.",
+        [](const api::RegionComparison& shown) { return shown.equal_s(); });
+  gauge("region_differs", "1: a difference was found, and the copies were not found equal since.",
+        [](const api::RegionComparison& shown) { return shown.differs_s() != 0; });
+  gauge("region_comparison_stuck", "1: the comparison has not advanced for too long.",
+        [](const api::RegionComparison& shown) { return shown.stuck(); });
+}
+
 void AddRegionLinks(const RegionFigures& links, Families& out) {
   AddLinkGauges(links, out);
   MetricFamily& merged = out.Add("region_merged_total",
@@ -531,6 +558,7 @@ std::string RenderMetrics(const Node& node, const ProcessView& process) {
   AddStanding(node.standing().state(), out);
   AddTls(node.metrics().tls, out);
   AddRegionLinks(node.region_links().AllFigures(), out);
+  AddRegionFindings(node, out);
   if (process.archives != nullptr) AddArchives(node.directory().Base(), *process.archives, out);
   if (process.background != nullptr) AddBackgroundMemory(*process.background, out);
   if (process.engine != nullptr) AddMemory(*process.engine, out);

@@ -151,6 +151,7 @@ absl::Status WriteCluster(api::Map map, Remnants& remnants, const std::string& d
   const NewStreams streams = RenewStreams(map, *used, wall);
   if (absl::Status put = PutNewStreams(streams, map, remnants, changes); !put.ok()) return put;
   meta.PutAsNewCluster(map, *used, changes);
+  RememberLostTables(meta, changes);
   PutIdentity(identity, changes);
   if (absl::Status written = WriteStore(data, remnants, streams, changes); !written.ok())
     return written;

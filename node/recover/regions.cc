@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/recover/tables.h"
+#include "node/regions/copy_ledger.h"
 #include "partition/changes/tally.h"
 #include "partition/model/global_table.h"
 #include "partition/regions/links_row.h"
@@ -63,6 +64,27 @@ absl::StatusOr<std::vector<std::string>> LeaveRegions(api::Map& map, Remnants& r
     MakeRegional(table);
   }
   return notes;
+}
+
+void RememberLostTables(const partition::Meta& old, storage::WriteBatch& batch) {
+  api::MemosRequest request;
+  request.add_prefixes(kLedgerMemos);
+  const api::MemosResult before = old.memos().Read(request);
+  CopyLedger ledger;
+  for (const api::Memo& memo : before.memos()) {
+    LedgerEntry entry;
+    if (entry.ParseFromString(memo.value())) ledger[entry.table()] = entry;
+  }
+  UpdateLedger("", old.map(), {}, ledger);
+  partition::Memos memos;
+  for (auto& [name, entry] : ledger) {
+    if (entry.has_regions() && entry.complete()) entry.set_lost(true);
+    api::Memo memo;
+    memo.set_name(kLedgerMemos + name);
+    memo.set_value(entry.SerializeAsString());
+    command::Outcome outcome;
+    memos.Set(std::move(memo), /*index=*/1, batch, outcome);
+  }
 }
 
 }  // namespace fastpath::node::recover

@@ -15,5 +15,8 @@ namespace fastpath::node::recover {
 // `batch` gets the groups' new rows. Returns a note for the operator about each table.
 absl::StatusOr<std::vector<std::string>> LeaveRegions(api::Map& map, Remnants& remnants,
                                                       storage::WriteBatch& batch);
+// Gives the new cluster a ledger in which the old one's global tables are lost, so that it leaves
+// their traffic to other regions. `batch` must already have dropped the memos of `old`.
+void RememberLostTables(const partition::Meta& old, storage::WriteBatch& batch);
 
 }  // namespace fastpath::node::recover

@@ -29,6 +29,36 @@ const char* TroubleOfLink(const api::LinkStatus& link) {
   return lags ? "is far ahead of its copy here" : nullptr;
 }
 
+// Empty: the link has caught up, or cannot because of the peer's clocks.
+std::string WhyLinkIsBehind(const api::LinkStatus& link) {
+  if (link.clock_ahead_ms() > LinkCensus::kExcusedAhead_ms) return "";
+  const std::string state =
+      link.state() <= api::LinkStatus::COPYING
+          ? ""
+          : absl::StrCat(" (", api::LinkStatus::State_Name(link.state()), ")");
+  if (link.unmarked() || link.state() == api::LinkStatus::COPYING) {
+    return "has no complete copy yet" + state;
+  }
+  if (link.lag_ms() <= LinkCensus::kCaughtUpLag_ms) return "";
+  return absl::StrCat("lags by ", link.lag_ms() / 1000, " s", state);
+}
+
+void NoteLinkBehind(const std::string& region, const std::string& why, const api::LinkStatus& link,
+                    peer::RegionNews& news) {
+  auto& all = *news.mutable_links();
+  const auto found =
+      std::find_if(all.begin(), all.end(), [&](const auto& one) { return one.region() == region; });
+  const bool first = found == all.end();
+  peer::RegionNews::Behind& behind = first ? *all.Add() : *found;
+  // A newcomer refuses links until it has its list, and has no writes by then.
+  if (link.state() >= api::LinkStatus::REFUSED && !link.unmarked()) behind.set_interrupted(true);
+  if (!first && !behind.unreachable()) return;
+  behind.set_region(region);
+  behind.set_why(absl::StrCat("a link from region ", region, " ", why));
+  behind.set_unreachable(link.state() == api::LinkStatus::UNREACHABLE || link.replaced());
+  if (!behind.unreachable()) news.set_behind(behind.why());
+}
+
 }  // namespace
 
 bool LinkCensus::Overlap(const Ranges& a, const Ranges& b) {
@@ -42,6 +72,7 @@ bool LinkCensus::Overlap(const Ranges& a, const Ranges& b) {
 // After a change of leaders or a split, two reports may claim the same buckets. Counted twice, they
 // could hide a group that has not reported.
 void LinkCensus::Take(const peer::Report& report, Micros now) {
+  NoteGroups(report, now);
   nodes_.erase(report.node().id());
   if (report.links().empty()) return;
   OfNode node{.at = now};
@@ -79,36 +110,42 @@ api::LinkStatus LinkCensus::Sum(uint32_t table, uint32_t peer, Micros now) const
   return sum;
 }
 
-// Each node's part is judged alone: one node that cannot reach the peer excuses no other's lag.
-std::string LinkCensus::WhyBehind(uint32_t table, uint32_t peer, Micros now) const {
-  uint32_t buckets = 0;
-  for (const api::LinkStatus* part : PartsOf(table, peer, now)) {
-    buckets += part->buckets();
-    if (part->state() == api::LinkStatus::UNREACHABLE || part->replaced()) continue;
-    const std::string problem =
-        part->state() <= api::LinkStatus::COPYING
-            ? ""
-            : absl::StrCat(" (", api::LinkStatus::State_Name(part->state()), ")");
-    if (part->unmarked() || part->state() == api::LinkStatus::COPYING) {
-      return "has no complete copy yet" + problem;
-    }
-    if (part->lag_ms() > kCaughtUpLag_ms) {
-      return absl::StrCat("lags by ", part->lag_ms() / 1000, " s", problem);
+void LinkCensus::NoteGroups(const peer::Report& report, Micros now) {
+  if (report.lacks_space()) full_until_ = now + kLapse_us;
+  for (int i = 0; i < std::min(report.led_size(), report.news_size()); ++i) {
+    const peer::GroupNews& group = report.news(i);
+    const Micros ahead =
+        group.ahead_us() - static_cast<Micros>(group.shift().seconds()) * 1'000'000;
+    if (report.led(i).group() != raft::kMetaGroup && ahead > kOwnAhead_us) {
+      ahead_until_ = now + kLapse_us;
     }
   }
-  return buckets < kCensusBuckets ? "has not reported in all groups" : "";
 }
 
-std::string LinkCensus::Behind(const api::Map& map, Micros now) const {
-  for (const api::Table& table : map.tables()) {
-    if (!table.restoring().empty()) continue;
-    for (const api::Region* peer : LinkedPeersOf(table)) {
-      const std::string why = WhyBehind(table.space(), peer->id(), now);
-      // The answer of /healthz/region needs no key, so it names no table and no address.
-      if (!why.empty()) return absl::StrCat("a link from region ", peer->name(), " ", why);
-    }
+// Each node's part is judged alone: one node that cannot reach the peer excuses no other's lag.
+void LinkCensus::AddBehind(uint32_t table, const api::Region& peer, Micros now,
+                           peer::RegionNews& news) const {
+  uint32_t buckets = 0;
+  for (const api::LinkStatus* part : PartsOf(table, peer.id(), now)) {
+    buckets += part->buckets();
+    const std::string why = WhyLinkIsBehind(*part);
+    if (!why.empty()) NoteLinkBehind(peer.name(), why, *part, news);
   }
-  return "";
+  if (buckets < kCensusBuckets) {
+    NoteLinkBehind(peer.name(), "has not reported in all groups", {}, news);
+  }
+}
+
+peer::RegionNews LinkCensus::News(const api::Map& map, Micros now) const {
+  peer::RegionNews news;
+  news.set_detailed(true);
+  news.set_lacks_space(now <= full_until_);
+  news.set_ahead(now <= ahead_until_);
+  for (const api::Table& table : map.tables()) {
+    if (!table.restoring().empty() || table.regions().leaving()) continue;
+    for (const api::Region* peer : LinkedPeersOf(table)) AddBehind(table.space(), *peer, now, news);
+  }
+  return news;
 }
 
 std::vector<std::string> LinkCensus::Warnings(const api::Map& map, Micros now) const {

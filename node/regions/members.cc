@@ -4,7 +4,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "node/regions/comparisons.h"
 #include "node/regions/join_opener.h"
+#include "node/regions/ledger_keeper.h"
 #include "node/regions/member_steps.h"
 #include "node/regions/region_job.h"
 #include "node/regions/region_watch.h"
@@ -54,14 +56,20 @@ const Replica* RegionMembers::Meta() {
   if (std::exchange(term_, term) != term) {
     jobs_.clear();
     opener_ = term == 0 ? nullptr : std::make_unique<JoinOpener>(&sites_);
+    comparisons_ = term == 0 ? nullptr : std::make_unique<Comparisons>(&sites_);
   }
   return meta;
+}
+
+Comparisons* RegionMembers::comparisons() {
+  return Meta() == nullptr ? nullptr : comparisons_.get();
 }
 
 void RegionMembers::Tick() {
   const Replica* meta = Meta();
   if (meta == nullptr) return;
   opener_->Tick(meta->machine()->map());
+  comparisons_->Tick();
   std::erase_if(jobs_, [now = env_.clock->Monotonic()](const auto& entry) {
     const Running& running = *entry.second;
     return running.IdleFor(now, running.result     ? kRegionResultKept_us
@@ -76,6 +84,7 @@ void RegionMembers::Serve(const api::RegionRequest& request, const api::AuditEnt
                           Micros deadline, ReplyDone done) {
   const Replica* meta = Meta();
   if (meta == nullptr) return AnswerWith(done, RegionReply(api::NOT_READY, "meta's leader is new"));
+  if (!request.only_here()) done = WithFindings(request, std::move(done));
   if (request.change_case() == api::RegionRequest::CHANGE_NOT_SET) {
     return Describe(meta->machine()->map(), request, std::move(done));
   }
@@ -87,7 +96,34 @@ void RegionMembers::Serve(const api::RegionRequest& request, const api::AuditEnt
   }
   if (request.only_here()) wrong = "only a description can be limited to one region";
   if (wrong != nullptr) return AnswerWith(done, RegionReply(api::INVALID, wrong));
+  LedgerKeeper& ledger = *sites_.parts().watch->Keeper();
+  if (request.has_dismiss()) {
+    return ledger.Dismiss(*sites_.LeadingMeta(), request.table(), audit, std::move(done));
+  }
+  if (request.has_remove()) ledger.NoteRemoval(request.table(), request.remove().name());
   Run(request, audit, /*deleting=*/false, deadline, std::move(done));
+}
+
+ReplyDone RegionMembers::WithFindings(const api::RegionRequest& request, ReplyDone done) {
+  if (request.has_verify()) {
+    return lifetime_.Guard([this, request, done = std::move(done)](api::Reply& reply) mutable {
+      if (reply.code() == api::OK && Meta() != nullptr) comparisons_->NoteVerified(request, reply);
+      std::move(done)(reply);
+    });
+  }
+  if (request.change_case() != api::RegionRequest::CHANGE_NOT_SET) return done;
+  auto lost = sites_.parts().watch->Keeper()->Lost(Meta()->machine()->map());
+  if (!request.table().empty()) {
+    std::erase_if(lost, [&request](const auto& one) { return one.table() != request.table(); });
+  }
+  return [lost, shown = comparisons_->Shown(), done = std::move(done)](api::Reply& reply) mutable {
+    if (reply.code() != api::OK) return std::move(done)(reply);
+    reply.mutable_region()->mutable_lost()->Assign(lost.begin(), lost.end());
+    for (api::RegionResult::GlobalTable& table : *reply.mutable_region()->mutable_tables()) {
+      *table.mutable_comparison() = shown[table.name()];
+    }
+    std::move(done)(reply);
+  };
 }
 
 std::optional<api::RegionRequest> RegionMembers::PartOf(const api::Request& request) const {

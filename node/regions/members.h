@@ -15,6 +15,7 @@
 
 namespace fastpath::node {
 
+class Comparisons;
 class JoinOpener;
 class RegionJob;
 
@@ -35,12 +36,15 @@ class RegionMembers {
     sites_.Answer(request, std::move(answer));
   }
   void Tick();
+  Comparisons* comparisons();  // Null unless this node leads meta.
 
  private:
   struct Running;
 
   // Null unless this node leads meta. It drops the jobs of an earlier term.
   const Replica* Meta();
+  // Adds comparisons and lost tables to a description, and passes a verification's result on.
+  ReplyDone WithFindings(const api::RegionRequest& request, ReplyDone done);
   void Describe(const api::Map& map, const api::RegionRequest& request, ReplyDone done);
   void Run(const api::RegionRequest& request, const api::AuditEntry& audit, bool deleting,
            Micros deadline, ReplyDone done);
@@ -51,6 +55,7 @@ class RegionMembers {
   RegionSites sites_;
   raft::Term term_ = 0;  // In which this node leads. 0: it does not.
   std::unique_ptr<JoinOpener> opener_;
+  std::unique_ptr<Comparisons> comparisons_;
   // A change has its table's name as its key, so that each table has one at a time.
   std::map<std::string, std::shared_ptr<Running>> jobs_;
   Lifetime lifetime_;

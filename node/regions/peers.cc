@@ -27,6 +27,13 @@ client::Options OptionsForPeer(const RegionPeer& peer) {
   return options;
 }
 
+client::Options OptionsForProbes(const RegionPeer& peer) {
+  client::Options options;
+  options.endpoints = peer.endpoints;
+  options.try_timeout = kPeerTryTimeout;
+  return options;
+}
+
 }  // namespace
 
 struct RegionPeers::Client {
@@ -36,14 +43,18 @@ struct RegionPeers::Client {
         random(env.random),
         executor(env.executor),
         dialer(std::move(made)),
-        core(OptionsForPeer(peer), {&clock, &random, &executor, dialer.get()}) {
+        core(OptionsForPeer(peer), {&clock, &random, &executor, dialer.get()}),
+        probes(OptionsForProbes(peer), core.ports()) {
     core.FollowAnyCluster();
+    probes.FollowAnyCluster();
     SignIn(peer.access_key);
   }
 
   void SignIn(const std::string& line) {
     auto credentials = auth::ParseCredentials(line);
-    if (credentials.ok()) core.SignInAs(*std::move(credentials));
+    if (!credentials.ok()) return;
+    core.SignInAs(*credentials);
+    probes.SignInAs(*std::move(credentials));
   }
 
   ClientClock clock;
@@ -51,6 +62,7 @@ struct RegionPeers::Client {
   ClientExecutor executor;
   std::unique_ptr<client::internal::Dialer> dialer;
   client::internal::Core core;
+  client::internal::Core probes;
 };
 
 RegionPeers::RegionPeers(const Environment& environment, Network* network, RegionAccess* access)
@@ -67,6 +79,11 @@ client::internal::Core* RegionPeers::Find(const std::string& name) {
       access_ != nullptr ? access_->NewDialer(name) : std::make_unique<ClientDialer>(network_));
   if (access_ != nullptr) ReadFiles(name, *client);
   return &clients_.emplace(name, std::move(client)).first->second->core;
+}
+
+client::internal::Core& RegionPeers::ForProbes(const std::string& name) {
+  Find(name);
+  return clients_.at(name)->probes;
 }
 
 void RegionPeers::Tick() {

@@ -1,5 +1,5 @@
-// The clients through which this node calls other regions: one Core for each peer of the
-// configuration. A Core runs on the node's executor, and is made at its first use.
+// The clients through which this node calls other regions: two Cores for each peer of the
+// configuration. They run on the node's executor, and are made at their first use.
 //
 // Threads: the shard's executor. The environment and the ports outlive it. Destroying it drops
 // unfinished calls without running their callbacks.
@@ -41,6 +41,8 @@ class RegionPeers {
   // Null: the configuration has no such peer. The core lives as long as this object. It follows
   // whichever cluster answers at the peer's addresses, so callers must check the cluster's id.
   client::internal::Core* Find(const std::string& name);
+  // The same for probes, which must not wait behind pages. Requires a configured peer.
+  client::internal::Core& ForProbes(const std::string& name);
 
   void Tick();  // Takes up access keys that were replaced.
 

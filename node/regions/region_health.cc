@@ -6,24 +6,95 @@
 #include "absl/strings/str_cat.h"
 
 namespace fastpath::node {
+namespace {
 
-void RegionHealth::NoteLeaderless(std::optional<uint32_t> group) {
-  const bool before = std::exchange(leaderless_, group.has_value());
-  if (leaderless_) {
-    problem_ = absl::StrCat("group ", *group, " has had no leader for five seconds");
-  } else if (before) {
-    problem_ = kNoNews;
+constexpr char kNotCaughtUp[] = "this region has not caught up: ";
+
+bool LinksCountFrom(const RegionHealth::Peer& peer) {
+  return peer.rank ? *peer.rank < RegionRank::kLost : peer.older;
+}
+
+}  // namespace
+
+void RegionHealth::TakeNews(const peer::RegionNews& news, Micros now) {
+  // A node that returns to a full region does not wait before it says so.
+  if (news.lacks_space() && !full_since_) full_since_ = news_ ? now : now - kPatience_us;
+  if (!news.lacks_space() && !news.pending()) full_since_.reset();
+  ahead_ = news.ahead() || (ahead_ && news.pending());
+  news_ = news;
+}
+
+void RegionHealth::Update(Facts facts, Micros now) {
+  facts_ = std::move(facts);
+  now_ = now;
+  const bool away = RankWithoutLinks().rank >= RegionRank::kFull;
+  for (const auto& [region, peer] : facts_.peers) {
+    if (away) {
+      debts_[region] = Debt();
+    } else {
+      UpdateDebt(region, peer, debts_[region]);
+    }
   }
 }
 
-void RegionHealth::Heard(const peer::ReportResult& result, const api::Map& map) {
-  if (problem_.empty() || leaderless_) return;
-  if (result.has_region()) {
-    const std::string& behind = result.region().behind();
-    problem_ = behind.empty() ? "" : "this region has not caught up: " + behind;
-  } else if (std::ranges::none_of(map.tables(), &api::Table::has_regions)) {
-    problem_.clear();  // Meta's leader runs an older program.
+void RegionHealth::UpdateDebt(const std::string& region, const Peer& peer, Debt& debt) const {
+  const peer::RegionNews::Behind* behind = BehindOf(region);
+  if (behind == nullptr) debt.rank = RegionRank::kSound;
+  // The links may notice a peer's death just before its last report lapses.
+  const bool interrupted = behind != nullptr && behind->interrupted() && !peer.fading;
+  if (interrupted || (!peer.rank && !peer.older)) {
+    debt.rank = std::max(debt.rank, RegionRank::kReconnected);
   }
+  if (LinksCountFrom(peer)) return debt.excused_since.reset();
+  // After serving without the peer, this node has newer data than a peer that only now returns.
+  if (!debt.excused_since) debt.excused_since = now_;
+  if (now_ - *debt.excused_since >= kPatience_us) debt.rank = RegionRank::kReconnected;
+}
+
+const peer::RegionNews::Behind* RegionHealth::BehindOf(const std::string& region) const {
+  const auto found = std::ranges::find(news_->links(), region, &peer::RegionNews::Behind::region);
+  return found == news_->links().end() ? nullptr : &*found;
+}
+
+RegionHealth::Ranking RegionHealth::RankWithoutLinks() const {
+  if (!facts_.down.empty()) return {RegionRank::kDown, facts_.down};
+  if (!news_) return {RegionRank::kDown, "this node waits for news of the links"};
+  for (const auto& [region, peer] : facts_.peers) {
+    if (peer.awaited) return {RegionRank::kDown, "this node waits for news of region " + region};
+  }
+  if (facts_.lost) {
+    return {RegionRank::kLost, "this region has diverged, or was removed or replaced"};
+  }
+  if (full_since_ && now_ - *full_since_ >= kPatience_us) {
+    return {RegionRank::kFull, "this region refuses writes, because disks are full"};
+  }
+  if (ahead_) return {RegionRank::kAhead, "this region's log time is ahead of its clocks"};
+  if (!facts_.empty) return {};
+  return {RegionRank::kReturned, absl::StrCat(kNotCaughtUp, "its first tables are joining")};
+}
+
+RegionHealth::Ranking RegionHealth::Rank(const std::string& listener) const {
+  Ranking ranking = RankWithoutLinks();
+  for (const auto& [region, peer] : facts_.peers) {
+    const RegionRank owed = debts_.at(region).rank;
+    if (owed <= ranking.rank || (region != listener && !LinksCountFrom(peer))) continue;
+    if (const auto* behind = BehindOf(region)) ranking = {owed, kNotCaughtUp + behind->why()};
+  }
+  return ranking;
+}
+
+std::string RegionHealth::problem() const {
+  const Ranking own = Rank();
+  if (own.rank == RegionRank::kDown) return own.reason;
+  for (const auto& [region, peer] : facts_.peers) {
+    if (peer.rank && *peer.rank < own.rank && peer.has_all) {
+      return absl::StrCat(own.reason, "; region ", region, " can serve better");
+    }
+    if (peer.rank || !peer.older || debts_.at(region).rank != RegionRank::kReturned) continue;
+    const peer::RegionNews::Behind* behind = BehindOf(region);
+    if (behind != nullptr && !behind->unreachable()) return kNotCaughtUp + behind->why();
+  }
+  return "";
 }
 
 }  // namespace fastpath::node

@@ -27,7 +27,11 @@ struct MemberChangeOrder {
 
 // member_change.cc. `sites` outlives the job.
 std::unique_ptr<RegionJob> NewMemberChange(RegionSites* sites, MemberChangeOrder order);
-// verification.cc
-std::unique_ptr<RegionJob> NewVerification(RegionSites* sites, api::RegionRequest request);
+// verification.cc. The answer comes after so many `pages`, or with 0 after a fixed time.
+std::unique_ptr<RegionJob> NewVerification(RegionSites* sites, api::RegionRequest request,
+                                           int pages = 0);
+uint32_t PercentVerified(const std::string& after);  // Requires an answer's resume point.
+// The message of a verification that fails for this reason ends with these words.
+inline constexpr char kStillJoining[] = " is still joining";
 
 }  // namespace fastpath::node

@@ -31,7 +31,7 @@ struct RegionParts {
   GroupCalls* calls = nullptr;
   MetaDriver* meta = nullptr;
   RegionPeers* peers = nullptr;
-  const RegionWatch* watch = nullptr;
+  RegionWatch* watch = nullptr;
   // Serves an UpdateTable or DeleteTable for this cluster alone.
   std::function<void(const api::Request&, const api::AuditEntry&, ReplyDone)> change_here;
 };

@@ -13,6 +13,7 @@
 #include "partition/model/global_table.h"
 #include "partition/model/key.h"
 #include "partition/regions/clock.h"
+#include "partition/regions/hashed_page.h"
 #include "storage/keys.h"
 
 namespace fastpath::node {
@@ -30,7 +31,8 @@ constexpr Micros kRereadPauseLimit_us = 500'000;
 constexpr Micros kLagMargin_us = 3'000'000;
 constexpr Micros kLagPatience_us = 20'000'000;
 
-// The states of one key, in the order of the members. Without a clock: the region has no state.
+// The states of one key, in the order of the members, with hashes for items. Without a clock: the
+// region has no state.
 using StatesOfKey = std::vector<api::ItemState>;
 
 std::optional<partition::regions::WriteId> WinnerOfState(const api::ItemState& state) {
@@ -38,9 +40,20 @@ std::optional<partition::regions::WriteId> WinnerOfState(const api::ItemState& s
   return clock.ok() ? std::optional(clock->winner) : std::nullopt;
 }
 
+bool HasExpiredFrom(const api::ItemState& gone, const api::ItemState& living) {
+  if (!gone.item().empty() || gone.clock().empty()) return false;
+  const auto clock = partition::regions::DecodeClock(gone.clock());
+  return clock.ok() && clock->expired && clock->winner == WinnerOfState(living);
+}
+
+uint32_t BucketOfCursor(const std::string& cursor) {
+  return uint32_t{static_cast<uint8_t>(cursor[0])} << 8 | static_cast<uint8_t>(cursor[1]);
+}
+
 // Null: the states are equal. Each region removes a tombstone in its own time, so a tombstone
-// equals no state.
+// equals no state. Each also expires an item in its own time, which leaves the write the same.
 const char* HowStatesDiffer(const api::ItemState& own, const api::ItemState& other) {
+  if (HasExpiredFrom(own, other) || HasExpiredFrom(other, own)) return nullptr;
   if (own.item().empty()) return other.item().empty() ? nullptr : "only that region has the item";
   if (other.item().empty()) return "that region lacks the item";
   if (own.item() != other.item()) return "the items differ";
@@ -50,15 +63,15 @@ const char* HowStatesDiffer(const api::ItemState& own, const api::ItemState& oth
 
 class Verification final : public RegionJob {
  public:
-  Verification(RegionSites* sites, api::RegionRequest request)
-      : sites_(sites), request_(std::move(request)), began_(Now()) {}
+  Verification(RegionSites* sites, api::RegionRequest request, int pages)
+      : sites_(sites), request_(std::move(request)), pages_limit_(pages), began_(Now()) {}
 
   void Start(ReplyDone done) override {
     done_ = std::move(done);
     const std::string& cursor = request_.verify().after();
     if (cursor.size() == 1) return Fail(api::INVALID, "`after` is not from an earlier answer");
     if (!cursor.empty()) {
-      bucket_ = uint32_t{static_cast<uint8_t>(cursor[0])} << 8 | static_cast<uint8_t>(cursor[1]);
+      bucket_ = BucketOfCursor(cursor);
       after_ = cursor.substr(2);
     }
     Look(&Verification::Scan);
@@ -116,7 +129,7 @@ class Verification final : public RegionJob {
       if (member.name() == survey_.own) own_ = static_cast<size_t>(i);
       std::string problem = survey_.ProblemOf(member);
       if (problem.empty() && !survey_.CopyOf(member)->restoring().empty()) {
-        problem = absl::StrCat("region ", member.name(), " is still joining");
+        problem = absl::StrCat("region ", member.name(), kStillJoining);
       }
       if (problem.empty()) continue;
       Fail(api::TABLE_BUSY, std::move(problem));
@@ -157,6 +170,7 @@ class Verification final : public RegionJob {
     RegionSites::Read read{.region = member.name()};
     read.request.set_table(request_.table());
     read.request.set_group(groups_[index]);
+    read.request.set_hashed(true);
     *read.request.mutable_source() = member;
     *read.request.mutable_asker() = members()[index != own_ ? static_cast<int>(own_) : own_ == 0];
     read.request.mutable_buckets()->set_first(bucket_);
@@ -165,8 +179,11 @@ class Verification final : public RegionJob {
   }
 
   // After a split the page begins again, with the new groups. Any other failure ends the job.
-  bool WasRead(size_t index, const api::Reply& reply) {
-    if (reply.code() == api::OK) return true;
+  bool WasRead(size_t index, api::Reply& reply) {
+    if (reply.code() == api::OK) {
+      partition::regions::HashPage(*reply.mutable_read_states());  // An older program has not.
+      return true;
+    }
     const bool split = reply.code() == api::GROUP_SPLIT || reply.code() == api::WRONG_GROUP;
     if (split && Now() - began_ < kLagPatience_us) {
       After(kRereadPauseFirst_us, [this] { Look(&Verification::Scan); });
@@ -193,14 +210,33 @@ class Verification final : public RegionJob {
       groups_.push_back(group->group());
       last_bucket_ = std::min(last_bucket_, group->last_bucket());
     }
+    RegionSites::Read read = ReadOf(own_);
+    read.request.mutable_scan()->set_after(after_);
+    sites_->ReadStates(survey_.own, {std::move(read)},
+                       lifetime_.Guard([this](std::vector<api::Reply> replies) {
+                         if (WasRead(own_, replies[0])) ScanPeers(std::move(replies[0]));
+                       }));
+  }
+
+  // A peer that has the same items as the own page sends none.
+  void ScanPeers(api::Reply own) {
+    api::ReadStatesRequest::Scan scan;
+    scan.set_after(after_);
+    scan.set_through(own.read_states().scan_after());
+    scan.set_digest(partition::regions::DigestOfPage(own.read_states()));
     std::vector<RegionSites::Read> reads;
     for (size_t i = 0; i < groups_.size(); ++i) {
-      reads.push_back(ReadOf(i));
-      reads.back().request.mutable_scan()->set_after(after_);
+      if (i != own_) *reads.emplace_back(ReadOf(i)).request.mutable_scan() = scan;
     }
-    sites_->ReadStates(
-        survey_.own, std::move(reads),
-        lifetime_.Guard([this](std::vector<api::Reply> replies) { Scanned(replies); }));
+    auto heard = [this, own = std::move(own)](std::vector<api::Reply> replies) mutable {
+      for (api::Reply& reply : replies) {
+        if (!reply.read_states().same()) continue;
+        *reply.mutable_read_states()->mutable_states() = own.read_states().states();
+      }
+      replies.insert(replies.begin() + static_cast<ptrdiff_t>(own_), std::move(own));
+      Scanned(replies);
+    };
+    sites_->ReadStates(survey_.own, std::move(reads), lifetime_.Guard(std::move(heard)));
   }
 
   // A key's place is its data key without the space, which is also the form of a scan's `after`.
@@ -265,9 +301,9 @@ class Verification final : public RegionJob {
     if (page_.end.empty()) bucket_ = last_bucket_ + 1;
     if (!page_.end.empty()) after_ = page_.end;
     const bool complete = bucket_ > UINT16_MAX;
-    if (!complete && verified_.differences().empty() && Now() - began_ < kVerifiedAnswer_us) {
-      return Scan();
-    }
+    const bool goes_on =
+        pages_limit_ == 0 ? Now() - began_ < kVerifiedAnswer_us : ++pages_ < pages_limit_;
+    if (!complete && verified_.differences().empty() && goes_on) return Scan();
     if (!complete) {
       verified_.set_after(std::string{static_cast<char>(bucket_ >> 8), static_cast<char>(bucket_)} +
                           after_);
@@ -411,7 +447,9 @@ class Verification final : public RegionJob {
 
   RegionSites* const sites_;
   const api::RegionRequest request_;
+  const int pages_limit_;
   const Micros began_;
+  int pages_ = 0;
   ReplyDone done_;
   std::string progress_ = "not all regions have answered yet";
   RegionSurvey survey_;
@@ -429,8 +467,15 @@ class Verification final : public RegionJob {
 
 }  // namespace
 
-std::unique_ptr<RegionJob> NewVerification(RegionSites* sites, api::RegionRequest request) {
-  return std::make_unique<Verification>(sites, std::move(request));
+std::unique_ptr<RegionJob> NewVerification(RegionSites* sites, api::RegionRequest request,
+                                           int pages) {
+  return std::make_unique<Verification>(sites, std::move(request), pages);
+}
+
+// A place begins with its bucket.
+uint32_t PercentVerified(const std::string& after) {
+  const uint32_t of_place = after.size() < 4 ? 0 : BucketOfCursor(after.substr(2));
+  return std::max(BucketOfCursor(after), of_place) * 100 >> 16;
 }
 
 }  // namespace fastpath::node

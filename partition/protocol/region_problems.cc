@@ -37,4 +37,13 @@ std::string ProblemOfCopy(const api::RegionResult::GlobalTable& table, const Reg
                       " s late");
 }
 
+std::string ProblemOfComparison(const api::RegionComparison& comparison) {
+  constexpr char kAdvice[] = ". See 'Regions differ' in the runbook (RUNBOOK.md)";
+  if (comparison.differs_s() != 0) {
+    return absl::StrCat("differs from its copy in ", comparison.difference(), kAdvice);
+  }
+  if (!comparison.stuck()) return "";
+  return absl::StrCat("cannot be compared with its other regions: ", comparison.failure(), kAdvice);
+}
+
 }  // namespace fastpath

@@ -16,5 +16,7 @@ inline constexpr uint64_t kUsualLagLimit_ms = 5000;
 std::string ProblemOfCopy(const api::RegionResult::GlobalTable& table,
                           const api::RegionResult::Copy& copy,
                           uint64_t lag_limit_ms = kUsualLagLimit_ms);
+// Continues a sentence that begins with "table posts ". Empty: nothing is wrong.
+std::string ProblemOfComparison(const api::RegionComparison& comparison);
 
 }  // namespace fastpath

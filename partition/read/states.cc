@@ -14,6 +14,7 @@
 #include "partition/protocol/group_id.h"
 #include "partition/read/changes.h"
 #include "partition/regions/clock_row.h"
+#include "partition/regions/hashed_page.h"
 #include "partition/rows/ttl.h"
 #include "partition/state/admission.h"
 
@@ -136,7 +137,7 @@ class StatesReader : public std::enable_shared_from_this<StatesReader> {
     ReadWanted();
   }
 
-  void Scan(const std::string& after) {
+  void Scan(const std::string& after, const std::string& through) {
     const uint32_t first = std::max<uint32_t>(first_, own_.first);
     const uint32_t last = std::min<uint32_t>(last_, own_.last);
     if (first > last) return Finish(absl::OkStatus());
@@ -144,6 +145,7 @@ class StatesReader : public std::enable_shared_from_this<StatesReader> {
     if (!after.empty()) from_ = std::max(from_, after + '\0');
     if (last < UINT16_MAX)
       until_ = PlaceOfRow(storage::DataKey(0, uint64_t{last + 1} << 48, {}, {}));
+    if (!through.empty() && (until_.empty() || through < until_)) until_ = through + '\0';
     if (!until_.empty() && from_ >= until_) return Finish(absl::OkStatus());
     ScanSpace(table_.space(), &StatesReader::ScanClocks);
   }
@@ -328,6 +330,13 @@ class StatesReader : public std::enable_shared_from_this<StatesReader> {
   Rows items_;
 };
 
+GotStates WithHashes(const std::string& known_digest, GotStates done) {
+  return [known_digest, done = std::move(done)](absl::StatusOr<StatesAnswer> answer) mutable {
+    if (answer.ok()) regions::HashPage(answer->result, known_digest);
+    done(std::move(answer));
+  };
+}
+
 }  // namespace
 
 void ReadStatesPage(const GroupState& state, storage::Engine* engine,
@@ -347,10 +356,11 @@ void ReadStatesPage(const GroupState& state, storage::Engine* engine,
         Refusal{api::INVALID, absl::StrCat("read_states: more than ", kStatesPageRows, " keys")};
   }
   if (answer.refusal) return done(std::move(answer));
+  if (request.hashed()) done = WithHashes(request.scan().digest(), std::move(done));
   const auto reader = std::make_shared<StatesReader>(state, engine, *table, request,
                                                      std::move(page), std::move(done));
   if (request.has_follow()) return reader->Follow();
-  if (request.has_scan()) return reader->Scan(request.scan().after());
+  if (request.has_scan()) return reader->Scan(request.scan().after(), request.scan().through());
   reader->ReadKeys(state.catalog, request.keys());
 }
 

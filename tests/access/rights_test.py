@@ -55,6 +55,7 @@ NATIVE = {
     "region { table: 'shop_x' remove { name: 'west' } }": "manage",
     "region { table: 'shop_x' update {} }": "manage",
     "region { table: 'shop_x' verify {} }": "read",
+    "region { table: 'shop_x' dismiss: true }": "manage",
     "verify_index { table: 'shop_x' group: 1 }": "read",
     "create_table { table { name: 'shop_x' } }": "manage",
     "update_table { name: 'shop_x' }": "manage",

@@ -33,6 +33,7 @@ class RecoverRegionTest(unittest.TestCase):
             west.fastpath("item", "delete", "orders", "--key", '{"id": "d"}')
             items = regions.converged("orders")
             self.assertEqual(len(items), 3)
+            eventually("east is healthy", lambda: east.ask("/healthz/region")[0] == 200, interval_s=0.1)
             for port in ("http", "gateway"):
                 self.assertEqual(east.ask("/healthz/region", port), (200, "ok\n"))
 
@@ -43,20 +44,31 @@ class RecoverRegionTest(unittest.TestCase):
             self.assertIn("table orders is no longer global", fastpathd("recover", "--from", old, "--data", store).stderr)
             self.assertEqual(["links" in table for table in tables_of_groups(store)], [False, False])
 
+            regions.cut()
             west.start()
+            self.assertIn("fastpath region dismiss orders", west.run("region", "status").stderr)
+            regions.heal()
             self.assertEqual(west.items("orders"), items)
             west.fastpath("item", "put", "orders", '{"id": "only here"}')
             eventually("east warns", lambda: "region west refuses this region" in east.fastpath("cluster", "status"), interval_s=0.2)
             self.assertEqual(east.items("orders"), items)
-            self.assertEqual([region.ask("/healthz/region")[0] for region in regions], [200, 200])
+            eventually("west yields", lambda: "removed or replaced" in west.ask("/healthz/region")[1], interval_s=0.1)
+            self.assertEqual([region.ask("/healthz/region")[0] for region in regions], [200, 503])
+            self.assertIn("\nfastpath_region_rank 5\n", west.ask("/metrics")[1])
+            self.assertEqual(west.run("cluster", "status", "--strict").returncode, 1)
             east.kill()
             east.start()
             eventually("the survivor is healthy again", lambda: east.ask("/healthz/region")[0] == 200, interval_s=0.1)
 
             east.fastpath("region", "remove", "orders", "west", "--force")
             west.fastpath("table", "delete", "orders")
+            self.assertEqual(west.run("region", "dismiss", "other").returncode, 1)
+            west.fastpath("region", "dismiss", "orders")
+            west.fastpath("region", "status")
             east.fastpath("region", "add", "orders", "west")
             self.assertEqual(west.items("orders"), items)
+            eventually("east compares", lambda: "orders was last found equal" in east.run("region", "status").stdout, interval_s=0.2)
+            self.assertRegex(east.ask("/metrics")[1], r'\nfastpath_region_equal_timestamp_seconds{table="orders"} [1-9]')
 
 
 if __name__ == "__main__":

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "node/regions/comparison.h"
 #include "node/regions/link_census.h"
 #include "node/regions/region_health.h"
 #include "node/replica/wanted_items.h"
@@ -52,16 +53,22 @@ class RegionWatchTest : public ::testing::Test {
   }
   void ReportAll(const api::LinkStatus& link) { Report(1, 0, 2 * kHalf, link); }
   api::LinkStatus Sum() const { return census_.Sum(kTable, kWest, now_); }
-  std::string Behind() const { return census_.Behind(map_, now_); }
+  std::string Behind() const { return census_.News(map_, now_).behind(); }
 
-  // Passes the verdict of meta's leader to the node, and returns the node's own.
-  const std::string& Hear() {
-    peer::ReportResult result;
-    result.mutable_region()->set_behind(Behind());
-    health_.Heard(result, map_);
+  // Passes the news of meta's leader to the node, and returns the node's answer.
+  std::string Hear() {
+    health_.TakeNews(census_.News(map_, now_), now_);
+    health_.Update(facts_, now_);
     return health_.problem();
   }
+  RegionRank RankWith(const api::LinkStatus& link) {
+    ReportAll(link);
+    Hear();
+    return health_.Rank().rank;
+  }
+  RegionHealth::Peer& west() { return facts_.peers["west"]; }
 
+  RegionHealth::Facts facts_{.peers = {{"west", {.rank = RegionRank::kSound, .has_all = true}}}};
   api::Map map_;
   LinkCensus census_;
   RegionHealth health_;
@@ -121,13 +128,13 @@ TEST_F(RegionWatchTest, LagAndSilenceLeaveAHealthyNodeHealthy) {
   ReportAll(Link(0));
   ASSERT_EQ(Hear(), "");
   ReportAll(Link(3'600'000));
-  health_.NoteLeaderless(std::nullopt);
   EXPECT_EQ(Hear(), "");
   now_ += 2 * LinkCensus::kLapse_us;
   EXPECT_EQ(Hear(), "");
 }
 
-TEST_F(RegionWatchTest, AnUnreachablePeerExcusesOnlyTheLinksThatFoundIt) {
+TEST_F(RegionWatchTest, AnUnreachableOlderPeerExcusesOnlyTheLinksThatFoundIt) {
+  west() = {.older = true};
   Report(1, 0, kHalf, Link(60'000, api::LinkStatus::UNREACHABLE));
   Report(2, kHalf, kHalf, Link(60'000));
   EXPECT_THAT(Hear(), HasSubstr("lags by 60 s"));
@@ -135,7 +142,8 @@ TEST_F(RegionWatchTest, AnUnreachablePeerExcusesOnlyTheLinksThatFoundIt) {
   EXPECT_EQ(Hear(), "");
 }
 
-TEST_F(RegionWatchTest, ASurvivorDoesNotWaitForAPeerThatWasReplaced) {
+TEST_F(RegionWatchTest, ASurvivorDoesNotWaitForAnOlderPeerThatWasReplaced) {
+  west() = {.older = true};
   api::LinkStatus link = Link(60'000, api::LinkStatus::REFUSED);
   link.set_replaced(true);
   ReportAll(link);
@@ -145,9 +153,11 @@ TEST_F(RegionWatchTest, ASurvivorDoesNotWaitForAPeerThatWasReplaced) {
 TEST_F(RegionWatchTest, AfterAnOutageTheLinksCountAgain) {
   ReportAll(Link(0));
   ASSERT_EQ(Hear(), "");
-  health_.NoteLeaderless(3);
+  facts_.down = "group 3 has had no leader for five seconds";
   EXPECT_EQ(Hear(), "group 3 has had no leader for five seconds");
-  health_.NoteLeaderless(std::nullopt);
+  facts_.down.clear();
+  health_.DropNews();
+  health_.Update(facts_, now_);
   EXPECT_THAT(health_.problem(), HasSubstr("waits for news"));
   ReportAll(Link(8'000));
   EXPECT_THAT(Hear(), HasSubstr("lags by 8 s"));
@@ -161,12 +171,50 @@ TEST_F(RegionWatchTest, HiddenAndRegionalTablesDoNotCount) {
   EXPECT_EQ(Hear(), "");
 }
 
-TEST_F(RegionWatchTest, AnOlderLeaderOfMetaIsEnoughOnlyWithoutGlobalTables) {
-  health_.Heard({}, map_);
-  EXPECT_NE(health_.problem(), "");
-  map_.mutable_tables(0)->clear_regions();
-  health_.Heard({}, map_);
-  EXPECT_EQ(health_.problem(), "");
+TEST_F(RegionWatchTest, ANodeYieldsOnlyToALowerRankWithAllTables) {
+  ASSERT_EQ(RankWith(Link(9'000)), RegionRank::kReturned);
+  for (uint32_t rank = 0; rank <= 6; ++rank) {
+    west() = {.rank = RegionRank{rank}, .has_all = true};
+    EXPECT_EQ(Hear().empty(), rank >= 2) << rank;
+    EXPECT_EQ(health_.Rank().rank, rank < 5 ? RegionRank::kReturned : RegionRank::kSound) << rank;
+    west().has_all = false;
+    EXPECT_EQ(Hear(), "") << rank;
+  }
+}
+
+TEST_F(RegionWatchTest, ARestartedSurvivorBeatsAPeerThatReturnsLater) {
+  west() = {};
+  EXPECT_EQ(RankWith(Link(60'000)), RegionRank::kSound);
+  now_ += RegionHealth::kPatience_us;
+  EXPECT_EQ(RankWith(Link(60'000)), RegionRank::kSound);
+  EXPECT_EQ(health_.Rank("west").rank, RegionRank::kReconnected);
+  west() = {.rank = RegionRank::kReturned, .has_all = true};
+  EXPECT_EQ(RankWith(Link(60'000)), RegionRank::kReconnected);
+  EXPECT_EQ(Hear(), "");
+}
+
+TEST_F(RegionWatchTest, ARefusalOfFiveSecondsCountsUntilTheLinkHasCaughtUp) {
+  ASSERT_EQ(RankWith(Link(0)), RegionRank::kSound);
+  EXPECT_EQ(RankWith(Link(4'000, api::LinkStatus::REFUSED)), RegionRank::kSound);
+  EXPECT_EQ(RankWith(Link(6'000, api::LinkStatus::REFUSED)), RegionRank::kReconnected);
+  EXPECT_EQ(RankWith(Link(6'000)), RegionRank::kReconnected);
+  EXPECT_EQ(RankWith(Link(4'000)), RegionRank::kSound);
+}
+
+TEST_F(RegionWatchTest, FullDisksCountAfterFiveSecondsAndOutlastANewLeaderOfMeta) {
+  ASSERT_EQ(RankWith(Link(0)), RegionRank::kSound);
+  const auto rank_later = [this](bool full, bool pending) {
+    peer::RegionNews news;
+    news.set_lacks_space(full);
+    news.set_pending(pending);
+    health_.TakeNews(news, now_ += RegionHealth::kPatience_us);
+    health_.Update(facts_, now_);
+    return health_.Rank().rank;
+  };
+  EXPECT_EQ(rank_later(true, false), RegionRank::kSound);
+  EXPECT_EQ(rank_later(true, false), RegionRank::kFull);
+  EXPECT_EQ(rank_later(false, true), RegionRank::kFull);
+  EXPECT_EQ(RankWith(Link(9'000)), RegionRank::kReturned);
 }
 
 TEST_F(RegionWatchTest, WarnsOfLinksThatFailOrLagLong) {
@@ -183,6 +231,34 @@ TEST_F(RegionWatchTest, WarnsOfLinksThatFailOrLagLong) {
   api::LinkStatus first_copy = Link(600'000, api::LinkStatus::COPYING);
   first_copy.set_unmarked(true);
   EXPECT_THAT(warnings_of(first_copy), IsEmpty());
+}
+
+TEST(TableComparisonTest, OnlyTheSameDifferenceTwiceCountsAndOnlyAWholePassEndsIt) {
+  TableComparison table;
+  const auto differs_after = [&table](const std::string& key, const std::string& after) {
+    api::Reply reply;
+    api::RegionResult::Verified& part = *reply.mutable_region()->mutable_verified();
+    part.set_after(after);
+    if (!key.empty()) part.add_differences()->mutable_key()->set_partition(key);
+    table.TakeStep(reply, {.unix_s = 1000});
+    return table.memo().shown().differs_s() != 0;
+  };
+  EXPECT_FALSE(differs_after("a", "half"));
+  EXPECT_FALSE(table.IsDue({TableComparison::kConfirmAfter_us - 1, 1000}, 60));
+  EXPECT_FALSE(differs_after("b", "half"));
+  EXPECT_TRUE(differs_after("b", "half"));
+  EXPECT_EQ(table.memo().after(), "");
+  EXPECT_FALSE(table.TakeVerified("half", {}, {.unix_s = 1000}));
+  EXPECT_TRUE(differs_after("", "half"));
+  EXPECT_FALSE(differs_after("", ""));
+}
+
+TEST(TableComparisonTest, ADateFarAheadDoesNotPutTheNextPassOff) {
+  TableComparison table;
+  table.TakeStep({}, {.unix_s = 1'000'000});
+  EXPECT_FALSE(table.IsDue({.unix_s = 1'000'059}, 60));
+  EXPECT_TRUE(table.IsDue({.unix_s = 1'000'060}, 60));
+  EXPECT_TRUE(table.IsDue({.unix_s = 1000}, 60));
 }
 
 TEST(WantedItemsTest, AnItemIsWantedUntilEachLinkHasItOrHasEnded) {

@@ -168,6 +168,20 @@ void WriteRegionLink(const api::RegionResult::GlobalTable& table,
   json.EndObject();
 }
 
+void WriteRegionComparison(const std::string& table, const api::RegionComparison& shown,
+                           JsonWriter& json) {
+  const char* state = shown.differs_s() != 0 ? "differs"
+                      : shown.off()          ? "off"
+                      : shown.stuck()        ? "stuck"
+                      : shown.equal_s() != 0 ? "equal"
+                                             : "pending";
+  const std::string problem = ProblemOfComparison(shown);
+  json.BeginObject().Name("table").String(table).Name("state").String(state);
+  json.Name("equalAt").Number(shown.equal_s()).Name("unsettled").Number(shown.unsettled());
+  if (shown.began_s() != 0 && !shown.off()) json.Name("percent").Number(shown.percent());
+  json.Name("problem").String(problem.empty() ? shown.failure() : problem).EndObject();
+}
+
 void WriteRegions(const Survey& survey, JsonWriter& json) {
   const api::RegionResult& regions =
       survey.regions ? *survey.regions : api::RegionResult::default_instance();
@@ -178,6 +192,10 @@ void WriteRegions(const Survey& survey, JsonWriter& json) {
   json.EndArray().Name("links").BeginArray();
   for (const api::RegionResult::GlobalTable& table : regions.tables()) {
     for (const api::RegionResult::Copy& copy : table.copies()) WriteRegionLink(table, copy, json);
+  }
+  json.EndArray().Name("comparisons").BeginArray();
+  for (const api::RegionResult::GlobalTable& table : regions.tables()) {
+    if (table.has_comparison()) WriteRegionComparison(table.name(), table.comparison(), json);
   }
   json.EndArray().EndObject();
 }

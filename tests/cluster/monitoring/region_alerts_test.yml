@@ -83,6 +83,40 @@ tests:
         exp_samples: [{labels: '{alertname="FastpathRegionClocksDiffer"}', value: 2}]
       - {eval_time: 40m, expr: ALERTS, exp_samples: []}
 
+  - name: FastpathRegionsDiffer
+    interval: 1m
+    input_series:
+      - {series: 'fastpath_region_differs{job="east", instance="a", table="t"}', values: 0x10 1x20 0x20}
+    promql_expr_test:
+      - {eval_time: 10m, expr: ALERTS, exp_samples: []}
+      - eval_time: 25m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{labels: '{alertname="FastpathRegionsDiffer"}', value: 1}]
+      - {eval_time: 40m, expr: ALERTS, exp_samples: []}
+
+  - name: FastpathRegionComparisonStuck
+    interval: 1m
+    input_series:
+      - {series: 'fastpath_region_comparison_stuck{job="east", instance="a", table="t"}', values: 0x10 1x20 0x20}
+    promql_expr_test:
+      - {eval_time: 10m, expr: ALERTS, exp_samples: []}
+      - eval_time: 25m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{labels: '{alertname="FastpathRegionComparisonStuck"}', value: 1}]
+      - {eval_time: 40m, expr: ALERTS, exp_samples: []}
+
+  - name: FastpathRegionLostTable
+    interval: 1m
+    input_series:
+      - {series: 'fastpath_region_rank{job="east", instance="a"}', values: 0x10 5x20 2x20}
+      - {series: 'fastpath_region_rank{job="east", instance="b"}', values: 6x50}
+    promql_expr_test:
+      - {eval_time: 10m, expr: ALERTS, exp_samples: []}
+      - eval_time: 25m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{labels: '{alertname="FastpathRegionLostTable"}', value: 1}]
+      - {eval_time: 40m, expr: ALERTS, exp_samples: []}
+
   - name: FastpathZonesUnsafe
     interval: 1m
     input_series:

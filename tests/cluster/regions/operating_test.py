@@ -120,6 +120,25 @@ class RegionsTest(unittest.TestCase):
         eventually("west distrusts east", lambda: "certificate" in (link_of(west, "posts")["problem"] or ""), interval_s=0.2)
         self.assertEqual(len(west.items("posts")), 2)
 
+    def test_a_region_with_a_refused_key_yields_unless_the_other_key_is_refused_too(self):
+        east, west = self.start(secure=True, groups=1)
+        east.fastpath("key", "replace", "region_west", "--keep-old", "0", "--out", self.data / "west.key")
+        eventually("west yields", lambda: "east can serve better" in west.ask("/healthz/region")[1], interval_s=0.2)
+        self.assertEqual(east.ask("/healthz/region")[0], 200)
+
+        # West accepts east's new key, but it lacks a peer's rights. So east's rank does not count.
+        west.fastpath("key", "create", "reader", "--read", "*", "--out", self.data / "reader.key")
+        (self.data / "reader.key").rename(east.data / "west.key")
+        for region in (east, west):
+            region.kill()
+            region.start()
+        eventually("both serve", lambda: [region.ask("/healthz/region")[0] for region in (east, west)] == [200, 200], interval_s=0.2)
+
+        west.fastpath("key", "replace", "reader", "--keep-old", "0", "--out", self.data / "reader.key")
+        east.kill()
+        east.start()
+        eventually("both serve", lambda: [region.ask("/healthz/region")[0] for region in (east, west)] == [200, 200], interval_s=0.2)
+
     def test_a_backup_restores_as_a_regional_table_that_can_become_global(self):
         east, west = self.start()
         for region in (east, west):

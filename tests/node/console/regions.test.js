@@ -23,6 +23,7 @@ test("the console shows regions, lag and conflicts", async () => {
     await follow("Regions");
     await sees(".heading", "This is east. Peers: west");
     await sees("tr", /^postswestfollowing.*likes–$/);
+    await sees("tr", /^postsequal\d/);
 
     process.kill(WEST, "SIGKILL");
     await sees("tr", /^postswestno answer([5-9]|\d\d)[\d.]* s/);

@@ -7,6 +7,7 @@
 #include <memory>
 #include <vector>
 
+#include "node/node.h"
 #include "partition/protocol/group_id.h"
 #include "tests/sim/regions/writers.h"
 
@@ -72,6 +73,7 @@ class RegionsRun {
       PlayRound();
       if (!brief && !Failed()) BeQuiet();
     }
+    if (!Failed()) AwaitComparisons();
     if (!Failed()) trial_.Finish();
     if (!brief && !Failed()) AwaitSweep();
     for (const Written& write : trial_.ledger().writes()) {
@@ -95,9 +97,35 @@ class RegionsRun {
 
   void Pass(Micros duration, bool busy) {
     trial_.RunFor(duration);
+    ExpectNoFalseAlarm();
     const Micros spent = duration * static_cast<Micros>(trial_.members().size());
     report_.cluster_time += spent;
     report_.busy_time += busy ? spent : 0;
+  }
+
+  // A node's count ends with its process, so this runs before every fault.
+  void ExpectNoFalseAlarm() {
+    for (SimRegion* region : trial_.members()) {
+      for (size_t place = 0; place < region->cluster().size(); ++place) {
+        const node::Node* process = region->cluster().process(place);
+        if (process == nullptr) continue;
+        EXPECT_EQ(process->metrics().region_differences, 0u) << region->name();
+      }
+    }
+  }
+
+  // No member may take itself for lost, either.
+  void AwaitComparisons() {
+    const int64_t from_s = trial_.InSeconds(kSkewLimit / kSecond);
+    for (SimRegion* region : trial_.members()) {
+      const auto equal = [&] { return region->Comparison(kShared).equal_s() > from_s; };
+      EXPECT_TRUE(trial_.members().size() == 1 || trial_.WaitFor(equal))
+          << region->name() << ": " << region->Comparison(kShared).ShortDebugString();
+      api::Request request;
+      request.mutable_region();
+      EXPECT_EQ(region->AskMeta(request).reply.region().lost_size(), 0) << region->name();
+    }
+    ExpectNoFalseAlarm();
   }
 
   void StartWriters(uint32_t lanes, Micros pause) {

@@ -25,7 +25,7 @@ void ExpectHealthOnlyWithTheWrite(Trial& trial, Micros outage,
   trial.RunFor(outage);
   resume();
   EXPECT_FALSE(TurnsHealthy(trial, west, 4 * kSecond));
-  EXPECT_THAT(west.cluster().StatusOf(0).region_problem(), ::testing::HasSubstr("not caught up"));
+  EXPECT_THAT(west.cluster().StatusOf(0).region_problem(), ::testing::HasSubstr("waits for news"));
   trial.Heal();
   ASSERT_TRUE(TurnsHealthy(trial, west, 10 * kSecond)) << west.HealthProblem();
   trial.Cut(trial[0], west);

@@ -27,7 +27,7 @@ Scenario ScenarioOfRegion(uint64_t seed, const std::vector<Shape>& shapes, size_
   scenario.nodes = shapes[own].nodes;
   scenario.groups = shapes[own].groups;
   scenario.stream_bytes = shapes[own].stream_bytes;
-  node::RegionOptions region{.name = kRegionNames[own]};
+  node::RegionOptions region{.name = kRegionNames[own], .compare_every = 10 * kSecond};
   for (size_t peer = 0; peer < shapes.size(); ++peer) {
     for (uint32_t node = 1; peer != own && node <= shapes[peer].nodes; ++node) {
       region.peers[kRegionNames[peer]].endpoints.push_back(
@@ -216,6 +216,12 @@ api::RegionResult::Verified SimRegion::Verify(const std::string& table) {
     sum.set_after(page.after());
   } while (!sum.after().empty());
   return sum;
+}
+
+api::RegionComparison SimRegion::Comparison(const std::string& table) {
+  const Answer answer = AskMeta(RegionRequestFor(table));
+  const auto& tables = answer.reply.region().tables();
+  return tables.empty() ? api::RegionComparison() : tables[0].comparison();
 }
 
 size_t SimRegion::Tombstones(const std::string& table) {

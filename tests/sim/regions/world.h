@@ -79,6 +79,7 @@ class SimRegion {
   api::LinkStatus LinkFrom(const std::string& table, const SimRegion& other);
   std::optional<Items> Scan(const std::string& table);  // By strong reads. Nothing: one failed.
   api::RegionResult::Verified Verify(const std::string& table);  // The sum of all pages.
+  api::RegionComparison Comparison(const std::string& table);
   size_t Tombstones(const std::string& table);  // Keys that have one on some running node.
   std::string HealthProblem();  // Why some running node would answer 503 to /healthz/region.
 

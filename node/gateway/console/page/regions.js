@@ -20,6 +20,14 @@ const COLUMNS = [
   ["Merged", (row) => count(row.merged), "number"], ["Conflicts", (row) => count(row.conflicts), "number"],
 ];
 
+const COMPARISON_COLUMNS = [
+  COLUMNS[0], ["Comparison", ({ state }) => badge({ equal: "good", differs: "bad" }[state] ?? "warn", state)],
+  ["Last found equal", ({ equalAt }) => equalAt ? new Date(equalAt * 1000).toLocaleString() : NONE],
+  ["Keys that kept changing", (row) => count(row.unsettled), "number"],
+  ["Under way", ({ percent }) => percent === undefined ? NONE : `${percent} %`, "number"],
+  ["Problem", (row) => visible(row.problem) || NONE, "prose"],
+];
+
 // Troubled links come first. The row of this region's own copy only carries a problem.
 const linksOf = ({ links }) => links.filter((row) => row.link).sort((a, b) => Boolean(b.problem) - Boolean(a.problem));
 
@@ -32,5 +40,6 @@ export function regionPage({ regions }) {
     table([...COLUMNS, ["Tombstones", (row) => count(row.tombstones), "number"],
       ["Counters", (row) => visible(row.counters.join(", ")) || NONE], ["Problem", (row) => visible(row.problem) || NONE, "prose"],
     ], linksOf(regions), none),
-    el("footer", quiet("Each line is a link into this region. A conflict is a write that lost to one that had not seen it.")));
+    el("footer", quiet("Each line is a link into this region. A conflict is a write that lost to one that had not seen it.")),
+    ...regions.comparisons?.length ? [table(COMPARISON_COLUMNS, regions.comparisons)] : []);
 }
