@@ -76,7 +76,8 @@ Result<ProjectAnswer> ProjectAnswerOf(Answer answer) {
   const auto& missing = answer.reply.write().missing();
   return ProjectAnswer{.version = answer.reply.write().version(),
                        .stale = stale,
-                       .missing = {missing.begin(), missing.end()}};
+                       .missing = {missing.begin(), missing.end()},
+                       .cut = answer.reply.write().cut()};
 }
 
 Result<GetAnswer> GetAnswerOf(const Answer& answer) {

@@ -123,7 +123,7 @@ class Batch : public MultiCall<Batch> {
       }
       const absl::StatusOr<model::EncodedKey> key = EncodedKeyOf(*table, request);
       if (!key.ok()) return Invalid(std::string(key.status().message()));
-      const absl::Status fits = model::CheckIndexKeys(*table, request.write().put().item());
+      const absl::Status fits = model::CheckIndexKeysOfPut(*table, request.write().put().item());
       if (!fits.ok()) return Invalid(std::string(fits.message()));
       std::string name;
       model::EncodeValue(name, Value::String(TableNameOf(request)));  // Ends where the key begins.

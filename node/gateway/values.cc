@@ -220,7 +220,7 @@ absl::StatusOr<api::Key> KeyOf(const model::Item& attributes, const api::Table& 
 
 absl::Status CheckKeyOf(std::string_view item, const api::Table& table) {
   const absl::Status bad = model::KeyOfItem(table, item).status();
-  return Suspect(bad.ok() ? model::CheckIndexKeys(table, item) : bad);
+  return Suspect(bad.ok() ? model::CheckIndexKeysOfPut(table, item) : bad);
 }
 
 absl::Status CheckKeyOfBatched(std::string_view item, const api::Table& table) {

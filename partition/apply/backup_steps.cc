@@ -7,6 +7,7 @@
 #include "partition/apply/write.h"
 #include "partition/apply/write_behind.h"
 #include "partition/changes/owed_row.h"
+#include "partition/commands/command_version.h"
 #include "partition/commands/limits.h"
 #include "partition/model/backup_rows.h"
 #include "partition/rows/fence.h"
@@ -55,7 +56,7 @@ void LocateLoad(const GroupState& state, Chunk& chunk, ChunkStep& step) {
     step.named.push_back(chunk.overlay.Touch(OwedKey(*table, *key)));
 }
 
-// Index keys are not checked: an item that is older than its index may have an invalid one.
+// Index keys are not checked: an item may have an invalid one.
 absl::Status EvaluateLoad(const GroupState& state, Chunk& chunk, ChunkStep& step) {
   if (step.table == nullptr) return absl::OkStatus();
   const api::BackupRows& rows = step.command->load_rows().rows();
@@ -65,8 +66,10 @@ absl::Status EvaluateLoad(const GroupState& state, Chunk& chunk, ChunkStep& step
     chunk.NoteIndexWork(**cell++);
     chunk.NoteWork(item.size(), nullptr);
   }
+  // A backup has no cuts. This step's stamp would put every restored owed row before its cut.
+  const Stamp cut = step.version >= kCutVersion ? 1 : step.stamp;
   for (const api::BackupRows::Fence& row : rows.fences()) {
-    (*cell++)->Replace(row.fence(), {step.stamp, 0});
+    (*cell++)->Replace(row.fence(), {cut, 0});
   }
   absl::Status status;
   for (const api::Owed& row : rows.owed()) status.Update(RestoreOwed(state, chunk, row, **cell++));

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "partition/apply/write.h"
+#include "partition/commands/command_version.h"
 #include "partition/commands/limits.h"
 #include "partition/model/attributes.h"
 #include "partition/model/codec.h"
@@ -51,10 +52,11 @@ model::AttributeNames NotWrittenBehind(
 // Applies one projected row to its item.
 class Projecting {
  public:
-  Projecting(const api::Table& table, const api::Project& project, Stamp stamp, Cell& cell,
-             Cell& fence, command::Outcome& outcome)
+  Projecting(const api::Table& table, const api::Project& project, uint32_t version, Stamp stamp,
+             Cell& cell, Cell& fence, command::Outcome& outcome)
       : table_(table),
         project_(project),
+        version_(version),
         stamp_(stamp),
         cell_(cell),
         fence_(fence),
@@ -67,7 +69,7 @@ class Projecting {
  private:
   void TakeNewest(const Fence* known, std::string_view floor);
   void TakeOlder(Fence known);
-  // Sets the outcome and returns false if the item would be too large, or unfit for an index.
+  // Sets the outcome and returns false if the table cannot hold the item.
   bool SetAttributes(const model::AttributeNames& names, bool may_go);
   void NoteVersion(const model::AttributeNames& may_miss);
   // Reports the `names` that `item` lacks.
@@ -75,6 +77,7 @@ class Projecting {
 
   const api::Table& table_;
   const api::Project& project_;
+  const uint32_t version_;
   const Stamp stamp_;
   Cell& cell_;
   Cell& fence_;
@@ -150,6 +153,9 @@ void Projecting::TakeOlder(Fence known) {
   const bool there = cell_.VisibleAt(stamp_);
   if (told.empty() || !there) {
     Refuse(outcome_, api::STALE, "the item has what is newer, or the same");
+    if (known.gone && version_ >= kCutVersion) {
+      outcome_.mutable_write()->set_cut(fence_.header().version);
+    }
     if (project_.position() == known.position) {
       // Report them again: the sender may have died before it could reread the row.
       NoteMissing(there ? cell_.Encoded() : std::string_view(), left_out_);
@@ -182,7 +188,8 @@ bool Projecting::SetAttributes(const model::AttributeNames& names, bool may_go) 
     Refuse(outcome_, api::TOO_LARGE, kItemTooLargeMessage);
     return false;
   }
-  if (!FitsIndexes(table_, item, cell_.EncodedAt(stamp_), outcome_)) {
+  if (version_ < kUnfitKeysVersion &&
+      !FitsIndexes(table_, version_, item, cell_.EncodedAt(stamp_), outcome_)) {
     return false;
   }
   const uint64_t expiry = ExpirySeconds(table_, item, stamp_);
@@ -206,9 +213,9 @@ void Projecting::NoteMissing(std::string_view item, const model::AttributeNames&
 
 }  // namespace
 
-absl::Status ExecuteProject(const api::Table& table, const api::Project& project, Stamp stamp,
-                            Cell& cell, Cell& fence, command::Outcome& outcome) {
-  return Projecting(table, project, stamp, cell, fence, outcome).Run();
+absl::Status ExecuteProject(const api::Table& table, const api::Project& project, uint32_t version,
+                            Stamp stamp, Cell& cell, Cell& fence, command::Outcome& outcome) {
+  return Projecting(table, project, version, stamp, cell, fence, outcome).Run();
 }
 
 }  // namespace fastpath::partition

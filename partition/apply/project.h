@@ -15,7 +15,7 @@ namespace fastpath::partition {
 
 // The cells of the item and its fence must both be loaded. STALE and TOO_OLD are refusals; on any
 // refusal both cells are unchanged. DataLoss: a stored row is corrupt.
-absl::Status ExecuteProject(const api::Table& table, const api::Project& project, Stamp stamp,
-                            Cell& cell, Cell& fence, command::Outcome& outcome);
+absl::Status ExecuteProject(const api::Table& table, const api::Project& project, uint32_t version,
+                            Stamp stamp, Cell& cell, Cell& fence, command::Outcome& outcome);
 
 }  // namespace fastpath::partition

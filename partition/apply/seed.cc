@@ -7,6 +7,7 @@
 
 #include "partition/apply/write.h"
 #include "partition/changes/owed_row.h"
+#include "partition/commands/command_version.h"
 #include "partition/commands/limits.h"
 #include "partition/model/attributes.h"
 #include "partition/model/codec.h"
@@ -41,8 +42,8 @@ bool IsSeededVersion(const api::Project& seed, Stamp version) {
 
 }  // namespace
 
-absl::Status ExecuteSeed(const api::Table& table, const api::Project& seed, Stamp stamp, Cell& cell,
-                         Cell* owed, command::Outcome& outcome) {
+absl::Status ExecuteSeed(const api::Table& table, const api::Project& seed, uint32_t version,
+                         Stamp stamp, Cell& cell, Cell* owed, command::Outcome& outcome) {
   if (owed == nullptr || table.write_behind().items() || table.write_behind().unfed()) {
     Refuse(outcome, api::STALE, "the table has no attributes that can be seeded");
     return absl::OkStatus();
@@ -64,7 +65,7 @@ absl::Status ExecuteSeed(const api::Table& table, const api::Project& seed, Stam
     outcome.mutable_write()->set_version(0);
   } else if (model::EncodedItemSizeBytes(item) > model::kItemLimitBytes) {
     Refuse(outcome, api::TOO_LARGE, kItemTooLargeMessage);
-  } else if (FitsIndexes(table, item, before, outcome)) {
+  } else if (version >= kUnfitKeysVersion || FitsIndexes(table, version, item, before, outcome)) {
     const uint64_t expiry = ExpirySeconds(table, item, stamp);
     cell.ReplaceOwned(std::move(item), {stamp, expiry});
     outcome.mutable_write()->set_version(stamp);

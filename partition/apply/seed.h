@@ -13,7 +13,7 @@ namespace fastpath::partition {
 
 // `owed`: the cell of the item's owed row; null if the table writes nothing behind. After a refusal
 // the item is unchanged. DataLoss: the owed row is corrupt.
-absl::Status ExecuteSeed(const api::Table& table, const api::Project& seed, Stamp stamp, Cell& cell,
-                         Cell* owed, command::Outcome& outcome);
+absl::Status ExecuteSeed(const api::Table& table, const api::Project& seed, uint32_t version,
+                         Stamp stamp, Cell& cell, Cell* owed, command::Outcome& outcome);
 
 }  // namespace fastpath::partition

@@ -22,6 +22,11 @@ namespace fastpath::partition {
 
 namespace {
 
+// Whether a source may have given items invalid index keys. Clients can still write such items.
+bool HasUnfitKeys(const api::Table& table, uint32_t version) {
+  return table.fence_space() != 0 && !table.indexes().empty() && version >= kUnfitKeysVersion;
+}
+
 // One write on one cell; the three operations share these steps.
 class Execution {
  public:
@@ -109,7 +114,9 @@ void Execution::Put(std::string_view item, api::ReturnValues return_values) {
   if (model::EncodedItemSizeBytes(item) > model::kItemLimitBytes) {
     return Refuse(outcome_, api::TOO_LARGE, kItemTooLargeMessage);
   }
-  if (!KeepsProtected(item) || !FitsIndexes(table_, item, {}, outcome_)) {
+  const std::string_view kept =
+      HasUnfitKeys(table_, version_) ? cell_.EncodedAt(stamp_) : std::string_view();
+  if (!KeepsProtected(item) || !FitsIndexes(table_, version_, item, kept, outcome_)) {
     return;
   }
   ReturnOld(return_values);
@@ -152,7 +159,8 @@ bool Execution::AllowsUpdate(const model::Item& after) {
     return true;
   }
   const std::string encoded = model::EncodeItem(after);
-  return KeepsProtected(encoded) && FitsIndexes(table_, encoded, cell_.EncodedAt(stamp_), outcome_);
+  return KeepsProtected(encoded) &&
+         FitsIndexes(table_, version_, encoded, cell_.EncodedAt(stamp_), outcome_);
 }
 
 void Execution::Remove() {
@@ -264,12 +272,13 @@ void Execution::ReturnItem(const model::Item& item) {
 
 }  // namespace
 
-bool FitsIndexes(const api::Table& table, std::string_view item, std::string_view before,
-                 command::Outcome& outcome) {
+bool FitsIndexes(const api::Table& table, uint32_t version, std::string_view item,
+                 std::string_view before, command::Outcome& outcome) {
   if (table.indexes().empty()) {
     return true;
   }
-  const absl::Status valid = model::CheckIndexKeys(table, item, before);
+  const absl::Status valid =
+      model::CheckIndexKeys(table, item, before, HasUnfitKeys(table, version));
   if (!valid.ok()) {
     Refuse(outcome, api::INVALID, ToStd(valid.message()));
   }
@@ -308,7 +317,8 @@ absl::Status Execute(const api::Table& table, const command::Write& write,
         Refuse(outcome, api::INVALID, NoProjectionsMessage(table.name()));
         return absl::OkStatus();
       }
-      return ExecuteProject(table, write.project(), command.stamp(), cell, *fence, outcome);
+      return ExecuteProject(table, write.project(), command.version(), command.stamp(), cell,
+                            *fence, outcome);
     case command::Write::OP_NOT_SET:
       break;
   }
@@ -317,9 +327,9 @@ absl::Status Execute(const api::Table& table, const command::Write& write,
 
 }  // namespace
 
-void ExecutePut(const api::Table& table, std::string_view item, Stamp stamp, Cell& cell,
-                command::Outcome& outcome) {
-  Execution(table, kCommandVersion, stamp, cell, outcome).Put(item, api::NONE);
+void ExecutePut(const api::Table& table, std::string_view item, uint32_t version, Stamp stamp,
+                Cell& cell, command::Outcome& outcome) {
+  Execution(table, version, stamp, cell, outcome).Put(item, api::NONE);
 }
 
 absl::Status ExecuteWrite(const api::Table& table, const command::Write& write,

@@ -21,8 +21,8 @@ absl::Status ExecuteWrite(const api::Table& table, const command::Write& write,
                           command::Outcome& outcome);
 
 // The same for a plain put. `item` outlives the cell.
-void ExecutePut(const api::Table& table, std::string_view item, Stamp stamp, Cell& cell,
-                command::Outcome& outcome);
+void ExecutePut(const api::Table& table, std::string_view item, uint32_t version, Stamp stamp,
+                Cell& cell, command::Outcome& outcome);
 
 // Whether the write needs the old item. A plain put needs it only to maintain indexes, also that of
 // expiries, to check protected attributes, or for a stream, write-behind or other regions.
@@ -37,7 +37,7 @@ inline bool RefusesWrites(const api::Table& table) {
 
 // Refuses the write and returns false if model::CheckIndexKeys fails. Admission does not check
 // this: it would refuse the retry of a write that took effect just before an index was added.
-bool FitsIndexes(const api::Table& table, std::string_view item, std::string_view before,
-                 command::Outcome& outcome);
+bool FitsIndexes(const api::Table& table, uint32_t version, std::string_view item,
+                 std::string_view before, command::Outcome& outcome);
 
 }  // namespace fastpath::partition

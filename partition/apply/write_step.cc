@@ -50,11 +50,11 @@ bool IsSeedStep(const ChunkStep& step) {
 
 absl::Status ExecuteOn(ChunkStep& step, Cell& cell) {
   if (IsSeedStep(step)) {
-    return ExecuteSeed(*step.table, step.command->write().project(), step.stamp, cell, step.owed,
-                       *step.outcome);
+    return ExecuteSeed(*step.table, step.command->write().project(), step.version, step.stamp, cell,
+                       step.owed, *step.outcome);
   }
   if (step.put.has_value()) {
-    ExecutePut(*step.table, step.put->item, step.stamp, cell, *step.outcome);
+    ExecutePut(*step.table, step.put->item, step.version, step.stamp, cell, *step.outcome);
     return absl::OkStatus();
   }
   return ExecuteWrite(*step.table, step.command->write(), *step.command, cell, step.fence,

@@ -691,6 +691,21 @@ void SeedStory(Log& log) {
   log.Append(SeedOf(seeded, {}, /*gone=*/true));
 }
 
+// A cut and an invalid index key, before and with their version.
+void CutStory(Log& log) {
+  api::Table table = WatchedTable();
+  *table.add_indexes() = IndexOn(20, "text");
+  log.version = kCutVersion - 1;
+  log.SetTable(table);
+  for (const uint32_t version : {kCutVersion - 1, kCutVersion}) {
+    log.version = version;
+    log.Append(Row{2 * version, I({{"text", S("")}})}.Write());
+    log.Append(PutOf(I({{"pk", S("a")}, {"text", S("")}})));
+    log.Append(Row{.position = 2 * version + 1, .gone = true}.Write());
+    log.Append(Row{1}.Write());
+  }
+}
+
 void AnswerStory(Log& log) {
   log.version = kAnswerVersion;
   log.SetTable(TableOf(kTable, kSpace));
@@ -1190,6 +1205,7 @@ const std::vector<Story>& Stories() {
                                                       {"v8_meta", MetaIndexStory},
                                                       {"v12_backups", BackupStory},
                                                       {"v13_seeds", SeedStory},
+                                                      {"v21_cuts", CutStory},
                                                       {"v15_history", HistoryStory},
                                                       {"v14_answers", AnswerStory},
                                                       {"v14_removals", NestedRemovals},

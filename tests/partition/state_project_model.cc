@@ -62,6 +62,7 @@ class Telling {
   explicit Telling(uint64_t seed)
       : random_(seed), replica_(Replica::Bootstrapped(DescriptorOf(1))) {
     log_.SetTable(TableOf(kTable, kSpace));
+    log_.version = kCutVersion;
     log_.SetTable(ProjectedTable());
     sources_.emplace_back("first", "a", true, random_);
     if (random_.OneIn(2)) sources_.emplace_back("second", "b", true, random_);
@@ -125,6 +126,10 @@ class Telling {
     std::string& newest = newest_[project.source()];
     stale_ += code == api::STALE ? 1 : 0;
     filled_ += code == api::OK && project.position() < newest ? 1 : 0;
+    Stamp& cut = cuts_[project.source()];
+    const Stamp told = told_.emplace(index, code == api::STALE ? cut : 0).first->second;
+    EXPECT_EQ(replica_->outcomes[index].write().cut(), told);
+    if (project.position() > newest) cut = project.gone() ? command.stamp() : 0;
     newest = std::max(newest, project.position());
   }
 
@@ -134,6 +139,8 @@ class Telling {
   std::deque<Source> sources_;
   int64_t mine_ = 0;
   std::map<std::string, std::string> newest_;
+  std::map<std::string, Stamp> cuts_;
+  std::map<raft::Index, Stamp> told_;  // A crash repeats entries, with their first answers.
   size_t stale_ = 0;
   size_t filled_ = 0;  // Older rows that supplied left-out attributes.
 };
