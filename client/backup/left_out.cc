@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "partition/model/changes.h"
+#include "partition/model/lost_fences.h"
 
 namespace fastpath::client::backup {
 namespace {
@@ -21,6 +22,10 @@ std::string RegionsText(const api::Membership& regions) {
     if (member.id() != regions.own()) others.push_back(member.name());
   }
   return absl::StrCat("its other regions (", absl::StrJoin(others, ", "), ")");
+}
+
+bool HasUsersTags(const api::Table& table) {
+  return table.tags_size() > (model::HasLostFences(table) ? 1 : 0);
 }
 
 std::string ReachText(const Archive& archive) {
@@ -109,7 +114,7 @@ std::string SettingsLeftOut(const api::Table& saved, const api::Table& wanted) {
   note(model::HasOpenStream(saved), false,
        model::HasOpenStream(wanted) ? "the old records of its stream" : "its stream");
   note(saved.has_regions(), false, RegionsText(saved.regions()));
-  note(!saved.tags().empty(), !wanted.tags().empty(), "its tags");
+  note(HasUsersTags(saved), HasUsersTags(wanted), "its tags");
   note(saved.deletion_protection(), wanted.deletion_protection(), "deletion protection");
   note(saved.read_only(), wanted.read_only(), "the setting read-only");
   note(saved.fence_space() != 0, wanted.fence_space() != 0, "projection and protected attributes");

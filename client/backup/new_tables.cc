@@ -122,7 +122,11 @@ absl::Status CheckNameIsFree(const api::Map& map, const api::Table& wanted) {
   for (const api::Table& table : map.tables()) {
     if (table.name() != wanted.name()) continue;
     if (table.restoring() != wanted.restoring() || table.state() == api::DELETING) {
-      return NameIsTaken(table.name());
+      if (table.fence_space() == 0 || !table.restoring().empty()) return NameIsTaken(table.name());
+      return absl::AlreadyExistsError(absl::StrCat(
+          NameIsTaken(table.name()).message(),
+          ". If fastpath-pair has made it again after a deletion: stop its daemons, run "
+          "`fastpath-pair owed --write`, delete the table, restore it, and start them"));
     }
   }
   return absl::OkStatus();

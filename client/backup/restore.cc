@@ -12,6 +12,7 @@
 #include "client/backup/row_file.h"
 #include "partition/commands/table_fields.h"
 #include "partition/model/backup_rows.h"
+#include "partition/model/lost_fences.h"
 
 namespace fastpath::client::backup {
 namespace {
@@ -122,7 +123,17 @@ api::Table PlainCopy(const api::Table& table) {
   // These are present even if empty. The bytes identify a restore that an older program has begun.
   plain.mutable_sort_key();
   plain.mutable_throughput();
+  if (table.fence_space() != 0 || model::HasLostFences(table)) {
+    api::Tag& tag = *plain.add_tags();
+    tag.set_key(model::kLostFencesTag);
+    tag.set_value("true");
+  }
   return plain;
+}
+
+std::string SettingsBytes(api::Table wanted) {
+  if (wanted.tags_size() == 1 && model::HasLostFences(wanted)) wanted.clear_tags();
+  return wanted.SerializeAsString();
 }
 
 absl::Status Verify(const OpenBackup& backup, const std::vector<Restored>& tables,
@@ -135,7 +146,7 @@ absl::Status Restore(Cluster& cluster, const OpenBackup& backup, std::vector<Res
   std::vector<api::Table> all;
   for (auto& [saved, wanted] : tables) {
     const std::string contents =
-        Md5().Add(saved->SerializeAsString()).Add(wanted.SerializeAsString()).Finish();
+        Md5().Add(saved->SerializeAsString()).Add(SettingsBytes(wanted)).Finish();
     if (!options.resumes) {
       wanted.set_restoring(
           absl::StrCat(backup.manifest.id(), "/", absl::BytesToHexString(contents)));

@@ -34,8 +34,11 @@ struct Restored {
 };
 std::vector<Restored> AllTablesOf(const Manifest& manifest);
 // Keeps only the name, keys, indexes, throughput and tuning, as DynamoDB's restore does, and
-// needs_project_right.
+// needs_project_right. The copy of a projected table gets model::kLostFencesTag.
 api::Table PlainCopy(const api::Table& table);
+// The settings that identify a restore. They omit that tag, since an older program may have begun
+// it.
+std::string SettingsBytes(api::Table wanted);
 
 // Reads every file of these tables, and checks every row. DataLoss names the first damaged file.
 absl::Status Verify(const OpenBackup& backup, const std::vector<Restored>& tables,

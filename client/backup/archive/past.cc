@@ -148,7 +148,7 @@ absl::Status RestoreAt(Cluster& cluster, std::vector<PastTable> tables, uint64_t
       return absl::OutOfRangeError(absl::StrCat("the cluster's time was being repaired at ",
                                                 SecondText(at_s), ": choose another time"));
     }
-    const std::string settings = Md5().Add(table.wanted.SerializeAsString()).Finish();
+    const std::string settings = Md5().Add(SettingsBytes(table.wanted)).Finish();
     if (!options.resumes) {
       table.wanted.set_restoring(
           absl::StrCat(ArchiveId(table.archive.state.cluster_id(), table.archive.table()), "@",
