@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/client.h"
 #include "client/hybrid/commands/commands.h"
+#include "client/hybrid/state/adoptions.h"
 #include "client/hybrid/state/mode.h"
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/verify/verify.h"
@@ -25,6 +26,7 @@ struct BackfillCommand {
   std::string config;
   std::string mapping;
   bool no_wait = false;
+  bool adopt = false;
 };
 
 class BackfillProgress {
@@ -90,7 +92,9 @@ absl::Status Request(client::Client& client, const PairConfig& config,
   }
   // Rows that are gone, too: the first snapshot's position replaces this one.
   if (!(*record)->sweep) (*record)->sweep = Position{(*record)->generation};
-  absl::Status status = records.Begin(command.mapping, **record);
+  absl::Status status;
+  if (command.adopt) status = NoteAdoption(records, command.mapping, {.asked = true});
+  if (status.ok()) status = records.Begin(command.mapping, **record);
   if (!status.ok()) return status;
   if (const absl::StatusOr<std::string> active = records.ReadActive();
       active.ok() && active->empty()) {
@@ -138,6 +142,8 @@ void AddBackfill(CLI::App& app, Exit& exit) {
   AddConfigOption(*added, command->config);
   added->add_option("mapping", command->mapping, "The mapping's name")->required();
   added->add_flag("--no-wait", command->no_wait, "Request the copy and exit without waiting");
+  added->add_flag("--adopt", command->adopt,
+                  "Take items with mapped attributes for the mapping's own, such as imported ones");
   added->callback([command, &exit] { exit = RunBackfill(*command); });
 }
 

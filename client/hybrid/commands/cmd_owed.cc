@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstdio>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -14,6 +15,7 @@
 #include "client/hybrid/rows/receipts.h"
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/write_behind/backlog.h"
+#include "client/hybrid/write_behind/ended_table.h"
 #include "client/hybrid/write_behind/table_feed.h"
 #include "partition/model/json.h"
 #include "partition/protocol/map.h"
@@ -29,6 +31,7 @@ struct OwedCommand {
   bool wait = false;
   bool write = false;
   bool discard = false;
+  bool ended = false;
   uint32_t timeout_s = 60;
 };
 
@@ -112,12 +115,27 @@ absl::StatusOr<Backlog> ServeOwed(const OwedCommand& command, client::Client& cl
   return backlog.ok() && command.discard ? CountBacklog(client, name) : backlog;
 }
 
+Exit PrintEnded(const PairConfig& config, const std::vector<Mapping>& mappings) {
+  absl::StatusOr<Postgres> postgres = Postgres::Connect(
+      {.url = config.postgres.url, .password_file = config.postgres.password_file});
+  if (!postgres.ok()) return Refused(postgres.status());
+  std::set<std::string> tables;
+  for (const Mapping& mapping : mappings) tables.insert(mapping.into);
+  for (const std::string& table : tables) {
+    const absl::Status status =
+        ReadEnded(*postgres, table, [](const std::string& line) { PrintTextLine(stdout, line); });
+    if (!status.ok()) return Refused(status);
+  }
+  return kOk;
+}
+
 Exit RunOwed(const OwedCommand& command) {
   Exit exit = kOk;
   const std::optional<PairConfig> config = ReadConfig(command.config, exit);
   if (!config) return exit;
   const std::optional<std::vector<Mapping>> chosen = ChooseMappings(*config, command.mappings);
   if (!chosen) return kUsage;
+  if (command.ended) return PrintEnded(*config, *chosen);
   absl::StatusOr<client::Client> client = client::Client::Connect(config->fastpath);
   if (!client.ok()) return Refused(client.status());
   const absl::StatusOr<std::vector<api::Table>> tables = TablesThatMayOwe(*client, *chosen);
@@ -161,6 +179,11 @@ void AddOwed(CLI::App& app, Exit& exit) {
                  "Give up the rows that are set aside, and print them as JSON")
       ->needs(named)
       ->excludes(all);
+  added
+      ->add_flag(
+          "--ended", command->ended,
+          "Print as JSON the unwritten drafts that a DELETE has ended in the last seven days")
+      ->excludes("--all", "--wait", "--write", "--discard");
   added->callback([command, &exit] { exit = RunOwed(*command); });
 }
 

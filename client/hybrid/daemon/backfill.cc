@@ -110,8 +110,8 @@ absl::Status Backfill::Do(Mappings::Job& job) {
   }
   if (job.record.sweep) {
     spdlog::info("removes_old_items mapping={}", job.name());
-    absl::Status status = Sweep(client_, projector_, job.binding->mapping, *job.record.sweep,
-                                counters_, stop_.get_token());
+    absl::Status status =
+        Sweep(records_, projector_, job.binding, *job.record.sweep, counters_, stop_.get_token());
     if (!status.ok()) return status;
   } else {
     const Position begun{options_.generation, job.record.begun, 0};

@@ -8,8 +8,8 @@
 
 #include "absl/strings/escaping.h"
 #include "client/hybrid/postgres/times.h"
+#include "client/hybrid/rows/launch.h"
 #include "client/hybrid/state/record_fields.h"
-#include "client/hybrid/write_behind/launch.h"
 #include "partition/model/key.h"
 #include "partition/protocol/map.h"
 

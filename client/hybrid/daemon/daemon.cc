@@ -205,7 +205,7 @@ absl::StatusOr<Start> Daemon::Prepare(Mappings& mappings) {
   const absl::StatusOr<bool> new_pair = CheckServer(*postgres);
   if (!new_pair.ok()) return new_pair.status();
   absl::Status status = mappings.Publish(*new_pair);
-  if (status.ok() && HasDrafts(options_.config.mappings)) status = EnsureVersions(*postgres);
+  if (status.ok() && HasDrafts(options_.config.mappings)) status = kVersionsTable.Ensure(*postgres);
   if (!status.ok()) return status;
   const absl::StatusOr<std::optional<PairRecord>> record = records_.TakePair(holder_->token());
   if (!record.ok()) return record.status();

@@ -22,7 +22,6 @@ namespace {
 
 constexpr std::chrono::seconds kRefreshEvery{1};
 constexpr std::chrono::seconds kRetryTargetEvery{10};
-constexpr std::chrono::seconds kListTargetsEvery{5};
 
 PostgresOptions EndedBy(PostgresOptions options, const std::stop_token& stop) {
   options.stop_token = stop;
@@ -204,9 +203,9 @@ absl::Status Mappings::LookLocked() {
   const auto begun = Clock::now();
   if (absl::Status status = survey_.Look(/*mend=*/true); !status.ok()) return status;
   std::lock_guard lock(mutex_);
-  if (begun - refreshed_ >= kRefreshEvery) {
+  if (begun - refreshed_ >= kRefreshEvery || waiting_.WantsExactLook()) {
     absl::Status status = ReadRecords();
-    if (status.ok() && begun - listed_ >= kListTargetsEvery) status = NoteLostTargets();
+    if (status.ok()) status = NoteLostTargets();
     if (!status.ok()) spdlog::warn("waits_for_fastpath reason=\"{}\"", Words(status));
   }
   std::vector<Entry*> changed = TakeFindings();
@@ -222,19 +221,6 @@ absl::Status Mappings::LookLocked() {
   }
   Tell();
   return status;
-}
-
-// The stream of a quiet table would not notice that its items are gone.
-absl::Status Mappings::NoteLostTargets() {
-  listed_ = Clock::now();
-  const auto tables = client_.ListTables().Wait();
-  if (!tables.ok()) return ToStatus(tables.failure(), "list the tables");
-  for (Entry& entry : entries_) {
-    const auto table = std::ranges::find(*tables, entry.mapping.into, &api::Table::name);
-    if (entry.fits() && (table == tables->end() || table->space() != entry.space))
-      entry.judged = false;
-  }
-  return absl::OkStatus();
 }
 
 // Returns the entries that have to be judged.
@@ -273,6 +259,7 @@ absl::Status Mappings::PrepareTargets(std::vector<Entry*>& changed) {
   }
   const auto known = client_.ListTables().Wait();
   if (!known.ok()) return ToStatus(known.failure(), "list the tables");
+  if (absl::Status noted = recoverable_.Note(config_.mappings, *known); !noted.ok()) return noted;
   for (const std::string& table : tables) {
     if (absl::Status status = PrepareTable(table, *known); !status.ok()) return status;
   }
@@ -293,6 +280,7 @@ absl::Status Mappings::PrepareTable(const std::string& table,
   for (Entry& entry : entries_) {
     if (entry.mapping.into != table) continue;
     entry.target.reset();
+    entry.awaits_restore = false;
     // A stopped mapping that has written items keeps its attributes protected.
     const bool has_items = !entry.record.fingerprint.shape.empty();
     if (entry.found.proof == nullptr || !entry.proof().rules || !(entry.fits() || has_items))
@@ -303,7 +291,10 @@ absl::Status Mappings::PrepareTable(const std::string& table,
         std::make_shared<Binding>(Binding{*rules.back(), entry.proof().source.rows.relation}));
   }
   if (std::ranges::none_of(entries, &Entry::fits)) return absl::OkStatus();
-  absl::Status status = CheckOwners(rules);
+  absl::Status status = recoverable_.Check(table, known);
+  for (Entry* const entry : entries) entry->awaits_restore = !status.ok();
+  if (status.ok()) status = CheckOwners(rules);
+  if (status.ok()) status = NoteRestored(table, known);
   if (status.ok()) {
     status =
         PrepareTarget(client_, mappings, known, [this](const api::Table&) { return CheckModes(); });
@@ -324,6 +315,9 @@ absl::Status Mappings::Judge(Entry& entry) {
   const MappingRecord& before = entry.record;
   MappingRecord record = Proved(before, entry.proof(), FingerprintOf(entry.proof(), timeline_));
   record.space = entry.space;
+  if (before.fingerprint.shape.empty() || before.cause == cause::kLeft) {
+    if (absl::Status noted = NoteRenamed(entry.mapping.name, record); !noted.ok()) return noted;
+  }
   if (before.fingerprint.shape.empty()) return Copy(entry, std::move(record), "");
   if (const std::string why = WhyCopy(entry, record.fingerprint); !why.empty()) {
     return Copy(entry, std::move(record), why);
@@ -397,11 +391,13 @@ absl::Status Mappings::Copy(Entry& entry, MappingRecord record, const std::strin
 
 void Mappings::Tell() {
   MappingCounts counts;
+  std::set<std::string> stopped;
   std::vector<std::string> warnings;
   for (const Entry& entry : entries_) {
     const std::string& name = entry.mapping.name;
     const MappingRecord& record = entry.record;
     counts.Add(record);
+    if (entry.skipped) stopped.insert(name);
     for (size_t i = 0; entry.fits() && i < entry.proof().hazards.size(); ++i) {
       warnings.push_back(absl::StrCat("mapping ", name, ": ", entry.proof().hazards[i].Text()));
     }
@@ -419,6 +415,7 @@ void Mappings::Tell() {
     }
   }
   counts.Show(counters_);
+  counters_.stopped.Set(std::move(stopped));
   counters_.notices.Warn("mappings", std::move(warnings));
   changed_.notify_all();
 }

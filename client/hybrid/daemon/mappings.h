@@ -29,6 +29,7 @@
 #include "client/hybrid/daemon/wait_room.h"
 #include "client/hybrid/mapping/pair_config.h"
 #include "client/hybrid/projector/counters.h"
+#include "client/hybrid/projector/restores.h"
 #include "client/hybrid/rows/binding.h"
 #include "client/hybrid/state/mode.h"
 #include "client/hybrid/state/records.h"
@@ -93,6 +94,7 @@ class Mappings {
     MappingRecord record;
     Survey::Finding found;
     std::optional<Hazard> target;   // Why its table in Fastpath does not fit.
+    bool awaits_restore = false;    // That is the reason of `target`.
     bool judged = false;            // The record has the conclusions from `found`.
     bool skipped = false;           // The stream's changes are ignored.
     bool locked = false;            // Its tables have changed, and cannot be proved yet.
@@ -124,6 +126,8 @@ class Mappings {
   std::vector<Entry*> TakeFindings();
   absl::Status PrepareTargets(std::vector<Entry*>& changed);
   absl::Status PrepareTable(const std::string& table, const std::vector<api::Table>& known);
+  absl::Status NoteRestored(const std::string& table, const std::vector<api::Table>& known);
+  absl::Status NoteRenamed(const std::string& name, const MappingRecord& record);
   static void RefuseTarget(Entry& entry, const absl::Status& why);
   absl::Status Judge(Entry& entry);
   std::string WhyCopy(const Entry& entry, const Fingerprint& now);
@@ -158,7 +162,7 @@ class Mappings {
   uint32_t timeline_ = 0;
   size_t turn_ = 0;  // Which entry FindJob looks at first.
   Clock::time_point refreshed_{};
-  Clock::time_point listed_ = Clock::now();  // Fastpath's tables.
+  RecoverableTables recoverable_{records_};
 
   std::mutex look_mutex_;  // Taken before mutex_.
   Survey survey_;

@@ -103,7 +103,7 @@ std::vector<BindingPtr> Mappings::Live() {
   std::lock_guard lock(mutex_);
   std::vector<BindingPtr> live;
   for (const Entry& entry : entries_) {
-    const bool copied = entry.record.state == MappingRecord::State::kLive;
+    const bool copied = entry.record.state == MappingRecord::State::kLive && !entry.record.sweep;
     if (copied && entry.judged && entry.fits()) live.push_back(BindCopy(entry));
   }
   return live;

@@ -89,6 +89,12 @@ bool WaitRoom::WantsLook(std::chrono::milliseconds limit, const std::stop_token&
   });
 }
 
+bool WaitRoom::WantsExactLook() {
+  std::lock_guard lock(mutex_);
+  return std::ranges::any_of(
+      waiting_, [&](const auto& each) { return each.second.exact && looked_ < each.second.came; });
+}
+
 std::optional<Lsn> WaitRoom::first() const {
   const Lsn first = first_;
   return first == kNobody ? std::nullopt : std::optional(first);

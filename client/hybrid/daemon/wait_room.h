@@ -68,6 +68,8 @@ class WaitRoom {
   void Looked(Clock::time_point begun);
   // Waits until a request waits for another look. False: none did before `limit` or a stop.
   bool WantsLook(std::chrono::milliseconds limit, const std::stop_token& stop = {});
+  // Whether a request with `catalogue=1` waits for its look.
+  bool WantsExactLook();
   // While this is on, every request waits for up to a second for a look that begins after it.
   void LookEagerly(bool on) { eager_ = on; }
 

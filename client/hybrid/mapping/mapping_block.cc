@@ -264,6 +264,9 @@ absl::Status CheckBlock(const Mapping& mapping) {
     return refuse(mapping.place,
                   "leave and as are for mappings without attributes, which take every column");
   }
+  if (mapping.delete_ends_drafts && !mapping.seed_drafts) {
+    return refuse(mapping.place, "delete_ends_drafts needs seed_drafts = true");
+  }
   const auto in_key = [&](const AttributeRule& rule) {
     return std::any_of(mapping.key.begin(), mapping.key.end(),
                        [&](const KeyRule& key) { return key.attribute == rule.attribute; });
@@ -301,6 +304,7 @@ absl::StatusOr<Mapping> ReadMappingBlock(const TomlFile& file, const toml::table
        {"ttl", Ttl(file, mapping)},
        {"write_behind", Attributes(file, drafts)},
        {"seed_drafts", file.Flag(mapping.seed_drafts)},
+       {"delete_ends_drafts", file.Flag(mapping.delete_ends_drafts)},
        {"write_every_ms", Duration(file, kWriteEveryMinMs, mapping.write_every)},
        {"owed_limit_bytes", file.Integer(1, model::kOwedLimitBytes, mapping.owed_limit_bytes)},
        {"exists", NonEmptyName(file, mapping.exists)},

@@ -93,7 +93,8 @@ absl::Status Guards::Prepare(const std::string& table) {
         "only the owner of ", table,
         " can set its triggers. An administrator can run: ", std::string(foreign->text(0, 0))));
   }
-  if (absl::Status status = EnsureVersions(postgres_); !status.ok()) return status;  // The schema.
+  if (absl::Status status = kVersionsTable.Ensure(postgres_); !status.ok())
+    return status;  // The schema.
   return postgres_.Query(kRefuseFunction, "make the function of the triggers").status();
 }
 

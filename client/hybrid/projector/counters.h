@@ -7,6 +7,7 @@
 #include <cstdint>
 
 #include "client/hybrid/projector/notices.h"
+#include "client/hybrid/projector/stopped_mappings.h"
 #include "client/hybrid/wait/last_commits.h"
 
 namespace fastpath::hybrid {
@@ -15,6 +16,7 @@ struct Counters {
   using Count = std::atomic<uint64_t>;
   CommitNotes changes;
   Notices notices;
+  StoppedMappings stopped;
   Count rows{0};          // Row changes that Fastpath has.
   Count stale{0};         // Row changes that Fastpath had already, or a newer one.
   Count copied{0};        // Rows of backfills.

@@ -238,9 +238,20 @@ void Projector::RunTogether(const WorkPtr& work) {
         } else if (RowsAreAtFault(result.failure())) {  // The good rows appear one by one.
           for (const size_t index : work->to_write) RunOne(work, index);
         } else if (!retries_.closed()) {
-          retries_.Later(result.failure(), [this, work] { RunTogether(work); });
+          retries_.Later(result.failure(), [this, work] { RunAgain(work); });
         }
       });
+}
+
+void Projector::RunAgain(const WorkPtr& work) {
+  for (const size_t index : std::exchange(work->to_write, {})) {
+    if (IsStopped(work->changes[index])) {
+      Settle(work, index, /*whole=*/false);
+    } else {
+      work->to_write.push_back(index);
+    }
+  }
+  Run(work, work->changes.size());
 }
 
 void Projector::OnAnswer(const WorkPtr& work, size_t index, const ProjectAnswer& answer) {
@@ -265,6 +276,8 @@ void Projector::OnFailure(const WorkPtr& work, size_t index, const client::Failu
     OnAnswer(work, index, answer);
   } else if (Refuses(failure.code)) {
     Refuse(work, index, failure.message);
+  } else if (IsStopped(work->changes[index])) {
+    Settle(work, index, /*whole=*/false);
   } else {
     retries_.Later(failure, [this, work, index] { RunOne(work, index); });
   }
@@ -315,6 +328,7 @@ void Projector::Complete(const WorkPtr& work, size_t index, client::Projection r
     if (retries_.closed()) return;
     if (result.ok() || result.code() == api::TOO_OLD) return Seed(work, index, /*whole=*/true);
     if (Refuses(result.code())) return Refuse(work, index, result.message());
+    if (IsStopped(work->changes[index])) return Settle(work, index, /*whole=*/false);
     retries_.Later(result.failure(), [this, work, index, row = std::move(row)]() mutable {
       Complete(work, index, std::move(row));
     });

@@ -6,7 +6,7 @@
 //   TOO_LARGE, INVALID        sets the row aside (asides.h); the change has ended
 //   TOO_OLD                   Fastpath has forgotten whether the row was deleted since. The
 //                             change has ended as kTooOld
-//   anything else             tries again after a pause
+//   anything else             tries again after a pause, unless the mapping is stopped
 //
 // The item of a row that is set aside may have old values. So a change of such a row that leaves
 // values out first reads them again, and only a whole row removes a note.
@@ -109,6 +109,9 @@ class Projector {
   void Run(const WorkPtr& work, size_t index = 0);
   void ReadFirst(const WorkPtr& work, size_t index);
   void RunTogether(const WorkPtr& work);
+  bool IsStopped(const Change& change) const { return counters_.stopped.Has(change.row.source); }
+  // Ends the changes of stopped mappings, and writes the others.
+  void RunAgain(const WorkPtr& work);
   void RunOne(const WorkPtr& work, size_t index);
   void OnAnswer(const WorkPtr& work, size_t index, const client::ProjectAnswer& answer);
   void OnFailure(const WorkPtr& work, size_t index, const client::Failure& failure);

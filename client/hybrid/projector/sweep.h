@@ -1,6 +1,6 @@
 // Removes items whose rows disappeared without an event in the stream. It projects a deletion at a
 // given position onto every item of the table. Items with newer rows stay, and so do items that the
-// mapping never wrote.
+// mapping never wrote, unless it has to adopt them (state/adoptions.h).
 //
 // Threads: blocks; any.
 #pragma once
@@ -10,17 +10,17 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "client/client.h"
-#include "client/hybrid/mapping/mapping.h"
 #include "client/hybrid/postgres/position.h"
 #include "client/hybrid/projector/counters.h"
 #include "client/hybrid/projector/projector.h"
+#include "client/hybrid/rows/binding.h"
+#include "client/hybrid/state/records.h"
 
 namespace fastpath::hybrid {
 
 // Returns once all deletions have ended, and the notes of rows that were set aside before
 // `position` are gone. Cancelled: a stop was requested.
-absl::Status Sweep(client::Client& client, Projector& projector, const BoundMapping& mapping,
+absl::Status Sweep(Records& records, Projector& projector, const BindingPtr& binding,
                    const Position& position, Counters& counters, const std::stop_token& stop);
 
 // Removes the notes of the mapping's rows that were set aside before `before`: those rows are gone,

@@ -58,7 +58,8 @@ absl::Status MakeOrFit(client::Client& client, const Binding& mapping) {
   if (!there.ok()) {
     return ToStatus(there.failure(), absl::StrCat("look at the table ", wanted.name()));
   }
-  return Fit(client, mapping, wanted, *there);
+  const absl::Status open = CheckNotRestoring(*there);
+  return open.ok() ? Fit(client, mapping, wanted, *there) : open;
 }
 
 bool HasDraftsOf(const api::Table& table, const Mapping& mapping) {
@@ -148,6 +149,13 @@ absl::Status PrepareTarget(client::Client& client, const std::vector<BindingPtr>
     if (absl::Status status = SetDrafts(client, *ready, first, may); !status.ok()) return status;
   }
   return Protect(client, table, {protect.begin(), protect.end()}, may);
+}
+
+absl::Status CheckNotRestoring(const api::Table& table) {
+  if (table.restoring().empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat("the table ", table.name(),
+                   " of Fastpath is being restored. Its rows are copied afterwards"));
 }
 
 absl::StatusOr<bool> HasItems(client::Client& client, const std::string& table) {

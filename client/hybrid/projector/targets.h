@@ -19,11 +19,13 @@ namespace fastpath::hybrid {
 // `known`: the existing tables, so that a table that is ready costs no call.
 // The settings of a table that Fastpath leads stay as they are.
 // `current` fails if the mappings are out of date.
-// FailedPrecondition: the table exists with another key or TTL attribute, or Fastpath leads it.
+// FailedPrecondition: the table exists with another key or TTL attribute, is being restored, or
+// Fastpath leads it.
 absl::Status PrepareTarget(client::Client& client, const std::vector<BindingPtr>& mappings,
                            const std::vector<api::Table>& known = {},
                            const MayChange& current = nullptr);
 
+absl::Status CheckNotRestoring(const api::Table& table);  // FailedPrecondition.
 absl::StatusOr<bool> HasItems(client::Client& client, const std::string& table);
 
 }  // namespace fastpath::hybrid

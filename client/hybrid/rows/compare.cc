@@ -92,4 +92,16 @@ bool HasPartOfRow(const Mapping& mapping, const std::vector<std::string>& owned,
                      [&](const std::string& name) { return item.Find(name) != nullptr; });
 }
 
+bool ClaimsRow(const Mapping& mapping, const std::vector<std::string>& owned, const Item& item) {
+  return std::ranges::any_of(owned, [&](const std::string& name) {
+    return (mapping.protect || name == mapping.exists) && item.Find(name) != nullptr;
+  });
+}
+
+bool HasSeededDraft(const Mapping& mapping, const Item& item) {
+  return mapping.Seeds() && std::ranges::any_of(mapping.write_behind, [&](const auto& rule) {
+           return item.Find(rule.attribute) != nullptr;
+         });
+}
+
 }  // namespace fastpath::hybrid

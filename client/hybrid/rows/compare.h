@@ -46,5 +46,11 @@ std::vector<Difference> Compare(const Mapping& mapping, const std::vector<std::s
 // programs wrote it, or its row was deleted before.
 bool HasPartOfRow(const Mapping& mapping, const std::vector<std::string>& owned,
                   const client::Item& item);
+// Whether the item has a part of a row that programs do not write: a protected attribute, or the
+// mark of `exists`.
+bool ClaimsRow(const Mapping& mapping, const std::vector<std::string>& owned,
+               const client::Item& item);
+// Whether the item has a draft that would go with its row.
+bool HasSeededDraft(const Mapping& mapping, const client::Item& item);
 
 }  // namespace fastpath::hybrid

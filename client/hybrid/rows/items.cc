@@ -1,12 +1,10 @@
 #include "client/hybrid/rows/items.h"
 
-#include <condition_variable>
-#include <mutex>
-#include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/position.h"
+#include "client/hybrid/rows/launch.h"
 #include "client/hybrid/state/records.h"
 
 namespace fastpath::hybrid {
@@ -42,41 +40,35 @@ absl::StatusOr<std::vector<client::BatchItem>> ReadItems(client::Client& client,
   return items;
 }
 
-// Asked by a row that changes nothing: older than every position that there is, and without
-// attributes. STALE: the item remembers the mapping. TOO_OLD: it does not, and the floor, which is
-// raised before, keeps the row from being taken.
-absl::StatusOr<std::vector<RowKey>> ItemOrigin::Written(std::vector<RowKey> keys) {
-  const std::string& source = binding_->name();
-  const std::string oldest = Position{}.Encode();
+// The probe is a deletion that changes nothing: it owns no attributes, and is older than every row.
+// A fence answers STALE. Without one, the floor answers TOO_OLD.
+absl::StatusOr<std::vector<FenceFacts>> ProbeFences(client::Client& client,
+                                                    const std::string& source,
+                                                    const std::vector<client::Key>& keys) {
+  std::vector<Pending<ProjectAnswer>> probes;
+  for (const client::Key& key : keys) {
+    probes.push_back(Launch(client.Project(
+        {.key = key, .source = source, .position = Position{}.Encode(), .gone = true})));
+  }
+  std::vector<FenceFacts> fences;
+  for (Pending<ProjectAnswer>& probe : probes) {
+    const Result<ProjectAnswer> answer = probe.get();
+    if (!answer.ok() && answer.code() != api::TOO_OLD) {
+      return ToStatus(answer.failure(), "find the source of an item");
+    }
+    fences.push_back(answer.ok() ? FenceFacts{answer->stale, answer->cut} : FenceFacts());
+  }
+  return fences;
+}
+
+absl::StatusOr<std::vector<FenceFacts>> ItemOrigin::Fences(const std::vector<client::Key>& keys) {
   if (!floor_raised_ && !keys.empty()) {
-    const std::string& table = binding_->mapping.mapping().into;
-    const auto raised = client_.RaiseFloor(table, source, oldest).Wait();
+    const std::string& table = keys.front().table;
+    const auto raised = client_.RaiseFloor(table, source_, Position{}.Encode()).Wait();
     if (!raised.ok()) return ToStatus(raised.failure(), absl::StrCat("look at the table ", table));
     floor_raised_ = true;
   }
-  std::mutex mutex;
-  std::condition_variable all_answered;
-  std::vector<std::optional<Result<ProjectAnswer>>> answers(keys.size());
-  size_t unanswered = keys.size();
-  for (size_t i = 0; i < keys.size(); ++i) {
-    client_.Project({keys[i].item, source, oldest}).Then([&, i](Result<ProjectAnswer> answer) {
-      std::lock_guard lock(mutex);
-      answers[i] = std::move(answer);
-      if (--unanswered == 0) all_answered.notify_one();
-    });
-  }
-  {
-    std::unique_lock lock(mutex);
-    all_answered.wait(lock, [&] { return unanswered == 0; });
-  }
-  std::vector<RowKey> written;
-  for (size_t i = 0; i < keys.size(); ++i) {
-    const Result<ProjectAnswer>& answer = *answers[i];
-    if (answer.code() == api::TOO_OLD) continue;
-    if (!answer.ok()) return ToStatus(answer.failure(), "find the source of an item");
-    written.push_back(std::move(keys[i]));
-  }
-  return written;
+  return ProbeFences(client_, source_, keys);
 }
 
 }  // namespace fastpath::hybrid

@@ -19,19 +19,28 @@ namespace fastpath::hybrid {
 absl::StatusOr<std::vector<client::BatchItem>> ReadItems(client::Client& client,
                                                          const std::vector<RowKey>& keys);
 
+struct FenceFacts {
+  bool exists = false;  // The source has written the item.
+  uint64_t cut = 0;     // As ProjectAnswer's.
+};
+// Asks all items at once. Requires that each has a fence of the source, or that the source has a
+// floor.
+absl::StatusOr<std::vector<FenceFacts>> ProbeFences(client::Client& client,
+                                                    const std::string& source,
+                                                    const std::vector<client::Key>& keys);
+
 // Distinguishes items that a mapping wrote from similar items written directly to Fastpath.
 class ItemOrigin {
  public:
-  ItemOrigin(client::Client& client, BindingPtr binding)
-      : client_(client), binding_(std::move(binding)) {}
+  ItemOrigin(client::Client& client, std::string source)
+      : client_(client), source_(std::move(source)) {}
 
-  // Returns the keys whose items the mapping has ever written. Takes at most
-  // client::kBatchGetLimit.
-  absl::StatusOr<std::vector<RowKey>> Written(std::vector<RowKey> keys);
+  // As ProbeFences, for any items of one table.
+  absl::StatusOr<std::vector<FenceFacts>> Fences(const std::vector<client::Key>& keys);
 
  private:
   client::Client& client_;
-  const BindingPtr binding_;
+  const std::string source_;
   bool floor_raised_ = false;
 };
 

@@ -12,9 +12,11 @@
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/copy_rows.h"
 #include "client/hybrid/projector/query_rows.h"
+#include "client/hybrid/projector/restores.h"
 #include "client/hybrid/projector/sweep.h"
 #include "client/hybrid/projector/targets.h"
 #include "client/hybrid/rows/binding.h"
+#include "client/hybrid/state/adoptions.h"
 #include "client/hybrid/verify/pages.h"
 #include "client/hybrid/verify/view.h"
 
@@ -78,8 +80,7 @@ absl::StatusOr<Loaded> Loader::Load(const Mapping& mapping,
   }
   if (status.ok()) status = WaitForAll(projector_, stop_);
   if (status.ok() && source.again) {
-    status =
-        Sweep(*client_, projector_, source.binding->mapping, source.position, counters_, stop_);
+    status = Sweep(records_, projector_, source.binding, source.position, counters_, stop_);
   } else if (status.ok()) {
     status = DropNotes(projector_, mapping.name, source.position, stop_);
   }
@@ -98,7 +99,12 @@ absl::Status Loader::Open(const Mapping& mapping) {
                      ", and has what is newer; `fastpath-pair backfill ", mapping.name,
                      "` copies its rows again"));
   }
-  return projector_.Open();
+  const absl::StatusOr<bool> restored =
+      CameBackWithoutFences(*client_, mapping.into, /*filled=*/false);
+  const absl::Status noted = restored.value_or(false)
+                                 ? NoteAdoption(records_, mapping.name, {.restored = true})
+                                 : restored.status();
+  return noted.ok() ? projector_.Open() : noted;
 }
 
 absl::Status Loader::Attempt(const Mapping& mapping, Source& source, const Tell& tell) {

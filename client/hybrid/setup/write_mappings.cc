@@ -68,7 +68,7 @@ class Writer {
     absl::StrAppend(&text_, "\n[[mapping]]\nname = ", TomlText(name),
                     "\nfrom = ", TomlText(SourceText(table)), "\n");
     AddKey(table);
-    text_ += "seed_drafts = true\n";
+    text_ += "seed_drafts = true\ndelete_ends_drafts = true\n";
     const TableInfo rest = LeaveSecrets(table);
     AddForms(rest);
     AddComments(rest);
@@ -78,7 +78,9 @@ class Writer {
     std::string text =
         "# Every column becomes an attribute of its name. `leave = [\"column\"]` leaves one out;\n"
         "# `attributes = { total = \"total\" }` lists the ones to take instead.\n"
-        "# With `seed_drafts`, a column that you name in `write_behind` starts from its value.\n" +
+        "# With `seed_drafts`, a column that you name in `write_behind` starts from its value.\n"
+        "# With `delete_ends_drafts`, a deleted row's drafts do not go to the next row of its "
+        "key.\n" +
         text_;
     if (!left_out_.empty()) text += "\n# Left out:\n" + left_out_;
     return text;

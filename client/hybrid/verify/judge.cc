@@ -12,10 +12,10 @@
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/projector/notes.h"
 #include "client/hybrid/projector/snapshot.h"
-#include "client/hybrid/rows/items.h"
 #include "client/hybrid/wait/request.h"
 #include "client/hybrid/workers/stop.h"
 #include "client/hybrid/workers/worker.h"
+#include "partition/model/seed.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -112,10 +112,17 @@ absl::Status VerifyJudge::Settle(Postgres& postgres, std::vector<RowKey> keys) {
   return absl::OkStatus();
 }
 
+bool VerifyJudge::HasOnlyDrafts(const client::BatchItem& item) const {
+  const BoundMapping& rules = binding_->mapping;
+  return options_.drafts && item.item && HasSeededDraft(rules.mapping(), *item.item) &&
+         !HasPartOfRow(rules.mapping(), rules.owned(), *item.item);
+}
+
 std::vector<Difference> VerifyJudge::Differences(const FoundRow* row,
                                                  const client::BatchItem& item) const {
   if (row != nullptr && row->shared) return {{Difference::Kind::kShared}};
   if (row != nullptr && !row->fits) return {};  // The item stays as its last good row was.
+  if (row == nullptr && HasOnlyDrafts(item)) return {{Difference::Kind::kExtra}};
   return Compare(binding_->mapping.mapping(), binding_->mapping.owned(),
                  row == nullptr ? nullptr : &row->item, item.item ? &*item.item : nullptr, NowS());
 }
@@ -230,12 +237,32 @@ absl::Status VerifyJudge::NoteStamps(Suspects& suspects) {
     if (!items.ok()) return items.status();
     for (size_t i = 0; i < piece.size(); ++i) {
       piece[i].stamp = (*items)[i].version;
+      piece[i].only_drafts = HasOnlyDrafts((*items)[i]);
       noted.push_back(std::move(piece[i]));
     }
     return absl::OkStatus();
   });
   suspects = std::move(noted);
   return status;
+}
+
+// It runs after the versions are noted, and before the snapshot. So the snapshot has the row that
+// took a draft which is no longer owed.
+absl::Status VerifyJudge::DropAwaitingRows(Postgres& postgres, Suspects& suspects) {
+  for (Suspect& suspect : std::exchange(suspects, {})) {
+    if (suspect.only_drafts) {
+      const auto owed = client_.GetOwed(suspect.key.item).Wait();
+      if (!owed.ok()) return ToStatus(owed.failure(), "read an owed row");
+      if (*owed) {
+        std::vector<RowKey> keys = {suspect.key};
+        const absl::StatusOr<FoundRows> rows = reader_.Find(postgres, keys);
+        if (!rows.ok()) return rows.status();
+        if (rows->empty()) continue;
+      }
+    }
+    suspects.push_back(std::move(suspect));
+  }
+  return absl::OkStatus();
 }
 
 absl::Status VerifyJudge::WithSnapshot(absl::FunctionRef<absl::Status(Snapshot&)> use) {
@@ -278,6 +305,8 @@ absl::Status VerifyJudge::WaitUntilServed(Lsn position) {
 
 absl::Status VerifyJudge::JudgeOnce(Postgres& postgres, Suspects& suspects) {
   if (absl::Status status = NoteStamps(suspects); !status.ok()) return status;
+  if (absl::Status status = DropAwaitingRows(postgres, suspects); !status.ok()) return status;
+  if (suspects.empty()) return absl::OkStatus();
   Suspects left;
   const absl::Status status = WithSnapshot([&](Snapshot& snapshot) {
     return InPieces(suspects, [&](Suspects piece) {
@@ -312,7 +341,8 @@ absl::StatusOr<VerifyJudge::Suspects> VerifyJudge::JudgeIn(Postgres& postgres, S
     }
     bool certain = item.item ? item.version == few[i].stamp : row->version == few[i].row;
     if (certain && options_.repair) {
-      const absl::StatusOr<bool> judged = Repair(row, snapshot.position, finding);
+      const absl::StatusOr<bool> judged = row == nullptr ? Remove(item, snapshot.position, finding)
+                                                         : Repair(row, snapshot.position, finding);
       if (!judged.ok()) return judged.status();
       certain = *judged;
     }
@@ -335,6 +365,10 @@ absl::StatusOr<bool> VerifyJudge::Repair(const FoundRow* row, const Position& po
   const client::Result<client::ProjectAnswer> answer = client_.Project(right).Wait();
   if (answer.ok()) {
     finding.repaired = !answer->stale;
+    if (right.gone && answer->version != 0 && binding_->mapping.mapping().Seeds()) {
+      const absl::StatusOr<bool> removed = RemoveDrafts(finding.item, answer->version);
+      if (!removed.ok()) return removed;
+    }
     return finding.repaired;
   }
   switch (answer.code()) {
@@ -347,6 +381,34 @@ absl::StatusOr<bool> VerifyJudge::Repair(const FoundRow* row, const Position& po
     default:
       return ToStatus(answer.failure(), "repair an item");
   }
+}
+
+absl::StatusOr<bool> VerifyJudge::Remove(const client::BatchItem& item, const Position& position,
+                                         Finding& finding) {
+  const bool only_drafts = HasOnlyDrafts(item);
+  if (!options_.repair_all) {
+    const absl::StatusOr<std::vector<FenceFacts>> fences = origin_.Fences({finding.item});
+    if (!fences.ok()) return fences.status();
+    if (only_drafts || !fences->front().exists) {
+      finding.problem = "a program may have written it, so only `verify --repair` removes it";
+      return true;
+    }
+  }
+  if (!only_drafts) return Repair(nullptr, position, finding);
+  absl::StatusOr<bool> removed = RemoveDrafts(finding.item, item.version);
+  finding.repaired = removed.value_or(false);
+  return removed;
+}
+
+absl::StatusOr<bool> VerifyJudge::RemoveDrafts(const client::Key& key, uint64_t version) {
+  client::Projection seed{key, model::kSeedSource, model::SeedPosition(version)};
+  seed.gone = true;
+  for (const AttributeRule& rule : binding_->mapping.mapping().write_behind) {
+    seed.owned.push_back(rule.attribute);
+  }
+  const client::Result<client::ProjectAnswer> answer = client_.Project(seed).Wait();
+  if (!answer.ok()) return ToStatus(answer.failure(), "remove the drafts of a deleted row");
+  return !answer->stale;
 }
 
 absl::Status VerifyJudge::Pause(milliseconds pause) const {

@@ -32,6 +32,7 @@
 #include "client/client.h"
 #include "client/hybrid/postgres/postgres.h"
 #include "client/hybrid/rows/compare.h"
+#include "client/hybrid/rows/items.h"
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/verify/rows.h"
 #include "client/hybrid/verify/view.h"
@@ -49,7 +50,11 @@ struct Finding {
 struct VerifyJudgeOptions {
   PostgresOptions postgres;  // Its `stop_token` also ends the pauses.
   bool repair = false;
-  TableView view;  // Read before the mapping was bound.
+  TableView view;       // Read before the mapping was bound.
+  bool drafts = false;  // Seeded drafts without a row are a difference, unless they are owed.
+  // A repair also removes such drafts, and items without the mapping's fence. They may be the only
+  // copy of a program's data, so the background verifier does not.
+  bool repair_all = false;
 };
 
 class VerifyJudge {
@@ -79,8 +84,9 @@ class VerifyJudge {
  private:
   struct Suspect {
     RowKey key;
-    uint64_t stamp = 0;  // The item's version before the snapshot. 0: there was no item.
-    std::string row;     // If there was no item: the version of the row in the last snapshot.
+    uint64_t stamp = 0;        // The item's version before the snapshot. 0: there was no item.
+    std::string row;           // If there was no item: the version of the row in the last snapshot.
+    bool only_drafts = false;  // As HasOnlyDrafts, at the version `stamp`.
   };
   struct Snapshot {
     Postgres& postgres;
@@ -99,6 +105,14 @@ class VerifyJudge {
   absl::StatusOr<Suspects> JudgeIn(Postgres& postgres, Snapshot& snapshot, Suspects few);
   // False: Fastpath has something newer than the snapshot.
   absl::StatusOr<bool> Repair(const FoundRow* row, const Position& position, Finding& finding);
+  // The same for an item without a row.
+  absl::StatusOr<bool> Remove(const client::BatchItem& item, const Position& position,
+                              Finding& finding);
+  // False: the item no longer has this version.
+  absl::StatusOr<bool> RemoveDrafts(const client::Key& key, uint64_t version);
+  bool HasOnlyDrafts(const client::BatchItem& item) const;
+  // Leaves out the items whose drafts are owed to a row that does not exist.
+  absl::Status DropAwaitingRows(Postgres& postgres, Suspects& suspects);
   std::vector<Difference> Differences(const FoundRow* row, const client::BatchItem& item) const;
   // Returns those that still differ; with `last`, it tells them.
   absl::StatusOr<Suspects> LookBehind(Postgres& postgres, Suspects few, bool last);
@@ -112,6 +126,7 @@ class VerifyJudge {
   const RowReader& reader_;
   Tell tell_;
   MappingRecord& copy_;
+  ItemOrigin origin_{client_, binding_->name()};
   bool gave_way_ = false;
   uint64_t undecided_ = 0;
 };

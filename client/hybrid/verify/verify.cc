@@ -14,6 +14,7 @@
 #include "client/hybrid/postgres/catalog.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/rows/items.h"
+#include "client/hybrid/state/adoptions.h"
 #include "client/hybrid/verify/view.h"
 #include "client/hybrid/workers/stop.h"
 #include "client/hybrid/workers/throttle.h"
@@ -107,6 +108,7 @@ struct Verifier::Pass {
   VerifyTotals& totals;
   bool repair = false;
   bool at_rest = false;  // Every difference is told at once.
+  bool drafts = false;   // As VerifyJudgeOptions'.
   Clock::time_point until = Clock::time_point::max();
   MappingRecord copy = {};
   VerifyPlace place = {};
@@ -138,6 +140,9 @@ struct Verifier::Work {
   const RowReader& reader;
   VerifyJudge& judge;
   ItemOrigin origin;
+  // The keys of the current page whose items are the mapping's even without a fence.
+  absl::flat_hash_set<std::string> claimed = {};
+  std::optional<bool> shared = {};  // Another pair writes the table. Nothing: not asked yet.
 };
 
 absl::Status Verifier::Connect() {
@@ -173,9 +178,11 @@ absl::Status Verifier::Attempt(Pass& pass, Comparison compare, bool& again) {
     pass.unfit_rows = 0;
   }
   const RowReader reader(*binding, keys);
-  VerifyJudge judge({options_.postgres, pass.repair, *view}, client_, records_, *binding, reader,
-                    pass.copy, [&pass](const Finding& finding) { pass.TellOnce(finding); });
-  Work work{pass, *view, source->rows, (*binding)->mapping, reader, judge, {client_, *binding}};
+  VerifyJudge judge({options_.postgres, pass.repair, *view, pass.drafts, options_.repair}, client_,
+                    records_, *binding, reader, pass.copy,
+                    [&pass](const Finding& finding) { pass.TellOnce(finding); });
+  Work work{
+      pass, *view, source->rows, (*binding)->mapping, reader, judge, {client_, pass.mapping.name}};
   const absl::Status status = compare(work);
   pass.totals.undecided += judge.undecided();
   again = judge.gave_way();
@@ -216,7 +223,11 @@ absl::Status Verifier::Run(const Mapping& mapping, VerifyReport& report, VerifyT
   const auto tell = [&](const Finding& finding) { report.Tell(mapping, finding); };
   const uint64_t others = report.left();
   const uint64_t drifts = report.drifts();
-  Pass pass{.mapping = mapping, .tell = tell, .totals = totals, .repair = options_.repair};
+  Pass pass{.mapping = mapping,
+            .tell = tell,
+            .totals = totals,
+            .repair = options_.repair,
+            .drafts = true};
   const absl::Status status = Persist(pass, [&](Work& work) { return CompareAll(work); });
   totals.rows += pass.place.rows;
   totals.unfit += pass.unfit_rows;
@@ -230,6 +241,7 @@ absl::Status Verifier::RunTurn(const Mapping& mapping, VerifyTurn& turn, Tell te
             .tell = tell,
             .totals = totals,
             .repair = turn.repair,
+            .drafts = true,
             .until = Clock::now() + turn.length,
             .copy = turn.copy,
             .place = turn.place};
@@ -382,10 +394,16 @@ absl::Status Verifier::CompareItems(Work& work) {
         client_.Scan(pass.mapping.into, scan.StartAfter(pass.place.last_item)).Wait();
     if (!page.ok()) return ToStatus(page.failure(), absl::StrCat("scan ", pass.mapping.into));
     std::vector<RowKey> keys;
+    work.claimed.clear();
     for (const client::Item& item : page->items) {
-      if (!HasPartOfRow(pass.mapping, work.mapping.owned(), item)) continue;
-      if (std::optional<RowKey> key = work.reader.keys().Read(item))
-        keys.push_back(*std::move(key));
+      const bool part = HasPartOfRow(pass.mapping, work.mapping.owned(), item);
+      const bool claims = part ? ClaimsRow(pass.mapping, work.mapping.owned(), item)
+                               : pass.drafts && HasSeededDraft(pass.mapping, item);
+      if (!part && !claims) continue;
+      std::optional<RowKey> key = work.reader.keys().Read(item);
+      if (!key) continue;
+      if (claims) work.claimed.insert(KeyBytes(key->item));
+      keys.push_back(*std::move(key));
     }
     absl::Status status = AddWithoutRow(work, std::move(keys));
     if (!status.ok()) return status;
@@ -418,10 +436,27 @@ absl::Status Verifier::AddWithoutRow(Work& work, std::vector<RowKey> keys) {
     for (const RowKey& key : shared) findings.push_back({key.item, {{Difference::Kind::kShared}}});
     return TellAtRest(work, findings);
   }
-  absl::StatusOr<std::vector<RowKey>> written = work.origin.Written(std::move(gone));
-  if (!written.ok()) return written.status();
-  std::move(written->begin(), written->end(), std::back_inserter(work.pass.suspects));
   std::move(shared.begin(), shared.end(), std::back_inserter(work.pass.suspects));
+  return AddOwn(work, std::move(gone));
+}
+
+absl::Status Verifier::AddOwn(Work& work, std::vector<RowKey> keys) {
+  std::vector<client::Key> items;
+  for (const RowKey& key : keys) items.push_back(key.item);
+  const absl::StatusOr<std::vector<FenceFacts>> fences = work.origin.Fences(items);
+  if (!fences.ok()) return fences.status();
+  for (size_t i = 0; i < keys.size(); ++i) {
+    if (!(*fences)[i].exists) {
+      if (!work.claimed.contains(KeyBytes(items[i]))) continue;
+      if (!work.shared) {
+        const absl::StatusOr<bool> shared = OtherPairWrites(records_, work.pass.mapping.into);
+        if (!shared.ok()) return shared.status();
+        work.shared = *shared;
+      }
+      if (*work.shared) continue;
+    }
+    work.pass.suspects.push_back(std::move(keys[i]));
+  }
   return absl::OkStatus();
 }
 

@@ -112,6 +112,8 @@ class Verifier {
   absl::Status CompareItems(Work& work);
   // Adds those of the items' keys to the suspects that have no row now, or several.
   absl::Status AddWithoutRow(Work& work, std::vector<RowKey> keys);
+  // Makes suspects of those items without a row that belong to the mapping.
+  absl::Status AddOwn(Work& work, std::vector<RowKey> keys);
   absl::Status TellAtRest(Work& work, const std::vector<Finding>& findings);
   // Saves the result for the metrics. A sample without differences does not clear earlier ones.
   absl::Status Note(const Mapping& mapping, const MappingRecord& copy, uint64_t differences,

@@ -1,17 +1,19 @@
 #include "client/hybrid/write_behind/check_drafts.h"
 
+#include <algorithm>
 #include <string>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/write_behind/ended_table.h"
 #include "client/hybrid/write_behind/write_rows.h"
 
 namespace fastpath::hybrid {
 namespace {
 
 constexpr char kNoPrivilege[] = "42501";
-// The role, and whether it can make the table of versions.
+// The role, and whether it can make its own tables.
 constexpr char kWriterRoleQuery[] = R"(
 SELECT current_user, coalesce(has_schema_privilege(to_regnamespace('fastpath_pair'), 'CREATE'),
                               has_database_privilege(current_database(), 'CREATE')))";
@@ -38,21 +40,21 @@ absl::Status CheckDraftColumns(Postgres& postgres, const Mapping& mapping, const
   return absl::OkStatus();
 }
 
-absl::Status CheckVersionRights(Postgres& postgres, const std::string& role, bool may_create,
-                                Readiness& found) {
-  const absl::StatusOr<bool> there = HasVersions(postgres);
+absl::Status CheckOwnTable(Postgres& postgres, const OwnTable& table, const std::string& role,
+                           bool may_create, Readiness& found) {
+  const std::string name = absl::StrCat("fastpath_pair.", table.name);
+  const absl::StatusOr<bool> there = table.Exists(postgres);
   if (!there.ok()) return there.status();
-  if (*there ? CheckVersions(postgres).ok() : may_create) {
-    found.fine.emplace_back("the pair can keep the versions of drafts in fastpath_pair.versions");
+  if (*there ? table.Check(postgres).ok() : may_create) {
+    found.fine.push_back(absl::StrCat("the pair can keep ", table.contents, " in ", name));
     return absl::OkStatus();
   }
   const std::string to = absl::StrCat(" TO ", Postgres::QuoteName(role), ";");
   found.lacks.push_back(
       {.what = absl::StrCat("the role ", role, " may not ", *there ? "write" : "make",
-                            " the table fastpath_pair.versions"),
-       .sql =
-           absl::StrCat(*there ? "" : VersionsSql() + "\n", "GRANT USAGE ON SCHEMA fastpath_pair",
-                        to, " GRANT SELECT, INSERT, UPDATE ON fastpath_pair.versions", to)});
+                            " the table ", name),
+       .sql = absl::StrCat(*there ? "" : table.Sql() + "\n", "GRANT USAGE ON SCHEMA fastpath_pair",
+                           to, " GRANT ", table.privileges, " ON ", name, to)});
   return absl::OkStatus();
 }
 
@@ -73,10 +75,19 @@ absl::Status CheckDrafts(Postgres& postgres, const std::vector<Mapping>& mapping
                                          " 1` on an item without the draft writes 1 over the "
                                          "column's value: add seed_drafts = true to the mapping"));
     }
+    if (!mapping.delete_ends_drafts) {
+      found.notes.push_back(
+          absl::StrCat("an unwritten draft of ", mapping.name,
+                       " outlives the DELETE of its row, and overwrites ",
+                       "the next row with that key: add delete_ends_drafts = true to the mapping"));
+    }
     if (absl::Status status = CheckDraftColumns(postgres, mapping, role, found); !status.ok())
       return status;
   }
-  return CheckVersionRights(postgres, role, facts->truth(0, 1), found);
+  const bool may_create = facts->truth(0, 1);
+  absl::Status status = CheckOwnTable(postgres, kVersionsTable, role, may_create, found);
+  if (!status.ok() || std::ranges::none_of(mappings, &Mapping::EndsDrafts)) return status;
+  return CheckOwnTable(postgres, kEndedTable, role, may_create, found);
 }
 
 }  // namespace fastpath::hybrid

@@ -79,7 +79,7 @@ class Halving {
   absl::Status Recover() {
     absl::Status status = Run("ROLLBACK");
     if (!status.ok() || std::exchange(checked_, true)) return status;
-    status = CheckVersions(postgres_);
+    status = kVersionsTable.Check(postgres_);
     return status.ok() ? CheckWritable(postgres_, table_, led_) : status;
   }
 
@@ -95,7 +95,7 @@ class Halving {
 absl::StatusOr<Postgres> ConnectForWriting(const PostgresOptions& options) {
   absl::StatusOr<Postgres> postgres = Postgres::Connect(options);
   if (!postgres.ok()) return postgres;
-  absl::Status status = EnsureVersions(*postgres);
+  absl::Status status = kVersionsTable.Ensure(*postgres);
   if (status.ok())
     status = postgres->Query(kWriterSettings, "prepare the connection for writing").status();
   if (!status.ok()) return status;

@@ -45,19 +45,20 @@ absl::StatusOr<std::vector<std::string>> EndDrafts(client::Client& client,
 absl::Status ForgetVersions(Postgres& postgres, const std::vector<Mapping>& mappings) {
   // An administrator may have made the table, or the role of another pair.
   const absl::StatusOr<Rows> own = postgres.Query(
-      "SELECT FROM pg_catalog.pg_tables WHERE schemaname = 'fastpath_pair' AND tablename = "
-      "'versions' "
-      "AND pg_catalog.pg_has_role(tableowner, 'USAGE')",
+      "SELECT tablename FROM pg_catalog.pg_tables WHERE schemaname = 'fastpath_pair' "
+      "AND tablename IN ('versions', 'ended') AND pg_catalog.pg_has_role(tableowner, 'USAGE')",
       "look for the table fastpath_pair.versions");
   if (!own.ok() || own->size() == 0) return own.status();
   std::string targets = "NULL";
   for (const Mapping& mapping : mappings)
     absl::StrAppend(&targets, ", ", postgres.Quote(mapping.into), ", ",
                     postgres.Quote(HistoryTarget(mapping.into)));
-  return postgres
-      .Query(absl::StrCat("DELETE FROM fastpath_pair.versions WHERE target IN (", targets, ")"),
-             "delete the versions of drafts")
-      .status();
+  std::string sql;
+  for (int i = 0; i < own->size(); ++i) {
+    absl::StrAppend(&sql, "DELETE FROM fastpath_pair.", std::string(own->text(i, 0)),
+                    " WHERE target IN (", targets, ");");
+  }
+  return postgres.Query(sql, "delete the versions of drafts").status();
 }
 
 }  // namespace fastpath::hybrid

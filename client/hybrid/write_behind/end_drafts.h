@@ -19,8 +19,8 @@ namespace fastpath::hybrid {
 absl::StatusOr<std::vector<std::string>> EndDrafts(client::Client& client,
                                                    const std::vector<Mapping>& mappings);
 
-// Deletes the versions of these mappings' items, if the role owns their table. The table stays:
-// other pairs may use it.
+// Deletes the versions and ended drafts of these mappings, if the role owns their tables. The
+// tables stay: other pairs may use them.
 absl::Status ForgetVersions(Postgres& postgres, const std::vector<Mapping>& mappings);
 
 }  // namespace fastpath::hybrid

@@ -6,9 +6,9 @@
 #include <optional>
 #include <utility>
 
+#include "client/hybrid/rows/launch.h"
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/write_behind/commit_rows.h"
-#include "client/hybrid/write_behind/launch.h"
 
 namespace fastpath::hybrid {
 namespace {

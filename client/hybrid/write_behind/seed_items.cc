@@ -8,9 +8,10 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/reread.h"
+#include "client/hybrid/rows/launch.h"
 #include "client/hybrid/state/records.h"
-#include "client/hybrid/write_behind/launch.h"
 #include "client/hybrid/write_behind/row_statements.h"
+#include "client/hybrid/write_behind/settle_deleted.h"
 #include "partition/model/seed.h"
 
 namespace fastpath::hybrid {
@@ -44,11 +45,12 @@ class Seeding {
   }
 
   absl::StatusOr<std::vector<SeedOutcome>> Run() && {
-    for (const auto step : {&Seeding::ReadItems, &Seeding::ReadOwed, &Seeding::KeepSeen,
-                            &Seeding::Lock, &Seeding::ReadRows, &Seeding::Write}) {
+    for (const auto step :
+         {&Seeding::ReadItems, &Seeding::ReadOwed, &Seeding::KeepSeen, &Seeding::Settle,
+          &Seeding::Lock, &Seeding::ReadRows, &Seeding::Write}) {
       if (open_.empty()) break;
       if (absl::Status status = (this->*step)(); !status.ok()) return status;
-      std::erase_if(open_, [](const Open& item) { return item.fields.empty(); });
+      std::erase_if(open_, [](const Open& item) { return item.fields.empty() && !item.may_end; });
     }
     if (!locked_) return std::move(outcomes_);
     const absl::StatusOr<Rows> ended = postgres_.Query("ROLLBACK", "unlock the versions of drafts");
@@ -65,6 +67,20 @@ class Seeding {
     uint64_t version = 0;
     std::vector<const EntityTable::Field*> fields = {};  // The drafts that may need a change.
     std::optional<Row> row = {};
+    bool may_end = false;  // Its owed row may end, even if the item has expired.
+    std::optional<LeftDrafts> left = {};
+
+    void Skip(const client::OwedRow& owed) {
+      std::erase_if(fields, [&](const EntityTable::Field* field) {
+        return owed.values.Find(field->attribute) != nullptr ||
+               absl::c_linear_search(owed.removed, field->attribute);
+      });
+    }
+    void TryAgain() {
+      outcome->kind = SeedOutcome::Kind::kUnseen;
+      fields.clear();
+      may_end = false;
+    }
   };
 
   void ChooseFields(Open& item) const {
@@ -74,6 +90,7 @@ class Seeding {
     for (size_t i = 0; i < texts->size(); ++i)
       item.key[table_.key_columns()[i]] = Datum::Of((*texts)[i]);
     const bool gone = item.request->gone;
+    item.may_end = gone && table_.mapping().EndsDrafts();
     const bool replaces =
         guard_ == SeedGuard::kItemVersion && (gone || item.request->cause.inserted);
     for (const EntityTable::Field& field : table_.fields()) {
@@ -92,9 +109,10 @@ class Seeding {
     for (const Open& item : open_) reads.push_back(Launch(client_.Get(item.request->key, options)));
     for (size_t i = 0; i < open_.size(); ++i) {
       client::Result<client::GetAnswer> got = reads[i].get();
+      if (got.code() == api::TABLE_NOT_FOUND) continue;  // Its successor gets a copy.
       if (!got.ok()) return Later(got.failure(), "read the drafts of an item");
-      if (!got->item) continue;
-      open_[i].drafts = *std::move(got->item);
+      if (!got->item && !open_[i].request->gone) continue;
+      open_[i].drafts = std::move(got->item).value_or(client::Item());
       open_[i].version = got->version;
       ChooseFields(open_[i]);
     }
@@ -108,11 +126,14 @@ class Seeding {
     for (size_t i = 0; i < open_.size(); ++i) {
       const client::Result<std::optional<client::OwedRow>> owed = reads[i].get();
       if (!owed.ok()) return Later(owed.failure(), "read an owed row");
-      if (!*owed) continue;
-      std::erase_if(open_[i].fields, [&](const EntityTable::Field* field) {
-        return (*owed)->values.Find(field->attribute) != nullptr ||
-               absl::c_linear_search((*owed)->removed, field->attribute);
-      });
+      Open& item = open_[i];
+      if (!*owed) {
+        item.may_end = false;
+      } else if (item.request->gone || item.request->cause.inserted) {
+        item.left = {**owed, item.key, item.version, item.may_end};
+      } else {
+        item.Skip(**owed);
+      }
     }
     return absl::OkStatus();
   }
@@ -124,16 +145,31 @@ class Seeding {
     if (!now.ok()) return now.status();
     for (Open& item : open_) {
       const uint32_t transaction = item.request->cause.transaction;
-      if (transaction == 0 || Sees(now->text(0, 0), transaction)) continue;
-      item.outcome->kind = SeedOutcome::Kind::kUnseen;
-      item.fields.clear();
+      if (transaction != 0 && !Sees(now->text(0, 0), transaction)) item.TryAgain();
     }
     return absl::OkStatus();
   }
 
+  // A receipt is ignored after a newer save. That save also makes the seed stale.
+  absl::Status Settle() {
+    std::vector<LeftDrafts*> left;
+    for (Open& item : open_) {
+      if (item.left) left.push_back(&*item.left);
+    }
+    absl::Status status =
+        SettleDeleted(client_, postgres_, table_, std::move(left), kSeedCallLimit);
+    for (Open& item : open_) {
+      item.may_end = false;
+      if (!item.left) continue;
+      if (item.left->fate == LeftDrafts::Fate::kOwed) item.Skip(item.left->owed);
+      if (item.left->fate == LeftDrafts::Fate::kLocked) item.TryAgain();
+    }
+    return status;
+  }
+
   absl::Status Lock() {
     if (guard_ != SeedGuard::kLock) return absl::OkStatus();
-    const absl::StatusOr<bool> written_behind = HasVersions(postgres_);
+    const absl::StatusOr<bool> written_behind = kVersionsTable.Exists(postgres_);
     if (!written_behind.ok() || !*written_behind) return written_behind.status();
     std::vector<client::OwedRow> items;
     for (const Open& item : open_) items.push_back({.key = item.request->key});

@@ -4,7 +4,7 @@
 // written behind already, and would bring the draft back. So each seed takes four steps:
 //
 //   1. read the item and its version
-//   2. read its owed row: the drafts in it are left alone
+//   2. read its owed row: the drafts in it are left alone, unless settle_deleted.h settles it
 //   3. read the row, which has the newest value of all other drafts
 //   4. write the seed, if the item still has this version
 //
@@ -33,7 +33,7 @@ enum class SeedGuard : uint8_t {
 struct SeedOutcome {
   enum class Kind : uint8_t {
     kEnded,
-    kUnseen,   // Queries do not see the change's transaction yet.
+    kUnseen,   // Queries do not see the change's transaction yet, or the item's version is locked.
     kChanged,  // The item has changed meanwhile.
   };
   Kind kind = Kind::kEnded;

@@ -11,10 +11,11 @@
 #include "absl/strings/str_join.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/times.h"
+#include "client/hybrid/rows/launch.h"
 #include "client/hybrid/rows/receipts.h"
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/write_behind/commit_rows.h"
-#include "client/hybrid/write_behind/launch.h"
+#include "client/hybrid/write_behind/ended_table.h"
 #include "client/hybrid/write_behind/lost_versions.h"
 #include "client/hybrid/write_behind/new_columns.h"
 #include "client/walk/blocking_walk.h"
@@ -29,6 +30,7 @@ constexpr uint32_t kStepPageRows = 250;
 // A row that is refused again costs about two transactions, so these steps have one short page.
 constexpr uint32_t kRetryPageRows = 32;
 constexpr std::chrono::seconds kCatalogueAgeLimit{10};
+constexpr std::chrono::hours kPruneEndedEvery{1};
 
 uint64_t OlderOf(uint64_t oldest_us, const client::OwedRow& row) {
   return oldest_us == 0 ? row.since : std::min(oldest_us, row.since);
@@ -106,17 +108,34 @@ absl::Status TableFeed::Read(FeedPass& pass, std::vector<GroupPage>& pages) {
   return status;
 }
 
+absl::Status TableFeed::Connect() {
+  if (links_.postgres) return absl::OkStatus();
+  absl::StatusOr<Postgres> postgres = ConnectForWriting(links_.options);
+  if (!postgres.ok()) return postgres.status();
+  links_.postgres.emplace(*std::move(postgres));
+  return absl::OkStatus();
+}
+
+// It also reports a missing privilege before the first DELETE needs it.
+absl::Status TableFeed::Prune() {
+  const auto now = std::chrono::steady_clock::now();
+  if (now < prune_due_ || std::ranges::none_of(mappings_, &Mapping::EndsDrafts)) {
+    return absl::OkStatus();
+  }
+  absl::Status status = Connect();
+  if (status.ok()) status = PruneEnded(*links_.postgres, table_);
+  if (!status.ok()) return links_.postgres.reset(), status;
+  prune_due_ = now + kPruneEndedEvery;
+  return status;
+}
+
 // Runs after the rows were read. The leader changes only while nothing is owed, so the rows belong
 // to the leader that is found here, or they are stale.
 absl::Status TableFeed::Prepare() {
   const client::Result<api::Table> table =
       links_.client.DescribeTable(table_, kFeedCallLimit).Wait();
   if (!table.ok()) return ToStatus(table.failure(), absl::StrCat("look at the table ", table_));
-  if (!links_.postgres) {
-    absl::StatusOr<Postgres> postgres = ConnectForWriting(links_.options);
-    if (!postgres.ok()) return postgres.status();
-    links_.postgres.emplace(*std::move(postgres));
-  }
+  if (absl::Status status = Connect(); !status.ok()) return status;
   const Led led =
       table->write_behind().items() || table->write_behind().unfed() ? Led::kRows : Led::kDrafts;
   const auto now = std::chrono::steady_clock::now();
@@ -286,6 +305,7 @@ absl::Status TableFeed::Step(FeedPass& pass) {
   }
   status.Update(Settle(pages, pass));
   for (const GroupPage& read : pages) status.Update(Advance(read, pass));
+  if (pass.done()) status.Update(Prune());
   return status;
 }
 

@@ -79,6 +79,8 @@ class TableFeed {
 
   absl::Status PlanRest(FeedPass& pass);
   absl::Status Read(FeedPass& pass, std::vector<GroupPage>& pages);
+  absl::Status Connect();
+  absl::Status Prune();  // Deletes old ended drafts.
   absl::Status Prepare();
   absl::Status NoteHistory(const std::vector<GroupPage>& pages);
   absl::Status Write(std::vector<GroupPage>& pages);
@@ -96,6 +98,7 @@ class TableFeed {
   api::Table target_;  // As it was when `writers_` were read.
   // When `writers_` were read from PostgreSQL's catalogue. Nothing: read them again.
   std::optional<std::chrono::steady_clock::time_point> prepared_;
+  std::chrono::steady_clock::time_point prune_due_;
   std::minstd_rand random_;
 };
 

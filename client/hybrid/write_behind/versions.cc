@@ -46,38 +46,56 @@ std::string VersionValues(const Postgres& postgres, const OwedRows& rows) {
 
 }  // namespace
 
-std::string VersionsSql() { return absl::StrCat(kMakeSchema, kMakeVersions); }
+const OwnTable kVersionsTable{
+    .name = "versions",
+    .contents = "the versions of drafts",
+    .definition = kMakeVersions,
+    .privileges = "SELECT, INSERT, UPDATE",
+    .trial =
+        "EXPLAIN INSERT INTO fastpath_pair.versions TABLE fastpath_pair.versions; "
+        "EXPLAIN UPDATE fastpath_pair.versions SET version = 0"};
 
-absl::StatusOr<bool> HasVersions(Postgres& postgres) {
+std::string OwnTable::Sql() const { return absl::StrCat(kMakeSchema, definition); }
+
+absl::StatusOr<bool> OwnTable::Exists(Postgres& postgres) const {
   const absl::StatusOr<Rows> found = postgres.Query(
-      "SELECT FROM pg_catalog.pg_tables WHERE schemaname = 'fastpath_pair' AND tablename = "
-      "'versions'",
-      "look for the table fastpath_pair.versions");
+      absl::StrCat("SELECT FROM pg_catalog.pg_tables WHERE schemaname = 'fastpath_pair' ",
+                   "AND tablename = '", name, "'"),
+      absl::StrCat("look for the table fastpath_pair.", name));
   if (!found.ok()) return found.status();
   return found->size() > 0;
 }
 
-absl::Status EnsureVersions(Postgres& postgres) {
-  const absl::StatusOr<bool> there = HasVersions(postgres);
+absl::Status OwnTable::Ensure(Postgres& postgres) const {
+  const absl::StatusOr<bool> there = Exists(postgres);
   if (!there.ok() || *there) return there.status();
   // Statements that are sent together are one transaction.
   absl::Status made =
       postgres
-          .Query(absl::StrCat("SET LOCAL client_min_messages = warning; ", VersionsSql()),
-                 "make the table fastpath_pair.versions; `fastpath-pair check --config FILE` "
-                 "prints its SQL")
+          .Query(absl::StrCat("SET LOCAL client_min_messages = warning; ", Sql()),
+                 absl::StrCat("make the table fastpath_pair.", name,
+                              "; `fastpath-pair check --config FILE` prints its SQL"))
           .status();
   // Another program may have made it at the same time.
-  if (absl::IsFailedPrecondition(made) && HasVersions(postgres).value_or(false))
-    return absl::OkStatus();
+  if (absl::IsFailedPrecondition(made) && Exists(postgres).value_or(false)) return absl::OkStatus();
   return made;
 }
 
-absl::Status CheckVersions(Postgres& postgres) {
-  constexpr char kUses[] =
-      "EXPLAIN INSERT INTO fastpath_pair.versions TABLE fastpath_pair.versions; "
-      "EXPLAIN UPDATE fastpath_pair.versions SET version = 0";
-  return postgres.Query(kUses, "use the table fastpath_pair.versions").status();
+absl::Status OwnTable::Check(Postgres& postgres) const {
+  return postgres.Query(trial, absl::StrCat("use the table fastpath_pair.", name)).status();
+}
+
+absl::StatusOr<std::vector<uint64_t>> ReadVersions(Postgres& postgres, const OwedRows& rows) {
+  const absl::StatusOr<Rows> found = postgres.Query(
+      absl::StrCat("SELECT item.place, had.version FROM ", VersionValues(postgres, rows),
+                   " JOIN fastpath_pair.versions had ON ", kSameItem),
+      "read the versions of drafts");
+  if (!found.ok()) return found.status();
+  std::vector<uint64_t> versions(rows.size());
+  for (int i = 0; i < found->size(); ++i) {
+    versions[NumberOf<size_t>(found->text(i, 0))] = NumberOf<uint64_t>(found->text(i, 1));
+  }
+  return versions;
 }
 
 absl::StatusOr<std::vector<std::optional<uint64_t>>> LockVersions(Postgres& postgres,

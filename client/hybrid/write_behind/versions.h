@@ -31,11 +31,20 @@ namespace fastpath::hybrid {
 // A writer waits for a row that another transaction has locked, or skips it.
 enum class IfLocked : uint8_t { kWait, kSkip };
 
-// Makes the schema, the table and the function.
-std::string VersionsSql();
-absl::StatusOr<bool> HasVersions(Postgres& postgres);
-absl::Status EnsureVersions(Postgres& postgres);  // Outside of a transaction.
-absl::Status CheckVersions(Postgres& postgres);   // Whether the role may use them.
+// A table of the schema fastpath_pair.
+struct OwnTable {
+  const char* name;
+  const char* contents;  // In words.
+  const char* definition;
+  const char* privileges;  // The pair's role needs these.
+  const char* trial;       // Statements that fail without them, and change nothing.
+
+  std::string Sql() const;  // It also makes the schema.
+  absl::StatusOr<bool> Exists(Postgres& postgres) const;
+  absl::Status Ensure(Postgres& postgres) const;  // Outside of a transaction.
+  absl::Status Check(Postgres& postgres) const;   // Whether the role may use it.
+};
+extern const OwnTable kVersionsTable;  // With the function.
 
 // A writer claims drafts in two steps, for one or more different items of one table: it locks the
 // items' versions, then raises them. LockVersions returns the version that PostgreSQL had, or 0.
@@ -45,6 +54,8 @@ using OwedRows = std::vector<const client::OwedRow*>;
 absl::StatusOr<std::vector<std::optional<uint64_t>>> LockVersions(Postgres& postgres,
                                                                   const OwedRows& rows,
                                                                   IfLocked if_locked);
+// The committed versions, without a lock.
+absl::StatusOr<std::vector<uint64_t>> ReadVersions(Postgres& postgres, const OwedRows& rows);
 absl::Status RaiseVersions(Postgres& postgres, const OwedRows& rows);
 // Sets locked versions to just below those of the rows (lost_versions.h).
 absl::Status LowerVersions(Postgres& postgres, const OwedRows& rows);

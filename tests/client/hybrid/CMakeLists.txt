@@ -30,6 +30,8 @@ endforeach()
 foreach(suite catalogue servers operating silence set_aside seeds verify_rounds give_way regions)
   pair_suite(hybrid_${suite} more_pairs ${python} ${here}/${suite}_test.py)
 endforeach()
+pair_suite(hybrid_deleted_rows pairs ${python} ${here}/deleted_rows_test.py)
+pair_suite(hybrid_restores more_pairs ${python} ${here}/restores_test.py)
 pair_suite(hybrid_migrations more_pairs ${python} ${here}/migrations/migrations_test.py)
 pair_suite(hybrid_migrations_pg18 more_pairs ${here}/on_postgres_18 ${python}
            ${here}/migrations/migrations_test.py --first 1001)

@@ -6,53 +6,11 @@ import threading
 import both_stores
 import drafts
 import pair
+import seeded
+from seeded import BEHIND, SEEDS
 
-BEHIND = 'write_behind = { views = "views", note = "note" }\nwrite_every_ms = 20\n'
-SEEDS = BEHIND + "seed_drafts = true\n"
 
-
-class Seeds(drafts.Case):
-    def make(self, name, rules=SEEDS, rows=3):
-        """A table and its daemon, which is not started yet. @ stands for the table's name."""
-        self.name = name
-        self.sql("CREATE TABLE @ (id int PRIMARY KEY, title text, views numeric, note text);"
-                 f"INSERT INTO @ SELECT n, 'first', 5000 FROM generate_series(1, {rows}) n")
-        self.daemon = self.world.daemon(name, f'[[mapping]]\nname = "{name}"\nfrom = "{name}"\nkey = {{ id = "{{id}}" }}\n{rules}')
-        listen = f'listen = "127.0.0.1:{next(self.world.ports)}"'
-        self.edit_config('listen = ""', listen)
-        self.table = both_stores.dynamodb(self.world.fastpath).Table(name)
-
-    def begin(self, *arguments, **options):
-        self.make(*arguments, **options)
-        self.start()
-
-    def sql(self, text):
-        return super().sql(text.replace("@", self.name))
-
-    def edit_config(self, old, new):
-        self.daemon.config.write_text(self.daemon.config.read_text(encoding="utf-8").replace(old, new), encoding="utf-8")
-
-    def start(self):
-        self.daemon.start()
-        self.wait()
-
-    def wait(self):
-        pair.eventually("Fastpath has all commits", lambda: self.daemon.run("wait").returncode == 0)
-
-    def drain(self):
-        self.daemon.do("owed", "--wait", "--timeout", str(pair.PATIENCE_S))
-
-    def update(self, key, expression, **values):
-        """#v stands for `views`, which is a reserved word."""
-        named = {"ExpressionAttributeValues": {f":{name}": value for name, value in values.items()}} if values else {}
-        self.table.update_item(Key={"id": key}, UpdateExpression=expression, ExpressionAttributeNames={"#v": "views"}, **named)
-
-    def item(self, key):
-        return self.table.get_item(Key={"id": key}, ConsistentRead=True).get("Item")
-
-    def assert_equal_stores(self):
-        self.assertEqual(self.world.fastpath.items(self.name), self.world.postgres.rows(self.name))
-
+class Seeds(seeded.Case):
     def test_a_counter_goes_on_from_its_column_and_nothing_is_written_back(self):
         self.begin("counted", rows=600)
         self.assert_equal_stores()
@@ -156,6 +114,26 @@ class Seeds(drafts.Case):
         self.sql("UPDATE @ SET views = 4, note = NULL WHERE id IN (4, 5)")
         self.wait()
         self.assert_equal_stores()
+
+    def test_a_value_that_no_index_key_can_take_arrives(self):
+        self.make("indexed", SEEDS + "protect = true\n")
+        self.world.fastpath.do("table", "create", self.name, "--partition-key", "id:N", "--global-index", "by_title=title:S",
+                               "--global-index", "by_note=note:S", "--global-index", "mistyped=banned:N")
+        self.sql("ALTER TABLE @ ADD banned boolean; UPDATE @ SET note = ''")
+        self.start()
+        self.sql("UPDATE @ SET title = repeat('x', 3000 * (id - 1)), banned = true WHERE id < 3")
+        self.wait()
+        self.assert_equal_stores()
+        self.table.put_item(Item=self.item(1) | {"views": 1})
+        self.update(2, "SET #v = :v, note = :n", v=2, n="valid")
+        with self.table.batch_writer() as batch:
+            batch.put_item(Item=self.item(2) | {"views": 3})
+        self.assertEqual(both_stores.refusal(self.table.put_item, Item=self.item(2) | {"note": ""}), "ValidationException")
+        self.drain()
+        self.daemon.do("backfill", self.name)
+        self.assert_equal_stores()
+        for index, keys in (("by_title", [3]), ("by_note", [2]), ("mistyped", [])):
+            self.assertEqual([item["id"] for item in self.table.scan(IndexName=index)["Items"]], keys)
 
     def test_load_seeds(self):
         self.make("loaded")

@@ -49,6 +49,7 @@ TEST(WriteMappings, ATableIsAFewLines) {
                         "from = \"public.orders\"\n"
                         "key = { \"id\" = \"{id}\" }\n"
                         "seed_drafts = true\n"
+                        "delete_ends_drafts = true\n"
                         "# \"price\": type money is printed with the currency that the server "
                         "is set to\n"
                         "as = { \"price\" = \"string\" }\n"

@@ -3,6 +3,7 @@
 #include "client/hybrid/repository/internal/draft.h"
 #include "client/hybrid/repository/internal/transaction.h"
 #include "client/hybrid/repository/internal/write.h"
+#include "client/hybrid/rows/compare.h"
 
 namespace fastpath::hybrid::repository {
 namespace {
@@ -86,6 +87,12 @@ class RowWrite {
   uint64_t version_ = 0;
 };
 
+// For a key without a row. If the item still has one, the pair has not reached its DELETE.
+bool EndsWithOldRow(const EntityType& type, const Draft& draft) {
+  return type.mapping.EndsDrafts() &&
+         HasPartOfRow(type.mapping, type.table->binding().mapping.owned(), draft.item);
+}
+
 }  // namespace
 
 Expected<Saved> InsertRow(Request& request, const Assignments& values, bool sets_drafts) {
@@ -95,7 +102,8 @@ Expected<Saved> InsertRow(Request& request, const Assignments& values, bool sets
   if (!step.ok()) return step.error();
   // A draft that is still owed was waiting for this row. Any other one is left from a deleted row.
   const Draft& draft = write.draft();
-  const bool waiting = draft.owed_version() > write.claimed() && !draft.owed->values.empty();
+  const bool waiting = draft.owed_version() > write.claimed() && !draft.owed->values.empty() &&
+                       !EndsWithOldRow(request.type, draft);
   uint64_t discarded = write.claimed();
   if (sets_drafts || !waiting) {
     step = DiscardDraft(request, draft, [&](uint64_t version) {

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
-import { allow, autosave, fastpath, once, postgres, projected, publish, read } from "./recipes.js";
+import { allow, autosave, create, fastpath, once, postgres, projected, publish, read, remove } from "./recipes.js";
 
 postgres.options.allowExitOnIdle = true;
 const many = (count, call) => Array.from({ length: count }, call);
@@ -106,6 +106,35 @@ test("one of many publishers wins, also without an autosave", async () => {
   assert.equal((await row(key)).published, "first");
 });
 
+test("a deleted proposal leaves no item, published or not", async () => {
+  const keys = await Promise.all(many(10, projectedRow));
+  for (const [index, key] of keys.entries()) {
+    await autosave(key, "secret", 1);
+    if (index % 2) await publish(key, 1);
+    await postgres.query("DELETE FROM proposals WHERE id = $1", [key.id]);
+  }
+  await eventually(projected);
+  for (const Key of keys) assert.equal((await fastpath.get({ TableName: "proposals", Key, ConsistentRead: true })).Item, undefined);
+});
+
+test("a new owner of a key gets no old draft, also while the daemon is down", async () => {
+  const key = await projectedRow();
+  await withoutDaemon(async () => {
+    await autosave(key, "secret", 1);
+    assert.equal(await create(key, "Mine", "grace"), undefined);
+    assert.equal(await remove(key, 7), false);
+    assert.ok(await remove(key, 1));
+    await autosave(key, "late secret", 1);
+    assert.equal((await read(key, await create(key, "Mine", "grace"))).draft, "");
+  });
+  await eventually(projected);
+  assert.equal(await autosave(key, "from an old tab", 1), false);
+  const { title, draft, version } = await read(key);
+  assert.deepEqual([title, draft, (await row(key)).draft], ["Mine", "", ""]);
+  assert.ok(await autosave(key, "my own", version));
+  await eventually(async () => (await row(key)).draft === "my own");
+});
+
 test("once runs the work once", async () => {
   let runs = 0;
   const work = async () => ({ run: ++runs });
@@ -138,5 +167,9 @@ test("allow passes exactly the limit in each window", async (context) => {
   assert.ok((await allow("ada", 10, 60)).allowed);
 });
 
-test("a frozen node ends a call with an error", () => whileFrozen(process.env.NODE_PID, () => assert.rejects(
-  Promise.race([read({ team: "demo", id: "none" }), pause(60000, undefined, { ref: false })]), { name: "TimeoutError" })));
+test("read asks PostgreSQL while the node is frozen", async () => {
+  const key = await projectedRow();
+  await whileFrozen(process.env.NODE_PID, async () => {
+    assert.equal((await Promise.race([read(key), pause(60000, undefined, { ref: false })])).draft, "first");
+  });
+});

@@ -1,0 +1,39 @@
+// Lets a mapping's table be restored while the pair runs. A deleted table is not made again if it
+// had point-in-time recovery, because its restore needs the name. `fastpath_pair` lists those:
+//
+//   PAIR/recoverable   {tables: L of S}
+//
+// Threads: one at a time; calls block. Ownership: the records outlive it.
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "client/hybrid/mapping/pair_config.h"
+#include "client/hybrid/state/records.h"
+
+namespace fastpath::hybrid {
+
+class RecoverableTables {
+ public:
+  explicit RecoverableTables(Records& records) : records_(records) {}
+
+  // Saves which of the mappings' tables have recovery. `tables`: all that exist.
+  absl::Status Note(const std::vector<Mapping>& mappings, const std::vector<api::Table>& tables);
+  // FailedPrecondition: the table must be left to a restore. Requires Note with these `tables`.
+  absl::Status Check(const std::string& name, const std::vector<api::Table>& tables) const;
+
+ private:
+  Records& records_;
+  std::optional<std::set<std::string>> names_;  // As they are saved. Nothing: not read yet.
+};
+
+// Whether the table has items that were projected once, and no fences. Call it before
+// PrepareTarget, which ends that state. `filled`: a mapping has filled a table of this name before.
+absl::StatusOr<bool> CameBackWithoutFences(client::Client& client, const std::string& table,
+                                           bool filled);
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,32 @@
+// Notes that some items are a mapping's own, although they lack its fences. Its next sweep
+// *adopts* them: it removes those whose rows are gone. The note is an item of `fastpath_pair`:
+//
+//   PAIR/adopt/NAME   {token: S, restored: BOOL, asked: BOOL, former: S}
+//
+// Threads: any; calls block.
+#pragma once
+
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "client/hybrid/state/records.h"
+
+namespace fastpath::hybrid {
+
+struct Adoption {
+  bool restored = false;    // The table has come back without fences.
+  bool asked = false;       // An operator says that all items which look like rows are rows.
+  std::string former = {};  // The mapping has written items under this name.
+  std::string token = {};   // It changes with the note. Empty: there is no note.
+};
+
+// Adds the reasons to the mapping's note.
+absl::Status NoteAdoption(Records& records, const std::string& mapping, const Adoption& reasons);
+absl::StatusOr<Adoption> ReadAdoption(Records& records, const std::string& mapping);
+// Removes the note, unless it has changed since it was read.
+absl::Status EndAdoption(Records& records, const std::string& mapping, const Adoption& read);
+
+// Whether a mapping of another pair writes the table. Its items lack this pair's fences too.
+absl::StatusOr<bool> OtherPairWrites(Records& records, const std::string& table);
+
+}  // namespace fastpath::hybrid
