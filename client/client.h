@@ -285,9 +285,15 @@ class Client {
   Operation<api::RegionResult> AddRegion(std::string table, std::string region,
                                          CallOptions options = {});
   // Awaits the region's last writes. It keeps its copy, as a regional table. `force`: a region that
-  // cannot be reached is skipped, and the others never get its unsent writes.
+  // cannot be reached or has no space is skipped, and the others never get its unsent writes.
   Operation<api::RegionResult> RemoveRegion(std::string table, std::string region,
                                             bool force = false, CallOptions options = {});
+  // The same, but it deletes the region's copy, unless that region is skipped for its silence.
+  Operation<api::RegionResult> RemoveRegionAndCopy(std::string table, std::string region,
+                                                   bool force = false, CallOptions options = {});
+  // Ends an unfinished removal or deletion: the region takes writes again. INVALID: it is too late.
+  Operation<api::RegionResult> CancelRegionRemoval(std::string table, std::string region,
+                                                   CallOptions options = {});
   // The copies of one global table or of all, with the links from each into this region.
   Operation<api::RegionResult> DescribeRegions(std::string table = "", CallOptions options = {});
   // Compares a part of the table in all its regions. Writes may go on.

@@ -16,6 +16,13 @@ api::Request RequestAboutRegions(std::string table) {
   return request;
 }
 
+api::Request RegionRemoval(std::string table, std::string region, bool force) {
+  api::Request request = RequestAboutRegions(std::move(table));
+  request.mutable_region()->mutable_remove()->set_name(std::move(region));
+  request.mutable_region()->mutable_remove()->set_force(force);
+  return request;
+}
+
 // Without a table's name the request would describe all tables, and seem to succeed.
 absl::Status NoTableNamed() { return absl::InvalidArgumentError("the table's name is empty"); }
 
@@ -33,9 +40,25 @@ Operation<api::RegionResult> Client::AddRegion(std::string table, std::string re
 Operation<api::RegionResult> Client::RemoveRegion(std::string table, std::string region, bool force,
                                                   CallOptions options) {
   if (table.empty()) return Impl::Invalid<api::RegionResult>(impl_, NoTableNamed());
+  api::Request request = RegionRemoval(std::move(table), std::move(region), force);
+  return Impl::Ask<api::RegionResult>(impl_, std::move(request), internal::Target::Group(0),
+                                      options.deadline, internal::RegionResultOf);
+}
+
+Operation<api::RegionResult> Client::RemoveRegionAndCopy(std::string table, std::string region,
+                                                         bool force, CallOptions options) {
+  if (table.empty()) return Impl::Invalid<api::RegionResult>(impl_, NoTableNamed());
+  api::Request request = RegionRemoval(std::move(table), std::move(region), force);
+  request.mutable_region()->mutable_remove()->set_delete_copy(true);
+  return Impl::Ask<api::RegionResult>(impl_, std::move(request), internal::Target::Group(0),
+                                      options.deadline, internal::RegionResultOf);
+}
+
+Operation<api::RegionResult> Client::CancelRegionRemoval(std::string table, std::string region,
+                                                         CallOptions options) {
+  if (table.empty()) return Impl::Invalid<api::RegionResult>(impl_, NoTableNamed());
   api::Request request = RequestAboutRegions(std::move(table));
-  request.mutable_region()->mutable_remove()->set_name(std::move(region));
-  request.mutable_region()->mutable_remove()->set_force(force);
+  request.mutable_region()->set_cancel_removal(std::move(region));
   return Impl::Ask<api::RegionResult>(impl_, std::move(request), internal::Target::Group(0),
                                       options.deadline, internal::RegionResultOf);
 }

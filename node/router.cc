@@ -90,6 +90,10 @@ Pass::Verdict JudgeHere(const Shard& shard, const api::Request& request,
   return pass.Judge(request, [&](std::string_view name) -> const api::Table* {
     const Replica* replica = shard.FindById(requests::GroupOf(request, traits.route));
     if (replica == nullptr || replica->machine() == nullptr) return nullptr;
+    if (traits.route.by == requests::Route::By::kTableSpace) {
+      return replica->serving() ? TableNamed(replica->machine()->map(), std::string(name))
+                                : nullptr;
+    }
     const bool query = traits.access == requests::Access::kQuery;
     return query || replica->serving() ? replica->machine()->FindTable(name) : nullptr;
   });
@@ -474,8 +478,12 @@ void Router::ChangeNamed(const api::Request& request, const api::AuditEntry& aud
       describe.set_name(request.update_table().name());
       return DescribeTable(describe, std::move(done));
     }
-    if (TableSpaceOf(request) != 0) return ChangeThat(request, audit, std::move(done));
-    ChangeHere(request, audit, std::move(done));
+    // The removal has usually deleted the table, and this only waits until it is gone.
+    api::Request deletion = request;
+    deletion.set_table_space(reply.table().space());
+    ChangeThat(deletion, audit, [gone = reply, done = std::move(done)](api::Reply& ended) mutable {
+      std::move(done)(ended.code() == api::TABLE_NOT_FOUND ? gone : ended);
+    });
   };
   regions_->ServePart(*part, audit, DeadlineOf(request), lifetime_.Guard(std::move(served)));
 }
@@ -545,6 +553,7 @@ void Router::UpdateTable(const api::Request& request, const api::AuditEntry& aud
       model::TagsEnforce(update.tag().tags())) {
     done = OnceBudgetIsKnown(std::move(done));
   }
+  if (update.has_read_only() && !update.read_only()) done = UnlessCopyIsClosed(std::move(done));
   command::Command command;
   *command.mutable_update_table()->mutable_change() = update;
   command.mutable_update_table()->mutable_change()->clear_only_here();
@@ -728,6 +737,7 @@ void Router::FillStatus(api::StatusResult* status) const {
   status->set_region_problem(management_.region_watch->Problem());
   management_.region_watch->AddWarnings(*status);
   if (Comparisons* comparisons = regions_->comparisons()) comparisons->AddWarnings(*status);
+  regions_->AddWarnings(*status);
   for (const std::string& warning : env_.metrics->archive_warnings) status->add_warnings(warning);
   for (api::ReplicaStatus& replica : *status->mutable_replicas()) {
     replica.set_group(directory_->IdOf(replica.group()));
@@ -747,6 +757,7 @@ void Router::Status(const api::Request& request, const Pass& pass, ReplyDone don
     reply.mutable_status()->set_region_problem(management_.region_watch->Problem());
   } else {
     FillStatus(reply.mutable_status());
+    management_.key_admin->AddWarnings(*reply.mutable_status());
   }
   std::move(done)(reply);
 }

@@ -30,6 +30,8 @@ struct RegionArguments {
   bool no_wait = false;
   bool quiet = false;
   bool force = false;
+  bool cancel = false;
+  bool delete_copy = false;
   double max_lag_s = kUsualLagLimit_ms / 1000.0;
 };
 
@@ -103,6 +105,10 @@ void WarnOfSkipped(const api::RegionResult& removed, const std::string& leaver) 
     for (const RegionCopy& copy : table.copies()) {
       if (copy.state() != RegionCopy::UNKNOWN) continue;
       const std::string& name = copy.region().name();
+      if (name == leaver && !copy.link().problem().empty()) {
+        PrintNote("unsent writes were left behind: " + copy.link().problem());
+        continue;
+      }
       PrintNote(absl::StrCat(
           "region ", name, " was skipped: ",
           name == leaver ? "its unsent writes stay there, and reach no other region"
@@ -115,10 +121,15 @@ void WarnOfSkipped(const api::RegionResult& removed, const std::string& leaver) 
 Exit RunRegionRemove(Context& context, const RegionArguments& arguments) {
   const Result<api::RegionResult> removed = RepeatWhileInProgress(
       [&] {
-        return context.client().RemoveRegion(arguments.table, arguments.region, arguments.force);
+        Client& client = context.client();
+        if (arguments.cancel) return client.CancelRegionRemoval(arguments.table, arguments.region);
+        return arguments.delete_copy
+                   ? client.RemoveRegionAndCopy(arguments.table, arguments.region, arguments.force)
+                   : client.RemoveRegion(arguments.table, arguments.region, arguments.force);
       },
       arguments.quiet);
   if (!removed.ok()) return Report(context, removed.failure());
+  if (arguments.cancel) return PrintCopyState(context, arguments, "KEPT", " stays in");
   if (arguments.force) WarnOfSkipped(*removed, arguments.region);
   return PrintCopyState(context, arguments, "REMOVED", " is no longer shared with");
 }
@@ -249,9 +260,14 @@ void AddRegionCommands(CLI::App& app, Context& context, Exit& exit) {
       "The copy goes on if you interrupt the wait. If the command fails, repeat it.");
   add->callback([&, arguments] { exit = RunRegionAdd(context, *arguments); });
   remove->add_flag("--force", arguments->force,
-                   "Skip a region that cannot be reached; the others never get its unsent writes");
-  remove->footer(
-      "The region keeps its copy, as a table of its own. If the command fails, repeat it.");
+                   "Skip a region that is silent or full; unsent writes then never arrive");
+  remove->add_flag("--delete", arguments->delete_copy,
+                   "Delete the region's copy, which otherwise stays as a table of its own");
+  remove
+      ->add_flag("--cancel", arguments->cancel,
+                 "End an unfinished removal or deletion; the region takes writes again")
+      ->excludes("--force", "--delete");
+  remove->footer("If the command fails, repeat it, or cancel the removal.");
   remove->callback([&, arguments] { exit = RunRegionRemove(context, *arguments); });
 
   CLI::App* status = region->add_subcommand(

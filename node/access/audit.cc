@@ -66,6 +66,7 @@ std::string KeyAction(const api::KeysRequest& request) {
 }
 
 std::string UpdateAction(const std::string& table, api::UpdateTableRequest change) {
+  if (model::DeletesCopy(change)) return "delete table " + table + ", which leaves its regions";
   if (change.has_regions()) {
     const api::Membership& next = change.regions().next();
     return absl::StrCat("set the regions of table ", table, ": ",
@@ -82,9 +83,14 @@ std::string RegionAction(const api::RegionRequest& request) {
     return absl::StrCat("add region ", request.add(), " to table ", request.table());
   }
   if (request.has_update()) return UpdateAction(request.table(), request.update());
+  if (request.has_cancel_removal()) {
+    return absl::StrCat("cancel the removal of region ", request.cancel_removal(), " from table ",
+                        request.table());
+  }
   if (!request.has_remove()) return "";
   return absl::StrCat("remove region ", request.remove().name(), " from table ", request.table(),
-                      request.remove().force() ? ", forced" : "");
+                      request.remove().force() ? ", forced" : "",
+                      request.remove().delete_copy() ? ", and delete its copy" : "");
 }
 
 std::string TableAction(const api::Request& request) {

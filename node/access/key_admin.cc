@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/access/audit.h"
 #include "node/access/pass.h"
+#include "partition/auth/region_rights.h"
 #include "partition/meta/meta_access.h"
 #include "partition/protocol/successors.h"
 #include "partition/requests/traits.h"
@@ -104,6 +105,14 @@ std::string KeyAdmin::WhyNot(const Replica& meta, const api::KeysRequest& reques
                         kRecentKeyless_ms / 1000, " s without such requests, or use force");
   }
   return "";
+}
+
+void KeyAdmin::AddWarnings(api::StatusResult& status) const {
+  const Replica* meta = Meta();
+  if (meta == nullptr) return;
+  std::string warning =
+      auth::WarningOfCopyingKeys(KeyringOf(*meta), static_cast<uint64_t>(env_.clock->Wall()));
+  if (!warning.empty()) status.add_warnings(std::move(warning));
 }
 
 void KeyAdmin::Record(api::AuditEntry audit, Answerer answer) {

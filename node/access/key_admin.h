@@ -27,6 +27,8 @@ class KeyAdmin {
   // For a Join or Report: adds the keyring to the answer, if the call is accepted.
   Answerer WithKeyring(const peer::Call& call, Answerer answer);
   void Tick();
+  // They name keys, so they are only for callers that may view the cluster.
+  void AddWarnings(api::StatusResult& status) const;
 
  private:
   struct Heard {

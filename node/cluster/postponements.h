@@ -12,6 +12,8 @@
 
 namespace fastpath::node {
 
+using raft::Micros;
+
 class Postponements {
  public:
   // True: the next report should leave at once. That is so at most once a second for each call.

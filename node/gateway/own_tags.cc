@@ -51,6 +51,11 @@ std::set<std::string> NamesInTag(const Tags& tags, const char* key) {
 absl::StatusOr<std::vector<std::string>> NewCountersOfTags(const Tags& tags,
                                                            const api::Table& table) {
   if (HasTagKey(tags, kStrongTag)) return StrongTagIsReserved();
+  for (const api::Tag& tag : tags) {
+    if (tag.key() != kDeleteReplicasTag || tag.value() == "true" || tag.value() == "false")
+      continue;
+    return model::InvalidParameter(absl::StrCat("the tag ", tag.key(), " must be true or false"));
+  }
   if (!HasTagKey(tags, kCountersTag)) return std::vector<std::string>();
   std::set<std::string> names = NamesInTag(tags, kCountersTag);
   if (names.empty()) {

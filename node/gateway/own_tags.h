@@ -20,12 +20,14 @@ inline constexpr char kCountersTag[] = "fastpath:counters";
 inline constexpr char kStrongTag[] = "fastpath:strong-replicas";
 // The regions whose Delete in ReplicaUpdates is forced.
 inline constexpr char kLostTag[] = "fastpath:lost-regions";
+// "true": a Delete in ReplicaUpdates deletes the region's table, as in DynamoDB.
+inline constexpr char kDeleteReplicasTag[] = "fastpath:delete-replicas";
 
 // Empty if the list lacks the tag.
 std::set<std::string> NamesInTag(const Tags& tags, const char* key);
 
 // The counters that `table` must get for these new tags. InvalidArgument: they are not valid, they
-// leave out a counter that the table has, or they include kStrongTag.
+// leave out a counter that the table has, or they misuse another of these tags.
 absl::StatusOr<std::vector<std::string>> NewCountersOfTags(const Tags& tags,
                                                            const api::Table& table);
 // InvalidArgument: these tags must stay.

@@ -110,7 +110,11 @@ class ReplicaChange : public client::internal::MultiCall<ReplicaChange> {
     if (next_ < changes_.deleted.size()) {
       // A short fault of the network looks like a lost region, so only the tag allows force.
       change.mutable_remove()->set_name(changes_.deleted[next_]);
-      change.mutable_remove()->set_force(lost_.contains(changes_.deleted[next_]));
+      const bool lost = lost_.contains(changes_.deleted[next_]);
+      change.mutable_remove()->set_force(lost);
+      // A lost region's table may be the only place of its last writes.
+      change.mutable_remove()->set_delete_copy(
+          !lost && NamesInTag(table_.tags(), kDeleteReplicasTag).contains("true"));
     } else {
       change.set_add(changes_.created[next_ - changes_.deleted.size()]);
     }
@@ -131,7 +135,11 @@ class ReplicaChange : public client::internal::MultiCall<ReplicaChange> {
           ". To force the removal of a region, first name it in the table's tag ", kLostTag));
     }
     // This ends a change for good, also after a try that was told to wait.
-    if (answer.reply.code() == api::TABLE_EXISTS) answer.outcome = Outcome::kRefused;
+    if (answer.reply.code() == api::TABLE_EXISTS) {
+      answer.outcome = Outcome::kRefused;
+      absl::StrAppend(answer.reply.mutable_message(), ". A deleted replica keeps its table, ",
+                      "unless the tag ", kDeleteReplicasTag, " is true");
+    }
     Finish(std::move(answer));
   }
 

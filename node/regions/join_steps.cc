@@ -60,6 +60,9 @@ class JoinPlan {
     if (!own_.restoring().empty()) {
       return Refuse(api::TABLE_BUSY, "table ", own_.name(), " is not complete in this region yet");
     }
+    if (there().table().regions().diverged()) {
+      return Refuse(api::TABLE_EXISTS, survey_.Divergence(newcomer_));
+    }
     const std::string& problem = survey_.of(newcomer_).problem;
     return problem.empty() ? Maybe() : Refuse(api::TABLE_BUSY, problem);
   }
@@ -99,7 +102,7 @@ class JoinPlan {
   MemberStep RefuseUnfinished(const std::string& region, const api::Membership& list) const {
     return Refuse(api::TABLE_BUSY, "another change of table ", own_.name(),
                   " is unfinished: ", list.leaving() ? "remove" : "add or remove", " region ",
-                  region, " first");
+                  region, " first", list.may_stay() ? ", or cancel its removal" : "");
   }
 
   // A link that is not configured would hold back all tombstones.

@@ -1,16 +1,24 @@
 // The steps that remove a region: close its copy to writes, wait until the survivors have its last
-// ones, make it regional, and delist it. The own copy changes last, because a repeat finds the
-// other members through its list.
+// ones, make it regional or delete it, and delist it. The own copy changes last, because a repeat
+// finds the other members through its list.
 #include <algorithm>
 #include <optional>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "node/regions/member_steps.h"
+#include "partition/commands/command_version.h"
 #include "partition/model/global_table.h"
 
 namespace fastpath::node {
 namespace {
+
+// A link that is only slow, or waits for a clock, gets through by itself.
+bool IsBlockedLink(const api::LinkStatus& link) {
+  return link.state() == api::LinkStatus::REFUSED || link.state() == api::LinkStatus::UNREACHABLE ||
+         absl::StrContains(link.problem(), "no space");
+}
 
 class LeavePlan {
  public:
@@ -18,23 +26,28 @@ class LeavePlan {
       : survey_(survey), own_(survey.own_table()), removal_(removal), name_(removal.region) {}
 
   MemberStep Next() {
+    if (removal_.diverged) return ChangeOnlyOwnList();
     if (auto refusal = ReadMembers()) return *std::move(refusal);
     if (!leaver_) return TidyUp();
     if (auto refusal = CheckLeaver()) return *std::move(refusal);
     if (auto refusal = CheckOwnStanding()) return *std::move(refusal);
     const api::Table* copy = name_ == survey_.own ? &own_ : FellowCopy(*leaver_);
     if (auto refusal = CheckSurvivors(copy)) return *std::move(refusal);
-    if (copy != nullptr && copy->restoring().empty()) {
+    if (auto refusal = CheckDeletion(copy)) return *std::move(refusal);
+    if (auto step = AwaitRewrites(copy)) return *std::move(step);
+    if (copy != nullptr && copy->restoring().empty() && !copy->regions().diverged()) {
       if (auto step = Drain(*copy)) return *std::move(step);
     }
-    if (copy != nullptr && name_ != survey_.own) return Release(*copy);
+    if (copy != nullptr && name_ != survey_.own) return Detach(*copy);
     // The own copy changes last. If it is still joining, it must not open meanwhile.
     if (copy != nullptr && IsJoining(*copy) && !copy->regions().leaving()) return Close(*copy);
+    if (copy != nullptr && copy->regions().may_stay() && !RewritesWithoutSpace(name_))
+      return Seal();
     for (const api::Region& survivor : survivors_) {
       if (survivor.name() != survey_.own) return Delist(survivor.name());
     }
     if (name_ != survey_.own) return Delist(survey_.own);
-    return removal_.deleting && !own_.read_only() ? KeepClosed() : Release(own_);
+    return Detach(own_);
   }
 
  private:
@@ -59,6 +72,23 @@ class LeavePlan {
         absl::StrCat(problem, "; a forced removal skips it, and does not wait for its writes"));
   }
 
+  bool IsUpgraded(const std::string& region) const {
+    return survey_.site(region).command_version() >= partition::kCopyStatesVersion;
+  }
+
+  // A diverged copy has an old list, and no writes that another region may take.
+  MemberStep ChangeOnlyOwnList() const {
+    if (!own_.has_regions()) {
+      return own_.writes_change() ? MemberStep::AwaitGroups(survey_.own) : MemberStep();
+    }
+    if (name_ == survey_.own) return Detach(own_);
+    if (removal_.delete_copy) {
+      return MemberStep::Refuse(api::INVALID, survey_.Divergence(survey_.own));
+    }
+    if (model::FindRegion(own_.regions(), name_) != nullptr) return Delist(survey_.own);
+    return CheckName().value_or(MemberStep());
+  }
+
   Maybe ReadMembers() {
     for (const api::Region& member : own_.regions().members()) {
       const std::string& problem = survey_.of(member.name()).problem;
@@ -68,6 +98,18 @@ class LeavePlan {
       const api::Region* listed =
           copy == nullptr ? nullptr : model::FindRegion(copy->regions(), name_);
       if (listed == nullptr) continue;
+      if (copy->regions().diverged()) {
+        if (!removal_.force) {
+          return MemberStep::Refuse(api::INVALID, survey_.Divergence(member.name()));
+        }
+        // As the last member it would become regional, and look sound.
+        if (member.name() != name_) continue;
+      }
+      if (copy != &own_ && member.name() != name_ && removal_.given_up.contains(member.name()) &&
+          RewritesWithoutSpace(member.name())) {
+        silent_survivor_ = true;
+        continue;
+      }
       leaver_ = *listed;
       if (member.name() != name_) survivors_.push_back(member);
     }
@@ -91,7 +133,8 @@ class LeavePlan {
   Maybe CheckOwnStanding() const {
     if (name_ == survey_.own || (removal_.force && !own_.regions().leaving())) return std::nullopt;
     for (const api::Region& member : own_.regions().members()) {
-      if (survey_.CopyOf(member) == nullptr || FellowCopy(member) != nullptr) continue;
+      const api::Table* copy = survey_.CopyOf(member);
+      if (copy == nullptr || copy->regions().diverged() || ListsOwnTable(*copy)) continue;
       return MemberStep::Refuse(
           api::TABLE_BUSY, absl::StrCat("region ", member.name(), " no longer lists region ",
                                         survey_.own, "; finish removing ", survey_.own, " first"));
@@ -122,38 +165,109 @@ class LeavePlan {
     return std::nullopt;
   }
 
+  Maybe CheckDeletion(const api::Table* copy) const {
+    if (!removal_.delete_copy || copy == nullptr) return std::nullopt;
+    const char* why = copy->deletion_protection() ? "it is protected against deletion"
+                      : !IsUpgraded(name_)        ? "upgrade all its nodes first"
+                                                  : nullptr;
+    if (why == nullptr) return std::nullopt;
+    return MemberStep::Refuse(
+        api::INVALID, absl::StrCat("the copy in region ", name_, " cannot be deleted: ", why));
+  }
+
+  // While a table rewrites its items for a new TTL attribute, it takes no change but its deletion.
+  bool RewritesWithoutSpace(const std::string& region) const {
+    const api::RegionResult::Site& site = survey_.site(region);
+    return !site.full_disks().empty() && !AllGroupsHave(site.table()) &&
+           !site.table().writes_change();
+  }
+
+  Maybe AwaitRewrites(const api::Table* copy) const {
+    std::vector<api::Region> changed = survivors_;
+    if (copy != nullptr) changed.push_back(*leaver_);
+    for (const api::Region& member : changed) {
+      const std::string& region = member.name();
+      if (!RewritesWithoutSpace(region)) continue;
+      const std::string words =
+          absl::StrCat("region ", region, " has not finished a change of the TTL attribute");
+      if (!removal_.given_up.contains(region)) {
+        return MemberStep{.kind = MemberStep::Kind::kWait, .words = words, .blocked = region};
+      }
+      if (region == name_ && removal_.delete_copy) continue;
+      return MemberStep::Refuse(api::TABLE_BUSY,
+                                absl::StrCat(words, survey_.FullDisks(),
+                                             ". Make room, or remove it with --force --delete"));
+    }
+    return std::nullopt;
+  }
+
+  // Opening the copy and closing it again takes two revisions.
+  bool IsDrained(const api::Table& copy) const {
+    return removal_.drained.id == leaver_->id() && copy.regions().leaving() &&
+           copy.revision() <= removal_.drained.revision + 1;
+  }
+
   Maybe Drain(const api::Table& copy) const {
     MemberStep await{.kind = MemberStep::Kind::kAwaitWrites, .leaver = *leaver_};
     for (const api::Region& survivor : survivors_) {
       const api::LinkStatus* link = survey_.LinkOf(survivor.name(), leaver_->id());
-      const bool broken = link != nullptr && link->state() >= api::LinkStatus::CLOCK;
+      const bool troubled = link != nullptr && !link->problem().empty();
       // A joining copy gets the writes from the complete ones.
-      if (!IsComplete(survivor)) continue;
+      if (!IsComplete(survivor) || removal_.given_up.contains(survivor.name())) continue;
       // This survivor is half removed itself, and its links are refused.
       if (model::FindRegion(copy.regions(), survivor.id()) == nullptr) continue;
-      if (await.survivors.empty() || broken) {
+      if (await.survivors.empty() || (troubled && await.blocked.empty())) {
         await.words = absl::StrCat("the last writes of region ", name_, " have not reached region ",
-                                   survivor.name(), broken ? ": " + link->problem() : "");
+                                   survivor.name(), troubled ? ": " + link->problem() : "");
+        if (troubled && IsBlockedLink(*link)) await.blocked = survivor.name();
       }
       await.survivors.push_back(survivor);
     }
-    if (await.survivors.empty() || removal_.drained == leaver_->id()) return std::nullopt;
-    if (removal_.force) await.words += "; force skips only a region that does not answer";
-    if (!copy.regions().leaving()) return Close(copy);
-    return AllGroupsHave(copy) ? await : MemberStep::AwaitGroups(name_);
+    if (await.survivors.empty() || IsDrained(copy) || removal_.given_up.contains(name_)) {
+      return std::nullopt;
+    }
+    if (removal_.force && await.blocked.empty()) {
+      await.words += "; force skips only a region that does not answer or has no space";
+    }
+    if (copy.regions().leaving())
+      return AllGroupsHave(copy) ? await : MemberStep::AwaitGroups(name_);
+    if (await.blocked.empty()) return Close(copy);
+    // The copy stays open meanwhile, also for the deletions that make room.
+    await.kind = MemberStep::Kind::kWait;
+    return await;
   }
 
+  // A removal by an older program would not notice that the copy was open in between.
   MemberStep Close(const api::Table& copy) const {
     api::Membership next = copy.regions();
     next.set_leaving(true);
+    const auto upgraded = [this](const api::Region& one) { return IsUpgraded(one.name()); };
+    next.set_may_stay(!IsJoining(copy) && IsUpgraded(name_) &&
+                      std::ranges::all_of(survivors_, upgraded));
     return MemberStep::List(name_, copy, next, "close the table to writes");
   }
 
-  // Between its release and its deletion, the table would take writes that reach nobody.
+  // A call that delists the own copy may take effect at any later time.
+  MemberStep Seal() const {
+    api::Membership next = own_.regions();
+    next.clear_may_stay();
+    return MemberStep::List(name_, own_, next, "make the removal final");
+  }
+
+  // An older command version deletes only regional tables, and those would take writes again.
   MemberStep KeepClosed() const {
     api::UpdateTableRequest change;
     change.set_read_only(true);
     return MemberStep::Update(name_, own_, std::move(change), "make the table read-only");
+  }
+
+  MemberStep Detach(const api::Table& copy) const {
+    if (removal_.delete_copy || (removal_.deleting && IsUpgraded(name_))) {
+      api::UpdateTableRequest change;
+      change.mutable_regions()->mutable_next()->set_leaving(true);  // See model::DeletesCopy.
+      return MemberStep::Update(name_, copy, std::move(change), "delete the copy");
+    }
+    return removal_.deleting && !copy.read_only() ? KeepClosed() : Release(copy);
   }
 
   MemberStep Release(const api::Table& copy) const {
@@ -166,22 +280,30 @@ class LeavePlan {
                             "delist region " + name_);
   }
 
+  Maybe CheckName() const {
+    const bool known = name_ == survey_.own || removal_.begun ||
+                       std::ranges::count(survey_.of(survey_.own).result.peers(), name_) > 0;
+    if (known) return std::nullopt;
+    return MemberStep::Refuse(api::INVALID,
+                              absl::StrCat("region ", name_, " is no member of table ", own_.name(),
+                                           ", and not in the configuration"));
+  }
+
   // No member lists the region. It may still have the hidden table of a join.
   MemberStep TidyUp() const {
     if (removal_.deleting) return {};
-    const bool known = name_ == survey_.own || removal_.begun ||
-                       std::ranges::count(survey_.of(survey_.own).result.peers(), name_) > 0;
-    if (!known) {
-      return MemberStep::Refuse(
-          api::INVALID, absl::StrCat("region ", name_, " is no member of table ", own_.name(),
-                                     ", and not in the configuration"));
-    }
+    if (auto refusal = CheckName()) return *std::move(refusal);
     const api::Table& left = survey_.site(name_).table();
     const bool ours = left.has_regions()
                           ? IsJoining(left) && ListsOwnTable(left)
                           : IsOurJoin(survey_, left) || left.restoring() == model::kAbandonedJoin;
     if (ours && left.state() != api::DELETING) {
       return left.has_regions() ? Release(left) : MemberStep::Delete(name_, left);
+    }
+    if (removal_.delete_copy && left.space() != 0 && left.state() != api::DELETING) {
+      return MemberStep::Refuse(
+          api::INVALID, absl::StrCat("region ", name_, " is no member of table ", own_.name(),
+                                     " now, so its table of that name stays; delete it there"));
     }
     // After the answer, the table takes writes and further changes again.
     for (const std::string& region : {name_, removal_.force ? name_ : survey_.own}) {

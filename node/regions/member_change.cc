@@ -3,6 +3,7 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -17,6 +18,9 @@ namespace {
 
 constexpr Micros kMemberPauseFirst_us = 10'000;
 constexpr Micros kMemberPauseLimit_us = 250'000;
+// A removal waits so long for a full disk or a broken link. It outlasts a link's recovery after a
+// cut, and ends before a client's usual deadline.
+constexpr Micros kBlockedPatience_us = 7'000'000;
 
 // Whether the next survey may show why the step failed, or that it succeeded after all.
 bool StepMayPass(api::Code code) {
@@ -45,8 +49,10 @@ class MemberChange final : public RegionJob {
     const api::RegionRequest& request = order_.request;
     plan_.table = request.table();
     plan_.other = request.has_add() ? request.add() : request.remove().name();
-    removal_ = {.region = request.remove().name(),
+    cancels_ = request.has_cancel_removal();
+    removal_ = {.region = cancels_ ? request.cancel_removal() : request.remove().name(),
                 .force = request.remove().force(),
+                .delete_copy = request.remove().delete_copy(),
                 .deleting = order_.deleting};
   }
 
@@ -54,7 +60,14 @@ class MemberChange final : public RegionJob {
     done_ = std::move(done);
     Look();
   }
-  std::string progress() const override { return progress_; }
+  std::string progress() const override { return progress_ + full_disks_; }
+  bool may_stop() const override { return !final_; }
+  // The caller of DeleteTable has seen it fail, and expects a table that works.
+  bool Undo() override {
+    if (!order_.deleting || !closed_ || cancels_) return false;
+    BeginUndo(RegionReply(api::TABLE_BUSY, progress()));
+    return true;
+  }
 
  private:
   // A group of the leaver, with its stamp after its last write.
@@ -65,6 +78,24 @@ class MemberChange final : public RegionJob {
 
   Micros Now() const { return sites_->env().clock->Monotonic(); }
   void End(api::Reply reply) { std::move(done_)(reply); }
+
+  void BeginUndo(api::Reply failure) {
+    failure_ = std::move(failure);
+    cancels_ = true;
+  }
+
+  // A removal that fails opens the copy again, if it can.
+  void Fail(api::Code code, const std::string& why) {
+    if (failure_) return EndUndo(absl::StrCat(" may still refuse writes: ", why));
+    if (!closed_ || cancels_) return End(RegionReply(code, why));
+    BeginUndo(RegionReply(code, why));
+    Wait(why);
+  }
+
+  void EndUndo(const std::string& result) {
+    absl::StrAppend(failure_->mutable_message(), ". Region ", removal_.region, result);
+    End(*failure_);
+  }
 
   void Look() {
     sites_->Survey(plan_, lifetime_.Guard([this](const RegionSurvey& survey) { Decide(survey); }));
@@ -84,21 +115,33 @@ class MemberChange final : public RegionJob {
       return MemberStep::Refuse(api::TABLE_NOT_FOUND, partition::TableNotFoundMessage(plan_.table));
     }
     if (own.state() == api::CREATING) return MemberStep::AwaitGroups(survey.own);
+    if (own.regions().diverged() && (cancels_ || !removal_.force)) {
+      return MemberStep::Refuse(api::INVALID, survey.Divergence(survey.own));
+    }
+    if (cancels_) return NextStayStep(survey, removal_.region);
     if (request.has_add()) return NextJoinStep(survey, request.add());
     if (request.has_remove()) return NextLeaveStep(survey, removal_);
     return NextUpdateStep(survey, request.update());
   }
 
   void Decide(const RegionSurvey& survey) {
-    for (const auto& [region, view] : survey.views) {
-      if (removal_.force && !view.problem.empty()) plan_.skipped[region] = view.problem;
+    full_disks_ = survey.FullDisks();
+    removal_.diverged |= survey.own_table().regions().diverged();
+    if (order_.request.has_remove() && !cancels_ && WasReopened(survey)) {
+      return End(RemovalCancelled());
     }
     MemberStep step = Choose(survey);
+    const bool skips = removal_.force || cancels_ || step.kind == MemberStep::Kind::kRefuse;
+    for (const auto& [region, view] : survey.views) {
+      if (skips && !view.problem.empty()) plan_.skipped[region] = view.problem;
+    }
+    if (std::exchange(blocked_, step.blocked) != step.blocked) blocked_since_ = Now();
+    if (!blocked_.empty() && Now() - blocked_since_ >= kBlockedPatience_us) return GiveUp(step);
     switch (step.kind) {
       case MemberStep::Kind::kDone:
-        return Succeed(survey);
+        return failure_ ? EndUndo(" stays a member, as before") : Succeed(survey);
       case MemberStep::Kind::kRefuse:
-        return End(RegionReply(step.code, std::move(step.words)));
+        return Fail(step.code, step.words);
       case MemberStep::Kind::kWait:
         return Wait(std::move(step.words));
       case MemberStep::Kind::kCall:
@@ -108,20 +151,53 @@ class MemberChange final : public RegionJob {
     }
   }
 
+  bool WasReopened(const RegionSurvey& survey) {
+    if (!survey.of(removal_.region).problem.empty()) return false;
+    const api::Table& copy = survey.site(removal_.region).table();
+    final_ = !copy.has_regions() || (copy.regions().leaving() && !copy.regions().may_stay());
+    const bool was_closed = std::exchange(closed_, copy.regions().leaving());
+    return was_closed && !closed_ && copy.has_regions();
+  }
+
+  void GiveUp(const MemberStep& step) {
+    const std::string why = step.words + full_disks_;
+    if (!removal_.force) {
+      return Fail(
+          api::TABLE_BUSY,
+          absl::StrCat(why, ". Mend that, or leave the unsent writes behind with `fastpath ",
+                       "region remove ", plan_.table, " ", removal_.region, " --force`"));
+    }
+    removal_.given_up[step.blocked] = why;
+    Wait(step.words);
+  }
+
   // The answer lists each region that force has skipped as UNKNOWN, even if it is no member now.
+  // It lists the leaver so, with the cause, if a blocked region lacks its writes.
   void Succeed(const RegionSurvey& survey) {
     api::Reply reply;
     api::RegionResult& result = *reply.mutable_region() = survey.Summary();
-    for (const auto& [region, problem] : plan_.skipped) {
-      spdlog::warn("region_skipped table={} removed={} skipped={} reason=\"{}\"", plan_.table,
-                   removal_.region, region, problem);
-      if (model::FindRegion(survey.own_table().regions(), region) != nullptr) continue;
+    if (cancels_) return End(std::move(reply));
+    const auto list = [&](const std::string& region) {
       if (result.tables().empty()) result.add_tables()->set_name(plan_.table);
-      api::RegionResult::Copy& copy = *result.mutable_tables(0)->add_copies();
-      copy.mutable_region()->set_name(region);
-      copy.set_state(api::RegionResult::Copy::UNKNOWN);
+      api::RegionResult::Copy* copy = result.mutable_tables(0)->add_copies();
+      copy->mutable_region()->set_name(region);
+      copy->set_state(api::RegionResult::Copy::UNKNOWN);
+      return copy;
+    };
+    for (const auto& [region, problem] : plan_.skipped) {
+      LogSkipped(region, problem);
+      if (model::FindRegion(survey.own_table().regions(), region) == nullptr) list(region);
+    }
+    for (const auto& [region, problem] : removal_.given_up) {
+      LogSkipped(region, problem);
+      list(removal_.region)->mutable_link()->set_problem(problem);
     }
     End(std::move(reply));
+  }
+
+  void LogSkipped(const std::string& region, const std::string& problem) const {
+    spdlog::warn("region_skipped table={} removed={} skipped={} reason=\"{}\"", plan_.table,
+                 removal_.region, region, problem);
   }
 
   void Make(const std::string& own, MemberStep step) {
@@ -131,11 +207,14 @@ class MemberChange final : public RegionJob {
                                                            " has undone the step: ", words)));
     }
     progress_ = "the next step is to " + words;
-    auto heard = [this, words = std::move(words)](const api::Reply& reply) {
+    const bool at_leaver = step.region == removal_.region;
+    final_ |= at_leaver && !step.request.update_table().regions().next().may_stay();
+    auto heard = [this, at_leaver, words = std::move(words)](const api::Reply& reply) {
+      closed_ |= at_leaver && reply.table().regions().leaving();
       if (reply.code() == api::OK) return Made(words);
       std::string why = absl::StrCat("cannot ", words, ": ", reply.message());
       if (StepMayPass(reply.code())) return Wait(std::move(why));
-      End(RegionReply(api::INVALID, std::move(why)));
+      Fail(api::INVALID, why);
     };
     sites_->Change(own, step.region, std::move(step.request), order_.audit,
                    lifetime_.Guard(std::move(heard)));
@@ -176,7 +255,9 @@ class MemberChange final : public RegionJob {
     }
     std::vector<api::BucketRange> buckets;
     for (const RegionSites::Read& read : reads) buckets.push_back(read.request.buckets());
-    if (std::exchange(draining_, step.leaver.id()) != step.leaver.id()) last_stamps_.clear();
+    const Removal::Closure closure{step.leaver.id(),
+                                   survey.site(step.leaver.name()).table().revision()};
+    if (std::exchange(draining_, closure) != closure) last_stamps_.clear();
     progress_ = step.words;
     sites_->ReadStates(survey.own, std::move(reads),
                        lifetime_.Guard([this, of_leaver, buckets = std::move(buckets)](
@@ -216,7 +297,14 @@ class MemberChange final : public RegionJob {
   std::string progress_ = "not all regions have answered yet";
   std::set<std::string> made_;  // A step that is due again was undone by a rival.
   Micros pause_ = kMemberPauseFirst_us;
-  uint32_t draining_ = 0;  // The id of the member that `last_stamps_` is from.
+  std::string full_disks_;  // From the last survey.
+  std::string blocked_;     // From the last step.
+  Micros blocked_since_ = 0;
+  bool closed_ = false;   // The leaver refused writes when it last answered.
+  bool final_ = false;    // Its removal could no longer be cancelled then.
+  bool cancels_ = false;  // The job cancels the removal: by request, or after `failure_`.
+  std::optional<api::Reply> failure_;
+  Removal::Closure draining_;  // `last_stamps_` is from this one.
   std::vector<LastStamp> last_stamps_;
   Lifetime lifetime_;
 };

@@ -93,13 +93,8 @@ MemberStep RefuseForOtherList(const RegionSurvey& survey, const std::string& reg
                    list(survey.own), "; repeat that change, or remove the region"));
 }
 
-bool GoesToAllRegions(const api::UpdateTableRequest& change) {
-  return change.has_add_index() || change.has_remove_index() || change.has_ttl() ||
-         change.has_counters();
-}
-
 MemberStep NextUpdateStep(const RegionSurvey& survey, const api::UpdateTableRequest& change) {
-  if (!GoesToAllRegions(change)) {
+  if (!model::GoesToAllRegions(change)) {
     return MemberStep::Refuse(api::INVALID,
                               "only indexes, the TTL attribute and counters change in all regions");
   }

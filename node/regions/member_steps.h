@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -31,6 +32,8 @@ struct MemberStep {
   std::string words;   // For people: the refusal, the cause of the wait, or the call.
   std::string region;  // The one that is called.
   api::Request request;
+  // For both waits: a full disk or a broken link of this region is in the way. Empty: none is.
+  std::string blocked;
   // For kAwaitWrites: these members must get all that `leaver` has.
   api::Region leaver;
   std::vector<api::Region> survivors;
@@ -43,14 +46,23 @@ MemberStep NextJoinStep(const RegionSurvey& survey, const std::string& newcomer)
 struct Removal {
   std::string region;
   bool force = false;
-  bool deleting = false;  // The caller deletes the own table afterwards.
+  bool delete_copy = false;
+  bool deleting = false;  // The caller deletes the own table afterwards, if it is still there.
+  bool diverged = false;  // The own copy is diverged, or was until this removal.
   bool begun = false;     // A step has been made.
-  uint32_t drained = 0;   // The survivors have the last writes of the member with this id.
+  // The survivors have all writes of the member with this id, which was closed at this revision.
+  struct Closure {
+    uint32_t id = 0;
+    uint64_t revision = 0;
+    bool operator==(const Closure&) const = default;
+  } drained;
+  std::map<std::string, std::string> given_up;  // Blocked regions that force has passed, and why.
 };
 MemberStep NextLeaveStep(const RegionSurvey& survey, const Removal& removal);
 
-// Whether a change of a global table goes to all its regions.
-bool GoesToAllRegions(const api::UpdateTableRequest& change);
+// stay_steps.cc
+MemberStep NextStayStep(const RegionSurvey& survey, const std::string& region);
+
 MemberStep NextUpdateStep(const RegionSurvey& survey, const api::UpdateTableRequest& change);
 
 // The list without the member of that name.

@@ -31,12 +31,34 @@ constexpr Micros kDescribePatience_us = 900'000;
 
 void AnswerWith(ReplyDone& done, api::Reply reply) { std::move(done)(reply); }
 
+std::string UnfinishedRemoval(const api::Table& table) {
+  const api::Membership& regions = table.regions();
+  return absl::StrCat("this region's removal from table ", table.name(),
+                      " is not complete. Finish it with `fastpath region remove ", table.name(),
+                      " ", model::FindRegion(regions, regions.own())->name(), "`",
+                      regions.may_stay() ? ", or add --cancel" : "");
+}
+
 }  // namespace
+
+ReplyDone UnlessCopyIsClosed(ReplyDone done) {
+  return [done = std::move(done)](api::Reply& reply) mutable {
+    const api::Membership& regions = reply.table().regions();
+    if (reply.code() == api::OK && (regions.leaving() || regions.diverged())) {
+      reply.set_code(api::READ_ONLY);
+      reply.set_message("read-only mode is off, but the table still refuses writes: " +
+                        (regions.diverged() ? "this region's copy has diverged"
+                                            : UnfinishedRemoval(reply.table())));
+    }
+    std::move(done)(reply);
+  };
+}
 
 struct RegionMembers::Running {
   std::string request;  // Serialized.
   uint32_t space = 0;
   bool verifies = false;
+  std::string removes;  // A region. Empty: the job is no removal.
   std::unique_ptr<RegionJob> job;
   std::vector<std::shared_ptr<ReplyDone>> waiters;
   Micros idle_since = 0;  // When its last waiter left, or when it ended.
@@ -70,12 +92,26 @@ void RegionMembers::Tick() {
   if (meta == nullptr) return;
   opener_->Tick(meta->machine()->map());
   comparisons_->Tick();
-  std::erase_if(jobs_, [now = env_.clock->Monotonic()](const auto& entry) {
+  const Micros now = env_.clock->Monotonic();
+  for (const auto& [key, running] : jobs_) {
+    const bool abandoned = !running->result && running->IdleFor(now, kChangeGivenUp_us);
+    if (abandoned && running->job->Undo()) running->idle_since = now;
+  }
+  std::erase_if(jobs_, [now](const auto& entry) {
     const Running& running = *entry.second;
     return running.IdleFor(now, running.result     ? kRegionResultKept_us
                                 : running.verifies ? kVerificationGivenUp_us
                                                    : kChangeGivenUp_us);
   });
+}
+
+void RegionMembers::AddWarnings(api::StatusResult& status) const {
+  const Replica* meta = sites_.LeadingMeta();
+  if (meta == nullptr) return;
+  for (const api::Table& table : meta->machine()->map().tables()) {
+    if (!table.regions().leaving()) continue;
+    status.add_warnings("refuses writes to a table, because " + UnfinishedRemoval(table));
+  }
 }
 
 // ------------------------------------------------------------------ requests
@@ -91,6 +127,7 @@ void RegionMembers::Serve(const api::RegionRequest& request, const api::AuditEnt
   const char* wrong = nullptr;
   if (request.table().empty()) wrong = "the request names no table";
   if ((request.has_add() && request.add().empty()) ||
+      (request.has_cancel_removal() && request.cancel_removal().empty()) ||
       (request.has_remove() && request.remove().name().empty())) {
     wrong = "the request names no region";
   }
@@ -100,7 +137,10 @@ void RegionMembers::Serve(const api::RegionRequest& request, const api::AuditEnt
   if (request.has_dismiss()) {
     return ledger.Dismiss(*sites_.LeadingMeta(), request.table(), audit, std::move(done));
   }
-  if (request.has_remove()) ledger.NoteRemoval(request.table(), request.remove().name());
+  if (request.has_remove() || request.has_cancel_removal()) {
+    ledger.NoteRemoval(request.table(), request.remove().name());
+  }
+  if (request.has_cancel_removal()) StopRemoval(request.table(), request.cancel_removal());
   Run(request, audit, /*deleting=*/false, deadline, std::move(done));
 }
 
@@ -130,7 +170,7 @@ std::optional<api::RegionRequest> RegionMembers::PartOf(const api::Request& requ
   const Replica* meta = sites_.LeadingMeta();
   const api::UpdateTableRequest& update = request.update_table();
   const bool deleting = request.has_delete_table();
-  if (meta == nullptr || (!deleting && (update.only_here() || !GoesToAllRegions(update)))) {
+  if (meta == nullptr || (!deleting && (update.only_here() || !model::GoesToAllRegions(update)))) {
     return std::nullopt;
   }
   api::RegionRequest part;
@@ -151,13 +191,18 @@ std::optional<api::RegionRequest> RegionMembers::PartOf(const api::Request& requ
 void RegionMembers::ServePart(const api::RegionRequest& part, const api::AuditEntry& audit,
                               Micros deadline, ReplyDone done) {
   if (!part.has_remove()) return Run(part, audit, /*deleting=*/false, deadline, std::move(done));
-  // A client takes TABLE_BUSY for a deletion that has begun.
+  api::Table table = *TableNamed(Meta()->machine()->map(), part.table());
+  table.clear_regions();
+  table.set_state(api::DELETING);
   Run(part, audit, /*deleting=*/true, deadline,
-      [table = part.table(), done = std::move(done)](api::Reply& reply) mutable {
+      [table = std::move(table), done = std::move(done)](api::Reply& reply) mutable {
+        if (reply.code() == api::OK) *reply.mutable_table() = table;
+        // A client takes TABLE_BUSY for a deletion that has begun.
         if (reply.code() == api::TABLE_BUSY || reply.code() == api::INVALID) {
-          reply = RegionReply(api::INVALID,
-                              absl::StrCat("table ", table, " is not deleted, because it cannot ",
-                                           "leave its other regions: ", reply.message()));
+          reply =
+              RegionReply(api::INVALID, absl::StrCat("table ", table.name(),
+                                                     " is not deleted, because it cannot ",
+                                                     "leave its other regions: ", reply.message()));
         }
         std::move(done)(reply);
       });
@@ -213,15 +258,14 @@ void RegionMembers::Describe(const api::Map& map, const api::RegionRequest& requ
 void RegionMembers::Run(const api::RegionRequest& request, const api::AuditEntry& audit,
                         bool deleting, Micros deadline, ReplyDone done) {
   const api::Table* table = TableNamed(Meta()->machine()->map(), request.table());
-  if (table == nullptr) {
-    return AnswerWith(
-        done, RegionReply(api::TABLE_NOT_FOUND, partition::TableNotFoundMessage(request.table())));
-  }
   const std::string bytes = absl::StrCat(deleting ? "/d" : "/r", request.SerializeAsString());
-  const std::string key = request.has_verify() ? bytes : request.table();
+  const std::string key =
+      request.has_verify() || request.has_cancel_removal() ? bytes : request.table();
   if (const auto found = jobs_.find(key); found != jobs_.end()) {
     const std::shared_ptr<Running> running = found->second;
-    const bool same = running->request == bytes && running->space == table->space();
+    // The job may have deleted the table.
+    const bool same =
+        running->request == bytes && (table == nullptr || running->space == table->space());
     if (same && !running->result) return Hold(running, deadline, std::move(done));
     if (!running->result && !running->IdleFor(env_.clock->Monotonic(), kChangeYields_us)) {
       return AnswerWith(done,
@@ -230,6 +274,10 @@ void RegionMembers::Run(const api::RegionRequest& request, const api::AuditEntry
     }
     jobs_.erase(found);
     if (same) return AnswerWith(done, *running->result);
+  }
+  if (table == nullptr) {
+    return AnswerWith(
+        done, RegionReply(api::TABLE_NOT_FOUND, partition::TableNotFoundMessage(request.table())));
   }
   const auto of_its_kind = std::ranges::count_if(
       jobs_, [&request](const auto& job) { return job.second->verifies == request.has_verify(); });
@@ -240,6 +288,7 @@ void RegionMembers::Run(const api::RegionRequest& request, const api::AuditEntry
   running->request = bytes;
   running->space = table->space();
   running->verifies = request.has_verify();
+  running->removes = request.remove().name();
   running->job = request.has_verify()
                      ? NewVerification(&sites_, request)
                      : NewMemberChange(&sites_, {request, audit, table->space(), deleting});
@@ -248,11 +297,22 @@ void RegionMembers::Run(const api::RegionRequest& request, const api::AuditEntry
   running->job->Start([this, key, weak = std::weak_ptr(running)](const api::Reply& reply) {
     env_.executor->Post(lifetime_.Guard([this, key, weak, reply] {
       const std::shared_ptr<Running> ended = weak.lock();
-      if (ended == nullptr) return;
+      if (ended == nullptr || ended->result) return;
       ended->result = reply;
       Finished(key, ended);
     }));
   });
+}
+
+// The result waits for a client that is between two tries, which would begin the removal anew.
+void RegionMembers::StopRemoval(const std::string& table, const std::string& region) {
+  const auto found = jobs_.find(table);
+  if (found == jobs_.end() || found->second->removes != region || found->second->result) return;
+  const std::shared_ptr<Running> running = found->second;
+  if (!running->job->may_stop()) return;
+  running->job.reset();
+  running->result = RemovalCancelled();
+  if (!running->waiters.empty()) Finished(table, running);
 }
 
 void RegionMembers::Hold(const std::shared_ptr<Running>& running, Micros deadline, ReplyDone done) {

@@ -29,7 +29,7 @@ class RegionMembers {
              ReplyDone done);
   // The part of an UpdateTable or DeleteTable that concerns other regions. Nullopt: it has none.
   std::optional<api::RegionRequest> PartOf(const api::Request& request) const;
-  // Serves that part. After OK, an update is complete, and a table may be deleted.
+  // Serves that part. After OK, an update is complete, or the reply's table is deleted or may be.
   void ServePart(const api::RegionRequest& part, const api::AuditEntry& audit, Micros deadline,
                  ReplyDone done);
   void Answer(const api::ReadStatesRequest& request, Answerer answer) {
@@ -37,6 +37,7 @@ class RegionMembers {
   }
   void Tick();
   Comparisons* comparisons();  // Null unless this node leads meta.
+  void AddWarnings(api::StatusResult& status) const;
 
  private:
   struct Running;
@@ -48,6 +49,7 @@ class RegionMembers {
   void Describe(const api::Map& map, const api::RegionRequest& request, ReplyDone done);
   void Run(const api::RegionRequest& request, const api::AuditEntry& audit, bool deleting,
            Micros deadline, ReplyDone done);
+  void StopRemoval(const std::string& table, const std::string& region);
   void Hold(const std::shared_ptr<Running>& running, Micros deadline, ReplyDone done);
   void Finished(const std::string& key, const std::shared_ptr<Running>& running);
 
@@ -56,9 +58,14 @@ class RegionMembers {
   raft::Term term_ = 0;  // In which this node leads. 0: it does not.
   std::unique_ptr<JoinOpener> opener_;
   std::unique_ptr<Comparisons> comparisons_;
-  // A change has its table's name as its key, so that each table has one at a time.
+  // A change has its table's name as its key, so that each table has one at a time. A cancellation
+  // runs beside it.
   std::map<std::string, std::shared_ptr<Running>> jobs_;
   Lifetime lifetime_;
 };
+
+// For the end of read-only mode: answers READ_ONLY if the table still refuses writes, because its
+// copy is leaving or diverged.
+ReplyDone UnlessCopyIsClosed(ReplyDone done);
 
 }  // namespace fastpath::node

@@ -27,7 +27,7 @@ constexpr size_t kPeerNodesLimit = 1024;
 constexpr size_t kPeerLedgerLimitBytes = 1u << 20;
 
 bool MayActAsPeer(const auth::Permit& permit, const std::string& table) {
-  return permit.May(auth::Right::kManage, table);
+  return permit.May(auth::Right::kManage, table) || permit.May(auth::Right::kReplicate, table);
 }
 
 uint64_t DigestOfCopies(const api::RegionStanding::Copies& copies, const std::string& cluster_id) {

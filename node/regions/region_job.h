@@ -15,11 +15,18 @@ class RegionJob {
   virtual ~RegionJob() = default;
   // `done` runs at most once, maybe inline. It must not destroy the job.
   virtual void Start(ReplyDone done) = 0;
-  virtual std::string progress() const = 0;  // For people.
+  virtual std::string progress() const = 0;       // For people.
+  virtual bool may_stop() const { return true; }  // False: it is too late for a cancellation.
+  // No request has asked for a long time. True: the job needs more time, to take its steps back.
+  virtual bool Undo() { return false; }
 };
 
+inline api::Reply RemovalCancelled() {
+  return RegionReply(api::INVALID, "another request has cancelled the removal");
+}
+
 struct MemberChangeOrder {
-  api::RegionRequest request;  // With `add`, `remove` or `update`.
+  api::RegionRequest request;  // With `add`, `remove`, `cancel_removal` or `update`.
   api::AuditEntry audit;
   uint32_t space = 0;     // The own table's. A newer table of its name is left alone.
   bool deleting = false;  // The removal of the own region precedes the table's deletion.

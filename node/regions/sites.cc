@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/internal/core.h"
 #include "node/cluster/meta_driver.h"
+#include "node/peers/transport.h"
 #include "node/regions/peers.h"
 #include "node/regions/region_watch.h"
 #include "node/transactions/group_calls.h"
@@ -25,6 +26,16 @@ void ListDataGroups(const api::Map& map, api::RegionResult::Site& site) {
     listed.set_first_bucket(group.first_bucket());
     listed.set_last_bucket(group.last_bucket());
   }
+}
+
+std::string NodesWithFullDisks(const Environment& env, const api::Map& map) {
+  std::string nodes;
+  for (const api::Node& node : map.nodes()) {
+    const bool own = node.id() == env.identity->node;
+    if (own ? !env.disk_full() : !env.transport->DiskFull(node.id())) continue;
+    absl::StrAppend(&nodes, nodes.empty() ? "node " : ", node ", node.id());
+  }
+  return nodes;
 }
 
 RegionSurvey::View ViewOfReply(const std::string& region, api::Reply& reply) {
@@ -95,6 +106,12 @@ api::RegionResult RegionSites::DescribeHere(const std::string& table) {
   site.set_cluster_id(map.cluster_id());
   site.set_unfit(WhyUnfit(meta));
   site.set_storage_encrypted(env_.options->storage_encrypted);
+  site.set_full_disks(NodesWithFullDisks(env_, map));
+  // A group that has not reported yet will have the version, unless it has an older node.
+  const auto older = parts_.meta->CheckGroupsKnow(meta.machine()->version());
+  if (!older || older->code != api::UNIMPLEMENTED) {
+    site.set_command_version(meta.machine()->version());
+  }
   ListDataGroups(map, site);
   const api::Table* found = TableNamed(map, table);
   if (found != nullptr) *site.mutable_table() = *found;

@@ -78,9 +78,26 @@ const api::LinkStatus* RegionSurvey::LinkOf(const std::string& region, uint32_t 
 
 std::string RegionSurvey::ProblemOf(const api::Region& member) const {
   if (!of(member.name()).problem.empty()) return of(member.name()).problem;
-  if (CopyOf(member) != nullptr) return "";
+  if (const api::Table* copy = CopyOf(member)) {
+    return copy->regions().diverged() ? Divergence(member.name()) : "";
+  }
   return absl::StrCat("region ", member.name(), " is listed, but has no copy of table ", table,
                       "; finish adding it, or remove it");
+}
+
+std::string RegionSurvey::Divergence(const std::string& region) const {
+  return absl::StrCat("the copy in region ", region, " has diverged; run `fastpath region rejoin ",
+                      table, " ", region, "` in a sound region, or force its removal");
+}
+
+std::string RegionSurvey::FullDisks() const {
+  std::string words;
+  for (const auto& [region, view] : views) {
+    const std::string& nodes = view.result.site().full_disks();
+    if (!nodes.empty())
+      absl::StrAppend(&words, "; in region ", region, " the disk is full on ", nodes);
+  }
+  return words;
 }
 
 api::RegionResult RegionSurvey::Summary() const {

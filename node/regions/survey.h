@@ -30,8 +30,11 @@ struct RegionSurvey {
   const api::Table* CopyOf(const api::Region& member) const;
   // The links into `region` from the member with this id. Null: the region has told of none.
   const api::LinkStatus* LinkOf(const std::string& region, uint32_t from) const;
-  // Why a change cannot count on the member. Empty: it has answered, and has its copy.
+  // Why a change cannot count on the member. Empty: it has answered, and has a sound copy.
   std::string ProblemOf(const api::Region& member) const;
+  std::string Divergence(const std::string& region) const;  // That problem, for a diverged copy.
+  // A clause for each region with full disks, each after a semicolon.
+  std::string FullDisks() const;
   // The own region's description, with the states that the others have told.
   api::RegionResult Summary() const;
 

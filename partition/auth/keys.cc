@@ -22,6 +22,7 @@ Keys::Keys(const command::Keyring& keyring, const AccessKeys& admin_keys, bool r
       known.old = {key.old_secret(), std::min(until, key.old_secret_expires())};
     }
     known.rights = std::make_shared<const api::Rights>(key.rights());
+    known.older = !key.copying_needs_read();
   }
   for (const auto& [id, secret] : admin_keys) {
     keys_[id] = {.current = {secret, kNoEnd}, .configured = true};
@@ -70,7 +71,7 @@ std::optional<Permit> Keys::PermitOf(const api::Caller& caller, uint64_t now) co
   if (caller.all_rights()) return limit == nullptr ? Permit::All() : Permit(std::move(limit));
   const Key& key = Find(caller.key());
   if (now >= key.current.until) return std::nullopt;
-  return Permit(key.rights, std::move(limit));
+  return Permit(key.rights, std::move(limit), key.older);
 }
 
 }  // namespace fastpath::auth

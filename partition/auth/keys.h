@@ -58,6 +58,7 @@ class Keys {
     Secret old;
     std::shared_ptr<const api::Rights> rights;
     bool configured = false;
+    bool older = false;  // See Permit.
   };
 
   const Key& Find(const std::string& id) const;  // Or a key that is never valid.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "partition/auth/region_rights.h"
 #include "partition/model/codec.h"
 #include "partition/model/index.h"
 #include "partition/model/key_schema.h"
@@ -39,6 +40,19 @@ class Needs {
     if (permit_.MayInPart(right, table)) return Find(table);
     Deny(right, table);
     return nullptr;
+  }
+  // On the whole table, unless the request is one that `replicate` covers.
+  void AddUnlessPeer(Right right, std::string_view table, const api::Request& request) {
+    const bool may_copy = !CopiesItems(request) || permit_.MayCopy(table);
+    if (may_copy && permit_.May(right, table)) return;
+    if (permit_.May(Right::kReplicate, table)) {
+      if (auto verdict = JudgePeer(request, find_)) {
+        return Refuse(verdict->code, std::move(verdict->message));
+      }
+    }
+    if (!permit_.May(right, table)) return Deny(right, table);
+    Refuse(api::ACCESS_DENIED,
+           Lacks(Right::kRead, table) + ", and this change would copy its items elsewhere");
   }
   void AddProjectIfDemanded(std::string_view table) {
     if (permit_.May(Right::kProject, table)) return;
@@ -169,9 +183,9 @@ void AddRequest(const api::Request& request, Needs& needs) {
     case Access::kDescribeTable:
       return needs.Add(Right::kDescribe, table);
     case Access::kReadTable:
-      return needs.Add(Right::kRead, table);
+      return needs.AddUnlessPeer(Right::kRead, table, request);
     case Access::kManageTable:
-      return needs.Add(Right::kManage, table);
+      return needs.AddUnlessPeer(Right::kManage, table, request);
     case Access::kChangeSource:
       needs.Add(Right::kWrite, table);
       return needs.AddProjectIfDemanded(table);

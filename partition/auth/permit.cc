@@ -36,10 +36,12 @@ bool Grants(const api::Rights& rights, Right right, std::string_view table) {
       return Covers(rights.manage(), table);
     case Right::kProject:
       return Covers(rights.project(), table);
+    case Right::kReplicate:
+      return Covers(rights.replicate(), table);
     case Right::kDescribe:
       return rights.cluster() >= api::Rights::VIEW || Covers(rights.read(), table) ||
              Covers(rights.write(), table) || Covers(rights.manage(), table) ||
-             Covers(rights.project(), table);
+             Covers(rights.project(), table) || Covers(rights.replicate(), table);
   }
   return false;
 }
@@ -75,7 +77,8 @@ absl::Status CheckPattern(std::string_view pattern) {
 }
 
 const char* VerbOf(Right right) {
-  static constexpr const char* kVerbs[] = {"use", "read", "write", "manage", "project into"};
+  static constexpr const char* kVerbs[] = {"use",    "read",         "write",
+                                           "manage", "project into", "replicate"};
   return kVerbs[static_cast<size_t>(right)];
 }
 
@@ -111,6 +114,11 @@ bool Permit::May(api::Rights::Cluster level) const {
   return Both([level](const api::Rights& rights) { return rights.cluster() >= level; });
 }
 
+// Temporary credentials share the exception only with a key that needs it, and that status names.
+bool Permit::MayCopy(std::string_view table) const {
+  return May(Right::kRead, table) || (older_ && !Grants(*rights_, Right::kRead, table));
+}
+
 absl::Status CheckRights(const api::Rights& rights) {
   if (rights.ByteSizeLong() > kRightsLimitBytes) {
     return absl::InvalidArgumentError(
@@ -120,8 +128,8 @@ absl::Status CheckRights(const api::Rights& rights) {
     return absl::InvalidArgumentError("the right on the cluster is unknown");
   }
   absl::Status valid;
-  for (const Patterns* patterns :
-       {&rights.read(), &rights.write(), &rights.manage(), &rights.project()}) {
+  for (const Patterns* patterns : {&rights.read(), &rights.write(), &rights.manage(),
+                                   &rights.project(), &rights.replicate()}) {
     for (const std::string& pattern : *patterns) valid.Update(CheckPattern(pattern));
   }
   for (const api::PartitionRight& part : rights.partitions()) {
@@ -140,6 +148,7 @@ std::string InWords(const api::Rights& rights) {
   add("write ", rights.write());
   add("manage ", rights.manage());
   add("project ", rights.project());
+  add("replicate ", rights.replicate());
   if (rights.cluster() != api::Rights::NONE)
     parts.push_back("cluster " + LevelName(rights.cluster()));
   for (const api::PartitionRight& part : rights.partitions()) parts.push_back(InWords(part));

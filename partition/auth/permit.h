@@ -16,15 +16,16 @@ namespace fastpath::auth {
 inline constexpr size_t kRightsLimitBytes = 2048;  // Encoded. Part of command version 11.
 
 // On a table. kDescribe comes with each of the others, and with the cluster's VIEW.
-enum class Right { kDescribe, kRead, kWrite, kManage, kProject };
+enum class Right { kDescribe, kRead, kWrite, kManage, kProject, kReplicate };
 
 class Permit {
  public:
   Permit() = default;  // No rights.
-  // `limit`: of temporary credentials, or null. A right must be in both.
+  // `limit`: of temporary credentials, or null. A right must be in both. `older`: the key is from
+  // before AccessKey.copying_needs_read.
   explicit Permit(std::shared_ptr<const api::Rights> rights,
-                  std::shared_ptr<const api::Rights> limit = nullptr)
-      : rights_(std::move(rights)), limit_(std::move(limit)) {}
+                  std::shared_ptr<const api::Rights> limit = nullptr, bool older = false)
+      : rights_(std::move(rights)), limit_(std::move(limit)), older_(older) {}
   static const Permit& All();
 
   // On the whole table. With "*" for `table`: on all tables.
@@ -34,6 +35,8 @@ class Permit {
   // On the whole table or on some of its items. This alone never allows reaching an item.
   bool MayInPart(Right right, std::string_view table) const;
   bool May(api::Rights::Cluster level) const;
+  // Whether a caller that manages the table may also send its items elsewhere.
+  bool MayCopy(std::string_view table) const;
 
  private:
   template <class Test>
@@ -43,6 +46,7 @@ class Permit {
 
   std::shared_ptr<const api::Rights> rights_;
   std::shared_ptr<const api::Rights> limit_;
+  bool older_ = false;
 };
 
 absl::Status CheckRights(const api::Rights& rights);

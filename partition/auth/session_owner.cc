@@ -41,7 +41,7 @@ void SortTexts(google::protobuf::RepeatedPtrField<std::string>* texts) {
 // Renewed credentials may list the same rights in another order.
 std::string SortedRights(api::Rights rights) {
   for (auto* tables : {rights.mutable_read(), rights.mutable_write(), rights.mutable_manage(),
-                       rights.mutable_project()}) {
+                       rights.mutable_project(), rights.mutable_replicate()}) {
     SortTexts(tables);
   }
   auto& partitions = *rights.mutable_partitions();

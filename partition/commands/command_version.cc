@@ -7,12 +7,15 @@ namespace fastpath::partition {
 static_assert(kExpressionVersion == expression::kExpressionVersion);
 
 uint32_t VersionOfKeys(const api::KeysRequest& request) {
+  const api::Rights& rights =
+      request.has_create() ? request.create().rights() : request.limit().rights();
+  if (!rights.replicate().empty() || request.create().copying_needs_read()) {
+    return kReplicateVersion;
+  }
   if (request.create().has_budget() || request.limit().has_read_units() ||
       request.limit().has_write_units()) {
     return kBudgetVersion;
   }
-  const api::Rights& rights =
-      request.has_create() ? request.create().rights() : request.limit().rights();
   return rights.partitions().empty() && rights.project().empty() ? kAccessVersion
                                                                  : kFineRightsVersion;
 }

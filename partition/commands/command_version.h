@@ -87,6 +87,10 @@ inline constexpr uint32_t kZoneVersion = 19;
 inline constexpr uint32_t kReignVersion = 20;
 // Adds meta's memos.
 inline constexpr uint32_t kMemoVersion = 20;
+// A region's removal can be cancelled, or delete its copy. A copy can be diverged.
+inline constexpr uint32_t kCopyStatesVersion = 21;
+// Adds the right `replicate`. New keys need `read` to copy a table elsewhere.
+inline constexpr uint32_t kReplicateVersion = 21;
 // Removing an async index or its table also removes its rows from the outbox.
 inline constexpr uint32_t kOutboxRemovalVersion = 21;
 // A stale Project tells the cut of a deleted row.

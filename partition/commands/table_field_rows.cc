@@ -207,6 +207,17 @@ constexpr SettingField kFieldsOfWriteBehind[] = {
     {api::WriteBehind::kUnfedFieldNumber, kStreamVersion, SetBy::kCreator},
 };
 
+constexpr SettingField kFieldsOfMembership[] = {
+    {api::Membership::kOwnFieldNumber, kRegionVersion, SetBy::kLater},
+    {api::Membership::kMembersFieldNumber, kRegionVersion, SetBy::kLater},
+    {api::Membership::kLastIdFieldNumber, kRegionVersion, SetBy::kLater},
+    {api::Membership::kWaitingFieldNumber, kRegionVersion, SetBy::kLater},
+    {api::Membership::kLeavingFieldNumber, kRegionVersion, SetBy::kLater},
+    {api::Membership::kClockSpaceFieldNumber, kRegionVersion, SetBy::kLater},
+    {api::Membership::kDivergedFieldNumber, kCopyStatesVersion, SetBy::kLater},
+    {api::Membership::kMayStayFieldNumber, kCopyStatesVersion, SetBy::kLater},
+};
+
 constexpr SettingField kFieldsOfTuning[] = {
     {api::Tuning::kWarmReadUnitsFieldNumber, kTuningVersion, SetBy::kCreator},
     {api::Tuning::kWarmWriteUnitsFieldNumber, kTuningVersion, SetBy::kCreator},
@@ -228,6 +239,7 @@ std::span<const TableField> TableFieldsOf(const google::protobuf::Descriptor* me
 std::span<const SettingField> SettingFieldsOf(const google::protobuf::Descriptor* message) {
   if (message == api::Stream::descriptor()) return kFieldsOfStream;
   if (message == api::WriteBehind::descriptor()) return kFieldsOfWriteBehind;
+  if (message == api::Membership::descriptor()) return kFieldsOfMembership;
   if (message == api::Tuning::descriptor()) return kFieldsOfTuning;
   return {};
 }

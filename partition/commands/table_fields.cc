@@ -127,6 +127,7 @@ uint32_t VersionOfUpdateCase(const api::UpdateTableRequest& change) {
     case Change::kRecoveryDays:
       return kJournalVersion;
     case Change::kRegions:
+      return std::max(kRegionVersion, VersionOfFields(change.regions().next()));
     case Change::kCounters:
       return kRegionVersion;
   }

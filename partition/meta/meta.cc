@@ -150,7 +150,8 @@ bool Meta::Apply(const command::Command& command, raft::Index index, storage::Wr
       memos_.Set(command.set_memo(), index, batch, outcome);
       break;
     case command::Command::kKeys:
-      if (absl::Status valid = access_.Change(command.keys(), command.stamp(), batch);
+      if (absl::Status valid =
+              access_.Change(command.keys(), command.stamp(), command.version(), batch);
           !valid.ok()) {
         Refuse(outcome, api::INVALID, ToStd(valid.message()));
       }

@@ -175,6 +175,9 @@ class Meta {
   // --- meta_regions.cc
   // Gives `now` the next members, or none. FailedPrecondition: it does not have the expected ones.
   absl::Status SetRegions(const api::UpdateTableRequest::Regions& change, api::Table& now) const;
+  // Deletes a global table at the change's revision. It is never regional and writable in between.
+  bool DeleteCopy(const api::UpdateTableRequest& change, storage::WriteBatch& batch,
+                  command::Outcome& outcome);
 
   // --- placement/meta_place.cc
   bool Place(const command::Place& place, Stamp stamp, storage::WriteBatch& batch,

@@ -68,13 +68,16 @@ void LimitBudget(const api::KeysRequest::Limit& limit, api::AccessKey& key) {
 }
 
 // A key without an id stands for none, before and after.
-absl::Status EditKey(const api::KeysRequest& request, Stamp stamp, api::AccessKey& key) {
+absl::Status EditKey(const api::KeysRequest& request, Stamp stamp, uint32_t version,
+                     api::AccessKey& key) {
   const std::string& id = auth::ChangedKey(request);
   absl::Status valid = id == auth::kNodeKey ? absl::OkStatus() : auth::CheckId(id);
   if (!valid.ok() || request.has_revoke()) {
     key.Clear();
     return valid;
   }
+  const bool gets_rights = key.id().empty() || request.limit().has_rights();
+  if (gets_rights && version >= kReplicateVersion) key.set_copying_needs_read(true);
   if (request.has_create()) {
     valid = CreateKey(request.create(), stamp, key);
   } else if (key.id().empty()) {
@@ -103,7 +106,7 @@ void NoteWhetherRevoked(const std::string& id, bool revoked, command::Keyring& k
 }
 
 // Changes one key of `keyring`, and writes its row. False: it is as the request wants it.
-absl::StatusOr<bool> ChangeKey(const api::KeysRequest& request, Stamp stamp,
+absl::StatusOr<bool> ChangeKey(const api::KeysRequest& request, Stamp stamp, uint32_t version,
                                command::Keyring& keyring, storage::WriteBatch& batch) {
   const std::string& id = auth::ChangedKey(request);
   const bool needs_admin = keyring.required() && !request.force() && HasLastingAdmin(keyring);
@@ -112,7 +115,7 @@ absl::StatusOr<bool> ChangeKey(const api::KeysRequest& request, Stamp stamp,
                                   [&id](const api::AccessKey& key) { return key.id() == id; });
   api::AccessKey key = known == keys.end() ? api::AccessKey() : *known;
   const std::string before = key.SerializeAsString();
-  if (absl::Status valid = EditKey(request, stamp, key); !valid.ok()) return valid;
+  if (absl::Status valid = EditKey(request, stamp, version, key); !valid.ok()) return valid;
   if (key.SerializeAsString() == before) return false;
   if (known != keys.end()) {
     keys.erase(known);
@@ -182,14 +185,14 @@ const api::AuditEntry* DisplacedEntry(const MetaAccess::AuditLog& log, uint32_t 
 
 }  // namespace
 
-absl::Status MetaAccess::Change(const api::KeysRequest& request, Stamp stamp,
+absl::Status MetaAccess::Change(const api::KeysRequest& request, Stamp stamp, uint32_t version,
                                 storage::WriteBatch& batch) {
   auto next = std::make_shared<command::Keyring>(*keyring_);
   if (request.has_require()) {
     if (next->required() == request.require()) return absl::OkStatus();
     next->set_required(request.require());
   } else {
-    const absl::StatusOr<bool> changed = ChangeKey(request, stamp, *next, batch);
+    const absl::StatusOr<bool> changed = ChangeKey(request, stamp, version, *next, batch);
     if (!changed.ok() || !*changed) return changed.status();
   }
   next->set_version(next->version() + 1);

@@ -34,7 +34,8 @@ class MetaAccess {
   const AuditLog& audit_log() const { return *audit_log_; }
 
   // An error, or a change that has been made already, writes nothing.
-  absl::Status Change(const api::KeysRequest& request, Stamp stamp, storage::WriteBatch& batch);
+  absl::Status Change(const api::KeysRequest& request, Stamp stamp, uint32_t version,
+                      storage::WriteBatch& batch);
   // `version` is the command's.
   void Record(api::AuditEntry entry, Stamp stamp, uint32_t version, storage::WriteBatch& batch);
 

@@ -2,6 +2,7 @@
 #include "partition/commands/command_version.h"
 #include "partition/meta/meta.h"
 #include "partition/model/budget.h"
+#include "partition/model/global_table.h"
 
 namespace fastpath::partition {
 namespace {
@@ -29,6 +30,9 @@ bool Meta::ApplyCreateTable(const command::Command& command, storage::WriteBatch
 bool Meta::ApplyUpdateTable(const command::Command& command, storage::WriteBatch& batch,
                             command::Outcome& outcome) {
   const api::UpdateTableRequest change = model::AsTagChange(command.update_table().change());
+  if (command.version() >= kCopyStatesVersion && model::DeletesCopy(change)) {
+    return DeleteCopy(change, batch, outcome);
+  }
   if (command.version() < kBudgetVersion || !(change.has_tag() || change.has_untag())) {
     return UpdateTable(change, command.stamp(), batch, outcome);
   }

@@ -3,10 +3,13 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "partition/commands/command_version.h"
+#include "partition/commands/limits.h"
 #include "partition/meta/meta.h"
 #include "partition/model/cluster_limit.h"
 #include "partition/model/global_table.h"
 #include "partition/regions/clock.h"
+#include "partition/rows/require.h"
 
 namespace fastpath::partition {
 namespace {
@@ -72,6 +75,22 @@ absl::Status Meta::SetRegions(const api::UpdateTableRequest::Regions& change,
   if (now.has_regions() && !known.waiting()) next.clear_waiting();  // A late request stops no link.
   *now.mutable_regions() = std::move(next);
   return absl::OkStatus();
+}
+
+bool Meta::DeleteCopy(const api::UpdateTableRequest& change, storage::WriteBatch& batch,
+                      command::Outcome& outcome) {
+  api::Table* table = FindTable(change.name());
+  if (table == nullptr || !table->has_regions() || table->revision() != change.if_revision()) {
+    Refuse(outcome, api::CONDITION_FAILED, "the table is not global, or at another revision");
+    return false;
+  }
+  const api::Table known = *table;
+  table->clear_regions();
+  table->set_revision(known.revision() + 1);
+  if (table->recovery_days() == 0) table->clear_journal();
+  if (DeleteTable(change.name(), kCopyStatesVersion, batch, outcome)) return true;
+  *outcome.mutable_table() = *table = known;
+  return false;
 }
 
 }  // namespace fastpath::partition

@@ -78,6 +78,15 @@ absl::Status CheckMayBeGlobal(const api::Table& table) {
   return absl::OkStatus();
 }
 
+bool GoesToAllRegions(const api::UpdateTableRequest& change) {
+  return change.has_add_index() || change.has_remove_index() || change.has_ttl() ||
+         change.has_counters();
+}
+
+bool DeletesCopy(const api::UpdateTableRequest& change) {
+  return change.regions().next().leaving() && change.regions().next().members().empty();
+}
+
 absl::Status ValidateMembership(const api::Membership& regions) {
   if (regions.members_size() < 2 || regions.members_size() > kTableRegionsLimit) {
     return BadGlobalTable("a global table has 2 to ", kTableRegionsLimit, " regions");

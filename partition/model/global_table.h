@@ -48,4 +48,9 @@ absl::Status ValidateCounters(const api::Table& table);
 absl::Status AddCounters(const google::protobuf::RepeatedPtrField<std::string>& names,
                          api::Table& table);
 
+// Whether a change of a global table goes to all its regions.
+bool GoesToAllRegions(const api::UpdateTableRequest& change);
+// Whether the change deletes a copy as it leaves: its next list is `leaving`, and has no members.
+bool DeletesCopy(const api::UpdateTableRequest& change);
+
 }  // namespace fastpath::model

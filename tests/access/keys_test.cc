@@ -32,7 +32,9 @@ class AccessState : public ::testing::Test {
  protected:
   // The error, if any. Log time stands at 1000.
   std::string Change(const std::string& text) {
-    return std::string(state_.Change(Parsed<api::KeysRequest>(text), 1000, batch_).message());
+    return std::string(
+        state_.Change(Parsed<api::KeysRequest>(text), 1000, partition::kCommandVersion, batch_)
+            .message());
   }
   // 0: refused.
   uint64_t ValidUntil(const Credentials& given, uint64_t now) {

@@ -1,4 +1,4 @@
-// Rules of rights by partition key that real clients seldom meet, and their command version.
+// Rules of rights that real clients seldom meet, and their command version.
 #include "partition/auth/needs.h"
 
 #include <gtest/gtest.h>
@@ -9,6 +9,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "google/protobuf/text_format.h"
+#include "partition/auth/keys.h"
+#include "partition/auth/region_rights.h"
 #include "partition/commands/command_traits.h"
 #include "partition/commands/command_version.h"
 
@@ -38,6 +40,57 @@ api::Code CodeFor(const std::string& right, const std::string& request) {
 
 std::string QueryOfA(const char* rest) {
   return absl::StrCat(R"(query { table: 't' partition: '\001\001a' )", rest, "}");
+}
+
+TEST(Needs, APeerReachesOnlyGlobalTablesAndThoseOfJoins) {
+  const Permit peer(std::make_shared<api::Rights>(FromText<api::Rights>("replicate: 't'")));
+  const auto update = [](const char* change) {
+    return absl::StrCat("table_space: 4 update_table { name: 't' only_here: true ", change, " }");
+  };
+  // The verdicts for a regional table, a restore, a join's hidden table and a global table:
+  // allowed, denied, or to be tried again.
+  const std::pair<std::string, const char*> cases[] = {
+      {update("if_revision: 3 regions { next { members {} } }"), "--++"},
+      {update("if_revision: 3 regions { next { leaving: true } }"), "--++"},
+      {update("if_revision: 3 ttl {}"), "--++"},
+      {update("if_revision: 2 regions {}"), "..+."},
+      {update("if_revision: 3 restored: true"), "----"},
+      {update("if_revision: 3 deletion_protection: false"), "----"},
+      {"table_space: 4 delete_table { name: 't' }", "--+-"},
+      {"table_space: 5 delete_table { name: 't' }", "...."},
+      {"delete_table { name: 't' }", "----"},
+      {"create_table { table { name: 't' } }", "----"},
+      {"create_table { table { name: 'u' restoring: 'region a' } }", "----"},
+      {"region { table: 't' add: 'a' }", "----"},
+      {"scan { table: 't' }", "----"}};
+  for (const auto& [request, expected] : cases) {
+    std::string verdicts;
+    for (const char* kind : {"", "restoring: 'b'", "restoring: 'region a'", "regions {}"}) {
+      const auto table = FromText<api::Table>(absl::StrCat("space: 4 revision: 3 ", kind));
+      const auto find = [&table](std::string_view) { return &table; };
+      const api::Code code = Judge(peer, FromText<api::Request>(request), find).code;
+      verdicts += code == api::OK ? '+' : code == api::ACCESS_DENIED ? '-' : '.';
+    }
+    EXPECT_EQ(verdicts, expected) << request;
+  }
+}
+
+TEST(Needs, OnlyTheOlderKeysThatStatusNamesCopyWithoutReading) {
+  const auto keyring = FromText<command::Keyring>(R"(
+      keys { id: 'blind' rights { manage: 't*' read: 't' } }
+      keys { id: 'ended' rights { manage: '*' } expires: 1 }
+      keys { id: 'new' rights { manage: '*' } copying_needs_read: true }
+      keys { id: 'reader' rights { manage: 't*' read: '*' } })");
+  const auto copies = [keys = Keys(keyring, {}, true)](const std::string& caller) {
+    return keys.PermitOf(FromText<api::Caller>(caller), 2)->MayCopy("tt");
+  };
+  const std::string managing = " temporary { expires: 9 rights { manage: '*' } }";
+  EXPECT_TRUE(copies("key: 'blind'"));
+  EXPECT_TRUE(copies("key: 'blind'" + managing));
+  EXPECT_FALSE(copies("key: 'new'"));
+  EXPECT_TRUE(copies("key: 'reader'"));
+  EXPECT_FALSE(copies("key: 'reader'" + managing));
+  EXPECT_NE(WarningOfCopyingKeys(keyring, 2).find(": blind. "), std::string::npos);
 }
 
 TEST(Needs, AQueryMustStayWithinTheSortPrefix) {

@@ -12,14 +12,15 @@ from node import ROOT, Node, eventually, folder
 ROOT_KEY = "root SecretOfTheConfiguredKey"
 KEYS = {  # The options of each key, and its rights on the tables shop_*.
     "other": ("--read other*,shop_ --write other*,shop_ --manage other*,shop_", ""),
-    "reader": ("--read shop_*", "describe read"),
+    "reader": ("--read shop_*", "describe read states"),
+    "peer": ("--replicate shop_*", "describe states"),
     "writer": ("--write shop_*", "describe write"),
-    "both": ("--read shop_* --write shop_*", "describe read write"),
+    "both": ("--read shop_* --write shop_*", "describe read states write"),
     "manager": ("--manage shop_*", "describe manage"),
     "manager_of_all": ("--manage *", "describe manage manage_all"),
     "viewer": ("--cluster view", "describe view"),
     "operator": ("--cluster operate", "describe view operate"),
-    "admin": ("--cluster admin", "describe read write manage manage_all view operate admin other"),
+    "admin": ("--cluster admin", "describe read states write manage manage_all view operate admin other"),
 }
 # Requests with the rights that they need. They change nothing if they are allowed.
 NATIVE = {
@@ -43,7 +44,7 @@ NATIVE = {
     "read_owed { table: 'shop_x' group: 1 }": "read",
     "settle_owed { table: 'shop_x' group: 1 }": "write",
     "raise_floor { table: 'shop_x' group: 1 }": "write",
-    "read_states { table: 'shop_x' group: 1 }": "read",
+    "read_states { table: 'shop_x' group: 1 }": "states",
     "history { group: 1 }": "",
     "memos { prefixes: 'archive' }": "view",
     "memos { set { name: 'archive' serial: 1 } }": "operate",
@@ -51,7 +52,12 @@ NATIVE = {
     "memos { set { name: 'filling/a' serial: 1 } }": "admin",
     "region {}": "view",
     "region { table: 'shop_x' }": "describe",
-    "region { table: 'shop_x' add: 'west' }": "manage",
+    "region { table: 'shop_x' add: 'west' }": "manage read",
+    "update_table { name: 'shop_x' regions { next { members {} } } }": "manage read",
+    "update_table { name: 'shop_x' recovery_days: 1 }": "manage read",
+    "update_table { name: 'shop_x' write_behind { items: true } }": "manage read",
+    "update_table { name: 'shop_x' write_behind { attributes: 'a' } }": "manage read",
+    "region { table: 'shop_x' cancel_removal: 'west' }": "manage",
     "region { table: 'shop_x' remove { name: 'west' } }": "manage",
     "region { table: 'shop_x' update {} }": "manage",
     "region { table: 'shop_x' verify {} }": "read",
@@ -200,7 +206,7 @@ class RightsTest(unittest.TestCase):
 
     def test_temporary_credentials_have_only_rights_that_their_key_has_too(self):
         temporary = do(self.node, self.keys["both"], "key", "temporary", "--read", "*", "--manage", "*", "--cluster", "operate")
-        self.check_rights(temporary, "describe read")
+        self.check_rights(temporary, "describe read states")
         self.check_rights(self.root("key", "temporary", "--write", "shop_*"), "describe write")
         self.assertIn("cannot make further", run(self.node, temporary, "key", "temporary", "--read", "*")[2])
         self.assertIn('cannot have "cluster admin"', run(self.node, ROOT_KEY, "key", "temporary", "--cluster", "admin")[2])

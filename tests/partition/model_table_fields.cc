@@ -54,7 +54,7 @@ api::Table TableWithAllFields() {
 void ExpectFieldsClassified(const google::protobuf::Descriptor* message) {
   // These messages are always copied whole. The numbers count their fields.
   const std::map<std::string, int> whole = {{"KeyAttribute", 2}, {"Tag", 2},   {"TtlChange", 4},
-                                            {"Throughput", 4},   {"Floor", 3}, {"Membership", 6}};
+                                            {"Throughput", 4},   {"Floor", 3}, {"Region", 4}};
   if (const auto known = whole.find(message->name()); known != whole.end()) {
     EXPECT_EQ(message->field_count(), known->second)
         << message->name() << " has a new field. If it needs its own command version or setter, "

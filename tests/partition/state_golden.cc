@@ -933,6 +933,35 @@ void MetaKeysStory(Log& log) {
   }
 }
 
+void MetaCopiesStory(Log& log) {
+  log.version = kMemoVersion;
+  log.Append(CommandOfText("keys { create { id: 'old' secret: 's' rights { manage: '*' } } }"));
+  log.version = kCopyStatesVersion;
+  for (const char* text : {
+           "keys { create { id: 'old' secret: 's' rights { manage: '*' } } }",
+           "keys { limit { id: 'old' expires: 5 } }",
+           "keys { limit { id: 'old' rights { manage: '*' } } }",
+           "keys { create { id: 'peer' secret: 's' rights { replicate: '*' } } }",
+           "create_table { table { name: 'items' partition_key { name: 'pk' type: S } "
+           "deletion_protection: true } }",
+           "table_settled { space: 1 state: ACTIVE }",
+       }) {
+    log.Append(CommandOfText(text));
+  }
+  for (const char* text : {
+           "regions { next { leaving: true } }",
+           "regions { next { own: 1 last_id: 2 leaving: true may_stay: true members { id: 1 name: "
+           "'r1' space: 1 cluster_id: 'golden' } members { id: 2 name: 'r2' space: 1 cluster_id: "
+           "'c2' } } }",
+           "regions { next { leaving: true } } if_revision: 1",
+           "deletion_protection: false",
+           "regions { next { leaving: true } } if_revision: 2",
+           "regions { next { leaving: true } } if_revision: 1",
+       }) {
+    log.Append(CommandOfText(absl::StrCat("update_table { change { name: 'items' ", text, " } }")));
+  }
+}
+
 void MetaRightsStory(Log& log) {
   log.version = kFineRightsVersion;
   for (const char* text : {
@@ -1223,6 +1252,7 @@ const std::vector<Story>& Stories() {
                                                       {"v20_memos_meta", MemoStory},
                                                       {"v9_changes", ChangesStory},
                                                       {"v9_meta", MetaChangesStory},
+                                                      {"v21_copies_meta", MetaCopiesStory},
                                                       {"v10_meta", MetaPlaceStory},
                                                       {"v17_splits_meta", MetaSplitsStory},
                                                       {"v16_migration_meta", MetaMigrationStory},

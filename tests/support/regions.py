@@ -180,7 +180,7 @@ class Regions:
         """Each region gives each peer a key with only the rights that the manual names."""
         for region in self:
             for peer in (other for other in self if other is not region):
-                peer.fastpath("key", "create", f"region_{region.name}".replace("-", "_"), "--read", "*", "--manage", "*",
+                peer.fastpath("key", "create", f"region_{region.name}".replace("-", "_"), "--replicate", "*",
                               "--out", region.data / f"{peer.name}.key")
         for region in self:
             self._configure(region, with_keys=True)

@@ -91,6 +91,7 @@ void WriteKeyJson(const api::AccessKey& key, JsonWriter& json) {
   tables("write", key.rights().write());
   tables("manage", key.rights().manage());
   if (!key.rights().project().empty()) tables("project", key.rights().project());
+  if (!key.rights().replicate().empty()) tables("replicate", key.rights().replicate());
   if (!key.rights().partitions().empty()) {
     json.Name("partitions").BeginArray();
     for (const api::PartitionRight& right : key.rights().partitions()) {

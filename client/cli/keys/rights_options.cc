@@ -83,6 +83,8 @@ void AddRightsOptions(CLI::App& command, RightsOptions& given) {
   tables("--manage", given.manage, "Tables that it may create, change and delete");
   tables("--project", given.project,
          "Tables with --needs-project-right where it may project rows and settle owed rows");
+  tables("--replicate", given.replicate,
+         "Global tables that another region's nodes may share with this cluster");
   command
       .add_option(
           "--cluster", given.cluster,
@@ -110,6 +112,7 @@ absl::StatusOr<api::Rights> RightsOf(const RightsOptions& given) {
   rights.mutable_write()->Add(given.write.begin(), given.write.end());
   rights.mutable_manage()->Add(given.manage.begin(), given.manage.end());
   rights.mutable_project()->Add(given.project.begin(), given.project.end());
+  rights.mutable_replicate()->Add(given.replicate.begin(), given.replicate.end());
   api::Rights::Cluster level = api::Rights::NONE;
   api::Rights::Cluster_Parse(absl::AsciiStrToUpper(given.cluster), &level);
   rights.set_cluster(level);

@@ -11,7 +11,7 @@
 namespace fastpath::client::cli {
 
 struct RightsOptions {
-  std::vector<std::string> read, write, manage, project;
+  std::vector<std::string> read, write, manage, project, replicate;
   std::vector<std::string> read_partition, write_partition, read_prefix, write_prefix, consume;
   std::string cluster;
 

@@ -108,7 +108,14 @@ absl::Status ModeSession::Change(const std::string& table, api::UpdateTableReque
 absl::Status ModeSession::SetReadOnly(const std::string& table, bool on) {
   api::UpdateTableRequest change;
   change.set_read_only(on);
-  return Change(table, std::move(change));
+  const absl::Status changed = Change(table, std::move(change));
+  if (changed.ok() || on) return changed;
+  // A global table may refuse writes for reasons of its own, which must not hold up the others.
+  const absl::StatusOr<api::Table> now = Describe(table);
+  const bool closed = now.ok() && (now->regions().leaving() || now->regions().diverged());
+  if (!closed || now->read_only()) return changed;
+  Say(absl::StrCat("warning: ", changed.message()));
+  return absl::OkStatus();
 }
 
 absl::Status ModeSession::Await(absl::FunctionRef<absl::Status()> look) const {

@@ -117,6 +117,21 @@ class Replicas(GatewayTest):
                   for path, structure, member in api_model.members_below(root) if member.mark == api_model.REGIONAL}
         self.assertEqual(wanted - SEEN, set())
 
+    def test_with_the_tag_a_deleted_replica_is_gone_and_can_be_created_again(self):
+        name = self.shared(Tags=[dict(Key="fastpath:delete-replicas", Value="true")])
+        west = self.regions[1]
+        update_with(self.west, dict(DeletionProtectionEnabled=True), TableName=name)
+        with self.invalid(re.compile("protected against deletion")):
+            self.east.update_table(TableName=name, **updates("Delete", "west"))
+        update_with(self.west, dict(DeletionProtectionEnabled=False), TableName=name)
+        self.assertIn("stays in region west", west.fastpath("region", "remove", name, "west", "--cancel"))
+        self.west.put_item(TableName=name, Item=item(p="last"))
+        when_free(self.east.update_table, TableName=name, **updates("Delete", "west"))
+        self.assertEqual(self.read(self.east, name, "last"), dict(p="last"))
+        when_free(self.east.update_table, TableName=name, **updates("Create", "west"))
+        self.regions[0].fastpath("region", "remove", name, "west", "--delete")
+        support.eventually("west has no table", lambda: name not in self.west.list_tables()["TableNames"])
+
     def test_a_silent_region_is_deleted_only_if_it_is_declared_lost(self):
         name = self.shared()
         self.regions.cut()
@@ -228,7 +243,7 @@ class Replicas(GatewayTest):
             with self.subTest(words), self.invalid(re.compile(words)):
                 update_with(self.east, members, TableName=name)
         for key, value, words in ((COUNTERS, "p", "key"), (COUNTERS, " ", "names no attribute"),
-                                  ("fastpath:strong-replicas", "west", "reserved")):
+                                  ("fastpath:strong-replicas", "west", "reserved"), ("fastpath:delete-replicas", "yes", "true or false")):
             with self.subTest(words), self.invalid(re.compile(words)):
                 self.east.tag_resource(ResourceArn=arn_of(name), Tags=[dict(Key=key, Value=value)])
         self.assertEqual((statuses(self.east, name), tags_of(self.east, name)), ({}, {}))

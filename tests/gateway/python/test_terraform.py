@@ -115,9 +115,13 @@ class Terraform(GatewayTest):
         self.assertEqual((there["regions"], there["counters"], there["tags"]["team"]), (["east", "west"], ["likes"], "feed"))
         self.assertEqual((here.get("deletion_protection"), there.get("deletion_protection")), (None, True))
 
+        self.environment["TF_VAR_protected"] = "false"
+        self.apply("replica.tf", "0 added, 1 changed, 0 destroyed")
+        self.environment["TF_VAR_key"] = "post"
+        self.apply("replica.tf", "1 added, 0 changed, 1 destroyed")
         self.environment["TF_VAR_replicas"] = "[]"
         self.apply("replica.tf", "0 added, 1 changed, 0 destroyed")
-        self.assertNotIn("regions", json.loads(west.fastpath("--json", "table", "describe", "posts")))
+        self.assertEqual(json.loads(west.fastpath("--json", "table", "list")), [])
         self.do("destroy", "-auto-approve")
         self.assertEqual(json.loads(east.fastpath("--json", "table", "list")), [])
 

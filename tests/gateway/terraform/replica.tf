@@ -1,17 +1,19 @@
 # A global table with a counter. Its replicas have settings of their own.
 
 variable "replicas" { type = set(string) }
+variable "protected" { default = true }
+variable "key" { default = "id" }
 
 resource "aws_dynamodb_table" "posts" {
   name             = "posts"
-  hash_key         = "id"
+  hash_key         = var.key
   billing_mode     = "PAY_PER_REQUEST"
   stream_enabled   = true
   stream_view_type = "NEW_AND_OLD_IMAGES"
-  tags             = { team = "feed", "fastpath:counters" = "likes" }
+  tags             = { team = "feed", "fastpath:counters" = "likes", "fastpath:delete-replicas" = "true" }
 
   attribute {
-    name = "id"
+    name = var.key
     type = "S"
   }
   ttl {
@@ -23,7 +25,7 @@ resource "aws_dynamodb_table" "posts" {
     content {
       region_name                 = replica.value
       propagate_tags              = true
-      deletion_protection_enabled = true
+      deletion_protection_enabled = var.protected
     }
   }
 }

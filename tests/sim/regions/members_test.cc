@@ -8,90 +8,14 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "google/protobuf/text_format.h"
 #include "partition/commands/command_version.h"
 #include "partition/model/codec.h"
 #include "partition/model/global_table.h"
-#include "tests/sim/regions/world.h"
+#include "tests/sim/regions/members_fixture.h"
 #include "tests/sim/requests.h"
 
 namespace fastpath::sim {
 namespace members_test {
-
-using Answer = SimRegion::Answer;
-using Copy = api::RegionResult::Copy;
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
-
-template <class Message>
-Message Parsed(const std::string& text) {
-  Message message;
-  EXPECT_TRUE(google::protobuf::TextFormat::ParseFromString(text, &message)) << text;
-  return message;
-}
-
-api::Table Things(const std::string& more = "") {
-  return Parsed<api::Table>("name: 'things' partition_key { name: 'k' type: S } " + more);
-}
-
-constexpr char kByValue[] = "{ name: 'by_v' partition_key { name: 'v' type: S } }";
-
-api::Request AboutRegions(const std::string& text) {
-  return Parsed<api::Request>("region { table: 'things' " + text + " }");
-}
-
-api::Request PlainUpdate(const std::string& text) {
-  return Parsed<api::Request>("update_table { name: 'things' " + text + " }");
-}
-
-::testing::AssertionResult Works(const Answer& answer) {
-  return Ok(answer) ? ::testing::AssertionSuccess()
-                    : ::testing::AssertionFailure() << answer.reply.ShortDebugString();
-}
-
-void ExpectRefusal(const Answer& answer, api::Code code, const std::string& words) {
-  EXPECT_EQ(answer.reply.code(), code) << answer.reply.message();
-  EXPECT_THAT(answer.reply.message(), HasSubstr(words));
-}
-
-api::Table TableIn(SimRegion& region) { return region.Table(kTable).value_or(api::Table()); }
-
-std::string ListIn(SimRegion& region) {
-  return model::NamesOfRegions(TableIn(region).regions().members());
-}
-
-void PutMany(SimRegion& region, int count) {
-  for (int i = 0; i < count; ++i) {
-    ASSERT_TRUE(Works(region.Ask(Put(absl::StrCat(region.name(), i), "good"))));
-  }
-}
-
-// The other regions merge this one's writes only that much later. A running leader would approach
-// its clock slowly, so the region restarts.
-void RunAhead(SimRegion& region, Micros distance) {
-  region.Kill();
-  region.Skew(distance);
-  region.Start();
-}
-
-// A request to meta that runs while the test goes on.
-class Pending {
- public:
-  Pending(SimRegion& region, api::Request request, Micros deadline = kMinute)
-      : client_(region.NewClient()) {
-    client_->core().Call(std::move(request), SimRegion::Target::Group(0), deadline,
-                         [this](Answer answer) { answer_ = std::move(answer); });
-  }
-  bool done() const { return answer_.has_value(); }
-  const Answer& Await(World& world) {
-    world.RunUntil([this] { return done(); });
-    return *answer_;
-  }
-
- private:
-  std::optional<Answer> answer_;
-  std::unique_ptr<ClientHost> client_;
-};
 
 // Puts one new key after the other, or the same one again and again.
 class Writer {
@@ -185,19 +109,11 @@ TEST(RegionMembers, LinksStartOnlyWhenAllGroupsOfAllMembersListTheCopy) {
 }
 
 TEST(RegionMembers, AJoinThatCannotWorkChangesNothing) {
-  const auto configured = [](std::function<void(node::NodeOptions&)> change) {
-    return Shape{.edit = [change](Scenario& scenario) {
-      scenario.configure = [change, usual = scenario.configure](size_t node, auto& options) {
-        usual(node, options);
-        change(options);
-      };
-    }};
-  };
   World world(1, {{},
                   {},
-                  configured([](auto& options) { options.region.peers.erase("east"); }),
-                  configured([](auto& options) { options.region.name = "elsewhere"; }),
-                  configured([](auto& options) { options.command_version = 18; })});
+                  Configured([](auto& options) { options.region.peers.erase("east"); }),
+                  Configured([](auto& options) { options.region.name = "elsewhere"; }),
+                  Configured([](auto& options) { options.command_version = 18; })});
   SimRegion &east = world[0], &west = world[1];
   ExpectRefusal(east.AddRegion(kTable, west), api::TABLE_NOT_FOUND, "");
   east.CreateTable(Things());
@@ -240,49 +156,6 @@ TEST(RegionMembers, OfTwoRivalJoinsOneWinsAndTheOtherCanFollow) {
     EXPECT_EQ(world.AwaitEqual(kTable).size(), 5u);
   });
   EXPECT_GT(losers, 0);
-}
-
-// Each round cuts the power of one region a little later in a change. The test then completes a
-// join or takes it back, and completes a removal.
-TEST(RegionMembers, AnInterruptedChangeCanBeCompletedOrRemoved) {
-  int half_done = 0;
-  ForEachSeed(SeedCount(1), [&](uint64_t seed) {
-    World world(seed, {{}, {}, {}});
-    SimRegion &east = world[0], &west = world[1], &north = world[2];
-    world.Share(Things(), 2);
-    PutMany(east, 3);
-    const auto interrupt = [&](const std::string& change, int round, SimRegion& victim) {
-      Pending first(west, AboutRegions(change), 100'000);
-      world.RunFor(Micros{round} * 130'000 + static_cast<Micros>(seed % 8) * 17'000);
-      west.Kill();
-      victim.Kill();
-      west.Start();
-      victim.Start();
-      half_done += ListIn(east) != ListIn(west) || TableIn(north).regions().waiting();
-    };
-    for (int round = 1; round <= 12 && !::testing::Test::HasFailure(); ++round) {
-      SCOPED_TRACE(round);
-      interrupt("add: 'north'", round, world[round % 3]);
-      if ((round + seed) % 2 == 0) {
-        world.Join(kTable, world[round / 2 % 2], north);
-        ASSERT_TRUE(Works(north.Ask(Put("last", absl::StrCat(round)))));
-        interrupt("remove { name: 'north' }", round, world[(round + 1) % 3]);
-        ASSERT_TRUE(Works(west.RemoveRegion(kTable, north)));
-        EXPECT_EQ(Content(east.Ask(Get(kTable, "last", false)).reply.get().item()),
-                  absl::StrCat(round));
-        EXPECT_EQ(north.Scan(kTable).value_or(SimRegion::Items()).size(), 4u);
-      } else {
-        ASSERT_TRUE(Works(east.RemoveRegion(kTable, north)));
-      }
-      EXPECT_EQ(ListIn(east) + "; " + ListIn(west), "east, west; east, west");
-      EXPECT_FALSE(TableIn(north).has_regions());
-      if (north.Table(kTable) && TableIn(north).restoring().empty()) {
-        ASSERT_TRUE(Works(north.DeleteTable(kTable)));
-      }
-      EXPECT_TRUE(world.WaitFor([&] { return !north.Table(kTable); }, 5 * kSecond));
-    }
-  });
-  EXPECT_GT(half_done, 0);
 }
 
 TEST(RegionMembers, ChangesOutlastFailoversOfMetaLeaders) {
@@ -427,13 +300,8 @@ TEST(RegionMembers, AHalfRemovedRegionRemovesNoOther) {
   SimRegion &east = world[0], &west = world[1], &north = world[2];
   world.Share(Things());
   // North has begun to remove itself, and has got as far as west.
-  for (SimRegion* region : {&north, &west}) {
-    api::UpdateTableRequest change = PlainUpdate("").update_table();
-    api::Membership& next = *change.mutable_regions()->mutable_next() = TableIn(*region).regions();
-    *change.mutable_regions()->mutable_expected() = next.members();
-    region == &north ? next.set_leaving(true) : next.mutable_members()->RemoveLast();
-    ASSERT_TRUE(Works(region->ChangeHere(change)));
-  }
+  ChangeList(north, [](api::Membership& list) { list.set_leaving(true); });
+  ChangeList(west, [](api::Membership& list) { list.mutable_members()->RemoveLast(); });
   for (const bool force : {false, true}) {
     ExpectRefusal(north.RemoveRegion(kTable, west, force), api::TABLE_BUSY, "removing north first");
   }
@@ -499,12 +367,11 @@ TEST(RegionMembers, ADeletionThatIsNotRepeatedLeavesNoTableThatTakesWrites) {
   Pending abandoned(west, Parsed<api::Request>("delete_table { name: 'things' }"), 50'000);
   ASSERT_TRUE(world.WaitFor([&] { return ListIn(east) + ListIn(west) == "nonenone"; }));
   world.RunFor(kSecond);
-  EXPECT_EQ(west.Ask(Put("late", "x")).reply.code(), api::READ_ONLY);
-  EXPECT_TRUE(Works(west.DeleteTable(kTable)));
+  EXPECT_EQ(west.Ask(Put("late", "x")).reply.code(), api::TABLE_NOT_FOUND);
 }
 
-// North and south come and go, by rival requests that their clients abandon, while links are cut
-// and regions restart. No removal is forced, so east must get all that they have written as
+// North and south come and go, by rival requests that their clients abandon or cancel, while links
+// are cut and regions restart. No removal is forced, so east must get all that they have written as
 // members.
 TEST(RegionMembers, RivalsAndFaultsLoseNoWriteAndLeaveNoDeadEnd) {
   size_t all_writes = 0;
@@ -529,6 +396,11 @@ TEST(RegionMembers, RivalsAndFaultsLoseNoWriteAndLeaveNoDeadEnd) {
       changes.push_back(
           std::make_unique<Pending>(adds ? world[below(2)] : any, AboutRegions(change), kSecond));
       world.RunFor(static_cast<Micros>(below(below(2) == 0 ? kSecond : 8 * kSecond)));
+      if (!adds && below(2) == 0) {
+        const std::string cancel = absl::StrCat("cancel_removal: '", guest.name(), "'");
+        changes.push_back(
+            std::make_unique<Pending>(world[below(4)], AboutRegions(cancel), kSecond));
+      }
       const uint64_t fault = below(8);
       if (fault == 0) RunAhead(world[below(4)], 0);
       if (fault == 1 && &any != &guest) world.Cut(any, guest);

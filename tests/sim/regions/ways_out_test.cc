@@ -1,0 +1,340 @@
+// Every change of members can be finished or undone: after an interruption, on full disks, during
+// a cut, and with diverged copies.
+#include "partition/commands/command_version.h"
+#include "tests/sim/regions/members_fixture.h"
+
+namespace fastpath::sim::members_test {
+namespace {
+
+using ::testing::Contains;
+
+constexpr char kRemoveWest[] = "remove { name: 'west' }";
+constexpr char kRemoveAndDeleteWest[] = "remove { name: 'west' delete_copy: true }";
+constexpr char kForceAndDeleteWest[] = "remove { name: 'west' force: true delete_copy: true }";
+constexpr char kKeepWest[] = "cancel_removal: 'west'";
+
+api::Request Deletion() { return Parsed<api::Request>("delete_table { name: 'things' }"); }
+Answer Order(SimRegion& region, const char* text) {
+  return region.AskMeta(AboutRegions(text), kMinute);
+}
+bool TakesWrites(SimRegion& region) { return Ok(region.Ask(Put("probe", "x"))); }
+bool LosesItsTable(World& world, SimRegion& region) {
+  return world.WaitFor([&] { return !region.Table(kTable); }, 20 * kSecond);
+}
+void AwaitClosed(World& world, SimRegion& region) {
+  ASSERT_TRUE(world.WaitFor([&] { return !TakesWrites(region); }));
+}
+
+// -------------------------------------------------------------- interruptions
+
+// West joins or leaves a table of east and north.
+struct Interruption {
+  size_t asked;  // The region that gets the request.
+  api::Request request;
+  int steps = 0;     // The fault comes after so many.
+  size_t fault = 0;  // A loss of all power, a cut, or a cut in one direction.
+  bool undo = false;
+};
+
+class InterruptedChange {
+ public:
+  InterruptedChange(uint64_t seed, Interruption plan)
+      : plan_(std::move(plan)), world_(seed, {{}, {}, {}}) {
+    east_.CreateTable(Things());
+    world_.Join(kTable, east_, north_);
+    if (!joins()) world_.Join(kTable, east_, west_);
+    PutMany(joins() ? east_ : west_, 2);
+  }
+
+  // False: the change has fewer steps.
+  bool Interrupt() {
+    SimRegion& asked = world_[plan_.asked];
+    std::string seen = Revisions();
+    const Pending abandoned(asked, plan_.request, 100'000);
+    const Micros end = world_.loop().Now() + 8 * kSecond;
+    for (int made = 0; made < plan_.steps; world_.RunFor(20'000)) {
+      if (world_.loop().Now() > end) return false;
+      const std::string now = Revisions();
+      made += std::exchange(seen, now) != now;
+    }
+    if (plan_.fault == 0) {
+      for (SimRegion& region : world_.regions()) region.Kill();
+      for (SimRegion& region : world_.regions()) region.Start();
+      return true;
+    }
+    plan_.fault == 1 ? world_.Isolate(asked)
+                     : world_.fabric().BlockPlaces(north_.place(), west_.place());
+    world_.RunFor(15 * kSecond);
+    world_.Heal();
+    return true;
+  }
+
+  // Runs the manual's commands. Returns whether west is a member then.
+  bool Recover() {
+    if (joins()) {
+      EXPECT_TRUE(Works(Order(north_, plan_.undo ? kRemoveAndDeleteWest : "add: 'west'")));
+      return !plan_.undo;
+    }
+    if (plan_.undo && Ok(Order(world_[plan_.fault % 2], kKeepWest))) return true;
+    const Answer repeated = world_[plan_.asked].AskMeta(plan_.request, kMinute);
+    if (west_.Table(kTable) || plan_.asked != 1) {
+      EXPECT_TRUE(Works(repeated));
+    }
+    return false;
+  }
+
+  void Judge(bool member) {
+    const std::string list = member ? "east, north, west" : "east, north";
+    const bool kept =
+        plan_.request.region().has_remove() && !plan_.request.region().remove().delete_copy();
+    if (member || kept) {
+      EXPECT_TRUE(world_.WaitFor([&] { return TakesWrites(west_); }, joins() ? kMinute : 0));
+      EXPECT_EQ(ListIn(west_), member ? list : "none");
+    } else {
+      EXPECT_TRUE(LosesItsTable(world_, west_));
+    }
+    PutMany(north_, 1);
+    EXPECT_EQ(world_.AwaitEqual(kTable).size(), member ? 4u : 3u);
+    EXPECT_EQ(ListIn(east_) + "; " + ListIn(north_), list + "; " + list);
+  }
+
+ private:
+  bool joins() const { return plan_.request.region().has_add(); }
+  std::string Revisions() {
+    std::string all;
+    for (SimRegion& region : world_.regions()) {
+      const api::Table table = TableIn(region);
+      absl::StrAppend(&all, table.space(), ":", table.revision(), " ");
+    }
+    return all;
+  }
+
+  const Interruption plan_;
+  World world_;
+  SimRegion &east_ = world_[0], &west_ = world_[1], &north_ = world_[2];
+};
+
+void InterruptAtEveryStep(uint64_t seed, Interruption plan) {
+  int members = 0;
+  for (plan.steps = 1; !::testing::Test::HasFailure(); ++plan.steps) {
+    for (size_t variant = 0; variant < 6; ++variant) {
+      plan.undo = variant >= 3;
+      plan.fault = variant % 3;
+      SCOPED_TRACE(absl::StrCat(plan.request.ShortDebugString(), " in region ", plan.asked,
+                                ", step ", plan.steps, ", fault ", plan.fault, ", undo ",
+                                plan.undo));
+      InterruptedChange change(seed, plan);
+      if (!change.Interrupt()) {
+        EXPECT_GT(plan.steps, 4);
+        EXPECT_GT(members, 0);
+        return;
+      }
+      const bool member = change.Recover();
+      members += member;
+      change.Judge(member);
+    }
+  }
+}
+
+TEST(WaysOut, EveryChangeIsFinishedOrUndoneAfterEveryStep) {
+  ForEachSeed(SeedCount(1), [](uint64_t seed) {
+    InterruptAtEveryStep(seed, {0, AboutRegions("add: 'west'")});
+    InterruptAtEveryStep(seed, {0, AboutRegions(kRemoveWest)});
+    InterruptAtEveryStep(seed, {1, AboutRegions(kRemoveWest)});
+    InterruptAtEveryStep(seed, {2, AboutRegions(kRemoveAndDeleteWest)});
+    InterruptAtEveryStep(seed, {1, Deletion()});
+  });
+}
+
+// ----------------------------------------------------------------- cancelling
+
+TEST(WaysOut, ACancelledRemovalEndsInEitherRegion) {
+  World world(1, {{}, {}});
+  SimRegion &east = world[0], &west = world[1];
+  world.Share(Things());
+  RunAhead(west, kHour);  // No removal can finish.
+  for (SimRegion* canceller : {&east, &west}) {
+    Pending removal(east, AboutRegions(kRemoveWest));
+    AwaitClosed(world, west);
+    ExpectRefusal(west.AskMeta(PlainUpdate("read_only: false")), api::READ_ONLY, "--cancel");
+    EXPECT_THAT(west.cluster().StatusOf(0).warnings(), Contains(HasSubstr("--cancel")));
+    ASSERT_TRUE(Works(Order(*canceller, kKeepWest)));
+    ExpectRefusal(removal.Await(world), api::INVALID, "cancelled");
+    EXPECT_TRUE(TakesWrites(west));
+  }
+  const Pending abandoned(west, Deletion(), kSecond);
+  AwaitClosed(world, west);
+  EXPECT_TRUE(world.WaitFor([&] { return TakesWrites(west); }, kMinute));
+}
+
+// East's removal sees west closed at each look, but west takes a write in between.
+TEST(WaysOut, ARemovalAwaitsTheWritesSinceACancellation) {
+  World world(1, {{}, {}});
+  SimRegion &east = world[0], &west = world[1];
+  world.Share(Things());
+  RunAhead(west, 10 * kSecond);
+  Pending removal(east, AboutRegions(kRemoveWest));
+  AwaitClosed(world, west);
+  world.RunFor(4 * kSecond);
+  world.Cut(east, west);
+  ChangeList(west, [](api::Membership& list) { list.set_leaving(false); });
+  PutMany(west, 1);
+  ChangeList(west, [](api::Membership& list) { list.set_leaving(true); });
+  world.Heal();
+  ASSERT_TRUE(Works(removal.Await(world)));
+  EXPECT_EQ(east.Scan(kTable), west.Scan(kTable));
+}
+
+TEST(WaysOut, ADeletionThatMeetsACutLeavesATableThatWorks) {
+  World world(1, {{}, {}});
+  SimRegion &east = world[0], &west = world[1];
+  world.Share(Things());
+  Pending deletion(west, Deletion());
+  while (!TableIn(west).regions().leaving()) world.RunFor(1000);
+  world.fabric().BlockPlaces(west.place(), east.place());
+  ExpectRefusal(deletion.Await(world), api::INVALID, "west stays a member");
+  EXPECT_TRUE(TakesWrites(west));
+  world.Heal();
+  EXPECT_EQ(world.AwaitEqual(kTable).size(), 1u);
+}
+
+TEST(WaysOut, ADeletionFailsIfOnlyTheLeaverCanDial) {
+  bool cut = false;
+  World world(1, {Configured([&cut](node::NodeOptions& options) {
+                    if (cut) options.region.peers["west"].endpoints = {"west-1:1"};
+                  }),
+                  {}});
+  SimRegion &east = world[0], &west = world[1];
+  world.Share(Things());
+  cut = true;
+  RunAhead(east, 0);
+  ExpectRefusal(west.DeleteTable(kTable), api::INVALID, "have not reached region east");
+  EXPECT_TRUE(TakesWrites(west));
+  EXPECT_TRUE(Works(west.RemoveRegion(kTable, west, true)));
+  EXPECT_EQ(ListIn(east) + ListIn(west), "nonenone");
+}
+
+TEST(WaysOut, AnOlderRegionGetsOnlyStepsThatItKnows) {
+  World world(1, {{}, Configured([](node::NodeOptions& options) {
+                    options.command_version = partition::kCopyStatesVersion - 1;
+                  })});
+  SimRegion &east = world[0], &west = world[1];
+  world.Share(Things());
+  ExpectRefusal(Order(east, kRemoveAndDeleteWest), api::INVALID, "upgrade");
+  RunAhead(west, 8 * kSecond);
+  Pending deletion(west, Deletion());
+  AwaitClosed(world, west);
+  ExpectRefusal(Order(west, kKeepWest), api::INVALID, "cannot be cancelled");
+  EXPECT_TRUE(Works(deletion.Await(world)));
+  EXPECT_TRUE(LosesItsTable(world, west));
+}
+
+// ----------------------------------------------------------------- full disks
+
+// Each region has writes for which the other has no space.
+class FullRegions : public ::testing::Test {
+ protected:
+  static void SmallParts(Scenario& scenario) {
+    scenario.segment_bytes = 16 << 10;
+    scenario.flush_log_bytes = 32 << 10;
+    scenario.flush_after_batches = 5;
+  }
+
+  FullRegions() {
+    world_.Share(Things());
+    world_.Cut(east_, west_);
+    for (SimRegion& region : world_.regions()) {
+      region.cluster().volume(0).Resize(1 << 20);
+      for (int i = 0; i < 2000; ++i) {
+        const api::Request put = Put(absl::StrCat(region.name(), i), std::string(2000, 'v'));
+        world_.RunFor(10'000);
+        if (Ok(region.Ask(put, SimRegion::Target::Key(), kSecond))) continue;
+        world_.RunFor(15 * kSecond);
+        if (IsFull(region)) break;
+      }
+    }
+    world_.Heal();
+    world_.RunFor(15 * kSecond);
+    EXPECT_TRUE(IsFull(east_) && IsFull(west_));
+  }
+
+  static bool IsFull(SimRegion& region) { return region.cluster().StatusOf(0).disk_full(); }
+  void ExpectRoom() {
+    EXPECT_TRUE(world_.WaitFor([this] { return !IsFull(east_) && !IsFull(west_); }));
+  }
+
+  World world_{1, {{.edit = SmallParts}, {.edit = SmallParts}}};
+  SimRegion &east_ = world_[0], &west_ = world_[1];
+};
+
+TEST_F(FullRegions, ADeletionNamesTheDiskAndForceLeadsOut) {
+  Pending deletion(west_, Deletion());
+  world_.RunFor(3 * kSecond);
+  EXPECT_TRUE(Works(west_.Ask(Delete("west0"))));
+  ExpectRefusal(deletion.Await(world_), api::INVALID, "in region east the disk is full on node 1");
+  EXPECT_TRUE(Works(west_.Ask(Delete("west1"))));
+  const auto items = west_.Scan(kTable);
+  const Answer forced = east_.RemoveRegion(kTable, west_, true);
+  ASSERT_TRUE(Works(forced));
+  EXPECT_THAT(forced.reply.ShortDebugString(), HasSubstr("have not reached region east"));
+  EXPECT_EQ(west_.Scan(kTable), items);
+  for (SimRegion& region : world_.regions()) EXPECT_TRUE(Works(region.DeleteTable(kTable)));
+  ExpectRoom();
+}
+
+TEST_F(FullRegions, CopiesAreDeletedInTheMiddleOfAChangeOfTheTtl) {
+  for (SimRegion& region : world_.regions()) {
+    const api::StatusResult status = region.cluster().StatusOf(0);
+    region.cluster().volume(0).Resize(status.disk_total_bytes() - 120'000);
+  }
+  world_.RunFor(15 * kSecond);
+  ASSERT_TRUE(Works(east_.AskMeta(PlainUpdate("ttl { attribute: 'e' }"))));
+  ExpectRefusal(west_.RemoveRegion(kTable, west_, true), api::TABLE_BUSY, "--force --delete");
+  EXPECT_TRUE(Works(Order(west_, kForceAndDeleteWest)));
+  EXPECT_TRUE(Works(Order(east_, "remove { name: 'east' force: true delete_copy: true }")));
+  ExpectRoom();
+}
+
+// ------------------------------------------------------------ diverged copies
+
+void Diverge(SimRegion& region) {
+  ChangeList(region, [](api::Membership& list) { list.set_diverged(true); });
+}
+
+TEST(WaysOut, ADivergedCopyChangesNoOtherAndIsNotAwaited) {
+  World world(1, {{}, {}, {}, {}});
+  SimRegion &east = world[0], &west = world[1], &north = world[2];
+  world.Share(Things(), 3);
+  RunAhead(west, kHour);
+  PutMany(west, 1);
+  Diverge(west);
+  for (const char* change : {"add: 'south'", "remove { name: 'north' }", kRemoveWest, kKeepWest,
+                             "update { ttl { attribute: 'e' } }"}) {
+    for (SimRegion* asked : {&east, &west}) {
+      EXPECT_THAT(Order(*asked, change).reply.message(), HasSubstr("west has diverged")) << change;
+    }
+  }
+  ASSERT_TRUE(Works(west.RemoveRegion(kTable, north, true)));
+  EXPECT_EQ(ListIn(east) + "; " + ListIn(north), "east, west, north; east, west, north");
+  ASSERT_TRUE(Works(Order(east, kForceAndDeleteWest)));
+  EXPECT_EQ(ListIn(east) + "; " + ListIn(north), "east, north; east, north");
+  EXPECT_TRUE(LosesItsTable(world, west));
+}
+
+TEST(WaysOut, IfAllCopiesDivergeOnlyTheChosenOneTakesWrites) {
+  World world(1, {{}, {}, {}});
+  SimRegion &east = world[0], &west = world[1], &north = world[2];
+  world.Share(Things());
+  for (SimRegion& region : world.regions()) Diverge(region);
+  for (SimRegion* other : {&west, &north}) {
+    ASSERT_TRUE(Works(east.RemoveRegion(kTable, *other, true)));
+    EXPECT_TRUE(TableIn(*other).regions().diverged());
+  }
+  EXPECT_EQ(ListIn(east), "none");
+  EXPECT_TRUE(TakesWrites(east));
+  ASSERT_TRUE(Works(Order(west, kForceAndDeleteWest)));
+  world.Join(kTable, east, west);
+}
+
+}  // namespace
+}  // namespace fastpath::sim::members_test
