@@ -57,6 +57,9 @@ struct Options {
   // For bulk loads: single writes and batches give way to other clients' requests. While there are
   // any, each write may wait for up to a second.
   bool background = false;
+  // For programs that project rows: reads spend no budget of a table that the key may project into
+  // or manage. The key's own budget still applies.
+  bool upkeep = false;
 };
 
 inline constexpr std::chrono::minutes kDeadlineLimit{9};

@@ -197,7 +197,8 @@ void Router::RouteWithinBudgets(const api::Request& request, const requests::Req
   }
   const uint32_t first =
       request.has_query_groups() ? directory_->IdOf(directory_->GroupOf(0).value_or(0)) : 0;
-  switch (throttle.Admit({request, traits.op, key, *replica->machine(), first}, done)) {
+  const auto permit = [&] { return pass.PermitFor(request); };
+  switch (throttle.Admit({request, traits.op, key, *replica->machine(), first, permit}, done)) {
     case Throttle::Verdict::kThrottled:
       return management_.traffic->CountThrottled(request);
     case Throttle::Verdict::kServe:

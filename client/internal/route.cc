@@ -250,7 +250,7 @@ void Core::Send(Op& op, Link& link, Micros now) {
     request.set_epoch(op.epoch);
   }
   if (op.counted()) StampSession(op, now);
-  if (options_.background && request.has_write()) request.set_background(true);
+  if (request.has_write() ? options_.background : options_.upkeep) request.set_background(true);
   if (op.maybe_executed && op.counted()) request.set_maybe_executed(true);
   if (const auto set = op.traits.serving.set_min_stamp) set(request, routing_.Stamp(op.group));
   SetWake(op, now + (op.try_timeout << std::min(op.timeouts, 4)));

@@ -74,8 +74,9 @@ Throttle::Bill Throttle::BillOf(const Arrival& arrival) {
     if (arrival.machine.FindTable(charge.table) == nullptr) continue;
     Line& line = bill.lines.emplace_back();
     line.meters = budgets_->FindOrAdd(charge.table);
-    // One throttled table would stop the projection of all tables, which come in one order.
-    if (!charge.projects && !exempt) line.allowance = line.meters->of(write).allowance;
+    const bool upkeep =
+        charge.projects || IsUpkeep(arrival.request, write, charge.table, arrival.permit);
+    if (!upkeep && !exempt) line.allowance = line.meters->of(write).allowance;
     line.least_half_units = charge.half_units;
   }
   if (bill.limited()) bill.kind = {arrival.key, arrival.op};

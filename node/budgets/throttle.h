@@ -13,9 +13,11 @@
 #include <vector>
 
 #include "absl/container/inlined_vector.h"
+#include "absl/functional/function_ref.h"
 #include "node/budgets/budgets.h"
 #include "node/budgets/costs.h"
 #include "node/budgets/sdk_tries.h"
+#include "node/budgets/upkeep.h"
 #include "node/replica/replica.h"
 
 namespace fastpath::node {
@@ -40,6 +42,7 @@ class Throttle {
     const std::string& key;                  // The caller's access key, or empty.
     const partition::StateMachine& machine;  // Of the replica that will serve it.
     raft::GroupId first_group;               // As for PricingOf.
+    absl::FunctionRef<auth::Permit()> permit;
   };
   enum class Verdict {
     kThrottled,  // `done` has been called.

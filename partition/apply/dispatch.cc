@@ -203,7 +203,8 @@ absl::Status EvaluateCommand(GroupState& state, Chunk& chunk, ChunkStep& step) {
       NoteInheritedJournals(state, chunk, step);
       break;
     case command::Command::kRaiseFloor:
-      chunk.table = state.catalog.RaiseFloor(command.raise_floor(), chunk.rows, *step.outcome);
+      chunk.table = state.catalog.RaiseFloor(command.raise_floor(), command.version(), chunk.rows,
+                                             *step.outcome);
       break;
     case command::Command::kCreateTable:
     case command::Command::kUpdateTable:

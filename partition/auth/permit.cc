@@ -119,6 +119,13 @@ bool Permit::MayCopy(std::string_view table) const {
   return May(Right::kRead, table) || (older_ && !Grants(*rights_, Right::kRead, table));
 }
 
+bool Permit::MayProjectOrManageAnyTable() const {
+  return Both([](const api::Rights& rights) {
+    return rights.cluster() == api::Rights::ADMIN || !rights.project().empty() ||
+           !rights.manage().empty();
+  });
+}
+
 absl::Status CheckRights(const api::Rights& rights) {
   if (rights.ByteSizeLong() > kRightsLimitBytes) {
     return absl::InvalidArgumentError(

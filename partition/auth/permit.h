@@ -37,6 +37,7 @@ class Permit {
   bool May(api::Rights::Cluster level) const;
   // Whether a caller that manages the table may also send its items elsewhere.
   bool MayCopy(std::string_view table) const;
+  bool MayProjectOrManageAnyTable() const;
 
  private:
   template <class Test>

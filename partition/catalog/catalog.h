@@ -36,7 +36,7 @@ inline constexpr raft::Index kBirthIndex = 1;
 inline constexpr raft::Term kBirthTerm = 1;
 
 inline constexpr size_t kDroppedTablesKept = 1024;
-inline constexpr int kFloorsLimit = 100;  // Per table. Part of command version 7.
+inline constexpr int kFloorsLimit = 100;  // Per table, before kManyFloorsVersion.
 
 class Catalog {
  public:
@@ -84,8 +84,8 @@ class Catalog {
   // Ends the table's TTL change, if the table is at this revision.
   TableChange Retimed(storage::SpaceId space, uint64_t revision, storage::WriteBatch& batch) const;
   // The source's deletions up to `position` are forgotten.
-  TableChange RaiseFloor(const command::RaiseFloor& raise, storage::WriteBatch& batch,
-                         command::Outcome& outcome) const;
+  TableChange RaiseFloor(const command::RaiseFloor& raise, uint32_t version,
+                         storage::WriteBatch& batch, command::Outcome& outcome) const;
   // Marks the sweep as finished for the floors in `drop` that have not moved since.
   TableChange FencesDropped(const command::DropFences& drop, storage::WriteBatch& batch) const;
   // The command's index, if it is still being filled; otherwise null.

@@ -1,9 +1,10 @@
 // The floors in a table's row. A source's floor says up to which position the group forgets the
 // rows that the source deleted (fence.h).
-#include <algorithm>
+#include <string>
 
 #include "absl/strings/str_cat.h"
 #include "partition/catalog/catalog.h"
+#include "partition/commands/command_version.h"
 #include "partition/commands/limits.h"
 #include "partition/model/project.h"
 #include "partition/rows/fence.h"
@@ -23,14 +24,16 @@ api::Floor* FindFloor(api::Table& table, const std::string& source) {
 
 api::Floor* AddFloor(api::Table& table, const std::string& source) {
   table.add_floors()->set_source(source);
-  std::sort(table.mutable_floors()->begin(), table.mutable_floors()->end(),
-            [](const api::Floor& a, const api::Floor& b) { return a.source() < b.source(); });
-  return FindFloor(table, source);
+  int place = table.floors_size() - 1;
+  for (; place > 0 && source < table.floors(place - 1).source(); --place) {
+    table.mutable_floors()->SwapElements(place, place - 1);
+  }
+  return table.mutable_floors(place);
 }
 
 }  // namespace
 
-Catalog::TableChange Catalog::RaiseFloor(const command::RaiseFloor& raise,
+Catalog::TableChange Catalog::RaiseFloor(const command::RaiseFloor& raise, uint32_t version,
                                          storage::WriteBatch& batch,
                                          command::Outcome& outcome) const {
   const api::Table* known = FindSpace(raise.space());
@@ -52,9 +55,10 @@ Catalog::TableChange Catalog::RaiseFloor(const command::RaiseFloor& raise,
   if (floor != nullptr && raise.position() <= floor->position()) {
     return {};
   }
-  if (floor == nullptr && now.floors_size() >= kFloorsLimit) {
+  const int limit = version >= kManyFloorsVersion ? model::kSourcesLimit : kFloorsLimit;
+  if (floor == nullptr && now.floors_size() >= limit) {
     Refuse(outcome, api::INVALID,
-           absl::StrCat("table ", now.name(), " has floors of ", kFloorsLimit, " sources already"));
+           absl::StrCat("table ", now.name(), " has floors of ", limit, " sources already"));
     return {};
   }
   if (floor == nullptr) {

@@ -93,6 +93,8 @@ inline constexpr uint32_t kCopyStatesVersion = 21;
 inline constexpr uint32_t kReplicateVersion = 21;
 // Removing an async index or its table also removes its rows from the outbox.
 inline constexpr uint32_t kOutboxRemovalVersion = 21;
+// A table may have the floors of more than 100 sources.
+inline constexpr uint32_t kManyFloorsVersion = 21;
 // A stale Project tells the cut of a deleted row.
 inline constexpr uint32_t kCutVersion = 21;
 // Projected rows and seeds may have values that an index key cannot take.

@@ -19,6 +19,8 @@ inline constexpr size_t kSourceLimitBytes = 64;
 inline constexpr size_t kPositionLimitBytes = 32;
 inline constexpr int kOwnedLimit = 1000;
 inline constexpr size_t kOwnedLimitBytes = 64u << 10;  // All owned names together.
+inline constexpr int kSourcesLimit = 2000;  // With a floor, per table. Part of command version 21.
+inline constexpr char kPairStateTable[] = "fastpath_pair";
 
 absl::Status ValidateSource(std::string_view source);
 absl::Status ValidatePosition(std::string_view position);

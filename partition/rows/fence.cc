@@ -106,12 +106,11 @@ std::string_view SourceOfFence(const api::Table& table, std::string_view data_ke
 }
 
 std::string_view FloorOf(const api::Table& table, std::string_view source) {
-  for (const api::Floor& floor : table.floors()) {
-    if (floor.source() == source) {
-      return floor.position();
-    }
-  }
-  return {};
+  const auto floor =
+      std::partition_point(table.floors().begin(), table.floors().end(),
+                           [&](const api::Floor& each) { return each.source() < source; });
+  if (floor == table.floors().end() || floor->source() != source) return {};
+  return floor->position();
 }
 
 bool Forgotten(const Fence& fence, std::string_view floor) {

@@ -319,12 +319,20 @@ TEST_F(StateProject, ADeletionBelowTheFloorLeavesNoFence) {
 }
 
 TEST_F(StateProject, FloorsAreBounded) {
+  log_.version = kManyFloorsVersion - 1;
   for (int i = 0; i < kFloorsLimit; ++i) {
     ASSERT_EQ(RaiseFloor(1, "source" + std::to_string(i)), api::OK);
   }
   EXPECT_EQ(RaiseFloor(1, "one more"), api::INVALID) << "not a name";
   EXPECT_EQ(RaiseFloor(1, "one-more"), api::INVALID);
   EXPECT_EQ(RaiseFloor(2, "source7"), api::OK);
+  log_.version = kManyFloorsVersion;
+  for (int i = kFloorsLimit + 1; i < model::kSourcesLimit; ++i) {
+    ASSERT_EQ(RaiseFloor(1, "more" + std::to_string(i)), api::OK);
+  }
+  EXPECT_EQ(RaiseFloor(5), api::OK);
+  EXPECT_EQ(Run({.position = 4, .values = I({{"n", N(2)}})}).code(), api::TOO_OLD);
+  EXPECT_EQ(RaiseFloor(1, "one-more"), api::INVALID);
 }
 
 // ---------------------------------------------------------------------- fences

@@ -29,6 +29,7 @@ std::optional<PairConfig> ReadConfig(const std::string& file, Exit& exit, std::s
     PrintError(std::string(config.status().message()));
     return std::nullopt;
   }
+  config->fastpath.upkeep = true;
   if (text != nullptr) *text = read.str();
   exit = kOk;
   return *std::move(config);

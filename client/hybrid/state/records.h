@@ -36,10 +36,11 @@
 #include "absl/status/statusor.h"
 #include "client/client.h"
 #include "client/hybrid/postgres/position.h"
+#include "partition/model/project.h"
 
 namespace fastpath::hybrid {
 
-inline constexpr char kPairTable[] = "fastpath_pair";
+inline constexpr const auto& kPairTable = model::kPairStateTable;
 
 // Converts a failed client call to a status: "cannot TRYING (Fastpath): ...".
 absl::Status ToStatus(const client::Failure& failure, const std::string& trying);
