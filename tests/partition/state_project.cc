@@ -1,4 +1,5 @@
 // Projected rows (partition/apply/project.h): the newest row wins, in any order of arrival.
+#include "partition/model/project.h"
 #include "tests/partition/project_fixture.h"
 
 namespace fastpath::partition::testing {

@@ -70,13 +70,14 @@ class BudgetsTest : public ::testing::Test {
     ASSERT_EQ(Enforce(true).code(), api::OK);
   }
 
-  void CreateKey(const std::string& id, uint64_t units) {
+  void CreateKey(const std::string& id, uint64_t units, const char* projects = nullptr) {
     api::Request request;
     api::AccessKey& key = *request.mutable_keys()->mutable_create();
     key.set_id(id);
     key.set_secret(std::string(40, 's'));
     key.mutable_rights()->add_read("*");
     key.mutable_rights()->add_write("*");
+    if (projects != nullptr) key.mutable_rights()->add_project(projects);
     key.mutable_budget()->set_read_units(units);
     key.mutable_budget()->set_write_units(units);
     ASSERT_TRUE(Ok(simulation_.Ask(request, Target::Group(0), kPatience)));
@@ -228,6 +229,27 @@ TEST_F(BudgetsTest, NoPageOfALongScanCostsMoreThanASecond) {
 TEST_F(BudgetsTest, AScanThatFitsIntoOnePageStaysWhole) {
   StartWithLargeItems(50, 20);
   EXPECT_EQ(ScanAll(), std::vector<uint32_t>{50});
+}
+
+TEST_F(BudgetsTest, OnlyAKeyThatProjectsIntoATableReadsPastItsBudget) {
+  StartWith(10);
+  CreateKey("pair", 0, kTable);
+  CreateKey("limited", 10, kTable);
+  CreateKey("shop", 0, "another");
+  const auto served = [&](const char* key, bool marked) {
+    simulation_.RunFor(2 * kSecond);
+    const auto read = [&](int) {
+      api::Request get = Get(kTable, "key", /*eventual=*/false);
+      get.set_background(marked);
+      get.mutable_caller()->set_key(key);
+      return get;
+    };
+    return Offer(100, 3, read).ok;
+  };
+  EXPECT_GT(served("pair", true), 290);
+  EXPECT_LT(served("pair", false), 100);
+  EXPECT_LT(served("limited", true), 100);
+  EXPECT_LT(served("shop", true), 100);
 }
 
 TEST_F(BudgetsTest, AKeyHasItsOwnBudget) {

@@ -17,11 +17,13 @@
 #include "client/hybrid/projector/query_rows.h"
 #include "client/hybrid/projector/snapshot.h"
 #include "client/hybrid/projector/sweep.h"
+#include "client/hybrid/workers/stop.h"
 
 namespace fastpath::hybrid {
 namespace {
 
 constexpr std::chrono::minutes kSessionLimit{10};
+constexpr std::chrono::milliseconds kAwaitStreamPause{10};
 constexpr int kCopyPageRows = 2000;
 constexpr std::chrono::milliseconds kCopyBurst{100};
 constexpr std::chrono::seconds kLogCopyEvery{10};
@@ -80,17 +82,17 @@ Backfill::Backfill(BackfillOptions options, client::Client& client, Mappings& ma
       records_(records),
       counters_(counters),
       throttle_(options_.rows_per_second, kCopyBurst) {
-  for (size_t i = 0; i < options_.tables; ++i) {
+  for (size_t i = 0; i <= options_.tables; ++i) {
     workers_.emplace_back(stop_).Start(
         [this, i](const std::stop_token& stop) { Run(i == 0, stop); });
   }
 }
 
-void Backfill::Run(bool raises_floors, const std::stop_token& stop) {
+void Backfill::Run(bool only_sweeps, const std::stop_token& stop) {
   while (!stop.stop_requested()) {
-    std::optional<Mappings::Job> job = mappings_.NextJob(kSlice, stop);
+    std::optional<Mappings::Job> job = mappings_.NextJob(only_sweeps, kSlice, stop);
     if (!job) {
-      if (raises_floors) RaiseFloors();
+      if (only_sweeps) RaiseFloors();
       continue;
     }
     const absl::Status status = Do(*job);
@@ -104,14 +106,15 @@ void Backfill::Run(bool raises_floors, const std::stop_token& stop) {
 }
 
 absl::Status Backfill::Do(Mappings::Job& job) {
+  projector_.BeginCopy(job.name());
   bool finished = job.record.state == MappingRecord::State::kLive;
   while (!finished) {
     if (absl::Status status = Copy(job, finished); !status.ok()) return status;
   }
   if (job.record.sweep) {
     spdlog::info("removes_old_items mapping={}", job.name());
-    absl::Status status =
-        Sweep(records_, projector_, job.binding, *job.record.sweep, counters_, stop_.get_token());
+    absl::Status status = Sweep(records_, projector_, job.binding, *job.record.sweep, counters_,
+                                stop_.get_token(), job.record.prefixes);
     if (!status.ok()) return status;
   } else {
     const Position begun{options_.generation, job.record.begun, 0};
@@ -173,9 +176,22 @@ absl::Status Backfill::Open(Mappings::Job& job, Session& session) {
   return mappings_.Save(job);
 }
 
+// A copy writes row by row. Ahead of the stream, it would show parts of transactions.
+absl::Status Backfill::AwaitStream(const std::string& mapping, const Session& session) const {
+  while (!options_.waiting->HasServed(mapping, session.position.commit)) {
+    if (!SleepFor(kAwaitStreamPause, stop_.get_token())) return StoppedError();
+    if (Clock::now() - session.begun > kSessionLimit / 2) {
+      return absl::UnavailableError("the stream has not reached the copy's snapshot");
+    }
+  }
+  return absl::OkStatus();
+}
+
 absl::Status Backfill::Copy(Mappings::Job& job, bool& finished) {
   Session session;
   absl::Status status = Open(job, session);
+  if (status.ok() && job.binding->mapping.mapping().atomic)
+    status = AwaitStream(job.name(), session);
   if (status.ok()) status = CopyPages(job, session);
   if (!status.ok() && session.give_way && session.give_way->gave_way()) {
     spdlog::info("backfill_gives_way mapping={}", job.name());
@@ -209,7 +225,7 @@ absl::Status Backfill::CopyPages(Mappings::Job& job, Session& session) {
 }
 
 absl::Status Backfill::SavePage(Mappings::Job& job, Page& page) {
-  absl::Status status = WaitForAll(projector_, page.mark, stop_.get_token());
+  absl::Status status = WaitForAll(projector_, job.name(), page.mark, stop_.get_token());
   if (!status.ok() || *page.too_old) return status;
   job.record.rows += static_cast<uint64_t>(page.rows);
   if (!page.last.empty()) job.record.last = std::move(page.last);

@@ -15,7 +15,8 @@
 // When there is nothing to copy, it lets Fastpath forget deleted rows for which no older change can
 // arrive any more.
 //
-// Threads: its own, one for each table that is copied at the same time.
+// Threads: its own, one for each table that is copied at the same time. One more only sweeps, so
+// that a TRUNCATE does not wait for the copies of other mappings.
 #pragma once
 
 #include <chrono>
@@ -45,6 +46,7 @@ struct BackfillOptions {
   uint64_t rows_per_second = 0;  // 0: as fast as Fastpath takes them beside the stream.
   size_t tables = 1;             // Copied at the same time.
   std::string publication;
+  WaitRoom* waiting = nullptr;  // Tells how much of the stream is in Fastpath.
 };
 
 class Backfill {
@@ -57,12 +59,13 @@ class Backfill {
   struct Session;
   struct Page;
 
-  void Run(bool raises_floors, const std::stop_token& stop);
+  void Run(bool only_sweeps, const std::stop_token& stop);
   absl::Status Do(Mappings::Job& job);
   // Copies until the end of the table or of the session's time.
   absl::Status Copy(Mappings::Job& job, bool& finished);
   absl::Status Open(Mappings::Job& job, Session& session);
   absl::Status LockTables(Mappings::Job& job, Postgres& postgres);
+  absl::Status AwaitStream(const std::string& mapping, const Session& session) const;
   absl::Status CopyPages(Mappings::Job& job, Session& session);
   absl::Status CopyPage(Session& session, Page& page);
   // Saves the progress once the page's rows are in Fastpath.

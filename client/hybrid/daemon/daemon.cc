@@ -247,6 +247,7 @@ absl::Status Daemon::Follow() {
   Mappings mappings(config, *modes, postgres_, *client_, records_, waiting_, counters_);
   const absl::StatusOr<Start> start = Prepare(mappings);
   if (!start.ok()) return start.status();
+  projector_.DropAll();  // This stream and its copies repeat the open changes of the last one.
   if (absl::Status status = projector_.Open(); !status.ok()) return status;
   for (const std::string& name : mappings.left()) {
     if (absl::Status status = DropAllNotes(projector_, name, stop_); !status.ok()) return status;
@@ -257,10 +258,11 @@ absl::Status Daemon::Follow() {
   const Monitor monitor(postgres_, config.postgres.slot, file_, mappings, waiting_, counters_);
   const ModeKeeper keeper({postgres_, config, *modes, holder_->token()}, *client_, records_,
                           counters_);
-  const AnyStop end_of_stream({stop_, holder_->lost(), file_.changed(), keeper.changed()});
+  const AnyStop end_of_stream(
+      {stop_, holder_->lost(), file_.changed(), keeper.changed(), mappings.absent_is_back()});
   const WaitFlush flush(postgres_, waiting_);
   const Backfill backfill({postgres_, generation, options_.backfill_rows_per_second,
-                           options_.parallel_copies, config.postgres.publication},
+                           options_.parallel_copies, config.postgres.publication, &waiting_},
                           *client_, mappings, projector_, records_, counters_);
   JoinReader joins(postgres_, projector_, counters_);
   const BackgroundVerifier verifier(postgres_, config, *modes, *client_, records_, counters_);

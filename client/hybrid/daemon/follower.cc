@@ -8,8 +8,8 @@
 #include <utility>
 #include <variant>
 
+#include "absl/container/inlined_vector.h"
 #include "absl/strings/str_cat.h"
-#include "client/hybrid/daemon/progress.h"
 #include "client/hybrid/postgres/pgoutput.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/workers/stop.h"
@@ -23,7 +23,9 @@ constexpr std::chrono::milliseconds kSaveEvery{100};
 constexpr std::chrono::seconds kTellEvery{1};
 // PostgreSQL cannot shut down while the stream is open and nothing is confirmed.
 constexpr std::chrono::seconds kStallLimit{30};
+constexpr int64_t kShutdownSilenceUs = 5'000'000;
 constexpr std::chrono::seconds kFinishLimit{5};
+constexpr std::chrono::seconds kFinishStandLimit{2};
 constexpr std::chrono::seconds kSaveLastLimit{2};
 // The last saves come after the stop request, which therefore must not end this pause.
 constexpr std::chrono::milliseconds kLastSavePause{5};
@@ -32,6 +34,10 @@ constexpr std::chrono::seconds kAdvanceEvery{10};
 constexpr Lsn kAdvanceBytes = 64u << 20;
 constexpr size_t kTogetherRows = client::kTransactLimit;
 constexpr size_t kTogetherBytes = client::kTransactLimitBytes;
+// Estimates of memory, besides the values.
+constexpr size_t kChangeBytes = 1024;
+constexpr size_t kQueryChangeBytes = 384;
+constexpr size_t kAttributeBytes = 112;
 
 bool SameItem(const client::Key& a, const client::Key& b) {
   return a.table == b.table && a.partition == b.partition && a.sort == b.sort;
@@ -43,23 +49,31 @@ size_t SizeOf(const client::Projection& row) {
   return model::ItemSizeBytes(row.values) + model::ItemSizeBytes(key);
 }
 
+size_t MemoryOf(const Change& change) {
+  return kChangeBytes + kAttributeBytes * change.row.owned.size() +
+         SizeOf(change.row) * (change.partial == nullptr ? 1 : 2);
+}
+
+size_t MemoryOf(const std::vector<Seek>& seeks) {
+  size_t bytes = kQueryChangeBytes;
+  for (const Seek& seek : seeks) {
+    for (const std::string& text : seek.texts) bytes += kAttributeBytes + text.size();
+  }
+  return bytes;
+}
+
 }  // namespace
 
-struct Follower::Acknowledged {
-  std::mutex mutex;
-  Progress progress;
-  Lsn saved = 0;
-  std::optional<Witness> saved_witness;
-  bool saving = false;
-  bool lost = false;  // Another daemon owns the pair.
-  Clock::time_point saved_at{};
-  WaitRoom* waiting = nullptr;  // Null: the stream has ended, or its history is not proved yet.
+void Follower::Acknowledged::TellWaiting() const {
+  if (waiting == nullptr || !proved) return;
+  waiting->Behind("", progress.confirmed());
+  waiting->Reach(progress.received());
+}
 
-  // Call it after each change of `progress`.
-  void TellWaiting() const {
-    if (waiting != nullptr) waiting->Reach(progress.confirmed());
-  }
-};
+void Follower::Acknowledged::TellWaiting(const std::string& mapping) const {
+  if (waiting != nullptr) waiting->Behind(mapping, progress.Behind(mapping));
+  TellWaiting();
+}
 
 Follower::Follower(FollowerOptions options, Mappings& mappings, Projector& projector,
                    JoinReader& joins, Records& records, Counters& counters)
@@ -73,12 +87,7 @@ Follower::Follower(FollowerOptions options, Mappings& mappings, Projector& proje
 
 absl::Status Follower::Run() {
   counters_.received = counters_.confirmed = 0;  // They may be of another history.
-  // This stream repeats changes of the earlier one. The earlier writes must have ended before.
-  const uint64_t mark = projector_.Mark();
-  do {
-    if (options_.stop.stop_requested()) return absl::OkStatus();
-    projector_.EndStream();
-  } while (!projector_.WaitForAll(mark, kSlice));
+  if (options_.stop.stop_requested()) return absl::OkStatus();
   absl::StatusOr<Stream> stream =
       Stream::Start(options_.postgres, options_.slot, options_.publication);
   if (!stream.ok()) return stream.status();
@@ -89,8 +98,10 @@ absl::Status Follower::Run() {
   counters_.streaming = true;
   stream_ = &*stream;
   acknowledged_ = std::make_shared<Acknowledged>();
-  if (history_.proved()) acknowledged_->waiting = options_.waiting;
+  acknowledged_->waiting = options_.waiting;
+  acknowledged_->proved = history_.proved();
   options_.waiting->Open();
+  HoldBackForAbsent();
   begun_ = ended_at_ = Clock::now();
   absl::Status status = Follow(*stream);
   if (absl::IsCancelled(status)) status = Finish();
@@ -108,6 +119,18 @@ absl::Status Follower::Run() {
   return status;
 }
 
+// Each gets a change that is never written.
+void Follower::HoldBackForAbsent() {
+  Progress& progress = acknowledged_->progress;
+  ticket_ = progress.Begin(NowUs());
+  for (const std::string& mapping : mappings_.absent()) {
+    spdlog::warn("mapping_waits mapping={} reason=\"a table is locked, or keeps changing\"",
+                 mapping);
+    Sent(mapping, 0);
+  }
+  progress.Commit(0);
+}
+
 absl::Status Follower::Follow(Stream& stream) {
   while (!options_.stop.stop_requested() && !SlotIsDue()) {
     const absl::StatusOr<Arrival> arrival = stream.Next(kSlice);
@@ -121,13 +144,13 @@ absl::Status Follower::Follow(Stream& stream) {
 // ------------------------------------------------------------------ acknowledging
 
 absl::Status Follower::Tick(bool reply_now) {
-  if (absl::Status status = joins_.status(); !status.ok()) return status;
+  if (absl::Status status = TendBacklogs(); !status.ok()) return status;
   const auto now = Clock::now();
   const uint64_t ended = projector_.ended();
   if (ended != ended_ || counters_.in_flight == 0) {
     ended_ = ended;
     ended_at_ = now;
-  } else if (now - ended_at_ > kStallLimit) {
+  } else if (now - ended_at_ > kStallLimit && (lacks_room_ || projector_.AwaitsFastpath(""))) {
     return absl::UnavailableError(
         "Fastpath has taken no write for 30 s; until it does, PostgreSQL is left alone");
   }
@@ -158,25 +181,27 @@ bool Follower::Save(bool now) {
     std::lock_guard lock(acknowledged_->mutex);
     Acknowledged& state = *acknowledged_;
     confirmed = state.progress.confirmed();
-    if (state.lost || (confirmed <= state.saved && state.saved_witness == witness)) return false;
+    const bool same = state.saved_witness == witness && state.saved_ahead == ahead_;
+    if (state.lost || (confirmed <= state.saved && same)) return false;
     if (state.saving || (!now && Clock::now() - state.saved_at < kSaveEvery)) return true;
     state.saving = true;
     before = state.saved;
   }
   // A new stream begins before the saved position, which must not go back.
   records_
-      .SaveConfirmed(before, std::max(confirmed, options_.start.record.confirmed), witness,
+      .SaveConfirmed(before, std::max(confirmed, options_.start.record.confirmed), witness, ahead_,
                      options_.owner)
-      .Then(
-          [shared = acknowledged_, confirmed, witness](client::Result<client::WriteAnswer> result) {
-            std::lock_guard lock(shared->mutex);
-            shared->saving = false;
-            shared->saved_at = Clock::now();
-            if (result.code() == api::CONDITION_FAILED) shared->lost = true;
-            if (!result.ok()) return;
-            shared->saved = confirmed;
-            shared->saved_witness = witness;
-          });
+      .Then([shared = acknowledged_, confirmed, witness,
+             ahead = ahead_](client::Result<client::WriteAnswer> result) {
+        std::lock_guard lock(shared->mutex);
+        shared->saving = false;
+        shared->saved_at = Clock::now();
+        if (result.code() == api::CONDITION_FAILED) shared->lost = true;
+        if (!result.ok()) return;
+        shared->saved = confirmed;
+        shared->saved_witness = witness;
+        shared->saved_ahead = ahead;
+      });
   return true;
 }
 
@@ -199,15 +224,20 @@ absl::Status Follower::OnHistory(bool same) {
     return absl::UnavailableError("PostgreSQL's log is not the one that the pair has read");
   if (!history_.proved()) return absl::OkStatus();
   std::lock_guard lock(acknowledged_->mutex);
-  acknowledged_->waiting = options_.waiting;
+  acknowledged_->proved = true;
   return absl::OkStatus();
 }
 
 // Waits a moment for writes that are under way, and acknowledges them.
 absl::Status Follower::Finish() {
   const auto until = Clock::now() + kFinishLimit;
-  joins_.WaitForAll(kFinishLimit);
-  projector_.WaitForAll(projector_.Mark(), kFinishLimit);
+  const auto moves = [&](const Progress::Late& late) { return Standing(late) < kFinishStandLimit; };
+  for (; Clock::now() < until; SleepFor(kLastSavePause)) {
+    std::unique_lock lock(acknowledged_->mutex);
+    const std::vector<Progress::Late> late = acknowledged_->progress.late();
+    lock.unlock();
+    if (std::ranges::none_of(late, moves)) break;
+  }
   while (history_.proved() && Clock::now() < until) {
     if (absl::Status status = Tick(/*reply_now=*/true); !status.ok()) return status;
     {
@@ -220,46 +250,47 @@ absl::Status Follower::Finish() {
   return absl::OkStatus();
 }
 
-Projector::Done Follower::Sent(int64_t since_us) {
+Projector::Done Follower::Sent(const std::string& mapping, size_t bytes, int64_t since_us) {
   std::lock_guard lock(acknowledged_->mutex);
-  acknowledged_->progress.Sent(ticket_);
-  return
-      [shared = acknowledged_, ticket = ticket_, &counters = counters_, since_us](Projector::End) {
-        if (since_us != 0) {
-          ++counters.delays;
-          counters.delays_us += static_cast<uint64_t>(std::max<int64_t>(NowUs() - since_us, 0));
-        }
-        std::lock_guard written(shared->mutex);
-        shared->progress.Written(ticket);
-        shared->TellWaiting();
-      };
-}
-
-absl::Status Follower::WaitForRoom() {
-  while (!projector_.WaitForRoom(kSlice)) {
-    if (options_.stop.stop_requested()) return StoppedError();
-    if (absl::Status status = Tick(); !status.ok()) return status;
-  }
-  return absl::OkStatus();
+  if (acknowledged_->progress.Sent(ticket_, mapping, bytes)) acknowledged_->TellWaiting(mapping);
+  return [shared = acknowledged_, ticket = ticket_, mapping, bytes, &counters = counters_,
+          since_us](Projector::End) {
+    if (since_us != 0) {
+      ++counters.delays;
+      counters.delays_us += static_cast<uint64_t>(std::max<int64_t>(NowUs() - since_us, 0));
+    }
+    std::lock_guard written(shared->mutex);
+    if (shared->progress.Written(ticket, mapping, bytes)) shared->TellWaiting(mapping);
+  };
 }
 
 // ---------------------------------------------------------------------- messages
 
-absl::Status Follower::On(const Arrival& arrival) {
-  if (const auto* keepalive = std::get_if<Keepalive>(&arrival)) {
-    if (absl::Status status = OnHistory(history_.OnKeepalive(keepalive->end)); !status.ok()) {
-      return status;
-    }
-    counters_.received = std::max<uint64_t>(counters_.received, keepalive->end);
-    {
-      std::lock_guard lock(acknowledged_->mutex);
-      acknowledged_->progress.Keepalive(keepalive->end);
-      acknowledged_->TellWaiting();
-    }
-    return keepalive->reply_wanted ? Tick(/*reply_now=*/true) : absl::OkStatus();
+absl::Status Follower::OnKeepalive(const Keepalive& keepalive) {
+  if (absl::Status status = OnHistory(history_.OnKeepalive(keepalive.end)); !status.ok()) {
+    return status;
   }
+  counters_.received = std::max<uint64_t>(counters_.received, keepalive.end);
+  {
+    std::lock_guard lock(acknowledged_->mutex);
+    acknowledged_->progress.Keepalive(keepalive.end);
+    acknowledged_->TellWaiting();
+  }
+  if (!keepalive.reply_wanted) return absl::OkStatus();
+  // A server that shuts down takes no queries, and asks until everything is acknowledged.
+  if (told_ < keepalive.end && NowUs() - counters_.heard_us > kShutdownSilenceUs) {
+    return absl::UnavailableError("PostgreSQL takes no queries, and waits for the stream to end");
+  }
+  return Tick(/*reply_now=*/true);
+}
+
+absl::Status Follower::On(const Arrival& arrival) {
   const auto* data = std::get_if<Data>(&arrival);
-  if (data == nullptr) return absl::OkStatus();
+  if (data == nullptr) {
+    counters_.reading_since_us = 0;
+    const auto* keepalive = std::get_if<Keepalive>(&arrival);
+    return keepalive == nullptr ? absl::OkStatus() : OnKeepalive(*keepalive);
+  }
   server_clock_.Note(data->sent_us, NowUs());
   const absl::StatusOr<Message> message = DecodeMessage(data->message);
   return message.ok() ? Take(*message) : message.status();
@@ -291,9 +322,9 @@ absl::Status Follower::TakeBegin(const Begin& begin) {
   begin_ = begin;
   position_ = {options_.start.record.generation, begin.commit, 0};
   ++counters_.transactions;
-  untimed_since_us_ = server_clock_.ToLocalUs(begin.committed);
+  counters_.reading_since_us = untimed_since_us_ = server_clock_.ToLocalUs(begin.committed);
   std::lock_guard lock(acknowledged_->mutex);
-  ticket_ = acknowledged_->progress.Begin(begin.committed);
+  ticket_ = acknowledged_->progress.Begin(untimed_since_us_);
   return absl::OkStatus();
 }
 
@@ -359,11 +390,9 @@ absl::Status Follower::ReadItems(const BindingPtr& binding, const RowChange& cha
   absl::StatusOr<std::vector<Seek>> seeks = SeeksOf(*binding->plan, binding->relation, change);
   if (!seeks.ok()) return seeks.status();
   if (seeks->empty()) return absl::OkStatus();
-  while (!joins_.WaitForRoom(kSlice)) {
-    if (options_.stop.stop_requested()) return StoppedError();
-    if (absl::Status status = Tick(); !status.ok()) return status;
-  }
-  joins_.Add({binding, *std::move(seeks), position_, begin_.transaction, Sent()});
+  if (absl::Status status = WaitForRoom(binding->name()); !status.ok()) return status;
+  Projector::Done done = Sent(binding->name(), MemoryOf(*seeks));
+  joins_.Add({binding, *std::move(seeks), position_, begin_.transaction, std::move(done)});
   return absl::OkStatus();
 }
 
@@ -398,22 +427,31 @@ absl::Status Follower::Project(const BindingPtr& binding, const RowChange& chang
 }
 
 absl::Status Follower::Submit(std::vector<Change> changes) {
-  if (absl::Status status = WaitForRoom(); !status.ok()) return status;
-  projector_.Submit(std::move(changes), Sent(std::exchange(untimed_since_us_, 0)));
+  for (const Change& change : changes) {
+    if (absl::Status status = WaitForRoom(change.row.source); !status.ok()) return status;
+  }
+  absl::InlinedVector<Projector::Done, 1> all;
+  for (const Change& change : changes) {
+    all.push_back(Sent(change.row.source, MemoryOf(change), std::exchange(untimed_since_us_, 0)));
+  }
+  projector_.Submit(std::move(changes), [all = std::move(all)](Projector::End end) mutable {
+    for (Projector::Done& done : all) done(end);
+  });
   return absl::OkStatus();
 }
 
 absl::Status Follower::SetAside(const BindingPtr& binding, const std::string& row,
                                 std::string reason) {
-  if (absl::Status status = WaitForRoom(); !status.ok()) return status;
-  projector_.SetAside({binding->name(), row, position_, std::move(reason)}, Sent());
+  if (absl::Status status = WaitForRoom(binding->name()); !status.ok()) return status;
+  projector_.SetAside({binding->name(), row, position_, std::move(reason)},
+                      Sent(binding->name(), kChangeBytes));
   return absl::OkStatus();
 }
 
 absl::Status Follower::Forget(const BindingPtr& binding, std::vector<std::string> names) {
   if (names.empty()) return absl::OkStatus();
-  if (absl::Status status = WaitForRoom(); !status.ok()) return status;
-  projector_.Forget(binding->name(), names, position_, Sent());
+  if (absl::Status status = WaitForRoom(binding->name()); !status.ok()) return status;
+  projector_.Forget(binding->name(), names, position_, Sent(binding->name(), kChangeBytes));
   return absl::OkStatus();
 }
 

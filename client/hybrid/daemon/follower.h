@@ -8,6 +8,7 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <stop_token>
 #include <string>
@@ -16,6 +17,8 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/status.h"
 #include "client/hybrid/daemon/mappings.h"
+#include "client/hybrid/daemon/overflow.h"
+#include "client/hybrid/daemon/progress.h"
 #include "client/hybrid/daemon/wait_room.h"
 #include "client/hybrid/postgres/change.h"
 #include "client/hybrid/postgres/stream.h"
@@ -53,7 +56,23 @@ class Follower {
 
  private:
   using Clock = std::chrono::steady_clock;
-  struct Acknowledged;  // Shared with the callbacks of writes, which may outlive the stream.
+  // Shared with the callbacks of writes, which may outlive the stream.
+  struct Acknowledged {
+    std::mutex mutex;
+    Progress progress;
+    Lsn saved = 0;
+    std::optional<Witness> saved_witness;
+    Ahead saved_ahead;
+    bool saving = false;
+    bool lost = false;  // Another daemon owns the pair.
+    Clock::time_point saved_at{};
+    WaitRoom* waiting = nullptr;  // Null: the stream has ended.
+    bool proved = false;          // The stream's history.
+
+    // Call one of them after each change of `progress`.
+    void TellWaiting() const;
+    void TellWaiting(const std::string& mapping) const;
+  };
   // The changes of a transaction that has to appear as a whole.
   struct Together {
     std::vector<Change> changes;
@@ -84,7 +103,17 @@ class Follower {
   absl::Status Forget(const BindingPtr& binding, std::vector<std::string> names);
   absl::Status Gather(Change change);
   absl::Status SubmitGathered();
-  absl::Status WaitForRoom();
+
+  // follower_backlogs.cc
+  absl::Status WaitForRoom(const std::string& mapping);
+  absl::Status TendBacklogs();
+  Clock::duration Standing(const Progress::Late& late);
+  absl::Status CopyInstead(const std::string& mapping, const std::string& why);
+  void DropBacklog(const std::string& mapping);
+  void ShowLags(const std::vector<Progress::Late>& late, Lsn received);
+
+  void HoldBackForAbsent();
+  absl::Status OnKeepalive(const Keepalive& keepalive);
   // Saves the position, acknowledges it, and checks that Fastpath still takes writes. Cheap; call
   // it often.
   absl::Status Tick(bool reply_now = false);
@@ -93,8 +122,9 @@ class Follower {
   bool SlotIsDue();
   absl::Status Finish();
   void SaveLast();
+  // Adds a change that takes `bytes` of memory to the mapping's backlog.
   // The time from `since_us` to the write counts as a delay of the pair. 0: it is not timed.
-  Projector::Done Sent(int64_t since_us = 0);
+  Projector::Done Sent(const std::string& mapping, size_t bytes, int64_t since_us = 0);
 
   const FollowerOptions options_;
   Mappings& mappings_;
@@ -121,6 +151,10 @@ class Follower {
   Clock::time_point told_at_{};
   uint64_t ended_ = 0;  // The last Projector::ended(), and when it changed.
   Clock::time_point ended_at_{};
+  bool lacks_room_ = false;  // The stream waits at a full backlog.
+  absl::flat_hash_map<std::string, Overflow> overflows_;
+  Clock::time_point tended_{};
+  Ahead ahead_;
 };
 
 }  // namespace fastpath::hybrid

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/mapping/limits.h"
 #include "client/hybrid/mapping/owners.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/fingerprint.h"
@@ -91,6 +92,9 @@ absl::Status Mappings::Publish(bool new_pair) {
   if (config_.mappings.empty()) {
     return absl::FailedPreconditionError("the mapping file has no [[mapping]]");
   }
+  Names broken = BrokenLimits(config_.mappings);
+  if (new_pair && !broken.empty()) return absl::FailedPreconditionError(broken.front());
+  counters_.notices.Warn("limits", std::move(broken));
   {
     std::lock_guard lock(mutex_);
     if (absl::Status status = ReadRecords(); !status.ok()) return status;
@@ -132,8 +136,11 @@ absl::Status Mappings::Begin(const PairRecord& pair, bool new_pair) {
   }
   if (absl::Status status = LookLocked(); !status.ok()) return status;
   std::lock_guard lock(mutex_);
-  for (const Entry& entry : entries_) {
-    if (entry.judged) continue;
+  const bool any_judged = std::ranges::any_of(entries_, &Entry::judged);
+  for (Entry& entry : entries_) {
+    entry.absent = entry.found.proof == nullptr && any_judged && !new_pair;
+    if (entry.absent) absent_.push_back(entry.mapping.name);
+    if (entry.judged || entry.absent) continue;
     return absl::UnavailableError(
         absl::StrCat("a table of mapping ", entry.mapping.name, " is locked, or keeps changing"));
   }
@@ -232,6 +239,8 @@ std::vector<Mappings::Entry*> Mappings::TakeFindings() {
   for (size_t i = 0; i < entries_.size(); ++i) {
     Entry& entry = entries_[i];
     const Survey::Finding& found = survey_.finding(i);
+    if (entry.absent && found.proof != nullptr) absent_is_back_.request_stop();
+    if (entry.absent) continue;
     entry.locked = found.proof == nullptr;
     const bool same = found.proof == entry.found.proof &&
                       ProblemText(found.problem) == ProblemText(entry.found.problem);
@@ -309,12 +318,21 @@ void Mappings::RefuseTarget(Entry& entry, const absl::Status& why) {
   entry.due = Clock::now() + kRetryTargetEvery;
 }
 
+Names Mappings::PrefixesOf(const Mapping& mapping) {
+  Names prefixes;
+  for (const KeyRule& rule : mapping.key) prefixes.push_back(rule.columns.prefix());
+  return prefixes;
+}
+
 absl::Status Mappings::Judge(Entry& entry) {
   if (!entry.fits()) return Stop(entry, entry.found.problem ? *entry.found.problem : *entry.target);
 
   const MappingRecord& before = entry.record;
   MappingRecord record = Proved(before, entry.proof(), FingerprintOf(entry.proof(), timeline_));
   record.space = entry.space;
+  // A restored table may have items from before a change of the key.
+  const Names prefixes = PrefixesOf(entry.mapping);
+  if (record.prefixes != prefixes || record.space != before.space) record.prefixes.clear();
   if (before.fingerprint.shape.empty() || before.cause == cause::kLeft) {
     if (absl::Status noted = NoteRenamed(entry.mapping.name, record); !noted.ok()) return noted;
   }
@@ -322,8 +340,9 @@ absl::Status Mappings::Judge(Entry& entry) {
   if (const std::string why = WhyCopy(entry, record.fingerprint); !why.empty()) {
     return Copy(entry, std::move(record), why);
   }
-  if (record.fingerprint == before.fingerprint && record.tolerated == before.tolerated &&
-      record.space == before.space) {
+  if (record.state == State::kLive && !record.sweep) record.prefixes = prefixes;
+  if (record.prefixes == before.prefixes && record.fingerprint == before.fingerprint &&
+      record.tolerated == before.tolerated && record.space == before.space) {
     return absl::OkStatus();
   }
   absl::Status status = records_.SaveFingerprint(entry.mapping.name, record);
@@ -382,6 +401,10 @@ absl::Status Mappings::Copy(Entry& entry, MappingRecord record, const std::strin
               why.empty() ? "the mapping is new" : why);
   entry.record = std::move(record);
   entry.skipped = false;
+  {
+    std::lock_guard lock(told_mutex_);
+    skipped_.erase(entry.mapping.name);
+  }
   if (!why.empty()) counters_.changes.BeginStream();  // Cached reports may be wrong, too.
   entry.pause = {};
   entry.due = {};
@@ -391,13 +414,16 @@ absl::Status Mappings::Copy(Entry& entry, MappingRecord record, const std::strin
 
 void Mappings::Tell() {
   MappingCounts counts;
-  std::set<std::string> stopped;
+  std::map<std::string, Lsn> skipped;
+  std::map<std::string, uint64_t> rows;
   std::vector<std::string> warnings;
   for (const Entry& entry : entries_) {
     const std::string& name = entry.mapping.name;
     const MappingRecord& record = entry.record;
-    counts.Add(record);
-    if (entry.skipped) stopped.insert(name);
+    counts.Add(record, entry.mapping.atomic);
+    if (entry.judged && LeftToCopy(entry, 0)) skipped[name] = record.shape_at;
+    if (entry.skipped) skipped[name] = kAllCommits;
+    rows[name] = std::max(record.rows, record.expected);
     for (size_t i = 0; entry.fits() && i < entry.proof().hazards.size(); ++i) {
       warnings.push_back(absl::StrCat("mapping ", name, ": ", entry.proof().hazards[i].Text()));
     }
@@ -415,7 +441,11 @@ void Mappings::Tell() {
     }
   }
   counts.Show(counters_);
-  counters_.stopped.Set(std::move(stopped));
+  {
+    std::lock_guard lock(told_mutex_);
+    skipped_.swap(skipped);
+    rows_.swap(rows);
+  }
   counters_.notices.Warn("mappings", std::move(warnings));
   changed_.notify_all();
 }

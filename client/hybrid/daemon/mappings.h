@@ -14,6 +14,7 @@
 #include <chrono>
 #include <condition_variable>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -67,6 +68,18 @@ class Mappings {
   absl::Status OnPartition(uint32_t table, const Relation& partition,
                            const hybrid::Begin& transaction);
   absl::Status OnTruncate(const std::string& name, const Position& position);
+  // True: a copy will bring the mapping's commits up to `at`, so its backlog can be dropped.
+  absl::StatusOr<bool> CopyAgain(const std::string& name, const std::string& why, Lsn at);
+  // The next three never wait for Fastpath or PostgreSQL.
+  // For each mapping, the position before which a copy brings the commits. A stopped one has:
+  static constexpr Lsn kAllCommits = UINT64_MAX;
+  std::map<std::string, Lsn> Skipped();
+  uint64_t RowsOf(const std::string& name);  // An estimate.
+  size_t size() const { return entries_.size(); }
+  // The mappings whose tables were locked at Begin. This stream leaves them out, and so must
+  // acknowledge nothing. It has to end when one of them can be followed.
+  const Names& absent() const { return absent_; }
+  std::stop_token absent_is_back() const { return absent_is_back_.get_token(); }
 
   // --- for the backfill
   struct Job {
@@ -76,7 +89,8 @@ class Mappings {
     const std::string& name() const { return binding->name(); }
   };
   // No other caller gets the same mapping before EndJob.
-  std::optional<Job> NextJob(std::chrono::milliseconds limit, const std::stop_token& stop);
+  std::optional<Job> NextJob(bool only_sweeps, std::chrono::milliseconds limit,
+                             const std::stop_token& stop);
   // After a failure the mapping waits for a while.
   void EndJob(const Job& job, bool failed);
   // Gives the job the current proof. Aborted: the job is out of date, or the catalogue is no longer
@@ -93,10 +107,11 @@ class Mappings {
     Mapping mapping;
     MappingRecord record;
     Survey::Finding found;
-    std::optional<Hazard> target;   // Why its table in Fastpath does not fit.
-    bool awaits_restore = false;    // That is the reason of `target`.
-    bool judged = false;            // The record has the conclusions from `found`.
-    bool skipped = false;           // The stream's changes are ignored.
+    std::optional<Hazard> target;  // Why its table in Fastpath does not fit.
+    bool awaits_restore = false;   // That is the reason of `target`.
+    bool judged = false;           // The record has the conclusions from `found`.
+    bool skipped = false;          // The stream's changes are ignored.
+    bool absent = false;
     bool locked = false;            // Its tables have changed, and cannot be proved yet.
     uint32_t space = 0;             // As MappingRecord's.
     bool claimed = false;           // By NextJob.
@@ -135,11 +150,12 @@ class Mappings {
   // Begins a copy that has all commits up to `at`. `why` is empty for the first one.
   absl::Status Copy(Entry& entry, MappingRecord record, const std::string& why, Lsn at = 0);
   absl::Status Distrust(Entry& entry, const std::string& table, Lsn at);
+  static Names PrefixesOf(const Mapping& mapping);
   static bool LeftToCopy(const Entry& entry, Lsn at);
   BindingPtr BindStream(const Entry& entry, size_t place, const Relation& relation) const;
   BindingPtr WithRetired(const Entry& entry, BoundMapping rules, const Relation& relation) const;
   BindingPtr BindCopy(const Entry& entry) const;
-  std::optional<Job> FindJob();
+  std::optional<Job> FindJob(bool only_sweeps);
   void Tell();  // The waiting programs, the counters and the backfill.
 
   const PairConfig config_;
@@ -149,6 +165,8 @@ class Mappings {
   WaitRoom& waiting_;
   Counters& counters_;
   Names left_;
+  Names absent_;
+  std::stop_source absent_is_back_;
   std::stop_source closed_;
   std::atomic<uint64_t> revision_{1};
 
@@ -163,6 +181,10 @@ class Mappings {
   size_t turn_ = 0;  // Which entry FindJob looks at first.
   Clock::time_point refreshed_{};
   RecoverableTables recoverable_{records_};
+
+  std::mutex told_mutex_;  // Taken after mutex_. It guards the facts that Tell has copied:
+  std::map<std::string, Lsn> skipped_;
+  std::map<std::string, uint64_t> rows_;
 
   std::mutex look_mutex_;  // Taken before mutex_.
   Survey survey_;

@@ -19,10 +19,10 @@ BindingPtr Mappings::BindCopy(const Entry& entry) const {
 }
 
 // Each mapping in turn, so that one that cannot be copied does not hold up the others.
-std::optional<Mappings::Job> Mappings::FindJob() {
+std::optional<Mappings::Job> Mappings::FindJob(bool only_sweeps) {
   for (size_t i = 0; i < entries_.size(); ++i) {
     Entry& entry = entries_[turn_++ % entries_.size()];
-    const bool filling = entry.record.state == MappingRecord::State::kFilling;
+    const bool filling = !only_sweeps && entry.record.state == MappingRecord::State::kFilling;
     const bool sweeping = entry.record.state == MappingRecord::State::kLive && entry.record.sweep;
     const bool ready = entry.judged && entry.fits() && !entry.locked && !entry.claimed;
     if (!ready || !(filling || sweeping) || Clock::now() < entry.due) continue;
@@ -32,12 +32,12 @@ std::optional<Mappings::Job> Mappings::FindJob() {
   return std::nullopt;
 }
 
-std::optional<Mappings::Job> Mappings::NextJob(std::chrono::milliseconds limit,
+std::optional<Mappings::Job> Mappings::NextJob(bool only_sweeps, std::chrono::milliseconds limit,
                                                const std::stop_token& stop) {
   std::unique_lock lock(mutex_);
   std::optional<Job> job;
   changed_.wait_for(lock, stop, limit, [&] {
-    if (!job) job = FindJob();
+    if (!job) job = FindJob(only_sweeps);
     return job.has_value();
   });
   return job;
@@ -87,6 +87,7 @@ absl::Status Mappings::Finish(const Job& job) {
   if (entry.record.run != job.record.run || !entry.fits()) return OutOfDate();
   MappingRecord done = entry.record;
   done.sweep = job.record.sweep;
+  done.prefixes = PrefixesOf(entry.mapping);
   done.led = entry.proof().rules->owned();  // All rows were written by today's rules.
   if (absl::Status status = records_.Finish(job.name(), done); !status.ok()) return status;
   done.state = MappingRecord::State::kLive;

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/daemon/mappings.h"
+#include "client/hybrid/mapping/owners.h"
 #include "client/hybrid/workers/worker.h"
 
 namespace fastpath::hybrid {
@@ -68,7 +69,7 @@ absl::StatusOr<Mappings::Bindings> Mappings::OnRelation(const Relation& relation
   std::lock_guard lock(mutex_);
   Bindings bindings{.until = UINT64_MAX};
   for (Entry& entry : entries_) {
-    if (!entry.judged) return NotJudged(entry.mapping.name);
+    if (!entry.judged && !entry.absent) return NotJudged(entry.mapping.name);
     const std::optional<size_t> place =
         entry.fits() ? entry.proof().PlaceOf(relation.id) : std::nullopt;
     if (!place) continue;
@@ -100,7 +101,7 @@ absl::Status Mappings::OnPartition(uint32_t table, const Relation& partition,
   std::lock_guard lock(mutex_);
   for (Entry& entry : entries_) {
     if (!status.ok()) break;
-    if (!entry.judged) return NotJudged(entry.mapping.name);
+    if (!entry.judged && !entry.absent) return NotJudged(entry.mapping.name);
     if (!entry.fits() || LeftToCopy(entry, transaction.commit)) continue;
     const std::optional<size_t> place = entry.proof().PlaceOf(table);
     if (!place || covered(entry, *place)) continue;
@@ -127,6 +128,27 @@ absl::Status Mappings::OnTruncate(const std::string& name, const Position& posit
   return status;
 }
 
+absl::StatusOr<bool> Mappings::CopyAgain(const std::string& name, const std::string& why, Lsn at) {
+  std::lock_guard lock(mutex_);
+  Entry& entry = Find(name);
+  if (entry.absent) return false;
+  if (!entry.judged) return NotJudged(name);
+  if (entry.skipped || LeftToCopy(entry, at)) return true;
+  if (absl::Status status = Copy(entry, entry.record, why, at); !status.ok()) return status;
+  Tell();
+  return true;
+}
+
+std::map<std::string, Lsn> Mappings::Skipped() {
+  std::lock_guard lock(told_mutex_);
+  return skipped_;
+}
+
+uint64_t Mappings::RowsOf(const std::string& name) {
+  std::lock_guard lock(told_mutex_);
+  return rows_[name];
+}
+
 // Null: the rules do not fit the description.
 BindingPtr Mappings::BindStream(const Entry& entry, size_t place, const Relation& relation) const {
   const Proof& proof = entry.proof();
@@ -148,12 +170,17 @@ BindingPtr Mappings::BindStream(const Entry& entry, size_t place, const Relation
 }
 
 // Attributes that the mapping owned under older rules are removed with its next rows, unless
-// another mapping owns them now.
+// another mapping of the same items owns them now.
 BindingPtr Mappings::WithRetired(const Entry& entry, BoundMapping rules,
                                  const Relation& relation) const {
   std::vector<std::string> retired = entry.record.led;
+  std::erase_if(retired, [&](const std::string& name) { return Has(rules.owned(), name); });
+  // A sweep also reaches the items under the mapping's former keys.
+  const bool same_keys = !entry.record.prefixes.empty();
   for (const Entry& other : entries_) {
+    if (retired.empty()) break;
     if (&other == &entry || !other.fits() || other.mapping.into != entry.mapping.into) continue;
+    if (same_keys && !CanMeet(entry.mapping, other.mapping)) continue;
     std::erase_if(retired,
                   [&](const std::string& name) { return Has(other.proof().rules->owned(), name); });
   }

@@ -8,6 +8,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/time/time.h"
 #include "client/hybrid/postgres/times.h"
+#include "client/hybrid/projector/health.h"
 #include "client/hybrid/projector/notes.h"
 #include "client/hybrid/state/mode.h"
 #include "partition/model/json.h"
@@ -70,7 +71,8 @@ std::string DetailsOf(const PairStatus& status, const MappingStatus& mapping) {
   }
   if (mapping.state != "live") return "";
   return absl::StrCat(
-      HasLag(status, mapping) ? absl::StrCat("lag ", status.bulletin.lag_ms, " ms") : "lag unknown",
+      HasLag(status, mapping) ? absl::StrCat("lag ", status.bulletin.LagMsOf(mapping.name), " ms")
+                              : "lag unknown",
       record.verified_s == 0 ? ", not verified yet"
                              : ", verified " + TimeOf(static_cast<int64_t>(record.verified_s)),
       record.differences == 0 ? "" : absl::StrCat(", differences: ", record.differences));
@@ -100,7 +102,7 @@ std::optional<Notices::Error> ErrorOf(const Bulletin& bulletin, const std::strin
 }  // namespace
 
 bool PairStatus::healthy() const {
-  return bulletin.following && bulletin.warnings.empty() &&
+  return bulletin.following && bulletin.warnings.empty() && bulletin.lag_ms < kFarBehindUs / 1000 &&
          std::ranges::none_of(mappings, [](const MappingStatus& mapping) {
            return mapping.state == "stopped" || mapping.state == "repairing" ||
                   mapping.set_aside > 0 ||
@@ -124,7 +126,8 @@ absl::StatusOr<PairStatus> ReadPairStatus(client::Client& client, const PairConf
     const bool led = FastpathLeads(modes->Of(names[i]).mode);
     status.mappings.push_back({names[i], led ? "led_by_fastpath" : StateOf((*saved)[i]),
                                (*saved)[i].value_or(MappingRecord()), (*aside)[names[i]],
-                               ErrorOf(status.bulletin, names[i])});
+                               ErrorOf(status.bulletin, names[i]),
+                               config.mappings[i].atomic && !led});
   }
   return status;
 }
@@ -144,6 +147,7 @@ std::string TextOf(const PairStatus& status) {
   for (const MappingStatus& mapping : status.mappings) {
     absl::StrAppendFormat(&text, "%-*s  %-9s  %s", width, mapping.name, mapping.state,
                           DetailsOf(status, mapping));
+    if (mapping.atomic && !mapping.record.whole) text += "; NOT ATOMIC until it is live";
     if (mapping.set_aside > 0) absl::StrAppend(&text, ", rows set aside: ", mapping.set_aside);
     text += "\n";
     if (mapping.error)
@@ -169,7 +173,8 @@ std::string JsonOf(const PairStatus& status) {
     json.Name("reason").String(ReasonOf(mapping)).Name("copy").String(record.run);
     json.Name("rows_copied").Number(record.rows);
     AddNumber(json, "rows_expected", record.expected > record.rows, record.expected);
-    AddNumber(json, "lag_ms", HasLag(status, mapping), bulletin.lag_ms);
+    AddNumber(json, "lag_ms", HasLag(status, mapping), bulletin.LagMsOf(mapping.name));
+    json.Name("atomic").Bool(mapping.atomic && record.whole);
     AddNumber(json, "verified_at", record.verified_s != 0, record.verified_s);
     json.Name("differences").Number(record.differences).Name("set_aside").Number(mapping.set_aside);
     AddError(json, mapping.error);

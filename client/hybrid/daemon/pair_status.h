@@ -23,6 +23,7 @@ struct MappingStatus {
   MappingRecord record;
   uint64_t set_aside = 0;
   std::optional<Notices::Error> error;
+  bool atomic = false;  // The mapping asks for it. It holds only while the record is `whole`.
 };
 
 struct PairStatus {

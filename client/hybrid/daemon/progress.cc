@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
+#include <utility>
 
 namespace fastpath::hybrid {
 namespace {
@@ -17,52 +18,88 @@ void Check(bool holds, const char* what) {
 }  // namespace
 
 Progress::Ticket Progress::Begin(int64_t committed_us) {
-  Check(entries_.empty() || !entries_.back().open, "a transaction begins inside another");
-  entries_.emplace_back().committed_us = committed_us;
-  return first_ + entries_.size() - 1;
+  Check(!std::exchange(open_, true), "a transaction begins inside another");
+  entries_.emplace_hint(entries_.end(), ++last_, Entry{1, received_, committed_us});
+  return last_;
 }
 
-Progress::Entry& Progress::At(Ticket ticket) {
-  Check(ticket >= first_ && ticket - first_ < entries_.size(), "a ticket that is not out");
-  return entries_[ticket - first_];
+bool Progress::Sent(Ticket ticket, const std::string& mapping, size_t bytes) {
+  Check(open_ && ticket == last_, "a change outside its transaction");
+  Part& part = parts_[mapping];
+  if (ticket <= part.forgotten) return false;
+  const bool first = part.unwritten.empty();
+  if (part.unwritten[ticket]++ == 0) ++entries_.rbegin()->second.holders;
+  part.bytes += bytes;
+  bytes_ += bytes;
+  return first;
 }
 
-void Progress::Sent(Ticket ticket) { ++At(ticket).unwritten; }
+bool Progress::Written(Ticket ticket, const std::string& mapping, size_t bytes) {
+  Part& part = parts_[mapping];
+  if (ticket <= part.forgotten) return false;
+  const auto found = part.unwritten.find(ticket);
+  Check(found != part.unwritten.end(), "more rows written than sent");
+  ++part.written;
+  part.bytes -= bytes;
+  bytes_ -= bytes;
+  if (--found->second > 0) return false;
+  const bool oldest = found == part.unwritten.begin();
+  part.unwritten.erase(found);
+  Release(ticket);
+  return oldest;
+}
 
-void Progress::Written(Ticket ticket) {
-  Entry& entry = At(ticket);
-  Check(entry.unwritten > 0, "more rows written than sent");
-  --entry.unwritten;
-  Settle();
+void Progress::Forget(const std::string& mapping) {
+  Part& part = parts_[mapping];
+  for (const auto& [ticket, count] : part.unwritten) Release(ticket);
+  bytes_ -= part.bytes;
+  part = {.forgotten = last_};
 }
 
 void Progress::Commit(Lsn end) {
-  Check(!entries_.empty() && entries_.back().open, "a commit without a transaction");
-  Entry& entry = entries_.back();
-  entry.open = false;
-  entry.end = end;
-  // A transaction without unwritten rows needs no entry: the one before it takes its end.
-  if (entry.unwritten == 0 && entries_.size() > 1) {
-    entries_.pop_back();
-    entries_.back().end = std::max(entries_.back().end, end);
-  }
-  Settle();
+  Check(std::exchange(open_, false), "a commit without a transaction");
+  received_ = std::max(received_, end);
+  Release(last_);
 }
 
 void Progress::Keepalive(Lsn position) {
-  if (entries_.empty()) {
-    confirmed_ = std::max(confirmed_, position);
-  } else if (!entries_.back().open) {
-    entries_.back().end = std::max(entries_.back().end, position);
-  }
+  if (!open_) received_ = std::max(received_, position);
 }
 
-void Progress::Settle() {
-  while (!entries_.empty() && !entries_.front().open && entries_.front().unwritten == 0) {
-    confirmed_ = std::max(confirmed_, entries_.front().end);
-    entries_.pop_front();
-    ++first_;
+void Progress::Release(Ticket ticket) {
+  const auto entry = entries_.find(ticket);
+  if (--entry->second.holders == 0) entries_.erase(entry);
+}
+
+std::optional<Lsn> Progress::Behind(const std::string& mapping) const {
+  const auto found = parts_.find(mapping);
+  if (found == parts_.end() || found->second.unwritten.empty()) return std::nullopt;
+  return entries_.at(found->second.unwritten.begin()->first).before;
+}
+
+Progress::Late Progress::LateOf(const std::string& mapping, const Part& part) const {
+  const Entry& oldest = entries_.at(part.unwritten.begin()->first);
+  return {mapping, oldest.before, oldest.committed_us, part.written};
+}
+
+std::vector<Progress::Late> Progress::late() const {
+  std::vector<Late> late;
+  for (const auto& [mapping, part] : parts_) {
+    if (!part.unwritten.empty()) late.push_back(LateOf(mapping, part));
   }
+  return late;
+}
+
+std::optional<Progress::Late> Progress::InTheWayOf(const std::string& mapping) const {
+  if (bytes_ < kBacklogLimitBytes) return std::nullopt;
+  auto full = parts_.find(mapping);
+  if (full == parts_.end() || full->second.bytes < kBacklogLimitBytes) {
+    if (bytes_ < kAllBacklogsLimitBytes) return std::nullopt;
+    full = std::max_element(parts_.begin(), parts_.end(), [](const auto& a, const auto& b) {
+      return a.second.bytes < b.second.bytes;
+    });
+  }
+  return LateOf(full->first, full->second);
 }
 
 }  // namespace fastpath::hybrid

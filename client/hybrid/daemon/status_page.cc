@@ -50,7 +50,7 @@ HttpAnswer AnswerOfStatusPage(const StatusPage& page, std::string_view path) {
     return PlainTextAnswer(good ? 200 : 503, health.words + "\n");
   }
   if (path == "/changes") {
-    const bool in_time = counters.streaming && LagMs(counters, NowUs()) <= kChangesLagLimitMs;
+    const bool in_time = counters.streaming && StreamLagMs(counters, NowUs()) <= kChangesLagLimitMs;
     if (in_time) return PlainTextAnswer(200, counters.changes.Json());
     return PlainTextAnswer(503, "this daemon does not know the latest changes\n");
   }
@@ -103,6 +103,8 @@ std::string MetricsText(const Counters& c, int64_t now_us) {
       {"mappings_filling", Gauge, "Mappings whose rows are being copied", c.mappings_filling},
       {"mappings_repairing", Gauge, "Those of them whose items may be wrong meanwhile",
        c.mappings_repairing},
+      {"mappings_not_atomic", Gauge, "Mappings whose `atomic` does not hold until a copy has ended",
+       c.mappings_not_atomic},
       {"warnings", Gauge, "Unsafe settings and tables: see fastpath-pair status",
        c.notices.warnings().size()},
       {"mappings_stopped", Gauge, "Mappings that are not followed: look at the log",

@@ -16,6 +16,12 @@ constexpr std::chrono::seconds kRetryRefusedEvery{10};
 constexpr int kProofTries = 3;
 // More transactions than can be open, or begin, during a look.
 constexpr uint32_t kTransactionsOfALook = 1'000'000;
+constexpr int kLookLockLimitMs = 200;
+
+absl::Status LimitLockWaits(Postgres& postgres, int limit_ms) {
+  return postgres.Query(absl::StrCat("SET lock_timeout = ", limit_ms), "prepare a connection")
+      .status();
+}
 
 }  // namespace
 
@@ -34,9 +40,8 @@ absl::Status Survey::Connect() {
   if (!made.ok()) return made.status();
   postgres_ = *std::move(made);
   // A look waits neither for a migration nor for a standby.
-  return postgres_
-      ->Query("SET lock_timeout = 200; SET synchronous_commit = local", "prepare a connection")
-      .status();
+  if (absl::Status set = LimitLockWaits(*postgres_, kLookLockLimitMs); !set.ok()) return set;
+  return postgres_->Query("SET synchronous_commit = local", "prepare a connection").status();
 }
 
 absl::Status Survey::Look(bool mend) {
@@ -101,6 +106,7 @@ absl::StatusOr<bool> Survey::Read(bool retry) {
 absl::StatusOr<bool> Survey::ProveChanged(bool retry) {
   bool proved = false;
   bool has_types = false;
+  bool met_lock = false;
   for (size_t i = 0; i < mappings_.size(); ++i) {
     ProofPtr& proof = findings_[i].proof;
     Catalogue part = PartOf(catalogue_, mappings_[i]);
@@ -114,7 +120,12 @@ absl::StatusOr<bool> Survey::ProveChanged(bool retry) {
     if (!made.ok() && !absl::IsFailedPrecondition(made.status())) return made.status();
     proof = made.ok() ? std::make_shared<const Proof>(*std::move(made)) : nullptr;
     proved |= proof != nullptr;
+    // One locked table may be in many queries, and the waits of all mappings need this look.
+    if (made.ok() || std::exchange(met_lock, true)) continue;
+    if (absl::Status set = LimitLockWaits(*postgres_, 1); !set.ok()) return set;
   }
+  if (!met_lock) return proved;
+  if (absl::Status set = LimitLockWaits(*postgres_, kLookLockLimitMs); !set.ok()) return set;
   return proved;
 }
 

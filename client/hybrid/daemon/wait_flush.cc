@@ -11,31 +11,32 @@
 namespace fastpath::hybrid {
 namespace {
 
-constexpr std::chrono::milliseconds kLookEvery{50};
+// On a busy server, other commits flush the log within this time.
+constexpr std::chrono::milliseconds kFlushGrace{2};
+constexpr std::chrono::milliseconds kAfterFlush{3};
+constexpr std::chrono::milliseconds kFlushAgainAfter{100};  // For the same position.
 constexpr std::chrono::seconds kAfterFailure{1};
 
 }  // namespace
 
-WaitFlush::WaitFlush(const PostgresOptions& postgres, const WaitRoom& room)
+WaitFlush::WaitFlush(const PostgresOptions& postgres, WaitRoom& room)
     : options_(postgres), room_(room) {
   options_.stop_token = worker_.token();  // A silent server must not delay the end of the stream.
   worker_.Start([this](const std::stop_token& stop) { Run(stop); });
 }
 
 void WaitFlush::Run(const std::stop_token& stop) {
-  std::optional<Lsn> last;
-  std::chrono::milliseconds pause = kLookEvery;
-  while (SleepFor(pause, stop)) {
-    pause = kLookEvery;
+  Lsn tried = 0;
+  while (!stop.stop_requested()) {
+    room_.AwaitFirst(tried, kFlushAgainAfter, stop);
     const std::optional<Lsn> first = room_.first();
-    if (first && first == last) {
-      if (const absl::Status status = WriteUpTo(*first); !status.ok() && !stop.stop_requested()) {
-        spdlog::warn("log_not_written reason=\"{}\"", std::string(status.message()));
-        postgres_.reset();
-        pause = kAfterFailure;
-      }
+    if (!first || !SleepFor(kFlushGrace, stop) || room_.first() != first) continue;
+    const absl::Status status = WriteUpTo(tried = *first);
+    if (!status.ok() && !stop.stop_requested()) {
+      spdlog::warn("log_not_written reason=\"{}\"", std::string(status.message()));
+      postgres_.reset();
     }
-    last = first;
+    SleepFor(status.ok() ? kAfterFlush : kAfterFailure, stop);
   }
 }
 

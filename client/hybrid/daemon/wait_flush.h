@@ -21,14 +21,14 @@ namespace fastpath::hybrid {
 
 class WaitFlush {
  public:
-  WaitFlush(const PostgresOptions& postgres, const WaitRoom& room);
+  WaitFlush(const PostgresOptions& postgres, WaitRoom& room);
 
  private:
   void Run(const std::stop_token& stop);
   absl::Status WriteUpTo(Lsn position);
 
   PostgresOptions options_;
-  const WaitRoom& room_;
+  WaitRoom& room_;
   std::optional<Postgres> postgres_;  // Once it was needed.
   Worker worker_;
 };

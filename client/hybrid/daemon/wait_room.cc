@@ -12,6 +12,10 @@ namespace {
 constexpr std::chrono::milliseconds kRoomSlice{20};
 constexpr std::chrono::milliseconds kHopeForLook{1000};
 
+HttpAnswer RoomIsFull() {
+  return WaitAnswer(503, std::nullopt, absl::StrCat(WaitRoom::kLimit, " requests wait already"));
+}
+
 }  // namespace
 
 WaitRoom::WaitRoom(const Counters& counters, std::vector<std::string> mappings,
@@ -29,6 +33,8 @@ WaitRoom::~WaitRoom() {
 }
 
 void WaitRoom::Open() {
+  std::lock_guard lock(limits_mutex_);
+  limits_.clear();
   served_ = 0;
   open_ = true;
 }
@@ -40,7 +46,35 @@ void WaitRoom::Reach(Lsn served) {
   served_ = served;
   // Take writes `first_` before it reads `served_`, and this function does the reverse. So at least
   // one of them sees the other's value.
-  if (!Covers(served, first_)) return;
+  if (Covers(served, first_)) Recheck();
+}
+
+void WaitRoom::Behind(const std::string& mapping, std::optional<Lsn> served) {
+  {
+    std::lock_guard lock(limits_mutex_);
+    Limit& limit = limits_[mapping];
+    limit.served = served.value_or(kNobody);
+    if (limit.wanted == kNobody || (served && !Covers(*served, limit.wanted))) return;
+    limit.wanted = kNobody;
+  }
+  Recheck();
+}
+
+std::optional<Lsn> WaitRoom::Served(const std::string& mapping, Lsn wanted) {
+  std::lock_guard lock(limits_mutex_);
+  if (!open_) return std::nullopt;
+  Limit& limit = limits_[mapping];
+  const Lsn served = std::min(served_.load(), limit.served);
+  if (!Covers(served, wanted)) limit.wanted = std::min(limit.wanted, wanted);
+  return served;
+}
+
+bool WaitRoom::HasServed(const std::string& mapping, Lsn position) {
+  const std::optional<Lsn> served = Served(mapping, position);
+  return served && Covers(*served, position);
+}
+
+void WaitRoom::Recheck() {
   {
     std::lock_guard lock(mutex_);
     recheck_ = true;
@@ -100,6 +134,11 @@ std::optional<Lsn> WaitRoom::first() const {
   return first == kNobody ? std::nullopt : std::optional(first);
 }
 
+void WaitRoom::AwaitFirst(Lsn known, std::chrono::milliseconds limit, const std::stop_token& stop) {
+  std::unique_lock lock(mutex_);
+  first_changed_.wait_for(lock, stop, limit, [&] { return first_ != kNobody && first_ != known; });
+}
+
 absl::StatusOr<WaitRequest> WaitRoom::ReadLocked(std::string_view target) const {
   absl::StatusOr<WaitRequest> request = ParseWaitRequest(target);
   if (!request.ok() || request->mapping.empty()) return request;
@@ -116,11 +155,8 @@ void WaitRoom::Take(std::unique_ptr<HttpReply> reply, std::string_view target) {
   if (!request.ok()) {
     return reply->Send(WaitAnswer(400, std::nullopt, std::string(request.status().message())));
   }
-  if (waiting_.size() >= kLimit) DropClosedLocked();
-  if (waiting_.size() >= kLimit) {
-    return reply->Send(
-        WaitAnswer(503, std::nullopt, absl::StrCat(kLimit, " requests wait already")));
-  }
+  if (waiting_.size() >= kLimit) MakeRoomLocked(request->mapping);
+  if (waiting_.size() >= kLimit) return reply->Send(RoomIsFull());
   const auto now = Clock::now();
   Waiter waiter{std::move(reply),  request->mapping, now + request->limit, now, now,
                 request->catalogue};
@@ -162,6 +198,7 @@ void WaitRoom::AnswerLocked() {
     each = waiting_.erase(each);
   }
   first_ = first;
+  if (first != kNobody) first_changed_.notify_one();
 }
 
 std::optional<HttpAnswer> WaitRoom::JudgeLocked(Lsn position, const Waiter& waiter,
@@ -169,7 +206,7 @@ std::optional<HttpAnswer> WaitRoom::JudgeLocked(Lsn position, const Waiter& wait
   if (!counters_.active) {
     return WaitAnswer(503, std::nullopt, "this daemon does not follow PostgreSQL now");
   }
-  const std::optional<Lsn> served = open_ ? std::optional(served_.load()) : std::nullopt;
+  const std::optional<Lsn> served = Served(waiter.mapping, position);
   const bool reached = served && Covers(*served, position);
   const auto hold_up = FindHoldUpLocked(waiter.mapping);
   const bool free = hold_up == hold_ups_.end();
@@ -198,8 +235,19 @@ WaitRoom::HoldUps::const_iterator WaitRoom::FindHoldUpLocked(const std::string& 
   return refused == hold_ups_.end() ? hold_ups_.begin() : refused;
 }
 
-void WaitRoom::DropClosedLocked() {
+// The requests of a late mapping must not take the places of all others.
+void WaitRoom::MakeRoomLocked(const std::string& mapping) {
   std::erase_if(waiting_, [](const auto& each) { return each.second.reply->ClientHasClosed(); });
+  if (waiting_.size() < kLimit) return;
+  std::map<std::string, size_t> counts;
+  auto most = waiting_.begin();
+  for (auto each = waiting_.begin(); each != waiting_.end(); ++each) {
+    const size_t count = ++counts[each->second.mapping];
+    if (count >= counts[most->second.mapping]) most = each;
+  }
+  if (counts[most->second.mapping] <= counts[mapping] + 1) return;
+  most->second.reply->Send(RoomIsFull());
+  waiting_.erase(most);
 }
 
 }  // namespace fastpath::hybrid

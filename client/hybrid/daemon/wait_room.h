@@ -1,7 +1,7 @@
 // Holds the requests of programs that wait for a position (GET /wait, request.h), and answers
 // each as soon as the pair has served it. Four parts of the daemon call it:
 //
-//   the stream      Open; Reach whenever Fastpath has more; Close
+//   the stream      Open; Reach and Behind whenever Fastpath has more; Close
 //   the mappings    Hold or Refuse while rows of a mapping may be missing, although the stream has
 //                   passed them; then Release
 //   the monitor     Looked, after each look at the catalogue. A change of the catalogue can make
@@ -51,9 +51,13 @@ class WaitRoom {
   // Close.
   void Open();
   void Close();
-  // Fastpath has everything that was committed up to `served`. Cheap while no request waits for it.
-  // Only one call at a time.
+  // Fastpath has everything that was committed up to `served`, except for mappings that are Behind.
+  // Both are cheap while no request waits for them. Only one call at a time.
   void Reach(Lsn served);
+  // The mapping has only the commits up to `served`; with nothing, it has caught up. Call it before
+  // Reach passes that position. The empty name stands for all mappings together.
+  void Behind(const std::string& mapping, std::optional<Lsn> served);
+  bool HasServed(const std::string& mapping, Lsn position);
 
   // `why` completes "mapping orders ...", such as "is being copied".
   void Hold(const std::string& mapping, std::string why);
@@ -75,6 +79,8 @@ class WaitRoom {
 
   // The lowest position that a request waits for and the stream has not reached.
   std::optional<Lsn> first() const;
+  // Waits until there is such a position other than `known`, or for `limit`.
+  void AwaitFirst(Lsn known, std::chrono::milliseconds limit, const std::stop_token& stop);
 
   // Answers the request now or later, and closes the connection.
   void Take(std::unique_ptr<HttpReply> reply, std::string_view target);
@@ -94,6 +100,10 @@ class WaitRoom {
   };
   using HoldUps = std::map<std::string, HoldUp>;  // By mapping.
   static constexpr Lsn kNobody = UINT64_MAX;
+  struct Limit {
+    Lsn served = kNobody;
+    Lsn wanted = kNobody;  // The worker has to wake when `served` covers it.
+  };
 
   void Run(const std::stop_token& stop);
   void AnswerLocked();
@@ -103,7 +113,10 @@ class WaitRoom {
   bool LacksLookLocked(const Waiter& waiter, Clock::time_point now) const;
   // The reason why the mapping's requests wait. For "" any mapping's; a refusal comes first.
   HoldUps::const_iterator FindHoldUpLocked(const std::string& mapping) const;
-  void DropClosedLocked();
+  void MakeRoomLocked(const std::string& mapping);
+  // How far the mapping is. Nothing: the stream is closed.
+  std::optional<Lsn> Served(const std::string& mapping, Lsn wanted);
+  void Recheck();
 
   const Counters& counters_;
   const std::function<bool()> history_holds_;
@@ -119,6 +132,9 @@ class WaitRoom {
   std::vector<std::string> mappings_;
   Clock::time_point looked_{};
   std::condition_variable_any look_wanted_;
+  std::condition_variable_any first_changed_;
+  std::mutex limits_mutex_;  // Taken after mutex_.
+  std::map<std::string, Limit> limits_;
   Worker worker_;
 };
 

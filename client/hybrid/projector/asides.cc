@@ -13,7 +13,8 @@ namespace fastpath::hybrid {
 namespace {
 
 constexpr size_t kAsidesLimit = 100'000;
-constexpr size_t kReasonLimitBytes = 2000;  // A reason may quote a value of any size.
+constexpr size_t kAsidesOfEachMapping = 100;  // Even if other mappings have used up the limit.
+constexpr size_t kReasonLimitBytes = 2000;    // A reason may quote a value of any size.
 
 }  // namespace
 
@@ -38,6 +39,8 @@ absl::Status Asides::Open() {
   }
   counters_.held = admitted_ = static_cast<size_t>(std::count_if(
       entries_.begin(), entries_.end(), [](const auto& each) { return each.second.admitted; }));
+  admitted_by_mapping_.clear();
+  for (const auto& [name, entry] : entries_) admitted_by_mapping_[name.first] += entry.admitted;
   return absl::OkStatus();
 }
 
@@ -60,7 +63,7 @@ std::vector<Aside> Asides::Before(const std::string& mapping, const Position& be
 
 // ------------------------------------------------------------------ writing notes
 
-void Asides::Put(Aside aside, Then then) {
+void Asides::Put(Aside aside, const std::stop_token& drop, Then then) {
   const Name name(aside.mapping, NotedRow(aside.row));
   aside.row = name.second;
   aside.reason = AsUtf8(aside.reason.substr(0, kReasonLimitBytes));
@@ -70,25 +73,33 @@ void Asides::Put(Aside aside, Then then) {
     entry.noted = std::max(entry.noted, aside.position);
     ++entry.writing;
   }
-  Admit(name, std::move(aside), std::move(then));
+  Admit(name, std::move(aside), drop, std::move(then));
 }
 
-void Asides::Admit(const Name& name, Aside aside, Then then) {
+void Asides::Admit(const Name& name, Aside aside, const std::stop_token& drop, Then then) {
+  const bool dropped = drop.stop_requested();
   bool room = false;
   {
     std::lock_guard lock(mutex_);
     Entry& entry = entries_.at(name);
-    room = entry.admitted || admitted_ < kAsidesLimit;
-    if (room && !std::exchange(entry.admitted, true)) counters_.held = ++admitted_;
+    size_t& own = admitted_by_mapping_[name.first];
+    room = entry.admitted || admitted_ < kAsidesLimit || own < kAsidesOfEachMapping;
+    if (room && !std::exchange(entry.admitted, true)) {
+      ++own;
+      counters_.held = ++admitted_;
+    }
+    if (!room && dropped && --entry.writing == 0) entries_.erase(name);
   }
   if (room) return Write(name, std::move(aside), std::move(then));
-  // Losing a row would be worse than being late: the stream waits until a person has made room.
+  if (dropped) return then();
+  // Losing a row would be worse than being late: the mapping waits until a person has made room.
   const client::Failure full{client::Outcome::kRefused, api::TOO_LARGE,
                              absl::StrCat(kAsidesLimit, " rows are set aside already; the next is ",
                                           aside.mapping, " ", aside.row, ": ", aside.reason)};
-  retries_.Later(full, [this, name, aside = std::move(aside), then = std::move(then)]() mutable {
-    Admit(name, std::move(aside), std::move(then));
-  });
+  retries_.Later(full,
+                 [this, name, drop, aside = std::move(aside), then = std::move(then)]() mutable {
+                   Admit(name, std::move(aside), drop, std::move(then));
+                 });
 }
 
 void Asides::Write(const Name& name, Aside aside, Then then) {
@@ -168,6 +179,7 @@ void Asides::OnCleared(const Name& name, const Position& position) {
   const auto place = entries_.find(name);
   if (place == entries_.end() || place->second.writing > 0 || place->second.noted >= position)
     return;
+  --admitted_by_mapping_[name.first];
   entries_.erase(place);
   counters_.held = --admitted_;
 }

@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <mutex>
+#include <stop_token>
 #include <string>
 #include <utility>
 #include <vector>
@@ -31,8 +32,9 @@ class Asides {
 
   // Reads the notes that exist. Call it again after another daemon may have changed them.
   absl::Status Open();
-  // Writes a note. `then` runs once it is durable. Has() is true at once.
-  void Put(Aside aside, Then then);
+  // Writes a note. `then` runs once it is durable. Has() is true at once. After `drop`, a note
+  // that waits for room is given up.
+  void Put(Aside aside, const std::stop_token& drop, Then then);
   // Fastpath has the whole row as of `position`, or its deletion: removes older notes of the row.
   // `names`: as BoundMapping::RowNames gives them.
   void Settle(const std::string& mapping, const std::vector<std::string>& names,
@@ -53,7 +55,7 @@ class Asides {
     uint64_t written = 0;   // `writes_` when the last Put ended.
   };
 
-  void Admit(const Name& name, Aside aside, Then then);
+  void Admit(const Name& name, Aside aside, const std::stop_token& drop, Then then);
   void Write(const Name& name, Aside aside, Then then);
   void OnWritten(const Name& name, Then then);
   void Clear(std::vector<Name> names, const Position& position, Then then);
@@ -66,6 +68,7 @@ class Asides {
   std::mutex mutex_;
   absl::flat_hash_map<Name, Entry> entries_;
   size_t admitted_ = 0;  // The other entries wait for room; the projector limits their number.
+  absl::flat_hash_map<std::string, size_t> admitted_by_mapping_;
   uint64_t writes_ = 0;
 };
 

@@ -27,7 +27,31 @@ client::Literal BoundedList(std::vector<std::string> texts) {
   return TextList(texts);
 }
 
+std::vector<std::string> LagTexts(const Counters& counters, int64_t now_us) {
+  std::multimap<int64_t, std::string> oldest_first;
+  for (const auto& [mapping, since_us] : counters.lags.Get())
+    oldest_first.emplace(since_us, mapping);
+  uint64_t others_ms = StreamLagMs(counters, now_us);
+  std::vector<std::string> texts;
+  for (const auto& [since_us, mapping] : oldest_first) {
+    // The times are a moment old, unlike the pair's lag.
+    const uint64_t lag_ms =
+        std::min(static_cast<uint64_t>(std::max<int64_t>(now_us - since_us, 0) / 1000),
+                 LagMs(counters, now_us));
+    if (texts.size() + 1 == kBulletinTexts) others_ms = std::max(others_ms, lag_ms);
+    if (lag_ms <= others_ms) break;
+    texts.push_back(absl::StrCat(lag_ms, " ", mapping));
+  }
+  texts.push_back(absl::StrCat(others_ms, " "));
+  return texts;
+}
+
 }  // namespace
+
+uint64_t Bulletin::LagMsOf(const std::string& mapping) const {
+  const auto found = lags_ms.find(lags_ms.contains(mapping) ? mapping : "");
+  return found == lags_ms.end() ? lag_ms : found->second;
+}
 
 absl::Status WriteBulletin(client::Client& client, const std::string& pair, Counters& counters) {
   std::vector<std::string> errors;
@@ -42,6 +66,7 @@ absl::Status WriteBulletin(client::Client& client, const std::string& pair, Coun
                         {"following", health.alive},
                         {"health", health.words},
                         {"lag_ms", LagMs(counters, NowUs())},
+                        {"lags", TextList(LagTexts(counters, NowUs()))},
                         {"delay_us", counters.delays_us.exchange(0) / delays},
                         {"warnings", BoundedList(counters.notices.warnings())},
                         {"errors", BoundedList(std::move(errors))}});
@@ -61,6 +86,10 @@ absl::StatusOr<std::optional<Bulletin>> ReadBulletin(client::Client& client,
   for (const std::string& error : TextsAt(item, "errors")) {
     const std::vector<std::string> parts = absl::StrSplit(error, absl::MaxSplits(' ', 2));
     if (parts.size() == 3) read.errors[parts[1]] = {NumberOf<int64_t>(parts[0]), parts[2]};
+  }
+  for (const std::string& lag : TextsAt(item, "lags")) {
+    const std::pair<std::string, std::string> parts = absl::StrSplit(lag, ' ');
+    read.lags_ms[parts.second] = NumberOf<uint64_t>(parts.first);
   }
   return read;
 }

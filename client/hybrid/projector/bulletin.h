@@ -2,7 +2,7 @@
 // `fastpath-pair status` needs to reach nothing but Fastpath. Never-change:
 //
 //   PAIR/status   {at: N, following: BOOL, health: S, lag_ms: N, warnings: L of S,
-//                  errors: L of "TIME MAPPING TEXT", delay_us: N}
+//                  errors: L of "TIME MAPPING TEXT", delay_us: N, lags: L of "MS MAPPING"}
 //
 // `delay_us` is for repositories: the mean time from a commit to its first item, since the last
 // bulletin. Mappings with a query do not count. It is 0 if there was no commit.
@@ -29,6 +29,9 @@ struct Bulletin {
   uint64_t lag_ms = 0;
   std::vector<std::string> warnings;
   std::map<std::string, Notices::Error> errors;  // By mapping; the stream's under "".
+  std::map<std::string, uint64_t> lags_ms;       // The latest mappings; all others under "".
+
+  uint64_t LagMsOf(const std::string& mapping) const;
 };
 
 // Keeps at most 100 warnings and 100 errors.

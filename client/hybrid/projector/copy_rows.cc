@@ -45,7 +45,8 @@ absl::Status ExpectFailingRows(Postgres& postgres) {
 }
 
 absl::Status CopyRows::Submit(Row row) const {
-  if (absl::Status status = WaitForRoom(projector, stop); !status.ok()) return status;
+  if (absl::Status status = WaitForRoom(projector, binding->name(), stop); !status.ok())
+    return status;
   RowChange change;
   change.relation = binding->relation.id;
   change.now = std::move(row);
@@ -79,7 +80,8 @@ absl::StatusOr<CopyRows::Page> CopyRows::PastFailures(Postgres& postgres, const 
     return status;
   };
   const auto fail = [&](const Texts& key, const absl::Status& why) {
-    if (absl::Status status = WaitForRoom(projector, stop); !status.ok()) return status;
+    if (absl::Status status = WaitForRoom(projector, binding->name(), stop); !status.ok())
+      return status;
     const RowChange row = DeletionOf(plan, key);
     projector.SetCopiedAside(
         {binding->name(), binding->mapping.RowNames(row).front(), position, Words(why)},

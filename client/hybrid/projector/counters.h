@@ -6,8 +6,8 @@
 #include <atomic>
 #include <cstdint>
 
+#include "client/hybrid/projector/lags.h"
 #include "client/hybrid/projector/notices.h"
-#include "client/hybrid/projector/stopped_mappings.h"
 #include "client/hybrid/wait/last_commits.h"
 
 namespace fastpath::hybrid {
@@ -16,7 +16,7 @@ struct Counters {
   using Count = std::atomic<uint64_t>;
   CommitNotes changes;
   Notices notices;
-  StoppedMappings stopped;
+  Lags lags;
   Count rows{0};          // Row changes that Fastpath has.
   Count stale{0};         // Row changes that Fastpath had already, or a newer one.
   Count copied{0};        // Rows of backfills.
@@ -31,6 +31,8 @@ struct Counters {
   Count confirmed{0};     // The acknowledged position.
   // The commit time of the oldest transaction that Fastpath does not have completely. 0: none.
   std::atomic<int64_t> waiting_since_us{0};
+  // The same for the latest transaction that the stream brought. 0: the stream is quiet since.
+  std::atomic<int64_t> reading_since_us{0};
   // Since the last bulletin: transactions whose first row has reached Fastpath, and the sum of the
   // times that this took from their commits.
   Count delays{0};
@@ -42,14 +44,15 @@ struct Counters {
   // At `unread_since_us` the log already reached `unread`. Ignore both once `received` is that far.
   Count unread{0};
   std::atomic<int64_t> unread_since_us{0};
-  Count wal_behind{0};          // Bytes of log after the acknowledged position.
-  Count wal_status{0};          // Of the slot: 0 reserved, 1 extended, 2 unreserved, 3 lost.
-  Count mappings_filling{0};    // Their rows are being copied.
-  Count mappings_repairing{0};  // Those of them whose items may be wrong meanwhile.
-  Count mappings_stopped{0};    // Their changes are ignored until a person acts.
-  Count mappings_differing{0};  // Their latest verification left differences.
-  Count mappings_drifted{0};    // Some of these differences are of shape.
-  Count repaired{0};            // Items that the verification in the background has repaired.
+  Count wal_behind{0};           // Bytes of log after the acknowledged position.
+  Count wal_status{0};           // Of the slot: 0 reserved, 1 extended, 2 unreserved, 3 lost.
+  Count mappings_filling{0};     // Their rows are being copied.
+  Count mappings_repairing{0};   // Those of them whose items may be wrong meanwhile.
+  Count mappings_not_atomic{0};  // They have `atomic`, and it does not hold now.
+  Count mappings_stopped{0};     // Their changes are ignored until a person acts.
+  Count mappings_differing{0};   // Their latest verification left differences.
+  Count mappings_drifted{0};     // Some of these differences are of shape.
+  Count repaired{0};             // Items that the verification in the background has repaired.
   Count compared_reads{0};
   Count compared_mismatches{0};
   Count entities_paused{0};  // Their leader changes.

@@ -13,11 +13,18 @@ constexpr int64_t kSilenceIsFailureUs = 10'000'000;
 
 }  // namespace
 
-// By the oldest commit that came and is not wholly written, by log that PostgreSQL has had for a
-// while and not handed over, or by the time for which nothing is known.
 uint64_t LagMs(const Counters& c, int64_t now_us) {
+  const int64_t waiting = c.waiting_since_us;
+  const int64_t unwritten_us = waiting > 0 ? std::max<int64_t>(now_us - waiting, 0) : 0;
+  return std::max(StreamLagMs(c, now_us), static_cast<uint64_t>(unwritten_us / 1000));
+}
+
+// By the commit that is being read, by log that PostgreSQL has had for a while and not handed over,
+// or by the time for which nothing is known.
+uint64_t StreamLagMs(const Counters& c, int64_t now_us) {
   int64_t since_us = now_us;
-  if (const int64_t waiting = c.waiting_since_us; waiting > 0) since_us = waiting;
+  if (const int64_t reading = c.reading_since_us; reading > 0 && c.waiting_since_us > 0)
+    since_us = reading;
   if (c.unread > c.received) since_us = std::min<int64_t>(since_us, c.unread_since_us);
   const int64_t heard_us = c.heard_us;
   if (c.active && heard_us > 0 && (!c.streaming || now_us - heard_us > kSilenceIsLagUs)) {
@@ -35,13 +42,22 @@ Health HealthOf(const Counters& c, int64_t now_us) {
   }
   const uint64_t stopped = c.mappings_stopped;
   const uint64_t repairing = c.mappings_repairing;
-  if (stopped + repairing == 0) return {true, true, "follows"};
-  return {true, false,
-          absl::StrCat("items may be wrong (mappings stopped: ", stopped,
-                       ", being repaired: ", repairing, "): see `fastpath-pair status`")};
+  if (stopped + repairing > 0) {
+    return {true, false,
+            absl::StrCat("items may be wrong (mappings stopped: ", stopped,
+                         ", being repaired: ", repairing, "): see `fastpath-pair status`")};
+  }
+  for (const auto& [mapping, since_us] : c.lags.Get()) {
+    if (now_us - since_us < kFarBehindUs) continue;
+    return {
+        true, false,
+        absl::StrCat("mapping ", mapping, " is ", (now_us - since_us) / 1'000'000, " s behind")};
+  }
+  return {true, true, "follows"};
 }
 
-void MappingCounts::Add(const MappingRecord& record) {
+void MappingCounts::Add(const MappingRecord& record, bool atomic) {
+  if (atomic && !record.whole) ++not_atomic_;
   if (record.state == MappingRecord::State::kStopped) ++stopped_;
   if (record.state == MappingRecord::State::kFilling) {
     ++filling_;
@@ -56,6 +72,7 @@ void MappingCounts::Add(const MappingRecord& record) {
 void MappingCounts::Show(Counters& counters) const {
   counters.mappings_filling = filling_;
   counters.mappings_repairing = repairing_;
+  counters.mappings_not_atomic = not_atomic_;
   counters.mappings_stopped = stopped_;
   counters.mappings_differing = differing_;
   counters.mappings_drifted = drifted_;

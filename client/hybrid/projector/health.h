@@ -13,12 +13,17 @@
 
 namespace fastpath::hybrid {
 
+// A mapping with such a lag makes the pair unhealthy.
+inline constexpr int64_t kFarBehindUs = 30'000'000;
+
 // `now_us`: since the Unix epoch.
 uint64_t LagMs(const Counters& counters, int64_t now_us);
+// The part of it that all mappings share.
+uint64_t StreamLagMs(const Counters& counters, int64_t now_us);
 
 struct Health {
   bool alive = false;  // The daemon follows PostgreSQL, or stands by.
-  bool well = false;   // And no mapping is stopped or being repaired.
+  bool well = false;   // And no mapping is stopped, being repaired or far behind.
   std::string words;
 };
 Health HealthOf(const Counters& counters, int64_t now_us);
@@ -26,12 +31,13 @@ Health HealthOf(const Counters& counters, int64_t now_us);
 // Counts the mappings by their state.
 class MappingCounts {
  public:
-  void Add(const MappingRecord& record);
+  void Add(const MappingRecord& record, bool atomic = false);
   void Show(Counters& counters) const;
 
  private:
   uint64_t filling_ = 0;
   uint64_t repairing_ = 0;
+  uint64_t not_atomic_ = 0;
   uint64_t stopped_ = 0;
   uint64_t differing_ = 0;
   uint64_t drifted_ = 0;

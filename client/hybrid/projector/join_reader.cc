@@ -1,5 +1,7 @@
 #include "client/hybrid/projector/join_reader.h"
 
+#include <spdlog/spdlog.h>
+
 #include <algorithm>
 #include <atomic>
 #include <memory>
@@ -17,17 +19,20 @@
 namespace fastpath::hybrid {
 namespace {
 
-constexpr size_t kChangesLimit = 10'000;  // Waiting.
-constexpr size_t kTogether = 1000;        // Changes that are read together.
-constexpr size_t kLinksAtOnce = 200;      // In one statement.
+constexpr size_t kQueryThreads = 5;
+constexpr size_t kTogether = 1000;    // Changes that are read together.
+constexpr size_t kLinksAtOnce = 200;  // In one statement.
 constexpr size_t kKeysAtOnce = 500;
 // The stream brings a commit a moment before queries see it; long before, if PostgreSQL waits for a
 // synchronous standby.
-constexpr std::chrono::milliseconds kFirstUnseenPause{1};
 constexpr std::chrono::milliseconds kUnseenPauseLimit{50};
 // Without an index PostgreSQL may need long to find the rows that a change belongs to.
 constexpr std::chrono::minutes kQueryLimit{10};
-constexpr std::chrono::seconds kUnwatchedAfter{5};  // Without work.
+// One locked table may be in every query, so the first try hardly waits.
+constexpr int kQuickLockLimitMs = 5;
+constexpr int kSlowLockLimitMs = 200;
+constexpr std::chrono::milliseconds kQuickBatch{100};
+constexpr std::chrono::seconds kLogQueryErrorsEvery{10};
 
 PostgresOptions Options(PostgresOptions options, const std::stop_token& stop) {
   options.stop_token = stop;
@@ -65,114 +70,129 @@ class JoinReader::Ending : public std::enable_shared_from_this<JoinReader::Endin
 
 // Changes of one query that are read together.
 struct JoinReader::Batch {
+  Session& session;
+  Changes::Turn& turn;
   BindingPtr binding;
   std::set<std::pair<size_t, Texts>> seeks;
   Position position;  // Of the last one.
   std::shared_ptr<Ending> ending = std::make_shared<Ending>();
+  std::chrono::steady_clock::time_point begun = std::chrono::steady_clock::now();
 
   const JoinPlan& plan() const { return *binding->plan; }
 };
 
 JoinReader::JoinReader(const PostgresOptions& postgres, Projector& projector, Counters& counters)
-    : options_(Options(postgres, stop_.get_token())), projector_(projector), counters_(counters) {
-  worker_.Start([this](const std::stop_token& stop) { Run(stop); });
-}
+    : options_(Options(postgres, stop_.get_token())),
+      projector_(projector),
+      counters_(counters),
+      turns_({kQueryThreads, kTogether}, stop_, std::bind_front(&JoinReader::Serve, this)) {}
 
 // ------------------------------------------------------------------ what is added
 
-bool JoinReader::WaitForRoom(std::chrono::milliseconds limit) {
-  std::unique_lock lock(mutex_);
-  return changed_.wait_for(lock, limit, [&] { return changes_.size() < kChangesLimit; });
+void JoinReader::Add(Change change) {
+  const std::string mapping = change.binding->name();
+  turns_.Add(mapping, std::move(change));
 }
 
-void JoinReader::Add(Change change) {
+void JoinReader::Drop(const std::string& mapping, Lsn before) {
   {
     std::lock_guard lock(mutex_);
-    changes_.push_back(std::move(change));
+    if (before <= dropped_[mapping]) return;
+    dropped_[mapping] = before;
   }
-  changed_.notify_all();
+  const auto earlier = [&](const Change& change) { return change.position.commit < before; };
+  for (Change& change : turns_.Remove(mapping, earlier)) change.done(Projector::End::kDone);
 }
 
-bool JoinReader::WaitForAll(std::chrono::milliseconds limit) {
-  std::unique_lock lock(mutex_);
-  return changed_.wait_for(lock, limit, [&] { return changes_.empty() && reading_ == 0; });
-}
-
-absl::Status JoinReader::status() {
+bool JoinReader::IsDropped(const std::string& mapping, const Position& position) {
   std::lock_guard lock(mutex_);
-  return status_;
+  return position.commit < dropped_[mapping];
 }
 
 // ----------------------------------------------------------------------- reading
 
-void JoinReader::Run(const std::stop_token& stop) {
-  std::unique_lock lock(mutex_);
-  while (status_.ok()) {
-    const auto has_work = [&] { return !changes_.empty(); };
-    if (!changed_.wait_for(lock, stop, kUnwatchedAfter, has_work)) {
-      lock.unlock();
-      give_way_.clear();
-      lock.lock();
-    }
-    if (!WaitForWork(changed_, lock, stop, has_work)) return;
-    lock.unlock();
-    absl::Status status = ReadSome();
-    lock.lock();
-    status_ = std::move(status);
-    if (status_.ok()) reading_ = 0;
-    changed_.notify_all();
-  }
+void JoinReader::Session::Rest() {
+  rows.give_way.reset();
+  keys.give_way.reset();
 }
 
-// Makes both connections together, so that both are to the server that has the changes.
-absl::Status JoinReader::Connect() {
-  if (keys_) return absl::OkStatus();
-  for (std::optional<Postgres>* const connection : {&rows_, &keys_}) {
+void JoinReader::Serve(Session& session, Changes::Turn& turn) {
+  auto kept = turn.jobs.begin();
+  for (; kept != turn.jobs.end() && IsDropped(turn.mapping, kept->position); ++kept) {
+    kept->done(Projector::End::kDone);
+  }
+  turn.jobs.erase(turn.jobs.begin(), kept);
+  const absl::Status status = turn.jobs.empty() ? absl::OkStatus() : ReadVisible(session, turn);
+  turn.failed = !status.ok();
+  if (status.ok() || stop_.stop_requested()) return;
+  session.keys.postgres.reset();  // It may be in the middle of a result.
+  session.keys.give_way.reset();
+  if (absl::IsAborted(status)) return;
+  if (SqlState(status).empty()) {
+    session.rows.postgres.reset();
+    session.prepared = {};
+  }
+  if (!turn.slow) return;  // A short lock is not worth a word.
+  counters_.notices.Fail(turn.mapping, Words(status));
+  std::lock_guard lock(mutex_);
+  const auto now = std::chrono::steady_clock::now();
+  if (now - logged_ < kLogQueryErrorsEvery) return;
+  logged_ = now;
+  spdlog::warn("query_waits mapping={} reason={}", turn.mapping, InQuotes(Words(status)));
+}
+
+// A new connection may lead to another primary than the stream's. Then the query is copied again.
+absl::Status JoinReader::Connect(Connection& connection, const Changes::Turn& turn) const {
+  if (!connection.postgres) {
+    connection.give_way.reset();
+    connection.lock_limit_ms = 0;
     absl::StatusOr<Postgres> made = Postgres::Connect(options_);
     if (!made.ok()) return made.status();
-    *connection = *std::move(made);
+    connection.postgres = *std::move(made);
   }
-  return absl::OkStatus();
+  if (!connection.give_way) connection.give_way.emplace(options_, *connection.postgres);
+  const int limit_ms = turn.slow ? kSlowLockLimitMs : kQuickLockLimitMs;
+  if (connection.lock_limit_ms == limit_ms) return absl::OkStatus();
+  const absl::StatusOr<Rows> set = connection.postgres->Query(
+      absl::StrCat("SET lock_timeout = ", limit_ms), "prepare a connection");
+  if (set.ok()) connection.lock_limit_ms = limit_ms;
+  return set.status();
 }
 
-absl::Status JoinReader::TakeVisible(std::vector<Change>& changes) {
-  const absl::StatusOr<Rows> snapshot =
-      rows_->Query("SELECT pg_catalog.pg_current_snapshot()", "see what has been committed");
+absl::Status JoinReader::ReadVisible(Session& session, Changes::Turn& turn) {
+  if (absl::Status status = Connect(session.rows, turn); !status.ok()) return status;
+  const absl::StatusOr<Rows> snapshot = session.rows.postgres->Query(
+      "SELECT pg_catalog.pg_current_snapshot()", "see what has been committed");
   if (!snapshot.ok()) return snapshot.status();
-  std::lock_guard lock(mutex_);
-  while (!changes_.empty() && changes.size() < kTogether &&
-         Sees(snapshot->text(0, 0), changes_.front().transaction)) {
-    changes.push_back(std::move(changes_.front()));
-    changes_.pop_front();
+  Batch batch{session, turn, turn.jobs.front().binding};
+  size_t count = 0;
+  for (const Change& change : turn.jobs) {
+    if (change.binding->plan != batch.binding->plan) break;
+    if (!Sees(snapshot->text(0, 0), change.transaction)) break;
+    batch.binding = change.binding;
+    batch.position = change.position;
+    for (const Seek& seek : change.seeks) batch.seeks.emplace(seek.table, seek.texts);
+    ++count;
   }
-  reading_ = changes.size();
+  if (count == 0) {
+    std::chrono::milliseconds& pause = turn.jobs.front().unseen_pause;
+    turn.due = batch.begun + std::exchange(pause, std::min(pause * 2, kUnseenPauseLimit));
+    return absl::OkStatus();
+  }
+  session.prepared.NoteChanges(count);
+  if (absl::Status status = Read(batch); !status.ok()) return status;
+  for (size_t i = 0; i < count; ++i) batch.ending->Add(std::move(turn.jobs[i].done));
+  turn.jobs.erase(turn.jobs.begin(), turn.jobs.begin() + static_cast<ptrdiff_t>(count));
+  batch.ending->End();
   return absl::OkStatus();
 }
 
-absl::Status JoinReader::ReadSome() {
-  if (absl::Status status = Connect(); !status.ok()) return status;
-  if (give_way_.empty()) {
-    give_way_.emplace_back(options_, *rows_);
-    give_way_.emplace_back(options_, *keys_);
-  }
-  std::vector<Change> changes;
-  if (absl::Status status = TakeVisible(changes); !status.ok()) return status;
-  if (changes.empty()) SleepFor(pause_, stop_.get_token());
-  pause_ = changes.empty() ? std::min(pause_ * 2, kUnseenPauseLimit) : kFirstUnseenPause;
-  prepared_.NoteChanges(changes.size());
-  std::map<const JoinPlan*, Batch> batches;
-  for (Change& change : changes) {
-    Batch& batch = batches[change.binding->plan.get()];
-    batch.binding = std::move(change.binding);
-    batch.position = change.position;
-    for (Seek& seek : change.seeks) batch.seeks.emplace(seek.table, std::move(seek.texts));
-    batch.ending->Add(std::move(change.done));
-  }
-  for (const auto& [plan, batch] : batches) {
-    if (absl::Status status = Read(batch); !status.ok()) return status;
-    batch.ending->End();
-  }
-  return absl::OkStatus();
+absl::Status JoinReader::GoOnForLong(const Batch& batch) {
+  if (stop_.stop_requested()) return StoppedError();
+  const bool quick = std::chrono::steady_clock::now() - batch.begun < kQuickBatch;
+  const bool goes_on =
+      !IsDropped(batch.turn.mapping, batch.position) && (quick || turns_.MayTakeLong(batch.turn));
+  return goes_on ? absl::OkStatus() : absl::AbortedError("the query's turn has ended");
 }
 
 absl::Status JoinReader::Read(const Batch& batch) {
@@ -198,18 +218,22 @@ absl::Status JoinReader::AddKey(const Batch& batch, Texts key, std::set<Texts>& 
   if (keys.size() < kKeysAtOnce) return absl::OkStatus();
   const std::vector<Texts> full(keys.begin(), keys.end());
   keys.clear();
+  if (absl::Status status = GoOnForLong(batch); !status.ok()) return status;
   return ReadRows(batch, full);
 }
 
 absl::Status JoinReader::FindKeys(const Batch& batch, size_t table, const std::vector<Texts>& links,
                                   std::set<Texts>& keys) {
   const JoinPlan& plan = batch.plan();
-  absl::Status status = keys_->BeginRows(
+  Connection& connection = batch.session.keys;
+  absl::Status status = Connect(connection, batch.turn);
+  if (!status.ok()) return status;
+  status = connection.postgres->BeginRows(
       SqlOfRoots(plan, table, links),
       absl::StrCat("find rows of ", SqlTable(plan.result), " that join changed rows of ",
                    SqlTable(plan.tables[table].relation)));
   while (status.ok()) {
-    const absl::StatusOr<std::optional<Rows>> row = keys_->NextRow();
+    const absl::StatusOr<std::optional<Rows>> row = connection.postgres->NextRow();
     if (!row.ok()) return row.status();
     if (!*row) return absl::OkStatus();
     Texts key;
@@ -226,7 +250,8 @@ absl::Status JoinReader::ReadRows(const Batch& batch, const std::vector<Texts>& 
   const auto fail = [&](const Texts& key, const absl::Status& why) {
     return SetAside(batch, DeletionOf(batch.plan(), key), Words(why));
   };
-  return prepared_.Read({batch.plan(), batch.binding->name(), take, fail}, *rows_, keys);
+  return batch.session.prepared.Read({batch.plan(), batch.binding->name(), take, fail},
+                                     *batch.session.rows.postgres, keys);
 }
 
 // ----------------------------------------------------------------------- writing
@@ -248,7 +273,7 @@ absl::Status JoinReader::Write(const Batch& batch, const std::vector<Texts>& key
     if (absl::Status status = AddItem(batch, row, items); !status.ok()) return status;
   }
   for (auto& [key, item] : items) {
-    if (absl::Status status = WaitForProjector(); !status.ok()) return status;
+    if (absl::Status status = WaitForProjector(batch); !status.ok()) return status;
     std::vector<hybrid::Change> change;
     change.push_back(std::move(item));
     projector_.Submit(std::move(change), batch.ending->Sent());
@@ -264,7 +289,7 @@ absl::Status JoinReader::AddItem(const Batch& batch, const RowChange& row, Items
       absl::IsInvalidArgument(made.status()) ? std::string(made.status().message()) : "";
   if (!made.ok() && fault.empty()) return made.status();
   if (made.ok() && made->empty()) {  // No item could ever have this key.
-    if (absl::Status status = WaitForProjector(); !status.ok()) return status;
+    if (absl::Status status = WaitForProjector(batch); !status.ok()) return status;
     projector_.Forget(batch.binding->name(), names, batch.position, batch.ending->Sent());
     return absl::OkStatus();
   }
@@ -292,16 +317,16 @@ absl::Status JoinReader::AddItem(const Batch& batch, const RowChange& row, Items
 
 absl::Status JoinReader::SetAside(const Batch& batch, const RowChange& row,
                                   const std::string& reason) {
-  if (absl::Status status = WaitForProjector(); !status.ok()) return status;
+  if (absl::Status status = WaitForProjector(batch); !status.ok()) return status;
   projector_.SetAside(
       {batch.binding->name(), batch.binding->mapping.RowNames(row).front(), batch.position, reason},
       batch.ending->Sent());
   return absl::OkStatus();
 }
 
-absl::Status JoinReader::WaitForProjector() {
-  while (!projector_.WaitForRoom(kSlice)) {
-    if (stop_.stop_requested()) return StoppedError();
+absl::Status JoinReader::WaitForProjector(const Batch& batch) {
+  while (!projector_.WaitForRoom(batch.turn.mapping, kSlice)) {
+    if (absl::Status status = GoOnForLong(batch); !status.ok()) return status;
   }
   return stop_.stop_requested() ? StoppedError() : absl::OkStatus();
 }

@@ -1,5 +1,5 @@
-// Updates the items of queries after changes of their tables. One reader serves all queries, in the
-// order of the changes:
+// Updates the items of queries after changes of their tables. The queries take turns
+// (workers/turns.h), and each reads its changes in order:
 //
 //   1. take the changes that a snapshot of PostgreSQL shows
 //   2. find the rows of the root that they belong to
@@ -13,14 +13,14 @@
 // Many changes of one row in a short time need one read. Memory is bounded, even if a million items
 // change with one row, because PostgreSQL returns their keys one by one.
 //
-// Threads: any may call; it reads on one of its own. Ownership: the projector outlives it.
+// A turn that fails is repeated. It holds up only its own mapping.
+//
+// Threads: any may call; it reads on its own ones. Ownership: the projector outlives it.
 #pragma once
 
 #include <chrono>
-#include <condition_variable>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <mutex>
 #include <optional>
@@ -37,7 +37,7 @@
 #include "client/hybrid/projector/prepared_queries.h"
 #include "client/hybrid/projector/projector.h"
 #include "client/hybrid/rows/binding.h"
-#include "client/hybrid/workers/worker.h"
+#include "client/hybrid/workers/turns.h"
 
 namespace fastpath::hybrid {
 
@@ -48,31 +48,43 @@ class JoinReader {
     std::vector<Seek> seeks;  // Lead to its items.
     Position position;        // Above that of every change added before.
     uint32_t transaction = 0;
-    Projector::Done done;  // Runs once Fastpath has all its items.
+    Projector::Done done;                       // Runs once Fastpath has all its items.
+    std::chrono::milliseconds unseen_pause{1};  // Until the next look, if queries do not see it.
   };
 
   JoinReader(const PostgresOptions& postgres, Projector& projector, Counters& counters);
   // Drops changes that are not yet written, without calling their Done.
   ~JoinReader() = default;
 
-  // Waits for room for another change. False: there was none in time.
-  bool WaitForRoom(std::chrono::milliseconds limit);
+  // The caller limits the number of open changes.
   void Add(Change change);
-  // Waits until the projector has all added changes. False: not in time.
-  bool WaitForAll(std::chrono::milliseconds limit);
-  // Not ok: the reader has ended, and a new stream has to repeat the changes.
-  absl::Status status();
+  // Ends the mapping's changes that were committed before this position, without reading them.
+  void Drop(const std::string& mapping, Lsn before);
 
  private:
   struct Batch;
   class Ending;
+  struct Connection {
+    std::optional<Postgres> postgres;
+    std::optional<GiveWay> give_way;  // While there is work.
+    int lock_limit_ms = 0;
+  };
+  struct Session {
+    Connection rows;
+    PreparedQueries prepared;  // They belong to `rows`.
+    Connection keys;           // Returns keys while `rows` reads their rows.
+    void Rest();
+  };
+  using Changes = Turns<Change, Session>;
   using Items = std::map<std::string, hybrid::Change>;
 
-  void Run(const std::stop_token& stop);
-  absl::Status ReadSome();
-  absl::Status Connect();
-  // Takes the oldest changes, as far as queries already see them.
-  absl::Status TakeVisible(std::vector<Change>& changes);
+  void Serve(Session& session, Changes::Turn& turn);
+  absl::Status Connect(Connection& connection, const Changes::Turn& turn) const;
+  // Reads the oldest changes, as far as queries already see them, and takes them out of the turn.
+  absl::Status ReadVisible(Session& session, Changes::Turn& turn);
+  bool IsDropped(const std::string& mapping, const Position& position);
+  // Aborted: the batch is dropped, or too many other turns take long.
+  absl::Status GoOnForLong(const Batch& batch);
   absl::Status Read(const Batch& batch);
   absl::Status FindKeys(const Batch& batch, size_t table, const std::vector<Texts>& links,
                         std::set<Texts>& keys);
@@ -81,24 +93,17 @@ class JoinReader {
   absl::Status Write(const Batch& batch, const std::vector<Texts>& keys, const Rows& rows);
   absl::Status AddItem(const Batch& batch, const RowChange& row, Items& items);
   absl::Status SetAside(const Batch& batch, const RowChange& row, const std::string& reason);
-  absl::Status WaitForProjector();
+  absl::Status WaitForProjector(const Batch& batch);
 
   std::stop_source stop_;
   const PostgresOptions options_;
   Projector& projector_;
   Counters& counters_;
-  std::chrono::milliseconds pause_{1};  // Until the next look, if queries do not see a change yet.
-  std::optional<Postgres> rows_;
-  PreparedQueries prepared_;      // They belong to `rows_`.
-  std::optional<Postgres> keys_;  // Returns keys while `rows_` reads their rows.
-  std::deque<GiveWay> give_way_;  // For both connections, while there is work.
 
   std::mutex mutex_;
-  std::condition_variable_any changed_;
-  std::deque<Change> changes_;
-  size_t reading_ = 0;  // Changes that were taken from changes_.
-  absl::Status status_;
-  Worker worker_{stop_};
+  std::map<std::string, Lsn> dropped_;
+  std::chrono::steady_clock::time_point logged_{};
+  Changes turns_;
 };
 
 }  // namespace fastpath::hybrid

@@ -7,7 +7,7 @@ namespace fastpath::hybrid {
 bool Lanes::Add(Unit unit, std::vector<std::string> keys) {
   Waiting waiting{std::move(keys)};
   for (const std::string& key : waiting.keys) {
-    std::deque<Unit>& lane = lanes_[key];
+    std::list<Unit>& lane = lanes_[key];
     if (!lane.empty()) ++waiting.behind;
     lane.push_back(unit);
   }

@@ -6,7 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
+#include <list>
 #include <optional>
 #include <string>
 #include <vector>
@@ -35,8 +35,8 @@ class Lanes {
     size_t behind = 0;  // Keys with another unit in front.
   };
 
-  absl::flat_hash_map<Unit, Waiting> waiting_;                // Also units that run.
-  absl::flat_hash_map<std::string, std::deque<Unit>> lanes_;  // None is empty.
+  absl::flat_hash_map<Unit, Waiting> waiting_;               // Also units that run.
+  absl::flat_hash_map<std::string, std::list<Unit>> lanes_;  // None is empty.
 };
 
 }  // namespace fastpath::hybrid

@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/fold.h"
-#include "partition/model/codec.h"
+#include "client/hybrid/projector/work.h"
 #include "partition/model/key.h"
 
 namespace fastpath::hybrid {
@@ -17,17 +17,6 @@ using client::ProjectAnswer;
 using client::Result;
 
 namespace {
-
-constexpr size_t kRowsLimit = 2048;
-constexpr size_t kBytesLimit = 32u << 20;
-constexpr size_t kRowBytes = 512;  // Memory of a row besides its values.
-
-std::string LaneOf(const client::Projection& row) {
-  std::string lane = absl::StrCat(row.source, "/", row.key.table, "/");
-  model::AppendKeyPart(lane, row.key.partition);
-  if (row.key.sort) model::AppendKeyPart(lane, *row.key.sort);
-  return lane;
-}
 
 // Fastpath will never take this row as it is.
 bool Refuses(api::Code code) { return code == api::INVALID || code == api::TOO_LARGE; }
@@ -69,19 +58,6 @@ bool Join(const Change& older, Change& newer) {
   return true;
 }
 
-struct Projector::Work {
-  std::vector<Change> changes;
-  std::vector<size_t> to_write;    // Indexes of changes. The others have ended without a write.
-  std::vector<size_t> read_first;  // Indexes of changes whose row was set aside.
-  std::vector<Done> done;
-  Lanes::Unit unit = 0;
-  size_t rows = 0;  // Submitted row changes, also merged ones.
-  size_t bytes = 0;
-  size_t unanswered = 0;  // Changes that still block the next change of their item.
-  size_t left = 0;        // Changes that have not ended.
-  End end = End::kDone;
-};
-
 Projector::Projector(client::Client& client, Records& records, Rereader& rereader,
                      Counters& counters, Seeds* seeds)
     : client_(client),
@@ -91,113 +67,11 @@ Projector::Projector(client::Client& client, Records& records, Rereader& rereade
       retries_(counters),
       asides_(client, records, retries_, counters) {}
 
-// ------------------------------------------------------------- what is under way
-
-bool Projector::WaitForRoom(std::chrono::milliseconds limit) {
-  std::unique_lock lock(mutex_);
-  if (rows_ < kRowsLimit && bytes_ < kBytesLimit) return true;
-  // Once full, waits for more room than one row needs, so that the next rows leave together.
-  return changed_.wait_for(
-      lock, limit, [&] { return rows_ < kRowsLimit / 4 * 3 && bytes_ < kBytesLimit / 4 * 3; });
-}
-
-void Projector::EndStream() {
-  rereader_.GiveUp();
-  if (seeds_ != nullptr) seeds_->GiveUp();
-}
-
-uint64_t Projector::ended() {
-  std::lock_guard lock(mutex_);
-  return ended_;
-}
-
-uint64_t Projector::Mark() {
-  std::lock_guard lock(mutex_);
-  return next_;
-}
-
-bool Projector::WaitForAll(uint64_t mark, std::chrono::milliseconds limit) {
-  std::unique_lock lock(mutex_);
-  return changed_.wait_for(lock, limit, [&] { return open_.empty() || *open_.begin() >= mark; });
-}
-
-Lanes::Unit Projector::AddLocked(const WorkPtr& work) {
-  work->unit = next_++;
-  work->left = work->rows = std::max<size_t>(work->changes.size(), 1);
-  work->unanswered = work->changes.size();
-  open_.insert(work->unit);
-  rows_ += work->rows;
-  bytes_ += work->bytes;
-  counters_.in_flight = rows_;
-  return work->unit;
-}
-
-void Projector::Submit(std::vector<Change> changes, Done done) {
-  const auto work = std::make_shared<Work>();
-  std::vector<std::string> lanes;
-  for (const Change& change : changes) {
-    lanes.push_back(LaneOf(change.row));
-    work->bytes += kRowBytes + model::ItemSizeBytes(change.row.values);
-  }
-  {
-    std::lock_guard lock(mutex_);
-    if (lanes.size() == 1 && JoinLocked(lanes[0], changes[0], work->bytes, done)) return;
-    work->changes = std::move(changes);
-    work->done.push_back(std::move(done));
-    const Lanes::Unit unit = AddLocked(work);
-    if (!lanes_.Add(unit, std::move(lanes))) {
-      waiting_.emplace(unit, work);
-      return;
-    }
-  }
-  Run(work);
-}
-
-bool Projector::JoinLocked(const std::string& lane, Change& change, size_t bytes, Done& done) {
-  const std::optional<Lanes::Unit> last = lanes_.Last(lane);
-  const auto found = last ? waiting_.find(*last) : waiting_.end();
-  if (found == waiting_.end() || found->second->changes.size() != 1) return false;
-  Work& work = *found->second;
-  Change& older = work.changes[0];
-  const bool next = older.in_turn && change.in_turn && older.row.position < change.row.position;
-  if (!next || !Join(older, change)) return false;
-  older = std::move(change);
-  work.done.push_back(std::move(done));
-  ++work.rows;
-  ++rows_;
-  work.bytes += bytes;
-  bytes_ += bytes;
-  return true;
-}
-
-void Projector::Release(const WorkPtr& work) {
-  std::vector<WorkPtr> next;
-  {
-    std::lock_guard lock(mutex_);
-    if (--work->unanswered > 0) return;
-    for (const Lanes::Unit unit : lanes_.End(work->unit)) {
-      next.push_back(std::move(waiting_.extract(unit).mapped()));
-    }
-  }
-  for (const WorkPtr& each : next) Run(each);
-}
-
-void Projector::EndOne(const WorkPtr& work) {
-  {
-    std::lock_guard lock(mutex_);
-    if (retries_.closed() || --work->left > 0) return;
-  }
-  for (Done& done : work->done) done(work->end);  // Before WaitForAll returns.
-  {
-    std::lock_guard lock(mutex_);
-    open_.erase(work->unit);
-    rows_ -= work->rows;
-    bytes_ -= work->bytes;
-    ++ended_;
-    counters_.in_flight = rows_;
-  }
-  if (!work->changes.empty()) counters_.rows += work->rows;
-  changed_.notify_all();
+std::string Projector::LaneOf(const client::Projection& row) {
+  std::string lane = absl::StrCat(row.source, "/", row.key.table, "/");
+  model::AppendKeyPart(lane, row.key.partition);
+  if (row.key.sort) model::AppendKeyPart(lane, *row.key.sort);
+  return lane;
 }
 
 // --------------------------------------------------------------------- writing
@@ -211,11 +85,20 @@ void Projector::Run(const WorkPtr& work, size_t index) {
     }
     work->to_write.push_back(index);
   }
-  if (work->to_write.size() == 1) RunOne(work, work->to_write[0]);
-  if (work->to_write.size() > 1) RunTogether(work);
+  for (const size_t each : work->to_write) BeginWrite(*work, each);
+  RunTogether(work);
+}
+
+// The end of one change runs the next, so a long queue must not end within one call.
+void Projector::EndDropped(const WorkPtr& work) {
+  retries_.Soon([this, work] {
+    EndOne(work);
+    Release(work);
+  });
 }
 
 void Projector::RunOne(const WorkPtr& work, size_t index) {
+  if (work->dropped(index)) return EndDropped(work);
   client_.Project(work->changes[index].row).Then([this, work, index](Result<ProjectAnswer> result) {
     if (result.ok()) return OnAnswer(work, index, *result);
     OnFailure(work, index, result.failure());
@@ -223,6 +106,11 @@ void Projector::RunOne(const WorkPtr& work, size_t index) {
 }
 
 void Projector::RunTogether(const WorkPtr& work) {
+  const size_t dropped =
+      std::erase_if(work->to_write, [&](size_t index) { return work->dropped(index); });
+  for (size_t i = 0; i < dropped; ++i) EndDropped(work);
+  if (work->to_write.empty()) return;
+  if (work->to_write.size() == 1) return RunOne(work, work->to_write[0]);
   client::TransactWrite transaction;
   for (const size_t index : work->to_write) transaction.Project(work->changes[index].row);
   client_.TransactWrite(std::move(transaction), client::TransactOptions().RetryConflicts())
@@ -238,24 +126,15 @@ void Projector::RunTogether(const WorkPtr& work) {
         } else if (RowsAreAtFault(result.failure())) {  // The good rows appear one by one.
           for (const size_t index : work->to_write) RunOne(work, index);
         } else if (!retries_.closed()) {
-          retries_.Later(result.failure(), [this, work] { RunAgain(work); });
+          for (const size_t index : work->to_write) NoteFailure(*work, index, result.failure());
+          retries_.Later(result.failure(), [this, work] { RunTogether(work); });
         }
       });
 }
 
-void Projector::RunAgain(const WorkPtr& work) {
-  for (const size_t index : std::exchange(work->to_write, {})) {
-    if (IsStopped(work->changes[index])) {
-      Settle(work, index, /*whole=*/false);
-    } else {
-      work->to_write.push_back(index);
-    }
-  }
-  Run(work, work->changes.size());
-}
-
 void Projector::OnAnswer(const WorkPtr& work, size_t index, const ProjectAnswer& answer) {
   if (retries_.closed()) return;
+  EndWrite(*work, index);
   if (answer.stale) ++counters_.stale;
   if (answer.too_old) work->end = End::kTooOld;
   const Change& change = work->changes[index];
@@ -275,10 +154,10 @@ void Projector::OnFailure(const WorkPtr& work, size_t index, const client::Failu
     answer.too_old = true;
     OnAnswer(work, index, answer);
   } else if (Refuses(failure.code)) {
+    EndWrite(*work, index);
     Refuse(work, index, failure.message);
-  } else if (IsStopped(work->changes[index])) {
-    Settle(work, index, /*whole=*/false);
   } else {
+    NoteFailure(*work, index, failure);
     retries_.Later(failure, [this, work, index] { RunOne(work, index); });
   }
 }
@@ -288,7 +167,7 @@ void Projector::OnFailure(const WorkPtr& work, size_t index, const client::Failu
 void Projector::ReadFirst(const WorkPtr& work, size_t index) {
   ++counters_.reread;
   const Change& change = work->changes[index];
-  rereader_.Read(change.partial, PositionOf(change.row),
+  rereader_.Read(change.partial, PositionOf(change.row), work->drop(index),
                  [this, work, index](absl::StatusOr<std::optional<client::Projection>> row) {
                    if (retries_.closed()) return;
                    if (row.ok() && *row) {
@@ -309,7 +188,7 @@ void Projector::ReadAgain(const WorkPtr& work, size_t index) {
   const Change& change = work->changes[index];
   Position position = PositionOf(change.row);
   --position.ordinal;
-  rereader_.Read(change.partial, position,
+  rereader_.Read(change.partial, position, work->drop(index),
                  [this, work, index](absl::StatusOr<std::optional<client::Projection>> row) {
                    if (retries_.closed()) return;
                    if (row.ok() && *row) return Complete(work, index, **std::move(row));
@@ -324,11 +203,11 @@ void Projector::OnNotRead(const WorkPtr& work, size_t index, const absl::Status&
 }
 
 void Projector::Complete(const WorkPtr& work, size_t index, client::Projection row) {
+  if (work->dropped(index)) return EndDropped(work);
   client_.Project(row).Then([this, work, index, row](Result<ProjectAnswer> result) mutable {
     if (retries_.closed()) return;
     if (result.ok() || result.code() == api::TOO_OLD) return Seed(work, index, /*whole=*/true);
     if (Refuses(result.code())) return Refuse(work, index, result.message());
-    if (IsStopped(work->changes[index])) return Settle(work, index, /*whole=*/false);
     retries_.Later(result.failure(), [this, work, index, row = std::move(row)]() mutable {
       Complete(work, index, std::move(row));
     });
@@ -337,22 +216,16 @@ void Projector::Complete(const WorkPtr& work, size_t index, client::Projection r
 
 // ------------------------------------------------------------- rows set aside
 
-Projector::WorkPtr Projector::AddAlone(Done done) {
-  const auto work = std::make_shared<Work>();
-  work->done.push_back(std::move(done));
-  std::lock_guard lock(mutex_);
-  AddLocked(work);
-  return work;
-}
-
 void Projector::SetAside(Aside aside, Done done) {
-  asides_.Put(std::move(aside), [this, work = AddAlone(std::move(done))] { EndOne(work); });
+  const WorkPtr work = AddAlone(aside.mapping, std::move(done));
+  asides_.Put(std::move(aside), work->drop(0), [this, work] { EndOne(work); });
 }
 
 void Projector::SetCopiedAside(Aside aside, PartialRowPtr key, Done done) {
   Position after = aside.position;  // After the snapshot, and before every change that it lacks.
   ++after.ordinal;
-  auto on_row = [this, work = AddAlone(std::move(done)), mapping = aside.mapping, name = aside.row,
+  const WorkPtr work = AddAlone(aside.mapping, std::move(done));
+  auto on_row = [this, work, mapping = aside.mapping, name = aside.row,
                  after](absl::StatusOr<std::optional<client::Projection>> row) {
     if (retries_.closed()) return;
     if (!row.ok()) return EndOne(work);
@@ -363,21 +236,22 @@ void Projector::SetCopiedAside(Aside aside, PartialRowPtr key, Done done) {
     if (!*row) return Forget(mapping, {name}, after, std::move(end));
     Submit({{.row = **std::move(row), .names = {name}}}, std::move(end));
   };
-  asides_.Put(std::move(aside), [this, key = std::move(key), after, on_row = std::move(on_row)] {
-    rereader_.Read(key, after, on_row);
-  });
+  asides_.Put(std::move(aside), work->drop(0),
+              [this, work, key = std::move(key), after, on_row = std::move(on_row)] {
+                rereader_.Read(key, after, work->drop(0), on_row);
+              });
 }
 
 void Projector::Forget(const std::string& mapping, const std::vector<std::string>& names,
                        const Position& position, Done done) {
   asides_.Settle(mapping, names, position,
-                 [this, work = AddAlone(std::move(done))] { EndOne(work); });
+                 [this, work = AddAlone(mapping, std::move(done))] { EndOne(work); });
 }
 
 void Projector::Refuse(const WorkPtr& work, size_t index, const std::string& reason) {
   const Change& change = work->changes[index];
   const std::string row = change.names.empty() ? LaneOf(change.row) : change.names.front();
-  asides_.Put({change.row.source, row, PositionOf(change.row), reason},
+  asides_.Put({change.row.source, row, PositionOf(change.row), reason}, work->drop(index),
               [this, work, index] { Settle(work, index, /*whole=*/false); });
 }
 
@@ -389,7 +263,8 @@ void Projector::Seed(const WorkPtr& work, size_t index, bool whole) {
                  if (retries_.closed()) return;
                  if (refusal.ok()) return Settle(work, index, whole);
                  Refuse(work, index, "its drafts are not seeded: " + Words(refusal));
-               }});
+               },
+               work->drop(index)});
 }
 
 // The next change of the item runs only now. Otherwise it could end before this one writes a note,

@@ -6,10 +6,12 @@
 //   TOO_LARGE, INVALID        sets the row aside (asides.h); the change has ended
 //   TOO_OLD                   Fastpath has forgotten whether the row was deleted since. The
 //                             change has ended as kTooOld
-//   anything else             tries again after a pause, unless the mapping is stopped
+//   anything else             tries again after a pause
 //
 // The item of a row that is set aside may have old values. So a change of such a row that leaves
 // values out first reads them again, and only a whole row removes a note.
+//
+// Each mapping has its own share of the writes in flight (projector_shares.cc).
 //
 // Threads: any. Ownership: Close comes first, then the client ends, then this.
 #pragma once
@@ -24,8 +26,8 @@
 #include <utility>
 #include <vector>
 
-#include "absl/container/btree_set.h"
 #include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "client/client.h"
@@ -62,6 +64,7 @@ class Projector {
 
   Projector(client::Client& client, Records& records, Rereader& rereader, Counters& counters,
             Seeds* seeds = nullptr);
+  ~Projector();
 
   // Reads which rows are set aside.
   absl::Status Open() { return asides_.Open(); }
@@ -69,9 +72,10 @@ class Projector {
   void Close() { retries_.Close(); }
 
   // Waits for room for more changes. False: there was none in time.
-  bool WaitForRoom(std::chrono::milliseconds limit);
+  bool WaitForRoom(const std::string& mapping, std::chrono::milliseconds limit);
   // Writes one change, or up to 100 of different items that have to appear together. Call
-  // WaitForRoom first. Done runs on any thread, and must not block.
+  // WaitForRoom first, or limit the open changes otherwise. Done runs on any thread, and must not
+  // block.
   void Submit(std::vector<Change> changes, Done done);
   // Sets a row aside of which no item could be made.
   void SetAside(Aside aside, Done done);
@@ -87,36 +91,59 @@ class Projector {
     return asides_.Before(mapping, before);
   }
 
-  // The stream has ended: gives up reading its left-out values and its seeds. The next stream
-  // repeats its changes.
-  void EndStream();
+  // The mapping's open changes end soon, whether they are written or not. A copy or another stream
+  // has to bring them again.
+  void Drop(const std::string& mapping);
+  void DropAll();
+  // Whether Drop was called since BeginCopy or DropAll. Then a copy must not save its progress.
+  bool HasDropped(const std::string& mapping);
+  void BeginCopy(const std::string& mapping);
+
+  // The stream has recently brought changes of another mapping.
+  bool HasBusyNeighbour(const std::string& mapping);
+  // The stream waits for the mapping, which harms its neighbours more than its writes do.
+  void Hurry(const std::string& mapping);
+  // The mapping's writes get no answers, and its table is not the reason. Empty: any mapping's.
+  bool AwaitsFastpath(const std::string& mapping);
 
   // The number of ended writes. It grows while Fastpath takes writes.
   uint64_t ended();
-  // Waits until everything has ended that was submitted before Mark(). False: not in time.
+  // Waits until the mapping's changes have ended that were submitted before Mark(). False: not in
+  // time.
   uint64_t Mark();
-  bool WaitForAll(uint64_t mark, std::chrono::milliseconds limit);
+  bool WaitForAll(const std::string& mapping, uint64_t mark, std::chrono::milliseconds limit);
 
  private:
+  using Clock = std::chrono::steady_clock;
+  struct Share;
   struct Work;
+  using SharePtr = std::shared_ptr<Share>;
   using WorkPtr = std::shared_ptr<Work>;
+  using Works = std::vector<WorkPtr>;
 
-  Lanes::Unit AddLocked(const WorkPtr& work);
-  WorkPtr AddAlone(Done done);  // Without changes.
+  static std::string LaneOf(const client::Projection& row);
+  const SharePtr& ShareLocked(const std::string& mapping);
+  bool HasBusyNeighbourLocked(const std::string& mapping) const;
+  // The caller has to Run the work that this adds to `begun`.
+  void FillWindowLocked(Share& share, Works& begun);
+  // These three keep the facts for AwaitsFastpath.
+  void BeginWrite(const Work& work, size_t index);
+  void EndWrite(const Work& work, size_t index);
+  void NoteFailure(const Work& work, size_t index, const client::Failure& failure);
+  void AddLocked(const WorkPtr& work);
+  WorkPtr AddAlone(const std::string& mapping, Done done);  // Without changes.
   // Merges the change into the last one of its item, if that still waits.
-  bool JoinLocked(const std::string& lane, Change& change, size_t bytes, Done& done);
+  bool JoinLocked(const std::string& lane, Change& change, Done& done);
   // Prepares the changes from `index` on, and then writes all that are left.
   void Run(const WorkPtr& work, size_t index = 0);
   void ReadFirst(const WorkPtr& work, size_t index);
   void RunTogether(const WorkPtr& work);
-  bool IsStopped(const Change& change) const { return counters_.stopped.Has(change.row.source); }
-  // Ends the changes of stopped mappings, and writes the others.
-  void RunAgain(const WorkPtr& work);
   void RunOne(const WorkPtr& work, size_t index);
   void OnAnswer(const WorkPtr& work, size_t index, const client::ProjectAnswer& answer);
   void OnFailure(const WorkPtr& work, size_t index, const client::Failure& failure);
   void ReadAgain(const WorkPtr& work, size_t index);
   void Complete(const WorkPtr& work, size_t index, client::Projection row);
+  void EndDropped(const WorkPtr& work);
   // These three end a change. Refuse sets the row aside.
   void Refuse(const WorkPtr& work, size_t index, const std::string& reason);
   // `whole`: Fastpath has all values of the row, or its deletion.
@@ -139,10 +166,13 @@ class Projector {
   std::condition_variable changed_;
   Lanes lanes_;
   absl::flat_hash_map<Lanes::Unit, WorkPtr> waiting_;  // For earlier changes of their items.
-  absl::btree_set<Lanes::Unit> open_;                  // Not ended.
+  absl::flat_hash_map<std::string, SharePtr> shares_;
+  absl::flat_hash_set<std::string> dropped_;
   Lanes::Unit next_ = 1;
-  size_t rows_ = 0;
-  size_t bytes_ = 0;
+  size_t running_ = 0;  // The sum over all shares.
+  std::string busy_;    // The mapping with the stream's latest change.
+  Clock::time_point busy_until_{};
+  Clock::time_point other_busy_until_{};
   uint64_t ended_ = 0;
 };
 

@@ -12,7 +12,7 @@
 namespace fastpath::hybrid {
 namespace {
 
-constexpr std::chrono::milliseconds kRereadPause{50};
+constexpr size_t kRereadThreads = 3;
 constexpr std::chrono::seconds kStatementLimit{5};  // For one row by its key.
 
 uint64_t TakeNumber(std::string_view& text) {
@@ -106,48 +106,34 @@ Rereader::Rereader(const PostgresOptions& postgres)
         options.statement_limit = kStatementLimit;
         return options;
       }()),
-      worker_([this](const std::stop_token& stop) { Run(stop); }) {}
+      turns_({kRereadThreads, 1}, std::stop_source(), std::bind_front(&Rereader::Serve, this)) {}
 
-void Rereader::Read(PartialRowPtr row, const Position& position, Done done) {
-  {
-    std::lock_guard lock(mutex_);
-    requests_.push_back({std::move(row), position, std::move(done), round_});
-  }
-  changed_.notify_one();
+void Rereader::Read(PartialRowPtr row, const Position& position, std::stop_token drop, Done done) {
+  const std::string mapping = row->binding->name();
+  turns_.Add(mapping, {std::move(row), position, std::move(drop), std::move(done)});
 }
 
-void Rereader::GiveUp() {
-  std::lock_guard lock(mutex_);
-  ++round_;
-}
-
-void Rereader::Run(const std::stop_token& stop) {
-  std::unique_lock lock(mutex_);
-  while (WaitForWork(changed_, lock, stop, [&] { return !requests_.empty(); })) {
-    Request request = std::move(requests_.front());
-    requests_.pop_front();
-    const bool given_up = request.round != round_;
-    lock.unlock();
-    const absl::Status cancelled = absl::CancelledError("the row was not read again");
-    auto answer = given_up ? cancelled : Answer(request);
-    if (absl::IsUnavailable(answer.status()) && request.row->transaction == 0) answer = cancelled;
-    const bool answered = !absl::IsUnavailable(answer.status());
-    if (answered) request.done(std::move(answer));
-    lock.lock();
-    if (answered) continue;
-    requests_.push_back(std::move(request));
-    changed_.wait_for(lock, stop, kRereadPause, [] { return false; });
-  }
+void Rereader::Serve(Connection& postgres, Requests::Turn& turn) const {
+  Request& request = turn.jobs.front();
+  const absl::Status cancelled = absl::CancelledError("the row was not read again");
+  auto answer = request.drop.stop_requested() ? cancelled : Answer(postgres, request);
+  if (absl::IsUnavailable(answer.status()) && request.row->transaction == 0) answer = cancelled;
+  turn.failed = absl::IsUnavailable(answer.status());
+  turn.failed ? turn.later.push_back(std::move(request)) : request.done(std::move(answer));
+  turn.jobs.clear();
 }
 
 // One statement, so that row and snapshot belong together. It returns a row in any case: the
 // snapshot, whether the row was found, and the columns.
-absl::StatusOr<Rows> Rereader::Select(const PartialRow& row, const std::vector<size_t>& columns) {
-  if (!postgres_) {
+absl::StatusOr<Rows> Rereader::Select(Connection& postgres, const PartialRow& row,
+                                      const std::vector<size_t>& columns) const {
+  if (!postgres) {
     absl::StatusOr<Postgres> made = Postgres::Connect(options_);
     // The stream's own connection logs the error.
     if (!made.ok()) return absl::UnavailableError(made.status().message());
-    postgres_ = *std::move(made);
+    const auto set = made->Query("SET lock_timeout = 200", "prepare a connection");
+    if (!set.ok()) return absl::UnavailableError(set.status().message());
+    postgres = *std::move(made);
   }
   const Relation& relation = row.binding->relation;
   std::string sql =
@@ -155,18 +141,19 @@ absl::StatusOr<Rows> Rereader::Select(const PartialRow& row, const std::vector<s
   for (const size_t i : columns) {
     absl::StrAppend(&sql, ", ", Postgres::QuoteName(relation.columns[i].name));
   }
-  absl::StrAppend(&sql, " FROM ", QuotedTable(relation), " WHERE ", WhereRow(*postgres_, row),
+  absl::StrAppend(&sql, " FROM ", QuotedTable(relation), " WHERE ", WhereRow(*postgres, row),
                   " LIMIT 1) t ON true");
-  absl::StatusOr<Rows> rows = postgres_->Query(sql, "read the row again");
+  absl::StatusOr<Rows> rows = postgres->Query(sql, "read the row again");
   if (rows.ok() || !RefusalMayPass(rows.status())) return rows;
-  postgres_.reset();
+  postgres.reset();
   return absl::UnavailableError(rows.status().message());
 }
 
-absl::StatusOr<std::optional<client::Projection>> Rereader::Answer(const Request& request) {
+absl::StatusOr<std::optional<client::Projection>> Rereader::Answer(Connection& postgres,
+                                                                   const Request& request) const {
   const PartialRow& partial = *request.row;
   const std::vector<size_t> columns = MappedColumns(*partial.binding);
-  const absl::StatusOr<Rows> rows = Select(partial, columns);
+  const absl::StatusOr<Rows> rows = Select(postgres, partial, columns);
   if (!rows.ok()) return rows.status();
   if (partial.transaction != 0 && !Sees(rows->text(0, 0), partial.transaction)) {
     return absl::UnavailableError("queries do not see the change yet");

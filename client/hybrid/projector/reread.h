@@ -5,14 +5,11 @@
 // It reads in a snapshot that has the change. So it gets the left-out value, or a newer one whose
 // own change is still to come.
 //
-// Threads: Read on any; answers come on the reader's own thread. Memory grows with the requests.
+// Threads: Read on any; answers come on the reader's own threads. Memory grows with the requests.
 #pragma once
 
-#include <condition_variable>
 #include <cstdint>
-#include <deque>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <stop_token>
 #include <string>
@@ -23,7 +20,7 @@
 #include "absl/status/statusor.h"
 #include "client/hybrid/postgres/postgres.h"
 #include "client/hybrid/rows/binding.h"
-#include "client/hybrid/workers/worker.h"
+#include "client/hybrid/workers/turns.h"
 #include "client/project.h"
 
 namespace fastpath::hybrid {
@@ -55,34 +52,31 @@ class Rereader {
 
   explicit Rereader(const PostgresOptions& postgres);
   // Open requests are never answered.
-  void Stop() { worker_.Stop(); }
-
-  // Gives up all open requests. The next stream repeats their changes. After a failover
-  // PostgreSQL may not have their transactions at all.
-  void GiveUp();
+  void Stop() { turns_.Stop(); }
 
   // The result gets `position`. Tries until PostgreSQL answers; for a row of a copy only once.
-  void Read(PartialRowPtr row, const Position& position, Done done);
+  // `drop` gives the request up: after a failover PostgreSQL may not have its transaction at all.
+  void Read(PartialRowPtr row, const Position& position, std::stop_token drop, Done done);
 
  private:
   struct Request {
     PartialRowPtr row;
     Position position;
+    std::stop_token drop;
     Done done;
-    uint64_t round = 0;
   };
-  void Run(const std::stop_token& stop);
+  using Connection = std::optional<Postgres>;
+  using Requests = Turns<Request, Connection>;
+
+  void Serve(Connection& postgres, Requests::Turn& turn) const;
   // Unavailable: try again later.
-  absl::StatusOr<std::optional<client::Projection>> Answer(const Request& request);
-  absl::StatusOr<Rows> Select(const PartialRow& row, const std::vector<size_t>& columns);
+  absl::StatusOr<std::optional<client::Projection>> Answer(Connection& postgres,
+                                                           const Request& request) const;
+  absl::StatusOr<Rows> Select(Connection& postgres, const PartialRow& row,
+                              const std::vector<size_t>& columns) const;
 
   const PostgresOptions options_;
-  std::optional<Postgres> postgres_;
-  std::mutex mutex_;
-  std::condition_variable_any changed_;
-  std::deque<Request> requests_;
-  uint64_t round_ = 0;  // Requests of earlier rounds are given up.
-  Worker worker_;
+  Requests turns_;
 };
 
 }  // namespace fastpath::hybrid

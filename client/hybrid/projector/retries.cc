@@ -27,6 +27,11 @@ void Retries::Later(const client::Failure& failure, Timer::Work again) {
   timer_->After(kRetryPause, std::move(again));
 }
 
+void Retries::Soon(Timer::Work work) {
+  std::lock_guard lock(mutex_);
+  if (!closed_) timer_->After({}, std::move(work));
+}
+
 void Retries::Close() {
   std::unique_ptr<Timer> timer;
   {

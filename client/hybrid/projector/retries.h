@@ -19,6 +19,8 @@ class Retries {
   explicit Retries(Counters& counters) : counters_(counters) {}
 
   void Later(const client::Failure& failure, Timer::Work again);
+  // Runs `work` without a pause, but not within this call.
+  void Soon(Timer::Work work);
   // Afterwards nothing is repeated, and no repeated call is running.
   void Close();
   bool closed() const { return closed_; }

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <stop_token>
 #include <string>
 
 #include "absl/functional/any_invocable.h"
@@ -29,14 +30,13 @@ class Seeds {
     // Called once, on any thread, unless Stop comes first. An error says why the item can have no
     // seeds; failures that may pass are tried again.
     absl::AnyInvocable<void(absl::Status)> done;
+    std::stop_token drop = {};  // Ends the request without seeds.
   };
 
   virtual ~Seeds() = default;
   virtual bool Wants(const std::string& mapping) = 0;
   // The caller limits the number of open requests.
   virtual void Add(Request request) = 0;
-  // Ends the stream's open requests without seeds. The next stream repeats their changes.
-  virtual void GiveUp() = 0;
   // Call it before the client ends.
   virtual void Stop() = 0;
 };

@@ -2,6 +2,7 @@
 
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 #include <vector>
@@ -49,11 +50,11 @@ class Sweeping {
   // At the floor, an item without a fence refuses the deletion, and the others lose their fences.
   // Adopted items must take it, and drafts need the fence until they are gone. Then the floor stays
   // below the deletions, and probes tell the mapping's items from others.
-  absl::Status Run() {
+  absl::Status Run(const std::vector<std::string>& prefixes) {
     const bool probes = adopts_ || former_ || rules_.Seeds();
     absl::Status status = rules_.EndsDrafts() ? SweepOwed() : absl::OkStatus();
     if (status.ok()) status = RaiseFloor(probes ? JustBelow(position_) : position_);
-    if (status.ok()) status = SweepItems(probes);
+    if (status.ok()) status = SweepItems(probes, prefixes);
     if (adopted_ > 0) {
       spdlog::warn("adopted_items_removed mapping={} items={}", rules_.name, adopted_);
     }
@@ -62,13 +63,15 @@ class Sweeping {
 
  private:
   absl::Status RaiseFloor(const Position& floor) {
-    if (absl::Status status = WaitForAll(projector_, stop_); !status.ok()) return status;
+    if (absl::Status status = WaitForAll(projector_, rules_.name, stop_); !status.ok())
+      return status;
     const auto raised = client_.RaiseFloor(rules_.into, rules_.name, floor.Encode()).Wait();
     return raised.ok() ? absl::OkStatus() : ToStatus(raised.failure(), "forget deleted rows");
   }
 
   absl::Status Delete(const client::Key& key, const Position& position) {
-    if (absl::Status status = WaitForRoom(projector_, stop_); !status.ok()) return status;
+    if (absl::Status status = WaitForRoom(projector_, rules_.name, stop_); !status.ok())
+      return status;
     ++counters_.removed;
     client::Projection row{key, rules_.name, position.Encode(), owned_};
     row.gone = true;
@@ -99,12 +102,17 @@ class Sweeping {
     return walk.failure() ? ToStatus(*walk.failure(), "read owed rows") : absl::OkStatus();
   }
 
-  absl::Status SweepItems(bool probes) {
+  absl::Status SweepItems(bool probes, const std::vector<std::string>& prefixes) {
     std::vector<client::Path> paths;
     for (const KeyRule& rule : rules_.key) {
       paths.push_back(client::Path{client::Path::Step(rule.attribute)});
     }
+    client::Condition own;
+    for (size_t i = 0; i < std::min(prefixes.size(), paths.size()); ++i) {
+      if (!prefixes[i].empty()) own = own && client::Attr(paths[i]).BeginsWith(prefixes[i]);
+    }
     client::ScanOptions options;
+    options.Filter(own);
     if (!adopts_) options.Projection(paths);
     if (probes) options.Limit(kProbedPageItems);
     for (client::Pages pages(client_, rules_.into, options); !pages.done();) {
@@ -191,35 +199,44 @@ absl::StatusOr<Adoption> SafeAdoption(Records& records, const Mapping& mapping, 
   return adoption;
 }
 
+absl::Status CheckNotDropped(Projector& projector, const std::string& mapping) {
+  return projector.HasDropped(mapping) ? absl::AbortedError("the mapping's writes were dropped")
+                                       : absl::OkStatus();
+}
+
 }  // namespace
 
-absl::Status WaitForRoom(Projector& projector, const std::stop_token& stop) {
-  while (!projector.WaitForRoom(kSlice)) {
+absl::Status WaitForRoom(Projector& projector, const std::string& mapping,
+                         const std::stop_token& stop) {
+  while (!projector.WaitForRoom(mapping, kSlice)) {
     if (stop.stop_requested()) break;
   }
-  return stop.stop_requested() ? StoppedError() : absl::OkStatus();
+  return stop.stop_requested() ? StoppedError() : CheckNotDropped(projector, mapping);
 }
 
-absl::Status WaitForAll(Projector& projector, const std::stop_token& stop) {
-  return WaitForAll(projector, projector.Mark(), stop);
+absl::Status WaitForAll(Projector& projector, const std::string& mapping,
+                        const std::stop_token& stop) {
+  return WaitForAll(projector, mapping, projector.Mark(), stop);
 }
 
-absl::Status WaitForAll(Projector& projector, uint64_t mark, const std::stop_token& stop) {
-  while (!projector.WaitForAll(mark, kSlice)) {
+absl::Status WaitForAll(Projector& projector, const std::string& mapping, uint64_t mark,
+                        const std::stop_token& stop) {
+  while (!projector.WaitForAll(mapping, mark, kSlice)) {
     if (stop.stop_requested()) return StoppedError();
   }
-  return absl::OkStatus();
+  return CheckNotDropped(projector, mapping);
 }
 
 absl::Status Sweep(Records& records, Projector& projector, const BindingPtr& binding,
-                   const Position& position, Counters& counters, const std::stop_token& stop) {
+                   const Position& position, Counters& counters, const std::stop_token& stop,
+                   const std::vector<std::string>& prefixes) {
   const absl::StatusOr<Adoption> adoption =
       SafeAdoption(records, binding->mapping.mapping(), counters.notices);
   if (!adoption.ok()) return adoption.status();
-  absl::Status status = WaitForAll(projector, stop);
+  absl::Status status = WaitForAll(projector, binding->name(), stop);
   if (status.ok()) {
-    status =
-        Sweeping(records.client(), projector, binding, position, *adoption, counters, stop).Run();
+    status = Sweeping(records.client(), projector, binding, position, *adoption, counters, stop)
+                 .Run(prefixes);
   }
   if (status.ok()) status = DropNotes(projector, binding->name(), position, stop);
   return status.ok() ? EndAdoption(records, binding->name(), *adoption) : status;
@@ -227,13 +244,13 @@ absl::Status Sweep(Records& records, Projector& projector, const BindingPtr& bin
 
 absl::Status DropNotes(Projector& projector, const std::string& mapping, const Position& before,
                        const std::stop_token& stop) {
-  if (absl::Status status = WaitForAll(projector, stop); !status.ok()) return status;
+  if (absl::Status status = WaitForAll(projector, mapping, stop); !status.ok()) return status;
   for (Aside& note : projector.NotesBefore(mapping, before)) {
-    if (absl::Status status = WaitForRoom(projector, stop); !status.ok()) return status;
+    if (absl::Status status = WaitForRoom(projector, mapping, stop); !status.ok()) return status;
     ++note.position.ordinal;  // A note that is written meanwhile stays.
     projector.Forget(mapping, {note.row}, note.position, [](Projector::End) {});
   }
-  return WaitForAll(projector, stop);
+  return WaitForAll(projector, mapping, stop);
 }
 
 absl::Status DropAllNotes(Projector& projector, const std::string& mapping,

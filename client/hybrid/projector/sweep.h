@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <stop_token>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "client/hybrid/postgres/position.h"
@@ -19,9 +20,10 @@
 namespace fastpath::hybrid {
 
 // Returns once all deletions have ended, and the notes of rows that were set aside before
-// `position` are gone. Cancelled: a stop was requested.
+// `position` are gone. `prefixes`: as MappingRecord's. Cancelled: a stop was requested.
 absl::Status Sweep(Records& records, Projector& projector, const BindingPtr& binding,
-                   const Position& position, Counters& counters, const std::stop_token& stop);
+                   const Position& position, Counters& counters, const std::stop_token& stop,
+                   const std::vector<std::string>& prefixes = {});
 
 // Removes the notes of the mapping's rows that were set aside before `before`: those rows are gone,
 // or a copy would have taken or noted them again. Requires Projector::Open.
@@ -31,11 +33,14 @@ absl::Status DropNotes(Projector& projector, const std::string& mapping, const P
 absl::Status DropAllNotes(Projector& projector, const std::string& mapping,
                           const std::stop_token& stop);
 
-// Waits until the projector takes another change, or has ended all. Cancelled: a stop was
-// requested.
-absl::Status WaitForRoom(Projector& projector, const std::stop_token& stop);
-absl::Status WaitForAll(Projector& projector, const std::stop_token& stop);
+// Waits until the projector takes another change of the mapping, or has ended all. Cancelled: a
+// stop was requested. Aborted: the projector has dropped changes of the mapping.
+absl::Status WaitForRoom(Projector& projector, const std::string& mapping,
+                         const std::stop_token& stop);
+absl::Status WaitForAll(Projector& projector, const std::string& mapping,
+                        const std::stop_token& stop);
 // Waits for the changes submitted before `mark`, which comes from Projector::Mark.
-absl::Status WaitForAll(Projector& projector, uint64_t mark, const std::stop_token& stop);
+absl::Status WaitForAll(Projector& projector, const std::string& mapping, uint64_t mark,
+                        const std::stop_token& stop);
 
 }  // namespace fastpath::hybrid

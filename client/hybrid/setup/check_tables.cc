@@ -1,6 +1,7 @@
 #include "client/hybrid/setup/check_tables.h"
 
 #include <algorithm>
+#include <deque>
 #include <map>
 #include <set>
 #include <utility>
@@ -8,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "client/hybrid/mapping/limits.h"
 #include "client/hybrid/postgres/publication.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/proof.h"
@@ -143,6 +145,8 @@ class TableChecker {
     if (!set.ok()) return set.status();
     const absl::StatusOr<TypeTable> types = ReadTypes(postgres_);
     if (!types.ok()) return types.status();
+    std::deque<BoundMapping> rules;
+    std::vector<const BoundMapping*> bound;
     for (const Mapping& mapping : options_.mappings) {
       const absl::StatusOr<Proof> proof =
           Prove(postgres_, mapping, PartOf(catalogue_, mapping), *types);
@@ -150,6 +154,10 @@ class TableChecker {
       for (const Hazard& hazard : proof->hazards) Add(hazard, "", /*optional=*/false);
       if (proof->hazards.empty())
         found_.fine.push_back(absl::StrCat("mapping ", mapping.name, " fits"));
+      if (proof->rules) bound.push_back(&rules.emplace_back(*proof->rules));
+    }
+    for (const Names& broken : {BrokenLimits(options_.mappings), BrokenLimits(bound)}) {
+      for (const std::string& what : broken) Add({.what = what}, "", /*optional=*/false);
     }
     return absl::OkStatus();
   }

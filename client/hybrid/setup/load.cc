@@ -78,7 +78,7 @@ absl::StatusOr<Loaded> Loader::Load(const Mapping& mapping,
         absl::StrCat("the tables of mapping ", mapping.name,
                      " are locked or altered again and again: load it later"));
   }
-  if (status.ok()) status = WaitForAll(projector_, stop_);
+  if (status.ok()) status = WaitForAll(projector_, mapping.name, stop_);
   if (status.ok() && source.again) {
     status = Sweep(records_, projector_, source.binding, source.position, counters_, stop_);
   } else if (status.ok()) {
@@ -146,7 +146,7 @@ absl::Status Loader::BindIn(Postgres& postgres, const Mapping& mapping, const st
   if (kind == source.kind && !table.key.empty()) return absl::OkStatus();
 
   // The newer position replaces the rows of an earlier attempt, and the sweep removes the others.
-  absl::Status status = WaitForAll(projector_, stop_);
+  absl::Status status = WaitForAll(projector_, mapping.name, stop_);
   if (status.ok()) status = PrepareTarget(*client_, {source.binding});
   if (!status.ok()) return status;
   const absl::StatusOr<bool> again = HasItems(*client_, mapping.into);

@@ -1,5 +1,6 @@
 #include "client/hybrid/state/records.h"
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -73,6 +74,7 @@ MappingRecord MappingOf(const Item& item) {
   record.tolerated = TextsAt(item, "tolerated");
   record.cause = TextAt(item, "cause");
   record.repair = TextAt(item, "repair");
+  record.prefixes = TextsAt(item, "prefixes");
   record.led = TextsAt(item, "led");
   if (const auto sweep = Position::Decode(TextAt(item, "sweep")); sweep.ok()) {
     record.sweep = *sweep;
@@ -93,7 +95,8 @@ absl::StatusOr<std::optional<PairRecord>> PairOf(const Item& item) {
                     *confirmed,
                     NumberAt(item, "modes"),
                     WitnessAt(item, *confirmed),
-                    NumberAt(item, "reach")};
+                    NumberAt(item, "reach"),
+                    {NumberAt(item, "ahead"), TextsAt(item, "except")}};
 }
 
 // The status of a write whose condition is that the record has not changed.
@@ -119,6 +122,11 @@ absl::Status ToStatus(const client::Failure& failure, const std::string& trying)
     default:
       return absl::UnavailableError(message);
   }
+}
+
+Lsn PairRecord::ServedFor(const std::string& mapping) const {
+  return std::ranges::count(ahead.except, mapping) > 0 ? confirmed
+                                                       : std::max(confirmed, ahead.position);
 }
 
 absl::Status Records::Open() {
@@ -178,10 +186,13 @@ absl::Status Records::SavePair(const PairRecord& record, const std::string& owne
 
 client::Operation<client::WriteAnswer> Records::SaveConfirmed(Lsn before, Lsn confirmed,
                                                               const Witness& witness,
+                                                              const Ahead& ahead,
                                                               const std::string& owner) {
   const client::Update update = client::Update()
                                     .Set("confirmed", LsnText(confirmed))
                                     .Set("saved", confirmed)
+                                    .Set("ahead", ahead.position)
+                                    .Set("except", TextList(ahead.except))
                                     .Set("witness", WitnessText(confirmed, witness));
   const client::Condition ours = Attr("owner") == owner;
   if (before == 0) return client_->Update(KeyOf(pair_), update, ours);
@@ -279,6 +290,7 @@ absl::Status Records::Begin(const std::string& name, MappingRecord& record) {
                                 {"tolerated", TextList(record.tolerated)},
                                 {"repair", record.repair},
                                 {"led", TextList(record.led)},
+                                {"prefixes", TextList(record.prefixes)},
                                 {"expected", record.expected},
                                 {"whole", record.whole}});
   if (record.sweep) item.Set("sweep", Value::Binary(record.sweep->Encode()));
@@ -294,6 +306,7 @@ absl::Status Records::SaveFingerprint(const std::string& name, const MappingReco
       .Set("facts", FactList(record.fingerprint))
       .Set("tolerated", TextList(record.tolerated))
       .Set("led", TextList(record.led))
+      .Set("prefixes", TextList(record.prefixes))
       .Set("space", record.space);
   return Outcome(
       client_->Update(KeyOf(MappingName(name)), update, Attr("run") == record.run).Wait(),
@@ -320,6 +333,7 @@ absl::Status Records::Finish(const std::string& name, const MappingRecord& recor
                               client::Update()
                                   .Set("state", kStates[1])
                                   .Set("led", TextList(record.led))
+                                  .Set("prefixes", TextList(record.prefixes))
                                   .Set("whole", true)
                                   .Remove("repair")
                                   .Remove("sweep")

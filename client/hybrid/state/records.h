@@ -3,13 +3,13 @@
 // aside.
 //
 //   PAIR                   {system: S, timeline: N, generation: N, confirmed: S, owner: S,
-//                           modes: N, witness: S, reach: N}
+//                           modes: N, witness: S, reach: N, ahead: N, except: L of S}
 //   PAIR/lease             client/primitives/lease.h
 //   PAIR/mapping/NAME      {run: S, state: S, generation: N, shape: S, shape_at: N, begun: N,
 //                           last: L of S, rows: N, expected: N, sweep: B, partitions: L of S,
 //                           space: N, labels: L of S, led: L of S, reason: S, whole: BOOL,
 //                           verified: N, differences: N, drifted: BOOL, facts: L of S,
-//                           tolerated: L of S, cause: S, repair: S}
+//                           tolerated: L of S, cause: S, repair: S, prefixes: L of S}
 //   PAIR/aside/NAME/ROW    {mapping: S, row: S, position: B, reason: S}
 //   PAIR/status            bulletin.h
 //   PAIR/verify/NAME       verify/round.h
@@ -52,6 +52,14 @@ struct Witness {
   bool operator==(const Witness&) const = default;
 };
 
+// While some mappings hold the confirmed position back, all others have everything up to here.
+struct Ahead {
+  static constexpr size_t kExceptLimit = 100;
+  Lsn position = 0;
+  std::vector<std::string> except;
+  bool operator==(const Ahead&) const = default;
+};
+
 struct PairRecord {
   std::string system;  // With `timeline`, it identifies PostgreSQL's history.
   uint32_t timeline = 0;
@@ -60,6 +68,9 @@ struct PairRecord {
   uint64_t modes = 0;       // The revision of the modes that the owner runs with.
   std::optional<Witness> witness;
   Lsn reach = 0;  // The position of the latest snapshot from which rows were written.
+  Ahead ahead = {};
+
+  Lsn ServedFor(const std::string& mapping) const;
 };
 
 // The state of the catalogue under which a mapping's items were made (fingerprint.h).
@@ -93,6 +104,8 @@ struct MappingRecord {
   // once if the mapping is live.
   std::optional<Position> sweep;
   std::vector<std::string> led;  // Attributes that it may have written, also under older rules.
+  // The parts of every key that it may have written begin with these texts. Empty: unknown.
+  std::vector<std::string> prefixes;
   std::vector<std::string> tolerated;  // Hazard::doubt of those that it had from the beginning.
   std::string cause;                   // Why it is stopped: a name of postgres/hazards.h,
   std::string reason;                  // and in words.
@@ -131,7 +144,7 @@ class Records {
   // Refused with CONDITION_FAILED: another daemon owns the pair, or the record has lost the
   // position `before`, which this stream has saved. With 0 it has saved none.
   client::Operation<client::WriteAnswer> SaveConfirmed(Lsn before, Lsn confirmed,
-                                                       const Witness& witness,
+                                                       const Witness& witness, const Ahead& ahead,
                                                        const std::string& owner);
   // Call it before rows of a snapshot are written. After a failover it tells whether Fastpath may
   // have rows that the new primary lacks.

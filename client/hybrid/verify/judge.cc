@@ -288,7 +288,7 @@ absl::Status VerifyJudge::WaitUntilServed(Lsn position) {
       return absl::FailedPreconditionError(
           "PostgreSQL's history began anew for the pair meanwhile: verify it again");
     }
-    const Lsn served = (*pair)->confirmed;
+    const Lsn served = (*pair)->ServedFor(binding_->name());
     if (Covers(served, position)) return absl::OkStatus();
     const auto now = Clock::now();
     if (served != last) moved_at = now;

@@ -2,6 +2,7 @@
 
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "client/hybrid/postgres/texts.h"
@@ -10,11 +11,11 @@
 namespace fastpath::hybrid {
 namespace {
 
+constexpr size_t kSeedThreads = 4;
 constexpr size_t kSeedBatchItems = 250;
 constexpr int kSeedChangesLimit = 3;   // Then the item's version is locked.
 constexpr int kSeedRefusalsLimit = 2;  // The first may come from an old description of the table.
 constexpr std::chrono::milliseconds kPauseWhileUnseen{5};
-constexpr std::chrono::milliseconds kPauseAfterSeedError{200};
 constexpr std::chrono::seconds kLogSeedErrorsEvery{10};
 constexpr std::chrono::seconds kSeedTableAgeLimit{10};
 
@@ -32,9 +33,9 @@ Seeder::Seeder(const PairConfig& config, client::Client& client)
     : client_(client),
       options_{.url = config.postgres.url,
                .password_file = config.postgres.password_file,
-               .stop_token = stop_.get_token()} {
+               .stop_token = stop_.get_token()},
+      turns_({kSeedThreads, kSeedBatchItems}, stop_, std::bind_front(&Seeder::Serve, this)) {
   Use(config.mappings);
-  worker_.Start([this](const std::stop_token& stop) { Run(stop); });
 }
 
 void Seeder::Use(const std::vector<Mapping>& mappings) {
@@ -45,63 +46,42 @@ void Seeder::Use(const std::vector<Mapping>& mappings) {
   }
 }
 
-bool Seeder::Wants(const std::string& mapping) {
+Seeder::MappingPtr Seeder::Find(const std::string& mapping) {
   std::lock_guard lock(mutex_);
-  return mappings_.contains(mapping);
+  const auto found = mappings_.find(mapping);
+  return found == mappings_.end() ? nullptr : found->second;
 }
+
+bool Seeder::Wants(const std::string& mapping) { return Find(mapping) != nullptr; }
 
 void Seeder::Add(Request request) {
-  {
-    std::lock_guard lock(mutex_);
-    jobs_.push_back({std::move(request), stream_});
-  }
-  changed_.notify_one();
+  const std::string mapping = request.mapping;
+  turns_.Add(mapping, {std::move(request)});
 }
 
-void Seeder::GiveUp() {
-  std::lock_guard lock(mutex_);
-  ++stream_;
-}
-
-void Seeder::Run(const std::stop_token& stop) {
-  std::unique_lock lock(mutex_);
-  while (WaitForWork(changed_, lock, stop, [&] { return !jobs_.empty(); })) {
-    Batch batch = TakeLocked();
-    lock.unlock();
-    const std::chrono::milliseconds pause = Serve(batch);
-    lock.lock();
-    for (Job& job : batch.jobs) jobs_.push_back(std::move(job));
-    changed_.wait_for(lock, stop, pause, [] { return false; });
-  }
-}
-
-// Takes the first job, and later ones that can be served with it.
-Seeder::Batch Seeder::TakeLocked() {
-  Batch batch;
-  std::deque<Job> others;
-  for (; !jobs_.empty() && batch.jobs.size() < kSeedBatchItems; jobs_.pop_front()) {
-    Job& job = jobs_.front();
-    const auto found = mappings_.find(job.request.mapping);
-    const bool given_up = job.request.cause.transaction != 0 && job.stream != stream_;
-    const MappingPtr mapping = given_up || found == mappings_.end() ? nullptr : found->second;
-    const SeedGuard guard =
-        job.changes < kSeedChangesLimit ? SeedGuard::kItemVersion : SeedGuard::kLock;
-    if (batch.jobs.empty()) batch = {mapping, guard, {}};
-    if (mapping == batch.mapping && guard == batch.guard) {
-      batch.jobs.push_back(std::move(job));
+// Serves the first job, and later ones with the same guard.
+void Seeder::Serve(Connection& connection, Jobs::Turn& turn) {
+  const auto guard_of = [](const Job& job) {
+    return job.changes < kSeedChangesLimit ? SeedGuard::kItemVersion : SeedGuard::kLock;
+  };
+  const MappingPtr mapping = Find(turn.mapping);
+  const SeedGuard guard = guard_of(turn.jobs.front());
+  std::vector<Job> tried;
+  for (Job& job : std::exchange(turn.jobs, {})) {
+    if (mapping == nullptr || job.request.drop.stop_requested()) {
+      job.request.done(absl::OkStatus());
     } else {
-      others.push_back(std::move(job));
+      (guard_of(job) == guard ? tried : turn.jobs).push_back(std::move(job));
     }
   }
-  for (; !others.empty(); others.pop_back()) jobs_.push_front(std::move(others.back()));
-  return batch;
-}
-
-std::chrono::milliseconds Seeder::Serve(Batch& batch) {
-  const absl::StatusOr<std::vector<SeedOutcome>> outcomes =
-      batch.mapping == nullptr ? std::vector<SeedOutcome>(batch.jobs.size()) : Try(batch);
-  if (!outcomes.ok()) return Fail(batch, outcomes.status()), kPauseAfterSeedError;
-  std::vector<Job> tried = std::exchange(batch.jobs, {});
+  if (tried.empty()) return;
+  const absl::StatusOr<std::vector<SeedOutcome>> outcomes = Try(connection, mapping, guard, tried);
+  if (!outcomes.ok()) {
+    connection = {};
+    turn.failed = true;
+    turn.later = std::move(tried);
+    return Fail(turn.later, outcomes.status());
+  }
   size_t unseen = 0;
   for (size_t i = 0; i < tried.size(); ++i) {
     const SeedOutcome& outcome = (*outcomes)[i];
@@ -111,44 +91,47 @@ std::chrono::milliseconds Seeder::Serve(Batch& batch) {
     }
     if (outcome.kind == SeedOutcome::Kind::kUnseen) ++unseen;
     if (outcome.kind == SeedOutcome::Kind::kChanged) ++tried[i].changes;
-    batch.jobs.push_back(std::move(tried[i]));
+    turn.later.push_back(std::move(tried[i]));
   }
-  return unseen == tried.size() ? kPauseWhileUnseen : std::chrono::milliseconds(0);
+  if (unseen == tried.size()) turn.due = Clock::now() + kPauseWhileUnseen;
 }
 
-absl::StatusOr<std::vector<SeedOutcome>> Seeder::Try(const Batch& batch) {
-  if (!postgres_) {
-    absl::StatusOr<Postgres> postgres = ConnectForWriting(options_);
-    if (!postgres.ok()) return absl::UnavailableError(postgres.status().message());
-    postgres_.emplace(*std::move(postgres));
+absl::StatusOr<std::vector<SeedOutcome>> Seeder::Try(Connection& connection,
+                                                     const MappingPtr& mapping, SeedGuard guard,
+                                                     const std::vector<Job>& jobs) {
+  auto& [postgres, tables] = connection;
+  // After a refusal, every thread's description of the table may be old.
+  if (std::ranges::any_of(jobs, &Job::refusals)) tables.erase(mapping->name);
+  if (!postgres) {
+    absl::StatusOr<Postgres> made = ConnectForWriting(options_);
+    if (!made.ok()) return absl::UnavailableError(made.status().message());
+    postgres.emplace(*std::move(made));
   }
   const Clock::time_point now = Clock::now();
-  const std::string& name = batch.mapping->name;
-  auto known = tables_.find(name);
-  if (known == tables_.end() || known->second.mapping != batch.mapping ||
+  const std::string& name = mapping->name;
+  auto known = tables.find(name);
+  if (known == tables.end() || known->second.mapping != mapping ||
       now - known->second.read > kSeedTableAgeLimit) {
-    absl::StatusOr<EntityTable> table = EntityTable::Read(*postgres_, *batch.mapping);
+    absl::StatusOr<EntityTable> table = EntityTable::Read(*postgres, *mapping);
     if (!table.ok()) return table.status();
-    tables_.erase(name);
-    known = tables_.emplace(name, Known{batch.mapping, {*std::move(table)}, now}).first;
+    tables.erase(name);
+    known = tables.emplace(name, Known{mapping, {*std::move(table)}, now}).first;
   }
   std::vector<const Request*> requests;
-  for (const Job& job : batch.jobs) requests.push_back(&job.request);
-  return SeedItems(client_, *postgres_, known->second.table, batch.guard, requests);
+  for (const Job& job : jobs) requests.push_back(&job.request);
+  return SeedItems(client_, *postgres, known->second.table, guard, requests);
 }
 
-void Seeder::Fail(Batch& batch, const absl::Status& error) {
-  postgres_.reset();
-  tables_.clear();
+void Seeder::Fail(std::vector<Job>& jobs, const absl::Status& error) {
   if (stop_.stop_requested() || absl::IsAborted(error)) return;
-  if (Clock::now() - logged_ >= kLogSeedErrorsEvery) {
+  if (std::lock_guard lock(mutex_); Clock::now() - logged_ >= kLogSeedErrorsEvery) {
     logged_ = Clock::now();
-    spdlog::error("seeds_wait mapping={} reason=\"{}\"", batch.mapping->name, Words(error));
+    spdlog::error("seeds_wait mapping={} reason=\"{}\"", jobs[0].request.mapping, Words(error));
   }
   if (!KeepsRowsUnread(error)) return;
-  for (Job& job : std::exchange(batch.jobs, {})) {
+  for (Job& job : std::exchange(jobs, {})) {
     if (++job.refusals < kSeedRefusalsLimit) {
-      batch.jobs.push_back(std::move(job));
+      jobs.push_back(std::move(job));
     } else {  // No later change would remove the note of a deleted row.
       job.request.done(job.request.gone ? absl::OkStatus() : error);
     }

@@ -1,7 +1,7 @@
 # The pair with PostgreSQL while it runs: its pure pieces, and the whole with real servers.
 fastpath_test_program(hybrid_tests 0 fastpath_pair client_test_server)
 foreach(suite pieces progress start compare wait http position pgoutput values pair_config mapping
-              write_mappings join_query join_plan work backlog)
+              write_mappings join_query join_plan work backlog turns)
   fastpath_test(hybrid_${suite} ${suite}_test.cc)
 endforeach()
 
@@ -27,7 +27,7 @@ set(here ${CMAKE_CURRENT_SOURCE_DIR})
 foreach(suite pair failures first_day verify joins modes write_behind write_behind_kills reports)
   pair_suite(hybrid_${suite} pairs ${python} ${here}/${suite}_test.py)
 endforeach()
-foreach(suite catalogue servers operating silence set_aside seeds verify_rounds give_way regions)
+foreach(suite catalogue servers operating silence set_aside seeds verify_rounds give_way neighbours regions)
   pair_suite(hybrid_${suite} more_pairs ${python} ${here}/${suite}_test.py)
 endforeach()
 pair_suite(hybrid_deleted_rows pairs ${python} ${here}/deleted_rows_test.py)

@@ -7,6 +7,9 @@
 #include <random>
 #include <vector>
 
+#include "client/hybrid/daemon/overflow.h"
+#include "client/hybrid/projector/health.h"
+
 namespace fastpath::hybrid {
 namespace {
 
@@ -93,6 +96,71 @@ TEST(Progress, MemoryIsThatOfUnwrittenTransactions) {
   EXPECT_EQ(progress.entries(), 1u);
   progress.Written(first);
   EXPECT_EQ(progress.confirmed(), 10'000u);
+}
+
+TEST(Progress, ALateMappingHoldsBackOnlyItselfAndTheAcknowledgement) {
+  Progress progress;
+  progress.Keepalive(5);
+  const auto stuck = progress.Begin();
+  progress.Sent(stuck, "late", Progress::kBacklogLimitBytes);
+  progress.Commit(10);
+  for (Lsn end = 11; end <= 1000; ++end) {
+    const auto ticket = progress.Begin();
+    progress.Sent(ticket, "quick", 1);
+    progress.Commit(end);
+    ASSERT_EQ(progress.Behind("quick"), end - 1);
+    progress.Written(ticket, "quick", 1);
+  }
+  EXPECT_EQ(progress.entries(), 1u);
+  EXPECT_EQ(progress.Behind("quick"), std::nullopt);
+  EXPECT_EQ(progress.Behind("late"), 5u);
+  EXPECT_EQ(progress.confirmed(), 5u);
+  EXPECT_TRUE(progress.InTheWayOf("late"));
+  EXPECT_FALSE(progress.InTheWayOf("quick"));
+
+  progress.Forget("late");
+  progress.Sent(progress.Begin(), "late", 1);
+  progress.Commit(2000);
+  progress.Written(stuck, "late", Progress::kBacklogLimitBytes);
+  EXPECT_EQ(progress.confirmed(), 1000u);
+  EXPECT_FALSE(progress.InTheWayOf("late"));
+}
+
+TEST(Progress, TheLargestBacklogAnswersForTheirSum) {
+  Progress progress;
+  const auto ticket = progress.Begin();
+  for (const char* name : {"a", "b", "c"})
+    progress.Sent(ticket, name, Progress::kAllBacklogsLimitBytes / 3);
+  progress.Sent(ticket, "b", 10);
+  EXPECT_EQ(progress.InTheWayOf("other").value().mapping, "b");
+}
+
+// The stream waits for a minute. In each second it gains `gained_us` of commits.
+bool OverflowsInAMinute(int64_t gained_us, uint64_t written, uint64_t rows, bool excused = false) {
+  Overflow overflow;
+  for (int i = 1; i <= 60; ++i) {
+    overflow.Look(Overflow::Clock::time_point(std::chrono::seconds(i)), i * written, excused);
+    if (overflow.Delays({std::chrono::seconds(1), i * gained_us, rows})) return true;
+  }
+  return false;
+}
+
+TEST(Progress, OnlyAMappingThatMakesTheLagGrowOverflows) {
+  EXPECT_TRUE(OverflowsInAMinute(500'000, 5000, 1));
+  EXPECT_FALSE(OverflowsInAMinute(1'500'000, 5000, 1)) << "the stream catches up";
+  EXPECT_FALSE(OverflowsInAMinute(0, 0, 1, /*excused=*/true));
+  EXPECT_FALSE(OverflowsInAMinute(0, 5000, Overflow::kGiantRows));
+  EXPECT_TRUE(OverflowsInAMinute(0, 50, Overflow::kGiantRows));
+}
+
+TEST(Progress, AMappingFarBehindIsNotHealthy) {
+  Counters counters;
+  counters.active = counters.streaming = true;
+  const int64_t now_us = counters.heard_us = 2 * kFarBehindUs;
+  counters.lags.Set({{"orders", kFarBehindUs}});
+  EXPECT_TRUE(HealthOf(counters, now_us - 1).well);
+  EXPECT_FALSE(HealthOf(counters, now_us).well);
+  EXPECT_TRUE(HealthOf(counters, now_us).alive);
 }
 
 // Compares with the definition: everything that ends before the confirmed position is written.

@@ -116,6 +116,19 @@ TEST_F(WaitRoomTest, AnswersOnceThePositionIsServed) {
   EXPECT_THAT(Answer(Ask(std::string(kLong) + "0/200")), StartsWith("200 "));  // At once.
 }
 
+TEST_F(WaitRoomTest, ALateMappingNeitherHoldsUpNorCrowdsOutAnother) {
+  room_->Behind("orders", 0x100);
+  room_->Reach(0x300);
+  std::vector<Asked> late;
+  while (late.size() < WaitRoom::kLimit)
+    late.push_back(Ask(std::string(kLong) + "0/200&mapping=orders"));
+  EXPECT_THAT(Answer(Ask("/wait?position=0/200&mapping=users")), StartsWith("200 "));
+  EXPECT_THAT(Answer(late.back()), StartsWith("503 "));
+  EXPECT_TRUE(Waits(late.front()));
+  room_->Behind("orders", std::nullopt);
+  EXPECT_THAT(Answer(late.front()), StartsWith("200 "));
+}
+
 TEST_F(WaitRoomTest, SaysHowFarItIsWhenTheTimeIsOver) {
   room_->Reach(0x100);
   const std::string answer = Answer(Ask("/wait?position=0/200&timeout_ms=0"));

@@ -1,0 +1,172 @@
+"""Trouble or load of one mapping delays no other. FASTPATH_TENANTS sets the number of mappings that share a table."""
+
+import os
+import signal
+
+import both_stores
+import pair
+import served
+
+SEEDS = 'write_behind = { name = "name" }\nseed_drafts = true'
+CARDS = "SELECT g.id, g.price, a.name FROM public.$t g JOIN public.$t_accounts a ON a.id = g.id"
+
+
+def query(name, sql):
+    return f'[[mapping]]\nname = "{name}"\nkey = {{ id = "{{id}}" }}\nquery = "{sql}"\n'
+
+
+def tenant(number, table=None):
+    return (f'[[mapping]]\nname = "t{number}"\nfrom = "{table or f"t{number}.goods"}"\ninto = "$t"\n'
+            f'key = {{ pk = "t{number}#{{id}}" }}\n')
+
+
+class Neighbours(served.Case):
+    def beside(self, mappings, near=None):
+        self.goods(table="$t_near")
+        self.follow(mappings + (near or query("$t_near", "SELECT n.id, n.name, n.price FROM public.$t_near n")))
+        self.assert_equal("$t_near")
+
+    def assert_neighbour_goes_on(self):
+        self.sql("INSERT INTO $t_near SELECT max(id) + 1, 'new', 0 FROM $t_near")
+        self.assert_equal("$t_near")
+
+    def behind_the_daemons_back(self, sql, lock):
+        self.daemon.signal(signal.SIGSTOP)
+        self.sql(sql)
+        session = self.session(lock)
+        self.daemon.signal(signal.SIGCONT)
+        return session
+
+    def test_a_locked_query_waits_alone(self):
+        self.goods()
+        self.goods(table="$t_accounts")
+        self.beside(query("$t", CARDS))
+        copy = self.state()["copy"]
+        lock = self.session("LOCK $t_accounts")
+        self.sql("UPDATE $t SET price = 77")
+        self.assert_neighbour_goes_on()
+        self.assertEqual(self.ask(timeout_ms=100), 504)
+        position = self.sql("SELECT pg_current_wal_lsn()")
+        self.assertEqual(self.get(f"/wait?position={position}&timeout_ms=100")[0], 504)
+        pair.eventually("status tells the two apart", lambda: (self.state("$t_near")["lag_ms"] or 0) + 500 < (self.state()["lag_ms"] or 0))
+        pair.eventually("status tells why", lambda: "lock" in str(self.state()["last_error"]).replace(self.name, ""))
+        self.daemon.kill()  # The waiting change must not have been acknowledged.
+        self.daemon.start()
+        self.assert_neighbour_goes_on()
+        self.assertEqual(self.ask(timeout_ms=100), 504)
+        lock.communicate()
+        self.assert_equal(rows=f"({CARDS})")
+        self.assertEqual(self.state()["copy"], copy)
+
+    def test_locked_seeds_wait_alone(self):
+        self.goods()
+        self.beside(served.mapping("$t", more=SEEDS), served.mapping("$t_near", more=SEEDS))
+        lock = self.behind_the_daemons_back("INSERT INTO $t SELECT i, 'new', 0 FROM generate_series(6, 2500) i", "LOCK $t")
+        self.assert_neighbour_goes_on()
+        self.assertEqual(self.ask(timeout_ms=100), 504)
+        lock.communicate()
+        self.assert_equal()
+
+    def test_an_overflow_is_copied_again(self):
+        self.goods()
+        self.beside(served.mapping("$t", more=SEEDS + "\natomic = true"))
+        self.assertTrue(self.state()["atomic"])
+        lock = self.behind_the_daemons_back("""INSERT INTO $t VALUES (6, 'new', 0);
+            DO $$ BEGIN FOR i IN 1..900 LOOP
+                INSERT INTO $t SELECT 1000 * i + n, 'brief', 0 FROM generate_series(1, 30) n; COMMIT;
+                DELETE FROM $t WHERE id > 6; COMMIT;
+                IF i = 20 THEN DELETE FROM $t WHERE id = 2; UPDATE $t SET price = 77; COMMIT; END IF;
+            END LOOP; END $$""", "LOCK $t")
+        self.assert_neighbour_goes_on()
+        state = self.state()
+        self.assertEqual((state["state"], state["reason"], state["atomic"]), ("repairing", "its backlog of changes has overflowed", False))
+        self.assertIn("NOT ATOMIC", self.daemon.run("status").stdout)
+        self.assertEqual((self.get("/healthz")[0], self.metric("mappings_not_atomic")), (503, 1))
+        lock.communicate()
+        self.assert_equal()
+        self.assertEqual((self.state()["atomic"], self.daemon.count("follows_stream")), (True, 1))
+
+    def test_a_failing_query_waits_alone(self):
+        self.goods()
+        self.sql("""CREATE FUNCTION public.picky(n int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS
+            $$ BEGIN IF n = 77 THEN RAISE out_of_memory; END IF; RETURN n; END $$""")
+        self.beside(query("$t", "SELECT g.id, g.name, public.picky(g.price) AS price FROM public.$t g"))
+        self.sql("UPDATE $t SET price = 77")
+        self.assert_neighbour_goes_on()
+        self.assertEqual(self.ask(timeout_ms=100), 504)
+        self.world.fastpath.do("item", "delete", self.name + "_near", "--key", "1")
+        self.daemon.do("verify", "--repair", self.name + "_near")
+        self.server.stop()  # It waits until the stream has ended.
+        self.server.start()
+        self.assert_neighbour_goes_on()
+        self.sql("UPDATE $t SET price = 78")
+        self.assert_equal()
+
+    def test_a_copy_splits_no_transfer(self):
+        self.goods(rows=2)
+        self.follow(served.mapping("$t", more="atomic = true"))
+        before, copied = self.world.fastpath.items(self.name), self.metric("rows_copied_total")
+        sender = int(self.sql("SELECT active_pid FROM pg_replication_slots WHERE slot_name = '$t'"))
+        os.kill(sender, signal.SIGSTOP)
+        try:
+            self.sql("UPDATE $t SET price = 3 - price")
+            self.daemon.do("backfill", "--no-wait", self.name)
+            record = ("item", "get", "fastpath_pair", "--key", f'"{self.name}/mapping/{self.name}"')
+            pair.eventually("the copy has its snapshot", lambda: "begun" in self.world.fastpath.run(*record).stdout)
+            self.assertEqual(self.ask(timeout_ms=300), 504)
+            self.assertEqual((self.world.fastpath.items(self.name), self.metric("rows_copied_total")), (before, copied))
+            self.assertTrue(self.state()["atomic"])
+        finally:
+            os.kill(sender, signal.SIGCONT)
+        pair.eventually("the copy ends", lambda: self.state()["state"] == "live")
+        self.assert_equal()
+
+    def test_the_pair_spends_no_budget(self):
+        self.goods(rows=500)
+        self.follow(served.mapping("$t", more=SEEDS))
+        for table in (self.name, "fastpath_pair"):
+            self.world.fastpath.do("table", "update", table, "--read-units", "1", "--write-units", "1", "--enforce", "on")
+            self.addCleanup(self.world.fastpath.do, "table", "update", table, "--enforce", "off")
+        table = both_stores.dynamodb(self.world.fastpath).Table(self.name)
+        pair.eventually("users are throttled", lambda: both_stores.refusal(table.get_item, Key={"id": 1}, ConsistentRead=True))
+        self.sql("UPDATE $t SET price = 77")
+        self.assertEqual(self.wait(), 200)
+        self.daemon.do("backfill", self.name)
+        pair.eventually("no debt is left", lambda: not both_stores.refusal(table.get_item, Key={"id": 1}))
+
+    def test_tenants_share_a_table(self):
+        count = int(os.environ.get("FASTPATH_TENANTS", "103"))
+        self.sql("".join(f"CREATE SCHEMA t{i}; CREATE TABLE t{i}.goods (id int PRIMARY KEY, n int);"
+                         f"INSERT INTO t{i}.goods VALUES (1, 1), (2, 2);" for i in range(count)))
+        self.configure("".join(map(tenant, range(count))))
+        self.daemon.do("check")
+        self.daemon.start()
+        self.await_all()
+        self.sql("".join(f"TRUNCATE t{i}.goods; INSERT INTO t{i}.goods VALUES (3, 3);" for i in range(count)))
+        self.await_all()
+        self.assertLessEqual(self.metric("items_swept_total"), 6 * count)
+        self.sql("ALTER TABLE t1.goods DROP n")
+        self.await_all()
+        self.edit('"t0#', '"moved#')
+        pair.eventually("the file is taken", lambda: self.daemon.said("file_taken"))
+        self.await_all()
+        items = [{"pk": "moved#3", "id": 3, "n": 3}, {"pk": "t1#3", "id": 3}]
+        items += [{"pk": f"t{i}#3", "id": 3, "n": 3} for i in range(2, count)]
+        self.assertEqual(self.world.fastpath.items(self.name), pair.normal(items))
+
+    def await_all(self):
+        position = self.sql("SELECT pg_current_wal_insert_lsn()")
+        pair.eventually("all mappings are served", lambda: self.get(f"/wait?position={position}&catalogue=1")[0] == 200)
+
+    def test_check_knows_shared_limits(self):
+        self.goods()
+        self.configure("".join(tenant(i, "public.$t") for i in range(2001)))
+        self.assert_refused("2001 mappings write the table")
+        for side in "ab":
+            self.sql(f"CREATE TABLE $t_{side} (id int PRIMARY KEY, {', '.join(f'{side}{i} int' for i in range(600))})")
+        self.configure("".join(tenant(side, f"public.$t_{side}") + "protect = true\n" for side in "ab"))
+        self.assertIn("cannot protect", self.daemon.run("check").stdout)
+
+
+if __name__ == "__main__":
+    served.main()
