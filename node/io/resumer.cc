@@ -9,9 +9,9 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "client/backup/fillings.h"
+#include "client/backup/job_warnings.h"
 #include "client/client.h"
 #include "node/gateway/backups/callers_cluster.h"
-#include "node/gateway/backups/job_warnings.h"
 #include "node/gateway/backups/resume.h"
 #include "node/io/resources.h"
 #include "node/node.h"
@@ -137,8 +137,8 @@ void WarnOfBackupJobs(const Node& node, Clock& clock, std::vector<std::string>& 
   for (const Filling& filling : client::backup::FillingsIn(memos.Read(all))) {
     add(WarningOf(filling, map, clock.Wall()));
   }
-  const api::Memo& others = memos.Get(gateway::backups::kJobWarningsMemo);
-  std::ranges::for_each(gateway::backups::JobWarningsIn(others, map, clock.Wall()), add);
+  const api::Memo& others = memos.Get(client::backup::kJobWarningsMemo);
+  std::ranges::for_each(client::backup::JobWarningsIn(others, map, clock.Wall()), add);
   if (failed <= kShownJobWarningsLimit) return;
   warnings.push_back(absl::StrCat("reports ", failed - kShownJobWarningsLimit,
                                   " more failed backups, restores, exports or imports"));

@@ -9,9 +9,9 @@
 #include "client/backup/archive/place.h"
 #include "client/backup/export_listing.h"
 #include "client/backup/fillings.h"
+#include "client/backup/job_warnings.h"
 #include "client/backup/parallel.h"
 #include "node/gateway/backups/buckets.h"
-#include "node/gateway/backups/job_warnings.h"
 #include "node/gateway/backups/restores.h"
 #include "node/gateway/table_results.h"
 #include "partition/model/encoded.h"
@@ -195,13 +195,14 @@ absl::Status Jobs::CheckPlace() const {
 
 void Jobs::Warn(const std::string& table, const std::string& what) const {
   const std::string subject = SubjectOfJob(kind_, table);
-  if (what.empty()) return SetJobWarning(task_.cluster, subject, "");
+  if (what.empty()) return backup::SetJobWarning(task_.cluster, subject, "");
   const std::string text = absl::StrCat(subject, " ", what);
-  if (kind_ == "Import") return SetJobWarning(task_.cluster, subject, text);
+  if (kind_ == "Import") return backup::SetJobWarning(task_.cluster, subject, text);
   const absl::StatusOr<api::Map> map = task_.cluster.LeadersMap(0);
   if (!map.ok()) return;
   const auto found = std::ranges::find(map->tables(), table, &api::Table::name);
-  if (found != map->tables().end()) SetJobWarning(task_.cluster, subject, text, found->space());
+  if (found != map->tables().end())
+    backup::SetJobWarning(task_.cluster, subject, text, found->space());
 }
 
 Refusal Jobs::RefuseAndWarn(const Job& job, const absl::Status& status) const {
@@ -258,12 +259,12 @@ absl::StatusOr<std::vector<Job>> Jobs::ReadMany(
   if (!status.ok() && jobs.size() < limit) return status;
   const std::string listing = absl::StrCat("List", kind_, "s");
   if (skipped > 0) {
-    SetJobWarning(
+    backup::SetJobWarning(
         task_.cluster, listing,
         absl::StrCat(listing, " leaves out ", skipped, " of its records: ", unreadable.message(),
                      ". Make the file readable, or remove its folder"));
   } else if (all && status.ok()) {
-    SetJobWarning(task_.cluster, listing, "");
+    backup::SetJobWarning(task_.cluster, listing, "");
   }
   // The node has probably lost its right to read. An empty list would mislead.
   if (all && skipped > 1 && skipped == ids.size()) return unreadable;
@@ -353,7 +354,8 @@ Refusal Jobs::Run(const std::string& table, Describe describe, const Work& work)
     describe(task_, *this, job);
     return std::nullopt;
   }
-  std::optional<WarningIfStopped> running;  // An import needs none, since a node resumes it.
+  std::optional<backup::WarningIfStopped>
+      running;  // An import needs none, since a node resumes it.
   absl::Status status = work(job, [&] {
     Save(job).IgnoreError();  // It is saved again at its end.
     if (kind_ != "Import") {

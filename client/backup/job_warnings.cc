@@ -1,4 +1,4 @@
-#include "node/gateway/backups/job_warnings.h"
+#include "client/backup/job_warnings.h"
 
 #include <algorithm>
 #include <utility>
@@ -9,18 +9,17 @@
 #include "client/backup/heartbeat.h"
 #include "client/backup/memos.h"
 
-namespace fastpath::node::gateway::backups {
+namespace fastpath::client::backup {
 namespace {
 
-using client::backup::JobWarnings;
 using JobWarning = JobWarnings::Warning;
 
 constexpr int kJobWarningsLimit = 40;
 constexpr size_t kJobWarningLimitBytes = 1000;
 constexpr int kJobWarningTries = 32;
 constexpr std::chrono::seconds kJobHeartbeat{3};
-constexpr int64_t kJobSilenceLimit_us = 15 * client::backup::kSecond_us;
-constexpr int64_t kJobWarningLife_us = 24 * 3600 * client::backup::kSecond_us;
+constexpr int64_t kJobSilenceLimit_us = 15 * kSecond_us;
+constexpr int64_t kJobWarningLife_us = 24 * 3600 * kSecond_us;
 constexpr int64_t kTableWarningLife_us = 8 * kJobWarningLife_us;  // Some jobs are weekly.
 
 JobWarnings ParseJobWarnings(const api::Memo& memo) {
@@ -33,17 +32,17 @@ JobWarning NewJobWarning(const std::string& subject, const std::string& text, ui
                          int64_t now) {
   JobWarning warning;
   warning.set_subject(subject);
-  warning.set_text(client::backup::AsUtf8(text.substr(0, kJobWarningLimitBytes)));
+  warning.set_text(AsUtf8(text.substr(0, kJobWarningLimitBytes)));
   warning.set_space(space);
   warning.set_until(now + (space != 0 ? kTableWarningLife_us : kJobWarningLife_us));
   return warning;
 }
 
 // Removes the warnings that are `outdated`, and adds `added` if it has a text.
-void ReplaceJobWarnings(client::backup::Cluster& cluster, const JobWarning& added,
+void ReplaceJobWarnings(Cluster& cluster, const JobWarning& added,
                         absl::FunctionRef<bool(const JobWarning&)> outdated) {
   for (int tries = 0; tries < kJobWarningTries; ++tries) {
-    const auto memos = client::backup::ReadMemos(cluster, {kJobWarningsMemo});
+    const auto memos = ReadMemos(cluster, {kJobWarningsMemo});
     if (!memos.ok()) return;
     api::Memo memo = memos->memos().empty() ? api::Memo() : memos->memos(0);
     const JobWarnings before = ParseJobWarnings(memo);
@@ -56,21 +55,21 @@ void ReplaceJobWarnings(client::backup::Cluster& cluster, const JobWarning& adde
     if (after.SerializeAsString() == memo.value()) return;
     memo.set_name(kJobWarningsMemo);
     memo.set_value(after.SerializeAsString());
-    if (!absl::IsAborted(client::backup::SetMemo(cluster, memo))) return;
+    if (!absl::IsAborted(SetMemo(cluster, memo))) return;
   }
 }
 
 }  // namespace
 
 // This also removes the warnings of the subject's running jobs, which put them back.
-void SetJobWarning(client::backup::Cluster& cluster, const std::string& subject,
-                   const std::string& text, uint32_t space) {
+void SetJobWarning(Cluster& cluster, const std::string& subject, const std::string& text,
+                   uint32_t space) {
   ReplaceJobWarnings(cluster, NewJobWarning(subject, text, space, cluster.Wall()),
                      [&](const JobWarning& each) { return each.subject() == subject; });
 }
 
-WarningIfStopped::WarningIfStopped(client::backup::Cluster& cluster, std::string job,
-                                   const std::string& subject, uint32_t space)
+WarningIfStopped::WarningIfStopped(Cluster& cluster, std::string job, const std::string& subject,
+                                   uint32_t space)
     : cluster_(cluster), job_(std::move(job)) {
   const auto renew = [this, subject, space] {
     JobWarning warning = NewJobWarning(
@@ -82,7 +81,7 @@ WarningIfStopped::WarningIfStopped(client::backup::Cluster& cluster, std::string
                        [&](const JobWarning& each) { return each.job() == job_; });
   };
   renew();
-  renewer_ = client::backup::StartHeartbeat(kJobHeartbeat, renew);
+  renewer_ = StartHeartbeat(kJobHeartbeat, renew);
 }
 
 // On a node that is stopping, the cluster takes no further call. So the warning stays.
@@ -91,8 +90,7 @@ WarningIfStopped::~WarningIfStopped() {
   ReplaceJobWarnings(cluster_, {}, [&](const JobWarning& each) { return each.job() == job_; });
 }
 
-std::vector<std::string> JobWarningsIn(const api::Memo& memo, const api::Map& map,
-                                       client::backup::Micros now) {
+std::vector<std::string> JobWarningsIn(const api::Memo& memo, const api::Map& map, Micros now) {
   std::vector<std::string> texts;
   const JobWarnings all = ParseJobWarnings(memo);
   for (const JobWarning& each : all.warnings()) {
@@ -105,4 +103,4 @@ std::vector<std::string> JobWarningsIn(const api::Memo& memo, const api::Map& ma
   return texts;
 }
 
-}  // namespace fastpath::node::gateway::backups
+}  // namespace fastpath::client::backup
