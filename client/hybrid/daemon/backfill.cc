@@ -236,7 +236,8 @@ absl::Status Backfill::CopyPage(Session& session, Page& page) {
   Postgres& postgres = *session.postgres;
   const SourceTable& table = session.table;
   std::string sql =
-      absl::StrCat("SELECT ", QuotedColumns(table.relation), " FROM ", QuotedTable(table.relation));
+      absl::StrCat(InZone(table.relation.time_zone), "SELECT ", QuotedColumns(table.relation),
+                   " FROM ", QuotedTable(table.relation));
   if (!table.key.empty()) absl::StrAppend(&sql, After(postgres, table, session.last));
   absl::Status status =
       postgres.BeginRows(sql, absl::StrCat("read the rows of ", table.QuotedName()));

@@ -389,7 +389,7 @@ absl::Status Follower::TakeRow(const RowChange& change) {
 absl::Status Follower::ReadItems(const BindingPtr& binding, const RowChange& change) {
   absl::StatusOr<std::vector<Seek>> seeks = SeeksOf(*binding->plan, binding->relation, change);
   if (!seeks.ok()) return seeks.status();
-  if (seeks->empty()) return absl::OkStatus();
+  if (!relevance_.Matters(binding, change) || seeks->empty()) return absl::OkStatus();
   if (absl::Status status = WaitForRoom(binding->name()); !status.ok()) return status;
   Projector::Done done = Sent(binding->name(), MemoryOf(*seeks));
   joins_.Add({binding, *std::move(seeks), position_, begin_.transaction, std::move(done)});

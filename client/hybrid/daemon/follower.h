@@ -26,6 +26,7 @@
 #include "client/hybrid/projector/history.h"
 #include "client/hybrid/projector/join_reader.h"
 #include "client/hybrid/projector/projector.h"
+#include "client/hybrid/projector/relevance.h"
 #include "client/hybrid/projector/slot.h"
 #include "client/hybrid/state/records.h"
 
@@ -140,6 +141,7 @@ class Follower {
   bool set_back_ = false;
   Clock::time_point begun_{};
   absl::flat_hash_map<uint32_t, Described> relations_;
+  Relevance relevance_;
   std::optional<uint32_t> just_described_;  // By the message before this one.
   ServerClock server_clock_;
   Begin begin_;

@@ -82,6 +82,7 @@ bool Mappings::Tolerates(size_t mapping, const Hazard& hazard) {
   std::lock_guard lock(mutex_);
   const MappingRecord& record = entries_[mapping].record;
   const Fingerprint& saved = record.fingerprint;
+  if (!hazard.shape.empty() && hazard.shape == saved.shape) return true;
   return (saved.facts.empty() && !saved.shape.empty()) || Has(record.tolerated, hazard.doubt);
 }
 

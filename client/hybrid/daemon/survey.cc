@@ -107,10 +107,18 @@ absl::StatusOr<bool> Survey::ProveChanged(bool retry) {
   bool proved = false;
   bool has_types = false;
   bool met_lock = false;
+  AuditVersions audited;
+  for (const Finding& finding : findings_) {
+    if (finding.proof != nullptr) audited.merge(AuditVersions(finding.proof->audit.versions));
+  }
+  const absl::StatusOr<AuditVersions> versions = ReadAuditVersions(*postgres_, audited);
+  if (!versions.ok()) return versions.status();
   for (size_t i = 0; i < mappings_.size(); ++i) {
     ProofPtr& proof = findings_[i].proof;
     Catalogue part = PartOf(catalogue_, mappings_[i]);
-    if (proof != nullptr && proof->catalogue == part && (proof->rules || !retry)) continue;
+    const bool holds =
+        proof != nullptr && proof->catalogue == part && proof->audit.HoldsAt(*versions);
+    if (holds && !(retry && proof->Unfinished())) continue;
     if (!std::exchange(has_types, true)) {
       absl::StatusOr<TypeTable> types = ReadTypes(*postgres_);
       if (!types.ok()) return types.status();

@@ -33,11 +33,15 @@ bool IsTold(const Relation& relation, const std::string& name) {
 class Planner {
  public:
   Planner(const Mapping& mapping, const std::vector<QuerySource>& sources,
-          const std::vector<Column>& results)
-      : mapping_(mapping), query_(*mapping.query), sources_(sources), results_(results) {}
+          const std::vector<Column>& results, bool wary)
+      : mapping_(mapping),
+        query_(*mapping.query),
+        sources_(sources),
+        results_(results),
+        wary_(wary) {}
 
   absl::StatusOr<JoinPlan> Make() {
-    plan_.tables.push_back({sources_[0].relation, {}, 0});
+    plan_.tables.push_back({sources_[0].relation, {}, 0, sources_[0].partitioned});
     single_.push_back(true);
     for (size_t i = 1; i < query_.tables.size(); ++i) {
       if (absl::Status bad = AddTable(i); !bad.ok()) return bad;
@@ -120,7 +124,8 @@ class Planner {
     };
     const auto parent = std::find_if(parents.begin(), parents.end(), told);
     if (parent == parents.end()) return RefuseIdentity(i, parents.begin()->second);
-    plan_.tables.push_back({sources_[i].relation, parent->second, parent->first});
+    plan_.tables.push_back(
+        {sources_[i].relation, parent->second, parent->first, sources_[i].partitioned});
     single_.push_back(IsSingle(i, equalities));
     return absl::OkStatus();
   }
@@ -157,11 +162,24 @@ class Planner {
                      ". Each partition needs the same"));
   }
 
+  // Whether the join may take values for equal that the column's unique index tells apart.
+  bool Blurs(const Place& own, const Place& other) const {
+    const auto leniency = [&](const Place& place) {
+      const auto found = sources_[place.table].lenient.find(place.column);
+      return found == sources_[place.table].lenient.end() ? "" : found->second;
+    };
+    const std::string theirs = leniency(other);
+    const std::string type = TypeOf(own.table, own.column);
+    if (theirs == "float") return type == "bigint" || type == "numeric";
+    if (theirs == "bpchar") return type == "character varying";
+    return !theirs.empty() && theirs != leniency(own);
+  }
+
   // Whether at most one row of the table joins each row of the root.
   bool IsSingle(size_t i, const std::vector<std::pair<std::string, Place>>& equalities) const {
     std::vector<std::string> fixed;
     for (const auto& [column, other] : equalities) {
-      if (single_[other.table]) fixed.push_back(column);
+      if (single_[other.table] && !(wary_ && Blurs({i, column}, other))) fixed.push_back(column);
     }
     for (const ColumnName& constant : query_.tables[i].constant) {
       const std::optional<Place> place = Find(constant, i + 1);
@@ -261,6 +279,7 @@ class Planner {
   absl::Status SetResult() {
     const Relation& root = sources_[0].relation;
     plan_.result = {root.id, root.schema, root.name, 'd', results_, query_.text};
+    if (mapping_.time_zone != "UTC") plan_.result.time_zone = mapping_.time_zone;
     std::set<std::string> names;
     for (Column& column : plan_.result.columns) {
       column.key = false;
@@ -278,6 +297,10 @@ class Planner {
         return Refuse(query_.outputs[0].place,
                       absl::StrCat("select ", Written(0, column), ", too: it names the row of ",
                                    Table(0), " that an item is made of"));
+      }
+      if (!plan_.result.time_zone.empty() && TypeOf(0, column).starts_with("tstz")) {
+        return Refuse(mapping_.place,
+                      "with a range of times in the key, time_zone must be \"UTC\"");
       }
       plan_.result.columns[*place].key = true;
       plan_.key_places.push_back(*place);
@@ -318,6 +341,7 @@ class Planner {
   const Query& query_;
   const std::vector<QuerySource>& sources_;
   const std::vector<Column>& results_;
+  const bool wary_;           // Trusts a unique index only if the join compares as it does.
   std::vector<bool> single_;  // For each table: at most one row of it joins each of the root's.
   std::vector<std::optional<Place>> origins_;  // For each column of the result.
   JoinPlan plan_;
@@ -327,7 +351,11 @@ class Planner {
 
 absl::StatusOr<JoinPlan> MakePlan(const Mapping& mapping, const std::vector<QuerySource>& sources,
                                   const std::vector<Column>& results) {
-  return Planner(mapping, sources, results).Make();
+  absl::StatusOr<JoinPlan> wary = Planner(mapping, sources, results, /*wary=*/true).Make();
+  if (wary.ok()) return wary;
+  absl::StatusOr<JoinPlan> plan = Planner(mapping, sources, results, /*wary=*/false).Make();
+  if (plan.ok()) plan->doubt = std::string(wary.status().message());
+  return plan;
 }
 
 }  // namespace fastpath::hybrid

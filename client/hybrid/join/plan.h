@@ -15,6 +15,8 @@
 #pragma once
 
 #include <cstddef>
+#include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -29,20 +31,25 @@ struct QuerySource {
   Relation relation;                             // As in the stream.
   std::vector<std::string> key;                  // Unique columns that identify a row.
   std::vector<std::string> columns;              // All, also generated ones.
-  std::vector<std::string> types;                // SQL's names for the types of relation.columns.
+  std::vector<std::string> types;                // SQL's base types of relation.columns.
   std::vector<std::vector<std::string>> unique;  // The columns of each unique index.
+  // The columns under whose `=` different values can be equal, with the collation or type.
+  std::map<std::string, std::string> lenient = {};
+  bool partitioned = false;
 };
 
 struct JoinPlan {
   struct Link {
     std::string column;
-    std::string type;     // SQL's name for it.
+    std::string type;     // In SQL, with its collation if that is nondeterministic.
     std::string parents;  // The equal column of the parent.
   };
   struct Table {
     Relation relation;
     std::vector<Link> links;  // None: it is the root.
     size_t parent = 0;        // Index of an earlier table.
+    bool partitioned = false;
+    std::optional<std::vector<std::string>> read = {};  // Nothing: any column may matter.
   };
 
   std::vector<Table> tables;     // In the order of the query. The first is the root.
@@ -50,6 +57,7 @@ struct JoinPlan {
   // Describes the query's result like a table. The mapping is bound to it.
   Relation result;
   std::vector<size_t> key_places;  // Indexes of the key's columns in `result`.
+  std::string doubt = {};          // Not empty: why the query may give several rows for one key.
 };
 
 // `sources`: one for each table of the mapping's query. `results`: the columns of its result.

@@ -8,7 +8,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "client/hybrid/join/sql.h"
+#include "client/hybrid/postgres/texts.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -29,7 +31,8 @@ bool DependsOnSession(std::string_view name) {
                      [&](const char* beginning) { return name.starts_with(beginning); });
 }
 
-// The result of each function must depend on rows only.
+// Refuses plain calls of functions whose result can change. The audit finds hidden ones, but those
+// do not stop a running mapping.
 absl::Status CheckFunctions(Postgres& postgres, const Mapping& mapping) {
   std::vector<std::string> names = {"NULL"};
   for (const FunctionCall& call : mapping.query->functions) names.push_back(SqlText(call.name));
@@ -68,15 +71,28 @@ std::string Regclass(const SourceTable& table) {
   return absl::StrCat(table.relation.id, "::pg_catalog.oid");
 }
 
+// A cast to a domain would fail for an old value that breaks a newer constraint.
+constexpr char kBaseTypesQuery[] = R"(
+WITH RECURSIVE typed(number, name, type, rules) AS (
+  SELECT attnum, attname, atttypid, attcollation FROM pg_catalog.pg_attribute
+  WHERE attrelid = $table$ AND attnum > 0 AND NOT attisdropped
+  UNION ALL
+  SELECT number, name, typbasetype, rules FROM typed, pg_catalog.pg_type t
+  WHERE t.oid = type AND typtype = 'd')
+SELECT name, pg_catalog.concat(pg_catalog.format_type(type, -1), ' COLLATE ' || c.oid::regcollation),
+  CASE WHEN c.oid IS NOT NULL THEN c.oid::text WHEN type IN (700, 701) THEN 'float'
+    WHEN type = 1042 THEN 'bpchar' END
+FROM typed JOIN pg_catalog.pg_type t ON t.oid = type AND typtype <> 'd'
+LEFT JOIN pg_catalog.pg_collation c ON c.oid = rules AND NOT collisdeterministic ORDER BY number)";
+
 absl::Status ReadColumns(Postgres& postgres, const SourceTable& table, QuerySource& source) {
   const absl::StatusOr<Rows> rows =
-      postgres.Query(absl::StrCat("SELECT attname, pg_catalog.format_type(atttypid, -1) ",
-                                  "FROM pg_catalog.pg_attribute WHERE attrelid = ", Regclass(table),
-                                  " AND attnum > 0 AND NOT attisdropped ORDER BY attnum"),
+      postgres.Query(absl::StrReplaceAll(kBaseTypesQuery, {{"$table$", Regclass(table)}}),
                      "read the columns of a table");
   if (!rows.ok()) return rows.status();
   for (int i = 0; i < rows->size(); ++i) {
     source.columns.emplace_back(rows->text(i, 0));
+    if (!rows->null(i, 2)) source.lenient[source.columns.back()] = rows->text(i, 2);
     const size_t told = source.types.size();  // The stream has the same order.
     const std::vector<Column>& columns = source.relation.columns;
     if (told < columns.size() && columns[told].name == source.columns.back()) {
@@ -136,6 +152,7 @@ absl::StatusOr<QuerySource> ReadQueryTable(Postgres& postgres, const Mapping& ma
                                            const QueryTable& named, const SourceTable& table) {
   QuerySource source;
   source.relation = table.relation;
+  source.partitioned = table.partitioned;
   for (const size_t place : table.key) source.key.push_back(table.relation.columns[place].name);
   absl::Status status = CheckMeant(postgres, mapping, named, table);
   if (status.ok()) status = ReadColumns(postgres, table, source);
@@ -148,7 +165,8 @@ absl::StatusOr<QuerySource> ReadQueryTable(Postgres& postgres, const Mapping& ma
 
 absl::StatusOr<std::vector<Column>> ReadResults(Postgres& postgres, const Mapping& mapping) {
   const absl::StatusOr<Rows> rows =
-      postgres.Query(absl::StrCat("SELECT * FROM (", mapping.query->text, "\n) result LIMIT 0"),
+      postgres.Query(absl::StrCat(InZone(mapping.time_zone), "SELECT * FROM (", mapping.query->text,
+                                  "\n) result LIMIT 0"),
                      absl::StrCat("run the query of mapping \"", mapping.name, "\""));
   if (!rows.ok()) return rows.status();
   std::vector<Column> columns;
@@ -167,6 +185,10 @@ SourceTable AsTable(const JoinPlan& plan, const std::vector<SourceTable>& tables
                                                      absl::StrAppend(out, table.relation.id);
                                                    }),
                                      " */ ", plan.result.query);
+  // So is the zone. That also keeps prepared statements apart, whose literals depend on it.
+  if (!plan.result.time_zone.empty()) {
+    rows.relation.query += "\n-- " + Printable(plan.result.time_zone);
+  }
   rows.key = plan.key_places;
   rows.rows = tables[0].rows;
   return rows;
@@ -178,6 +200,7 @@ absl::Status ReadInOrder(Postgres& postgres) {
   return postgres
       .Query(
           "SELECT pg_catalog.set_config('enable_hashjoin', 'off', false), "
+          "pg_catalog.set_config('enable_nestloop', 'on', false), "
           "pg_catalog.set_config('enable_mergejoin', 'off', false)",
           "read rows in order")
       .status();

@@ -36,7 +36,12 @@ std::string SqlTable(const Relation& table) {
   return absl::StrCat(SqlName(table.schema), ".", SqlName(table.name));
 }
 
-std::string SqlOfRoots(const JoinPlan& plan, size_t table, const std::vector<Texts>& links) {
+std::string InZone(const std::string& zone) {
+  return zone.empty() ? "" : absl::StrCat("SET LOCAL timezone = ", SqlText(zone), "; ");
+}
+
+std::string SqlOfRoots(const JoinPlan& plan, size_t table, const std::vector<Texts>& links,
+                       SqlValue value) {
   const JoinPlan::Table& changed = plan.tables[table];
   std::vector<size_t> path;  // The tables between the changed table and the root.
   for (size_t i = changed.parent; i != 0; i = plan.tables[i].parent) path.push_back(i);
@@ -56,21 +61,22 @@ std::string SqlOfRoots(const JoinPlan& plan, size_t table, const std::vector<Tex
                           ColumnOf(joined.parent, link.parents));
         }));
   }
-  // With the types of the changed table: the parent's column may have a smaller type.
+  // VALUES of the changed table's types compare as the join does. A plain list would be converted
+  // to a common type first.
   const std::string wanted = absl::StrJoin(links, ", ", [&](std::string* out, const Texts& texts) {
-    *out += Tuple(texts.size(), [&](size_t i) {
-      return absl::StrCat(SqlText(texts[i]), "::", changed.links[i].type);
-    });
+    for (size_t i = 0; i < texts.size(); ++i) {
+      absl::StrAppend(out, i == 0 ? "(" : ", ", value(texts[i]), "::", changed.links[i].type);
+    }
+    *out += ")";
   });
   return absl::StrCat(
       sql, " WHERE ",
       Tuple(changed.links.size(),
             [&](size_t i) { return ColumnOf(changed.parent, changed.links[i].parents); }),
-      " IN (", wanted, ")");
+      " IN (VALUES ", wanted, ")");
 }
 
-std::string SqlOfResult(const JoinPlan& plan, const std::vector<Texts>& keys,
-                        absl::FunctionRef<std::string(std::string_view)> value) {
+std::string SqlOfResult(const JoinPlan& plan, const std::vector<Texts>& keys, SqlValue value) {
   const std::vector<Column>& columns = plan.result.columns;
   const std::string wanted = absl::StrJoin(keys, ", ", [&](std::string* out, const Texts& key) {
     *out += Tuple(key.size(), [&](size_t i) { return value(key[i]); });

@@ -95,10 +95,14 @@ absl::Status CheckSource(Mapping& mapping) {
     return absl::InvalidArgumentError(absl::StrCat(mapping.place, ": ", what));
   };
   if (!mapping.query) {
+    if (!mapping.time_zone.empty()) {
+      return refuse("time_zone is for queries: the values of a table do not depend on it");
+    }
     if (!mapping.table.empty()) return absl::OkStatus();
     return refuse("[[mapping]] needs from = \"public.orders\", or a query");
   }
   if (!mapping.table.empty()) return refuse("a mapping has from or query, and not both");
+  if (mapping.time_zone.find('\0') != std::string::npos) return refuse("time_zone has a zero byte");
   if (mapping.atomic) {
     return refuse(
         "atomic is for mappings of a table: the rows of a query are read after the "
@@ -296,6 +300,7 @@ absl::StatusOr<Mapping> ReadMappingBlock(const TomlFile& file, const toml::table
       {{"name", Name(file, 1, kMappingNameBytes, mapping.name), "name = \"orders\""},
        {"from", Source(file, mapping)},
        {"query", QueryText(file, mapping.query)},
+       {"time_zone", NonEmptyName(file, mapping.time_zone)},
        {"into", Name(file, kTableNameMinBytes, kTableNameMaxBytes, mapping.into)},
        {"key", Key(file, mapping.key), "key = { id = \"{id}\" }"},
        {"attributes", Attributes(file, mapping.attributes)},

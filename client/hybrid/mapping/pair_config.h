@@ -48,6 +48,7 @@ struct Mapping {
   std::string schema;  // `schema` and `table` are the parts of `from`, or a query's first table.
   std::string table;
   std::optional<Query> query;
+  std::string time_zone;  // The query runs in it. Empty: none is named.
   std::string into;
   std::vector<KeyRule> key;  // The partition key, then the sort key if there is one.
   // If absent: every column is an attribute of its name, except those of `leave`; `as` has forms.

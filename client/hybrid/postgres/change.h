@@ -47,7 +47,8 @@ struct Relation {
   std::string name;
   char identity = 'd';  // d: primary key, i: an index, f: the whole row, n: none.
   std::vector<Column> columns;
-  std::string query;  // Not empty: the rows are those of this query, not of a table.
+  std::string query;           // Not empty: the rows are those of this query, not of a table.
+  std::string time_zone = {};  // The query runs in it. Empty: UTC.
   bool operator==(const Relation&) const = default;
 };
 

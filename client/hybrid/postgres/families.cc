@@ -270,12 +270,11 @@ class CatalogueReader {
   std::map<uint32_t, std::vector<Place>> members_;  // A table can belong to several families.
 };
 
-// `end` also undoes the settings. Compiling the recursive queries would take longer than they do.
+// `end` also undoes the settings.
 absl::StatusOr<Catalogue> ReadBetween(Postgres& postgres, const CatalogueWish& wish,
                                       const std::string& begin, const std::string& end) {
   const absl::StatusOr<Rows> begun =
-      postgres.Query(begin + "; SET LOCAL search_path = pg_catalog, pg_temp; SET LOCAL jit = off",
-                     "read the catalogue");
+      postgres.Query(begin + "; SET LOCAL search_path = pg_catalog, pg_temp", "read the catalogue");
   if (!begun.ok()) return begun.status();
   absl::StatusOr<Catalogue> catalogue = CatalogueReader(postgres, wish).Read();
   if (!catalogue.ok() && !absl::IsFailedPrecondition(catalogue.status())) return catalogue;

@@ -32,6 +32,8 @@ struct Hazard {
   // Not empty: items may become wrong, but need not be. A mapping that had this hazard before the
   // pair knew it goes on, and the text identifies the hazard in its record.
   std::string doubt;
+  // Not empty: a mapping that already runs with this shape goes on, even if the doubt is new.
+  std::string shape;
 
   std::string Text() const;
 };

@@ -8,6 +8,9 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/time/civil_time.h"
+#include "client/hybrid/postgres/texts.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -75,6 +78,45 @@ bool TakeTime(std::string_view& in, Moment& moment) {
   return true;
 }
 
+// offset := ('+' | '-') 2 digits (':' 2 digits){0,2}
+bool TakeOffset(std::string_view& in, int64_t& seconds) {
+  const bool west = TakeCharacter(in, '-');
+  if (!west && !TakeCharacter(in, '+')) return false;
+  for (const int unit : {3600, 60, 1}) {
+    int64_t count = 0;
+    if (!TakeDigits(in, 2, 2, count)) return false;
+    seconds += (west ? -count : count) * unit;
+    if (!TakeCharacter(in, ':')) break;
+  }
+  return true;
+}
+
+// Takes nothing unless the text begins with a timestamptz.
+bool TakeInUtc(std::string_view& text, std::string& out) {
+  std::string_view in = text;
+  Moment local;
+  int64_t offset = 0;
+  if (!TakeDate(in, local) || !TakeCharacter(in, ' ') || !TakeTime(in, local) ||
+      !TakeOffset(in, offset)) {
+    return false;
+  }
+  absl::CivilSecond at = absl::CivilSecond(1970) + local.seconds;
+  if (in.starts_with(" BC")) {  // Such as the first moment of the year 1, seen from America.
+    in.remove_prefix(3);
+    const std::string_view day = std::string_view(local.date).substr(local.date.size() - 5);
+    at = absl::CivilSecond(1 - at.year(), NumberOf<int>(day), NumberOf<int>(day.substr(3)),
+                           at.hour(), at.minute(), at.second());
+  }
+  at -= offset;
+  const bool early = at.year() < 1;
+  absl::StrAppendFormat(&out, "%04d-%02d-%02d %02d:%02d:%02d%s%s+00%s",
+                        early ? 1 - at.year() : at.year(), at.month(), at.day(), at.hour(),
+                        at.minute(), at.second(), local.fraction.empty() ? "" : ".", local.fraction,
+                        early ? " BC" : "");
+  text = in;
+  return true;
+}
+
 absl::Status RefuseMoment(std::string_view text, const char* why) {
   return absl::InvalidArgumentError(
       absl::StrCat("\"", std::string(text.substr(0, 40)), "\" ", why));
@@ -88,6 +130,16 @@ absl::StatusOr<std::string> Moment::ToIso(int digits) const {
   std::string shown = fraction;
   shown.resize(std::max(shown.size(), static_cast<size_t>(digits)), '0');
   return absl::StrCat(date, "T", time, shown.empty() ? "" : ".", shown, zoned ? "Z" : "");
+}
+
+std::string TimesInUtc(std::string_view text) {
+  std::string out;
+  while (!text.empty()) {
+    if (TakeInUtc(text, out)) continue;
+    out.push_back(text[0]);
+    text.remove_prefix(1);
+  }
+  return out;
 }
 
 absl::StatusOr<Moment> ParseMoment(std::string_view text) {

@@ -28,4 +28,7 @@ struct Moment {
 // InvalidArgument: infinite, before the year 1, or not as PostgreSQL prints it with these settings.
 absl::StatusOr<Moment> ParseMoment(std::string_view text);
 
+// Rewrites each timestamptz in the text as PostgreSQL would print it in UTC.
+std::string TimesInUtc(std::string_view text);
+
 }  // namespace fastpath::hybrid

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
+#include <cstdlib>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -64,6 +65,15 @@ bool OnlySessionIsReadOnly(Postgres& postgres) {
   return rows.ok() && rows->size() == 1;
 }
 
+// libpq sends these variables after the connection's options, so they would win.
+absl::StatusOr<Postgres> OverruleEnvironment(absl::StatusOr<Postgres> made) {
+  const bool any = std::getenv("PGTZ") != nullptr || std::getenv("PGDATESTYLE") != nullptr;
+  if (!made.ok() || !any) return made;
+  const absl::StatusOr<Rows> set =
+      made->Query("SET timezone = 'UTC'; SET datestyle = ISO", "connect", kGreetingLimit);
+  return set.ok() ? std::move(made) : absl::UnavailableError(set.status().message());
+}
+
 std::string ErrorText(const std::string& trying, const std::string& where, const std::string& state,
                       const std::string& message) {
   const std::string advice = Advice(state, message);
@@ -91,6 +101,8 @@ std::string_view Rows::text(int row, int column) const {
           static_cast<size_t>(PQgetlength(result_.get(), row, column))};
 }
 
+uint32_t Rows::type(int column) const { return PQftype(result_.get(), column); }
+
 Column Rows::column(int column) const {
   const pg_result* const result = result_.get();
   return {PQfname(result, column), PQftype(result, column), PQfmod(result, column)};
@@ -111,7 +123,7 @@ absl::StatusOr<Postgres> Postgres::Connect(const PostgresOptions& options, Link 
   if (!settings.ok()) return settings.status();
   const std::string trying = link == Link::kReplication ? "connect for replication" : "connect";
   const auto open = [&](const Settings& chosen) {
-    return Postgres(ConnectNow(chosen), options).Greet(options, trying);
+    return OverruleEnvironment(Postgres(ConnectNow(chosen), options).Greet(options, trying));
   };
   if (settings->contains(kTargetKeyword)) return open(*settings);  // The user chooses the host.
   const auto open_a = [&](const char* target) {
@@ -131,6 +143,14 @@ absl::StatusOr<Postgres> Postgres::Connect(const PostgresOptions& options, Link 
   return made;
 }
 
+absl::StatusOr<Postgres> Postgres::ConnectPlainly() const {
+  Settings settings = SettingsLike(raw());
+  settings.erase("options");
+  const PostgresOptions options{
+      .statement_limit = kGreetingLimit, .stop = stop_, .stop_token = stop_token_};
+  return Postgres(ConnectNow(settings), options).Greet(options, "connect");
+}
+
 absl::StatusOr<Postgres> Postgres::Greet(const PostgresOptions& options,
                                          const std::string& trying) && {
   if (PQstatus(raw()) != CONNECTION_OK || PQsetnonblocking(raw(), 1) != 0) return Broken(trying);
@@ -140,6 +160,7 @@ absl::StatusOr<Postgres> Postgres::Greet(const PostgresOptions& options,
   const bool any_bytes = HasParameter(raw(), "server_encoding", "SQL_ASCII");
   const absl::StatusOr<Rows> session = Query(
       absl::StrCat(any_bytes ? "SET client_encoding = 'SQL_ASCII'; " : "",
+                   "SET jit = off; ",  // Compiling takes far longer than the pair's statements.
                    "SELECT pg_catalog.pg_backend_pid(), pg_catalog.pg_postmaster_start_time()"),
       trying, kGreetingLimit);
   if (absl::IsDeadlineExceeded(session.status())) {
@@ -267,7 +288,7 @@ absl::StatusOr<std::optional<Rows>> Postgres::NextRow() {
     Rows row(*result);
     const ExecStatusType status = PQresultStatus(*result);
     if (status == PGRES_SINGLE_TUPLE) return row;
-    if (status != PGRES_TUPLES_OK) return Refused(*result, trying_);
+    if (status != PGRES_TUPLES_OK && status != PGRES_COMMAND_OK) return Refused(*result, trying_);
   }
 }
 

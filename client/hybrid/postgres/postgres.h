@@ -21,6 +21,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <stop_token>
@@ -59,6 +60,7 @@ class Rows {
   bool null(int row, int column) const;
   std::string_view text(int row, int column) const;  // Empty: also NULL.
   bool truth(int row, int column) const { return text(row, column) == "t"; }
+  uint32_t type(int column) const;
   Column column(int column) const;  // Its name and type.
 
  private:
@@ -76,6 +78,8 @@ class Postgres {
  public:
   static absl::StatusOr<Postgres> Connect(const PostgresOptions& options,
                                           Link link = Link::kQueries);
+  // Another connection to the same server, with the default settings that an application gets.
+  absl::StatusOr<Postgres> ConnectPlainly() const;
 
   // One statement. `trying` says what it is for, after "cannot": "read the replication slots".
   // `limit` 0: the options'.

@@ -54,7 +54,8 @@ absl::StatusOr<Value> ReadBytes(std::string_view text) {
 }
 
 absl::StatusOr<Value> ReadMoment(std::string_view text, Form form, int digits) {
-  const absl::StatusOr<Moment> moment = ParseMoment(text);
+  absl::StatusOr<Moment> moment = ParseMoment(text);
+  if (!moment.ok()) moment = ParseMoment(TimesInUtc(text));  // A query may run in another zone.
   if (!moment.ok()) return moment.status();
   if (form == Form::kEpoch) return Value::Num(moment->seconds);
   if (form == Form::kEpochMs) return Value::Num(moment->seconds * 1000 + moment->micros / 1000);

@@ -5,6 +5,7 @@
 //   order         # the columns by which a copy reads the rows
 //   tables        # the tables' OIDs; of a query also the versions of their names, and of functions
 //   timeline      only of a query
+//   meaning       # the functions and settings that a query uses; absent in older records
 //   links         # the versions of the rows that attach the fingerprint's partitions
 //   labels        # the versions of the fingerprint's labels
 //   published T   the ids of the publication and of the table's entry in it
@@ -224,6 +225,7 @@ Fingerprint FingerprintOf(const Proof& proof, uint32_t timeline) {
   }
   facts["tables"] = Hashed(tables);
   if (mapping.query) facts["timeline"] = absl::StrCat(timeline);
+  if (mapping.query) facts["meaning"] = Hashed(proof.audit.meaning);
   const Facts partitions = PartitionsOf(proof);
   for (const auto& [file, link] : partitions) made.partitions.push_back(file);
   facts["links"] = VersionsOf(made.partitions, partitions);
@@ -251,6 +253,9 @@ std::string WhyDistrusted(const Fingerprint& before, const Proof& proof, uint32_
   };
   if (differs("rules")) return "the mapping or the columns of its query have changed";
   if (differs("tables")) return "a table or function was replaced or renamed";
+  if (before.facts.contains("meaning") && differs("meaning")) {
+    return "a function or setting that its query uses has changed";
+  }
   // A query reads current rows, also those of commits that the new primary lacks.
   if (differs("timeline")) return "PostgreSQL has failed over";
   for (size_t place = 0; place < proof.uses.size(); ++place) {

@@ -11,6 +11,7 @@
 #include "client/hybrid/join/sql.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/times.h"
+#include "client/hybrid/projector/gathering.h"
 #include "client/hybrid/projector/query_rows.h"
 #include "client/hybrid/projector/reread.h"
 #include "client/hybrid/workers/stop.h"
@@ -166,12 +167,14 @@ absl::Status JoinReader::ReadVisible(Session& session, Changes::Turn& turn) {
   if (!snapshot.ok()) return snapshot.status();
   Batch batch{session, turn, turn.jobs.front().binding};
   size_t count = 0;
+  std::set<uint32_t> transactions;
   for (const Change& change : turn.jobs) {
     if (change.binding->plan != batch.binding->plan) break;
     if (!Sees(snapshot->text(0, 0), change.transaction)) break;
     batch.binding = change.binding;
     batch.position = change.position;
     for (const Seek& seek : change.seeks) batch.seeks.emplace(seek.table, seek.texts);
+    transactions.insert(change.transaction);
     ++count;
   }
   if (count == 0) {
@@ -184,6 +187,7 @@ absl::Status JoinReader::ReadVisible(Session& session, Changes::Turn& turn) {
   for (size_t i = 0; i < count; ++i) batch.ending->Add(std::move(turn.jobs[i].done));
   turn.jobs.erase(turn.jobs.begin(), turn.jobs.begin() + static_cast<ptrdiff_t>(count));
   batch.ending->End();
+  if (count < kTogether) turn.due = batch.begun + GatherTime(transactions.size());
   return absl::OkStatus();
 }
 
@@ -225,20 +229,27 @@ absl::Status JoinReader::AddKey(const Batch& batch, Texts key, std::set<Texts>& 
 absl::Status JoinReader::FindKeys(const Batch& batch, size_t table, const std::vector<Texts>& links,
                                   std::set<Texts>& keys) {
   const JoinPlan& plan = batch.plan();
+  const auto few =
+      batch.session.prepared.FewRoots(plan, table, links, *batch.session.rows.postgres);
+  if (!few.ok()) return few.status();
+  if (*few) {
+    for (const Texts& key : **few) {
+      if (absl::Status status = AddKey(batch, key, keys); !status.ok()) return status;
+    }
+    return absl::OkStatus();
+  }
   Connection& connection = batch.session.keys;
   absl::Status status = Connect(connection, batch.turn);
   if (!status.ok()) return status;
   status = connection.postgres->BeginRows(
-      SqlOfRoots(plan, table, links),
+      InZone(plan.result.time_zone) + SqlOfRoots(plan, table, links),
       absl::StrCat("find rows of ", SqlTable(plan.result), " that join changed rows of ",
                    SqlTable(plan.tables[table].relation)));
   while (status.ok()) {
     const absl::StatusOr<std::optional<Rows>> row = connection.postgres->NextRow();
     if (!row.ok()) return row.status();
     if (!*row) return absl::OkStatus();
-    Texts key;
-    for (int i = 0; i < (*row)->columns(); ++i) key.emplace_back((*row)->text(0, i));
-    status = AddKey(batch, std::move(key), keys);
+    status = AddKey(batch, KeyTexts(**row, 0), keys);
   }
   return status;
 }

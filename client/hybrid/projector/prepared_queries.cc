@@ -11,12 +11,14 @@ namespace {
 constexpr size_t kPreparedKeysLimit = 64;  // With more keys, planning is a small part of the cost.
 constexpr size_t kPreparedQueriesLimit = 256;
 constexpr size_t kChangesPerPlan = 2000;
+constexpr int kFewRootsLimit = 500;
 
 // Repeats the last key until there are 1, 4, 16 or 64, so that a query needs few statements.
-void PadKeys(std::vector<Texts>& keys) {
+std::vector<Texts> Padded(std::vector<Texts> keys) {
   size_t size = 1;
   while (size < keys.size()) size *= 4;
   keys.resize(size, Texts(keys.back()));
+  return keys;
 }
 
 }  // namespace
@@ -24,7 +26,10 @@ void PadKeys(std::vector<Texts>& keys) {
 absl::Status PreparedQueries::Read(const QueryRows& query, Postgres& postgres,
                                    const std::vector<Texts>& keys) {
   if (keys.size() > kPreparedKeysLimit) return query.Read(postgres, keys);
-  const absl::StatusOr<Rows> rows = Execute(query, postgres, keys);
+  const auto select = [&](SqlValue value) { return SqlOfResult(query.plan, Padded(keys), value); };
+  const absl::StatusOr<Rows> rows =
+      Execute(query.plan, select, absl::StrCat("run the query of mapping \"", query.mapping, "\""),
+              postgres);
   if (rows.ok()) return query.take(keys, *rows);
   if (!absl::IsFailedPrecondition(rows.status())) return rows.status();
   // A row may be at fault, or a column may have a new type. The plain query tells them apart.
@@ -32,26 +37,44 @@ absl::Status PreparedQueries::Read(const QueryRows& query, Postgres& postgres,
   return query.Read(postgres, keys);
 }
 
-absl::StatusOr<Rows> PreparedQueries::Execute(const QueryRows& query, Postgres& postgres,
-                                              std::vector<Texts> keys) {
-  const std::string trying = absl::StrCat("run the query of mapping \"", query.mapping, "\"");
+absl::StatusOr<std::optional<std::vector<Texts>>> PreparedQueries::FewRoots(
+    const JoinPlan& plan, size_t table, const std::vector<Texts>& links, Postgres& postgres) {
+  if (links.size() > kPreparedKeysLimit) return std::nullopt;
+  const auto select = [&](SqlValue value) {
+    return absl::StrCat(SqlOfRoots(plan, table, Padded(links), value), " LIMIT ", kFewRootsLimit);
+  };
+  const absl::StatusOr<Rows> rows = Execute(
+      plan, select, absl::StrCat("find rows of ", SqlTable(plan.result), " that join changed rows"),
+      postgres);
+  if (!rows.ok() && !absl::IsFailedPrecondition(rows.status())) return rows.status();
+  refused_ |= !rows.ok();
+  if (!rows.ok() || rows->size() == kFewRootsLimit) return std::nullopt;
+  std::vector<Texts> roots;
+  for (int i = 0; i < rows->size(); ++i) roots.push_back(KeyTexts(*rows, i));
+  return roots;
+}
+
+absl::StatusOr<Rows> PreparedQueries::Execute(const JoinPlan& plan,
+                                              absl::FunctionRef<std::string(SqlValue)> select,
+                                              const std::string& trying, Postgres& postgres) {
   if (refused_ || changes_ >= kChangesPerPlan || names_.size() >= kPreparedQueriesLimit) {
     if (auto done = postgres.Query("DEALLOCATE ALL", trying); !done.ok()) return done;
     *this = {};
   }
-  PadKeys(keys);
+  const std::string zone = InZone(plan.result.time_zone);
   std::vector<std::string> values;
-  const std::string sql = SqlOfResult(query.plan, keys, [&](std::string_view text) {
+  const std::string sql = select([&](std::string_view text) {
     values.push_back(SqlText(text));
     return absl::StrCat("$", values.size());
   });
-  const auto [statement, is_new] = names_.try_emplace(sql, absl::StrCat("rows_", names_.size()));
+  const auto [statement, is_new] =
+      names_.try_emplace(zone + sql, absl::StrCat("rows_", names_.size()));
   const std::string& name = statement->second;
   if (is_new) {
-    auto done = postgres.Query(absl::StrCat("PREPARE ", name, " AS ", sql), trying);
+    auto done = postgres.Query(absl::StrCat(zone, "PREPARE ", name, " AS ", sql), trying);
     if (!done.ok()) return done;
   }
-  return postgres.Query(absl::StrCat("EXECUTE ", name, "(", absl::StrJoin(values, ", "), ")"),
+  return postgres.Query(absl::StrCat(zone, "EXECUTE ", name, "(", absl::StrJoin(values, ", "), ")"),
                         trying);
 }
 

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -20,14 +21,22 @@ class PreparedQueries {
   // prepared statement.
   absl::Status Read(const QueryRows& query, Postgres& postgres, const std::vector<Texts>& keys);
 
+  // The result of SqlOfRoots. Nothing: there are many links or roots, or PostgreSQL has refused the
+  // prepared statement. The caller then runs the plain one.
+  absl::StatusOr<std::optional<std::vector<Texts>>> FewRoots(const JoinPlan& plan, size_t table,
+                                                             const std::vector<Texts>& links,
+                                                             Postgres& postgres);
+
   // Counts changed rows. A plan may suit only the size that its tables had, so plans are made anew
   // after some changes.
   void NoteChanges(size_t count) { changes_ += count; }
 
  private:
-  absl::StatusOr<Rows> Execute(const QueryRows& query, Postgres& postgres, std::vector<Texts> keys);
+  absl::StatusOr<Rows> Execute(const JoinPlan& plan,
+                               absl::FunctionRef<std::string(SqlValue)> select,
+                               const std::string& trying, Postgres& postgres);
 
-  std::map<std::string, std::string> names_;  // By the statement's text.
+  std::map<std::string, std::string> names_;  // By the statement's zone and text.
   size_t changes_ = 0;                        // Since names_ was emptied.
   bool refused_ = false;                      // A statement may be outdated.
 };

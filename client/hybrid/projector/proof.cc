@@ -10,6 +10,7 @@
 #include "client/hybrid/join/seeks.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/rows/binding.h"
+#include "partition/model/key.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -49,9 +50,26 @@ Names ReadByQuery(const Query& query, const Family& family) {
   return read;
 }
 
-TableUse UseOf(const Mapping& mapping, const MappingSource& source, const Family& family) {
+// The columns that PostgreSQL says the query reads.
+Names ReadByAudit(const QueryAudit& audit, const Family& family) {
+  Names read;
+  const auto numbers = audit.columns.find(family.table().id);
+  if (numbers == audit.columns.end()) return read;
+  for (const Family::Attribute& attribute : family.columns) {
+    if (numbers->second.contains(0) || numbers->second.contains(attribute.number)) {
+      read.push_back(attribute.column.name);
+    }
+  }
+  return read;
+}
+
+TableUse UseOf(const Mapping& mapping, const Proof& proof, const Family& family) {
   if (mapping.query) {
-    return {ReadByQuery(*mapping.query, family), LinksOf(*source.plan, family.table().id), true};
+    Names read = ReadByQuery(*mapping.query, family);  // Saved fingerprints have these.
+    for (std::string& name : ReadByAudit(proof.audit, family)) {
+      if (!Has(read, name)) read.push_back(std::move(name));
+    }
+    return {std::move(read), LinksOf(*proof.source.plan, family.table().id), true};
   }
   TableUse use;
   for (const Family::Attribute& attribute : family.columns) {
@@ -89,6 +107,34 @@ absl::Status BindProof(Postgres& postgres, const Mapping& mapping, const TypeTab
   if (!rules.ok()) return rules.status();
   proof.source = *std::move(source);
   proof.rules = *std::move(rules);
+  return absl::OkStatus();
+}
+
+absl::Status ProveQuery(Postgres& postgres, const Mapping& mapping, Proof& proof) {
+  absl::StatusOr<QueryAudit> audit = AuditQuery(postgres, mapping);
+  if (!audit.ok()) return audit.status();
+  proof.audit = *std::move(audit);
+  JoinPlan plan = *proof.source.plan;
+  for (JoinPlan::Table& table : plan.tables) {
+    const Family* const family = proof.catalogue.Find(table.relation.schema, table.relation.name);
+    if (proof.audit.columns.contains(table.relation.id))
+      table.read = ReadByAudit(proof.audit, *family);
+  }
+  Hazards hazards = proof.audit.hazards;
+  for (Hazard& hazard : hazards) {
+    hazard.what = absl::StrCat(mapping.place, ": mapping \"", mapping.name, "\": ", hazard.what);
+  }
+  if (!plan.doubt.empty()) {
+    hazards.push_back(
+        {.what = plan.doubt, .remedy = "do so, or give the joined columns one type and collation"});
+  }
+  for (Hazard& hazard : hazards) {
+    hazard.cause = cause::kColumns;
+    hazard.doubt = absl::StrCat("query ", model::XxHash64(mapping.query->text, 0));
+    hazard.shape = Shape(mapping, proof.source.rows.relation);
+  }
+  AddHazards(std::move(hazards), proof);
+  proof.source.plan = std::make_shared<const JoinPlan>(std::move(plan));
   return absl::OkStatus();
 }
 
@@ -199,8 +245,11 @@ absl::StatusOr<Proof> Prove(Postgres& postgres, const Mapping& mapping, Catalogu
     proof.hazards.push_back({cause::kColumns, Words(status)});
     return proof;
   }
+  if (mapping.query) {
+    if (absl::Status status = ProveQuery(postgres, mapping, proof); !status.ok()) return status;
+  }
   for (const Family& family : proof.catalogue.families) {
-    proof.uses.push_back(UseOf(mapping, proof.source, family));
+    proof.uses.push_back(UseOf(mapping, proof, family));
     AddHazards(UseHazards(proof.catalogue.publication, family, proof.uses.back()), proof);
   }
   std::ranges::stable_partition(proof.hazards,

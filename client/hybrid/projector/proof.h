@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "client/hybrid/join/audit.h"
 #include "client/hybrid/join/source.h"
 #include "client/hybrid/mapping/mapping.h"
 #include "client/hybrid/postgres/families.h"
@@ -25,7 +26,10 @@ struct Proof {
   std::optional<BoundMapping> rules;
   MappingSource source;
   std::vector<TableUse> uses;  // One for each of the catalogue's families.
+  QueryAudit audit;            // Only with a query.
 
+  // Whether another try could find more, although the catalogue is the same.
+  bool Unfinished() const { return !rules || (source.plan != nullptr && !audit.complete); }
   // The index in `uses` of the table with this id.
   std::optional<size_t> PlaceOf(uint32_t table) const;
   // The stream does not describe a partitioned table anew when only its own identity changes, and

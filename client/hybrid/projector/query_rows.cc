@@ -4,8 +4,10 @@
 #include <array>
 #include <cstddef>
 #include <string_view>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/rows/binding.h"
 
 namespace fastpath::hybrid {
 
@@ -14,6 +16,12 @@ bool RowIsAtFault(const absl::Status& status) {
   const std::string state = SqlState(status);
   return std::any_of(kClasses.begin(), kClasses.end(),
                      [&](std::string_view code) { return state.starts_with(code); });
+}
+
+Texts KeyTexts(const Rows& rows, int row) {
+  Texts key;
+  for (Datum& datum : RowOf(rows, row)) key.push_back(std::move(datum.text));
+  return key;
 }
 
 RowChange DeletionOf(const JoinPlan& plan, const Texts& key) {
@@ -30,7 +38,8 @@ RowChange DeletionOf(const JoinPlan& plan, const Texts& key) {
 
 absl::Status QueryRows::Read(Postgres& postgres, const std::vector<Texts>& keys) const {
   const std::string trying = absl::StrCat("run the query of mapping \"", mapping, "\"");
-  const absl::StatusOr<Rows> rows = postgres.Query(SqlOfResult(plan, keys), trying);
+  const absl::StatusOr<Rows> rows =
+      postgres.Query(InZone(plan.result.time_zone) + SqlOfResult(plan, keys), trying);
   if (rows.ok()) return take(keys, *rows);
   if (!RowIsAtFault(rows.status())) return rows.status();
   if (after_failure != nullptr) {

@@ -18,6 +18,9 @@ namespace fastpath::hybrid {
 // Whether a query has failed because of a value in a row.
 bool RowIsAtFault(const absl::Status& status);
 
+// A row of a result that has only the key of the root.
+Texts KeyTexts(const Rows& rows, int row);
+
 // The change that says: the query has no row with this key.
 RowChange DeletionOf(const JoinPlan& plan, const Texts& key);
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/join/sql.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -143,7 +144,8 @@ absl::StatusOr<Rows> Rereader::Select(Connection& postgres, const PartialRow& ro
   }
   absl::StrAppend(&sql, " FROM ", QuotedTable(relation), " WHERE ", WhereRow(*postgres, row),
                   " LIMIT 1) t ON true");
-  absl::StatusOr<Rows> rows = postgres->Query(sql, "read the row again");
+  absl::StatusOr<Rows> rows =
+      postgres->Query(InZone(relation.time_zone) + sql, "read the row again");
   if (rows.ok() || !RefusalMayPass(rows.status())) return rows;
   postgres.reset();
   return absl::UnavailableError(rows.status().message());

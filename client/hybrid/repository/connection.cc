@@ -21,6 +21,7 @@ constexpr std::chrono::seconds kSetupLimit{5};
 constexpr char kSetUpSession[] =
     "SELECT concat(pg_postmaster_start_time(), ' ', stats_reset),"
     " set_config('application_name', 'fastpath-repository', false),"
+    " set_config('jit', NULL, false),"  // The default again, for reports.
     " set_config('client_connection_check_interval', '250ms', false),"
     " set_config('idle_in_transaction_session_timeout', '10s', false)"
     " FROM pg_catalog.pg_stat_archiver";
@@ -87,6 +88,14 @@ bool Connection::Send(const Statement& statement, bool wanted, std::vector<Await
                              nullptr, nullptr, 0) == 1;
 }
 
+bool Connection::SendInZone(const Statement& statement, std::vector<Awaited>& awaited) {
+  const auto set = [&](const std::string& zone) {
+    return statement.time_zone.empty() ||
+           Send({"SELECT set_config('timezone', $1, true)", {zone}, false}, false, awaited);
+  };
+  return set(statement.time_zone) && Send(statement, true, awaited) && set("UTC");
+}
+
 absl::StatusOr<pg_result*> Connection::Next(const std::string& trying, Instant until) {
   pg_conn* const raw = postgres_.raw();
   while (true) {
@@ -147,7 +156,7 @@ absl::StatusOr<std::vector<Rows>> Connection::Run(const std::vector<Statement>& 
   bool sent = true;
   for (size_t i = 0; i <= statements.size(); ++i) {
     if (traced && i == trace_at) sent = sent && Send(trace, false, awaited);
-    if (i < statements.size()) sent = sent && Send(statements[i], true, awaited);
+    if (i < statements.size()) sent = sent && SendInZone(statements[i], awaited);
   }
   if (!sent || PQpipelineSync(postgres_.raw()) != 1) return postgres_.Broken(trying);
   absl::StatusOr<std::vector<Rows>> results = Receive(awaited, trying, until);

@@ -22,7 +22,8 @@ namespace fastpath::hybrid {
 struct Statement {
   std::string sql;                                          // One command, with $1, $2, ...
   std::vector<std::optional<std::string>> parameters = {};  // Texts; nullopt is NULL.
-  bool prepare = true;  // The connection keeps its plan, for up to 256 statements.
+  bool prepare = true;         // The connection keeps its plan, for up to 256 statements.
+  std::string time_zone = {};  // For this statement only. Empty: UTC.
 };
 
 class Connection {
@@ -52,6 +53,7 @@ class Connection {
 
   explicit Connection(Postgres postgres) : postgres_(std::move(postgres)) {}
   bool Send(const Statement& statement, bool wanted, std::vector<Awaited>& awaited);
+  bool SendInZone(const Statement& statement, std::vector<Awaited>& awaited);
   absl::StatusOr<std::vector<Rows>> Receive(const std::vector<Awaited>& awaited,
                                             const std::string& trying, Instant until);
   absl::StatusOr<pg_result*> Next(const std::string& trying, Instant until);

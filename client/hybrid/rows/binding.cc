@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "client/hybrid/postgres/moment.h"
 #include "partition/model/key.h"
 
 namespace fastpath::hybrid {
@@ -102,7 +103,9 @@ Row RowOf(const Rows& rows, int row, int first) {
   Row values;
   values.reserve(static_cast<size_t>(rows.columns() - first));
   for (int i = first; i < rows.columns(); ++i) {
-    values.push_back(rows.null(row, i) ? Datum() : Datum::Of(std::string(rows.text(row, i))));
+    std::string text(rows.text(row, i));
+    if (rows.type(i) == oid::kTimestamptz && !text.ends_with("+00")) text = TimesInUtc(text);
+    values.push_back(rows.null(row, i) ? Datum() : Datum::Of(std::move(text)));
   }
   return values;
 }

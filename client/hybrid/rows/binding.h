@@ -35,7 +35,8 @@ std::string Shape(const Mapping& mapping, const Relation& relation);
 // For SQL: `"public"."orders"`, or a query in brackets; and `"id", "total"`.
 std::string QuotedTable(const Relation& relation);
 std::string QuotedColumns(const Relation& relation);
-// A row of a result, whose columns from `first` on are QuotedColumns.
+// A row of a result, whose columns from `first` on are QuotedColumns. A timestamptz has the same
+// text as in the stream, in whatever zone the statement ran.
 Row RowOf(const Rows& rows, int row, int first = 0);
 
 }  // namespace fastpath::hybrid

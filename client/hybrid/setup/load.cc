@@ -1,11 +1,14 @@
 #include "client/hybrid/setup/load.h"
 
+#include <spdlog/spdlog.h>
+
 #include <algorithm>
 #include <chrono>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/join/audit.h"
 #include "client/hybrid/join/source.h"
 #include "client/hybrid/postgres/catalog.h"
 #include "client/hybrid/postgres/give_way.h"
@@ -32,6 +35,17 @@ absl::StatusOr<uint64_t> ReadClockUs(Postgres& postgres) {
                      "read the server's clock");
   if (!rows.ok()) return rows.status();
   return NumberOf<uint64_t>(rows->text(0, 0));
+}
+
+// The load itself reports a server or query that does not work.
+void WarnOfDoubts(const PostgresOptions& options, const Mapping& mapping) {
+  absl::StatusOr<Postgres> postgres = Postgres::Connect(options);
+  if (!postgres.ok() || !postgres->Query("SET lock_timeout = 500", "connect").ok()) return;
+  const absl::StatusOr<QueryAudit> audit = AuditQuery(*postgres, mapping);
+  if (!audit.ok() || !audit->complete) return;
+  for (const Hazard& hazard : audit->hazards) {
+    spdlog::warn("mapping {}: {}", mapping.name, Printable(hazard.Text()));
+  }
 }
 
 }  // namespace
@@ -68,6 +82,7 @@ absl::StatusOr<Loaded> Loader::Load(const Mapping& mapping,
   Source source;
   absl::Status status = Open(mapping);
   if (!status.ok()) return status;
+  if (mapping.query) WarnOfDoubts(postgres_, mapping);
   uint64_t furthest = 0;
   int fruitless = 0;
   while (absl::IsAborted(status = Attempt(mapping, source, tell))) {

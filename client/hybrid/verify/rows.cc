@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "client/hybrid/join/sql.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -30,8 +31,8 @@ std::string RowReader::Select() const {
   const char* const version = relation().query.empty()
                                   ? "tableoid, ctid, xmin, "
                                   : "'', '', pg_catalog.md5(result::text), ";  // It has no ctid.
-  return absl::StrCat("SELECT ", version, QuotedColumns(relation()), " FROM ",
-                      QuotedTable(relation()));
+  return absl::StrCat(InZone(relation().time_zone), "SELECT ", version, QuotedColumns(relation()),
+                      " FROM ", QuotedTable(relation()));
 }
 
 absl::StatusOr<std::optional<FoundRow>> RowReader::Read(const Rows& rows, int row) const {
@@ -87,7 +88,8 @@ UnfitRow RowReader::Unfit(const Postgres& postgres, const Rows& rows, int row) c
 absl::StatusOr<bool> RowReader::IsUnchanged(Postgres& postgres, const UnfitRow& row) const {
   const std::string table = QuotedTable(relation());
   const absl::StatusOr<Rows> rows =
-      postgres.Query(absl::StrCat("SELECT FROM ", table, " WHERE ", row.unchanged, " LIMIT 1"),
+      postgres.Query(absl::StrCat(InZone(relation().time_zone), "SELECT FROM ", table, " WHERE ",
+                                  row.unchanged, " LIMIT 1"),
                      absl::StrCat("read a row of ", table));
   if (!rows.ok()) return rows.status();
   return rows->size() > 0;

@@ -35,6 +35,9 @@ pair_suite(hybrid_restores more_pairs ${python} ${here}/restores_test.py)
 pair_suite(hybrid_migrations more_pairs ${python} ${here}/migrations/migrations_test.py)
 pair_suite(hybrid_migrations_pg18 more_pairs ${here}/on_postgres_18 ${python}
            ${here}/migrations/migrations_test.py --first 1001)
+pair_suite(hybrid_queries pairs ${python} ${here}/queries/queries_test.py)
+pair_suite(hybrid_queries_pg18 pairs ${here}/on_postgres_18 ${python}
+           ${here}/queries/queries_test.py --first 1001)
 foreach(suite catalogue servers)
   pair_suite(hybrid_${suite}_pg18 more_pairs ${here}/on_postgres_18 ${python} ${here}/${suite}_test.py)
 endforeach()

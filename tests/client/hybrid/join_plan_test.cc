@@ -7,6 +7,7 @@
 #include "client/hybrid/join/seeks.h"
 #include "client/hybrid/join/sql.h"
 #include "client/hybrid/mapping/mapping.h"
+#include "client/hybrid/projector/relevance.h"
 #include "tests/client/hybrid/text_row.h"
 
 namespace fastpath::hybrid {
@@ -103,11 +104,11 @@ TEST(JoinPlan, TheRowsThatAreReadAgain) {
       Plan(kCards, {OrdersSource(), Accounts(), Regions(), Lines()}, {"id", "name", "count"});
   EXPECT_EQ(SqlOfRoots(plan, 3, {{"7"}, {"8"}}),
             "SELECT DISTINCT t0.\"id\" FROM \"public\".\"orders\" t0 "
-            "WHERE t0.\"id\" IN ('7'::text, '8'::text)");
+            "WHERE t0.\"id\" IN (VALUES ('7'::text), ('8'::text))");
   EXPECT_EQ(SqlOfRoots(plan, 2, {{"5"}}),
             "SELECT DISTINCT t0.\"id\" FROM \"public\".\"orders\" t0 "
             "JOIN \"public\".\"accounts\" t1 ON t1.\"id\" = t0.\"account_id\" "
-            "WHERE t1.\"region_id\" IN ('5'::bigint)");
+            "WHERE t1.\"region_id\" IN (VALUES ('5'::bigint))");
   EXPECT_EQ(SqlOfResult(plan, {{"1"}, {"it's"}}),
             absl::StrCat("SELECT \"id\", \"name\", \"count\" FROM (", kCards,
                          "\n) result WHERE \"id\" IN ('1', 'it''s')"));
@@ -129,7 +130,7 @@ TEST(JoinPlan, KeysOfSeveralColumns) {
   ASSERT_TRUE(plan.ok()) << plan.status();
   EXPECT_EQ(SqlOfRoots(*plan, 1, {{"a", "7"}, {"b", "8"}}),
             "SELECT DISTINCT t0.\"shop\", t0.\"id\" FROM \"public\".\"orders\" t0 WHERE "
-            "(t0.\"shop\", t0.\"id\") IN (('a'::text, '7'::text), ('b'::text, '8'::text))");
+            "(t0.\"shop\", t0.\"id\") IN (VALUES ('a'::text, '7'::text), ('b'::text, '8'::text))");
   EXPECT_THAT(SqlOfResult(*plan, {{"a", "7"}}),
               HasSubstr("WHERE (\"shop\", \"id\") IN (('a', '7'))"));
 }
@@ -294,6 +295,57 @@ TEST(JoinSeeks, RowsOfAnOlderTable) {
       SeekTexts(plan, lines,
                 {RowChange::Kind::kInsert, 3, std::nullopt, false, TextRow({"7", "1", "a"})}),
       ElementsAre("3:7"));
+}
+
+// The query reads the first two columns of each table.
+class JoinRelevance : public ::testing::Test {
+ protected:
+  using Kind = RowChange::Kind;
+
+  void Follow(size_t table, bool partitioned = false) {
+    JoinPlan plan =
+        Plan(kCards, {OrdersSource(), Accounts(), Regions(), Lines()}, {"id", "name", "count"});
+    Relation relation = plan.tables[table].relation;
+    plan.tables[table].read = {relation.columns[0].name, relation.columns[1].name};
+    plan.tables[table].partitioned = partitioned;
+    binding_ = std::make_shared<Binding>(Binding{{}, relation, std::make_shared<JoinPlan>(plan)});
+  }
+  bool Matters(const Row& now, const std::optional<Row>& old = {}, Kind kind = Kind::kUpdate) {
+    return relevance_.Matters(binding_, {kind, binding_->relation.id, old, false, now});
+  }
+
+  BindingPtr binding_;
+  Relevance relevance_;
+};
+
+TEST_F(JoinRelevance, WithoutOldValuesTheLastChangeOfTheRowDecides) {
+  Follow(1);
+  EXPECT_TRUE(Matters(TextRow({"1", "a", "0"})));
+  EXPECT_FALSE(Matters(TextRow({"1", "a", "1"})));
+  EXPECT_TRUE(Matters(TextRow({"2", "a", "1"})));
+  EXPECT_TRUE(Matters(TextRow({"1", "", "1"})));
+  EXPECT_TRUE(Matters(TextRow({"1", nullptr, "1"})));
+  EXPECT_FALSE(Matters(TextRow({"3", "?", "1"})));
+  EXPECT_TRUE(Matters(TextRow({"2", "a", "1"}), {}, Kind::kInsert));
+  EXPECT_TRUE(Matters(TextRow({"2", "a", "1"}), TextRow({"4", nullptr, nullptr})));
+  Follow(1);
+  EXPECT_TRUE(Matters(TextRow({"2", "a", "1"})));
+}
+
+TEST_F(JoinRelevance, AnOldNullOfAPartitionMayBeAnUnsentValue) {
+  for (const bool partitioned : {false, true}) {
+    Follow(3, partitioned);
+    EXPECT_FALSE(Matters(TextRow({"1", "7", "b"}), TextRow({"1", "7", "a"})));
+    EXPECT_TRUE(Matters(TextRow({"1", "8", "a"}), TextRow({"1", "7", "a"})));
+    EXPECT_EQ(Matters(TextRow({nullptr, "7", "b"}), TextRow({nullptr, "7", "a"})), partitioned);
+  }
+  EXPECT_TRUE(Matters(TextRow({"1", "7", "b"})));
+}
+
+TEST_F(JoinRelevance, TouchingARootWritesItsItemAgain) {
+  Follow(0);
+  EXPECT_TRUE(Matters(TextRow({"1", "7", "a"}), TextRow({"1", "7", "a"})));
+  EXPECT_FALSE(Matters(TextRow({"1", "7", "b"}), TextRow({"1", "7", "a"})));
 }
 
 }  // namespace

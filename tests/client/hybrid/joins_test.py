@@ -1,12 +1,14 @@
 """Items from a query that joins tables. After changes of any of these tables, every item equals the query's
 row. Each test has a schema, a slot and a daemon of its own."""
 
+import os
 import random
 import subprocess
 import sys
 import threading
 import time
 import unittest
+import unittest.mock
 
 import pair
 
@@ -162,6 +164,46 @@ query = '''{self.query}
         self.equal()
         self.sql("UPDATE {s}.accounts SET name = 'new' WHERE id = 1; UPDATE {s}.orders SET total = 2 WHERE id = 1000")
         self.equal()
+
+    def test_an_unread_column_runs_no_query(self):
+        self.sql(TABLES + """; ALTER TABLE {s}.accounts ADD seen int; CREATE SEQUENCE {s}.runs;
+            CREATE FUNCTION {s}.counted(name text) RETURNS text IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN
+                PERFORM nextval('{s}.runs') WHERE current_setting('application_name') = 'fastpath-pair' AND name = 'new';
+                RETURN name;
+            END $$""")
+        self.run_pair("SELECT o.id, {s}.counted(a.name) FROM {s}.orders o JOIN {s}.accounts a ON a.id = o.account_id",
+                      more="[verify]\nrows_per_second = 0")
+        self.wait_until_live()
+        for change in ("name = 'new' WHERE id = 1", "seen = 1 WHERE id = 1", "seen = 2 WHERE id = 1", "name = 'last' WHERE id = 2"):
+            self.sql("UPDATE {s}.accounts SET " + change)
+            self.equal()
+        self.assertEqual(self.sql("SELECT last_value FROM {s}.runs"), "10")
+
+    def test_new_doubts_only_warn_a_running_query(self):
+        self.sql("""CREATE TABLE {s}.bids (id int PRIMARY KEY, at timestamptz); INSERT INTO {s}.bids VALUES (1, '2024-01-02 02:00+00');
+            CREATE FUNCTION score({s}.bids) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT 1'""")
+        query = "SELECT b.id, b.at::date::text AS day, b.score FROM {s}.bids b"
+
+        def expect(day, score):
+            wanted = pair.normal([{"id": 1, "day": day, "score": score}])
+            pair.eventually(str(wanted), lambda: _world.fastpath.items(self.name) == wanted)
+
+        self.run_pair(query)
+        self.assertNotEqual(self.daemon.process.wait(pair.PATIENCE_S), 0)
+        self.assertTrue(self.daemon.said("time_zone = "))
+        self.run_pair(query, more='time_zone = "America/New_York"')
+        expect("2024-01-01", 1)
+        self.daemon.end()
+        with unittest.mock.patch.dict(os.environ, PGTZ="America/Lima"):
+            self.run_pair(query, more='time_zone = "UTC"')
+        expect("2024-01-02", 1)
+        self.sql("CREATE ROLE german; ALTER ROLE german SET DateStyle = German")
+        self.addCleanup(self.sql, "DROP ROLE german")
+        pair.eventually("it warns of the setting", lambda: self.daemon.said("for the role german"))
+        self.sql("CREATE OR REPLACE FUNCTION score({s}.bids) RETURNS int STABLE LANGUAGE sql AS 'SELECT 2'")
+        expect("2024-01-02", 2)
+        pair.eventually("it warns of the function", lambda: self.daemon.said("the function score may change"))
+        self.assertFalse(self.daemon.said("mapping_stopped"))
 
     def test_truncate(self):
         self.begin()

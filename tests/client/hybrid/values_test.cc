@@ -97,6 +97,8 @@ TEST(Values, TextIsKeptAsItIs) {
 // So that a sort key made of a column sorts by time.
 TEST(Values, TimesAreIsoWithTheColumnsPrecision) {
   ExpectRead(oid::kDate, "2024-01-02", "2024-01-02");
+  ExpectRead(oid::kTimestamptz, "2024-03-01 03:04:05.5+05:45", "2024-02-29T21:19:05.500000Z");
+  ExpectRead(oid::kTimestamptz, "0001-12-31 19:03:58-04:56:02 BC", "0001-01-01T00:00:00.000000Z");
   ExpectRead(oid::kTimestamptz, "2024-01-02 03:04:05+00", "2024-01-02T03:04:05.000000Z");
   ExpectRead(oid::kTimestamptz, "2024-01-02 03:04:05.678+00", "2024-01-02T03:04:05.678000Z");
   ExpectRead(oid::kTimestamptz, "2024-01-02 03:04:05+00", "2024-01-02T03:04:05Z", Form::kNatural,
@@ -125,7 +127,7 @@ TEST(Values, TimesThatHaveNoFormAreRefused) {
   EXPECT_EQ(ValueError(oid::kDate, "0044-03-15 BC"), "\"0044-03-15 BC\" is before the year 1");
   EXPECT_EQ(ValueError(oid::kDate, "12024-01-01"),
             "\"12024-01-01\" has a year of more than four digits");
-  for (const char* text : {"02/01/2024", "2024-01-02 03:04:05+02", "2024-13-01", "2024-01-02 03:04",
+  for (const char* text : {"02/01/2024", "2024-01-02 03:04:05+2", "2024-13-01", "2024-01-02 03:04",
                            "2024-01-02 24:00:00", "2024-01-02 03:04:05.", "", "2024-01-02x"}) {
     EXPECT_THAT(ValueError(oid::kTimestamptz, text), HasSubstr("datestyle ISO")) << text;
   }

@@ -55,14 +55,14 @@ std::string RowSql::Where(Statement& statement, uint64_t seen) const {
 }
 
 Statement RowSql::Select() const {
-  Statement statement;
+  Statement statement{.time_zone = table_->relation().time_zone};
   statement.sql = absl::StrCat("SELECT ", Columns(), " FROM ", QuotedTable(table_->relation()),
                                Where(statement, kAnyVersion));
   return statement;
 }
 
 Statement RowSql::Probe(uint64_t seen) const {
-  Statement statement;
+  Statement statement{.time_zone = table_->relation().time_zone};
   statement.sql = "SELECT FROM " + QuotedTable(table_->relation()) + Where(statement, seen);
   return statement;
 }

@@ -1,0 +1,36 @@
+// Finds everything on which a query's result depends, from PostgreSQL's parse tree. The text would
+// not do: casts, operators and even `o.total` can call functions.
+//
+// Threads: as the connection's.
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "client/hybrid/mapping/query.h"
+#include "client/hybrid/postgres/postgres.h"
+
+namespace fastpath::hybrid {
+
+// A setting that may matter. It does if `expression` has another value under another setting.
+struct SettingProbe {
+  std::string setting;  // In lower case.
+  std::string expression;
+  auto operator<=>(const SettingProbe&) const = default;
+};
+
+struct QueryInputs {
+  std::map<uint32_t, std::set<int>> columns;     // The numbers by table. 0 is the whole row.
+  std::map<uint32_t, std::string> functions;     // The versions of those that users can replace.
+  std::map<SettingProbe, std::string> settings;  // With the part of the query that uses each.
+  std::map<std::string, std::string> changing;   // Parts that change by themselves, with remedies.
+};
+
+// Call it outside of a transaction.
+absl::StatusOr<QueryInputs> ReadInputs(Postgres& postgres, const Query& query);
+
+}  // namespace fastpath::hybrid
