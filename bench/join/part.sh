@@ -48,9 +48,9 @@ pause_projection() {
 measure() {
   local callers
   for callers in "${@:3}"; do
-    # shellcheck disable=SC2086 # The list of pids is split.
     "$bin/fastpath-bench-join" "$1" "$callers" "$seconds" "$orders" "$changes" "$(postgres_url)" \
-      "127.0.0.1:$fastpath_port" "$query" ${roots[postgres]} >>"$data/results/$1-$2-$callers"
+      "127.0.0.1:$fastpath_port" "$query" "${roots[postgres]}" "${roots[pair]}" "${roots[fastpath]}" \
+      >>"$data/results/$1-$2-$callers"
   done
 }
 
