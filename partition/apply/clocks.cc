@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "partition/commands/command_version.h"
 #include "partition/commands/limits.h"
 #include "partition/regions/clock_row.h"
 #include "partition/regions/merge.h"
@@ -54,7 +55,8 @@ absl::Status AdvanceClock(const GroupState& state, const api::Table& table, Cell
                                   .before = item.EncodedAt(stamp),
                                   .after = after,
                                   .increments = std::move(increments),
-                                  .floor = regions::LinksOf(state.links, table.space()).floor()};
+                                  .floor = regions::LinksOf(state.links, table.space()).floor(),
+                                  .may_yield = state.catalog.version() >= kYieldingVersion};
   StoreClock(item, regions::Written(*std::move(clock), write), after.empty(), stamp);
   return absl::OkStatus();
 }

@@ -91,6 +91,8 @@ inline constexpr uint32_t kMemoVersion = 20;
 inline constexpr uint32_t kCopyStatesVersion = 21;
 // Adds the right `replicate`. New keys need `read` to copy a table elsewhere.
 inline constexpr uint32_t kReplicateVersion = 21;
+// An item that only increments have created yields to other regions' writes.
+inline constexpr uint32_t kYieldingVersion = 21;
 // Removing an async index or its table also removes its rows from the outbox.
 inline constexpr uint32_t kOutboxRemovalVersion = 21;
 // A table may have the floors of more than 100 sources.

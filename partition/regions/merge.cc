@@ -41,13 +41,20 @@ void BeginLife(Clock& clock, uint64_t floor) {
   clock.counters.clear();
 }
 
+// An item that only increments have created takes the lowest stamp that beats every deletion that
+// its region knows or has forgotten. So it loses to the writes that are still on their way.
+WriteId WinningId(const Clock& clock, const LocalWrite& write) {
+  if (!write.may_yield || !write.before.empty() || !write.increments.only) return write.id;
+  return {std::max(clock.winner.stamp, write.floor) + 1, write.id.region};
+}
+
 // The write that wins keeps its values, and the shares that it has seen.
 void Win(Clock& clock, const LocalWrite& write) {
   if (clock.winner.stamp != 0) {
     PlaceOf(clock.seen, &WriteId::region, clock.winner.region) = clock.winner;
   }
   std::erase_if(clock.seen, [&](WriteId seen) { return seen.region == write.id.region; });
-  clock.winner = write.id;
+  clock.winner = WinningId(clock, write);
   clock.expired = false;
   for (Counter& counter : clock.counters) {
     TakeBase(counter, write.after);

@@ -33,7 +33,8 @@ struct LocalWrite {
   std::string_view before;  // The earlier item; empty if there was none, or it had expired.
   std::string_view after;   // The new item; empty for a deletion.
   Increments increments;
-  uint64_t floor = 0;  // The group's.
+  uint64_t floor = 0;     // The group's.
+  bool may_yield = true;  // False before kYieldingVersion.
 };
 // The clock after a client's write. `clock` is empty if the key had neither item nor clock row.
 Clock Written(Clock clock, const LocalWrite& write);

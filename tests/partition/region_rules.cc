@@ -31,7 +31,8 @@ std::string Post(const std::string& title, std::optional<int64_t> likes = std::n
 // One region's copy of one item.
 struct Copy {
   void Put(uint64_t stamp, const std::string& item, Increments increments = {}) {
-    state.clock = Written(state.clock, {{stamp, id}, state.item, item, increments, floor});
+    state.clock =
+        Written(state.clock, {{stamp, id}, state.item, item, increments, floor, may_yield});
     state.item = item;
   }
   // With a title, the update also sets that.
@@ -55,6 +56,7 @@ struct Copy {
   uint32_t id = 0;
   State state;
   uint64_t floor = 0;
+  bool may_yield = true;
 };
 
 class RegionRules : public ::testing::Test {
@@ -118,6 +120,39 @@ TEST_F(RegionRules, AnIncrementOverwritesNoEdit) {
   EXPECT_EQ(east.state.item, Post("b", 15));
 }
 
+TEST_F(RegionRules, AnIncrementErasesNoNewItem) {
+  east = {.id = 1};
+  west = {.id = 2, .floor = 15};
+  east.Put(20, Post("new"));
+  west.Add(30, 1);
+  Exchange();
+  EXPECT_EQ(east.state.item, Post("new", 1));
+
+  east.Put(40, "");
+  Exchange();
+  east.Put(50, Post("again", 10));
+  west.Add(60, 2);
+  Exchange();
+  EXPECT_EQ(east.state.item, Post("again", 12));
+
+  east.Put(70, Post("refreshed", 12));
+  west.Expire();
+  west.Add(80, 3);
+  Exchange();
+  EXPECT_EQ(east.state.item, Post("refreshed", 15));
+}
+
+TEST_F(RegionRules, AnIncrementBeatsTheDeletionsThatItsRegionKnewOrForgot) {
+  west.Put(30, "");
+  Exchange();
+  Copy forgetful{.id = 1, .floor = 30};
+  for (Copy* copy : {&east, &forgetful}) {
+    copy->Add(40, 1);
+    copy->Take(west);
+    EXPECT_EQ(model::FindEncoded(copy->state.item, "likes"), EncodedNumber("1"));
+  }
+}
+
 TEST_F(RegionRules, ASetCancelsOnlyTheIncrementsThatItSaw) {
   west.Add(20, 5);
   Exchange();
@@ -170,7 +205,7 @@ TEST_F(RegionRules, AValueThatIsNoCountIgnoresShares) {
 
 // Returns every state that some region had. `sum` gets the increments.
 std::vector<State> RandomHistory(std::mt19937& random, bool only_increments, int64_t& sum) {
-  std::array<Copy, 3> copies = {Copy{1}, Copy{2}, Copy{3}};
+  std::array<Copy, 3> copies = {Copy{1}, Copy{2}, Copy{.id = 3, .may_yield = false}};
   std::vector<State> states;
   for (uint64_t stamp = 1; stamp < 25; ++stamp) {
     Copy& copy = copies[random() % copies.size()];

@@ -1078,6 +1078,23 @@ void JournalStory(Log& log) {
   log.SetTable(table);
 }
 
+// Increments create items: before the version, alone, on a tombstone, and in a transaction.
+void YieldingStory(Log& log) {
+  log.version = kYieldingVersion - 1;
+  log.SetTable(GlobalItems(1));
+  log.Append(UpdateOf(S("a"), Add("n", 1)));
+  command::Command raise;
+  raise.mutable_set_version()->set_version(kYieldingVersion);
+  log.Append(raise);
+  log.version = kYieldingVersion;
+  log.Append(UpdateOf(S("b"), Add("n", 1)));
+  log.Append(DeleteOf(S("b")));
+  log.Append(UpdateOf(S("b"), Add("n", 1)));
+  const Transaction transaction{.session = log.NextSession(2)};
+  log.Append(transaction.Begin({UpdateOf(S("c"), Add("n", 1))}, {1}));
+  log.Append(transaction.Decide(true));
+}
+
 void RegionStory(Log& log) {
   log.version = kRegionVersion;
   log.SetTable(TableOf(kTable, kSpace));
@@ -1248,6 +1265,7 @@ const std::vector<Story>& Stories() {
                                                       {"v18_journal_meta", MetaJournalStory},
                                                       {"v19_regions", RegionStory},
                                                       {"v19_regions_meta", MetaRegionsStory},
+                                                      {"v21_yielding", YieldingStory},
                                                       {"v20_reigns", ReignStory},
                                                       {"v20_memos_meta", MemoStory},
                                                       {"v9_changes", ChangesStory},

@@ -39,11 +39,8 @@ struct Written {
 
   bool possible() const { return state != kRefused; }
   bool certain() const { return state == kDone && !may_be_lost; }
-  // An increment competes with other writes only if it creates the item.
-  bool may_compete() const {
-    return change.kind != Change::kIncrement || !before || before->empty();
-  }
-  bool competes() const { return change.kind != Change::kIncrement || before == ""; }
+  bool competes() const { return change.kind != Change::kIncrement; }
+  bool may_create() const { return !before || before->empty(); }
 };
 
 class Ledger {

@@ -64,6 +64,34 @@ TEST(Regions, Case05_IncrementsOfAnAbsentOrExpiredItemAddUp) {
   EXPECT_EQ(IncrementsIn(trial, "expired"), (ByPlace{1, 2, 3}));
 }
 
+TEST(Regions, AnIncrementErasesNoNewItemOfAnotherRegion) {
+  Trial trial(55, {{}, {.groups = 2}});
+  trial.Write(trial[0], {Change::kDelete, "forgotten"});
+  trial.Settle();
+  trial.AwaitNoTombstones();
+  trial.Write(trial[0], {Change::kDelete, "deleted"});
+  trial.Settle();
+  trial.Cut(trial[0], trial[1]);
+  const auto keys = {"forgotten", "deleted", "add", "t1", "t2", "t3", "t4"};
+  std::vector<Change> transaction;
+  for (const char* key : keys) {
+    trial.Write(trial[0], {Change::kPut, key});
+    if (key[0] == 't') {
+      transaction.push_back({Change::kIncrement, key});
+    } else {
+      trial.Write(trial[1], {Change::kIncrement, key});
+    }
+  }
+  trial.Send(trial[1], transaction);
+  trial.RunFor(kSecond);
+  trial.Heal();
+  trial.Finish();
+  for (const char* key : keys) {
+    EXPECT_NE(trial.Read(trial[1], key).value_or(Shown()).put, 0u) << key;
+    EXPECT_EQ(IncrementsIn(trial, key), (ByPlace{0, 1})) << key;
+  }
+}
+
 TEST(Regions, Case06_ATombstoneRevivesNoOldCounts) {
   Trial trial(6, {{}, {}});
   for (SimRegion& region : trial.regions()) trial.Write(region, {Change::kIncrement, "a"});

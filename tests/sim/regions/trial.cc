@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "tests/sim/bank.h"
+#include "tests/sim/regions/promises.h"
 #include "tests/sim/regions/verdict.h"
 #include "tests/sim/stored_indexes.h"
 
@@ -227,7 +228,9 @@ void Trial::JudgeKeys(const SimRegion::Items& items, Micros read_from) {
     const Ending ending{key, in(settled_, key), in(items, key),
                         (read_from - kSkewLimit) / kSecond - 1,
                         (Wall() + kSkewLimit) / kSecond + 1};
-    const std::string fault = FaultOfEnding(ledger_, ending);
+    const std::string promise = BrokenPromise(ledger_, ending);
+    const std::string fault =
+        promise.empty() ? FaultOfEnding(ledger_, ending) : "the manual promises that " + promise;
     ASSERT_TRUE(fault.empty()) << fault << ": " << key << " went from "
                                << DescribeItem(ending.before) << " to "
                                << DescribeItem(ending.after) << " by " << Wall() / kSecond

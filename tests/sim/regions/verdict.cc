@@ -25,7 +25,7 @@ class KeyRound {
   std::string FaultOfAbsence() const {
     if (Any([this](const Written& write) { return MayWin(write) && Ends(write.change); }))
       return "";
-    if (start_) return bar_ == 0 && Passed(start_->expires_s) ? "" : "the item is lost";
+    if (start_) return StartMayWin() && Passed(start_->expires_s) ? "" : "the item is lost";
     return Any(&Written::certain) ? "a write is lost" : "";
   }
 
@@ -69,15 +69,24 @@ class KeyRound {
            Any([this](const Written& write) { return Ends(write.change); });
   }
   bool MayHaveBeenAbsent() const { return !start_ || MayHaveEnded(); }
-  bool MayWin(const Written& write) const { return write.may_compete() && write.latest >= bar_; }
+  static bool Creates(const Written& write) { return write.certain() && write.before == ""; }
+  bool StartMayWin() const { return bar_ == 0 && !Any(Creates); }
+  bool MayWin(const Written& write) const {
+    return write.competes() && write.latest >= bar_ && !Any([&](const Written& next) {
+             return Creates(next) && next.copy == write.copy && next.earliest > write.latest;
+           });
+  }
   bool KeepsStart(const Shown& shown) const { return start_ && start_->put == shown.put; }
 
   bool MayShow(WriteNumber writer) const {
-    if (start_ && start_->writer == writer && bar_ == 0) return true;
+    if (start_ && start_->writer == writer && StartMayWin()) return true;
     if (writer != 0) return InRound(writer) != nullptr && MayWin(*InRound(writer));
-    return MayHaveBeenAbsent() && Any([this](const Written& write) {
-             return write.change.kind == Change::kIncrement && MayWin(write);
-           });
+    // An increment has created the item, one stamp above the end of the previous one.
+    const auto ends_last = [this](const Written& write) {
+      return Ends(write.change) && write.latest >= bar_ - 1;
+    };
+    return (bar_ == 0 ? MayHaveBeenAbsent() : Any(ends_last)) &&
+           Any([](const Written& write) { return !write.competes() && write.may_create(); });
   }
 
   // `put` is the item's put, if it belongs to this round. It has seen no increment with a later

@@ -1,8 +1,8 @@
 // Decides whether a key may hold an item at the end of a round. It knows the rules of global tables
-// as their manual states them, and shares no code with partition/regions:
+// as their design states them, and shares no code with partition/regions:
 //
-// - The write with the highest stamp wins the whole item, and so does a deletion. An increment
-//   competes only if it creates the item.
+// - The write with the highest stamp wins the whole item, and so does a deletion. An increment does
+//   not compete. If it finds no item, it beats only the deletions and expiries that it has seen.
 // - The winner's expiry ends the item, and no other expiry does.
 // - A put cancels the increments that it has seen, and no others. Increments may be lost only in a
 //   round that deletes the item or lets it expire.

@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/sim/regions/promises.h"
+
 namespace fastpath::sim {
 namespace {
 
@@ -20,6 +22,9 @@ class RegionJudge : public ::testing::Test {
   }
   std::string FaultOf(const std::string& after, const std::string& before = "") {
     return FaultOfEnding(ledger_, {"a", before, after, /*earliest_s=*/100, /*latest_s=*/102});
+  }
+  std::string Broken(const std::string& after, const std::string& before = "") {
+    return BrokenPromise(ledger_, {"a", before, after, /*earliest_s=*/100, /*latest_s=*/102});
   }
 
   Ledger ledger_;
@@ -66,6 +71,34 @@ TEST_F(RegionJudge, APutCancelsOnlyIncrementsThatItMayHaveSeen) {
             "the counter has 0 increments of place 1 instead of 1 to 2");
   EXPECT_EQ(FaultOf(ItemOf(put, 1, 1)),
             "the counter has 1 increments of place 0 instead of 0 to 0");
+}
+
+TEST_F(RegionJudge, AnIncrementBeatsOnlyTheDeletionsThatItSaw) {
+  const std::string bare = EncodeShown("a", {.counts = {0, {0, 1}}});
+  const Written& put = Done(0, Change::kPut, 10);
+  Done(1, Change::kIncrement, 30).before = "";
+  EXPECT_EQ(FaultOf(ItemOf(put, 0, 1)), "");
+  EXPECT_NE(FaultOf(bare), "");
+  Done(1, Change::kDelete, 20);
+  EXPECT_EQ(FaultOf(bare), "");
+  EXPECT_EQ(FaultOf(""), "a write is lost");
+  Done(0, Change::kDelete, 25);
+  EXPECT_EQ(FaultOf(""), "");
+}
+
+TEST_F(RegionJudge, EachPromiseOfTheManualCanBreak) {
+  Written& put = Done(0, Change::kPut, 10);
+  put.before = Done(1, Change::kIncrement, 20).before = "";
+  const std::string whole = ItemOf(put, 0, 1);
+  EXPECT_EQ(Broken(whole), "");
+  EXPECT_EQ(Broken(EncodeShown("a", {.counts = {0, {0, 1}}})), "an increment overwrites no change");
+  EXPECT_EQ(Broken(ItemOf(put)), "increments add up");
+  EXPECT_EQ(Broken(ItemOf(put, 0, 2)), "increments add up");
+  EXPECT_EQ(Broken(""), "only a deletion or an expiry removes an item");
+  Done(1, Change::kDelete, 30).before = whole;
+  EXPECT_EQ(Broken(whole), "a write beats the writes that its region had seen");
+  ledger_.NextRound();
+  EXPECT_EQ(Broken(whole), "an older write cannot revive an item");
 }
 
 TEST_F(RegionJudge, ARefusedWriteMayNotShow) {

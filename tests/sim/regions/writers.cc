@@ -10,6 +10,7 @@ namespace {
 
 constexpr uint64_t kKeysOfAKind = 4;
 constexpr uint64_t kColdKeys = 150;
+constexpr Micros kNewKeys = 200;
 
 }  // namespace
 
@@ -41,6 +42,10 @@ Change Writers::DrawChange() {
   static constexpr Change::Kind kKinds[] = {Change::kIncrement, Change::kIncrement, Change::kEdit,
                                             Change::kPut, Change::kDelete};
   enum Family { kSum, kPut, kGone, kTtl, kCold };
+  if (random_.OneIn(8)) {
+    return {random_.OneIn(3) ? Change::kPut : Change::kIncrement,
+            absl::StrCat("new", trial_.loop().Now() / (2 * kSecond) % kNewKeys)};
+  }
   const uint64_t family = random_.Below(std::size(kFamilies));
   Change change;
   change.key =

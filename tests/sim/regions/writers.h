@@ -5,6 +5,7 @@
 //   put*    also puts
 //   gone*   also deletions
 //   ttl*    also expiries
+//   new*    another key every two seconds, so that increments race the put that creates it
 //   cold*   many keys that are put and deleted, which gives scans and sweeps their work
 //
 // Threads: one. Ownership: it lives until the trial stops running.
