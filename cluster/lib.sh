@@ -27,6 +27,9 @@ shown() { # shown PATH: prints the path as you would type it in this folder.
   printf %q "$path"
 }
 
+# toml_text TEXT: prints it as it stands between TOML's double quotes.
+toml_text() { say "$1" | sed 's/["\\]/\\&/g'; }
+
 # need_value OPTION [VALUE]: for options that take one.
 need_value() { [[ $# -ge 2 && -n $2 ]] || die "$1 needs a value (see --help)"; }
 

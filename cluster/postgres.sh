@@ -109,24 +109,32 @@ make_example() {
   query_postgres "$1" postgres -c "ALTER DATABASE $new RENAME TO $pg_database"
 }
 
-# make_pair_toml DATA: writes the example's mapping file, with this cluster's addresses, if there is none.
+# toml_for_sed TEXT: prints it as a string of TOML has it, escaped for a replacement of sed between bars.
+toml_for_sed() { toml_text "$1" | sed 's/[&|\\]/\\&/g'; }
+
+# make_pair_toml DATA [PG_DATA PG_PORT SLOT]: writes the example's mapping file, with this cluster's addresses, if
+# there is none. The further arguments are for a PostgreSQL that several pairs share.
 make_pair_toml() {
-  local list folder
+  local list
   [[ ! -e $1/pair.toml ]] || return 0
   list=$(endpoints)
-  folder=${1//\\/\\\\} # As TOML writes it, then for sed.
-  folder=${folder//\"/\\\"}
-  sed -e "s|@PG_PORT@|$(pg_port)|; s|@HTTP_PORT@|$(pair_port)|; s|@ENDPOINTS@|\"${list//,/\", \"}\"|" \
-    -e "s|@DATA@|${folder//[&|\\]/\\&}|" "$pair_template" >"$1/pair.toml.new"
-  [[ -z ${FASTPATH_TLS_CA:-} ]] ||
-    sed -i "s|^\\[fastpath]$|&\\ntls_ca_file = \"${folder//[&|\\]/\\&}/tls/ca.crt\"|" "$1/pair.toml.new"
+  sed -e "s|@PG_PORT@|${3:-$(pg_port)}|; s|@HTTP_PORT@|$(pair_port)|; s|@ENDPOINTS@|\"${list//,/\", \"}\"|" \
+    -e "s|@DATA@|$(toml_for_sed "${2:-$1}")|" "$pair_template" >"$1/pair.toml.new"
+  (($# == 1)) || sed -i "s|^\\[postgres]$|&\\nslot = \"$4\"\\npublication = \"$4\"|" "$1/pair.toml.new"
   mv "$1/pair.toml.new" "$1/pair.toml"
+}
+
+# give_pair_tls DATA: names the authority in the mapping file, which may be older than the cluster's TLS.
+give_pair_tls() {
+  [[ -z ${FASTPATH_TLS_CA:-} ]] || grep -q tls_ca_file "$1/pair.toml" ||
+    sed -i "s|^\\[fastpath]$|&\\ntls_ca_file = \"$(toml_for_sed "$1")/tls/ca.crt\"|" "$1/pair.toml"
 }
 
 # start_pair DATA BIN: starts fastpath-pair, and waits at most a minute until Fastpath has the tables.
 start_pair() {
   local data=$1 deadline=$((SECONDS + 60))
   make_pair_toml "$data"
+  give_pair_tls "$data"
   if ! pair_pid "$data" >/dev/null; then
     port_in_use "$(pair_port)" && die "port $(pair_port) is taken by another program; try --base-port"
     setsid "$2/fastpath-pair" run --config "$data/pair.toml" \

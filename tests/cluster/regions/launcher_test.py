@@ -1,5 +1,6 @@
 """cluster/up --regions, cluster/link and cluster/down. FASTPATH_BIN names the folder of the programs."""
 
+import json
 import os
 import pathlib
 import re
@@ -38,7 +39,6 @@ class Launcher(unittest.TestCase):
             self.refuses("two to five names", "up", "--bin", BIN, "--regions", names)
         self.refuses("a region twice", "up", "--bin", BIN, "--regions", "east,west,east")
         self.refuses("from 1 to 9", "up", "--bin", BIN, "--regions", "east,west", "--nodes", "10")
-        self.refuses("neither with --tls", "up", "--bin", BIN, "--regions", "east,west", "--tls")
         self.refuses("needs --regions", "up", "--bin", BIN, "--round-trip", "5")
         self.refuses("has no regions", "link", "cut")
         self.assertFalse(self.data.exists())
@@ -57,16 +57,40 @@ class Launcher(unittest.TestCase):
         self.refuses("was not made by cluster/up", "down", "--wipe")
         self.assertTrue((self.data / "regions").exists())
 
-    def test_the_printed_lines_work_and_down_removes_everything(self):
-        port = free_ports(220)
-        up = ("up", "--bin", BIN, "--regions", "east,west", "--base-port", str(port))
-        printed = self.succeeds(*up, "--nodes", "2", "--groups", "2")
+    def follow(self, printed):
+        """Runs the lines that `up` has printed, of which the last stops the regions. Returns their output."""
         lines = [line for line in printed.partition("\nTry ")[2].splitlines() if line.startswith("  ")]
         done = subprocess.run(["sh", "-euc", "\n".join(lines)], cwd=ROOT, capture_output=True, text=True, check=False, timeout=180)
         self.assertEqual(done.returncode, 0, printed + done.stdout + done.stderr)
         said = done.stdout.splitlines()
         self.assertEqual([line for line in said if line.isdigit()], ["11", "12"], said)  # Neither region saw the other's increment.
         self.assertEqual(re.findall(r'"likes": ?(\d+)', done.stdout), ["10", "13", "13"], said)
+        self.assertNotIn("warning", done.stderr)
+        return done.stdout
+
+    def test_regions_gain_tls_and_have_a_pair_each(self):
+        port = free_ports(220)
+        up = ("up", "--bin", BIN, "--regions", "east,us-west", "--base-port", str(port), "--nodes", "1", "--groups", "1")
+        self.succeeds(*up, "--with-postgres")
+        self.refuses("stop them first", *up, "--tls")
+        self.succeeds("down")
+        self.succeeds(*up, "--tls")
+        printed = self.succeeds(*up)  # It remembers both.
+        self.assertIn(f"https://127.0.0.1:{port + 203}", printed)
+        self.succeeds("down", "--data", self.data / "regions/east")
+        self.succeeds("up", "--bin", BIN, "--data", self.data / "regions/east")
+        west = CommandLine(BIN, port + 200, {"FASTPATH_TLS_CA": str(self.data / "regions/east/tls/ca.crt")})
+        stock = json.loads(west.fastpath("item", "get", "products", "--key", '"lamp-1"'))["stock"]
+        self.assertEqual(re.findall(r'"stock": ?(\d+)', self.follow(printed)), [str(stock - 1)] * 2)
+        self.succeeds("down", "--wipe")
+        self.assertFalse(self.data.exists())
+        for offset in (104, 105, 205):
+            self.assertRaises(ConnectionRefusedError, socket.create_connection, ("127.0.0.1", port + offset))
+
+    def test_the_printed_lines_work_and_down_removes_everything(self):
+        port = free_ports(220)
+        up = ("up", "--bin", BIN, "--regions", "east,west", "--base-port", str(port))
+        self.follow(self.succeeds(*up, "--nodes", "2", "--groups", "2"))
 
         self.refuses("holds the regions east west", "up", "--bin", BIN, "--regions", "east,north")
         self.succeeds(*up)
