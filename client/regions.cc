@@ -231,4 +231,14 @@ Operation<Nothing> DismissLostTable(Client& client, std::string table, CallOptio
                                     internal::NothingOf);
 }
 
+Operation<Nothing> ReviewHazards(Client& client, std::string table,
+                                 api::RegionRequest::Review review, CallOptions options) {
+  api::Request request;
+  request.mutable_region()->set_table(std::move(table));
+  *request.mutable_region()->mutable_review() = std::move(review);
+  return Client::Impl::Ask<Nothing>(Client::Impl::Of(client), std::move(request),
+                                    internal::Target::Group(0), options.deadline,
+                                    internal::NothingOf);
+}
+
 }  // namespace fastpath::client

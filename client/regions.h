@@ -66,4 +66,9 @@ class Regions {
 // the client's region do without the table. It needs the right `manage`, and changes no item.
 Operation<Nothing> DismissLostTable(Client& client, std::string table, CallOptions options = {});
 
+// Accepts hazards of a global table in the client's region, or looks for them anew
+// (cluster/GLOBAL_TABLES.md "Hazards"). It needs the right `manage`. DescribeRegions lists them.
+Operation<Nothing> ReviewHazards(Client& client, std::string table,
+                                 api::RegionRequest::Review review = {}, CallOptions options = {});
+
 }  // namespace fastpath::client

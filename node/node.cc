@@ -8,6 +8,7 @@
 #include "node/access/key_admin.h"
 #include "node/access/key_store.h"
 #include "node/deliveries/index_waits.h"
+#include "node/regions/hazard_watch.h"
 #include "node/regions/members.h"
 #include "node/shard/log_progress.h"
 #include "partition/catalog/catalog.h"
@@ -52,19 +53,21 @@ void Node::Fail(absl::Status why) {
 }
 
 Environment Node::MakeEnvironment() {
-  return {ports_.clock, ports_.random,    ports_.executor, ports_.engine,
-          log_.get(),   transport_.get(), &options_,       &identity_,
-          &metrics_,    space_.get(),     &background_,    &failing_};
+  return {ports_.clock,     ports_.random, ports_.executor, ports_.engine, log_.get(),
+          transport_.get(), &options_,     &identity_,      &metrics_,     space_.get(),
+          &background_,     &failing_,     &hazards_};
 }
 
 Reporter::Rider Node::MakeRider() {
   const auto fill = [this](peer::Report& report) {
     region_watch_->Fill(report);
     settings_.Fill(report);
+    HazardWatch::Fill(hazards_.Send(directory_->Base()), report);
   };
   const auto answered = [this](const peer::ReportResult& result) {
     region_watch_->Answered(result);
     settings_.Answered(result);
+    hazards_.Delivered();
   };
   return {fill, answered};
 }
@@ -579,6 +582,7 @@ Answerer Node::WithGrants(raft::NodeId from, const peer::Report& report, Answere
           budgets_->Answer(from, report.budgets(), *reply.mutable_report());
           region_watch_->Answer(report, *reply.mutable_report());
           settings_.Answer(report, *reply.mutable_report());
+          if (HazardWatch* hazards = router_->regions().hazards()) hazards->Take(report);
         }
         std::move(answer)(std::move(reply));
       });

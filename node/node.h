@@ -33,6 +33,7 @@
 #include "node/deliveries/index_waits.h"
 #include "node/environment/background_budget.h"
 #include "node/environment/environment.h"
+#include "node/environment/hazard_notes.h"
 #include "node/environment/lifetime.h"
 #include "node/peers/transport.h"
 #include "node/regions/links.h"
@@ -198,6 +199,7 @@ class Node {
   Metrics metrics_;
   BackgroundBudget background_{ports_.clock, ports_.executor};
   FailingJobs failing_{ports_.clock};
+  HazardNotes hazards_{ports_.clock};
   SettingsWatch settings_{ports_.clock};
   bool failed_ = false;
   bool waits_for_space_ = false;

@@ -19,6 +19,7 @@
 #include "node/config/version.h"
 #include "node/deliveries/deliveries.h"
 #include "node/regions/comparisons.h"
+#include "node/regions/hazard_watch.h"
 #include "node/regions/members.h"
 #include "node/regions/region_watch.h"
 #include "node/replica/refusal.h"
@@ -738,6 +739,7 @@ void Router::FillStatus(api::StatusResult* status) const {
   status->set_region_problem(management_.region_watch->Problem());
   management_.region_watch->AddWarnings(*status);
   if (Comparisons* comparisons = regions_->comparisons()) comparisons->AddWarnings(*status);
+  if (HazardWatch* hazards = regions_->hazards()) hazards->AddWarnings(*status);
   regions_->AddWarnings(*status);
   for (const std::string& warning : env_.metrics->archive_warnings) status->add_warnings(warning);
   for (api::ReplicaStatus& replica : *status->mutable_replicas()) {

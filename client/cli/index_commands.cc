@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/commands.h"
 #include "client/cli/progress.h"
+#include "client/cli/region_hazards.h"
 #include "client/cli/schema.h"
 #include "partition/model/index.h"
 #include "partition/model/text_list.h"
@@ -91,6 +92,7 @@ Exit RunAddIndex(Context& context, const IndexArguments& arguments) {
   const Result<api::Table> table = WaitForIndex(
       client, arguments, client.AddIndex(arguments.table, wanted).Wait(), api::CREATING);
   if (!table.ok()) return Report(context, table.failure());
+  if (!table->counters().empty()) WarnOfTable(context, arguments.table);
   const api::Index* index = model::FindIndex(*table, arguments.index);
   if (index == nullptr || index->state() == api::DELETING || !model::SameIndex(*index, wanted)) {
     return Report(context, {.outcome = Outcome::kRefused,

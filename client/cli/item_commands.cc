@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/commands.h"
 #include "client/cli/expressions.h"
+#include "client/cli/region_hazards.h"
 
 namespace fastpath::client::cli {
 namespace {
@@ -146,8 +147,9 @@ Exit Change(Context& context, const ItemArguments& arguments) {
                                                           {"updated-old", api::UPDATED_OLD},
                                                           {"updated-new", api::UPDATED_NEW}};
   options.return_values = names.at(arguments.returns);
-  return PrintWritten(context, context.client().Update(*key, parsed->update, options).Wait(),
-                      options.return_values != api::NONE);
+  const Result<WriteAnswer> written = context.client().Update(*key, parsed->update, options).Wait();
+  if (written.ok()) WarnOfUpdate(context, *key, parsed->update, parsed->condition);
+  return PrintWritten(context, written, options.return_values != api::NONE);
 }
 
 Exit Increment(Context& context, const ItemArguments& arguments) {
@@ -162,6 +164,7 @@ Exit Increment(Context& context, const ItemArguments& arguments) {
   Result<model::Number> value =
       context.client().Increment(*key, arguments.attribute, *delta).Wait();
   if (!value.ok()) return Report(context, value.failure());
+  WarnOfUpdate(context, *key, Update().Add(arguments.attribute, *delta));
   std::string digits = value->ToString();
   PrintLine(context.json ? JsonWriter().BeginObject().Name("value").Raw(digits).EndObject().text()
                          : digits);

@@ -14,6 +14,7 @@
 #include "client/cli/in_progress.h"
 #include "client/cli/progress.h"
 #include "client/cli/region_findings.h"
+#include "client/cli/region_hazards.h"
 #include "partition/protocol/region_problems.h"
 
 namespace fastpath::client::cli {
@@ -96,6 +97,7 @@ Exit RunRegionAdd(Context& context, const RegionArguments& arguments) {
                             .code = api::INVALID,
                             .message = "region " + arguments.region + " was removed meanwhile"});
   }
+  arguments.no_wait ? PrintHazards(*described) : WarnOfInspected(context, *described);
   return PrintCopyState(context, arguments, RegionCopy::State_Name(copy->state()),
                         copy->state() == RegionCopy::ACTIVE ? " is in" : " is being copied to");
 }
@@ -182,6 +184,7 @@ void PrintRegionsJson(const api::RegionResult& described,
     json.BeginObject().Name("name").String(table.name());
     list("counters", table.counters());
     WriteComparison(json, table);
+    WriteHazards(json, table);
     json.Name("regions").BeginArray();
     for (const RegionCopy& copy : table.copies()) WriteRegionCopy(json, copy);
     json.EndArray().EndObject();
@@ -232,6 +235,7 @@ Exit RunRegionStatus(Context& context, const RegionArguments& arguments) {
   }
   const std::vector<std::string> problems = ProblemsOfRegions(*described, arguments.max_lag_s);
   context.json ? PrintRegionsJson(*described, problems) : PrintRegions(*described);
+  PrintHazards(*described);
   for (const std::string& problem : problems) PrintError(problem);
   return problems.empty() ? kOk : kRefused;
 }
@@ -280,6 +284,7 @@ void AddRegionCommands(CLI::App& app, Context& context, Exit& exit) {
       "Each line shows the link from a region into this one. For the other direction, ask there.");
   status->callback([&, arguments] { exit = RunRegionStatus(context, *arguments); });
 
+  AddRegionReview(*region, context, exit);
   AddRegionVerify(*region, context, exit);
   AddRegionDismiss(*region, context, exit);
 }

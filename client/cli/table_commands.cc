@@ -1,14 +1,17 @@
+#include <algorithm>
 #include <map>
 #include <memory>
 
 #include "absl/strings/str_cat.h"
 #include "client/cli/budget_settings.h"
 #include "client/cli/commands.h"
+#include "client/cli/region_hazards.h"
 #include "client/cli/schema.h"
 #include "client/cli/write_settings.h"
 #include "partition/model/backup_rows.h"
 #include "partition/model/budget.h"
 #include "partition/model/text_list.h"
+#include "partition/protocol/hazards.h"
 
 namespace fastpath::client::cli {
 namespace {
@@ -195,6 +198,7 @@ Exit ChangeTable(Context& context, const UpdateArguments& arguments) {
     const std::vector<std::string> counters = model::SplitList(arguments.counters);
     exit = PrintTable(context, client.AddCounters(arguments.name, counters).Wait(),
                       "has its counters");
+    if (exit == kOk) WarnOfTable(context, arguments.name);
   }
   if (exit == kOk && arguments.project) {
     exit = PrintTable(
@@ -202,6 +206,15 @@ Exit ChangeTable(Context& context, const UpdateArguments& arguments) {
         "takes projected rows");
   }
   return exit;
+}
+
+Exit Untag(Context& context, const UpdateArguments& arguments) {
+  const auto table = context.client().UntagTable(arguments.name, arguments.words).Wait();
+  if (table.ok() && !table->counters().empty() &&
+      std::ranges::count(arguments.words, std::string(partition::kCountersTag)) > 0) {
+    PrintNote("warning: the table keeps its counters, since they cannot be removed");
+  }
+  return PrintTable(context, table, "untagged");
 }
 
 Exit Create(Context& context, const CreateArguments& arguments) {
@@ -231,6 +244,8 @@ Exit Create(Context& context, const CreateArguments& arguments) {
   }
   std::erase_if(changes, [](const SettingChange& change) { return change.request.has_stream(); });
   const Exit exit = PrintTable(context, context.client().CreateTable(table).Wait(), "created");
+  if (exit == kOk && !partition::HazardsOfSettings(table).empty())
+    WarnOfTable(context, table.name());
   return exit == kOk ? MakeChanges(context, changes) : exit;
 }
 
@@ -289,15 +304,15 @@ void AddChangeCommands(CLI::App& table, Context& context, Exit& exit) {
   sub->callback([&, update] {
     exit = PrintTable(
         context, context.client().TagTable(update->name, TagsOf(update->words)).Wait(), "tagged");
+    if (exit == kOk && TagsOf(update->words).contains(partition::kCountersTag)) {
+      WarnOfTable(context, update->name);
+    }
   });
 
   sub = table.add_subcommand("untag", "Remove tags from a table");
   sub->add_option("name", update->name, "The table")->required();
   sub->add_option("keys", update->words, "Their keys")->required();
-  sub->callback([&, update] {
-    exit = PrintTable(context, context.client().UntagTable(update->name, update->words).Wait(),
-                      "untagged");
-  });
+  sub->callback([&, update] { exit = Untag(context, *update); });
 
   auto gone = std::make_shared<bool>(false);
   sub = table.add_subcommand("wait", "Wait until a table is active; at most --timeout");

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/commands.h"
 #include "client/cli/expressions.h"
+#include "client/cli/region_hazards.h"
 #include "client/formats/json_cut.h"
 #include "client/formats/spelling.h"
 
@@ -247,6 +248,7 @@ Exit Write(Context& context, const TransactArguments& arguments) {
                                           .ReturnCapacity(arguments.capacity))
           .Wait();
   if (!written.ok()) return Report(context, written.failure());
+  WarnOfWrites(context, transaction.proto());
   if (!context.json) {
     PrintLine("ok");
     PrintCapacity(written->capacity, "write");

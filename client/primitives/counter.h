@@ -23,6 +23,10 @@
 // - The number of shards can grow once every reader knows the new number. With fewer shards,
 //   counts would be lost.
 //
+// In a global table, the attribute must be a declared counter: "n" for a ShardedCounter. Otherwise
+// increments are lost, and the cluster's status warns. Add and Read see only the increments that
+// have reached their region, so two Adds may return the same number.
+//
 // Each call is one round trip (Read of a ShardedCounter: one to each group, in parallel).
 //
 // Threads: any. Ownership: the client outlives operations; it is not moved.

@@ -2,6 +2,10 @@
 // type S, no sort key, and a TTL attribute (counters need none). Primitives may share a table as
 // long as their keys differ.
 //
+// The guarantees need a regional table. In a global one they fail even within one region, since
+// another region's write can replace a record. Calls still work there, and the cluster's status
+// warns (cluster/GLOBAL_TABLES.md "Hazards").
+//
 // Value type.
 #pragma once
 

@@ -78,6 +78,12 @@ std::string UpdateAction(const std::string& table, api::UpdateTableRequest chang
 }
 
 std::string RegionAction(const api::RegionRequest& request) {
+  if (request.has_review()) {
+    std::string action = "review the hazards of table " + request.table();
+    for (const std::string& name : request.review().accept()) action += ", accept " + name;
+    for (const std::string& name : request.review().revoke()) action += ", revoke " + name;
+    return action;
+  }
   if (request.has_dismiss()) return "dismiss the lost global table " + request.table();
   if (request.has_add()) {
     return absl::StrCat("add region ", request.add(), " to table ", request.table());

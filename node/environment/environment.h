@@ -13,6 +13,7 @@
 namespace fastpath::node {
 
 class BackgroundBudget;
+class HazardNotes;
 class Transport;
 
 struct Environment {
@@ -28,6 +29,7 @@ struct Environment {
   DiskSpace* space = nullptr;
   BackgroundBudget* background = nullptr;
   FailingJobs* failing = nullptr;
+  HazardNotes* hazards = nullptr;
 
   // This node refuses writes that add data.
   bool disk_full() const { return space->full(); }

@@ -5,9 +5,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_split.h"
 #include "partition/model/global_table.h"
 #include "partition/model/invalid.h"
+#include "partition/model/text_list.h"
 
 namespace fastpath::node::gateway {
 namespace {
@@ -16,7 +16,7 @@ namespace {
 std::set<std::string> TaggableCounters(const api::Table& table) {
   std::set<std::string> names;
   for (const std::string& name : table.counters()) {
-    if (name.find_first_of(" ,") == std::string::npos) names.insert(name);
+    if (model::SplitWords(name) == std::vector{name}) names.insert(name);
   }
   return names;
 }
@@ -42,7 +42,8 @@ absl::Status StrongTagIsReserved() {
 std::set<std::string> NamesInTag(const Tags& tags, const char* key) {
   for (const api::Tag& tag : tags) {
     if (tag.key() == key) {
-      return absl::StrSplit(tag.value(), absl::ByAnyChar(" ,"), absl::SkipEmpty());
+      const std::vector<std::string> names = model::SplitWords(tag.value());
+      return {names.begin(), names.end()};
     }
   }
   return {};

@@ -9,13 +9,14 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "partition/api.pb.h"
+#include "partition/protocol/hazards.h"
 
 namespace fastpath::node::gateway {
 
 using Tags = google::protobuf::RepeatedPtrField<api::Tag>;
 
 // Their values are names with spaces between them, since AWS's tools refuse commas. Never-change.
-inline constexpr char kCountersTag[] = "fastpath:counters";
+using partition::kCountersTag;
 // The zones that ReplicaUpdates with STRONG has named. SDKs neither see nor set this tag.
 inline constexpr char kStrongTag[] = "fastpath:strong-replicas";
 // The regions whose Delete in ReplicaUpdates is forced.

@@ -5,10 +5,12 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "node/gateway/own_tags.h"
 #include "node/gateway/replicas.h"
 #include "node/gateway/table_results.h"
 #include "partition/model/global_table.h"
+#include "partition/protocol/hazards.h"
 #include "partition/protocol/region_problems.h"
 #include "partition/protocol/zones.h"
 
@@ -43,7 +45,9 @@ Replicas::One ReplicaOfMember(const api::Table& table, const api::Region& member
   for (const api::RegionResult::GlobalTable& global : described.tables()) {
     for (const api::RegionResult::Copy& copy : global.copies()) {
       if (!model::SameRegion(copy.region(), member)) continue;
-      return {member.name(), ReplicaStatusOf(table, copy), ProblemOfCopy(global, copy)};
+      std::string problem = ProblemOfCopy(global, copy);
+      if (problem.empty()) problem = absl::StrJoin(partition::HazardWarnings(described), "; ");
+      return {member.name(), ReplicaStatusOf(table, copy), std::move(problem)};
     }
   }
   return {member.name(), "UPDATING", kStatusNotKnown};

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/regions/comparisons.h"
+#include "node/regions/hazard_watch.h"
 #include "node/regions/join_opener.h"
 #include "node/regions/ledger_keeper.h"
 #include "node/regions/member_steps.h"
@@ -79,6 +80,7 @@ const Replica* RegionMembers::Meta() {
     jobs_.clear();
     opener_ = term == 0 ? nullptr : std::make_unique<JoinOpener>(&sites_);
     comparisons_ = term == 0 ? nullptr : std::make_unique<Comparisons>(&sites_);
+    hazards_ = term == 0 ? nullptr : std::make_unique<HazardWatch>(&sites_);
   }
   return meta;
 }
@@ -87,11 +89,14 @@ Comparisons* RegionMembers::comparisons() {
   return Meta() == nullptr ? nullptr : comparisons_.get();
 }
 
+HazardWatch* RegionMembers::hazards() { return Meta() == nullptr ? nullptr : hazards_.get(); }
+
 void RegionMembers::Tick() {
   const Replica* meta = Meta();
   if (meta == nullptr) return;
   opener_->Tick(meta->machine()->map());
   comparisons_->Tick();
+  hazards_->Tick();
   const Micros now = env_.clock->Monotonic();
   for (const auto& [key, running] : jobs_) {
     const bool abandoned = !running->result && running->IdleFor(now, kChangeGivenUp_us);
@@ -120,7 +125,7 @@ void RegionMembers::Serve(const api::RegionRequest& request, const api::AuditEnt
                           Micros deadline, ReplyDone done) {
   const Replica* meta = Meta();
   if (meta == nullptr) return AnswerWith(done, RegionReply(api::NOT_READY, "meta's leader is new"));
-  if (!request.only_here()) done = WithFindings(request, std::move(done));
+  if (!request.only_here()) done = WithFindings(request, WithHazards(std::move(done)));
   if (request.change_case() == api::RegionRequest::CHANGE_NOT_SET) {
     return Describe(meta->machine()->map(), request, std::move(done));
   }
@@ -133,6 +138,7 @@ void RegionMembers::Serve(const api::RegionRequest& request, const api::AuditEnt
   }
   if (request.only_here()) wrong = "only a description can be limited to one region";
   if (wrong != nullptr) return AnswerWith(done, RegionReply(api::INVALID, wrong));
+  if (request.has_review()) return hazards_->Review(request, audit, std::move(done));
   LedgerKeeper& ledger = *sites_.parts().watch->Keeper();
   if (request.has_dismiss()) {
     return ledger.Dismiss(*sites_.LeadingMeta(), request.table(), audit, std::move(done));
@@ -142,6 +148,16 @@ void RegionMembers::Serve(const api::RegionRequest& request, const api::AuditEnt
   }
   if (request.has_cancel_removal()) StopRemoval(request.table(), request.cancel_removal());
   Run(request, audit, /*deleting=*/false, deadline, std::move(done));
+}
+
+// It does not call Meta, which could destroy the job that answers.
+ReplyDone RegionMembers::WithHazards(ReplyDone done) {
+  return lifetime_.Guard([this, done = std::move(done)](api::Reply& reply) mutable {
+    if (reply.has_region() && hazards_ != nullptr && sites_.LeadingMeta() != nullptr) {
+      hazards_->Describe(*reply.mutable_region());
+    }
+    std::move(done)(reply);
+  });
 }
 
 ReplyDone RegionMembers::WithFindings(const api::RegionRequest& request, ReplyDone done) {

@@ -16,6 +16,7 @@
 namespace fastpath::node {
 
 class Comparisons;
+class HazardWatch;
 class JoinOpener;
 class RegionJob;
 
@@ -37,6 +38,7 @@ class RegionMembers {
   }
   void Tick();
   Comparisons* comparisons();  // Null unless this node leads meta.
+  HazardWatch* hazards();      // Likewise.
   void AddWarnings(api::StatusResult& status) const;
 
  private:
@@ -46,6 +48,7 @@ class RegionMembers {
   const Replica* Meta();
   // Adds comparisons and lost tables to a description, and passes a verification's result on.
   ReplyDone WithFindings(const api::RegionRequest& request, ReplyDone done);
+  ReplyDone WithHazards(ReplyDone done);
   void Describe(const api::Map& map, const api::RegionRequest& request, ReplyDone done);
   void Run(const api::RegionRequest& request, const api::AuditEntry& audit, bool deleting,
            Micros deadline, ReplyDone done);
@@ -58,6 +61,7 @@ class RegionMembers {
   raft::Term term_ = 0;  // In which this node leads. 0: it does not.
   std::unique_ptr<JoinOpener> opener_;
   std::unique_ptr<Comparisons> comparisons_;
+  std::unique_ptr<HazardWatch> hazards_;
   // A change has its table's name as its key, so that each table has one at a time. A cancellation
   // runs beside it.
   std::map<std::string, std::shared_ptr<Running>> jobs_;

@@ -3,11 +3,13 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "node/environment/hazard_notes.h"
 #include "node/replica/backups.h"
 #include "node/replica/refusal.h"
 #include "node/replica/replica.h"
 #include "partition/commands/command_traits.h"
 #include "partition/commands/known_fields.h"
+#include "partition/requests/write_hazards.h"
 #include "partition/sessions/session.h"
 #include "partition/state/group_state.h"
 
@@ -36,6 +38,19 @@ api::Code CodeOf(const absl::Status& status) {
 // may run a newer program. Writes were checked at admission.
 bool Understood(const command::Command& command) {
   return command.has_write() || partition::FullyKnown(command);
+}
+
+void NoteHazardsOf(const command::Command& command, const partition::Catalog& catalog,
+                   HazardNotes& notes) {
+  const auto note = [&](const command::Write& write) {
+    const api::Table* table = catalog.FindSpace(write.space());
+    partition::HazardNames found;
+    if (table != nullptr) partition::FindHazardsOfWrite(*table, write, found);
+    if (!found.empty()) notes.Note(*table, found);
+  };
+  if (command.has_write()) return note(command.write());
+  std::ranges::for_each(command.transact().begin().writes(), note);
+  std::ranges::for_each(command.transact().prepare().writes(), note);
 }
 
 }  // namespace
@@ -193,6 +208,9 @@ void Replica::Propose(command::Command* command, ProposedDone done) {
   }
   if (reign != 0) ReignProposed(reign, now);
   if (shifts) shift_index_ = *index;
+  if (!env_.options->region.name.empty()) {
+    NoteHazardsOf(*command, machine_->state().catalog, *env_.hazards);
+  }
   proposals_.push_back({*index, raft().term(), stamp, std::move(done)});
 }
 

@@ -3,46 +3,11 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
+#include "partition/expression/addend.h"
 #include "partition/model/codec.h"
 
 namespace fastpath::partition::regions {
 namespace {
-
-// The literal that an update adds to a counter, or subtracts from it.
-struct Addend {
-  std::string_view value;
-  bool subtracts = false;
-};
-
-bool IsAttribute(const api::Path& path, std::string_view name) {
-  return path.steps_size() == 1 && path.steps(0).name() == name;
-}
-
-bool IsLiteral(const api::SetValue& value) { return value.operand().has_value(); }
-
-bool IsOwnValue(const api::SetValue& value, std::string_view name) {
-  if (!value.has_if_not_exists()) return IsAttribute(value.operand().path(), name);
-  return IsAttribute(value.if_not_exists().path(), name) &&
-         IsLiteral(value.if_not_exists().otherwise());
-}
-
-std::optional<Addend> FindAddend(const api::UpdateTree& update, std::string_view name) {
-  for (const api::ValueAction& action : update.add()) {
-    if (IsAttribute(action.path(), name)) return Addend{action.value()};
-  }
-  for (const api::SetAction& action : update.set()) {
-    if (!IsAttribute(action.path(), name)) continue;
-    const bool subtracts = action.value().has_minus();
-    const api::SetValue::Binary& sum = subtracts ? action.value().minus() : action.value().plus();
-    if (IsOwnValue(sum.left(), name) && IsLiteral(sum.right())) {
-      return Addend{sum.right().operand().value(), subtracts};
-    }
-    if (!subtracts && IsLiteral(sum.left()) && IsOwnValue(sum.right(), name)) {
-      return Addend{sum.left().operand().value()};
-    }
-  }
-  return std::nullopt;
-}
 
 std::string_view CounterValue(std::string_view item, std::string_view name) {
   return item.empty() ? item : model::FindEncoded(item, name);
@@ -63,7 +28,7 @@ absl::StatusOr<Increments> FindIncrements(const api::Table& table, const api::Up
   for (const std::string& name : table.counters()) {
     const std::string_view was = CounterValue(before, name);
     const std::string_view is = CounterValue(after, name);
-    const std::optional<Addend> addend = update ? FindAddend(*update, name) : std::nullopt;
+    const auto addend = update ? expression::FindAddend(*update, name) : std::nullopt;
     if (!addend.has_value() && (is.empty() || is == was)) continue;
     const std::optional<Amount> count = AmountOfValue(is, kWrittenCountDigits);
     if (!count.has_value()) return NoCount(name);

@@ -25,8 +25,8 @@ struct Increments {
 };
 
 // `before` and `after` are the encoded items, or empty if there is none. `update` is null for a
-// put. An increment is `ADD n :v`, `SET n = n + :v`, `n - :v` or `:v + n`, also with
-// if_not_exists(n, :z). InvalidArgument: the write gives a counter a value, or an increment, that
+// put. expression/addend.h has the forms of an increment.
+// InvalidArgument: the write gives a counter a value, or an increment, that
 // is no count.
 absl::StatusOr<Increments> FindIncrements(const api::Table& table, const api::UpdateTree* update,
                                           std::string_view before, std::string_view after);

@@ -226,7 +226,7 @@ RequestTraits DescribeRequest(const api::ReadStatesRequest& request) {
 // A verification shows keys, so it needs `read`. A change needs no session: a repeat completes it.
 RequestTraits DescribeRequest(const api::RegionRequest& request) {
   const bool changes = request.has_add() || request.has_remove() || request.has_cancel_removal() ||
-                       request.has_update() || request.has_dismiss();
+                       request.has_update() || request.has_dismiss() || request.has_review();
   return {.op = Op::kRegion,
           .effect = changes ? kMayWrite : kOnlyReads,
           .table = request.table(),

@@ -62,6 +62,7 @@ NATIVE = {
     "region { table: 'shop_x' update {} }": "manage",
     "region { table: 'shop_x' verify {} }": "read",
     "region { table: 'shop_x' dismiss: true }": "manage",
+    "region { table: 'shop_x' review {} }": "manage",
     "verify_index { table: 'shop_x' group: 1 }": "read",
     "create_table { table { name: 'shop_x' } }": "manage",
     "update_table { name: 'shop_x' }": "manage",

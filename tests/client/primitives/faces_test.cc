@@ -3,12 +3,18 @@
 #include <gtest/gtest.h>
 
 #include <future>
+#include <memory>
+#include <mutex>
 #include <optional>
+#include <utility>
 
 #include "client/primitives/counter.h"
+#include "client/primitives/idempotency.h"
 #include "client/primitives/lease.h"
+#include "client/primitives/rate_limiter.h"
 #include "client/primitives/table.h"
 #include "client/task.h"
+#include "partition/requests/write_hazards.h"
 #include "tests/client/fake_server.h"
 
 namespace fastpath::client {
@@ -48,6 +54,36 @@ TEST_F(PrimitiveFaces, CountersBlockCallBackAndAreAwaited) {
   EXPECT_EQ(promise.get_future().get(), "1.5");
   EXPECT_EQ(one.Read().Wait()->ToString(), "1.5");
   EXPECT_EQ(CountTo(ShardedCounter(*client, "items", "many", 7), 100).Wait(), "100");
+}
+
+// Nodes know the primitives only by their writes.
+TEST_F(PrimitiveFaces, EachPrimitiveShowsItsHazardForGlobalTables) {
+  struct Seen {
+    std::mutex mutex;
+    partition::HazardNames names;
+  };
+  const auto seen = std::make_shared<Seen>();
+  server.Intercept([seen](const api::Request& request, api::Reply& reply) {
+    if (!request.has_write()) return false;
+    const std::lock_guard lock(seen->mutex);
+    partition::FindHazardsOfWrite(PrimitiveTable("items").Definition(), request.write(),
+                                  seen->names);
+    reply.set_code(api::INVALID);
+    return true;
+  });
+  const auto expect = [&](auto operation, const std::string& name) {
+    EXPECT_EQ(std::move(operation).Wait().code(), api::INVALID);
+    const std::lock_guard lock(seen->mutex);
+    EXPECT_EQ(std::exchange(seen->names, {}), partition::HazardNames{name});
+  };
+  const Milliseconds window(60'000);
+  expect(Leases(*client, "items").Acquire("a", ""), "leases");
+  expect(Idempotency(*client, "items").Begin("a", "hash"), "idempotency");
+  expect(RateLimiter(*client, "items", RateLimit::Fixed(10, window)).Take("a"), "rate-limits");
+  expect(RateLimiter(*client, "items", RateLimit::Sliding(10, window)).Take("a"), "rate-limits");
+  expect(ShardedCounter(*client, "items", "a").Add(), "increment:n");
+  expect(Counter(*client, Key("items", "a"), "visits").Add(), "increment:visits");
+  expect(Counter(*client, Key("items", "a"), "stats.visits").Add(), "nested:stats");
 }
 
 TEST_F(PrimitiveFaces, ASumWithoutOneShardIsRefused) {

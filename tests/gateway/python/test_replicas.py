@@ -176,6 +176,93 @@ class Replicas(GatewayTest):
         tail = self.regions[0].fastpath("stream", "tail", name, "--no-follow")
         self.assertEqual(re.findall(r'"cause":"(\w+)"', tail), ["client", "replication", "client", "conflict"])
 
+    def hazards(self, name):
+        status, = json.loads(self.regions[0].run("--json", "region", "status", name).stdout)["tables"]
+        return {each["name"] for each in status.get("hazards", []) if not each["accepted"]}
+
+    def warned(self, *command):
+        """Runs a command that must succeed, and returns the hazards of which it warns."""
+        done = self.regions[0].run(*command)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return set(re.findall(r"--accept (\S+)`", done.stderr))
+
+    def increments(self, db, name, key, attribute):
+        """Adds 1 in five ways. A {} in the attribute becomes the number of the way."""
+        where, one = dict(TableName=name, Key=item(p=key)), dict(ExpressionAttributeValues=item({":1": 1}))
+        a, b, c, d, e = map(attribute.format, range(5))
+        db.update_item(**where, AttributeUpdates={a: dict(Action="ADD", Value=dict(N="1"))})
+        db.transact_write_items(TransactItems=[dict(Update=dict(**where, **one, UpdateExpression=f"ADD {b} :1"))])
+        db.execute_statement(Statement=f"""UPDATE "{name}" SET {c} = {c} + 1 WHERE p = '{key}'""")
+        db.update_item(**where, **one, UpdateExpression=f"SET {d} = :1 + {d}")
+        db.update_item(**where, UpdateExpression=f"SET {e} = if_not_exists({e}, :0) - :m",
+                       ExpressionAttributeValues=item({":0": 0, ":m": -1}))
+
+    def test_sound_writes_add_up_in_silence_and_each_other_form_is_named(self):
+        name = self.shared(Tags=[dict(Key=COUNTERS, Value=" likes  stock\u00a0quota ")])
+        self.regions.cut()
+        self.west.put_item(TableName=name, Item=item(p="new", title="kept"))
+        self.increments(self.east, name, "new", "likes")
+        self.regions.heal()
+        self.assertIn(dict(p="new", title="kept", likes=5), self.regions.converged(name))
+
+        self.east.put_item(TableName=name, ConditionExpression="attribute_not_exists(p)",
+                           Item=item(p="a", token="t", holder="h", expires=1, n2=0, n3=0, stock=5, turn=1, stats=dict(seen=0)))
+
+        def update(expression, **more):
+            self.east.update_item(TableName=name, Key=item(p="a"), UpdateExpression=expression,
+                                  ExpressionAttributeValues=item({":1": more.pop("value", 1)}), **more)
+        update("ADD lockVersion :1, likes :1")
+        update("SET turn = turn + :1", ConditionExpression="attribute_exists(p) AND turn = :1")
+        update("ADD labels :1", value={"red"})
+        update("SET likes = stock + :1")
+        update("ADD stats.seen :1")
+        update("SET likes = likes + stock, title = :1")
+        update("SET stock = stock - :1", ConditionExpression="attribute_exists(p) AND NOT stock < :1")
+        update("SET quota = if_not_exists(quota, :1) + :1")
+        others = {"nested:stats", "computed:likes", "guard:stock", "default:quota"}
+        support.eventually("the writes are reported", lambda: self.hazards(name) >= others)
+        self.assertEqual(self.hazards(name), others)
+        self.increments(self.east, name, "a", "n{}")
+        support.eventually("the list has four", lambda: self.hazards(name) == others | {f"increment:n{way}" for way in range(4)})
+        self.assertIn("--accept guard:stock", self.regions[0].fastpath("cluster", "status"))
+        support.eventually("SDKs see it", lambda: "guard:stock" in str(self.east.describe_table(TableName=name)["Table"]["Replicas"]))
+        self.assertEqual(self.warned("table", "update", name, "--counter", "n0,n1,n2,n3,n4"), others)
+        self.assertEqual(self.warned("region", "review", name), set())
+        self.assertNotIn(name, self.regions[0].fastpath("cluster", "status"))
+
+    def test_commands_warn_of_held_items_and_wrong_declarations_until_they_are_mended(self):
+        east, far = self.regions[0], 4_000_000_000
+        settings = {"name:stats.likes", "name:a%20b", "tag:views", "index:rank"}
+        self.assertEqual(self.warned("table", "create", "held", "--partition-key", "key:S", "--ttl", "until", "--counter",
+                                     "likes,rank,stats.likes,a b", "--tag", f"{COUNTERS}=likes views", "--global-index", "by_rank=rank:S",
+                                     "--global-index", "by_likes=likes:N"), settings)
+        held = {"leases": item(key="lease", token="t", holder="h", until=far), "rate-limits": item(key="u#60000/0", b7=1, until=far),
+                "idempotency": item(key="once", hash=b"h", token="t", state="done", until=far), "increment:n": item(key="video#3", n=1),
+                "value:likes": item(key="huge", likes=10**24)}
+        for each in held.values():
+            self.east.put_item(TableName="held", Item=each)
+        self.assertEqual(self.warned("item", "increment", "held", "early", "--key", '"a"'), set())
+        self.assertLessEqual({*settings, *held}, self.warned("region", "add", "held", "west"))
+        support.eventually("the earlier write is reported", lambda: "increment:early" in self.hazards("held"))
+        self.assertEqual(self.warned("item", "increment", "held", "late", "--key", '"a"'), {"increment:late"})
+        self.assertEqual(east.run("region", "review", "held").returncode, 1)
+        for each in held.values():
+            self.east.delete_item(TableName="held", Key=dict(key=each["key"]))
+        self.assertIn("keeps its counters", east.run("table", "untag", "held", COUNTERS).stderr)
+        east.fastpath("table", "remove-index", "held", "by_rank")
+        east.fastpath("region", "review", "held", "--accept", "name", "--accept", "increment:late")
+        self.assertEqual(self.warned("item", "increment", "held", "late", "--key", '"a"'), set())
+        self.assertEqual(self.warned("region", "review", "held"), set())
+        self.assertEqual(self.warned("region", "review", "held", "--revoke", "name"), {"name:stats.likes", "name:a%20b"})
+
+    def test_tables_of_stream_consumers_are_named_or_refused(self):
+        for name in ("kcl", "fastpath_streams"):
+            self.assertEqual(self.warned("table", "create", name, "--partition-key", "leaseKey:S"), set())
+        self.assertEqual(self.warned("region", "add", "kcl", "west"), {"checkpoints"})
+        self.assertIn("cannot be global", self.regions[0].run("region", "add", "fastpath_streams", "west").stderr)
+        self.regions[0].fastpath("region", "remove", "kcl", "west")
+        self.assertNotIn("checkpoints", self.regions[0].fastpath("cluster", "status"))
+
     def test_a_batch_with_a_bad_counter_writes_nothing(self):
         name = self.shared(Tags=[dict(Key=COUNTERS, Value="likes")])
         puts = [dict(PutRequest=dict(Item=item(p=key, likes=likes))) for key, likes in (("good", 1), ("bad", "many"))]
@@ -243,6 +330,7 @@ class Replicas(GatewayTest):
             with self.subTest(words), self.invalid(re.compile(words)):
                 update_with(self.east, members, TableName=name)
         for key, value, words in ((COUNTERS, "p", "key"), (COUNTERS, " ", "names no attribute"),
+                                  (COUNTERS, "likes,views", "may hold letters"),
                                   ("fastpath:strong-replicas", "west", "reserved"), ("fastpath:delete-replicas", "yes", "true or false")):
             with self.subTest(words), self.invalid(re.compile(words)):
                 self.east.tag_resource(ResourceArn=arn_of(name), Tags=[dict(Key=key, Value=value)])

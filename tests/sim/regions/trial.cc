@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "partition/protocol/hazards.h"
 #include "tests/sim/bank.h"
 #include "tests/sim/regions/promises.h"
 #include "tests/sim/regions/verdict.h"
@@ -239,6 +240,10 @@ void Trial::JudgeKeys(const SimRegion::Items& items, Micros read_from) {
 }
 
 std::string Trial::FaultOfStatus(SimRegion& region) {
+  api::Request describe;
+  describe.mutable_region()->set_table(kShared);
+  const auto hazards = partition::HazardWarnings(region.AskMeta(describe).reply.region());
+  if (!hazards.empty()) return "a sound table has a warning: " + hazards.front();
   uint64_t counted = 0;
   for (const SimRegion* peer : members_) counted += region.LinkFrom(kShared, *peer).conflicts();
   const uint64_t shown = stream(region).conflicts();
