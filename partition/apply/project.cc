@@ -70,7 +70,7 @@ class Projecting {
   void TakeNewest(const Fence* known, std::string_view floor);
   void TakeOlder(Fence known);
   // Sets the outcome and returns false if the table cannot hold the item.
-  bool SetAttributes(const model::AttributeNames& names, bool may_go);
+  bool SetAttributes(const model::AttributeNames& names, bool may_go, bool may_stay = false);
   void NoteVersion(const model::AttributeNames& may_miss);
   // Reports the `names` that `item` lacks.
   void NoteMissing(std::string_view item, const model::AttributeNames& names);
@@ -128,7 +128,10 @@ void Projecting::TakeNewest(const Fence* known, std::string_view floor) {
                                            : known != nullptr ? known->position
                                                               : std::string(floor)});
   }
-  if (!SetAttributes(model::NamesWithout(owned_, left_out_), project_.gone())) {
+  // A row that comes or goes always gives a new version, which refuses the former row's seeds.
+  const bool may_stay =
+      version_ >= kUnchangedRowVersion && known != nullptr && known->gone == now.gone;
+  if (!SetAttributes(model::NamesWithout(owned_, left_out_), project_.gone(), may_stay)) {
     return;
   }
   if (!Forgotten(now, floor)) {
@@ -169,7 +172,8 @@ void Projecting::TakeOlder(Fence known) {
 }
 
 // `may_go`: an item that has only its key afterwards is removed, and none is made.
-bool Projecting::SetAttributes(const model::AttributeNames& names, bool may_go) {
+// `may_stay`: an item that has these values already keeps its version.
+bool Projecting::SetAttributes(const model::AttributeNames& names, bool may_go, bool may_stay) {
   const bool there = cell_.VisibleAt(stamp_);
   if (may_go && !there) {
     if (cell_.present()) {
@@ -193,13 +197,16 @@ bool Projecting::SetAttributes(const model::AttributeNames& names, bool may_go) 
     return false;
   }
   const uint64_t expiry = ExpirySeconds(table_, item, stamp_);
+  if (may_stay && there && item == cell_.Encoded() && expiry == cell_.header().expiry_seconds) {
+    return true;
+  }
   cell_.ReplaceOwned(std::move(item), {stamp_, expiry});
   return true;
 }
 
 void Projecting::NoteVersion(const model::AttributeNames& may_miss) {
-  const bool there = cell_.present() && cell_.header().version == stamp_;
-  outcome_.mutable_write()->set_version(there ? stamp_ : 0);
+  const bool there = cell_.present();
+  outcome_.mutable_write()->set_version(there ? cell_.header().version : 0);
   NoteMissing(there ? cell_.Encoded() : std::string_view(), may_miss);
 }
 

@@ -29,6 +29,10 @@ bool LeavesItem(const TransactPart& part, const TriedPart& after) {
   return part.write->has_check() || (part.table->has_regions() && !after.increments.has_value());
 }
 
+bool MovesOnlyFence(const TriedPart& after) {
+  return after.fence.has_value() && after.item.present() && !after.item.changed();
+}
+
 // Adds the result of a Project to that of its transaction, and returns whether it is stale. A stale
 // Project does not cancel the transaction.
 bool NoteProjected(int part, command::Outcome& outcome, api::TransactWriteResult& result) {
@@ -279,6 +283,10 @@ absl::Status ExecuteParts(const GroupState& state, Chunk& chunk, ChunkStep& step
     if (LeavesItem(part, after) || after.stale) {
       continue;
     }
+    if (MovesOnlyFence(after)) {
+      ExecuteRow(chunk, *part.fence, *after.fence);
+      continue;
+    }
     if (after.increments.has_value()) {
       absl::Status timed =
           AdvanceClock(state, *part.table, *part.cell, after.item.EncodedIfPresent(),
@@ -311,9 +319,10 @@ void LockParts(Chunk& chunk, ChunkStep& step, Trial& trial) {
     if (after.stale) {
       continue;
     }
-    LockRow(chunk, step, *part.cell, after.item.EncodedIfPresent(),
-            LeavesItem(part, after) ? Intent::kCheck : IntentOf(after.item),
-            after.increments.has_value() ? regions::EncodeIncrements(*after.increments) : "");
+    LockRow(
+        chunk, step, *part.cell, after.item.EncodedIfPresent(),
+        LeavesItem(part, after) || MovesOnlyFence(after) ? Intent::kCheck : IntentOf(after.item),
+        after.increments.has_value() ? regions::EncodeIncrements(*after.increments) : "");
     if (part.fence != nullptr) {
       LockRow(chunk, step, *part.fence, after.fence->EncodedIfPresent(), IntentOf(*after.fence));
     }

@@ -99,6 +99,8 @@ inline constexpr uint32_t kOutboxRemovalVersion = 21;
 inline constexpr uint32_t kManyFloorsVersion = 21;
 // A stale Project tells the cut of a deleted row.
 inline constexpr uint32_t kCutVersion = 21;
+// A projected row with the values of its item moves only the fence.
+inline constexpr uint32_t kUnchangedRowVersion = 21;
 // Projected rows and seeds may have values that an index key cannot take.
 inline constexpr uint32_t kUnfitKeysVersion = 21;
 

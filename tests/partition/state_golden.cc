@@ -706,6 +706,16 @@ void CutStory(Log& log) {
   }
 }
 
+// A row with the item's values, before and with its version.
+void UnchangedStory(Log& log) {
+  log.version = kUnchangedRowVersion - 1;
+  log.SetTable(ProjectedTable());
+  for (const uint64_t position : {1, 2, 3}) {
+    if (position == 3) ++log.version;
+    log.Append(Row{position, I({{"n", N(1)}})}.Write());
+  }
+}
+
 void AnswerStory(Log& log) {
   log.version = kAnswerVersion;
   log.SetTable(TableOf(kTable, kSpace));
@@ -1253,6 +1263,7 @@ const std::vector<Story>& Stories() {
                                                       {"v13_seeds", SeedStory},
                                                       {"v21_cuts", CutStory},
                                                       {"v15_history", HistoryStory},
+                                                      {"v21_unchanged", UnchangedStory},
                                                       {"v14_answers", AnswerStory},
                                                       {"v14_removals", NestedRemovals},
                                                       {"v14_meta", MetaTuningStory},

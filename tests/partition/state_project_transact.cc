@@ -69,6 +69,29 @@ TEST_F(StateProjectTransact, OverTwoGroupsTheItemAndItsFenceAreHeld) {
   EXPECT_EQ(b_.Run(RowOf(b1_, 3).Write()).code(), api::STALE);
 }
 
+TEST_F(StateProjectTransact, ARowWithTheValuesOfItsItemMovesOnlyTheFence) {
+  a_.log.version = kUnchangedRowVersion;
+  Row row = RowOf(a1_, 1);
+  const uint64_t version = a_.Run(row.Write()).write().version();
+  const auto expect_only_fence = [&] {
+    EXPECT_EQ(a_.replica->Get(S(a1_), a_.log.stamp).result.version(), version) << row.position;
+    EXPECT_EQ(a_.Run(RowOf(a1_, row.position - 1).Write()).code(), api::STALE) << row.position;
+  };
+  row.position = 3;
+  EXPECT_EQ(a_.Run(row.Write()).write().version(), version);
+  expect_only_fence();
+  row.position = 5;
+  EXPECT_EQ(a_.Run(New().Begin({row.Write()})).state(), command::COMMITTED);
+  expect_only_fence();
+  row.position = 7;
+  const Transaction transaction = New();
+  a_.Run(transaction.Begin({row.Write()}, {BucketOfKey(b1_)}));
+  EXPECT_EQ(a_.Run(Inc(a1_)).code(), api::CONFLICT);
+  EXPECT_EQ(a_.Run(transaction.Decide(true)).state(), command::COMMITTED);
+  expect_only_fence();
+  EXPECT_GT(a_.Run(RowOf(a1_, 8).Write()).write().version(), version);
+}
+
 TEST_F(StateProjectTransact, AnAbortLeavesBothAsTheyWere) {
   b_.Run(RowOf(b1_, 2).Write());
   const Transaction transaction = New();
