@@ -1,8 +1,9 @@
-"""region_runs.py BIN DATA PORT NODES GROUPS ROUND_TRIP_MS RATE BACKLOG_S APART_S ROUNDS SECONDS PART...
+"""region_runs.py BIN DATA PORT NODES GROUPS ROUND_TRIP_MS RATE BACKLOG_S APART_S ROUNDS SECONDS MEGABYTES PART...
 
 The runs and the table of bench/regions. Each part gets fresh regions in the folder DATA.
 """
 
+import base64
 import contextlib
 import importlib
 import json
@@ -24,6 +25,8 @@ SCRIPTS = pathlib.Path(__file__).resolve().parents[1] / "cluster"
 REGIONS = ("east", "west")
 KEYS = 20_000
 CATCH_UP_LIMIT_S = 1200
+SLOW_MBITS = (50, 10)
+SLOW_ITEM_BYTES = 2000
 
 
 @dataclass
@@ -39,6 +42,7 @@ class Setting:
     apart_s: int
     rounds: int
     seconds: int
+    megabytes: int
 
     def port(self, region: str, node: int = 0) -> int:
         return self.base_port + 100 * (REGIONS.index(region) + 1) + 10 * node
@@ -163,9 +167,14 @@ def lose_east(setting: Setting, caller: Caller, number: int) -> float:
         setting.start()
 
 
-def stretched(setting: Setting) -> Iterator[str]:
+def support(name: str) -> Any:
+    """The tests' code has no types, so mypy must not follow it."""
     sys.path.append(str(SCRIPTS.parent / "tests/support"))
-    harness = importlib.import_module("stretched")  # The tests' code has no types, so mypy must not follow it.
+    return importlib.import_module(name)
+
+
+def stretched(setting: Setting) -> Iterator[str]:
+    harness = support("stretched")
     runs = []
     for number in range(setting.rounds):
         folder = setting.data.parent / f"stretched{number}"
@@ -178,14 +187,79 @@ def stretched(setting: Setting) -> Iterator[str]:
               f"at most {max(run['resume_s'] for run in runs):.1f} s")
 
 
+def import_slow_items(setting: Setting, cluster: Any, table: str) -> int:
+    """Returns their number."""
+    count = setting.megabytes * 1_000_000 // SLOW_ITEM_BYTES
+    file = setting.data.parent / "items.json"
+    with file.open("w", encoding="utf-8") as lines:
+        for number in range(count):
+            print(json.dumps({"id": str(number), "v": base64.b64encode(os.urandom(SLOW_ITEM_BYTES * 3 // 4)).decode()}), file=lines)
+    subprocess.run(cluster.command("import", "--quiet", table, file), check=True, stdout=subprocess.DEVNULL)
+    return count
+
+
+def slow_row(setting: Setting, label: str, mbit: int, sent: int, seconds: float, remark: str) -> str:
+    return row(f"{label} {setting.megabytes} MB over {mbit} Mbit/s",
+               f"{sent / setting.megabytes / 1e6:.2f} times the bytes, at {8 * setting.megabytes / seconds / mbit:.2f} of the rate", remark)
+
+
+def slow(setting: Setting) -> Iterator[str]:
+    for mbit in SLOW_MBITS:
+        folder = setting.data.parent / f"slow{mbit}"
+        folder.mkdir()
+        with support("regions").Regions(setting.programs, folder, round_trip_ms=setting.round_trip_ms, nodes=setting.nodes,
+                                        groups=setting.groups) as regions:
+            east, west = regions
+            regions.create("bench", "--partition-key", "id:S")
+            regions.cut()
+            count = import_slow_items(setting, east, "bench")
+            time.sleep(6)  # A shorter lag would count as caught up.
+            regions.proxy.limit(mbit)
+            began, merged, wrong = time.monotonic(), 0, 0
+            while merged < count:
+                if time.monotonic() > began + CATCH_UP_LIMIT_S:
+                    sys.exit(f"west has not caught up within {CATCH_UP_LIMIT_S} s")
+                time.sleep(0.2)
+                healthy = west.ask("/healthz/region")[0] == 200
+                link = json.loads(west.run("--json", "region", "status").stdout)["tables"][0]["regions"][0]["link"]
+                merged = link["merged"]
+                wrong += time.monotonic() > began + 3 and merged < count and (healthy or link["state"] == "UNREACHABLE")
+            yield slow_row(setting, "catching up with", mbit, regions.proxy.carried()[1], time.monotonic() - began,
+                           f"{wrong} looks found it healthy or unreachable meanwhile")
+
+
+def slow_copy(setting: Setting) -> Iterator[str]:
+    harness = support("stretched")
+    for mbit in SLOW_MBITS:
+        folder = setting.data.parent / f"copy{mbit}"
+        with contextlib.closing(harness.Stretched(setting.programs, folder, setting.round_trip_ms, setting.groups)) as cluster:
+            import_slow_items(setting, cluster, harness.TABLE)
+            cluster.destroy("north")
+            cluster.proxy.limit(mbit)
+            cluster.launch("north")
+            began, writes_ms = time.monotonic(), []
+            with cluster.program("east") as east:
+                while cluster.metric("north", "snapshots_installed_total") <= setting.groups:
+                    if time.monotonic() > began + CATCH_UP_LIMIT_S:
+                        sys.exit(f"north has no copies within {CATCH_UP_LIMIT_S} s")
+                    if not cluster.metric("north", "snapshot_in_bytes_total"):
+                        began = time.monotonic()
+                    writes_ms.append(harness.median_ms(east.add, 1))
+                    time.sleep(0.1)
+            yield slow_row(setting, "stretched cluster: snapshots of", mbit, cluster.proxy.carried()[0], time.monotonic() - began,
+                           f"a write takes {statistics.median(writes_ms):.0f} ms meanwhile")
+
+
 def main(programs: str, data: str, *words: str) -> None:
-    setting = Setting(programs, pathlib.Path(data), *map(int, words[:9]))
+    setting = Setting(programs, pathlib.Path(data), *map(int, words[:10]))
     print(header("figure", "measured", "remark"), flush=True)
-    for name in words[9:]:
+    in_started_regions = {"lag": lag, "write": write, "catch-up": catch_up, "failover": failover}
+    parts = {**in_started_regions, "stretched": stretched, "slow": slow, "slow-copy": slow_copy}
+    for name in words[10:]:
         print(name, file=sys.stderr)
-        if name != "stretched":
+        if name in in_started_regions:
             setting.start()
-        for line in {"lag": lag, "write": write, "catch-up": catch_up, "failover": failover, "stretched": stretched}[name](setting):
+        for line in parts[name](setting):
             print(line, flush=True)
         setting.script("down", "--wipe")
 

@@ -294,6 +294,11 @@ class Client {
   // Ends an unfinished removal or deletion: the region takes writes again. INVALID: it is too late.
   Operation<api::RegionResult> CancelRegionRemoval(std::string table, std::string region,
                                                    CallOptions options = {});
+  // The parts of `fastpath region rejoin`, which AddRegion follows. See api::RegionRequest.
+  Operation<api::RegionResult> PrepareRejoin(std::string table, api::RegionRequest::Rejoin rejoin,
+                                             CallOptions options = {});
+  Operation<api::RegionResult> SalvageRegion(std::string table, std::string region,
+                                             std::string after = "", CallOptions options = {});
   // The copies of one global table or of all, with the links from each into this region.
   Operation<api::RegionResult> DescribeRegions(std::string table = "", CallOptions options = {});
   // Compares a part of the table in all its regions. Writes may go on.

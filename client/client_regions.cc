@@ -63,6 +63,24 @@ Operation<api::RegionResult> Client::CancelRegionRemoval(std::string table, std:
                                       options.deadline, internal::RegionResultOf);
 }
 
+Operation<api::RegionResult> Client::PrepareRejoin(std::string table,
+                                                   api::RegionRequest::Rejoin rejoin,
+                                                   CallOptions options) {
+  api::Request request = RequestAboutRegions(std::move(table));
+  *request.mutable_region()->mutable_rejoin() = std::move(rejoin);
+  return Impl::Ask<api::RegionResult>(impl_, std::move(request), internal::Target::Group(0),
+                                      options.deadline, internal::RegionResultOf);
+}
+
+Operation<api::RegionResult> Client::SalvageRegion(std::string table, std::string region,
+                                                   std::string after, CallOptions options) {
+  api::Request request = RequestAboutRegions(std::move(table));
+  request.mutable_region()->mutable_salvage()->set_name(std::move(region));
+  request.mutable_region()->mutable_salvage()->set_after(std::move(after));
+  return Impl::Ask<api::RegionResult>(impl_, std::move(request), internal::Target::Group(0),
+                                      options.deadline, internal::RegionResultOf);
+}
+
 Operation<api::RegionResult> Client::DescribeRegions(std::string table, CallOptions options) {
   return Impl::Ask<api::RegionResult>(impl_, RequestAboutRegions(std::move(table)),
                                       internal::Target::Group(0), options.deadline,

@@ -225,7 +225,7 @@ void Node::Build(const storage::RaftLog::Notes& notes) {
                          standing_.get(), timekeeper_.get(), callbacks_.restart,
                          callbacks_.check_restart, rebuilder_.get(), lag_watch_.get(),
                          deliveries_.get(), throttle_.get(), reporter_.get(), region_watch_.get(),
-                         region_peers_.get(), &settings_});
+                         region_peers_.get(), region_links_.get(), &settings_});
   server_ = std::make_unique<Server>(env, ports_.client_network, router_.get(), index_waits_.get(),
                                      keys_.get(), secrets);
   stream_trim_ = std::make_unique<StreamTrim>(env, &shard_->replicas());

@@ -20,6 +20,7 @@
 #include "node/deliveries/deliveries.h"
 #include "node/regions/comparisons.h"
 #include "node/regions/hazard_watch.h"
+#include "node/regions/links.h"
 #include "node/regions/members.h"
 #include "node/regions/region_watch.h"
 #include "node/replica/refusal.h"
@@ -409,6 +410,9 @@ void Router::ReadStates(const api::Request& request, ReplyDone done) {
   const Micros wait = WaitOf(request, read.follow().wait_ms());
   if (draining_ && wait > 0) return Refuse(done, api::SHUTTING_DOWN, "this node is shutting down");
   if (Replica* replica = Require(read.group(), done)) {
+    if (const auto refusal = management_.region_links->AdmitRead(*replica, read)) {
+      return Refuse(done, refusal->code, refusal->message);
+    }
     replica->ReadStates(read, wait, std::move(done));
   }
 }

@@ -36,6 +36,7 @@ class KeyStore;
 class LagWatch;
 class Pass;
 class Rebuilder;
+class RegionLinks;
 class RegionMembers;
 class RegionPeers;
 class RegionWatch;
@@ -63,6 +64,7 @@ class Router {
     Reporter* reporter = nullptr;
     RegionWatch* region_watch = nullptr;
     RegionPeers* region_peers = nullptr;
+    RegionLinks* region_links = nullptr;
     const SettingsWatch* settings = nullptr;
   };
   Router(const Environment& environment, Shard* shard, Directory* directory,

@@ -61,6 +61,8 @@ class Connection {
     std::function<void(absl::Status why)> on_close;        // At most once; then nothing more.
     // Optional. The connection may call it instead of on_frame, for frames that arrived together.
     std::function<void(std::span<const std::string_view> frames)> on_frames;
+    // Optional. The connection may call it when a part of a frame has arrived.
+    std::function<void()> on_part;
   };
   virtual ~Connection() = default;
   virtual void Start(Handlers handlers) = 0;

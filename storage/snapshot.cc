@@ -127,6 +127,8 @@ SnapshotReader::SnapshotReader(Engine* engine, View view, std::vector<KeyRange> 
           State{std::make_shared<RangeCursor>(engine, std::move(view), std::move(ranges)),
                 chunk_bytes})) {}
 
+void SnapshotReader::set_chunk_bytes(size_t bytes) { state_->chunk_bytes = bytes; }
+
 void SnapshotReader::Next(absl::AnyInvocable<void(absl::StatusOr<std::string>)> done) {
   RangeCursor::Next(state_->cursor, state_->chunk_bytes,
                     [weak = std::weak_ptr<State>(state_),

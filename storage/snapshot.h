@@ -23,6 +23,7 @@ class SnapshotReader {
   // The next chunk; an empty string at the end. One call at a time; destroying
   // the reader meanwhile drops it.
   void Next(absl::AnyInvocable<void(absl::StatusOr<std::string>)> done);
+  void set_chunk_bytes(size_t bytes);  // For the following chunks.
 
  private:
   struct State;

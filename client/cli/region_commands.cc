@@ -15,6 +15,7 @@
 #include "client/cli/progress.h"
 #include "client/cli/region_findings.h"
 #include "client/cli/region_hazards.h"
+#include "client/cli/region_rejoin.h"
 #include "partition/protocol/region_problems.h"
 
 namespace fastpath::client::cli {
@@ -28,6 +29,7 @@ constexpr double kJoinNoteEvery_s = 10;
 
 struct RegionArguments {
   std::string table, region;
+  std::string out = ".";
   bool no_wait = false;
   bool quiet = false;
   bool force = false;
@@ -67,6 +69,11 @@ Result<api::RegionResult> WaitForCopy(Client& client, const RegionArguments& arg
        pause = std::min(2 * pause, kLongestJoinPause)) {
     const RegionCopy* copy = FindCopy(*described, arguments.region);
     if (copy == nullptr || copy->state() == RegionCopy::LEAVING) return described;
+    if (copy->state() == RegionCopy::DIVERGED || copy->link().own_diverged()) {
+      return Failure{.outcome = Outcome::kUnknown,
+                     .code = api::OTHER_HISTORY,
+                     .message = ProblemOfCopy(described->tables(0), *copy)};
+    }
     if (copy->state() == RegionCopy::ACTIVE && !copy->link().unmarked()) return described;
     if (!arguments.quiet && clock.elapsed_s() >= next_note_s) {
       next_note_s = clock.elapsed_s() + kJoinNoteEvery_s;
@@ -240,6 +247,21 @@ Exit RunRegionStatus(Context& context, const RegionArguments& arguments) {
   return problems.empty() ? kOk : kRefused;
 }
 
+void DefineRejoin(CLI::App& rejoin, const std::shared_ptr<RegionArguments>& arguments,
+                  Context& context, Exit& exit) {
+  rejoin.add_option("--out", arguments->out, "Save the old copy in a new folder below this one")
+      ->capture_default_str();
+  rejoin.add_flag("--force", arguments->force, "Also replace a copy that has not diverged");
+  rejoin.footer(
+      "Run it in a sound region. The other region's unsent writes survive only in the folder.\n"
+      "If the command fails or is interrupted, repeat it.");
+  rejoin.callback([&, arguments] {
+    exit = SaveAndDiscardCopy(context, {arguments->table, arguments->region, arguments->out,
+                                        arguments->force, arguments->quiet});
+    if (exit == kOk) exit = RunRegionAdd(context, *arguments);
+  });
+}
+
 }  // namespace
 
 void AddRegionCommands(CLI::App& app, Context& context, Exit& exit) {
@@ -253,7 +275,10 @@ void AddRegionCommands(CLI::App& app, Context& context, Exit& exit) {
       region->add_subcommand("add", "Give a region a copy of a table, and wait until it is whole");
   CLI::App* remove =
       region->add_subcommand("remove", "Take a region out of a table, after its last writes");
-  for (CLI::App* command : {add, remove}) {
+  CLI::App* rejoin =
+      region->add_subcommand("rejoin", "Save a region's diverged copy, and give it a new one");
+  DefineRejoin(*rejoin, arguments, context, exit);
+  for (CLI::App* command : {add, remove, rejoin}) {
     command->add_option("table", arguments->table, "The table")->required();
     command->add_option("region", arguments->region, "Its name in the configuration")->required();
     command->add_flag("--quiet", arguments->quiet, "No progress");

@@ -13,6 +13,9 @@ namespace {
 
 // Room for the fields that the core adds to a request: id, route, session.
 constexpr size_t kEnvelopeBytes = 128;
+// A patient core waits so long for the rest of a frame, and for a server that answers later
+// requests.
+constexpr Micros kStallPatience_us = 5'000'000;
 
 // Names that are not UTF-8 make a frame that no server can read.
 bool NamesTablesInUtf8(const api::Request& request, const requests::RequestTraits& traits) {
@@ -279,7 +282,24 @@ void Core::OnTimer() {
   ArmTimer();
 }
 
+// Answers leave in the order in which they are ready. So once a much later request has its answer,
+// this one is not waiting for the network.
+bool Core::WaitsBehindBytes(Op& op, Micros now) {
+  const Link& link = *op.link;
+  if (link.answered_through > op.sent_at + kStallPatience_us) return false;
+  const Micros until =
+      link.part_at != 0 ? link.part_at + kStallPatience_us : link.heard_at + op.try_timeout;
+  if (until <= now) return false;
+  // A redirect that has waited in the queue must leave time for another try. Quick refusals get
+  // none.
+  if (now - op.sent_at >= op.try_timeout) op.deadline = std::max(op.deadline, until);
+  op.wake_at = until;
+  wakeups_.Push({until, op.id}, ops_.size());
+  return true;
+}
+
 void Core::Wake(Op& op, Micros now) {
+  if (patient_ && op.state == Op::State::kSent && WaitsBehindBytes(op, now)) return;
   if (now >= op.deadline) {
     LeaveSilent(op, now);
     GiveUp(op.id, api::DEADLINE,

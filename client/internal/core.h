@@ -113,6 +113,10 @@ class Core {
   // For a core that calls another region, whose cluster may be replaced while this node runs. The
   // caller must check which cluster has answered.
   void FollowAnyCluster() { routing_.FollowAnyCluster(); }
+  // For a core that reads large answers over a slow network. While an answer may be queued behind
+  // bytes that still arrive, its request is not repeated, and its deadline moves.
+  void WaitWhileBytesArrive() { patient_ = true; }
+  Micros HeardAt() const { return links_.HeardAt(); }
 
   // Ends every operation: refused if it was never sent, otherwise unknown. Later
   // calls are refused with SHUTTING_DOWN.
@@ -161,6 +165,7 @@ class Core {
   void ArmTimer();
   void OnTimer();
   void Wake(Op& op, Micros now);
+  bool WaitsBehindBytes(Op& op, Micros now);
   void LeaveSilent(Op& op, Micros now);
   void TryTimedOut(Op& op, Micros now);
   Op* Find(OpId id);
@@ -233,6 +238,7 @@ class Core {
   const api::Caller* caller_ = nullptr;  // See Acting.
   std::string frame_;  // The last request that was sent. It is kept for its memory.
   bool in_node_ = false;
+  bool patient_ = false;
   bool stopped_ = false;
   std::shared_ptr<char> alive_ = std::make_shared<char>();
 };

@@ -1,4 +1,5 @@
 // The part of Core that handles answers, and links that open or break.
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -50,6 +51,7 @@ void Core::OnFrame(Link& link, std::string_view frame) {
   if (op == nullptr || op->tries == 0) return;  // The operation has ended.
   link.failures = 0;  // Only here: a server that refuses the connection sends a frame too.
   bool current = reply.id() == op->frame_id() && op->state == Op::State::kSent;
+  if (current) link.answered_through = std::max(link.answered_through, op->sent_at);
   OnReply(*op, current, answer, link.heard_at);
 }
 

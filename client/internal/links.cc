@@ -1,5 +1,6 @@
 #include "client/internal/links.h"
 
+#include <algorithm>
 #include <cassert>
 #include <utility>
 
@@ -65,7 +66,7 @@ void Links::Dialled(const std::string& address, uint64_t generation,
                               std::shared_ptr<Link> link = weak.lock();
                               if (!link || link->generation != generation || !link->channel) return;
                               link->heard_at = ports_.clock->Monotonic();
-                              link->silent_since = 0;
+                              link->part_at = link->silent_since = 0;
                               if (!silent_.empty()) silent_.erase(link->address);
                               if (link->signing_in && AnswerChallenge(*link, frame)) return;
                               handlers_.frame(*link, frame);
@@ -76,6 +77,12 @@ void Links::Dialled(const std::string& address, uint64_t generation,
                               if (link && link->generation == generation && link->channel) {
                                 Break(*link, std::string(why.message()));
                               }
+                            },
+                        .on_part =
+                            [this, weak, generation] {
+                              std::shared_ptr<Link> link = weak.lock();
+                              if (link && link->generation == generation)
+                                link->part_at = ports_.clock->Monotonic();
                             }});
   credentials_.id.empty() ? Opened(*link) : AskForChallenge(*link);
 }
@@ -146,6 +153,7 @@ void Links::Break(Link& link, std::string why) {
   ++link.generation;
   link.state = Link::State::kIdle;
   link.signing_in = false;
+  link.part_at = 0;
   link.error = std::move(why);
   link.retry_at = ports_.clock->Monotonic() + RedialMicros(*ports_.random, link.failures++);
   // This may run inside a handler of the channel, so the channel is destroyed later.
@@ -166,6 +174,14 @@ bool Links::Avoid(const std::string& address, Micros now) {
   Link& link = At(address);
   if (link.state == Link::State::kIdle && now >= link.retry_at) Dial(link);
   return true;
+}
+
+Micros Links::HeardAt() const {
+  Micros latest = 0;
+  for (const auto& [address, link] : links_) {
+    if (link->channel != nullptr) latest = std::max({latest, link->heard_at, link->part_at});
+  }
+  return latest;
 }
 
 void Links::Retain(const std::function<bool(const std::string& address)>& wanted) {

@@ -31,9 +31,11 @@ struct Link {
   Micros retry_at = 0;               // Idle: do not dial before.
   std::string error;                 // Why it broke last.
   Micros heard_at = 0;               // When the last frame arrived.
-  Micros silent_since = 0;           // The first dial or request since then; 0: none.
-  std::vector<uint64_t> waiting;     // Operations to send once open.
-  bool signing_in = false;           // It waits for a challenge, and sends no operations.
+  Micros part_at = 0;  // When the last part of an unfinished frame arrived; 0: there is none.
+  Micros answered_through = 0;    // The latest request that has its answer was sent then.
+  Micros silent_since = 0;        // The first dial or request since then; 0: none.
+  std::vector<uint64_t> waiting;  // Operations to send once open.
+  bool signing_in = false;        // It waits for a challenge, and sends no operations.
 };
 
 class Links {
@@ -56,6 +58,7 @@ class Links {
   // Whether a request with a choice should go to another node. If so, the link asks in the
   // background whether the node is back. Never runs a handler.
   bool Avoid(const std::string& address, Micros now);
+  Micros HeardAt() const;  // When the last bytes arrived on any open link.
   // Drops idle links that `wanted` refuses.
   void Retain(const std::function<bool(const std::string& address)>& wanted);
   // Signs in with these on every connection, also on the open ones.

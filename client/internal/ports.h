@@ -57,6 +57,7 @@ class Channel {
   struct Handlers {
     std::function<void(std::string_view frame)> on_frame;  // Valid during the call only.
     std::function<void(absl::Status why)> on_close;        // At most once; then nothing more.
+    std::function<void()> on_part;  // Optional. A part of a frame has arrived.
   };
   virtual ~Channel() = default;
   virtual void Start(Handlers handlers) = 0;

@@ -71,7 +71,7 @@ std::string UpdateAction(const std::string& table, api::UpdateTableRequest chang
     const api::Membership& next = change.regions().next();
     return absl::StrCat("set the regions of table ", table, ": ",
                         model::NamesOfRegions(next.members()), next.waiting() ? "; waiting" : "",
-                        next.leaving() ? "; leaving" : "");
+                        next.leaving() ? "; leaving" : "", next.diverged() ? "; diverged" : "");
   }
   change.clear_name();
   return absl::StrCat("update table ", table, ": ", change.ShortDebugString());
@@ -85,6 +85,10 @@ std::string RegionAction(const api::RegionRequest& request) {
     return action;
   }
   if (request.has_dismiss()) return "dismiss the lost global table " + request.table();
+  if (request.has_rejoin()) {
+    return absl::StrCat("replace the copy of table ", request.table(), " in region ",
+                        request.rejoin().name(), request.rejoin().force() ? ", forced" : "");
+  }
   if (request.has_add()) {
     return absl::StrCat("add region ", request.add(), " to table ", request.table());
   }

@@ -52,8 +52,9 @@ class ClientChannel : public client::internal::Channel {
   explicit ClientChannel(std::unique_ptr<Connection> connection)
       : connection_(std::move(connection)) {}
   void Start(Handlers handlers) override {
-    connection_->Start(
-        {.on_frame = std::move(handlers.on_frame), .on_close = std::move(handlers.on_close)});
+    connection_->Start({.on_frame = std::move(handlers.on_frame),
+                        .on_close = std::move(handlers.on_close),
+                        .on_part = std::move(handlers.on_part)});
   }
   void Send(std::string_view frame) override { connection_->SendCopy(frame); }
   size_t unsent() const override { return 0; }  // A simulated network takes everything.

@@ -27,7 +27,7 @@ bool JoinOpener::HasCopied(const api::Table& table) const {
   return std::ranges::all_of(table.regions().members(), [&](const api::Region& member) {
     if (member.id() == table.regions().own()) return true;
     const api::LinkStatus links = sites_->parts().watch->Sum(table.space(), member.id());
-    return links.buckets() > UINT16_MAX && !links.unmarked();
+    return links.buckets() > UINT16_MAX && !links.unmarked() && !links.own_diverged();
   });
 }
 

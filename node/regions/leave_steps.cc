@@ -56,14 +56,7 @@ class LeavePlan {
   // A copy that no longer lists the own one has gone its own way, and must be left alone.
   const api::Table* FellowCopy(const api::Region& member) const {
     const api::Table* copy = survey_.CopyOf(member);
-    return copy != nullptr && ListsOwnTable(*copy) ? copy : nullptr;
-  }
-
-  bool ListsOwnTable(const api::Table& table) const {
-    return std::ranges::any_of(table.regions().members(), [this](const api::Region& member) {
-      return member.cluster_id() == survey_.site(survey_.own).cluster_id() &&
-             member.space() == own_.space();
-    });
+    return copy != nullptr && survey_.ListsOwnTable(*copy) ? copy : nullptr;
   }
 
   static MemberStep RefuseForSilence(const std::string& problem) {
@@ -134,7 +127,7 @@ class LeavePlan {
     if (name_ == survey_.own || (removal_.force && !own_.regions().leaving())) return std::nullopt;
     for (const api::Region& member : own_.regions().members()) {
       const api::Table* copy = survey_.CopyOf(member);
-      if (copy == nullptr || copy->regions().diverged() || ListsOwnTable(*copy)) continue;
+      if (copy == nullptr || copy->regions().diverged() || survey_.ListsOwnTable(*copy)) continue;
       return MemberStep::Refuse(
           api::TABLE_BUSY, absl::StrCat("region ", member.name(), " no longer lists region ",
                                         survey_.own, "; finish removing ", survey_.own, " first"));
@@ -263,9 +256,7 @@ class LeavePlan {
 
   MemberStep Detach(const api::Table& copy) const {
     if (removal_.delete_copy || (removal_.deleting && IsUpgraded(name_))) {
-      api::UpdateTableRequest change;
-      change.mutable_regions()->mutable_next()->set_leaving(true);  // See model::DeletesCopy.
-      return MemberStep::Update(name_, copy, std::move(change), "delete the copy");
+      return MemberStep::DeleteCopy(name_, copy);
     }
     return removal_.deleting && !copy.read_only() ? KeepClosed() : Release(copy);
   }
@@ -295,7 +286,7 @@ class LeavePlan {
     if (auto refusal = CheckName()) return *std::move(refusal);
     const api::Table& left = survey_.site(name_).table();
     const bool ours = left.has_regions()
-                          ? IsJoining(left) && ListsOwnTable(left)
+                          ? IsJoining(left) && survey_.ListsOwnTable(left)
                           : IsOurJoin(survey_, left) || left.restoring() == model::kAbandonedJoin;
     if (ours && left.state() != api::DELETING) {
       return left.has_regions() ? Release(left) : MemberStep::Delete(name_, left);

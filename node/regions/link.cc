@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/regions/link_limits.h"
+#include "partition/protocol/region_problems.h"
 
 namespace fastpath::node {
 namespace {
@@ -25,6 +26,8 @@ RegionLink::RegionLink(LinkSpec spec, Clock* clock, Executor* executor, LinkEnds
       executor_(executor),
       ends_(ends),
       memory_(memory, [this] { WakeAt(clock_->Monotonic()); }),
+      history_(&spec_, ends, [this] { AuditEnded(); }),
+      unchecked_(spec_.audits_first),
       first_limit_(link_limits::kFirstPageStates) {
   // Until the peer answers, only the stored mark tells how old the group's copy may be.
   const uint64_t mark = ends_->Stored().mark();
@@ -96,6 +99,8 @@ void RegionLink::Pump() {
   }
   MergeIfDue(now);
   Account();
+  AuditIfDue(now);
+  if (history_.peer_diverged()) return memory_.Leave();
   bool waits_for_memory = false;
   auto reader = readers_.lower_bound(next_reader_);
   for (size_t i = 0; i < readers_.size(); ++i, ++reader) {
@@ -150,6 +155,11 @@ void RegionLink::Describe(api::LinkStatus& status) const {
   const Micros ahead = std::max(peer_ahead_us_, refusal_.ahead_us);
   status.set_clock_ahead_ms(static_cast<uint64_t>(ahead / 1000));
   status.set_replaced(peer_replaced_);
+  status.set_peer_diverged(history_.peer_diverged());
+  if (history_.peer_diverged()) {
+    return RaiseLinkState(api::LinkStatus::REFUSED,
+                          ProblemOfDiverged(spec_.table, spec_.peer.name()), status);
+  }
   bool copying = queue_.stored().mark == 0;
   for (const auto& [first, reader] : readers_) {
     copying = copying || reader.cursor.copying();
@@ -181,7 +191,10 @@ void RegionLink::NotePause() {
 }
 
 void RegionLink::DescribeLine(const Line& line, Micros now, api::LinkStatus& status) const {
-  if (line.silent_since && now - *line.silent_since >= link_limits::kUnreachable_us) {
+  // A call that outlasts its timeout waits behind bytes that still arrive.
+  const bool queued =
+      line.last != Line::End::kUnanswered && now - ends_->HeardAt() < link_limits::kUnreachable_us;
+  if (!queued && line.silent_since && now - *line.silent_since >= link_limits::kUnreachable_us) {
     RaiseLinkState(api::LinkStatus::UNREACHABLE,
                    absl::StrCat("region ", spec_.peer.name(), " has not answered for ",
                                 (now - *line.silent_since) / 1'000'000, " s",

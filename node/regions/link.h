@@ -16,6 +16,9 @@
 #include <vector>
 
 #include "node/environment/lifetime.h"
+#include "node/regions/link_ends.h"
+#include "node/regions/link_history.h"
+#include "node/regions/link_limits.h"
 #include "node/regions/link_memory.h"
 #include "node/regions/merge_queue.h"
 #include "node/regions/shard_cursor.h"
@@ -26,44 +29,17 @@
 
 namespace fastpath::node {
 
-// The end of a proposed Merge.
-struct MergeResult {
-  api::Code code = api::OK;  // Of the leader's refusal, or else of apply.
-  std::string message;
-  Micros ahead_us = 0;  // With NOT_READY: the sender's stamp is so far ahead of log time.
-  std::vector<uint32_t> skipped;
-};
-
-// A link's two ends.
-class LinkEnds {
- public:
-  virtual ~LinkEnds() = default;
-  // Calls the leader of the peer's group with this id, or with 0 any node. `done` runs later, once,
-  // and at the timeout with DEADLINE at the latest.
-  virtual void Ask(api::Request request, uint32_t group, Micros timeout,
-                   std::function<void(api::Reply&)> done) = 0;
-  // Proposes to the local group. `done` runs at most once, maybe during the call.
-  virtual void Propose(command::Command& command, std::function<void(MergeResult)> done) = 0;
-  virtual command::Link Stored() const = 0;  // It may lack the Merge that has just been answered.
-  virtual uint64_t LogNow() const = 0;       // The local group's log time.
-};
-
-struct LinkSpec {
-  std::string table;
-  api::Region own;
-  api::Region peer;
-  storage::BucketRange buckets;  // The local group's.
-};
-
 class RegionLink {
  public:
   RegionLink(LinkSpec spec, Clock* clock, Executor* executor, LinkEnds* ends, LinkMemory* memory);
   ~RegionLink();
 
-  // Sets the state, the problem, the lag, the clock's lead and `replaced`.
+  // Sets the state, the problem, the lag, the clock's lead, `replaced` and `peer_diverged`.
   void Describe(api::LinkStatus& status) const;
   // This process has not run for a while, so the peer's silence until now proves nothing.
   void NotePause();
+  // With `audits_first`: the peer has yet to show what it has seen of the local group.
+  bool unchecked() const { return unchecked_; }
 
  private:
   // A sequence of calls to the peer, one at a time.
@@ -80,7 +56,8 @@ class RegionLink {
   struct Reader {
     ShardCursor cursor;
     Line line;
-    uint32_t limit = 0;       // Of states in a page. It grows while the peer answers in time.
+    uint32_t limit = 0;  // Of states in a page. It grows while the peer answers in time.
+    size_t limit_bytes = link_limits::kFirstPageBytes;  // It follows the speed of the network.
     bool caught_up = false;   // Its last answer reached the end of the journal.
     bool has_room = false;    // Memory is kept for the answer.
     bool needs_room = false;  // Its last answer was dropped for lack of memory.
@@ -107,12 +84,14 @@ class RegionLink {
   void Fail(Line& line, Line::End end, std::string message);
   void AskForMap(Micros now);
   void TakeMap(api::Reply& reply);
-  api::Request NewRead(const Reader& reader) const;
+  void AuditIfDue(Micros now);
+  void AuditEnded();
   bool Read(Reader& reader, Micros now);  // False: it waits for the node's memory.
   void Probe(Reader& reader);
   void TakeAnswer(uint32_t first_bucket, api::Reply& reply);
   void TakeRefusal(Reader& reader, const api::Reply& reply);
   void TakePage(Reader& reader, api::Reply& reply);
+  void FitLimits(Reader& reader, size_t page_bytes, Micros now) const;
 
   // --- link_merge.cc
   void MergeIfDue(Micros now);
@@ -128,6 +107,9 @@ class RegionLink {
   TimerId timer_ = 0;
   Micros timer_at_ = 0;
   LinkMemory::Share memory_;
+  LinkHistory history_;
+  bool unchecked_;
+  Micros next_audit_at_ = 0;
 
   std::map<uint32_t, Reader> readers_;  // By their first buckets. Empty: the map is needed.
   uint32_t next_reader_ = 0;            // It gets room first.

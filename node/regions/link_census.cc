@@ -13,7 +13,8 @@ constexpr uint32_t kCensusBuckets = 65536;
 // The peers whose links into the table should be running.
 std::vector<const api::Region*> LinkedPeersOf(const api::Table& table) {
   std::vector<const api::Region*> peers;
-  if (table.state() == api::DELETING || table.regions().waiting()) return peers;
+  if (table.state() == api::DELETING || table.regions().waiting() || table.regions().diverged())
+    return peers;
   for (const api::Region& member : table.regions().members()) {
     if (member.id() != table.regions().own()) peers.push_back(&member);
   }
@@ -22,6 +23,7 @@ std::vector<const api::Region*> LinkedPeersOf(const api::Table& table) {
 
 // Says what is wrong with the peer, without figures. Null: nothing is. A first copy may take long.
 const char* TroubleOfLink(const api::LinkStatus& link) {
+  if (link.peer_diverged()) return "has diverged";
   if (link.state() == api::LinkStatus::UNREACHABLE) return "cannot be reached";
   if (link.state() == api::LinkStatus::REFUSED) return "refuses this region";
   if (link.state() == api::LinkStatus::CLOCK) return "has clocks that are ahead";
@@ -29,9 +31,10 @@ const char* TroubleOfLink(const api::LinkStatus& link) {
   return lags ? "is far ahead of its copy here" : nullptr;
 }
 
-// Empty: the link has caught up, or cannot because of the peer's clocks.
+// Empty: the link has caught up, or cannot because of the peer's disks or clocks.
 std::string WhyLinkIsBehind(const api::LinkStatus& link) {
-  if (link.clock_ahead_ms() > LinkCensus::kExcusedAhead_ms) return "";
+  if (link.own_diverged()) return "shows that this copy has diverged";
+  if (link.peer_diverged() || link.clock_ahead_ms() > LinkCensus::kExcusedAhead_ms) return "";
   const std::string state =
       link.state() <= api::LinkStatus::COPYING
           ? ""

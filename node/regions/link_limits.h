@@ -19,6 +19,10 @@ inline constexpr Micros kRefusedRetry_us = 500'000;
 inline constexpr Micros kUnreachable_us = 5'000'000;
 inline constexpr uint32_t kFirstPageStates = 50;
 inline constexpr uint32_t kPageGrowth = 4;
+inline constexpr size_t kFirstPageBytes = 128u << 10;
+inline constexpr size_t kLeastPageBytes = 16u << 10;
+inline constexpr Micros kPageTime_us =
+    1'000'000;  // A page should arrive in this time, besides the round trip.
 inline constexpr size_t kPageBytes = 1u << 20;  // The room that is kept for a large page.
 inline constexpr size_t kHeldBytes = 4u << 20;  // A link that holds so much reads no more.
 

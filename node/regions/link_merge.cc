@@ -16,6 +16,7 @@ void RegionLink::MergeIfDue(Micros now) {
   merge.mutable_buckets()->set_first(spec_.buckets.first);
   merge.mutable_buckets()->set_last(spec_.buckets.last);
   merge.set_merges(merges_);
+  history_.Fill(merge);
   proposing_ = true;
   // The result may come during this call, or during the group's apply.
   ends_->Propose(command_, run_->Guard([this](MergeResult result) {
@@ -35,7 +36,7 @@ bool RegionLink::BeginMerge(Micros now) {
   }
   if (queue_.has_next()) {
     if (!queue_.has_full_batch() && !IsDue(gather_until_, now)) return false;
-  } else {
+  } else if (queue_.has_skipped() || !history_.MustStore()) {
     // A mark is stored at once if it is far ahead of the stored one, or if a change of members
     // waits for it.
     const uint64_t stored = queue_.stored().mark;
@@ -56,6 +57,7 @@ void RegionLink::TakeMergeResult(const MergeResult& result) {
   refusal_ = {};
   first_limit_ = link_limits::kFirstPageStates;
   ++merges_;
+  history_.Merged();
   const bool had_skipped = queue_.has_skipped();
   const bool retried = queue_.sends_skipped();
   queue_.Applied(*command_.mutable_merge(), result.skipped);

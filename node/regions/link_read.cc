@@ -22,7 +22,7 @@ void RegionLink::Call(Line& line, api::Request request, uint32_t group, Micros t
 
 bool RegionLink::Heard(Line& line, const api::Reply& reply) {
   line.busy = false;
-  const bool answered = reply.code() != api::DEADLINE && reply.code() != api::OVERLOADED;
+  const bool answered = IsPeersAnswer(reply);
   if (answered) line.silent_since.reset();
   if (reply.code() != api::OK) {
     Fail(line, answered ? Line::End::kRefused : Line::End::kUnanswered, reply.message());
@@ -78,20 +78,28 @@ void RegionLink::TakeMap(api::Reply& reply) {
   peer_groups_ = {};
 }
 
-// --------------------------------------------------------------------- states
+// --------------------------------------------------------------------- audits
 
-api::Request RegionLink::NewRead(const Reader& reader) const {
-  api::Request request;
-  request.set_follows_splits(true);
-  api::ReadStatesRequest& read = *request.mutable_read_states();
-  read.set_table(spec_.table);
-  *read.mutable_source() = spec_.peer;
-  *read.mutable_asker() = spec_.own;
-  read.mutable_buckets()->set_first(spec_.buckets.first);
-  read.mutable_buckets()->set_last(spec_.buckets.last);
-  read.set_limit(reader.limit);
-  return request;
+// A shard may be silent because the peer's disks are from before its split.
+void RegionLink::AuditIfDue(Micros now) {
+  const auto silent = [](const auto& entry) {
+    return entry.second.line.last == Line::End::kUnanswered;
+  };
+  const bool wanted =
+      unchecked_ || history_.peer_diverged() || std::ranges::any_of(readers_, silent);
+  if (!wanted || history_.auditing() || !IsDue(next_audit_at_, now)) return;
+  next_audit_at_ = now + link_limits::kProbeEvery_us;
+  GroupRanges shards;
+  for (const auto& [first, reader] : readers_) shards.push_back(reader.cursor.position().shard);
+  history_.Audit(shards);
 }
+
+void RegionLink::AuditEnded() {
+  if (history_.audited()) unchecked_ = false;
+  Pump();
+}
+
+// --------------------------------------------------------------------- states
 
 bool RegionLink::Read(Reader& reader, Micros now) {
   Line& line = reader.line;
@@ -108,8 +116,10 @@ bool RegionLink::Read(Reader& reader, Micros now) {
     return true;
   }
   if (large && !memory_.MayFetch()) return false;
-  api::Request request = NewRead(reader);
+  api::Request request = history_.NewRead(cursor.position().shard);
   api::ReadStatesRequest& read = *request.mutable_read_states();
+  read.set_limit(reader.limit);
+  read.set_limit_bytes(static_cast<uint32_t>(reader.limit_bytes));
   if (!cursor.Fill(peer_groups_, read)) {
     wants_map_ = true;
     return true;
@@ -134,19 +144,24 @@ bool RegionLink::Read(Reader& reader, Micros now) {
 // Asks only for the journal's end, to learn whether the peer answers.
 void RegionLink::Probe(Reader& reader) {
   const GroupRange shard = reader.cursor.position().shard;
-  api::Request request = NewRead(reader);
-  request.mutable_read_states()->set_group(shard.group);
-  request.mutable_read_states()->mutable_follow();
   reader.caught_up = false;
-  Call(reader.line, std::move(request), shard.group, link_limits::kProbeTimeout_us,
-       [this, shard](api::Reply& reply) { Heard(readers_.at(shard.first).line, reply); });
+  Call(reader.line, history_.NewProbe(shard), shard.group, link_limits::kProbeTimeout_us,
+       [this, shard](api::Reply& reply) {
+         history_.Check(reply);
+         Heard(readers_.at(shard.first).line, reply);
+       });
 }
 
 void RegionLink::TakeAnswer(uint32_t first_bucket, api::Reply& reply) {
   Reader& reader = readers_.at(first_bucket);
   reader.caught_up = false;
   const bool had_room = std::exchange(reader.has_room, false);
+  const bool same_histories = history_.Check(reply);
   if (!Heard(reader.line, reply)) return TakeRefusal(reader, reply);
+  if (!same_histories) {
+    reader.line.not_before = clock_->Monotonic() + link_limits::kRefusedRetry_us;
+    return;
+  }
   reader.needs_room = !had_room && !reply.read_states().states().empty() && !memory_.MayKeep();
   if (reader.needs_room) return;
   TakePage(reader, reply);
@@ -167,9 +182,9 @@ void RegionLink::TakeRefusal(Reader& reader, const api::Reply& reply) {
     if (step == ShardCursor::Step::kScan) reader.cursor.ScanRefused();
     reader.line = {.not_before = clock_->Monotonic() + link_limits::kRetry_us};
   } else if (reader.line.last == Line::End::kUnanswered) {
-    // The page may have been too large for the network.
-    reader.limit =
-        std::max(1u, reader.limit / (link_limits::kPageGrowth * link_limits::kPageGrowth));
+    // The network may return slower than it was.
+    reader.limit = std::min(reader.limit, link_limits::kFirstPageStates);
+    reader.limit_bytes = std::min(reader.limit_bytes, link_limits::kFirstPageBytes);
   }
 }
 
@@ -191,10 +206,10 @@ void RegionLink::TakePage(Reader& reader, api::Reply& reply) {
   if (too_many || !reader.cursor.Take(page, served)) {
     return Fail(reader.line, Line::End::kRefused, "its answer does not fit the request");
   }
+  history_.Keep(page.witnesses());
+  FitLimits(reader, page.ByteSizeLong(), now);
   queue_.Add(page);
   if (page.has_report()) peer_leaves_ = page.report().leaving();
-  reader.limit =
-      std::min<uint32_t>(MergeQueue::kBatchStates, reader.limit * link_limits::kPageGrowth);
   reader.caught_up = follows && !reader.cursor.behind() && !reader.cursor.copying();
   // The pause gathers the next changes into one page. It also keeps a peer that does not wait from
   // being asked in a loop.
@@ -202,6 +217,18 @@ void RegionLink::TakePage(Reader& reader, api::Reply& reply) {
   if (reader.caught_up && (had_states || !waited)) {
     reader.line.not_before = now + link_limits::kGatherReads_us;
   }
+}
+
+// Every reader aims at the same time for a page. So together they keep a slow network busy, and
+// delay another table's answers by no more than about that time.
+void RegionLink::FitLimits(Reader& reader, size_t page_bytes, Micros now) const {
+  reader.limit =
+      std::min<uint32_t>(MergeQueue::kBatchStates, reader.limit * link_limits::kPageGrowth);
+  const Micros taken = std::max<Micros>(now - reader.line.sent_at - reader.line.wait - *round_trip_,
+                                        link_limits::kPageTime_us / link_limits::kPageGrowth);
+  size_t fitting = page_bytes * link_limits::kPageTime_us / static_cast<size_t>(taken);
+  if (taken <= link_limits::kPageTime_us) fitting = std::max(fitting, reader.limit_bytes);
+  reader.limit_bytes = std::clamp(fitting, link_limits::kLeastPageBytes, link_limits::kPageBytes);
 }
 
 }  // namespace fastpath::node

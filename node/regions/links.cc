@@ -12,6 +12,8 @@
 #include "node/regions/peers.h"
 #include "node/shard/shard.h"
 #include "partition/model/global_table.h"
+#include "partition/protocol/region_problems.h"
+#include "partition/state/group_state.h"
 
 namespace fastpath::node {
 namespace {
@@ -22,7 +24,8 @@ constexpr Micros kLinksLook_us = 500'000;
 bool WasPaused(Micros next_look, Micros now) { return now > next_look + 2 * kLinksLook_us; }
 
 bool NeedsLinks(const api::Table& table) {
-  return table.has_regions() && !table.regions().waiting() && table.state() != api::DELETING;
+  return table.has_regions() && !table.regions().waiting() && !table.regions().diverged() &&
+         table.state() != api::DELETING;
 }
 
 MergeResult ResultOfMerge(const Proposed& proposed) {
@@ -45,6 +48,8 @@ void AddLinkStatus(const api::LinkStatus& part, api::LinkStatus& sum) {
   sum.set_lag_ms(std::max(sum.lag_ms(), part.lag_ms()));
   sum.set_unmarked(sum.unmarked() || part.unmarked());
   sum.set_replaced(sum.replaced() || part.replaced());
+  sum.set_peer_diverged(sum.peer_diverged() || part.peer_diverged());
+  sum.set_own_diverged(sum.own_diverged() || part.own_diverged());
   sum.set_merged(sum.merged() + part.merged());
   sum.set_conflicts(sum.conflicts() + part.conflicts());
   sum.set_tombstones(sum.tombstones() + part.tombstones());
@@ -56,13 +61,15 @@ class RegionLinks::Hosted final : public LinkEnds {
  public:
   Hosted(RegionLinks& owner, const Replica& replica, const api::Table& table,
          const api::Region& peer)
-      : shard_(*owner.shard_),
+      : owner_(owner),
+        shard_(*owner.shard_),
         group_(replica.group()),
         replica_(replica.id()),
         term_(replica.raft().term()),
+        first_stamp_(replica.machine()->applied().stamp),
         clock_space_(table.regions().clock_space()),
         spec_{table.name(), *model::FindRegion(table.regions(), table.regions().own()), peer,
-              replica.machine()->buckets()},
+              replica.machine()->buckets(), owner.IsInDoubt(group_, table.space())},
         core_(owner.peers_->Find(peer.name())),
         counts_(owner.counts_[names()]),
         counted_(Stored()),
@@ -73,6 +80,8 @@ class RegionLinks::Hosted final : public LinkEnds {
   Names names() const { return {spec_.table, spec_.peer.name()}; }
 
   void NotePause() { link_.NotePause(); }
+  bool unchecked() const { return link_.unchecked(); }
+  bool diverged() const { return diverged_; }
 
   bool IsCurrent() const {
     const Replica* replica = Leader();
@@ -103,6 +112,11 @@ class RegionLinks::Hosted final : public LinkEnds {
       status.set_problem(
           absl::StrCat("a node's configuration lacks [region.peers.", spec_.peer.name(), "]"));
     }
+    if (diverged_) {
+      status.set_own_diverged(true);
+      status.set_state(api::LinkStatus::REFUSED);
+      status.set_problem(ProblemOfDiverged(spec_.table, spec_.own.name()));
+    }
     return status;
   }
 
@@ -119,15 +133,43 @@ class RegionLinks::Hosted final : public LinkEnds {
            std::function<void(api::Reply&)> done) override {
     if (core_ == nullptr) return;  // The link waits for ever, and Status says why.
     using client::internal::Target;
-    core_->Call(
-        std::move(request), group == 0 ? Target::Any() : Target::Group(group), timeout,
-        [done = std::move(done)](client::internal::Answer&& answer) { done(answer.reply); });
+    const Target target =
+        group == 0 && !request.map().of_leader() ? Target::Any() : Target::Group(group);
+    core_->Call(std::move(request), target, timeout,
+                lifetime_.Guard([this, done = std::move(done)](client::internal::Answer&& answer) {
+                  if (answer.reply.code() == api::OTHER_HISTORY) ++owner_.alarms_;
+                  done(answer.reply);
+                }));
+  }
+
+  Micros HeardAt() const override { return core_ == nullptr ? 0 : core_->HeardAt(); }
+
+  // A deposed leader may only be behind, so the verdict waits for a confirmation.
+  bool HasOwnHistory(const api::ReadStatesResult& answer) override {
+    if (Leader() == nullptr || diverged_) return false;
+    // An older peer holds no witnesses. But its mark cannot have risen while this group was silent.
+    const bool marked_ahead =
+        answer.report().mark() > first_stamp_ && owner_.IsInDoubt(group_, spec_.own.space());
+    if (!marked_ahead && AllHold(answer.held())) return true;
+    Leader()->Confirm(
+        lifetime_.Guard([this, marked_ahead, held = answer.held()](const api::Reply& confirmed) {
+          if (confirmed.code() != api::OK || !IsCurrent() || (!marked_ahead && AllHold(held)))
+            return;
+          if (std::exchange(diverged_, true)) return;
+          ++owner_.alarms_;
+          spdlog::error("region_other_history table={} group={} peer={}", spec_.table, group_,
+                        spec_.peer.name());
+        }));
+    return false;
   }
 
   void Propose(command::Command& command, std::function<void(MergeResult)> done) override {
     Replica* replica = Leader();
     if (replica == nullptr) return done({.code = api::NOT_LEADER});
     Count();  // The row cannot be trusted after the term, so little may be left uncounted.
+    if (replica->machine()->version() < partition::kLinkWitnessVersion) {
+      command.mutable_merge()->clear_witnesses();
+    }
     replica->ProposeMerge(&command, [done = std::move(done)](const Proposed& proposed) {
       done(ResultOfMerge(proposed));
     });
@@ -155,22 +197,79 @@ class RegionLinks::Hosted final : public LinkEnds {
     return same ? replica : nullptr;
   }
 
+  // Requires Leader().
+  bool AllHold(const partition::Witnesses& witnesses) const {
+    const partition::StateMachine& machine = *Leader()->machine();
+    return machine.state().reigns.FirstFailing(witnesses, machine.buckets(),
+                                               machine.applied().stamp) == nullptr;
+  }
+
+  RegionLinks& owner_;
   const Shard& shard_;
   const raft::GroupId group_;
   const raft::ReplicaId replica_;
   const raft::Term term_;
+  const partition::Stamp first_stamp_;  // The group had applied it when the link began.
   const storage::SpaceId clock_space_;  // It changes if the table becomes global anew.
   const LinkSpec spec_;
   client::internal::Core* const core_;  // Null: the peer is not configured.
   Counts& counts_;
   mutable command::Link counted_;
+  bool diverged_ = false;  // Meta's leader learns it from the status, and marks the table.
   RegionLink link_;
+  Lifetime lifetime_;
 };
 
 RegionLinks::RegionLinks(const Environment& environment, Shard* shard, RegionPeers* peers)
     : env_(environment), shard_(shard), peers_(peers) {}
 
 RegionLinks::~RegionLinks() = default;
+
+bool RegionLinks::IsInDoubt(raft::GroupId group, storage::SpaceId table) const {
+  const auto doubt = doubts_.find(group);
+  return doubt == doubts_.end() ? !started_ : !doubt->second.served.contains(table);
+}
+
+void RegionLinks::FollowDoubts() {
+  if (!std::exchange(started_, true)) {
+    for (const auto& [group, replica] : shard_->replicas()) doubts_.try_emplace(group);
+  }
+  const Micros now = env_.clock->Monotonic();
+  for (auto it = doubts_.begin(); it != doubts_.end();) {
+    const Replica* replica = shard_->Find(it->first);
+    Micros& until = it->second.until;
+    if (replica != nullptr &&
+        (replica->leader() ? replica->serving() : replica->leader_node() != 0)) {
+      until = std::min(until, now + link_limits::kUnreachable_us);
+    }
+    it = replica == nullptr || now >= until ? doubts_.erase(it) : std::next(it);
+  }
+}
+
+std::optional<partition::Refusal> RegionLinks::AdmitRead(const Replica& replica,
+                                                         const api::ReadStatesRequest& request) {
+  if (!replica.leader() || replica.machine() == nullptr) return std::nullopt;  // The read fails.
+  if (request.probe() && request.has_follow() && request.follow().journal() == 0)
+    return std::nullopt;
+  const api::Table* table = replica.machine()->state().catalog.FindSpace(request.source().space());
+  bool checked = replica.serving() && table != nullptr;
+  if (checked && NeedsLinks(*table)) {
+    for (const api::Region& peer : table->regions().members()) {
+      if (peer.id() == table->regions().own()) continue;
+      const auto link = links_.find({replica.group(), table->space(), peer.id()});
+      checked = checked && link != links_.end() && !link->second->unchecked();
+      if (link != links_.end() && link->second->diverged())
+        return partition::Refusal{api::OTHER_HISTORY, "its copy has diverged"};
+    }
+  }
+  if (!IsInDoubt(replica.group(), request.source().space())) return std::nullopt;
+  if (!checked)
+    return partition::Refusal{
+        api::OVERLOADED,
+        "this node has just started, and first asks the other regions about its disks"};
+  doubts_[replica.group()].served.insert(table->space());
+  return std::nullopt;
+}
 
 void RegionLinks::Changed(raft::GroupId group) {
   if (group == raft::kMetaGroup) return;
@@ -181,6 +280,7 @@ void RegionLinks::Changed(raft::GroupId group) {
 
 // Not every change is announced: a replica may serve again after a Split that was refused.
 void RegionLinks::Tick() {
+  FollowDoubts();
   if (!any_global_) return;
   const Micros now = env_.clock->Monotonic();
   if (now < next_look_) return;

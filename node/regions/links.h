@@ -7,6 +7,8 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -15,6 +17,7 @@
 #include "node/environment/environment.h"
 #include "node/regions/link_memory.h"
 #include "partition/api.pb.h"
+#include "partition/commands/limits.h"
 #include "storage/keys.h"
 
 namespace fastpath::node {
@@ -46,8 +49,14 @@ class RegionLinks {
   void Changed(raft::GroupId group);  // Its role, buckets or tables may have changed.
   void Tick();
 
+  // Why the replica must not serve this read now, because its disks may be older ones.
+  std::optional<partition::Refusal> AdmitRead(const Replica& replica,
+                                              const api::ReadStatesRequest& request);
+  // Counts the answers that showed another history, here or at a peer.
+  uint64_t alarms() const { return alarms_; }
+
   // Sums over the groups that this node leads, ascending by space and region. A copy that is
-  // `waiting` has no links, and so no status.
+  // `waiting` or diverged has no links, and so no status.
   std::vector<api::LinkStatus> Statuses() const;
   std::vector<Figures> AllFigures() const;
 
@@ -56,6 +65,14 @@ class RegionLinks {
   using LinkId = std::tuple<raft::GroupId, storage::SpaceId, uint32_t>;  // The last: a region's id.
   using Names = std::pair<std::string, std::string>;                     // Of a table and a peer.
 
+  // A group that this node had at its start serves no states until its peers have been checked.
+  struct Doubt {
+    Micros until = INT64_MAX;           // It counts from the group's first leader.
+    std::set<storage::SpaceId> served;  // These tables have been checked.
+  };
+
+  bool IsInDoubt(raft::GroupId group, storage::SpaceId table) const;
+  void FollowDoubts();
   void StopOutdated(raft::GroupId group);
   void StartMissing(const Replica& replica);
   void ForgetDeparted();
@@ -66,6 +83,9 @@ class RegionLinks {
   std::map<std::string, LinkMemory> memories_;  // By peer, so that no peer holds up another.
   std::map<Names, Counts> counts_;
   std::map<LinkId, std::unique_ptr<Hosted>> links_;
+  std::map<raft::GroupId, Doubt> doubts_;
+  bool started_ = false;  // Until the first tick, all groups are in doubt.
+  uint64_t alarms_ = 0;
   bool any_global_ = false;  // A group here has had a global table.
   Micros next_look_ = 0;
 };

@@ -48,7 +48,9 @@ class MemberChange final : public RegionJob {
       : sites_(sites), order_(std::move(order)) {
     const api::RegionRequest& request = order_.request;
     plan_.table = request.table();
-    plan_.other = request.has_add() ? request.add() : request.remove().name();
+    plan_.other = request.has_add()      ? request.add()
+                  : request.has_rejoin() ? request.rejoin().name()
+                                         : request.remove().name();
     cancels_ = request.has_cancel_removal();
     removal_ = {.region = cancels_ ? request.cancel_removal() : request.remove().name(),
                 .force = request.remove().force(),
@@ -120,6 +122,7 @@ class MemberChange final : public RegionJob {
     }
     if (cancels_) return NextStayStep(survey, removal_.region);
     if (request.has_add()) return NextJoinStep(survey, request.add());
+    if (request.has_rejoin()) return NextRejoinStep(survey, request.rejoin());
     if (request.has_remove()) return NextLeaveStep(survey, removal_);
     return NextUpdateStep(survey, request.update());
   }
@@ -176,6 +179,9 @@ class MemberChange final : public RegionJob {
   void Succeed(const RegionSurvey& survey) {
     api::Reply reply;
     api::RegionResult& result = *reply.mutable_region() = survey.Summary();
+    if (order_.request.has_rejoin() && survey.site(plan_.other).table().regions().diverged()) {
+      *result.mutable_unsaved() = survey.site(plan_.other).table();
+    }
     if (cancels_) return End(std::move(reply));
     const auto list = [&](const std::string& region) {
       if (result.tables().empty()) result.add_tables()->set_name(plan_.table);

@@ -69,6 +69,12 @@ MemberStep MemberStep::Delete(const std::string& region, const api::Table& table
   return step;
 }
 
+MemberStep MemberStep::DeleteCopy(const std::string& region, const api::Table& copy) {
+  api::UpdateTableRequest change;
+  change.mutable_regions()->mutable_next()->set_leaving(true);  // See model::DeletesCopy.
+  return Update(region, copy, std::move(change), "delete the copy");
+}
+
 api::Membership WithoutRegion(api::Membership regions, const std::string& name) {
   auto& members = *regions.mutable_members();
   const auto found = std::ranges::find(members, name, &api::Region::name);

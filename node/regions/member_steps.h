@@ -26,6 +26,7 @@ struct MemberStep {
   static MemberStep List(const std::string& region, const api::Table& table,
                          const api::Membership& next, std::string words);
   static MemberStep Delete(const std::string& region, const api::Table& table);
+  static MemberStep DeleteCopy(const std::string& region, const api::Table& copy);  // A global one.
 
   Kind kind = Kind::kDone;
   api::Code code = api::OK;
@@ -59,6 +60,10 @@ struct Removal {
   std::map<std::string, std::string> given_up;  // Blocked regions that force has passed, and why.
 };
 MemberStep NextLeaveStep(const RegionSurvey& survey, const Removal& removal);
+
+// rejoin_steps.cc
+MemberStep NextRejoinStep(const RegionSurvey& survey, const api::RegionRequest::Rejoin& rejoin);
+MemberStep MarkDiverged(const std::string& region, const api::Table& copy);
 
 // stay_steps.cc
 MemberStep NextStayStep(const RegionSurvey& survey, const std::string& region);

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/regions/comparisons.h"
+#include "node/regions/divergence_marker.h"
 #include "node/regions/hazard_watch.h"
 #include "node/regions/join_opener.h"
 #include "node/regions/ledger_keeper.h"
@@ -58,7 +59,7 @@ ReplyDone UnlessCopyIsClosed(ReplyDone done) {
 struct RegionMembers::Running {
   std::string request;  // Serialized.
   uint32_t space = 0;
-  bool verifies = false;
+  bool reads = false;   // It changes nothing.
   std::string removes;  // A region. Empty: the job is no removal.
   std::unique_ptr<RegionJob> job;
   std::vector<std::shared_ptr<ReplyDone>> waiters;
@@ -78,6 +79,7 @@ const Replica* RegionMembers::Meta() {
   const raft::Term term = meta == nullptr ? 0 : meta->raft().term();
   if (std::exchange(term_, term) != term) {
     jobs_.clear();
+    marker_ = term == 0 ? nullptr : std::make_unique<DivergenceMarker>(&sites_);
     opener_ = term == 0 ? nullptr : std::make_unique<JoinOpener>(&sites_);
     comparisons_ = term == 0 ? nullptr : std::make_unique<Comparisons>(&sites_);
     hazards_ = term == 0 ? nullptr : std::make_unique<HazardWatch>(&sites_);
@@ -94,6 +96,7 @@ HazardWatch* RegionMembers::hazards() { return Meta() == nullptr ? nullptr : haz
 void RegionMembers::Tick() {
   const Replica* meta = Meta();
   if (meta == nullptr) return;
+  marker_->Tick(meta->machine()->map());
   opener_->Tick(meta->machine()->map());
   comparisons_->Tick();
   hazards_->Tick();
@@ -104,9 +107,9 @@ void RegionMembers::Tick() {
   }
   std::erase_if(jobs_, [now](const auto& entry) {
     const Running& running = *entry.second;
-    return running.IdleFor(now, running.result     ? kRegionResultKept_us
-                                : running.verifies ? kVerificationGivenUp_us
-                                                   : kChangeGivenUp_us);
+    return running.IdleFor(now, running.result  ? kRegionResultKept_us
+                                : running.reads ? kVerificationGivenUp_us
+                                                : kChangeGivenUp_us);
   });
 }
 
@@ -133,6 +136,8 @@ void RegionMembers::Serve(const api::RegionRequest& request, const api::AuditEnt
   if (request.table().empty()) wrong = "the request names no table";
   if ((request.has_add() && request.add().empty()) ||
       (request.has_cancel_removal() && request.cancel_removal().empty()) ||
+      (request.has_rejoin() && request.rejoin().name().empty()) ||
+      (request.has_salvage() && request.salvage().name().empty()) ||
       (request.has_remove() && request.remove().name().empty())) {
     wrong = "the request names no region";
   }
@@ -275,8 +280,8 @@ void RegionMembers::Run(const api::RegionRequest& request, const api::AuditEntry
                         bool deleting, Micros deadline, ReplyDone done) {
   const api::Table* table = TableNamed(Meta()->machine()->map(), request.table());
   const std::string bytes = absl::StrCat(deleting ? "/d" : "/r", request.SerializeAsString());
-  const std::string key =
-      request.has_verify() || request.has_cancel_removal() ? bytes : request.table();
+  const bool reads = request.has_verify() || request.has_salvage();
+  const std::string key = reads || request.has_cancel_removal() ? bytes : request.table();
   if (const auto found = jobs_.find(key); found != jobs_.end()) {
     const std::shared_ptr<Running> running = found->second;
     // The job may have deleted the table.
@@ -295,18 +300,19 @@ void RegionMembers::Run(const api::RegionRequest& request, const api::AuditEntry
     return AnswerWith(
         done, RegionReply(api::TABLE_NOT_FOUND, partition::TableNotFoundMessage(request.table())));
   }
-  const auto of_its_kind = std::ranges::count_if(
-      jobs_, [&request](const auto& job) { return job.second->verifies == request.has_verify(); });
-  if (of_its_kind >= (request.has_verify() ? kVerificationsLimit : kMemberChangesLimit)) {
+  const auto of_its_kind =
+      std::ranges::count_if(jobs_, [reads](const auto& job) { return job.second->reads == reads; });
+  if (of_its_kind >= (reads ? kVerificationsLimit : kMemberChangesLimit)) {
     return AnswerWith(done, RegionReply(api::OVERLOADED, "too many requests about regions"));
   }
   const auto running = std::make_shared<Running>();
   running->request = bytes;
   running->space = table->space();
-  running->verifies = request.has_verify();
+  running->reads = reads;
   running->removes = request.remove().name();
-  running->job = request.has_verify()
-                     ? NewVerification(&sites_, request)
+  running->job = request.has_verify() ? NewVerification(&sites_, request)
+                 : request.has_salvage()
+                     ? NewSalvage(&sites_, request)
                      : NewMemberChange(&sites_, {request, audit, table->space(), deleting});
   jobs_[key] = running;
   Hold(running, deadline, std::move(done));

@@ -17,6 +17,7 @@ namespace fastpath::node {
 
 class Comparisons;
 class HazardWatch;
+class DivergenceMarker;
 class JoinOpener;
 class RegionJob;
 
@@ -60,6 +61,7 @@ class RegionMembers {
   RegionSites sites_;
   raft::Term term_ = 0;  // In which this node leads. 0: it does not.
   std::unique_ptr<JoinOpener> opener_;
+  std::unique_ptr<DivergenceMarker> marker_;
   std::unique_ptr<Comparisons> comparisons_;
   std::unique_ptr<HazardWatch> hazards_;
   // A change has its table's name as its key, so that each table has one at a time. A cancellation

@@ -46,6 +46,7 @@ struct RegionPeers::Client {
         core(OptionsForPeer(peer), {&clock, &random, &executor, dialer.get()}),
         probes(OptionsForProbes(peer), core.ports()) {
     core.FollowAnyCluster();
+    core.WaitWhileBytesArrive();
     probes.FollowAnyCluster();
     SignIn(peer.access_key);
   }

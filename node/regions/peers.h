@@ -41,7 +41,8 @@ class RegionPeers {
   // Null: the configuration has no such peer. The core lives as long as this object. It follows
   // whichever cluster answers at the peer's addresses, so callers must check the cluster's id.
   client::internal::Core* Find(const std::string& name);
-  // The same for probes, which must not wait behind pages. Requires a configured peer.
+  // The same for probes and other small calls, which must not wait behind pages. Requires a
+  // configured peer.
   client::internal::Core& ForProbes(const std::string& name);
 
   void Tick();  // Takes up access keys that were replaced.

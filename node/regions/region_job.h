@@ -34,6 +34,8 @@ struct MemberChangeOrder {
 
 // member_change.cc. `sites` outlives the job.
 std::unique_ptr<RegionJob> NewMemberChange(RegionSites* sites, MemberChangeOrder order);
+// salvage.cc
+std::unique_ptr<RegionJob> NewSalvage(RegionSites* sites, const api::RegionRequest& request);
 // verification.cc. The answer comes after so many `pages`, or with 0 after a fixed time.
 std::unique_ptr<RegionJob> NewVerification(RegionSites* sites, api::RegionRequest request,
                                            int pages = 0);

@@ -74,6 +74,7 @@ Replica* RegionSites::LeadingMeta() const {
 
 // The groups learn of the opening a moment after meta, and until then they hide the table.
 api::RegionResult::Copy::State RegionSites::OwnState(const api::Table& table) {
+  if (table.regions().diverged()) return api::RegionResult::Copy::DIVERGED;
   if (table.regions().leaving()) return api::RegionResult::Copy::LEAVING;
   if (!table.restoring().empty()) return api::RegionResult::Copy::JOINING;
   if (!table.writes_change()) open_.insert(table.space());
@@ -124,7 +125,12 @@ api::RegionResult RegionSites::DescribeHere(const std::string& table) {
     *copy.mutable_region() = member;
     const bool own = member.id() == found->regions().own();
     copy.set_state(own ? OwnState(*found) : api::RegionResult::Copy::UNKNOWN);
-    if (!own) *copy.mutable_link() = parts_.watch->Sum(found->space(), member.id());
+    if (own) continue;
+    api::LinkStatus& link = *copy.mutable_link() = parts_.watch->Sum(found->space(), member.id());
+    if (!found->regions().diverged()) continue;
+    link.set_state(api::LinkStatus::REFUSED);
+    link.set_own_diverged(true);
+    link.set_problem("a diverged copy takes no changes");
   }
   return result;
 }
@@ -206,6 +212,7 @@ void RegionSites::CallPeer(const std::string& region, api::Request request, uint
     });
     return;
   }
+  if (!request.has_read_states()) core = &parts_.peers->ForProbes(region);
   core->Call(std::move(request), client::internal::Target::Group(group), patience,
              [done = std::move(done)](client::internal::Answer&& answer) mutable {
                std::move(done)(answer.reply);

@@ -6,6 +6,7 @@
 #include "partition/commands/table_fields.h"
 #include "partition/model/global_table.h"
 #include "partition/model/index.h"
+#include "partition/protocol/region_problems.h"
 
 namespace fastpath::node {
 namespace {
@@ -71,6 +72,21 @@ const api::Table* RegionSurvey::CopyOf(const api::Region& member) const {
   return found != nullptr && found->regions().own() == member.id() ? found : nullptr;
 }
 
+bool RegionSurvey::ListsOwnTable(const api::Table& copy) const {
+  return std::ranges::any_of(copy.regions().members(), [this](const api::Region& member) {
+    return member.cluster_id() == site(own).cluster_id() && member.space() == own_table().space();
+  });
+}
+
+const api::GroupDescriptor* RegionSurvey::GroupAt(const std::string& region,
+                                                  uint32_t bucket) const {
+  const auto& groups = site(region).groups();
+  const auto found = std::ranges::find_if(groups, [bucket](const api::GroupDescriptor& group) {
+    return group.first_bucket() <= bucket && bucket <= group.last_bucket();
+  });
+  return found == groups.end() ? nullptr : &*found;
+}
+
 const api::LinkStatus* RegionSurvey::LinkOf(const std::string& region, uint32_t from) const {
   const api::RegionResult::Copy* copy = CopyInResult(of(region).result, from);
   return copy != nullptr && copy->has_link() ? &copy->link() : nullptr;
@@ -86,8 +102,7 @@ std::string RegionSurvey::ProblemOf(const api::Region& member) const {
 }
 
 std::string RegionSurvey::Divergence(const std::string& region) const {
-  return absl::StrCat("the copy in region ", region, " has diverged; run `fastpath region rejoin ",
-                      table, " ", region, "` in a sound region, or force its removal");
+  return ProblemOfDiverged(table, region) + ", or force its removal";
 }
 
 std::string RegionSurvey::FullDisks() const {

@@ -28,6 +28,9 @@ struct RegionSurvey {
   const api::Table* TableOf(const api::Region& member) const;
   // The same, but also null unless the table still is that member.
   const api::Table* CopyOf(const api::Region& member) const;
+  bool ListsOwnTable(const api::Table& copy) const;
+  // Null: the region's groups do not cover the bucket.
+  const api::GroupDescriptor* GroupAt(const std::string& region, uint32_t bucket) const;
   // The links into `region` from the member with this id. Null: the region has told of none.
   const api::LinkStatus* LinkOf(const std::string& region, uint32_t from) const;
   // Why a change cannot count on the member. Empty: it has answered, and has a sound copy.

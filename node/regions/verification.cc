@@ -156,15 +156,6 @@ class Verification final : public RegionJob {
     }
   }
 
-  // Null: the region's groups do not cover the bucket.
-  const api::GroupDescriptor* GroupAt(const api::Region& member) const {
-    const auto& groups = survey_.site(member.name()).groups();
-    const auto found = std::ranges::find_if(groups, [this](const api::GroupDescriptor& group) {
-      return group.first_bucket() <= bucket_ && bucket_ <= group.last_bucket();
-    });
-    return found == groups.end() ? nullptr : &*found;
-  }
-
   RegionSites::Read ReadOf(size_t index) const {
     const api::Region& member = members()[static_cast<int>(index)];
     RegionSites::Read read{.region = member.name()};
@@ -205,7 +196,7 @@ class Verification final : public RegionJob {
     last_bucket_ = UINT16_MAX;
     groups_.clear();
     for (const api::Region& member : members()) {
-      const api::GroupDescriptor* group = GroupAt(member);
+      const api::GroupDescriptor* group = survey_.GroupAt(member.name(), bucket_);
       if (group == nullptr) return Fail(api::TABLE_BUSY, "a region's map lacks some buckets");
       groups_.push_back(group->group());
       last_bucket_ = std::min(last_bucket_, group->last_bucket());

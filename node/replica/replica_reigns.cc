@@ -11,7 +11,6 @@
 namespace fastpath::node {
 namespace {
 
-constexpr int kWitnessesLimit = 4096;
 constexpr Micros kReignPause_us = 5'000'000;  // A longer pause of the process ends its reigns.
 
 }  // namespace
@@ -62,17 +61,15 @@ void Replica::RefuseWitness(const api::Witness& witness, ReplyDone& done) const 
 }
 
 bool Replica::RefusedForWitnesses(const Witnesses& witnesses, ReplyDone& done) const {
-  if (witnesses.size() > kWitnessesLimit) {
-    Refuse(api::INVALID, absl::StrCat("more than ", kWitnessesLimit, " witnesses"), done);
+  if (witnesses.size() > partition::kWitnessesLimit) {
+    Refuse(api::INVALID, absl::StrCat("more than ", partition::kWitnessesLimit, " witnesses"),
+           done);
     return true;
   }
-  for (const api::Witness& witness : witnesses) {
-    if (!partition::JudgesWitness(machine_->buckets(), witness)) continue;
-    if (machine_->state().reigns.Holds(witness, machine_->applied().stamp)) continue;
-    RefuseWitness(witness, done);
-    return true;
-  }
-  return false;
+  const api::Witness* failing = machine_->state().reigns.FirstFailing(
+      witnesses, machine_->buckets(), machine_->applied().stamp);
+  if (failing != nullptr) RefuseWitness(*failing, done);
+  return failing != nullptr;
 }
 
 // The witness is of this leader's own reign, so that it fails on an idle copy of the disks too. If

@@ -4,6 +4,7 @@
 
 #include "node/replica/refusal.h"
 #include "node/replica/replica.h"
+#include "partition/read/states.h"
 
 namespace fastpath::node {
 
@@ -34,6 +35,7 @@ class StatesRead {
   static void Read(Owned self) {
     Replica& replica = self->replica_;
     if (replica.Unusable(self->done_) || replica.RefusedForPages(self->done_)) return;
+    if (self->RefusedForWitnesses()) return;
     self->covered_ = replica.BucketsOfShard(self->request_.group());
     const api::ReadStatesRequest& request = self->request_;
     replica.machine()->ReadStates(
@@ -73,6 +75,16 @@ class StatesRead {
     } else {
       replica.stream_waits_.Add(page.journal(), last, until, std::move(again));
     }
+  }
+
+  // Both regions may run on older disks, so the refusal lets the asker check itself.
+  bool RefusedForWitnesses() {
+    ReplyDone refuse = [this](api::Reply& reply) {
+      *reply.mutable_read_states()->mutable_held() =
+          partition::WitnessesHeldOfAsker(replica_.machine()->state(), request_);
+      std::move(done_)(reply);
+    };
+    return replica_.RefusedForWitnesses(request_.witnesses(), refuse);
   }
 
   bool WaitsAfter(const api::ReadStatesResult& page, Micros now) const {

@@ -117,7 +117,9 @@ void SnapshotSender::Begin(uint64_t id) {
     begin->set_bytes(bytes);
   }
   env_.transport->Call(transfer.offer.node, std::move(call), kChunkTimeout_us,
-                       lifetime_.Guard([this, id](absl::StatusOr<peer::Answer> answer) {
+                       lifetime_.Guard([this, id, now = env_.clock->Monotonic()](
+                                           absl::StatusOr<peer::Answer> answer) {
+                         if (answer.ok()) NoteAnswer(id, 0, now);
                          Begun(id, std::move(answer));
                        }));
 }
@@ -146,8 +148,41 @@ void SnapshotSender::Fill(uint64_t id) {
   }
   if (transfer.reading || transfer.unanswered >= env_.options->limits.snapshot_window) return;
   transfer.reading = true;
-  transfer.reader->Next(lifetime_.Guard(
-      [this, id](absl::StatusOr<std::string> chunk) { ChunkRead(id, std::move(chunk)); }));
+  paths_[transfer.offer.node].line.push_back(id);
+  ReadInTurn(transfer.offer.node);
+}
+
+// A read may end inline, and end the path.
+void SnapshotSender::ReadInTurn(raft::NodeId node) {
+  while (paths_.contains(node)) {
+    Path& path = paths_.at(node);
+    if (path.line.empty() || BytesUnderWay(node) >= path.window.bytes()) return;
+    const uint64_t id = path.line.front();
+    path.line.pop_front();
+    Transfer& transfer = transfers_.at(id);
+    transfer.reading_bytes =
+        std::min(path.window.chunk_bytes(), env_.options->limits.snapshot_chunk_bytes);
+    transfer.reader->set_chunk_bytes(transfer.reading_bytes);
+    transfer.reader->Next(lifetime_.Guard(
+        [this, id](absl::StatusOr<std::string> chunk) { ChunkRead(id, std::move(chunk)); }));
+  }
+}
+
+size_t SnapshotSender::BytesUnderWay(raft::NodeId node) const {
+  size_t bytes = 0;
+  for (const auto& [id, transfer] : transfers_) {
+    if (transfer.offer.node == node) bytes += transfer.unanswered_bytes + transfer.reading_bytes;
+  }
+  return bytes;
+}
+
+void SnapshotSender::NoteAnswer(uint64_t id, size_t bytes, Micros sent_at) {
+  const auto found = transfers_.find(id);
+  if (found == transfers_.end()) return;
+  const raft::NodeId node = found->second.offer.node;
+  paths_[node].window.Answered(bytes, BytesUnderWay(node), env_.clock->Monotonic() - sent_at);
+  found->second.unanswered_bytes -= bytes;
+  ReadInTurn(node);
 }
 
 void SnapshotSender::ChunkRead(uint64_t id, absl::StatusOr<std::string> chunk) {
@@ -164,6 +199,9 @@ void SnapshotSender::ChunkRead(uint64_t id, absl::StatusOr<std::string> chunk) {
   }
   const uint64_t bytes = chunk->size();
   transfer.bytes += bytes;
+  if (bytes < std::exchange(transfer.reading_bytes, 0)) {
+    env_.executor->Post(lifetime_.Guard([this, node = transfer.offer.node] { ReadInTurn(node); }));
+  }
   transfer.read_all = bytes == 0;
   if (transfer.read_all) copied_to_[transfer.group] = transfer.offer.to;
   if (bytes > 0) SendChunk(id, *std::move(chunk), false);
@@ -203,18 +241,22 @@ uint64_t SnapshotSender::CopiedBytes(raft::GroupId group) const {
 void SnapshotSender::SendChunk(uint64_t id, std::string chunk, bool last) {
   Transfer& transfer = transfers_.at(id);
   ++transfer.unanswered;
-  env_.metrics->snapshot_bytes_out += chunk.size();
+  const size_t bytes = chunk.size();
+  transfer.unanswered_bytes += bytes;
+  env_.metrics->snapshot_bytes_out += bytes;
   peer::Call call;
   peer::SnapshotChunk* message = call.mutable_snapshot_chunk();
   message->set_transfer(transfer.remote);
   message->set_sequence(++transfer.sequence);
   message->set_chunk(std::move(chunk));
   message->set_last(last);
-  env_.transport->Call(transfer.offer.node, std::move(call),
-                       last ? kInstallTimeout_us : kChunkTimeout_us,
-                       lifetime_.Guard([this, id, last](absl::StatusOr<peer::Answer> answer) {
-                         ChunkAnswered(id, last, std::move(answer));
-                       }));
+  env_.transport->Call(
+      transfer.offer.node, std::move(call), last ? kInstallTimeout_us : kChunkTimeout_us,
+      lifetime_.Guard([this, id, last, bytes,
+                       now = env_.clock->Monotonic()](absl::StatusOr<peer::Answer> answer) {
+        if (answer.ok() && !last) NoteAnswer(id, bytes, now);
+        ChunkAnswered(id, last, std::move(answer));
+      }));
 }
 
 void SnapshotSender::ChunkAnswered(uint64_t id, bool last, absl::StatusOr<peer::Answer> answer) {
@@ -231,6 +273,10 @@ void SnapshotSender::ChunkAnswered(uint64_t id, bool last, absl::StatusOr<peer::
 void SnapshotSender::Finish(uint64_t id, bool ok, const std::string& why) {
   auto node = transfers_.extract(id);
   const Transfer& transfer = node.mapped();
+  const raft::NodeId to = transfer.offer.node;
+  std::erase(paths_[to].line, id);
+  const auto shares_path = [to](const auto& other) { return other.second.offer.node == to; };
+  if (std::ranges::none_of(transfers_, shares_path)) paths_.erase(to);
   if (ok) {
     ++sent_;
   } else {
@@ -240,7 +286,10 @@ void SnapshotSender::Finish(uint64_t id, bool ok, const std::string& why) {
   if (Replica* replica = find_(transfer.group)) {
     replica->SnapshotSent(transfer.offer.to, transfer.index, ok);
   }
-  env_.executor->Post(lifetime_.Guard([this] { StartNext(); }));
+  env_.executor->Post(lifetime_.Guard([this, to] {
+    ReadInTurn(to);
+    StartNext();
+  }));
 }
 
 }  // namespace fastpath::node

@@ -1,6 +1,7 @@
 // Sends a group's state to replicas that lack log entries which the leader no
 // longer has. It reads a pinned view in chunks and has a window of them
-// unanswered. At most `snapshots_out` are sent at once; others wait in line.
+// unanswered, and all copies for one node share another (send_window.h).
+// At most `snapshots_out` are sent at once; others wait in line.
 // Copies for groups that lack no replica share `balance.bytes_per_second`, and wait for the node's
 // background budget. Repairs do neither.
 //
@@ -16,6 +17,7 @@
 #include "node/environment/lifetime.h"
 #include "node/peers/transport.h"
 #include "node/replica/replica.h"
+#include "node/shard/send_window.h"
 #include "storage/snapshot.h"
 
 namespace fastpath::node {
@@ -41,17 +43,28 @@ class SnapshotSender {
     uint64_t sequence = 0;
     uint64_t bytes = 0;
     size_t unanswered = 0;
-    bool reading = false;  // Or resting after a read.
+    size_t unanswered_bytes = 0;
+    size_t reading_bytes = 0;  // The window has room for the chunk that is being read.
+    bool reading = false;      // Or waiting for room before a read, or resting after it.
     bool read_all = false;
     bool finishing = false;
     bool hurries = false;  // The last copy to this replica was in vain.
     std::unique_ptr<storage::SnapshotReader> reader;
   };
 
+  // The way to one node. It lasts as long as its transfers.
+  struct Path {
+    SendWindow window;
+    std::deque<uint64_t> line;  // These transfers wait for room.
+  };
+
   void StartNext();
   void Begin(uint64_t id);
   void Begun(uint64_t id, absl::StatusOr<peer::Answer> answer);
   void Fill(uint64_t id);
+  void ReadInTurn(raft::NodeId node);
+  size_t BytesUnderWay(raft::NodeId node) const;
+  void NoteAnswer(uint64_t id, size_t bytes, Micros sent_at);
   void ChunkRead(uint64_t id, absl::StatusOr<std::string> chunk);
   bool MayWait(const Replica& replica) const;
   void SendChunk(uint64_t id, std::string chunk, bool last);
@@ -62,6 +75,7 @@ class SnapshotSender {
   FindReplica find_;
   std::deque<std::pair<raft::GroupId, raft::SnapshotOffer>> waiting_;
   std::map<uint64_t, Transfer> transfers_;
+  std::map<raft::NodeId, Path> paths_;
   std::map<raft::GroupId, raft::ReplicaId> copied_to_;  // The receiver of the last whole copy.
   uint64_t last_transfer_ = 0;
   uint64_t sent_ = 0;

@@ -119,6 +119,7 @@ absl::Status EvaluateMerge(const GroupState& state, Chunk& chunk, ChunkStep& ste
     if (!merged.ok()) return merged;
   }
   link.set_merges(link.merges() + 1);
+  if (!merge.witnesses().empty()) *link.mutable_witnesses() = merge.witnesses();
   if (step.outcome->skipped().empty()) {
     link.set_position(merge.position());
     link.set_mark(std::max(link.mark(), merge.mark()));

@@ -89,7 +89,7 @@ absl::StatusOr<api::Code> TryPart(const GroupState& state, const Chunk& chunk,
   } else if (part.key_error.has_value()) {
     Refuse(outcome, api::INVALID, ToStd(part.key_error->message()));
   } else if (RefusesWrites(*part.table) && part.fence == nullptr && !part.write->has_check()) {
-    Refuse(outcome, api::READ_ONLY, ReadOnlyMessage(part.table->name()));
+    Refuse(outcome, api::READ_ONLY, WhyWritesAreRefused(*part.table));
   } else if (lock != nullptr && lock->id != step.command->transact().id()) {
     Refuse(outcome, api::CONFLICT, "Transaction is ongoing for the item");
   } else {

@@ -291,6 +291,12 @@ bool AsksForItem(const api::Table& table, const command::Write& write) {
          PutAsksForItem(table);
 }
 
+std::string WhyWritesAreRefused(const api::Table& table) {
+  if (!table.regions().diverged()) return ReadOnlyMessage(table.name());
+  return "table " + table.name() +
+         " is read-only, because this region's copy has diverged: use another region";
+}
+
 bool PutAsksForItem(const api::Table& table) {
   return !table.ttl_attribute().empty() || table.ttl_change().at() != 0 ||
          !table.protected_attributes().empty() || !table.indexes().empty() ||

@@ -32,8 +32,9 @@ bool PutAsksForItem(const api::Table& table);
 
 // Whether the table refuses clients' writes with READ_ONLY.
 inline bool RefusesWrites(const api::Table& table) {
-  return table.read_only() || table.regions().leaving();
+  return table.read_only() || table.regions().leaving() || table.regions().diverged();
 }
+std::string WhyWritesAreRefused(const api::Table& table);  // Requires RefusesWrites.
 
 // Refuses the write and returns false if model::CheckIndexKeys fails. Admission does not check
 // this: it would refuse the retry of a write that took effect just before an index was added.

@@ -37,7 +37,7 @@ bool RefuseWrite(const GroupState& state, const Chunk& chunk, ChunkStep& step) {
     Refuse(outcome, api::WRONG_GROUP,
            absl::StrCat("the key is not in the range of group ", state.catalog.group()));
   } else if (RefusesWrites(*step.table) && step.fence == nullptr) {
-    Refuse(outcome, api::READ_ONLY, ReadOnlyMessage(step.table->name()));
+    Refuse(outcome, api::READ_ONLY, WhyWritesAreRefused(*step.table));
   } else if (chunk.locks.Find(step.cell->key()) != nullptr) {
     Refuse(outcome, api::CONFLICT, "a transaction holds the item");
   }

@@ -54,9 +54,9 @@ std::optional<Verdict> JudgePeer(const api::Request& request, TableFinder find) 
 
 bool CopiesItems(const api::Request& request) {
   const api::UpdateTableRequest& change = request.update_table();
-  return request.region().has_add() || !change.regions().next().members().empty() ||
-         change.recovery_days() != 0 || change.write_behind().items() ||
-         !change.write_behind().attributes().empty();
+  return request.region().has_add() || request.region().has_rejoin() ||
+         !change.regions().next().members().empty() || change.recovery_days() != 0 ||
+         change.write_behind().items() || !change.write_behind().attributes().empty();
 }
 
 std::string WarningOfCopyingKeys(const command::Keyring& keyring, uint64_t now) {

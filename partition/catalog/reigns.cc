@@ -40,6 +40,14 @@ bool Reigns::Holds(const api::Witness& witness, Stamp applied) const {
   return id == witness.reign() || (id == 0 && forgotten_ > 0);
 }
 
+const api::Witness* Reigns::FirstFailing(const Witnesses& witnesses, storage::BucketRange buckets,
+                                         Stamp applied) const {
+  for (const api::Witness& witness : witnesses) {
+    if (JudgesWitness(buckets, witness) && !Holds(witness, applied)) return &witness;
+  }
+  return nullptr;
+}
+
 api::HistoryResult Reigns::PartingFrom(const api::Witness& witness, Stamp applied) const {
   api::HistoryResult result;
   const auto reign = std::ranges::find(kept_, witness.reign(), &Reign::id);

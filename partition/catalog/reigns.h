@@ -22,7 +22,10 @@
 
 namespace fastpath::partition {
 
-inline constexpr size_t kReignsKept = 1024;  // Part of command version 20.
+inline constexpr size_t kReignsKept = 1024;   // Part of command version 20.
+inline constexpr int kWitnessesLimit = 4096;  // In one request or command.
+
+using Witnesses = google::protobuf::RepeatedPtrField<api::Witness>;
 
 class Reigns {
  public:
@@ -33,6 +36,9 @@ class Reigns {
   std::optional<api::Witness> WitnessOf(storage::BucketRange buckets, Stamp stamp) const;
   // False also on a replica that is only behind. A witness without a reign always holds.
   bool Holds(const api::Witness& witness, Stamp applied) const;
+  // The first witness that the group with these buckets judges, and that does not hold; or null.
+  const api::Witness* FirstFailing(const Witnesses& witnesses, storage::BucketRange buckets,
+                                   Stamp applied) const;
   // Tells where the history of a failed witness has parted from this one.
   api::HistoryResult PartingFrom(const api::Witness& witness, Stamp applied) const;
 

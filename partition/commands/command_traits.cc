@@ -129,7 +129,8 @@ CommandTraits TraitsOfOperation(const command::Command& command) {
     case Command::kSplit:
       return {kSplitVersion, SpaceNeed::kGrows};
     case Command::kMerge:
-      return {kRegionVersion, NeedOfMerge(command.merge())};
+      return {command.merge().witnesses().empty() ? kRegionVersion : kLinkWitnessVersion,
+              NeedOfMerge(command.merge())};
     case Command::kDropTombstones:
       return {kRegionVersion, SpaceNeed::kFrees};
     case Command::kCreateTable:

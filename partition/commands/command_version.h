@@ -97,6 +97,8 @@ inline constexpr uint32_t kYieldingVersion = 21;
 inline constexpr uint32_t kOutboxRemovalVersion = 21;
 // A table may have the floors of more than 100 sources.
 inline constexpr uint32_t kManyFloorsVersion = 21;
+// A Merge stores witnesses of its peer.
+inline constexpr uint32_t kLinkWitnessVersion = 21;
 // A stale Project tells the cut of a deleted row.
 inline constexpr uint32_t kCutVersion = 21;
 // A projected row with the values of its item moves only the fence.

@@ -172,6 +172,7 @@ bool FullyKnown(const command::Command& command) {
 
 bool FullyKnown(const command::Merge& merge) {
   return Flat(merge) && Flat(merge.buckets()) &&
+         std::ranges::all_of(merge.witnesses(), FullyKnownTree) &&
          std::ranges::all_of(merge.states(), [](const api::ItemState& state) {
            return Flat(state) && Flat(state.key());
          });

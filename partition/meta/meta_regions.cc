@@ -71,6 +71,7 @@ absl::Status Meta::SetRegions(const api::UpdateTableRequest::Regions& change,
     return absl::InvalidArgumentError(
         absl::StrCat("region ", own.name(), " is another cluster, or another table of this name"));
   }
+  if (known.diverged()) next.set_diverged(true);
   next.set_clock_space(known.clock_space());
   if (now.has_regions() && !known.waiting()) next.clear_waiting();  // A late request stops no link.
   *now.mutable_regions() = std::move(next);

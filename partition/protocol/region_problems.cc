@@ -20,11 +20,19 @@ bool IsCopyingAnew(const api::RegionResult::GlobalTable& table, const RegionCopy
 
 }  // namespace
 
+std::string ProblemOfDiverged(const std::string& table, const std::string& region) {
+  return absl::StrCat("the copy in region ", region,
+                      " has diverged, as on older or cloned disks; run `fastpath region rejoin ",
+                      table, " ", region, "` in a sound region");
+}
+
 std::string ProblemOfCopy(const api::RegionResult::GlobalTable& table, const RegionCopy& copy,
                           uint64_t lag_limit_ms) {
   const api::LinkStatus& link = copy.link();
   if (!link.problem().empty()) return link.problem();
   if (copy.state() == RegionCopy::UNKNOWN) return "the region does not answer";
+  if (copy.state() == RegionCopy::DIVERGED)
+    return ProblemOfDiverged(table.name(), copy.region().name());
   if (copy.state() == RegionCopy::LEAVING) return "its removal is not complete";
   if (!copy.has_link()) return "";
   if (link.state() > api::LinkStatus::COPYING) {

@@ -19,4 +19,7 @@ std::string ProblemOfCopy(const api::RegionResult::GlobalTable& table,
 // Continues a sentence that begins with "table posts ". Empty: nothing is wrong.
 std::string ProblemOfComparison(const api::RegionComparison& comparison);
 
+std::string ProblemOfDiverged(const std::string& table,
+                              const std::string& region);  // With the remedy.
+
 }  // namespace fastpath

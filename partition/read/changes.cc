@@ -90,15 +90,6 @@ std::optional<Refusal> CheckStreamSpace(const api::Table& table, const api::Stre
   return Refusal{api::STREAM_NOT_FOUND, std::move(message)};
 }
 
-// A closed shard has the witness of its Split, which both halves accept.
-std::optional<api::Witness> WitnessOfShard(const GroupState& state, uint32_t splits) {
-  storage::BucketRange buckets = state.catalog.buckets();
-  const Lineage::Split* ending = state.catalog.lineage().Ending(splits);
-  if (ending == nullptr) return state.reigns.WitnessOf(buckets, state.applied.stamp);
-  buckets.last = static_cast<storage::Bucket>(ending->child().last_bucket());
-  return state.reigns.WitnessOf(buckets, ending->stamp());
-}
-
 // Fills all of the result but the records.
 std::optional<Refusal> BeginStreamPage(const GroupState& state, const api::Table& table,
                                        const api::ReadStreamRequest& request,
@@ -215,6 +206,14 @@ std::optional<Refusal> BeginOwedPage(const GroupState& state, const api::Table& 
 }
 
 }  // namespace
+
+std::optional<api::Witness> WitnessOfShard(const GroupState& state, uint32_t splits) {
+  storage::BucketRange buckets = state.catalog.buckets();
+  const Lineage::Split* ending = state.catalog.lineage().Ending(splits);
+  if (ending == nullptr) return state.reigns.WitnessOf(buckets, state.applied.stamp);
+  buckets.last = static_cast<storage::Bucket>(ending->child().last_bucket());
+  return state.reigns.WitnessOf(buckets, ending->stamp());
+}
 
 // The group's rows hold the records of all its shards, one after the other.
 void DescribeShard(const GroupState& state, const api::Stream& stream, uint32_t splits,

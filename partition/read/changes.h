@@ -17,4 +17,7 @@ void ReadStreamPage(const GroupState& state, storage::Engine* engine,
 void ReadOwedPage(const GroupState& state, storage::Engine* engine,
                   const api::ReadOwedRequest& request, GotOwed done);
 
+// A closed shard has the witness of its Split, which both halves accept.
+std::optional<api::Witness> WitnessOfShard(const GroupState& state, uint32_t splits);
+
 }  // namespace fastpath::partition

@@ -52,6 +52,10 @@ std::optional<Refusal> CheckRegionsOfRead(const api::Table* table,
     return Refusal{api::TABLE_NOT_FOUND, absl::StrCat("this cluster has no table ", request.table(),
                                                       " that is region ", request.source().name())};
   }
+  if (table->regions().diverged() && !request.even_diverged()) {
+    return Refusal{api::OTHER_HISTORY,
+                   absl::StrCat("its copy of table ", table->name(), " has diverged")};
+  }
   if (!ListsRegion(table->regions(), request.asker())) {
     return Refusal{
         api::CONDITION_FAILED,
@@ -85,7 +89,10 @@ std::optional<Refusal> BeginFollowing(const GroupState& state, const api::Table&
     return Refusal{api::TRIMMED, absl::StrCat("the journal of table ", table.name(),
                                               " has no position ", page.after())};
   }
-  if (shard.closed()) return std::nullopt;
+  if (shard.closed()) {
+    if (auto witness = WitnessOfShard(state, splits)) *page.add_witnesses() = *std::move(witness);
+    return std::nullopt;
+  }
   const command::Link* link =
       regions::FindLink(regions::LinksOf(state.links, table.space()), request.asker().id());
   page.mutable_report()->set_stamp(state.applied.stamp);
@@ -109,6 +116,9 @@ class StatesReader : public std::enable_shared_from_this<StatesReader> {
         asker_(request.asker().id()),
         limit_(request.limit() == 0 ? kStatesPageRows
                                     : std::min<size_t>(request.limit(), kStatesPageRows)),
+        limit_bytes_(request.limit_bytes() == 0
+                         ? kStatesPageBytes
+                         : std::min<size_t>(request.limit_bytes(), kStatesPageBytes)),
         page_(std::move(page)),
         done_(std::move(done)) {}
 
@@ -196,7 +206,7 @@ class StatesReader : public std::enable_shared_from_this<StatesReader> {
     if (to_read_.empty()) return Finish(AddWanted());
     std::vector<std::string> keys =
         values_.empty() ? to_read_ : std::vector<std::string>{to_read_[values_.size()]};
-    engine_->MultiGetAt(view_, std::move(keys), kStatesPageBytes,
+    engine_->MultiGetAt(view_, std::move(keys), limit_bytes_,
                         [self = shared_from_this()](absl::StatusOr<Values> values) {
                           if (!values.ok()) return self->Finish(values.status());
                           for (auto& value : *values) self->values_.push_back(std::move(value));
@@ -209,7 +219,7 @@ class StatesReader : public std::enable_shared_from_this<StatesReader> {
     size_t covered = examined_;
     auto value = values_.begin();
     for (Wanted& wanted : wanted_) {
-      if (bytes_ >= kStatesPageBytes || (!wanted.row.empty() && value == values_.end())) {
+      if (bytes_ >= limit_bytes_ || (!wanted.row.empty() && value == values_.end())) {
         covered = wanted.before;
         break;
       }
@@ -239,7 +249,7 @@ class StatesReader : public std::enable_shared_from_this<StatesReader> {
     storage::KeyRange range{RowAtPlace(space, from_),
                             until_.empty() ? RowAtPlace(space + 1, {}) : RowAtPlace(space, until_)};
     engine_->Scan(std::move(range),
-                  {.limit_rows = limit_, .limit_bytes = kStatesPageBytes, .view = view_},
+                  {.limit_rows = limit_, .limit_bytes = limit_bytes_, .view = view_},
                   [self = shared_from_this(), then](absl::StatusOr<storage::ScanResult> found) {
                     if (!found.ok()) return self->Finish(found.status());
                     if (found->more && !found->rows.empty()) {
@@ -266,7 +276,7 @@ class StatesReader : public std::enable_shared_from_this<StatesReader> {
       const std::string& row = item_first ? item->first : clock->first;
       const std::string_view place = PlaceOfRow(row);
       if (!until_.empty() && place >= until_) break;
-      if (bytes_ >= kStatesPageBytes || static_cast<size_t>(page_.states_size()) == limit_) {
+      if (bytes_ >= limit_bytes_ || static_cast<size_t>(page_.states_size()) == limit_) {
         page_.set_scan_after(std::string(added));
         break;
       }
@@ -314,6 +324,7 @@ class StatesReader : public std::enable_shared_from_this<StatesReader> {
   const uint32_t first_, last_;  // The buckets that the request asks for.
   const uint32_t asker_;
   const size_t limit_;
+  const size_t limit_bytes_;
   api::ReadStatesResult page_;
   size_t bytes_ = 0;
   GotStates done_;
@@ -339,6 +350,20 @@ GotStates WithHashes(const std::string& known_digest, GotStates done) {
 
 }  // namespace
 
+Witnesses WitnessesHeldOfAsker(const GroupState& state, const api::ReadStatesRequest& request) {
+  const storage::SpaceId space = request.source().space();
+  const command::Link* link =
+      regions::FindLink(regions::LinksOf(state.links, space), request.asker().id());
+  Witnesses held;
+  if (link == nullptr || CheckRegionsOfRead(state.catalog.FindSpace(space), request)) return held;
+  const storage::BucketRange asked{static_cast<storage::Bucket>(request.buckets().first()),
+                                   static_cast<storage::Bucket>(request.buckets().last())};
+  for (const api::Witness& witness : link->witnesses()) {
+    if (JudgesWitness(asked, witness)) *held.Add() = witness;
+  }
+  return held;
+}
+
 void ReadStatesPage(const GroupState& state, storage::Engine* engine,
                     const api::ReadStatesRequest& request, GotStates done) {
   const api::Table* table = state.catalog.FindSpace(request.source().space());
@@ -346,6 +371,10 @@ void ReadStatesPage(const GroupState& state, storage::Engine* engine,
   if (answer.refusal) return done(std::move(answer));
   api::ReadStatesResult& page = answer.result;
   page.set_stamp(state.applied.stamp);
+  if (auto witness = state.reigns.WitnessOf(state.catalog.buckets(), state.applied.stamp)) {
+    *page.add_witnesses() = *std::move(witness);
+  }
+  *page.mutable_held() = WitnessesHeldOfAsker(state, request);
   if (request.has_follow()) {
     answer.refusal = BeginFollowing(state, *table, request, page);
     if (page.after() == page.last()) return done(std::move(answer));

@@ -16,4 +16,8 @@ namespace fastpath::partition {
 void ReadStatesPage(const GroupState& state, storage::Engine* engine,
                     const api::ReadStatesRequest& request, GotStates done);
 
+// The witnesses that the group has stored from the asker, for the asked buckets. There are none
+// unless both copies are the members that the request names.
+Witnesses WitnessesHeldOfAsker(const GroupState& state, const api::ReadStatesRequest& request);
+
 }  // namespace fastpath::partition

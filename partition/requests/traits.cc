@@ -226,16 +226,17 @@ RequestTraits DescribeRequest(const api::ReadStatesRequest& request) {
 // A verification shows keys, so it needs `read`. A change needs no session: a repeat completes it.
 RequestTraits DescribeRequest(const api::RegionRequest& request) {
   const bool changes = request.has_add() || request.has_remove() || request.has_cancel_removal() ||
-                       request.has_update() || request.has_dismiss() || request.has_review();
+                       request.has_update() || request.has_rejoin() || request.has_dismiss() ||
+                       request.has_review();
   return {.op = Op::kRegion,
           .effect = changes ? kMayWrite : kOnlyReads,
           .table = request.table(),
           .route = kInMeta,
           .serving = {.by = Serving::By::kLeader, .wait_us = kRegionWait_us},
-          .access = changes                   ? Access::kManageTable
-                    : request.has_verify()    ? Access::kReadTable
-                    : request.table().empty() ? Access::kView
-                                              : Access::kDescribeInPart,
+          .access = changes                                         ? Access::kManageTable
+                    : request.has_verify() || request.has_salvage() ? Access::kReadTable
+                    : request.table().empty()                       ? Access::kView
+                                                                    : Access::kDescribeInPart,
           .version = changes ? partition::kRegionVersion : partition::kFirstVersion};
 }
 

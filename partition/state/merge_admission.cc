@@ -68,6 +68,7 @@ std::optional<Refusal> CheckMerge(const GroupState& state, const command::Merge&
   if (table->regions().waiting()) {
     return Refusal{api::CONDITION_FAILED, "some members may not list this region yet"};
   }
+  if (table->regions().diverged()) return Refusal{api::CONDITION_FAILED, "this copy has diverged"};
   const storage::BucketRange& own = state.catalog.buckets();
   if (merge.buckets().first() != own.first || merge.buckets().last() != own.last) {
     return Refusal{api::WRONG_GROUP,
@@ -78,6 +79,9 @@ std::optional<Refusal> CheckMerge(const GroupState& state, const command::Merge&
   }
   if (merge.states_size() > kMergeStatesLimit) {
     return Refusal{api::INVALID, absl::StrCat("more than ", kMergeStatesLimit, " states")};
+  }
+  if (merge.witnesses_size() > kWitnessesLimit) {
+    return Refusal{api::INVALID, absl::StrCat("more than ", kWitnessesLimit, " witnesses")};
   }
   if (merge.mark() > merge.sender_stamp()) {
     return Refusal{api::INVALID, "the mark is ahead of its sender"};

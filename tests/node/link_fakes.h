@@ -298,6 +298,8 @@ class FakeGroup final : public LinkEnds {
     });
   }
 
+  Micros HeardAt() const override { return INT64_MIN / 2; }
+  bool HasOwnHistory(const api::ReadStatesResult&) override { return true; }
   command::Link Stored() const override { return row; }
   uint64_t LogNow() const override { return clock_.Wall(); }
 

@@ -1230,6 +1230,27 @@ void MemoStory(Log& log) {
   set(set(first, "second"), "");
 }
 
+void LinkWitnessStory(Log& log) {
+  log.version = kLinkWitnessVersion;
+  log.SetTable(GlobalItems(1));
+  const auto merge = [&](uint64_t merges, uint64_t reign) {
+    command::Command command =
+        MergeAfter(log, 2, merges, {StateOfKey("a", {}, {.winner = {kStart, 2}})});
+    if (reign != 0) command.mutable_merge()->add_witnesses()->set_reign(reign);
+    log.Append(command);
+  };
+  merge(0, 0xa1);
+  merge(1, 0);  // The witness stays.
+  const Transaction transaction{.session = log.NextSession(2)};
+  log.Append(transaction.Begin({UpdateOf(S("a"), Add("n", 1))}, {1}));
+  merge(2, 0xb2);  // It skips the locked item, and still stores its witness.
+  api::Table diverged = GlobalItems(1, {1, 2}, 2);
+  diverged.mutable_regions()->set_diverged(true);
+  log.SetTable(diverged);
+  merge(3, 0xc3);
+  log.Append(DeleteOf(S("b")));
+}
+
 api::Map FirstMap() {
   api::Map map;
   map.set_cluster_id("golden");
@@ -1278,6 +1299,7 @@ const std::vector<Story>& Stories() {
                                                       {"v19_regions_meta", MetaRegionsStory},
                                                       {"v21_yielding", YieldingStory},
                                                       {"v20_reigns", ReignStory},
+                                                      {"v21_link_witnesses", LinkWitnessStory},
                                                       {"v20_memos_meta", MemoStory},
                                                       {"v9_changes", ChangesStory},
                                                       {"v9_meta", MetaChangesStory},

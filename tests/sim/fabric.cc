@@ -12,6 +12,7 @@ namespace {
 // The first byte of a peer frame that carries Raft messages (node/peers/peer.proto).
 constexpr char kRaftFrame = 3;
 constexpr Micros kRetransmitAfter = 200'000;
+constexpr size_t kPacketBytes = 4096;
 
 absl::Status Reset() { return absl::UnavailableError("connection reset"); }
 
@@ -109,6 +110,10 @@ void Fabric::SetDistance(PlaceId a, PlaceId b, Micros one_way) {
   distances_[{a, b}] = distances_[{b, a}] = one_way;
 }
 
+void Fabric::SetBandwidth(PlaceId a, PlaceId b, uint64_t bytes_per_second) {
+  pipes_[{a, b}].bytes_per_second = pipes_[{b, a}].bytes_per_second = bytes_per_second;
+}
+
 Micros Fabric::Latency(HostId from, HostId to) {
   const Micros spread = options_.latency_max - options_.latency_min + 1;
   const auto distance = distances_.find({hosts_[from].place, hosts_[to].place});
@@ -199,7 +204,40 @@ void Fabric::Send(const WirePtr& wire, int side, std::string frame) {
   const bool in_order = !(raft && Chance(options_.reorder_ppm));
   if (!in_order) delay += static_cast<Micros>(random_.Below(20'000));
   if (Chance(options_.late_ppm)) delay += kRetransmitAfter << random_.Below(3);
-  Travel(wire, side, Item{std::move(frame)}, delay, in_order);
+  Enter(wire, side, Item{std::move(frame)}, delay, in_order);
+}
+
+void Fabric::Enter(const WirePtr& wire, int side, Item item, Micros delay, bool in_order) {
+  Pipe& pipe = pipes_[{hosts_[wire->host(side)].place, hosts_[wire->host(1 - side)].place}];
+  Way& way = wire->ways[side];
+  const size_t bytes = item.frame.size();
+  pipe.sent_bytes += bytes;
+  if (pipe.bytes_per_second == 0 && way.queued.empty())
+    return Travel(wire, side, std::move(item), delay, in_order);
+  way.queued.push_back({std::move(item), delay, bytes});
+  if (way.queued.size() > 1) return;
+  pipe.turns.emplace_back(wire, side);
+  if (pipe.turns.size() == 1) SendPacket(pipe);
+}
+
+// A connection that its receiver has closed takes no bandwidth.
+void Fabric::SendPacket(Pipe& pipe) {
+  const auto& [sender, its_side] = pipe.turns.front();
+  size_t& left_bytes = sender->ways[its_side].queued.front().left_bytes;
+  const bool free = pipe.bytes_per_second == 0 || !sender->ends[1 - its_side].alive;
+  const size_t bytes = free ? left_bytes : std::min(left_bytes, kPacketBytes);
+  left_bytes -= bytes;
+  After(free ? 0 : static_cast<Micros>(bytes * 1'000'000 / pipe.bytes_per_second), [this, &pipe] {
+    const auto [wire, side] = pipe.turns.front();
+    pipe.turns.pop_front();
+    std::deque<Way::Queued>& queued = wire->ways[side].queued;
+    Way::Queued& first = queued.front();
+    Travel(wire, side, first.left_bytes > 0 ? Item{.part = true} : std::move(first.item),
+           first.delay, true);
+    if (first.left_bytes == 0) queued.pop_front();
+    if (!queued.empty()) pipe.turns.emplace_back(wire, side);
+    if (!pipe.turns.empty()) SendPacket(pipe);
+  });
 }
 
 // An item that is not `in_order` neither waits for earlier ones nor delays later ones.
@@ -227,6 +265,12 @@ void Fabric::Arrive(const WirePtr& wire, int side, Item item) {
              true);
     }
     return;
+  }
+  if (item.part) {
+    return end.process->executor->Post([wire, to_side] {
+      const std::shared_ptr<Connection::Handlers> handlers = wire->ends[to_side].handlers;
+      if (handlers != nullptr && handlers->on_part) handlers->on_part();
+    });
   }
   trace_->Event(loop_->Now(), "frame", wire->id * 2 + to_side, item.frame);
   Deliver(wire, to_side, std::move(item.frame));
@@ -297,7 +341,7 @@ void Fabric::CloseEnd(const WirePtr& wire, int side, bool say) {
   end.handlers = nullptr;
   end.early.clear();
   if (say && wire->ends[1 - side].alive) {
-    Travel(wire, side, Item{.end = true}, Latency(wire->host(side), wire->host(1 - side)), true);
+    Enter(wire, side, Item{.end = true}, Latency(wire->host(side), wire->host(1 - side)), true);
   }
   if (wire->dead()) wires_.erase(wire->id);
 }

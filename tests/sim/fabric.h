@@ -5,6 +5,7 @@
 // A connection may meet:
 // - latency per frame, drawn from a range, more on a slowed host and between
 //   distant places; order is kept;
+// - limited bandwidth between places, which their connections share equally;
 // - a blocked direction (a partition, one-way or both): frames wait, and
 //   come through after the heal, unless the sender's side gave up first;
 // - loss: a frame comes late, as after a retransmission, or the connection
@@ -19,6 +20,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -71,6 +73,9 @@ class Fabric {
   void PutInPlace(HostId host, PlaceId place) { hosts_[host].place = place; }
   // Frames between the two places take `one_way` longer, in both directions.
   void SetDistance(PlaceId a, PlaceId b, Micros one_way);
+  // Each direction between the two places carries so much. 0 ends the limit.
+  void SetBandwidth(PlaceId a, PlaceId b, uint64_t bytes_per_second);
+  uint64_t BytesSent(PlaceId from, PlaceId to) { return pipes_[{from, to}].sent_bytes; }
 
   // The Network port of a process on `host`. `carries_raft`: the connections it
   // makes are between servers. Destroyed before its executor.
@@ -117,6 +122,12 @@ class Fabric {
     std::map<std::string, std::shared_ptr<Listener>> listeners;  // By address.
     std::vector<std::shared_ptr<Process>> processes;
   };
+  // One direction between two places.
+  struct Pipe {
+    uint64_t bytes_per_second = 0;
+    uint64_t sent_bytes = 0;
+    std::deque<std::pair<WirePtr, int>> turns;  // The ways with queued items. The first one sends.
+  };
   using Connected = std::function<void(absl::StatusOr<std::unique_ptr<Connection>>)>;
 
   bool Chance(uint32_t ppm) { return ppm != 0 && random_.Below(1'000'000) < ppm; }
@@ -130,6 +141,8 @@ class Fabric {
                                  const std::string& address);
 
   void Send(const WirePtr& wire, int side, std::string frame);
+  void Enter(const WirePtr& wire, int side, Item item, Micros delay, bool in_order);
+  void SendPacket(Pipe& pipe);
   void Travel(const WirePtr& wire, int side, Item item, Micros delay, bool in_order);
   void Arrive(const WirePtr& wire, int side, Item item);
   void Hold(const WirePtr& wire, int side, Item item);
@@ -150,6 +163,7 @@ class Fabric {
   std::set<std::pair<HostId, HostId>> blocked_;
   std::set<std::pair<PlaceId, PlaceId>> blocked_places_;
   std::map<std::pair<PlaceId, PlaceId>, Micros> distances_;
+  std::map<std::pair<PlaceId, PlaceId>, Pipe> pipes_;
   std::map<uint64_t, WirePtr> wires_;  // With at least one end alive.
   uint64_t next_wire_ = 1;
   Meddler meddler_;

@@ -28,10 +28,17 @@ struct End {
 struct Item {  // A frame, or the notice that the sender closed its end.
   std::string frame;
   bool end = false;
+  bool part = false;  // It only tells that a part of the next frame has arrived.
 };
 
 // One direction of a connection.
 struct Way {
+  struct Queued {
+    Item item;
+    Micros delay = 0;
+    size_t left_bytes = 0;
+  };
+  std::deque<Queued> queued;  // They wait for a link of limited bandwidth.
   Micros last_due = 0;
   std::deque<Item> held;  // Cannot get through now.
   uint64_t releases = 0;

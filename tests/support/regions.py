@@ -26,12 +26,25 @@ class Proxy:
     def __init__(self, targets, round_trip_ms=0):
         first = free_ports(len(targets))
         self.ports = {target: first + place for place, target in enumerate(targets)}
+        self._round_trip_ms = round_trip_ms
+        self._start(mbit=0)
+
+    def _start(self, mbit):
         self.process = subprocess.Popen(["setpriv", "--pdeathsig=KILL", sys.executable, "-BS", ROOT / "cluster/proxy.py",
-                                         str(round_trip_ms), *(f"{port}:{target}" for target, port in self.ports.items())],
+                                         f"{self._round_trip_ms}/{mbit}", *(f"{port}:{target}" for target, port in self.ports.items())],
                                         stdout=subprocess.PIPE)
-        with self.process.stdout as output:
-            if output.readline() != b"ready\n":
-                raise AssertionError(f"the proxy ended with {self.process.wait()}")
+        if self.process.stdout.readline() != b"ready\n":
+            raise AssertionError(f"the proxy ended with {self.process.wait()}")
+
+    def limit(self, mbit):
+        """Closes all connections and ends a cut. From now on each direction carries so many megabits a second; 0 is no limit."""
+        self.close()
+        self._start(mbit)
+
+    def carried(self):
+        """The bytes to the targets and the bytes from them, since the last `limit`. The proxy must not be cut."""
+        self.process.send_signal(signal.SIGUSR1)
+        return [int(count) for count in self.process.stdout.readline().split()]
 
     def address(self, target):
         return f"127.0.0.1:{self.ports[target]}"
@@ -47,6 +60,7 @@ class Proxy:
     def close(self):
         self.process.kill()
         self.process.wait()
+        self.process.stdout.close()
 
 
 class Region(CommandLine):

@@ -12,12 +12,14 @@ from regions import Proxy
 
 
 class ProxyTest(unittest.TestCase):
-    def connect(self, round_trip_ms):
+    def connect(self, round_trip_ms, mbit=0):
         """Returns a proxy, and both ends of a connection through it."""
         listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
         target = listener.getsockname()[1]
         proxy = Proxy([target], round_trip_ms)
         self.addCleanup(proxy.close)
+        if mbit:
+            proxy.limit(mbit)
         client = self.enterContext(socket.create_connection(("127.0.0.1", proxy.ports[target]), TIMEOUT_S))
         server = self.enterContext(listener.accept()[0])
         server.settimeout(TIMEOUT_S)
@@ -37,6 +39,15 @@ class ProxyTest(unittest.TestCase):
         threading.Thread(target=lambda: (client.sendall(sent), client.shutdown(socket.SHUT_WR))).start()
         with server.makefile("rb") as stream:
             self.assertTrue(stream.read() == sent)
+
+    def test_a_limit_slows_and_counts_the_bytes(self):
+        proxy, client, server = self.connect(0, mbit=8)
+        began = time.monotonic()
+        threading.Thread(target=lambda: server.sendall(bytes(200_000))).start()
+        with client.makefile("rb") as stream:
+            stream.read(200_000)
+        self.assertGreaterEqual(time.monotonic() - began, 0.2)
+        self.assertEqual(proxy.carried(), [0, 200_000])
 
     def test_a_cut_holds_bytes_back_until_it_heals(self):
         proxy, client, server = self.connect(0)

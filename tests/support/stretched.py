@@ -68,7 +68,7 @@ class Stretched(CommandLine):
         self._data.mkdir(exist_ok=True)
         self.nodes = {zone: NodeProcess(programs, self._data / f"{zone}.log") for zone in ZONES}
         super().__init__(programs, self.nodes["north"].ports["client"], {})
-        self._proxy = Proxy([node.ports["peer"] for node in self.nodes.values()], round_trip_ms)
+        self.proxy = Proxy([node.ports["peer"] for node in self.nodes.values()], round_trip_ms)
         (self._data / "fastpathd.toml").write_text(SETTINGS, encoding="utf-8")
         self.launch("east", "--bootstrap", f"--groups={groups}")
         for zone in ZONES[1:]:
@@ -81,7 +81,7 @@ class Stretched(CommandLine):
         node = self.nodes[zone]
         seeds = [f"--seed={other.address('peer')}" for other in self.nodes.values() if other is not node]
         node.launch("--config", self._data / "fastpathd.toml", "--data", self._data / zone, "--zone", zone, "--memory-share=1/8",
-                    "--insecure-no-auth", f"--peer-advertise={self._proxy.address(node.ports['peer'])}",
+                    "--insecure-no-auth", f"--peer-advertise={self.proxy.address(node.ports['peer'])}",
                     *(f"--{name}-listen={node.address(name)}" for name in PORTS), *(arguments or seeds))
 
     def program(self, zone):
@@ -95,6 +95,15 @@ class Stretched(CommandLine):
             return sum(node["leaders"] for node in nodes if node["zone"] == zone) == self._groups + 1
         eventually(f"{zone} leads all groups", led, interval_s=0.25)
 
+    def metric(self, zone, name):
+        """0 while the node does not answer."""
+        connection = http.client.HTTPConnection(self.nodes[zone].address("http"), timeout=TIMEOUT_S)
+        with contextlib.suppress(OSError), contextlib.closing(connection):
+            connection.request("GET", "/metrics")
+            lines = connection.getresponse().read().decode().splitlines()
+            return sum(float(line.split()[1]) for line in lines if line.startswith(f"fastpath_{name} "))
+        return 0
+
     def silence(self, zone):
         """The region stops without a word, as after a power cut: no connection is closed."""
         self.nodes[zone].process.send_signal(signal.SIGSTOP)
@@ -106,7 +115,7 @@ class Stretched(CommandLine):
     def close(self):
         for node in self.nodes.values():
             node.kill()
-        self._proxy.close()
+        self.proxy.close()
 
 
 def median_ms(call, times):

@@ -133,7 +133,10 @@ class Stream : public std::enable_shared_from_this<Stream> {
         Fail(std::string(frame.status().message()));
         return false;
       }
-      if (!frame->has_value()) return true;
+      if (!frame->has_value()) {
+        if (decoder_.buffered_bytes() > 0 && handlers_.on_part) handlers_.on_part();
+        return true;
+      }
       handlers_.on_frame(**frame);
     }
     return false;

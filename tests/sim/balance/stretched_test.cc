@@ -244,6 +244,42 @@ TEST_P(StretchedCluster, AnyRegionIsDestroyedUnderLoad) {
   std::cout << "writes resumed after at most " << slowest / 1000 << " ms\n";
 }
 
+// Region 2 returns behind a link of 4 Mbit/s, and needs a snapshot of each group.
+TEST(StretchedSnapshots, CrossASlowLinkOnceAndLeaveRoomForRaft) {
+  constexpr uint64_t kRate = 500'000, kItems = 1000, kItemBytes = 10'000;
+  Scenario scenario = CalmRegions(1, 3, 3);
+  scenario.groups = 12;
+  scenario.chunk_bytes = node::Limits().snapshot_chunk_bytes;
+  scenario.flush_log_bytes = scenario.catchup_bytes = 32 << 10;
+  scenario.raft_memory_bytes = 16 << 10;
+  Stretched run(scenario);
+  StartCluster(run);
+  run.AwaitLeadersIn(0);
+  ClientHost& program = run.NewProgram(0);
+  run.PowerOff(2);
+  std::vector<std::shared_ptr<Stretched::Called>> puts;
+  for (uint64_t i = 0; i < kItems; ++i) {
+    puts.push_back(
+        run.Begin(program, Put(absl::StrCat("big", i), std::string(kItemBytes, 'x')), kPatience));
+    run.RunFor(kLocalAnswer);
+  }
+  for (const auto& put : puts) run.Took(put);
+  run.RunFor(10 * kSecond);
+  run.fabric().SetBandwidth(0, 2, kRate);
+  const uint64_t sent_before = run.fabric().BytesSent(0, 2);
+  run.PowerOn(2);
+  const Micros began = run.loop().Now();
+  run.RunFor(2 * kSecond);
+  const auto copied = [&] {
+    const node::Node& returned = *run.cluster().process(2);
+    EXPECT_NE(returned.shard().Find(kMetaGroup)->leader_node(), 0u) << "the heartbeats are late";
+    return returned.metrics().snapshots_installed >= scenario.groups || HasFailure();
+  };
+  ASSERT_TRUE(run.WaitFor(copied, 60 * kSecond));
+  EXPECT_LE(run.fabric().BytesSent(0, 2) - sent_before, kItems * kItemBytes * 11 / 10);
+  EXPECT_LE(run.loop().Now() - began, Micros{kItems * kItemBytes / kRate} * kSecond * 10 / 8);
+}
+
 // Each region has a spare node. Without strict zones, the repair would give region 0 a majority.
 TEST_P(StretchedCluster, Case19_ARegionIsDownForLongAndAnotherIsThenDestroyed) {
   const bool whole_hour = std::getenv("FASTPATH_ALL_REGIONS") != nullptr;

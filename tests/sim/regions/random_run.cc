@@ -104,12 +104,16 @@ class RegionsRun {
   }
 
   // A node's count ends with its process, so this runs before every fault.
-  void ExpectNoFalseAlarm() {
+  void ExpectNoFalseAlarm(bool after_rollback = false) {
     for (SimRegion* region : trial_.members()) {
       for (size_t place = 0; place < region->cluster().size(); ++place) {
         const node::Node* process = region->cluster().process(place);
         if (process == nullptr) continue;
         EXPECT_EQ(process->metrics().region_differences, 0u) << region->name();
+        const uint64_t alarms = process->built() ? process->region_links().alarms() : 0;
+        const uint64_t before = std::exchange(alarms_[region->cluster().host(place)], alarms);
+        EXPECT_TRUE(after_rollback || alarms <= before)
+            << region->name() << " has met another history";
       }
     }
   }
@@ -207,6 +211,11 @@ class RegionsRun {
 
   void ChangeLinks(const SimRegion& region, const SimRegion& other) {
     if (random_.OneIn(3)) return trial_.Heal(region, other);
+    if (&region != &other && random_.OneIn(3)) {
+      Note("narrowings");
+      return trial_.fabric().SetBandwidth(region.place(), other.place(),
+                                          32'000 << random_.Below(6));
+    }
     Note("cuts");
     if (&region == &other) return trial_.Isolate(region);
     if (random_.OneIn(2)) return trial_.Cut(region, other);
@@ -251,6 +260,7 @@ class RegionsRun {
       const bool spare = std::ranges::count(members, &region) == 0;
       if (spare && (members.size() == 1 || random_.OneIn(2))) return BeginJoin(region);
     }
+    if (random_.OneIn(3)) return BeginRollback(AnyMember());
     if (random_.OneIn(2)) return [] {};
     return random_.OneIn(2) ? BeginLeave(AnyMember()) : BeginDeath(AnyMember());
   }
@@ -303,6 +313,28 @@ class RegionsRun {
     };
   }
 
+  // The disks are saved in the middle of the faults. The region's writers go on after its return.
+  std::function<void()> BeginRollback(SimRegion& region) {
+    Note("rollbacks");
+    region.SaveDisks();
+    return [this, &region] {
+      Pass(8 * kSecond, /*busy=*/true);  // A silent peer could not show its witnesses.
+      const Written& lost = trial_.Write(region, {Change::kPut, "rolled back"});
+      trial_.Dies(region);
+      SimRegion& sound = *trial_.members()[0];
+      trial_.AwaitWriter(sound, lost);
+      region.RollBack();
+      old_operators_.push_back(std::exchange(operators_[region.place()], region.NewClient()));
+      ASSERT_TRUE(trial_.WaitFor([&] { return region.Diverged(kShared); })) << region.name();
+      writers_[region.place()].Stop();
+      trial_.RunFor(5 * kSecond);  // Their last writes must not reach the new copy.
+      api::RegionResult::Salvaged saved;
+      ASSERT_TRUE(trial_.WaitFor([&] { return Ok(sound.DiscardCopy(kShared, region, saved)); }));
+      trial_.Admit(region);
+      ExpectNoFalseAlarm(/*after_rollback=*/true);
+    };
+  }
+
   static void SetAbsent(SimRegion& region, bool absent) {
     for (size_t node = 0; node < region.cluster().size(); ++node) {
       region.cluster().SetAbsent(node, absent);
@@ -318,6 +350,7 @@ class RegionsRun {
   std::deque<Nemesis> nemeses_;
   std::vector<std::unique_ptr<ClientHost>> operators_;
   std::vector<std::unique_ptr<ClientHost>> old_operators_;
+  std::map<HostId, uint64_t> alarms_;  // At the last look.
   RegionsReport report_;
 };
 

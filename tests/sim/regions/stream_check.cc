@@ -39,6 +39,13 @@ std::optional<bool> HadSeen(const Ledger& ledger, const Written* write, const Wr
   return std::nullopt;
 }
 
+// An item may expire under a transaction's increment. The commit then stores it once more, expired.
+bool RepeatsExpired(const api::StreamRecord& record, const Written& write) {
+  const auto expires = static_cast<uint64_t>(write.change.expires_s * kSecond);
+  return record.cause() == api::StreamRecord::CLIENT && write.latest < expires &&
+         expires <= record.stamp();
+}
+
 }  // namespace
 
 StreamCheck::StreamCheck(SimRegion& region, CopyId copy, Ledger* ledger, bool whole)
@@ -115,7 +122,8 @@ void StreamCheck::CompleteLedger() {
     const std::string key = KeyOfRecord(record);
     Written* write = ledger_.Find(WriterOf(key, record.new_item()));
     if (record.cause() != api::StreamRecord::CLIENT || write == nullptr || write->copy != copy_ ||
-        !write->possible() || write->number == WriterOf(key, record.old_item())) {
+        !write->possible() || write->number == WriterOf(key, record.old_item()) ||
+        RepeatsExpired(record, *write)) {
       continue;
     }
     EXPECT_TRUE(write->earliest <= record.stamp() && record.stamp() <= write->latest)
@@ -152,6 +160,7 @@ std::string StreamCheck::FaultOf(const api::StreamRecord& record, Past& past) co
     return fault;
   const Written* write = ledger_.Find(key, WriterOf(key, record.new_item()));
   if (write == nullptr || write->number == WriterOf(key, record.old_item())) return "";
+  if (write->number == past.writer && RepeatsExpired(record, *write)) return "";
   if (write->number == past.writer || write->latest < past.stamp) return "an older write returns";
   if (write->earliest > record.stamp()) return "a write arrives before its stamp";
   past = {std::max(past.stamp, write->earliest), write->number};

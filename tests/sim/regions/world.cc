@@ -110,6 +110,28 @@ SimRegion::Answer SimRegion::RemoveRegion(const std::string& table, const SimReg
   return AskMeta(std::move(request), kMinute);
 }
 
+SimRegion::Answer SimRegion::DiscardCopy(const std::string& table, const SimRegion& other,
+                                         api::RegionResult::Salvaged& saved, bool force) {
+  api::Request request = RegionRequestFor(table);
+  api::RegionRequest::Rejoin& rejoin = *request.mutable_region()->mutable_rejoin();
+  rejoin.set_name(other.name());
+  rejoin.set_force(force);
+  Answer answer = AskMeta(request, kMinute);
+  if (!answer.reply.region().has_unsaved()) return answer;
+  rejoin.set_saved_space(answer.reply.region().unsaved().space());
+  rejoin.set_saved_revision(answer.reply.region().unsaved().revision());
+  api::Request read = RegionRequestFor(table);
+  api::RegionRequest::Salvage& salvage = *read.mutable_region()->mutable_salvage();
+  salvage.set_name(other.name());
+  saved.Clear();
+  do {
+    if (!Ok(answer = AskMeta(read, kMinute))) return answer;
+    saved.MergeFrom(answer.reply.region().salvaged());
+    salvage.set_after(answer.reply.region().salvaged().after());
+  } while (!salvage.after().empty());
+  return AskMeta(request, kMinute);
+}
+
 SimRegion::Answer SimRegion::ChangeEverywhere(const api::UpdateTableRequest& change) {
   api::Request request = RegionRequestFor(change.name());
   *request.mutable_region()->mutable_update() = change;
@@ -243,6 +265,11 @@ size_t SimRegion::Tombstones(const std::string& table) {
   return tombstones.size();
 }
 
+bool SimRegion::Diverged(const std::string& table) {
+  const api::Table copy = Table(table).value_or(api::Table());
+  return copy.regions().diverged() && copy.state() == api::ACTIVE;
+}
+
 std::string SimRegion::HealthProblem() {
   for (size_t node = 0; node < cluster_.size(); ++node) {
     const auto* process = cluster_.process(node);
@@ -271,6 +298,18 @@ void SimRegion::Destroy() {
   // A client stays with the cluster that it first met.
   world_.fabric().Kill(admin_->host(), Death::kProcess);
   admin_ = NewClient();
+}
+
+void SimRegion::SaveDisks() {
+  for (size_t node = 0; node < cluster_.size(); ++node) cluster_.SaveDisk(node);
+}
+
+void SimRegion::RollBack() {
+  Kill();
+  for (size_t node = 0; node < cluster_.size(); ++node) cluster_.RestoreDisk(node, DiskPart::kAll);
+  world_.fabric().Kill(admin_->host(), Death::kProcess);
+  admin_ = NewClient();
+  Start();
 }
 
 bool SimRegion::Replicated() {

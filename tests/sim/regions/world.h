@@ -63,6 +63,9 @@ class SimRegion {
   Answer AddRegion(const std::string& table,
                    const SimRegion& other);  // It does not await the copy.
   Answer RemoveRegion(const std::string& table, const SimRegion& other, bool force = false);
+  // `region rejoin` up to its addition of the region. `saved` gets all pages of the copy.
+  Answer DiscardCopy(const std::string& table, const SimRegion& other,
+                     api::RegionResult::Salvaged& saved, bool force = false);
   Answer ChangeEverywhere(const api::UpdateTableRequest& change);
   Answer ChangeHere(const api::UpdateTableRequest& change);  // Waits until all groups have it.
   Answer DeleteTable(const std::string& table);
@@ -81,6 +84,7 @@ class SimRegion {
   api::RegionResult::Verified Verify(const std::string& table);  // The sum of all pages.
   api::RegionComparison Comparison(const std::string& table);
   size_t Tombstones(const std::string& table);  // Keys that have one on some running node.
+  bool Diverged(const std::string& table);      // All groups know it.
   std::string HealthProblem();  // Why some running node would answer 503 to /healthz/region.
 
   // --- faults
@@ -89,6 +93,8 @@ class SimRegion {
   void Start();  // Starts all machines, and waits until all groups have their replicas.
   // Kills the machines, and empties their disks. Start then makes a new cluster.
   void Destroy();
+  void SaveDisks();  // A snapshot of all machines.
+  void RollBack();   // Kills the machines, swaps their disks with the snapshot, and starts them.
 
  private:
   bool Replicated();

@@ -1,0 +1,296 @@
+// Regions on older or cloned disks, and `region rejoin`.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <optional>
+
+#include "absl/strings/str_cat.h"
+#include "partition/commands/command_version.h"
+#include "tests/sim/regions/world.h"
+#include "tests/sim/requests.h"
+
+namespace fastpath::sim {
+namespace {
+
+// East is the region whose disks are put back.
+class OlderRegion : public ::testing::Test {
+ protected:
+  using Texts = std::map<std::string, std::string>;
+
+  void Begin(const std::vector<Shape>& shapes) {
+    world_.emplace(7, shapes);
+    world_->Share(CreateTable(kTable, /*expiring=*/false).create_table().table());
+    api::UpdateTableRequest counter;
+    counter.set_name(kTable);
+    counter.mutable_counters()->add_add("n");
+    ASSERT_TRUE(Ok(east().ChangeEverywhere(counter)));
+    world_->RunFor(kSecond);
+    for (const auto& write : {Increment("likes", 10), Put("deleted", "old"), Put("kept", "old")})
+      Write(east(), write);
+    world_->AwaitEqual(kTable);
+    world_->RunFor(2 * kSecond);
+    east().SaveDisks();
+  }
+
+  SimRegion& east() { return (*world_)[0]; }
+  SimRegion& west() { return (*world_)[1]; }
+  SimRegion& north() { return (*world_)[2]; }
+  static void Write(SimRegion& region, const api::Request& write) {
+    ASSERT_TRUE(Ok(region.Ask(write)));
+  }
+
+  void WriteAfterSnapshot() {
+    for (const auto& write : {Increment("likes", 1000), Delete("deleted"), Put("newer", "lost")})
+      Write(east(), write);
+    world_->AwaitEqual(kTable, {&east(), &west()});
+  }
+  static Texts Sound() { return {{"likes", "1010"}, {"kept", "old"}, {"newer", "lost"}}; }
+  static Texts TextsIn(SimRegion& region) {
+    Texts texts = region.Scan(kTable).value();
+    for (auto& [key, item] : texts) item = Content(item);
+    return texts;
+  }
+
+  void RollBackAndWriteAlone() {
+    world_->Isolate(east());
+    east().RollBack();
+    for (const auto& write : {Increment("likes", 1), Delete("kept"), Put("unsent", "own")})
+      Write(east(), write);
+  }
+  void AwaitDiverged(SimRegion& region) {
+    ASSERT_TRUE(world_->WaitFor([&] { return region.Diverged(kTable); }, 20 * kSecond))
+        << region.name();
+  }
+  void AwaitRefusal(SimRegion& region, const SimRegion& diverged) {
+    api::LinkStatus link;
+    EXPECT_TRUE(world_->WaitFor([&] {
+      link = region.LinkFrom(kTable, diverged);
+      return link.peer_diverged() && link.state() == api::LinkStatus::REFUSED;
+    })) << link.ShortDebugString();
+    EXPECT_THAT(link.problem(), ::testing::HasSubstr("region rejoin"));
+  }
+  void Discard(SimRegion& sound, const SimRegion& diverged, bool force = false) {
+    SimRegion::Answer answer;
+    ASSERT_TRUE(world_->WaitFor([&] {
+      return Ok(answer = sound.DiscardCopy(kTable, diverged, saved_, force));
+    })) << answer.reply.message();
+  }
+  void RejoinEast() {
+    Discard(west(), east());
+    world_->Join(kTable, west(), east());
+    world_->AwaitEqual(kTable);
+    EXPECT_EQ(TextsIn(east()), Sound());
+    EXPECT_TRUE(world_->WaitFor([&] { return east().HealthProblem().empty(); }));
+    Write(east(), Increment("likes", 5));
+    EXPECT_EQ(Content(world_->AwaitEqual(kTable)["likes"]), "1015");
+  }
+  void ExpectOwnWritesSaved() {
+    std::vector<std::string> written;
+    for (const std::string& item : saved_.written()) written.push_back(Content(item));
+    EXPECT_THAT(written, ::testing::UnorderedElementsAre("11", "own"));
+    EXPECT_EQ(saved_.deleted_size(), 1);
+    EXPECT_EQ(saved_.others_size(), 1);
+  }
+
+  std::optional<World> world_;
+  api::RegionResult::Salvaged saved_;
+};
+
+TEST_F(OlderRegion, LowersNoCounterAndRejoinsWithItsOwnWritesSaved) {
+  Begin({{.nodes = 3, .groups = 2}, {.groups = 3}});
+  WriteAfterSnapshot();
+  west().Kill();  // Its witnesses must be durable.
+  west().Start();
+  RollBackAndWriteAlone();
+  world_->RunFor(10 * kSecond);
+  world_->Heal();
+  AwaitDiverged(east());
+  AwaitRefusal(west(), east());
+  EXPECT_EQ(TextsIn(west())["likes"], "1010");
+  EXPECT_EQ(west().CopyIn(kTable, east())->state(), api::RegionResult::Copy::DIVERGED);
+  EXPECT_TRUE(world_->WaitFor([&] { return !east().HealthProblem().empty(); }));
+  EXPECT_EQ(west().HealthProblem(), "");
+  world_->Isolate(east());
+  east().Kill();
+  east().Start();
+  EXPECT_EQ(east().Ask(Put("late", "")).reply.code(), api::READ_ONLY);
+  world_->Heal();
+  EXPECT_FALSE(Ok(east().DiscardCopy(kTable, west(), saved_, /*force=*/true)));
+  RejoinEast();
+  ExpectOwnWritesSaved();
+}
+
+TEST_F(OlderRegion, IsNoticedAfterSplitsOnBothSides) {
+  Begin({{}, {}});
+  east().SplitAll();
+  west().SplitAll();
+  WriteAfterSnapshot();
+  west().SplitAll();
+  RollBackAndWriteAlone();
+  world_->Heal();
+  AwaitDiverged(east());
+  AwaitRefusal(west(), east());
+  RejoinEast();
+  ExpectOwnWritesSaved();
+}
+
+// North asks east long before west's evidence arrives there.
+TEST_F(OlderRegion, SendsNothingToAThirdRegionThatHasNoEvidence) {
+  Begin({{}, {}, {}});
+  world_->Isolate(north());
+  WriteAfterSnapshot();
+  RollBackAndWriteAlone();
+  world_->Heal(east(), north());
+  east().Kill();
+  east().Start();
+  world_->RunFor(2'500'000);
+  world_->Heal();
+  AwaitDiverged(east());
+  world_->AwaitEqual(kTable, {&west(), &north()});
+  EXPECT_EQ(TextsIn(north()), Sound());
+  RejoinEast();
+}
+
+TEST_F(OlderRegion, ARestartedRegionServesOnceADeadPeerHasBeenSilent) {
+  Begin({{}, {}, {}});
+  north().Kill();
+  east().Kill();
+  east().Start();
+  WriteAfterSnapshot();
+  EXPECT_EQ(TextsIn(west()), Sound());
+}
+
+TEST_F(OlderRegion, IsNoticedByTheMarkOfAPeerThatStoresNoWitnesses) {
+  const auto older = [](Scenario& scenario) {
+    scenario.configure = [usual = scenario.configure](size_t node, node::NodeOptions& options) {
+      usual(node, options);
+      options.command_version = partition::kRegionVersion;
+    };
+  };
+  Begin({{}, {.edit = older}});
+  WriteAfterSnapshot();
+  east().Kill();
+  west().Kill();
+  west().Start();
+  east().RollBack();
+  AwaitDiverged(east());
+  EXPECT_EQ(TextsIn(west()), Sound());
+}
+
+// West has read only a newer stamp, which no Merge has stored yet.
+TEST_F(OlderRegion, IsNoticedIfItHasLostOnlyThePeersWrites) {
+  Begin({{}, {}});
+  Write(west(), Put("newer", "west"));
+  world_->RunFor(3 * kSecond);
+  east().RollBack();
+  AwaitDiverged(east());
+}
+
+TEST_F(OlderRegion, GoesOnIfItGetsItsRightDisksBack) {
+  Begin({{}, {}});
+  WriteAfterSnapshot();
+  east().RollBack();
+  AwaitRefusal(west(), east());
+  east().RollBack();
+  Write(east(), Increment("likes", 1));
+  EXPECT_EQ(Content(world_->AwaitEqual(kTable)["likes"]), "1011");
+  EXPECT_FALSE(west().Diverged(kTable));
+}
+
+// The reader may be the peer's clone, or any key with the right to read.
+TEST_F(OlderRegion, AReadersWitnessClosesNoCopy) {
+  Begin({{}, {}});
+  const api::Membership regions = east().Table(kTable)->regions();
+  api::Request request;
+  api::ReadStatesRequest& read = *request.mutable_read_states();
+  read.set_table(kTable);
+  read.set_group(1);
+  *read.mutable_source() = regions.members(0);
+  *read.mutable_asker() = regions.members(1);
+  read.mutable_scan();
+  read.add_witnesses()->set_reign(1);
+  EXPECT_EQ(east().Ask(request, SimRegion::Target::Group(1)).reply.code(), api::OTHER_HISTORY);
+  world_->RunFor(3 * kSecond);
+  WriteAfterSnapshot();
+}
+
+TEST_F(OlderRegion, TwoOfThreeRejoinInTurn) {
+  Begin({{}, {}, {}});
+  north().SaveDisks();
+  WriteAfterSnapshot();
+  world_->RunFor(3 * kSecond);
+  east().Kill();
+  north().RollBack();
+  east().RollBack();
+  AwaitDiverged(east());
+  AwaitDiverged(north());
+  Discard(west(), east());
+  Discard(west(), north());
+  world_->Join(kTable, west(), north());
+  RejoinEast();
+}
+
+TEST_F(OlderRegion, ASoundCopyIsReplacedOnlyByForce) {
+  Begin({{}, {}});
+  WriteAfterSnapshot();
+  Discard(west(), east());
+  EXPECT_EQ(TextsIn(east()), Sound());
+  Discard(west(), east(), /*force=*/true);
+  EXPECT_EQ(saved_.others_size(), 3);
+  RejoinEast();
+}
+
+TEST_F(OlderRegion, RejoinsFromDisksThatAreOlderThanItsLastRejoin) {
+  Begin({{}, {}});
+  WriteAfterSnapshot();
+  Discard(west(), east(), /*force=*/true);
+  world_->Join(kTable, west(), east());
+  world_->RunFor(3 * kSecond);
+  east().RollBack();
+  AwaitRefusal(west(), east());
+  world_->RunFor(6 * kSecond);
+  EXPECT_NE(east().HealthProblem(), "");
+  EXPECT_EQ(west().HealthProblem(), "");
+  EXPECT_FALSE(Ok(east().DiscardCopy(kTable, west(), saved_, /*force=*/true)));
+  RejoinEast();
+}
+
+// Both regions lose their power whenever a step has changed one of the maps.
+TEST_F(OlderRegion, ARepeatCompletesARejoinThatIsInterruptedAtEachStep) {
+  Begin({{.groups = 2}, {}, {}});
+  WriteAfterSnapshot();
+  RollBackAndWriteAlone();
+  world_->Heal();
+  AwaitDiverged(east());
+  testing::SimExecutor timer(&world_->loop());
+  std::map<PlaceId, std::string> seen;
+  int interruptions = 0;
+  std::function<void()> watch = [&] {
+    timer.At(world_->loop().Now() + 5'000, [&] { watch(); });
+    for (SimRegion& region : world_->regions()) {
+      const node::Node* node = region.cluster().process(0);
+      if (!node->built() || !region.cluster().healthy(0)) continue;
+      std::string tables = "tables";
+      for (const api::Table& table : node->directory().Base().tables())
+        absl::StrAppend(&tables, " ", table.space(), ":", table.revision());
+      if (std::exchange(seen[region.place()], tables) == tables) continue;
+      ++interruptions;
+      for (SimRegion* victim : {&east(), &west()}) {
+        victim->Kill();
+        victim->cluster().Start(0);
+      }
+      return;
+    }
+  };
+  watch();
+  const auto rejoined = [&] {
+    return Ok(west().DiscardCopy(kTable, east(), saved_)) && Ok(west().AddRegion(kTable, east()));
+  };
+  EXPECT_TRUE(world_->WaitFor(rejoined, 10 * kMinute));
+  RejoinEast();
+  ExpectOwnWritesSaved();
+  EXPECT_GE(interruptions, 10);
+}
+
+}  // namespace
+}  // namespace fastpath::sim
