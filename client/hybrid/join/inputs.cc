@@ -196,7 +196,7 @@ class InputFinder {
       NotePrintedArguments(node, As::kText);
       NoteParsed(ResultType(node));
     } else if (node.kind == "XMLEXPR") {
-      NotePrintedArguments(node, As::kJson);
+      NotePrintedArguments(node, As::kText);  // XML has no form of its own for a row or a range.
       Uses("XML", "xmlbinary");
     } else if (node.kind == "JSONCONSTRUCTOREXPR") {
       NotePrintedArguments(node, As::kJson);

@@ -98,7 +98,8 @@ class Seed:
         """Returns the reasons for each refused mapping."""
         self.write_config(names)
         done = self.daemon.run("check")
-        refused = {name: " ".join(re.findall(f'mapping "{name}".*', done.stdout)) for name in names if f"mapping {name} fits" not in done.stdout}
+        refused = {name: " ".join(re.findall(f'mapping "{name}".*', done.stdout))
+                   for name in names if f"mapping {name} fits" not in done.stdout}
         assert all(refused.values()) and bool(refused) == bool(done.returncode), done.stdout + done.stderr
         return refused
 
