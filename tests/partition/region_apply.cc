@@ -580,8 +580,9 @@ TEST_F(RegionApply, APreparedWriteTakesItsTimeAtTheResolve) {
   ASSERT_EQ(east_.Run(SplitOf(1, 2)).code(), api::OK);
   const std::string key = KeyInHalf(kLowerHalf).text();
   const Transaction transaction = FromAnotherGroup(east_);
-  ASSERT_EQ(east_.Run(transaction.Prepare({UpdateOf(S(key), Add("n", 4))})).state(),
-            command::PENDING);
+  api::UpdateTree edit = Add("n", 4);
+  edit.MergeFrom(Set("title", S("new")));
+  ASSERT_EQ(east_.Run(transaction.Prepare({UpdateOf(S(key), edit)})).state(), command::PENDING);
   east_.Run(transaction.Resolve(true));
   const regions::Clock clock = east_.ClockOf(key);
   EXPECT_EQ(clock.winner.stamp, east_.log.stamp);

@@ -1088,15 +1088,11 @@ void JournalStory(Log& log) {
   log.SetTable(table);
 }
 
-// Increments create items: before the version, alone, on a tombstone, and in a transaction.
-void YieldingStory(Log& log) {
-  log.version = kYieldingVersion - 1;
+// Increments create items: alone, on a tombstone, and in a transaction.
+template <uint32_t kVersion>
+void BareItems(Log& log) {
+  log.version = kVersion;
   log.SetTable(GlobalItems(1));
-  log.Append(UpdateOf(S("a"), Add("n", 1)));
-  command::Command raise;
-  raise.mutable_set_version()->set_version(kYieldingVersion);
-  log.Append(raise);
-  log.version = kYieldingVersion;
   log.Append(UpdateOf(S("b"), Add("n", 1)));
   log.Append(DeleteOf(S("b")));
   log.Append(UpdateOf(S("b"), Add("n", 1)));
@@ -1297,7 +1293,8 @@ const std::vector<Story>& Stories() {
                                                       {"v18_journal_meta", MetaJournalStory},
                                                       {"v19_regions", RegionStory},
                                                       {"v19_regions_meta", MetaRegionsStory},
-                                                      {"v21_yielding", YieldingStory},
+                                                      {"v20_bare_items", BareItems<20>},
+                                                      {"v21_bare_items", BareItems<21>},
                                                       {"v20_reigns", ReignStory},
                                                       {"v21_link_witnesses", LinkWitnessStory},
                                                       {"v20_memos_meta", MemoStory},
