@@ -146,6 +146,11 @@ peer::RegionNews LinkCensus::News(const api::Map& map, Micros now) const {
   news.set_ahead(now <= ahead_until_);
   for (const api::Table& table : map.tables()) {
     if (!table.restoring().empty() || table.regions().leaving()) continue;
+    // An older peer reports no rank, so a diverged region yields to it only by these.
+    for (const api::Region& peer : table.regions().members()) {
+      if (!table.regions().diverged() || peer.id() == table.regions().own()) continue;
+      NoteLinkBehind(peer.name(), "has ended, because this copy has diverged", {}, news);
+    }
     for (const api::Region* peer : LinkedPeersOf(table)) AddBehind(table.space(), *peer, now, news);
   }
   return news;
