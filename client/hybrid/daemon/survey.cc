@@ -129,7 +129,7 @@ absl::StatusOr<bool> Survey::ProveChanged(bool retry) {
     proof = made.ok() ? std::make_shared<const Proof>(*std::move(made)) : nullptr;
     proved |= proof != nullptr;
     // One locked table may be in many queries, and the waits of all mappings need this look.
-    if (made.ok() || std::exchange(met_lock, true)) continue;
+    if (proof != nullptr || std::exchange(met_lock, true)) continue;
     if (absl::Status set = LimitLockWaits(*postgres_, 1); !set.ok()) return set;
   }
   if (!met_lock) return proved;
