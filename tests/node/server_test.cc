@@ -420,6 +420,11 @@ class ServerOfRegionTest : public ServerTest {
     return request;
   }
 
+  // A new node serves no states until its peer has answered, or has been silent for a while.
+  void AwaitStates() {
+    EXPECT_TRUE(RunUntil(executor_, [&] { return Ask(Follow(0, 0, 0)).code() == api::OK; }));
+  }
+
   // Writes one item of group 1, and returns its key.
   api::Key PutInFirstGroup(const std::string& prefix) {
     for (std::string id = prefix;; id += "x") {
@@ -443,6 +448,7 @@ class ServerOfRegionTest : public ServerTest {
 };
 
 TEST_F(ServerOfRegionTest, OnlyMembersOfThisClusterAreServed) {
+  AwaitStates();
   api::Request request = Follow(0, 0, 0);
   const api::Reply served = Ask(request);
   EXPECT_EQ(served.code(), api::OK) << served.message();
@@ -454,6 +460,7 @@ TEST_F(ServerOfRegionTest, OnlyMembersOfThisClusterAreServed) {
 }
 
 TEST_F(ServerOfRegionTest, AFollowSleepsThroughTheAskersOwnChanges) {
+  AwaitStates();
   const api::ReadStatesResult end = Ask(Follow(0, 0, 0)).read_states();
   const api::Key merged = PutInFirstGroup("merged");
   const api::ReadStatesResult first = Ask(Follow(end.journal(), end.last(), 0)).read_states();

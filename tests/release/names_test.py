@@ -160,6 +160,7 @@ def start_configured(programs, release, below):
     config.chmod(0o600)
     node = Node(programs, below / "configured", "--config", config)
     eventually("the node has the configured groups", lambda: len(json.loads(node.ask("/status")[1])["replicas"]) == 3)
+    eventually("its first probes of other regions have ended", lambda: "waits for news" not in node.ask("/healthz/region")[1])
     return node
 
 
