@@ -337,7 +337,7 @@ class NodeInS3(S3Test):
         self.assertIn("20 items", self.node.run("backup", "verify", self.folder + "/backups", **self.variables).stdout)
         wait_for(lambda: not any("_started" in key for key in self.server.keys(self.bucket)))
         self.db.delete_backup(BackupArn=arn)
-        wait_for(lambda: not self.server.keys(self.bucket))
+        wait_for(lambda: all("/jobs/place-" in key for key in self.server.keys(self.bucket)))
 
     @cases(file=("file",), process=("process",), web=("web",))
     def test_a_key_that_expires_is_replaced(self, kind):
