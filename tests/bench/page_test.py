@@ -56,7 +56,7 @@ class PageTest(unittest.TestCase):
             for callers in (0, 1, 64):
                 (self.folder / f"{side}-{callers}").write_text(json.dumps({
                     "pages": pages, "p50_ns": 1e5, "p99_ns": 2e6, "changes": 500, "cores": cores,
-                    "lag_p50_ns": lag_ns, "lag_max_ns": 10 * lag_ns}))
+                    "lag_p50_ns": lag_ns, "lag_max_ns": 10 * lag_ns, "pair_cores": 0.2, "node_cores": 0.3}))
         self.keep("join", list(join_table.tables(self.folder)))
         self.assertEqual(list(page.join(self.folder))[-5:], [
             "| 64 | SQL | 5,000 (0.10/2.00) | 1.00 | 300 | none |",
