@@ -72,6 +72,9 @@ class Connection:
         text = protoc(f"-I{ROOT}", "--decode=fastpath.api.Reply", self.schema, given=self.replies.read(length))
         reply = parse(text.decode())
         self.log_time = int(reply.get("log_time", [self.log_time])[0])
+        # A stale row's result may have only newer fields. Released clients read that like an absent result.
+        if reply.get("code") == ["STALE"] and reply.get("write") == [{}]:
+            del reply["write"]
         if "challenge" in reply:
             self.challenge = codecs.escape_decode(reply["challenge"][0][1:-1])[0]
         return {name: values for name, values in reply.items() if name not in NOT_COMPARED}
