@@ -56,7 +56,7 @@ class RegionLink {
   struct Reader {
     ShardCursor cursor;
     Line line;
-    uint32_t limit = 0;  // Of states in a page. It grows while the peer answers in time.
+    uint32_t limit = 0;  // States per page. It grows while the peer answers in time.
     size_t limit_bytes = link_limits::kFirstPageBytes;  // It follows the speed of the network.
     bool caught_up = false;   // Its last answer reached the end of the journal.
     bool has_room = false;    // Memory is kept for the answer.

@@ -17,7 +17,7 @@ namespace fastpath::node {
 
 // The end of a proposed Merge.
 struct MergeResult {
-  api::Code code = api::OK;  // Of the leader's refusal, or else of apply.
+  api::Code code = api::OK;  // The leader's refusal, or else apply's code.
   std::string message;
   Micros ahead_us = 0;  // With NOT_READY: the sender's stamp is so far ahead of log time.
   std::vector<uint32_t> skipped;

@@ -45,7 +45,7 @@ struct Counters {
   Count unread{0};
   std::atomic<int64_t> unread_since_us{0};
   Count wal_behind{0};           // Bytes of log after the acknowledged position.
-  Count wal_status{0};           // Of the slot: 0 reserved, 1 extended, 2 unreserved, 3 lost.
+  Count wal_status{0};           // The slot's state: 0 reserved, 1 extended, 2 unreserved, 3 lost.
   Count mappings_filling{0};     // Their rows are being copied.
   Count mappings_repairing{0};   // Those of them whose items may be wrong meanwhile.
   Count mappings_not_atomic{0};  // They have `atomic`, and it does not hold now.
