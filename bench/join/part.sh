@@ -49,7 +49,7 @@ measure() {
   local callers
   for callers in "${@:3}"; do
     "$bin/fastpath-bench-join" "$1" "$callers" "$seconds" "$orders" "$changes" "$(postgres_url)" \
-      "127.0.0.1:$fastpath_port" "$query" "${roots[postgres]}" "${roots[pair]}" "${roots[fastpath]}" \
+      "127.0.0.1:$fastpath_port" "$query" "${roots[postgres]}" "${roots[pair]}" "$(processes fastpath | xargs)" \
       >>"$data/results/$1-$2-$callers"
   done
 }
