@@ -63,11 +63,14 @@ target_link_libraries(fastpath_node PUBLIC fastpath_node_core fastpath_gateway p
 target_compile_definitions(fastpath_node PUBLIC ASIO_STANDALONE ASIO_NO_DEPRECATED
                            ASIO_DISABLE_STD_ALIGNED_ALLOC)
 
-# The server, with its two commands for a stopped node's files.
+# The server's two commands for a stopped node's files.
 file(GLOB commands CONFIGURE_DEPENDS debug/*.cc recover/*.cc)
-add_executable(fastpathd ${commands} main.cc)
-target_link_libraries(fastpathd PRIVATE fastpath_node fastpath_build_version absl::str_format)
-fastpath_above_model(fastpath_node_core fastpath_node fastpathd)
+add_library(fastpath_offline STATIC ${commands})
+target_link_libraries(fastpath_offline PUBLIC fastpath_node absl::str_format)
+
+add_executable(fastpathd main.cc)
+target_link_libraries(fastpathd PRIVATE fastpath_offline fastpath_build_version)
+fastpath_above_model(fastpath_node_core fastpath_node fastpath_offline fastpathd)
 if(JEMALLOC_FOUND AND NOT FASTPATH_SANITIZE)
   target_link_libraries(fastpathd PRIVATE PkgConfig::JEMALLOC)
 endif()

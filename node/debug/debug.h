@@ -39,15 +39,24 @@ class InlineExecutor : public Executor {
   std::vector<Task> tasks_;
 };
 
+// The log and the engine of a node that does not run.
+class StoreReader {
+ public:
+  virtual ~StoreReader() = default;
+  virtual absl::StatusOr<storage::LogInspection> InspectLog() = 0;
+  // The engine answers inline, and its writes stay in memory.
+  virtual absl::StatusOr<std::unique_ptr<storage::Engine>> OpenEngine() = 0;
+};
+
 // Locks a node's data folder, so that the node cannot start meanwhile.
-class StoppedStore {
+class StoppedStore final : public StoreReader {
  public:
   // FailedPrecondition: a node runs on it. NotFound: it holds no store.
   static absl::StatusOr<std::unique_ptr<StoppedStore>> Open(const std::string& data);
-  ~StoppedStore();
+  ~StoppedStore() override;
 
-  absl::StatusOr<storage::LogInspection> InspectLog();
-  absl::StatusOr<std::unique_ptr<storage::Engine>> OpenEngine();
+  absl::StatusOr<storage::LogInspection> InspectLog() override;
+  absl::StatusOr<std::unique_ptr<storage::Engine>> OpenEngine() override;
 
  private:
   StoppedStore(std::string data, int lock) : data_(std::move(data)), lock_(lock) {}
@@ -78,7 +87,7 @@ struct GroupState {
 // All groups of which the engine has a row, by number; if `options` says so, with the rest of the
 // log applied to them, up to the commit index in the log. DataLoss: the log is damaged, so its rest
 // is unknown.
-absl::StatusOr<std::vector<GroupState>> LoadGroups(StoppedStore& store, storage::Engine* engine,
+absl::StatusOr<std::vector<GroupState>> LoadGroups(StoreReader& store, storage::Engine* engine,
                                                    const Options& options);
 
 // The subcommands. They return an exit code, or an error if nothing could be read.

@@ -54,7 +54,7 @@ absl::Status Apply(const storage::LogReplay::Group& log, const Options& options,
 
 }  // namespace
 
-absl::StatusOr<std::vector<GroupState>> LoadGroups(StoppedStore& store, storage::Engine* engine,
+absl::StatusOr<std::vector<GroupState>> LoadGroups(StoreReader& store, storage::Engine* engine,
                                                    const Options& options) {
   std::vector<GroupState> groups;
   if (absl::Status added = AddNewGroups(engine, groups); !added.ok()) return added;

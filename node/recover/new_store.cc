@@ -72,33 +72,18 @@ class BlockingStore {
   std::unique_ptr<storage::RaftLog> log_;
 };
 
-absl::Status CopyRange(const Remnant& from, const NewStreams& streams, storage::KeyRange range,
-                       BlockingStore& to) {
-  while (true) {
-    auto rows = TakeRows(*from.engine, range);
-    if (!rows.ok() || rows->empty()) return rows.status();
-    storage::WriteBatch batch;
-    for (auto& [key, value] : *rows) {
-      std::string renewed = RenewedKey(streams, from, std::move(key));
-      if (!renewed.empty()) batch.Put(std::move(renewed), std::move(value));
-    }
-    if (absl::Status written = to.Write(batch); !written.ok()) return written;
-  }
-}
-
 absl::Status FillStore(const std::string& folder, const Remnants& remnants,
-                       const NewStreams& streams, const storage::WriteBatch& changes) {
+                       const NewCluster& cluster) {
   BlockingStore store;
   if (absl::Status opened = store.Open(folder); !opened.ok()) return opened;
+  const auto write = [&store](const storage::WriteBatch& batch) { return store.Write(batch); };
   size_t done = 0;
   for (const auto& [group, remnant] : remnants) {
-    for (const storage::KeyRange& range : remnant.state.catalog.ranges()) {
-      if (absl::Status copied = CopyRange(remnant, streams, range, store); !copied.ok())
-        return copied;
-    }
+    if (absl::Status copied = CopyRemnant(remnant, cluster.streams, write); !copied.ok())
+      return copied;
     std::fprintf(stderr, "copied %zu of %zu groups\n", ++done, remnants.size());
   }
-  const absl::Status changed = store.Write(changes);
+  const absl::Status changed = store.Write(cluster.changes);
   return changed.ok() ? store.Flush() : changed;
 }
 
@@ -118,7 +103,7 @@ absl::Status CheckUnused(const std::string& data) {
 }
 
 absl::Status WriteStore(const std::string& data, const Remnants& remnants,
-                        const NewStreams& streams, const storage::WriteBatch& changes) {
+                        const NewCluster& cluster) {
   std::error_code error;
   std::filesystem::create_directories(data, error);
   if (error) return absl::UnavailableError("cannot create " + data + ": " + error.message());
@@ -133,7 +118,7 @@ absl::Status WriteStore(const std::string& data, const Remnants& remnants,
   std::filesystem::remove_all(partial, error);  // Left by an interrupted run.
   if (!error) std::filesystem::create_directory(partial, error);
   if (error) return absl::UnavailableError("cannot create " + partial + ": " + error.message());
-  if (const absl::Status written = FillStore(partial, remnants, streams, changes); !written.ok()) {
+  if (const absl::Status written = FillStore(partial, remnants, cluster); !written.ok()) {
     std::filesystem::remove_all(partial, error);
     return absl::UnavailableError(written.message());
   }

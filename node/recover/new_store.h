@@ -5,17 +5,15 @@
 
 #include <string>
 
-#include "node/recover/streams.h"
-#include "node/recover/survivors.h"
+#include "node/recover/new_cluster.h"
 
 namespace fastpath::node::recover {
 
 // FailedPrecondition: the folder has a node's files.
 absl::Status CheckUnused(const std::string& data);
 
-// Copies all rows of the remnants, with their records in the new streams, and then applies
-// `changes`.
+// Copies all rows of the remnants, and then applies the cluster's changes.
 absl::Status WriteStore(const std::string& data, const Remnants& remnants,
-                        const NewStreams& streams, const storage::WriteBatch& changes);
+                        const NewCluster& cluster);
 
 }  // namespace fastpath::node::recover

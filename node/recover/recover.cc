@@ -11,12 +11,9 @@
 #include "absl/time/time.h"
 #include "node/environment/identity.h"
 #include "node/io/clock.h"
-#include "node/recover/indexes.h"
 #include "node/recover/new_store.h"
-#include "node/recover/regions.h"
 #include "node/recover/splits.h"
 #include "node/recover/streams.h"
-#include "node/recover/tables.h"
 #include "partition/protocol/group_id.h"
 #include "partition/protocol/map.h"
 
@@ -24,8 +21,6 @@ namespace fastpath::node {
 namespace recover {
 namespace {
 
-constexpr raft::NodeId kOnlyNode = 1;
-constexpr partition::Stamp kLostWritesMargin_us = 60 * partition::kMicrosPerSecond;
 constexpr char kRecoverFooter[] =
     R"(Use it only if the lost nodes cannot be started again. Writes that reached none of
 the given folders are lost, although they were acknowledged. So a transaction over
@@ -67,29 +62,6 @@ void PrintSources(const api::Map& map, const Remnants& remnants) {
   std::fflush(stdout);
 }
 
-partition::Stamp NewestStamp(const Remnants& remnants) {
-  partition::Stamp newest = 0;
-  for (const auto& [group, remnant] : remnants) {
-    newest = std::max(newest, remnant.state.applied.stamp);
-  }
-  return newest;
-}
-
-// Returns the expected log time: the clock plus the shift of the last repair.
-partition::Stamp ShiftedNow(const Remnants& remnants, partition::Stamp wall) {
-  uint64_t shift_s = 0;
-  for (const auto& [group, remnant] : remnants) {
-    shift_s = std::max(shift_s, remnant.state.catalog.shifts().seconds());
-  }
-  return wall + shift_s * partition::kMicrosPerSecond;
-}
-
-// The stamp above which a group goes on. Usually the clock is past the stamps of lost writes. If
-// log time was ahead of the clock, only a margin can pass them.
-partition::Stamp PastLostWrites(partition::Stamp last, partition::Stamp now) {
-  return last + std::min(last - std::min(last, now), kLostWritesMargin_us);
-}
-
 void PrintNotes(const NewStreams& streams, partition::Stamp newest, partition::Stamp now) {
   if (!streams.empty()) {
     std::fputs("each stream was replaced; its readers must rebuild their state from the table\n",
@@ -103,62 +75,16 @@ void PrintNotes(const NewStreams& streams, partition::Stamp newest, partition::S
   std::fputs(warning.c_str(), stderr);
 }
 
-// Makes the new node the only member of every group, in the map and in the groups' own rows.
-void TakeOverGroups(const Remnants& remnants, partition::Stamp now, api::Map& map,
-                    storage::WriteBatch& batch) {
-  const partition::GroupState& meta = remnants.at(raft::kMetaGroup).state;
-  raft::ReplicaId replica = 0;
-  for (api::GroupDescriptor& group : *map.mutable_groups()) {
-    const raft::Configuration alone{{{++replica, kOnlyNode}}, {}, {}};
-    const auto found = remnants.find(group.group());
-    if (found == remnants.end()) {
-      partition::SetMembers(alone, group);
-      partition::BootstrapGroup(group, PastLostWrites(NewestStamp(remnants), now), batch,
-                                meta.catalog.version());
-      ShiftLostGroup(group, meta, batch);
-      PutLostLineage(map, group, batch);
-      continue;
-    }
-    group = found->second.state.catalog.Descriptor(alone);
-    // The raised stamp would make the witnesses of lost writes hold.
-    found->second.state.reigns.DeleteAll(group.group(), batch);
-    storage::AppliedRow applied = found->second.state.applied;
-    applied.configuration = alone;
-    applied.stamp = PastLostWrites(applied.stamp, now);
-    batch.Put(storage::AppliedKey(group.group()), storage::EncodeAppliedRow(applied));
-  }
-}
-
 absl::Status WriteCluster(api::Map map, Remnants& remnants, const std::string& data) {
   SystemRandom random;
-  const Identity identity{RandomId(random), RandomId(random), kOnlyNode};
-  const partition::Meta& meta = remnants.at(raft::kMetaGroup).state.meta;
-  map.set_cluster_id(identity.cluster_id);
-  map.clear_removed_nodes();
-  map.clear_nodes();
-  api::Node& node = *map.add_nodes();  // It reports its addresses when it starts.
-  node.set_id(identity.node);
-  node.set_incarnation(identity.incarnation);
-  storage::WriteBatch changes;
   const auto wall = static_cast<partition::Stamp>(SystemClock().Wall());
-  const partition::Stamp now = ShiftedNow(remnants, wall);
-  TakeOverGroups(remnants, now, map, changes);
-  const absl::StatusOr<storage::SpaceId> used = ReconcileTables(remnants, map, changes);
-  if (!used.ok()) return used.status();
-  RenewIndexes(map, *used, remnants, changes);
-  const absl::StatusOr<std::vector<std::string>> left = LeaveRegions(map, remnants, changes);
-  if (!left.ok()) return left.status();
-  const NewStreams streams = RenewStreams(map, *used, wall);
-  if (absl::Status put = PutNewStreams(streams, map, remnants, changes); !put.ok()) return put;
-  meta.PutAsNewCluster(map, *used, changes);
-  RememberLostTables(meta, changes);
-  PutIdentity(identity, changes);
-  if (absl::Status written = WriteStore(data, remnants, streams, changes); !written.ok())
-    return written;
-  for (const std::string& note : *left) std::fprintf(stderr, "%s\n", note.c_str());
-  PrintNotes(streams, NewestStamp(remnants), now);
+  const absl::StatusOr<NewCluster> cluster = PlanCluster(std::move(map), remnants, random, wall);
+  if (!cluster.ok()) return cluster.status();
+  if (absl::Status written = WriteStore(data, remnants, *cluster); !written.ok()) return written;
+  for (const std::string& note : cluster->notes) std::fprintf(stderr, "%s\n", note.c_str());
+  PrintNotes(cluster->streams, cluster->newest, cluster->now);
   debug::PrintLine(absl::StrCat(data, " now holds the only node of the new cluster ",
-                                Hex(identity.cluster_id), "; never start the old nodes again"));
+                                Hex(cluster->id), "; never start the old nodes again"));
   return absl::OkStatus();
 }
 
@@ -181,7 +107,9 @@ absl::Status Recover(const Order& order) {
   }
   Survivors survivors;
   for (const std::string& folder : order.from) {
-    if (absl::Status added = survivors.Add(folder); !added.ok()) return added;
+    auto store = debug::StoppedStore::Open(folder);
+    if (!store.ok()) return store.status();
+    if (absl::Status added = survivors.Add(folder, *std::move(store)); !added.ok()) return added;
   }
   Remnants& remnants = survivors.newest();
   if (!remnants.contains(raft::kMetaGroup)) {

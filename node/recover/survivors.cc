@@ -8,10 +8,8 @@
 
 namespace fastpath::node::recover {
 
-absl::Status Survivors::Add(const std::string& folder) {
-  auto store = debug::StoppedStore::Open(folder);
-  if (!store.ok()) return store.status();
-  stores_.push_back(*std::move(store));
+absl::Status Survivors::Add(const std::string& folder, std::unique_ptr<debug::StoreReader> store) {
+  stores_.push_back(std::move(store));
   auto opened = stores_.back()->OpenEngine();
   if (!opened.ok()) return opened.status();
   storage::Engine& engine = *engines_.emplace_back(*std::move(opened));

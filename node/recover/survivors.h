@@ -24,9 +24,9 @@ using Remnants = std::map<raft::GroupId, Remnant>;
 
 class Survivors {
  public:
-  // Damaged replicas are reported and left out. FailedPrecondition: the folder is in use, or
-  // belongs to another cluster than the earlier ones.
-  absl::Status Add(const std::string& folder);
+  // Damaged replicas are reported and left out. FailedPrecondition: the folder belongs to
+  // another cluster than the earlier ones.
+  absl::Status Add(const std::string& folder, std::unique_ptr<debug::StoreReader> store);
   // Call it after the last Add.
   Remnants& newest();
   // The other replicas that may have buckets which the newest ones lack. Call it after newest().
@@ -39,7 +39,7 @@ class Survivors {
   void KeepIfNewer(Remnant remnant);
 
   std::string cluster_id_;
-  std::vector<std::unique_ptr<debug::StoppedStore>> stores_;  // They hold the folders' locks.
+  std::vector<std::unique_ptr<debug::StoreReader>> stores_;  // They hold the folders' locks.
   std::vector<std::unique_ptr<storage::Engine>> engines_;
   Remnants newest_;
   std::vector<Remnant> born_in_replay_;
