@@ -135,6 +135,10 @@ class Suites:
         environment = dict(os.environ, GTEST_FAIL_FAST="1", GTEST_FILTER=tests or "*",
                            FASTPATH_MUTANT=mutant, FASTPATH_SIM_SECONDS="60",
                            **dict(each.split("=", 1) for each in properties.get("ENVIRONMENT", [])))
+        if suite == "sim_random":  # Its filter names a workload.
+            environment.update(GTEST_FILTER="*", FASTPATH_SEED="1")
+            if tests and mutant:
+                environment.update(FASTPATH_WORKLOAD=tests, FASTPATH_SIM_SECONDS="600")
         log = self.logs / f"{mutant or 'none'}-{suite}.log"
         begin = time.monotonic()
         with open(log, "wb") as output:

@@ -1,5 +1,5 @@
 // `enable-splits` in a cluster of the old layout: old nodes, scans that meet the switch, and
-// changes of the table. index_faults_test.cc migrates under all faults.
+// changes of the table. sim_random migrates under all faults.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

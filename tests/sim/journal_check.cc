@@ -73,7 +73,7 @@ JournalCheck::JournalCheck(Simulation* simulation)
     Mirror& mirror = mirrors_[name];
     mirror.table = OpenJournal(simulation_, name);
     if (!mirror.table.has_journal()) return;
-    for (uint32_t id = 1; id <= simulation_.scenario().groups; ++id) Read(&mirror, {.id = id});
+    for (const GroupRange& range : simulation_.DataGroups()) Read(&mirror, {.id = range.group});
   }
   for (int writer = 0; writer < kJournalWriters; ++writer) Write(NewHost());
 }

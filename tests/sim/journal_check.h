@@ -22,7 +22,7 @@ api::Request ReadJournal(const api::Table& table, uint32_t id, uint64_t after);
 
 class JournalCheck {
  public:
-  explicit JournalCheck(Simulation* simulation);  // Requires that no group has split yet.
+  explicit JournalCheck(Simulation* simulation);  // No group may split meanwhile.
 
   void StopWriting() { writing_ = false; }
   void Judge();  // Requires a healed cluster.

@@ -18,22 +18,6 @@ namespace {
 using client::internal::Answer;
 using client::internal::Target;
 
-TEST(JournalFaults, RestoreTimesKeepTransactionsWhole) {
-  JournalCounts seen;
-  for (const uint64_t seed : SuiteSeeds(4)) {
-    Scenario scenario = Draw(seed);
-    scenario.groups = std::max(scenario.groups, 2u);
-    scenario.faults_for = 10 * kSecond;
-    scenario.journals = true;
-    const Report report = ExpectGoodRun(scenario);
-    seen.transactions += report.journals.transactions;
-    seen.closed_shards += report.journals.closed_shards;
-    if (HasFailure()) return;
-  }
-  EXPECT_GT(seen.transactions, 0u);
-  EXPECT_GT(seen.closed_shards, 0u);
-}
-
 class JournalSite : public SplitSite {
  protected:
   void Open() {

@@ -27,6 +27,7 @@ class Nemesis {
   Nemesis(const Scenario& scenario, testing::SimLoop* loop, SimCluster* cluster, Fabric* fabric,
           std::vector<HostId> client_hosts, Trace* trace);
 
+  void AddClient(HostId host) { client_hosts_.push_back(host); }  // Cuts may then hit it.
   void Begin();
   // Stops injecting faults and heals everything: all nodes run, all links work.
   void HealAll();

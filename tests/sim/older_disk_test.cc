@@ -291,16 +291,6 @@ TEST(OlderDisk, AHeartbeatProvesItWithoutMarks) {
   });
 }
 
-TEST(OlderDisk, AmongAllOtherFaults) {
-  uint64_t restores = 0;
-  ForEachSeed(FullSeedCount(12), [&](uint64_t seed) {
-    Scenario scenario = Draw(seed);
-    scenario.weights[static_cast<size_t>(Fault::kOlderDisk)] = 10;
-    restores += ExpectGoodRun(scenario).nodes.disks_restored;
-  });
-  EXPECT_GT(restores, 0u);
-}
-
 TEST(FollowerLag, ALeaderTellsOfAFollowerThatAnswersButStaysBehind) {
   Simulation simulation(ShortLogs(1));
   SimCluster& cluster = simulation.cluster();

@@ -92,6 +92,16 @@ api::Request Increment(const std::string& key, int64_t delta) {
   return request;
 }
 
+api::Request AsSdkCall(api::Request write, uint64_t call) {
+  api::Session& session = *write.mutable_write()->mutable_session();
+  session.set_client(absl::StrCat(absl::Hex(call, absl::kZeroPad16)));
+  session.set_sequence(1);
+  session.set_not_after(70'000'000);
+  write.mutable_caller()->set_key("app");
+  write.mutable_caller()->set_all_rights(true);
+  return write;
+}
+
 api::Request Delete(const std::string& key) {
   api::Request request;
   api::Delete* del = WriteTo(request, kTable)->mutable_delete_();

@@ -21,6 +21,8 @@ api::Request PutExpiring(const std::string& key, int64_t expires_s);
 api::Request CompareAndSet(const std::string& key, const std::optional<std::string>& expect,
                            const std::optional<std::string>& value);
 api::Request Increment(const std::string& key, int64_t delta);
+// The write as a gateway sends each try of an SDK's call.
+api::Request AsSdkCall(api::Request write, uint64_t call);
 api::Request Delete(const std::string& key);
 api::Request Get(const std::string& table, const std::string& key, bool eventual);
 // The same, asked as a strong query of the one item that the key can have.

@@ -103,7 +103,8 @@ void SimClient::Act(size_t lane) {
   const uint64_t expiring = scenario_.expiring_percent;
   if (roll < scenario_.cold_key_percent + expiring * 2 / 5) return PutExpiring(lane);
   if (roll < scenario_.cold_key_percent + expiring) return ReadExpiring(lane);
-  return random.Below(3) == 0 ? ActOnCounter(lane) : ActOnRegister(lane);
+  const bool counts = scenario_.registers == 0 || (scenario_.counters > 0 && random.OneIn(3));
+  return counts ? ActOnCounter(lane) : ActOnRegister(lane);
 }
 
 // -------------------------------------------------------------------- registers

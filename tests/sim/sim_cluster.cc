@@ -47,8 +47,7 @@ struct SimCluster::Machine {
   std::optional<storage::SimVolume> volume;
   std::unique_ptr<storage::SimDisk> lost_disk;
   std::unique_ptr<storage::SimStore> lost_store;
-  std::unique_ptr<storage::SimDisk> saved_disk;
-  std::unique_ptr<storage::SimStore> saved_store;
+  DiskImage saved;
   uint64_t restores = 0;
   bool may_be_older = false;  // Its disk was restored or copied.
   std::unique_ptr<Running> running;
@@ -182,6 +181,7 @@ void SimCluster::Stop(size_t number) {
 }
 
 void SimCluster::SetAbsent(size_t number, bool absent) { machines_[number]->absent = absent; }
+bool SimCluster::absent(size_t number) const { return machines_[number]->absent; }
 
 const node::Node* SimCluster::process(size_t number) const {
   return up(number) ? machines_[number]->running->node.get() : nullptr;
@@ -309,25 +309,31 @@ void SimCluster::CopyDisk(size_t from, size_t to) {
   FASTPATH_CHECK(!up(to), "the machine is down while its disk is changed");
   trace_->Event(loop_->Now(), "copy-disk", from, to);
   machines_[to]->disk = disk(from).Copy();
-  machines_[to]->store = std::make_unique<storage::SimStore>(store(from));
+  machines_[to]->store = store(from).Copy();
   machines_[to]->NewVolume();
   machines_[from]->may_be_older = machines_[to]->may_be_older = true;
   SlowDisk(to, 0);
 }
 
-void SimCluster::SaveDisk(size_t node) {
+DiskImage SimCluster::ImageOf(size_t node) {
   trace_->Event(loop_->Now(), "save-disk", node);
-  machines_[node]->saved_disk = disk(node).Copy();
-  machines_[node]->saved_disk->PowerCut(storage::SimDisk::Unsynced::kTorn);
-  machines_[node]->saved_store = std::make_unique<storage::SimStore>(store(node));
+  DiskImage image{disk(node).Copy(), store(node).Copy()};
+  image.log->PowerCut(storage::SimDisk::Unsynced::kTorn);
+  return image;
 }
 
+void SimCluster::SaveDisk(size_t node) { machines_[node]->saved = ImageOf(node); }
+
 void SimCluster::RestoreDisk(size_t node, DiskPart part) {
+  SwapDisk(node, machines_[node]->saved, part);
+}
+
+void SimCluster::SwapDisk(size_t node, DiskImage& image, DiskPart part) {
   FASTPATH_CHECK(!up(node), "the machine is down while its disk is changed");
   trace_->Event(loop_->Now(), "restore-disk", node, static_cast<uint64_t>(part));
   Machine& machine = *machines_[node];
-  if (part != DiskPart::kEngine) std::swap(machine.disk, machine.saved_disk);
-  if (part != DiskPart::kLog) std::swap(machine.store, machine.saved_store);
+  if (part != DiskPart::kEngine) std::swap(machine.disk, image.log);
+  if (part != DiskPart::kLog) std::swap(machine.store, image.engine);
   machine.NewVolume();
   ++machine.restores;
   machine.may_be_older = true;

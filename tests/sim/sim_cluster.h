@@ -42,6 +42,12 @@ struct NodeCounts {
 
 enum class DiskPart { kAll, kLog, kEngine };
 
+// A machine's disk, as a power cut would leave it.
+struct DiskImage {
+  std::unique_ptr<storage::SimDisk> log;
+  std::unique_ptr<storage::SimStore> engine;
+};
+
 class SimCluster {
  public:
   SimCluster(const Scenario& scenario, testing::SimLoop* loop, Fabric* fabric, Trace* trace);
@@ -59,6 +65,7 @@ class SimCluster {
   // While a machine is absent, Start does nothing. A node that learns of its removal ends, and is
   // absent.
   void SetAbsent(size_t node, bool absent);
+  bool absent(size_t node) const;
   const node::Node* process(size_t node) const;  // Null if it is down.
   bool up(size_t node) const;
   bool healthy(size_t node) const;  // As /health reports it. The node must be up.
@@ -83,9 +90,11 @@ class SimCluster {
   void FindDisk(size_t node);
   // The machine `to`, which must be down, gets a copy of the other's disk as of this moment.
   void CopyDisk(size_t from, size_t to);
-  // Keeps a copy of the machine's disk, as a power cut would leave it now.
+  DiskImage ImageOf(size_t node);
+  // Swaps the image, or a part of it, with the disk. Requires that the machine is down.
+  void SwapDisk(size_t node, DiskImage& image, DiskPart part);
+  // The same with an image that the machine keeps.
   void SaveDisk(size_t node);
-  // Swaps that copy, or a part of it, with the disk. Requires that the machine is down.
   void RestoreDisk(size_t node, DiskPart part);
   // False while a machine that was restored does not serve, or has groups to rebuild.
   bool Rebuilt() const;

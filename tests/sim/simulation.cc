@@ -16,9 +16,6 @@ using client::internal::Target;
 
 constexpr Micros kStartLimit = 60 * kSecond;
 constexpr Micros kConvergeLimit = 120 * kSecond;
-constexpr Micros kPollEvery = 200'000;
-// So many events at one instant mean a livelock.
-constexpr uint64_t kEventsAtOnceLimit = 2'000'000;
 constexpr int64_t kAdminProcess = 0;
 constexpr int kDigestAttempts = 5;
 constexpr int kCreateAttempts = 5;
@@ -38,10 +35,11 @@ std::string Summary(const Report& report) {
   return out;
 }
 
-Simulation::Simulation(Scenario scenario)
+Simulation::Simulation(Scenario scenario, Ground* ground, SimCluster* cluster)
     : scenario_(std::move(scenario)),
-      fabric_(&loop_, HashBytes("fabric", scenario_.seed), scenario_.fabric, &trace_),
-      cluster_(std::make_unique<SimCluster>(scenario_, &loop_, &fabric_, &trace_)) {
+      ground_(ground != nullptr ? *ground : own_ground_.emplace(scenario_.seed, scenario_.fabric)),
+      cluster_(cluster != nullptr ? cluster
+                                  : &own_cluster_.emplace(scenario_, &loop_, &fabric_, &trace_)) {
   const std::vector<std::string> endpoints = cluster_->client_endpoints();
   admin_ = std::make_unique<ClientHost>(&loop_, &fabric_, "admin",
                                         HashBytes("admin", scenario_.seed), endpoints, kStartLimit);
@@ -51,8 +49,8 @@ Simulation::Simulation(Scenario scenario)
         std::make_unique<SimClient>(scenario_, i, &loop_, &fabric_, endpoints, &history_, &trace_));
     hosts.push_back(clients_.back()->host());
   }
-  nemesis_ = std::make_unique<Nemesis>(scenario_, &loop_, cluster_.get(), &fabric_,
-                                       std::move(hosts), &trace_);
+  nemesis_ =
+      std::make_unique<Nemesis>(scenario_, &loop_, cluster_, &fabric_, std::move(hosts), &trace_);
 }
 
 Simulation::~Simulation() = default;
@@ -131,15 +129,19 @@ void Simulation::Converge() {
 }
 
 void Simulation::Judge() {
-  for (const std::string& key : history_.Keys()) ReadBack(key);
+  JudgeHistory(history_);
   if (journals_) journals_->Judge();
   const GroupRanges groups = DataGroups();
   CompareReplicas(kMetaGroup);
   for (const GroupRange& group : groups) CompareReplicas(group.group);
   splits_ = groups.size() - std::min<size_t>(groups.size(), scenario_.groups);
   if (scenario_.splits > 0 || splits_ > 0) CheckOwnership();
-  if (nemesis_->counts()[static_cast<size_t>(Fault::kClockJump)] != 0) history_.DistrustClocks();
-  for (std::string& what : history_.Check()) Problem(std::move(what));
+}
+
+void Simulation::JudgeHistory(History& history) {
+  for (const std::string& key : history.Keys()) ReadBack(history, key);
+  if (nemesis_->counts()[static_cast<size_t>(Fault::kClockJump)] != 0) history.DistrustClocks();
+  for (std::string& what : history.Check()) Problem(std::move(what));
 }
 
 Report Simulation::Finish() {
@@ -172,32 +174,6 @@ void Simulation::Problem(std::string what) {
   problems_.push_back(std::move(what));
 }
 
-bool Simulation::WaitFor(const std::function<bool()>& done, Micros at_most) {
-  const Micros end = loop_.Now() + at_most;
-  while (!done()) {
-    if (loop_.Now() >= end) return false;
-    RunFor(kPollEvery);
-  }
-  return true;
-}
-
-void Simulation::RunFor(Micros duration) {
-  bool over = false;
-  testing::SimExecutor alarm(&loop_);
-  alarm.At(loop_.Now() + duration, [&over] { over = true; });
-  RunUntil([&over] { return over; });
-}
-
-void Simulation::RunUntil(const std::function<bool()>& done) {
-  Micros now = loop_.Now();
-  uint64_t at_once = 0;
-  while (!done() && loop_.RunOne()) {
-    at_once = loop_.Now() == now ? at_once + 1 : 0;
-    now = loop_.Now();
-    FASTPATH_CHECK(at_once < kEventsAtOnceLimit, "events go on without time going on");
-  }
-}
-
 Answer Simulation::Ask(api::Request request, Target target, Micros deadline) {
   return Await(
       [&](client::internal::Core& core, client::internal::Core::Done done) {
@@ -212,7 +188,7 @@ Answer Simulation::Await(
   auto answer = std::make_shared<std::optional<Answer>>();
   begin(admin_->core(), [answer](Answer result) { *answer = std::move(result); });
   const Micros end = loop_.Now() + deadline + kSecond;
-  RunUntil([&] { return answer->has_value() || loop_.Now() >= end; });
+  ground_.RunUntil([&] { return answer->has_value() || loop_.Now() >= end; });
   if (answer->has_value()) return **std::move(answer);
   Problem("a call did not end by its deadline");
   return {};
@@ -254,20 +230,20 @@ bool Simulation::AllReplicated() {
   return true;
 }
 
-void Simulation::ReadBack(const std::string& key) {
+void Simulation::ReadBack(History& history, const std::string& key) {
   Operation op;
   op.kind = Kind::kGet;
   op.key = key;
-  const History::Id id = history_.Call(loop_.Now(), kAdminProcess, std::move(op));
+  const History::Id id = history.Call(loop_.Now(), kAdminProcess, std::move(op));
   const Answer answer = Ask(Get(kTable, key, /*eventual=*/false), Target::Key(), 20 * kSecond);
   if (answer.outcome != client::Outcome::kOk) {
-    history_.Return(loop_.Now(), id, Outcome::kFail, {}, 0);
+    history.Return(loop_.Now(), id, Outcome::kFail, {}, 0);
     return Problem(absl::StrCat("healed, but ", key, " cannot be read: ", answer.reply.message()));
   }
   const Seen seen = SeenBy(answer.reply.get());
   Operation result;
   if (seen.found) result.read = seen.value;
-  history_.Return(loop_.Now(), id, Outcome::kOk, result, seen.version);
+  history.Return(loop_.Now(), id, Outcome::kOk, result, seen.version);
 }
 
 // A replica that skipped the digest's index by a snapshot has no digest. Then a new index is tried.

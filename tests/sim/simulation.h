@@ -15,6 +15,7 @@
 
 #include "partition/protocol/map.h"
 #include "tests/sim/fabric.h"
+#include "tests/sim/ground.h"
 #include "tests/sim/history.h"
 #include "tests/sim/nemesis.h"
 #include "tests/sim/scenario.h"
@@ -51,7 +52,9 @@ std::string Summary(const Report& report);
 
 class Simulation {
  public:
-  explicit Simulation(Scenario scenario);
+  explicit Simulation(Scenario scenario) : Simulation(std::move(scenario), nullptr, nullptr) {}
+  // Works on a cluster that exists already. The ground and the cluster outlive it.
+  Simulation(Scenario scenario, Ground* ground, SimCluster* cluster);
   ~Simulation();
 
   // Everything below in order.
@@ -68,6 +71,7 @@ class Simulation {
   void Converge();
   // Reads every key, compares the replicas, checks maps and rows, judges the history.
   void Judge();
+  void JudgeHistory(History& history);  // Reads its keys first.
   Report Finish();
 
   const Scenario& scenario() const { return scenario_; }
@@ -88,15 +92,17 @@ class Simulation {
   // By the map of meta's leader. Notes a problem if there is no whole map.
   GroupRanges DataGroups();
   // Runs until `done` is true. False on timeout.
-  bool WaitFor(const std::function<bool()>& done, Micros at_most);
-  void RunFor(Micros duration);
+  bool WaitFor(const std::function<bool()>& done, Micros at_most) {
+    return ground_.WaitFor(done, at_most);
+  }
+  void RunFor(Micros duration) { ground_.RunFor(duration); }
   void Problem(std::string what);
+  const std::vector<std::string>& problems() const { return problems_; }
 
  private:
-  void RunUntil(const std::function<bool()>& done);
   bool Create(const std::string& name, bool expiring);
   bool AllReplicated();
-  void ReadBack(const std::string& key);
+  void ReadBack(History& history, const std::string& key);
   void CheckOwnership();
   void CompareReplicas(uint32_t group);
   // The nodes of the group's voters. Records a problem if their number is wrong.
@@ -105,11 +111,14 @@ class Simulation {
   bool DigestsAgree(uint32_t group, uint64_t index, std::string& why);
 
   const Scenario scenario_;
-  testing::SimLoop loop_;
-  Trace trace_;
+  std::optional<Ground> own_ground_;
+  Ground& ground_;
+  testing::SimLoop& loop_ = ground_.loop();
+  Trace& trace_ = ground_.trace();
+  Fabric& fabric_ = ground_.fabric();
   History history_;
-  Fabric fabric_;
-  std::unique_ptr<SimCluster> cluster_;
+  std::optional<SimCluster> own_cluster_;
+  SimCluster* const cluster_;
   std::unique_ptr<ClientHost> admin_;
   std::vector<std::unique_ptr<SimClient>> clients_;
   std::unique_ptr<Nemesis> nemesis_;

@@ -93,7 +93,7 @@ def execute(suite: str, log: pathlib.Path, options: argparse.Namespace) -> bool:
     try:
         return process.wait(options.round_seconds + HANGS_AFTER_S) == 0
     except subprocess.TimeoutExpired:
-        process.send_signal(signal.SIGABRT)  # The simulation then prints its seed.
+        process.send_signal(signal.SIGABRT)
         process.wait()
         return False
     finally:
@@ -111,8 +111,8 @@ def run_round(suite: str, log: pathlib.Path, options: argparse.Namespace) -> Rou
         seconds = sum(map(int, re.findall(r"\[ +OK \] .*\((\d+) ms\)", said))) / 1000
     if passed and seconds > 0:
         return Round(suite, commit, True, seconds)
-    seed = re.search(r"FASTPATH_SEED=(\d+)", said)
-    return Round(suite, commit, False, 0, seed[1] if seed else "")
+    seeds = re.findall(r"FASTPATH_SEED=(\d+)", said)  # Each run prints its own.
+    return Round(suite, commit, False, 0, seeds[-1] if seeds else "")
 
 
 def next_suite(ledger: Ledger, options: argparse.Namespace) -> str | None:
@@ -167,7 +167,7 @@ def report(ledger: Ledger, options: argparse.Namespace) -> int:
 
 def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--simulated-hours", type=float, default=1000, help="the goal (1000)")
+    parser.add_argument("--simulated-hours", type=float, default=20, help="the goal, in busy hours (20)")
     parser.add_argument("--fault-hours", type=float, default=3, help="the goal (3)")
     parser.add_argument("--minutes", type=float, default=float("inf"), help="begin no further round after this time")
     parser.add_argument("--round-seconds", type=int, default=60, help="length of a round of the simulation (60)")

@@ -25,6 +25,12 @@ class SimStore {
   using Rows = std::map<std::string, std::string>;
   const Rows& image() const { return image_; }
   uint64_t image_bytes() const;
+  // Another store with the same image, and without faults.
+  std::unique_ptr<SimStore> Copy() const {
+    auto copy = std::make_unique<SimStore>();
+    copy->image_ = image_;
+    return copy;
+  }
   // While there is no space the image stays as it is: flushes wait, installs are
   // refused, and the engine stalls once `full_stall_batches` wait.
   void set_no_space(bool none);

@@ -18,8 +18,6 @@ namespace {
 
 constexpr std::array kRegionNames = {"east", "west", "north", "south", "centre"};
 constexpr Micros kBetweenRegions = 30'000;
-constexpr Micros kWorldPollEvery = 200'000;
-constexpr uint64_t kWorldEventsAtOnceLimit = 2'000'000;  // More of them mean a livelock.
 
 Scenario ScenarioOfRegion(uint64_t seed, const std::vector<Shape>& shapes, size_t own) {
   Scenario scenario = Roomy(HashBytes(kRegionNames[own], seed));
@@ -295,7 +293,10 @@ void SimRegion::Destroy() {
     cluster_.LoseDisk(node);
     cluster_.ForgetSeeds(node);
   }
-  // A client stays with the cluster that it first met.
+  RenewClient();
+}
+
+void SimRegion::RenewClient() {
   world_.fabric().Kill(admin_->host(), Death::kProcess);
   admin_ = NewClient();
 }
@@ -307,8 +308,7 @@ void SimRegion::SaveDisks() {
 void SimRegion::RollBack() {
   Kill();
   for (size_t node = 0; node < cluster_.size(); ++node) cluster_.RestoreDisk(node, DiskPart::kAll);
-  world_.fabric().Kill(admin_->host(), Death::kProcess);
-  admin_ = NewClient();
+  RenewClient();
   Start();
 }
 
@@ -323,13 +323,13 @@ bool SimRegion::Replicated() {
 
 // --------------------------------------------------------------------- the world
 
-World::World(uint64_t seed, const std::vector<Shape>& shapes, FabricOptions fabric)
-    : fabric_(&loop_, HashBytes("fabric", seed), fabric, &trace_) {
+World::World(uint64_t seed, const std::vector<Shape>& shapes, FabricOptions losses)
+    : Ground(seed, losses) {
   FASTPATH_CHECK(shapes.size() <= kRegionNames.size(), "at most five regions");
   for (PlaceId place = 0; place < shapes.size(); ++place) {
     regions_.emplace_back(this, place, ScenarioOfRegion(seed, shapes, place), kRegionNames[place]);
     for (PlaceId other = 0; other < place; ++other) {
-      fabric_.SetDistance(place, other, kBetweenRegions);
+      fabric().SetDistance(place, other, kBetweenRegions);
     }
   }
   for (SimRegion& region : regions_) region.Start();
@@ -343,35 +343,9 @@ World::~World() {
   }
 }
 
-void World::RunFor(Micros duration) {
-  bool over = false;
-  testing::SimExecutor alarm(&loop_);
-  alarm.At(loop_.Now() + duration, [&over] { over = true; });
-  RunUntil([&over] { return over; });
-}
-
-void World::RunUntil(const std::function<bool()>& done) {
-  uint64_t at_once = 0;
-  while (!done()) {
-    const Micros before = loop_.Now();
-    FASTPATH_CHECK(loop_.RunOne(), "something is left to happen");
-    at_once = loop_.Now() == before ? at_once + 1 : 0;
-    FASTPATH_CHECK(at_once < kWorldEventsAtOnceLimit, "events go on without time going on");
-  }
-}
-
-bool World::WaitFor(const std::function<bool()>& done, Micros at_most) {
-  const Micros end = loop_.Now() + at_most;
-  while (!done()) {
-    if (loop_.Now() >= end) return false;
-    RunFor(kWorldPollEvery);
-  }
-  return true;
-}
-
 void World::Cut(const SimRegion& a, const SimRegion& b) {
-  fabric_.BlockPlaces(a.place(), b.place());
-  fabric_.BlockPlaces(b.place(), a.place());
+  fabric().BlockPlaces(a.place(), b.place());
+  fabric().BlockPlaces(b.place(), a.place());
 }
 
 void World::Isolate(const SimRegion& region) {
@@ -381,8 +355,8 @@ void World::Isolate(const SimRegion& region) {
 }
 
 void World::Heal(const SimRegion& a, const SimRegion& b) {
-  fabric_.UnblockPlaces(a.place(), b.place());
-  fabric_.UnblockPlaces(b.place(), a.place());
+  fabric().UnblockPlaces(a.place(), b.place());
+  fabric().UnblockPlaces(b.place(), a.place());
 }
 
 void World::Share(const api::Table& table, size_t members) {
@@ -441,8 +415,9 @@ SimRegion::Items World::AwaitEqual(const std::string& table, std::vector<SimRegi
 }
 
 uint64_t World::Hash() {
-  for (SimRegion& region : regions_) trace_.Event(loop_.Now(), "disks", 0, region.cluster().Hash());
-  return trace_.hash();
+  for (SimRegion& region : regions_)
+    trace().Event(loop().Now(), "disks", 0, region.cluster().Hash());
+  return trace().hash();
 }
 
 }  // namespace fastpath::sim

@@ -26,7 +26,6 @@
 
 namespace fastpath::sim {
 
-inline constexpr Micros kMinute = 60 * kSecond;
 inline constexpr Micros kHour = 60 * kMinute;
 
 struct Shape {
@@ -93,8 +92,9 @@ class SimRegion {
   void Start();  // Starts all machines, and waits until all groups have their replicas.
   // Kills the machines, and empties their disks. Start then makes a new cluster.
   void Destroy();
-  void SaveDisks();  // A snapshot of all machines.
-  void RollBack();   // Kills the machines, swaps their disks with the snapshot, and starts them.
+  void RenewClient();  // A client stays with the cluster and the map that it first met.
+  void SaveDisks();    // A snapshot of all machines.
+  void RollBack();     // Kills the machines, swaps their disks with the snapshot, and starts them.
 
  private:
   bool Replicated();
@@ -108,28 +108,19 @@ class SimRegion {
   std::unique_ptr<ClientHost> admin_;
 };
 
-class World {
+class World : public Ground {
  public:
   // Starts the regions "east", "west", "north", "south" and "centre", 60 ms of round trip apart.
-  World(uint64_t seed, const std::vector<Shape>& shapes, FabricOptions fabric = {});
+  World(uint64_t seed, const std::vector<Shape>& shapes, FabricOptions losses = {});
   ~World();
 
   SimRegion& operator[](size_t number) { return regions_[number]; }
   std::deque<SimRegion>& regions() { return regions_; }
-  testing::SimLoop& loop() { return loop_; }
-  Fabric& fabric() { return fabric_; }
-  Trace& trace() { return trace_; }
-  Micros Wall() const { return testing::SimClock::kEpoch + loop_.Now(); }  // By a correct clock.
-
-  void RunFor(Micros duration);
-  void RunUntil(const std::function<bool()>& done);  // It asks after each event.
-  bool WaitFor(const std::function<bool()>& done,
-               Micros at_most = 3 * kMinute);  // False: too late.
 
   void Cut(const SimRegion& a, const SimRegion& b);  // In both directions.
   void Isolate(const SimRegion& region);
   void Heal(const SimRegion& a, const SimRegion& b);
-  void Heal() { fabric_.UnblockAll(); }
+  void Heal() { fabric().UnblockAll(); }
 
   // Creates the table in the first region, and lets the next ones join until so many have it.
   void Share(const api::Table& table, size_t members = SIZE_MAX);
@@ -143,9 +134,6 @@ class World {
   uint64_t Hash();  // Of all events and disks so far.
 
  private:
-  testing::SimLoop loop_;
-  Trace trace_;
-  Fabric fabric_;
   std::deque<SimRegion> regions_;
 };
 

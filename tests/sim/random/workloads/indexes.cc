@@ -1,32 +1,17 @@
-// Secondary indexes under all faults, partitioned and not. Clients write in every way while items
-// expire, the TTL attribute changes, indexes come and go, and replicas move. Each query and scan is
-// judged by IndexHistory. At the end every index equals the table, and the replicas agree.
-#include <gtest/gtest.h>
-
+// Secondary indexes, partitioned and not. Clients write in every way while items expire, the TTL
+// attribute changes, and indexes come and go. IndexHistory judges each query and scan.
 #include <algorithm>
-#include <map>
-#include <memory>
-#include <set>
-#include <string>
-#include <vector>
 
-#include "absl/strings/str_cat.h"
 #include "client/internal/batch.h"
 #include "client/internal/query.h"
 #include "client/internal/scan.h"
 #include "partition/model/codec.h"
-#include "tests/sim/bank.h"
 #include "tests/sim/index_history.h"
+#include "tests/sim/random/part.h"
 
-namespace fastpath::sim {
+namespace fastpath::sim::mix {
 namespace {
 
-using client::internal::Answer;
-using client::internal::Target;
-
-using IndexTally = std::map<std::string, uint64_t>;  // How often each kind of event happened.
-
-constexpr size_t kIndexSeeds = 5;
 constexpr int64_t kIndexedLifeSeconds = 4;  // The longest life of an item that expires.
 
 enum class IndexLayout { kUnpartitioned, kMigrating, kPartitioned };
@@ -58,28 +43,36 @@ ItemList RestingItems() {
   return items;
 }
 
-// Clients with one operation at a time. Client 0 changes the table; the others write and read.
-class IndexUsers {
+// Each user has one operation at a time. User 0 changes the table; the others write and read.
+class Indexes final : public Workload {
  public:
-  IndexUsers(Simulation& simulation, IndexLayout layout, IndexTally& tally)
-      : simulation_(simulation),
-        layout_(layout),
-        tally_(tally),
-        random_(HashBytes("index users", simulation.scenario().seed)) {
-    history_.End(history_.Begin(0, RestingItems(), Now() - 1), client::Outcome::kOk, Now());
-    for (size_t user = 0; user < kUsers; ++user) {
-      hosts_.push_back(std::make_unique<ClientHost>(
-          &simulation.loop(), &simulation.fabric(), absl::StrCat("user", user), random_.Next(),
-          simulation.cluster().client_endpoints(), simulation.scenario().deadline));
-      Think(user);
+  using Workload::Workload;
+
+  void SetUp() override {
+    if (Map().splits() != api::SPLITS_ON) {
+      layout_ = stage_.plan.Has("split") ? IndexLayout::kMigrating : IndexLayout::kUnpartitioned;
     }
+    lasting_ = LastingIndexes(layout_);
+    Create(kTable);
+    IndexedTable table(home());
+    table.Create(lasting_, "e");
+    Change(kIndexedTable, "projection {}");
+    table.Load(RestingItems());
+    history_.End(history_.Begin(0, RestingItems(), Now() - 1), Outcome::kOk, Now());
+    stage_.tables.insert(kIndexedTable);
+    for (size_t user = 0; user < kUsers; ++user) hosts_.push_back(&NewClient());
   }
 
-  void Finish() { finishing_ = true; }
-  bool idle() const { return finished_ == kUsers; }
+  void Run() override {
+    for (size_t user = 0; user < kUsers; ++user) Think(user);
+    Eventually([this] { return finished_ == kUsers ? "" : "a call does not end"; });
+  }
+
+  void Check() override { IndexedTable(home()).ExpectExact(); }
+  void Survive(const Disaster&) override { Check(); }
 
  private:
-  static constexpr size_t kUsers = 7;
+  static constexpr size_t kUsers = 5;
   static constexpr uint64_t kPartitions = 12;
   static constexpr int64_t kIndexPartitions = 3;
 
@@ -90,18 +83,17 @@ class IndexUsers {
     ItemList items;
   };
 
-  Micros Now() { return simulation_.loop().Now(); }
   int64_t Below(int64_t limit) {
     return static_cast<int64_t>(random_.Below(static_cast<uint64_t>(limit)));
   }
 
   void Think(size_t user) {
-    const Micros pause = 1 + Below(user == 0 ? 2 * kSecond : kSecond / 20);
+    const Micros pause = UpTo(user == 0 ? 2 * kSecond : kSecond / 8) * stage_.pace;
     hosts_[user]->executor().At(hosts_[user]->Now() + pause, [this, user] { Act(user); });
   }
 
   void Act(size_t user) {
-    if (finishing_ || ::testing::Test::HasFailure()) {
+    if (!stage_.busy) {
       ++finished_;
       return;
     }
@@ -112,7 +104,7 @@ class IndexUsers {
     if (kind < 9) return Project(user);
     if (kind < 12) return WriteBatch(user);
     if (kind < 20) return Transact(user);
-    if (kind < 21) return Scan(user);
+    if (kind < 21) return ScanIndex(user);
     Query(user);
   }
 
@@ -209,10 +201,10 @@ class IndexUsers {
     std::set<uint32_t> groups;
     for (const model::Item& item : items) {
       Express(item, random_.OneIn(2), *transact.add_items());
-      groups.insert(GroupOfKey(simulation_.scenario().groups, item.Find("p")->text()));
+      groups.insert(GroupOfKey(home().scenario().groups, item.Find("p")->text()));
     }
     transact.set_return_capacity(random_.OneIn(2));
-    if (random_.OneIn(2)) transact.set_token(absl::StrCat("token", ++values_));
+    if (random_.OneIn(2)) transact.set_token(absl::StrCat(random_.Next()));
     // No index may show a transaction that its last item cancels.
     if (random_.OneIn(8)) *transact.add_items() = TransactCheck("absent", "present");
     Send(user, std::move(request), items,
@@ -264,10 +256,10 @@ class IndexUsers {
   void Written(size_t id, const Answer& answer, const char* kind) {
     EXPECT_NE(answer.reply.code(), api::INVALID) << answer.reply.message();
     history_.End(id, answer.outcome, Now());
-    tally_[kind] += Ok(answer);
-    tally_["write of unknown outcome"] += answer.outcome == client::Outcome::kUnknown;
+    Note(kind, Ok(answer));
+    Note("write of unknown outcome", answer.outcome == client::Outcome::kUnknown);
     const auto& costs = answer.reply.transact_write().capacity();
-    tally_["transaction with index capacity"] += !costs.empty() && !costs[0].indexes().empty();
+    Note("transaction with index capacity", !costs.empty() && !costs[0].indexes().empty());
   }
 
   IndexHistory::Read BeginRead(size_t user, const std::vector<api::Index>& indexes) {
@@ -281,7 +273,7 @@ class IndexUsers {
     const api::Code code = answer.reply.code();
     EXPECT_FALSE(code == api::INTERNAL || (lasting && code == api::INVALID))
         << answer.reply.message();
-    if (simulation_.nemesis().counts()[static_cast<size_t>(Fault::kClockJump)] != 0) {
+    if (home().nemesis().counts()[static_cast<size_t>(sim::Fault::kClockJump)] != 0) {
       history_.DistrustClocks();
     }
     return Ok(answer);
@@ -300,13 +292,13 @@ class IndexUsers {
     if (random_.OneIn(3)) read.query.set_limit(static_cast<uint32_t>(1 + Below(30)));
     client::internal::QueryPage(hosts_[user]->core(), read.query, 0, [=, this](Answer answer) {
       if (EndRead(answer, lasting)) history_.Judge(read, answer.reply.page(), Now());
-      tally_[(read.query.eventual() ? "eventual page of " : "strong page of ") +
-             read.index.name()] += answer.reply.page().count() > 0;
+      Note((read.query.eventual() ? "eventual page of " : "strong page of ") + read.index.name(),
+           answer.reply.page().count() > 0);
       Think(user);
     });
   }
 
-  void Scan(size_t user) {
+  void ScanIndex(size_t user) {
     IndexHistory::Read read = BeginRead(user, lasting_);
     read.query.set_eventual(read.index.async());
     api::ScanRequest scan;
@@ -331,7 +323,7 @@ class IndexUsers {
         return ScanOn(read, std::move(scan), std::move(items));
       }
       history_.JudgeScan(read, items, Now());
-      ++tally_["scan"];
+      Note("scan");
       Think(read.client);
     });
   }
@@ -344,148 +336,24 @@ class IndexUsers {
                            : draw == 1 ? IndexRemoval(index)
                                        : IndexAddition(index);
     hosts_[0]->core().Call(std::move(request), Target::Group(0), 0, [this, kind](Answer answer) {
-      tally_[kind] += Ok(answer) && answer.reply.table().revision() > known_.revision();
+      Note(kind, Ok(answer) && answer.reply.table().revision() > known_.revision());
       if (Ok(answer)) known_ = answer.reply.table();
       Think(0);
     });
   }
 
-  Simulation& simulation_;
-  const IndexLayout layout_;
-  IndexTally& tally_;
-  testing::SimRandom random_;
-  const std::vector<api::Index> lasting_ = LastingIndexes(layout_);
+  IndexLayout layout_ = IndexLayout::kPartitioned;
+  std::vector<api::Index> lasting_;
   const std::vector<api::Index> passing_ = PassingIndexes();
   IndexHistory history_;
   std::vector<Doubt> doubts_;
   api::Table known_;  // After the last change.
   uint64_t values_ = 0;
-  bool finishing_ = false;
   size_t finished_ = 0;
-  std::vector<std::unique_ptr<ClientHost>> hosts_;
+  std::vector<ClientHost*> hosts_;
 };
 
-void ExpectNoRowsOfRemovedIndexes(SimCluster& cluster, const api::Table& table) {
-  std::set<uint32_t> spaces = {table.space(), table.fence_space()};
-  for (const api::Index& index : table.indexes()) spaces.insert(index.space());
-  for (size_t node = 0; node < cluster.size(); ++node) {
-    EXPECT_EQ(cluster.ItemsBeyond(node, spaces), 0u) << "node " << node;
-  }
-}
-
-void CreateWithRestingItems(IndexedTable& table, IndexLayout layout) {
-  table.Create(LastingIndexes(layout), "e");
-  api::Request projections;
-  projections.mutable_update_table()->set_name(kIndexedTable);
-  projections.mutable_update_table()->mutable_projection();
-  table.Change(projections);
-  EXPECT_EQ(table.AwaitActive().indexes(0).partitioned(), layout == IndexLayout::kPartitioned);
-  table.Load(RestingItems());
-}
-
-// Returns whether meta has accepted the node's new state.
-bool SetStateOfNode(Simulation& simulation, uint32_t node, api::NodeSettings::State state) {
-  api::Request request;
-  request.mutable_cluster()->mutable_set_state()->add_nodes(node);
-  request.mutable_cluster()->mutable_set_state()->set_state(state);
-  return Ok(simulation.Ask(request, Target::Group(0), kPatience));
-}
-
-// Returns the state of the migration. A repeat changes nothing.
-api::Splits EnableSplitsByForce(Simulation& simulation) {
-  api::Request request;
-  request.mutable_cluster()->mutable_enable_splits()->set_force(true);
-  return simulation.Ask(request, Target::Group(0), kPatience).reply.cluster().splits().state();
-}
-
-void InflictEachFault(Simulation& simulation) {
-  const uint64_t seed = simulation.scenario().seed;
-  // A few random runs may miss a kind of fault, so the seeds share the kinds among them.
-  for (size_t kind = seed % kIndexSeeds; kind < kFaults; kind += kIndexSeeds) {
-    const auto inflict = [&] { return simulation.nemesis().Inflict(Fault(kind), 2 * kSecond); };
-    simulation.WaitFor(inflict, kPatience);
-    simulation.RunFor(2 * kSecond);
-  }
-  simulation.Converge();
-  // The nemesis fills no disk. In every second run all disks are full at once.
-  SimCluster& cluster = simulation.cluster();
-  const size_t full = seed % 2 == 0 ? cluster.size() : 1;
-  for (size_t node = 0; node < full; ++node) cluster.FillDisk(node);
-  simulation.RunFor(3 * kSecond);
-  for (size_t node = 0; node < full; ++node) cluster.FreeDisk(node);
-}
-
-void RunIndexesUnderFaults(uint64_t seed, IndexLayout layout, IndexTally& tally) {
-  Scenario scenario = Draw(seed);
-  scenario.groups += layout == IndexLayout::kPartitioned ? 1 : 2;  // Splits add more.
-  scenario.faults_for = 12 * kSecond;
-  if (seed % kIndexSeeds == 1) scenario.nodes = 4;
-  for (uint32_t& weight : scenario.weights) weight += 3;
-  scenario.old_index_layout = layout != IndexLayout::kPartitioned;
-  Simulation simulation(scenario);
-  StartCluster(simulation);
-  IndexedTable table(simulation);
-  CreateWithRestingItems(table, layout);
-
-  IndexUsers users(simulation, layout, tally);
-  tally["drained node"] +=
-      scenario.nodes > 3 && SetStateOfNode(simulation, 2, api::NodeSettings::DRAINING);
-  if (layout == IndexLayout::kMigrating) EnableSplitsByForce(simulation);
-  simulation.RunFaults();
-  InflictEachFault(simulation);
-  simulation.RunFor(2 * kSecond);
-  users.Finish();
-  ASSERT_TRUE(simulation.WaitFor([&] { return users.idle(); }, kPatience));
-  simulation.RunFor(kPatience);  // Abandoned writes end, and the last items expire.
-
-  if (layout == IndexLayout::kMigrating) {
-    EXPECT_TRUE(simulation.WaitFor(
-        [&] { return EnableSplitsByForce(simulation) == api::SPLITS_ON; }, 3 * kPatience));
-  }
-  table.ExpectExact();
-  ExpectNoRowsOfRemovedIndexes(simulation.cluster(), table.AwaitActive());
-  const Report report = ExpectConsistent(simulation);
-  if (layout == IndexLayout::kPartitioned) tally["split"] += report.splits;
-  tally["snapshot"] += report.nodes.snapshots_installed;
-  tally["purged item"] += report.nodes.purged_items;
-  tally["filled item"] += report.nodes.index_filled_items;
-  for (size_t i = 0; i < kFaults; ++i) tally[FaultName(static_cast<Fault>(i))] += report.faults[i];
-}
-
-void JudgeIndexesUnderFaults(IndexLayout layout) {
-  IndexTally tally;
-  for (const uint64_t seed : SuiteSeeds(kIndexSeeds)) {
-    SCOPED_TRACE(absl::StrCat("FASTPATH_SEED=", seed));
-    RunIndexesUnderFaults(seed, layout, tally);
-    if (::testing::Test::HasFailure()) return;
-  }
-  if (SeedCount(kIndexSeeds) < kIndexSeeds) return;  // One seed has only some kinds of faults.
-  // Writes, table changes, the nodes' counts, scans, two kinds of page for each index, and faults.
-  const size_t async_pages_and_splits = layout == IndexLayout::kPartitioned ? 2 : 0;
-  EXPECT_EQ(tally.size(), 11 + 3 + 4 + 1 + 2 * 9 + async_pages_and_splits + kFaults)
-      << ::testing::PrintToString(tally);
-  for (const auto& [event, count] : tally) {
-    EXPECT_GT(count, 0u) << "no run had a " << event;
-    ::testing::Test::RecordProperty(event, std::to_string(count));
-  }
-}
-
-TEST(IndexFaults, PartitionedIndexesShowAcknowledgedWritesAndEqualTheirTable) {
-  JudgeIndexesUnderFaults(IndexLayout::kPartitioned);
-}
-
-TEST(IndexFaults, UnpartitionedIndexesAreNeverLateAndEqualTheirTable) {
-  JudgeIndexesUnderFaults(IndexLayout::kUnpartitioned);
-}
-
-TEST(IndexFaults, AMigrationHidesNoAcknowledgedWrite) {
-  IndexTally tally;
-  for (const uint64_t seed : SuiteSeeds(2)) {
-    SCOPED_TRACE(absl::StrCat("FASTPATH_SEED=", seed));
-    RunIndexesUnderFaults(seed, IndexLayout::kMigrating, tally);
-    if (HasFailure()) return;
-  }
-}
+[[maybe_unused]] const bool kIndexes = Register<Indexes>({"indexes", 35, partition::kIndexVersion});
 
 }  // namespace
-}  // namespace fastpath::sim
+}  // namespace fastpath::sim::mix

@@ -1,0 +1,66 @@
+// Faults of the home cluster's processes, disks, clocks and links.
+#include "tests/sim/random/part.h"
+
+namespace fastpath::sim::mix {
+namespace {
+
+class NemesisFault final : public Fault {
+ public:
+  NemesisFault(Stage& stage, const PartKind& kind, sim::Fault fault)
+      : Fault(stage, kind), fault_(fault) {}
+  void Strike() override { Note("", home().nemesis().Inflict(fault_, Duration())); }
+
+ private:
+  const sim::Fault fault_;
+};
+
+// The stage builds it into the network or the nodes' limits.
+class LastingFault final : public Fault {
+ public:
+  using Fault::Fault;
+  void SetUp() override {
+    stage_.disturbed = true;
+    stage_.hurt = stage_.hurt || !kind().gentle;
+    Note("", stage_.round == 0);
+  }
+  void Strike() override {}
+};
+
+// Another program takes all free space, on one machine or on all.
+class FullDisk final : public Fault {
+ public:
+  using Fault::Fault;
+  void Strike() override {
+    const size_t first = AnyMachine(), count = random_.OneIn(3) ? cluster().size() : 1;
+    for (size_t i = 0; i < count; ++i) cluster().FillDisk((first + i) % cluster().size());
+    Note("");
+    RunFor(Duration());
+    for (size_t i = 0; i < count; ++i) cluster().FreeDisk((first + i) % cluster().size());
+  }
+};
+
+// The clocks differ and drift within the supported bounds.
+class Skew final : public Fault {
+ public:
+  using Fault::Fault;
+  void Strike() override {
+    cluster().SetClock(AnyMachine(), UpTo(400'000) - 200'000);
+    cluster().SetDrift(AnyMachine(), UpTo(400) - 200);
+    Note("");
+  }
+};
+
+[[maybe_unused]] const bool kMachineFaults = [] {
+  for (size_t number = 0; number < kFaults; ++number) {
+    const auto fault = static_cast<sim::Fault>(number);
+    Register<NemesisFault>({FaultName(fault)}, fault);
+  }
+  Register<LastingFault>({"lossy"});
+  Register<LastingFault>(
+      {.name = "short-journals", .percent = 20, .excludes = {"journals"}, .gentle = true});
+  Register<FullDisk>({"full-disk", 25});
+  return Register<Skew>({.name = "skew", .gentle = true});
+}();
+
+}  // namespace
+}  // namespace fastpath::sim::mix

@@ -1,0 +1,176 @@
+// An operator splits groups, upgrades nodes, and drains and replaces machines.
+#include <algorithm>
+
+#include "partition/protocol/group_id.h"
+#include "partition/protocol/map.h"
+#include "tests/sim/random/part.h"
+
+namespace fastpath::sim::mix {
+namespace {
+
+// It first migrates the indexes, if the cluster needs that.
+class Split final : public Fault {
+ public:
+  using Fault::Fault;
+
+  void Strike() override {
+    for (uint32_t id = 0; count_ < kSplitsLimit && stage_.busy; ++count_) {
+      const api::Map map = Map();
+      if (map.splits() != api::SPLITS_ON) return Migrate();
+      // Some replicas may not have applied the last split yet.
+      const GroupRanges groups = id != 0 ? HeirsOf(map, id) : DataGroupsOf(map).value();
+      id = groups[random_.Below(groups.size())].group;
+      if (!Order(id)) return;
+      stage_.provoke();
+      Eventually([&] {
+        return HasSplit(Map(), id) ? "" : "a split does not end: " + Manage("").ShortDebugString();
+      });
+      Note("");
+      if (random_.OneIn(2)) id = 0;
+      PauseWhileBusy(id == 0 ? 8 * kSecond : 1);
+    }
+  }
+
+ private:
+  static constexpr int kSplitsLimit = 3;
+
+  void Migrate() {
+    Note("migrations",
+         Ok(stage_.region().AskMeta(RequestOf("cluster { enable_splits { force: true } }"))));
+  }
+  bool Order(uint32_t id) {
+    return Ok(stage_.region().AskMeta(
+        RequestOf(absl::StrCat("cluster { split { force: true groups: ", id, "} }"))));
+  }
+
+  int count_ = 0;
+};
+
+// The stage has started the nodes with a released command version. Later strikes only restart them.
+class Upgrade final : public Fault {
+ public:
+  using Fault::Fault;
+
+  void Strike() override {
+    for (size_t node = 0; node < cluster().size(); ++node) {
+      stage_.programs[node] = partition::kCommandVersion;
+      cluster().Stop(node);
+      stage_.world().WaitFor([&] { return !cluster().up(node); }, 8 * kSecond);
+      cluster().Kill(node, Death::kProcess);
+      cluster().Start(node);
+      RunFor(kSecond + UpTo(2 * kSecond));
+    }
+    Note("");
+  }
+
+  void Mend() override {
+    Eventually([this]() -> std::string {
+      for (size_t node = 0; node < cluster().size(); ++node) {
+        const api::StatusResult status = cluster().StatusOf(node);
+        for (const api::ReplicaStatus& replica : status.replicas()) {
+          if (replica.command_version() != partition::kCommandVersion)
+            return "not upgraded: " + replica.ShortDebugString();
+        }
+      }
+      return "";
+    });
+  }
+};
+
+// The base of the faults that take a machine's replicas away. One of each kind happens in a round.
+class MachineChange : public Fault {
+ public:
+  using Fault::Fault;
+
+  void Strike() final {
+    const size_t machine = AnyMachine();
+    const uint32_t node = cluster().StatusOf(machine).node();
+    if (node == 0 || std::exchange(begun_, true)) return;
+    begun_ = Begin(machine, node);
+    Note("", begun_);
+  }
+
+  // Each machine must end as one serving node.
+  void Mend() final {
+    Eventually([this] {
+      std::set<uint32_t> running;
+      for (size_t machine = 0; machine < cluster().size(); ++machine) {
+        if (cluster().absent(machine) && !cluster().up(machine)) Renew(machine);
+        running.insert(cluster().StatusOf(machine).node());
+      }
+      return running.contains(0) ? "a machine does not join" : Tidy(running);
+    });
+  }
+
+ protected:
+  virtual bool Begin(size_t machine, uint32_t node) = 0;
+
+  Answer SetState(uint32_t node, const char* state) {
+    return stage_.region().AskMeta(
+        RequestOf(absl::StrCat("cluster { set_state { nodes: ", node, " state: ", state, "} }")));
+  }
+  void Renew(size_t machine) {
+    cluster().LoseDisk(machine);
+    cluster().SetAbsent(machine, false);
+    cluster().Start(machine);
+  }
+
+ private:
+  std::string Tidy(std::set<uint32_t> running) {
+    const api::ClusterResult placement = Manage("");
+    bool tidy = true;
+    for (const auto& share : placement.nodes()) {
+      const api::NodeSettings& node = share.settings();
+      const bool runs = running.erase(node.node()) > 0;
+      if (!share.live() && !runs) SetState(node.node(), "REMOVING");
+      if (runs && node.state() == api::NodeSettings::DRAINING) SetState(node.node(), "SERVING");
+      tidy = tidy && runs && node.state() == api::NodeSettings::SERVING;
+    }
+    return tidy && running.empty()
+               ? ""
+               : "the nodes do not match the machines: " + placement.ShortDebugString();
+  }
+
+  bool begun_ = false;
+};
+
+class Drain final : public MachineChange {
+ public:
+  using MachineChange::MachineChange;
+  bool Begin(size_t, uint32_t node) override { return Ok(SetState(node, "DRAINING")); }
+};
+
+// All replicas move off a node, which is removed. A new one then gets its share.
+class Move final : public MachineChange {
+ public:
+  using MachineChange::MachineChange;
+  bool Begin(size_t machine, uint32_t node) override {
+    if (!Ok(SetState(node, "REMOVING"))) return false;
+    while (PauseWhileBusy(kSecond)) {
+      if (cluster().absent(machine) && !cluster().up(machine)) Renew(machine);
+    }
+    return true;
+  }
+};
+
+class LostDisk final : public MachineChange {
+ public:
+  using MachineChange::MachineChange;
+  bool Begin(size_t machine, uint32_t) override {
+    cluster().Kill(machine, Death::kPower);
+    cluster().SetAbsent(machine, true);
+    if (random_.OneIn(2)) Renew(machine);
+    return true;
+  }
+};
+
+[[maybe_unused]] const bool kOperations =
+    Register<Split>({.name = "split", .percent = 60, .gentle = true}) &&
+    Register<Upgrade>({.name = "upgrade", .percent = 25, .gentle = true}) &&
+    Register<Drain>({.name = "drain", .percent = 25, .nodes = 4, .gentle = true}) &&
+    Register<Move>(
+        {.name = "move", .percent = 25, .nodes = 4, .excludes = {"older-disk"}, .gentle = true}) &&
+    Register<LostDisk>({.name = "lost-disk", .percent = 25, .excludes = {"older-disk"}});
+
+}  // namespace
+}  // namespace fastpath::sim::mix

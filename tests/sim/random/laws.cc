@@ -1,0 +1,155 @@
+#include "tests/sim/random/laws.h"
+
+#include "absl/strings/str_join.h"
+#include "client/health/risks.h"
+#include "tests/sim/stored_indexes.h"
+
+namespace fastpath::sim::mix {
+namespace {
+
+constexpr char kBystander[] = "bystander";
+const PartKind kLaws{"laws"};
+
+// Finds every field whose name ends with "space".
+void AddSpaces(const google::protobuf::Message& message, std::set<uint32_t>& spaces) {
+  const google::protobuf::Reflection& fields = *message.GetReflection();
+  std::vector<const google::protobuf::FieldDescriptor*> present;
+  fields.ListFields(message, &present);
+  for (const auto* field : present) {
+    if (field->message_type() == nullptr) {
+      if (field->name().ends_with("space")) spaces.insert(fields.GetUInt32(message, field));
+    } else if (!field->is_repeated()) {
+      AddSpaces(fields.GetMessage(message, field), spaces);
+    } else {
+      for (int i = 0; i < fields.FieldSize(message, field); ++i) {
+        AddSpaces(fields.GetRepeatedMessage(message, field, i), spaces);
+      }
+    }
+  }
+}
+
+}  // namespace
+
+Laws::Laws(Stage& stage) : Workload(stage, kLaws) {}
+
+void Laws::SetUp() {
+  Create(kBystander);
+  if (!stage_.disturbed) Eventually([this] { return Warnings(/*also_passing=*/true); });
+}
+
+void Laws::Run() {
+  Spawn([this] {
+    for (ClientHost& host = NewClient(5 * kSecond); PauseWhileBusy(kSecond / 2);)
+      WriteAndRead(host);
+  });
+  while (!stage_.disturbed && PauseWhileBusy(kSecond)) {
+    const std::string warnings = Warnings(/*also_passing=*/false);
+    Require(stage_.disturbed || warnings.empty(), "a warning without a fault: " + warnings);
+    Note("looks at the status without a fault");
+  }
+}
+
+void Laws::WriteAndRead(ClientHost& host) {
+  const std::string key = absl::StrCat(entries_.size());
+  const Micros called = Wall();
+  const Answer written = Call(host, In(kBystander, Put(key, key)));
+  entries_.push_back({called, Wall(), written.outcome});
+  const Answer read = Call(host, Get(kBystander, key, /*eventual=*/random_.OneIn(2)));
+  Require(!Ok(written) || !Ok(read) || read.reply.get().found(), "a read misses the entry " + key);
+  if (stage_.hurt) return;
+  Require(Ok(written) && Ok(read),
+          "an untouched table is not served: " + Complaint(written) + Complaint(read));
+  Note("writes that had to succeed");
+}
+
+void Laws::Check() {
+  ExpectEntries(Wall(), /*whole=*/true);
+  ExpectCleanCluster();
+}
+
+void Laws::Survive(const Disaster& disaster) {
+  ExpectEntries(disaster.moment, disaster.whole);
+  ExpectCleanCluster();
+}
+
+void Laws::ExpectEntries(Micros moment, bool whole) {
+  ItemsByKey items = ItemsOf(kBystander);
+  for (size_t number = 0; number < entries_.size(); ++number) {
+    const Entry& entry = entries_[number];
+    const std::string key = absl::StrCat(number);
+    const auto item = items.extract(key);
+    const bool must = whole && entry.outcome == Outcome::kOk && entry.answered < moment;
+    // A minority's log may have an entry that a later leader has overwritten.
+    const bool may = entry.called <= moment &&
+                     (entry.outcome != Outcome::kRefused || entry.answered > moment || !whole);
+    Require(item ? may && Content(item.mapped()) == key : !must,
+            "the entry " + key + " is lost or invented");
+  }
+  Require(items.empty(), "an entry that no client has written");
+}
+
+void Laws::AwaitRest() {
+  Eventually([this]() -> std::string {
+    const api::Map map = Map();
+    for (const api::Table& table : map.tables()) {
+      if (table.state() != api::ACTIVE) return "a change does not end: " + table.ShortDebugString();
+    }
+    const api::ClusterResult placement = Manage("");
+    const bool rests =
+        placement.settled() && cluster().Rebuilt() && map.splits() != api::SPLITS_MIGRATING;
+    return rests ? "" : "the cluster does not settle: " + placement.ShortDebugString();
+  });
+}
+
+void Laws::ExpectCleanCluster() {
+  AwaitRest();
+  Eventually([this] { return Warnings(/*also_passing=*/true); });
+  Eventually([this] { return Leftovers(); });
+  home().Judge();
+  for (size_t node = 0; node < cluster().size(); ++node) cluster().NoteFailedReplicas(node);
+}
+
+// As `cluster status --strict` and the health checks have them. That command waits out elections.
+std::string Laws::Warnings(bool also_passing) {
+  client::ClusterView view;
+  if (stage_.programs.back() >= partition::kPlaceVersion) view.placement = Manage("");
+  view.map = Map();
+  for (size_t node = 0; node < cluster().size(); ++node) {
+    if (!cluster().up(node) || !cluster().healthy(node))
+      return absl::StrCat("machine ", node, " is not healthy");
+    const api::StatusResult status = cluster().StatusOf(node);
+    view.nodes[status.node()] = status;
+  }
+  std::vector<std::string> all;
+  if (also_passing || !client::HasPassingRisks(view)) all = client::RisksOf(view);
+  for (const auto& [job, warnings] : stage_.warnings)
+    all.insert(all.end(), warnings.begin(), warnings.end());
+  return absl::StrJoin(all, "; ") + stage_.region().HealthProblem();
+}
+
+std::string Laws::Leftovers() {
+  const api::Map map = Map();
+  std::set<uint32_t> spaces;
+  for (const api::Table& table : map.tables()) {
+    AddSpaces(table, spaces);
+    const std::string fault = table.indexes().empty() ? "" : FaultOfIndexRows(cluster(), table);
+    if (!fault.empty()) return table.name() + ": " + fault;
+  }
+  for (size_t node = 0; node < cluster().size(); ++node) {
+    if (cluster().ItemsBeyond(node, spaces) > 0) return "rows of a deleted table or index stay";
+    if (!cluster().RowsOf(node, storage::KeyKind::kLock).empty())
+      return "a transaction keeps its lock";
+  }
+  return "";
+}
+
+void Laws::DropTables() {
+  const api::Map map = Map();
+  for (const api::Table& table : map.tables()) {
+    if (table.recovery_days() > 0) Change(table.name(), "recovery_days: 0");
+    if (table.name() != kShared) Drop(table.name());
+  }
+  stage_.tables.clear();
+}
+
+}  // namespace fastpath::sim::mix

@@ -1,0 +1,42 @@
+// The workload of every run. It checks the laws of README.md, with a table of its own that only
+// faults of the nodes can touch.
+//
+// Threads: one.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "tests/sim/random/part.h"
+
+namespace fastpath::sim::mix {
+
+class Laws final : public Workload {
+ public:
+  explicit Laws(Stage& stage);
+
+  void SetUp() override;
+  void Run() override;
+  void Check() override;
+  void Survive(const Disaster& disaster) override;
+
+  void AwaitRest();   // Until no table changes, and no replica moves.
+  void DropTables();  // All but the global one, so that the next round makes them again.
+
+ private:
+  struct Entry {
+    Micros called = 0;
+    Micros answered = 0;
+    Outcome outcome = Outcome::kUnknown;
+  };
+
+  void WriteAndRead(ClientHost& host);
+  void ExpectEntries(Micros moment, bool whole);
+  void ExpectCleanCluster();
+  std::string Warnings(bool also_passing);
+  std::string Leftovers();
+
+  std::vector<Entry> entries_;
+};
+
+}  // namespace fastpath::sim::mix

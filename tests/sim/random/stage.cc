@@ -1,0 +1,102 @@
+#include "tests/sim/random/stage.h"
+
+#include <algorithm>
+#include <filesystem>
+
+#include "partition/commands/command_version.h"
+
+namespace fastpath::sim::mix {
+namespace {
+
+constexpr uint32_t kReleasedVersions[] = {5, 12, 19};
+constexpr Micros kSlowPace = 8;  // Such rounds outlast the generations of sessions and answers.
+
+uint32_t Most(const Plan& plan, uint32_t PartKind::*field) {
+  uint32_t most = 0;
+  for (const std::string& part : plan.parts) most = std::max(most, AllKinds().at(part).*field);
+  return most;
+}
+
+}  // namespace
+
+Stage::Stage(Plan chosen) : plan(std::move(chosen)), random_(HashBytes("stage", plan.seed)) {
+  if (random_.OneIn(12)) pace = kSlowPace;
+  std::vector<Shape> shapes = {DrawShape(/*is_home=*/true)};
+  const uint32_t oldest =
+      std::max(*std::ranges::lower_bound(kReleasedVersions, Most(plan, &PartKind::version)),
+               kReleasedVersions[random_.Below(2)]);
+  programs.assign(shapes[0].nodes, plan.Has("upgrade") ? oldest : partition::kCommandVersion);
+  if (plan.Has("global")) {
+    for (uint64_t more = 1 + random_.Below(1 + random_.Below(4)); more > 0; --more) {
+      shapes.push_back(DrawShape(/*is_home=*/false));
+    }
+    const size_t members = 2 + random_.Below(shapes.size() - 1);
+    world_ = trial_ = std::make_shared<Trial>(plan.seed, shapes, members, DrawFabric());
+  } else {
+    world_ = std::make_shared<World>(plan.seed, shapes, DrawFabric());
+  }
+  std::filesystem::create_directory(folder.name());
+  store->fate = [this](const std::string&, const backup::FilePath&) { return FateOfStorage(); };
+  RenewHome();
+}
+
+void Stage::RenewHome() {
+  Scenario scenario = region().scenario();
+  scenario.seed = random_.Next();
+  scenario.clients = 0;
+  region().RenewClient();
+  home_ = std::make_unique<Simulation>(scenario, world_.get(), &region().cluster());
+}
+
+Shape Stage::DrawShape(bool is_home) {
+  const Scenario drawn = Draw(random_.Next());
+  Shape shape{.nodes = random_.OneIn(3) ? 3u : 1u, .groups = drawn.groups};
+  if (is_home) shape.nodes = std::max(drawn.nodes, Most(plan, &PartKind::nodes));
+  if (is_home && random_.OneIn(20) && !plan.Has("global")) shape.groups = 16;
+  shape.edit = [this, drawn, shape, is_home](Scenario& scenario) {
+    const Scenario given = std::exchange(scenario, drawn);
+    scenario.host_prefix = given.host_prefix;
+    scenario.configure = given.configure;
+    scenario.nodes = shape.nodes;
+    scenario.groups = shape.groups;
+    DrawLimits(scenario, is_home);
+  };
+  return shape;
+}
+
+// Small limits make rare paths common. Draw has already chosen those of the log and of Raft.
+void Stage::DrawLimits(Scenario& scenario, bool is_home) {
+  testing::SimRandom dice(scenario.seed);
+  scenario.old_index_layout = dice.OneIn(5) && !plan.Has("global");
+  if (dice.OneIn(3)) scenario.replace_after = 3 * kSecond;
+  if (dice.OneIn(3)) scenario.move_bytes_per_second = 256 << 10;
+  if (plan.Has("short-journals")) scenario.stream_bytes = 4 << 10;
+  scenario.configure = [this, dice, is_home, named = scenario.configure](
+                           size_t node, node::NodeOptions& options) {
+    testing::SimRandom again = dice;
+    if (plan.Has("global")) named(node, options);
+    if (is_home) options.command_version = programs[node];
+    if (again.OneIn(3)) options.limits.snapshots_in = 1 + again.Below(2);
+    if (again.OneIn(3)) options.limits.snapshots_out = 1 + again.Below(2);
+    if (again.OneIn(3)) options.limits.snapshot_window = 1;
+    if (again.OneIn(3)) options.journal_time_every = kSecond;
+  };
+}
+
+FabricOptions Stage::DrawFabric() const {
+  FabricOptions fabric = Draw(plan.seed).fabric;
+  if (!plan.Has("lossy")) {
+    fabric.late_ppm = fabric.break_ppm = fabric.vanish_ppm = fabric.duplicate_ppm =
+        fabric.reorder_ppm = 0;
+  }
+  return fabric;
+}
+
+WatchedStore::Fate Stage::FateOfStorage() {
+  if (storage_delay > 0) world_->RunFor(static_cast<Micros>(random_.Below(storage_delay)));
+  if (storage_fails_one_in == 0 || !random_.OneIn(storage_fails_one_in))
+    return WatchedStore::kWorks;
+  return random_.OneIn(2) ? WatchedStore::kFails : WatchedStore::kLosesAnswer;
+}
+
+}  // namespace fastpath::sim::mix
