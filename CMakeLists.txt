@@ -170,5 +170,5 @@ if(FASTPATH_TESTS)
   endif()
 endif()
 if(FASTPATH_BENCH)
-  add_subdirectory(bench)
+  add_subdirectory(bench EXCLUDE_FROM_ALL) # Its scripts build their programs; the target bench/all builds all.
 endif()
