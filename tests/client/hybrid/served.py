@@ -13,6 +13,11 @@ MAJOR = int(subprocess.run([pair.PG_BIN / "pg_config", "--version"], capture_out
 GOODS = "id int PRIMARY KEY, name text, price int"
 
 
+def since_postgres(major):
+    """Defines a test only for these versions. Its file needs a suite on PostgreSQL 18, which runs it or is listed as skipped."""
+    return lambda test: test if MAJOR >= major else None
+
+
 def mapping(name, key=("id",), more=""):
     keys = ", ".join(f'{column} = "{{{column}}}"' for column in key)
     return f'[[mapping]]\nname = "{name}"\nfrom = "public.{name}"\nkey = {{ {keys} }}\n{more}\n'
@@ -79,9 +84,9 @@ class Case(unittest.TestCase):
                         f"&mapping={name.replace('$t', self.name)}")[0]
 
     def wait(self, name="$t"):
-        """Asks until the mapping is served (200) or stopped (409)."""
+        """Asks until the mapping is served (200) or stopped (409). A request that times out may get an outdated 409."""
         answers = []
-        pair.eventually("the daemon answers", lambda: answers.append(self.ask(name)) or answers[-1] in (200, 409))
+        pair.eventually("the daemon answers", lambda: answers.append(self.ask(name, timeout_ms=20_000)) or answers[-1] in (200, 409))
         return answers[-1]
 
     def metric(self, name):
