@@ -71,7 +71,7 @@ def report(profiles: dict[str, Profile], budget: dict[str, int], functions: int)
         print(f"\n{case}: the instructions of each function, without those that it calls")
         print("\n".join(costliest_functions(profiles[case], functions or FUNCTIONS_OF_FAILURE)))
     if not budget:
-        print("\nNothing was compared: this toolchain has no budget. --record adds one.")
+        print("\nskipped comparison: this toolchain has no budget. --record adds one.")
     elif over:
         print(f"\nMore than {100 * TOLERANCE:.0f} % over budget: {'; '.join(over)}. If that is intended, run with --record.")
     elif any(profile.instructions < budget[case] * (1 - TOLERANCE) for case, profile in profiles.items()):

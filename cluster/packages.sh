@@ -151,7 +151,7 @@ install_packages() {
   install_idle "${missing[@]}"
 }
 
-# install_from_conda NAME FOLDER PACKAGE: installs conda-forge's build in .build/FOLDER, for tests. Without
+# install_from_conda NAME FOLDER PACKAGE...: installs conda-forge's builds in .build/FOLDER, for tests. Without
 # micromamba, or if the installation fails, the suites that need it are skipped.
 install_from_conda() {
   local folder=$root/.build/$2
@@ -159,7 +159,7 @@ install_from_conda() {
   say "installing $1 in $folder"
   rm -rf "$folder" && mkdir -p "$root/.build"
   if CONDA_PKGS_DIRS=$root/.build/conda-packages \
-    micromamba create -y -p "$folder" -c conda-forge "$3" >"$folder.log" 2>&1; then
+    micromamba create -y -p "$folder" -c conda-forge "${@:3}" >"$folder.log" 2>&1; then
     touch "$folder/installed"
   else
     say "could not install $1, so its suites are skipped: see $folder.log"

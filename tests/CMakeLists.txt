@@ -11,6 +11,12 @@ foreach(level 0 1)
 endforeach()
 set(FASTPATH_UNIT_SOURCES 16) # A source of tests is twice as much work for the compiler.
 
+# The tests are many large programs, which mold links several times faster.
+find_program(FASTPATH_MOLD mold)
+if(FASTPATH_MOLD AND NOT FASTPATH_SANITIZE)
+  add_link_options(-fuse-ld=mold)
+endif()
+
 function(fastpath_test_level target level)
   target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O${level}>)
   target_link_libraries(${target} PRIVATE GTest::gtest) # For its definitions.
@@ -51,7 +57,9 @@ function(fastpath_test name)
   list(TRANSFORM ARG_UNPARSED_ARGUMENTS REPLACE ".*/" "" OUTPUT_VARIABLE sources)
   list(JOIN sources "," sources)
   set(script ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/${name})
-  file(WRITE ${script} "#!/bin/sh\nexec \"\${0%/*}/${FASTPATH_TEST_PROGRAM}\" --sources=${sources} \"$@\"\n")
+  # This leaves an unchanged script alone: the walk-through's suite configures the build while others run.
+  file(CONFIGURE OUTPUT ${script} @ONLY CONTENT
+       "#!/bin/sh\nexec \"\${0%/*}/${FASTPATH_TEST_PROGRAM}\" --sources=${sources} \"$@\"\n")
   file(CHMOD ${script} PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE)
   add_test(NAME ${name} COMMAND ${script})
   if(NOT ARG_TIMEOUT)
@@ -67,10 +75,16 @@ function(fastpath_test name)
   set_tests_properties(${name} PROPERTIES TIMEOUT ${ARG_TIMEOUT} LABELS "${ARG_LABELS}")
 endfunction()
 
-# fastpath_cluster_suite(suites...): these start whole clusters, which load the machine. They run one
-# after another, beside suites of one process. They begin first, because they take longest.
+# fastpath_heavy_suite(suites...): these start many nodes, or flood them. They run one after another,
+# from the beginning of the run.
+function(fastpath_heavy_suite)
+  set_tests_properties(${ARGN} PROPERTIES RESOURCE_LOCK heavy COST 3000)
+endfunction()
+
+# fastpath_cluster_suite(suites...): these wait long for real processes. They begin early, so that
+# the run ends with short suites that keep the processors busy.
 function(fastpath_cluster_suite)
-  set_tests_properties(${ARGN} PROPERTIES RESOURCE_LOCK clusters COST 1000)
+  set_tests_properties(${ARGN} PROPERTIES COST 1000)
 endfunction()
 
 foreach(room linearizability raft storage partition node client gateway bench sim fault cluster package release fuzz
@@ -78,5 +92,9 @@ foreach(room linearizability raft storage partition node client gateway bench si
   add_subdirectory(${room})
 endforeach()
 
+fastpath_test_program(skips_sample 0)
+target_sources(skips_sample PRIVATE support/skips_sample.cc)
+add_test(NAME support_skips COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/support/skips_test.py
+                                    $<TARGET_FILE:skips_sample>)
 add_test(NAME support_node COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/support/node_test.py)
 add_test(NAME support_regions COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/support/regions_test.py)

@@ -7,6 +7,7 @@ import ssl
 import subprocess
 import unittest
 
+import effort
 from callers import BIN, CODE, ID, MESSAGE, Wire, do, error_of, fields_of, post, run, sdk, start, write_private
 from node import ROOT, Node, eventually, folder
 
@@ -26,7 +27,7 @@ class Load:
         self.running = concurrent.futures.ThreadPoolExecutor().submit(self._run)
 
     def _run(self):
-        while not self.stopping:
+        for _ in effort.turns(lambda: self.stopping, 0.02):
             for client in self.clients:
                 client.update_item(**COUNTER, UpdateExpression="ADD n :one", ExpressionAttributeValues={":one": {"N": "1"}})
             print(json.dumps({"id": str(self.rounds), "filler": "x" * 20000}), file=self.importer.stdin, flush=True)

@@ -18,7 +18,7 @@ set_tests_properties(cluster_up_down cluster_walkthrough cluster_with_postgres
                      PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb")
 add_test(NAME cluster_deployment
          COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/deployment/deployment_test.py)
-fastpath_cluster_suite(cluster_deployment)
+fastpath_heavy_suite(cluster_deployment)
 set_tests_properties(cluster_deployment PROPERTIES TIMEOUT 600 LABELS "slow;rocksdb" ENVIRONMENT
   "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>;FASTPATH_SHIFTED_CLOCK=$<TARGET_FILE:release_shifted_clock>")
 foreach(suite launcher older_disks operating)

@@ -19,15 +19,10 @@ clean_up() {
 }
 trap clean_up EXIT
 
-# free_ports: prints the first of 30 free ports in a row, for a three-node cluster.
+# free_ports: prints the first of 60 free ports in a row. They are reserved until the test's script ends.
 free_ports() {
-  local base port free
-  for ((base = 14000 + RANDOM % 400 * 40; ; base += 40)); do
-    free=yes
-    for ((port = base; port < base + 30; port++)); do
-      if port_in_use "$port"; then free=no; fi
-    done
-    [[ $free == yes ]] && break
-  done
-  printf '%s\n' "$base"
+  head -n 1 < <(cd "$root/tests/support" && exec python3 -Bc '
+import math, node, sys
+print(node.free_ports(60), flush=True)
+node.eventually("the test ends", lambda: node.has_ended(sys.argv[1]), timeout_s=math.inf, interval_s=0.2)' $$)
 }

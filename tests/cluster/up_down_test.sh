@@ -80,6 +80,8 @@ if [[ $(id -u) == 0 ]] && as_nobody test -r "$data/cluster.conf" -a -r "$root/cl
   note "$!"
   expect_refused 'node 1 belongs to root' as_nobody "$root/cluster/down" --data "$data"
   kill "$!"
+else
+  say 'skipped another_user: it needs root, and a checkout that other users can read'
 fi
 chmod a-x "$work"
 rm -r "$data"

@@ -61,7 +61,7 @@ endforeach()
 
 fastpath_test_program(operations_tests 0 fastpath_fault)
 fastpath_test(fault_operations operations_test.cc TIMEOUT 600 LABELS slow rocksdb)
-fastpath_cluster_suite(fault_operations)
+fastpath_heavy_suite(fault_many_groups fault_growth fault_overload fault_operations)
 add_dependencies(operations_tests fastpathd fastpath)
 
 # A program of its own, because it leaves the machine's network for good.

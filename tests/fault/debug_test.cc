@@ -89,8 +89,9 @@ class Debug : public testing::Test {
     return digests;
   }
   void StartAndFill(int nodes) {
-    cluster_ =
-        std::make_unique<Cluster>(ClusterOptions{.name = "debug", .nodes = nodes, .groups = 2});
+    // Small files, since each look reads them twice.
+    cluster_ = std::make_unique<Cluster>(ClusterOptions{
+        .name = "debug", .nodes = nodes, .groups = 2, .config = "log.segment_bytes = 4194304\n"});
     cluster_->StartAll();
     cluster_->WaitUntilServing();
     if (HasFatalFailure()) return;

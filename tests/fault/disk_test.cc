@@ -112,7 +112,9 @@ TEST_F(PowerCut, OfOneNodeThenOfAllLosesNothingAcknowledged) {
   Mount("power-cut", 256u << 20);
   if (IsSkipped()) return;
   Cluster cluster({.name = "power-cut-logs", .groups = 4, .folders = Folders(), .config = kSmall});
-  Workload workload({.endpoints = cluster.endpoints(), .deadline = milliseconds(3000)});
+  // With short pauses a cut meets writes that are not synced yet.
+  Workload workload(
+      {.endpoints = cluster.endpoints(), .pause = milliseconds(1), .deadline = milliseconds(3000)});
   START_OR_RETURN(cluster, workload);
   std::this_thread::sleep_for(seconds(2));
 

@@ -1,11 +1,10 @@
-// A cluster of one group on three real nodes grows to 32 groups on six nodes. Nobody orders a
+// A cluster of one group on three real nodes grows to 16 or 32 groups on six nodes. Nobody orders a
 // split. Meanwhile clients read, write, count, transact, query an index and follow a stream.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
 #include <chrono>
-#include <cstdlib>
 #include <iostream>
 #include <random>
 #include <set>
@@ -19,6 +18,7 @@
 #include "tests/fault/cluster.h"
 #include "tests/fault/ledger.h"
 #include "tests/fault/workload.h"
+#include "tests/support/effort.h"
 
 namespace fastpath::fault {
 namespace {
@@ -39,7 +39,7 @@ class Growth : public ::testing::Test {
     ledger_.Start();
     ASSERT_NO_FATAL_FAILURE(GrowTo(8, with_kills));
     ASSERT_NO_FATAL_FAILURE(AddThreeNodes());
-    ASSERT_NO_FATAL_FAILURE(GrowTo(32, with_kills));
+    ASSERT_NO_FATAL_FAILURE(GrowTo(effort::Amount(16, 32), with_kills));
     Succeeds({"cluster", "balance"});
     ASSERT_TRUE(workload_.WaitForEachClient(20, kPatience));
     workload_.Stop();
@@ -146,9 +146,7 @@ class Growth : public ::testing::Test {
 };
 
 TEST_F(Growth, NoCallFailsWithoutKills) {
-  if (std::getenv("FASTPATH_ALL_GROWTH") == nullptr) {
-    GTEST_SKIP() << "FASTPATH_ALL_GROWTH is not set";
-  }
+  if (!effort::IsLong()) GTEST_SKIP() << effort::kOnlyLong;
   Grow(/*with_kills=*/false);
   EXPECT_EQ(workload_.unknown() + workload_.refused(), 0u);
 }

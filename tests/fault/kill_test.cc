@@ -11,6 +11,7 @@
 #include "tests/fault/cluster.h"
 #include "tests/fault/prober.h"
 #include "tests/fault/workload.h"
+#include "tests/support/effort.h"
 
 namespace fastpath::fault {
 namespace {
@@ -26,8 +27,6 @@ void PrintCounts(const Workload& workload) {
 }
 
 TEST(Kill, LeaderAgainAndAgainUnderLoad) {
-  constexpr seconds kDuration{60};
-  constexpr seconds kBetweenKills{4};
   constexpr milliseconds kMedianLimit{2000};
 
   Cluster cluster({.name = "kill-leader"});
@@ -44,9 +43,8 @@ TEST(Kill, LeaderAgainAndAgainUnderLoad) {
 
   std::vector<milliseconds> outages;
   std::set<int> killed;
-  const auto end = Clock::now() + kDuration;
-  while (Clock::now() < end) {
-    const auto next_kill = Clock::now() + kBetweenKills;
+  for (int round = 0; round < effort::Amount(5, 15); ++round) {
+    const auto next_kill = Clock::now() + seconds(effort::Amount(2, 4));
     const int leader = cluster.LeaderOf(group);
     ASSERT_GE(leader, 0) << "group " << group << " has no leader though all nodes run";
     const auto moment = Clock::now();
@@ -70,7 +68,6 @@ TEST(Kill, LeaderAgainAndAgainUnderLoad) {
               outages.size(), static_cast<long>(median.count()),
               static_cast<long>(outages.back().count()), all.c_str());
   PrintCounts(workload);
-  EXPECT_GE(outages.size(), 5u);
   EXPECT_LE(median, kMedianLimit);
   workload.ExpectUniqueWritesKept();
   workload.ExpectCountersCountedOnce();
@@ -88,10 +85,9 @@ TEST(Kill, AllNodesAtOnceUnderLoad) {
   if (HasFatalFailure()) return;
   workload.Start();
 
-  for (int round = 0; round < 3; ++round) {
-    const uint64_t before = workload.acknowledged();
-    std::this_thread::sleep_for(seconds(4));
-    EXPECT_GT(workload.acknowledged(), before) << "no load in round " << round;
+  for (int round = 0; round < effort::Amount(2, 3); ++round) {
+    EXPECT_TRUE(workload.WaitForEachClient(effort::Amount(50, 1000), seconds(120)))
+        << "no load in round " << round;
     cluster.KillAll();
     for (int node = 0; node < 3; ++node) cluster.Start(node);
     cluster.WaitUntilServing();

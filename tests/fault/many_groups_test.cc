@@ -10,20 +10,21 @@
 #include "absl/strings/str_cat.h"
 #include "client/client.h"
 #include "tests/fault/cluster.h"
+#include "tests/support/effort.h"
 
 namespace fastpath::fault {
 namespace {
 
 using std::chrono::seconds;
 
-constexpr int kGroups = 500;
+const int kGroups = effort::Amount(200, 500);
 constexpr seconds kManyPatience{60};  // Of an operation: nothing here is about time.
 constexpr char kManyTable[] = "many";
 
 // One key in each data group.
 std::vector<std::string> KeyOfEachGroup(const api::Map& map) {
   std::map<uint32_t, std::string> keys;
-  for (int i = 0; keys.size() < kGroups && i < 1000 * kGroups; ++i) {
+  for (int i = 0; std::ssize(keys) < kGroups && i < 1000 * kGroups; ++i) {
     const std::string key = absl::StrCat("k", i);
     if (const auto* group = client::GroupOf(map, client::Key(kManyTable, key))) {
       keys.emplace(group->group(), key);

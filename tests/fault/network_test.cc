@@ -18,6 +18,7 @@
 #include "tests/fault/cluster.h"
 #include "tests/fault/raw_client.h"
 #include "tests/fault/workload.h"
+#include "tests/support/effort.h"
 
 namespace fastpath::fault {
 namespace {
@@ -214,7 +215,7 @@ TEST_F(Cuts, Case35_ANodesAnswersDoNotReachItsClients) {
 class MoreCuts : public Cuts {
  protected:
   void SetUp() override {
-    if (std::getenv("FASTPATH_ALL_CUTS") == nullptr) GTEST_SKIP() << "FASTPATH_ALL_CUTS is not set";
+    if (!effort::IsLong()) GTEST_SKIP() << effort::kOnlyLong;
     Begin(5);
   }
 };

@@ -20,6 +20,7 @@
 #include "tests/fault/cluster.h"
 #include "tests/fault/raw_client.h"
 #include "tests/fault/workload.h"
+#include "tests/support/effort.h"
 
 namespace fastpath::fault {
 namespace {
@@ -36,8 +37,9 @@ struct Bystander {
     workload.Start();
   }
   Cluster cluster{{.name = "bystander", .groups = 7}};
-  Workload workload{
-      {.endpoints = cluster.endpoints(), .writers = 2, .pause = std::chrono::milliseconds(8)}};
+  Workload workload{{.endpoints = cluster.endpoints(),
+                     .writers = 2,
+                     .pause = std::chrono::milliseconds(effort::Amount(20, 8))}};
 };
 
 class Operations : public ::testing::Test {
@@ -165,7 +167,8 @@ class Operations : public ::testing::Test {
                     .config = "log_level = 'info'\n",
                     .program = installed_}};
   client::Client client_ = *client::Client::Connect({.endpoints = cluster_.endpoints()});
-  Workload workload_{{.endpoints = cluster_.endpoints(), .pause = std::chrono::milliseconds(8)}};
+  Workload workload_{{.endpoints = cluster_.endpoints(),
+                      .pause = std::chrono::milliseconds(effort::Amount(20, 8))}};
   std::vector<std::pair<const char*, Clock::time_point>> steps_;
 };
 

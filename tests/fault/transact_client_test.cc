@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/client.h"
 #include "tests/fault/cluster.h"
+#include "tests/support/effort.h"
 
 namespace fastpath::fault {
 namespace {
@@ -295,6 +296,7 @@ class Mover {
           client_.TransactWrite(move, TransactOptions().RetryConflicts().Deadline(seconds(10)))
               .Wait();
       moves_[note] = result.outcome();
+      std::this_thread::sleep_for(std::chrono::milliseconds(effort::Amount(10, 0)));
     }
   }
   const std::map<std::string, Outcome>& moves() const { return moves_; }
@@ -333,6 +335,7 @@ TEST_F(TransactClientTest, MoneyIsNeitherLostNorMadeWhileLeadersAreKilled) {
       for (const auto& read : seen->items) sum += read.item ? NumberOf(*read.item, "stock") : 0;
       EXPECT_EQ(sum, kAccounts * kEach) << "a torn read";
       ++looks;
+      std::this_thread::sleep_for(std::chrono::milliseconds(effort::Amount(10, 0)));
     }
   });
   for (int kill = 0; kill < 3; ++kill) {

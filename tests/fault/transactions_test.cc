@@ -15,6 +15,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "tests/fault/cluster.h"
+#include "tests/support/effort.h"
 #include "walkthrough_example.h"  // The build copies it from cluster/WALKTHROUGH.md.
 
 namespace fastpath::fault {
@@ -104,6 +105,7 @@ TEST_F(TransactionsTest, SumsHoldWhileNodesAreKilled) {
                                             client::Update().Add("n", amount)))
                 .Wait();
         done += moved.ok() ? 1 : 0;
+        std::this_thread::sleep_for(std::chrono::milliseconds(effort::Amount(20, 0)));
       }
     });
   }

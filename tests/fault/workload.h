@@ -13,6 +13,7 @@
 
 #include "client/client.h"
 #include "tests/linearizability/checker.h"
+#include "tests/support/effort.h"
 
 namespace fastpath::fault {
 
@@ -24,7 +25,7 @@ struct WorkloadOptions {
   int readers = 0;
   int registers = 24;  // Keys that are put, swapped, deleted and read by all.
   int counters = 8;
-  std::chrono::milliseconds pause{1};  // Of a writer between two operations.
+  std::chrono::milliseconds pause{effort::Amount(20, 1)};  // Of a writer between two operations.
   std::chrono::milliseconds deadline{10'000};
   uint64_t seed = 1;
 };

@@ -70,9 +70,15 @@ cp "$root"/tests/package/outside/* "$work/fetching"
 )
 "$cmake" -S "$work/fetching" -B "$work/fetching/build" -G Ninja -DCMAKE_BUILD_TYPE=Debug -DCMAKE_CXX_FLAGS_DEBUG=-O0 \
   "-DFASTPATH_URL=file://$work/upstream" >"$work/configure.log" 2>&1 || fail "$(cat "$work/configure.log")"
-"$cmake" --build "$work/fetching/build" >"$work/build.log" || fail "$(cat "$work/build.log")"
-if find "$work/fetching/build" -name '*.a' | grep -vE '/libfastpath_(client|model)\.a$'; then
-  fail 'more than the client was built'
+libraries=$(ninja -C "$work/fetching/build" -t commands | grep -oE 'libfastpath_\w+\.a' | sort -u | xargs)
+[[ $libraries == 'libfastpath_client.a libfastpath_model.a' ]] || fail "it would build $libraries"
+if [[ -n ${FASTPATH_LONG:-} ]]; then
+  "$cmake" --build "$work/fetching/build" >"$work/build.log" || fail "$(cat "$work/build.log")"
+else # The program is compiled, and linked with the libraries that were built already from the same sources.
+  say 'skipped fetched_libraries: only with --long'
+  ninja -C "$work/fetching/build" CMakeFiles/first.dir/first.cc.o >"$work/build.log" || fail "$(cat "$work/build.log")"
+  (cd "$build" && cp --parents client/libfastpath_client.a partition/libfastpath_model.a "$work/fetching/build/_deps/fastpath-build")
+  (cd "$work/fetching/build" && ninja -t commands -s first | sh)
 fi
 
 step 'they run'

@@ -1,6 +1,7 @@
 // Equal log, equal state: whatever the batches, the engine, stalls, late reads, crashes and
 // snapshots (cases 13, 20, 29 and 33 of tests/DESIGN.md).
 #include "tests/partition/project_fixture.h"
+#include "tests/support/effort.h"
 #include "tests/support/passing_engine.h"
 
 namespace fastpath::partition::testing {
@@ -594,7 +595,8 @@ TEST_P(StateDeterminism, ASnapshotGoesOnLikeItsSender) {
   EXPECT_EQ(sender->Rows(), receiver->Rows());
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, StateDeterminism, ::testing::Range<uint64_t>(1, 9));
+INSTANTIATE_TEST_SUITE_P(Seeds, StateDeterminism,
+                         ::testing::Range<uint64_t>(1, effort::Amount(3, 9)));
 
 TEST(StateDigest, IsOfExactlyItsIndexWhateverCameLater) {
   auto replica = Replica::Bootstrapped(DescriptorOf(1));

@@ -12,6 +12,7 @@
 #include "partition/model/page_parts.h"
 #include "tests/partition/index_courier.h"
 #include "tests/partition/index_fixture.h"
+#include "tests/support/effort.h"
 #include "tests/support/request_key.h"
 
 namespace fastpath::partition::testing {
@@ -458,10 +459,12 @@ void RunIndexModel(uint64_t seeds, bool partitioned) {
   }
 }
 
-TEST(StateIndexModel, OnTheSimulatedEngine) { RunIndexModel<SimHost>(60, /*partitioned=*/false); }
+TEST(StateIndexModel, OnTheSimulatedEngine) {
+  RunIndexModel<SimHost>(effort::Amount(8, 60), /*partitioned=*/false);
+}
 TEST(StateIndexModel, OnRocksDb) { RunIndexModel<RocksHost>(3, /*partitioned=*/false); }
 TEST(StateIndexModel, PartitionedOnTheSimulatedEngine) {
-  RunIndexModel<SimHost>(60, /*partitioned=*/true);
+  RunIndexModel<SimHost>(effort::Amount(8, 60), /*partitioned=*/true);
 }
 TEST(StateIndexModel, PartitionedOnRocksDb) { RunIndexModel<RocksHost>(3, /*partitioned=*/true); }
 

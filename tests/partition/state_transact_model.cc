@@ -6,6 +6,7 @@
 
 #include "partition/txn/coordinator.h"
 #include "tests/partition/transact_fixture.h"
+#include "tests/support/effort.h"
 
 namespace fastpath::partition::testing {
 namespace {
@@ -394,7 +395,8 @@ TEST_P(StateTransactModel, CommittedOnceAndEverywhereOrNowhere) {
   EXPECT_GT(world.conflicts, 50);
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, StateTransactModel, ::testing::Range<uint64_t>(1, 13));
+INSTANTIATE_TEST_SUITE_P(Seeds, StateTransactModel,
+                         ::testing::Range<uint64_t>(1, effort::Amount(4, 13)));
 
 }  // namespace
 }  // namespace fastpath::partition::testing

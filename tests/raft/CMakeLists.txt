@@ -3,7 +3,7 @@ target_link_libraries(raft_sim PUBLIC fastpath_raft)
 fastpath_units(raft_sim)
 
 fastpath_test_program(raft_tests 1 raft_sim Threads::Threads)
-# 20,000 seeds; two threads of its own.
+# Two threads of its own.
 fastpath_test(raft_random random_test.cc TIMEOUT 900)
 fastpath_test(raft_scripts script_test.cc)
 target_compile_definitions(raft_tests PRIVATE FASTPATH_TEST_DIR="${CMAKE_CURRENT_SOURCE_DIR}")

@@ -16,6 +16,7 @@
 #include "gtest/gtest.h"
 #include "raft/quorum.h"
 #include "tests/raft/sim_cluster.h"
+#include "tests/support/effort.h"
 
 namespace fastpath::raft {
 namespace {
@@ -408,7 +409,7 @@ class Campaign {
 
 TEST(Random, EverythingAtOnce) {
   const uint64_t one = EnvOr("FASTPATH_SEED", 0);
-  const uint64_t seeds = one != 0 ? 1 : EnvOr("FASTPATH_SEEDS", 20'000);
+  const uint64_t seeds = one != 0 ? 1 : EnvOr("FASTPATH_SEEDS", effort::Amount(2'000, 20'000));
   Campaign campaign(one != 0 ? one : 1, seeds, EnvOr("FASTPATH_STEPS", 2000));
   campaign.Run(one != 0 ? 1 : 2);
   for (const std::string& failure : campaign.failures) {

@@ -19,7 +19,7 @@ target_link_libraries(release_shifted_clock PRIVATE ${CMAKE_DL_LIBS})
 function(release_suite name)
   add_test(NAME release_${name} COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py
                                         $<TARGET_FILE_DIR:fastpathd> ${ARGN})
-  set_tests_properties(release_${name} PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb"
+  set_tests_properties(release_${name} PROPERTIES TIMEOUT 300 COST 500 LABELS "slow;rocksdb"
                        ENVIRONMENT "PROTOC=$<TARGET_FILE:protobuf::protoc>")
 endfunction()
 

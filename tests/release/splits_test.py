@@ -20,6 +20,7 @@ import sys
 import time
 
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+import effort  # noqa: E402
 from daemon import Daemon, start_postgres  # noqa: E402
 from node import CommandLine, Node, eventually, folder  # noqa: E402
 from recorded import HERE, json_lines  # noqa: E402
@@ -299,7 +300,7 @@ def main():
     check_application(programs, programs, released=False)
     print("a recompiled application")
     if not os.environ.get("FASTPATH_RELEASED"):
-        print("not run, because FASTPATH_RELEASED is not set: the released programs")
+        print("skipped released_programs:", "FASTPATH_RELEASED is not set" if effort.LONG else effort.ONLY_LONG)
         return
     released = pathlib.Path(os.environ["FASTPATH_RELEASED"])
     for check in (check_command_line, check_consumer, check_paused_reader, check_pair):

@@ -20,7 +20,7 @@ using client::internal::Answer;
 using client::internal::Target;
 
 constexpr char kRows[] = "rows";
-constexpr uint64_t kPageSeeds = 4;
+const uint64_t kPageSeeds = SeedCount(4);
 
 Scenario ThreeGroups(uint64_t seed) {
   Scenario scenario = Calm(seed);

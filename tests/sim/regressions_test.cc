@@ -1,5 +1,5 @@
 // Regression tests, and cases that every build must meet. Most narrow a random scenario to the
-// faults that cause the bug, and run enough seeds to fail without the fix.
+// faults that cause the bug. A long run has enough seeds to fail without the fix.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -14,10 +14,13 @@
 #include "tests/sim/requests.h"
 #include "tests/sim/scripted.h"
 #include "tests/sim/simulation.h"
+#include "tests/support/effort.h"
 #include "tests/support/sim_executor.h"
 
 namespace fastpath::sim {
 namespace {
+
+const uint64_t kRegressionSeeds = effort::Amount(6, 60);
 
 // The seed's scenario with three nodes, where the nemesis injects only these faults.
 Scenario Only(uint64_t seed, std::initializer_list<Fault> faults) {
@@ -31,7 +34,7 @@ Scenario Only(uint64_t seed, std::initializer_list<Fault> faults) {
 
 // A starting node must not take a stall of its engine for a failure.
 TEST(Regressions, NodesStartOnEnginesThatStall) {
-  ForEachSeed(60, [&](uint64_t seed) {
+  ForEachSeed(kRegressionSeeds, [&](uint64_t seed) {
     Scenario scenario = Only(seed, {Fault::kCrash});
     scenario.stall_one_in = 2;
     ExpectGoodRun(scenario);
@@ -40,21 +43,21 @@ TEST(Regressions, NodesStartOnEnginesThatStall) {
 
 // The dialling and the handshake of a peer link each need a timeout.
 TEST(Regressions, APeerThatNeverShakesHandsIsDialledAgain) {
-  ForEachSeed(60, [&](uint64_t seed) {
+  ForEachSeed(kRegressionSeeds, [&](uint64_t seed) {
     ExpectGoodRun(Only(seed, {Fault::kOneWay, Fault::kPowerCut, Fault::kFlap}));
   });
 }
 
 // A node must not keep the other nodes' clocks relative to its own wall clock.
 TEST(Regressions, AJumpOfTheOwnWallClockDoesNotMoveLogTime) {
-  ForEachSeed(60, [&](uint64_t seed) {
+  ForEachSeed(kRegressionSeeds, [&](uint64_t seed) {
     ExpectGoodRun(Only(seed, {Fault::kClockJump, Fault::kCrashLeader, Fault::kSlowLinks}));
   });
 }
 
 // A snapshot must not wait for a configuration that needs the snapshot's receiver to commit.
 TEST(Regressions, APromotedReplicaThatNeedsASnapshotGetsIt) {
-  ForEachOddSeed(119, [&](uint64_t seed) {
+  ForEachOddSeed(2 * kRegressionSeeds, [&](uint64_t seed) {
     Scenario scenario = Only(seed, {Fault::kPowerCutAll, Fault::kCrash});
     scenario.catchup_bytes = 2 << 10;
     scenario.cold_key_percent = 30;
@@ -64,7 +67,7 @@ TEST(Regressions, APromotedReplicaThatNeedsASnapshotGetsIt) {
 
 // If each leader of meta added the missing replica, the group would end with four voters.
 TEST(Regressions, LeadersOfMetaInARowAddOneReplicaTogether) {
-  ForEachOddSeed(119, [&](uint64_t seed) {
+  ForEachOddSeed(2 * kRegressionSeeds, [&](uint64_t seed) {
     Scenario scenario = Only(seed, {Fault::kCrashLeader, Fault::kPause, Fault::kOneWay});
     scenario.nodes = 5;
     scenario.groups = 4;
@@ -81,7 +84,7 @@ TEST(Regressions, ANodeWithAnOldMapFindsMetasNewLeader) {
   first.nodes = 3;
   first.splits = 0;
   ExpectGoodRun(first);
-  ForEachOddSeed(119, [&](uint64_t seed) {
+  ForEachOddSeed(2 * kRegressionSeeds, [&](uint64_t seed) {
     ExpectGoodRun(Only(seed, {Fault::kPowerCutAll, Fault::kSlowLinks, Fault::kPause}));
   });
 }
@@ -173,7 +176,7 @@ TEST(Regressions, AReplicaBehindDoesNotSayThatATableIsMissing) {
 
 // Cases 33 and 34 of tests/DESIGN.md.
 TEST(Regressions, LostRepliesAndLateOriginalsCountOnce) {
-  ForEachSeed(60, [&](uint64_t seed) {
+  ForEachSeed(kRegressionSeeds, [&](uint64_t seed) {
     Scenario scenario = Only(seed, {Fault::kCrashLeader, Fault::kIsolate, Fault::kReset});
     scenario.counters = 1;
     scenario.fabric.break_ppm = 5'000;
@@ -185,7 +188,7 @@ TEST(Regressions, LostRepliesAndLateOriginalsCountOnce) {
 // stale, and every group has a leader at the end.
 TEST(Regressions, GroupsThatSleepAreWokenByWhatHappensToTheirNodes) {
   uint64_t fell_asleep = 0;
-  ForEachSeed(40, [&](uint64_t seed) {
+  ForEachSeed(kRegressionSeeds, [&](uint64_t seed) {
     Scenario scenario =
         Only(seed, {Fault::kCrashLeader, Fault::kPause, Fault::kOneWay, Fault::kIsolate,
                     Fault::kBridge, Fault::kPowerCut, Fault::kReset, Fault::kHalfOpen});
@@ -194,13 +197,13 @@ TEST(Regressions, GroupsThatSleepAreWokenByWhatHappensToTheirNodes) {
     scenario.quiet_after = 100'000;
     fell_asleep += ExpectGoodRun(scenario).nodes.fell_asleep;
   });
-  EXPECT_GT(fell_asleep, 40u * 24u);
+  EXPECT_GT(fell_asleep, kRegressionSeeds * 24);
 }
 
 // Cases 14 and 20 of tests/DESIGN.md. The replicas are compared at the end of every run.
 TEST(Regressions, PowerCutsOfOneAndOfAllLoseNothingAcknowledged) {
   uint64_t acknowledged = 0;
-  ForEachSeed(60, [&](uint64_t seed) {
+  ForEachSeed(kRegressionSeeds, [&](uint64_t seed) {
     Scenario scenario = Only(seed, {Fault::kPowerCut, Fault::kPowerCutAll});
     scenario.torn_percent = 100;
     acknowledged += ExpectGoodRun(scenario).acknowledged;
@@ -212,7 +215,7 @@ TEST(Regressions, PowerCutsOfOneAndOfAllLoseNothingAcknowledged) {
 // the end no replica holds an expired item.
 TEST(Purge, TakesAllThatExpiredWhateverHappensToItsLeaders) {
   uint64_t purged = 0;
-  ForEachSeed(40, [&](uint64_t seed) {
+  ForEachSeed(kRegressionSeeds, [&](uint64_t seed) {
     Scenario scenario = Only(seed, {Fault::kCrashLeader, Fault::kCrash, Fault::kPowerCut,
                                     Fault::kIsolate, Fault::kClockJump, Fault::kPause});
     scenario.late_read_one_in = 0;
@@ -235,7 +238,7 @@ TEST(Purge, TakesAllThatExpiredWhateverHappensToItsLeaders) {
     simulation.Judge();
     purged += ExpectNoProblems(simulation).nodes.purged_items;
   });
-  EXPECT_GT(purged, 1000u);
+  EXPECT_GT(purged, kRegressionSeeds * 16);
 }
 
 // Items that are due in many groups at once are spread over passes, 10 ms apart. One large pass

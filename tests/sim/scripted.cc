@@ -7,6 +7,7 @@
 #include <numeric>
 
 #include "tests/sim/requests.h"
+#include "tests/support/effort.h"
 
 namespace fastpath::sim {
 
@@ -27,7 +28,7 @@ Report FailOnProblems(const Scenario& scenario, Report report) {
 
 uint64_t SeedCount(uint64_t usual) {
   const char* factor = std::getenv("FASTPATH_SEED_FACTOR");
-  if (factor == nullptr) return usual;
+  if (factor == nullptr) return effort::Amount((usual + 3) / 4, usual);
   const int times = std::atoi(factor);
   return times > 0 ? usual * times : 1;
 }

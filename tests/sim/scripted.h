@@ -14,8 +14,8 @@
 
 namespace fastpath::sim {
 
-// Returns `usual` times FASTPATH_SEED_FACTOR, which `tests/run --long` sets. With the factor 0 of
-// `tests/run --quick` it returns 1.
+// Returns `usual` in a long run, and otherwise a quarter of it. FASTPATH_SEED_FACTOR gives another
+// factor; with 0 it returns 1.
 uint64_t SeedCount(uint64_t usual);
 // Returns at least `usual`, for a test that checks that one of its seeds met a rare state.
 uint64_t FullSeedCount(uint64_t usual);

@@ -117,7 +117,7 @@ TEST(StorageFaults, Case15_AFailedSyncStopsTheNodeAndTheClusterGoesOn) {
 // that the earlier flips did no harm.
 TEST(StorageFaults, Case16_AFlippedBitInTheLogRefusesTheStoreWhichIsReplacedAsANewReplica) {
   uint64_t refused = 0;
-  ForEachSeed(kSeeds, [&](uint64_t seed) {
+  ForEachSeed(FullSeedCount(2), [&](uint64_t seed) {
     const Scenario scenario = Calm(seed);
     Simulation simulation(scenario);
     StartBusy(simulation);
@@ -151,7 +151,7 @@ TEST(StorageFaults, Case16_AFlippedBitInTheLogRefusesTheStoreWhichIsReplacedAsAN
     }
     ExpectAllIsWell(simulation);
   });
-  EXPECT_GT(refused, kSeeds / 2);
+  EXPECT_GT(refused, FullSeedCount(2) / 2);
 }
 
 TEST(StorageFaults, Case17_ANodeThatLostItsDiskRejoinsUnderANewIdentity) {
@@ -225,7 +225,7 @@ bool IsLearner(Simulation& simulation, uint32_t node) {
 
 // Groups then have two lost members, and must remove both.
 TEST(StorageFaults, Case17_ADiskLostAgainBeforeItsReplicasAreCopied) {
-  ForEachSeed(2, [&](uint64_t seed) {
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Simulation simulation(Calm(seed));
     StartBusy(simulation);
     const size_t victim = seed % 3;
@@ -260,7 +260,7 @@ TEST(StorageFaults, Case17_ADiskLostAgainBeforeItsReplicasAreCopied) {
 // A snapshot with damaged chunks is not installed. The lagging follower gets an intact one later.
 TEST(StorageFaults, Case17_ACorruptSnapshotIsRefused) {
   uint64_t damaged = 0;
-  ForEachSeed(kSeeds, [&](uint64_t seed) {
+  ForEachSeed(FullSeedCount(2), [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.catchup_bytes = 2 << 10;
     scenario.raft_memory_bytes = 2 << 10;
@@ -288,7 +288,7 @@ TEST(StorageFaults, Case17_ACorruptSnapshotIsRefused) {
     simulation.fabric().Meddle(nullptr);
     ExpectAllIsWell(simulation);
   });
-  EXPECT_GT(damaged, kSeeds);
+  EXPECT_GT(damaged, FullSeedCount(2));
 }
 
 TEST(StorageFaults, Case18_FullDisksRefuseWritesWhileReadsAndElectionsGoOn) {
@@ -419,7 +419,7 @@ TEST(StorageFaults, Case17_AReadThatWaitsAtAReplicaWhichStopsIsAnsweredSoon) {
 
 // Followers of a quiet group keep no timers and watch the leader's node, which lives on.
 TEST(StorageFaults, Case17_AQuietLeaderThatReadsDamageIsSucceededSoon) {
-  ForEachSeed(2, [&](uint64_t seed) {
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.groups = 1;
     scenario.quiet_after = kSecond / 2;
@@ -445,7 +445,7 @@ TEST(StorageFaults, Case17_AQuietLeaderThatReadsDamageIsSucceededSoon) {
 // Overwrites fill the log but never a memtable. The node must force a flush, or the log could never
 // be truncated.
 TEST(StorageFaults, Case13_AnEngineIsFlushedForALogThatCannotBeCut) {
-  ForEachSeed(2, [&](uint64_t seed) {
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.flush_after_batches = 0;
     scenario.flush_log_bytes = 64 << 10;
@@ -464,7 +464,7 @@ TEST(StorageFaults, Case13_AnEngineIsFlushedForALogThatCannotBeCut) {
 
 // The same on disks that have no room for so long a log.
 TEST(StorageFaults, Case18_AnEngineIsFlushedForALogThatFindsNoSpace) {
-  ForEachSeed(2, [&](uint64_t seed) {
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.flush_after_batches = 0;
     scenario.flush_log_bytes = 1 << 30;
@@ -486,7 +486,7 @@ TEST(StorageFaults, Case18_AnEngineIsFlushedForALogThatFindsNoSpace) {
 // The same on a disk that log and engine share. If the log takes all space, the engine cannot
 // flush, and the log can never be truncated.
 TEST(StorageFaults, Case18_ALogLeavesItsEngineTheSpaceToWriteOut) {
-  ForEachSeed(2, [&](uint64_t seed) {
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.flush_after_batches = 0;
     scenario.flush_log_bytes = 1 << 30;
@@ -599,7 +599,7 @@ bool RefusedForSpace(Simulation& simulation) {
 
 // The disks have room for the data, but not for the log that is kept for a lost node.
 TEST(StorageFaults, Case18_TheLogKeptForALostNodeIsGivenUpForSpace) {
-  ForEachSeed(2, [&](uint64_t seed) {
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Scenario scenario = BusyEngines(seed);
     scenario.groups = 1;
     scenario.segment_bytes = 16 << 10;
@@ -996,7 +996,7 @@ TEST(StorageFaults, Case19_ALeaderWithASlowDiskStepsDown) {
 // The followers commit entries before the leader has synced them. So the leader's commit index is
 // always ahead of its applied index.
 TEST(StorageFaults, Case19_ALeaderWhoseDiskIsSlowerThanItsFollowersAnswersStrongReads) {
-  ForEachSeed(2, [&](uint64_t seed) {
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.groups = 1;
     scenario.clients = 6;
@@ -1051,7 +1051,7 @@ TEST(StorageFaults, Case10_ALaggardPastTheLogLimitGetsASnapshotWhileWritesGoOn) 
 // process. It must not complete another transfer there.
 TEST(StorageFaults, Case10_AChunkForTheProcessBeforeEndsNoOtherTransfer) {
   uint64_t late = 0;
-  ForEachSeed(kSeeds, [&](uint64_t seed) {
+  ForEachSeed(FullSeedCount(2), [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.catchup_bytes = 2 << 10;
     scenario.raft_memory_bytes = 2 << 10;
@@ -1090,7 +1090,7 @@ TEST(StorageFaults, Case10_AChunkForTheProcessBeforeEndsNoOtherTransfer) {
     simulation.fabric().Meddle(nullptr);
     ExpectAllIsWell(simulation);
   });
-  EXPECT_GE(late, kSeeds);
+  EXPECT_GE(late, FullSeedCount(2));
 }
 
 // During the transfer, more log is written than is kept for an absent follower.

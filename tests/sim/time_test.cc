@@ -338,7 +338,8 @@ bool ElectAfterARestart(uint64_t seed, uint32_t replicas) {
 TEST(Time, Case30_ARestartedLeaderBelievesOnlyWhatAMajorityOfClocksHasReached) {
   for (const uint32_t replicas : {5, 3}) {
     size_t elected = 0;
-    ForEachSeed(kSeeds, [&](uint64_t seed) { elected += ElectAfterARestart(seed, replicas); });
+    ForEachSeed(FullSeedCount(2),
+                [&](uint64_t seed) { elected += ElectAfterARestart(seed, replicas); });
     EXPECT_GT(elected, 0u);
   }
 }
@@ -355,7 +356,7 @@ bool AppliesAll(Simulation& simulation, size_t node, uint32_t groups) {
 // that clock must not count then.
 TEST(Time, Case30_AJumpBeforeAReplicaKnowsItsGroupDoesNotEnterTheLog) {
   size_t led = 0;
-  ForEachSeed(kSeeds, [&](uint64_t seed) {
+  ForEachSeed(FullSeedCount(2), [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.groups = 8;
     Simulation simulation(scenario);

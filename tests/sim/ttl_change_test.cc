@@ -119,7 +119,7 @@ bool KillInTheMiddle(Simulation& simulation, Table& table, testing::SimRandom& r
 
 TEST(TtlChange, EnablingAndDisablingOnAFullTableWhileNodesDie) {
   int in_the_middle = 0;
-  ForEachSeed(kSeeds, [&](uint64_t seed) {
+  ForEachSeed(FullSeedCount(2), [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.groups = 3;
     Simulation simulation(scenario);
@@ -171,7 +171,7 @@ TEST(TtlChange, ATableWhoseAttributeChangedIsDroppedFromItsGroups) {
 // DynamoDB's users do this, because the table's state does not show them the change.
 TEST(TtlChange, ATableIsDeletedWhileItsAttributeChanges) {
   int in_the_middle = 0;
-  ForEachSeed(kSeeds, [&](uint64_t seed) {
+  ForEachSeed(FullSeedCount(2), [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.groups = 3;
     Simulation simulation(scenario);

@@ -52,7 +52,7 @@ Answer TryTransaction(Simulation& simulation, Micros deadline) {
 
 TEST(Upgrade, NodesAreReplacedOneByOneWhileClientsWrite) {
   int while_mixed = 0;
-  ForEachSeed(kSeeds, [&](uint64_t seed) {
+  ForEachSeed(FullSeedCount(2), [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.groups = 4;
     Simulation simulation(scenario);
@@ -230,7 +230,7 @@ TEST(Upgrade, ThroughputWaitsForTheLastNode) {
 // upgrade, the table becomes ACTIVE only when every group accepts projected rows.
 TEST(Upgrade, ProjectedRowsWaitForTheLastNode) {
   int early = 0;
-  ForEachSeed(2 * kSeeds, [&](uint64_t seed) {
+  ForEachSeed(2 * FullSeedCount(2), [&](uint64_t seed) {
     Scenario scenario = Calm(seed);
     scenario.groups = 4;
     Simulation simulation(scenario);

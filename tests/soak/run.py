@@ -87,6 +87,8 @@ def execute(suite: str, log: pathlib.Path, options: argparse.Namespace) -> bool:
     """Runs a suite in a process group of its own, which ends with the round."""
     environment = {name: value for name, value in os.environ.items() if not name.startswith(("FASTPATH_", "GTEST_"))}
     environment["FASTPATH_SIM_SECONDS"] = str(options.round_seconds)
+    if suite in FAULTS:
+        environment["FASTPATH_LONG"] = "1"
     with open(log, "wb") as output:
         process = subprocess.Popen([options.bin.resolve() / suite, f"--gtest_filter={FAULTS.get(suite, '*')}"],
                                    stdout=output, stderr=output, env=environment, cwd=log.parent, start_new_session=True)

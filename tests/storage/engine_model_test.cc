@@ -17,6 +17,7 @@
 #include "rocksdb/env.h"
 #include "storage/engine.h"
 #include "storage/keys.h"
+#include "tests/support/effort.h"
 #include "tests/support/sim_executor.h"
 #include "tests/support/temp_directory.h"
 #include "tests/support/thread_executor.h"
@@ -317,7 +318,7 @@ class ModelRun {
 TEST(EngineModel, EveryAnswerIsOneMomentsAndEveryCrashAPrefix) {
   const char* only = std::getenv("FASTPATH_SEED");
   const uint64_t first = only != nullptr ? std::strtoull(only, nullptr, 10) : 1;
-  const uint64_t last = only != nullptr ? first : 12;
+  const uint64_t last = only != nullptr ? first : effort::Amount(4, 12);
   for (uint64_t seed = first; seed <= last; ++seed) {
     SCOPED_TRACE("FASTPATH_SEED=" + std::to_string(seed));
     ModelRun run(seed);

@@ -4,6 +4,7 @@
 #include "storage/crc32c.h"
 #include "storage/log_scan.h"
 #include "tests/storage/log_harness.h"
+#include "tests/support/effort.h"
 
 namespace fastpath::storage {
 namespace {
@@ -83,7 +84,7 @@ TEST_P(CrashAtEveryStep, NothingAcknowledgedIsLostNothingIsInvented) {
 INSTANTIATE_TEST_SUITE_P(Seeds, CrashAtEveryStep, ::testing::Values(1, 2));
 
 TEST(LogCrash, AgainWhileOpening) {
-  for (uint64_t seed = 1; seed <= 1000; ++seed) {
+  for (uint64_t seed = 1; seed <= effort::Amount(200u, 1000u); ++seed) {
     const std::string when = absl::StrCat("seed ", seed);
     LogHarness harness(seed);
     ASSERT_TRUE(harness.Open()->ok());

@@ -148,7 +148,7 @@ def main() -> int:
     elif commit := last_pass(tree):
         changed = with_new_code(tree, commit)
     else:
-        print(f'tidy: skipped, because no commit has the trailer "{TRAILER}"; is this a full git clone?')
+        print(f'skipped: no commit has the trailer "{TRAILER}"; is this a full git clone?')
         return style.SKIPPED
     if not check(tree, build, changed):
         return TIDY.code_for_findings()

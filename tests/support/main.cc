@@ -8,6 +8,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 
@@ -42,10 +43,26 @@ class ShortFilter : public testing::EmptyTestEventListener {
   const std::string given_ = GTEST_FLAG_GET(filter);
 };
 
+// Prints each skip as one line, for skips.py.
+class SkipPrinter : public testing::EmptyTestEventListener {
+  void OnTestPartResult(const testing::TestPartResult& part) override {
+    if (!part.skipped()) return;
+    const std::string reason = absl::StrReplaceAll(part.message(), {{"\n", " "}});
+    std::printf("\nskipped %s: %s\n", test_.c_str(), reason.c_str());
+    std::fflush(stdout);
+  }
+  void OnTestSuiteStart(const testing::TestSuite& suite) override { test_ = suite.name(); }
+  void OnTestStart(const testing::TestInfo& test) override {
+    test_ = absl::StrCat(test.test_suite_name(), ".", test.name());
+  }
+  std::string test_ = "all";
+};
+
 }  // namespace
 
 int main(int argc, char** argv) {
   testing::InitGoogleMock(&argc, argv);
+  testing::UnitTest::GetInstance()->listeners().Append(new SkipPrinter);
   absl::string_view sources = argc > 1 ? argv[1] : "";
   if (absl::ConsumePrefix(&sources, "--sources=")) {
     testing::UnitTest::GetInstance()->listeners().Append(new ShortFilter);

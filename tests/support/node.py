@@ -17,13 +17,17 @@ import socket
 import subprocess
 import tempfile
 import time
+import unittest
+
+import skips
+
+unittest.TextTestRunner.resultclass = skips.Result
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 TIMEOUT_S = 60
 PORTS = ("client", "peer", "http", "gateway")  # A node has these ports, in a row.
 PORTS_PER_NODE = 10  # cluster/up puts its nodes this far apart.
-# The shell tests (tests/cluster/lib.sh) and outgoing connections know no reservations. They use higher ports.
-TEST_PORTS = range(10000, 14000)
+TEST_PORTS = range(10000, 30000)  # Outgoing connections know no reservations. They use higher ports.
 
 _reservations = []  # These sockets stay open until the process ends.
 
@@ -32,15 +36,16 @@ def eventually(what, holds, timeout_s=TIMEOUT_S, interval_s=0.02, tries=math.inf
     """Calls `holds` until it returns a true value, and returns that value.
 
     The test fails after `timeout_s`, or after `tries` calls. `what` describes the expected event. It is a text, or a
-    function that makes the text at the time of the failure.
+    function that makes the text at the time of the failure. In a long wait, a costly `holds` is called less often.
     """
     began = time.monotonic()
     for tried in itertools.count(1):
+        called = time.monotonic()
         if found := holds():
             return found
         if (waited_s := time.monotonic() - began) > timeout_s or tried >= tries:
             raise AssertionError(f"after {waited_s:.0f} s still not: {what() if callable(what) else what}")
-        time.sleep(interval_s)
+        time.sleep(max(interval_s, min(waited_s / 4, 5 * (time.monotonic() - called), 0.5)))
 
 
 def _reserve(ports):
@@ -239,7 +244,7 @@ class Cluster(CommandLine):
         """Kills one node, and waits for its end."""
         pid = self.pid(f"node{node + 1}")
         os.kill(pid, signal.SIGKILL)
-        eventually("the killed node has ended", lambda: _has_ended(pid), timeout_s=math.inf, interval_s=0.01)
+        eventually("the killed node has ended", lambda: has_ended(pid), timeout_s=math.inf, interval_s=0.01)
 
     def stop(self):
         """Stops all nodes gracefully. `start` starts them again."""
@@ -251,7 +256,7 @@ class Cluster(CommandLine):
         self._keeper.wait()
 
 
-def _has_ended(pid):
+def has_ended(pid):
     """The nodes of a cluster are not our children, so they may stay zombies."""
     try:
         return pathlib.Path(f"/proc/{pid}/stat").read_text(encoding="utf-8").rsplit(")", 1)[1].split()[0] == "Z"

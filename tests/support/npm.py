@@ -1,5 +1,6 @@
 """Packages of npm for tests in JavaScript."""
 
+import fcntl
 import filecmp
 import shutil
 import subprocess
@@ -7,11 +8,17 @@ import subprocess
 
 def install(source, folder):
     """Installs the packages of `source`/package-lock.json into `folder`; the source tree stays as it is."""
+    folder.mkdir(parents=True, exist_ok=True)
+    with open(folder / "lock", "wb") as lock:  # Suites that run side by side may share the folder.
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        _install(source, folder)
+
+
+def _install(source, folder):
     installed = folder / "node_modules" / "package-lock.json"
     wanted = source / "package-lock.json"
     if installed.exists() and filecmp.cmp(installed, wanted, shallow=False):
         return
-    folder.mkdir(parents=True, exist_ok=True)
     for name in ("package.json", "package-lock.json"):
         shutil.copy(source / name, folder)
     subprocess.run(["npm", "ci", "--cache", folder / "npm_cache", "--prefer-offline", "--no-audit", "--no-fund",

@@ -5,7 +5,6 @@ fastpath_test(tls_session session_test.cc)
 
 foreach(suite ports peers changeover sdks)
   add_test(NAME tls_${suite} COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${suite}_test.py)
-  set_tests_properties(tls_${suite} PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb"
+  set_tests_properties(tls_${suite} PROPERTIES TIMEOUT 300 COST 500 LABELS "slow;rocksdb"
                        ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
 endforeach()
-fastpath_cluster_suite(tls_sdks) # It shares the packages of gateway_javascript.

@@ -5,7 +5,7 @@ import json
 import re
 import shutil
 
-from nodes import Case, eventually, main, output
+from nodes import Case, effort, eventually, main, output
 
 BATCH = 200
 
@@ -13,7 +13,7 @@ BATCH = 200
 class Changeover(Case):
     def load(self):
         """Every write must succeed."""
-        while not self.stop:
+        for _ in effort.turns(lambda: self.stop, 0.1):
             lines = "".join(f'{{"id":"{self.written + i}"}}\n' for i in range(BATCH))
             output(self.nodes[self.written // BATCH % 3].fastpath("import", "items", ca=self.trusted, input=lines))
             self.written += BATCH

@@ -14,6 +14,7 @@ import tempfile
 import unittest
 
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+import effort  # noqa: E402, F401
 import node as support  # noqa: E402
 from node import PORTS, ROOT, TIMEOUT_S  # noqa: E402
 

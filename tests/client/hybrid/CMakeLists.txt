@@ -13,33 +13,32 @@ add_executable(hybrid_write_rows write_rows.cc)
 target_link_libraries(hybrid_write_rows PRIVATE fastpath_pair fastpath_repository GTest::gtest_main)
 fastpath_test_level(hybrid_write_rows 0)
 
-# pair_suite(NAME LANE COMMAND...): these suites mostly wait. One of each lane at a time runs beside
-# one of whole clusters.
-function(pair_suite name lane)
+# pair_suite(NAME COMMAND...): a suite with a real PostgreSQL.
+function(pair_suite name)
   add_test(NAME ${name} COMMAND ${ARGN})
   fastpath_cluster_suite(${name})
-  set_tests_properties(${name} PROPERTIES TIMEOUT 900 LABELS "slow;rocksdb" RESOURCE_LOCK ${lane}
+  set_tests_properties(${name} PROPERTIES TIMEOUT 900 LABELS "slow;rocksdb"
                        SKIP_RETURN_CODE 77 ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
 endfunction()
 
 set(python ${FASTPATH_DEBIAN_PYTHON} -B)
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
 foreach(suite pair failures first_day verify joins modes write_behind write_behind_kills reports)
-  pair_suite(hybrid_${suite} pairs ${python} ${here}/${suite}_test.py)
+  pair_suite(hybrid_${suite} ${python} ${here}/${suite}_test.py)
 endforeach()
 foreach(suite catalogue servers operating silence set_aside seeds verify_rounds give_way neighbours regions)
-  pair_suite(hybrid_${suite} more_pairs ${python} ${here}/${suite}_test.py)
+  pair_suite(hybrid_${suite} ${python} ${here}/${suite}_test.py)
 endforeach()
-pair_suite(hybrid_deleted_rows pairs ${python} ${here}/deleted_rows_test.py)
-pair_suite(hybrid_restores more_pairs ${python} ${here}/restores_test.py)
-pair_suite(hybrid_migrations more_pairs ${python} ${here}/migrations/migrations_test.py)
-pair_suite(hybrid_migrations_pg18 more_pairs ${here}/on_postgres_18 ${python}
+pair_suite(hybrid_deleted_rows ${python} ${here}/deleted_rows_test.py)
+pair_suite(hybrid_restores ${python} ${here}/restores_test.py)
+pair_suite(hybrid_migrations ${python} ${here}/migrations/migrations_test.py)
+pair_suite(hybrid_migrations_pg18 ${here}/on_postgres_18 ${python}
            ${here}/migrations/migrations_test.py --first 1001)
-pair_suite(hybrid_queries pairs ${python} ${here}/queries/queries_test.py)
-pair_suite(hybrid_queries_pg18 pairs ${here}/on_postgres_18 ${python}
+pair_suite(hybrid_queries ${python} ${here}/queries/queries_test.py)
+pair_suite(hybrid_queries_pg18 ${here}/on_postgres_18 ${python}
            ${here}/queries/queries_test.py --first 1001)
 foreach(suite catalogue servers)
-  pair_suite(hybrid_${suite}_pg18 more_pairs ${here}/on_postgres_18 ${python} ${here}/${suite}_test.py)
+  pair_suite(hybrid_${suite}_pg18 ${here}/on_postgres_18 ${python} ${here}/${suite}_test.py)
 endforeach()
 
 add_executable(hybrid_report_runner report_runner.cc)

@@ -2,7 +2,6 @@
 application's statements go on. migrations/ tries random mixtures; these are single cases with a name."""
 
 import json
-import unittest
 
 import served
 from served import mapping
@@ -16,9 +15,9 @@ query = "SELECT g.id, $t_tag(min(p.name)) AS part FROM $t_goods g JOIN $t_parts 
 
 class RepairTest(served.Case):
     def check(self, *changes):
-        """Each change once while the daemon runs, and once while it is stopped."""
-        for change in changes:
-            for stopped in (False, True):
+        """The daemon runs during every other change, and is stopped during the rest. A long run tries each in both ways."""
+        for turn, change in enumerate(changes, served.MAJOR):
+            for stopped in served.pair.effort.amount([turn % 2 == 0], [False, True]):
                 with self.subTest(change=change, stopped=stopped):
                     if stopped:
                         self.assertEqual(self.daemon.end(), 0)
@@ -163,7 +162,7 @@ class StopTest(served.Case):
         self.sql("ALTER TABLE $t DROP CONSTRAINT $t_pkey")
         self.assert_only_it_is_stopped("key", "no unique index")
 
-    @unittest.skipIf(served.MAJOR < 15, "it has no column lists")
+    @served.since_postgres(15)
     def test_a_column_list(self):
         self.goods()
         self.follow_two()
@@ -222,7 +221,7 @@ class RefusalTest(served.Case):
         self.sql("DELETE FROM $t_parts WHERE id = 2")
         self.assert_equal(rows="(SELECT price AS id, name AS part FROM $t_parts)")
 
-    @unittest.skipIf(served.MAJOR < 18, "older versions take the UPDATE")
+    @served.since_postgres(18)
     def test_full_with_a_generated_column(self):
         self.goods(served.GOODS + ", twice int GENERATED ALWAYS AS (2 * price) STORED")
         self.sql("ALTER TABLE $t REPLICA IDENTITY FULL")

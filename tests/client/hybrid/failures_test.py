@@ -37,7 +37,7 @@ class Writer:
         pair.eventually("the writer goes on", lambda: self.turns >= until)
 
     def _run(self):
-        while not self._done.is_set():
+        for _ in pair.effort.turns(self._done.is_set, 0.1):
             low, part, turn = self._random.randrange(3000), self._random.randrange(97), self.turns
             try:
                 self.server().run(f"""BEGIN;
@@ -89,7 +89,7 @@ class FailuresTest(unittest.TestCase):
         """Also while it copies rows. After the restart old rows arrive again, beside newer changes."""
         self.begin()
         with self.writer() as writer:
-            for _ in range(6):
+            for _ in range(pair.effort.amount(3, 6)):
                 writer.wait_for(random.randrange(20))
                 self.daemon.kill()
                 self.daemon.start()
@@ -99,7 +99,7 @@ class FailuresTest(unittest.TestCase):
         """No program between PostgreSQL and Fastpath can forget a commit."""
         self.begin()
         with self.writer() as writer:
-            for _ in range(2):
+            for _ in range(pair.effort.amount(1, 2)):
                 writer.wait_for(10)
                 self.server.kill()
                 self.server.start()
@@ -113,7 +113,7 @@ class FailuresTest(unittest.TestCase):
         link = pair.Link(next(_world.ports), self.server.port)
         self.begin(ports=[link.port])
         with self.writer():
-            for _ in range(15):
+            for _ in range(pair.effort.amount(4, 15)):
                 link.cut_after(random.randrange(1, 200_000))
                 pair.eventually("the link is cut", lambda: not link.waits_to_cut())
         self.equal()

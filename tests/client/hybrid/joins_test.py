@@ -138,7 +138,7 @@ query = '''{self.query}
         """Transactions of several random changes; those that break a foreign key or a deadlock change nothing."""
         chosen = random.Random(seed)
         new = 10_000 * (seed + 1)
-        while not done.is_set():
+        for _ in pair.effort.turns(done.is_set, 0.1):
             changes = []
             for _ in range(chosen.randint(1, 5)):
                 new += 1

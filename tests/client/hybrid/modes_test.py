@@ -1,6 +1,6 @@
 """`fastpath-pair mode`, `shape` and `read-only` on a real pair, while programs write to both stores.
 
-FASTPATH_MOVES=N adds N moves with kills of the command and the daemon at random times. `tests/run --long` sets it."""
+FASTPATH_MOVES sets the number of moves with kills of the command and the daemon at random times."""
 
 import decimal
 import json
@@ -17,7 +17,7 @@ import both_stores
 import pair
 from both_stores import refusal
 
-MOVES = int(os.environ.get("FASTPATH_MOVES", "0"))
+MOVES = int(os.environ.get("FASTPATH_MOVES", pair.effort.amount(1, 20)))
 AT_ONCE = ("--compared-reads", "0")
 PAUSED = "ThrottlingException"
 STEPS = ["pausing writes to Fastpath", "draining write-behind", "pausing writes to PostgreSQL", "draining the projector",
@@ -121,10 +121,10 @@ class ModesTest(unittest.TestCase):
         self.refuses("id=1 n: PostgreSQL has 0, Fastpath has 7", "mode", "@", "fastpath", *AT_ONCE)
         self.sql("INSERT INTO @ VALUES (99, 0); DELETE FROM @")
         self.load()
-        while self.shown()["clean_reads"] < 100_000:  # Of rows that keep changing.
+        while self.shown()["clean_reads"] < pair.effort.amount(5000, 100_000):  # The rows keep changing.
             read([{"id": 100 + i % 140} for i in range(15_000)])
             self.assertEqual(self.shown()["mismatches"], 3)
-        self.mode("fastpath")
+        self.mode("fastpath", *pair.effort.amount(("--compared-reads", "5000"), ()))
         self.leads("fastpath")
         self.refuses("and needs 100000. If the way back", "mode", "@", "fastpath-reads")
         while self.shown()["clean_reads"] < 500:  # A change that is still owed is no mismatch.
@@ -210,7 +210,6 @@ class ModesTest(unittest.TestCase):
         self.check_journal()
         self.world.fastpath.check_no_postponement()
 
-    @unittest.skipUnless(MOVES, "set FASTPATH_MOVES")
     def test_random_kills_lose_nothing(self):
         self.begin("random")
         self.mode("fastpath-reads")

@@ -21,6 +21,7 @@ import threading
 import unittest
 
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
+import effort  # noqa: E402, F401
 import node as support  # noqa: E402
 from node import ROOT, Cluster, free_ports  # noqa: E402
 
@@ -52,10 +53,10 @@ class Postgres:
         folder.mkdir()
         self._as = not_root(folder)
         if primary is None:
-            made = [PG_BIN / "initdb", "-D", folder / "data", "-U", "pair", "-A", "trust", "-E", "UTF8", "--no-locale"]
+            made = [PG_BIN / "initdb", "-D", folder / "data", "-U", "pair", "-A", "trust", "-E", "UTF8", "--no-locale", "--no-sync"]
         else:
             made = [PG_BIN / "pg_basebackup", "-D", folder / "data", "-h", "127.0.0.1", "-p", str(primary.port),
-                    "-U", "pair", "-R", "-c", "fast"]
+                    "-U", "pair", "-R", "-c", "fast", "--no-sync"]
         subprocess.run([*self._as, *made], check=True, stdout=subprocess.DEVNULL)
         self.set(**{"listen_addresses": "'127.0.0.1'", "unix_socket_directories": "''", "port": port,
                     "wal_level": "logical", "max_prepared_transactions": 5, "max_slot_wal_keep_size": "1GB",

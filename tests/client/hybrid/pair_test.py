@@ -201,7 +201,7 @@ class PairTest(unittest.TestCase):
     def _write(self, done):
         """Every kind of change, by a generator whose seed is fixed; a killed server costs some."""
         turn = 0
-        while not done.is_set():
+        for _ in pair.effort.turns(done.is_set, 0.1):
             turn += 1
             try:
                 self.sql(f"""BEGIN; SELECT setseed({turn % 1000 / 1000});
@@ -335,7 +335,7 @@ class PairTest(unittest.TestCase):
         done = threading.Event()
 
         def change():
-            while not done.is_set():
+            for _ in pair.effort.turns(done.is_set, 0.1):
                 self.sql(f"UPDATE {self.name} SET n = n + 1, note = repeat(chr(65 + n % 26), {size})")
         writer = threading.Thread(target=change)
         writer.start()
@@ -344,7 +344,7 @@ class PairTest(unittest.TestCase):
         seen = set()
         try:
             _world.fastpath.begin_one_split()
-            while len(seen) < 20:
+            while len(seen) < pair.effort.amount(6, 20):
                 got = _world.fastpath.run("transact", "get", text=keys)
                 self.assertEqual(got.returncode, 0, got.stderr)
                 values = {pair.json.loads(line)["item"]["n"] for line in got.stdout.splitlines()}

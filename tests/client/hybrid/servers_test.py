@@ -2,7 +2,6 @@
 
 import shutil
 import subprocess
-import unittest
 
 import pair
 import served
@@ -185,15 +184,15 @@ class HistoryTest(served.Case):
         self.assert_equal()
         return self.daemon.count("backfill_needed") - 1
 
-    @unittest.skipIf(served.MAJOR < 17, "it has no failover slots")
+    @served.since_postgres(17)
     def test_a_failover_slot_needs_no_copy(self):
         self.assertEqual(self.fail_over(lose_commits=False), 0)
 
-    @unittest.skipIf(served.MAJOR < 17, "it has no failover slots")
+    @served.since_postgres(17)
     def test_a_failover_that_loses_commits_needs_one(self):
         self.assertEqual(self.fail_over(lose_commits=True), 1)
 
-    @unittest.skipIf(served.MAJOR < 18, "it keeps idle slots")
+    @served.since_postgres(18)
     def test_an_idle_slot_is_made_again(self):
         self.goods()
         self.follow()

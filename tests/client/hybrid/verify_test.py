@@ -18,8 +18,8 @@ import urllib.request
 import pair
 
 _world = None
-CYCLES = int(os.environ.get("FASTPATH_OWN_WRITES", "2000"))  # At least: of commit, wait, read.
-KILLS = int(os.environ.get("FASTPATH_KILLS", "5"))
+CYCLES = int(os.environ.get("FASTPATH_OWN_WRITES", pair.effort.amount(300, 2000)))  # At least: of commit, wait, read.
+KILLS = int(os.environ.get("FASTPATH_KILLS", pair.effort.amount(2, 5)))
 
 
 def mapping(name):
@@ -149,7 +149,7 @@ class VerifyTest(unittest.TestCase):
 
         def change():
             """More than 1,000 rows a second, if the machine is free."""
-            while not done.is_set():
+            for _ in pair.effort.turns(done.is_set, 0.1):
                 self.sql(f"""DO $$ DECLARE k int; BEGIN FOR i IN 1..100 LOOP
                     k := 1 + floor(random() * 5000);
                     UPDATE {self.name} SET n = n + 1 WHERE id BETWEEN k AND k + 1;
@@ -164,10 +164,10 @@ class VerifyTest(unittest.TestCase):
             writer.start()
         try:
             before, begun = self.changes(), time.monotonic()
-            for _ in range(10):
+            for _ in range(pair.effort.amount(2, 10)):
                 self.assertEqual(self.verify(0)[0], set())
             rate = (self.changes() - before) / (time.monotonic() - begun)
-            print(f"{rate:.0f} row changes a second during 10 verifications", file=sys.stderr)
+            print(f"{rate:.0f} row changes a second during the verifications", file=sys.stderr)
             self.item("put", '{"id": 9999, "own": 1}')
             self.sql(f"INSERT INTO {self.name} VALUES (9999, 1, 'x')")
             self.wait(self.position())

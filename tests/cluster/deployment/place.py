@@ -13,6 +13,7 @@ import threading
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parents[1] / "support"))
+import effort  # noqa: E402, F401
 from node import ROOT, Node, eventually, folder  # noqa: E402, F401
 
 BIN = pathlib.Path(os.environ["FASTPATH_BIN"]).resolve()

@@ -16,7 +16,7 @@ import signal
 import threading
 import time
 
-from place import BIN, Node, blocks_of, eventually
+from place import BIN, Node, blocks_of, effort, eventually
 
 ACCOUNTS = [(table, number) for table in ("savings", "checking") for number in range(30)]
 BANK = ("savings", "checking", "receipts")
@@ -163,7 +163,7 @@ class Tellers:
         self.nodes, self.journal, self._numbers, self.closed = nodes, {}, itertools.count(), threading.Event()
 
     def work(self):
-        while not self.closed.wait(0.01):
+        while not self.closed.wait(effort.amount(0.04, 0.01)):
             amounts = [random.randint(1, 50) for _ in range(3)]
             number = next(self._numbers)
             transfer = self.journal[number] = Transfer(dict(zip(random.sample(ACCOUNTS, 4), [*amounts, -sum(amounts)])), time.time())
@@ -234,7 +234,7 @@ def a_bank_is_restored_to_every_second(place):
     with concurrent.futures.ThreadPoolExecutor() as pool:
         working = [pool.submit(tellers.work) for _ in range(4)]
         try:
-            disturb(place, nodes, first + int(os.environ.get("FASTPATH_BANK_SECONDS", "10")))
+            disturb(place, nodes, first + int(os.environ.get("FASTPATH_BANK_SECONDS", effort.amount(10, 60))))
         finally:
             tellers.closed.set()
     for teller in working:

@@ -3,6 +3,7 @@
 
 const assert = require('node:assert/strict');
 const { after, before, it } = require('node:test');
+const { setTimeout: sleep } = require('node:timers/promises');
 const lib = require('@aws-sdk/lib-dynamodb');
 
 const { NODES, closeClients, documents, killNode, startNodes, table } = require('./support');
@@ -46,14 +47,12 @@ it('a node is killed under load and comes back', { timeout: 120000 }, async () =
             counter.unknown += 1;
           },
         );
+      if (!process.env.FASTPATH_LONG) await sleep(100);
     }
   };
   const progress = async (more) => {
     const wanted = acknowledged.length + more;
-    while (acknowledged.length < wanted)
-      await new Promise((resolve) => {
-        setTimeout(resolve, 20);
-      });
+    while (acknowledged.length < wanted) await sleep(20);
   };
 
   const workers = Array.from({ length: NODES * 2 }, (_, worker) => work(worker));

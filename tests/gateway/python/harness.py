@@ -30,6 +30,7 @@ from botocore.credentials import Credentials
 from botocore.exceptions import ClientError
 
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
+import effort  # noqa: E402, F401
 import node as support  # noqa: E402
 
 ROOT = support.ROOT

@@ -90,7 +90,6 @@ class S3Server:
 def s3_server():
     """The process's server. Skips the test if there is none."""
     if not WEED.exists():
-        print("skipped:", MISSING)
         raise unittest.SkipTest(MISSING)
     return S3Server()
 

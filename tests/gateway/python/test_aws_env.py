@@ -57,6 +57,8 @@ LEFTOVERS = {
     "https_proxy": "http://127.0.0.1:9", "NO_PROXY": "intranet.example",
 }
 SHELLS = [shell for shell in ("bash", "dash", "zsh") if shutil.which(shell)]
+for absent in {"dash", "zsh"}.difference(SHELLS):
+    print(f"skipped aws.env: {absent} is not installed", flush=True)
 
 
 class Sourced(GatewayTest):

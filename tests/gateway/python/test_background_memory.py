@@ -1,6 +1,5 @@
 """Archives and jobs on a node of 512 MiB. A control group enforces that, where the machine allows one."""
 
-import contextlib
 import os
 import pathlib
 import re
@@ -43,12 +42,13 @@ class SmallNode(unittest.TestCase):
         unified = os.path.exists("/sys/fs/cgroup/cgroup.controllers")
         tree, limit = ("", "memory.max") if unified else ("memory", "memory.limit_in_bytes")
         group = pathlib.Path("/sys/fs/cgroup", tree, f"fastpath-background-{os.getpid()}")
-        with contextlib.suppress(OSError):
+        try:
             group.mkdir()
             self.addCleanup(group.rmdir)
             (group / limit).write_text(str(LIMIT_BYTES))
             (group / "cgroup.procs").write_text(str(self.node.process.pid))
-            print("the node runs in a control group")
+        except OSError:
+            print("skipped enforced_limit: memory control groups cannot be made here", flush=True)
 
     def gauges(self, name):
         return [float(each) for each in re.findall(rf"^fastpath_{name}\b\S* (\S+)$", self.node.ask("/metrics")[1], re.M)]

@@ -13,7 +13,7 @@ import time
 
 from botocore.exceptions import BotoCoreError, ClientError
 
-from harness import NODES, GatewayTest, client, cluster, item, wait_for
+from harness import NODES, GatewayTest, client, cluster, effort, item, wait_for
 from saved import do, filled, items_of, new_folder, said
 
 ACCOUNTS = 200  # In each of two tables.
@@ -23,7 +23,7 @@ OPENING = 1000
 class Bank(GatewayTest):
     def transfer(self, node):
         db = client(node, retries={"max_attempts": 0})
-        while not self.closed.is_set():
+        for _ in effort.turns(self.closed.is_set, 0.02):
             amounts = [random.randint(-50, 50) for _ in range(5)]
             updates = [{"Update": dict(TableName=random.choice(self.tables), Key=item(p=str(account)),
                                        UpdateExpression="ADD n :n, moves :one",

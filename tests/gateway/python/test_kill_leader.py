@@ -6,7 +6,7 @@ import unittest
 
 from botocore.exceptions import BotoCoreError, ClientError
 
-from harness import GatewayTest, NODES, client, cluster, eventually, item, plain, table
+from harness import GatewayTest, NODES, client, cluster, effort, eventually, item, plain, table
 
 WRITERS_OF_A_NODE = 2
 COUNTERS = 4
@@ -29,7 +29,7 @@ class KillLeader(GatewayTest):
         # An SDK's tries last longer than a node is away, so most calls end well.
         db = client(node, retries={"max_attempts": 12}, connect_timeout=2, read_timeout=10)
         mine = 0
-        while not self.ended.is_set():
+        for _ in effort.turns(self.ended.is_set, 0.1):
             with self.lock:
                 number = next(self.numbers)
             self.write(db, number)

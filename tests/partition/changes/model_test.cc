@@ -6,6 +6,7 @@
 
 #include "partition/changes/stream_row.h"
 #include "tests/partition/changes/fixture.h"
+#include "tests/support/effort.h"
 
 namespace fastpath::partition::testing {
 namespace {
@@ -19,7 +20,7 @@ class ChangesRun {
         replica_(Replica::Bootstrapped(DescriptorOf(1), std::move(host))),
         seen_(seen) {
     api::Table table = WatchedTable();
-    if (seed % 3 == 0) table.mutable_write_behind()->set_limit_bytes(150);
+    if (seed % 3 == 0) table.mutable_write_behind()->set_limit_bytes(effort::Amount(30, 150));
     log_.SetTable(table);
   }
 
@@ -194,7 +195,7 @@ void RunChangesModel(uint64_t seeds) {
   }
 }
 
-TEST(ChangesModel, OnTheSimulatedEngine) { RunChangesModel<SimHost>(150); }
+TEST(ChangesModel, OnTheSimulatedEngine) { RunChangesModel<SimHost>(effort::Amount(30, 150)); }
 TEST(ChangesModel, OnRocksDb) { RunChangesModel<RocksHost>(4); }
 
 }  // namespace

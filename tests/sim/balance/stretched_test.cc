@@ -16,6 +16,7 @@
 #include "partition/protocol/zones.h"
 #include "tests/sim/bank.h"
 #include "tests/sim/scripted.h"
+#include "tests/support/effort.h"
 
 namespace fastpath::sim {
 namespace {
@@ -282,7 +283,7 @@ TEST(StretchedSnapshots, CrossASlowLinkOnceAndLeaveRoomForRaft) {
 
 // Each region has a spare node. Without strict zones, the repair would give region 0 a majority.
 TEST_P(StretchedCluster, Case19_ARegionIsDownForLongAndAnotherIsThenDestroyed) {
-  const bool whole_hour = std::getenv("FASTPATH_ALL_REGIONS") != nullptr;
+  const bool whole_hour = effort::IsLong();
   Scenario scenario = CalmRegions(1, GetParam() == 3 ? 5 : 8, GetParam());
   scenario.groups = 1;
   scenario.think_max = whole_hour ? 5 * kSecond : 300'000;

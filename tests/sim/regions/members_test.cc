@@ -135,7 +135,7 @@ TEST(RegionMembers, AJoinThatCannotWorkChangesNothing) {
 
 TEST(RegionMembers, OfTwoRivalJoinsOneWinsAndTheOtherCanFollow) {
   int losers = 0;
-  ForEachSeed(kSeeds, [&](uint64_t seed) {
+  ForEachSeed(FullSeedCount(2), [&](uint64_t seed) {
     World world(seed, {{}, {}, {}, {}});
     world.Share(Things(), 2);
     PutMany(world[0], 5);
@@ -375,7 +375,7 @@ TEST(RegionMembers, ADeletionThatIsNotRepeatedLeavesNoTableThatTakesWrites) {
 // members.
 TEST(RegionMembers, RivalsAndFaultsLoseNoWriteAndLeaveNoDeadEnd) {
   size_t all_writes = 0;
-  ForEachSeed(kSeeds, [&](uint64_t seed) {
+  ForEachSeed(FullSeedCount(2), [&](uint64_t seed) {
     World world(seed, {{}, {.groups = 2}, {}, {.groups = 2}});
     world.Share(Things(), 3);
     testing::SimRandom random(seed);

@@ -2,7 +2,7 @@
 function(example_suite name file)
   add_test(NAME ${name} COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${file})
   fastpath_cluster_suite(${name})
-  set_tests_properties(${name} PROPERTIES TIMEOUT 900 LABELS "slow;rocksdb" RESOURCE_LOCK pairs
+  set_tests_properties(${name} PROPERTIES TIMEOUT 900 LABELS "slow;rocksdb"
                        ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
 endfunction()
 

@@ -1,5 +1,5 @@
 """Each alert of cluster/monitoring/hybrid_alerts.yml is quiet, fires on a planted fault in real processes, and ends
-with the fault. That takes some minutes, so without FASTPATH_ALL_ALERTS=1 only one fault is planted."""
+with the fault. That takes some minutes, so without FASTPATH_LONG=1 only one fault is planted."""
 
 import contextlib
 import json
@@ -11,12 +11,11 @@ import subprocess
 import time
 import unittest
 
-from stack import BIN, NO_LIMITS, PG_BIN, Stack, eventually, request
+from stack import BIN, NO_LIMITS, PG_BIN, Stack, effort, eventually, request
 from watched import RULES, Prometheus, repeating
 
 BIKES = json.dumps({"team": "demo", "id": "bikes"})
 PLAIN_MAPPING = '[[mapping]]\nname = "plain"\nfrom = "public.plain"\nkey = { id = "{id}" }\n'
-slow = unittest.skipUnless(os.environ.get("FASTPATH_ALL_ALERTS"), "FASTPATH_ALL_ALERTS is not set")
 
 
 @contextlib.contextmanager
@@ -89,7 +88,7 @@ class AlertsTest(unittest.TestCase):
             eventually("the daemon is unhealthy", lambda: all(request(stack.port + 5, "GET", "/healthz").status == 503 for _ in range(50)))
             stack.restart()
 
-    @slow
+    @effort.only_long
     def test_fastpath_stutters(self):
         def stutter():
             with frozen(stack.pid("node1")):
@@ -97,12 +96,12 @@ class AlertsTest(unittest.TestCase):
         with self.expect("FastpathReadsSlow") as fire, repeating(self.fetch), repeating(stutter):
             fire()
 
-    @slow
+    @effort.only_long
     def test_fastpath_hangs(self):
         with self.expect("FastpathCacheStreamLags") as fire, frozen(stack.pid("node1")):
             fire()
 
-    @slow
+    @effort.only_long
     def test_the_wal_sender_hangs(self):
         stack.pair("wait")
         sender = int(stack.sql("SELECT active_pid FROM pg_replication_slots WHERE slot_name = 'fastpath'"))
@@ -110,14 +109,14 @@ class AlertsTest(unittest.TestCase):
             self.add()
             fire()
 
-    @slow
+    @effort.only_long
     def test_a_transaction_locks_the_table(self):
         with self.expect("FastpathPostgresPoolFull", "FastpathWriteBehindLate") as fire, repeating(self.add, threads=24):
             with open_transaction("LOCK proposals IN SHARE MODE"):
                 self.autosave("waits")
                 fire()
 
-    @slow
+    @effort.only_long
     def test_a_constraint_refuses_a_draft(self):
         with self.expect("FastpathDraftsSetAside") as fire:
             stack.sql("ALTER TABLE proposals ADD CHECK (draft <> 'refused')")
@@ -125,7 +124,7 @@ class AlertsTest(unittest.TestCase):
             fire()
             self.autosave("taken")
 
-    @slow
+    @effort.only_long
     def test_a_program_changes_the_type_of_an_attribute(self):
         def plant(title):
             stack.fastpath("item", "update", "proposals", "--key", BIKES, "--set", f"title={title}")
@@ -137,7 +136,7 @@ class AlertsTest(unittest.TestCase):
             plant('"another value is no other shape"')
         stack.pair("verify", "--repair")
 
-    @slow
+    @effort.only_long
     def test_an_item_differs_while_reads_are_compared(self):
         with self.expect("FastpathComparedReadsDiffer") as fire:
             stack.pair("mode", "proposals", "postgres")
@@ -148,7 +147,7 @@ class AlertsTest(unittest.TestCase):
             stack.pair("verify", "--repair")
             stack.pair("mode", "proposals", "fastpath-reads")
 
-    @slow
+    @effort.only_long
     def test_a_change_of_the_leader_is_interrupted(self):
         move = ("plain", "fastpath", "--compared-reads", "0")
         with self.expect("FastpathEntityPaused") as fire:
@@ -159,7 +158,7 @@ class AlertsTest(unittest.TestCase):
             fire()
             stack.pair("mode", *move)
 
-    @slow
+    @effort.only_long
     def test_read_only_mode_is_left_on(self):
         with self.expect("FastpathStillReadOnly") as fire:
             stack.pair("read-only", "on")

@@ -16,7 +16,7 @@ import unittest
 import uuid
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from pair import BIN, PATIENCE_S, PG_BIN, ROOT, Cluster, eventually  # noqa: E402
+from pair import BIN, PATIENCE_S, PG_BIN, ROOT, Cluster, effort, eventually  # noqa: E402, F401
 
 EXAMPLE = ROOT / "client/hybrid/example"
 ENDS_WITH_US = ["setpriv", "--pdeathsig=TERM"]

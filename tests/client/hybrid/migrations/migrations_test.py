@@ -83,7 +83,7 @@ def run_seed(servers, number, options):
 def read_options():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
     parser.add_argument("--first", type=int, default=os.environ.get("FASTPATH_SEED", "1"), help="the first seed")
-    parser.add_argument("--seeds", type=int, default=6 * int(os.environ.get("FASTPATH_SEED_FACTOR", "1")), help="how many seeds")
+    parser.add_argument("--seeds", type=int, default=pair.effort.amount(2, 30), help="how many seeds")
     parser.add_argument("--jobs", type=int, default=6, choices=range(1, JOB_LIMIT + 1), metavar="N", help="seeds that run at once")
     parser.add_argument("--rounds", type=int, default=5, help="rounds of a seed")
     parser.add_argument("--old-programs", type=pathlib.Path, default=os.environ.get("FASTPATH_OLD_BIN"),

@@ -156,7 +156,7 @@ def run_seed(world, number):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--first", type=int, default=os.environ.get("FASTPATH_SEED", "1"))
-    parser.add_argument("--seeds", type=int, default=3 * int(os.environ.get("FASTPATH_SEED_FACTOR", "1")))
+    parser.add_argument("--seeds", type=int, default=pair.effort.amount(2, 15))
     options, world, passed = parser.parse_args(), pair.World(), False
     try:
         world.postgres.run("CREATE ROLE app LOGIN SUPERUSER; ALTER ROLE app SET jit = off")

@@ -8,5 +8,5 @@ list(JOIN sources "," sources)
 add_test(NAME hybrid_repository COMMAND ${FASTPATH_DEBIAN_PYTHON} -B
          ${CMAKE_CURRENT_SOURCE_DIR}/with_servers.py $<TARGET_FILE:repository_tests> --sources=${sources})
 fastpath_cluster_suite(hybrid_repository)
-set_tests_properties(hybrid_repository PROPERTIES TIMEOUT 900 LABELS "slow;rocksdb" RESOURCE_LOCK pairs
+set_tests_properties(hybrid_repository PROPERTIES TIMEOUT 900 LABELS "slow;rocksdb"
                      ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")

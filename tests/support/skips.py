@@ -1,0 +1,64 @@
+"""Lists the tests that a run skipped, with their reasons: skips.py REPORT
+
+REPORT is ctest's JUnit file, with the whole output of each suite. A suite tells of a skip in a line "skipped: WHY" or
+"skipped TEST: WHY". main.cc prints such lines for GoogleTest, and `Result` for unittest. Node's own lines are read too.
+The frameworks' totals and ctest's status reveal a skip without such a line. The script then ends with 1.
+"""
+
+import collections
+import re
+import sys
+import textwrap
+import unittest
+from collections.abc import Iterator
+from xml.etree import ElementTree
+
+from effort import ONLY_LONG
+
+NO_REASON = 'NO REASON GIVEN, which fails the run: see "Skipped tests" in tests/README.md'
+TOLD = (r"^\.*skipped(?: (\S+))?: *(.*)$",  # unittest's dots may come first.
+        r"^[ #]*(?:not )?ok \d+ - (.*?) \\?# (?:SKIP|TODO)\b *(.*)$",  # Node up to 22
+        r"^ *\ufe63 (.*?) \(\S+ms\) # (?:SKIP$)?(.*)$")  # Node from 23 on
+TOTALS = (r"^\[  SKIPPED \] (\d+) test", r"YOU HAVE (\d+) DISABLED TEST", r"^(?:OK|FAILED) \(.*skipped=(\d+)",
+          r"^[#\u2139] (?:skipped|todo) (\d+)$")
+
+
+class Result(unittest.TextTestResult):
+    """Prints each skip. unittest itself only counts them."""
+
+    def addSkip(self, test: unittest.TestCase, reason: str) -> None:
+        super().addSkip(test, reason)
+        name = re.sub(r"__main__\.|\s", "", test.id())
+        print(f"\nskipped {name}: {' '.join(reason.split())}", file=sys.stderr, flush=True)
+
+
+def skips_of(suite: ElementTree.Element) -> Iterator[tuple[str, str]]:
+    """Yields test and reason. The test is empty if the suite did not name one."""
+    output = suite.findtext("system-out", "")
+    told = [found for pattern in TOLD for found in re.findall(pattern, output, re.M)]
+    counted = sum(int(count) for pattern in TOTALS for count in re.findall(pattern, output, re.M))
+    yield from ((test, reason or NO_REASON) for test, reason in told)
+    if counted > sum(bool(test) for test, _ in told) or (not told and suite.get("status") in ("notrun", "disabled")):
+        yield "", NO_REASON
+
+
+def main(report: str) -> int:
+    by_reason: dict[str, dict[str, set[str]]] = collections.defaultdict(lambda: collections.defaultdict(set))
+    for suite in ElementTree.parse(report).iter("testcase"):
+        for test, reason in skips_of(suite):
+            by_reason[reason][suite.attrib["name"]].add(test)
+    variations = by_reason.pop(ONLY_LONG, {})
+    if variations:
+        counts = ", ".join(f"{name} ({len(tests)})" for name, tests in sorted(variations.items()))
+        print("\n" + textwrap.fill(f"Variations that run {ONLY_LONG}: {counts}.", 100))
+    print("\nSkipped:" if by_reason else f"\nNo {'other ' if variations else ''}test was skipped.")
+    for reason, suites in sorted(by_reason.items()):
+        print(f"  {reason}")
+        for name, tests in sorted(suites.items()):
+            shown = sorted(tests) if len(tests) <= 5 else [f"({len(tests)} tests)"]
+            print("\n".join(f"    {name} {test}".rstrip() for test in shown))
+    return int(NO_REASON in by_reason)
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1]))
