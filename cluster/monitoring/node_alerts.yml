@@ -24,7 +24,7 @@ groups:
         annotations:
           summary: The Fastpath node {{ $labels.instance }} does not answer.
           description: >-
-            Two of three nodes are enough to serve everything, but no second one may fail. Look at
+            A group serves only while a majority of its replicas runs, so stop no other node. Look at
             the node's log, and start it: journalctl -u fastpathd. If its disk is lost, start it with
             an empty data folder at the same address, and it gets its data from the others.
 

@@ -75,6 +75,23 @@ class Settings(unittest.TestCase):
         odd.start()
         await_differences(first)
 
+    def test_wait_asks_for_no_more_replicas_than_the_factor(self):
+        first, _ = [self.start("--replication-factor=1") for _ in range(2)]
+        first.wait_for_cluster(2)
+        await_differences(first)
+
+    def test_wait_asks_for_a_fourth_replica_although_no_node_can_take_it(self):
+        config = self.folder / "strict.toml"
+        config.write_text("replication_factor = 4\nbalance.strict_zones = true\n", encoding="utf-8")
+        first, *_ = [self.start(f"--config={config}", f"--zone={zone}") for zone in "abc"]
+        first.wait_for_cluster(3)
+        last = self.start("--replication-factor=4")
+        eventually("a replica is missed", lambda: "has only 3 of its replicas" in first.run("--timeout=0.5", "cluster", "wait").stderr)
+        last.end()
+        last.arguments += (f"--config={config}", "--zone=d")
+        last.start()
+        first.wait_for_cluster(4)
+
     def test_revocations_are_compared_whenever_their_file_is_read(self):
         def make_certs(*arguments):
             subprocess.run([ROOT / "cluster/make-certs", tls, *arguments], check=True, stdout=subprocess.DEVNULL)

@@ -368,6 +368,9 @@ Exit WaitUntilReady(Context& context, size_t nodes) {
       size_t wanted = nodes == 0 ? LivingNodes(view->map) : nodes;
       why = WhyNotReady(*view, wanted);
       if (why.empty()) {
+        why = WhyTooFewReplicas(context.client(), view->map, wanted, Patience(context));
+      }
+      if (why.empty()) {
         PrintLine(context.json ? "{\"ready\":true}"
                                : absl::StrCat("ready: ", view->nodes.size(), " nodes, ",
                                               view->map.groups_size(),

@@ -55,16 +55,11 @@ void PrintUnreachable(const ClusterView& view) {
 
 namespace {
 
-std::string WhyGroupNotReady(const ClusterView& view, const api::GroupDescriptor& group,
-                             size_t nodes) {
+std::string WhyGroupNotReady(const ClusterView& view, const api::GroupDescriptor& group) {
   std::string name = absl::StrCat("group ", group.group());
   const api::ReplicaStatus* leader = view.Leader(group.group());
   if (leader == nullptr) return absl::StrCat(name, " has no leader");
   if (leader->group() != group.group()) return absl::StrCat(name, " is splitting");
-  size_t wanted = std::min<size_t>(3, nodes);
-  if (static_cast<size_t>(group.voters_size()) < wanted) {
-    return absl::StrCat(name, " has ", group.voters_size(), " of ", wanted, " replicas");
-  }
   for (const api::Member& voter : group.voters()) {
     const api::ReplicaStatus* replica = view.Replica(voter.node(), group.group());
     std::string which = absl::StrCat(name, "'s replica on node ", voter.node());
@@ -78,7 +73,56 @@ std::string WhyGroupNotReady(const ClusterView& view, const api::GroupDescriptor
   return "";
 }
 
+// Only meta's leader knows the replication factor, and its plan shows which groups fall short of
+// it. The imagined node gives each of them a move, also if no real node can take a replica.
+Result<api::ClusterResult> PlanRepairs(Client& client, std::chrono::milliseconds patience) {
+  api::ClusterRequest request;
+  request.set_dry_run(true);
+  request.set_pause(true);
+  request.add_joining("an imagined zone");
+  Result<api::ClusterResult> plan = client.ManageCluster(request, patience).Wait();
+  if (plan.code() != api::INVALID) return plan;
+  request.clear_joining();  // The cluster may be at its limit of nodes.
+  return client.ManageCluster(request, patience).Wait();
+}
+
+// A plan leaves out the groups whose leaders have not reported, and may be newer than the map.
+bool PlanCovers(const api::ClusterResult& plan, const api::Map& map) {
+  int64_t leaders = map.groups_size(), replicas = 0;
+  for (const api::GroupDescriptor& group : map.groups()) replicas += group.voters_size();
+  for (const api::ClusterResult::NodeStatus& node : plan.nodes()) {
+    leaders -= node.leaders();
+    replicas -= node.replicas();
+  }
+  return leaders == 0 && replicas == 0;
+}
+
 }  // namespace
+
+std::string WhyTooFewReplicas(Client& client, const api::Map& map, size_t nodes,
+                              std::chrono::milliseconds patience) {
+  const auto could_grow = [nodes](const api::GroupDescriptor& group) {
+    return static_cast<size_t>(group.voters_size()) < nodes;
+  };
+  if (std::ranges::none_of(map.groups(), could_grow)) return "";
+  const Result<api::ClusterResult> plan = PlanRepairs(client, patience);
+  // The first release makes no plans. Its clusters are taken to have the default factor.
+  constexpr int kDefaultFactor = 3;
+  if (!plan.ok() && plan.code() != api::INVALID) return plan.message();
+  for (const api::GroupDescriptor& group : map.groups()) {
+    const auto adds = [&](const api::ClusterResult::MoveStatus& status) {
+      return status.move().group() == group.group() && status.move().from() == 0;
+    };
+    const bool lacks =
+        plan.ok() ? std::ranges::any_of(plan->moves(), adds) : group.voters_size() < kDefaultFactor;
+    if (lacks && could_grow(group)) {
+      return absl::StrCat("group ", group.group(), " has only ", group.voters_size(),
+                          " of its replicas");
+    }
+  }
+  return !plan.ok() || PlanCovers(*plan, map) ? ""
+                                              : "not every group has reported to meta's leader";
+}
 
 std::string WhyNotReady(const ClusterView& view, size_t nodes) {
   size_t there = view.nodes.size();
@@ -86,7 +130,7 @@ std::string WhyNotReady(const ClusterView& view, size_t nodes) {
   if (view.map.groups_size() == 0) return "there is no group yet";
   if (std::string fault = FaultOfMap(view); !fault.empty()) return fault;
   for (const api::GroupDescriptor& group : view.map.groups()) {
-    std::string why = WhyGroupNotReady(view, group, nodes);
+    std::string why = WhyGroupNotReady(view, group);
     if (!why.empty()) return why;
   }
   return "";

@@ -18,7 +18,11 @@ Result<ClusterView> Look(Client& client, std::chrono::milliseconds patience);
 void PrintUnreachable(const ClusterView& view);
 
 // Why the cluster is not ready, or "". It is ready if `nodes` nodes answer and every group has
-// a leader that its voters follow, and as many voters as `nodes` allow.
+// a leader that its voters follow.
 std::string WhyNotReady(const ClusterView& view, size_t nodes);
+
+// Returns "" if every group has as many voters as the replication factor and `nodes` allow.
+std::string WhyTooFewReplicas(Client& client, const api::Map& map, size_t nodes,
+                              std::chrono::milliseconds patience);
 
 }  // namespace fastpath::client::cli
