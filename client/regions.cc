@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/fork.h"
 #include "client/internal/answers.h"
 #include "client/internal/impl.h"
 #include "client/internal/region_choice.h"
@@ -169,6 +170,7 @@ struct Regions::Parts {
   std::vector<std::string> names;
   std::vector<Client> clients;
   std::vector<Client> checkers;
+  internal::ProcessMark process;
 };
 
 absl::StatusOr<Regions> Regions::Connect(std::vector<RegionOptions> regions) {
@@ -208,6 +210,7 @@ Regions::~Regions() { Stop(); }
 // A callback that ends here may still call Current(), so all clients stop before any is destroyed.
 void Regions::Stop() {
   if (!parts_) return;
+  if (parts_->process.inherited()) return internal::Abandon(parts_);
   for (const Client& client : parts_->clients) Client::Impl::Of(client)->Stop();
 }
 
@@ -220,7 +223,16 @@ Client* Regions::Find(std::string_view name) {
   return nullptr;
 }
 
-std::vector<RegionHealth> Regions::Health() const { return parts_->board.Rows(); }
+std::vector<RegionHealth> Regions::Health() const {
+  if (!parts_->process.inherited()) return parts_->board.Rows();
+  std::vector<RegionHealth> rows;
+  rows.reserve(parts_->names.size());
+  for (const std::string& name : parts_->names) {
+    rows.push_back({.name = name, .problem = internal::kUsedAfterFork});
+  }
+  rows[parts_->board.current()].current = true;
+  return rows;
+}
 
 Operation<Nothing> DismissLostTable(Client& client, std::string table, CallOptions options) {
   api::Request request;

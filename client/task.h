@@ -21,6 +21,7 @@
 #include <optional>
 #include <utility>
 
+#include "client/fork.h"
 #include "client/operation.h"
 
 namespace fastpath::client {
@@ -33,6 +34,7 @@ class [[nodiscard]] Task {
     std::condition_variable arrived;
     std::optional<T> value;
     std::coroutine_handle<> waiting;
+    internal::ProcessMark process;  // A child of fork() has no thread that could end the coroutine.
   };
 
  public:
@@ -57,6 +59,7 @@ class [[nodiscard]] Task {
   T Wait() && {
     internal::CheckMayBlock();
     std::unique_lock lock(state_->mutex);
+    if (!state_->value) state_->process.AbortIfInherited();
     state_->arrived.wait(lock, [&] { return state_->value.has_value(); });
     return *std::move(state_->value);
   }
@@ -65,6 +68,7 @@ class [[nodiscard]] Task {
   bool await_suspend(std::coroutine_handle<> waiting) {
     std::lock_guard lock(state_->mutex);
     if (state_->value) return false;
+    state_->process.AbortIfInherited();
     state_->waiting = waiting;
     return true;
   }

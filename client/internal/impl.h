@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "client/client.h"
+#include "client/fork.h"
 #include "client/internal/core.h"
 #include "client/internal/loop.h"
 #include "client/internal/micros.h"
@@ -17,7 +18,12 @@ namespace fastpath::client {
 class Client::Impl {
  public:
   explicit Impl(Options options) : loop_(internal::StartLoop(std::move(options))) {}
-  void Stop() { loop_->Stop(); }
+  ~Impl() {
+    if (process_.inherited()) internal::Abandon(loop_);
+  }
+  void Stop() {
+    if (!process_.inherited()) loop_->Stop();
+  }
   static std::shared_ptr<Impl> Of(const Client& client) { return client.impl_; }
 
   // `begin(core, done)` starts the operation; `typed(answer)` reads its answer.
@@ -29,6 +35,7 @@ class Client::Impl {
     return Operation<T>(
         internal::Own(), [call = std::move(call)](auto callback, bool block) mutable {
           const std::shared_ptr<Impl> owner = std::move(call->impl);
+          if (owner->process_.inherited()) return callback(Closed(internal::kUsedAfterFork));
           call->callback = std::move(callback);
           absl::AnyInvocable<void()> rest;
           call->rest = block ? &rest : nullptr;
@@ -62,6 +69,7 @@ class Client::Impl {
     Failure invalid{Outcome::kRefused, api::INVALID, std::string(status.message()), std::nullopt};
     return Operation<T>(internal::Own(), [impl = std::move(impl), invalid = std::move(invalid)](
                                              auto callback, bool block) mutable {
+      if (impl->process_.inherited()) return callback(std::move(invalid));
       impl->Run(block, [invalid = std::move(invalid), callback = std::move(callback)](
                            internal::Core*, End end) mutable {
         callback(std::move(invalid));
@@ -80,7 +88,7 @@ class Client::Impl {
         : impl(std::move(impl)), begin(std::move(begin)), typed(std::move(typed)) {}
 
     static void Start(std::unique_ptr<Call> call, internal::Core* core, End end) {
-      if (core == nullptr) return call->callback(Closed());
+      if (core == nullptr) return call->callback(Closed("the client is closed"));
       call->end = end;
       // These leave the call, which may end while they are in use.
       Begin begin = std::move(call->begin);
@@ -120,10 +128,11 @@ class Client::Impl {
     block ? loop_->Await(std::move(job)) : loop_->Submit(std::move(job));
   }
 
-  static Failure Closed() {
-    return Failure{Outcome::kRefused, api::SHUTTING_DOWN, "the client is closed", std::nullopt};
+  static Failure Closed(const char* why) {
+    return Failure{Outcome::kRefused, api::SHUTTING_DOWN, why, std::nullopt};
   }
 
+  const internal::ProcessMark process_;
   std::unique_ptr<internal::Loop> loop_;
 };
 

@@ -3,21 +3,24 @@
 #include <random>
 
 #include "absl/strings/str_cat.h"
+#include "client/fork.h"
 
 namespace fastpath::client {
 namespace {
 
-uint64_t Draw() {
-  thread_local std::mt19937_64 numbers([] {
-    std::random_device device;
-    return uint64_t{device()} << 32 | device();
-  }());
-  return numbers();
-}
-
 uint64_t DrawSecurely() {
   std::random_device device;
   return uint64_t{device()} << 32 | device();
+}
+
+uint64_t Draw() {
+  struct Dice {
+    internal::ProcessMark process;
+    std::mt19937_64 numbers{DrawSecurely()};
+  };
+  thread_local Dice dice;
+  if (dice.process.inherited()) dice = Dice();  // Otherwise all children would draw alike.
+  return dice.numbers();
 }
 
 }  // namespace

@@ -12,7 +12,7 @@ namespace fastpath::client {
 class StreamReader::Impl : public std::enable_shared_from_this<Impl> {
  public:
   Impl(Client& client, std::string table, ReaderOptions options, const LogClockPtr& clock)
-      : client(client),
+      : thread(client),
         clock(clock),
         feed(std::make_shared<internal::Feed>(client, std::move(table), options, clock)),
         from_oldest_(options.from_oldest) {}
@@ -38,13 +38,13 @@ class StreamReader::Impl : public std::enable_shared_from_this<Impl> {
   // callback returns. If it waited for the client's next turn, each turn would serve only one of
   // the shards that are ready. Any thread.
   bool FollowBatch(Operation<StreamBatch>::Callback& done) {
-    if (in_batch_ != this || waits_ || closing) return false;
+    if (in_batch_ != this || waits_ || closing || thread.inherited()) return false;
     waits_ = true;
     next_ = std::move(done);
     return true;
   }
 
-  Client& client;
+  const internal::ClientThread thread;
   const LogClockPtr clock;
   const std::shared_ptr<internal::Feed> feed;
   std::atomic<bool> closing = false;  // A Next must not overtake the Close before it.
@@ -103,13 +103,13 @@ StreamReader::~StreamReader() {
 }
 
 Operation<Nothing> StreamReader::Started() {
-  return internal::OnClientThread<Nothing>(
-      impl_->client, [feed = impl_->feed](auto done) { feed->AwaitStart(std::move(done)); });
+  return impl_->thread.Run<Nothing>(
+      [feed = impl_->feed](auto done) { feed->AwaitStart(std::move(done)); });
 }
 
 Operation<StreamBatch> StreamReader::Next() {
-  Operation<StreamBatch> in_turn = internal::OnClientThread<StreamBatch>(
-      impl_->client, [impl = impl_](auto done) { impl->Next(std::move(done)); });
+  Operation<StreamBatch> in_turn =
+      impl_->thread.Run<StreamBatch>([impl = impl_](auto done) { impl->Next(std::move(done)); });
   return Operation<StreamBatch>(
       [impl = impl_, in_turn = std::move(in_turn)](Operation<StreamBatch>::Callback done) mutable {
         if (!impl->FollowBatch(done)) std::move(in_turn).Then(std::move(done));
@@ -118,7 +118,7 @@ Operation<StreamBatch> StreamReader::Next() {
 
 void StreamReader::Close() {
   impl_->closing = true;
-  internal::RunAfter(impl_->client.Sleep({}), [feed = impl_->feed] { feed->Close(); });
+  internal::RunAfter(impl_->thread.Enter(), [feed = impl_->feed] { feed->Close(); });
 }
 
 int64_t StreamReader::CaughtUpAt() const { return impl_->feed->CaughtUpAt(); }

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "client/client.h"
+#include "client/fork.h"
 #include "client/internal/operations.h"
 
 namespace fastpath::client::internal {
@@ -67,12 +68,31 @@ inline void RunAfter(Operation<Nothing> sleep, absl::AnyInvocable<void()> work) 
   });
 }
 
-// An operation that calls `begin(done)` on the client's thread.
-template <class T>
-Operation<T> OnClientThread(Client& client, typename Operation<T>::Start begin) {
-  return AndThen<T>(client.Sleep({}), [begin = std::move(begin)](Nothing) mutable {
-    return Operation<T>(std::move(begin));
-  });
-}
+// Leads calls from any thread to the client's thread. In a child of fork() it refuses them, also if
+// the Client has been connected anew: the object that they are for acts in the parent's name.
+class ClientThread {
+ public:
+  explicit ClientThread(Client& client) : client_(client) {}
+
+  bool inherited() const { return process_.inherited(); }
+
+  // Ends on the client's thread, or fails.
+  Operation<Nothing> Enter() const {
+    if (!inherited()) return client_.Sleep({});
+    return Finished<Nothing>(Failure{Outcome::kRefused, api::SHUTTING_DOWN, kUsedAfterFork});
+  }
+
+  // An operation that calls `begin(done)` on the client's thread.
+  template <class T>
+  Operation<T> Run(typename Operation<T>::Start begin) const {
+    return AndThen<T>(Enter(), [begin = std::move(begin)](Nothing) mutable {
+      return Operation<T>(std::move(begin));
+    });
+  }
+
+ private:
+  Client& client_;
+  const ProcessMark process_;
+};
 
 }  // namespace fastpath::client::internal

@@ -73,6 +73,7 @@ class Subscription::Worker : public std::enable_shared_from_this<Worker> {
   Worker(Client& client, std::string table, std::string group, SubscriptionOptions options,
          LogClockPtr clock, RandomSource random)
       : client(client),
+        thread(client),
         feed(std::make_shared<internal::Feed>(client, table, ReaderOptionsOf(options), clock)),
         rows_(client, std::move(table), std::move(group), options.lease / 2),
         options_(std::move(options)),
@@ -83,10 +84,11 @@ class Subscription::Worker : public std::enable_shared_from_this<Worker> {
   void Close(WorkerStep::Callback done);
   bool Holds(uint64_t fence) const {
     // In this order: a new lease sets `joined_` before `until_us_`.
-    return clock_->Monotonic() < until_us_ && fence > joined_;
+    return clock_->Monotonic() < until_us_ && fence > joined_ && !thread.inherited();
   }
 
   Client& client;
+  const internal::ClientThread thread;
   const std::shared_ptr<internal::Feed> feed;
 
  private:
@@ -386,17 +388,17 @@ Subscription::~Subscription() {
 }
 
 Operation<Nothing> Subscription::Started() {
-  return internal::OnClientThread<Nothing>(
-      worker_->client, [feed = worker_->feed](auto done) { feed->AwaitStart(std::move(done)); });
+  return worker_->thread.Run<Nothing>(
+      [feed = worker_->feed](auto done) { feed->AwaitStart(std::move(done)); });
 }
 
 Operation<StreamBatch> Subscription::Next() {
-  return internal::OnClientThread<StreamBatch>(
-      worker_->client, [feed = worker_->feed](auto done) { feed->Next(std::move(done)); });
+  return worker_->thread.Run<StreamBatch>(
+      [feed = worker_->feed](auto done) { feed->Next(std::move(done)); });
 }
 
 void Subscription::Done(const StreamBatch& batch) {
-  internal::RunAfter(worker_->client.Sleep({}),
+  internal::RunAfter(worker_->thread.Enter(),
                      [feed = worker_->feed, shard = batch.shard, ticket = batch.ticket] {
                        feed->Done(shard, ticket);
                      });
@@ -405,8 +407,8 @@ void Subscription::Done(const StreamBatch& batch) {
 bool Subscription::Holds(const StreamBatch& batch) const { return worker_->Holds(batch.fence); }
 
 Operation<Nothing> Subscription::Close() {
-  return internal::OnClientThread<Nothing>(
-      worker_->client, [worker = worker_](auto done) { worker->Close(std::move(done)); });
+  return worker_->thread.Run<Nothing>(
+      [worker = worker_](auto done) { worker->Close(std::move(done)); });
 }
 
 }  // namespace fastpath::client

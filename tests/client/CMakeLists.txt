@@ -17,6 +17,7 @@ fastpath_test_program(client_tests 0 client_test_server)
 fastpath_test(client_builders builders_test.cc)
 fastpath_test(client_text text_test.cc)
 fastpath_test(client_faces client_test.cc loop_test.cc)
+fastpath_test(client_fork fork_test.cc)
 fastpath_test(client_regions regions_test.cc)
 fastpath_test(client_primitive_faces primitives/faces_test.cc)
 

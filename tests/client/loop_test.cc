@@ -2,8 +2,6 @@
 #include "client/internal/loop.h"
 
 #include <gtest/gtest.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
 #include <atomic>
 #include <future>
@@ -158,23 +156,6 @@ TEST_F(BlockingCalls, TheProgramsCodeRunsOnlyOnTheClientsThread) {
   third.join();
   client_.reset();
   EXPECT_EQ(elsewhere, 0);
-}
-
-TEST(ClientDeath, ACallAfterForkAborts) {
-  EXPECT_DEATH(
-      {
-        auto client = Client::Connect({});
-        (void)client->Sleep(Milliseconds(0)).Wait();
-        const pid_t child = fork();
-        if (child == 0) {
-          (void)client->Sleep(Milliseconds(0)).Wait();
-          _exit(0);
-        }
-        int status = 0;
-        waitpid(child, &status, 0);
-        _exit(WIFSIGNALED(status) ? 1 : 0);
-      },
-      "after fork");
 }
 
 TEST_F(BlockingCalls, RequestsThatOverfillTheSocketArriveWhole) {

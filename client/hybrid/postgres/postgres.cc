@@ -108,8 +108,14 @@ Column Rows::column(int column) const {
   return {PQfname(result, column), PQftype(result, column), PQfmod(result, column)};
 }
 
-void Postgres::Finish::operator()(pg_conn* connection) const { PQfinish(connection); }
-void Postgres::Finish::operator()(Silence* silence) const { delete silence; }
+// PQfinish tells the server to end the session, which a child of fork() must not do.
+void Postgres::Finish::operator()(pg_conn* connection) const {
+  if (!process.inherited()) PQfinish(connection);
+}
+
+void Postgres::Finish::operator()(Silence* silence) const {
+  if (!process.inherited()) delete silence;
+}
 
 Postgres::Postgres(pg_conn* connection, const PostgresOptions& options)
     : connection_(connection),
@@ -175,6 +181,7 @@ absl::StatusOr<Postgres> Postgres::Greet(const PostgresOptions& options,
 }
 
 absl::Status Postgres::Broken(const std::string& trying) const {
+  if (inherited()) return absl::FailedPreconditionError(client::internal::kUsedAfterFork);
   const char* const message = PQerrorMessage(raw());
   return absl::UnavailableError(
       ErrorText(trying, where_, "", *message == '\0' ? "the connection was closed" : message));
@@ -220,6 +227,7 @@ void Postgres::Cancel() {
 }
 
 absl::Status Postgres::Listen(const std::string& trying, std::chrono::milliseconds limit) {
+  if (inherited()) return Broken(trying);
   const int unsent = PQflush(raw());
   if (unsent < 0 || PQsocket(raw()) < 0) return Broken(trying);
   pollfd socket{PQsocket(raw()), static_cast<int16_t>(POLLIN | (unsent > 0 ? POLLOUT : 0)), 0};
@@ -236,6 +244,7 @@ absl::Status Postgres::Listen(const std::string& trying, std::chrono::millisecon
 
 absl::StatusOr<pg_result*> Postgres::NextResult(const std::string& trying,
                                                 Clock::time_point until) {
+  if (inherited()) return Broken(trying);
   while (PQisBusy(raw()) != 0) {
     const bool stop = stop_token_.stop_requested() || (stop_ != nullptr && *stop_);
     if (stop || Clock::now() >= until) {
@@ -251,7 +260,7 @@ absl::StatusOr<pg_result*> Postgres::NextResult(const std::string& trying,
 
 absl::StatusOr<Rows> Postgres::Query(const std::string& sql, const std::string& trying,
                                      std::chrono::milliseconds limit) {
-  if (PQsendQuery(raw(), sql.c_str()) == 0) return Broken(trying);
+  if (inherited() || PQsendQuery(raw(), sql.c_str()) == 0) return Broken(trying);
   const auto until = Clock::now() + (limit.count() == 0 ? statement_limit_ : limit);
   std::optional<absl::StatusOr<Rows>> answer;
   while (true) {
@@ -274,7 +283,7 @@ absl::StatusOr<Rows> Postgres::Query(const std::string& sql, const std::string& 
 
 absl::Status Postgres::BeginRows(const std::string& sql, const std::string& trying) {
   trying_ = trying;
-  if (PQsendQuery(raw(), sql.c_str()) == 0 || PQsetSingleRowMode(raw()) == 0) {
+  if (inherited() || PQsendQuery(raw(), sql.c_str()) == 0 || PQsetSingleRowMode(raw()) == 0) {
     return Broken(trying);
   }
   return absl::OkStatus();

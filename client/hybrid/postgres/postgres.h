@@ -31,6 +31,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "client/fork.h"
 #include "client/hybrid/postgres/change.h"
 
 struct pg_conn;
@@ -101,6 +102,8 @@ class Postgres {
   // For callers that use raw(), which is in libpq's nonblocking mode. Sends what is left to send,
   // waits for input for `limit` or 100 ms, whichever is less, and gives it to libpq.
   absl::Status Listen(const std::string& trying, std::chrono::milliseconds limit);
+  // In a child of fork() the session stays the parent's. Calls fail, and raw() must not be used.
+  bool inherited() const { return connection_.get_deleter().process.inherited(); }
   // The connection's last error.
   absl::Status Broken(const std::string& trying) const;
   // The error in a result.
@@ -112,6 +115,7 @@ class Postgres {
   struct Finish {
     void operator()(pg_conn* connection) const;
     void operator()(Silence* silence) const;
+    client::internal::ProcessMark process;
   };
   using Clock = std::chrono::steady_clock;
 

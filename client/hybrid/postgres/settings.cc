@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "client/fork.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -88,10 +89,7 @@ std::vector<std::string> ListAt(const Settings& settings, const char* keyword) {
 // For each list of hosts, the place of the one that served last.
 class LastHosts {
  public:
-  static LastHosts& OfProcess() {
-    static auto* const hosts = new LastHosts;  // Threads may still connect while the process ends.
-    return *hosts;
-  }
+  static LastHosts& OfProcess() { return client::internal::OnePerProcess<LastHosts>(); }
 
   size_t Get(const Settings& settings) {
     std::lock_guard lock(mutex_);

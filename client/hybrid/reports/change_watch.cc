@@ -20,7 +20,12 @@ ChangeWatch::ChangeWatch(std::vector<std::string> daemons) : daemons_(std::move(
   std::erase(daemons_, "");
 }
 
+ChangeWatch::~ChangeWatch() {
+  if (process_.inherited()) client::internal::Abandon(daemons_, answered_, latest_);
+}
+
 std::shared_ptr<const LastCommits> ChangeWatch::Latest(Instant deadline) {
+  if (process_.inherited()) return nullptr;
   const Instant now = SteadyNow();
   // A daemon that hangs must leave time for the report itself.
   const Instant until = now + std::min<Instant::duration>(kAskLimit, (deadline - now) / 2);

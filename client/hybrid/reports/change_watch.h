@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "client/fork.h"
 #include "client/hybrid/repository/instant.h"
 #include "client/hybrid/wait/last_commits.h"
 
@@ -18,6 +19,7 @@ namespace fastpath::hybrid {
 class ChangeWatch {
  public:
   explicit ChangeWatch(std::vector<std::string> daemons);
+  ~ChangeWatch();
 
   // Null: no daemon says in time that it is up to date with PostgreSQL.
   std::shared_ptr<const LastCommits> Latest(Instant deadline);
@@ -25,6 +27,7 @@ class ChangeWatch {
  private:
   std::shared_ptr<const LastCommits> Ask(Instant until);
 
+  const client::internal::ProcessMark process_;
   std::vector<std::string> daemons_;  // The likeliest first. Belongs to the thread that asks.
   std::mutex mutex_;
   std::condition_variable answered_;

@@ -73,6 +73,7 @@ Reports::Reports(Repository& repository, ReportsOptions options)
       replica_calls_(repository.metrics().Calls(Store::kPostgres, "report_on_replica")) {}
 
 Expected<Report> Reports::Run(const ReportQuery& query, const ReportOptions& options) {
+  if (process_.inherited()) return Error{ErrorClass::kInvalid, client::internal::kUsedAfterFork};
   const Instant begun = SteadyNow();
   const Instant until = begun + options.deadline;
   const Instant now = repository_.Now();

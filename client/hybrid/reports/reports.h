@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "client/fork.h"
 #include "client/hybrid/reports/change_watch.h"
 #include "client/hybrid/reports/run.h"
 #include "client/hybrid/repository/cache.h"
@@ -63,6 +64,7 @@ class Reports {
  private:
   Expected<ReportResult> Ask(const ReportQuery& query, Lsn after, Instant until);
 
+  const client::internal::ProcessMark process_;
   Repository& repository_;
   const ReportsOptions options_;
   const std::unique_ptr<Pool> replica_;  // May be null.

@@ -151,7 +151,9 @@ Cache::Cache(size_t limit_bytes) : shards_(std::make_unique<Shard[]>(kShards)) {
   for (size_t i = 0; i < kShards; ++i) shards_[i].limit_bytes = limit_bytes / kShards;
 }
 
-Cache::~Cache() = default;
+Cache::~Cache() {
+  if (process_.inherited()) client::internal::Abandon(shards_);
+}
 
 // The table inside a shard uses the hash's low bits.
 Cache::Shard& Cache::ShardOf(const std::string& key) {

@@ -14,6 +14,7 @@
 #include <string>
 
 #include "absl/functional/function_ref.h"
+#include "client/fork.h"
 #include "client/hybrid/repository/error.h"
 #include "client/hybrid/repository/instant.h"
 
@@ -73,6 +74,7 @@ class Cache {
   struct Shard;
   Shard& ShardOf(const std::string& key);
 
+  const client::internal::ProcessMark process_;
   std::unique_ptr<Shard[]> shards_;
 };
 

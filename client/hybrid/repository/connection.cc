@@ -142,7 +142,7 @@ absl::StatusOr<std::vector<Rows>> Connection::Receive(const std::vector<Awaited>
 
 absl::StatusOr<std::vector<Rows>> Connection::Run(const std::vector<Statement>& statements,
                                                   const std::string& trying, Instant until) {
-  if (broken_) return postgres_.Broken(trying);
+  if (broken()) return postgres_.Broken(trying);
   if (std::any_of(statements.begin(), statements.end(), HasZeroByte)) {
     return absl::InvalidArgumentError(
         absl::StrCat("cannot ", trying, ": PostgreSQL takes no text with a zero byte"));

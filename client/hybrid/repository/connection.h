@@ -36,7 +36,7 @@ class Connection {
   absl::StatusOr<std::vector<Rows>> Run(const std::vector<Statement>& statements,
                                         const std::string& trying, Instant until);
 
-  bool broken() const { return broken_; }  // It cannot be used any more.
+  bool broken() const { return broken_ || postgres_.inherited(); }  // It cannot be used any more.
   bool in_transaction() const;
   bool closed_by_server() const;  // Does not block.
   Instant opened() const { return opened_; }

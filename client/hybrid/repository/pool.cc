@@ -34,9 +34,12 @@ Pool::Pool(PostgresOptions options, size_t limit)
       opener_(
           std::make_unique<Opener>([this](const std::stop_token& stop) { OpenOnDemand(stop); })) {}
 
-Pool::~Pool() = default;
+Pool::~Pool() {
+  if (process_.inherited()) client::internal::Abandon(opener_, demand_, idle_, waiters_);
+}
 
 absl::StatusOr<Pool::Loan> Pool::Take(Instant until) {
+  if (process_.inherited()) return absl::FailedPreconditionError(client::internal::kUsedAfterFork);
   if (SteadyNow() >= until) return absl::DeadlineExceededError("the deadline has passed");
   std::unique_lock lock(mutex_);
   for (; !idle_.empty(); idle_.pop_back()) {
@@ -83,6 +86,7 @@ void Pool::OfferLocked(std::unique_ptr<Connection> connection) {
 }
 
 void Pool::Return(std::unique_ptr<Connection> connection, Instant until) {
+  if (process_.inherited()) return;
   const bool sound =
       !connection->broken() &&
       (!connection->in_transaction() || connection->Run({{"ROLLBACK"}}, "roll back", until).ok());
@@ -119,6 +123,7 @@ void Pool::OpenOnDemand(const std::stop_token& stop) {
 }
 
 Pool::Usage Pool::usage() const {
+  if (process_.inherited()) return {.limit = limit_};
   std::lock_guard lock(mutex_);
   return {limit_, idle_.size(), busy_, waiters_.size(), opened_, failures_};
 }

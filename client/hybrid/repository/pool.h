@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "client/fork.h"
 #include "client/hybrid/repository/connection.h"
 
 namespace fastpath::hybrid {
@@ -39,6 +40,7 @@ class Pool {
   //   DeadlineExceeded   no connection became free in time
   //   ResourceExhausted  kWaitingLimit callers wait already
   //   Unavailable        the pool has no connection, and cannot open one
+  //   FailedPrecondition  this process has inherited the pool through fork()
   absl::StatusOr<Loan> Take(Instant until);
   static constexpr size_t kWaitingLimit = 4096;
 
@@ -64,6 +66,7 @@ class Pool {
   void Return(std::unique_ptr<Connection> connection, Instant until);
   void OfferLocked(std::unique_ptr<Connection> connection);
 
+  const client::internal::ProcessMark process_;
   const PostgresOptions options_;
   const size_t limit_;
   mutable std::mutex mutex_;
@@ -73,7 +76,7 @@ class Pool {
   size_t busy_ = 0;
   uint64_t opened_ = 0;
   uint64_t failures_ = 0;
-  const std::unique_ptr<Opener> opener_;  // It comes last, because its thread uses the others.
+  std::unique_ptr<Opener> opener_;  // It comes last, because its thread uses the others.
 };
 
 }  // namespace fastpath::hybrid

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/fork.h"
 #include "client/hybrid/wait/http_io.h"
 
 namespace fastpath::hybrid {
@@ -24,13 +25,6 @@ using HttpSocket = asio::basic_socket_streambuf<asio::ip::tcp>;
 
 constexpr size_t kAnswerLimitBytes = 64u << 10;
 constexpr std::chrono::seconds kConnectTimeout{1};  // It is short: the next address may answer.
-
-// Nothing runs this context. All calls share it, because each context takes three descriptors. It
-// is never destroyed, since a program's threads may still call while the program exits.
-asio::io_context& ContextOfHttpSockets() {
-  static asio::io_context* const context = new asio::io_context;
-  return *context;
-}
 
 absl::Status HttpSocketError(const asio::error_code& error) {
   return absl::UnavailableError(error == asio::error::timed_out ? "no answer in time"
@@ -86,7 +80,8 @@ absl::StatusOr<HttpAnswer> ExchangeHttp(HttpSocket& socket, const std::string& a
 absl::StatusOr<HttpAnswer> GetFromFirstEndpoint(const std::string& address,
                                                 const std::string& target,
                                                 std::chrono::steady_clock::time_point until) {
-  asio::io_context& context = ContextOfHttpSockets();
+  // Nothing runs this context. All calls share it, because each context takes three descriptors.
+  auto& context = client::internal::OnePerProcess<asio::io_context>();
   absl::Status problem = absl::UnavailableError("there is no such host and port: write host:port");
   for (const auto& found : ResolveHostPort(context, address)) {
     HttpSocket socket{asio::ip::tcp::socket(context)};

@@ -6,7 +6,6 @@
 #include <pthread.h>
 #include <semaphore.h>
 
-#include <atomic>
 #include <condition_variable>
 #include <cstdio>
 #include <cstdlib>
@@ -15,7 +14,9 @@
 #include <thread>
 #include <vector>
 
+#include "client/fork.h"
 #include "client/internal/busy_poll.h"
+#include "client/internal/io/fork_pause.h"
 #include "client/internal/io/key_watch.h"
 #include "client/internal/io/ports.h"
 #include "client/internal/io/tls/context.h"
@@ -58,14 +59,8 @@ constexpr Micros kRestLimit_us = 500'000;
 // a write might be sent on a connection that the node has closed, and end as unknown.
 constexpr Micros kCatchUpAfter_us = 1000;
 
-thread_local const Loop* loop_of_thread = nullptr;
-
-// Counts the forks between the program's start and this process.
-int ForkDepth() {
-  static std::atomic<int> depth = 0;
-  [[maybe_unused]] static const int registered = pthread_atfork(nullptr, nullptr, [] { ++depth; });
-  return depth;
-}
+class AsioLoop;
+thread_local const AsioLoop* loop_of_thread = nullptr;
 
 class AsioLoop : public Loop {
  public:
@@ -80,12 +75,17 @@ class AsioLoop : public Loop {
     key_watch_.emplace(*core_, *this);
     thread_ = std::thread([this] { RunThread(); });
     pthread_setname_np(thread_.native_handle(), "fastpath-client");
+    fork_pause_.emplace(*this);
   }
 
-  ~AsioLoop() override { Stop(); }
+  ~AsioLoop() override {
+    Stop();
+    fork_pause_.reset();
+  }
+
+  bool inherited() const { return process_.inherited(); }
 
   void Submit(Job job) override {
-    CheckProcess();
     std::unique_lock lock(mutex_);
     if (stopped_) {
       lock.unlock();
@@ -98,7 +98,6 @@ class AsioLoop : public Loop {
   }
 
   void Await(Job job) override {
-    CheckProcess();
     std::unique_lock lock(mutex_);
     if (stopped_) {
       lock.unlock();
@@ -136,15 +135,9 @@ class AsioLoop : public Loop {
     Caller* caller;
   };
 
-  // A child would share its parent's sockets and session, and take the parent's answers for its
-  // own.
-  void CheckProcess() const {
-    if (ForkDepth() == fork_depth_) return;
-    std::fputs("fastpath client: used after fork(); each process must connect by itself\n", stderr);
-    std::abort();
-  }
-
   void Ended(Caller* caller) override {
+    // A child that returns from a callback would take the parent's answers for its own.
+    process_.AbortIfInherited();
     --unfinished_;
     if (busy_poll_.began()) busy_poll_.End(clock_.Monotonic());
     if (caller == nullptr) return;
@@ -250,7 +243,8 @@ class AsioLoop : public Loop {
     return true;
   }
 
-  const int fork_depth_ = ForkDepth();
+  const ProcessMark process_;
+  std::optional<ForkPause> fork_pause_;
 
   // These belong to the thread that runs the loop.
   SystemClock clock_;
@@ -285,6 +279,6 @@ std::unique_ptr<Loop> StartLoop(Options options) {
   return std::make_unique<AsioLoop>(std::move(options));
 }
 
-bool OnLoopThread() { return loop_of_thread != nullptr; }
+bool OnLoopThread() { return loop_of_thread != nullptr && !loop_of_thread->inherited(); }
 
 }  // namespace fastpath::client::internal

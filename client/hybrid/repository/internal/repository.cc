@@ -6,6 +6,7 @@
 #include <sstream>
 
 #include "absl/strings/str_cat.h"
+#include "client/fork.h"
 #include "client/hybrid/repository/internal/entity_types.h"
 #include "client/hybrid/repository/internal/list.h"
 #include "client/hybrid/repository/internal/read.h"
@@ -74,6 +75,7 @@ std::optional<client::Client> SecondClient(const client::Options& options) {
 struct Repository::Impl {
   repository::Stores stores;
   repository::EntityTypes types{stores};
+  const client::internal::ProcessMark process{};
   const WriteToken no_token{};
   const RequestSeries gets{stores.metrics, "get"};
   const RequestSeries queries{stores.metrics, "query"};
@@ -88,6 +90,7 @@ struct Repository::Impl {
   Expected<T> Serve(const RequestSeries& series, Expected<EntityType*> type, const client::Key& key,
                     std::chrono::milliseconds deadline,
                     absl::FunctionRef<Expected<T>(Request&)> work) {
+    if (process.inherited()) return Error{ErrorClass::kInvalid, client::internal::kUsedAfterFork};
     const Instant begun = SteadyNow();
     if (deadline.count() < 0) type = Error{ErrorClass::kDeadline, "the deadline has passed"};
     if (deadline > client::kDeadlineLimit) {
@@ -143,11 +146,22 @@ Expected<Repository> Repository::Open(PairConfig config, RepositoryOptions optio
 }
 
 Repository::Repository(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
-Repository::~Repository() = default;
+
+Repository::~Repository() {
+  if (impl_ && impl_->process.inherited()) client::internal::Abandon(impl_);
+}
+
 Repository::Repository(Repository&&) noexcept = default;
-Repository& Repository::operator=(Repository&&) noexcept = default;
+
+Repository& Repository::operator=(Repository&& other) noexcept {
+  const Repository old(std::exchange(impl_, std::move(other.impl_)));
+  return *this;
+}
 
 Expected<Fetched> Repository::Get(const client::Key& key, const ReadOptions& options) {
+  // No stream keeps a child's copy of the cache current.
+  if (impl_->process.inherited())
+    return Error{ErrorClass::kInvalid, client::internal::kUsedAfterFork};
   if (IsForeign(options.after, key.table)) {
     return Get(key, {.latest = true, .deadline = options.deadline});
   }
@@ -232,6 +246,7 @@ Expected<std::vector<EntitySnapshot>> Repository::Snapshots(const client::Key& k
 }
 
 std::string Repository::MetricsText() const {
+  if (impl_->process.inherited()) return "";
   return impl_->stores.metrics.Text() + impl_->types.MetricsText();
 }
 
