@@ -129,7 +129,7 @@ class NodeProcess:
     """One fastpathd, whose output is appended to `log_file`. The caller chooses its arguments and waits for it."""
 
     def __init__(self, programs, log_file):
-        self._program, self.log_file, self.process = pathlib.Path(programs) / "fastpathd", log_file, None
+        self.program, self.log_file, self.process = pathlib.Path(programs) / "fastpathd", log_file, None
         self.ports = dict(zip(PORTS, itertools.count(free_ports(len(PORTS)))))
 
     def address(self, port):
@@ -139,7 +139,7 @@ class NodeProcess:
     def launch(self, *arguments, **variables):
         """The kernel kills the node when the calling thread ends."""
         with open(self.log_file, "ab") as log:
-            self.process = subprocess.Popen(["setpriv", "--pdeathsig=KILL", self._program, *arguments],
+            self.process = subprocess.Popen(["setpriv", "--pdeathsig=KILL", self.program, *arguments],
                                             env={**os.environ, **variables}, stdout=log, stderr=log, stdin=subprocess.DEVNULL)
 
     def end(self, how=signal.SIGTERM):

@@ -223,17 +223,17 @@ class Link:
 class Daemon:
     """`fastpath-pair run` with a mapping file of its own."""
 
-    def __init__(self, config, log):
-        self.config, self.log, self.process = config, log, None
+    def __init__(self, config, log, programs=BIN):
+        self.config, self.log, self.programs, self.process = config, log, programs, None
 
     def start(self, *arguments):
         with open(self.log, "ab") as log:
-            self.process = subprocess.Popen([BIN / "fastpath-pair", "run", "--config", self.config, *arguments],
+            self.process = subprocess.Popen([self.programs / "fastpath-pair", "run", "--config", self.config, *arguments],
                                             stdout=log, stderr=log, stdin=subprocess.DEVNULL)
 
     def run(self, command, *arguments):
         """Runs another command with the same mapping file."""
-        return subprocess.run([BIN / "fastpath-pair", command, "--config", self.config, *arguments],
+        return subprocess.run([self.programs / "fastpath-pair", command, "--config", self.config, *arguments],
                               capture_output=True, text=True, check=False)
 
     def do(self, *arguments):
