@@ -13,7 +13,7 @@
 //
 // Threads: call any method on any thread. A client owns one thread and runs callbacks
 // there. Its destructor ends unfinished operations with SHUTTING_DOWN, and must not run
-// on that thread. A call in a child of fork() aborts: each process connects by itself.
+// on that thread. In a child of fork() calls are refused: each process connects by itself.
 #pragma once
 
 #include <chrono>
