@@ -17,7 +17,8 @@ fastpath_test_program(client_tests 0 client_test_server)
 fastpath_test(client_builders builders_test.cc)
 fastpath_test(client_text text_test.cc)
 fastpath_test(client_faces client_test.cc loop_test.cc)
-fastpath_test(client_fork fork_test.cc)
+# The label keeps it from the sanitizers, which support no new threads in the child of a program with threads.
+fastpath_test(client_fork fork_test.cc LABELS slow)
 fastpath_test(client_regions regions_test.cc)
 fastpath_test(client_primitive_faces primitives/faces_test.cc)
 
