@@ -10,6 +10,7 @@ namespace fastpath::node {
 namespace {
 
 constexpr int kMovedKeysPerRequest = 250;  // Keys of the largest size then stay below 1 MiB.
+constexpr uint64_t kRecordAgeLimit_us = INT64_MAX / 2;  // So no stamp makes an age negative.
 
 }  // namespace
 
@@ -110,8 +111,8 @@ bool ShardCursor::TakeRecords(const api::ReadStatesResult& page, Served served) 
   if (!behind_ && !page.closed()) {
     fresh_at_ = std::max(fresh_at_, served.monotonic);
   } else if (page.read_through() != 0 && page.read_through() <= served.log_time) {
-    const auto age = static_cast<Micros>(served.log_time - page.read_through());
-    fresh_at_ = std::max(fresh_at_, served.monotonic - age);
+    const uint64_t age = std::min(served.log_time - page.read_through(), kRecordAgeLimit_us);
+    fresh_at_ = std::max(fresh_at_, served.monotonic - static_cast<Micros>(age));
   }
   return true;
 }

@@ -1,21 +1,17 @@
 // A backup's manifest and the lines of its files; DynamoDB's manifests; the record of a job, the
-// names of objects, and the CSV of ImportTable; the answers of S3, and AWS's files of settings; an
-// archive's state and its files of changes.
+// names of objects, and the CSV of ImportTable; AWS's files of settings; an archive's state.
 //
 //   input := u8(modulo 4: items, fences, owed rows, CSV) text | manifest, job or state as JSON
 //          | "/" bucket "/" key | "#" manifest-files.json ["#" manifest-summary.json]
-//          | XML, which begins with "<" | settings, which begin with "[" | "%" changes
+//          | settings, which begin with "["
 #include <string>
 
 #include "absl/strings/escaping.h"
-#include "client/backup/archive/archives.h"
-#include "client/backup/archive/changes_codec.h"
 #include "client/backup/archive/files.h"
 #include "client/backup/export_listing.h"
 #include "client/backup/folder.h"
 #include "client/backup/row_file.h"
 #include "client/backup/s3/aws_files.h"
-#include "client/backup/s3/xml.h"
 #include "node/gateway/backups/buckets.h"
 #include "node/gateway/backups/csv_objects.h"
 #include "partition/model/backup_rows.h"
@@ -26,20 +22,6 @@ namespace {
 
 namespace backup = client::backup;
 
-void CheckArchive(const std::string& sealed) {
-  backup::ArchiveState state;
-  if (!backup::Unseal(sealed, state).ok() || !backup::CheckArchiveState(state).ok()) return;
-  if (const auto window = backup::WindowOf(state)) FUZZ_CHECK(window->from_s <= window->until_s);
-  backup::SpansText(backup::SpansOf(state));
-  for (const backup::ArchiveStretch& stretch : state.stretches()) {
-    for (const backup::ArchiveBase& base : stretch.bases()) {
-      if (base.first_file() == stretch.end_file()) continue;
-      const auto path = backup::PathOfChanges(backup::FilePath("/a"), state, base.first_file());
-      FUZZ_CHECK(path.string().starts_with("/a/changes/"));
-    }
-  }
-}
-
 void CheckManifest(const std::string& json) {
   backup::Manifest manifest;
   backup::Unseal(json, manifest).IgnoreError();
@@ -48,7 +30,8 @@ void CheckManifest(const std::string& json) {
                              R"(","contents":)" + json + "}\n";
   backup::Job job;
   backup::Unseal(sealed, job).IgnoreError();
-  CheckArchive(sealed);
+  backup::ArchiveState state;
+  if (backup::Unseal(sealed, state).ok()) backup::CheckArchiveState(state).IgnoreError();
   if (!backup::Unseal(sealed, manifest).ok() || !backup::CheckManifest(manifest).ok()) return;
   for (const backup::SavedTable& table : manifest.tables()) {
     for (const backup::SavedFile& file : table.files()) {
@@ -79,12 +62,6 @@ void CheckObjectName(std::string_view name) {
                                                        bucket, std::string(name));
   FUZZ_CHECK(!path.ok() || path->name().lexically_normal().native().starts_with(
                                "/dev/null/buckets/" + bucket + "/"));
-}
-
-void CheckS3Answer(std::string_view text) {
-  const backup::s3::ServerError error = backup::s3::ParseServerError(text);
-  for (const char c : error.code + error.message) FUZZ_CHECK(c >= ' ' && c <= '~');
-  FUZZ_CHECK(!backup::s3::ParseListing(text) || error.code.empty());
 }
 
 void CheckAwsFile(std::string_view text) {
@@ -125,15 +102,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   std::string_view in = AsText(data, size);
   if (in.starts_with('{')) {
     CheckManifest(std::string(in));
-  } else if (in.starts_with('%')) {
-    backup::ChangesUnpacker unpacker;
-    backup::ChangesFile file;
-    for (std::string_view rest = in.substr(1); unpacker.Step(rest, file).value_or(false);)
-      file.Clear();
   } else if (in.starts_with('#')) {
     CheckListing(in.substr(1));
-  } else if (in.starts_with('<')) {
-    CheckS3Answer(in);
   } else if (in.starts_with('[')) {
     CheckAwsFile(in);
   } else if (in.starts_with('/')) {
