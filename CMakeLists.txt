@@ -40,6 +40,8 @@ endif()
 if(FASTPATH_SANITIZE)
   add_compile_options(-fsanitize=${FASTPATH_SANITIZE} -fno-omit-frame-pointer)
   add_link_options(-fsanitize=${FASTPATH_SANITIZE})
+  # With GCC's two shared runtimes, reports of undefined behaviour ignore log_path.
+  add_link_options("$<$<CXX_COMPILER_ID:GNU>:-static-libasan;-static-libubsan>")
 endif()
 
 if(FASTPATH_FUZZ)

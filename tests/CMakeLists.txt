@@ -88,7 +88,7 @@ function(fastpath_cluster_suite)
 endfunction()
 
 foreach(room linearizability raft storage partition node client gateway bench sim fault cluster package release fuzz
-             tls soak access everything style)
+             tls soak access everything sanitizers style)
   add_subdirectory(${room})
 endforeach()
 
