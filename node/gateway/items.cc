@@ -10,7 +10,6 @@
 #include "node/gateway/results.h"
 #include "node/gateway/values.h"
 #include "partition/model/codec.h"
-#include "partition/model/key.h"
 
 namespace fastpath::node::gateway {
 namespace {
@@ -152,11 +151,7 @@ absl::Status PutItem(Call& call) {
   if (absl::Status unused = expressions->Close(); !unused.ok()) return unused;
   auto table = call.Table(call.Text("TableName"));
   if (!table.ok()) return table.status();
-  // Only the group knows whether the put repeats an invalid index key that a source has given.
-  absl::Status keys = (*table)->fence_space() == 0
-                          ? CheckKeyOf(put.item(), **table)
-                          : Suspect(model::KeyOfItem(**table, put.item()).status());
-  if (!keys.ok()) return keys;
+  if (absl::Status bad = CheckKeyOf(put.item(), **table); !bad.ok()) return bad;
   SendWrite(call, std::move(request));
   return absl::OkStatus();
 }

@@ -220,7 +220,8 @@ absl::StatusOr<api::Key> KeyOf(const model::Item& attributes, const api::Table& 
 
 absl::Status CheckKeyOf(std::string_view item, const api::Table& table) {
   const absl::Status bad = model::KeyOfItem(table, item).status();
-  return Suspect(bad.ok() ? model::CheckIndexKeysOfPut(table, item) : bad);
+  // Only the group knows whether the put repeats an invalid index key that a source has given.
+  return Suspect(bad.ok() && table.fence_space() == 0 ? model::CheckIndexKeys(table, item) : bad);
 }
 
 absl::Status CheckKeyOfBatched(std::string_view item, const api::Table& table) {
@@ -228,7 +229,9 @@ absl::Status CheckKeyOfBatched(std::string_view item, const api::Table& table) {
   if (!HasKeyPart(item, table.partition_key()) || (sorted && !HasKeyPart(item, table.sort_key()))) {
     return absl::FailedPreconditionError(kMismatch);
   }
-  return CheckKeyOf(item, table);
+  // A batch is refused as a whole, so it cannot leave index keys to the groups.
+  const absl::Status bad = model::KeyOfItem(table, item).status();
+  return Suspect(bad.ok() ? model::CheckIndexKeysOfPut(table, item) : bad);
 }
 
 void WriteItem(model::JsonWriter& json, std::string_view encoded) {
