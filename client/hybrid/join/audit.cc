@@ -122,8 +122,8 @@ absl::Status AuditInputs(Postgres& postgres, const Mapping& mapping, QueryAudit&
   const absl::StatusOr<QueryInputs> inputs = ReadInputs(postgres, *mapping.query);
   if (!inputs.ok()) return inputs.status();
   audit.columns = inputs->columns;
-  audit.versions.insert(inputs->functions.begin(), inputs->functions.end());
-  audit.meaning = absl::StrJoin(inputs->functions, ",", absl::PairFormatter(":"));
+  audit.versions.insert(inputs->versions.begin(), inputs->versions.end());
+  audit.meaning = absl::StrJoin(inputs->versions, ",", absl::PairFormatter(":"));
   for (const auto& [part, remedy] : inputs->changing) {
     audit.hazards.push_back(
         {.what = part + " may change without a change of a row", .remedy = remedy});
@@ -165,8 +165,7 @@ absl::StatusOr<AuditVersions> ReadAuditVersions(Postgres& postgres, const AuditV
   if (wanted.empty()) return now;
   const auto id = [](std::string* out, const auto& each) { absl::StrAppend(out, each.first); };
   const absl::StatusOr<Rows> rows = postgres.Query(
-      absl::StrCat("SELECT oid, xmin::text FROM pg_catalog.pg_proc WHERE oid = ANY ('{",
-                   absl::StrJoin(wanted, ",", id), "}') UNION ALL SELECT 0, ",
+      absl::StrCat(SqlOfVersions(absl::StrJoin(wanted, ",", id)), " UNION ALL SELECT 0, ",
                    "pg_catalog.concat(pg_catalog.pg_conf_load_time(), ' ', ",
                    "pg_catalog.sum(pg_catalog.hashtextextended(entry, setrole::bigint))) FROM ",
                    kRoleSettings),

@@ -19,7 +19,7 @@
 
 namespace fastpath::hybrid {
 
-// The versions of functions by their OID, and that of the default settings under 0.
+// The versions of functions and types by their OID, and that of the default settings under 0.
 using AuditVersions = std::map<uint32_t, std::string>;
 
 struct QueryAudit {

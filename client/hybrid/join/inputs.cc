@@ -9,6 +9,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
 #include "client/hybrid/join/sql.h"
 #include "client/hybrid/postgres/parse_tree.h"
 #include "client/hybrid/postgres/texts.h"
@@ -17,6 +18,7 @@ namespace fastpath::hybrid {
 namespace {
 
 constexpr int kSelectedOffset = 7;  // `selectedCols` adds it to each column's number.
+constexpr uint32_t kFirstUserOid = 16384;
 constexpr uint32_t kRecordType = 2249;
 constexpr uint32_t kRecordArrayType = 2287;
 
@@ -27,11 +29,37 @@ constexpr char kReadsInterval[] = "interval '-1 2:03'";
 
 // A function. An aggregate of a user counts as immutable, so its parts are listed, too.
 constexpr char kCalledQuery[] = R"(
-SELECT p.oid, p.xmin, p.proname, p.provolatile, p.proretset, p.oid >= 16384,
-  1184 = ANY (p.proargtypes::oid[] || p.prorettype), p.prolang IN (12, 13)
+SELECT p.oid, p.proargtypes, p.proname, p.provolatile, p.proretset, p.oid >= 16384,
+  1184 = ANY (p.proargtypes::oid[] || p.prorettype), p.prolang IN (12, 13), p.proargdefaults,
+  p.pronargs - p.pronargdefaults
 FROM pg_catalog.pg_proc p WHERE p.oid = ANY ($id$::oid || (
   SELECT ARRAY[aggtransfn, aggfinalfn, aggcombinefn]::oid[] FROM pg_catalog.pg_aggregate
   WHERE aggfnoid = $id$::oid AND aggfnoid::oid >= 16384)) ORDER BY 1)";
+
+// A function of a user, and all that it may call. A body in a string is known only by its words.
+constexpr char kReachedQuery[] = R"sql(
+WITH RECURSIVE reached(id) AS (
+  SELECT $id$::oid
+  UNION
+  SELECT e FROM reached r, pg_catalog.pg_proc p, pg_catalog.unnest(
+    ARRAY(SELECT refobjid FROM pg_catalog.pg_depend
+          WHERE classid = p.tableoid AND objid = p.oid AND refclassid = p.tableoid)
+    || ARRAY(SELECT c.oid FROM pg_catalog.pg_proc c,
+               pg_catalog.regexp_matches(p.prosrc COLLATE "default",
+                                         '(?:([\w$]+)"?\."?)?([\w$]+)"?\s*\(', 'g') word
+             WHERE c.proname COLLATE "C" IN (word[2]::name, pg_catalog.lower(word[2])::name)
+               AND (c.pronamespace = p.pronamespace OR pg_catalog.pg_function_is_visible(c.oid)
+                    OR pg_catalog.btrim(c.pronamespace::regnamespace::text, '"') ILIKE word[1]))) e
+  WHERE p.oid = r.id AND e >= 16384)
+SELECT id FROM reached)sql";
+
+constexpr char kObjectVersionsQuery[] = R"(
+SELECT oid, pg_catalog.string_agg(version, ' ' ORDER BY number) FROM (
+  SELECT oid, 0, xmin::text FROM pg_catalog.pg_proc
+  UNION ALL
+  SELECT t.oid, attnum, attname || ' ' || atttypid FROM pg_catalog.pg_type t
+  JOIN pg_catalog.pg_attribute ON attrelid = t.typrelid AND attnum > 0) part(oid, number, version)
+WHERE oid = ANY ('{$ids$}') GROUP BY oid)";
 
 // The types of which a type consists, and their casts to json. Types of users have no name here.
 constexpr char kLeafTypesQuery[] = R"(
@@ -138,6 +166,12 @@ class InputFinder {
     inputs_.changing.emplace(part, remedy);
   }
 
+  void NoteVersion(uint32_t id) {
+    if (id < kFirstUserOid) return;
+    const Rows rows = Ask(SqlOfVersions(absl::StrCat(id)));
+    if (rows.size() > 0) inputs_.versions[id] = rows.text(0, 1);
+  }
+
   // Finds the literals, and the settings that act before there is a tree.
   void ScanText() {
     const std::vector<Token> tokens =
@@ -183,6 +217,8 @@ class InputFinder {
           Value(absl::StrCat("oprcode::oid FROM pg_catalog.pg_operator WHERE oid = ", id));
       NoteCall(node, NumberOf<uint32_t>(function));
     }
+    // The fingerprint has the types of columns.
+    if (node.kind != "VAR") NoteVersion(ResultType(node));
     if (node.kind == "CONST") NoteLiteral(node);
     if (node.kind == "SQLVALUEFUNCTION") Changes("a value of the session", kLetReaderCompute);
     NoteConversions(node);
@@ -210,6 +246,7 @@ class InputFinder {
   // ---------------------------------------------------------------------- functions
 
   void NoteCall(const ParseNode& call, uint32_t function) {
+    NoteVersion(function);  // First, so that a replacement meanwhile repeats the audit.
     const Rows rows = AskAbout(kCalledQuery, function);
     for (int i = 0; i < rows.size(); ++i) {
       const std::string name(rows.text(i, 2));
@@ -225,12 +262,44 @@ class InputFinder {
         continue;
       }
       const auto id = NumberOf<uint32_t>(rows.text(i, 0));
-      inputs_.functions[id] = rows.text(i, 1);
+      const Rows reached = AskAbout(kReachedQuery, id);
+      for (int j = 0; j < reached.size(); ++j) NoteVersion(NumberOf<uint32_t>(reached.text(j, 0)));
+      if (id == function) NoteDefaults(call, rows.text(i, 8), NumberOf<uint32_t>(rows.text(i, 9)));
       NoteFunctionName(id, name);
       if (!immutable) Changes(part, "if it depends on its arguments alone, declare it IMMUTABLE");
       // Such functions are often declared immutable only to be indexed.
-      if (zoned && !rows.truth(i, 7)) Uses(part, "timezone");
+      if (!rows.truth(i, 7) && (zoned || HasInstant(rows.text(i, 1)))) Uses(part, "timezone");
     }
+  }
+
+  // Whether a timestamptz is a part of one of these types, such as a row, an array or a domain.
+  bool HasInstant(std::string_view types) {
+    const Texts ids = absl::StrSplit(std::string(types), ' ', absl::SkipEmpty());
+    for (const std::string& id : ids) {
+      const Rows leaves = AskAbout(kLeafTypesQuery, NumberOf<uint32_t>(id));
+      for (int i = 0; i < leaves.size(); ++i) {
+        if (leaves.text(i, 0) == "timestamptz") return true;
+      }
+    }
+    return false;
+  }
+
+  // Only the planner adds the arguments that a call leaves out. `number`: the first one's that has
+  // a default.
+  void NoteDefaults(const ParseNode& call, std::string_view defaults, uint32_t number) {
+    const auto list = DecodeParseTree("{LIST :args " + std::string(defaults) + "}");
+    if (!list || call.kind != "FUNCEXPR") return;
+    std::set<size_t> given;
+    for (const ParseNode& argument : call.children) {
+      given.insert(argument.kind == "NAMEDARGEXPR" ? argument.Id("argnumber") : given.size());
+    }
+    auto literals = std::exchange(literals_, {});  // These nodes are from another text.
+    for (const ParseNode& value : list->children) {
+      if (!given.contains(number) && defaults_.emplace(call.Id("funcid"), number).second)
+        Visit(value);
+      ++number;
+    }
+    literals_ = std::move(literals);
   }
 
   void NoteFunctionName(uint32_t id, const std::string& name) {
@@ -364,13 +433,18 @@ class InputFinder {
   Postgres& postgres_;
   const Query& query_;
   const ParseTree& tree_;
-  std::map<size_t, std::string> literals_;  // As they are written, by location.
+  std::map<size_t, std::string> literals_;            // As they are written, by location.
+  std::set<std::pair<uint32_t, uint32_t>> defaults_;  // Those visited, by function and argument.
   std::map<std::string, Rows> answers_;
   absl::Status status_;
   QueryInputs inputs_;
 };
 
 }  // namespace
+
+std::string SqlOfVersions(const std::string& ids) {
+  return absl::StrReplaceAll(kObjectVersionsQuery, {{"$ids$", ids}});
+}
 
 absl::StatusOr<QueryInputs> ReadInputs(Postgres& postgres, const Query& query) {
   const absl::StatusOr<ParseTree> tree = ReadParseTree(postgres, query.text);

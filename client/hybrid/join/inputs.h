@@ -25,10 +25,13 @@ struct SettingProbe {
 
 struct QueryInputs {
   std::map<uint32_t, std::set<int>> columns;     // The numbers by table. 0 is the whole row.
-  std::map<uint32_t, std::string> functions;     // The versions of those that users can replace.
+  std::map<uint32_t, std::string> versions;      // For the functions and composite types of users.
   std::map<SettingProbe, std::string> settings;  // With the part of the query that uses each.
   std::map<std::string, std::string> changing;   // Parts that change by themselves, with remedies.
 };
+
+// Selects the OID and version of each function and composite type in `ids`, such as "1,2".
+std::string SqlOfVersions(const std::string& ids);
 
 // Call it outside of a transaction.
 absl::StatusOr<QueryInputs> ReadInputs(Postgres& postgres, const Query& query);

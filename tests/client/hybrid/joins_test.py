@@ -205,6 +205,25 @@ query = '''{self.query}
         pair.eventually("it warns of the function", lambda: self.daemon.said("the function score may change"))
         self.assertFalse(self.daemon.said("mapping_stopped"))
 
+    def test_functions_and_types_behind_the_query(self):
+        self.sql("""CREATE TABLE {s}.bids (id int PRIMARY KEY, day date, at timestamptz); INSERT INTO {s}.bids VALUES (1, '2024-01-02');
+            CREATE TYPE {s}.box AS (a int);
+            CREATE FUNCTION {s}.rate() RETURNS int IMMUTABLE RETURN 2;
+            CREATE FUNCTION {s}.tax() RETURNS int IMMUTABLE RETURN {s}.rate();
+            CREATE FUNCTION {s}.price() RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT {s}.TAX ()';
+            CREATE FUNCTION {s}.days(a date, b date = current_date, c int = 0) RETURNS int IMMUTABLE RETURN b - a + c;
+            CREATE FUNCTION {s}.day_of(b {s}.bids) RETURNS date IMMUTABLE RETURN b.at::date""")
+        for call, why in (("days(day)", "may change"), ("days(day, c => 1)", "may change"), ("day_of(b)", "time_zone = ")):
+            self.run_pair("SELECT id, {s}." + call + " FROM {s}.bids b")
+            self.assertIn(why, self.daemon.run("check").stdout)
+            self.daemon.process.wait(pair.PATIENCE_S)
+        self.run_pair("SELECT id, {s}.price(), {s}.days(day, day), to_jsonb(ROW(id)::{s}.box) FROM {s}.bids")
+        self.equal()
+        for change in ("CREATE OR REPLACE FUNCTION {s}.rate() RETURNS int IMMUTABLE RETURN 3", "ALTER TYPE {s}.box RENAME ATTRIBUTE a TO b"):
+            self.wait_until_live()
+            self.sql(change)
+            self.equal()
+
     def test_truncate(self):
         self.begin()
         self.sql("TRUNCATE {s}.returns")

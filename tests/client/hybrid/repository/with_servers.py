@@ -47,7 +47,8 @@ key = { owner = "{owner}", line = "LINE#{n}" }
 [[mapping]]
 name = "cards"
 key = { id = "{id}" }
-query = "SELECT n.id, upper(n.title) AS title FROM notes n"
+time_zone = "America/New_York"  # In UTC a card would have no title.
+query = "SELECT n.id, CASE WHEN to_timestamp(n.id * 0)::date = '1969-12-31' THEN upper(n.title) END AS title FROM notes n"
 """
 
 
