@@ -125,8 +125,8 @@ absl::Status CheckNameIsFree(const api::Map& map, const api::Table& wanted) {
       if (table.fence_space() == 0 || !table.restoring().empty()) return NameIsTaken(table.name());
       return absl::AlreadyExistsError(absl::StrCat(
           NameIsTaken(table.name()).message(),
-          ". If fastpath-pair has made it again after a deletion: stop its daemons, run "
-          "`fastpath-pair owed --write`, delete the table, restore it, and start them"));
+          " (fastpath-pair makes a deleted table again, unless you set await_restore = true in its "
+          "mapping or stop its daemons; run `fastpath-pair owed --write` before a deletion)"));
     }
   }
   return absl::OkStatus();

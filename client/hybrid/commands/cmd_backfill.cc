@@ -1,5 +1,6 @@
 #include <unistd.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdio>
 #include <memory>
@@ -27,6 +28,7 @@ struct BackfillCommand {
   std::string mapping;
   bool no_wait = false;
   bool adopt = false;
+  std::vector<std::string> remove;
 };
 
 class BackfillProgress {
@@ -92,6 +94,13 @@ absl::Status Request(client::Client& client, const PairConfig& config,
   }
   // Rows that are gone, too: the first snapshot's position replaces this one.
   if (!(*record)->sweep) (*record)->sweep = Position{(*record)->generation};
+  for (const std::string& name : command.remove) {
+    if (std::ranges::count((*record)->retired, name) == 0) {
+      return absl::FailedPreconditionError(
+          absl::StrCat(name, " is no former attribute of this mapping"));
+    }
+    (*record)->led.push_back(name);
+  }
   absl::Status status;
   if (command.adopt) status = NoteAdoption(records, command.mapping, {.asked = true});
   if (status.ok()) status = records.Begin(command.mapping, **record);
@@ -144,6 +153,10 @@ void AddBackfill(CLI::App& app, Exit& exit) {
   added->add_flag("--no-wait", command->no_wait, "Request the copy and exit without waiting");
   added->add_flag("--adopt", command->adopt,
                   "Take items with mapped attributes for the mapping's own, such as imported ones");
+  added
+      ->add_option("--remove", command->remove,
+                   "Remove a formerly mapped attribute that a restore has brought back")
+      ->allow_extra_args(false);
   added->callback([command, &exit] { exit = RunBackfill(*command); });
 }
 

@@ -15,6 +15,7 @@
 #include "client/hybrid/daemon/background_verifier.h"
 #include "client/hybrid/daemon/cluster_change.h"
 #include "client/hybrid/daemon/follower.h"
+#include "client/hybrid/daemon/leftovers.h"
 #include "client/hybrid/daemon/mappings.h"
 #include "client/hybrid/daemon/mode_keeper.h"
 #include "client/hybrid/daemon/monitor.h"
@@ -267,6 +268,7 @@ absl::Status Daemon::Follow() {
   JoinReader joins(postgres_, projector_, counters_);
   const BackgroundVerifier verifier(postgres_, config, *modes, *client_, records_, counters_);
   const Refills refills(postgres_, *client_, records_.pair(), mappings, generation);
+  const Leftovers leftovers(mappings, projector_, records_, counters_, generation);
   Follower follower({postgres_, config.postgres.slot, config.postgres.publication, *start,
                      holder_->token(), end_of_stream.token(), &waiting_},
                     mappings, projector_, joins, records_, counters_);

@@ -1,9 +1,10 @@
 // The mappings of a pair while it runs: how each is bound to its tables, and what is still to be
 // copied into Fastpath or removed from it.
 //
-//   mappings.cc         looks at the catalogue: stops a mapping, or begins a copy
-//   mappings_stream.cc  binds the stream's descriptions of tables
-//   mappings_copies.cc  hands out the copies, and saves their progress
+//   mappings.cc           looks at the catalogue: stops a mapping, or begins a copy
+//   mappings_stream.cc    binds the stream's descriptions of tables
+//   mappings_copies.cc    hands out the copies, and saves their progress
+//   mappings_restores.cc  notices tables of Fastpath that were deleted or restored
 //
 // Every decision is saved in Fastpath before the stream continues, so it survives a crash.
 //
@@ -99,6 +100,8 @@ class Mappings {
   // Like the functions of Records. Aborted: the job is out of date.
   absl::Status Save(Job& job);
   absl::Status Finish(const Job& job);
+  // Begins a copy of a live mapping, as `backfill` does. Waits go on meanwhile.
+  absl::Status Refresh(const std::string& name, const std::string& why);
   std::vector<BindingPtr> Live();  // The mappings with nothing left to copy.
 
  private:
@@ -142,6 +145,7 @@ class Mappings {
   absl::Status PrepareTargets(std::vector<Entry*>& changed);
   absl::Status PrepareTable(const std::string& table, const std::vector<api::Table>& known);
   absl::Status NoteRestored(const std::string& table, const std::vector<api::Table>& known);
+  absl::Status NoteRetired(Entry& entry, const api::Table& restored);
   absl::Status NoteRenamed(const std::string& name, const MappingRecord& record);
   static void RefuseTarget(Entry& entry, const absl::Status& why);
   absl::Status Judge(Entry& entry);

@@ -1,4 +1,6 @@
 // Hands the mappings' copies and sweeps to the backfill, and saves their progress.
+#include <spdlog/spdlog.h>
+
 #include <algorithm>
 #include <chrono>
 #include <utility>
@@ -9,8 +11,20 @@ namespace fastpath::hybrid {
 namespace {
 
 constexpr std::chrono::seconds kCopyPauseLimit{30};  // Longest pause after failures.
+constexpr size_t kRetiredLimit = 100;                // The latest ones are kept.
 
 absl::Status OutOfDate() { return absl::AbortedError("another copy has begun"); }
+
+Names RetiredAfter(const MappingRecord& before, const Names& led) {
+  Names retired;
+  for (const Names* names : {&before.led, &before.retired}) {
+    for (const std::string& name : *names) {
+      if (retired.size() < kRetiredLimit && !Has(led, name) && !Has(retired, name))
+        retired.push_back(name);
+    }
+  }
+  return retired;
+}
 
 }  // namespace
 
@@ -89,6 +103,7 @@ absl::Status Mappings::Finish(const Job& job) {
   done.sweep = job.record.sweep;
   done.prefixes = PrefixesOf(entry.mapping);
   done.led = entry.proof().rules->owned();  // All rows were written by today's rules.
+  done.retired = RetiredAfter(entry.record, done.led);
   if (absl::Status status = records_.Finish(job.name(), done); !status.ok()) return status;
   done.state = MappingRecord::State::kLive;
   done.whole = true;
@@ -98,6 +113,15 @@ absl::Status Mappings::Finish(const Job& job) {
   entry.record = std::move(done);
   Tell();
   return absl::OkStatus();
+}
+
+absl::Status Mappings::Refresh(const std::string& name, const std::string& why) {
+  std::lock_guard lock(mutex_);
+  MappingRecord record = Find(name).record;
+  if (record.state != MappingRecord::State::kLive) return OutOfDate();
+  record.sweep = std::max(record.sweep, {Position{generation_}});
+  spdlog::info("backfill_needed mapping={} reason=\"{}\"", name, why);
+  return records_.Begin(name, record);  // The next look finds it.
 }
 
 std::vector<BindingPtr> Mappings::Live() {

@@ -1,11 +1,25 @@
 // Notices tables of Fastpath that were deleted or restored, and items that lack their fences.
+#include <spdlog/spdlog.h>
+
 #include <algorithm>
 
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "client/hybrid/daemon/mappings.h"
 #include "client/hybrid/projector/fingerprint.h"
 #include "client/hybrid/state/adoptions.h"
 
 namespace fastpath::hybrid {
+namespace {
+
+// `status` shows it as the mapping's last error.
+void TellOfTable(Notices& notices, const Mapping& mapping, const std::string& words) {
+  const std::string text = absl::StrCat("the table ", mapping.into, " of Fastpath ", words);
+  spdlog::warn("table_replaced mapping={} reason=\"{}\"", mapping.name, text);
+  notices.Fail(mapping.name, text);
+}
+
+}  // namespace
 
 // The stream of a quiet table would not notice that its items are gone.
 absl::Status Mappings::NoteLostTargets() {
@@ -22,15 +36,49 @@ absl::Status Mappings::NoteLostTargets() {
   return absl::OkStatus();
 }
 
+// Attributes that the table still protects were the mapping's at the time of the backup. A program
+// may have taken over the others.
+absl::Status Mappings::NoteRetired(Entry& entry, const api::Table& restored) {
+  MappingRecord& record = entry.record;
+  if (record.retired.empty() || record.space == restored.space()) return absl::OkStatus();
+  const bool tells = entry.mapping.protect && !restored.protected_attributes().empty();
+  for (const std::string& name : record.retired) {
+    const bool ours = std::ranges::count(restored.protected_attributes(), name) > 0;
+    if (ours && !Has(record.led, name)) record.led.push_back(name);
+  }
+  if (!tells) {
+    TellOfTable(counters_.notices, entry.mapping,
+                absl::StrCat(
+                    "is another one, and its items may have attributes that are no longer mapped (",
+                    absl::StrJoin(record.retired, ", "),
+                    "). Unless programs write them now, run `fastpath-pair backfill ",
+                    entry.mapping.name, " --adopt --remove ATTRIBUTE`"));
+  }
+  return records_.SaveFingerprint(entry.mapping.name, record);
+}
+
 absl::Status Mappings::NoteRestored(const std::string& table,
                                     const std::vector<api::Table>& known) {
   const auto there = std::ranges::find(known, table, &api::Table::name);
+  bool filled = false;
+  for (Entry& entry : entries_) {
+    if (entry.mapping.into != table || !entry.fits()) continue;
+    // The rules cover the table's name. So does the shape, which older records have instead.
+    const Fingerprint& before = entry.record.fingerprint;
+    const Fingerprint now = FingerprintOf(entry.proof(), timeline_);
+    const bool same =
+        before.shape == now.shape ||
+        (before.facts.contains("rules") && before.facts.at("rules") == now.facts.at("rules"));
+    filled |= same;
+    if (there != known.end()) {
+      if (absl::Status noted = NoteRetired(entry, *there); !noted.ok()) return noted;
+    } else if (same) {
+      TellOfTable(counters_.notices, entry.mapping,
+                  "was deleted, and is made again from the rows alone. To restore it instead, set "
+                  "await_restore = true in the mapping before the deletion");
+    }
+  }
   if (there == known.end() || there->fence_space() != 0) return absl::OkStatus();
-  // A shape covers the table's name.
-  const bool filled = std::ranges::any_of(entries_, [&](const Entry& entry) {
-    return entry.mapping.into == table && entry.fits() &&
-           entry.record.fingerprint.shape == FingerprintOf(entry.proof(), timeline_).shape;
-  });
   const absl::StatusOr<bool> restored = CameBackWithoutFences(client_, table, filled);
   if (!restored.ok() || !*restored) return restored.status();
   for (const Entry& entry : entries_) {

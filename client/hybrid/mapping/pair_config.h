@@ -75,6 +75,7 @@ struct Mapping {
   bool seed_drafts = false;  // Drafts that an item lacks get the values of their columns.
   // A deleted row's unwritten drafts do not go to the next row of its key. Requires `seed_drafts`.
   bool delete_ends_drafts = false;
+  bool await_restore = false;  // Its table in Fastpath is not made again after a deletion.
 
   const std::string& ttl_attribute() const { return ttl ? ttl->attribute : expires; }
   bool Seeds() const { return seed_drafts && !write_behind.empty(); }

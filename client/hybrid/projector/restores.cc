@@ -19,9 +19,13 @@ absl::Status RecoverableTables::Note(const std::vector<Mapping>& mappings,
     const std::vector<std::string> saved = TextsAt(got->item.value_or(client::Item()), "tables");
     names_.emplace(saved.begin(), saved.end());
   }
+  std::set<std::string> asked;
+  for (const Mapping& mapping : mappings) {
+    if (mapping.await_restore) asked.insert(mapping.into);
+  }
   std::set<std::string> all = *names_;
   for (const api::Table& table : tables) {
-    if (table.recovery_days() != 0) {
+    if (table.recovery_days() != 0 || asked.contains(table.name())) {
       all.insert(table.name());
     } else if (table.state() != api::DELETING && table.restoring().empty()) {
       all.erase(table.name());
@@ -46,9 +50,10 @@ absl::Status RecoverableTables::Check(const std::string& name,
   if (table != tables.end() && table->state() != api::DELETING) return CheckNotRestoring(*table);
   if (!names_->contains(name)) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrCat(
-      "the table ", name, " of Fastpath was deleted, and had point-in-time recovery. Restore it ",
-      "with `fastpath backup restore ARCHIVE --at latest --table ", name,
-      "`, or make an empty one with `fastpath table create`"));
+      "the table ", name,
+      " of Fastpath was deleted, and had point-in-time recovery or await_restore. ",
+      "Restore it with `fastpath backup restore PLACE --table ", name,
+      "` (from an archive with `--at latest`), or make an empty one with `fastpath table create`"));
 }
 
 absl::StatusOr<bool> CameBackWithoutFences(client::Client& client, const std::string& table,

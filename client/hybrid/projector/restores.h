@@ -1,5 +1,6 @@
 // Lets a mapping's table be restored while the pair runs. A deleted table is not made again if it
-// had point-in-time recovery, because its restore needs the name. `fastpath_pair` lists those:
+// had point-in-time recovery or `await_restore`, because its restore needs the name.
+// `fastpath_pair` lists those:
 //
 //   PAIR/recoverable   {tables: L of S}
 //
@@ -21,7 +22,7 @@ class RecoverableTables {
  public:
   explicit RecoverableTables(Records& records) : records_(records) {}
 
-  // Saves which of the mappings' tables have recovery. `tables`: all that exist.
+  // Saves which of the mappings' tables would be awaited. `tables`: all that exist.
   absl::Status Note(const std::vector<Mapping>& mappings, const std::vector<api::Table>& tables);
   // FailedPrecondition: the table must be left to a restore. Requires Note with these `tables`.
   absl::Status Check(const std::string& name, const std::vector<api::Table>& tables) const;

@@ -61,6 +61,12 @@ class Sweeping {
     return status.ok() && probes ? RaiseFloor(position_) : status;
   }
 
+  // Requires the lowest position, so that no row is deleted.
+  absl::Status RunForDrafts() {
+    const absl::Status status = SweepOwed();
+    return status.ok() ? WaitForAll(projector_, rules_.name, stop_) : status;
+  }
+
  private:
   absl::Status RaiseFloor(const Position& floor) {
     if (absl::Status status = WaitForAll(projector_, rules_.name, stop_); !status.ok())
@@ -95,7 +101,8 @@ class Sweeping {
       for (size_t i = 0; status.ok() && i < keys.size(); ++i) {
         // A deleted row keeps its cut. A stale deletion still makes the seeder look at it.
         const FenceFacts& fence = (*fences)[i];
-        if (fence.exists) status = Delete(keys[i], fence.cut == 0 ? position_ : Position{});
+        if (!fence.exists || (fence.cut == 0 && position_ == Position{})) continue;
+        status = Delete(keys[i], fence.cut == 0 ? position_ : Position{});
       }
       if (!status.ok()) return status;
     }
@@ -240,6 +247,11 @@ absl::Status Sweep(Records& records, Projector& projector, const BindingPtr& bin
   }
   if (status.ok()) status = DropNotes(projector, binding->name(), position, stop);
   return status.ok() ? EndAdoption(records, binding->name(), *adoption) : status;
+}
+
+absl::Status EndLeftDrafts(Records& records, Projector& projector, const BindingPtr& binding,
+                           Counters& counters, const std::stop_token& stop) {
+  return Sweeping(records.client(), projector, binding, {}, {}, counters, stop).RunForDrafts();
 }
 
 absl::Status DropNotes(Projector& projector, const std::string& mapping, const Position& before,

@@ -25,6 +25,10 @@ absl::Status Sweep(Records& records, Projector& projector, const BindingPtr& bin
                    const Position& position, Counters& counters, const std::stop_token& stop,
                    const std::vector<std::string>& prefixes = {});
 
+// Ends the drafts that earlier deletions have left owed, if their fences still exist.
+absl::Status EndLeftDrafts(Records& records, Projector& projector, const BindingPtr& binding,
+                           Counters& counters, const std::stop_token& stop);
+
 // Removes the notes of the mapping's rows that were set aside before `before`: those rows are gone,
 // or a copy would have taken or noted them again. Requires Projector::Open.
 absl::Status DropNotes(Projector& projector, const std::string& mapping, const Position& before,

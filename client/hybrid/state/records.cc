@@ -76,6 +76,7 @@ MappingRecord MappingOf(const Item& item) {
   record.repair = TextAt(item, "repair");
   record.prefixes = TextsAt(item, "prefixes");
   record.led = TextsAt(item, "led");
+  record.retired = TextsAt(item, "retired");
   if (const auto sweep = Position::Decode(TextAt(item, "sweep")); sweep.ok()) {
     record.sweep = *sweep;
   }
@@ -290,6 +291,7 @@ absl::Status Records::Begin(const std::string& name, MappingRecord& record) {
                                 {"tolerated", TextList(record.tolerated)},
                                 {"repair", record.repair},
                                 {"led", TextList(record.led)},
+                                {"retired", TextList(record.retired)},
                                 {"prefixes", TextList(record.prefixes)},
                                 {"expected", record.expected},
                                 {"whole", record.whole}});
@@ -334,6 +336,7 @@ absl::Status Records::Finish(const std::string& name, const MappingRecord& recor
                                   .Set("state", kStates[1])
                                   .Set("led", TextList(record.led))
                                   .Set("prefixes", TextList(record.prefixes))
+                                  .Set("retired", TextList(record.retired))
                                   .Set("whole", true)
                                   .Remove("repair")
                                   .Remove("sweep")

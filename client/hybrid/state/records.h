@@ -9,7 +9,8 @@
 //                           last: L of S, rows: N, expected: N, sweep: B, partitions: L of S,
 //                           space: N, labels: L of S, led: L of S, reason: S, whole: BOOL,
 //                           verified: N, differences: N, drifted: BOOL, facts: L of S,
-//                           tolerated: L of S, cause: S, repair: S, prefixes: L of S}
+//                           tolerated: L of S, cause: S, repair: S, prefixes: L of S,
+//                           retired: L of S}
 //   PAIR/aside/NAME/ROW    {mapping: S, row: S, position: B, reason: S}
 //   PAIR/status            bulletin.h
 //   PAIR/verify/NAME       verify/round.h
@@ -103,7 +104,8 @@ struct MappingRecord {
   // Items that the mapping last wrote before this position must be removed: after the copy, or at
   // once if the mapping is live.
   std::optional<Position> sweep;
-  std::vector<std::string> led;  // Attributes that it may have written, also under older rules.
+  std::vector<std::string> led;      // Attributes that it may have written, also under older rules.
+  std::vector<std::string> retired;  // It has removed these from all items. A backup may have them.
   // The parts of every key that it may have written begin with these texts. Empty: unknown.
   std::vector<std::string> prefixes;
   std::vector<std::string> tolerated;  // Hazard::doubt of those that it had from the beginning.

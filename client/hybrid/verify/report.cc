@@ -129,6 +129,14 @@ void VerifyReport::Tell(const Mapping& mapping, const Finding& finding) {
   std::fflush(stdout);
 }
 
+void VerifyReport::TellStrays(const Mapping& mapping, uint64_t items) {
+  PrintTextLine(stderr, absl::StrCat("note: ", mapping.into, " has ", Count(items, "item"),
+                                     " with mapped attributes and no row, from a program or an "
+                                     "import. To remove the items of deleted ",
+                                     "rows after an import, run `fastpath-pair backfill ",
+                                     mapping.name, " --adopt`"));
+}
+
 void VerifyReport::End(VerifyTotals& totals) {
   totals.differences += differences_;
   totals.repaired += repaired_;

@@ -43,6 +43,8 @@ class VerifyReport {
   explicit VerifyReport(bool json) : json_(json) {}
 
   void Tell(const Mapping& mapping, const Finding& finding);
+  // Notes on stderr that items look like rows, but have neither a row nor the mapping's fence.
+  static void TellStrays(const Mapping& mapping, uint64_t items);
   // Differences so far that were not repaired.
   uint64_t left() const { return differences_ - repaired_; }
   // Counts the missing, extra and mistyped attributes that were not repaired. It only grows.

@@ -117,6 +117,7 @@ struct Verifier::Pass {
   std::vector<UnfitRow> unfit = {};
   absl::flat_hash_set<uint64_t> told = {};  // Hashes of keys.
   uint64_t unfit_rows = 0;
+  std::optional<uint64_t> strays = {};    // As for VerifyReport. Nothing: they are not counted.
   uint64_t seen = 0;                      // Rows and items.
   std::optional<Throttle> throttle = {};  // Persist makes it.
   Clock::duration slow = {};
@@ -227,11 +228,13 @@ absl::Status Verifier::Run(const Mapping& mapping, VerifyReport& report, VerifyT
             .tell = tell,
             .totals = totals,
             .repair = options_.repair,
-            .drafts = true};
+            .drafts = true,
+            .strays = 0};
   const absl::Status status = Persist(pass, [&](Work& work) { return CompareAll(work); });
   totals.rows += pass.place.rows;
   totals.unfit += pass.unfit_rows;
   if (!status.ok()) return status;
+  if (pass.strays > 0u) VerifyReport::TellStrays(mapping, pass.strays.value_or(0));
   return Note(mapping, pass.copy, report.left() - others, report.drifts() > drifts);
 }
 
@@ -447,13 +450,18 @@ absl::Status Verifier::AddOwn(Work& work, std::vector<RowKey> keys) {
   if (!fences.ok()) return fences.status();
   for (size_t i = 0; i < keys.size(); ++i) {
     if (!(*fences)[i].exists) {
-      if (!work.claimed.contains(KeyBytes(items[i]))) continue;
+      const bool claimed = work.claimed.contains(KeyBytes(items[i]));
+      if (!claimed && !work.pass.strays) continue;
       if (!work.shared) {
         const absl::StatusOr<bool> shared = OtherPairWrites(records_, work.pass.mapping.into);
         if (!shared.ok()) return shared.status();
         work.shared = *shared;
       }
       if (*work.shared) continue;
+      if (!claimed) {
+        ++*work.pass.strays;
+        continue;
+      }
     }
     work.pass.suspects.push_back(std::move(keys[i]));
   }

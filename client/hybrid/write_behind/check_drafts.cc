@@ -79,7 +79,8 @@ absl::Status CheckDrafts(Postgres& postgres, const std::vector<Mapping>& mapping
       found.notes.push_back(
           absl::StrCat("an unwritten draft of ", mapping.name,
                        " outlives the DELETE of its row, and overwrites ",
-                       "the next row with that key: add delete_ends_drafts = true to the mapping"));
+                       "the next row with that key: add delete_ends_drafts = true to the mapping, "
+                       "and look for older ones with `fastpath-pair owed`"));
     }
     if (absl::Status status = CheckDraftColumns(postgres, mapping, role, found); !status.ok())
       return status;

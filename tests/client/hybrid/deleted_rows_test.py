@@ -92,6 +92,17 @@ class DeletedRows(seeded.Case):
         self.daemon.do("verify", "--repair")
         self.assert_equal_stores()
 
+    def test_switching_the_setting_on_ends_the_drafts_of_earlier_deletions(self):
+        self.begin_late("switched", LATE)
+        self.save(1, 2, 3)
+        self.sql("DELETE FROM @ WHERE id < 3")
+        self.wait()
+        self.save(2, 4, note="after")
+        self.edit_config(LATE, ENDS)
+        pair.eventually("the item is gone", lambda: self.item(1) is None)
+        self.assertEqual(self.listed("--ended"), [(1, "secret")])
+        self.assertEqual(self.notes_after_inserting(1, 2, 4), ["new", "after", "secret", "after"])
+
     def test_a_daemon_that_is_stopped_across_the_delete_and_the_insert(self):
         self.begin_late("stopped", rows=4)
         self.daemon.end()

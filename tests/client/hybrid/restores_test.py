@@ -45,6 +45,27 @@ class Restores(seeded.Case):
         self.daemon.do("wait", "--timeout", "60")
         self.assert_rows_and(MINE)
 
+    def test_a_backup_from_before_a_migration_beside_a_running_daemon(self):
+        self.begin("awaited", "protect = true\n")
+        folder = self.world.fastpath.data / "awaited"
+        self.table.put_item(Item=MINE)
+        self.fastpath("backup", "create", folder, "--table", "@")
+        self.fastpath("table", "delete", "@")
+        pair.eventually("status tells of the loss", lambda: "from the rows alone" in self.daemon.run("status").stdout)
+        self.sql("ALTER TABLE @ DROP title; DELETE FROM @ WHERE id = 2")
+        self.edit_config("protect", "await_restore = true\nprotect")
+        self.wait()
+        for options in ((), ("--plain",)):
+            self.fastpath("table", "delete", "@")
+            pair.eventually("the mapping stops", lambda: "await_restore" in self.daemon.run("wait").stderr)
+            self.fastpath("backup", "restore", folder, *options)
+            self.wait()
+            if options:
+                self.assertTrue(self.daemon.said("no longer mapped (title)"))
+                self.assertIn("no former attribute", self.daemon.run("backfill", self.name, "--remove", "mine").stderr)
+                self.daemon.do("backfill", self.name, "--adopt", "--remove", "title")
+            self.assert_rows_and(MINE)
+
     def test_backups_with_and_without_fences(self):
         self.begin("saved", "", rows=5)
         folder, api = self.world.fastpath.data / "saved", drafts.sdk(self.world)
@@ -98,11 +119,13 @@ class Restores(seeded.Case):
         file = self.world.folder / "items.json"
         self.fastpath("export", "--quiet", "@", file)
         self.lose(1)
+        self.sql("ALTER TABLE @ ADD later int")
         self.fastpath("table", "create", "@", "--partition-key", "id:N")
         self.fastpath("import", "@", file)
         self.start()
         self.assert_rows_and()
         self.fastpath("import", "@", file)
+        self.assertIn("has 1 item with mapped attributes and no row", self.daemon.run("verify").stderr)
         self.daemon.do("backfill", self.name, "--adopt")
         self.assert_rows_and()
 

@@ -140,6 +140,34 @@ class Seeds(seeded.Case):
         self.daemon.do("load")
         self.assert_equal_stores()
 
+    def test_rows_that_an_index_cannot_take(self):
+        self.make("unfit")
+        api = drafts.sdk(self.world)
+        api.create_table(
+            TableName=self.name, BillingMode="PAY_PER_REQUEST", KeySchema=[{"AttributeName": "id", "KeyType": "HASH"}],
+            AttributeDefinitions=[{"AttributeName": "id", "AttributeType": "N"}, {"AttributeName": "title", "AttributeType": "S"}],
+            GlobalSecondaryIndexes=[{"IndexName": "titles", "KeySchema": [{"AttributeName": "title", "KeyType": "HASH"}],
+                                     "Projection": {"ProjectionType": "ALL"}}])
+        self.sql("UPDATE @ SET title = '' WHERE id = 1")
+        self.start()
+
+        def put(title):
+            item = {"id": {"N": "1"}, "title": {"S": title}, "views": {"N": "5000"}}
+            api.transact_write_items(TransactItems=[{"Put": {"TableName": self.name, "Item": item}}])
+
+        put("")
+        put("old")
+        with self.assertRaises(api.exceptions.TransactionCanceledException) as refused:
+            put("")
+        self.daemon.end()
+        # Older nodes have left such a stale item, and this note.
+        api.put_item(TableName="fastpath_pair", Item={
+            "key": {"S": "unfit/aside/unfit/id=1"}, "mapping": {"S": "unfit"}, "row": {"S": "id=1"}, "position": {"B": b"\0"},
+            "reason": {"S": refused.exception.response["CancellationReasons"][0]["Message"]}})
+        self.start()
+        pair.eventually("the note is gone", lambda: "id=1" not in self.daemon.run("set-aside").stdout)
+        self.assert_equal_stores()
+
 
 if __name__ == "__main__":
     drafts.main()
