@@ -7,6 +7,7 @@
 #include "partition/commands/limits.h"
 #include "partition/regions/clock_row.h"
 #include "partition/regions/merge.h"
+#include "partition/rows/ttl.h"
 
 namespace fastpath::partition {
 namespace {
@@ -51,12 +52,15 @@ absl::Status AdvanceClock(const GroupState& state, const api::Table& table, Cell
                           std::string_view after, regions::Increments increments, Stamp stamp) {
   absl::StatusOr<regions::Clock> clock = ClockAt(table, item, stamp);
   if (!clock.ok()) return clock.status();
+  const bool expired =
+      increments.only && ValueHeader{stamp, ExpirySeconds(table, after, stamp)}.ExpiredAt(stamp);
   const regions::LocalWrite write{.id = {stamp, table.regions().own()},
                                   .before = item.EncodedAt(stamp),
                                   .after = after,
                                   .increments = std::move(increments),
                                   .floor = regions::LinksOf(state.links, table.space()).floor(),
-                                  .may_yield = state.catalog.version() >= kYieldingVersion};
+                                  .may_yield = state.catalog.version() >= kYieldingVersion,
+                                  .expired = expired};
   StoreClock(item, regions::Written(*std::move(clock), write), after.empty(), stamp);
   return absl::OkStatus();
 }

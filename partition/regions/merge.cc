@@ -133,6 +133,14 @@ void Increment(Clock& clock, const LocalWrite& write, const Increments::One& inc
   share.total += increment.amount;
 }
 
+// The item has expired while a transaction held it. The increments belong to that item, and create
+// none: its expiry would win once more, against an item that another region has begun since.
+Clock IncrementedTooLate(Clock clock, const LocalWrite& write) {
+  if (clock.winner.stamp == 0) clock.winner = {1, write.id.region};  // Its tombstone has gone.
+  for (const Increments::One& one : write.increments.list) Increment(clock, write, one);
+  return Expired(std::move(clock));
+}
+
 }  // namespace
 
 Clock Expired(Clock clock) {
@@ -142,6 +150,9 @@ Clock Expired(Clock clock) {
 }
 
 Clock Written(Clock clock, const LocalWrite& write) {
+  if (write.may_yield && write.expired && write.before.empty() && write.increments.only) {
+    return IncrementedTooLate(std::move(clock), write);
+  }
   if (write.before.empty() && !write.after.empty()) BeginLife(clock, write.floor);
   for (const Increments::One& increment : write.increments.list) Increment(clock, write, increment);
   if (write.before.empty() || !write.increments.only) Win(clock, write);

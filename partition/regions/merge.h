@@ -35,6 +35,7 @@ struct LocalWrite {
   Increments increments;
   uint64_t floor = 0;     // The group's.
   bool may_yield = true;  // False before kYieldingVersion.
+  bool expired = false;   // `after` has expired already. It matters only for pure increments.
 };
 // The clock after a client's write. `clock` is empty if the key had neither item nor clock row.
 Clock Written(Clock clock, const LocalWrite& write);

@@ -224,6 +224,47 @@ TEST_F(RegionApply, Case09_ARefreshSurvivesAnExpiryElsewhere) {
   EXPECT_EQ(east_.Rows(storage::KeyKind::kTtl), 1u);
 }
 
+TEST_F(RegionApply, AnIncrementThatCommitsAfterTheExpiryErasesNothing) {
+  std::vector<command::Write> increments;
+  for (const char* key : {"refreshed", "put", "counted", "left"}) {
+    east_.Run(ExpiringAt(key, kStartSeconds + 2));
+    increments.push_back(UpdateOf(S(key), Add("n", 1)));
+  }
+  west_.Pull(east_);
+  west_.Run(UpdateOf(S("refreshed"), Add("n", 10)));
+  east_.Pull(west_);  // East has the higher floor now.
+  const Transaction transaction = Lock(increments);
+  west_.Run(UpdateOf(S("refreshed"), Set("ttl", N(kStartSeconds + 100))));
+  Pass(3);
+  west_.Run(PutOf(Titled("put", "new")));
+  for (const char* key : {"refreshed", "counted"}) west_.Run(UpdateOf(S(key), Add("n", 100)));
+  Pass(1);
+  east_.Run(transaction.Decide(true));
+  Exchange(2);
+  for (RegionCopy* copy : {&east_, &west_}) {
+    EXPECT_EQ(copy->Number("refreshed"), 111);
+    EXPECT_EQ(copy->Item("put"), I({{"pk", S("put")}, {"n", N(1)}, {"title", S("new")}}));
+    EXPECT_FALSE(copy->Found("left"));
+    EXPECT_EQ(copy->Item("counted"), I({{"pk", S("counted")}, {"n", N(101)}}));
+  }
+}
+
+TEST_F(RegionApply, AnIncrementThatCommitsAfterTheTombstoneHasGoneErasesNothing) {
+  east_.Run(ExpiringAt("a", kStartSeconds + 2));
+  Exchange();
+  const Transaction transaction = Lock({UpdateOf(S("a"), Add("n", 1))});
+  Pass(3);
+  east_.log.Purge({{DataKeyOf(kSpace, S("a")), kStartSeconds + 2}});
+  ASSERT_EQ(east_.replica->Apply(east_.log).purged(), 1u);
+  Exchange(2);
+  ASSERT_EQ(east_.Run(DropTombstonesOf({"a"})).purged(), 1u);
+  west_.Run(UpdateOf(S("a"), Add("n", 100)));
+  east_.Run(transaction.Decide(true));
+  Exchange(2);
+  EXPECT_TRUE(east_.Found("a") && west_.Found("a"));
+  EXPECT_EQ(BytesOfStates(east_.States()), BytesOfStates(west_.States()));
+}
+
 TEST_F(RegionApply, Case10_EachStreamHasOneExpiry) {
   for (const bool purged_in_west : {true, false}) {
     RegionCopy east(1), west(2);
