@@ -7,10 +7,11 @@ import re
 import shutil
 import socket
 import subprocess
+import tempfile
 import time
 import unittest
 
-from harness import ROOT, Cluster, GatewayTest, call, cluster, eventually, support, unique
+from harness import ROOT, Cluster, GatewayTest, call, cluster, effort, eventually, support, unique
 from regions import Regions
 from saved import window_of
 
@@ -30,22 +31,35 @@ class Terraform(GatewayTest):
     def setUp(self):
         super().setUp()
         if not PROVIDER:
-            print("skipped:", MISSING)
             raise unittest.SkipTest(MISSING)
         self.folder = cluster().data / unique("terraform")
         self.folder.mkdir()
-        # With a mirror and no other method of installation, nothing is downloaded.
-        (self.folder / "settings.tfrc").write_text(f'provider_installation {{\n  filesystem_mirror {{ path = "{MIRROR.resolve()}" }}\n}}\n')
         block = re.search(r"```hcl\n(.*?)```", (ROOT / "node/gateway/TERRAFORM.md").read_text(encoding="utf-8"), re.S)[1]
         (self.folder / "provider.tf").write_text(
             f'terraform {{\n  required_providers {{\n    aws = {{ source = "{PROVIDER.relative_to(MIRROR)}" }}\n  }}\n}}\n{block}')
         # The settings of aws.env send the calls for every service to the cluster, and switch off the metadata service.
         self.environment = {**cluster().settings, "HOME": str(self.folder), "PATH": os.environ["PATH"], "CHECKPOINT_DISABLE": "1",
-                            "TF_CLI_CONFIG_FILE": str(self.folder / "settings.tfrc")}
+                            "GOGC": "400"}
         self.assertEqual(self.environment["AWS_ENDPOINT_URL"], cluster().gateway_url(0))
         self.assertEqual(self.environment["AWS_EC2_METADATA_DISABLED"], "true")
 
+    def spawn(self, *command, **options):
+        process = self.enterContext(subprocess.Popen(["setpriv", "--pdeathsig=KILL", *command], **options))
+        self.addCleanup(process.kill)
+        return process
+
+    def attach_provider(self):
+        """One process serves all commands of a test. Each would otherwise hash the provider's file, and start it several times."""
+        sockets = self.enterContext(tempfile.TemporaryDirectory())  # A socket's path must be short.
+        provider = self.spawn(max(PROVIDER.glob("*/*/terraform-provider-aws*")), "-debug", env={**self.environment, "TMPDIR": sockets},
+                              stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
+        told = next(line for line in provider.stdout if "TF_REATTACH_PROVIDERS=" in line)
+        [address] = json.loads(told.split("'")[1]).values()
+        self.environment["TF_REATTACH_PROVIDERS"] = json.dumps({str(PROVIDER.relative_to(MIRROR)): address})
+
     def do(self, command, *options):
+        if "TF_REATTACH_PROVIDERS" not in self.environment:
+            self.attach_provider()
         done = subprocess.run([os.path.abspath(PROGRAM), command, "-no-color", *options], cwd=self.folder, env=self.environment,
                               stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
@@ -57,7 +71,6 @@ class Terraform(GatewayTest):
         self.do("plan", "-detailed-exitcode")  # It fails if the plan has a change.
 
     def test_create_plan_change_destroy(self):
-        self.do("init")
         self.apply("first.tf", "4 added, 0 changed, 0 destroyed")
         self.assertEqual(self.do("output", "-raw", "class"), "STANDARD_INFREQUENT_ACCESS")
         self.assertEqual(self.get("products", sku="lamp"), dict(sku="lamp", price=7, colour="red"))
@@ -73,8 +86,8 @@ class Terraform(GatewayTest):
         self.do("destroy", "-auto-approve")
         self.assertEqual(self.db.list_tables()["TableNames"], [])
 
+    @effort.only_long
     def test_point_in_time_recovery(self):
-        self.do("init")
         self.environment["TF_VAR_days"] = "7"
         self.apply("recovery.tf", "1 added, 0 changed, 0 destroyed")
         self.put("ledger", id="a")
@@ -91,9 +104,7 @@ class Terraform(GatewayTest):
         for region in regions:
             text = text.replace(f"{region.name}.example.com:7403", region.nodes[0].address("gateway"))
         (self.folder / "haproxy.cfg").write_text(text.replace("127.0.0.1:8000", f"127.0.0.1:{port}"))
-        balancer = subprocess.Popen(["setpriv", "--pdeathsig=KILL", HAPROXY, "-db", "-f", self.folder / "haproxy.cfg"])
-        self.addCleanup(balancer.wait)
-        self.addCleanup(balancer.kill)
+        balancer = self.spawn(HAPROXY, "-db", "-f", self.folder / "haproxy.cfg")
 
         def listens():
             self.assertIsNone(balancer.poll())
@@ -102,14 +113,28 @@ class Terraform(GatewayTest):
         eventually("HAProxy listens", listens)
         return f"http://127.0.0.1:{port}"
 
-    @unittest.skipUnless(HAPROXY, "HAProxy is not installed")
-    def test_a_replica(self):
+    def start_regions(self):
+        if not HAPROXY:
+            self.skipTest("HAProxy is not installed")
         keys = f'[gateway]\nkeys_file = "{cluster().data / "gateway.keys"}"'
-        east, west = regions = self.enterContext(Regions(cluster().programs, self.folder, groups=1, settings=keys))
+        regions = self.enterContext(Regions(cluster().programs, self.folder, groups=1, settings=keys))
         url = self.balance_by_signed_region(regions)
         self.environment.update({name: url for name in self.environment if name.startswith("AWS_ENDPOINT_URL")},
                                 AWS_REGION="east", AWS_DEFAULT_REGION="east", TF_VAR_replicas='["west"]')
-        self.do("init")
+        return regions
+
+    def test_a_table_with_a_replica_is_replaced(self):
+        _, west = self.start_regions()
+        self.environment["TF_VAR_protected"] = "false"
+        self.apply("replica.tf", "1 added, 0 changed, 0 destroyed")
+        west.fastpath("item", "put", "posts", '{"id":"old"}')
+        self.environment["TF_VAR_key"] = "post"
+        self.apply("replica.tf", "1 added, 0 changed, 1 destroyed")
+        self.assertEqual(west.items("posts"), [])
+
+    @effort.only_long
+    def test_a_replica_has_its_own_settings_and_is_removed(self):
+        east, west = regions = self.start_regions()
         self.apply("replica.tf", "1 added, 0 changed, 0 destroyed")
         here, there = (json.loads(region.fastpath("--json", "table", "describe", "posts")) for region in regions)
         self.assertEqual((there["regions"], there["counters"], there["tags"]["team"]), (["east", "west"], ["likes"], "feed"))
@@ -117,21 +142,19 @@ class Terraform(GatewayTest):
 
         self.environment["TF_VAR_protected"] = "false"
         self.apply("replica.tf", "0 added, 1 changed, 0 destroyed")
-        self.environment["TF_VAR_key"] = "post"
-        self.apply("replica.tf", "1 added, 0 changed, 1 destroyed")
         self.environment["TF_VAR_replicas"] = "[]"
         self.apply("replica.tf", "0 added, 1 changed, 0 destroyed")
         self.assertEqual(json.loads(west.fastpath("--json", "table", "list")), [])
         self.do("destroy", "-auto-approve")
         self.assertEqual(json.loads(east.fastpath("--json", "table", "list")), [])
 
+    @effort.only_long
     def test_server_side_encryption(self):
         configuration = self.folder / "node.toml"
         configuration.write_text("[storage]\nencrypted = true\n")
         declared = Cluster(1, "--groups", "1", "--config", configuration)
         self.addCleanup(declared.finish, keep_data=False)
         self.environment.update(declared.settings)
-        self.do("init")
         for encrypted, summary in (("true", "1 added, 0 changed"), ("false", "0 added, 1 changed"), ("true", "0 added, 1 changed")):
             self.environment["TF_VAR_encrypted"] = encrypted
             self.apply("encrypted.tf", f"{summary}, 0 destroyed")
