@@ -7,6 +7,7 @@
 #include "node/access/audit.h"
 #include "node/access/pass.h"
 #include "partition/auth/region_rights.h"
+#include "partition/commands/command_version.h"
 #include "partition/meta/meta_access.h"
 #include "partition/protocol/successors.h"
 #include "partition/requests/traits.h"
@@ -107,11 +108,14 @@ std::string KeyAdmin::WhyNot(const Replica& meta, const api::KeysRequest& reques
   return "";
 }
 
+// A warning fails `cluster status --strict`. So it needs a region to copy to, and a remedy that
+// works.
 void KeyAdmin::AddWarnings(api::StatusResult& status) const {
   const Replica* meta = Meta();
-  if (meta == nullptr) return;
-  std::string warning =
-      auth::WarningOfCopyingKeys(KeyringOf(*meta), static_cast<uint64_t>(env_.clock->Wall()));
+  if (meta == nullptr || env_.options->region.peers.empty()) return;
+  if (meta->machine()->version() < partition::kReplicateVersion) return;
+  std::string warning = auth::WarningOfCopyingKeys(KeyringOf(*meta).keys(),
+                                                   static_cast<uint64_t>(env_.clock->Wall()));
   if (!warning.empty()) status.add_warnings(std::move(warning));
 }
 

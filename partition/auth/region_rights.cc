@@ -59,9 +59,10 @@ bool CopiesItems(const api::Request& request) {
          change.write_behind().items() || !change.write_behind().attributes().empty();
 }
 
-std::string WarningOfCopyingKeys(const command::Keyring& keyring, uint64_t now) {
+std::string WarningOfCopyingKeys(const google::protobuf::RepeatedPtrField<api::AccessKey>& keys,
+                                 uint64_t now) {
   std::vector<std::string> ids;
-  for (const api::AccessKey& key : keyring.keys()) {
+  for (const api::AccessKey& key : keys) {
     if (key.copying_needs_read() || (key.expires() != 0 && key.expires() <= now)) continue;
     const Permit permit(std::make_shared<const api::Rights>(key.rights()));
     const auto reads = [&](const std::string& tables) { return permit.May(Right::kRead, tables); };

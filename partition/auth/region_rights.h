@@ -6,8 +6,8 @@
 #include <optional>
 #include <string>
 
+#include "partition/api.pb.h"
 #include "partition/auth/needs.h"
-#include "partition/command.pb.h"
 
 namespace fastpath::auth {
 
@@ -20,6 +20,7 @@ bool CopiesItems(const api::Request& request);
 
 // Names the older keys that may make such changes without `read`. It continues a sentence that
 // begins with "node 3 ". Empty: there are none. `now` is in wall-clock microseconds.
-std::string WarningOfCopyingKeys(const command::Keyring& keyring, uint64_t now);
+std::string WarningOfCopyingKeys(const google::protobuf::RepeatedPtrField<api::AccessKey>& keys,
+                                 uint64_t now);
 
 }  // namespace fastpath::auth

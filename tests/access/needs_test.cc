@@ -90,7 +90,7 @@ TEST(Needs, OnlyTheOlderKeysThatStatusNamesCopyWithoutReading) {
   EXPECT_FALSE(copies("key: 'new'"));
   EXPECT_TRUE(copies("key: 'reader'"));
   EXPECT_FALSE(copies("key: 'reader'" + managing));
-  EXPECT_NE(WarningOfCopyingKeys(keyring, 2).find(": blind. "), std::string::npos);
+  EXPECT_NE(WarningOfCopyingKeys(keyring.keys(), 2).find(": blind. "), std::string::npos);
 }
 
 TEST(Needs, AQueryMustStayWithinTheSortPrefix) {

@@ -16,6 +16,7 @@
 #include "absl/time/time.h"
 #include "client/cli/budget_settings.h"
 #include "partition/auth/permit.h"
+#include "partition/auth/region_rights.h"
 #include "partition/model/codec.h"
 
 namespace fastpath::client::cli {
@@ -208,6 +209,8 @@ Exit ListKeys(Context& context) {
   const Result<api::KeysResult> result = context.client().ManageKeys().Wait();
   if (!result.ok()) return Report(context, result.failure());
   context.json ? PrintKeysJson(*result) : PrintKeyTable(*result);
+  const std::string copying = auth::WarningOfCopyingKeys(result->keys(), WallMicros());
+  if (!copying.empty()) PrintNote("warning: this cluster " + copying);
   WarnOfNodesBehind(*result);
   return kOk;
 }
