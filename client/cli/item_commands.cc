@@ -82,10 +82,10 @@ Exit Put(Context& context, const ItemArguments& arguments) {
   std::optional<Expressions> parsed = ParseExpressions(context, arguments.table, arguments, exit);
   if (!parsed) return exit;
   bool old = arguments.returns == "old";
-  return PrintWritten(
-      context,
-      context.client().Put(arguments.table, *item, OptionsOf(parsed->condition, arguments)).Wait(),
-      old);
+  const Result<WriteAnswer> written =
+      context.client().Put(arguments.table, *item, OptionsOf(parsed->condition, arguments)).Wait();
+  if (written.ok()) WarnOfPut(context, arguments.table, *item, parsed->condition);
+  return PrintWritten(context, written, old);
 }
 
 Exit Get(Context& context, const ItemArguments& arguments) {

@@ -9,6 +9,7 @@
 
 #include "client/cli/progress.h"
 #include "client/regions.h"
+#include "partition/model/codec.h"
 #include "partition/protocol/hazards.h"
 #include "partition/requests/write_hazards.h"
 
@@ -38,16 +39,11 @@ Result<api::RegionResult> AwaitInspection(Client& client, Result<api::RegionResu
   return described;
 }
 
-void WarnUnlessAccepted(Client& client, const std::string& table, partition::HazardNames names) {
+void WarnUnlessAccepted(Client& client, const std::string& table,
+                        const partition::HazardNames& names) {
   const auto described = client.DescribeRegions(table, kHazardLook).Wait();
-  if (described.ok() && !described->tables().empty()) {
-    for (const api::RegionResult::Hazard& known : described->tables(0).hazards()) {
-      std::erase_if(names, [&known](const std::string& name) {
-        return known.accepted() && partition::HazardCovers(known.name(), name);
-      });
-    }
-  }
   for (const std::string& name : names) {
+    if (described.ok() && partition::IsAcceptedHazard(*described, name)) continue;
     PrintNote("warning: " + partition::WarningOfHazard(table, name));
   }
 }
@@ -127,13 +123,13 @@ void WarnOfWrites(Context& context, const api::TransactWriteRequest& writes) {
   std::map<std::string, Result<api::Table>> tables;
   std::map<std::string, partition::HazardNames> found;
   for (const api::TransactItem& write : writes.items()) {
-    if (!write.has_update()) continue;
+    if (!write.has_update() && !write.put().has_condition()) continue;
     if (!tables.contains(write.table())) {
       tables.emplace(write.table(), client.DescribeTable(write.table(), kHazardLook).Wait());
     }
     const Result<api::Table>& table = tables.at(write.table());
     if (!table.ok() || !table->has_regions()) continue;
-    partition::FindHazardsOfUpdate(*table, write.update(), found[write.table()]);
+    partition::FindHazardsOfWrite(*table, write, found[write.table()]);
   }
   for (const auto& [table, names] : found) {
     if (!names.empty()) WarnUnlessAccepted(client, table, names);
@@ -148,6 +144,17 @@ void WarnOfUpdate(Context& context, const Key& key, const Update& update,
   *write.mutable_key() = key.ToProto();
   *write.mutable_update() = update.proto();
   if (condition.present()) *write.mutable_condition() = condition.proto();
+  WarnOfWrites(context, writes);
+}
+
+void WarnOfPut(Context& context, const std::string& table, const Item& item,
+               const Condition& condition) {
+  if (!condition.present()) return;
+  api::TransactWriteRequest writes;
+  api::TransactItem& write = *writes.add_items();
+  write.set_table(table);
+  write.mutable_put()->set_item(model::EncodeItem(item));
+  *write.mutable_put()->mutable_condition() = condition.proto();
   WarnOfWrites(context, writes);
 }
 

@@ -17,6 +17,8 @@ void WarnOfTable(Context& context, const std::string& table);
 void WarnOfWrites(Context& context, const api::TransactWriteRequest& writes);
 void WarnOfUpdate(Context& context, const Key& key, const Update& update,
                   const Condition& condition = {});
+void WarnOfPut(Context& context, const std::string& table, const Item& item,
+               const Condition& condition);
 void AddRegionReview(CLI::App& region, Context& context, Exit& exit);
 
 }  // namespace fastpath::client::cli

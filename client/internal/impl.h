@@ -4,6 +4,8 @@
 #pragma once
 
 #include <memory>
+#include <mutex>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -25,6 +27,12 @@ class Client::Impl {
     if (!process_.inherited()) loop_->Stop();
   }
   static std::shared_ptr<Impl> Of(const Client& client) { return client.impl_; }
+
+  // True once for each subject, and only for the first kLooksLimit of them.
+  bool IsFirstLook(std::string subject) {
+    const std::lock_guard lock(looks_mutex_);
+    return looks_.size() < kLooksLimit && looks_.insert(std::move(subject)).second;
+  }
 
   // `begin(core, done)` starts the operation; `typed(answer)` reads its answer.
   template <class T, class Begin, class Typed>
@@ -80,6 +88,7 @@ class Client::Impl {
 
  private:
   using End = internal::Loop::End;
+  static constexpr size_t kLooksLimit = 1024;
 
   // The state of an operation, from its making to its callback.
   template <class T, class Begin, class Typed>
@@ -134,6 +143,8 @@ class Client::Impl {
 
   const internal::ProcessMark process_;
   std::unique_ptr<internal::Loop> loop_;
+  std::mutex looks_mutex_;
+  std::set<std::string> looks_;
 };
 
 }  // namespace fastpath::client

@@ -5,11 +5,13 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/internal/operations.h"
+#include "client/primitives/internal/hazard_look.h"
 
 namespace fastpath::client {
 namespace {
 
 using model::Number;
+using partition::HazardKind;
 
 constexpr char kCount[] = "n";
 
@@ -53,6 +55,11 @@ Result<Number> Sum(const Result<BatchGetAnswer>& got) {
 }  // namespace
 
 Operation<Number> Counter::Add(Literal delta, CallOptions options) {
+  if (attribute_.status().ok()) {
+    const api::Path& path = attribute_.proto();
+    const HazardKind kind = path.steps_size() > 1 ? HazardKind::kNested : HazardKind::kIncrement;
+    internal::LookForHazard(*client_, key_.table, kind, path.steps(0).name());
+  }
   return client_->Increment(key_, attribute_, std::move(delta), options);
 }
 
@@ -82,6 +89,7 @@ ShardedCounter::ShardedCounter(Client& client, std::string table, std::string na
 
 Operation<Nothing> ShardedCounter::Add(Literal delta, CallOptions options) {
   if (!status_.ok()) return internal::Refused<Nothing>(*client_, status_);
+  internal::LookForHazard(*client_, table_, HazardKind::kIncrement, kCount);
   return internal::Then<Nothing>(
       client_->Increment(ShardAt(random_() % shards_), kCount, std::move(delta), options),
       [](Result<Number> added) -> Result<Nothing> {

@@ -5,6 +5,7 @@
 
 #include "client/internal/operations.h"
 #include "client/primitives/internal/claim.h"
+#include "client/primitives/internal/hazard_look.h"
 #include "client/primitives/random.h"
 
 namespace fastpath::client {
@@ -48,6 +49,7 @@ Idempotency::Idempotency(Client& client, PrimitiveTable table, IdempotencyOption
 Operation<BeginAnswer> Idempotency::Begin(std::string key, std::string request_hash,
                                           std::string token) {
   if (!status_.ok()) return internal::Refused<BeginAnswer>(*client_, status_);
+  internal::LookForHazard(*client_, table_.name, partition::HazardKind::kIdempotency);
   if (token.empty()) token = NewToken();
   return Operation<BeginAnswer>([self = *this, key = std::move(key), hash = std::move(request_hash),
                                  token = std::move(token)](

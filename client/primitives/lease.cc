@@ -4,6 +4,7 @@
 
 #include "client/internal/operations.h"
 #include "client/primitives/internal/claim.h"
+#include "client/primitives/internal/hazard_look.h"
 
 namespace fastpath::client {
 namespace {
@@ -26,6 +27,7 @@ Leases::Leases(Client& client, PrimitiveTable table, LeaseOptions options, LogCl
 
 Operation<LeaseAnswer> Leases::Acquire(std::string name, std::string holder, std::string token) {
   if (!status_.ok()) return internal::Refused<LeaseAnswer>(*client_, status_);
+  internal::LookForHazard(*client_, table_.name, partition::HazardKind::kLeases);
   if (token.empty()) token = NewToken();
   LeaseGrant grant{std::move(name), std::move(token), std::move(holder)};
   return Operation<LeaseAnswer>(

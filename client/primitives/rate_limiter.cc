@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/internal/operations.h"
 #include "client/primitives/internal/buckets.h"
+#include "client/primitives/internal/hazard_look.h"
 
 namespace fastpath::client {
 
@@ -24,6 +25,7 @@ Operation<RateAnswer> RateLimiter::Take(std::string name, int64_t cost) {
     return internal::Refused<RateAnswer>(
         *client_, absl::InvalidArgumentError("a call costs from 1 to all of the limit"));
   }
+  internal::LookForHazard(*client_, table_.name, partition::HazardKind::kRateLimits);
   return Operation<RateAnswer>([self = *this, name = std::move(name),
                                 cost](Operation<RateAnswer>::Callback done) mutable {
     const int64_t sent = self.clock_->Monotonic();

@@ -132,6 +132,13 @@ std::vector<std::string> HazardWarnings(const api::RegionResult& described) {
   return warnings;
 }
 
+bool IsAcceptedHazard(const api::RegionResult& described, std::string_view name) {
+  return !described.tables().empty() &&
+         std::ranges::any_of(described.tables(0).hazards(), [name](const auto& known) {
+           return known.accepted() && HazardCovers(known.name(), name);
+         });
+}
+
 HazardNames HazardsOfSettings(const api::Table& table) {
   HazardNames found;
   // KCL and Terraform's locks prescribe their tables' keys.

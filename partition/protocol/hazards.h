@@ -50,6 +50,7 @@ bool IsHazardName(std::string_view name);  // A kind alone counts too.
 std::string WarningOfHazard(const std::string& table, std::string_view name);
 // Those of the hazards that are not accepted.
 std::vector<std::string> HazardWarnings(const api::RegionResult& described);
+bool IsAcceptedHazard(const api::RegionResult& described, std::string_view name);
 
 inline bool IsTableOfKcl(const api::Table& table) {
   return table.partition_key().name() == "leaseKey";

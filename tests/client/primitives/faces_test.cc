@@ -6,9 +6,11 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "client/primitives/counter.h"
+#include "client/primitives/hazards.h"
 #include "client/primitives/idempotency.h"
 #include "client/primitives/lease.h"
 #include "client/primitives/rate_limiter.h"
@@ -84,6 +86,42 @@ TEST_F(PrimitiveFaces, EachPrimitiveShowsItsHazardForGlobalTables) {
   expect(ShardedCounter(*client, "items", "a").Add(), "increment:n");
   expect(Counter(*client, Key("items", "a"), "visits").Add(), "increment:visits");
   expect(Counter(*client, Key("items", "a"), "stats.visits").Add(), "nested:stats");
+}
+
+TEST_F(PrimitiveFaces, AGlobalTableWarnsOnceOfEachHazardThatIsNotAccepted) {
+  server.Intercept([](const api::Request& request, api::Reply& reply) {
+    if (request.has_region()) {
+      auto& hazard = *reply.mutable_region()->add_tables()->add_hazards();
+      hazard.set_name("increment:accepted");
+      hazard.set_accepted(true);
+    } else if (request.describe_table().name() == "shared") {
+      *reply.mutable_table() = PrimitiveTable("shared").Definition();
+      reply.mutable_table()->mutable_regions()->set_own(1);
+      reply.mutable_table()->add_counters("declared");
+    }
+    if (request.has_write()) reply.set_code(api::INVALID);
+    return request.has_write() || reply.has_region() || reply.has_table();
+  });
+  ASSERT_TRUE(EnsureTable(*client, "shared").Wait().ok());
+  std::multiset<std::string> told;
+  SetHazardHandler([&told](const std::string& warning) { told.insert(warning); });
+  for (const char* table : {"shared", "shared", "items"}) {
+    (void)Leases(*client, table).Acquire("a", "").Wait();
+    (void)Idempotency(*client, table).Begin("b", "hash").Wait();
+    (void)RateLimiter(*client, table, RateLimit::Fixed(9, Milliseconds(60'000))).Take("c").Wait();
+    (void)ShardedCounter(*client, table, "d").Add().Wait();
+    for (const char* attribute : {"declared", "accepted", "visits", "stats.visits"}) {
+      (void)Counter(*client, Key(table, "e"), attribute).Add().Wait();
+    }
+  }
+  client.reset();
+  SetHazardHandler(nullptr);
+  std::multiset<std::string> expected;
+  for (const char* name : {"leases", "idempotency", "rate-limits", "increment:n",
+                           "increment:visits", "nested:stats"}) {
+    expected.insert("the global " + partition::WarningOfHazard("shared", name));
+  }
+  EXPECT_EQ(told, expected);
 }
 
 TEST_F(PrimitiveFaces, ASumWithoutOneShardIsRefused) {
