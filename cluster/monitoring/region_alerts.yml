@@ -93,6 +93,16 @@ groups:
           description: >-
             It takes traffic only if no other region can. Follow "A region has lost a table" in the runbook.
 
+      - alert: FastpathRegionHazard
+        expr: max by (job, table) (max_over_time(fastpath_region_hazards[2m])) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The global table {{ $labels.table }} of {{ $labels.job }} has a use that cannot hold across regions.
+          description: >-
+            Increments may be lost, or a lease may have two holders. Follow "A global table has a hazard" in the runbook.
+
       - alert: FastpathZonesUnsafe
         expr: max by (job) (fastpath_zone_problems) > 0
         for: 10m

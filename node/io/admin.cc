@@ -12,6 +12,7 @@
 
 #include "absl/strings/ascii.h"
 #include "node/regions/comparisons.h"
+#include "node/regions/hazard_watch.h"
 #include "node/regions/members.h"
 #include "node/regions/region_watch.h"
 #include "partition/protocol/zones.h"
@@ -444,10 +445,17 @@ void AddLinkGauges(const RegionFigures& links, Families& out) {
   for (const auto& [table, count] : kept) Families::Put(tombstones, {{"table", table}}, count);
 }
 
-// Only meta's leader shows the comparisons.
+// Only meta's leader shows hazards and comparisons.
 void AddRegionFindings(const Node& node, Families& out) {
   out.Gauge("region_rank", "This node's rank for /healthz/region, from 0 (sound) to 6 (down).",
             node.region_watch().Rank());
+  if (HazardWatch* hazards = node.region_members().hazards()) {
+    MetricFamily& open =
+        out.Add("region_hazards", "Uses that cannot hold across regions, and are not accepted.",
+                MetricType::Gauge);
+    for (const auto& [table, count] : hazards->CountOpen())
+      Families::Put(open, {{"table", table}}, count);
+  }
   Comparisons* comparisons = node.region_members().comparisons();
   if (comparisons == nullptr) return;
   const std::map<std::string, api::RegionComparison> all = comparisons->Shown();

@@ -241,7 +241,20 @@ void HazardWatch::Describe(api::RegionResult& result) {
   }
 }
 
+std::map<std::string, size_t> HazardWatch::CountOpen() {
+  FollowMap();
+  std::map<std::string, size_t> counts;
+  for (auto& [space, watched] : tables_) {
+    counts[watched.table.name()] =
+        std::ranges::count(Shown(watched), false, &HazardList::Hazard::accepted);
+  }
+  return counts;
+}
+
+// No hazard can be accepted during the upgrade, which may itself wait for a status without
+// warnings.
 void HazardWatch::AddWarnings(api::StatusResult& status) {
+  if (sites_->LeadingMeta()->machine()->version() < partition::kMemoVersion) return;
   FollowMap();
   size_t count = 0;
   for (auto& [space, watched] : tables_) {

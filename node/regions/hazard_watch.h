@@ -28,6 +28,7 @@ class HazardWatch {
   void Review(const api::RegionRequest& request, const api::AuditEntry& audit, ReplyDone done);
   void Describe(api::RegionResult& result);  // Completes the tables that it has.
   void AddWarnings(api::StatusResult& status);
+  std::map<std::string, size_t> CountOpen();  // By the tables' names.
 
  private:
   struct Watched {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/internal/core.h"
+#include "node/regions/older_ledger.h"
 #include "node/regions/peers.h"
 #include "partition/model/global_table.h"
 #include "partition/model/key.h"
@@ -16,6 +17,7 @@ constexpr Micros kRankProbeEvery_us = 240'000;  // Four of the node's slow ticks
 constexpr Micros kRankProbeTimeout_us = 2'500'000;
 constexpr size_t kNodesPerProbe = 12;   // So every node of a large peer is asked in time.
 constexpr size_t kProbesOfUnheard = 2;  // Under way. Each redials by itself.
+constexpr Micros kOlderMapEvery_us = 1'000'000;
 constexpr Micros kWordOverdue_us = 2'000'000;
 // A network that heals may deliver probes from before the cut, whereas an answer's age is known. So
 // a peer's probes count only after the own ones have had this time to succeed.
@@ -174,10 +176,42 @@ void RegionProbes::Answered(const std::string& region, const api::StatusResult& 
   if (word.region() != region) {
     peer.older_at = env_.clock->Monotonic();
     peer.awaited = false;
-    return;
+    return AskOlderMap(status, peer);
   }
   if (word.copies_digest() != 0) peer.probing_since.reset();
   Take(word, peer);
+}
+
+// An older peer has a ledger only while it serves, so that this region never yields to a 503.
+void RegionProbes::AskOlderMap(const api::StatusResult& status, Peer& peer) {
+  const Micros now = env_.clock->Monotonic();
+  if (!peer.words.empty() || !status.region_problem().empty() || now < peer.next_older_map) return;
+  peer.next_older_map = now + kOlderMapEvery_us;
+  if (peer.digest == 0 || peer.older_map.cluster_id() != status.cluster_id())
+    peer.older_map.Clear();
+  api::Request request;
+  request.mutable_map()->set_of_leader(true);
+  request.mutable_map()->set_newer_than(peer.older_map.version());
+  auto done = [this, region = status.region(), &peer](const client::internal::Answer& answer) {
+    if (answer.reply.code() != api::OK || !peer.words.empty()) return;
+    if (answer.reply.map().version() > peer.older_map.version())
+      peer.older_map = answer.reply.map();
+    if (peer.older_map.version() != 0) TakeOlderMap(region, peer);
+  };
+  cores_->ForProbes(status.region())
+      .Call(std::move(request), client::internal::Target::Group(0), kRankProbeTimeout_us,
+            lifetime_.Guard(std::move(done)));
+}
+
+void RegionProbes::TakeOlderMap(const std::string& region, Peer& peer) {
+  api::RegionStanding word;
+  word.set_region(region);
+  word.set_cluster_id(peer.older_map.cluster_id());
+  word.set_map_version(peer.older_map.version());
+  *word.mutable_copies() = CopiesOfOlderPeer(peer.older_map, peer.shown);
+  word.set_copies_digest(DigestOfCopies(word.copies(), word.cluster_id()));
+  if (word.copies_digest() != peer.digest) TakeLedger(word, peer);
+  peer.confirmed_at = env_.clock->Monotonic();
 }
 
 // Without the peer's map, probes would reach only its configured endpoints.

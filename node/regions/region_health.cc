@@ -90,6 +90,9 @@ std::string RegionHealth::problem() const {
     if (peer.rank && *peer.rank < own.rank && peer.has_all) {
       return absl::StrCat(own.reason, "; region ", region, " can serve better");
     }
+    if (!peer.rank && peer.older && facts_.lost && peer.has_all) {
+      return absl::StrCat(own.reason, "; region ", region, " has all its tables");
+    }
     if (peer.rank || !peer.older || debts_.at(region).rank != RegionRank::kReturned) continue;
     const peer::RegionNews::Behind* behind = BehindOf(region);
     if (behind != nullptr && !behind->unreachable()) return kNotCaughtUp + behind->why();

@@ -31,6 +31,17 @@ void NoteOtherList(const api::Table& own, const api::Table& there, api::RegionRe
                                                 "); repeat the unfinished change of regions"));
 }
 
+// An older program keeps no record of a removal, so only an operator knows which side has left.
+void NoteParting(const RegionSurvey& survey, api::RegionResult::Copy& copy) {
+  const api::Membership& own = survey.own_table().regions();
+  if (copy.link().state() != api::LinkStatus::REFUSED || own.leaving() || own.diverged()) return;
+  const std::string remove = absl::StrCat("`fastpath region remove ", survey.table, " ");
+  absl::StrAppend(copy.mutable_link()->mutable_problem(),
+                  ". It no longer shares the table with this region, so their writes stay apart. ",
+                  "If this region was removed, take it out of the balancer, and run ", remove,
+                  survey.own, " --force` here. Otherwise run ", remove, copy.region().name(), "`");
+}
+
 // A join depends on the newcomer's links, and its hidden table has no clients who would notice.
 void NoteJoinProblem(const RegionSurvey& survey, const api::Table& there,
                      api::RegionResult::Copy& copy) {
@@ -128,7 +139,9 @@ api::RegionResult RegionSurvey::Summary() const {
     if (IsJoining(*there)) {
       copy.set_state(api::RegionResult::Copy::JOINING);
       NoteJoinProblem(*this, *there, copy);
-    } else if (told != nullptr && model::FindRegion(there->regions(), own_id) != nullptr) {
+    } else if (model::FindRegion(there->regions(), own_id) == nullptr) {
+      NoteParting(*this, copy);
+    } else if (told != nullptr) {
       copy.set_state(told->state());
       NoteOtherList(own_table(), *there, copy);
     }

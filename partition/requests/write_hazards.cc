@@ -150,6 +150,10 @@ void FindHazardsOfItem(const api::Table& table, std::string_view item, HazardNam
   if (has("leaseDuration") && has("ownerName") && has("recordVersionNumber")) {
     found.insert(HazardName(HazardKind::kLeases));
   }
+  // Powertools for AWS Lambda writes these.
+  if (has("in_progress_expiration", model::Type::kNumber) && has("status")) {
+    found.insert(HazardName(HazardKind::kIdempotency));
+  }
   if (!table.sort_key().name().empty()) return;
   if (has("holder") && has("token") &&
       (has(table.ttl_attribute(), model::Type::kNumber) || has("expires", model::Type::kNumber)) &&

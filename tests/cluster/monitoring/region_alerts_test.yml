@@ -117,6 +117,17 @@ tests:
         exp_samples: [{labels: '{alertname="FastpathRegionLostTable"}', value: 1}]
       - {eval_time: 40m, expr: ALERTS, exp_samples: []}
 
+  - name: FastpathRegionHazard
+    interval: 1m
+    input_series:
+      - {series: 'fastpath_region_hazards{job="east", instance="a", table="t"}', values: 0x10 2x20 0x20}
+    promql_expr_test:
+      - {eval_time: 10m, expr: ALERTS, exp_samples: []}
+      - eval_time: 25m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{labels: '{alertname="FastpathRegionHazard"}', value: 1}]
+      - {eval_time: 40m, expr: ALERTS, exp_samples: []}
+
   - name: FastpathZonesUnsafe
     interval: 1m
     input_series:

@@ -219,7 +219,10 @@ class Replicas(GatewayTest):
         update("SET likes = likes + stock, title = :1")
         update("SET stock = stock - :1", ConditionExpression="attribute_exists(p) AND NOT stock < :1")
         update("SET quota = if_not_exists(quota, :1) + :1")
-        others = {"nested:stats", "computed:likes", "guard:stock", "default:quota"}
+        self.east.put_item(TableName=name, ConditionExpression="attribute_not_exists(p)",
+                           Item=item(p="once", status="INPROGRESS", in_progress_expiration=1))
+        self.east.delete_item(TableName=name, Key=item(p="once"))
+        others = {"idempotency", "nested:stats", "computed:likes", "guard:stock", "default:quota"}
         support.eventually("the writes are reported", lambda: self.hazards(name) >= others)
         self.assertEqual(self.hazards(name), others)
         self.increments(self.east, name, "a", "n{}")
@@ -227,7 +230,9 @@ class Replicas(GatewayTest):
         self.assertIn("--accept guard:stock", self.regions[0].fastpath("cluster", "status"))
         support.eventually("SDKs see it", lambda: "guard:stock" in str(self.east.describe_table(TableName=name)["Table"]["Replicas"]))
         self.assertEqual(self.warned("table", "update", name, "--counter", "n0,n1,n2,n3,n4"), others)
+        self.assertIn(f'fastpath_region_hazards{{table="{name}"}} {len(others)}\n', self.regions[0].ask("/metrics")[1])
         self.assertEqual(self.warned("region", "review", name), set())
+        self.assertIn(f'fastpath_region_hazards{{table="{name}"}} 0\n', self.regions[0].ask("/metrics")[1])
         self.assertNotIn(name, self.regions[0].fastpath("cluster", "status"))
 
     def test_commands_warn_of_held_items_and_wrong_declarations_until_they_are_mended(self):
@@ -245,6 +250,8 @@ class Replicas(GatewayTest):
         self.assertLessEqual({*settings, *held}, self.warned("region", "add", "held", "west"))
         support.eventually("the earlier write is reported", lambda: "increment:early" in self.hazards("held"))
         self.assertEqual(self.warned("item", "increment", "held", "late", "--key", '"a"'), {"increment:late"})
+        self.assertEqual(self.warned("item", "put", "held", json.dumps(dict(key="lease", token="t", holder="h", until=far)), "--if-exists"),
+                         {"leases"})
         self.assertEqual(east.run("region", "review", "held").returncode, 1)
         for each in held.values():
             self.east.delete_item(TableName="held", Key=dict(key=each["key"]))

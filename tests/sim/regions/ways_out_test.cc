@@ -1,5 +1,7 @@
 // Every change of members can be finished or undone: after an interruption, on full disks, during
 // a cut, and with diverged copies.
+#include "node/regions/copy_ledger.h"
+#include "node/regions/older_ledger.h"
 #include "partition/commands/command_version.h"
 #include "tests/sim/regions/members_fixture.h"
 
@@ -227,6 +229,77 @@ TEST(WaysOut, AnOlderRegionGetsOnlyStepsThatItKnows) {
   ExpectRefusal(Order(west, kKeepWest), api::INVALID, "cannot be cancelled");
   EXPECT_TRUE(Works(deletion.Await(world)));
   EXPECT_TRUE(LosesItsTable(world, west));
+}
+
+TEST(WaysOut, TheStatusOfARegionThatIsLeftOverNamesBothRemovals) {
+  for (const size_t leaver : {0, 1}) {
+    World world(1, {{}, {}});
+    SimRegion &east = world[0], &west = world[1];
+    world.Share(Things());
+    world.Cut(east, west);
+    ASSERT_TRUE(Works(east.RemoveRegion(kTable, world[leaver], /*force=*/true)));
+    world.Heal();
+    world.RunFor(15 * kSecond);
+    EXPECT_THAT(west.LinkFrom(kTable, east).problem(),
+                HasSubstr(leaver == 0 ? "remove things east`" : "remove things west --force`"));
+    EXPECT_TRUE(Works(west.RemoveRegion(kTable, world[leaver], /*force=*/leaver == 1)));
+    EXPECT_TRUE(world.Members(kTable).empty());
+  }
+}
+
+TEST(WaysOut, AnOlderPeersMapShowsALossOnlyWhereItIsCertain) {
+  World world(1, {{}, {}, {}});
+  SimRegion &east = world[0], &north = world[2];
+  const auto yields = [](const api::Map& own, const api::Map& older) {
+    node::CopyLedger ledger;
+    node::UpdateLedger("north", own, {}, ledger);
+    api::RegionStanding::Copies shown;
+    for (const auto& [name, entry] : ledger) *shown.add_copies() = entry;
+    const api::RegionStanding::Copies copies = node::CopiesOfOlderPeer(older, shown);
+    node::PeerLedger peer{.cluster_id = older.cluster_id()};
+    for (const auto& entry : copies.copies()) peer.entries[entry.table()] = entry;
+    node::UpdateLedger("north", own, {{"east", peer}}, ledger);
+    return ledger[kTable].lost() && node::HasAllCopies("east", peer, ledger);
+  };
+  world.Share(Things(), 2);
+  const api::Map before_the_join = east.Map();
+  world.Join(kTable, east, north);
+  EXPECT_FALSE(yields(north.Map(), before_the_join));
+  EXPECT_FALSE(yields(north.Map(), east.Map()));
+  EXPECT_TRUE(yields(Parsed<api::Map>("cluster_id: 'rebuilt'"), east.Map()));
+  world.Isolate(north);
+  ASSERT_TRUE(Works(east.RemoveRegion(kTable, north, /*force=*/true)));
+  EXPECT_TRUE(yields(north.Map(), east.Map()));
+  ASSERT_TRUE(Works(east.RemoveRegion(kTable, east)));
+  EXPECT_FALSE(yields(north.Map(), east.Map()));
+}
+
+TEST(WaysOut, OlderKeysAndHazardsAreWarnedOfOnlyWithRegionsAndAfterTheUpgrade) {
+  World world(1, {{}, {}, Configured([](node::NodeOptions& options) { options.region = {}; })});
+  SimRegion &east = world[0], &alone = world[2];
+  const auto warnings = [&world](SimRegion& region) {
+    world.RunFor(15 * kSecond);
+    const Answer answer = region.Ask(Parsed<api::Request>("status {}"), SimRegion::Target::Any());
+    EXPECT_TRUE(Works(answer));
+    return answer.reply.status().warnings();
+  };
+  auto key = Parsed<api::Request>("keys { create { id: 'blind' rights { manage: '*' } } }");
+  key.mutable_keys()->mutable_create()->set_secret(std::string(40, 's'));
+  for (SimRegion* region : {&east, &alone}) {
+    region->Destroy();
+    region->cluster().UseProgram(0, partition::kRegionVersion);
+    region->Start();
+    ASSERT_TRUE(Works(region->AskMeta(key)));
+  }
+  world.Share(Things("counters: 'a.b'"), 2);
+  EXPECT_THAT(warnings(east), ElementsAre());
+  for (SimRegion* region : {&east, &alone}) {
+    region->Kill();
+    region->cluster().UseProgram(0, partition::kCommandVersion);
+    region->Start();
+  }
+  EXPECT_THAT(warnings(east), ElementsAre(HasSubstr("name:a.b"), HasSubstr("blind")));
+  EXPECT_THAT(warnings(alone), ElementsAre());
 }
 
 // ----------------------------------------------------------------- full disks
