@@ -4,14 +4,13 @@
 #pragma once
 
 #include <memory>
-#include <mutex>
-#include <set>
 #include <string>
 #include <utility>
 
 #include "client/client.h"
 #include "client/fork.h"
 #include "client/internal/core.h"
+#include "client/internal/io/once_set.h"
 #include "client/internal/loop.h"
 #include "client/internal/micros.h"
 
@@ -28,10 +27,9 @@ class Client::Impl {
   }
   static std::shared_ptr<Impl> Of(const Client& client) { return client.impl_; }
 
-  // True once for each subject, and only for the first kLooksLimit of them.
+  // True once for each subject. A forked child must not take its parent's lock.
   bool IsFirstLook(std::string subject) {
-    const std::lock_guard lock(looks_mutex_);
-    return looks_.size() < kLooksLimit && looks_.insert(std::move(subject)).second;
+    return !process_.inherited() && looks_.IsFirst(std::move(subject));
   }
 
   // `begin(core, done)` starts the operation; `typed(answer)` reads its answer.
@@ -88,7 +86,6 @@ class Client::Impl {
 
  private:
   using End = internal::Loop::End;
-  static constexpr size_t kLooksLimit = 1024;
 
   // The state of an operation, from its making to its callback.
   template <class T, class Begin, class Typed>
@@ -143,8 +140,7 @@ class Client::Impl {
 
   const internal::ProcessMark process_;
   std::unique_ptr<internal::Loop> loop_;
-  std::mutex looks_mutex_;
-  std::set<std::string> looks_;
+  internal::OnceSet looks_;
 };
 
 }  // namespace fastpath::client
