@@ -27,7 +27,8 @@ void PrintCounts(const Workload& workload) {
 }
 
 TEST(Kill, LeaderAgainAndAgainUnderLoad) {
-  constexpr milliseconds kMedianLimit{2000};
+  // In the usual run many suites share the processors, so only the long run judges the speed.
+  const milliseconds median_limit{effort::Amount(10'000, 2000)};
 
   Cluster cluster({.name = "kill-leader"});
   cluster.StartAll();
@@ -68,7 +69,7 @@ TEST(Kill, LeaderAgainAndAgainUnderLoad) {
               outages.size(), static_cast<long>(median.count()),
               static_cast<long>(outages.back().count()), all.c_str());
   PrintCounts(workload);
-  EXPECT_LE(median, kMedianLimit);
+  EXPECT_LE(median, median_limit);
   workload.ExpectUniqueWritesKept();
   workload.ExpectCountersCountedOnce();
   workload.ExpectLinearizable(cluster.path() + "/history.jsonl");

@@ -66,7 +66,7 @@ class TransactClientTest : public ::testing::Test {
   }
   static std::unique_ptr<client::Client> Connect() {
     auto connected = client::Client::Connect(
-        {.endpoints = cluster_->endpoints(), .deadline = std::chrono::seconds(20)});
+        {.endpoints = cluster_->endpoints(), .deadline = std::chrono::seconds(120)});
     if (!connected.ok()) return nullptr;
     return std::make_unique<client::Client>(*std::move(connected));
   }
