@@ -1,6 +1,6 @@
 """Point-in-time recovery with real processes: the runbook's steps, failures of the archive, and a bank under faults.
 
-FASTPATH_BANK_SECONDS sets how long the bank works. It is restored to each of these seconds.
+FASTPATH_BANK_SECONDS sets how long the bank works. A long run restores it to each of these seconds, the usual one to a sample.
 """
 
 import collections
@@ -246,7 +246,8 @@ def a_bank_is_restored_to_every_second(place):
 
     use(place, start(place, "new", "--groups=3", "--replication-factor=1", folder=None))
     earlier, different = set(), 0
-    for second in range(first, last + 1):
+    seconds = sorted(range(last, first - 1, -effort.amount(1 + (last - first) // 8, 1)))
+    for second in seconds:
         place.fastpath(f"backup restore archive --at @{second}")
         receipts = set(items_of(place, "receipts"))
         tellers.check(second, receipts, {(table, number): account["balance"] for table in BANK[:2]
@@ -255,7 +256,7 @@ def a_bank_is_restored_to_every_second(place):
         earlier, different = receipts, different + (receipts != earlier)
         place.sh("; ".join(f"fastpath --timeout 60 table delete {table}" for table in BANK))
     assert different >= 3, "the bank has hardly worked"
-    print(f"the bank was restored to {last + 1 - first} seconds, {different} of them different; {len(earlier)} transfers", flush=True)
+    print(f"the bank was restored to {len(seconds)} seconds, {different} of them different; {len(earlier)} transfers", flush=True)
 
 
 SCENARIOS = [somebody_overwrote_good_data, an_archive_that_fails_is_told_and_refuses_no_write,
