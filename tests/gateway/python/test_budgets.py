@@ -97,6 +97,24 @@ class Throttled(GatewayTest):
         self.assertRegex(done.stderr, f"throttled: table {self.table} is over its budget of 1 write units")
 
 
+class ShortPages(GatewayTest):
+    def test_queries_indexes_and_statements(self):
+        name = call("CreateTable", definition(index("by_kind", "kind", **units(20, 10_000)), local=[index("by_score", "p score")],
+                                              Tags=[ENFORCE], **units(20, 10_000))).json["TableDescription"]["TableName"]
+        for i in range(10):
+            self.put(name, p="a", s=i, kind="a", score=i, text="x" * 20_000)
+
+        def count(operation, **request):
+            return len(call(operation, request).json.get("Items", []))
+        query = dict(TableName=name, KeyConditionExpression="p = :a", ExpressionAttributeValues=item({":a": "a"}))
+        for operation, request in (("Query", query), ("Query", dict(query, IndexName="by_score")),
+                                   ("Query", dict(query, IndexName="by_kind", KeyConditionExpression="kind = :a")),
+                                   ("ExecuteStatement", dict(Statement=f"SELECT * FROM \"{name}\" WHERE p = 'a'"))):
+            with self.subTest(request):
+                wait_for(lambda: 0 < count(operation, Limit=9, **request) < 9)
+        wait_for(lambda: count("Query", **query) == 10)
+
+
 class Asking(GatewayTest):
     def test_an_on_demand_maximum(self):
         name = exhausted(OnDemandThroughput=dict(MaxReadRequestUnits=1, MaxWriteRequestUnits=1))
