@@ -77,10 +77,12 @@ absl::Status WriteOwedNow(client::Client& client, const PairConfig& config,
                   metrics,
                   {.url = config.postgres.url, .password_file = config.postgres.password_file}};
   TableFeed feed(links, table, config.mappings);
+  absl::Status failure;
   for (FeedPass pass(api::ReadOwedRequest::ALL, DataGroupsOf(*map)); !pass.done();) {
     if (absl::Status status = feed.Step(pass); !status.ok()) return status;
+    failure.Update(feed.writers().failure());
   }
-  return absl::OkStatus();
+  return failure;
 }
 
 absl::Status DiscardPrinted(client::Client& client, const PairConfig& config,

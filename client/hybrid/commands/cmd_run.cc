@@ -65,7 +65,7 @@ void AddRun(CLI::App& app, Exit& exit) {
       ->capture_default_str();
   command
       ->add_option("--parallel-copies", options->parallel_copies,
-                   "Tables that are copied at the same time")
+                   "Tables that are copied at the same time; one more while all take long")
       ->check(CLI::Range(1, 32))
       ->capture_default_str();
   command->callback([options, &exit] {

@@ -24,6 +24,7 @@ namespace {
 
 constexpr std::chrono::minutes kSessionLimit{10};
 constexpr std::chrono::milliseconds kAwaitStreamPause{10};
+constexpr std::chrono::seconds kSpareThreadAfter{2};
 constexpr int kCopyPageRows = 2000;
 constexpr std::chrono::milliseconds kCopyBurst{100};
 constexpr std::chrono::seconds kLogCopyEvery{10};
@@ -48,6 +49,8 @@ std::string After(const Postgres& postgres, const SourceTable& table,
 }  // namespace
 
 struct Backfill::Session {
+  std::stop_token stop;
+  SeedCause cause;
   std::optional<Postgres> postgres;
   std::optional<GiveWay> give_way;
   SourceTable table;
@@ -86,41 +89,81 @@ Backfill::Backfill(BackfillOptions options, client::Client& client, Mappings& ma
     workers_.emplace_back(stop_).Start(
         [this, i](const std::stop_token& stop) { Run(i == 0, stop); });
   }
+  workers_.emplace_back(stop_).Start([this](const std::stop_token& stop) { RunSpare(stop); });
 }
 
 void Backfill::Run(bool only_sweeps, const std::stop_token& stop) {
   while (!stop.stop_requested()) {
-    std::optional<Mappings::Job> job = mappings_.NextJob(only_sweeps, kSlice, stop);
-    if (!job) {
-      if (only_sweeps) RaiseFloors();
-      continue;
+    std::vector<Mappings::Job> jobs = mappings_.NextJobs(only_sweeps, kSlice, stop);
+    if (!only_sweeps) free_at_ = Clock::now();
+    if (!jobs.empty()) {
+      Do(std::move(jobs), stop);
+    } else if (only_sweeps) {
+      RaiseFloors();
     }
-    const absl::Status status = Do(*job);
-    if (absl::IsAborted(status)) SleepFor(kSlice, stop);
-    const bool failed = !status.ok() && !absl::IsAborted(status) && !stop.stop_requested();
-    mappings_.EndJob(*job, failed);
-    if (!failed) continue;
-    spdlog::error("backfill_waits mapping={} reason=\"{}\"", job->name(), Words(status));
-    counters_.notices.Fail(job->name(), Words(status));
   }
 }
 
-absl::Status Backfill::Do(Mappings::Job& job) {
-  projector_.BeginCopy(job.name());
-  bool finished = job.record.state == MappingRecord::State::kLive;
-  while (!finished) {
-    if (absl::Status status = Copy(job, finished); !status.ok()) return status;
+// Only these jobs are ever interrupted, so the other threads end even the longest ones.
+void Backfill::RunSpare(const std::stop_token& stop) {
+  while (SleepFor(kSlice, stop)) {
+    const auto begun = Clock::now();
+    if (begun - free_at_.load() < kSpareThreadAfter) continue;
+    const std::vector<Mappings::Job> jobs = mappings_.NextSpareJob();
+    if (jobs.empty()) continue;
+    const AnyStop turn({stop});
+    Worker worker(turn.source());
+    worker.Start([&](const std::stop_token& token) {
+      Do(jobs, token);
+      worker.RequestStop();
+    });
+    while (SleepFor(kSlice, turn.token())) {
+      if (mappings_.GivesUpSpareJob(jobs.front().name(), Clock::now() - begun)) break;
+    }
   }
-  if (job.record.sweep) {
+}
+
+void Backfill::Do(std::vector<Mappings::Job> jobs, const std::stop_token& stop) {
+  for (Mappings::Job& job : jobs) {
+    job.stop = stop;
+    projector_.BeginCopy(job.name());
+  }
+  Mappings::Job& job = jobs.front();
+  if (job.copied) return SweepAndEnd(jobs);
+  absl::Status status;
+  while (status.ok() && !job.copied) status = Copy(job, job.copied);
+  if (status.ok() && job.record.sweep && !mappings_.PutOffSweep(job)) return SweepAndEnd(jobs);
+  if (status.ok() && !job.record.sweep) {
+    status = DropNotes(projector_, job.name(), {options_.generation, job.record.begun, 0}, stop);
+    if (status.ok()) status = Finish(job);
+  }
+  End(job, status);
+}
+
+void Backfill::SweepAndEnd(const std::vector<Mappings::Job>& jobs) {
+  std::vector<SweepTask> tasks;
+  for (const Mappings::Job& job : jobs) {
     spdlog::info("removes_old_items mapping={}", job.name());
-    absl::Status status = Sweep(records_, projector_, job.binding, *job.record.sweep, counters_,
-                                stop_.get_token(), job.record.prefixes);
-    if (!status.ok()) return status;
-  } else {
-    const Position begun{options_.generation, job.record.begun, 0};
-    absl::Status status = DropNotes(projector_, job.name(), begun, stop_.get_token());
-    if (!status.ok()) return status;
+    const auto done = [this, &job](const absl::Status& status) {
+      if (absl::IsResourceExhausted(status))
+        return mappings_.EndJob(job, Mappings::JobEnd::kFellBehind);
+      End(job, status.ok() ? Finish(job) : status);
+    };
+    tasks.push_back({job.binding, *job.record.sweep, job.record.prefixes, done});
   }
+  SweepTogether(records_, projector_, tasks, counters_, jobs.front().stop);
+}
+
+void Backfill::End(const Mappings::Job& job, const absl::Status& status) {
+  using enum Mappings::JobEnd;
+  if (status.ok() || job.stop.stop_requested()) return mappings_.EndJob(job, kNormal);
+  if (absl::IsAborted(status)) return mappings_.EndJob(job, kAborted);
+  mappings_.EndJob(job, kFailed);
+  spdlog::error("backfill_waits mapping={} reason=\"{}\"", job.name(), Words(status));
+  counters_.notices.Fail(job.name(), Words(status));
+}
+
+absl::Status Backfill::Finish(const Mappings::Job& job) {
   absl::Status status = mappings_.Finish(job);
   if (status.ok()) {
     spdlog::info("mapping_live mapping={} rows={}", job.name(), job.record.rows);
@@ -148,7 +191,9 @@ absl::Status Backfill::Open(Mappings::Job& job, Session& session) {
   std::unique_lock lock(mutex_);
   const std::chrono::milliseconds limit = patience_.limit();
   lock.unlock();
-  absl::StatusOr<SlotSnapshot> snapshot = OpenSlotSnapshot(options_.postgres, limit);
+  PostgresOptions options = options_.postgres;
+  options.stop_token = job.stop;
+  absl::StatusOr<SlotSnapshot> snapshot = OpenSlotSnapshot(options, limit);
   lock.lock();
   patience_.Note(snapshot.status());
   lock.unlock();
@@ -179,7 +224,7 @@ absl::Status Backfill::Open(Mappings::Job& job, Session& session) {
 // A copy writes row by row. Ahead of the stream, it would show parts of transactions.
 absl::Status Backfill::AwaitStream(const std::string& mapping, const Session& session) const {
   while (!options_.waiting->HasServed(mapping, session.position.commit)) {
-    if (!SleepFor(kAwaitStreamPause, stop_.get_token())) return StoppedError();
+    if (!SleepFor(kAwaitStreamPause, session.stop)) return StoppedError();
     if (Clock::now() - session.begun > kSessionLimit / 2) {
       return absl::UnavailableError("the stream has not reached the copy's snapshot");
     }
@@ -189,6 +234,9 @@ absl::Status Backfill::AwaitStream(const std::string& mapping, const Session& se
 
 absl::Status Backfill::Copy(Mappings::Job& job, bool& finished) {
   Session session;
+  session.stop = job.stop;
+  session.cause.inserted = session.cause.doubted =
+      job.record.doubts_drafts && !job.record.repair.empty();
   absl::Status status = Open(job, session);
   if (status.ok() && job.binding->mapping.mapping().atomic)
     status = AwaitStream(job.name(), session);
@@ -216,7 +264,7 @@ absl::Status Backfill::CopyPages(Mappings::Job& job, Session& session) {
       session.too_old = *sent->too_old;
       if (session.too_old) return absl::OkStatus();  // The next snapshot is young enough.
       Say(job, session);
-      SleepUntil(throttle_.Charge(static_cast<uint64_t>(sent->rows)), stop_.get_token());
+      SleepUntil(throttle_.Charge(static_cast<uint64_t>(sent->rows)), job.stop);
     }
     if (!next) break;
     sent = std::move(next);
@@ -225,7 +273,7 @@ absl::Status Backfill::CopyPages(Mappings::Job& job, Session& session) {
 }
 
 absl::Status Backfill::SavePage(Mappings::Job& job, Page& page) {
-  absl::Status status = WaitForAll(projector_, job.name(), page.mark, stop_.get_token());
+  absl::Status status = WaitForAll(projector_, job.name(), page.mark, job.stop);
   if (!status.ok() || *page.too_old) return status;
   job.record.rows += static_cast<uint64_t>(page.rows);
   if (!page.last.empty()) job.record.last = std::move(page.last);
@@ -263,10 +311,14 @@ absl::Status Backfill::CopyPage(Session& session, Page& page) {
 }
 
 CopyRows Backfill::RowsOf(const Session& session, const Page& page) {
-  return {projector_, session.binding, session.position, stop_.get_token(),
+  return {projector_,
+          session.binding,
+          session.position,
+          session.stop,
           [too_old = page.too_old](Projector::End end) {
             if (end == Projector::End::kTooOld) *too_old = true;
-          }};
+          },
+          session.cause};
 }
 
 // The mapping's query has failed for a row of this page.

@@ -16,15 +16,18 @@
 // arrive any more.
 //
 // Threads: its own, one for each table that is copied at the same time. One more only sweeps, so
-// that a TRUNCATE does not wait for the copies of other mappings.
+// that a TRUNCATE does not wait for the copies of other mappings. While all copies
+// take long, the waiting mappings share a spare thread.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <deque>
 #include <mutex>
 #include <stop_token>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "client/client.h"
@@ -60,7 +63,11 @@ class Backfill {
   struct Page;
 
   void Run(bool only_sweeps, const std::stop_token& stop);
-  absl::Status Do(Mappings::Job& job);
+  void RunSpare(const std::stop_token& stop);
+  void Do(std::vector<Mappings::Job> jobs, const std::stop_token& stop);
+  void SweepAndEnd(const std::vector<Mappings::Job>& jobs);
+  absl::Status Finish(const Mappings::Job& job);
+  void End(const Mappings::Job& job, const absl::Status& status);
   // Copies until the end of the table or of the session's time.
   absl::Status Copy(Mappings::Job& job, bool& finished);
   absl::Status Open(Mappings::Job& job, Session& session);
@@ -83,6 +90,8 @@ class Backfill {
   Records& records_;
   Counters& counters_;
   Clock::time_point raised_ = Clock::now();
+  // A thread for copies has last looked for a job at this time.
+  std::atomic<Clock::time_point> free_at_ = Clock::now();
   std::mutex mutex_;  // It guards the next member.
   SlotPatience patience_;
   Throttle throttle_;  // All tables share the rate.

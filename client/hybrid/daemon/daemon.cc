@@ -75,7 +75,7 @@ Daemon::Daemon(DaemonOptions options, client::Client client, const std::stop_tok
       client_(std::move(client)),
       records_(*client_, options_.config.postgres.slot),
       rereader_(postgres_),
-      seeder_(options_.config, *client_),
+      seeder_(options_.config, *client_, &counters_.notices),
       projector_(*client_, records_, rereader_, counters_, &seeder_),
       file_(options_.file, options_.text, options_.config, counters_.notices) {}
 
@@ -234,7 +234,8 @@ absl::StatusOr<Start> Daemon::Prepare(Mappings& mappings) {
     status = SavePairCluster(records_, cluster->id, holder_->token());
   if (!status.ok()) return status;
   set_back_ = false;
-  status = mappings.Begin(now, *new_pair);
+  status =
+      mappings.Begin(now, *new_pair, start->other_history ? now.generation : (*record)->generation);
   if (!status.ok()) return status;
   return start;
 }
@@ -257,8 +258,9 @@ absl::Status Daemon::Follow() {
   counters_.heard_us = NowUs();
   const uint32_t generation = start->record.generation;
   const Monitor monitor(postgres_, config.postgres.slot, file_, mappings, waiting_, counters_);
-  const ModeKeeper keeper({postgres_, config, *modes, holder_->token()}, *client_, records_,
-                          counters_);
+  const ModeKeeper keeper(
+      {postgres_, config, *modes, holder_->token(), [&] { return mappings.EnforcesModes(); }},
+      *client_, records_, counters_);
   const AnyStop end_of_stream(
       {stop_, holder_->lost(), file_.changed(), keeper.changed(), mappings.absent_is_back()});
   const WaitFlush flush(postgres_, waiting_);

@@ -13,10 +13,6 @@ namespace {
 
 constexpr std::chrono::milliseconds kFullBacklogPause{5};
 constexpr std::chrono::milliseconds kTendEvery{250};
-// A stopped mapping still writes the commits from before its stop, if it can.
-constexpr std::chrono::seconds kStoppedStandLimit{1};
-// PostgreSQL keeps its log for a backlog, and a lost slot would cost every mapping a copy.
-constexpr std::chrono::minutes kBacklogStandLimit{10};
 constexpr int64_t kLeftBehindUs = 1'000'000;
 
 }  // namespace
@@ -32,7 +28,10 @@ absl::Status Follower::WaitForRoom(const std::string& mapping) {
     projector_.Hurry(full->mapping);
     if (!SleepFor(kFullBacklogPause, options_.stop)) return StoppedError();
     const auto now = Clock::now();
-    const bool stands = Standing(*full) > Overflow::kStandLimit;
+    const bool failing = counters_.notices.FailedSince(full->mapping, NowS() - 1);
+    const std::chrono::microseconds age(NowUs() - server_clock_.ToLocalUs(begin_.committed));
+    const bool stands =
+        Standing(*full) > Overflow::StandLimit({failing, position_.ordinal / 2, age});
     const bool delays =
         overflows_[full->mapping].Delays({now - std::exchange(last, now), begin_.committed,
                                           position_.ordinal / 2, mappings_.RowsOf(full->mapping)});
@@ -76,9 +75,9 @@ absl::Status Follower::TendBacklogs() {
   const bool slot_in_danger = counters_.wal_left != 0 && counters_.wal_behind > counters_.wal_left;
   for (const Progress::Late& each : late) {
     const Clock::duration standing = Standing(each);
-    if (standing < kStoppedStandLimit && skipped[each.mapping] == Mappings::kAllCommits) {
+    if (standing < Overflow::kStoppedStandLimit && skipped[each.mapping] == Mappings::kAllCommits) {
       skipped.erase(each.mapping);
-    } else if (standing > (slot_in_danger ? Overflow::kStandLimit : kBacklogStandLimit)) {
+    } else if (standing > (slot_in_danger ? Overflow::kStandLimit : Overflow::kBacklogStandLimit)) {
       absl::Status status = CopyInstead(each.mapping, "its changes have waited for too long");
       if (!status.ok()) return status;
     }

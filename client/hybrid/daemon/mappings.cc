@@ -9,10 +9,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/mapping/limits.h"
-#include "client/hybrid/mapping/owners.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/fingerprint.h"
 #include "client/hybrid/projector/health.h"
+#include "client/hybrid/projector/prefixes.h"
 #include "client/hybrid/projector/targets.h"
 
 namespace fastpath::hybrid {
@@ -22,7 +22,7 @@ using State = MappingRecord::State;
 namespace {
 
 constexpr std::chrono::seconds kRefreshEvery{1};
-constexpr std::chrono::seconds kRetryTargetEvery{10};
+constexpr std::chrono::seconds kWarnOfUnreadyAfter{3};
 
 PostgresOptions EndedBy(PostgresOptions options, const std::stop_token& stop) {
   options.stop_token = stop;
@@ -41,7 +41,20 @@ MappingRecord Proved(MappingRecord record, const Proof& proof, Fingerprint finge
   std::set<std::string> led(proof.rules->owned().begin(), proof.rules->owned().end());
   led.insert(record.led.begin(), record.led.end());
   record.led.assign(led.begin(), led.end());
+  record.seeded.clear();
+  if (const Mapping& mapping = proof.rules->mapping(); mapping.Seeds()) {
+    for (const AttributeRule& rule : mapping.write_behind) {
+      record.seeded.push_back(
+          absl::StrCat(rule.attribute, "=", mapping.schema, ".", mapping.table, ".", rule.column));
+    }
+  }
   return record;
+}
+
+// The same drafts were seeded and written behind until now.
+bool KeepsItsDrafts(const MappingRecord& before, const MappingRecord& now) {
+  return before.cause != cause::kLeft && (before.repair.empty() || before.doubts_drafts) &&
+         (before.seeded == now.seeded || before.fingerprint.shape == now.fingerprint.shape);
 }
 
 }  // namespace
@@ -125,18 +138,21 @@ absl::Status Mappings::CheckAnyFits() const {
                    ProblemText(first.found.problem ? first.found.problem : first.target)));
 }
 
-absl::Status Mappings::Begin(const PairRecord& pair, bool new_pair) {
+absl::Status Mappings::Begin(const PairRecord& pair, bool new_pair, uint32_t unbroken_since) {
   std::lock_guard looking(look_mutex_);
   {
     std::lock_guard lock(mutex_);
     generation_ = pair.generation;
     timeline_ = pair.timeline;
+    unbroken_since_ = unbroken_since;
+    begins_new_pair_ = new_pair;
     if (absl::Status status = StopForgotten(); !status.ok()) return status;
     // The daemon that was active until now may have saved more.
     if (absl::Status status = ReadRecords(); !status.ok()) return status;
   }
   if (absl::Status status = LookLocked(); !status.ok()) return status;
   std::lock_guard lock(mutex_);
+  begins_new_pair_ = false;
   const bool any_judged = std::ranges::any_of(entries_, &Entry::judged);
   for (Entry& entry : entries_) {
     entry.absent = entry.found.proof == nullptr && any_judged && !new_pair;
@@ -249,80 +265,12 @@ std::vector<Mappings::Entry*> Mappings::TakeFindings() {
       entry.found = found;
       entry.judged = false;
     }
-    if (entry.target && Clock::now() >= entry.due) entry.judged = false;
+    const bool may_be_ready = !entry.unready.empty() && !preparations_.Busy(entry.mapping.into);
+    if ((entry.target || may_be_ready) && Clock::now() >= entry.due) entry.judged = false;
     if (!entry.judged && entry.found.proof != nullptr) changed.push_back(&entry);
   }
   if (!changed.empty()) ++revision_;
   return changed;
-}
-
-// Adds the other mappings of their tables in Fastpath to `changed`, since they share a problem.
-absl::Status Mappings::PrepareTargets(std::vector<Entry*>& changed) {
-  std::set<std::string> tables;
-  for (const Entry* const entry : changed) tables.insert(entry->mapping.into);
-  if (tables.empty()) return absl::OkStatus();
-  changed.clear();
-  for (Entry& entry : entries_) {
-    if (!tables.contains(entry.mapping.into) || entry.found.proof == nullptr) continue;
-    entry.judged = false;
-    changed.push_back(&entry);
-  }
-  const auto known = client_.ListTables().Wait();
-  if (!known.ok()) return ToStatus(known.failure(), "list the tables");
-  if (absl::Status noted = recoverable_.Note(config_.mappings, *known); !noted.ok()) return noted;
-  for (const std::string& table : tables) {
-    if (absl::Status status = PrepareTable(table, *known); !status.ok()) return status;
-  }
-  const auto ready = client_.ListTables().Wait();
-  if (!ready.ok()) return ToStatus(ready.failure(), "list the tables");
-  for (Entry* const entry : changed) {
-    const auto table = std::ranges::find(*ready, entry->mapping.into, &api::Table::name);
-    if (table != ready->end()) entry->space = table->space();
-  }
-  return absl::OkStatus();
-}
-
-absl::Status Mappings::PrepareTable(const std::string& table,
-                                    const std::vector<api::Table>& known) {
-  std::vector<Entry*> entries;
-  std::vector<BindingPtr> mappings;
-  std::vector<const BoundMapping*> rules;
-  for (Entry& entry : entries_) {
-    if (entry.mapping.into != table) continue;
-    entry.target.reset();
-    entry.awaits_restore = false;
-    // A stopped mapping that has written items keeps its attributes protected.
-    const bool has_items = !entry.record.fingerprint.shape.empty();
-    if (entry.found.proof == nullptr || !entry.proof().rules || !(entry.fits() || has_items))
-      continue;
-    entries.push_back(&entry);
-    rules.push_back(&*entry.proof().rules);
-    mappings.push_back(
-        std::make_shared<Binding>(Binding{*rules.back(), entry.proof().source.rows.relation}));
-  }
-  if (std::ranges::none_of(entries, &Entry::fits)) return absl::OkStatus();
-  absl::Status status = recoverable_.Check(table, known);
-  for (Entry* const entry : entries) entry->awaits_restore = !status.ok();
-  if (status.ok()) status = CheckOwners(rules);
-  if (status.ok()) status = NoteRestored(table, known);
-  if (status.ok()) {
-    status =
-        PrepareTarget(client_, mappings, known, [this](const api::Table&) { return CheckModes(); });
-  }
-  if (!absl::IsFailedPrecondition(status)) return status;
-  for (Entry* const entry : entries) RefuseTarget(*entry, status);
-  return absl::OkStatus();
-}
-
-void Mappings::RefuseTarget(Entry& entry, const absl::Status& why) {
-  entry.target = {cause::kTarget, Words(why)};
-  entry.due = Clock::now() + kRetryTargetEvery;
-}
-
-Names Mappings::PrefixesOf(const Mapping& mapping) {
-  Names prefixes;
-  for (const KeyRule& rule : mapping.key) prefixes.push_back(rule.columns.prefix());
-  return prefixes;
 }
 
 absl::Status Mappings::Judge(Entry& entry) {
@@ -331,15 +279,18 @@ absl::Status Mappings::Judge(Entry& entry) {
   const MappingRecord& before = entry.record;
   MappingRecord record = Proved(before, entry.proof(), FingerprintOf(entry.proof(), timeline_));
   record.space = entry.space;
-  // A restored table may have items from before a change of the key.
+  // A table that was restored with its fences may have items from before a change of the key.
   const Names prefixes = PrefixesOf(entry.mapping);
-  if (record.prefixes != prefixes || record.space != before.space) record.prefixes.clear();
+  const bool unfenced = entry.unready.empty() && std::exchange(entry.unfenced, false);
+  if (record.prefixes != prefixes || (record.space != before.space && !unfenced))
+    record.prefixes.clear();
   if (before.fingerprint.shape.empty() || before.cause == cause::kLeft) {
     if (absl::Status noted = NoteRenamed(entry.mapping.name, record); !noted.ok()) return noted;
   }
-  if (before.fingerprint.shape.empty()) return Copy(entry, std::move(record), "");
-  if (const std::string why = WhyCopy(entry, record.fingerprint); !why.empty()) {
-    return Copy(entry, std::move(record), why);
+  const bool first = before.fingerprint.shape.empty();
+  if (const std::string why = first ? "" : WhyCopy(entry, record.fingerprint);
+      first || !why.empty()) {
+    return entry.unready.empty() ? Copy(entry, std::move(record), why) : Suspend(entry, why);
   }
   if (record.state == State::kLive && !record.sweep) record.prefixes = prefixes;
   if (record.prefixes == before.prefixes && record.fingerprint == before.fingerprint &&
@@ -353,6 +304,8 @@ absl::Status Mappings::Judge(Entry& entry) {
 
 std::string Mappings::WhyCopy(const Entry& entry, const Fingerprint& now) {
   const MappingRecord& record = entry.record;
+  if (entry.skipped && record.state == State::kFilling && !record.repair.empty())
+    return record.repair;
   if (entry.skipped || record.state == State::kStopped) return "it was stopped";
   if (record.generation != generation_) return "the pair has lost its place in PostgreSQL's log";
   // A crash or a failover has lost the end of the log after the copy was decided.
@@ -387,11 +340,12 @@ absl::Status Mappings::Stop(Entry& entry, const Hazard& problem) {
 
 absl::Status Mappings::Copy(Entry& entry, MappingRecord record, const std::string& why, Lsn at) {
   // Items of a pair that was forgotten may be there.
-  const absl::StatusOr<bool> old = why.empty() ? HasItems(client_, entry.mapping.into) : true;
-  if (!old.ok()) return old.status();
+  const bool old = !why.empty() || HasItems(client_, entry.mapping.into).value_or(true);
   // The first snapshot's position replaces it.
-  if (*old) record.sweep = std::max(record.sweep, {Position{generation_}});
+  if (old) record.sweep = std::max(record.sweep, {Position{generation_}});
   record.generation = generation_;
+  record.doubts_drafts = entry.mapping.EndsDrafts() && entry.record.generation >= unbroken_since_ &&
+                         KeepsItsDrafts(entry.record, record);
   record.shape_at = std::max(looked_at_, at + 1);
   record.expected = entry.proof().source.rows.rows;
   record.whole = false;
@@ -428,8 +382,14 @@ void Mappings::Tell() {
     for (size_t i = 0; entry.fits() && i < entry.proof().hazards.size(); ++i) {
       warnings.push_back(absl::StrCat("mapping ", name, ": ", entry.proof().hazards[i].Text()));
     }
+    const bool unready = !entry.unready.empty() && !entry.found.problem;
+    if (unready && Clock::now() - entry.unready_since > kWarnOfUnreadyAfter) {
+      warnings.push_back(absl::StrCat("mapping ", name, " ", entry.unready));
+    }
     if (!entry.judged || entry.locked) {
       waiting_.Hold(name, "is being checked, since its tables have changed");
+    } else if (unready) {
+      waiting_.Hold(name, entry.unready);
     } else if (record.state == State::kStopped) {
       waiting_.Refuse(name, absl::StrCat("is stopped: ", record.reason));
     } else if (record.whole) {

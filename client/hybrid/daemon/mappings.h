@@ -2,6 +2,7 @@
 // copied into Fastpath or removed from it.
 //
 //   mappings.cc           looks at the catalogue: stops a mapping, or begins a copy
+//   mappings_targets.cc   prepares the tables in Fastpath
 //   mappings_stream.cc    binds the stream's descriptions of tables
 //   mappings_copies.cc    hands out the copies, and saves their progress
 //   mappings_restores.cc  notices tables of Fastpath that were deleted or restored
@@ -27,6 +28,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "client/client.h"
+#include "client/hybrid/daemon/preparations.h"
 #include "client/hybrid/daemon/survey.h"
 #include "client/hybrid/daemon/wait_room.h"
 #include "client/hybrid/mapping/pair_config.h"
@@ -48,11 +50,13 @@ class Mappings {
   // mapping can run.
   absl::Status Publish(bool new_pair);
   // Prepares Fastpath's tables, and notes what must be copied. FailedPrecondition: as Publish.
-  absl::Status Begin(const PairRecord& pair, bool new_pair);
+  // PostgreSQL has lost no commit since the generation `unbroken_since`.
+  absl::Status Begin(const PairRecord& pair, bool new_pair, uint32_t unbroken_since);
   // Looks at the catalogue again. Afterwards the room's holds cover every earlier change.
   absl::Status Look();
   // The mappings that Begin has found missing in the file.
   const Names& left() const { return left_; }
+  bool EnforcesModes();  // No mapping with a mode waits for its table.
   // Ends the statements of looks.
   void Close() { closed_.request_stop(); }
 
@@ -87,13 +91,28 @@ class Mappings {
     ProofPtr proof;
     BindingPtr binding;
     MappingRecord record;  // Filling, or live with something to sweep.
+    bool copied = false;   // Only the sweep is left.
+    bool shares_sweep = false;
+    std::stop_token stop = {};  // The backfill sets it.
     const std::string& name() const { return binding->name(); }
   };
-  // No other caller gets the same mapping before EndJob.
-  std::optional<Job> NextJob(bool only_sweeps, std::chrono::milliseconds limit,
-                             const std::stop_token& stop);
-  // After a failure the mapping waits for a while.
-  void EndJob(const Job& job, bool failed);
+  // Returns a copy, or the sweeps of one table, or nothing after `limit`. No other caller gets the
+  // same mappings before EndJob.
+  std::vector<Job> NextJobs(bool only_sweeps, std::chrono::milliseconds limit,
+                            const std::stop_token& stop);
+  // The spare thread serves the mapping that has had the least of its time. It gives the job up,
+  // `spent` after its beginning, if another mapping has had much less.
+  std::vector<Job> NextSpareJob();
+  bool GivesUpSpareJob(const std::string& name, std::chrono::steady_clock::duration spent);
+  // The job's rows are copied. True: end it, since its table's mappings sweep together.
+  bool PutOffSweep(const Job& job);
+  enum class JobEnd : uint8_t {
+    kNormal,
+    kAborted,     // The mapping waits for a moment,
+    kFailed,      // or longer after each failure.
+    kFellBehind,  // It sweeps alone from now on.
+  };
+  void EndJob(const Job& job, JobEnd end);
   // Gives the job the current proof. Aborted: the job is out of date, or the catalogue is no longer
   // as the job's snapshot has `seen` it.
   absl::Status Confirm(Job& job, const Catalogue& seen);
@@ -117,11 +136,22 @@ class Mappings {
     bool absent = false;
     bool locked = false;            // Its tables have changed, and cannot be proved yet.
     uint32_t space = 0;             // As MappingRecord's.
-    bool claimed = false;           // By NextJob.
+    bool claimed = false;           // It has a job.
     std::chrono::seconds pause{0};  // After the latest failed job.
     Clock::time_point due{};        // Of the next job, or of the next try to prepare its table.
 
-    bool fits() const { return found.proof != nullptr && !found.problem && !target; }
+    std::string unready = {};  // Why its table is still being prepared.
+    Clock::time_point unready_since{};
+    bool suspended = false;  // It needs a copy, which waits for that.
+    bool unfenced = false;   // Its table had no projected row before it was prepared.
+
+    std::string copied_run = {};  // This copy lacks only its sweep.
+    bool sweeps_alone = false;
+    Clock::duration spare_time{};  // Spent on jobs that the spare thread gave up.
+
+    bool fits() const { return found.proof != nullptr && !found.problem && !target && !suspended; }
+    bool HasJob(Clock::time_point now) const;
+    bool Copied() const;
     const Proof& proof() const { return *found.proof; }
   };
   using Covered = absl::FunctionRef<bool(const Entry&, size_t place)>;
@@ -143,7 +173,10 @@ class Mappings {
   absl::Status NoteLostTargets();
   std::vector<Entry*> TakeFindings();
   absl::Status PrepareTargets(std::vector<Entry*>& changed);
-  absl::Status PrepareTable(const std::string& table, const std::vector<api::Table>& known);
+  absl::Status PrepareTable(const std::string& table, const std::vector<api::Table>& known,
+                            Clock::time_point until);
+  static void NoteUnready(Entry& entry, const absl::Status& why);
+  absl::Status Suspend(Entry& entry, const std::string& why);
   absl::Status NoteRestored(const std::string& table, const std::vector<api::Table>& known);
   absl::Status NoteRetired(Entry& entry, const api::Table& restored);
   absl::Status NoteRenamed(const std::string& name, const MappingRecord& record);
@@ -154,12 +187,14 @@ class Mappings {
   // Begins a copy that has all commits up to `at`. `why` is empty for the first one.
   absl::Status Copy(Entry& entry, MappingRecord record, const std::string& why, Lsn at = 0);
   absl::Status Distrust(Entry& entry, const std::string& table, Lsn at);
-  static Names PrefixesOf(const Mapping& mapping);
   static bool LeftToCopy(const Entry& entry, Lsn at);
   BindingPtr BindStream(const Entry& entry, size_t place, const Relation& relation) const;
   BindingPtr WithRetired(const Entry& entry, BoundMapping rules, const Relation& relation) const;
   BindingPtr BindCopy(const Entry& entry) const;
-  std::optional<Job> FindJob(bool only_sweeps);
+  Job Claim(Entry& entry);
+  std::vector<Job> FindCopy();
+  std::vector<Job> FindSweeps();
+  Entry* NextForSpare();
   void Tell();  // The waiting programs, the counters and the backfill.
 
   const PairConfig config_;
@@ -181,10 +216,16 @@ class Mappings {
   Lsn looked_at_ = 0;     // The end of the log at the latest look.
   uint32_t highest_ = 0;  // As Survey::highest.
   uint32_t generation_ = 0;
+  uint32_t unbroken_since_ = 0;
   uint32_t timeline_ = 0;
-  size_t turn_ = 0;  // Which entry FindJob looks at first.
+  size_t turn_ = 0;        // FindCopy looks at this entry first,
+  size_t sweep_turn_ = 0;  // and FindSweeps at this one.
+  // For tables with a shared sweep: its open jobs, and its beginning.
+  std::map<std::string, std::pair<size_t, Clock::time_point>> sweeping_;
+  bool begins_new_pair_ = false;
   Clock::time_point refreshed_{};
   RecoverableTables recoverable_{records_};
+  Preparations preparations_{client_, [this](const api::Table&) { return CheckModes(); }};
 
   std::mutex told_mutex_;  // Taken after mutex_. It guards the facts that Tell has copied:
   std::map<std::string, Lsn> skipped_;

@@ -6,12 +6,20 @@
 #include <utility>
 
 #include "client/hybrid/daemon/mappings.h"
+#include "client/hybrid/postgres/times.h"
+#include "client/hybrid/projector/prefixes.h"
 
 namespace fastpath::hybrid {
 namespace {
 
 constexpr std::chrono::seconds kCopyPauseLimit{30};  // Longest pause after failures.
 constexpr size_t kRetiredLimit = 100;                // The latest ones are kept.
+// A table's next sweeps gather while a shared one runs, but no longer than this.
+constexpr std::chrono::seconds kGatherSweepsLimit{2};
+constexpr std::chrono::seconds kFirstSpareTurn{2};
+constexpr int kSpareTurnGrowth = 4;
+// A job that is given up leaves its writes in memory until its table takes them.
+constexpr size_t kGivenUpJobsOfATable = 4;
 
 absl::Status OutOfDate() { return absl::AbortedError("another copy has begun"); }
 
@@ -32,39 +40,118 @@ BindingPtr Mappings::BindCopy(const Entry& entry) const {
   return WithRetired(entry, *entry.proof().rules, entry.proof().source.rows.relation);
 }
 
+bool Mappings::Entry::HasJob(Clock::time_point now) const {
+  const bool wanted = record.state == MappingRecord::State::kFilling ||
+                      (record.state == MappingRecord::State::kLive && record.sweep);
+  return wanted && judged && fits() && unready.empty() && !locked && !claimed && now >= due;
+}
+
+bool Mappings::Entry::Copied() const {
+  return record.state == MappingRecord::State::kLive || (record.sweep && copied_run == record.run);
+}
+
+Mappings::Job Mappings::Claim(Entry& entry) {
+  entry.claimed = true;
+  return {entry.found.proof, BindCopy(entry), entry.record, entry.Copied()};
+}
+
 // Each mapping in turn, so that one that cannot be copied does not hold up the others.
-std::optional<Mappings::Job> Mappings::FindJob(bool only_sweeps) {
+std::vector<Mappings::Job> Mappings::FindCopy() {
+  const auto now = Clock::now();
   for (size_t i = 0; i < entries_.size(); ++i) {
     Entry& entry = entries_[turn_++ % entries_.size()];
-    const bool filling = !only_sweeps && entry.record.state == MappingRecord::State::kFilling;
-    const bool sweeping = entry.record.state == MappingRecord::State::kLive && entry.record.sweep;
-    const bool ready = entry.judged && entry.fits() && !entry.locked && !entry.claimed;
-    if (!ready || !(filling || sweeping) || Clock::now() < entry.due) continue;
-    entry.claimed = true;
-    return Job{entry.found.proof, BindCopy(entry), entry.record};
+    if (entry.HasJob(now) && !entry.Copied()) return {Claim(entry)};
   }
-  return std::nullopt;
+  return {};
 }
 
-std::optional<Mappings::Job> Mappings::NextJob(bool only_sweeps, std::chrono::milliseconds limit,
-                                               const std::stop_token& stop) {
+// The mappings that have fallen behind come last.
+std::vector<Mappings::Job> Mappings::FindSweeps() {
+  const auto now = Clock::now();
+  std::vector<Job> jobs;
+  std::string table;
+  Entry* alone = nullptr;
+  for (size_t i = 0; i < entries_.size(); ++i) {
+    Entry& entry = entries_[(sweep_turn_ + i) % entries_.size()];
+    if (!entry.HasJob(now) || !entry.Copied()) continue;
+    const auto& [open, begun] = sweeping_[entry.mapping.into];
+    if (entry.sweeps_alone) {
+      alone = &entry;
+    } else if (jobs.empty() ? open == 0 || now - begun > kGatherSweepsLimit
+                            : entry.mapping.into == table) {
+      table = entry.mapping.into;
+      jobs.emplace_back(Claim(entry)).shares_sweep = true;
+    }
+  }
+  ++sweep_turn_;
+  if (!jobs.empty()) sweeping_[table] = {sweeping_[table].first + jobs.size(), now};
+  if (jobs.empty() && alone != nullptr) jobs.push_back(Claim(*alone));
+  return jobs;
+}
+
+std::vector<Mappings::Job> Mappings::NextJobs(bool only_sweeps, std::chrono::milliseconds limit,
+                                              const std::stop_token& stop) {
   std::unique_lock lock(mutex_);
-  std::optional<Job> job;
+  std::vector<Job> jobs;
   changed_.wait_for(lock, stop, limit, [&] {
-    if (!job) job = FindJob(only_sweeps);
-    return job.has_value();
+    if (jobs.empty() && !only_sweeps) jobs = FindCopy();
+    if (jobs.empty()) jobs = FindSweeps();
+    return !jobs.empty();
   });
-  return job;
+  return jobs;
 }
 
-void Mappings::EndJob(const Job& job, bool failed) {
+Mappings::Entry* Mappings::NextForSpare() {
+  const auto now = Clock::now();
+  std::map<std::string, size_t> given_up;
+  for (const Entry& entry : entries_) {
+    if (entry.spare_time.count() > 0) ++given_up[entry.mapping.into];
+  }
+  Entry* next = nullptr;
+  for (Entry& entry : entries_) {
+    if (!entry.HasJob(now) || (next != nullptr && next->spare_time <= entry.spare_time)) continue;
+    if (entry.spare_time.count() > 0 || given_up[entry.mapping.into] < kGivenUpJobsOfATable)
+      next = &entry;
+  }
+  return next;
+}
+
+std::vector<Mappings::Job> Mappings::NextSpareJob() {
+  std::lock_guard lock(mutex_);
+  Entry* const next = NextForSpare();
+  return next == nullptr ? std::vector<Job>() : std::vector{Claim(*next)};
+}
+
+bool Mappings::GivesUpSpareJob(const std::string& name, Clock::duration spent) {
+  std::lock_guard lock(mutex_);
+  Clock::duration& own = Find(name).spare_time;
+  const Entry* const next = NextForSpare();
+  if (next == nullptr || own + spent < kFirstSpareTurn + kSpareTurnGrowth * next->spare_time)
+    return false;
+  own += spent;
+  return true;
+}
+
+bool Mappings::PutOffSweep(const Job& job) {
+  std::lock_guard lock(mutex_);
+  Entry& entry = Find(job.name());
+  entry.copied_run = job.record.run;
+  return std::ranges::any_of(entries_, [&](const Entry& other) {
+    return &other != &entry && other.mapping.into == entry.mapping.into && other.record.sweep;
+  });
+}
+
+void Mappings::EndJob(const Job& job, JobEnd end) {
   std::lock_guard lock(mutex_);
   Entry& entry = Find(job.name());
   entry.claimed = false;
+  entry.sweeps_alone |= end == JobEnd::kFellBehind;
+  if (job.shares_sweep) --sweeping_[entry.mapping.into].first;
   if (entry.record.run != job.record.run) return;
-  entry.pause = failed ? std::min(entry.pause * 2 + std::chrono::seconds(1), kCopyPauseLimit)
-                       : std::chrono::seconds(0);
-  entry.due = Clock::now() + entry.pause;
+  entry.pause = end == JobEnd::kFailed
+                    ? std::min(entry.pause * 2 + std::chrono::seconds(1), kCopyPauseLimit)
+                    : std::chrono::seconds(0);
+  entry.due = Clock::now() + (end == JobEnd::kAborted ? kSlice : entry.pause);
 }
 
 absl::Status Mappings::Confirm(Job& job, const Catalogue& seen) {
@@ -111,6 +198,8 @@ absl::Status Mappings::Finish(const Job& job) {
   done.last.clear();
   done.repair.clear();
   entry.record = std::move(done);
+  entry.sweeps_alone = false;
+  entry.spare_time = {};
   Tell();
   return absl::OkStatus();
 }

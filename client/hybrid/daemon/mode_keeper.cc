@@ -54,7 +54,7 @@ void ModeKeeper::Follow() {
     if (!SameProjectedPart(options_.config, options_.modes, *modes)) {
       spdlog::info("modes_changed revision={}", modes->revision);
       changed_.request_stop();
-    } else if (records_.ConfirmModes(modes->revision, options_.owner).ok()) {
+    } else if (options_.enforced() && records_.ConfirmModes(modes->revision, options_.owner).ok()) {
       confirmed = modes->revision;
     }
   } while (Rest());

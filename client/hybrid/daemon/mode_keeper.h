@@ -4,6 +4,7 @@
 // Threads: two of its own, since judging may wait long. Ownership: all references outlive it.
 #pragma once
 
+#include <functional>
 #include <stop_token>
 #include <string>
 
@@ -22,6 +23,7 @@ struct ModeKeeperOptions {
   PairConfig config;  // The whole file.
   Modes modes;        // Those by which the mappings were prepared.
   std::string owner;
+  std::function<bool()> enforced;  // The tables in Fastpath have the settings of `modes`.
 };
 
 class ModeKeeper {

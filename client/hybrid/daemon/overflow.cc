@@ -4,6 +4,19 @@
 #include <utility>
 
 namespace fastpath::hybrid {
+namespace {
+
+constexpr std::chrono::milliseconds kFailingStandLimit{100};
+constexpr std::chrono::milliseconds kSilentStandLimit{500};
+
+}  // namespace
+
+// Without an error, one long query may be the reason. The other mappings can wait for it if they
+// are late anyway.
+Overflow::Clock::duration Overflow::StandLimit(const Full& full) {
+  if (full.failing) return kFailingStandLimit;
+  return full.rows >= kGiantRows || full.age > kStandLimit ? kStandLimit : kSilentStandLimit;
+}
 
 Overflow::Clock::duration Overflow::Look(Clock::time_point now, uint64_t written, bool excused) {
   excused_ = excused;

@@ -14,6 +14,10 @@ class Overflow {
  public:
   using Clock = std::chrono::steady_clock;
   static constexpr std::chrono::seconds kStandLimit{5};
+  // A stopped mapping still writes the commits from before its stop, if it can.
+  static constexpr std::chrono::seconds kStoppedStandLimit{1};
+  // PostgreSQL keeps its log for a backlog, and a lost slot would cost every mapping a copy.
+  static constexpr std::chrono::minutes kBacklogStandLimit{10};
   static constexpr std::chrono::seconds kDelayLimit{2};
   static constexpr uint64_t kGiantRows = 10'000;
   // A large mapping may cause more delay, because its copy takes longer.
@@ -24,6 +28,15 @@ class Overflow {
   // Call it regularly while the mapping has a backlog. `written`: as Progress::Late's. `excused`:
   // Fastpath does not answer. Returns for how long the backlog has stood still without excuse.
   Clock::duration Look(Clock::time_point now, uint64_t written, bool excused);
+
+  struct Full {
+    bool failing = false;   // The mapping has just had an error.
+    uint64_t rows = 0;      // So far, in the stream's open transaction,
+    Clock::duration age{};  // which was committed so long ago.
+  };
+  // A full backlog is given up once it has stood still for so long. That time began before it was
+  // full, so the stream seldom waits for it.
+  static Clock::duration StandLimit(const Full& full);
 
   struct Wait {
     Clock::duration time{};    // Since the last call, or since the stream found the backlog full.

@@ -60,7 +60,7 @@ absl::Status CopyRows::Submit(Row row) const {
   }
   if (!rows.ok()) return rows.status();
   for (client::Projection& each : *rows) {
-    projector.Submit({{.row = std::move(each), .names = names}}, done);
+    projector.Submit({{.row = std::move(each), .names = names, .cause = cause}}, done);
   }
   return absl::OkStatus();
 }

@@ -35,4 +35,10 @@ std::map<std::string, Notices::Error> Notices::errors() const {
   return errors_;
 }
 
+bool Notices::FailedSince(const std::string& mapping, int64_t since_s) const {
+  std::lock_guard lock(mutex_);
+  const auto found = errors_.find(mapping);
+  return found != errors_.end() && found->second.at_s >= since_s;
+}
+
 }  // namespace fastpath::hybrid

@@ -26,6 +26,7 @@ class Notices {
 
   std::vector<std::string> warnings() const;
   std::map<std::string, Error> errors() const;
+  bool FailedSince(const std::string& mapping, int64_t since_s) const;
 
  private:
   mutable std::mutex mutex_;

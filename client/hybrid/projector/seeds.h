@@ -18,6 +18,7 @@ namespace fastpath::hybrid {
 struct SeedCause {
   uint32_t transaction = 0;  // Queries must see it first. 0: they do.
   bool inserted = false;     // The row is new, so its item may have the drafts of an earlier one.
+  bool doubted = false;      // A repair only assumes that. Replaced drafts are kept as ended ones.
 };
 
 class Seeds {

@@ -181,7 +181,10 @@ Verdict Judge(const std::optional<PairRecord>& record, const ServerState& server
                                      ", before the position that the pair has read, ",
                                      LsnText(HighestOf(*record)), ": it was set back");
     verdict.make = true;
-  } else if (!slot) {
+  }
+  verdict.other_history = !verdict.new_start.empty();
+  if (verdict.other_history) return verdict;
+  if (!slot) {
     verdict.new_start = "the replication slot is gone";
   } else if (slot->idle) {
     verdict.new_start =
@@ -277,7 +280,8 @@ absl::StatusOr<Start> PrepareSlot(const PostgresOptions& options, Postgres& post
   const absl::StatusOr<ServerState> server = ReadServer(*replication, record);
   if (!server.ok()) return server.status();
   const Verdict verdict = Judge(record, *server, *slot);
-  Start start{record.value_or(PairRecord{}), *slot ? (*slot)->confirmed : 0, verdict.new_start};
+  Start start{record.value_or(PairRecord{}), *slot ? (*slot)->confirmed : 0, verdict.new_start,
+              verdict.other_history || wish.set_back};
   if (wish.set_back && start.new_start.empty()) {
     start.new_start = "PostgreSQL's log has other commits than the pair has read: it was set back";
   }

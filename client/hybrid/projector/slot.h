@@ -42,8 +42,9 @@ struct SlotState {
 
 // The result of comparing slot and server with the saved record.
 struct Verdict {
-  bool make = false;      // The slot has to be made. If one exists, it is dropped first.
-  std::string new_start;  // Why all rows must be copied again. Empty: they need not.
+  bool make = false;           // The slot has to be made. If one exists, it is dropped first.
+  std::string new_start;       // Why all rows must be copied again. Empty: they need not.
+  bool other_history = false;  // PostgreSQL may have lost commits.
 };
 Verdict Judge(const std::optional<PairRecord>& record, const ServerState& server,
               const std::optional<SlotState>& slot);
@@ -80,7 +81,8 @@ absl::StatusOr<MadeSlot> MakeSlot(const PostgresOptions& options, Postgres& repl
 struct Start {
   PairRecord record;
   Lsn slot = 0;           // Where the stream will begin.
-  std::string new_start;  // As in Verdict.
+  std::string new_start;  // These two are as in Verdict.
+  bool other_history = false;
 };
 struct SlotWish {
   std::chrono::milliseconds limit;  // How long to wait for open transactions when a slot is made.

@@ -4,11 +4,14 @@
 
 #include <algorithm>
 #include <chrono>
+#include <list>
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/times.h"
+#include "client/hybrid/projector/prefixes.h"
 #include "client/hybrid/rows/compare.h"
 #include "client/hybrid/rows/items.h"
 #include "client/hybrid/state/adoptions.h"
@@ -21,6 +24,7 @@ namespace fastpath::hybrid {
 namespace {
 
 constexpr uint32_t kProbedPageItems = 500;
+constexpr std::chrono::milliseconds kSharedSweepPatience{2000};
 
 Position JustBelow(Position position) {
   if (position.ordinal > 0) return {position.generation, position.commit, position.ordinal - 1};
@@ -28,37 +32,80 @@ Position JustBelow(Position position) {
                               : Position{position.generation, position.commit - 1, UINT64_MAX};
 }
 
-// The deletions of one sweep.
+// The deletions of one mapping.
 class Sweeping {
  public:
-  Sweeping(client::Client& client, Projector& projector, const BindingPtr& binding,
-           const Position& position, const Adoption& adoption, Counters& counters,
-           std::stop_token stop)
-      : client_(client),
+  // `patience` limits its waits for the projector, and shrinks if it was not enough. Null: no
+  // limit.
+  Sweeping(Records& records, Projector& projector, const SweepTask& task, const Adoption& adoption,
+           Counters& counters, std::stop_token stop, std::chrono::milliseconds* patience)
+      : records_(records),
+        client_(records.client()),
         projector_(projector),
-        rules_(binding->mapping.mapping()),
-        owned_(binding->mapping.owned()),
-        keys_(binding),
-        position_(position),
+        task_(task),
+        rules_(task.binding->mapping.mapping()),
+        owned_(task.binding->mapping.owned()),
+        keys_(task.binding),
+        position_(task.position),
+        adoption_(adoption),
         adopts_(adoption.asked || adoption.restored),
+        patience_(patience),
         counters_(counters),
         stop_(std::move(stop)),
-        origin_(client, rules_.name) {
-    if (!adoption.former.empty()) former_.emplace(client, adoption.former);
+        origin_(client_, rules_.name) {
+    if (!adoption.former.empty()) former_.emplace(client_, adoption.former);
   }
 
+  const SweepTask& task() const { return task_; }
+  bool adopts() const { return adopts_; }
   // At the floor, an item without a fence refuses the deletion, and the others lose their fences.
   // Adopted items must take it, and drafts need the fence until they are gone. Then the floor stays
   // below the deletions, and probes tell the mapping's items from others.
-  absl::Status Run(const std::vector<std::string>& prefixes) {
-    const bool probes = adopts_ || former_ || rules_.Seeds();
-    absl::Status status = rules_.EndsDrafts() ? SweepOwed() : absl::OkStatus();
-    if (status.ok()) status = RaiseFloor(probes ? JustBelow(position_) : position_);
-    if (status.ok()) status = SweepItems(probes, prefixes);
+  bool probes() const { return adopts_ || former_ || rules_.Seeds(); }
+
+  // Call it before the scan begins.
+  absl::Status Begin() {
+    absl::Status status = Await();
+    if (status.ok() && rules_.EndsDrafts()) status = SweepOwed();
+    return status.ok() ? RaiseFloor(probes() ? JustBelow(position_) : position_) : status;
+  }
+
+  absl::Status Take(const std::vector<client::Item>& page, const std::vector<client::Key>& all) {
+    std::vector<client::Item> items;
+    absl::StatusOr<std::vector<client::Key>> keys = std::vector<client::Key>();
+    for (size_t i = 0; i < all.size(); ++i) {
+      if (!HasPrefixes(all[i], task_.prefixes)) continue;
+      keys->push_back(all[i]);
+      if (probes()) items.push_back(page[i]);
+    }
+    if (probes()) keys = OwnKeys(items, *keys);
+    absl::Status status = keys.status();
+    for (size_t i = 0; status.ok() && i < keys->size(); ++i) status = Delete((*keys)[i], position_);
+    return status;
+  }
+
+  // Waits until the mapping's changes so far have ended.
+  absl::Status Await() {
+    const uint64_t mark = projector_.Mark();
+    for (auto waited = kSlice; patience_ != nullptr && !stop_.stop_requested(); waited += kSlice) {
+      if (projector_.WaitForAll(rules_.name, mark, kSlice)) break;
+      if (waited < *patience_ || projector_.AwaitsFastpath(rules_.name)) continue;
+      *patience_ /= 2;
+      return absl::ResourceExhaustedError("its writes are late");
+    }
+    return stop_.stop_requested() ? StoppedError()
+                                  : WaitForAll(projector_, rules_.name, mark, stop_);
+  }
+
+  absl::Status End() {
     if (adopted_ > 0) {
       spdlog::warn("adopted_items_removed mapping={} items={}", rules_.name, adopted_);
     }
-    return status.ok() && probes ? RaiseFloor(position_) : status;
+    absl::Status status = probes() ? RaiseFloor(position_) : Await();
+    if (status.ok() && !projector_.NotesBefore(rules_.name, position_).empty()) {
+      status = DropNotes(projector_, rules_.name, position_, stop_);
+    }
+    return status.ok() ? EndAdoption(records_, rules_.name, adoption_) : status;
   }
 
   // Requires the lowest position, so that no row is deleted.
@@ -69,15 +116,15 @@ class Sweeping {
 
  private:
   absl::Status RaiseFloor(const Position& floor) {
-    if (absl::Status status = WaitForAll(projector_, rules_.name, stop_); !status.ok())
-      return status;
+    if (absl::Status status = Await(); !status.ok()) return status;
     const auto raised = client_.RaiseFloor(rules_.into, rules_.name, floor.Encode()).Wait();
     return raised.ok() ? absl::OkStatus() : ToStatus(raised.failure(), "forget deleted rows");
   }
 
   absl::Status Delete(const client::Key& key, const Position& position) {
-    if (absl::Status status = WaitForRoom(projector_, rules_.name, stop_); !status.ok())
-      return status;
+    const bool full = patience_ != nullptr && !projector_.WaitForRoom(rules_.name, {});
+    absl::Status status = full ? Await() : WaitForRoom(projector_, rules_.name, stop_);
+    if (!status.ok()) return status;
     ++counters_.removed;
     client::Projection row{key, rules_.name, position.Encode(), owned_};
     row.gone = true;
@@ -109,47 +156,6 @@ class Sweeping {
     return walk.failure() ? ToStatus(*walk.failure(), "read owed rows") : absl::OkStatus();
   }
 
-  absl::Status SweepItems(bool probes, const std::vector<std::string>& prefixes) {
-    std::vector<client::Path> paths;
-    for (const KeyRule& rule : rules_.key) {
-      paths.push_back(client::Path{client::Path::Step(rule.attribute)});
-    }
-    client::Condition own;
-    for (size_t i = 0; i < std::min(prefixes.size(), paths.size()); ++i) {
-      if (!prefixes[i].empty()) own = own && client::Attr(paths[i]).BeginsWith(prefixes[i]);
-    }
-    client::ScanOptions options;
-    options.Filter(own);
-    if (!adopts_) options.Projection(paths);
-    if (probes) options.Limit(kProbedPageItems);
-    for (client::Pages pages(client_, rules_.into, options); !pages.done();) {
-      if (stop_.stop_requested()) return StoppedError();
-      const client::Result<client::Page> page = pages.Next().Wait();
-      if (!page.ok()) return ToStatus(page.failure(), absl::StrCat("scan ", rules_.into));
-      absl::StatusOr<std::vector<client::Key>> keys = KeysOf(page->items);
-      if (keys.ok() && probes) keys = OwnKeys(page->items, *keys);
-      if (!keys.ok()) return keys.status();
-      for (const client::Key& key : *keys) {
-        if (absl::Status status = Delete(key, position_); !status.ok()) return status;
-      }
-    }
-    return absl::OkStatus();
-  }
-
-  absl::StatusOr<std::vector<client::Key>> KeysOf(const std::vector<client::Item>& items) const {
-    std::vector<client::Key> keys;
-    for (const client::Item& item : items) {
-      const client::Value* const first = item.Find(rules_.key.front().attribute);
-      const client::Value* const last = item.Find(rules_.key.back().attribute);
-      if (first == nullptr || last == nullptr) {
-        return absl::InternalError("a scan gave an item without its key");
-      }
-      keys.push_back(first == last ? client::Key(rules_.into, *first)
-                                   : client::Key(rules_.into, *first, *last));
-    }
-    return keys;
-  }
-
   absl::StatusOr<std::vector<client::Key>> OwnKeys(const std::vector<client::Item>& items,
                                                    const std::vector<client::Key>& keys) {
     const absl::StatusOr<std::vector<FenceFacts>> fences = origin_.Fences(keys);
@@ -173,19 +179,90 @@ class Sweeping {
                                                       : ClaimsRow(rules_, owned_, item));
   }
 
+  Records& records_;
   client::Client& client_;
   Projector& projector_;
+  const SweepTask& task_;
   const Mapping& rules_;
   const std::vector<std::string>& owned_;
   const KeyReader keys_;
   const Position position_;
+  const Adoption adoption_;
   const bool adopts_;  // It takes all items that look like rows.
+  std::chrono::milliseconds* const patience_;
   Counters& counters_;
   const std::stop_token stop_;
   ItemOrigin origin_;
   std::optional<ItemOrigin> former_;  // Under the mapping's former name.
   uint64_t adopted_ = 0;
 };
+
+using Sweeps = std::list<Sweeping>;
+
+// A sweep whose step fails gets its result, and leaves.
+template <class Step>
+void StepEach(Sweeps& sweeps, Step step) {
+  sweeps.remove_if([&](Sweeping& sweep) {
+    const absl::Status status = std::invoke(step, sweep);
+    if (!status.ok()) sweep.task().done(status);
+    return !status.ok();
+  });
+}
+
+client::ScanOptions ScanFor(const Mapping& rules, const Sweeps& sweeps) {
+  std::vector<client::Path> paths;
+  for (const KeyRule& rule : rules.key) {
+    paths.push_back(client::Path{client::Path::Step(rule.attribute)});
+  }
+  const bool alone = sweeps.size() == 1;
+  const std::vector<std::string>& prefixes = sweeps.front().task().prefixes;
+  client::Condition own;
+  for (size_t i = 0; alone && i < std::min(prefixes.size(), paths.size()); ++i) {
+    if (!prefixes[i].empty()) own = own && client::Attr(paths[i]).BeginsWith(prefixes[i]);
+  }
+  client::ScanOptions options;
+  options.Filter(own);
+  if (std::ranges::none_of(sweeps, &Sweeping::adopts)) options.Projection(paths);
+  if (!alone || sweeps.front().probes()) options.Limit(kProbedPageItems);
+  return options;
+}
+
+absl::StatusOr<std::vector<client::Key>> ScannedKeys(const Mapping& rules,
+                                                     const std::vector<client::Item>& items) {
+  std::vector<client::Key> keys;
+  for (const client::Item& item : items) {
+    const client::Value* const first = item.Find(rules.key.front().attribute);
+    const client::Value* const last = item.Find(rules.key.back().attribute);
+    if (first == nullptr || last == nullptr) {
+      return absl::InternalError("a scan gave an item without its key");
+    }
+    keys.push_back(first == last ? client::Key(rules.into, *first)
+                                 : client::Key(rules.into, *first, *last));
+  }
+  return keys;
+}
+
+absl::Status SweepItems(client::Client& client, Sweeps& sweeps, const std::stop_token& stop) {
+  const Mapping& rules = sweeps.front().task().binding->mapping.mapping();
+  client::Pages pages(client, rules.into, ScanFor(rules, sweeps));
+  while (!pages.done() && !sweeps.empty()) {
+    if (stop.stop_requested()) return StoppedError();
+    const client::Result<client::Page> page = pages.Next().Wait();
+    if (!page.ok()) return ToStatus(page.failure(), absl::StrCat("scan ", rules.into));
+    const absl::StatusOr<std::vector<client::Key>> keys = ScannedKeys(rules, page->items);
+    if (!keys.ok()) return keys.status();
+    // The windows of many mappings together would not limit the open deletions. So each page ends
+    // before the next, and so does each mapping that may take a whole page.
+    const bool shared = sweeps.size() > 1;
+    StepEach(sweeps, [&](Sweeping& sweep) {
+      const absl::Status status = sweep.Take(page->items, *keys);
+      const bool takes_all = std::ranges::all_of(sweep.task().prefixes, &std::string::empty);
+      return status.ok() && shared && takes_all ? sweep.Await() : status;
+    });
+    if (shared) StepEach(sweeps, &Sweeping::Await);
+  }
+  return absl::OkStatus();
+}
 
 absl::StatusOr<Adoption> SafeAdoption(Records& records, const Mapping& mapping, Notices& notices) {
   absl::StatusOr<Adoption> adoption = ReadAdoption(records, mapping.name);
@@ -234,24 +311,40 @@ absl::Status WaitForAll(Projector& projector, const std::string& mapping, uint64
   return CheckNotDropped(projector, mapping);
 }
 
-absl::Status Sweep(Records& records, Projector& projector, const BindingPtr& binding,
-                   const Position& position, Counters& counters, const std::stop_token& stop,
-                   const std::vector<std::string>& prefixes) {
-  const absl::StatusOr<Adoption> adoption =
-      SafeAdoption(records, binding->mapping.mapping(), counters.notices);
-  if (!adoption.ok()) return adoption.status();
-  absl::Status status = WaitForAll(projector, binding->name(), stop);
-  if (status.ok()) {
-    status = Sweeping(records.client(), projector, binding, position, *adoption, counters, stop)
-                 .Run(prefixes);
+void SweepTogether(Records& records, Projector& projector, const std::vector<SweepTask>& tasks,
+                   Counters& counters, const std::stop_token& stop) {
+  std::chrono::milliseconds patience = kSharedSweepPatience;
+  Sweeps sweeps;
+  for (const SweepTask& task : tasks) {
+    const absl::StatusOr<Adoption> adoption =
+        stop.stop_requested()
+            ? StoppedError()
+            : SafeAdoption(records, task.binding->mapping.mapping(), counters.notices);
+    if (adoption.ok()) {
+      sweeps.emplace_back(records, projector, task, *adoption, counters, stop,
+                          tasks.size() > 1 ? &patience : nullptr);
+    } else {
+      task.done(adoption.status());
+    }
   }
-  if (status.ok()) status = DropNotes(projector, binding->name(), position, stop);
-  return status.ok() ? EndAdoption(records, binding->name(), *adoption) : status;
+  StepEach(sweeps, &Sweeping::Begin);
+  if (sweeps.empty()) return;
+  const absl::Status scanned = SweepItems(records.client(), sweeps, stop);
+  for (Sweeping& sweep : sweeps) sweep.task().done(scanned.ok() ? sweep.End() : scanned);
+}
+
+absl::Status Sweep(Records& records, Projector& projector, const BindingPtr& binding,
+                   const Position& position, Counters& counters, const std::stop_token& stop) {
+  absl::Status result;
+  const auto done = [&](const absl::Status& status) { result = status; };
+  SweepTogether(records, projector, {{binding, position, {}, done}}, counters, stop);
+  return result;
 }
 
 absl::Status EndLeftDrafts(Records& records, Projector& projector, const BindingPtr& binding,
                            Counters& counters, const std::stop_token& stop) {
-  return Sweeping(records.client(), projector, binding, {}, {}, counters, stop).RunForDrafts();
+  const SweepTask task{binding};
+  return Sweeping(records, projector, task, {}, counters, stop, nullptr).RunForDrafts();
 }
 
 absl::Status DropNotes(Projector& projector, const std::string& mapping, const Position& before,

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <stop_token>
 #include <string>
 #include <vector>
@@ -20,10 +21,20 @@
 namespace fastpath::hybrid {
 
 // Returns once all deletions have ended, and the notes of rows that were set aside before
-// `position` are gone. `prefixes`: as MappingRecord's. Cancelled: a stop was requested.
+// `position` are gone. Cancelled: a stop was requested.
 absl::Status Sweep(Records& records, Projector& projector, const BindingPtr& binding,
-                   const Position& position, Counters& counters, const std::stop_token& stop,
-                   const std::vector<std::string>& prefixes = {});
+                   const Position& position, Counters& counters, const std::stop_token& stop);
+
+struct SweepTask {
+  BindingPtr binding;
+  Position position;
+  std::vector<std::string> prefixes;  // As MappingRecord's.
+  // Gets the result, once. ResourceExhausted: the mapping has held up the other tasks.
+  std::function<void(const absl::Status&)> done;
+};
+// Sweeps for one or more mappings of a table, with one scan.
+void SweepTogether(Records& records, Projector& projector, const std::vector<SweepTask>& tasks,
+                   Counters& counters, const std::stop_token& stop);
 
 // Ends the drafts that earlier deletions have left owed, if their fences still exist.
 absl::Status EndLeftDrafts(Records& records, Projector& projector, const BindingPtr& binding,

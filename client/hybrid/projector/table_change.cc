@@ -10,7 +10,6 @@
 namespace fastpath::hybrid {
 namespace {
 
-constexpr std::chrono::seconds kBusyTableLimit{60};
 constexpr std::chrono::milliseconds kDescribeEvery{20};
 
 // Waits until all groups have the table as it is described. Its indexes may still be filling.
@@ -29,8 +28,8 @@ absl::StatusOr<api::Table> SettledTable(client::Client& client, const std::strin
 }  // namespace
 
 absl::Status ChangeTable(client::Client& client, api::UpdateTableRequest change,
-                         const MayChange& may) {
-  const auto until = std::chrono::steady_clock::now() + kBusyTableLimit;
+                         const MayChange& may, std::chrono::milliseconds limit) {
+  const auto until = std::chrono::steady_clock::now() + limit;
   for (;; SleepFor(kDescribeEvery)) {
     const absl::StatusOr<api::Table> table = SettledTable(client, change.name(), until);
     if (!table.ok()) return table.status();

@@ -4,6 +4,7 @@
 // Threads: any; blocks.
 #pragma once
 
+#include <chrono>
 #include <functional>
 
 #include "absl/status/status.h"
@@ -12,12 +13,14 @@
 
 namespace fastpath::hybrid {
 
+inline constexpr std::chrono::seconds kTableChangeLimit{60};  // Until every group knows.
+
 // Returns an error if the table, as it is now, must not be changed.
 using MayChange = std::function<absl::Status(const api::Table&)>;
 
 // The change applies only to the revision of the table that `may` has seen. Waits for other changes
 // under way, and until every group has this one. NotFound: there is no such table.
 absl::Status ChangeTable(client::Client& client, api::UpdateTableRequest change,
-                         const MayChange& may);
+                         const MayChange& may, std::chrono::milliseconds limit = kTableChangeLimit);
 
 }  // namespace fastpath::hybrid

@@ -14,9 +14,6 @@
 namespace fastpath::hybrid {
 namespace {
 
-constexpr std::chrono::milliseconds kTableChangeLimit =
-    std::chrono::seconds(60);  // Until every group knows.
-
 std::string KeyWords(const api::Table& table) {
   std::string words = absl::StrCat(table.partition_key().name(), ":",
                                    api::KeyType_Name(table.partition_key().type()));
@@ -26,7 +23,7 @@ std::string KeyWords(const api::Table& table) {
 }
 
 absl::Status Fit(client::Client& client, const Binding& mapping, const api::Table& wanted,
-                 const api::Table& there) {
+                 const api::Table& there, std::chrono::milliseconds limit) {
   const std::string place =
       absl::StrCat(mapping.mapping.mapping().place, ": the table ", there.name(), " of Fastpath ");
   if (KeyWords(wanted) != KeyWords(there)) {
@@ -42,24 +39,25 @@ absl::Status Fit(client::Client& client, const Binding& mapping, const api::Tabl
         absl::StrCat(place, "expires by `", there.ttl_attribute(), "`: the mapping ",
                      mapping.name(), " cannot use `", wanted.ttl_attribute(), "` for that"));
   }
-  const auto set = client.SetTtl(there.name(), wanted.ttl_attribute(), kTableChangeLimit).Wait();
+  const auto set = client.SetTtl(there.name(), wanted.ttl_attribute(), limit).Wait();
   if (!set.ok()) return ToStatus(set.failure(), absl::StrCat("set the TTL of ", there.name()));
   return absl::OkStatus();
 }
 
-absl::Status MakeOrFit(client::Client& client, const Binding& mapping) {
+absl::Status MakeOrFit(client::Client& client, const Binding& mapping,
+                       std::chrono::milliseconds limit) {
   const api::Table wanted = mapping.mapping.Definition();
-  const auto made = client.CreateTable(wanted, kTableChangeLimit).Wait();
+  const auto made = client.CreateTable(wanted, limit).Wait();
   if (made.ok()) return absl::OkStatus();
   if (made.code() != api::TABLE_EXISTS) {
     return ToStatus(made.failure(), absl::StrCat("make the table ", wanted.name()));
   }
-  const auto there = client.DescribeTable(wanted.name(), kTableChangeLimit).Wait();
+  const auto there = client.DescribeTable(wanted.name(), limit).Wait();
   if (!there.ok()) {
     return ToStatus(there.failure(), absl::StrCat("look at the table ", wanted.name()));
   }
   const absl::Status open = CheckNotRestoring(*there);
-  return open.ok() ? Fit(client, mapping, wanted, *there) : open;
+  return open.ok() ? Fit(client, mapping, wanted, *there, limit) : open;
 }
 
 bool HasDraftsOf(const api::Table& table, const Mapping& mapping) {
@@ -73,11 +71,12 @@ bool HasDraftsOf(const api::Table& table, const Mapping& mapping) {
 }
 
 absl::Status Protect(client::Client& client, const std::string& table,
-                     const std::vector<std::string>& attributes, const MayChange& may) {
+                     const std::vector<std::string>& attributes, const MayChange& may,
+                     std::chrono::milliseconds limit) {
   api::UpdateTableRequest change;
   change.set_name(table);
   change.mutable_projection()->mutable_protect()->Assign(attributes.begin(), attributes.end());
-  return ChangeTable(client, std::move(change), may);
+  return ChangeTable(client, std::move(change), may, limit);
 }
 
 bool IsLedByFastpath(const api::Table& table) {
@@ -86,7 +85,7 @@ bool IsLedByFastpath(const api::Table& table) {
 
 // The store refuses an attribute that is both protected and written behind, even for a moment.
 absl::Status SetDrafts(client::Client& client, const api::Table& table, const Mapping& mapping,
-                       const MayChange& may) {
+                       const MayChange& may, std::chrono::milliseconds limit) {
   const std::vector<std::string>& drafts = mapping.drafts_of_table;
   std::vector<std::string> protect(table.protected_attributes().begin(),
                                    table.protected_attributes().end());
@@ -94,7 +93,7 @@ absl::Status SetDrafts(client::Client& client, const api::Table& table, const Ma
     return std::binary_search(drafts.begin(), drafts.end(), name);
   });
   if (freed > 0) {
-    if (absl::Status status = Protect(client, table.name(), protect, may); !status.ok())
+    if (absl::Status status = Protect(client, table.name(), protect, may, limit); !status.ok())
       return status;
   }
   api::UpdateTableRequest change;
@@ -102,11 +101,26 @@ absl::Status SetDrafts(client::Client& client, const api::Table& table, const Ma
   api::WriteBehind& settings = *change.mutable_write_behind();
   settings.mutable_attributes()->Assign(drafts.begin(), drafts.end());
   settings.set_limit_bytes(mapping.owed_limit_bytes);
-  return ChangeTable(client, std::move(change), may);
+  return ChangeTable(client, std::move(change), may, limit);
 }
 
-bool IsReady(const api::Table& table, const std::vector<BindingPtr>& mappings,
-             const std::set<std::string>& protect) {
+std::set<std::string> ProtectedBy(const std::vector<BindingPtr>& mappings) {
+  std::set<std::string> protect;
+  for (const BindingPtr& mapping : mappings) {
+    if (!mapping->mapping.mapping().protect) continue;
+    protect.insert(mapping->mapping.owned().begin(), mapping->mapping.owned().end());
+  }
+  return protect;
+}
+
+}  // namespace
+
+bool IsTargetReady(const std::vector<BindingPtr>& mappings, const std::vector<api::Table>& known) {
+  const auto found =
+      std::ranges::find(known, mappings.front()->mapping.mapping().into, &api::Table::name);
+  if (found == known.end()) return false;
+  const api::Table& table = *found;
+  const std::set<std::string> protect = ProtectedBy(mappings);
   const bool fits = std::all_of(mappings.begin(), mappings.end(), [&](const BindingPtr& mapping) {
     const api::Table wanted = mapping->mapping.Definition();
     return KeyWords(wanted) == KeyWords(table) &&
@@ -119,23 +133,14 @@ bool IsReady(const api::Table& table, const std::vector<BindingPtr>& mappings,
          std::equal(there.begin(), there.end(), protect.begin(), protect.end());
 }
 
-}  // namespace
-
 absl::Status PrepareTarget(client::Client& client, const std::vector<BindingPtr>& mappings,
-                           const std::vector<api::Table>& known, const MayChange& current) {
+                           const MayChange& current, std::chrono::milliseconds limit) {
   const std::string& table = mappings.front()->mapping.mapping().into;
-  std::set<std::string> protect;
+  const std::set<std::string> protect = ProtectedBy(mappings);
   for (const BindingPtr& mapping : mappings) {
-    if (!mapping->mapping.mapping().protect) continue;
-    protect.insert(mapping->mapping.owned().begin(), mapping->mapping.owned().end());
+    if (absl::Status status = MakeOrFit(client, *mapping, limit); !status.ok()) return status;
   }
-  const auto there = std::find_if(known.begin(), known.end(),
-                                  [&](const api::Table& each) { return each.name() == table; });
-  if (there != known.end() && IsReady(*there, mappings, protect)) return absl::OkStatus();
-  for (const BindingPtr& mapping : mappings) {
-    if (absl::Status status = MakeOrFit(client, *mapping); !status.ok()) return status;
-  }
-  const auto ready = client.WaitUntilActive(table, kTableChangeLimit).Wait();
+  const auto ready = client.WaitUntilActive(table, limit).Wait();
   if (!ready.ok()) return ToStatus(ready.failure(), absl::StrCat("wait for the table ", table));
   const Mapping& first = mappings.front()->mapping.mapping();
   const MayChange may = [&](const api::Table& now) {
@@ -146,9 +151,10 @@ absl::Status PrepareTarget(client::Client& client, const std::vector<BindingPtr>
                      " cannot write it. If you renamed the mapping, give it its old name"));
   };
   if (!HasDraftsOf(*ready, first)) {
-    if (absl::Status status = SetDrafts(client, *ready, first, may); !status.ok()) return status;
+    if (absl::Status status = SetDrafts(client, *ready, first, may, limit); !status.ok())
+      return status;
   }
-  return Protect(client, table, {protect.begin(), protect.end()}, may);
+  return Protect(client, table, {protect.begin(), protect.end()}, may, limit);
 }
 
 absl::Status CheckNotRestoring(const api::Table& table) {

@@ -3,6 +3,7 @@
 // Threads: any; blocks.
 #pragma once
 
+#include <chrono>
 #include <string>
 #include <vector>
 
@@ -16,14 +17,15 @@
 namespace fastpath::hybrid {
 
 // Takes all mappings of one table together, because the table has one list of protected attributes.
-// `known`: the existing tables, so that a table that is ready costs no call.
 // The settings of a table that Fastpath leads stay as they are.
-// `current` fails if the mappings are out of date.
+// `current` fails if the mappings are out of date. `limit` is for each step.
 // FailedPrecondition: the table exists with another key or TTL attribute, is being restored, or
 // Fastpath leads it.
 absl::Status PrepareTarget(client::Client& client, const std::vector<BindingPtr>& mappings,
-                           const std::vector<api::Table>& known = {},
-                           const MayChange& current = nullptr);
+                           const MayChange& current = nullptr,
+                           std::chrono::milliseconds limit = kTableChangeLimit);
+// PrepareTarget has nothing to do. `known`: the existing tables.
+bool IsTargetReady(const std::vector<BindingPtr>& mappings, const std::vector<api::Table>& known);
 
 absl::Status CheckNotRestoring(const api::Table& table);  // FailedPrecondition.
 absl::StatusOr<bool> HasItems(client::Client& client, const std::string& table);

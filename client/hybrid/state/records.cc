@@ -66,6 +66,8 @@ MappingRecord MappingOf(const Item& item) {
   record.rows = NumberAt(item, "rows");
   record.expected = NumberAt(item, "expected");
   record.reason = TextAt(item, "reason");
+  record.seeded = TextsAt(item, "seeded");
+  record.doubts_drafts = TruthAt(item, "doubts_drafts");
   record.whole = TruthAt(item, "whole");
   record.verified_s = NumberAt(item, "verified");
   record.differences = NumberAt(item, "differences");
@@ -294,6 +296,8 @@ absl::Status Records::Begin(const std::string& name, MappingRecord& record) {
                                 {"retired", TextList(record.retired)},
                                 {"prefixes", TextList(record.prefixes)},
                                 {"expected", record.expected},
+                                {"seeded", TextList(record.seeded)},
+                                {"doubts_drafts", record.doubts_drafts},
                                 {"whole", record.whole}});
   if (record.sweep) item.Set("sweep", Value::Binary(record.sweep->Encode()));
   return Outcome(client_->Put(kPairTable, item).Wait(),

@@ -10,7 +10,7 @@
 //                           space: N, labels: L of S, led: L of S, reason: S, whole: BOOL,
 //                           verified: N, differences: N, drifted: BOOL, facts: L of S,
 //                           tolerated: L of S, cause: S, repair: S, prefixes: L of S,
-//                           retired: L of S}
+//                           retired: L of S, seeded: L of S, doubts_drafts: BOOL}
 //   PAIR/aside/NAME/ROW    {mapping: S, row: S, position: B, reason: S}
 //   PAIR/status            bulletin.h
 //   PAIR/verify/NAME       verify/round.h
@@ -112,6 +112,8 @@ struct MappingRecord {
   std::string cause;                   // Why it is stopped: a name of postgres/hazards.h,
   std::string reason;                  // and in words.
   std::string repair;  // Why its items may be wrong until the copy has ended. Empty: they are not.
+  std::vector<std::string> seeded;  // Its seeded drafts and their columns, as of the latest copy.
+  bool doubts_drafts = false;       // The repair takes each row for a new one under an old key.
   // Fastpath has every row up to the stream's position.
   bool whole = false;
   // The latest verification since the copy: its Unix time, and the differences that remained.

@@ -14,6 +14,8 @@
 namespace fastpath::hybrid {
 namespace {
 
+constexpr size_t kFeedThreads = 6;
+constexpr size_t kCommitThreads = 6;
 constexpr std::chrono::milliseconds kFindTablesEvery{500};
 constexpr std::chrono::milliseconds kPauseAfterError{500};
 constexpr std::chrono::seconds kCheckColumnsEvery{5};
@@ -27,11 +29,13 @@ constexpr int kPassMapsLimit = 20;
 Consolidator::Consolidator(const PairConfig& config, client::Client& client, OwedMetrics& metrics,
                            std::function<bool()> active)
     : active_(std::move(active)),
-      links_{client,
-             metrics,
-             {.url = config.postgres.url,
-              .password_file = config.postgres.password_file,
-              .stop_token = stop_.get_token()}} {
+      client_(client),
+      metrics_(metrics),
+      options_{.url = config.postgres.url,
+               .password_file = config.postgres.password_file,
+               .stop_token = stop_.get_token()},
+      commits_({kCommitThreads, 1}, stop_, std::bind_front(&Consolidator::Commit, this)),
+      feeds_({kFeedThreads, 1}, stop_, std::bind_front(&Consolidator::TakeTurn, this)) {
   std::map<std::string, std::chrono::milliseconds> intervals;
   for (const Mapping& mapping : config.mappings) {
     if (mapping.write_behind.empty() && !mapping.drafts_of_table.empty()) continue;
@@ -39,36 +43,29 @@ Consolidator::Consolidator(const PairConfig& config, client::Client& client, Owe
         intervals.emplace(mapping.into, mapping.write_every).first->second;
     every = std::min(every, mapping.write_every);
   }
-  for (const auto& [table, every] : intervals)
-    tables_.push_back({TableFeed(links_, table, config.mappings), every});
+  for (const auto& [table, every] : intervals) {
+    FeedLinks links{client, metrics, options_, std::bind_front(&Commits::Add, &commits_)};
+    tables_.emplace_back(std::move(links), table, config, every);
+  }
   worker_.Start([this](const std::stop_token& stop) { Run(stop); });
 }
 
 void Consolidator::Run(const std::stop_token& stop) {
   while (!stop.stop_requested()) {
     const bool active = active_();
-    if (active && Clock::now() >= find_due_) FindTables();
-    if (!active) links_.postgres.reset();
-    Clock::time_point wake = Clock::now() + kSlice;
-    for (Schedule& table : tables_) {
-      if (active && table.may_owe && !stop.stop_requested()) {
-        wake = std::min(wake, Serve(table));
-      } else {
-        links_.metrics.Forget(table.feed.table());
-      }
-    }
-    SleepUntil(wake, stop);
+    if (active) FindTables();
+    SleepFor(active ? kFindTablesEvery : kSlice, stop);
   }
 }
 
 // A table keeps its settings when write-behind is switched off, because rows may still be owed.
 void Consolidator::FindTables() {
-  const client::Result<api::Map> map = links_.client.ClusterMap(kFeedCallLimit).Wait();
-  find_due_ = Clock::now() + kFindTablesEvery;
+  const client::Result<api::Map> map = client_.ClusterMap(kFeedCallLimit).Wait();
   if (!map.ok()) return;  // The feeds report that Fastpath does not answer.
   // A node that does not know all groups yet may not know the tables either.
   absl::StatusOr<GroupRanges> groups = DataGroupsOf(*map);
   if (!groups.ok()) return;
+  std::lock_guard lock(mutex_);
   groups_ = *std::move(groups);
   for (Schedule& table : tables_) {
     const auto found =
@@ -78,15 +75,44 @@ void Consolidator::FindTables() {
         });
     table.may_owe = found != map->tables().end();
     table.led = table.may_owe && found->write_behind().items();
-    table.lacks_columns &= table.led;
+    if (table.may_owe && !table.takes_turns.exchange(true)) feeds_.Add(table.feed.table(), &table);
+    if (!table.takes_turns) metrics_.Forget(table.feed.table());
   }
+}
+
+FeedPass Consolidator::NewPass(api::ReadOwedRequest::Rows rows) {
+  std::lock_guard lock(mutex_);
+  return FeedPass(rows, groups_, kPassMapsLimit);
+}
+
+void Consolidator::TakeTurn(Connection& connection, Feeds::Turn& turn) {
+  Schedule& table = *turn.jobs.front();
+  if (!active_() || !table.may_owe) {
+    metrics_.Forget(table.feed.table());
+    turn.jobs.clear();
+    table.takes_turns = false;
+    return;
+  }
+  table.links.postgres.swap(connection.postgres);
+  const Clock::time_point due = Serve(table);
+  table.links.postgres.swap(connection.postgres);
+  turn.due = std::min(due, Clock::now() + kFindTablesEvery);
+  turn.failed = Clock::now() < table.paused_until;
+}
+
+void Consolidator::Commit(Connection& connection, Commits::Turn& turn) {
+  FeedLinks links{client_, metrics_, options_};
+  links.postgres.swap(connection.postgres);
+  turn.failed = !turn.jobs.front()(links);
+  links.postgres.swap(connection.postgres);
+  turn.jobs.clear();
 }
 
 Consolidator::Clock::time_point Consolidator::Serve(Schedule& table) {
   const Clock::time_point now = Clock::now();
   if (now < table.paused_until) return table.paused_until;
   if (table.pass.done() && now >= table.pass_due) {
-    table.pass = FeedPass(api::ReadOwedRequest::WAITING, groups_, kPassMapsLimit);
+    table.pass = NewPass(api::ReadOwedRequest::WAITING);
     table.pass_due = now + table.every;
     table.pass_failed = false;
   }
@@ -97,28 +123,29 @@ Consolidator::Clock::time_point Consolidator::Serve(Schedule& table) {
   }
   if (table.pass_failed) return table.pass_due;
   CheckColumns(table);
-  links_.metrics.NoteFailing(table.feed.table(), table.lacks_columns);
+  const absl::Status failure = table.feed.writers().failure();
+  Log(table, "write_behind_waits", failure);
+  metrics_.NoteFailing(table.feed.table(), table.lacks_columns || !failure.ok());
   Retry(table);
   return table.retry.done() ? table.pass_due : now;
 }
 
 // A write to the attribute of a new column owes nothing, so no pass would notice the column.
 void Consolidator::CheckColumns(Schedule& table) {
+  if (!table.led) table.lacks_columns = false;
   if (!table.led || Clock::now() < table.columns_due) return;
-  const absl::Status status = table.feed.CheckColumns();
+  const absl::Status status = table.feed.writers().CheckColumns();
   table.columns_due = Clock::now() + kCheckColumnsEvery;
   if (!status.ok() && !absl::IsFailedPrecondition(status)) return;
   table.lacks_columns = !status.ok();
-  if (status.ok() || Clock::now() - table.logged < kLogErrorsEvery) return;
-  table.logged = Clock::now();
-  spdlog::error("columns_not_written table={} reason=\"{}\"", table.feed.table(), Words(status));
+  Log(table, "columns_not_written", status);
 }
 
 // The cause of a refusal can go away: a missing row or parent is inserted, a constraint is dropped.
 void Consolidator::Retry(Schedule& table) {
   if (table.retry.done()) {
     if (!table.pass.saw_aside || Clock::now() < table.retried + table.retry_pause) return;
-    table.retry = FeedPass(api::ReadOwedRequest::ASIDE, groups_, kPassMapsLimit);
+    table.retry = NewPass(api::ReadOwedRequest::ASIDE);
     table.retry_pause = std::min(table.retry_pause * 2, kRetryPauseLimit);
   }
   Step(table, table.retry);
@@ -133,10 +160,15 @@ void Consolidator::Step(Schedule& table, FeedPass& pass) {
   table.pass_failed = true;
   table.pass_due = now;
   table.paused_until = now + kPauseAfterError;
-  links_.metrics.NoteFailing(table.feed.table(), true);
-  if (now - table.logged < kLogErrorsEvery) return;
-  table.logged = now;
-  spdlog::error("write_behind_waits table={} reason=\"{}\"", table.feed.table(), Words(status));
+  metrics_.NoteFailing(table.feed.table(), true);
+  Log(table, "write_behind_waits", status);
+}
+
+void Consolidator::Log(Schedule& table, const char* event, const absl::Status& status) const {
+  if (status.ok() || stop_.stop_requested() || Clock::now() - table.logged < kLogErrorsEvery)
+    return;
+  table.logged = Clock::now();
+  spdlog::error("{} table={} reason=\"{}\"", event, table.feed.table(), Words(status));
 }
 
 }  // namespace fastpath::hybrid

@@ -1,16 +1,22 @@
-// The daemon's thread for write-behind. It decides when each table is fed (table_feed.h), and when
+// The daemon's part of write-behind. It decides when each table is fed (table_feed.h), and when
 // rows that were set aside are tried again. It does not depend on the replication stream, and finds
 // by itself the mapped tables that owe rows.
 //
-// Threads: its own. Ownership: the client and the metrics outlive it.
+// Threads: its own. The tables take turns on some, and the commits of mappings that share a table
+// on others. Ownership: the client and the metrics outlive it.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <deque>
 #include <functional>
+#include <mutex>
+#include <optional>
 #include <stop_token>
-#include <vector>
+#include <string>
 
+#include "client/hybrid/workers/turns.h"
 #include "client/hybrid/workers/worker.h"
 #include "client/hybrid/write_behind/table_feed.h"
 
@@ -27,10 +33,17 @@ class Consolidator {
   static constexpr std::chrono::seconds kFirstRetryPause{1};
 
   struct Schedule {
+    Schedule(FeedLinks own, const std::string& table, const PairConfig& config,
+             std::chrono::milliseconds every)
+        : links(std::move(own)), feed(links, table, config.mappings), every(every) {}
+
+    std::atomic<bool> may_owe = false;
+    std::atomic<bool> led = false;  // Fastpath leads its whole rows.
+    std::atomic<bool> takes_turns = false;
+    // Only the table's turn uses the rest. It lends the thread's connection to `links`.
+    FeedLinks links;
     TableFeed feed;
     std::chrono::milliseconds every;
-    bool may_owe = false;
-    bool led = false;  // Fastpath leads its whole rows.
     bool lacks_columns = false;
     Clock::time_point columns_due = {};
     FeedPass pass = {};  // Through the waiting rows.
@@ -42,21 +55,35 @@ class Consolidator {
     Clock::time_point paused_until = {};  // After an error.
     Clock::time_point logged = {};
   };
+  struct Connection {
+    std::optional<Postgres> postgres;
+    void Rest() { postgres.reset(); }
+  };
+  using Feeds = Turns<Schedule*, Connection>;
+  using Commits = Turns<FeedLinks::Commit, Connection>;
 
   void Run(const std::stop_token& stop);
   void FindTables();
+  FeedPass NewPass(api::ReadOwedRequest::Rows rows);
+  void TakeTurn(Connection& connection, Feeds::Turn& turn);
+  void Commit(Connection& connection, Commits::Turn& turn);
   // Makes at most one step of each pass. Returns when the next one is due.
   Clock::time_point Serve(Schedule& table);
   void CheckColumns(Schedule& table);
   void Retry(Schedule& table);
   void Step(Schedule& table, FeedPass& pass);
+  void Log(Schedule& table, const char* event, const absl::Status& status) const;
 
   const std::function<bool()> active_;
   std::stop_source stop_;
-  FeedLinks links_;
-  std::vector<Schedule> tables_;
+  client::Client& client_;
+  OwedMetrics& metrics_;
+  const PostgresOptions options_;
+  std::deque<Schedule> tables_;
+  std::mutex mutex_;    // It guards the next member.
   GroupRanges groups_;  // They come from the latest whole map.
-  Clock::time_point find_due_;
+  Commits commits_;
+  Feeds feeds_;
   Worker worker_{stop_};
 };
 

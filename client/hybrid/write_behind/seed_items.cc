@@ -10,6 +10,7 @@
 #include "client/hybrid/projector/reread.h"
 #include "client/hybrid/rows/launch.h"
 #include "client/hybrid/state/records.h"
+#include "client/hybrid/write_behind/ended_table.h"
 #include "client/hybrid/write_behind/row_statements.h"
 #include "client/hybrid/write_behind/settle_deleted.h"
 #include "partition/model/seed.h"
@@ -47,7 +48,7 @@ class Seeding {
   absl::StatusOr<std::vector<SeedOutcome>> Run() && {
     for (const auto step :
          {&Seeding::ReadItems, &Seeding::ReadOwed, &Seeding::KeepSeen, &Seeding::Settle,
-          &Seeding::Lock, &Seeding::ReadRows, &Seeding::Write}) {
+          &Seeding::Lock, &Seeding::ReadRows, &Seeding::KeepDoubted, &Seeding::Write}) {
       if (open_.empty()) break;
       if (absl::Status status = (this->*step)(); !status.ok()) return status;
       std::erase_if(open_, [](const Open& item) { return item.fields.empty() && !item.may_end; });
@@ -215,6 +216,25 @@ class Seeding {
       if (column != nullptr) seed.values.Set(field->attribute, *column);
     }
     return seed;
+  }
+
+  // Such a draft may also be the row's own, if SQL has written its column.
+  absl::Status KeepDoubted() {
+    std::vector<client::OwedRow> replaced;
+    for (const Open& item : open_) {
+      if (!item.request->cause.doubted) continue;
+      client::OwedRow row{.key = item.request->key, .version = item.version};
+      for (const std::string& name : SeedOf(item).owned) {
+        if (const client::Value* const draft = item.drafts.Find(name)) row.values.Set(name, *draft);
+      }
+      if (!row.values.empty()) replaced.push_back(std::move(row));
+    }
+    if (replaced.empty()) return absl::OkStatus();
+    OwedRows rows;
+    for (const client::OwedRow& row : replaced) rows.push_back(&row);
+    absl::Status status = kEndedTable.Ensure(postgres_);
+    if (status.ok()) status = KeepEnded(postgres_, table_.mapping(), rows);
+    return status.ok() ? status : absl::UnavailableError(status.message());
   }
 
   absl::Status Write() {

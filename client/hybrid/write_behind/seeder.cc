@@ -29,8 +29,9 @@ bool KeepsRowsUnread(const absl::Status& error) {
 
 }  // namespace
 
-Seeder::Seeder(const PairConfig& config, client::Client& client)
+Seeder::Seeder(const PairConfig& config, client::Client& client, Notices* notices)
     : client_(client),
+      notices_(notices),
       options_{.url = config.postgres.url,
                .password_file = config.postgres.password_file,
                .stop_token = stop_.get_token()},
@@ -124,6 +125,7 @@ absl::StatusOr<std::vector<SeedOutcome>> Seeder::Try(Connection& connection,
 
 void Seeder::Fail(std::vector<Job>& jobs, const absl::Status& error) {
   if (stop_.stop_requested() || absl::IsAborted(error)) return;
+  if (notices_ != nullptr) notices_->Fail(jobs[0].request.mapping, Words(error));
   if (std::lock_guard lock(mutex_); Clock::now() - logged_ >= kLogSeedErrorsEvery) {
     logged_ = Clock::now();
     spdlog::error("seeds_wait mapping={} reason=\"{}\"", jobs[0].request.mapping, Words(error));

@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "client/hybrid/projector/notices.h"
 #include "client/hybrid/workers/turns.h"
 #include "client/hybrid/write_behind/seed_items.h"
 
@@ -20,7 +21,7 @@ namespace fastpath::hybrid {
 
 class Seeder : public Seeds {
  public:
-  Seeder(const PairConfig& config, client::Client& client);
+  Seeder(const PairConfig& config, client::Client& client, Notices* notices = nullptr);
 
   // Replaces the mappings of the constructor.
   void Use(const std::vector<Mapping>& mappings);
@@ -56,6 +57,7 @@ class Seeder : public Seeds {
   void Fail(std::vector<Job>& jobs, const absl::Status& error);
 
   client::Client& client_;
+  Notices* const notices_;  // May be null.
   std::stop_source stop_;
   const PostgresOptions options_;
 

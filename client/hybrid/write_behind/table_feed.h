@@ -10,29 +10,16 @@
 #include <deque>
 #include <limits>
 #include <optional>
-#include <random>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "client/client.h"
+#include "client/hybrid/write_behind/feed_writers.h"
 #include "client/hybrid/write_behind/owed_history.h"
-#include "client/hybrid/write_behind/owed_metrics.h"
-#include "client/hybrid/write_behind/write_rows.h"
 #include "partition/protocol/bucket_walk.h"
 
 namespace fastpath::hybrid {
-
-// A group without a leader holds up the others for this long.
-inline constexpr std::chrono::milliseconds kFeedCallLimit{2000};
-
-// Shared by the feeds of one thread.
-struct FeedLinks {
-  client::Client& client;
-  OwedMetrics& metrics;
-  PostgresOptions options;
-  std::optional<Postgres> postgres = std::nullopt;  // Connected when it is needed.
-};
 
 // One walk through the owed rows of all groups. The halves of a split go on where their parent was.
 struct FeedPass {
@@ -54,6 +41,7 @@ struct FeedPass {
   std::optional<BucketWalk> walk;  // It is absent before the first pass, and after it gave up.
   int maps_left = 0;
   std::deque<Cursor> cursors;
+  size_t steps = 0;
   uint64_t written = 0;
   uint64_t refused = 0;
   bool saw_aside = false;  // A group has rows that were set aside before.
@@ -65,41 +53,35 @@ class TableFeed {
   TableFeed(FeedLinks& links, std::string table, const std::vector<Mapping>& mappings);
 
   const std::string& table() const { return table_; }
-  // Requires a pass that is not done. A group that fails leaves the pass.
+  // Requires a pass that is not done. A group that fails leaves the pass. If mappings share the
+  // table, only `writers` tells their errors, and the pass goes on.
   absl::Status Step(FeedPass& pass);
-  // For a table that Fastpath leads. FailedPrecondition: some of its columns are not written.
-  absl::Status CheckColumns();
+  FeedWriters& writers() { return writers_; }
 
  private:
   struct GroupPage {
     FeedPass::Cursor cursor;
     client::OwedPage page;
-    std::vector<RowOutcome> outcomes;  // One for each row.
+    std::vector<client::Receipt> receipts = {};
+    std::vector<bool> waits = {};  // For each row: PostgreSQL has neither taken nor refused it.
   };
 
   absl::Status PlanRest(FeedPass& pass);
   absl::Status Read(FeedPass& pass, std::vector<GroupPage>& pages);
-  absl::Status Connect();
   absl::Status Prune();  // Deletes old ended drafts.
-  absl::Status Prepare();
   absl::Status NoteHistory(const std::vector<GroupPage>& pages);
-  absl::Status Write(std::vector<GroupPage>& pages);
-  size_t WriterOf(const client::Key& key) const;
-  std::vector<client::Receipt> ReceiptsOf(const GroupPage& read, FeedPass& pass);
-  absl::Status Settle(const std::vector<GroupPage>& pages, FeedPass& pass);
+  // Gives the pages their receipts. Returns those for rows of earlier steps.
+  absl::StatusOr<std::vector<client::Receipt>> Write(std::vector<GroupPage>& pages, FeedPass& pass);
+  void AddReceipt(const OwedBatch::Entry& entry, FeedPass& pass,
+                  std::vector<client::Receipt>& receipts);
+  absl::Status Settle(const std::vector<GroupPage>& pages, std::vector<client::Receipt> by_key);
   absl::Status Advance(const GroupPage& read, FeedPass& pass);
 
   FeedLinks& links_;
   std::string table_;
   OwedHistory history_{table_};
-  std::vector<Mapping> mappings_;
-  std::vector<EntityTable> writers_;
-  Led led_ = Led::kDrafts;
-  api::Table target_;  // As it was when `writers_` were read.
-  // When `writers_` were read from PostgreSQL's catalogue. Nothing: read them again.
-  std::optional<std::chrono::steady_clock::time_point> prepared_;
+  FeedWriters writers_;
   std::chrono::steady_clock::time_point prune_due_;
-  std::minstd_rand random_;
 };
 
 }  // namespace fastpath::hybrid

@@ -153,6 +153,15 @@ TEST(Progress, OnlyAMappingThatMakesTheLagGrowOverflows) {
   EXPECT_TRUE(OverflowsInAMinute(0, 50, Overflow::kGiantRows));
 }
 
+TEST(Progress, TheStreamWaitsLongOnlyIfAllAreLateAnyway) {
+  using namespace std::chrono_literals;
+  EXPECT_LE(Overflow::StandLimit({}), 500ms);
+  EXPECT_LE(Overflow::StandLimit({.failing = true, .rows = Overflow::kGiantRows, .age = 1h}),
+            100ms);
+  EXPECT_EQ(Overflow::StandLimit({.rows = Overflow::kGiantRows}), 5s);
+  EXPECT_EQ(Overflow::StandLimit({.age = 1h}), 5s);
+}
+
 TEST(Progress, AMappingFarBehindIsNotHealthy) {
   Counters counters;
   counters.active = counters.streaming = true;
