@@ -219,7 +219,8 @@ query = '''{self.query}
             self.daemon.process.wait(pair.PATIENCE_S)
         self.run_pair("SELECT id, {s}.price(), {s}.days(day, day), to_jsonb(ROW(id)::{s}.box) FROM {s}.bids")
         self.equal()
-        for change in ("CREATE OR REPLACE FUNCTION {s}.rate() RETURNS int IMMUTABLE RETURN 3", "ALTER TYPE {s}.box RENAME ATTRIBUTE a TO b"):
+        for change in ("CREATE OR REPLACE FUNCTION {s}.rate() RETURNS int IMMUTABLE RETURN 3",
+                       "ALTER TYPE {s}.box RENAME ATTRIBUTE a TO b"):
             self.wait_until_live()
             self.sql(change)
             self.equal()
