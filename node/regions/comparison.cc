@@ -13,6 +13,10 @@ constexpr Micros kFailedStepPause_us = 2'000'000;
 constexpr int kFailedStepDoublings = 4;
 constexpr int64_t kLeadersClocksDiffer_s = 5;
 
+std::string WhereItemsDiffer(const api::RegionResult::Verified::Difference& difference) {
+  return absl::StrCat("region ", difference.region(), ": ", difference.problem());
+}
+
 }  // namespace
 
 bool TableComparison::NoteMembers(const api::Membership& regions) {
@@ -31,16 +35,16 @@ bool TableComparison::NoteMembers(const api::Membership& regions) {
 // A date in the future comes from a wrong clock, and must not put the next pass off.
 bool TableComparison::IsDue(Now now, int64_t rest_s) const {
   const int64_t age_s = now.unix_s - memo_.shown().equal_s();
-  return now.monotonic >= not_before_ &&
-         (memo_.shown().began_s() != 0 || age_s >= rest_s || age_s < -kLeadersClocksDiffer_s);
+  return now.monotonic >= not_before_ && (wanted_ || memo_.shown().began_s() != 0 ||
+                                          age_s >= rest_s || age_s < -kLeadersClocksDiffer_s);
 }
 
 void TableComparison::TakeStep(const api::Reply& reply, Now now) {
+  wanted_ = false;
   if (memo_.shown().began_s() == 0) memo_.mutable_shown()->set_began_s(now.unix_s);
   if (reply.code() != api::OK) return Fail(reply.message(), now);
   const api::RegionResult::Verified& part = reply.region().verified();
-  // Settings differ during every change of them, and the items need not be equal before its end.
-  if (!part.settings().empty()) return Fail(part.settings(0), now);
+  if (!part.settings().empty()) return SuspectSetting(part.settings(0), now);
   if (!part.differences().empty()) return Suspect(part, now);
   Advance(part.after(), memo_.unsettled() + part.unsettled(), now);
 }
@@ -48,13 +52,16 @@ void TableComparison::TakeStep(const api::Reply& reply, Now now) {
 bool TableComparison::TakeVerified(const std::string& after,
                                    const api::RegionResult::Verified& part, Now now) {
   if (after.empty()) manual_ = Manual();
-  if (!part.settings().empty()) manual_.reset();
+  if (!part.settings().empty()) {
+    manual_.reset();
+    EndRest();
+  }
   if (!manual_ || manual_->after != after) return false;
   if (!part.differences().empty()) {
     memo_.set_after(after);
     memo_.set_unsettled(manual_->unsettled);
     memo_.mutable_shown()->set_began_s(now.unix_s);
-    Differ(part.differences(0), now);
+    Differ(WhereItemsDiffer(part.differences(0)), now);
     return true;
   }
   manual_ = Manual{part.after(), manual_->unsettled + part.unsettled()};
@@ -81,19 +88,27 @@ void TableComparison::Suspect(const api::RegionResult::Verified& part, Now now) 
   for (const auto& difference : part.differences()) {
     const uint64_t hash = model::XxHash64(difference.SerializeAsString(), 0);
     suspects_.insert(hash);
-    if (before.contains(hash)) return Differ(difference, now);
+    if (before.contains(hash)) return Differ(WhereItemsDiffer(difference), now);
   }
   Fail("some items seem to differ, and will be read again", now);
   not_before_ = now.monotonic + kConfirmAfter_us;
 }
 
+// Settings differ during every change of them, and the items need not be equal before its end.
+void TableComparison::SuspectSetting(const std::string& words, Now now) {
+  if (memo_.shown().failure() != words) EndFailures();
+  Fail(words, now);
+  if (now.unix_s - memo_.shown().failing_s() < kSettingsDifferAfter_s) return;
+  Differ("a setting: " + words, now);
+}
+
 // The pass stays at the difference, so it notices a repair soon.
-void TableComparison::Differ(const api::RegionResult::Verified::Difference& difference, Now now) {
+void TableComparison::Differ(const std::string& where, Now now) {
   EndFailures();
   manual_.reset();
   api::RegionComparison& shown = *memo_.mutable_shown();
   if (shown.differs_s() == 0) shown.set_differs_s(now.unix_s);
-  shown.set_difference(absl::StrCat("region ", difference.region(), ": ", difference.problem()));
+  shown.set_difference(where);
   not_before_ = now.monotonic + kConfirmAfter_us;
 }
 

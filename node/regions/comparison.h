@@ -19,6 +19,7 @@ class TableComparison {
  public:
   // A difference counts if a second step finds it after this time.
   static constexpr Micros kConfirmAfter_us = 20'000'000;
+  static constexpr int64_t kSettingsDifferAfter_s = 300;
   static constexpr int64_t kStuckAfter_s = 600;
   static constexpr int64_t kJoinStuckAfter_s = 86'400;
 
@@ -31,6 +32,7 @@ class TableComparison {
 
   // True: there is a new member, so the pass begins again.
   bool NoteMembers(const api::Membership& regions);
+  void EndRest() { wanted_ = true; }  // The copies' settings may differ now.
   bool IsDue(Now now, int64_t rest_s) const;
   void TakeStep(const api::Reply& reply, Now now);  // The step began at the memo's `after`.
   // Takes an answer to an operator's verification. True: it has replaced the pass under way.
@@ -47,12 +49,14 @@ class TableComparison {
 
   void Advance(const std::string& after, uint64_t unsettled, Now now);
   void Suspect(const api::RegionResult::Verified& part, Now now);
-  void Differ(const api::RegionResult::Verified::Difference& difference, Now now);
+  void SuspectSetting(const std::string& words, Now now);
+  void Differ(const std::string& where, Now now);
   void Fail(const std::string& why, Now now);
   void EndFailures();
 
   peer::ComparisonMemo memo_;
   Micros not_before_ = 0;
+  bool wanted_ = false;
   int failures_ = 0;
   std::set<uint64_t> suspects_;  // Hashes of some differences of the last step.
   std::optional<Manual> manual_;

@@ -56,6 +56,8 @@ void Comparisons::FollowMap() {
     const uint32_t space = table.regions().clock_space();
     Compared& compared = tables_[space] = std::move(before[space]);
     compared.name = table.name();
+    if (compared.seen && !SettingGaps(table, *compared.seen).empty()) compared.passes.EndRest();
+    compared.seen = table;
     if (!compared.passes.NoteMembers(table.regions()) && space == turn_) step_holds = true;
   }
   if (!step_holds && std::exchange(step_, nullptr) != nullptr) due_ = 0;

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "node/regions/comparison.h"
@@ -29,6 +30,7 @@ class Comparisons {
   struct Compared {
     std::string name;
     TableComparison passes;
+    std::optional<api::Table> seen = std::nullopt;  // In the last map.
   };
 
   TableComparison::Now Now() const;

@@ -189,9 +189,9 @@ class Verification final : public RegionJob {
 
   // The page stays within one group of each region.
   void Scan() {
-    if (request_.verify().after().empty() && !std::exchange(compared_settings_, true)) {
-      CompareSettings();
-    }
+    // A pass in the background may take hours, so each of its steps looks at the settings.
+    const bool with_settings = request_.verify().after().empty() || pages_limit_ != 0;
+    if (with_settings && !std::exchange(compared_settings_, true)) CompareSettings();
     progress_ = "the regions are being read";
     last_bucket_ = UINT16_MAX;
     groups_.clear();

@@ -97,6 +97,32 @@ TEST_F(RegionComparing, APassThatCannotFinishIsToldAcrossRestarts) {
   EXPECT_TRUE(world_.WaitFor([&] { return !east_.Comparison(kTable).stuck(); }));
 }
 
+TEST(RegionSettings, AChangeThatReachesOneRegionOnlyIsADifference) {
+  const auto hourly = [](Scenario& scenario) {
+    scenario.configure = [usual = scenario.configure](size_t node, node::NodeOptions& options) {
+      usual(node, options);
+      options.region.compare_every = kHour;
+    };
+  };
+  World world(1, {{.edit = hourly}, {}});
+  SimRegion& east = world[0];
+  world.Share(CreateTable(kTable, /*expiring=*/false).create_table().table());
+  ASSERT_TRUE(world.WaitFor([&] { return east.Comparison(kTable).equal_s() != 0; }));
+  api::Request request;
+  api::UpdateTableRequest& change = *request.mutable_update_table();
+  change.set_name(kTable);
+  change.mutable_counters()->add_add("n");
+  change.set_only_here(true);
+  ASSERT_TRUE(Ok(east.AskMeta(request)));
+  world.RunFor(4 * kMinute);
+  EXPECT_EQ(east.Comparison(kTable).differs_s(), 0);
+  world.RunFor(2 * kMinute);
+  EXPECT_EQ(east.Comparison(kTable).difference(), "a setting: region west lacks the counter n");
+  change.clear_only_here();
+  ASSERT_TRUE(Ok(east.ChangeEverywhere(change)));
+  EXPECT_TRUE(world.WaitFor([&] { return east.Comparison(kTable).differs_s() == 0; }));
+}
+
 TEST_F(RegionComparing, AnEqualPageCarriesNoStatesAndAnotherOnlyHashes) {
   Share(10, 10'000);
   const api::Membership regions = east_.Table(kTable)->regions();
