@@ -22,6 +22,8 @@
 #include "node/regions/hazard_watch.h"
 #include "node/regions/links.h"
 #include "node/regions/members.h"
+#include "node/regions/own_settings.h"
+#include "node/regions/probes.h"
 #include "node/regions/region_watch.h"
 #include "node/replica/refusal.h"
 #include "partition/apply/write_behind.h"
@@ -33,6 +35,7 @@
 #include "partition/meta/meta.h"
 #include "partition/model/budget.h"
 #include "partition/model/changes.h"
+#include "partition/model/global_table.h"
 #include "partition/protocol/group_id.h"
 #include "partition/state/admission.h"
 
@@ -271,6 +274,9 @@ void Router::Route(const api::Request& request, const requests::RequestTraits& t
     case api::Request::kReadStream:
       return ReadStream(request, std::move(done));
     case api::Request::kReadStates:
+      if (MayActAsPeer(pass.PermitFor(request), request.read_states().table())) {
+        management_.region_links->HearPeer(request.read_states());
+      }
       return ReadStates(request, std::move(done));
     case api::Request::kReadOwed:
       return on_replica(&Replica::ReadOwed, request.read_owed());
@@ -560,6 +566,7 @@ void Router::UpdateTable(const api::Request& request, const api::AuditEntry& aud
     done = OnceBudgetIsKnown(std::move(done));
   }
   if (update.has_read_only() && !update.read_only()) done = UnlessCopyIsClosed(std::move(done));
+  if (model::DeletesCopy(update)) KeepOwnSettings(*meta, update.name());
   command::Command command;
   *command.mutable_update_table()->mutable_change() = update;
   command.mutable_update_table()->mutable_change()->clear_only_here();

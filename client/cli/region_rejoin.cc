@@ -123,12 +123,6 @@ Exit SaveCopy(Context& context, const RejoinOrder& order, const api::Table& tabl
   if (status.ok()) status = saved.Finish();
   if (!status.ok()) return BackupFailed(status);
   PrintNote(saved.Summary());
-  PrintNote(absl::StrCat(
-      "the new copy gets this region's stream setting and throughput. Set region ", order.region,
-      "'s own settings again, such as tags",
-      table.recovery_days() == 0
-          ? ""
-          : absl::StrCat(" and its point-in-time recovery of ", table.recovery_days(), " days")));
   return kOk;
 }
 

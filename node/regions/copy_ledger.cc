@@ -135,6 +135,25 @@ void UpdateLedger(const std::string& own, const api::Map& map, const PeerLedgers
   }
 }
 
+CopyLedger UnknownCopies(const std::string& own, const PeerLedgers& peers,
+                         const CopyLedger& ledger) {
+  CopyLedger unknown;
+  for (const auto& [region, peer] : peers) {
+    for (const auto& [name, theirs] : peer.entries) {
+      if (ledger.size() + unknown.size() >= kLedgerLimit) return unknown;
+      const bool listed = model::FindRegion(theirs.regions(), own) != nullptr;
+      if (!listed || !IsSoundCopy(theirs)) continue;
+      const auto known = ledger.find(name);
+      if (known != ledger.end() && (known->second.lost() || known->second.dismissed() ||
+                                    SoundCopyIn(region, peer, known->second) != nullptr)) {
+        continue;
+      }
+      unknown.try_emplace(name, LostEntryFor(region, peer, theirs));
+    }
+  }
+  return unknown;
+}
+
 bool TellsMoreThanMap(const LedgerEntry& entry) {
   return entry.lost() || entry.dismissed() || !entry.departed().empty();
 }

@@ -38,6 +38,10 @@ void NoteDepartures(const api::Map& map, const std::set<std::string>& quitting, 
 // Brings the ledger of the region `own` up to date.
 void UpdateLedger(const std::string& own, const api::Map& map, const PeerLedgers& peers,
                   CopyLedger& ledger);
+// The tables of which a sound peer lists a copy in the region `own`, although the ledger lacks
+// that copy or the peer's. Each has the entry that it would get if it proved lost.
+CopyLedger UnknownCopies(const std::string& own, const PeerLedgers& peers,
+                         const CopyLedger& ledger);
 
 bool TellsMoreThanMap(const LedgerEntry& entry);
 bool ConcernsRegion(const LedgerEntry& entry, const std::string& region);

@@ -2,8 +2,12 @@
 
 #include <spdlog/spdlog.h>
 
+#include <utility>
+
+#include "node/regions/ledger_keeper.h"
 #include "node/regions/member_steps.h"
 #include "node/regions/region_watch.h"
+#include "partition/model/global_table.h"
 
 namespace fastpath::node {
 
@@ -15,6 +19,41 @@ void DivergenceMarker::Tick(const api::Map& map) {
       if (found && marking_.insert(table.space()).second) Mark(table, peer.name());
     }
   }
+  AskAboutUnknownCopies();
+}
+
+// A peer also lists such a copy during a join or a removal, or if its own disks are the older ones.
+// Only its link's witnesses tell these apart.
+void DivergenceMarker::AskAboutUnknownCopies() {
+  constexpr Micros kPause_us = 1'000'000;
+  const Micros now = sites_->env().clock->Monotonic();
+  const std::string& own = sites_->env().options->region.name;
+  if (own.empty() || questions_ > 0 || now < next_questions_) return;
+  const CopyLedger unknown = sites_->parts().watch->Keeper()->unknown();
+  for (const auto& [table, entry] : unknown) {
+    next_questions_ = now + kPause_us;
+    const uint32_t own_id = model::FindRegion(entry.regions(), own)->id();
+    for (const api::Region& peer : entry.regions().members()) {
+      if (peer.id() != own_id) Ask(table, peer.name(), own_id);
+    }
+  }
+}
+
+void DivergenceMarker::Ask(const std::string& table, const std::string& peer, uint32_t own_id) {
+  ++questions_;
+  auto heard = [this, peer, own_id](const RegionSurvey& survey) {
+    --questions_;
+    const api::LinkStatus* link = survey.LinkOf(peer, own_id);
+    if (link == nullptr || !link->peer_diverged()) return;
+    const api::Table& own = survey.own_table();
+    if (!own.has_regions()) return sites_->parts().watch->Keeper()->NoteLost(survey.table);
+    // A listed peer has a link here, which judges the witnesses itself.
+    const api::Region* listed = model::FindRegion(own.regions(), peer);
+    if (listed != nullptr && survey.CopyOf(*listed) != nullptr) return;
+    const bool meant = survey.ListsOwnTable(survey.site(peer).table());
+    if (meant && !own.regions().diverged() && marking_.insert(own.space()).second) Mark(own, peer);
+  };
+  sites_->Survey({.table = table, .other = peer}, lifetime_.Guard(std::move(heard)));
 }
 
 void DivergenceMarker::Mark(const api::Table& table, const std::string& peer) {

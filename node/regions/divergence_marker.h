@@ -1,5 +1,6 @@
 // Marks a copy as diverged, once one of its links has found another history (DESIGN.md "Older
-// disks"). It runs on meta's leader.
+// disks"). Disks from before a join have no link, so for those it asks the peers. It runs on meta's
+// leader.
 //
 // Threads: the shard's executor. `sites` outlives it.
 #pragma once
@@ -21,9 +22,13 @@ class DivergenceMarker {
 
  private:
   void Mark(const api::Table& table, const std::string& peer);
+  void AskAboutUnknownCopies();
+  void Ask(const std::string& table, const std::string& peer, uint32_t own_id);
 
   RegionSites* const sites_;
   std::set<uint32_t> marking_;  // The tables' spaces.
+  size_t questions_ = 0;        // Under way.
+  Micros next_questions_ = 0;
   Lifetime lifetime_;
 };
 

@@ -12,11 +12,10 @@
 namespace fastpath::node {
 
 void JoinOpener::Tick(const api::Map& map) {
+  settings_.Tick();
   for (const api::Table& table : map.tables()) {
-    if (!table.has_regions() || !HasCopied(table) || !opening_.insert(table.space()).second) {
-      continue;
-    }
-    AwaitIndexRows(map, table);
+    if (!table.has_regions() || !HasCopied(table) || !settings_.Restore(table)) continue;
+    if (opening_.insert(table.space()).second) AwaitIndexRows(map, table);
   }
 }
 

@@ -7,13 +7,14 @@
 #include <cstdint>
 #include <set>
 
+#include "node/regions/own_settings.h"
 #include "node/regions/sites.h"
 
 namespace fastpath::node {
 
 class JoinOpener {
  public:
-  explicit JoinOpener(RegionSites* sites) : sites_(sites) {}
+  explicit JoinOpener(RegionSites* sites) : sites_(sites), settings_(sites) {}
 
   // `map` is that of the leading meta replica. Destroy the object when the term ends.
   void Tick(const api::Map& map);
@@ -24,6 +25,7 @@ class JoinOpener {
   void Open(const api::Table& table);
 
   RegionSites* const sites_;
+  OwnSettings settings_;
   std::set<uint32_t> opening_;  // The tables' spaces.
   Lifetime lifetime_;
 };

@@ -19,6 +19,7 @@ LedgerKeeper::LedgerKeeper(const Environment& environment, const Replica& meta)
 void LedgerKeeper::Update(const api::Map& map, const PeerLedgers& peers) {
   NoteDepartures(map, quitting_, ledger_);
   UpdateLedger(env_.options->region.name, map, peers, ledger_);
+  unknown_ = UnknownCopies(env_.options->region.name, peers, ledger_);
   std::erase_if(quitting_, [&map](const std::string& name) {
     const api::Table* table = TableNamed(map, name);
     return table == nullptr || !table->has_regions();
@@ -35,6 +36,13 @@ void LedgerKeeper::Save() {
 void LedgerKeeper::NoteRemoval(const std::string& table, const std::string& region) {
   quitting_.erase(table);
   if (region == env_.options->region.name && ledger_.contains(table)) quitting_.insert(table);
+}
+
+void LedgerKeeper::NoteLost(const std::string& table) {
+  const auto entry = unknown_.extract(table);
+  if (entry.empty()) return;
+  ledger_[table] = entry.mapped();
+  Save();
 }
 
 void LedgerKeeper::Dismiss(Replica& meta, const std::string& table, const api::AuditEntry& audit,

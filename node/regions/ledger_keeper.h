@@ -23,7 +23,9 @@ class LedgerKeeper {
   void NoteRemoval(const std::string& table, const std::string& region);
   void Dismiss(Replica& meta, const std::string& table, const api::AuditEntry& audit,
                ReplyDone done);
+  void NoteLost(const std::string& table);  // It ignores a table that is not among `unknown()`.
 
+  const CopyLedger& unknown() const { return unknown_; }  // See UnknownCopies.
   const CopyLedger& ledger() const { return ledger_; }
   std::vector<api::RegionResult::Lost> Lost(const api::Map& map) const;
 
@@ -33,6 +35,7 @@ class LedgerKeeper {
   const Environment env_;
   MemoMirror memos_;
   CopyLedger ledger_;
+  CopyLedger unknown_;
   std::set<std::string> quitting_;  // The ledger's tables whose last removal named this region.
 };
 

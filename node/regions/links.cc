@@ -12,6 +12,7 @@
 #include "node/regions/peers.h"
 #include "node/shard/shard.h"
 #include "partition/model/global_table.h"
+#include "partition/protocol/group_id.h"
 #include "partition/protocol/region_problems.h"
 #include "partition/state/group_state.h"
 
@@ -144,23 +145,36 @@ class RegionLinks::Hosted final : public LinkEnds {
 
   Micros HeardAt() const override { return core_ == nullptr ? 0 : core_->HeardAt(); }
 
-  // A deposed leader may only be behind, so the verdict waits for a confirmation.
   bool HasOwnHistory(const api::ReadStatesResult& answer) override {
     if (Leader() == nullptr || diverged_) return false;
     // An older peer holds no witnesses. But its mark cannot have risen while this group was silent.
-    const bool marked_ahead =
-        answer.report().mark() > first_stamp_ && owner_.IsInDoubt(group_, spec_.own.space());
+    const bool marked_ahead = answer.report().mark() > first_stamp_ && silent_to_peer_;
     if (!marked_ahead && AllHold(answer.held())) return true;
-    Leader()->Confirm(
-        lifetime_.Guard([this, marked_ahead, held = answer.held()](const api::Reply& confirmed) {
-          if (confirmed.code() != api::OK || !IsCurrent() || (!marked_ahead && AllHold(held)))
-            return;
-          if (std::exchange(diverged_, true)) return;
-          ++owner_.alarms_;
-          spdlog::error("region_other_history table={} group={} peer={}", spec_.table, group_,
-                        spec_.peer.name());
-        }));
+    ConfirmDivergence(answer.held(), marked_ahead);
     return false;
+  }
+
+  // The asker may be the peer's clone, so its word counts only while the peer cannot be asked.
+  void HearPeer(const api::ReadStatesRequest& read) {
+    if (diverged_ || Leader() == nullptr || AllHold(read.witnesses()) || !IsCurrent()) return;
+    const bool of_members = read.table() == spec_.table &&
+                            model::SameRegion(read.source(), spec_.own) &&
+                            model::SameRegion(read.asker(), spec_.peer);
+    if (of_members && Status().state() >= api::LinkStatus::REFUSED) {
+      ConfirmDivergence(read.witnesses(), /*marked_ahead=*/false);
+    }
+  }
+
+  // An older peer's mark is its only evidence, and the first page would raise it. So its reads wait
+  // for the audit, even if they begin long after this node's start.
+  bool AdmitPeer(const api::ReadStatesRequest& read) {
+    if (silent_to_peer_ && unchecked() && read.witnesses().empty()) {
+      const Micros now = owner_.env_.clock->Monotonic();
+      peer_waits_until_ = std::min(peer_waits_until_, now + link_limits::kUnreachable_us);
+      if (now < peer_waits_until_) return false;
+    }
+    silent_to_peer_ = false;
+    return true;
   }
 
   void Propose(command::Command& command, std::function<void(MergeResult)> done) override {
@@ -197,6 +211,18 @@ class RegionLinks::Hosted final : public LinkEnds {
     return same ? replica : nullptr;
   }
 
+  // A deposed leader may only be behind, so the verdict waits for a confirmation. Requires
+  // Leader().
+  void ConfirmDivergence(const partition::Witnesses& held, bool marked_ahead) {
+    Leader()->Confirm(lifetime_.Guard([this, marked_ahead, held](const api::Reply& confirmed) {
+      if (confirmed.code() != api::OK || !IsCurrent() || (!marked_ahead && AllHold(held))) return;
+      if (std::exchange(diverged_, true)) return;
+      ++owner_.alarms_;
+      spdlog::error("region_other_history table={} group={} peer={}", spec_.table, group_,
+                    spec_.peer.name());
+    }));
+  }
+
   // Requires Leader().
   bool AllHold(const partition::Witnesses& witnesses) const {
     const partition::StateMachine& machine = *Leader()->machine();
@@ -216,6 +242,8 @@ class RegionLinks::Hosted final : public LinkEnds {
   Counts& counts_;
   mutable command::Link counted_;
   bool diverged_ = false;  // Meta's leader learns it from the status, and marks the table.
+  bool silent_to_peer_ = spec_.audits_first;  // The peer has got no page since `first_stamp_`.
+  Micros peer_waits_until_ = INT64_MAX;
   RegionLink link_;
   Lifetime lifetime_;
 };
@@ -224,6 +252,16 @@ RegionLinks::RegionLinks(const Environment& environment, Shard* shard, RegionPee
     : env_(environment), shard_(shard), peers_(peers) {}
 
 RegionLinks::~RegionLinks() = default;
+
+RegionLinks::Hosted* RegionLinks::LinkFromAsker(const api::ReadStatesRequest& request) const {
+  const auto link =
+      links_.find({NumberOfId(request.group()), request.source().space(), request.asker().id()});
+  return link == links_.end() ? nullptr : link->second.get();
+}
+
+void RegionLinks::HearPeer(const api::ReadStatesRequest& request) {
+  if (Hosted* link = LinkFromAsker(request)) link->HearPeer(request);
+}
 
 bool RegionLinks::IsInDoubt(raft::GroupId group, storage::SpaceId table) const {
   const auto doubt = doubts_.find(group);
@@ -262,12 +300,14 @@ std::optional<partition::Refusal> RegionLinks::AdmitRead(const Replica& replica,
         return partition::Refusal{api::OTHER_HISTORY, "its copy has diverged"};
     }
   }
-  if (!IsInDoubt(replica.group(), request.source().space())) return std::nullopt;
-  if (!checked)
+  const bool in_doubt = IsInDoubt(replica.group(), request.source().space());
+  Hosted* back = LinkFromAsker(request);
+  if ((in_doubt && !checked) || (back != nullptr && !back->AdmitPeer(request))) {
     return partition::Refusal{
         api::OVERLOADED,
-        "this node has just started, and first asks the other regions about its disks"};
-  doubts_[replica.group()].served.insert(table->space());
+        "this node has restarted, and first asks the other regions about its disks"};
+  }
+  if (in_doubt) doubts_[replica.group()].served.insert(table->space());
   return std::nullopt;
 }
 

@@ -52,6 +52,8 @@ class RegionLinks {
   // Why the replica must not serve this read now, because its disks may be older ones.
   std::optional<partition::Refusal> AdmitRead(const Replica& replica,
                                               const api::ReadStatesRequest& request);
+  // Takes the evidence in a read whose key has a peer's rights.
+  void HearPeer(const api::ReadStatesRequest& request);
   // Counts the answers that showed another history, here or at a peer.
   uint64_t alarms() const { return alarms_; }
 
@@ -71,6 +73,7 @@ class RegionLinks {
     std::set<storage::SpaceId> served;  // These tables have been checked.
   };
 
+  Hosted* LinkFromAsker(const api::ReadStatesRequest& request) const;  // Null: none runs here.
   bool IsInDoubt(raft::GroupId group, storage::SpaceId table) const;
   void FollowDoubts();
   void StopOutdated(raft::GroupId group);

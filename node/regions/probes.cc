@@ -28,15 +28,15 @@ constexpr Micros kPeerMapPause_us = 60'000'000;
 constexpr size_t kPeerNodesLimit = 1024;
 constexpr size_t kPeerLedgerLimitBytes = 1u << 20;
 
-bool MayActAsPeer(const auth::Permit& permit, const std::string& table) {
-  return permit.May(auth::Right::kManage, table) || permit.May(auth::Right::kReplicate, table);
-}
-
 uint64_t DigestOfCopies(const api::RegionStanding::Copies& copies, const std::string& cluster_id) {
   return model::XxHash64(cluster_id + copies.SerializeAsString(), 0) | 1;
 }
 
 }  // namespace
+
+bool MayActAsPeer(const auth::Permit& permit, const std::string& table) {
+  return permit.May(auth::Right::kManage, table) || permit.May(auth::Right::kReplicate, table);
+}
 
 RegionProbes::RegionProbes(const Environment& environment, RegionPeers* peers,
                            const RegionHealth* health)

@@ -19,6 +19,9 @@ namespace fastpath::node {
 
 class RegionPeers;
 
+// Whether a request with these rights may speak for another region's copy of the table.
+bool MayActAsPeer(const auth::Permit& permit, const std::string& table);
+
 class RegionProbes {
  public:
   RegionProbes(const Environment& environment, RegionPeers* peers, const RegionHealth* health);

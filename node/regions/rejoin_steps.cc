@@ -28,7 +28,7 @@ class RejoinPlan {
     if (auto refusal = CheckRegions()) return *std::move(refusal);
     if (copy_.state() == api::DELETING) return MemberStep::AwaitGroups(name_);
     if (!copy_.has_regions()) return WithoutCopy();
-    if (!survey_.ListsOwnTable(copy_)) return RefuseOtherTable();
+    if (!survey_.SharesTable(name_)) return RefuseOtherTable();
     if (!copy_.regions().diverged() && !ShowsDivergence() && !rejoin_.force()) return KeepCopy();
     if (auto refusal = CheckReplacement()) return *std::move(refusal);
     if (!copy_.regions().diverged()) return MarkDiverged(name_, copy_);
@@ -74,7 +74,7 @@ class RejoinPlan {
     }
     if (!copy_.deletion_protection()) return std::nullopt;
     return Refuse("the copy in region ", name_,
-                  " is protected against deletion; turn that off there");
+                  " is protected against deletion; turn that off there until it has rejoined");
   }
 
   MemberStep RefuseOtherTable() const {

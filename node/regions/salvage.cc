@@ -72,7 +72,7 @@ class SalvageJob final : public RegionJob {
     const std::string& problem = survey.of(region_).problem;
     if (!problem.empty()) return End(RegionReply(api::TABLE_BUSY, problem));
     const api::Table& copy = survey.site(region_).table();
-    if (!copy.regions().diverged() || !survey.ListsOwnTable(copy)) {
+    if (!copy.regions().diverged() || !survey.SharesTable(region_)) {
       return End(
           RegionReply(api::INVALID,
                       absl::StrCat("region ", region_, " has no diverged copy of table ", table_)));

@@ -98,6 +98,11 @@ const api::GroupDescriptor* RegionSurvey::GroupAt(const std::string& region,
   return found == groups.end() ? nullptr : &*found;
 }
 
+bool RegionSurvey::SharesTable(const std::string& region) const {
+  const api::Region* listed = model::FindRegion(own_table().regions(), region);
+  return ListsOwnTable(site(region).table()) || (listed != nullptr && CopyOf(*listed) != nullptr);
+}
+
 const api::LinkStatus* RegionSurvey::LinkOf(const std::string& region, uint32_t from) const {
   const api::RegionResult::Copy* copy = CopyInResult(of(region).result, from);
   return copy != nullptr && copy->has_link() ? &copy->link() : nullptr;

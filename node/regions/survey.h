@@ -29,6 +29,8 @@ struct RegionSurvey {
   // The same, but also null unless the table still is that member.
   const api::Table* CopyOf(const api::Region& member) const;
   bool ListsOwnTable(const api::Table& copy) const;
+  // Whether the region's copy lists the own one, or the reverse. On older disks only one may.
+  bool SharesTable(const std::string& region) const;
   // Null: the region's groups do not cover the bucket.
   const api::GroupDescriptor* GroupAt(const std::string& region, uint32_t bucket) const;
   // The links into `region` from the member with this id. Null: the region has told of none.

@@ -150,6 +150,17 @@ TEST_F(RegionWatchTest, ASurvivorDoesNotWaitForAnOlderPeerThatWasReplaced) {
   EXPECT_EQ(Hear(), "");
 }
 
+TEST_F(RegionWatchTest, ADivergedRegionYieldsToAnOlderPeerWhileThatAnswers) {
+  west() = {.older = true};
+  ReportAll(Link(0));
+  EXPECT_EQ(Hear(), "");
+  map_.mutable_tables(0)->mutable_regions()->set_diverged(true);
+  facts_.lost = true;
+  EXPECT_THAT(Hear(), ::testing::HasSubstr("this copy has diverged"));
+  west() = {};
+  EXPECT_EQ(Hear(), "");
+}
+
 TEST_F(RegionWatchTest, AfterAnOutageTheLinksCountAgain) {
   ReportAll(Link(0));
   ASSERT_EQ(Hear(), "");

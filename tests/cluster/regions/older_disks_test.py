@@ -24,6 +24,7 @@ class OlderDisksTest(unittest.TestCase):
         regions = east, west = self.start(secure=True, groups=1)
         like(east, 10)
         put(east, "posts", id="kept")
+        east.fastpath("table", "tag", "posts", "team=feed")
         regions.converged("posts")
         east.kill()
         shutil.copytree(east.data / "node1", self.data / "snapshot")
@@ -34,10 +35,15 @@ class OlderDisksTest(unittest.TestCase):
         shutil.rmtree(east.data / "node1")
         shutil.move(self.data / "snapshot", east.data / "node1")
         regions.cut()
+        key = east.data / "west.key"
+        valid = key.read_text()
+        key.write_text(east.key)  # West refuses it, so only west's own calls can tell east.
         east.start()
         like(east, 1)
         east.fastpath("item", "delete", "posts", "--key", '"kept"')
         regions.heal()
+        await_diverged(east)
+        key.write_text(valid)
         for region in regions:
             await_diverged(region)
             self.assertIn("region rejoin posts east", region.run("region", "status").stderr)
@@ -49,6 +55,7 @@ class OlderDisksTest(unittest.TestCase):
         for _ in range(2):
             self.follow(block, west, TABLE="posts", REGION="east")
         self.assertEqual(east.items("posts"), sound)
+        self.assertEqual(json.loads(east.fastpath("table", "describe", "posts"))["tags"], {"team": "feed"})
         (saved,) = self.data.glob("saved/*")
         self.assertEqual(json.loads((saved / "written.json").read_text()), {"id": {"S": "liked"}, "likes": {"N": "11"}})
         self.assertEqual(json.loads((saved / "deleted.json").read_text()), {"id": {"S": "kept"}})

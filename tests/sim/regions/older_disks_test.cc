@@ -1,5 +1,6 @@
 // Regions on older or cloned disks, and `region rejoin`.
 #include <gmock/gmock.h>
+#include <google/protobuf/text_format.h>
 #include <gtest/gtest.h>
 
 #include <optional>
@@ -30,6 +31,13 @@ class OlderRegion : public ::testing::Test {
     world_->AwaitEqual(kTable);
     world_->RunFor(2 * kSecond);
     east().SaveDisks();
+  }
+
+  static void StoreNoWitnesses(Scenario& scenario) {
+    scenario.configure = [usual = scenario.configure](size_t node, node::NodeOptions& options) {
+      usual(node, options);
+      options.command_version = partition::kRegionVersion;
+    };
   }
 
   SimRegion& east() { return (*world_)[0]; }
@@ -161,13 +169,7 @@ TEST_F(OlderRegion, ARestartedRegionServesOnceADeadPeerHasBeenSilent) {
 }
 
 TEST_F(OlderRegion, IsNoticedByTheMarkOfAPeerThatStoresNoWitnesses) {
-  const auto older = [](Scenario& scenario) {
-    scenario.configure = [usual = scenario.configure](size_t node, node::NodeOptions& options) {
-      usual(node, options);
-      options.command_version = partition::kRegionVersion;
-    };
-  };
-  Begin({{}, {.edit = older}});
+  Begin({{}, {.edit = StoreNoWitnesses}});
   WriteAfterSnapshot();
   east().Kill();
   west().Kill();
@@ -175,6 +177,89 @@ TEST_F(OlderRegion, IsNoticedByTheMarkOfAPeerThatStoresNoWitnesses) {
   east().RollBack();
   AwaitDiverged(east());
   EXPECT_EQ(TextsIn(west()), Sound());
+}
+
+TEST_F(OlderRegion, IsNoticedByThatMarkLongAfterItsStart) {
+  Begin({{}, {.edit = StoreNoWitnesses}});
+  WriteAfterSnapshot();
+  west().Kill();
+  RollBackAndWriteAlone();
+  world_->RunFor(20 * kSecond);
+  world_->Heal();
+  west().Start();
+  AwaitDiverged(east());
+  EXPECT_EQ(TextsIn(west()), Sound());
+}
+
+TEST_F(OlderRegion, YieldsIfItsDisksAreFromBeforeItsJoin) {
+  world_.emplace(7, std::vector<Shape>(2));
+  east().SaveDisks();
+  world_->Share(CreateTable(kTable, /*expiring=*/false).create_table().table());
+  Write(east(), Put("newer", "lost"));
+  world_->AwaitEqual(kTable);
+  east().RollBack();
+  world_->RunFor(8 * kSecond);
+  EXPECT_THAT(east().HealthProblem(), ::testing::HasSubstr("has diverged"));
+  EXPECT_EQ(west().HealthProblem(), "");
+  Discard(west(), east());
+  world_->Join(kTable, west(), east());
+  EXPECT_TRUE(world_->WaitFor([&] { return east().HealthProblem().empty(); }));
+}
+
+TEST_F(OlderRegion, IsNoticedByAPeerThatHasJoinedSince) {
+  Begin({{}, {}});
+  west().Destroy();
+  ASSERT_TRUE(Ok(east().RemoveRegion(kTable, west(), /*force=*/true)));
+  west().Start();
+  world_->Join(kTable, east(), west());
+  WriteAfterSnapshot();
+  east().RollBack();
+  AwaitDiverged(east());
+  EXPECT_TRUE(world_->WaitFor([&] { return !east().HealthProblem().empty(); }, 10 * kSecond));
+  EXPECT_EQ(west().HealthProblem(), "");
+  RejoinEast();
+}
+
+TEST_F(OlderRegion, TakesNoTrafficFromARegionThatHasLeftSince) {
+  Begin({{}, {}});
+  ASSERT_TRUE(Ok(west().RemoveRegion(kTable, west())));
+  world_->RunFor(8 * kSecond);
+  east().RollBack();
+  EXPECT_FALSE(world_->WaitFor([&] { return !west().HealthProblem().empty(); }, 15 * kSecond));
+}
+
+TEST_F(OlderRegion, GivesItsOwnSettingsToItsNextCopyOnly) {
+  Begin({{}, {}});
+  const auto change = [](SimRegion& region, const std::string& text) {
+    api::UpdateTableRequest update;
+    ASSERT_TRUE(google::protobuf::TextFormat::ParseFromString(text, &update));
+    update.set_name(kTable);
+    ASSERT_TRUE(Ok(region.ChangeHere(update))) << text;
+  };
+  change(west(), "stream { view: KEYS_ONLY }");
+  change(west(), "tuning { max_write_units: 1 }");
+  for (const char* text : {"stream { view: OLD_IMAGE }", "tuning { max_read_units: 900 }",
+                           "enforce: true", "hot_keys { hide: true }", "read_only: true"}) {
+    change(east(), text);
+  }
+  Discard(west(), east(), /*force=*/true);
+  east().Kill();
+  east().Start();
+  world_->RunFor(10 * kSecond);
+  world_->Join(kTable, west(), east());
+  const api::Table copy = east().Table(kTable).value();
+  EXPECT_EQ(copy.stream().view(), api::Stream::OLD_IMAGE);
+  EXPECT_FALSE(copy.stream().closed());
+  EXPECT_EQ(copy.tuning().max_read_units(), 900);
+  EXPECT_EQ(copy.tuning().max_write_units(), -1);
+  EXPECT_TRUE(copy.enforce());
+  EXPECT_TRUE(copy.read_only());
+  EXPECT_EQ(copy.hidden_hot_keys_size(), 1);
+
+  world_->RunFor(10 * kSecond);
+  ASSERT_TRUE(Ok(east().DeleteTable(kTable)));
+  world_->Join(kTable, west(), east());
+  EXPECT_FALSE(east().Table(kTable)->read_only());
 }
 
 // West has read only a newer stamp, which no Merge has stored yet.

@@ -1,0 +1,45 @@
+// Carries a region's own settings of a table, such as its tags and point-in-time recovery, from a
+// diverged copy to the one that replaces it. They wait in a memo, because a peer's key may set few
+// of them, and because the operator's command may be interrupted. It runs on meta's leader.
+//
+// Threads: the shard's executor. `sites` outlives it.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "node/regions/sites.h"
+
+namespace fastpath::node {
+
+// Call it just before proposing a copy's deletion, so that the memo is committed first. It ignores
+// a copy that has not diverged.
+void KeepOwnSettings(Replica& meta, const std::string& table);
+
+// Destroy the object when the term ends. Every call requires the sites' LeadingMeta.
+class OwnSettings {
+ public:
+  explicit OwnSettings(RegionSites* sites) : sites_(sites) {}
+
+  // Gives a hidden, ACTIVE copy the next kept setting. True: none is left.
+  bool Restore(const api::Table& copy);
+  void Tick();  // Deletes the memos that no copy needs any more.
+
+ private:
+  struct Restoring {
+    std::vector<api::UpdateTableRequest> changes;
+    size_t made = 0;
+    bool busy = false;
+  };
+
+  void Changed(uint32_t space, const std::string& name, const api::Reply& reply);
+
+  RegionSites* const sites_;
+  std::map<uint32_t, Restoring> restoring_;  // By the copies' spaces.
+  Micros next_sweep_ = 0;
+  Lifetime lifetime_;
+};
+
+}  // namespace fastpath::node
