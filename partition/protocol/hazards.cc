@@ -44,9 +44,9 @@ constexpr HazardWords kHazardWords[] = {
     {"guard",
      "gets increments of $A under a condition on its value. The condition sees only one region, so "
      "it keeps no limit and no version. Move such items to a regional table, and run $R"},
-    {"default",
-     "gets increments of $A that start from a default other than 0. They can erase another "
-     "region's new item. Start from 0 or require attribute_exists, and run $R"},
+    {"upsert",
+     "gets increments of $A that also change other attributes, or start from a default other than "
+     "0. They can erase another region's new item. Require attribute_exists, and run $R"},
     {"value",
      "has items whose counter $A is no number below 10^24 with at most nine decimals. They refuse "
      "or ignore increments. Correct them, and run $R"},

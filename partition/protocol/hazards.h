@@ -32,7 +32,7 @@ enum class HazardKind {
   kNested,
   kComputed,
   kGuard,
-  kDefault,
+  kUpsert,
   kValue,
   kName,
   kIndex,

@@ -84,6 +84,18 @@ bool IsNamedLikeAVersion(const std::string& name) {
   return false;
 }
 
+// An item that gets its expiry from its increments is a tally, which nobody puts.
+bool ChangesMoreThanCounts(const api::Table& table, const api::UpdateTree& update) {
+  const auto is_more = [&](const auto& action) {
+    if (action.path().steps().empty()) return false;
+    const std::string& name = action.path().steps(0).name();
+    return name != table.ttl_attribute() && (std::ranges::count(table.counters(), name) == 0 ||
+                                             !expression::FindAddend(update, name));
+  };
+  return update.remove_size() + update.delete__size() > 0 ||
+         std::ranges::any_of(update.set(), is_more) || std::ranges::any_of(update.add(), is_more);
+}
+
 // The update computes the number at `path` from itself. `start` is its encoded default, if any.
 void JudgeArithmetic(const api::Table& table, const api::Update& update, const api::Path& path,
                      std::string_view start, HazardNames& found) {
@@ -106,8 +118,10 @@ void JudgeArithmetic(const api::Table& table, const api::Update& update, const a
   if (nested) return add(HazardKind::kNested);
   if (!expression::FindAddend(update.update(), name)) return add(HazardKind::kComputed);
   if (!declared) return add(HazardKind::kIncrement);
-  if (start.empty() || update.has_condition()) return;
-  if (start != model::EncodeValue(model::Value::Num(model::Number()))) add(HazardKind::kDefault);
+  if (update.has_condition()) return;
+  const bool from_zero =
+      start.empty() || start == model::EncodeValue(model::Value::Num(model::Number()));
+  if (!from_zero || ChangesMoreThanCounts(table, update.update())) add(HazardKind::kUpsert);
 }
 
 // Whether all attributes but the key and the expiry pass the test, and there are some.

@@ -211,7 +211,9 @@ class Replicas(GatewayTest):
         def update(expression, **more):
             self.east.update_item(TableName=name, Key=item(p="a"), UpdateExpression=expression,
                                   ExpressionAttributeValues=item({":1": more.pop("value", 1)}), **more)
-        update("ADD lockVersion :1, likes :1")
+        update("ADD lockVersion :1, likes :1", ConditionExpression="attribute_exists(p)")
+        update("ADD likes :1, quota :1")
+        update("ADD stock :1 SET changed = :1")
         update("SET turn = turn + :1", ConditionExpression="attribute_exists(p) AND turn = :1")
         update("ADD labels :1", value={"red"})
         update("SET likes = stock + :1")
@@ -222,7 +224,7 @@ class Replicas(GatewayTest):
         self.east.put_item(TableName=name, ConditionExpression="attribute_not_exists(p)",
                            Item=item(p="once", status="INPROGRESS", in_progress_expiration=1))
         self.east.delete_item(TableName=name, Key=item(p="once"))
-        others = {"idempotency", "nested:stats", "computed:likes", "guard:stock", "default:quota"}
+        others = {"idempotency", "nested:stats", "computed:likes", "guard:stock", "upsert:quota", "upsert:stock"}
         support.eventually("the writes are reported", lambda: self.hazards(name) >= others)
         self.assertEqual(self.hazards(name), others)
         self.increments(self.east, name, "a", "n{}")
