@@ -159,7 +159,8 @@ class LostDisk final : public MachineChange {
   bool Begin(size_t machine, uint32_t) override {
     cluster().Kill(machine, Death::kPower);
     cluster().SetAbsent(machine, true);
-    if (random_.OneIn(2)) Renew(machine);
+    if (random_.OneIn(2)) PauseWhileBusy(kMinute);
+    Renew(machine);
     return true;
   }
 };
