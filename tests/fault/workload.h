@@ -25,7 +25,7 @@ struct WorkloadOptions {
   int readers = 0;
   int registers = 24;  // Keys that are put, swapped, deleted and read by all.
   int counters = 8;
-  std::chrono::milliseconds pause{effort::Amount(20, 1)};  // Of a writer between two operations.
+  std::chrono::milliseconds pause{effort::Amount(20, 1)};  // Between a writer's operations.
   std::chrono::milliseconds deadline{10'000};
   uint64_t seed = 1;
 };

@@ -25,7 +25,7 @@ class Source {
   // Sent together: a commit as a transaction, or one of its changes.
   struct Unit {
     uint64_t commit = 0;
-    std::vector<std::string> keys;  // Of the rows.
+    std::vector<std::string> keys;  // One for each row.
     std::vector<api::Project> rows;
   };
 
@@ -145,7 +145,7 @@ class Projector {
     uint64_t life = 0;
     bool reads = false;             // `rows` were read again.
     size_t unit = 0;                // units().size() for a row of a backfill.
-    std::vector<std::string> keys;  // Of `rows`; empty: nothing to do.
+    std::vector<std::string> keys;  // One for each row. Empty: nothing to do.
     std::vector<api::Project> rows;
   };
 
