@@ -135,6 +135,33 @@ TEST(Needs, AWriteToAnUnknownTableIsNeverAllowed) {
             api::ACCESS_DENIED);
 }
 
+TEST(Needs, AWriteThatReturnsItsItemNeedsTheRightToRead) {
+  const Permit writer(std::make_shared<api::Rights>(FromText<api::Rights>("write: 't'")));
+  const auto code = [&writer](const char* kind, const char* fields) {
+    const std::string request = absl::StrCat("write { table: 't' ", kind, " {", fields, "} }");
+    const auto find = [](std::string_view) { return &api::Table::default_instance(); };
+    return Judge(writer, FromText<api::Request>(request), find).code;
+  };
+  for (const char* kind : {"put", "update", "delete"}) {
+    EXPECT_EQ(code(kind, ""), api::OK) << kind;
+    EXPECT_EQ(code(kind, "return_values: ALL_OLD"), api::ACCESS_DENIED) << kind;
+    EXPECT_EQ(code(kind, "return_item_on_failure: true"), api::ACCESS_DENIED) << kind;
+  }
+}
+
+TEST(Needs, AChangeThatCopiesItemsNeedsTheRightToRead) {
+  const auto code = [](const char* rights, const char* request) {
+    const Permit permit(std::make_shared<api::Rights>(FromText<api::Rights>(rights)));
+    const auto find = [](std::string_view) { return &api::Table::default_instance(); };
+    return Judge(permit, FromText<api::Request>(request), find).code;
+  };
+  for (const char* request :
+       {"region { table: 't' add: 'a' }", "update_table { name: 't' recovery_days: 1 }"}) {
+    EXPECT_EQ(code("manage: '*'", request), api::ACCESS_DENIED) << request;
+    EXPECT_EQ(code("manage: '*' read: 't'", request), api::OK) << request;
+  }
+}
+
 TEST(Needs, ServersRefuseMalformedRights) {
   const auto valid = [](const char* rest) {
     return CheckRights(FromText<api::Rights>(absl::StrCat("partitions { table: 't' ", rest, "}")))

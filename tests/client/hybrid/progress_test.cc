@@ -40,6 +40,16 @@ TEST(Progress, WaitsForTheOldestTransaction) {
   EXPECT_EQ(progress.confirmed(), 200u);
 }
 
+TEST(Progress, AMappingIsAsFarAsItsOldestUnwrittenRow) {
+  Progress progress;
+  progress.Keepalive(50);
+  for (const Lsn end : {100, 200}) {
+    progress.Sent(progress.Begin(), "late", 1);
+    progress.Commit(end);
+  }
+  EXPECT_EQ(progress.Behind("late"), 50u);
+}
+
 TEST(Progress, RowsWrittenBeforeTheCommitCameDoNotConfirmIt) {
   Progress progress;
   const auto ticket = progress.Begin();

@@ -168,9 +168,18 @@ TEST_F(WaitRoomTest, PositionsOfAnEarlierStreamDoNotCount) {
   EXPECT_TRUE(Waits(waits));
   room_->Reach(0x600);  // A late word of the old stream.
   room_->Open();
+  EXPECT_THAT(Answer(Ask("/wait?position=0/200&timeout_ms=0")), StartsWith("504 "));
   EXPECT_TRUE(Waits(waits));
   room_->Reach(0x200);
   EXPECT_THAT(Answer(waits), HasSubstr("\"served\":\"0/200\""));
+}
+
+TEST_F(WaitRoomTest, RowsThatFastpathMayHaveLostAreNotServed) {
+  room_ = std::make_unique<WaitRoom>(counters_, Names{"orders"}, [] { return false; });
+  room_->Open();
+  room_->Reach(0x300);
+  room_->Looked(WaitRoom::Clock::time_point::max());
+  EXPECT_THAT(Answer(Ask("/wait?position=0/200&timeout_ms=0")), HasSubstr("still has the rows"));
 }
 
 // A change of the catalogue makes items wrong without an event in the stream.
