@@ -5,6 +5,7 @@
 #include "partition/changes/stream_row.h"
 #include "partition/model/changes.h"
 #include "partition/regions/links_row.h"
+#include "partition/state/group_state.h"
 
 namespace fastpath::node {
 namespace {
