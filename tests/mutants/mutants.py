@@ -128,8 +128,8 @@ class Suites:
         self.logs = build / "mutants"
         self.logs.mkdir(exist_ok=True)
 
-    def run(self, suite, tests, mutant):
-        """Whether it passed, and a line that says how it ended."""
+    def run(self, suite, tests, mutant, seed=""):
+        """Whether it passed, and a line that says how it ended. `seed`: only that run of sim_random."""
         test = self.tests[suite]
         properties = {each["name"]: each["value"] for each in test["properties"]}
         environment = dict(os.environ, GTEST_FAIL_FAST="1", GTEST_FILTER=tests or "*",
@@ -139,7 +139,10 @@ class Suites:
             environment.update(GTEST_FILTER="*", FASTPATH_SEED="1")
             if tests and mutant:
                 environment.update(FASTPATH_WORKLOAD=tests, FASTPATH_SIM_SECONDS="600")
-        log = self.logs / f"{mutant or 'none'}-{suite}.log"
+        if seed:
+            environment.update(FASTPATH_SEED=seed, FASTPATH_MUTANT="")
+            del environment["FASTPATH_SIM_SECONDS"]
+        log = self.logs / f"{mutant or 'none'}-{suite}{seed and '-without'}.log"
         begin = time.monotonic()
         with open(log, "wb") as output:
             process = subprocess.Popen(test["command"], env=environment, stdout=output,
@@ -154,6 +157,9 @@ class Suites:
         text = log.read_text(encoding="utf-8", errors="replace")
         if "Running 0 tests" in text:
             return True, f"no test matches {tests}"
+        seeds = re.findall(r"^FASTPATH_SEED=(\d+) FASTPATH_PARTS", text, re.M)
+        if code != 0 and mutant and seeds and not seed and not self.run(suite, tests, mutant, seeds[-1])[0]:
+            return True, f"seed {seeds[-1]} also fails without it, {log}"
         failed = re.findall(r"^\[  FAILED  \] ([\w./]+)", text, re.M)
         how = failed[0] if failed else code
         return code == 0, f"{how}, {time.monotonic() - begin:.0f} s, {log}"
