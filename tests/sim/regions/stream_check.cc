@@ -130,7 +130,11 @@ void StreamCheck::CompleteLedger() {
         << region_ << " has " << DescribeRecord(record) << ledger_.Describe(key);
     write->state = Written::kDone;
     write->earliest = write->latest = record.stamp();
-    write->before = record.old_item();
+    // A transaction's edit builds on the item that it has locked, also if that expires meanwhile.
+    const Written* put = ledger_.Find(DecodeShown(key, record.new_item())->put);
+    const bool outlived = record.old_item().empty() && !record.transaction().empty() &&
+                          put != nullptr && put != write;
+    if (!outlived) write->before = record.old_item();
   }
 }
 
