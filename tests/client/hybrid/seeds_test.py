@@ -141,7 +141,7 @@ class Seeds(seeded.Case):
         self.assert_equal_stores()
 
     def test_rows_that_an_index_cannot_take(self):
-        self.make("unfit")
+        self.make("untaken")
         api = drafts.sdk(self.world)
         api.create_table(
             TableName=self.name, BillingMode="PAY_PER_REQUEST", KeySchema=[{"AttributeName": "id", "KeyType": "HASH"}],
@@ -162,7 +162,7 @@ class Seeds(seeded.Case):
         self.daemon.end()
         # Older nodes have left such a stale item, and this note.
         api.put_item(TableName="fastpath_pair", Item={
-            "key": {"S": "unfit/aside/unfit/id=1"}, "mapping": {"S": "unfit"}, "row": {"S": "id=1"}, "position": {"B": b"\0"},
+            "key": {"S": "untaken/aside/untaken/id=1"}, "mapping": {"S": "untaken"}, "row": {"S": "id=1"}, "position": {"B": b"\0"},
             "reason": {"S": refused.exception.response["CancellationReasons"][0]["Message"]}})
         self.start()
         pair.eventually("the note is gone", lambda: "id=1" not in self.daemon.run("set-aside").stdout)
