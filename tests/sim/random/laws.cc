@@ -122,6 +122,7 @@ std::string Laws::Warnings(bool also_passing) {
   }
   std::vector<std::string> all;
   if (also_passing || !client::HasPassingRisks(view)) all = client::RisksOf(view);
+  std::erase_if(all, IsIntendedHazard);
   for (const auto& [job, warnings] : stage_.warnings)
     all.insert(all.end(), warnings.begin(), warnings.end());
   return absl::StrJoin(all, "; ") + stage_.region().HealthProblem();

@@ -243,8 +243,7 @@ std::string Trial::FaultOfStatus(SimRegion& region) {
   api::Request describe;
   describe.mutable_region()->set_table(kShared);
   auto hazards = partition::HazardWarnings(region.AskMeta(describe).reply.region());
-  // The edits that also count have that form on purpose.
-  std::erase_if(hazards, [](const auto& one) { return one.find("--accept upsert") != one.npos; });
+  std::erase_if(hazards, IsIntendedHazard);
   if (!hazards.empty()) return "a sound table has a warning: " + hazards.front();
   uint64_t counted = 0;
   for (const SimRegion* peer : members_) counted += region.LinkFrom(kShared, *peer).conflicts();

@@ -27,6 +27,11 @@ namespace fastpath::sim {
 // Settle expects all clocks to be at most so far off.
 inline constexpr Micros kSkewLimit = 2 * kSecond;
 
+// The edits that also count are upserts on purpose, so the status rightly warns of them.
+inline bool IsIntendedHazard(const std::string& warning) {
+  return warning.find("--accept upsert") != std::string::npos;
+}
+
 class Trial : public World {
  public:
   // So many regions get the table.
