@@ -41,6 +41,12 @@ void ApplyBatch(Rows& rows, const WriteBatch& batch) {
   }
 }
 
+uint64_t BytesOf(Rows::const_iterator at, Rows::const_iterator end) {
+  uint64_t bytes = 0;
+  for (; at != end; ++at) bytes += at->first.size() + at->second.size();
+  return bytes;
+}
+
 std::optional<std::string> Find(const Rows& rows, const std::string& key) {
   auto found = rows.find(key);
   if (found == rows.end()) return std::nullopt;
@@ -202,13 +208,8 @@ class SimEngine : public Engine {
   }
 
   uint64_t approximate_bytes(const KeyRange& range) override {
-    uint64_t bytes = 0;
     if (range.begin >= range.end) return 0;
-    const auto end = rows_->lower_bound(range.end);
-    for (auto at = rows_->lower_bound(range.begin); at != end; ++at) {
-      bytes += at->first.size() + at->second.size();
-    }
-    return bytes;
+    return BytesOf(rows_->lower_bound(range.begin), rows_->lower_bound(range.end));
   }
 
   // The store has space again.
@@ -276,7 +277,7 @@ class SimEngine : public Engine {
       for (const WriteBatch::Item& item : pending_.front().items()) {
         if (auto group = ParseAppliedKey(item.key)) groups.insert(*group);
       }
-      ApplyBatch(store_->image_, pending_.front());
+      ApplyBatch(store_->ChangeImage(), pending_.front());
       pending_.pop_front();
     }
     flushed_ += batches;
@@ -325,7 +326,7 @@ class SimEngine::SimInstaller : public Installer {
       if (status.ok() && engine->store_->no_space_) status = NoSpace();
       if (!status.ok()) return done(status);
       engine->Persist(engine->pending_.size());
-      for (Rows* target : {&engine->Writable(), &engine->store_->image_}) {
+      for (Rows* target : {&engine->Writable(), &engine->store_->ChangeImage()}) {
         for (const KeyRange& range : check.ranges()) EraseRange(*target, range.begin, range.end);
         target->insert(rows.begin(), rows.end());
       }
@@ -349,9 +350,8 @@ std::unique_ptr<Installer> SimEngine::NewInstall(std::vector<KeyRange> ranges) {
 }
 
 uint64_t SimStore::image_bytes() const {
-  uint64_t bytes = 0;
-  for (const auto& [key, value] : image_) bytes += key.size() + value.size();
-  return bytes;
+  if (!image_bytes_) image_bytes_ = BytesOf(image_.begin(), image_.end());
+  return *image_bytes_;
 }
 
 void SimStore::set_no_space(bool none) {

@@ -11,6 +11,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -41,7 +42,13 @@ class SimStore {
 
  private:
   friend class SimEngine;
+  Rows& ChangeImage() {
+    image_bytes_.reset();
+    return image_;
+  }
+
   Rows image_;
+  mutable std::optional<uint64_t> image_bytes_;  // Nodes ask far more often than it changes.
   bool no_space_ = false;
   std::function<bool(const std::string&)> damaged_;
   SimEngine* engine_ = nullptr;  // The one that is open.
