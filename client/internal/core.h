@@ -189,6 +189,7 @@ class Core {
   void WaitForMap(Op& op, bool of_leader = false);
   void RefreshMap();
   void AskLeadersMap();
+  void DoubtOurMap(const api::Map& other);
   void AskForMap(OpId id, api::Request request, Target target, Done done);
   void GoOnWithMap(const std::set<OpId>& waiting, const Answer& answer);
 
@@ -233,6 +234,8 @@ class Core {
   std::set<OpId> want_map_;
   OpId leaders_refresh_ = 0;             // The same for the map of meta's leader.
   std::set<OpId> want_leaders_map_;      // Wait for the next request.
+  Micros ahead_since_ = 0;               // Since then all maps were older than ours; 0: not so.
+  std::string named_leader_;             // The address of meta's leader in such a map.
   uint64_t any_cursor_;                  // Spreads requests that any node can answer.
   std::string_view trace_;               // See Tracing.
   const api::Caller* caller_ = nullptr;  // See Acting.

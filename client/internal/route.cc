@@ -11,7 +11,8 @@ namespace {
 
 constexpr Micros kRefreshTimeout = 5'000'000;
 constexpr Micros kRefreshTryTimeout = 1'000'000;
-constexpr Micros kRefreshPause = 30'000;  // Between maps that no operation waits for.
+constexpr Micros kRefreshPause = 30'000;   // Between maps that no operation waits for.
+constexpr Micros kDoubtAfter = 1'000'000;  // A node's map seldom lags for longer.
 // How many maps are requested before a table is reported missing, and before a put is reported to
 // lack its key. The last one comes from meta's leader: any other may be older than the operation.
 constexpr int kMapsForATable = 2;
@@ -28,6 +29,14 @@ constexpr size_t kKeptFrameBytes = 64u << 10;
 int MapsFor(const absl::Status& no_hash, const requests::Route& route) {
   if (absl::IsFailedPrecondition(no_hash)) return kMapsForATable;
   return route.by == requests::Route::By::kItem ? kMapsForAKey : 0;
+}
+
+// Empty if the map names none.
+std::string AddressOfMetaLeader(const api::Map& map) {
+  const auto meta = std::ranges::find(map.groups(), 0u, &api::GroupDescriptor::group);
+  if (meta == map.groups().end()) return "";
+  const auto node = std::ranges::find(map.nodes(), meta->leader_node(), &api::Node::id);
+  return node != map.nodes().end() ? node->client_address() : "";
 }
 
 }  // namespace
@@ -194,6 +203,10 @@ Link* Core::PickByZone(const api::GroupDescriptor& group, uint64_t first, Op& op
 }
 
 Link* Core::PickAny(Op& op, Micros now) {
+  op.node = 0;
+  if (op.request.map().of_leader() && !named_leader_.empty()) {
+    if (Link& link = links_.At(named_leader_); !link.Down(now)) return &link;
+  }
   std::vector<std::string> candidates;
   for (const auto& [node, address] : routing_.addresses()) candidates.push_back(address);
   for (const std::string& endpoint : options_.endpoints) {
@@ -201,7 +214,6 @@ Link* Core::PickAny(Op& op, Micros now) {
       candidates.push_back(endpoint);
     }
   }
-  op.node = 0;
   for (size_t i = 0; i < 2 * candidates.size(); ++i) {  // Silent nodes only in the second round.
     const std::string& address = candidates[any_cursor_++ % candidates.size()];
     const bool avoided = i < candidates.size() && links_.Avoid(address, now);
@@ -298,7 +310,27 @@ void Core::RefreshMap() {
   AskForMap(refresh_, std::move(request), Target::Any(), [this](const Answer& answer) {
     refresh_ = 0;
     refreshed_at_ = ports_.clock->Monotonic();
+    if (answer.outcome == Outcome::kOk) DoubtOurMap(answer.reply.map());
     GoOnWithMap(std::exchange(want_map_, {}), answer);
+  });
+}
+
+// An older map comes from a node that lags, or from a cluster on older disks. Only meta's leader
+// can tell which. Our own map may not lead to it, so we ask at the address that the older one
+// gives.
+void Core::DoubtOurMap(const api::Map& other) {
+  if (!routing_.IsAheadOf(other)) {
+    ahead_since_ = 0;
+    return;
+  }
+  if (ahead_since_ == 0) ahead_since_ = refreshed_at_;
+  if (refreshed_at_ - ahead_since_ < kDoubtAfter || stopped_) return;
+  ahead_since_ = 0;
+  named_leader_ = AddressOfMetaLeader(other);
+  api::Request request;
+  request.mutable_map()->set_of_leader(true);
+  AskForMap(next_id_++, std::move(request), Target::Any(), [this](const Answer& answer) {
+    if (answer.outcome == Outcome::kOk) routing_.Revert(answer.reply.map());
   });
 }
 

@@ -80,6 +80,20 @@ void Routing::ForgetIfUndone(const api::Map& of_leader, uint64_t known) {
   any_cluster_ = std::exchange(*this, Routing()).any_cluster_;
 }
 
+bool Routing::IsAheadOf(const api::Map& map) const {
+  return map.version() < version_ || std::ranges::any_of(map.groups(), [this](const auto& group) {
+           const api::GroupDescriptor* known = Group(group.group());
+           return known != nullptr && known->epoch() > group.epoch();
+         });
+}
+
+void Routing::Revert(const api::Map& of_leader) {
+  for (const api::GroupDescriptor& group : of_leader.groups()) {
+    const auto known = groups_.find(group.group());
+    if (known != groups_.end() && SameRange(known->second, group)) known->second = group;
+  }
+}
+
 void Routing::IndexRanges() {
   by_bucket_.clear();
   for (const auto& [id, group] : groups_) {

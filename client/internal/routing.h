@@ -25,6 +25,10 @@ class Routing {
   // Meta's leader gave this map after we had version `known`. If it is older, the cluster runs on
   // older disks, and the next Install replaces all that we know.
   void ForgetIfUndone(const api::Map& of_leader, uint64_t known);
+  // Whether Install has kept our version or one of our descriptors, because they are newer.
+  bool IsAheadOf(const api::Map& map) const;
+  // Takes the map's descriptors in place of newer ones, which older disks may have undone.
+  void Revert(const api::Map& of_leader);
   uint64_t installed_version() const { return version_; }
   bool known() const { return known_; }
   // From now on, a map of another cluster replaces all that is known.

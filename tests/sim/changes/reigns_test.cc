@@ -193,5 +193,44 @@ TEST_F(Witnesses, ANewLeaderGivesThemOnFullDisks) {
   EXPECT_EQ(Judge(1, {before, Take(1)}).code(), api::OK);
 }
 
+// All replicas move to three other machines, and then the first three get their old disks back.
+// With `new_tables`, the cluster's map overtakes the client's before the client calls again.
+void ExpectAClientToFollowOlderDisks(int new_tables) {
+  Scenario scenario = Roomy(1);
+  scenario.nodes = 6;
+  Simulation simulation(scenario);
+  SimCluster& cluster = simulation.cluster();
+  simulation.StartFirst();
+  for (size_t node = 1; node < 3; ++node) cluster.Start(node);
+  simulation.AwaitReplication();
+  for (size_t node = 0; node < 3; ++node) cluster.SaveDisk(node);
+  simulation.StartOthers();
+  api::Request drain;
+  drain.mutable_cluster()->mutable_set_state()->set_state(api::NodeSettings::DRAINING);
+  for (uint32_t id = 1; id <= 3; ++id) drain.mutable_cluster()->mutable_set_state()->add_nodes(id);
+  const auto meta = client::internal::Target::Group(kMetaGroup);
+  ASSERT_TRUE(
+      simulation.WaitFor([&] { return Ok(simulation.Ask(drain, meta, kSecond)); }, kMinute));
+  simulation.RunFor(kMinute);
+  simulation.DataGroups();
+  const uint64_t known = simulation.admin().core().routing().installed_version();
+
+  for (size_t node = 0; node < 6; ++node) cluster.Kill(node, Death::kPower);
+  for (size_t node = 0; node < 3; ++node) {
+    cluster.RestoreDisk(node, DiskPart::kAll);
+    cluster.Start(node);
+  }
+  ClientHost other(&simulation.loop(), &simulation.fabric(), "other", 1, cluster.client_endpoints(),
+                   kPatience);
+  for (int i = 0; i < new_tables; ++i)
+    other.core().Call(CreateTable("new" + std::to_string(i), false), meta, 0, [](const auto&) {});
+  simulation.RunFor(kPatience);
+  ASSERT_EQ(cluster.process(0)->directory().Base().version() > known, new_tables > 0);
+  EXPECT_TRUE(Ok(PutOnce(simulation, "after", kPatience)));
+}
+
+TEST(OlderCluster, IsFollowedByAClientWithANewerMap) { ExpectAClientToFollowOlderDisks(0); }
+TEST(OlderCluster, IsFollowedByAClientWithNewerMembers) { ExpectAClientToFollowOlderDisks(60); }
+
 }  // namespace
 }  // namespace fastpath::sim
