@@ -18,6 +18,7 @@
 #include "client/hybrid/postgres/silence.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/times.h"
+#include "client/hybrid/workers/long_wait.h"
 #include "client/hybrid/workers/stop.h"
 #include "client/hybrid/workers/worker.h"
 
@@ -30,6 +31,7 @@ constexpr char kTargetKeyword[] = "target_session_attrs";
 constexpr std::chrono::seconds kGreetingLimit{5};  // For the statements that follow a connect.
 constexpr std::chrono::seconds kLastWordLimit{1};  // For the error after a stream's end.
 constexpr std::chrono::milliseconds kCancelLimit{500};
+constexpr std::chrono::milliseconds kLongWait{500};
 constexpr int kCancelThreadsLimit = 64;
 
 std::string Where(const pg_conn* connection) {
@@ -245,6 +247,7 @@ absl::Status Postgres::Listen(const std::string& trying, std::chrono::millisecon
 absl::StatusOr<pg_result*> Postgres::NextResult(const std::string& trying,
                                                 Clock::time_point until) {
   if (inherited()) return Broken(trying);
+  const auto long_from = Clock::now() + kLongWait;
   while (PQisBusy(raw()) != 0) {
     const bool stop = stop_token_.stop_requested() || (stop_ != nullptr && *stop_);
     if (stop || Clock::now() >= until) {
@@ -252,6 +255,11 @@ absl::StatusOr<pg_result*> Postgres::NextResult(const std::string& trying,
       if (stop) return StoppedError();
       return absl::DeadlineExceededError(
           ErrorText(trying, where_, "", "it took longer than its time limit"));
+    }
+    if (Clock::now() >= long_from && !LongWaitRule::Allows()) {
+      Cancel();
+      return absl::DeadlineExceededError(
+          ErrorText(trying, where_, "", "it is slow, and waits for its turn among slow mappings"));
     }
     if (absl::Status status = Listen(trying, kSlice); !status.ok()) return status;
   }

@@ -1,6 +1,7 @@
 // A queue of jobs for each mapping, and a few threads that serve the queues in turns. One thread at
 // a time serves a mapping, so its trouble or load occupies no other thread. A mapping whose last
 // turn failed or took long is *slow*, and slow mappings leave two threads to the others.
+// Many mappings can become slow at once. Then their long waits end while no thread is idle.
 //
 // Each thread has a `State`, such as a connection. The first idle thread takes a turn, and the
 // others drop their states when they are not needed.
@@ -23,6 +24,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/hybrid/workers/long_wait.h"
 #include "client/hybrid/workers/worker.h"
 
 namespace fastpath::hybrid {
@@ -118,6 +120,17 @@ class Turns {
     return seat == seats_.end() ? nullptr : &*seat;
   }
 
+  bool MayGoOnWaiting(Turn& turn) {
+    if (MayTakeLong(turn)) return true;
+    std::lock_guard lock(mutex_);
+    return FirstIdleLocked() != nullptr;
+  }
+
+  void ServeTurn(State& state, Turn& turn) {
+    const LongWaitRule rule([&] { return MayGoOnWaiting(turn); });
+    serve_(state, turn);
+  }
+
   void WakeLocked() {
     Seat* const seat = waiting_.empty() ? nullptr : FirstIdleLocked();
     if (seat == nullptr) return;
@@ -173,7 +186,7 @@ class Turns {
         WakeLocked();
         lock.unlock();
         if (state == nullptr) state = std::make_unique<State>();
-        if (!turn.jobs.empty()) serve_(*state, turn);
+        if (!turn.jobs.empty()) ServeTurn(*state, turn);
         lock.lock();
         seat.busy = false;
         used = Clock::now();

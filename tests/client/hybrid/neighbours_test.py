@@ -62,6 +62,29 @@ class Neighbours(served.Case):
         gate.communicate()
         self.await_sql("SELECT name FROM $t WHERE id = 1", "late")
 
+    def test_many_slow_mappings_leave_a_connection(self):
+        self.sql(GATE)
+        for i in range(6):
+            self.goods(table=f"$t_{i}", rows=1)
+            self.sql(f"CREATE TRIGGER gate BEFORE UPDATE ON $t_{i} FOR EACH ROW EXECUTE FUNCTION gate()")
+        self.goods()
+        stuck = "SELECT g.id, g.name, public.gated(g.price) AS price FROM public.$t g"
+        self.beside("".join(query(f"$t_q{i}", stuck) + served.mapping(f"$t_{i}", more=SEEDS) for i in range(6))
+                    + served.mapping("$t", more=SEEDS))
+        self.await_all()
+        gate, sdk = self.session(HOLD_GATE), drafts.sdk(self.world)
+        self.sql("UPDATE $t SET price = 77")
+        for i in range(6):
+            drafts.autosave(sdk, f"{self.name}_{i}", 1, name="late")
+        self.await_sql("SELECT count(*) >= 9 FROM pg_stat_activity WHERE wait_event = 'PgSleep'", "t")
+        self.assert_neighbour_goes_on()
+        drafts.autosave(sdk, self.name, 1, name="saved")
+        self.await_sql("SELECT name FROM $t WHERE id = 1", "saved")
+        gate.communicate()
+        for i in range(6):
+            self.await_sql(f"SELECT name FROM $t_{i}", "late")
+            self.assert_equal(f"$t_q{i}", "$t")
+
     def test_a_tenants_drafts_wait_alone(self):
         names = ("slow", "locked", "well", "gone")
         for name in names:
