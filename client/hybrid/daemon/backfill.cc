@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/daemon/seeded_drafts.h"
 #include "client/hybrid/join/source.h"
 #include "client/hybrid/postgres/give_way.h"
 #include "client/hybrid/postgres/texts.h"
@@ -235,8 +236,7 @@ absl::Status Backfill::AwaitStream(const std::string& mapping, const Session& se
 absl::Status Backfill::Copy(Mappings::Job& job, bool& finished) {
   Session session;
   session.stop = job.stop;
-  session.cause.inserted = session.cause.doubted =
-      job.record.doubts_drafts && !job.record.repair.empty();
+  session.cause.doubted = DoubtedDrafts(job.binding->mapping.mapping(), job.record);
   absl::Status status = Open(job, session);
   if (status.ok() && job.binding->mapping.mapping().atomic)
     status = AwaitStream(job.name(), session);

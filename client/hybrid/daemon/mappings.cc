@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/daemon/seeded_drafts.h"
 #include "client/hybrid/mapping/limits.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/fingerprint.h"
@@ -41,20 +42,13 @@ MappingRecord Proved(MappingRecord record, const Proof& proof, Fingerprint finge
   std::set<std::string> led(proof.rules->owned().begin(), proof.rules->owned().end());
   led.insert(record.led.begin(), record.led.end());
   record.led.assign(led.begin(), led.end());
-  record.seeded.clear();
-  if (const Mapping& mapping = proof.rules->mapping(); mapping.Seeds()) {
-    for (const AttributeRule& rule : mapping.write_behind) {
-      record.seeded.push_back(
-          absl::StrCat(rule.attribute, "=", mapping.schema, ".", mapping.table, ".", rule.column));
-    }
-  }
   return record;
 }
 
-// The same drafts were seeded and written behind until now.
-bool KeepsItsDrafts(const MappingRecord& before, const MappingRecord& now) {
-  return before.cause != cause::kLeft && (before.repair.empty() || before.doubts_drafts) &&
-         (before.seeded == now.seeded || before.fingerprint.shape == now.fingerprint.shape);
+// Other drafts may be the only copy: they were not written behind, or PostgreSQL has lost commits.
+Names StillSeeded(const MappingRecord& record, uint32_t unbroken_since) {
+  const bool broken = record.cause == cause::kLeft || record.generation < unbroken_since;
+  return broken ? Names() : record.seeded;
 }
 
 }  // namespace
@@ -180,7 +174,10 @@ absl::Status Mappings::StopForgotten() {
                                    [&](const Entry& entry) { return entry.mapping.name == name; });
     if (known) continue;
     if (absl::Status status = CheckModes(); !status.ok()) return status;
+    const absl::StatusOr<std::optional<MappingRecord>> saved = records_.ReadMapping(name);
+    if (!saved.ok()) return saved.status();
     MappingRecord record;
+    if (*saved) record.seeded = StillSeeded(**saved, unbroken_since_);  // For its next name.
     record.generation = generation_;
     record.cause = cause::kLeft;
     record.reason = FastpathLeads(modes_.Of(name).mode) ? "Fastpath leads it"
@@ -293,8 +290,10 @@ absl::Status Mappings::Judge(Entry& entry) {
     return entry.unready.empty() ? Copy(entry, std::move(record), why) : Suspend(entry, why);
   }
   if (record.state == State::kLive && !record.sweep) record.prefixes = prefixes;
-  if (record.prefixes == before.prefixes && record.fingerprint == before.fingerprint &&
-      record.tolerated == before.tolerated && record.space == before.space) {
+  if (record.state == State::kLive) record.seeded = SeededNames(entry.mapping);
+  if (record.seeded == before.seeded && record.prefixes == before.prefixes &&
+      record.fingerprint == before.fingerprint && record.tolerated == before.tolerated &&
+      record.space == before.space) {
     return absl::OkStatus();
   }
   absl::Status status = records_.SaveFingerprint(entry.mapping.name, record);
@@ -326,6 +325,7 @@ absl::Status Mappings::Stop(Entry& entry, const Hazard& problem) {
   MappingRecord record = entry.record;
   const bool known = record.state == State::kStopped && record.reason == problem.Text();
   if (known && entry.skipped) return absl::OkStatus();
+  record.seeded = StillSeeded(record, unbroken_since_);
   record.generation = generation_;
   record.cause = problem.cause;
   record.reason = problem.Text();
@@ -343,9 +343,12 @@ absl::Status Mappings::Copy(Entry& entry, MappingRecord record, const std::strin
   const bool old = !why.empty() || HasItems(client_, entry.mapping.into).value_or(true);
   // The first snapshot's position replaces it.
   if (old) record.sweep = std::max(record.sweep, {Position{generation_}});
+  const Names seeded = StillSeeded(record, unbroken_since_);
+  record.seeded = SeededNames(entry.mapping);
+  if (old)
+    std::erase_if(record.seeded, [&](const std::string& name) { return !Has(seeded, name); });
+  record.doubts_drafts = old && entry.mapping.EndsDrafts() && !record.seeded.empty();
   record.generation = generation_;
-  record.doubts_drafts = entry.mapping.EndsDrafts() && entry.record.generation >= unbroken_since_ &&
-                         KeepsItsDrafts(entry.record, record);
   record.shape_at = std::max(looked_at_, at + 1);
   record.expected = entry.proof().source.rows.rows;
   record.whole = false;

@@ -179,7 +179,7 @@ class Mappings {
   absl::Status Suspend(Entry& entry, const std::string& why);
   absl::Status NoteRestored(const std::string& table, const std::vector<api::Table>& known);
   absl::Status NoteRetired(Entry& entry, const api::Table& restored);
-  absl::Status NoteRenamed(const std::string& name, const MappingRecord& record);
+  absl::Status NoteRenamed(const std::string& name, MappingRecord& record);
   static void RefuseTarget(Entry& entry, const absl::Status& why);
   absl::Status Judge(Entry& entry);
   std::string WhyCopy(const Entry& entry, const Fingerprint& now);

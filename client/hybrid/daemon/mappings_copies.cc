@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/hybrid/daemon/mappings.h"
+#include "client/hybrid/daemon/seeded_drafts.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/projector/prefixes.h"
 
@@ -189,6 +190,8 @@ absl::Status Mappings::Finish(const Job& job) {
   MappingRecord done = entry.record;
   done.sweep = job.record.sweep;
   done.prefixes = PrefixesOf(entry.mapping);
+  done.seeded = SeededNames(entry.mapping);
+  done.doubts_drafts = false;
   done.led = entry.proof().rules->owned();  // All rows were written by today's rules.
   done.retired = RetiredAfter(entry.record, done.led);
   if (absl::Status status = records_.Finish(job.name(), done); !status.ok()) return status;

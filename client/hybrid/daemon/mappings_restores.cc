@@ -89,12 +89,16 @@ absl::Status Mappings::NoteRestored(const std::string& table,
   return absl::OkStatus();
 }
 
-// A mapping that comes while one of its shape leaves is the same under another name.
-absl::Status Mappings::NoteRenamed(const std::string& name, const MappingRecord& record) {
+// A mapping that comes while one of its shape leaves is the same under another name. Its
+// drafts were written behind until now.
+absl::Status Mappings::NoteRenamed(const std::string& name, MappingRecord& record) {
   const auto left = records_.ReadMappings(left_);
   if (!left.ok()) return left.status();
   for (size_t i = 0; i < left_.size(); ++i) {
     if ((*left)[i] && (*left)[i]->fingerprint.shape == record.fingerprint.shape) {
+      record.seeded = (*left)[i]->seeded;
+      record.generation = (*left)[i]->generation;
+      record.cause.clear();
       return NoteAdoption(records_, name, {.former = left_[i]});
     }
   }

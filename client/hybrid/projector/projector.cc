@@ -50,6 +50,7 @@ void FillIn(Change& change, const client::Projection& read) {
 bool Join(const Change& older, Change& newer) {
   if (!Fold(older.row, newer.row)) return false;
   newer.cause.inserted |= older.cause.inserted;
+  if (newer.cause.doubted == nullptr) newer.cause.doubted = older.cause.doubted;
   newer.former.insert(newer.former.end(), older.former.begin(), older.former.end());
   for (size_t i = 0; i < older.names.size(); ++i) {
     if (i == 0 && !newer.names.empty() && newer.names[0] == older.names[0]) continue;

@@ -5,8 +5,10 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <stop_token>
 #include <string>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
@@ -18,7 +20,8 @@ namespace fastpath::hybrid {
 struct SeedCause {
   uint32_t transaction = 0;  // Queries must see it first. 0: they do.
   bool inserted = false;     // The row is new, so its item may have the drafts of an earlier one.
-  bool doubted = false;      // A repair only assumes that. Replaced drafts are kept as ended ones.
+  // A repair only assumes that, for these attributes. Replaced drafts are kept as ended ones.
+  std::shared_ptr<const std::vector<std::string>> doubted = nullptr;
 };
 
 class Seeds {

@@ -313,6 +313,7 @@ absl::Status Records::SaveFingerprint(const std::string& name, const MappingReco
       .Set("tolerated", TextList(record.tolerated))
       .Set("led", TextList(record.led))
       .Set("prefixes", TextList(record.prefixes))
+      .Set("seeded", TextList(record.seeded))
       .Set("space", record.space);
   return Outcome(
       client_->Update(KeyOf(MappingName(name)), update, Attr("run") == record.run).Wait(),
@@ -342,6 +343,8 @@ absl::Status Records::Finish(const std::string& name, const MappingRecord& recor
                                   .Set("prefixes", TextList(record.prefixes))
                                   .Set("retired", TextList(record.retired))
                                   .Set("whole", true)
+                                  .Set("seeded", TextList(record.seeded))
+                                  .Remove("doubts_drafts")
                                   .Remove("repair")
                                   .Remove("sweep")
                                   .Remove("last"),
@@ -359,6 +362,7 @@ absl::Status Records::Stop(const std::string& name, MappingRecord& record) {
       .Set("run", record.run)
       .Set("whole", false)
       .Set("generation", record.generation)
+      .Set("seeded", TextList(record.seeded))
       .Set("cause", record.cause)
       .Set("reason", record.reason);
   return Outcome(client_->Update(KeyOf(MappingName(name)), update).Wait(),

@@ -112,8 +112,10 @@ struct MappingRecord {
   std::string cause;                   // Why it is stopped: a name of postgres/hazards.h,
   std::string reason;                  // and in words.
   std::string repair;  // Why its items may be wrong until the copy has ended. Empty: they are not.
-  std::vector<std::string> seeded;  // Its seeded drafts and their columns, as of the latest copy.
-  bool doubts_drafts = false;       // The repair takes each row for a new one under an old key.
+  // Drafts and their columns. Unless it is owed, such a draft came from PostgreSQL or arrived
+  // there.
+  std::vector<std::string> seeded;
+  bool doubts_drafts = false;  // The copy seeds those anew, since a key may have another row now.
   // Fastpath has every row up to the stream's position.
   bool whole = false;
   // The latest verification since the copy: its Unix time, and the differences that remained.

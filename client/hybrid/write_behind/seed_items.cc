@@ -92,9 +92,11 @@ class Seeding {
       item.key[table_.key_columns()[i]] = Datum::Of((*texts)[i]);
     const bool gone = item.request->gone;
     item.may_end = gone && table_.mapping().EndsDrafts();
-    const bool replaces =
-        guard_ == SeedGuard::kItemVersion && (gone || item.request->cause.inserted);
+    const SeedCause& cause = item.request->cause;
     for (const EntityTable::Field& field : table_.fields()) {
+      const bool doubted = cause.doubted && absl::c_linear_search(*cause.doubted, field.attribute);
+      const bool replaces =
+          guard_ == SeedGuard::kItemVersion && (gone || cause.inserted || doubted);
       const bool present = item.drafts.Find(field.attribute) != nullptr;
       if (field.draft && (present ? replaces : !gone)) item.fields.push_back(&field);
     }
@@ -130,7 +132,8 @@ class Seeding {
       Open& item = open_[i];
       if (!*owed) {
         item.may_end = false;
-      } else if (item.request->gone || item.request->cause.inserted) {
+      } else if (item.request->gone || item.request->cause.inserted ||
+                 item.request->cause.doubted) {
         item.left = {**owed, item.key, item.version, item.may_end};
       } else {
         item.Skip(**owed);
@@ -222,7 +225,7 @@ class Seeding {
   absl::Status KeepDoubted() {
     std::vector<client::OwedRow> replaced;
     for (const Open& item : open_) {
-      if (!item.request->cause.doubted) continue;
+      if (!item.request->cause.doubted || item.request->gone) continue;
       client::OwedRow row{.key = item.request->key, .version = item.version};
       for (const std::string& name : SeedOf(item).owned) {
         if (const client::Value* const draft = item.drafts.Find(name)) row.values.Set(name, *draft);

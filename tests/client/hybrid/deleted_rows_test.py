@@ -145,6 +145,37 @@ class DeletedRows(seeded.Case):
         self.assertEqual(self.listed("--ended"), [(1, "secret")])
         self.assertEqual(self.notes_after_inserting(1), ["new", "secret", "-"])
 
+    def test_a_changed_file_hides_no_reuse_of_a_key(self):
+        self.begin_late("edited")
+        for key, old, new in ((1, 'name = "edited"', 'name = "anew"\ninto = "edited"'), (2, '"note" }', '"note", more = "more" }')):
+            self.save(key)
+            self.daemon.do("owed", "--write")
+            self.daemon.end()
+            self.sql(f"DELETE FROM @ WHERE id = {key}; INSERT INTO @ VALUES ({key}, 'second', 0, 'new')")
+            if "more" in new:
+                self.sql("ALTER TABLE @ ADD more text")
+                self.table.update_item(Key={"id": 3}, AttributeUpdates={"more": {"Value": "the only copy"}})
+            self.edit_config(old, new)
+            self.start()
+            self.assertEqual(self.item(key)["note"], "new")
+        self.assertEqual(self.item(3)["more"], "the only copy")
+
+    def test_a_mapping_that_is_stopped_at_a_failover_keeps_the_lost_drafts(self):
+        self.begin_late("lost", ENDS + '[[mapping]]\nname = "lost_near"\nfrom = "lost"\nkey = { id = "{id}" }\n')
+        standby = pair.Postgres(self.world.folder / "standby", next(self.world.ports), self.world.postgres)
+        self.addCleanup(standby.stop)
+        self.addCleanup(self.daemon.kill)
+        standby.run("SELECT pg_promote(); ALTER TABLE lost RENAME note TO away")
+        self.save(1)
+        self.daemon.do("owed", "--write")
+        self.daemon.end()
+        self.edit_config(f"port={self.world.postgres.port}", f"port={standby.port}")
+        self.daemon.start()
+        pair.eventually("the mapping stops", lambda: self.daemon.said("mapping_stopped"))
+        standby.run("ALTER TABLE lost RENAME away TO note")
+        self.wait()
+        self.assertEqual(self.item(1).get("note"), "secret")
+
     def test_a_restored_backup_ends_only_the_drafts_of_rows_that_it_had(self):
         self.begin_late("restored")
         self.sql("DELETE FROM @ WHERE id = 1")

@@ -1,0 +1,40 @@
+// Names a mapping's seeded drafts for MappingRecord::seeded.
+#pragma once
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "client/hybrid/mapping/pair_config.h"
+#include "client/hybrid/state/records.h"
+
+namespace fastpath::hybrid {
+
+// Never-change: records have these names.
+inline std::string SeededName(const Mapping& mapping, const AttributeRule& draft) {
+  return absl::StrCat(draft.attribute, "=", mapping.schema, ".", mapping.table, ".", draft.column);
+}
+
+inline std::vector<std::string> SeededNames(const Mapping& mapping) {
+  std::vector<std::string> names;
+  if (!mapping.Seeds()) return names;
+  for (const AttributeRule& draft : mapping.write_behind)
+    names.push_back(SeededName(mapping, draft));
+  return names;
+}
+
+// The attributes that the record's copy seeds anew. Null: none.
+inline std::shared_ptr<const std::vector<std::string>> DoubtedDrafts(const Mapping& mapping,
+                                                                     const MappingRecord& record) {
+  if (!record.doubts_drafts || !mapping.EndsDrafts()) return nullptr;
+  const auto doubted = std::make_shared<std::vector<std::string>>();
+  for (const AttributeRule& draft : mapping.write_behind) {
+    if (std::ranges::count(record.seeded, SeededName(mapping, draft)) > 0)
+      doubted->push_back(draft.attribute);
+  }
+  return doubted;
+}
+
+}  // namespace fastpath::hybrid
