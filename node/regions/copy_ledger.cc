@@ -141,12 +141,13 @@ CopyLedger UnknownCopies(const std::string& own, const PeerLedgers& peers,
   for (const auto& [region, peer] : peers) {
     for (const auto& [name, theirs] : peer.entries) {
       if (ledger.size() + unknown.size() >= kLedgerLimit) return unknown;
-      const bool listed = model::FindRegion(theirs.regions(), own) != nullptr;
-      if (!listed || !IsSoundCopy(theirs)) continue;
-      const auto known = ledger.find(name);
-      if (known != ledger.end() && (known->second.lost() || known->second.dismissed() ||
-                                    SoundCopyIn(region, peer, known->second) != nullptr)) {
-        continue;
+      const api::Region* listed = model::FindRegion(theirs.regions(), own);
+      if (listed == nullptr || !IsSoundCopy(theirs)) continue;
+      if (const auto known = ledger.find(name); known != ledger.end()) {
+        const LedgerEntry& entry = known->second;
+        const bool paired =
+            listed->space() == entry.space() && SoundCopyIn(region, peer, entry) != nullptr;
+        if (paired || entry.lost() || entry.dismissed()) continue;
       }
       unknown.try_emplace(name, LostEntryFor(region, peer, theirs));
     }

@@ -2,6 +2,7 @@
 
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "node/regions/ledger_keeper.h"
@@ -10,6 +11,32 @@
 #include "partition/model/global_table.h"
 
 namespace fastpath::node {
+namespace {
+
+// Whether no member takes the own copy's reads, and `peer` has passed their witnesses. A peer on
+// older disks also lists another copy here, and may hold witnesses of an earlier rollback.
+bool IsDisowned(const RegionSurvey& survey, const std::string& peer) {
+  const api::Membership& own = survey.own_table().regions();
+  return std::ranges::all_of(own.members(), [&](const api::Region& member) {
+    if (member.id() == own.own()) return true;
+    const api::LinkStatus* link = survey.LinkOf(survey.own, member.id());
+    if (link == nullptr || link->buckets() <= UINT16_MAX || link->peer_diverged()) return false;
+    return link->state() == api::LinkStatus::REFUSED ||
+           (link->state() == api::LinkStatus::UNREACHABLE && member.name() != peer);
+  });
+}
+
+// Whether the failed witnesses of `peer` condemn the own copy, and no link here will say so.
+bool IsOutdated(const RegionSurvey& survey, const std::string& peer) {
+  const api::Table& own = survey.own_table();
+  if (!survey.ListsOwnTable(survey.site(peer).table())) {
+    return own.restoring().empty() && IsDisowned(survey, peer);
+  }
+  const api::Region* listed = model::FindRegion(own.regions(), peer);
+  return listed == nullptr || survey.CopyOf(*listed) == nullptr;
+}
+
+}  // namespace
 
 void DivergenceMarker::Tick(const api::Map& map) {
   for (const api::Table& table : map.tables()) {
@@ -47,11 +74,8 @@ void DivergenceMarker::Ask(const std::string& table, const std::string& peer, ui
     if (link == nullptr || !link->peer_diverged()) return;
     const api::Table& own = survey.own_table();
     if (!own.has_regions()) return sites_->parts().watch->Keeper()->NoteLost(survey.table);
-    // A listed peer has a link here, which judges the witnesses itself.
-    const api::Region* listed = model::FindRegion(own.regions(), peer);
-    if (listed != nullptr && survey.CopyOf(*listed) != nullptr) return;
-    const bool meant = survey.ListsOwnTable(survey.site(peer).table());
-    if (meant && !own.regions().diverged() && marking_.insert(own.space()).second) Mark(own, peer);
+    if (own.regions().diverged() || !IsOutdated(survey, peer)) return;
+    if (marking_.insert(own.space()).second) Mark(own, peer);
   };
   sites_->Survey({.table = table, .other = peer}, lifetime_.Guard(std::move(heard)));
 }

@@ -35,6 +35,7 @@ void NoteOtherList(const api::Table& own, const api::Table& there, api::RegionRe
 void NoteParting(const RegionSurvey& survey, api::RegionResult::Copy& copy) {
   const api::Membership& own = survey.own_table().regions();
   if (copy.link().state() != api::LinkStatus::REFUSED || own.leaving() || own.diverged()) return;
+  if (copy.link().peer_diverged()) return;  // Its disks are from before it joined.
   const std::string remove = absl::StrCat("`fastpath region remove ", survey.table, " ");
   absl::StrAppend(copy.mutable_link()->mutable_problem(),
                   ". It no longer shares the table with this region, so their writes stay apart. ",
@@ -100,7 +101,13 @@ const api::GroupDescriptor* RegionSurvey::GroupAt(const std::string& region,
 
 bool RegionSurvey::SharesTable(const std::string& region) const {
   const api::Region* listed = model::FindRegion(own_table().regions(), region);
-  return ListsOwnTable(site(region).table()) || (listed != nullptr && CopyOf(*listed) != nullptr);
+  const api::Table& copy = site(region).table();
+  if (ListsOwnTable(copy)) return true;
+  if (listed == nullptr) return false;
+  // Its disks may be older than all present copies. Then only the failed witnesses connect them.
+  const api::LinkStatus* link = LinkOf(own, listed->id());
+  return CopyOf(*listed) != nullptr ||
+         (copy.regions().diverged() && link != nullptr && link->peer_diverged());
 }
 
 const api::LinkStatus* RegionSurvey::LinkOf(const std::string& region, uint32_t from) const {

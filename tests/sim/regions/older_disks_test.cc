@@ -77,6 +77,12 @@ class OlderRegion : public ::testing::Test {
     })) << link.ShortDebugString();
     EXPECT_THAT(link.problem(), ::testing::HasSubstr("region rejoin"));
   }
+  void ExpectEastToYield() {
+    EXPECT_TRUE(world_->WaitFor(
+        [&] { return east().HealthProblem().find("has diverged") != std::string::npos; },
+        10 * kSecond));
+    EXPECT_EQ(west().HealthProblem(), "");
+  }
   void Discard(SimRegion& sound, const SimRegion& diverged, bool force = false) {
     SimRegion::Answer answer;
     ASSERT_TRUE(world_->WaitFor([&] {
@@ -206,6 +212,17 @@ TEST_F(OlderRegion, YieldsIfItsDisksAreFromBeforeItsJoin) {
   EXPECT_TRUE(world_->WaitFor([&] { return east().HealthProblem().empty(); }));
 }
 
+TEST_F(OlderRegion, IsNotMistakenForTheSoundOneIfItsTableIsRegionalAgain) {
+  world_.emplace(7, std::vector<Shape>(2));
+  east().CreateTable(CreateTable(kTable, /*expiring=*/false).create_table().table());
+  east().SaveDisks();
+  world_->Join(kTable, east(), west());
+  world_->RunFor(2 * kSecond);
+  east().RollBack();
+  AwaitRefusal(west(), east());
+  EXPECT_THAT(west().LinkFrom(kTable, east()).problem(), ::testing::EndsWith("in a sound region"));
+}
+
 TEST_F(OlderRegion, IsNoticedByAPeerThatHasJoinedSince) {
   Begin({{}, {}});
   west().Destroy();
@@ -333,11 +350,41 @@ TEST_F(OlderRegion, RejoinsFromDisksThatAreOlderThanItsLastRejoin) {
   world_->RunFor(3 * kSecond);
   east().RollBack();
   AwaitRefusal(west(), east());
-  world_->RunFor(6 * kSecond);
-  EXPECT_NE(east().HealthProblem(), "");
-  EXPECT_EQ(west().HealthProblem(), "");
+  AwaitDiverged(east());
+  ExpectEastToYield();
   EXPECT_FALSE(Ok(east().DiscardCopy(kTable, west(), saved_, /*force=*/true)));
   RejoinEast();
+}
+
+// Neither of the two copies lists the other.
+TEST_F(OlderRegion, RejoinsFromDisksThatAreOlderThanAllPresentCopies) {
+  Begin({{}, {}});
+  WriteAfterSnapshot();
+  Discard(east(), west(), /*force=*/true);
+  world_->Join(kTable, east(), west());
+  Discard(west(), east(), /*force=*/true);
+  world_->Join(kTable, west(), east());
+  world_->RunFor(3 * kSecond);
+  RollBackAndWriteAlone();
+  world_->Heal();
+  AwaitDiverged(east());
+  ExpectEastToYield();
+  RejoinEast();
+  EXPECT_THAT(saved_.written(), ::testing::Contains(::testing::ResultOf(Content, "own")));
+}
+
+// West's older disks have witnesses of what east's own rollback has undone.
+TEST_F(OlderRegion, IsNotAccusedAgainByAPeerOnOlderDisks) {
+  Begin({{}, {}});
+  WriteAfterSnapshot();
+  west().SaveDisks();
+  east().RollBack();
+  AwaitDiverged(east());
+  RejoinEast();
+  west().RollBack();
+  EXPECT_FALSE(world_->WaitFor([&] { return east().Diverged(kTable); }, 10 * kSecond));
+  EXPECT_EQ(east().HealthProblem(), "");
+  EXPECT_NE(west().HealthProblem(), "");
 }
 
 // Both regions lose their power whenever a step has changed one of the maps.
