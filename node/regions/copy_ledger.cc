@@ -41,6 +41,12 @@ const LedgerEntry* SoundCopyIn(const std::string& region, const PeerLedger& peer
   return same || (own.lost() && theirs->second.has_regions()) ? &theirs->second : nullptr;
 }
 
+bool HasGivenUp(const std::string& region, const PeerLedger& peer, const LedgerEntry& own) {
+  const api::Region* member = model::FindRegion(own.regions(), region);
+  return member != nullptr && member->cluster_id() == peer.cluster_id &&
+         !peer.entries.contains(own.table());
+}
+
 bool WasRemoved(const LedgerEntry& entry, const PeerLedgers& peers) {
   const api::Region& own = *model::FindRegion(entry.regions(), entry.regions().own());
   return std::ranges::any_of(peers, [&](const auto& peer) {
@@ -164,10 +170,14 @@ bool ConcernsRegion(const LedgerEntry& entry, const std::string& region) {
 }
 
 // Programs use no copy that joins or leaves, so such copies matter only if there are no others.
+// A region that has lost a table may also have missed the deletion of another, as on older disks.
 bool HasAllCopies(const std::string& region, const PeerLedger& peer, const CopyLedger& ledger) {
+  const bool lost =
+      std::ranges::any_of(ledger, [](const auto& entry) { return entry.second.lost(); });
   bool any = false;
   for (const auto& [name, entry] : ledger) {
     if (!entry.has_regions() || entry.dismissed()) continue;
+    if (lost && HasGivenUp(region, peer, entry)) continue;
     const bool has = SoundCopyIn(region, peer, entry) != nullptr;
     if (!has && (entry.complete() || entry.lost())) return false;
     any = any || has;

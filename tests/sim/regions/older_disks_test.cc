@@ -387,6 +387,19 @@ TEST_F(OlderRegion, IsNotAccusedAgainByAPeerOnOlderDisks) {
   EXPECT_NE(west().HealthProblem(), "");
 }
 
+TEST_F(OlderRegion, YieldsAlthoughItsDisksReviveADeletedTable) {
+  Begin({{}, {}});
+  api::Table doomed = CreateTable(kTable, /*expiring=*/false).create_table().table();
+  doomed.set_name("doomed");
+  world_->Share(doomed);
+  east().SaveDisks();
+  for (SimRegion* region : {&west(), &east()}) ASSERT_TRUE(Ok(region->DeleteTable("doomed")));
+  WriteAfterSnapshot();
+  east().RollBack();
+  AwaitDiverged(east());
+  ExpectEastToYield();
+}
+
 // Both regions lose their power whenever a step has changed one of the maps.
 TEST_F(OlderRegion, ARepeatCompletesARejoinThatIsInterruptedAtEachStep) {
   Begin({{.groups = 2}, {}, {}});
