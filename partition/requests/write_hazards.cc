@@ -5,6 +5,7 @@
 
 #include "absl/strings/ascii.h"
 #include "partition/expression/addend.h"
+#include "partition/expression/evaluate.h"
 #include "partition/model/codec.h"
 #include "partition/model/encoded.h"
 
@@ -118,10 +119,11 @@ void JudgeArithmetic(const api::Table& table, const api::Update& update, const a
   if (nested) return add(HazardKind::kNested);
   if (!expression::FindAddend(update.update(), name)) return add(HazardKind::kComputed);
   if (!declared) return add(HazardKind::kIncrement);
-  if (update.has_condition()) return;
   const bool from_zero =
       start.empty() || start == model::EncodeValue(model::Value::Num(model::Number()));
-  if (!from_zero || ChangesMoreThanCounts(table, update.update())) add(HazardKind::kUpsert);
+  if (from_zero && !ChangesMoreThanCounts(table, update.update())) return;
+  // Only a condition that needs the item prevents its creation.
+  if (expression::Holds(update.condition(), model::Item())) add(HazardKind::kUpsert);
 }
 
 // Whether all attributes but the key and the expiry pass the test, and there are some.

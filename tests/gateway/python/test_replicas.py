@@ -213,7 +213,7 @@ class Replicas(GatewayTest):
                                   ExpressionAttributeValues=item({":1": more.pop("value", 1)}), **more)
         update("ADD lockVersion :1, likes :1", ConditionExpression="attribute_exists(p)")
         update("ADD likes :1, quota :1")
-        update("ADD stock :1 SET changed = :1")
+        update("ADD stock :1 SET changed = :1", ConditionExpression="attribute_not_exists(banned)")
         update("SET turn = turn + :1", ConditionExpression="attribute_exists(p) AND turn = :1")
         update("ADD labels :1", value={"red"})
         update("SET likes = stock + :1")
