@@ -123,7 +123,10 @@ absl::Status AuditInputs(Postgres& postgres, const Mapping& mapping, QueryAudit&
   if (!inputs.ok()) return inputs.status();
   audit.columns = inputs->columns;
   audit.versions.insert(inputs->versions.begin(), inputs->versions.end());
-  audit.meaning = absl::StrJoin(inputs->versions, ",", absl::PairFormatter(":"));
+  audit.labels = inputs->labels;
+  AuditVersions meant = inputs->versions;
+  for (const uint32_t id : inputs->enums) meant.erase(id);
+  audit.meaning = absl::StrJoin(meant, ",", absl::PairFormatter(":"));
   for (const auto& [part, remedy] : inputs->changing) {
     audit.hazards.push_back(
         {.what = part + " may change without a change of a row", .remedy = remedy});
@@ -167,6 +170,7 @@ absl::StatusOr<AuditVersions> ReadAuditVersions(Postgres& postgres, const AuditV
   const absl::StatusOr<Rows> rows = postgres.Query(
       absl::StrCat(SqlOfVersions(absl::StrJoin(wanted, ",", id)), " UNION ALL SELECT 0, ",
                    "pg_catalog.concat(pg_catalog.pg_conf_load_time(), ' ', ",
+                   "ARRAY(SELECT oid FROM pg_catalog.pg_cast WHERE oid >= 16384 ORDER BY 1), ",
                    "pg_catalog.sum(pg_catalog.hashtextextended(entry, setrole::bigint))) FROM ",
                    kRoleSettings),
       kReadingDefaults);

@@ -19,7 +19,8 @@
 
 namespace fastpath::hybrid {
 
-// The versions of functions and types by their OID, and that of the default settings under 0.
+// The versions of functions, operators and types by their OID, and that of the default settings and
+// the casts under 0.
 using AuditVersions = std::map<uint32_t, std::string>;
 
 struct QueryAudit {
@@ -29,6 +30,7 @@ struct QueryAudit {
   bool complete = false;  // Otherwise a hazard says why not.
   std::string meaning;    // If it differs, equal rows may give other items.
   AuditVersions versions;
+  std::map<std::string, std::string> labels;  // Of the enums that it computes, with their versions.
 
   bool HoldsAt(const AuditVersions& now) const;
 };

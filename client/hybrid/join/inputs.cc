@@ -19,6 +19,7 @@ namespace {
 
 constexpr int kSelectedOffset = 7;  // `selectedCols` adds it to each column's number.
 constexpr uint32_t kFirstUserOid = 16384;
+constexpr uint32_t kTextSearchId = 1;  // Stands for all configurations and dictionaries.
 constexpr uint32_t kRecordType = 2249;
 constexpr uint32_t kRecordArrayType = 2287;
 
@@ -37,6 +38,7 @@ FROM pg_catalog.pg_proc p WHERE p.oid = ANY ($id$::oid || (
   WHERE aggfnoid = $id$::oid AND aggfnoid::oid >= 16384)) ORDER BY 1)";
 
 // A function of a user, and all that it may call. A body in a string is known only by its words.
+// 1 is kTextSearchId.
 constexpr char kReachedQuery[] = R"sql(
 WITH RECURSIVE reached(id) AS (
   SELECT $id$::oid
@@ -51,15 +53,37 @@ WITH RECURSIVE reached(id) AS (
                AND (c.pronamespace = p.pronamespace OR pg_catalog.pg_function_is_visible(c.oid)
                     OR pg_catalog.btrim(c.pronamespace::regnamespace::text, '"') ILIKE word[1]))) e
   WHERE p.oid = r.id AND e >= 16384)
-SELECT id FROM reached)sql";
+SELECT id FROM reached
+UNION SELECT 1 FROM reached JOIN pg_catalog.pg_proc ON oid = id
+WHERE prosrc COLLATE "C" ~* 'to_ts(vector|query)|ts_headline|ts_lexize')sql";
 
 constexpr char kObjectVersionsQuery[] = R"(
 SELECT oid, pg_catalog.string_agg(version, ' ' ORDER BY number) FROM (
   SELECT oid, 0, xmin::text FROM pg_catalog.pg_proc
   UNION ALL
+  SELECT oid, 0, oprcode::oid::text FROM pg_catalog.pg_operator
+  UNION ALL
+  SELECT enumtypid, oid::bigint, oid || ':' || xmin FROM pg_catalog.pg_enum
+  UNION ALL
+  SELECT 1::oid, 0, pg_catalog.sum(pg_catalog.hashtextextended(entry COLLATE "C", 0))::text FROM (
+    SELECT m::text FROM pg_catalog.pg_ts_config_map m
+    UNION ALL SELECT oid || ' ' || dictinitoption FROM pg_catalog.pg_ts_dict) search(entry)
+  UNION ALL
   SELECT t.oid, attnum, attname || ' ' || atttypid FROM pg_catalog.pg_type t
   JOIN pg_catalog.pg_attribute ON attrelid = t.typrelid AND attnum > 0) part(oid, number, version)
 WHERE oid = ANY ('{$ids$}') GROUP BY oid)";
+
+// The types of users of which a type consists, and their labels as the catalogue names them.
+constexpr char kUserTypesQuery[] = R"(
+WITH RECURSIVE part(id) AS (
+  SELECT $id$::oid
+  UNION
+  SELECT e FROM part p, pg_catalog.pg_type t, pg_catalog.unnest(ARRAY[t.typelem, t.typbasetype]
+    || ARRAY(SELECT atttypid FROM pg_catalog.pg_attribute WHERE attrelid = t.typrelid AND attnum > 0)
+    || ARRAY(SELECT rngsubtype FROM pg_catalog.pg_range WHERE t.oid IN (rngtypid, rngmultitypid))) e
+  WHERE t.oid = p.id AND e >= 16384)
+SELECT id, l.oid || ':' || l.enumlabel, l.xmin FROM part
+LEFT JOIN pg_catalog.pg_enum l ON l.enumtypid = id)";
 
 // The types of which a type consists, and their casts to json. Types of users have no name here.
 constexpr char kLeafTypesQuery[] = R"(
@@ -167,9 +191,21 @@ class InputFinder {
   }
 
   void NoteVersion(uint32_t id) {
-    if (id < kFirstUserOid) return;
+    if (id < kFirstUserOid && id != kTextSearchId) return;
     const Rows rows = Ask(SqlOfVersions(absl::StrCat(id)));
     if (rows.size() > 0) inputs_.versions[id] = rows.text(0, 1);
+  }
+
+  void NoteType(uint32_t type) {
+    if (type < kFirstUserOid) return;
+    const Rows parts = AskAbout(kUserTypesQuery, type);
+    for (int i = 0; i < parts.size(); ++i) {
+      const auto id = NumberOf<uint32_t>(parts.text(i, 0));
+      NoteVersion(id);
+      if (parts.null(i, 1)) continue;
+      inputs_.enums.insert(id);
+      inputs_.labels.emplace(parts.text(i, 1), parts.text(i, 2));
+    }
   }
 
   // Finds the literals, and the settings that act before there is a tree.
@@ -212,13 +248,15 @@ class InputFinder {
     for (const char* field : {"funcid", "opfuncid", "aggfnoid"}) {
       if (const uint32_t function = node.Id(field)) NoteCall(node, function);
     }
+    NoteVersion(node.Id("opno"));
     for (const int64_t id : node.Numbers("opnos")) {
+      NoteVersion(static_cast<uint32_t>(id));
       const std::string function =
           Value(absl::StrCat("oprcode::oid FROM pg_catalog.pg_operator WHERE oid = ", id));
       NoteCall(node, NumberOf<uint32_t>(function));
     }
     // The fingerprint has the types of columns.
-    if (node.kind != "VAR") NoteVersion(ResultType(node));
+    if (node.kind != "VAR") NoteType(ResultType(node));
     if (node.kind == "CONST") NoteLiteral(node);
     if (node.kind == "SQLVALUEFUNCTION") Changes("a value of the session", kLetReaderCompute);
     NoteConversions(node);
@@ -316,6 +354,8 @@ class InputFinder {
   // Returns whether the function is known to use no more than this notes.
   bool NoteBuiltIn(const ParseNode& call, const std::string& name, const std::string& part) {
     if (IsAnyOf(name, {"format", "quote_ident"})) Uses(part, "quote_all_identifiers");
+    if (IsAnyOf(name, {"*to_tsvector", "*to_tsquery", "ts_headline", "ts_lexize", "ts_match_t*"}))
+      NoteVersion(kTextSearchId);
     if (name == "timezone") Uses(part, "timezone_abbreviations");
     if (IsAnyOf(name, {"anytextcat", "textanycat", "concat*", "format", "array_to_string",
                        "quote_*", "*out"})) {

@@ -24,13 +24,15 @@ struct SettingProbe {
 };
 
 struct QueryInputs {
-  std::map<uint32_t, std::set<int>> columns;     // The numbers by table. 0 is the whole row.
-  std::map<uint32_t, std::string> versions;      // For the functions and composite types of users.
+  std::map<uint32_t, std::set<int>> columns;  // The numbers by table. 0 is the whole row.
+  std::map<uint32_t, std::string> versions;   // Of users' functions, operators and types.
+  std::set<uint32_t> enums;  // Among those. A new label changes their version, but no result.
+  std::map<std::string, std::string> labels;     // Theirs, as Family::Attribute has them.
   std::map<SettingProbe, std::string> settings;  // With the part of the query that uses each.
   std::map<std::string, std::string> changing;   // Parts that change by themselves, with remedies.
 };
 
-// Selects the OID and version of each function and composite type in `ids`, such as "1,2".
+// Selects the OID and version of each function, operator and type in `ids`, such as "1,2".
 std::string SqlOfVersions(const std::string& ids);
 
 // Call it outside of a transaction.

@@ -60,7 +60,7 @@ Facts PartitionsOf(const Proof& proof) {
 }
 
 Facts LabelsOf(const Proof& proof) {
-  Facts labels;
+  Facts labels = proof.audit.labels;
   for (size_t place = 0; place < proof.uses.size(); ++place) {
     for (const Family::Attribute& attribute : proof.catalogue.families[place].columns) {
       if (!Has(proof.uses[place].read, attribute.column.name)) continue;

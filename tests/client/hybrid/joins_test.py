@@ -225,6 +225,30 @@ query = '''{self.query}
             self.sql(change)
             self.equal()
 
+    def test_operators_casts_labels_and_dictionaries_behind_the_query(self):
+        self.sql("""CREATE TYPE {s}.tier AS ENUM ('low'); CREATE TYPE {s}.mood AS ENUM ('sad');
+            CREATE TYPE {s}.box AS (a {s}.tier); CREATE TYPE {s}.crate AS (box {s}.box);
+            CREATE TABLE {s}.bids (id int PRIMARY KEY, mood {s}.mood); INSERT INTO {s}.bids VALUES (1, 'sad');
+            CREATE FUNCTION {s}.pack(int) RETURNS {s}.crate IMMUTABLE RETURN ROW(ROW('low'))::{s}.crate;
+            CREATE FUNCTION {s}.mood_json({s}.mood) RETURNS json IMMUTABLE RETURN '1'::json;
+            CREATE OPERATOR public.+* (function = int4pl, leftarg = int, rightarg = int);
+            CREATE TEXT SEARCH CONFIGURATION {s}.words (COPY = simple);
+            CREATE TEXT SEARCH DICTIONARY {s}.stems (TEMPLATE = snowball, language = english)""")
+        self.run_pair("SELECT id, id +* 1 AS sum, to_jsonb({s}.pack(id)) AS crate, to_jsonb(mood) AS mood,"
+                      " to_tsvector('{s}.words', 'the cats')::text AS words FROM {s}.bids", more="[verify]\nrows_per_second = 0")
+        self.equal()
+        self.wait_until_live()
+        self.sql("ALTER TYPE {s}.tier ADD VALUE 'high'")
+        self.daemon.do("backfill", self.name)  # A copy looks at the catalogue first.
+        self.assertEqual(self.daemon.count("backfill_needed"), 1)
+        for change in ("ALTER TYPE {s}.tier RENAME VALUE 'low' TO 'basic'", "ALTER TYPE {s}.box RENAME ATTRIBUTE a TO b",
+                       "BEGIN; DROP OPERATOR +* (int, int); CREATE OPERATOR +* (function = int4mi, leftarg = int, rightarg = int); END",
+                       "CREATE CAST ({s}.mood AS json) WITH FUNCTION {s}.mood_json",
+                       "ALTER TEXT SEARCH CONFIGURATION {s}.words ALTER MAPPING FOR asciiword WITH {s}.stems",
+                       "ALTER TEXT SEARCH DICTIONARY {s}.stems (stopwords = english)"):
+            self.sql(change)
+            self.equal()
+
     def test_truncate(self):
         self.begin()
         self.sql("TRUNCATE {s}.returns")
