@@ -8,6 +8,9 @@
 #include "node/recover/regions.h"
 #include "node/recover/splits.h"
 #include "node/recover/tables.h"
+#include "partition/commands/command_version.h"
+#include "partition/meta/memos.h"
+#include "partition/protocol/inherited_memo.h"
 #include "partition/protocol/map.h"
 
 namespace fastpath::node::recover {
@@ -65,6 +68,21 @@ void TakeOverGroups(const Remnants& remnants, partition::Stamp now, api::Map& ma
   }
 }
 
+// At its upgrade, meta would expect that older programs have archived the new journals.
+void InheritNoArchives(const partition::GroupState& meta, const api::Map& map,
+                       storage::WriteBatch& batch) {
+  const auto archived = [](const api::Table& table) { return table.recovery_days() != 0; };
+  if (meta.catalog.version() >= partition::kMemoVersion ||
+      std::ranges::none_of(map.tables(), archived)) {
+    return;
+  }
+  api::Memo memo;
+  memo.set_name(partition::kInheritedMemo);
+  memo.set_value("0");
+  command::Outcome outcome;
+  partition::Memos().Set(std::move(memo), /*index=*/1, batch, outcome);
+}
+
 absl::Status CopyRange(const Remnant& from, const NewStreams& streams, storage::KeyRange range,
                        absl::FunctionRef<absl::Status(const storage::WriteBatch&)> write) {
   while (true) {
@@ -103,6 +121,7 @@ absl::StatusOr<NewCluster> PlanCluster(api::Map map, Remnants& remnants, Random&
   if (absl::Status put = PutNewStreams(streams, map, remnants, changes); !put.ok()) return put;
   meta.PutAsNewCluster(map, *used, changes);
   RememberLostTables(meta, changes);
+  InheritNoArchives(remnants.at(raft::kMetaGroup).state, map, changes);
   PutIdentity(identity, changes);
   return NewCluster{identity.cluster_id,   streams, std::move(changes), *left,
                     NewestStamp(remnants), now};

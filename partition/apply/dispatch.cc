@@ -20,6 +20,7 @@
 #include "partition/apply/write_step.h"
 #include "partition/commands/command_version.h"
 #include "partition/commands/limits.h"
+#include "partition/protocol/inherited_memo.h"
 
 namespace fastpath::partition {
 namespace {
@@ -40,8 +41,7 @@ void ChangeMeta(const GroupState& state, Chunk& chunk, ChunkStep& step) {
   ApplyToMeta(state, chunk, step, *step.command, state.catalog.shifts().RealTime(step.stamp));
 }
 
-// Older programs have archived the present journals without a marker
-// (client/backup/archive/place.h).
+// Older programs have archived the present journals, unless `recover` has noted otherwise.
 void NoteInheritedJournals(const GroupState& state, Chunk& chunk, ChunkStep& step) {
   if (state.catalog.version() >= kMemoVersion ||
       step.command->set_version().version() < kMemoVersion)
@@ -50,9 +50,9 @@ void NoteInheritedJournals(const GroupState& state, Chunk& chunk, ChunkStep& ste
   for (const api::Table& table : state.meta.map().tables()) {
     if (table.recovery_days() != 0) newest = std::max(newest, table.journal().space());
   }
-  if (newest == 0) return;
+  if (newest == 0 || state.meta.memos().Get(kInheritedMemo).serial() != 0) return;
   command::Command note;
-  note.mutable_set_memo()->set_name("archive-inherited");
+  note.mutable_set_memo()->set_name(kInheritedMemo);
   note.mutable_set_memo()->set_value(std::to_string(newest));
   ApplyToMeta(state, chunk, step, std::move(note), step.stamp);
 }

@@ -11,12 +11,14 @@
 #include "client/backup/archive/files.h"
 #include "client/backup/folder.h"
 #include "client/backup/memos.h"
+#include "partition/protocol/inherited_memo.h"
 
 namespace fastpath::client::backup {
 namespace {
 
+using partition::kInheritedMemo;
+
 constexpr char kPlaceMemo[] = "archive-place";
-constexpr char kInheritedMemo[] = "archive-inherited";
 constexpr char kAnchorMemos[] = "archive/";
 constexpr char kMarkerText[] = "A Fastpath cluster archives here while it finds this file.\n";
 constexpr char kJobsMarkerText[] = "A Fastpath cluster keeps its backups here.\n";

@@ -15,6 +15,11 @@ namespace {
 
 constexpr uint64_t kRunsToMeetLimit = 3000;
 
+// Parts whose meeting has shown a bug, which the other known seeds miss.
+const Plan kMeetings[] = {
+    {4, {"archives", "upgrade", "recover"}},
+};
+
 std::optional<uint64_t> Setting(const char* variable) {
   const char* text = std::getenv(variable);
   return text == nullptr ? std::nullopt : std::optional(std::strtoull(text, nullptr, 10));
@@ -80,6 +85,7 @@ Totals RunKnownSeeds() {
     const uint64_t hash = RunPlan(DrawPlan(seed), totals);
     EXPECT_TRUE(seed != 1 || RunPlan(DrawPlan(seed), again) == hash) << "one seed gives two runs";
   }
+  for (const Plan& plan : kMeetings) RunPlan(plan, totals);
   for (const auto& [name, kind] : AllKinds()) {
     for (Plan plan{1, {"items"}}; kind.is_fault && totals.tally[name] == 0 && plan.seed < 10;
          ++plan.seed) {

@@ -50,6 +50,8 @@ class GlobalTable final : public Workload {
     Eventually(
         [&] { return lost.HealthProblem().empty() ? "the region still asks for traffic" : ""; });
     if (disaster.cause == Disaster::kRollback) {
+      // The runbook: disks from a time when the table was not global.
+      if (!Describe(kShared).has_regions()) Drop(kShared);
       api::RegionResult::Salvaged saved;
       Eventually([&] { return Complaint(trial_.members()[0]->DiscardCopy(kShared, lost, saved)); });
     } else {
