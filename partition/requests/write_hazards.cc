@@ -85,13 +85,11 @@ bool IsNamedLikeAVersion(const std::string& name) {
   return false;
 }
 
-// An item that gets its expiry from its increments is a tally, which nobody puts.
 bool ChangesMoreThanCounts(const api::Table& table, const api::UpdateTree& update) {
   const auto is_more = [&](const auto& action) {
     if (action.path().steps().empty()) return false;
     const std::string& name = action.path().steps(0).name();
-    return name != table.ttl_attribute() && (std::ranges::count(table.counters(), name) == 0 ||
-                                             !expression::FindAddend(update, name));
+    return std::ranges::count(table.counters(), name) == 0 || !expression::FindAddend(update, name);
   };
   return update.remove_size() + update.delete__size() > 0 ||
          std::ranges::any_of(update.set(), is_more) || std::ranges::any_of(update.add(), is_more);

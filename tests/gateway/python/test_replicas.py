@@ -198,7 +198,8 @@ class Replicas(GatewayTest):
                        ExpressionAttributeValues=item({":0": 0, ":m": -1}))
 
     def test_sound_writes_add_up_in_silence_and_each_other_form_is_named(self):
-        name = self.shared(Tags=[dict(Key=COUNTERS, Value=" likes  stock\u00a0quota ")])
+        name = self.shared(Tags=[dict(Key=COUNTERS, Value=" likes  stock\u00a0quota hits ")])
+        self.east.update_time_to_live(TableName=name, TimeToLiveSpecification=dict(Enabled=True, AttributeName="ends"))
         self.regions.cut()
         self.west.put_item(TableName=name, Item=item(p="new", title="kept"))
         self.increments(self.east, name, "new", "likes")
@@ -215,6 +216,7 @@ class Replicas(GatewayTest):
         update("ADD likes :1, quota :1")
         update("ADD stock :1 SET changed = :1", ConditionExpression="attribute_not_exists(banned)")
         update("SET turn = turn + :1", ConditionExpression="attribute_exists(p) AND turn = :1")
+        update("ADD hits :1 SET ends = :1")
         update("ADD labels :1", value={"red"})
         update("SET likes = stock + :1")
         update("ADD stats.seen :1")
@@ -224,7 +226,8 @@ class Replicas(GatewayTest):
         self.east.put_item(TableName=name, ConditionExpression="attribute_not_exists(p)",
                            Item=item(p="once", status="INPROGRESS", in_progress_expiration=1))
         self.east.delete_item(TableName=name, Key=item(p="once"))
-        others = {"idempotency", "nested:stats", "computed:likes", "guard:stock", "upsert:quota", "upsert:stock"}
+        others = {"idempotency", "nested:stats", "computed:likes", "guard:stock", "upsert:quota", "upsert:stock",
+                  "upsert:hits"}
         support.eventually("the writes are reported", lambda: self.hazards(name) >= others)
         self.assertEqual(self.hazards(name), others)
         self.increments(self.east, name, "a", "n{}")
