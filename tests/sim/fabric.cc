@@ -258,6 +258,7 @@ void Fabric::Arrive(const WirePtr& wire, int side, Item item) {
   }
   way.travelling_bytes -= item.frame.size();
   End& end = wire->ends[to_side];
+  if (!end.process->alive) CloseEnd(wire, to_side, /*say=*/false);  // It ended while it dialled.
   if (item.end) return Lose(wire, to_side, Reset());
   if (!end.alive) {  // The receiver's kernel answers with a reset.
     if (wire->ends[side].alive) {
@@ -322,7 +323,7 @@ void Fabric::Deliver(const WirePtr& wire, int to_side, std::string frame) {
 
 void Fabric::Lose(const WirePtr& wire, int side, absl::Status why) {
   End& end = wire->ends[side];
-  if (!end.alive || end.doomed) return;
+  if (!end.alive || end.doomed || !end.process->alive) return;
   end.doomed = true;
   end.process->executor->Post([this, wire, side, why = std::move(why)] {
     End& end = wire->ends[side];

@@ -95,7 +95,7 @@ class MachineChange : public Fault {
     Eventually([this] {
       std::set<uint32_t> running;
       for (size_t machine = 0; machine < cluster().size(); ++machine) {
-        if (cluster().absent(machine) && !cluster().up(machine)) Renew(machine);
+        RenewIfGone(machine);
         running.insert(cluster().StatusOf(machine).node());
       }
       return running.contains(0) ? "a machine does not join" : Tidy(running);
@@ -109,7 +109,9 @@ class MachineChange : public Fault {
     return stage_.region().AskMeta(
         RequestOf(absl::StrCat("cluster { set_state { nodes: ", node, " state: ", state, "} }")));
   }
-  void Renew(size_t machine) {
+  // Another fault may have renewed it already.
+  void RenewIfGone(size_t machine) {
+    if (!cluster().absent(machine) || cluster().up(machine)) return;
     cluster().LoseDisk(machine);
     cluster().SetAbsent(machine, false);
     cluster().Start(machine);
@@ -146,9 +148,7 @@ class Move final : public MachineChange {
   using MachineChange::MachineChange;
   bool Begin(size_t machine, uint32_t node) override {
     if (!Ok(SetState(node, "REMOVING"))) return false;
-    while (PauseWhileBusy(kSecond)) {
-      if (cluster().absent(machine) && !cluster().up(machine)) Renew(machine);
-    }
+    while (PauseWhileBusy(kSecond)) RenewIfGone(machine);
     return true;
   }
 };
@@ -160,7 +160,7 @@ class LostDisk final : public MachineChange {
     cluster().Kill(machine, Death::kPower);
     cluster().SetAbsent(machine, true);
     if (random_.OneIn(2)) PauseWhileBusy(kMinute);
-    Renew(machine);
+    RenewIfGone(machine);
     return true;
   }
 };
