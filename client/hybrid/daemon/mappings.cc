@@ -15,6 +15,7 @@
 #include "client/hybrid/projector/health.h"
 #include "client/hybrid/projector/prefixes.h"
 #include "client/hybrid/projector/targets.h"
+#include "client/hybrid/rows/binding.h"
 
 namespace fastpath::hybrid {
 
@@ -43,6 +44,15 @@ MappingRecord Proved(MappingRecord record, const Proof& proof, Fingerprint finge
   led.insert(record.led.begin(), record.led.end());
   record.led.assign(led.begin(), led.end());
   return record;
+}
+
+// A live record of an earlier release lists no drafts, but its rules cover the seeded ones.
+Names SeededOf(const MappingRecord& record, const Mapping& mapping) {
+  const auto rules = record.fingerprint.facts.find("rules");
+  const bool unlisted = record.seeded.empty() && record.state == State::kLive &&
+                        rules != record.fingerprint.facts.end() &&
+                        rules->second == Shape(mapping, Relation());
+  return unlisted ? SeededNames(mapping) : record.seeded;
 }
 
 // Other drafts may be the only copy: they were not written behind, or PostgreSQL has lost commits.
@@ -174,10 +184,13 @@ absl::Status Mappings::StopForgotten() {
                                    [&](const Entry& entry) { return entry.mapping.name == name; });
     if (known) continue;
     if (absl::Status status = CheckModes(); !status.ok()) return status;
-    const absl::StatusOr<std::optional<MappingRecord>> saved = records_.ReadMapping(name);
+    absl::StatusOr<std::optional<MappingRecord>> saved = records_.ReadMapping(name);
     if (!saved.ok()) return saved.status();
     MappingRecord record;
-    if (*saved) record.seeded = StillSeeded(**saved, unbroken_since_);  // For its next name.
+    if (*saved) {  // For its next name.
+      for (const Entry& entry : entries_) (*saved)->seeded = SeededOf(**saved, entry.mapping);
+      record.seeded = StillSeeded(**saved, unbroken_since_);
+    }
     record.generation = generation_;
     record.cause = cause::kLeft;
     record.reason = FastpathLeads(modes_.Of(name).mode) ? "Fastpath leads it"
@@ -325,6 +338,7 @@ absl::Status Mappings::Stop(Entry& entry, const Hazard& problem) {
   MappingRecord record = entry.record;
   const bool known = record.state == State::kStopped && record.reason == problem.Text();
   if (known && entry.skipped) return absl::OkStatus();
+  record.seeded = SeededOf(record, entry.mapping);
   record.seeded = StillSeeded(record, unbroken_since_);
   record.generation = generation_;
   record.cause = problem.cause;
@@ -343,6 +357,7 @@ absl::Status Mappings::Copy(Entry& entry, MappingRecord record, const std::strin
   const bool old = !why.empty() || HasItems(client_, entry.mapping.into).value_or(true);
   // The first snapshot's position replaces it.
   if (old) record.sweep = std::max(record.sweep, {Position{generation_}});
+  if (record.seeded.empty()) record.seeded = SeededOf(entry.record, entry.mapping);
   const Names seeded = StillSeeded(record, unbroken_since_);
   record.seeded = SeededNames(entry.mapping);
   if (old)

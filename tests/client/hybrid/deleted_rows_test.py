@@ -160,6 +160,29 @@ class DeletedRows(seeded.Case):
             self.assertEqual(self.item(key)["note"], "new")
         self.assertEqual(self.item(3)["more"], "the only copy")
 
+    def test_the_record_of_an_earlier_release_hides_no_reuse_of_a_key(self):
+        self.begin_late("earlier")
+        for key, change in enumerate(("slot", "stop", "rename"), 1):
+            self.save(key)
+            self.daemon.do("owed", "--write")
+            self.daemon.end()
+            self.world.fastpath.do("item", "update", "fastpath_pair", "--key", '"earlier/mapping/earlier"', "--if-exists",
+                                   "--update", "REMOVE seeded")
+            self.sql(f"DELETE FROM @ WHERE id = {key}; INSERT INTO @ VALUES ({key}, 'second', 0, 'new')")
+            if change == "slot":
+                pair.eventually("the slot is gone", lambda: self.sql(
+                    "SELECT 'dropped', pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE NOT active"))
+            elif change == "stop":
+                self.sql("ALTER TABLE @ RENAME TO away")
+                self.daemon.start()
+                pair.eventually("the mapping stops", lambda: self.daemon.said("mapping_stopped"))
+                self.daemon.end()
+                self.sql("ALTER TABLE away RENAME TO @")
+            else:
+                self.edit_config('name = "earlier"', 'name = "later"\ninto = "earlier"')
+            self.start()
+            self.assertEqual(self.item(key)["note"], "new", change)
+
     def test_a_mapping_that_is_stopped_at_a_failover_keeps_the_lost_drafts(self):
         self.begin_late("lost", ENDS + '[[mapping]]\nname = "lost_near"\nfrom = "lost"\nkey = { id = "{id}" }\n')
         standby = pair.Postgres(self.world.folder / "standby", next(self.world.ports), self.world.postgres)
