@@ -58,12 +58,16 @@ absl::Status Leftovers::Round(const std::stop_token& stop) {
     const bool was_old = upgraded_.has_value();
     if (absl::Status asked = AskVersion(*open.front()); !asked.ok()) return asked;
     Names warnings;
-    if (upgraded_ == false && std::ranges::any_of(open, ends)) {
-      warnings.emplace_back("a DELETE ends no drafts yet: upgrade all nodes of Fastpath");
+    // The other groups may learn the version a moment later.
+    const bool waits = was_old || upgraded_ != true;
+    if (waits && std::ranges::any_of(open, ends)) {
+      warnings.emplace_back(upgraded_ == true
+                                ? "the drafts of rows that were deleted before the upgrade of "
+                                  "Fastpath have not ended yet"
+                                : "a DELETE ends no drafts yet: upgrade all nodes of Fastpath");
     }
     counters_.notices.Warn("leftovers", std::move(warnings));
-    // The other groups may learn the version a moment later.
-    if (was_old || upgraded_ != true) return absl::OkStatus();
+    if (waits) return absl::OkStatus();
   }
   std::set<std::string> refused;
   absl::Status all = ReadNotes(records_.client(), records_.pair(), [&](const Aside& note) {
@@ -80,6 +84,7 @@ absl::Status Leftovers::Round(const std::stop_token& stop) {
     if (status.ok()) done_.insert(binding->name());
     all.Update(status);
   }
+  if (all.ok()) counters_.notices.Warn("leftovers", {});
   return all;
 }
 
