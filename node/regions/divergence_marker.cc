@@ -27,7 +27,7 @@ bool IsDisowned(const RegionSurvey& survey, const std::string& peer) {
 }
 
 // Whether the failed witnesses of `peer` condemn the own copy, and no link here will say so.
-bool IsOutdated(const RegionSurvey& survey, const std::string& peer) {
+bool IsCondemnedBy(const RegionSurvey& survey, const std::string& peer) {
   const api::Table& own = survey.own_table();
   if (!survey.ListsOwnTable(survey.site(peer).table())) {
     return own.restoring().empty() && IsDisowned(survey, peer);
@@ -74,7 +74,7 @@ void DivergenceMarker::Ask(const std::string& table, const std::string& peer, ui
     if (link == nullptr || !link->peer_diverged()) return;
     const api::Table& own = survey.own_table();
     if (!own.has_regions()) return sites_->parts().watch->Keeper()->NoteLost(survey.table);
-    if (own.regions().diverged() || !IsOutdated(survey, peer)) return;
+    if (own.regions().diverged() || !IsCondemnedBy(survey, peer)) return;
     if (marking_.insert(own.space()).second) Mark(own, peer);
   };
   sites_->Survey({.table = table, .other = peer}, lifetime_.Guard(std::move(heard)));
