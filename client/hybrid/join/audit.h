@@ -30,7 +30,7 @@ struct QueryAudit {
   bool complete = false;  // Otherwise a hazard says why not.
   std::string meaning;    // If it differs, equal rows may give other items.
   AuditVersions versions;
-  std::map<std::string, std::string> labels;  // Of the enums that it computes, with their versions.
+  std::map<std::string, std::string> labels;  // Its computed enums have these, with versions.
 
   bool HoldsAt(const AuditVersions& now) const;
 };

@@ -25,7 +25,7 @@ struct SettingProbe {
 
 struct QueryInputs {
   std::map<uint32_t, std::set<int>> columns;  // The numbers by table. 0 is the whole row.
-  std::map<uint32_t, std::string> versions;   // Of users' functions, operators and types.
+  std::map<uint32_t, std::string> versions;   // For users' functions, operators and types.
   std::set<uint32_t> enums;  // Among those. A new label changes their version, but no result.
   std::map<std::string, std::string> labels;     // Theirs, as Family::Attribute has them.
   std::map<SettingProbe, std::string> settings;  // With the part of the query that uses each.
