@@ -102,7 +102,8 @@ class WatchedStore final : public backup::StoreLayer {
   }
   void NoteWritten(const backup::FilePath& name) {
     if (name.extension() != ".gz" && !backup::IsStateName(name.filename().native())) return;
-    if (name.string().find("/backups/") != std::string::npos) return;
+    // A resumed backup writes its unlisted files anew.
+    if (name.string().find("/backups") != std::string::npos) return;
     const std::string contents = backup::ReadSmallFile(name).value();
     if (contents.starts_with("FPCRYPT")) return;  // Each try has another salt.
     EXPECT_TRUE(written_.emplace(name, contents).first->second == contents) << name;
