@@ -63,7 +63,8 @@ void RegionLink::Resume() {
   restarting_ = false;
   const command::Link stored = ends_->Stored();
   merges_ = stored.merges();
-  queue_ = MergeQueue({stored.position(), stored.mark(), stored.acknowledged()});
+  queue_ = MergeQueue(
+      {LinkPositionWithCheck(stored.position(), 0), stored.mark(), stored.acknowledged()});
   idle_merge_at_ = clock_->Monotonic() + link_limits::kIdleMerge_us;
   for (ShardPosition& position : DecodeLinkPosition(stored.position(), spec_.buckets)) {
     AddReader(ShardCursor(std::move(position), start_fresh_at_));

@@ -38,7 +38,8 @@ class RegionLink {
   void Describe(api::LinkStatus& status) const;
   // This process has not run for a while, so the peer's silence until now proves nothing.
   void NotePause();
-  // With `audits_first`: the peer has yet to show what it has seen of the local group.
+  void Recheck();  // Audits the peer again.
+  // After Recheck, or with `audits_first`: the peer has yet to show what it has seen of the group.
   bool unchecked() const { return unchecked_; }
 
  private:

@@ -36,6 +36,8 @@ class LinkEnds {
   virtual bool HasOwnHistory(const api::ReadStatesResult& answer) = 0;
   // Proposes to the local group. `done` runs at most once, maybe during the call.
   virtual void Propose(command::Command& command, std::function<void(MergeResult)> done) = 0;
+  // Whether the group waits for a Merge, even if it brings nothing new.
+  virtual bool WantsMerge() const { return false; }
   virtual command::Link Stored() const = 0;  // It may lack the Merge that has just been answered.
   virtual uint64_t LogNow() const = 0;       // The local group's log time.
 };

@@ -36,7 +36,7 @@ bool RegionLink::BeginMerge(Micros now) {
   }
   if (queue_.has_next()) {
     if (!queue_.has_full_batch() && !IsDue(gather_until_, now)) return false;
-  } else if (queue_.has_skipped() || !history_.MustStore()) {
+  } else if (queue_.has_skipped() || !(history_.MustStore() || ends_->WantsMerge())) {
     // A mark is stored at once if it is far ahead of the stored one, or if a change of members
     // waits for it.
     const uint64_t stored = queue_.stored().mark;

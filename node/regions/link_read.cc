@@ -94,6 +94,11 @@ void RegionLink::AuditIfDue(Micros now) {
   history_.Audit(shards);
 }
 
+void RegionLink::Recheck() {
+  unchecked_ = true;
+  WakeAt(clock_->Monotonic());
+}
+
 void RegionLink::AuditEnded() {
   if (history_.audited()) unchecked_ = false;
   Pump();

@@ -9,11 +9,13 @@
 #include "absl/strings/str_cat.h"
 #include "client/internal/core.h"
 #include "node/regions/link.h"
+#include "node/regions/mark_bound.h"
 #include "node/regions/peers.h"
 #include "node/shard/shard.h"
 #include "partition/model/global_table.h"
 #include "partition/protocol/group_id.h"
 #include "partition/protocol/region_problems.h"
+#include "partition/regions/links_row.h"
 #include "partition/state/group_state.h"
 
 namespace fastpath::node {
@@ -27,6 +29,12 @@ bool WasPaused(Micros next_look, Micros now) { return now > next_look + 2 * kLin
 bool NeedsLinks(const api::Table& table) {
   return table.has_regions() && !table.regions().waiting() && !table.regions().diverged() &&
          table.state() != api::DELETING;
+}
+
+const command::Link& RowOfLink(const partition::StateMachine& machine, storage::SpaceId table,
+                               uint32_t peer) {
+  const command::Link* row = partition::regions::FindLink(machine.links(table), peer);
+  return row != nullptr ? *row : command::Link::default_instance();
 }
 
 MergeResult ResultOfMerge(const Proposed& proposed) {
@@ -148,7 +156,8 @@ class RegionLinks::Hosted final : public LinkEnds {
   bool HasOwnHistory(const api::ReadStatesResult& answer) override {
     if (Leader() == nullptr || diverged_) return false;
     // An older peer holds no witnesses. But its mark cannot have risen while this group was silent.
-    const bool marked_ahead = answer.report().mark() > first_stamp_ && silent_to_peer_;
+    const partition::Stamp mark = answer.report().mark();
+    const bool marked_ahead = (mark > first_stamp_ && silent_to_peer_) || !IsWithinBound(mark);
     if (!marked_ahead && AllHold(answer.held())) return true;
     ConfirmDivergence(answer.held(), marked_ahead);
     return false;
@@ -177,6 +186,18 @@ class RegionLinks::Hosted final : public LinkEnds {
     return true;
   }
 
+  // A page has been withheld from the peer. The first Merge after an audit raises the bound.
+  void RaiseBound() {
+    if (!std::exchange(raises_bound_, true)) link_.Recheck();
+  }
+
+  bool WantsMerge() const override {
+    if (raises_bound_ && Leader() != nullptr) {
+      raises_bound_ = !IsWithinBound(Leader()->machine()->applied().stamp);
+    }
+    return raises_bound_ && !unchecked() && !diverged_;
+  }
+
   void Propose(command::Command& command, std::function<void(MergeResult)> done) override {
     Replica* replica = Leader();
     if (replica == nullptr) return done({.code = api::NOT_LEADER});
@@ -184,18 +205,15 @@ class RegionLinks::Hosted final : public LinkEnds {
     if (replica->machine()->version() < partition::kLinkWitnessVersion) {
       command.mutable_merge()->clear_witnesses();
     }
+    if (replica->machine()->version() >= partition::kReignVersion) {
+      CarryMarkCheck(Row(), WantsMerge(), replica->LogNow(), *command.mutable_merge());
+    }
     replica->ProposeMerge(&command, [done = std::move(done)](const Proposed& proposed) {
       done(ResultOfMerge(proposed));
     });
   }
 
-  command::Link Stored() const override {
-    const Replica* replica = Leader();
-    if (replica == nullptr) return {};
-    const auto& links = replica->machine()->links(spec_.own.space()).links();
-    const auto found = std::ranges::find(links, spec_.peer.id(), &command::Link::region);
-    return found == links.end() ? command::Link() : *found;
-  }
+  command::Link Stored() const override { return Leader() == nullptr ? command::Link() : Row(); }
 
   uint64_t LogNow() const override {
     const Replica* replica = Leader();
@@ -223,7 +241,15 @@ class RegionLinks::Hosted final : public LinkEnds {
     }));
   }
 
-  // Requires Leader().
+  // These three require Leader().
+  const command::Link& Row() const {
+    return RowOfLink(*Leader()->machine(), spec_.own.space(), spec_.peer.id());
+  }
+
+  bool IsWithinBound(partition::Stamp stamp) const {
+    return IsWithinMarkBound(Leader()->machine()->state().reigns, Row(), stamp);
+  }
+
   bool AllHold(const partition::Witnesses& witnesses) const {
     const partition::StateMachine& machine = *Leader()->machine();
     return machine.state().reigns.FirstFailing(witnesses, machine.buckets(),
@@ -244,6 +270,7 @@ class RegionLinks::Hosted final : public LinkEnds {
   bool diverged_ = false;  // Meta's leader learns it from the status, and marks the table.
   bool silent_to_peer_ = spec_.audits_first;  // The peer has got no page since `first_stamp_`.
   Micros peer_waits_until_ = INT64_MAX;
+  mutable bool raises_bound_ = false;
   RegionLink link_;
   Lifetime lifetime_;
 };
@@ -309,6 +336,32 @@ std::optional<partition::Refusal> RegionLinks::AdmitRead(const Replica& replica,
   }
   if (in_doubt) doubts_[replica.group()].served.insert(table->space());
   return std::nullopt;
+}
+
+// A poll may last into another reign, so it is the answer that counts.
+RegionLinks::PageDone RegionLinks::Screened(const api::ReadStatesRequest& request, PageDone done) {
+  const bool only_end = request.has_follow() && request.follow().journal() == 0;
+  if (only_end || request.hashed() || request.even_diverged()) return done;  // Nobody merges these.
+  const LinkId asker{NumberOfId(request.group()), request.source().space(), request.asker().id()};
+  return [this, asker, done = std::move(done)](api::Reply& reply) mutable {
+    if (reply.code() != api::OK || MaySend(asker, reply.read_states().stamp())) return done(reply);
+    api::Reply refusal;
+    refusal.set_code(api::OVERLOADED);
+    refusal.set_message(
+        "it has a new leader, which must first reach this region to check its disks");
+    done(refusal);
+  };
+}
+
+bool RegionLinks::MaySend(const LinkId& asker, partition::Stamp stamp) {
+  const auto& [group, table, peer] = asker;
+  const Replica* replica = shard_->Find(group);
+  if (replica == nullptr || replica->machine() == nullptr) return false;
+  const partition::StateMachine& machine = *replica->machine();
+  if (IsWithinMarkBound(machine.state().reigns, RowOfLink(machine, table, peer), stamp))
+    return true;
+  if (const auto link = links_.find(asker); link != links_.end()) link->second->RaiseBound();
+  return false;
 }
 
 void RegionLinks::Changed(raft::GroupId group) {

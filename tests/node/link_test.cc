@@ -385,8 +385,16 @@ TEST(LinkPosition, KeepsItsBytesAndServesBothHalvesOfASplit) {
   for (size_t length = 0; length < bytes.size(); ++length) {
     EXPECT_TRUE(DecodeLinkPosition(bytes.substr(0, length), {0, 0xffff}).empty()) << length;
   }
-  EXPECT_TRUE(DecodeLinkPosition("\x02" + bytes.substr(1), {0, 0xffff}).empty());
+  EXPECT_TRUE(DecodeLinkPosition("\x03" + bytes.substr(1), {0, 0xffff}).empty());
   EXPECT_TRUE(DecodeLinkPosition(EncodeLinkPosition({shards[1]}), {0, 0xffff}).empty());
+
+  const std::string checked = LinkPositionWithCheck(bytes, 300);
+  EXPECT_EQ(fastpath::Hex(checked), "02ac02" + fastpath::Hex(bytes.substr(1)));
+  EXPECT_EQ(DecodeLinkPosition(checked, {0, 0xffff}), shards);
+  EXPECT_EQ(CheckOfLinkPosition(checked), 300u);
+  EXPECT_EQ(CheckOfLinkPosition(bytes), 0u);
+  EXPECT_EQ(LinkPositionWithCheck(checked, 0), bytes);
+  EXPECT_EQ(LinkPositionWithCheck("", 300), "");
 }
 
 }  // namespace

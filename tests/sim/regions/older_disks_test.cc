@@ -3,6 +3,7 @@
 #include <google/protobuf/text_format.h>
 #include <gtest/gtest.h>
 
+#include <memory>
 #include <optional>
 
 #include "absl/strings/str_cat.h"
@@ -195,6 +196,67 @@ TEST_F(OlderRegion, IsNoticedByThatMarkLongAfterItsStart) {
   west().Start();
   AwaitDiverged(east());
   EXPECT_EQ(TextsIn(west()), Sound());
+}
+
+TEST_F(OlderRegion, IsNoticedByThatMarkAfterFurtherRestarts) {
+  Begin({{}, {.edit = StoreNoWitnesses}});
+  WriteAfterSnapshot();
+  RollBackAndWriteAlone();
+  for (int restarts = 0; restarts < 2; ++restarts) {
+    east().Kill();
+    east().Start();
+    Write(east(), Increment("likes", 1));
+  }
+  world_->Heal();
+  AwaitDiverged(east());
+  EXPECT_EQ(TextsIn(west()), Sound());
+}
+
+TEST_F(OlderRegion, IsNoticedByThatMarkAfterAChangeOfLeaderAndASplit) {
+  Begin({{.nodes = 3}, {.edit = StoreNoWitnesses}});
+  WriteAfterSnapshot();
+  RollBackAndWriteAlone();
+  world_->RunFor(20 * kSecond);
+  east().SplitAll();
+  Write(east(), Increment("likes", 1));
+  world_->Heal();
+  AwaitDiverged(east());
+  EXPECT_EQ(TextsIn(west()), Sound());
+}
+
+// East cannot ask west, whose reads would raise the mark.
+TEST_F(OlderRegion, SendsThatPeerNothingBeforeItHasSeenTheMark) {
+  const auto knows_west = std::make_shared<bool>(true);
+  const auto edit = [knows_west](Scenario& scenario) {
+    scenario.configure = [=, usual = scenario.configure](size_t node, node::NodeOptions& options) {
+      usual(node, options);
+      if (!*knows_west) options.region.peers.clear();
+    };
+  };
+  Begin({{.edit = edit}, {.edit = StoreNoWitnesses}});
+  WriteAfterSnapshot();
+  *knows_west = false;
+  RollBackAndWriteAlone();
+  world_->Heal();
+  world_->RunFor(30 * kSecond);
+  EXPECT_EQ(TextsIn(west()), Sound());
+  *knows_west = true;
+  east().Kill();
+  east().Start();
+  AwaitDiverged(east());
+}
+
+TEST_F(OlderRegion, ASoundRegionServesThatPeerAfterRestartsAndSplits) {
+  Begin({{.nodes = 3, .groups = 2}, {.groups = 3, .edit = StoreNoWitnesses}});
+  for (int round = 1; round <= 3; ++round) {
+    east().Kill();
+    east().Start();
+    Write(east(), Increment("likes", 1));
+    if (round == 2) east().SplitAll();
+    EXPECT_EQ(Content(world_->AwaitEqual(kTable)["likes"]), absl::StrCat(10 + round));
+    world_->RunFor(70 * kSecond);  // Idle marks are stored too.
+  }
+  EXPECT_FALSE(east().Diverged(kTable));
 }
 
 TEST_F(OlderRegion, YieldsIfItsDisksAreFromBeforeItsJoin) {
