@@ -38,9 +38,11 @@ class RegionLink {
   void Describe(api::LinkStatus& status) const;
   // This process has not run for a while, so the peer's silence until now proves nothing.
   void NotePause();
-  void Recheck();  // Audits the peer again.
-  // After Recheck, or with `audits_first`: the peer has yet to show what it has seen of the group.
+  // With `audits_first`: the peer has yet to show what it has seen of the local group.
   bool unchecked() const { return unchecked_; }
+  // Audits the peer until all its groups have shown their marks. A refusal shows none.
+  void AskForMarks();
+  bool awaits_marks() const { return awaits_marks_; }
 
  private:
   // A sequence of calls to the peer, one at a time.
@@ -110,6 +112,7 @@ class RegionLink {
   LinkMemory::Share memory_;
   LinkHistory history_;
   bool unchecked_;
+  bool awaits_marks_ = false;
   Micros next_audit_at_ = 0;
 
   std::map<uint32_t, Reader> readers_;  // By their first buckets. Empty: the map is needed.

@@ -36,8 +36,6 @@ class LinkEnds {
   virtual bool HasOwnHistory(const api::ReadStatesResult& answer) = 0;
   // Proposes to the local group. `done` runs at most once, maybe during the call.
   virtual void Propose(command::Command& command, std::function<void(MergeResult)> done) = 0;
-  // Whether the group waits for a Merge, even if it brings nothing new.
-  virtual bool WantsMerge() const { return false; }
   virtual command::Link Stored() const = 0;  // It may lack the Merge that has just been answered.
   virtual uint64_t LogNow() const = 0;       // The local group's log time.
 };
@@ -54,5 +52,14 @@ struct LinkSpec {
   storage::BucketRange buckets;  // The local group's.
   bool audits_first = false;     // The node has just started, perhaps on older disks.
 };
+
+// `merges` counts the link's Merges before this one.
+inline void AddressMerge(const LinkSpec& spec, uint64_t merges, command::Merge& merge) {
+  merge.set_space(spec.own.space());
+  merge.set_region(spec.peer.id());
+  merge.mutable_buckets()->set_first(spec.buckets.first);
+  merge.mutable_buckets()->set_last(spec.buckets.last);
+  merge.set_merges(merges);
+}
 
 }  // namespace fastpath::node

@@ -112,6 +112,7 @@ bool LinkHistory::MustStore() const {
 void LinkHistory::Audit(const GroupRanges& shards) {
   if (std::exchange(first_audit_, false)) groups_ = shards;
   audit_refused_ = false;
+  all_served_ = true;
   if (!groups_.empty()) return ProbeGroups();
   api::Request request;
   request.mutable_map()->set_of_leader(true);
@@ -138,6 +139,7 @@ void LinkHistory::ProbeGroups() {
 void LinkHistory::TakeProbe(const api::Reply& reply) {
   const bool undecided = !Check(reply) && !peer_diverged_;
   if (undecided || !IsPeersAnswer(reply) || reply.read_states().closed()) groups_.clear();
+  if (reply.code() != api::OK) all_served_ = false;
   EndCall();
 }
 

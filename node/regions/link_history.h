@@ -37,6 +37,7 @@ class LinkHistory {
   void Audit(const GroupRanges& shards);
   bool auditing() const { return calls_ > 0; }
   bool audited() const { return audited_; }  // All groups have answered the last audit.
+  bool saw_marks() const { return audited_ && all_served_; }  // None has refused it either.
   bool peer_diverged() const { return peer_diverged_; }
 
  private:
@@ -59,6 +60,7 @@ class LinkHistory {
   size_t calls_ = 0;
   bool audit_refused_ = false;  // Some group has shown another history during this audit.
   bool audited_ = false;
+  bool all_served_ = false;
   Lifetime lifetime_;
 };
 

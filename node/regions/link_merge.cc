@@ -11,11 +11,7 @@ void RegionLink::MergeIfDue(Micros now) {
   if (proposing_ || readers_.empty() || !IsDue(next_merge_at_, now)) return;
   if (!queue_.begun() && !BeginMerge(now)) return;
   command::Merge& merge = *command_.mutable_merge();
-  merge.set_space(spec_.own.space());
-  merge.set_region(spec_.peer.id());
-  merge.mutable_buckets()->set_first(spec_.buckets.first);
-  merge.mutable_buckets()->set_last(spec_.buckets.last);
-  merge.set_merges(merges_);
+  AddressMerge(spec_, merges_, merge);
   history_.Fill(merge);
   proposing_ = true;
   // The result may come during this call, or during the group's apply.
@@ -36,7 +32,7 @@ bool RegionLink::BeginMerge(Micros now) {
   }
   if (queue_.has_next()) {
     if (!queue_.has_full_batch() && !IsDue(gather_until_, now)) return false;
-  } else if (queue_.has_skipped() || !(history_.MustStore() || ends_->WantsMerge())) {
+  } else if (queue_.has_skipped() || !history_.MustStore()) {
     // A mark is stored at once if it is far ahead of the stored one, or if a change of members
     // waits for it.
     const uint64_t stored = queue_.stored().mark;

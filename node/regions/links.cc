@@ -9,13 +9,14 @@
 #include "absl/strings/str_cat.h"
 #include "client/internal/core.h"
 #include "node/regions/link.h"
+#include "node/regions/link_position.h"
 #include "node/regions/mark_bound.h"
 #include "node/regions/peers.h"
 #include "node/shard/shard.h"
+#include "partition/changes/stream_row.h"
 #include "partition/model/global_table.h"
 #include "partition/protocol/group_id.h"
 #include "partition/protocol/region_problems.h"
-#include "partition/regions/links_row.h"
 #include "partition/state/group_state.h"
 
 namespace fastpath::node {
@@ -29,12 +30,6 @@ bool WasPaused(Micros next_look, Micros now) { return now > next_look + 2 * kLin
 bool NeedsLinks(const api::Table& table) {
   return table.has_regions() && !table.regions().waiting() && !table.regions().diverged() &&
          table.state() != api::DELETING;
-}
-
-const command::Link& RowOfLink(const partition::StateMachine& machine, storage::SpaceId table,
-                               uint32_t peer) {
-  const command::Link* row = partition::regions::FindLink(machine.links(table), peer);
-  return row != nullptr ? *row : command::Link::default_instance();
 }
 
 MergeResult ResultOfMerge(const Proposed& proposed) {
@@ -157,26 +152,26 @@ class RegionLinks::Hosted final : public LinkEnds {
     if (Leader() == nullptr || diverged_) return false;
     // An older peer holds no witnesses. But its mark cannot have risen while this group was silent.
     const partition::Stamp mark = answer.report().mark();
-    const bool marked_ahead = (mark > first_stamp_ && silent_to_peer_) || !IsWithinBound(mark);
-    if (!marked_ahead && AllHold(answer.held())) return true;
-    ConfirmDivergence(answer.held(), marked_ahead);
+    const bool seen_ahead = (mark > first_stamp_ && silent_to_peer_) || !IsWithinBound(mark);
+    if (!seen_ahead && AllHold(answer.held())) return true;
+    ConfirmDivergence(answer.held(), seen_ahead);
     return false;
   }
 
   // The asker may be the peer's clone, so its word counts only while the peer cannot be asked.
   void HearPeer(const api::ReadStatesRequest& read) {
-    if (diverged_ || Leader() == nullptr || AllHold(read.witnesses()) || !IsCurrent()) return;
-    const bool of_members = read.table() == spec_.table &&
-                            model::SameRegion(read.source(), spec_.own) &&
-                            model::SameRegion(read.asker(), spec_.peer);
-    if (of_members && Status().state() >= api::LinkStatus::REFUSED) {
-      ConfirmDivergence(read.witnesses(), /*marked_ahead=*/false);
+    if (diverged_ || !IsCurrent() || !IsOfMembers(read)) return;
+    if (HasMarkBound(Row())) JudgePlaceInJournal(read);
+    if (!AllHold(read.witnesses()) && Status().state() >= api::LinkStatus::REFUSED) {
+      ConfirmDivergence(read.witnesses(), /*seen_ahead=*/false);
     }
   }
 
   // An older peer's mark is its only evidence, and the first page would raise it. So its reads wait
   // for the audit, even if they begin long after this node's start.
   bool AdmitPeer(const api::ReadStatesRequest& read) {
+    // At TRIMMED the peer would forget its place, which is evidence too.
+    if (IsCurrent() && IsOfMembers(read) && IsBeyondJournal(State(), read)) return false;
     if (silent_to_peer_ && unchecked() && read.witnesses().empty()) {
       const Micros now = owner_.env_.clock->Monotonic();
       peer_waits_until_ = std::min(peer_waits_until_, now + link_limits::kUnreachable_us);
@@ -188,14 +183,20 @@ class RegionLinks::Hosted final : public LinkEnds {
 
   // A page has been withheld from the peer. The first Merge after an audit raises the bound.
   void RaiseBound() {
-    if (!std::exchange(raises_bound_, true)) link_.Recheck();
+    if (!std::exchange(raises_bound_, true)) link_.AskForMarks();
   }
 
-  bool WantsMerge() const override {
-    if (raises_bound_ && Leader() != nullptr) {
-      raises_bound_ = !IsWithinBound(Leader()->machine()->applied().stamp);
-    }
-    return raises_bound_ && !unchecked() && !diverged_;
+  // The link's own Merge may be absent, or wait for the peer's clock. The link then restarts.
+  void StoreNewCheck() {
+    if (stores_check_ || !IsCurrent() || !HasMarkBound(Row())) return;
+    if (IsWithinBound(State().applied.stamp)) raises_bound_ = false;
+    if (!NewCheck().has_value()) return;
+    command::Command command;
+    command::Merge& merge = *command.mutable_merge();
+    AddressMerge(spec_, Row().merges(), merge);
+    merge.set_position(Row().position());
+    stores_check_ = true;
+    Propose(command, lifetime_.Guard([this](const MergeResult&) { stores_check_ = false; }));
   }
 
   void Propose(command::Command& command, std::function<void(MergeResult)> done) override {
@@ -206,7 +207,7 @@ class RegionLinks::Hosted final : public LinkEnds {
       command.mutable_merge()->clear_witnesses();
     }
     if (replica->machine()->version() >= partition::kReignVersion) {
-      CarryMarkCheck(Row(), WantsMerge(), replica->LogNow(), *command.mutable_merge());
+      CarryMarkCheck(Row(), NewCheck(), *command.mutable_merge());
     }
     replica->ProposeMerge(&command, [done = std::move(done)](const Proposed& proposed) {
       done(ResultOfMerge(proposed));
@@ -231,9 +232,9 @@ class RegionLinks::Hosted final : public LinkEnds {
 
   // A deposed leader may only be behind, so the verdict waits for a confirmation. Requires
   // Leader().
-  void ConfirmDivergence(const partition::Witnesses& held, bool marked_ahead) {
-    Leader()->Confirm(lifetime_.Guard([this, marked_ahead, held](const api::Reply& confirmed) {
-      if (confirmed.code() != api::OK || !IsCurrent() || (!marked_ahead && AllHold(held))) return;
+  void ConfirmDivergence(const partition::Witnesses& held, bool seen_ahead) {
+    Leader()->Confirm(lifetime_.Guard([this, seen_ahead, held](const api::Reply& confirmed) {
+      if (confirmed.code() != api::OK || !IsCurrent() || (!seen_ahead && AllHold(held))) return;
       if (std::exchange(diverged_, true)) return;
       ++owner_.alarms_;
       spdlog::error("region_other_history table={} group={} peer={}", spec_.table, group_,
@@ -241,13 +242,47 @@ class RegionLinks::Hosted final : public LinkEnds {
     }));
   }
 
-  // These three require Leader().
+  bool IsOfMembers(const api::ReadStatesRequest& read) const {
+    return read.table() == spec_.table && model::SameRegion(read.source(), spec_.own) &&
+           model::SameRegion(read.asker(), spec_.peer);
+  }
+
+  // The peer's mark may be an idle group's. But its place shows every write that it has read.
+  // Requires IsCurrent().
+  void JudgePlaceInJournal(const api::ReadStatesRequest& read) {
+    if (IsBeyondJournal(State(), read)) return ConfirmDivergence({}, /*seen_ahead=*/true);
+    if (read.follow().after() == 0 || IsWithinBound(State().applied.stamp)) return;
+    owner_.env_.engine->Get(
+        partition::StreamRowKey(read.follow().journal(), spec_.buckets, read.follow().after()),
+        lifetime_.Guard([this](const absl::StatusOr<std::optional<std::string>>& row) {
+          if (!row.ok() || !row->has_value() || !IsCurrent()) return;
+          const auto record = partition::DecodeStreamRow(**row);
+          if (record.ok() && !IsWithinBound(record->origin.stamp))
+            ConfirmDivergence({}, /*seen_ahead=*/true);
+        }));
+  }
+
+  // The functions from here on require Leader().
+  const partition::GroupState& State() const { return Leader()->machine()->state(); }
+
+  std::optional<partition::Stamp> NewCheck() const {
+    const partition::StateMachine& machine = *Leader()->machine();
+    if (machine.version() < partition::kReignVersion || diverged_) return std::nullopt;
+    const bool checked =
+        raises_bound_ && !link_.awaits_marks() && !IsWithinBound(machine.applied().stamp);
+    if (checked || Row().position().empty()) return Leader()->LogNow();
+    // The disks are from before the upgrade, so no reign tells where this node's start lies.
+    const bool first = silent_to_peer_ && CheckOfLinkPosition(Row().position()) == 0 &&
+                       IsBeforeReigns(machine.state().reigns, first_stamp_);
+    return first ? std::optional(first_stamp_) : std::nullopt;
+  }
+
   const command::Link& Row() const {
-    return RowOfLink(*Leader()->machine(), spec_.own.space(), spec_.peer.id());
+    return RowOfLink(State(), spec_.own.space(), spec_.peer.id());
   }
 
   bool IsWithinBound(partition::Stamp stamp) const {
-    return IsWithinMarkBound(Leader()->machine()->state().reigns, Row(), stamp);
+    return IsWithinMarkBound(State().reigns, Row(), stamp);
   }
 
   bool AllHold(const partition::Witnesses& witnesses) const {
@@ -270,7 +305,8 @@ class RegionLinks::Hosted final : public LinkEnds {
   bool diverged_ = false;  // Meta's leader learns it from the status, and marks the table.
   bool silent_to_peer_ = spec_.audits_first;  // The peer has got no page since `first_stamp_`.
   Micros peer_waits_until_ = INT64_MAX;
-  mutable bool raises_bound_ = false;
+  bool raises_bound_ = false;
+  bool stores_check_ = false;
   RegionLink link_;
   Lifetime lifetime_;
 };
@@ -340,8 +376,10 @@ std::optional<partition::Refusal> RegionLinks::AdmitRead(const Replica& replica,
 
 // A poll may last into another reign, so it is the answer that counts.
 RegionLinks::PageDone RegionLinks::Screened(const api::ReadStatesRequest& request, PageDone done) {
-  const bool only_end = request.has_follow() && request.follow().journal() == 0;
-  if (only_end || request.hashed() || request.even_diverged()) return done;  // Nobody merges these.
+  // No link takes its place or its states from these.
+  const bool is_probe =
+      request.has_follow() && request.follow().journal() == 0 && request.limit() == 0;
+  if (is_probe || request.hashed() || request.even_diverged()) return done;
   const LinkId asker{NumberOfId(request.group()), request.source().space(), request.asker().id()};
   return [this, asker, done = std::move(done)](api::Reply& reply) mutable {
     if (reply.code() != api::OK || MaySend(asker, reply.read_states().stamp())) return done(reply);
@@ -357,9 +395,8 @@ bool RegionLinks::MaySend(const LinkId& asker, partition::Stamp stamp) {
   const auto& [group, table, peer] = asker;
   const Replica* replica = shard_->Find(group);
   if (replica == nullptr || replica->machine() == nullptr) return false;
-  const partition::StateMachine& machine = *replica->machine();
-  if (IsWithinMarkBound(machine.state().reigns, RowOfLink(machine, table, peer), stamp))
-    return true;
+  const partition::GroupState& state = replica->machine()->state();
+  if (IsWithinMarkBound(state.reigns, RowOfLink(state, table, peer), stamp)) return true;
   if (const auto link = links_.find(asker); link != links_.end()) link->second->RaiseBound();
   return false;
 }
@@ -381,6 +418,7 @@ void RegionLinks::Tick() {
   std::set<raft::GroupId> groups;
   for (const auto& [id, link] : links_) {
     if (paused) link->NotePause();
+    link->StoreNewCheck();
     groups.insert(std::get<0>(id));
   }
   for (const auto& [group, replica] : shard_->replicas()) {

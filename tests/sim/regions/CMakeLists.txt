@@ -5,7 +5,7 @@ target_link_libraries(fastpath_sim_regions PUBLIC fastpath_sim)
 fastpath_test_level(fastpath_sim_regions 1)
 fastpath_units(fastpath_sim_regions)
 
-fastpath_test_program(region_tests 0 fastpath_sim_regions)
+fastpath_test_program(region_tests 0 ONE_THREAD fastpath_sim_regions)
 fastpath_test(sim_regions features_test.cc link_cases_test.cc merge_cases_test.cc verdict_test.cc TIMEOUT 600)
 fastpath_test(sim_region_hazards hazards_test.cc TIMEOUT 600)
 fastpath_test(sim_region_members members_test.cc ways_out_test.cc TIMEOUT 600)

@@ -3,7 +3,7 @@
 #include <google/protobuf/text_format.h>
 #include <gtest/gtest.h>
 
-#include <memory>
+#include <functional>
 #include <optional>
 
 #include "absl/strings/str_cat.h"
@@ -19,9 +19,9 @@ class OlderRegion : public ::testing::Test {
  protected:
   using Texts = std::map<std::string, std::string>;
 
-  void Begin(const std::vector<Shape>& shapes) {
+  void Begin(const std::vector<Shape>& shapes, size_t members = SIZE_MAX) {
     world_.emplace(7, shapes);
-    world_->Share(CreateTable(kTable, /*expiring=*/false).create_table().table());
+    world_->Share(CreateTable(kTable, /*expiring=*/false).create_table().table(), members);
     api::UpdateTableRequest counter;
     counter.set_name(kTable);
     counter.mutable_counters()->add_add("n");
@@ -29,9 +29,19 @@ class OlderRegion : public ::testing::Test {
     world_->RunFor(kSecond);
     for (const auto& write : {Increment("likes", 10), Put("deleted", "old"), Put("kept", "old")})
       Write(east(), write);
-    world_->AwaitEqual(kTable);
+    members == 2 ? world_->AwaitEqual(kTable, {&east(), &west()}) : world_->AwaitEqual(kTable);
     world_->RunFor(2 * kSecond);
     east().SaveDisks();
+  }
+
+  // Each start of a node then applies `change_`.
+  std::function<void(Scenario&)> Changeable() {
+    return [this](Scenario& scenario) {
+      scenario.configure = [this, usual = scenario.configure](size_t node, auto& options) {
+        usual(node, options);
+        if (change_) change_(node, options);
+      };
+    };
   }
 
   static void StoreNoWitnesses(Scenario& scenario) {
@@ -107,6 +117,7 @@ class OlderRegion : public ::testing::Test {
     EXPECT_EQ(saved_.others_size(), 1);
   }
 
+  std::function<void(size_t, node::NodeOptions&)> change_;
   std::optional<World> world_;
   api::RegionResult::Salvaged saved_;
 };
@@ -226,24 +237,76 @@ TEST_F(OlderRegion, IsNoticedByThatMarkAfterAChangeOfLeaderAndASplit) {
 
 // East cannot ask west, whose reads would raise the mark.
 TEST_F(OlderRegion, SendsThatPeerNothingBeforeItHasSeenTheMark) {
-  const auto knows_west = std::make_shared<bool>(true);
-  const auto edit = [knows_west](Scenario& scenario) {
-    scenario.configure = [=, usual = scenario.configure](size_t node, node::NodeOptions& options) {
-      usual(node, options);
-      if (!*knows_west) options.region.peers.clear();
-    };
-  };
-  Begin({{.edit = edit}, {.edit = StoreNoWitnesses}});
+  Begin({{.edit = Changeable()}, {.edit = StoreNoWitnesses}});
   WriteAfterSnapshot();
-  *knows_west = false;
+  change_ = [](size_t, auto& options) { options.region.peers.clear(); };
   RollBackAndWriteAlone();
   world_->Heal();
   world_->RunFor(30 * kSecond);
   EXPECT_EQ(TextsIn(west()), Sound());
-  *knows_west = true;
+  change_ = nullptr;
   east().Kill();
   east().Start();
   AwaitDiverged(east());
+}
+
+// Another cluster answers at west's addresses, and so refuses as if the key had ended.
+TEST_F(OlderRegion, SendsThatPeerNothingWhileItsAuditsAreRefused) {
+  Begin({{.edit = Changeable()}, {.edit = StoreNoWitnesses}, {}}, /*members=*/2);
+  Write(west(), Put("kept", "old"));  // West's mark rises, but no write of east is undone.
+  world_->RunFor(3 * kMinute);
+  change_ = [](size_t, auto& options) {
+    options.region.peers["west"] = options.region.peers["north"];
+  };
+  east().RollBack();
+  for (int writes = 0; writes < 3; ++writes) Write(east(), Increment("likes", 1));
+  world_->RunFor(30 * kSecond);
+  EXPECT_EQ(TextsIn(west())["likes"], "10");
+}
+
+// West's mark is the stamp of east's idle group.
+TEST_F(OlderRegion, IsNoticedByThatPeersPlaceInTheJournal) {
+  for (const int new_writes : {1, 5}) {
+    Begin({{.groups = 2}, {.edit = StoreNoWitnesses}});
+    for (int writes = 0; writes < 3; ++writes) Write(east(), Increment("likes", 100));
+    world_->AwaitEqual(kTable);
+    world_->Isolate(east());
+    east().RollBack();
+    for (int writes = 0; writes < new_writes; ++writes) Write(east(), Increment("likes", 1));
+    world_->Heal();
+    AwaitDiverged(east());
+    EXPECT_EQ(Content(west().Scan(kTable).value()["likes"]), "310");
+  }
+}
+
+TEST_F(OlderRegion, IsNoticedByThatMarkOnDisksFromBeforeItsUpgrade) {
+  change_ = [](size_t, auto& options) { options.command_version = partition::kRegionVersion; };
+  Begin({{.edit = Changeable()}, {.edit = StoreNoWitnesses}});
+  WriteAfterSnapshot();
+  change_ = nullptr;
+  RollBackAndWriteAlone();
+  ASSERT_EQ(east().cluster().StatusOf(0).replicas(1).command_version(), partition::kRegionVersion);
+  world_->RunFor(15 * kSecond);
+  east().Kill();
+  east().Start();
+  Write(east(), Increment("likes", 1));
+  world_->Heal();
+  AwaitDiverged(east());
+  EXPECT_EQ(TextsIn(west()), Sound());
+}
+
+TEST_F(OlderRegion, ASoundRegionServesThatPeerIfItsClockIsAhead) {
+  Begin({{}, {.edit = StoreNoWitnesses}});
+  west().Kill();
+  west().Skew(10 * kMinute);
+  west().Start();
+  Write(west(), Put("waits", "for east's clock"));
+  world_->RunFor(3 * kSecond);
+  east().Kill();
+  east().Start();
+  world_->RunFor(3 * kSecond);
+  Write(east(), Increment("likes", 1));
+  EXPECT_TRUE(world_->WaitFor([&] { return TextsIn(west())["likes"] == "11"; }, 10 * kSecond));
 }
 
 TEST_F(OlderRegion, ASoundRegionServesThatPeerAfterRestartsAndSplits) {
