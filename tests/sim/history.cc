@@ -79,6 +79,24 @@ void History::PutExpiringDone(Micros now, Id id, bool ok) {
   if (ok) expiring_[id].acknowledged = now;
 }
 
+History History::UndoneAfter(Micros time) const {
+  History left;
+  left.strong_ = strong_;
+  left.versions_ = versions_;
+  left.last_ns_ = last_ns_;
+  int64_t process = INT64_MIN;
+  for (Operation& op : left.strong_) {
+    if (op.call_ns / 1000 > time) {
+      op.outcome = Outcome::kFail;
+      op.return_ns = std::max(op.return_ns, op.call_ns + 1);
+    } else if (op.return_ns / 1000 >= time) {
+      op.outcome = Outcome::kInfo;
+      op.process = ++process;  // No operation may follow it in its process.
+    }
+  }
+  return left;
+}
+
 std::vector<std::string> History::Keys() const {
   std::set<std::string> keys;
   for (const Operation& op : strong_) keys.insert(op.key);

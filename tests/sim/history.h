@@ -63,6 +63,9 @@ class History {
   // may expire late. They still must not expire early or come back.
   void DistrustClocks() { clocks_right_ = false; }
 
+  // The strong operations, as a cluster must show them that was put back to this time.
+  History UndoneAfter(Micros time) const;
+
   // --- the verdict: one line for each violation
   std::vector<std::string> Check() const;
   // Keys that anything was written to, sorted.

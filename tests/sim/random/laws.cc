@@ -40,7 +40,7 @@ void Laws::SetUp() {
 void Laws::Run() {
   Spawn([this] {
     for (ClientHost& host = NewClient(5 * kSecond); PauseWhileBusy(kSecond / 2);)
-      WriteAndRead(host);
+      WriteAndRead(host, /*mended=*/false);
   });
   while (!stage_.disturbed && PauseWhileBusy(kSecond)) {
     const std::string warnings = Warnings(/*also_passing=*/false);
@@ -49,39 +49,48 @@ void Laws::Run() {
   }
 }
 
-void Laws::WriteAndRead(ClientHost& host) {
+void Laws::WriteAndRead(ClientHost& host, bool mended) {
   const std::string key = absl::StrCat(entries_.size());
   const Micros called = Wall();
   const Answer written = Call(host, In(kBystander, Put(key, key)));
-  entries_.push_back({called, Wall(), written.outcome});
+  entries_.push_back({called, Wall(), written.outcome, written.reply.write().version()});
   const Answer read = Call(host, Get(kBystander, key, /*eventual=*/random_.OneIn(2)));
   Require(!Ok(written) || !Ok(read) || read.reply.get().found(), "a read misses the entry " + key);
-  if (stage_.hurt) return;
+  if (stage_.hurt && !mended) return;
   Require(Ok(written) && Ok(read),
           "an untouched table is not served: " + Complaint(written) + Complaint(read));
   Note("writes that had to succeed");
 }
 
 void Laws::Check() {
-  ExpectEntries(Wall(), /*whole=*/true);
+  ExpectEntries({.moment = Wall()});
   ExpectCleanCluster();
+  ExpectService();
 }
 
 void Laws::Survive(const Disaster& disaster) {
-  ExpectEntries(disaster.moment, disaster.whole);
+  ExpectEntries(disaster);
   ExpectCleanCluster();
+  ExpectService();
 }
 
-void Laws::ExpectEntries(Micros moment, bool whole) {
+void Laws::ExpectService() {
+  ClientHost& host = NewClient(5 * kSecond);
+  for (int calls = 0; calls < 8; ++calls) WriteAndRead(host, /*mended=*/true);
+}
+
+void Laws::ExpectEntries(const Disaster& disaster) {
+  const Micros moment = disaster.moment;
   ItemsByKey items = ItemsOf(kBystander);
   for (size_t number = 0; number < entries_.size(); ++number) {
     const Entry& entry = entries_[number];
     const std::string key = absl::StrCat(number);
     const auto item = items.extract(key);
-    const bool must = whole && entry.outcome == Outcome::kOk && entry.answered < moment;
+    const bool must = disaster.Keeps(entry.outcome, entry.answered, entry.stamp);
+    if (!disaster.whole) Note("entries that a recovery from some disks had to keep", must);
     // A minority's log may have an entry that a later leader has overwritten.
-    const bool may = entry.called <= moment &&
-                     (entry.outcome != Outcome::kRefused || entry.answered > moment || !whole);
+    const bool may = entry.called <= moment && (entry.outcome != Outcome::kRefused ||
+                                                entry.answered > moment || !disaster.whole);
     Require(item ? may && Content(item.mapped()) == key : !must,
             "the entry " + key + " is lost or invented");
   }

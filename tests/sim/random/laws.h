@@ -28,10 +28,12 @@ class Laws final : public Workload {
     Micros called = 0;
     Micros answered = 0;
     Outcome outcome = Outcome::kUnknown;
+    uint64_t stamp = 0;
   };
 
-  void WriteAndRead(ClientHost& host);
-  void ExpectEntries(Micros moment, bool whole);
+  void WriteAndRead(ClientHost& host, bool mended);
+  void ExpectEntries(const Disaster& disaster);
+  void ExpectService();
   void ExpectCleanCluster();
   std::string Warnings(bool also_passing);
   std::string Leftovers();

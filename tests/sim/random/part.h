@@ -28,6 +28,11 @@ struct Disaster {
   Cause cause = kRollback;
   Micros moment = 0;  // By the wall clock. No later write survives.
   bool whole = true;  // All writes survive that were acknowledged before the moment.
+  uint64_t kept = 0;  // Otherwise at least those up to this stamp do.
+
+  bool Keeps(Outcome outcome, Micros answered, uint64_t stamp) const {
+    return outcome == Outcome::kOk && answered < moment && (whole || (stamp != 0 && stamp <= kept));
+  }
 };
 
 class Part {
@@ -93,7 +98,9 @@ class Workload : public Part {
   virtual void Run() = 0;    // It, and the fibers that it spawns, end soon after the busy time.
   virtual void Check() = 0;  // On a healed cluster, in which no user writes.
   // Follows Check. It judges what is left, and takes the runbook's steps for its feature.
-  virtual void Survive(const Disaster& disaster) {}
+  virtual void Survive(const Disaster& disaster) {
+    if (disaster.cause == Disaster::kWrongDate) Check();
+  }
 
  protected:
   // Each user has a client. During the busy time it pauses and acts in turn.
@@ -106,7 +113,8 @@ class Fault : public Part {
   using Part::Part;
 
   virtual void Strike() = 0;  // One occurrence. It is called at random moments of the busy time.
-  virtual void Mend() {}      // The runbook's steps. It is called again after a disaster.
+  virtual bool StrikeIsFelt() const { return true; }
+  virtual void Mend() {}  // The runbook's steps. It is called again after a disaster.
   // After the checks, a disaster takes effect here, and is handled as far as the nodes go.
   virtual std::optional<Disaster> Befall() { return std::nullopt; }
 

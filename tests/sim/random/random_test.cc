@@ -1,13 +1,15 @@
 // Any workloads under any faults. README.md has the variables that choose the runs.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdlib>
 #include <iostream>
 
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "raft/check.h"
 #include "tests/sim/random/run.h"
 
 namespace fastpath::sim::mix {
@@ -20,20 +22,53 @@ const Plan kMeetings[] = {
     {4, {"archives", "upgrade", "recover"}},
 };
 
-std::optional<uint64_t> Setting(const char* variable) {
+[[noreturn]] void RefuseSettings(const std::string& why) {
+  std::cerr << "error: " << why << " (tests/sim/random/README.md)" << std::endl;
+  std::_Exit(2);
+}
+
+// An empty variable counts as unset.
+std::string TextOfSetting(const char* variable) {
   const char* text = std::getenv(variable);
-  return text == nullptr ? std::nullopt : std::optional(std::strtoull(text, nullptr, 10));
+  return text == nullptr ? "" : text;
+}
+
+std::optional<uint64_t> Setting(const char* variable) {
+  const std::string text = TextOfSetting(variable);
+  uint64_t number = 0;
+  if (text.empty()) return std::nullopt;
+  if (!absl::SimpleAtoi(text, &number))
+    RefuseSettings(absl::StrCat(variable, " must be a whole number, not ", text));
+  return number;
+}
+
+void RequireKind(const std::string& name, bool also_faults) {
+  Names known;
+  for (const auto& [other, kind] : AllKinds()) {
+    if (also_faults || !kind.is_fault) known.insert(other);
+  }
+  if (known.contains(name)) return;
+  RefuseSettings(absl::StrCat("there is no ", also_faults ? "part " : "workload ", name,
+                              ". There are: ", absl::StrJoin(known, ", ")));
 }
 
 Plan PlanOf(uint64_t seed) {
-  const char* parts = std::getenv("FASTPATH_PARTS");
-  const char* workload = std::getenv("FASTPATH_WORKLOAD");
-  if (parts == nullptr && workload == nullptr) return DrawPlan(seed);
-  const Names names = absl::StrSplit(parts != nullptr ? parts : workload, ',', absl::SkipEmpty());
-  FASTPATH_CHECK(IsLegal(names), "the named parts exist, and may run together");
+  const std::string parts = TextOfSetting("FASTPATH_PARTS");
+  const std::string workload = TextOfSetting("FASTPATH_WORKLOAD");
+  if (parts.empty() && workload.empty()) return DrawPlan(seed);
+  if (parts.empty()) {
+    RequireKind(workload, /*also_faults=*/false);
+    return DrawPlanFor(seed, workload);
+  }
   Plan plan{seed};
-  for (const std::string& name : names) plan.Add(name);
-  return parts != nullptr ? plan : DrawPlanFor(seed, workload);
+  for (const std::string& name : Names(absl::StrSplit(parts, ',', absl::SkipEmpty()))) {
+    RequireKind(name, /*also_faults=*/true);
+    for (const std::string& other : plan.parts) {
+      if (!IsLegal({other, name})) RefuseSettings(other + " and " + name + " cannot run together");
+    }
+    plan.Add(name);
+  }
+  return plan;
 }
 
 Pairs UnmetPairs(const Totals& totals) {
@@ -58,21 +93,23 @@ void Print(const Totals& totals) {
             << " legal pairs have met" << std::endl;
 }
 
-Totals RunFreshSeeds(uint64_t seconds, bool all_pairs) {
-  Totals totals;
+bool HasSeenAll(const Totals& totals) {
+  return UnmetPairs(totals).empty() &&
+         std::ranges::none_of(totals.tally, [](const auto& event) { return event.second == 0; });
+}
+
+void RunFreshSeeds(uint64_t seconds, bool all_pairs, Totals& totals) {
   const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(seconds);
   const uint64_t now_us =
       std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds(1);
-  for (uint64_t seed = Setting("FASTPATH_SEED").value_or(now_us);
-       std::chrono::steady_clock::now() < end ||
-       (all_pairs && totals.runs < kRunsToMeetLimit && !UnmetPairs(totals).empty());
-       ++seed) {
-    RunPlan(PlanOf(seed), totals);
-  }
-  if (!all_pairs) return totals;
+  uint64_t seed = Setting("FASTPATH_SEED").value_or(now_us);
+  do {
+    RunPlan(PlanOf(seed++), totals);
+  } while (std::chrono::steady_clock::now() < end ||
+           (all_pairs && totals.runs < kRunsToMeetLimit && !HasSeenAll(totals)));
+  if (!all_pairs) return;
   EXPECT_EQ(UnmetPairs(totals), Pairs());
   for (const auto& [event, count] : totals.tally) EXPECT_GT(count, 0u) << event;
-  return totals;
 }
 
 // Each workload runs alone, and then they mix. Each fault that has not struck by then gets a run.
@@ -101,14 +138,17 @@ Totals RunKnownSeeds() {
 }
 
 TEST(Random, WorkloadsAndLawsHoldUnderAnyFaults) {
+  const std::optional<uint64_t> seed = Setting("FASTPATH_SEED");
+  const std::optional<uint64_t> seconds = Setting("FASTPATH_SIM_SECONDS");
+  const bool all_pairs = Setting("FASTPATH_ALL_PAIRS").value_or(0) != 0;
+  const bool chosen =
+      !(TextOfSetting("FASTPATH_PARTS") + TextOfSetting("FASTPATH_WORKLOAD")).empty();
+  if (chosen && all_pairs) RefuseSettings("with chosen parts, not all pairs can meet");
+  if (chosen && !seed && !seconds)
+    RefuseSettings("chosen parts need FASTPATH_SEED or FASTPATH_SIM_SECONDS");
   Totals totals;
-  if (const auto seconds = Setting("FASTPATH_SIM_SECONDS")) {
-    totals = RunFreshSeeds(*seconds, Setting("FASTPATH_ALL_PAIRS").has_value());
-  } else if (const auto seed = Setting("FASTPATH_SEED")) {
-    RunPlan(PlanOf(*seed), totals);
-  } else {
-    totals = RunKnownSeeds();
-  }
+  if (!seed && (!seconds || all_pairs)) totals = RunKnownSeeds();
+  if (seed || seconds || all_pairs) RunFreshSeeds(seconds.value_or(0), all_pairs, totals);
   Print(totals);
 }
 

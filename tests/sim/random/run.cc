@@ -88,8 +88,10 @@ class Round {
   }
 
   void Strike(Fault& fault) {
-    stage_.disturbed = true;
-    stage_.hurt = stage_.hurt || !fault.kind().gentle;
+    if (fault.StrikeIsFelt()) {
+      stage_.disturbed = true;
+      stage_.hurt = stage_.hurt || !fault.kind().gentle;
+    }
     fault.Strike();
   }
 

@@ -1,4 +1,6 @@
 // Disasters of the whole home cluster, with the runbook's steps for its nodes.
+#include <algorithm>
+
 #include "node/recover/new_cluster.h"
 #include "node/recover/splits.h"
 #include "storage/raft_log.h"
@@ -9,6 +11,15 @@ namespace {
 
 namespace recover = node::recover;
 
+// The lowest stamp of the node's data groups. 0: it does not run.
+uint64_t AppliedByAllReplicas(const api::StatusResult& status) {
+  uint64_t lowest = status.replicas().empty() ? 0 : UINT64_MAX;
+  for (const api::ReplicaStatus& replica : status.replicas()) {
+    if (replica.group() != kMetaGroup) lowest = std::min(lowest, replica.stamp());
+  }
+  return lowest;
+}
+
 // Takes a snapshot of all machines amid the other faults.
 class Snapshots : public Fault {
  public:
@@ -16,10 +27,14 @@ class Snapshots : public Fault {
 
   void Strike() final {
     images_.clear();
+    applied_.clear();
     moment_ = Wall();
-    for (size_t node = 0; node < cluster().size(); ++node)
+    for (size_t node = 0; node < cluster().size(); ++node) {
       images_.push_back(cluster().ImageOf(node));
+      applied_.push_back(AppliedByAllReplicas(cluster().StatusOf(node)));
+    }
   }
+  bool StrikeIsFelt() const final { return false; }
 
  protected:
   void Restart() {
@@ -31,6 +46,7 @@ class Snapshots : public Fault {
   }
 
   std::vector<DiskImage> images_;
+  std::vector<uint64_t> applied_;  // Each image has its groups' writes up to this stamp.
   Micros moment_ = 0;
 };
 
@@ -103,7 +119,10 @@ class Recovery final : public Snapshots {
       Require(count < images_.size(), status.ToString());
     }
     Restart();
-    return Disaster{Disaster::kRecovery, moment_, /*whole=*/count == images_.size()};
+    uint64_t kept = UINT64_MAX;
+    for (size_t i = 0; i < count; ++i)
+      kept = std::min(kept, applied_[(first + i) % images_.size()]);
+    return Disaster{Disaster::kRecovery, moment_, /*whole=*/count == images_.size(), kept};
   }
 
  private:
@@ -135,6 +154,7 @@ class WrongDate final : public Fault {
   using Fault::Fault;
 
   void Strike() override {}
+  bool StrikeIsFelt() const override { return false; }
 
   std::optional<Disaster> Befall() override {
     Boot(kHour << random_.Below(17));

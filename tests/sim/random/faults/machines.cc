@@ -8,10 +8,18 @@ class NemesisFault final : public Fault {
  public:
   NemesisFault(Stage& stage, const PartKind& kind, sim::Fault fault)
       : Fault(stage, kind), fault_(fault) {}
-  void Strike() override { Note("", home().nemesis().Inflict(fault_, Duration())); }
+  void Strike() override {
+    const bool begun = home().nemesis().Inflict(fault_, Duration());
+    Note("", begun && fault_ != sim::Fault::kOlderDisk);  // That one only saves the disk at first.
+  }
+  void Mend() override {
+    const uint64_t now = cluster().counts().disks_restored;
+    if (fault_ == sim::Fault::kOlderDisk) Note("", now - std::exchange(restored_, now));
+  }
 
  private:
   const sim::Fault fault_;
+  uint64_t restored_ = cluster().counts().disks_restored;
 };
 
 // The stage builds it into the network or the nodes' limits.

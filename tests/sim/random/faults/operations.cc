@@ -35,8 +35,8 @@ class Split final : public Fault {
   static constexpr int kSplitsLimit = 3;
 
   void Migrate() {
-    Note("migrations",
-         Ok(stage_.region().AskMeta(RequestOf("cluster { enable_splits { force: true } }"))));
+    stage_.tally["split: migrations"] +=  // With Note, the split would have met the other parts.
+        Ok(stage_.region().AskMeta(RequestOf("cluster { enable_splits { force: true } }")));
   }
   bool Order(uint32_t id) {
     return Ok(stage_.region().AskMeta(

@@ -76,14 +76,32 @@ class Keys final : public Workload {
     Require(Scan(kSecret).empty(), "a denied write has taken effect");
   }
 
+  void Survive(const Disaster& disaster) override {
+    if (disaster.cause == Disaster::kWrongDate) return Check();
+    ClientHost& host = NewClient(kPatience);
+    const Micros moment = disaster.moment;
+    for (const Key& key : keys_) {
+      const Answer read = Call(host, As(key, Get(kGuarded, key.id, /*eventual=*/false)));
+      const bool must = disaster.whole && key.made.until < moment && moment < key.ended.from;
+      const bool may = key.made.from <= moment && (!disaster.whole || moment <= key.ended.until);
+      Require(Ok(read) ? may : !must && read.reply.code() == api::ACCESS_DENIED,
+              key.id + " gets " + Complaint(read));
+    }
+    Require(Scan(kSecret).empty(), "a denied write has taken effect");
+  }
+
  private:
   static constexpr char kGuarded[] = "guarded", kSecret[] = "guarded_not";
 
+  struct Period {
+    Micros from = INT64_MAX, until = INT64_MAX;
+  };
   struct Key {
     std::string id;
     bool may_write = false;
     bool revoked = false;
     Increments writes;
+    Period made, ended;
   };
 
   static api::Request As(const Key& key, api::Request request) {
@@ -92,7 +110,8 @@ class Keys final : public Workload {
   }
 
   // Repeats the change until the list of keys shows it.
-  void ChangeKey(const Key& key, const std::string& change) {
+  Period ChangeKey(const Key& key, const std::string& change) {
+    const Micros from = Wall();
     Eventually([&] {
       const Answer answer = stage_.region().AskMeta(RequestOf("keys {" + change + "}"));
       const std::string list =
@@ -101,19 +120,20 @@ class Keys final : public Workload {
                  ? ""
                  : "no change. " + Complaint(answer);
     });
+    return {from, Wall()};
   }
 
   void AddKey() {
-    const Key key{absl::StrCat("key", random_.Next()), !random_.OneIn(3)};
-    ChangeKey(key, absl::StrCat("create { id: '", key.id, "' secret: '", std::string(40, 's'),
-                                "' rights { read: 'guarded' ",
-                                key.may_write ? "write: 'guarded'" : "", "} }"));
+    Key key{absl::StrCat("key", random_.Next()), !random_.OneIn(3)};
+    key.made = ChangeKey(key, absl::StrCat("create { id: '", key.id, "' secret: '",
+                                           std::string(40, 's'), "' rights { read: 'guarded' ",
+                                           key.may_write ? "write: 'guarded'" : "", "} }"));
     keys_.push_back(key);
   }
 
   void Revoke(Key& key) {
-    key.revoked = true;
-    ChangeKey(key, "revoke: '" + key.id + "'");
+    if (std::exchange(key.revoked, true)) return;
+    key.ended = ChangeKey(key, "revoke: '" + key.id + "'");
     Note("revocations");
   }
 

@@ -54,7 +54,9 @@ void Books::Write(ClientHost& host, Entry::Kind kind) {
   const size_t from = random_.Below(count_), to = (from + 1 + random_.Below(count_ - 1)) % count_;
   const std::string id = absl::StrCat(entries_.size());
   Entry& entry = entries_.emplace_back(Entry{kind, from, to, UpTo(60), Wall()});
-  entry.outcome = Call(host, RequestFor(entry, id)).outcome;
+  const Answer answer = Call(host, RequestFor(entry, id));
+  entry.outcome = answer.outcome;
+  entry.stamp = answer.reply.write().version();
   entry.answered = Wall();
   Note("transfers", kind == Entry::kTransfer && entry.outcome == Outcome::kOk);
 }
@@ -99,8 +101,19 @@ void Books::Audit(ClientHost& host) {
 void Books::Check() { ExpectMoment({Wall(), Wall()}, ItemsOf(accounts_), ItemsOf(receipts_)); }
 
 void Books::Survive(const Disaster& disaster) {
+  ItemsByKey receipts = ItemsOf(receipts_);
   if (disaster.whole)
-    ExpectMoment({disaster.moment, disaster.moment}, ItemsOf(accounts_), ItemsOf(receipts_));
+    return ExpectMoment({disaster.moment, disaster.moment}, ItemsOf(accounts_), receipts);
+  // The groups are from different moments, so transfers may be torn.
+  for (size_t id = 0; id < entries_.size(); ++id) {
+    const Entry& entry = entries_[id];
+    if (entry.kind == Entry::kTouch) continue;
+    Require(receipts.erase(absl::StrCat(id)) != 0
+                ? entry.called <= disaster.moment
+                : !disaster.Keeps(entry.outcome, entry.answered, entry.stamp),
+            absl::StrCat("receipt ", id, " is lost or invented"));
+  }
+  Require(receipts.empty(), "a receipt that no client has written");
 }
 
 void Books::ExpectMoment(Moment moment, ItemsByKey accounts, const ItemsByKey& receipts) {

@@ -45,7 +45,24 @@ class SingleItems final : public Workload {
 
   void Check() override { home().JudgeHistory(history_); }
 
+  void Survive(const Disaster& disaster) override {
+    if (scenario_.expiring_percent > 0) ExpectExpiryInTime();
+    if (!disaster.whole) return;
+    History left = history_.UndoneAfter(disaster.moment - (Wall() - Now()));
+    home().JudgeHistory(left);
+  }
+
  private:
+  void ExpectExpiryInTime() {
+    const Micros expires = Wall() + 3 * kLogTimeTolerance;
+    Insist(PutExpiring("after", expires / kSecond));
+    const auto found = [this] {
+      return Insist(Get(kExpiringTable, "after", /*eventual=*/false)).get().found();
+    };
+    Eventually([&] { return found() ? "a new item does not expire" : ""; });
+    Require(Wall() > expires - kSecond - kLogTimeTolerance, "a new item expires early");
+  }
+
   Scenario scenario_;
   History history_;
 };
@@ -69,6 +86,7 @@ class Journals final : public Workload {
     Note("closed shards", check_->counts().closed_shards);
     check_.reset();
   }
+  void Survive(const Disaster&) override {}  // The workload `archives` reads the journals then.
 
  private:
   std::optional<JournalCheck> check_;

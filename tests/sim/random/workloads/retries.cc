@@ -21,22 +21,30 @@ class Tokens final : public Workload {
     Users(4, 200'000, [this](ClientHost& host) { Send(host); });
   }
 
-  void Check() override {
+  void Check() override { Judge(/*lost=*/false); }
+
+  void Survive(const Disaster& disaster) override {
+    if (disaster.whole) Judge(/*lost=*/disaster.cause != Disaster::kWrongDate);
+  }
+
+ private:
+  // After a loss the answers may be from the undone history.
+  void Judge(bool lost) {
     ItemsByKey items = ItemsOf(kind().name);
     for (const Token& token : tokens_) {
       int64_t done = 0;
       for (const Body& body : token.bodies) {
         const int64_t count = CountOf(items[body.key], "n");
         Require(CountOf(items[body.other], "n") == count, "a transaction is torn");
-        Require(std::min<int64_t>(body.tries.least, 1) <= count && count <= body.tries.most,
-                "an answer is wrong");
+        Require(
+            lost || (std::min<int64_t>(body.tries.least, 1) <= count && count <= body.tries.most),
+            "an answer is wrong");
         done += count;
       }
       Require(done <= 1, "one token has done more than one thing");
     }
   }
 
- private:
   struct Body {
     std::string key, other;
     std::optional<int64_t> least;  // With it, the condition fails.

@@ -131,7 +131,7 @@ class Streams final : public Workload {
           if (!eventual) ExpectAcknowledged(answer.reply.covered(), due, at);
           Read(host, at);
         },
-        UpTo(kSecond / 20));
+        UpTo(stalls_ && random_.OneIn(30) ? 30 * kSecond : kSecond / 20));
   }
 
   void ReadSuccessors(ClientHost* host, const Position& end, const api::ReadStreamResult& page) {
@@ -209,14 +209,20 @@ class Streams final : public Workload {
     for (const auto& [group, rows] : owed_) {
       if (rows > 0) return absl::StrCat("group ", group, " still owes rows");
     }
-    if (trimmed_) return "";
     ItemsByKey items = ItemsOf(kWatched);
+    for (const auto& [key, item] : items) {
+      const auto row = consumed_.find(key);
+      if (row == consumed_.end() || row->second.second != TextOf(model::FindEncoded(item, "v")))
+        return "an item was not written behind";
+    }
+    if (trimmed_) return "";
     for (const auto& [key, item] : mirror_) items.try_emplace(key);
     if (items != mirror_) return "the stream differs from the table";
     return consumed_ == newest_ ? "" : "a write was not written behind";
   }
 
   uint32_t space_ = 0;
+  const bool stalls_ = stage_.plan.Has("short-journals") && random_.OneIn(2);
   bool trimmed_ = false;
   std::map<uint32_t, api::Request> last_reads_;  // By id.
   std::map<std::string, Written> journal_;       // By value.
