@@ -72,8 +72,7 @@ add_test(NAME fault_network COMMAND sh -c
          "seq 0 3 | xargs -P4 -I% env GTEST_TOTAL_SHARDS=4 GTEST_SHARD_INDEX=% \"$0\""
          $<TARGET_FILE:network_fault_tests>)
 fastpath_cluster_suite(fault_network)
-set_tests_properties(fault_network PROPERTIES TIMEOUT 900 LABELS "slow;rocksdb"
-                     SKIP_REGULAR_EXPRESSION "cannot make a network here")
+set_tests_properties(fault_network PROPERTIES TIMEOUT 900 LABELS "slow;rocksdb")
 add_dependencies(network_fault_tests fastpathd fastpath)
 
 add_test(NAME fault_full_disk COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/full_disk_test.py)

@@ -174,6 +174,10 @@ class Operations : public ::testing::Test {
 
 TEST_F(Operations, UpgradeGrowDrainLoseAndRestartUnderLoad) {
   const char* old = std::getenv("FASTPATH_OLD_SERVER");
+  if (old == nullptr) {
+    std::printf("skipped upgrade: %s\n",
+                effort::IsLong() ? "no older server to begin with" : effort::kOnlyLong);
+  }
   Begin(old != nullptr ? fs::absolute(old).string() : ServerProgram(), 3);
   std::optional<Bystander> bystander;
   if (std::getenv("FASTPATH_BYSTANDER") != nullptr) bystander.emplace();

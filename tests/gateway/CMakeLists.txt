@@ -36,10 +36,9 @@ set_property(GLOBAL APPEND PROPERTY FASTPATH_GATEWAY_TESTS test_replicas)
 gateway_suite(gateway_javascript ${CMAKE_CURRENT_SOURCE_DIR}/javascript/run.py
               ${CMAKE_CURRENT_BINARY_DIR}/javascript)
 # Where AWS's provider is installed, it pauses for seconds after each change.
-set_tests_properties(gateway_python_terraform PROPERTIES TIMEOUT 1500 COST 2000 SKIP_REGULAR_EXPRESSION "provider is not installed")
+set_tests_properties(gateway_python_terraform PROPERTIES TIMEOUT 1500 COST 2000)
 set_tests_properties(gateway_python_recovery PROPERTIES TIMEOUT 600)
-set_tests_properties(gateway_python_s3 gateway_python_memory PROPERTIES TIMEOUT 900
-                     SKIP_REGULAR_EXPRESSION "SeaweedFS is not installed")
+set_tests_properties(gateway_python_s3 gateway_python_memory PROPERTIES TIMEOUT 900)
 fastpath_cluster_suite(gateway_python_backups gateway_python_faults gateway_python_recovery gateway_python_replicas
                        gateway_python_s3 gateway_javascript)
 fastpath_heavy_suite(gateway_python_memory)

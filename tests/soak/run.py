@@ -38,6 +38,7 @@ class Round:
     seconds: float  # Simulated, or real for faults. 0 unless it passed.
     seed: str = ""
     mended: str = ""
+    skipped: list[str] = dataclasses.field(default_factory=list)  # "TEST: WHY"
 
 
 class Ledger:
@@ -52,6 +53,7 @@ class Ledger:
         for known in self.rounds:
             if done.passed and known.passed and (known.suite, known.commit) == (done.suite, done.commit):
                 known.seconds = round(known.seconds + done.seconds, 3)
+                known.skipped = sorted({*known.skipped, *done.skipped})
                 return
         self.rounds.append(done)
 
@@ -112,7 +114,7 @@ def run_round(suite: str, log: pathlib.Path, options: argparse.Namespace) -> Rou
     else:  # Skipped tests do not count.
         seconds = sum(map(int, re.findall(r"\[ +OK \] .*\((\d+) ms\)", said))) / 1000
     if passed and seconds > 0:
-        return Round(suite, commit, True, seconds)
+        return Round(suite, commit, True, seconds, skipped=sorted(set(re.findall(r"^skipped (.+)", said, re.M))))
     seeds = re.findall(r"FASTPATH_SEED=(\d+)", said)  # Each run prints its own.
     return Round(suite, commit, False, 0, seeds[-1] if seeds else "")
 
@@ -159,6 +161,8 @@ def mend(ledger: Ledger, number: str, note: str) -> None:
 
 def report(ledger: Ledger, options: argparse.Namespace) -> int:
     print(f"in all: {progress(ledger, options)}")
+    for skip in sorted({f"{done.suite} {skip}" for done in ledger.rounds for skip in done.skipped}):
+        print(f"skipped {skip}")
     for number, done in enumerate(ledger.rounds):
         if not done.passed:
             seed = f"FASTPATH_SEED={done.seed} " if done.seed else ""
@@ -179,6 +183,8 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--status", action="store_true", help="only show the hours and failures")
     parser.add_argument("--mended", nargs=2, metavar=("ROUND", "NOTE"), help="close a failure, and say how")
     options = parser.parse_args()
+    if options.round_seconds < 1 or min(options.simulated_hours, options.fault_hours, options.minutes) < 0:
+        parser.error("--round-seconds must be at least 1, and no time can be negative")
     options.ledger = options.ledger or options.folder / "ledger.jsonl"
     return options
 

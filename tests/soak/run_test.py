@@ -54,6 +54,11 @@ class Soak(unittest.TestCase):
         for code in (3, 1):
             self.expect(code, "0.500 of 1", "--simulated-hours=0", "--fault-hours=1", "--minutes=0")
 
+    def test_skipped_tests_are_told(self):
+        self.suite("fault_kill", "echo '[       OK ] A.B (3600000 ms)'; echo 'skipped A.C: no root'")
+        for more in ("--minutes=0", "--status"):
+            self.expect(0, "skipped fault_kill A.C: no root", "--simulated-hours=0", "--fault-hours=1", more)
+
     def test_a_suite_that_is_not_built_is_named(self):
         self.expect(2, "sim_random")
 

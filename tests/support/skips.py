@@ -15,8 +15,9 @@ from xml.etree import ElementTree
 
 from effort import ONLY_LONG
 
+NO_TESTS = r"^(?:\[=+\] 0 tests from 0 test suites ran|Ran 0 tests in )"
 NO_REASON = 'NO REASON GIVEN, which fails the run: see "Skipped tests" in tests/README.md'
-TOLD = (r"^\.*skipped(?: (\S+))?: *(.*)$",  # unittest's dots may come first.
+TOLD = (r"^\.*[Ss]kipped(?: (.+?))??:(?: +|$)(.*)$",  # unittest's dots may come first.
         r"^[ #]*(?:not )?ok \d+ - (.*?) \\?# (?:SKIP|TODO)\b *(.*)$",  # Node up to 22
         r"^ *\ufe63 (.*?) \(\S+ms\) # (?:SKIP$)?(.*)$")  # Node from 23 on
 TOTALS = (r"^\[  SKIPPED \] (\d+) test", r"YOU HAVE (\d+) DISABLED TEST", r"^(?:OK|FAILED) \(.*skipped=(\d+)",
@@ -37,8 +38,9 @@ def skips_of(suite: ElementTree.Element) -> Iterator[tuple[str, str]]:
     output = suite.findtext("system-out", "")
     told = [found for pattern in TOLD for found in re.findall(pattern, output, re.M)]
     counted = sum(int(count) for pattern in TOTALS for count in re.findall(pattern, output, re.M))
+    ran_nothing = suite.get("status") in ("notrun", "disabled") or re.search(NO_TESTS, output, re.M)
     yield from ((test, reason or NO_REASON) for test, reason in told)
-    if counted > sum(bool(test) for test, _ in told) or (not told and suite.get("status") in ("notrun", "disabled")):
+    if counted > sum(bool(test) for test, _ in told) or (not told and ran_nothing):
         yield "", NO_REASON
 
 

@@ -43,19 +43,20 @@ class Skips(unittest.TestCase):
             cc=google("Told"), js=javascript("'no browser'"),
             py=python("node, unittest", "def test_a(self): self.skipTest('no server')"),
             fixture=python("node, unittest", "def test_a(self): pass\n  def setUpClass(): raise unittest.SkipTest('no server')"),
-            whole=shell("echo skipped: no root; exit 77"), part=shell("seq 99999; echo skipped mounts: no root; seq 99999"),
+            whole=shell("echo skipped: no root; exit 77"), part=shell("seq 99999; echo Skipped the mounts: no root; seq 99999"),
             varied=python("effort, node, unittest", "@effort.only_long\n  def test_a(self): pass"))
         self.assertEqual(said[said.index("Variations"):].splitlines(), [
             "Variations that run only with --long: varied (1).", "", "Skipped:",
             "  no browser", "    js a page",
             "  no disk", "    cc Sample.Told",
-            "  no root", "    part mounts", "    whole",
+            "  no root", "    part the mounts", "    whole",
             "  no server", "    fixture setUpClass(A)", "    py A.test_a"])
         self.assertEqual(code, 0)
 
     def test_a_skip_without_a_reason_fails_the_run(self):
         suites = dict(cc=google("Untold"), disabled=google("*Off"), js=javascript("true"),
-                      py=python("unittest", "def test_a(self): self.skipTest('never printed')"), whole=shell("exit 77"))
+                      py=python("unittest", "def test_a(self): self.skipTest('never printed')"), whole=shell("exit 77"),
+                      without_cc=google("Absent"), without_py=python("unittest", "pass"))
         code, said = run(**suites)
         self.assertEqual([line.split()[0] for line in said.partition("NO REASON")[2].splitlines()[1:]], list(suites))
         self.assertEqual(code, 1)

@@ -95,6 +95,8 @@ def main():
     options, began = read_options(), time.monotonic()
     numbers = range(options.first, options.first + options.seeds)
     counts, failures, passed = collections.Counter(), [], False
+    if not options.old_programs:
+        print("skipped upgrade:", "no programs of c603aa2 to begin with" if pair.effort.LONG else pair.effort.ONLY_LONG)
     world = pair.World()
     try:
         servers = Servers(world, options.jobs)
