@@ -34,10 +34,22 @@ add_library(test_storage STATIC support/sim_disk.cc support/sim_engine.cc)
 target_link_libraries(test_storage PUBLIC fastpath_storage test_executor)
 fastpath_units(test_storage)
 
-# fastpath_test_program(NAME LEVEL libraries...): the program for the suites that follow it.
+# fastpath_one_thread(TARGET): ThreadSanitizer can find nothing in this program, so its build leaves it out.
+function(fastpath_one_thread target)
+  set_target_properties(${target} PROPERTIES SUITE_LABELS one_thread)
+  if(FASTPATH_SANITIZE STREQUAL "thread")
+    set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL ON)
+  endif()
+endfunction()
+
+# fastpath_test_program(NAME LEVEL [ONE_THREAD] libraries...): the program for the suites that follow it.
 function(fastpath_test_program name level)
+  cmake_parse_arguments(ARG "ONE_THREAD" "" "" ${ARGN})
   add_executable(${name})
-  target_link_libraries(${name} PRIVATE ${ARGN} test_main)
+  target_link_libraries(${name} PRIVATE ${ARG_UNPARSED_ARGUMENTS} test_main)
+  if(ARG_ONE_THREAD)
+    fastpath_one_thread(${name})
+  endif()
   fastpath_test_level(${name} ${level})
   cmake_language(EVAL CODE "cmake_language(DEFER CALL fastpath_units ${name})")
   set(FASTPATH_TEST_PROGRAM ${name} PARENT_SCOPE)
@@ -72,6 +84,8 @@ function(fastpath_test name)
     list(APPEND ARG_LABELS quick)
     add_dependencies(quick_tests ${name})
   endif()
+  get_property(program_labels TARGET ${FASTPATH_TEST_PROGRAM} PROPERTY SUITE_LABELS)
+  list(APPEND ARG_LABELS ${program_labels})
   set_tests_properties(${name} PROPERTIES TIMEOUT ${ARG_TIMEOUT} LABELS "${ARG_LABELS}")
 endfunction()
 

@@ -1,5 +1,5 @@
 # Access keys: their arithmetic and replicated state, and real nodes that enforce them.
-fastpath_test_program(access_tests 0 fastpath_partition)
+fastpath_test_program(access_tests 0 ONE_THREAD fastpath_partition)
 fastpath_test(access_parts keys_test.cc needs_test.cc LABELS rocksdb)
 
 foreach(name rights confined change_over strangers)

@@ -6,7 +6,7 @@ add_library(client_test_server STATIC fake_server.cc)
 target_link_libraries(client_test_server PUBLIC fastpath_client)
 fastpath_test_level(client_test_server 1)
 
-fastpath_test_program(client_core_tests 0 client_test_sim)
+fastpath_test_program(client_core_tests 0 ONE_THREAD client_test_sim)
 fastpath_test(client_core core_test.cc)
 fastpath_test(client_scan scan_test.cc)
 fastpath_test(client_tables tables_test.cc each_group_test.cc)

@@ -11,6 +11,6 @@ fastpath_units(fastpath_linearizability)
 add_executable(check_history check_history.cc)
 target_link_libraries(check_history PRIVATE fastpath_linearizability)
 
-fastpath_test_program(linearizability_tests 1 fastpath_linearizability)
+fastpath_test_program(linearizability_tests 1 ONE_THREAD fastpath_linearizability)
 fastpath_test(linearizability_checker checker_test.cc)
 fastpath_test(linearizability_history history_test.cc)

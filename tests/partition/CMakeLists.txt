@@ -1,11 +1,11 @@
 # The pure half needs only the model library.
-fastpath_test_program(model_tests 1 fastpath_model rapidcheck)
+fastpath_test_program(model_tests 1 ONE_THREAD fastpath_model rapidcheck)
 target_sources(model_tests PRIVATE ../support/expression_printer.cc)
 file(GLOB sources CONFIGURE_DEPENDS model_*.cc expression_*.cc)
 fastpath_test(partition_model ${sources} bucket_walk.cc frame.cc map.cc log_time.cc)
 
 # The stateful half.
-fastpath_test_program(partition_tests 1 fastpath_partition test_storage)
+fastpath_test_program(partition_tests 1 ONE_THREAD fastpath_partition test_storage)
 target_compile_definitions(partition_tests PRIVATE FASTPATH_TEST_DIR="${CMAKE_CURRENT_SOURCE_DIR}")
 file(GLOB sources CONFIGURE_DEPENDS state_*.cc)
 fastpath_test(partition_state ${sources} LABELS rocksdb)
@@ -16,5 +16,5 @@ fastpath_test(partition_region_apply region_apply.cc LABELS rocksdb)
 fastpath_test(partition_transact transact_coordinator.cc LABELS rocksdb)
 
 # It replaces operator new, so it is a program of its own.
-fastpath_test_program(apply_memory_tests 1 fastpath_partition test_storage)
+fastpath_test_program(apply_memory_tests 1 ONE_THREAD fastpath_partition test_storage)
 fastpath_test(partition_apply_memory apply_memory.cc LABELS rocksdb)

@@ -12,10 +12,10 @@ else()
   target_link_libraries(fastpath_sim PUBLIC ${tests_jemalloc_LINK_LIBRARIES}) # It saves a sixth of the time.
 endif()
 
-fastpath_test_program(sim_changes_tests 0 fastpath_sim)
+fastpath_test_program(sim_changes_tests 0 ONE_THREAD fastpath_sim)
 fastpath_test(sim_changes changes/changes_test.cc changes/reigns_test.cc TIMEOUT 600)
 
-fastpath_test_program(sim_tests 1 fastpath_sim)
+fastpath_test_program(sim_tests 1 ONE_THREAD fastpath_sim)
 fastpath_test(sim_answers answers_test.cc sessions_test.cc TIMEOUT 600)
 fastpath_test(sim_budgets budgets_test.cc TIMEOUT 600)
 fastpath_test(sim_determinism determinism_test.cc TIMEOUT 600)
