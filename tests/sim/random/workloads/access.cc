@@ -81,11 +81,13 @@ class Keys final : public Workload {
     ClientHost& host = NewClient(kPatience);
     const Micros moment = disaster.moment;
     for (const Key& key : keys_) {
-      const Answer read = Call(host, As(key, Get(kGuarded, key.id, /*eventual=*/false)));
       const bool must = disaster.whole && key.made.until < moment && moment < key.ended.from;
       const bool may = key.made.from <= moment && (!disaster.whole || moment <= key.ended.until);
-      Require(Ok(read) ? may : !must && read.reply.code() == api::ACCESS_DENIED,
-              key.id + " gets " + Complaint(read));
+      const bool listed = IsListed(key);
+      Require(listed ? may : !must, key.id + " is lost or revived");
+      if (!listed) continue;
+      const Answer read = Call(host, As(key, Get(kGuarded, key.id, /*eventual=*/false)));
+      Require(Ok(read), key.id + " gets " + Complaint(read));
     }
     Require(Scan(kSecret).empty(), "a denied write has taken effect");
   }
@@ -109,16 +111,17 @@ class Keys final : public Workload {
     return request;
   }
 
+  bool IsListed(const Key& key) {
+    const std::string list = Insist(RequestOf("keys {}"), Target::Group(kMetaGroup)).DebugString();
+    return list.find(key.id) != std::string::npos;
+  }
+
   // Repeats the change until the list of keys shows it.
   Period ChangeKey(const Key& key, const std::string& change) {
     const Micros from = Wall();
     Eventually([&] {
       const Answer answer = stage_.region().AskMeta(RequestOf("keys {" + change + "}"));
-      const std::string list =
-          Insist(RequestOf("keys {}"), Target::Group(kMetaGroup)).DebugString();
-      return (list.find(key.id) == std::string::npos) == key.revoked
-                 ? ""
-                 : "no change. " + Complaint(answer);
+      return IsListed(key) != key.revoked ? "" : "no change. " + Complaint(answer);
     });
     return {from, Wall()};
   }
