@@ -324,7 +324,7 @@ TEST_F(CliTest, WhatToGoOnWithCanBePasted) {
            {model::Value::String("it's"), R"(more: --start-after '{"at":"it\u0027s","id":"a"}')"},
            {model::Value::Binary("it"),
             R"(more: --typed --start-after '{"at":{"B":"aXQ="},"id":{"S":"a"}}')"}}) {
-    server.Intercept([&at = at](const api::Request& request, api::Reply& reply) {
+    server.Intercept([at = at](const api::Request& request, api::Reply& reply) {
       if (!request.has_query()) return false;
       *reply.mutable_page()->mutable_last_key() = Key("log", "a", at).ToProto();
       return true;
