@@ -240,8 +240,11 @@ TEST_F(OlderRegion, SendsThatPeerNothingBeforeItHasSeenTheMark) {
   Begin({{.edit = Changeable()}, {.edit = StoreNoWitnesses}});
   WriteAfterSnapshot();
   change_ = [](size_t, auto& options) { options.region.peers.clear(); };
+  west().Kill();  // Unlike an older program, it has witnesses in its memory.
   RollBackAndWriteAlone();
+  Write(east(), Increment("likes", 1));
   world_->Heal();
+  west().Start();
   world_->RunFor(30 * kSecond);
   EXPECT_EQ(TextsIn(west()), Sound());
   change_ = nullptr;
@@ -253,13 +256,14 @@ TEST_F(OlderRegion, SendsThatPeerNothingBeforeItHasSeenTheMark) {
 // Another cluster answers at west's addresses, and so refuses as if the key had ended.
 TEST_F(OlderRegion, SendsThatPeerNothingWhileItsAuditsAreRefused) {
   Begin({{.edit = Changeable()}, {.edit = StoreNoWitnesses}, {}}, /*members=*/2);
-  Write(west(), Put("kept", "old"));  // West's mark rises, but no write of east is undone.
-  world_->RunFor(3 * kMinute);
+  world_->RunFor(3 * kMinute);  // West's mark rises, but its place in the journal does not.
+  west().Kill();
   change_ = [](size_t, auto& options) {
     options.region.peers["west"] = options.region.peers["north"];
   };
   east().RollBack();
   for (int writes = 0; writes < 3; ++writes) Write(east(), Increment("likes", 1));
+  west().Start();
   world_->RunFor(30 * kSecond);
   EXPECT_EQ(TextsIn(west())["likes"], "10");
 }
