@@ -69,7 +69,7 @@ function(fastpath_test name)
   list(TRANSFORM ARG_UNPARSED_ARGUMENTS REPLACE ".*/" "" OUTPUT_VARIABLE sources)
   list(JOIN sources "," sources)
   set(script ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/${name})
-  # This leaves an unchanged script alone: the walk-through's suite configures the build while others run.
+  # This leaves an unchanged script alone, since a suite may be running.
   file(CONFIGURE OUTPUT ${script} @ONLY CONTENT
        "#!/bin/sh\nexec \"\${0%/*}/${FASTPATH_TEST_PROGRAM}\" --sources=${sources} \"$@\"\n")
   file(CHMOD ${script} PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE)

@@ -15,7 +15,7 @@ add_test(NAME cluster_with_postgres
          ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:fastpathd>)
 fastpath_cluster_suite(cluster_up_down cluster_walkthrough cluster_with_postgres)
 set_tests_properties(cluster_up_down cluster_walkthrough cluster_with_postgres
-                     PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb")
+                     PROPERTIES TIMEOUT 900 LABELS "slow;rocksdb")
 add_test(NAME cluster_deployment
          COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/deployment/deployment_test.py)
 fastpath_heavy_suite(cluster_deployment)

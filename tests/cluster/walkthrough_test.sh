@@ -13,12 +13,20 @@ done
 FASTPATH_BASE_PORT=$(free_ports)
 export FASTPATH_BASE_PORT FASTPATH_DATA=$data
 export FASTPATH_ENDPOINTS=127.0.0.1:$FASTPATH_BASE_PORT,127.0.0.1:$((FASTPATH_BASE_PORT + 10))
+# The programs are built. After an edit or a commit, another build would replace them while other suites use them.
+mkdir "$work/tools"
+cat >"$work/tools/cmake" <<END
+#!/bin/sh
+case \$1 in --preset | --build) echo "cmake \$*" ;; *) exec '$(command -v cmake)' "\$@" ;; esac
+END
+chmod +x "$work/tools/cmake"
 cd "$root"
-bash -euxo pipefail "$work/walk.sh" 2>&1 | tee "$work/out"
+PATH=$work/tools:$PATH bash -euxo pipefail "$work/walk.sh" 2>&1 | tee "$work/out"
 
 records=$(wc -l <.build/packages.jsonl)
 said() { grep -qE -- "$1" "$work/out" || fail "the walk-through did not say: $1"; }
 said "imported $(sed -E ':a; s/([0-9])([0-9]{3})($|,)/\1,\2\3/; ta' <<<"$records") items"
+said '^cmake --build --preset release .* fastpathd fastpath$'
 said '^read units: '
 said 'refused, and nothing changed'
 said '"stock": ?2'

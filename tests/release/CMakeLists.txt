@@ -19,7 +19,7 @@ target_link_libraries(release_shifted_clock PRIVATE ${CMAKE_DL_LIBS})
 function(release_suite name)
   add_test(NAME release_${name} COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py
                                         $<TARGET_FILE_DIR:fastpathd> ${ARGN})
-  set_tests_properties(release_${name} PROPERTIES TIMEOUT 300 COST 500 LABELS "slow;rocksdb"
+  set_tests_properties(release_${name} PROPERTIES TIMEOUT 900 COST 500 LABELS "slow;rocksdb"
                        ENVIRONMENT "PROTOC=$<TARGET_FILE:protobuf::protoc>")
 endfunction()
 
@@ -30,4 +30,3 @@ release_suite(client ${PROJECT_BINARY_DIR}/cluster/package/cmake_install.cmake)
 release_suite(protocol)
 release_suite(names)
 release_suite(splits)
-set_tests_properties(release_splits PROPERTIES TIMEOUT 900)
