@@ -85,8 +85,8 @@ class ReplicaChange : public client::internal::MultiCall<ReplicaChange> {
     table_ = answer.reply.table();
     lost_ = NamesInTag(table_.tags(), kLostTag);
     // No other region can be removed while a lost one is a member.
-    std::ranges::stable_partition(changes_.deleted,
-                                  [this](const std::string& name) { return lost_.contains(name); });
+    std::stable_partition(changes_.deleted.begin(), changes_.deleted.end(),
+                          [this](const std::string& name) { return lost_.contains(name); });
     const bool named_zones = !NamesInTag(table_.tags(), kStrongTag).empty();
     if (!changes_.strong && (!named_zones || table_.has_regions())) return ChangeMember();
     if (table_.has_regions()) return RefuseMixture();

@@ -163,7 +163,10 @@ std::vector<FolderEntry> EntriesOf(const Listing& listing, const std::string& fo
   for (const std::string& prefix : listing.prefixes) add(prefix, FolderEntry::kFolder, 0);
   const auto order = [](const FolderEntry& entry) { return std::tie(entry.name, entry.kind); };
   std::ranges::sort(entries, {}, order);
-  entries.erase(std::ranges::unique(entries, {}, order).begin(), entries.end());
+  const auto same = [&](const FolderEntry& a, const FolderEntry& b) {
+    return order(a) == order(b);
+  };
+  entries.erase(std::unique(entries.begin(), entries.end(), same), entries.end());
   return entries;
 }
 

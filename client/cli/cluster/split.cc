@@ -103,7 +103,8 @@ Exit RunSplit(Context& context, SplitArguments arguments) {
     if (arguments.all && divisible) arguments.groups.push_back(group.group());
   }
   std::ranges::sort(arguments.groups);
-  arguments.groups.erase(std::ranges::unique(arguments.groups).begin(), arguments.groups.end());
+  arguments.groups.erase(std::unique(arguments.groups.begin(), arguments.groups.end()),
+                         arguments.groups.end());
   // Meta would take an old id for a retry.
   const auto has_split = [&map](uint32_t id) { return RefusedAsSplit(map, id); };
   if (std::ranges::any_of(arguments.groups, has_split)) return kRefused;

@@ -252,8 +252,8 @@ absl::StatusOr<Proof> Prove(Postgres& postgres, const Mapping& mapping, Catalogu
     proof.uses.push_back(UseOf(mapping, proof, family));
     AddHazards(UseHazards(proof.catalogue.publication, family, proof.uses.back()), proof);
   }
-  std::ranges::stable_partition(proof.hazards,
-                                [](const Hazard& hazard) { return hazard.doubt.empty(); });
+  std::stable_partition(proof.hazards.begin(), proof.hazards.end(),
+                        [](const Hazard& hazard) { return hazard.doubt.empty(); });
   return proof;
 }
 
