@@ -46,7 +46,7 @@ class Books : public Workload {
     Micros called = 0;
     Micros answered = INT64_MAX;
     Outcome outcome = Outcome::kUnknown;
-    uint64_t stamp = 0;  // Of a single write.
+    uint64_t stamp = 0;  // The version that a single write got. 0 for a transfer.
   };
   struct Expected;
 
