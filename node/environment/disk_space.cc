@@ -25,7 +25,7 @@ SpacePlan PlanSpace(uint64_t total_bytes, uint64_t stored_bytes, const NodeOptio
   // reserve is for that, and half for the work that goes on meanwhile.
   const uint64_t segment_bytes = options.log.segment_bytes;
   const uint64_t to_free = 2 * segment_bytes + std::min(stored_bytes, options.limits.rewrite_bytes);
-  const uint64_t reserve = std::min(2 * to_free, total_bytes / 5);
+  const uint64_t reserve = std::min(2 * to_free, total_bytes / 2);
   const uint64_t notice =
       std::min(std::max({kLeastNoticeBytes, reserve, stored_bytes / 4}), total_bytes / 5);
   return {

@@ -100,7 +100,7 @@ def all_disks_fill_and_a_table_is_deleted(cluster):
     cluster.start(SMALL_MIB, SMALL_MIB, SMALL_MIB)
     while "disk is full" not in (cluster.put_batch() or ""):
         assert cluster.batches < 2 * SMALL_MIB, "writes are never refused"
-    assert cluster.batches > SMALL_MIB / 2, cluster.batches
+    assert cluster.batches > SMALL_MIB / 3, cluster.batches
     logs = "".join(node.log() for node in cluster.nodes)
     assert "disk_low" in logs and "its disk is full" in logs, logs
     cluster.fastpath("--timeout", "60", "backup", "create", cluster.folder / "backups")
@@ -125,7 +125,7 @@ def another_program_fills_all_disks_and_items_are_deleted(cluster):
 
 def one_disk_fills_while_the_others_go_on(cluster):
     cluster.start(4 * SMALL_MIB, SMALL_MIB // 2, 4 * SMALL_MIB)
-    cluster.put_batches(SMALL_MIB)
+    cluster.put_batches(SMALL_MIB * 2 // 3)
     small = cluster.nodes[1]
     eventually("health tells", lambda: small.ask("/health") == (200, "ok; the disk is full\n"))
     eventually("the metric tells", lambda: "\nfastpath_disk_full 1\n" in small.ask("/metrics")[1])

@@ -54,7 +54,7 @@ TEST(Resources, TheEngineFitsIntoAnyMemory) {
   }
 }
 
-TEST(Resources, TheReserveIsAFifthOfASmallDiskAndLittleOfALargeOne) {
+TEST(Resources, TheReserveIsAtMostAFifthOfASmallDiskAndLittleOfALargeOne) {
   const auto plan = [](uint64_t disk, uint64_t stored) {
     const Config config = Fitted({.memory_bytes = 24 * kGiB, .disk_bytes = disk});
     const SpacePlan planned = PlanSpace(disk, stored, config.node);
@@ -65,12 +65,26 @@ TEST(Resources, TheReserveIsAFifthOfASmallDiskAndLittleOfALargeOne) {
     }
     return planned;
   };
-  EXPECT_EQ(plan(200 * kMiB, 150 * kMiB).reserve_bytes, 40 * kMiB);
-  EXPECT_EQ(plan(200 * kMiB, 150 * kMiB).low_bytes, 80 * kMiB);
+  EXPECT_EQ(plan(320 * kMiB, 200 * kMiB).reserve_bytes, 60 * kMiB);
+  EXPECT_EQ(plan(320 * kMiB, 200 * kMiB).low_bytes, 124 * kMiB);
+  for (uint64_t disk = 300 * kMiB; disk < 100 * kGiB; disk += disk / 8) {
+    EXPECT_LE(plan(disk, disk).reserve_bytes, disk / 5) << disk;
+  }
   EXPECT_EQ(plan(10'000 * kGiB, 8'000 * kGiB).reserve_bytes, 10 * kGiB + 256 * kMiB);
   EXPECT_GT(plan(10'000 * kGiB, 8'000 * kGiB).low_bytes, 2'000 * kGiB);
   // A new store on a disk that others have nearly filled.
   EXPECT_EQ(plan(500 * kGiB, 0).reserve_bytes, 256 * kMiB);
+}
+
+// A follower takes entries until half of the reserve is left, and has yet to apply those in its
+// log. If no compaction fits after that, the space of a deleted table never returns.
+TEST(Resources, HalfOfTheReserveOfATinyDiskHoldsTheLogAndACompaction) {
+  for (uint64_t disk = 50 * kMiB; disk < kGiB; disk += 10 * kMiB) {
+    const Config config = Fitted({.memory_bytes = 24 * kGiB, .disk_bytes = disk});
+    EXPECT_GE(PlanSpace(disk, disk / 2, config.node).reserve_bytes / 2,
+              2 * config.node.log.segment_bytes + config.engine.compaction_bytes)
+        << disk / kMiB;
+  }
 }
 
 TEST(Resources, OtherProgramsKeepWhatTheyHave) {
