@@ -5,6 +5,7 @@ import { $, notify, showAudit, showList, showProposal, showSnapshots } from "./v
 
 const TYPING_PAUSE_MS = 300;
 const SAVE_AGAIN_MS = 2000;
+const FLOOD_VOLLEY = 20;
 const FLOOD_LIMIT = 1000;
 
 let proposal = null;       // The open one, as it was last fetched.
@@ -117,11 +118,18 @@ $("repeat").onclick = action(async () => {
   await refresh(proposal?.id);
   if (replayed) notify("The service knew the key. It returned its first answer, and changed nothing.");
 });
+// One request after another would stay below the limit over a slow link, or in a busy browser.
 $("flood").onclick = action(async () => {
-  for (let sent = 0; sent < FLOOD_LIMIT; sent++) {
-    const answer = await send({ name: "ping", method: "POST", path: "ping", body: {} });
-    if (!answer.ok) return notify(`${sent} requests passed. ${answer.error}`);
+  const ping = () => send({ name: "ping", method: "POST", path: "ping", body: {} });
+  let passed = 0;
+  let refused;
+  for (let sent = 0; sent < FLOOD_LIMIT && refused?.status !== 429; sent += FLOOD_VOLLEY) {
+    const answers = await Promise.all(Array.from({ length: FLOOD_VOLLEY }, ping));
+    passed += answers.filter((answer) => answer.ok).length;
+    refused = answers.find((answer) => answer.status === 429) ?? answers.find((answer) => !answer.ok);
+    if (answers.every((answer) => !answer.ok)) break;
   }
+  notify(`${passed} requests passed. ${refused?.error ?? "They did not reach the rate limit."}`);
 });
 addEventListener("beforeunload", (event) => {
   if (unsaved.size > 0) event.preventDefault();

@@ -92,7 +92,10 @@ const steps = {
     await sees(page, "#audit tr", `adadeleted${MARKUP}`);
     assert.equal(await page.locator("#proposals li", { hasText: MARKUP }).count(), 0);
   },
-  async "the rate limit refuses a flood"(page) {
+  async "the rate limit refuses a flood, also over a slow link"(page) {
+    const browser = await page.context().newCDPSession(page);
+    await browser.send("Network.enable");
+    await browser.send("Network.emulateNetworkConditions", { offline: false, latency: 220, downloadThroughput: -1, uploadThroughput: -1 });
     await click(page, "Exceed the rate limit");
     await sees(page, "#notice", "reached the rate limit");
   },
