@@ -8,7 +8,7 @@ pkg_check_modules(JEMALLOC IMPORTED_TARGET jemalloc)
 
 # The folders in order: each uses only those before it (tests/style/rules.py).
 set(logic_folders config environment peers replica background shard access budgets cluster transactions
-                  deliveries regions)
+                  deliveries regions admin)
 list(TRANSFORM logic_folders APPEND /*.cc OUTPUT_VARIABLE logic_sources)
 file(GLOB logic CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cc ${logic_sources})
 list(REMOVE_ITEM logic main.cc)

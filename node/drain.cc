@@ -20,6 +20,7 @@ void Node::Shutdown(std::function<void()> done) {
   drained_ = std::move(done);
   if (!running_ || failed_) return drained_();
   router_->StartDraining();
+  tables_->StartDraining();
   reporter_->Stopping();
   const Micros now = ports_.clock->Monotonic();
   Drain(now + kHandOver_us, now);

@@ -2,18 +2,19 @@
 
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "node/access/key_admin.h"
 #include "node/access/key_store.h"
 #include "node/deliveries/index_waits.h"
+#include "node/regions/comparisons.h"
 #include "node/regions/hazard_watch.h"
 #include "node/regions/members.h"
 #include "node/shard/log_progress.h"
 #include "partition/catalog/catalog.h"
 #include "partition/commands/command_version.h"
-#include "partition/protocol/group_id.h"
 #include "partition/protocol/map.h"
 #include "partition/state_machine.h"
 #include "storage/applied_rows.h"
@@ -21,8 +22,6 @@
 namespace fastpath::node {
 namespace {
 
-constexpr Micros kTick_us = 20'000;
-constexpr Micros kSlowTick_us = 60'000;
 constexpr Micros kSpaceRetry_us = 1'000'000;
 
 std::string Advertised(const std::string& told, const std::string& bound) {
@@ -88,8 +87,12 @@ void Node::Start() {
               [this](raft::NodeId from, raft::Message message) {
                 if (running_) shard_->Deliver(from, std::move(message));
               },
-          .call = [this](raft::NodeId from, const peer::Call& call,
-                         Answerer answer) { OnCall(from, call, std::move(answer)); },
+          .call =
+              [this](raft::NodeId from, const peer::Call& call, Answerer answer) {
+                if (!running_)
+                  return AnswerCall(answer, peer::UNAVAILABLE, "this node is starting");
+                peer_service_->Serve(from, call, std::move(answer));
+              },
           .find_node = [this](raft::NodeId node) -> const api::Node* {
             return directory_ == nullptr ? nullptr : directory_->FindNode(node);
           },
@@ -174,8 +177,7 @@ void Node::Build(const storage::RaftLog::Notes& notes) {
                                        &options_);
   const Environment env = MakeEnvironment();
   shard_ = std::make_unique<Shard>(
-      env, Shard::Hooks{.changed = [this](raft::GroupId group) { GroupChanged(group); },
-                        .node_failed = [this](absl::Status why) { Fail(std::move(why)); },
+      env, Shard::Hooks{.node_failed = [this](absl::Status why) { Fail(std::move(why)); },
                         .settle =
                             [this](raft::GroupId group, std::vector<Settler::Holder> holders,
                                    SettledDone done) {
@@ -219,18 +221,59 @@ void Node::Build(const storage::RaftLog::Notes& notes) {
   reporter_ = std::make_unique<Reporter>(env, shard_.get(), directory_.get(), traffic_.get(),
                                          keys_.get(), budgets_.get(), &self_, MakeRider());
   timekeeper_ = std::make_unique<Timekeeper>(env, shard_.get(), reporter_.get());
-  router_ = std::make_unique<Router>(
-      env, shard_.get(), directory_.get(), transactions_.get(), transact_gets_.get(),
-      Router::Management{meta_.get(), traffic_.get(), keys_.get(), key_admin_.get(),
-                         standing_.get(), timekeeper_.get(), callbacks_.restart,
-                         callbacks_.check_restart, rebuilder_.get(), lag_watch_.get(),
-                         deliveries_.get(), throttle_.get(), reporter_.get(), region_watch_.get(),
-                         region_peers_.get(), region_links_.get(), &settings_});
+  BuildServices();
   server_ = std::make_unique<Server>(env, ports_.client_network, router_.get(), index_waits_.get(),
                                      keys_.get(), secrets);
   stream_trim_ = std::make_unique<StreamTrim>(env, &shard_->replicas());
   ports_.engine->SetPersistedListener(lifetime_.Guard(
       [this](raft::GroupId group, raft::Index index) { shard_->Persisted(group, index); }));
+}
+
+// Builds the parts that take the requests of clients and the calls of other nodes.
+void Node::BuildServices() {
+  const Environment env = MakeEnvironment();
+  redirects_ = std::make_unique<Redirects>(shard_.get(), directory_.get());
+  tables_ =
+      std::make_unique<TableAdmin>(env, directory_.get(), redirects_.get(),
+                                   RegionParts{shard_.get(), &transactions_->calls(), meta_.get(),
+                                               region_peers_.get(), region_watch_.get()});
+  admin_ = std::make_unique<NodeAdmin>(
+      env, shard_.get(), directory_.get(), redirects_.get(),
+      NodeAdmin::Parts{meta_.get(), traffic_.get(), keys_.get(), key_admin_.get(), reporter_.get(),
+                       region_watch_.get(), [this](api::StatusResult& status) { Describe(status); },
+                       callbacks_.restart, callbacks_.check_restart});
+  router_ = std::make_unique<Router>(
+      env, shard_.get(), directory_.get(), redirects_.get(),
+      Router::Parts{transactions_.get(), transact_gets_.get(), tables_.get(), admin_.get(),
+                    region_links_.get(), standing_.get(), throttle_.get(), traffic_.get(),
+                    reporter_.get()});
+  orders_ = std::make_unique<MetaOrders>(ports_.executor, shard_.get(), directory_.get());
+  peer_service_ = std::make_unique<PeerService>(
+      shard_.get(), directory_.get(),
+      PeerService::Parts{standing_.get(), key_admin_.get(), meta_.get(), orders_.get(),
+                         strays_.get(), rebuilder_.get(), transactions_.get(), transact_gets_.get(),
+                         deliveries_.get(), &router_->indexes(), &tables_->regions(),
+                         budgets_.get(), region_watch_.get(), &settings_});
+}
+
+void Node::Describe(api::StatusResult& status) const {
+  RegionMembers& regions = tables_->regions();
+  timekeeper_->Describe(status);
+  rebuilder_->Describe(status);
+  lag_watch_->Describe(status);
+  deliveries_->Describe(status);
+  standing_->Describe(status);
+  space_->Describe(status);
+  directory_->AddWarnings(status);
+  failing_.Describe([this](raft::GroupId group) { return directory_->IdOf(group); }, status);
+  for (const auto& each : settings_.differences()) status.add_warnings(each.warning());
+  status.set_region(options_.region.name);
+  status.set_region_problem(region_watch_->Problem());
+  region_watch_->AddWarnings(status);
+  if (Comparisons* comparisons = regions.comparisons()) comparisons->AddWarnings(status);
+  if (HazardWatch* hazards = regions.hazards()) hazards->AddWarnings(status);
+  regions.AddWarnings(status);
+  for (const std::string& warning : metrics_.archive_warnings) status.add_warnings(warning);
 }
 
 absl::Status Node::Listen() {
@@ -256,7 +299,7 @@ void Node::TickEarly() {
   transport_->Tick();
   space_->Tick(/*peer_full=*/false);
   standing_->Tick();
-  ports_.executor->At(ports_.clock->Monotonic() + kSlowTick_us,
+  ports_.executor->At(ports_.clock->Monotonic() + Jobs::kSlow_us,
                       lifetime_.Guard([this] { TickEarly(); }));
 }
 
@@ -376,6 +419,7 @@ void Node::RunUnlessDuplicate() {
 
 void Node::Run() {
   running_ = true;
+  AddJobs(shard_->jobs());
   rebuilder_->Start();
   shard_->Run();
   reporter_->Start();
@@ -384,46 +428,69 @@ void Node::Run() {
   Tick();
 }
 
+void Node::AddJobs(Jobs& jobs) {
+  using Pace = Jobs::Pace;
+  jobs.OnChange([this](raft::GroupId group) {
+    if (group == raft::kMetaGroup) MetaChanged();
+    reporter_->Changed();
+  });
+  jobs.Add(server_.get(), Pace::kQuick);
+  jobs.Add(transactions_.get(), Pace::kQuick);
+  jobs.OnTick(Pace::kQuick, [this] { transport_->Beat(); });
+  jobs.Add(keys_.get(), Pace::kQuick);
+  jobs.OnTick(Pace::kQuick, [this] { budgets_->Follow(directory_->Base(), keys_->keyring()); });
+  jobs.Add(reporter_.get(), Pace::kQuick);
+  jobs.Add(rebuilder_.get(), Pace::kQuick);
+  jobs.Add(transport_.get());
+  jobs.OnTick(Pace::kSlow, [this] { space_->Tick(transport_->full_disks() > 0); });
+  jobs.Add(standing_.get());
+  jobs.Add(meta_.get());
+  jobs.Add(key_admin_.get());
+  jobs.Add(traffic_.get());
+  jobs.Add(strays_.get());
+  jobs.Add(timekeeper_.get());
+  jobs.Add(lag_watch_.get());
+  jobs.Add(stream_trim_.get());
+  jobs.Add(deliveries_.get());
+  jobs.Add(region_peers_.get());
+  jobs.Add(region_links_.get());
+  jobs.Add(region_watch_.get());
+  jobs.Add(&tables_->regions());
+  jobs.Add(orders_.get());
+  jobs.OnTick(Pace::kSlow, [this] { TellIfReady(); });
+}
+
 void Node::Tick() {
   const Micros now = ports_.clock->Monotonic();
   background_.Tick(next_tick_);
-  server_->Tick();
-  transactions_->Tick();
-  transport_->Beat();
-  keys_->Tick();
-  budgets_->Follow(directory_->Base(), keys_->keyring());
-  reporter_->Tick();
-  rebuilder_->Tick();
-  if (now >= next_slow_tick_) {
-    next_slow_tick_ = now + kSlowTick_us;
-    transport_->Tick();
-    space_->Tick(transport_->full_disks() > 0);
-    standing_->Tick();
-    meta_->Tick();
-    key_admin_->Tick();
-    traffic_->Tick();
-    strays_->Tick();
-    timekeeper_->Tick();
-    lag_watch_->Tick();
-    stream_trim_->Tick();
-    deliveries_->Tick();
-    region_peers_->Tick();
-    region_links_->Tick();
-    region_watch_->Tick();
-    router_->regions().Tick();
-    for (auto it = awaited_walks_.begin(); it != awaited_walks_.end();) {  // Locks may have gone.
-      const raft::GroupId group = it->first.first;
-      AnswerWalked(group);
-      it = awaited_walks_.lower_bound({group + 1, 0});
-    }
-    if (!ready_ && reporter_->informed() && router_->LeadersKnown() &&
-        directory_->CountLeaderless() == 0) {
-      ready_ = true;
-      callbacks_.ready();
-    }
-  }
-  next_tick_ = now + kTick_us;
+  shard_->jobs().Tick(now);
+  next_tick_ = now + Jobs::kQuick_us;
   ports_.executor->At(next_tick_, lifetime_.Guard([this] { Tick(); }));
+}
+
+void Node::MetaChanged() {
+  directory_->Remember();
+  meta_->Changed();
+  tables_->MetaChanged();
+  region_watch_->MetaChanged();
+}
+
+void Node::TellIfReady() {
+  if (ready_ || !reporter_->informed() || !LeadersKnown() || directory_->CountLeaderless() > 0)
+    return;
+  ready_ = true;
+  callbacks_.ready();
+}
+
+bool Node::LeadersKnown() const {
+  const api::Map& map = directory_->Base();
+  return map.groups_size() > 0 &&
+         std::all_of(map.groups().begin(), map.groups().end(), [&](const auto& group) {
+           const Replica* here = shard_->Find(group.group());
+           // A new leader takes writes only once it serves.
+           if (here != nullptr && here->leader()) return here->serving();
+           return directory_->LeaderOf(group.group()) != 0;
+         });
 }
 
 bool Node::healthy() const {
@@ -438,264 +505,6 @@ std::string Node::WhyDown() const {
   if (!running_) return "this node is starting";
   if (!standing_->stopped().empty()) return "this node does not serve; see its log";
   return ready_ ? "" : "this node has not seen a leader of every group yet";
-}
-
-void Node::GroupChanged(raft::GroupId group) {
-  if (!running_) return;
-  if (group == raft::kMetaGroup) {
-    directory_->Remember();
-    meta_->Changed();
-    router_->MetaChanged();
-    region_watch_->MetaChanged();
-  }
-  reporter_->Changed();
-  transactions_->Changed(group);
-  deliveries_->Changed(group);
-  region_links_->Changed(group);
-  AnswerWalked(group);
-}
-
-// ---------------------------------------------------------------------- calls
-
-void Node::OnCall(raft::NodeId from, const peer::Call& call, Answerer answer) {
-  peer::Answer refusal;
-  refusal.set_status(peer::UNAVAILABLE);
-  if (!running_) {
-    refusal.set_message("this node is starting");
-    return std::move(answer)(std::move(refusal));
-  }
-  if (call.has_join() && !standing_->Refusal().empty()) {
-    return AnswerCall(answer, peer::UNAVAILABLE, std::string(standing_->Refusal()));
-  }
-  if (call.has_join() || call.has_report())
-    answer = key_admin_->WithKeyring(call, std::move(answer));
-  if (call.op_case() == peer::Call::kJoin) return meta_->Join(call.join(), std::move(answer));
-  if (from == 0) {
-    refusal.set_message("a node outside the cluster may only ask to join");
-    return std::move(answer)(std::move(refusal));
-  }
-  switch (call.op_case()) {
-    case peer::Call::kReport:
-      return meta_->Report(from, call.report(), WithGrants(from, call.report(), std::move(answer)));
-    case peer::Call::kAudit:
-      return key_admin_->Record(call.audit(), std::move(answer));
-    case peer::Call::kAddReplica:
-      return AddReplica(call.add_replica(), std::move(answer));
-    case peer::Call::kMembers:
-      return strays_->Answer(call.members(), std::move(answer));
-    case peer::Call::kRebuild:
-      return rebuilder_->Answer(from, call.rebuild(),
-                                WithLeader(call.rebuild().group(), std::move(answer)));
-    case peer::Call::kMoveLeader:
-      return MoveLeader(call.move_leader(), std::move(answer));
-    case peer::Call::kProposeTable:
-      return ProposeTable(call.propose_table(),
-                          UnderId(call.propose_table().group(), std::move(answer)));
-    case peer::Call::kSplitGroup:
-      return shard_->Split(call.split_group(),
-                           WithLeader(NumberOfId(call.split_group().group()), std::move(answer)));
-    case peer::Call::kSnapshotBegin:
-      return shard_->snapshots_in().Begin(call.snapshot_begin(), std::move(answer));
-    case peer::Call::kTransactStep:
-      return transactions_->Step(call.transact_step(),
-                                 WithLeader(call.transact_step().group(), std::move(answer)));
-    case peer::Call::kTransactState:
-      return transactions_->settler().Answer(
-          call.transact_state(), WithLeader(call.transact_state().group(), std::move(answer)));
-    case peer::Call::kTransactRead:
-      return transact_gets_->Read(call.transact_read(),
-                                  WithLeader(call.transact_read().group(), std::move(answer)));
-    case peer::Call::kDeliverRows:
-      return deliveries_->Receive(call.deliver_rows(),
-                                  WithLeader(call.deliver_rows().group(), std::move(answer)));
-    case peer::Call::kAwaitIndexes:
-      return deliveries_->Await(call.await_indexes(),
-                                WithLeader(call.await_indexes().group(), std::move(answer)));
-    case peer::Call::kReadRows:
-      return router_->indexes().Answer(call.read_rows(),
-                                       WithLeader(call.read_rows().group(), std::move(answer)));
-    case peer::Call::kForwardScan:
-      return router_->indexes().Answer(call.forward_scan(),
-                                       WithLeader(call.forward_scan().group(), std::move(answer)));
-    case peer::Call::kDescribeTable:
-      return router_->indexes().Answer(call.describe_table(),
-                                       WithLeader(raft::kMetaGroup, std::move(answer)));
-    case peer::Call::kReadStates: {
-      const uint32_t id = call.read_states().group();
-      return router_->regions().Answer(call.read_states(),
-                                       UnderId(id, WithLeader(NumberOfId(id), std::move(answer))));
-    }
-    case peer::Call::kSnapshotChunk:
-      return shard_->snapshots_in().Chunk(call.snapshot_chunk(), std::move(answer));
-    default:
-      refusal.set_status(peer::REFUSED);
-      refusal.set_message("this node does not know the call");
-      return std::move(answer)(std::move(refusal));
-  }
-}
-
-namespace {
-
-const api::Table* FindSpace(const Replica& replica, storage::SpaceId space) {
-  for (const api::Table& table : replica.machine()->tables()) {
-    if (table.space() == space) return &table;
-  }
-  return nullptr;
-}
-
-bool StillChanging(const Replica& replica, const api::Table& table, partition::Stamp since,
-                   bool with_indexes) {
-  // An earlier lock may be that of a transaction without a restore time.
-  const bool opens_journal = table.has_journal() && !with_indexes;
-  // It may also lack the increments of a counter, or bring a write that a leaving region must send.
-  const bool global = table.has_regions() || !table.counters().empty();
-  return table.ttl_change().under_way() ||
-         (with_indexes && partition::FirstUnfilledIndex(table) != nullptr) ||
-         ((table.read_only() || table.has_write_behind() || opens_journal || global) &&
-          replica.machine()->HeldSince(table.space(), since));
-}
-
-}  // namespace
-
-Answerer Node::WithLeader(raft::GroupId group, Answerer answer) {
-  return lifetime_.Guard([this, group, answer = std::move(answer)](peer::Answer reply) mutable {
-    if (reply.status() == peer::NOT_LEADER) reply.set_leader_node(directory_->LeaderOf(group));
-    std::move(answer)(std::move(reply));
-  });
-}
-
-Answerer Node::UnderId(uint32_t id, Answerer answer) {
-  return lifetime_.Guard([this, id, answer = std::move(answer)](peer::Answer reply) mutable {
-    const Replica* replica = shard_->FindById(id);
-    const bool same =
-        replica != nullptr && replica->machine() != nullptr && replica->applied_id() == id;
-    if (reply.status() == peer::OK && !same) reply.set_status(peer::OUTDATED);
-    std::move(answer)(std::move(reply));
-  });
-}
-
-Answerer Node::WithGrants(raft::NodeId from, const peer::Report& report, Answerer answer) {
-  // MetaDriver answers during the call, so the report outlives this.
-  return lifetime_.Guard(
-      [this, from, &report, answer = std::move(answer)](peer::Answer reply) mutable {
-        if (reply.has_report()) {
-          budgets_->Answer(from, report.budgets(), *reply.mutable_report());
-          region_watch_->Answer(report, *reply.mutable_report());
-          settings_.Answer(report, *reply.mutable_report());
-          if (HazardWatch* hazards = router_->regions().hazards()) hazards->Take(report);
-        }
-        std::move(answer)(std::move(reply));
-      });
-}
-
-void Node::AddReplica(const peer::AddReplica& add, Answerer answer) {
-  Replica* replica = shard_->Find(add.group());
-  if (replica == nullptr || !replica->serving()) {
-    return AnswerCall(answer, peer::NOT_LEADER, "not the group's leader");
-  }
-  directory_->Learn(add.node());
-  replica->AddReplica({.member = {add.replica(), add.node().id()},
-                       .replaces = add.replaces(),
-                       .epoch = add.epoch()},
-                      lifetime_.Guard([this, group = add.group(),
-                                       answer = std::move(answer)](absl::Status status) mutable {
-                        const Replica* still = shard_->Find(group);
-                        if (!status.ok() || still == nullptr) {
-                          return AnswerCall(answer, peer::BUSY, std::string(status.message()));
-                        }
-                        peer::Answer reply;
-                        *reply.mutable_add_replica()->mutable_group() = still->Descriptor();
-                        std::move(answer)(std::move(reply));
-                      }));
-}
-
-void Node::MoveLeader(const peer::MoveLeader& move, Answerer answer) {
-  Replica* replica = shard_->Find(move.group());
-  if (replica == nullptr || !replica->leader()) {
-    return AnswerCall(answer, peer::NOT_LEADER, "not the group's leader");
-  }
-  // Balance can wait. The next leader would start a snapshot under way from its beginning, and may
-  // be unable to send one. A replica that has not answered this leader yet may need one too.
-  for (const raft::Raft::Progress& progress : replica->raft().progress()) {
-    const bool target = progress.member.node == move.to_node();
-    // A lost zone may stay silent for days.
-    if (move.for_zone() && !progress.active && !target) continue;
-    if (!progress.active || progress.needs_snapshot) {
-      return AnswerCall(answer, peer::REFUSED,
-                        "a replica does not answer, or is receiving a snapshot");
-    }
-    // The group takes no writes until the target has the whole log.
-    if (target && move.for_zone() &&
-        progress.match + Membership::kCaughtUpEntries < replica->raft().last_index()) {
-      return AnswerCall(answer, peer::REFUSED, "the target has not caught up yet");
-    }
-  }
-  const absl::Status begun = replica->TransferTo(move.to_node());
-  AnswerCall(answer, begun.ok() ? peer::OK : peer::REFUSED, std::string(begun.message()));
-}
-
-void Node::ProposeTable(const peer::ProposeTable& propose, Answerer answer) {
-  const raft::GroupId group = NumberOfId(propose.group());
-  Replica* replica = shard_->Find(group);
-  if (replica == nullptr || !replica->leader()) {
-    return AnswerCall(answer, peer::NOT_LEADER, "not the group's leader");
-  }
-  const uint64_t revision = propose.table().revision();
-  if (revision > 0 && (replica->machine() == nullptr ||
-                       replica->machine()->version() < partition::kTableUpdateVersion)) {
-    return AnswerCall(answer, peer::BUSY, "the group's command version does not know the change");
-  }
-  const Awaited awaited{group, propose.table().space()};
-  const api::Table* known = revision == 0 ? nullptr : FindSpace(*replica, awaited.second);
-  const bool with_indexes = !propose.table().writes_change();
-  // A table is deleted at the revision it had.
-  const bool deleted = propose.table().state() == api::DELETING;
-  const bool only_learn = propose.only_learn() || propose.only_close();
-  if (!deleted && known != nullptr && known->revision() >= revision) {
-    if (only_learn) return AnswerCall(answer, peer::OK, "");
-    if (propose.may_fill()) shard_->index_fill().Allow(group, propose.table());
-    return AwaitWalks(awaited,
-                      {std::move(answer), replica->machine()->applied().stamp, with_indexes});
-  }
-  command::Command command;
-  *command.mutable_set_table()->mutable_table() = propose.table();
-  command.mutable_set_table()->set_only_close(propose.only_close());
-  replica->Propose(
-      &command, lifetime_.Guard([this, awaited, revision, with_indexes, only_learn,
-                                 answer = std::move(answer)](const Proposed& proposed) mutable {
-        if (proposed.code != api::OK)
-          return AnswerCall(answer, peer::UNAVAILABLE, proposed.message);
-        const bool ok = proposed.outcome->code() == api::OK;
-        if (ok && revision > 0 && !only_learn)
-          return AwaitWalks(awaited, {std::move(answer), proposed.stamp, with_indexes});
-        AnswerCall(answer, ok ? peer::OK : peer::REFUSED, proposed.outcome->message());
-      }));
-}
-
-void Node::AwaitWalks(const Awaited& awaited, Awaiter awaiter) {
-  const auto before = awaited_walks_.find(awaited);
-  if (before != awaited_walks_.end())
-    AnswerCall(before->second.answer, peer::BUSY, "asked for again");
-  awaited_walks_.insert_or_assign(awaited, std::move(awaiter));
-  // A command's outcome may be reported before readers see its effect.
-  ports_.executor->Post(lifetime_.Guard([this, group = awaited.first] { AnswerWalked(group); }));
-}
-
-void Node::AnswerWalked(raft::GroupId group) {
-  for (auto it = awaited_walks_.lower_bound({group, 0});
-       it != awaited_walks_.end() && it->first.first == group;) {
-    const Replica* replica = shard_->Find(group);
-    const bool leads = replica != nullptr && replica->serving();
-    const api::Table* table = leads ? FindSpace(*replica, it->first.second) : nullptr;
-    if (table != nullptr &&
-        StillChanging(*replica, *table, it->second.since, it->second.with_indexes)) {
-      ++it;
-      continue;
-    }
-    Answerer answer = std::move(it->second.answer);
-    it = awaited_walks_.erase(it);
-    AnswerCall(answer, leads ? peer::OK : peer::NOT_LEADER, "");
-  }
 }
 
 }  // namespace fastpath::node

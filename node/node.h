@@ -9,7 +9,6 @@
 #pragma once
 
 #include <functional>
-#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -17,6 +16,8 @@
 
 #include "node/access/key_admin.h"
 #include "node/access/key_store.h"
+#include "node/admin/node_admin.h"
+#include "node/admin/table_admin.h"
 #include "node/background/stream_trim.h"
 #include "node/budgets/budgets.h"
 #include "node/budgets/throttle.h"
@@ -24,6 +25,7 @@
 #include "node/cluster/joiner.h"
 #include "node/cluster/lag_watch.h"
 #include "node/cluster/meta_driver.h"
+#include "node/cluster/meta_orders.h"
 #include "node/cluster/rebuilder.h"
 #include "node/cluster/reporter.h"
 #include "node/cluster/settings_watch.h"
@@ -35,6 +37,7 @@
 #include "node/environment/environment.h"
 #include "node/environment/hazard_notes.h"
 #include "node/environment/lifetime.h"
+#include "node/peer_service.h"
 #include "node/peers/transport.h"
 #include "node/regions/links.h"
 #include "node/regions/peers.h"
@@ -114,7 +117,7 @@ class Node {
   const std::string& client_address() const { return self_.client_address(); }
   const std::string& peer_address() const { return self_.peer_address(); }
   void FillStatus(api::StatusResult* status) const {  // Empty until the node is built.
-    if (router_ != nullptr) router_->FillStatus(status);
+    if (admin_ != nullptr) admin_->FillStatus(status);
   }
   const Metrics& metrics() const { return metrics_; }
   const BackgroundBudget& background() const { return background_; }
@@ -131,7 +134,7 @@ class Node {
   const Timekeeper& timekeeper() const { return *timekeeper_; }
   const RegionLinks& region_links() const { return *region_links_; }
   RegionWatch& region_watch() const { return *region_watch_; }
-  RegionMembers& region_members() const { return router_->regions(); }
+  RegionMembers& region_members() const { return tables_->regions(); }
   const Server& server() const { return *server_; }
   const Transport& transport() const { return *transport_; }
   const storage::RaftLog* log() const { return log_.get(); }
@@ -140,13 +143,6 @@ class Node {
   bool disk_full() const { return space_ != nullptr ? space_->full() : waits_for_space_; }
 
  private:
-  using Awaited = std::pair<raft::GroupId, storage::SpaceId>;
-  struct Awaiter {
-    Answerer answer;
-    partition::Stamp since = 0;  // The group had the table's change by then.
-    bool with_indexes = true;    // A change of the table's writes does not wait for their fill.
-  };
-
   void Fail(absl::Status why);
   std::string WhyDown() const;  // Empty: this node serves.
   Environment MakeEnvironment();
@@ -158,6 +154,8 @@ class Node {
   void IdentityLoaded(std::optional<Identity> identity);
   void OpenMarks(std::optional<Identity> identity);
   void Build(const storage::RaftLog::Notes& notes);
+  void BuildServices();
+  void Describe(api::StatusResult& status) const;
   void Bootstrap();
   void Join();
   void Joined(const peer::JoinResult& result);
@@ -167,26 +165,12 @@ class Node {
   void RecoverGroups();
   void RunUnlessDuplicate();
   void Run();
+  void AddJobs(Jobs& jobs);
   void Tick();
   void TickEarly();  // Until Run: ends calls that are overdue.
-
-  void GroupChanged(raft::GroupId group);
-  void OnCall(raft::NodeId from, const peer::Call& call, Answerer answer);
-  // Makes a refusal name the group's leader.
-  Answerer WithLeader(raft::GroupId group, Answerer answer);
-  // Turns an OK into OUTDATED, unless the group has this id at that moment.
-  Answerer UnderId(uint32_t id, Answerer answer);
-  // Adds the budgets' grants, and the news of the region and of settings, to the answer of a
-  // report, if meta's leader has taken it.
-  Answerer WithGrants(raft::NodeId from, const peer::Report& report, Answerer answer);
-  void AddReplica(const peer::AddReplica& add, Answerer answer);
-  void MoveLeader(const peer::MoveLeader& move, Answerer answer);
-  void ProposeTable(const peer::ProposeTable& propose, Answerer answer);
-  // Answers once the group's items have the expiry of a new TTL attribute and their rows in new
-  // indexes, or once this node no longer leads the group. For a table that is read-only or
-  // global, or writes behind, it also waits for the transactions that were prepared by `since`.
-  void AwaitWalks(const Awaited& awaited, Awaiter awaiter);
-  void AnswerWalked(raft::GroupId group);
+  void MetaChanged();
+  void TellIfReady();
+  bool LeadersKnown() const;  // All groups known here have a known leader.
 
   bool HandOver();
   void Drain(Micros give_up, Micros led_at);
@@ -207,9 +191,7 @@ class Node {
   bool ready_ = false;
   bool draining_ = false;
   Micros next_tick_ = 0;
-  Micros next_slow_tick_ = 0;
   std::function<void()> drained_;
-  std::map<Awaited, Awaiter> awaited_walks_;  // The latest caller of each.
 
   std::unique_ptr<Marks> marks_;
   std::unique_ptr<Transport> transport_;
@@ -233,7 +215,12 @@ class Node {
   std::unique_ptr<RegionPeers> region_peers_;
   std::unique_ptr<RegionLinks> region_links_;
   std::unique_ptr<RegionWatch> region_watch_;
+  std::unique_ptr<Redirects> redirects_;
+  std::unique_ptr<TableAdmin> tables_;
+  std::unique_ptr<NodeAdmin> admin_;
   std::unique_ptr<Router> router_;
+  std::unique_ptr<MetaOrders> orders_;
+  std::unique_ptr<PeerService> peer_service_;
   std::unique_ptr<Server> server_;
   std::unique_ptr<Reporter> reporter_;
   std::unique_ptr<Timekeeper> timekeeper_;

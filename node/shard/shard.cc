@@ -69,7 +69,13 @@ Shard::Shard(const Environment& environment, Hooks hooks)
       index_fill_(environment, [this](raft::GroupId group) { return Find(group); }),
       fence_sweep_(environment, [this](raft::GroupId group) { return Find(group); }),
       tombstone_sweep_(environment, [this](raft::GroupId group) { return Find(group); }),
-      upgrade_(environment) {}
+      upgrade_(environment) {
+  jobs_.Add(&purge_);
+  jobs_.Add(&retime_);
+  jobs_.Add(&index_fill_);
+  jobs_.Add(&fence_sweep_);
+  jobs_.Add(&tombstone_sweep_);
+}
 
 Shard::~Shard() = default;
 
@@ -119,14 +125,7 @@ Replica::Hooks Shard::HooksOf(raft::GroupId group) {
 void Shard::PostChanged(raft::GroupId group) {
   if (changed_.empty()) {
     env_.executor->Post(lifetime_.Guard([this] {
-      for (const raft::GroupId changed : std::exchange(changed_, {})) {
-        purge_.Changed(changed);
-        retime_.Changed(changed);
-        index_fill_.Changed(changed);
-        fence_sweep_.Changed(changed);
-        tombstone_sweep_.Changed(changed);
-        hooks_.changed(changed);
-      }
+      for (const raft::GroupId changed : std::exchange(changed_, {})) jobs_.Changed(changed);
     }));
   }
   changed_.insert(group);

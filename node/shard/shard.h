@@ -21,6 +21,7 @@
 #include "node/background/tombstone_sweep.h"
 #include "node/background/upgrade.h"
 #include "node/environment/environment.h"
+#include "node/environment/jobs.h"
 #include "node/environment/lifetime.h"
 #include "node/replica/replica.h"
 #include "node/shard/snapshot_in.h"
@@ -32,7 +33,6 @@ namespace fastpath::node {
 class Shard {
  public:
   struct Hooks {
-    std::function<void(raft::GroupId)> changed;  // Posted, never inside a replica's call.
     std::function<void(absl::Status)> node_failed;
     // See Replica::Hooks.
     std::function<void(raft::GroupId, std::vector<partition::Holder>, SettledDone)> settle;
@@ -89,6 +89,9 @@ class Shard {
 
   void Split(const peer::SplitGroup& order, Answerer answer);
 
+  // The shard posts the groups' changes to them, never inside a replica's call. Its owner ticks
+  // them.
+  Jobs& jobs() { return jobs_; }
   IndexFill& index_fill() { return index_fill_; }
   const TombstoneSweep& tombstones() const { return tombstone_sweep_; }
   SnapshotReceiver& snapshots_in() { return snapshots_in_; }
@@ -192,6 +195,7 @@ class Shard {
   uint64_t busy_at_bytes_ = 0;
   std::optional<uint64_t> idle_flush_at_bytes_;  // Log bytes written at the last idle flush.
   std::set<raft::GroupId> changed_;
+  Jobs jobs_;
   SnapshotReceiver snapshots_in_;
   SnapshotSender snapshots_out_;
   Purge purge_;

@@ -109,7 +109,7 @@ ORDERS = {
     "partition": ("model", "protocol", "expression", "commands", "requests", "auth", "rows", "changes", "regions",
                   "sessions", "txn", "outbox", "catalog", "placement", "meta", "state", "read", "apply"),
     "node": ("config", "environment", "peers", "replica", "background", "shard", "access", "budgets", "cluster",
-             "transactions", "deliveries", "regions"),
+             "transactions", "deliveries", "regions", "admin"),
     "client/hybrid": ("workers", "metrics", "postgres", "mapping", "join", "state", "rows", "wait", "projector", "verify",
                       "setup", "write_behind", "modes", "daemon"),
 }
