@@ -142,7 +142,7 @@ void IndexRouter::Read(Replica& replica, const Request& request, bool scan, Repl
 
 void IndexRouter::Serve(Replica& replica, const Found& found, const api::QueryRequest& request,
                         ReplyDone done) {
-  replica.QueryIndex(request, ReachOf(found), std::move(done));
+  replica.reads().Query(request, std::move(done), ReachOf(found));
 }
 
 void IndexRouter::Serve(Replica& replica, const Found& found, api::ScanRequest request,
@@ -159,7 +159,7 @@ void IndexRouter::Serve(Replica& replica, const Found& found, api::ScanRequest r
       return Forward(*owner, std::move(named), std::move(done));
     }
   }
-  replica.ScanIndex(request, std::move(reach), std::move(done));
+  replica.reads().Scan(request, std::move(done), std::move(reach));
 }
 
 void IndexRouter::Forward(raft::GroupId group, api::ScanRequest scan, ReplyDone done) {
@@ -210,18 +210,18 @@ void IndexRouter::Answer(const peer::ForwardScan& forwarded, Answerer answer) {
   const api::ScanRequest& scan = forwarded.scan();
   partition::IndexReach reach = ReachOf(Find(*replica, scan.table(), scan.index()));
   reach.at_leader = true;  // The client has no stamp that would keep it from going back in time.
-  replica->ScanIndex(scan, std::move(reach),
-                     [answer = std::move(answer)](api::Reply& reply) mutable {
-                       if (reply.code() == api::WRONG_GROUP) {
-                         return AnswerCall(answer, peer::OUTDATED, kGroupHasSplit);
-                       }
-                       if (reply.code() == api::NOT_LEADER) {
-                         return AnswerCall(answer, peer::NOT_LEADER, reply.message());
-                       }
-                       peer::Answer whole;
-                       *whole.mutable_forward_scan() = std::move(reply);
-                       std::move(answer)(std::move(whole));
-                     });
+  auto reply_to = [answer = std::move(answer)](api::Reply& reply) mutable {
+    if (reply.code() == api::WRONG_GROUP) {
+      return AnswerCall(answer, peer::OUTDATED, kGroupHasSplit);
+    }
+    if (reply.code() == api::NOT_LEADER) {
+      return AnswerCall(answer, peer::NOT_LEADER, reply.message());
+    }
+    peer::Answer whole;
+    *whole.mutable_forward_scan() = std::move(reply);
+    std::move(answer)(std::move(whole));
+  };
+  replica->reads().Scan(scan, std::move(reply_to), std::move(reach));
 }
 
 void IndexRouter::Answer(const peer::DescribeTable& describe, Answerer answer) {

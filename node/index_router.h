@@ -20,8 +20,8 @@ class IndexRouter {
   IndexRouter(const Environment& environment, Shard* shard, const Directory* directory,
               GroupCalls* calls);
 
-  // As Replica's functions of the same names. The request names an index, and the caller has the
-  // rights for it.
+  // As the replica's functions of the same names. The request names an index, and the caller has
+  // the rights for it.
   void Query(Replica& replica, const api::QueryRequest& request, ReplyDone done);
   void Scan(Replica& replica, const api::ScanRequest& request, ReplyDone done);
   void VerifyIndex(Replica& replica, const api::VerifyIndexRequest& request, ReplyDone done);

@@ -167,7 +167,10 @@ void Router::Route(const api::Request& request, const requests::RequestTraits& t
     case api::Request::kWrite:
       return Write(request, pass, std::move(done));
     case api::Request::kGet:
-      return on_replica(&Replica::Get, request.get());
+      if (Replica* replica = redirects_->Require(group, done)) {
+        replica->reads().Get(request.get(), std::move(done));
+      }
+      return;
     case api::Request::kQuery:
     case api::Request::kScan:
     case api::Request::kExport:
@@ -266,7 +269,7 @@ void Router::Query(uint32_t id, const api::QueryRequest& query, ReplyDone done) 
   Replica* replica = redirects_->Require(id, done);
   if (replica == nullptr) return;
   if (query.has_index()) return indexes_.Query(*replica, query, std::move(done));
-  replica->Query(query, std::move(done));
+  replica->reads().Query(query, std::move(done));
 }
 
 void Router::Scan(uint32_t id, const api::ScanRequest& scan, ReplyDone done) {
@@ -274,7 +277,7 @@ void Router::Scan(uint32_t id, const api::ScanRequest& scan, ReplyDone done) {
   if (replica == nullptr) return;
   parts_.traffic->NoteScan(*replica, scan);
   if (scan.has_index()) return indexes_.Scan(*replica, scan, std::move(done));
-  replica->Scan(scan, std::move(done));
+  replica->reads().Scan(scan, std::move(done));
 }
 
 void Router::ReadStream(const api::Request& request, ReplyDone done) {

@@ -126,7 +126,7 @@ peer::GroupNews GroupWatch::NewsOf(const Replica& replica) {
     news.set_large_key_bytes(watched.item_bytes.top_key);
   }
   news.set_version(replica.machine()->version());
-  news.set_ahead_us(replica.LogAhead_us());
+  news.set_ahead_us(replica.clock().Ahead_us());
   if (const api::TimeShift& shift = replica.machine()->shifts().last(); shift.serial() != 0) {
     *news.mutable_shift() = shift;
     news.set_retiming(partition::FirstRetiming(replica.machine()->tables()) != nullptr);

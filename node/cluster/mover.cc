@@ -51,7 +51,7 @@ Mover::Mover(const Environment& environment, const Directory* directory, const C
 
 placement::Layout Mover::LayoutOf(const Replica& meta) const {
   placement::Layout layout = census_->LayoutOf(*meta.machine());
-  for (auto& [id, node] : layout.nodes) node.slow |= node.live && meta.ClockIsOff(id);
+  for (auto& [id, node] : layout.nodes) node.slow |= node.live && meta.clock().IsOff(id);
   for (placement::Group& group : layout.groups) {
     for (const auto* moves : {&unrecorded_, &meta.machine()->placement().moves}) {
       if (moves->contains(group.id)) group.move = moves->at(group.id);

@@ -45,7 +45,7 @@ TimeSurvey SurveyTime(const Replica& meta, const Census& census) {
     behind_us = std::max(behind_us, -distance_us);
     furthest_us = std::max(furthest_us, news.ahead_us());
   }
-  status.set_clocks(meta.LogNow() - static_cast<uint64_t>(meta.LogAhead_us()));
+  status.set_clocks(meta.LogNow() - static_cast<uint64_t>(meta.clock().Ahead_us()));
   status.set_ahead_ms(static_cast<uint64_t>(ahead_us) / 1000);
   status.set_behind_ms(static_cast<uint64_t>(behind_us) / 1000);
   status.set_shift_s(last.seconds());

@@ -98,7 +98,7 @@ void Timekeeper::SpreadShift() {
     if (!replica->serving()) continue;
     const partition::StateMachine& machine = *replica->machine();
     if (machine.shifts().last().serial() >= shift.serial() ||
-        machine.version() < partition::kShiftVersion || replica->RefusesJump() ||
+        machine.version() < partition::kShiftVersion || replica->clock().RefusesJump() ||
         partition::FirstRetiming(machine.tables()) != nullptr) {
       continue;
     }
@@ -119,7 +119,7 @@ Timekeeper::Distances Timekeeper::Measure() const {
   for (const auto& [group, replica] : shard_->replicas()) {
     if (!replica->serving()) continue;
     const uint64_t shift_us = replica->machine()->shifts().seconds() * partition::kMicrosPerSecond;
-    const int64_t distance_us = replica->LogAhead_us() - static_cast<int64_t>(shift_us);
+    const int64_t distance_us = replica->clock().Ahead_us() - static_cast<int64_t>(shift_us);
     distances.ahead_us = std::max(distances.ahead_us, distance_us);
     distances.behind_us = std::max(distances.behind_us, -distance_us);
   }

@@ -14,16 +14,6 @@ namespace fastpath::node {
 namespace {
 
 constexpr Micros kDamagePause_us = 10'000'000;  // The next leader's state may be damaged too.
-constexpr Micros kClockAge_us = 1'000'000;
-constexpr Micros kUnsureClockAge_us = 20'000;  // While some members' clocks are unknown.
-
-// Unknown clocks count as the earliest known one. Most of the known clocks may be wrong ones, and
-// log time never goes back.
-int64_t CautiousMedian(std::vector<int64_t> known, size_t voters) {
-  const int64_t earliest = *std::min_element(known.begin(), known.end());
-  known.resize(std::max(known.size(), voters), earliest);
-  return MedianWall(std::move(known));
-}
 
 raft::Options RaftOptions(const Environment& env, const Replica::Start& start) {
   raft::Options options = env.options->raft;
@@ -44,7 +34,6 @@ Replica::Replica(const Environment& environment, Start start, Hooks hooks)
       id_(start.id),
       hooks_(std::move(hooks)),
       machine_(std::move(start.machine)),
-      log_clock_(machine_ != nullptr ? LogFloor() : 0),
       group_(RaftOptions(environment, start), std::move(start.initial),
              {env_.clock, env_.log, this, env_.transport}, GroupHooks()),
       membership_(
@@ -93,7 +82,7 @@ void Replica::BindSlot(std::shared_ptr<Slot> slot) {
 
 raft::Group::Hooks Replica::GroupHooks() {
   return {.dirty = [this] { hooks_.dirty(); },
-          .read_done = [this](uint64_t id, bool ok) { ReadDone(id, ok); },
+          .read_done = [this](uint64_t id, bool ok) { reads_.ReadDone(id, ok); },
           .snapshot_wanted =
               [this](const raft::SnapshotOffer& offer) { hooks_.snapshot_wanted(offer); },
           .role_changed = [this] { RoleChanged(); },
@@ -118,11 +107,11 @@ void Replica::Tick() {
   if (stopped()) return;
   const Micros now = env_.clock->Monotonic();
   if (now >= raft().next_deadline()) {
-    if (now >= clock_due_) RefreshClock(now);
-    if (leader() && !MayLead(0)) HandOverIfSkewed();
+    clock_.RefreshIfDue(now);
+    if (leader() && !clock_.MayLead(0)) HandOverIfSkewed();
     if (leader() && env_.disk_full()) HandOverIfFull();
     // Without ticks a follower never campaigns: one with a wrong clock must not.
-    if (leader() || MayLead(0)) group_.Tick();
+    if (leader() || clock_.MayLead(0)) group_.Tick();
   }
   if (campaign_until_ != 0) CampaignAfterBirth(now);
   membership_.Advance();
@@ -130,11 +119,7 @@ void Replica::Tick() {
     gathered_applied_at_ = now;
     group_.ApplyGathered();
   }
-  if (!stamp_reads_.empty()) {
-    RunWaitingReads();
-    // Each read checks again; overdue ones are sent to the leader.
-    for (ReadPtr& read : std::exchange(stamp_reads_, {})) EventualRead(std::move(read));
-  }
+  reads_.Tick();
 }
 
 void Replica::RoleChanged() {
@@ -142,7 +127,8 @@ void Replica::RoleChanged() {
   if (was_leader_ && (!leads || raft().term() != leader_term_)) {
     serving_ = false;
     FailProposals(api::UNKNOWN, "leadership was lost before the answer was known");
-    FailReads();
+    reads_.LostLeadership();
+    stream_waits_.WakeAll();
     membership_.LostLeadership();
   }
   if (leads && (!was_leader_ || raft().term() != leader_term_)) {
@@ -159,8 +145,9 @@ void Replica::Stop(absl::Status why) {
   failure_ = std::move(why);
   serving_ = false;
   FailProposals(api::UNKNOWN, "the replica stopped");
-  FailReads();
-  for (ReadPtr& read : std::exchange(stamp_reads_, {})) Unusable(read->done);
+  reads_.LostLeadership();
+  stream_waits_.WakeAll();
+  reads_.Stopped();
   membership_.LostLeadership();
 }
 
@@ -205,18 +192,16 @@ void Replica::Apply(std::vector<raft::Entry> entries, absl::AnyInvocable<void(ab
 void Replica::AfterApply() {
   if (stopped()) return;  // While the apply was under way.
   const storage::AppliedRow& applied = machine_->applied();
-  ObserveApplied();
+  clock_.ObserveApplied();
   if (applied.index >= shift_index_ || !serving_) shift_index_ = 0;
   DropOverwritten(applied.index);
   if (leader() && !serving_ && applied.index >= ready_index_ && raft().committed_in_term()) {
-    const Micros now = env_.clock->Monotonic();
-    RefreshClock(now);  // The votes may have brought the first clocks of other nodes.
-    log_clock_.BecomeLeader(now, LogTarget(now));
+    clock_.BecomeLeader(env_.clock->Monotonic());
     serving_ = true;
     hooks_.changed();
   }
   if (serving_ && !machine_->outbox().empty()) hooks_.deliver();
-  RunWaitingReads();
+  reads_.RunWaiting();
   if (!stream_waits_.empty()) stream_waits_.Applied(machine_->tallies());
   CheckRemoved();
 }
@@ -237,95 +222,25 @@ void Replica::CheckRemoved() {
   hooks_.removed();
 }
 
-// ----------------------------------------------------------------------- time
-
-// New members have another median; a new replica had only its own clock.
 void Replica::ConfigurationChanged() {
-  clock_due_ = INT64_MIN;
+  clock_.MembersChanged();
   hooks_.changed();
 }
 
-void Replica::RefreshClock(Micros now) const {
-  const std::vector<raft::Member>& voters = raft().configuration().voters;
-  std::vector<int64_t> walls;  // Each is relative to our wall clock.
-  std::vector<int64_t> steady;
-  const auto add = [&](const HeardClock& clock) {
-    walls.push_back(clock.offset_us);
-    steady.push_back(clock.offset_us - std::max<int64_t>(clock.jump_us, 0));
-  };
-  for (const raft::Member& member : voters) {
-    if (const auto clock = env_.transport->ClockOf(member.node)) {
-      add(*clock);
-    } else {
-      env_.transport->Reach(member.node);  // Two followers may have nothing else to say.
-    }
-  }
-  clock_due_ = now + (walls.size() == voters.size() ? kClockAge_us : kUnsureClockAge_us);
-  if (walls.empty()) add(*env_.transport->ClockOf(env_.identity->node));
-  const int64_t own_ahead_us = env_.clock->Wall() - now;
-  median_ahead_us_ = own_ahead_us + MedianWall(walls);
-  cautious_ahead_us_ = own_ahead_us + CautiousMedian(std::move(walls), voters.size());
-  steady_ahead_us_ = own_ahead_us + CautiousMedian(std::move(steady), voters.size());
-}
-
-int64_t Replica::LogTarget(Micros now) const {
-  if (now >= clock_due_) RefreshClock(now);
-  const uint64_t shift_s = machine_ == nullptr ? 0 : machine_->shifts().seconds();
-  return now + steady_ahead_us_ + static_cast<int64_t>(shift_s * partition::kMicrosPerSecond);
-}
-
-partition::Stamp Replica::LogFloor() const {
-  return std::max(machine_->applied().stamp, machine_->shifts().floor());
-}
-
-int64_t Replica::LogAhead_us() const {
-  const auto log_now = static_cast<int64_t>(LogNow());  // This refreshes the median.
-  return log_now - env_.clock->Monotonic() - median_ahead_us_;
-}
-
-bool Replica::RefusesJump() const {
-  if (const Micros now = env_.clock->Monotonic(); now >= clock_due_) RefreshClock(now);
-  return cautious_ahead_us_ - steady_ahead_us_ > kLeaderSkewLimit_us;
-}
-
-int64_t Replica::OwnOffset_us() const {
-  return env_.clock->Wall() - env_.clock->Monotonic() - median_ahead_us_;
-}
-
-bool Replica::MayLead(int64_t offset_us) const {
-  return fastpath::MayLead(OwnOffset_us() + offset_us, 0);
-}
-
-bool Replica::ClockIsOff(raft::NodeId node) const {
-  const auto offset = env_.transport->ClockOffset_us(node);
-  return offset && !MayLead(*offset);
-}
+// ----------------------------------------------------------------- leadership
 
 void Replica::HandOverIfSkewed() {
   const Micros now = env_.clock->Monotonic();
   if (now < next_hand_over_) return;
   next_hand_over_ = now + kHandOverPause_us;
-  spdlog::warn("clock_skewed group={} offset_ms={}", group_id_, OwnOffset_us() / 1000);
+  spdlog::warn("clock_skewed group={} offset_ms={}", group_id_, clock_.OwnOffset_us() / 1000);
   StepAside();
 }
-
-void Replica::ObserveApplied() {
-  const partition::Stamp floor = LogFloor();
-  if (floor <= log_clock_.last()) return;  // Stamped by this leader.
-  const Micros now = env_.clock->Monotonic();
-  log_clock_.Observe(floor, now, LogTarget(now));
-}
-
-partition::Stamp Replica::LogTimeAt(Micros now) const {
-  return log_clock_.Now(now, LogTarget(now));
-}
-
-// ----------------------------------------------------------------- leadership
 
 absl::Status Replica::TransferTo(raft::NodeId node) {
   for (const raft::Member& voter : raft().configuration().voters) {
     if (voter.node != node) continue;
-    if (ClockIsOff(node)) {
+    if (clock_.IsOff(node)) {
       return absl::FailedPreconditionError(absl::StrCat("the clock of node ", node, " is off"));
     }
     if (env_.transport->DiskFull(node)) {
@@ -346,7 +261,7 @@ bool Replica::StepAside() {
   for (const raft::Raft::Progress& progress : all) {
     if (!progress.voter || !progress.active || progress.member.replica == id_) continue;
     const auto offset = env_.transport->ClockOffset_us(progress.member.node);
-    if (!offset || !MayLead(*offset)) continue;
+    if (!offset || !clock_.MayLead(*offset)) continue;
     if (best == nullptr || rank(progress) > rank(*best)) best = &progress;
   }
   return best != nullptr && group_.TransferLeadership(best->member.replica).ok();
@@ -402,7 +317,7 @@ void Replica::Replace(const raft::SnapshotMeta& meta, Footprint rows,
     machine_ = *std::move(machine);
     replacing_ = false;
     arriving_ = {};
-    ObserveApplied();
+    clock_.ObserveApplied();
     group_.FinishInstall(meta);
     hooks_.changed();
     done(absl::OkStatus());

@@ -1,6 +1,5 @@
 // One replica of one group on this node: raft, state machine and log clock
-// together. It holds proposals until they are applied, and reads until the
-// index that they wait for is applied.
+// together. It holds proposals until they are applied.
 //
 // A replica made by a peer's message knows nothing ("uninitialised") until a
 // snapshot is installed or it is born; until then it votes and acknowledges as raft allows and
@@ -18,7 +17,7 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <variant>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -28,11 +27,12 @@
 #include "node/environment/lifetime.h"
 #include "node/environment/metrics.h"
 #include "node/replica/footprint.h"
+#include "node/replica/group_clock.h"
 #include "node/replica/membership.h"
+#include "node/replica/reads.h"
 #include "node/replica/stream_waits.h"
 #include "node/replica/wanted_items.h"
 #include "partition/auth/session_owner.h"
-#include "partition/commands/log_time.h"
 #include "partition/state_machine.h"
 #include "raft/group.h"
 
@@ -44,8 +44,6 @@ class Lineage;
 namespace fastpath::node {
 
 class Backups;
-
-using ReplyDone = absl::AnyInvocable<void(api::Reply&)>;
 
 // The result of a proposed command. If `code` is OK the command was applied,
 // and `outcome`, which may be a refusal, is set and valid during the call.
@@ -61,29 +59,6 @@ struct Proposed {
   Micros ahead_us = 0;
 };
 using ProposedDone = absl::AnyInvocable<void(const Proposed&)>;
-
-// The state of the transactions that hold some items: none holds them any more; one is not decided
-// yet; or the group that knows cannot be asked.
-enum class Settled : uint8_t { kGone, kPending, kUnknown };
-using SettledDone = absl::AnyInvocable<void(Settled)>;
-
-// A transact-get's read of the items of one group: the request, and then the answer.
-struct Observation {
-  api::TransactGetRequest request;
-  partition::ObserveAnswer answer;
-};
-
-// One of the pages that a node reads at a time; counted while it lives.
-class PageSlot {
- public:
-  explicit PageSlot(const Metrics& metrics) : count_(metrics.pages_under_way) { ++*count_; }
-  ~PageSlot() { --*count_; }
-  PageSlot(const PageSlot&) = delete;
-  PageSlot& operator=(const PageSlot&) = delete;
-
- private:
-  const std::shared_ptr<uint64_t> count_;
-};
 
 class Replica final : public raft::StateMachine {
  public:
@@ -131,7 +106,7 @@ class Replica final : public raft::StateMachine {
   void Pump();
   // Nothing is under way and the group is quiet: one tick a second is enough.
   bool dozing() const {
-    return stopped() || (group_.idle() && stamp_reads_.empty() && membership_.idle());
+    return stopped() || (group_.idle() && reads_.awaiting_stamps() == 0 && membership_.idle());
   }
   void Wake(bool leader_gone) { group_.Wake(leader_gone); }  // See raft::Raft::Wake.
   // When it needs its next tick at the latest. 0: at the next one.
@@ -141,7 +116,7 @@ class Replica final : public raft::StateMachine {
     return std::min(raft().next_deadline(), ApplyBy());
   }
   // A read waits for this replica to learn of commits.
-  bool awaited() const { return !apply_policy::MayHold(stamp_reads_.size()); }
+  bool awaited() const { return !apply_policy::MayHold(reads_.awaiting_stamps()); }
   static constexpr size_t kNoTickSlot = SIZE_MAX;
   size_t tick_slot = kNoTickSlot;  // For the owner.
   void Persisted(raft::Index index, const raft::CatchupLimits& limits) {
@@ -151,20 +126,14 @@ class Replica final : public raft::StateMachine {
   // --- requests; each `done` runs once, maybe inline, unless the replica is destroyed
   void Write(const api::WriteRequest& request, const auth::SessionIds& ids,
              command::Command* scratch, ReplyDone done);
-  void Get(const api::GetRequest& request, ReplyDone done);
-  // Answers as Get does, if that needs no waiting and is no refusal. False: call Get. `now` is the
-  // monotonic time, and was read after the request arrived. See partition::StateMachine::GetAtOnce.
+  Reads& reads() { return reads_; }
+  // Answers as Reads::Get does, if that needs no waiting and is no refusal. False: call that. `now`
+  // is the monotonic time, and was read after the request arrived. See
+  // partition::StateMachine::GetAtOnce.
   bool GetAtOnce(const api::GetRequest& request, const std::string& row_key, Micros now,
                  api::Reply& reply);
-  void Query(const api::QueryRequest& request, ReplyDone done);
-  void Scan(const api::ScanRequest& request, ReplyDone done);
-  // The same for an index. The node has made `reach` for this request (node/index_router.h).
-  void QueryIndex(const api::QueryRequest& request, partition::IndexReach reach, ReplyDone done);
-  void ScanIndex(const api::ScanRequest& request, partition::IndexReach reach, ReplyDone done);
-  // A strong read. On OK the answer is in `observation`.
-  void Observe(std::shared_ptr<Observation> observation, ReplyDone done);
   // OK: this replica leads, and has applied everything that was committed at the call.
-  void Confirm(ReplyDone done);
+  void Confirm(ReplyDone done) { reads_.Confirm(std::move(done)); }
   void Export(const api::ExportRequest& request, ReplyDone done);
   void TableSize(const api::TableSizeRequest& request, ReplyDone done);
   void VerifyIndex(const api::VerifyIndexRequest& request, const partition::IndexReach& reach,
@@ -202,7 +171,15 @@ class Replica final : public raft::StateMachine {
   bool RefusedAsTooFarAhead(const api::Session& session, ReplyDone& done) const;
   // Binds the session to its owner, if the group's version knows owners. Requires serving().
   void Bind(const auth::SessionIds& ids, api::Session& session) const;
+
+  // --- replies
+  void Reply(api::Reply& reply, ReplyDone& done) const;  // Adds the stamp and the log time.
+  static void SetCovered(storage::BucketRange buckets, api::Reply& reply);
   void Refuse(api::Code code, const std::string& why, ReplyDone& done) const;
+  void NotLeader(ReplyDone& done) const;
+  bool Unusable(ReplyDone& done) const;         // Answers if stopped or uninitialised.
+  bool RefusedForPages(ReplyDone& done) const;  // Answers if too many pages are being read.
+  void ReadFailed(const absl::Status& why, ReplyDone& done);
 
   // --- leadership and members
   bool leader() const { return !stopped() && group_.raft().is_leader(); }
@@ -215,7 +192,6 @@ class Replica final : public raft::StateMachine {
   // Call it as often. After a pause or a jump of the clock, the next command begins a reign.
   void ProlongReign();
   absl::Status TransferTo(raft::NodeId node);
-  bool ClockIsOff(raft::NodeId node) const;  // Another node's, so that it may not lead.
   // Hands leadership to the voter best able to lead, with space on its disk if any has. False: no
   // voter is able.
   bool StepAside();
@@ -254,6 +230,8 @@ class Replica final : public raft::StateMachine {
 
   // --- snapshots
   bool installing() const { return installing_ && !group_.failed(); }  // Also at its birth.
+  // The engine may hold a snapshot's rows, while machine() is still the old one.
+  bool replacing() const { return replacing_; }
   bool WantsSnapshot(const raft::SnapshotMeta& meta) const;
   // Replaces the whole state with a received snapshot. `rows` are those that the installer
   // replaces.
@@ -278,11 +256,8 @@ class Replica final : public raft::StateMachine {
   void Describe(api::ReplicaStatus* status) const;
   const absl::Status& failure() const { return failure_; }
   bool stopped() const { return !failure_.ok(); }
-  partition::Stamp LogNow() const { return LogTimeAt(env_.clock->Monotonic()); }
-  // Log time minus the voters' median wall clock. The shift is part of it.
-  int64_t LogAhead_us() const;
-  // Whether the voters' clocks have jumped forward, and log time does not follow.
-  bool RefusesJump() const;
+  const GroupClock& clock() const { return clock_; }
+  partition::Stamp LogNow() const { return clock_.Now(); }
   size_t pending() const { return proposals_.size(); }
 
   // raft::StateMachine: passes entries on to the current state machine.
@@ -299,24 +274,6 @@ class Replica final : public raft::StateMachine {
     partition::Stamp stamp = 0;
     ProposedDone done;
   };
-  struct Read {
-    std::variant<api::GetRequest, api::QueryRequest, api::ScanRequest, std::shared_ptr<Observation>,
-                 std::monostate>
-        request;  // monostate: nothing is read, see Confirm.
-    ReplyDone done;
-    bool eventual = false;
-    partition::Stamp min_stamp = 0;
-    int attempts = 0;
-    bool settled = false;          // The holders of its items were asked;
-    std::string settle_from;       // of a page: only up to this key.
-    Micros until = 0;              // Eventual reads: how long to wait for the stamp.
-    partition::Stamp now = 0;      // Log time of its first look at the state; 0: none yet.
-    std::optional<PageSlot> slot;  // While it reads a page.
-    // A query of a global index reports the buckets that the group owned at its last look.
-    std::optional<storage::BucketRange> covered;
-    partition::IndexReach reach;
-  };
-  using ReadPtr = std::unique_ptr<Read>;
 
   static partition::ApplyListeners ListenersOf(const std::shared_ptr<Slot>& slot);
   raft::Group::Hooks GroupHooks();
@@ -328,7 +285,6 @@ class Replica final : public raft::StateMachine {
   }
   void RoleChanged();
   void AfterApply();
-  void ObserveApplied();
   void CheckRemoved();
   void ConfigurationChanged();
   void Failed(absl::Status why);
@@ -336,16 +292,7 @@ class Replica final : public raft::StateMachine {
   // Takes a new state, once `commit` has made its rows durable.
   void Replace(const raft::SnapshotMeta& meta, Footprint rows,
                std::function<void(storage::Done)> commit, std::function<void(absl::Status)> done);
-  void RefreshClock(Micros now) const;
-  int64_t OwnOffset_us() const;  // Our wall clock minus the median.
-  // Whether a node whose clock is `offset_us` ahead of ours may lead.
-  bool MayLead(int64_t offset_us) const;
   void HandOverIfSkewed();
-  // The time that log time follows: the cautious median of the steady clocks, plus the shift.
-  int64_t LogTarget(Micros now) const;
-  partition::Stamp LogTimeAt(Micros now) const;
-  // The last applied stamp, or the later one to which a repair has moved log time.
-  partition::Stamp LogFloor() const;
 
   static constexpr Micros kHandOverPause_us = 2'000'000;
 
@@ -383,36 +330,15 @@ class Replica final : public raft::StateMachine {
   void SettleFirst(HeldWritePtr held, std::vector<partition::Holder> holders);
   void WriteAgain(HeldWritePtr held);
   void ProposeWrite(command::Command* command, ReplyDone done);
-  void SetLift(partition::Stamp stamp, Micros now, api::TimeShift& shift) const;
   void OnOutcome(raft::Index index, raft::Term term, const command::Outcome& outcome);
   void DropOverwritten(raft::Index through);
   void FailProposals(api::Code code, const std::string& why);
 
   // --- replica_read.cc
-  template <class Request>
-  void BeginRead(const Request& request, ReplyDone done, partition::IndexReach reach = {});
-  void StrongRead(ReadPtr read);
-  std::vector<partition::Holder> HoldersBefore(Read& read) const;
-  // True: the read goes on once the holders of its items were asked.
-  bool SettleFirst(ReadPtr& read);
-  void ReadState(ReadPtr read, bool under_lease);
-  template <class Answer>
-  void Answered(ReadPtr read, bool under_lease, absl::StatusOr<Answer> answer);
-  static void Fill(partition::GetAnswer& answer, Read& read, api::Reply& reply);
-  static void Fill(partition::PageAnswer& answer, Read& read, api::Reply& reply);
-  static void Fill(partition::ObserveAnswer& answer, Read& read, api::Reply& reply);
   // The completion of a read that any replica answers at once. `result` finds its place in a reply.
   template <class Result>
   auto AnswerInto(Result* (api::Reply::*result)(), ReplyDone done,
                   std::unique_ptr<PageSlot> slot = nullptr);
-  bool RefusedForPages(ReplyDone& done) const;  // Answers if too many pages are being read.
-  void ReadFailed(const absl::Status& why, ReplyDone& done);
-  void CommitTime(ReadPtr read);
-  void ProposeTime();  // Unless a time entry is under way.
-  void EventualRead(ReadPtr read);
-  void ReadDone(uint64_t id, bool ok);
-  void RunWaitingReads();
-  void FailReads();
 
   // --- replica_changes.cc
   storage::BucketRange BucketsOfShard(uint32_t id) const;  // An id that the group has or had.
@@ -444,11 +370,7 @@ class Replica final : public raft::StateMachine {
   // Wraps `done`, so that an OK reply names the buckets that the group owns now. Call it in the
   // turn in which the request reads the state or is admitted. Requires a state machine.
   ReplyDone Covering(ReplyDone done) const;
-  static void SetCovered(storage::BucketRange buckets, api::Reply& reply);
-  void Reply(api::Reply& reply, ReplyDone& done) const;  // Adds the stamp and the log time.
   void SetTimes(partition::Stamp log_now, api::Reply& reply) const;
-  void NotLeader(ReplyDone& done) const;
-  bool Unusable(ReplyDone& done) const;  // Answers if stopped or uninitialised.
 
   const Environment env_;
   const raft::GroupId group_id_;
@@ -457,8 +379,8 @@ class Replica final : public raft::StateMachine {
   std::unique_ptr<partition::StateMachine> machine_;
   std::shared_ptr<Slot> slot_;
   absl::Status failure_;
-  bool replacing_ = false;  // The engine may hold a snapshot's rows; machine_ is still the old one.
-  bool installing_ = false;    // The same, or the install waits for the group's work to end.
+  bool replacing_ = false;
+  bool installing_ = false;    // It is replacing, or the install waits for the group's work to end.
   Footprint arriving_;         // The install's. It stays if its state cannot be loaded.
   Micros campaign_until_ = 0;  // After its birth, if its parent led. 0: the timer decides.
   bool was_member_ = false;
@@ -470,26 +392,15 @@ class Replica final : public raft::StateMachine {
   raft::Term leader_term_ = 0;
   OwnReign reign_;
 
-  LogClock log_clock_;
-  // The median wall clock minus our monotonic one, so that a jump of our wall
-  // clock does not move it. Looked up again at use, if it is old.
-  mutable int64_t median_ahead_us_ = 0;
-  mutable int64_t cautious_ahead_us_ = 0;  // The same if unknown clocks count as the earliest.
-  mutable int64_t steady_ahead_us_ = 0;    // The cautious one without the clocks' forward jumps.
-  mutable Micros clock_due_ = INT64_MIN;
+  GroupClock clock_{env_, &group_, machine_};
   raft::Index shift_index_ = 0;  // Of a repair of log time that is under way. 0: none.
   Micros next_hand_over_ = 0;
   Micros next_damage_hand_over_ = 0;
   Micros gathered_applied_at_ = 0;
 
-  std::deque<Proposal> proposals_;                           // By index; all of leader_term_.
-  std::map<uint64_t, ReadPtr> index_reads_;                  // Wait for raft to confirm an index.
-  std::deque<std::pair<raft::Index, ReadPtr>> lease_reads_;  // Wait for apply, by index.
-  std::vector<ReadPtr> time_reads_;                          // Wait for the time entry under way.
-  bool time_proposed_ = false;
+  std::deque<Proposal> proposals_;  // By index; all of leader_term_.
   size_t held_writes_ = 0;
-  std::vector<ReadPtr> stamp_reads_;  // Eventual ones that wait for a stamp.
-  uint64_t last_read_ = 0;
+  Reads reads_{env_, *this, {hooks_.dirty, hooks_.settle}};
   StreamWaits stream_waits_{env_.executor};
   std::map<storage::SpaceId, uint64_t> archived_;  // By journal.
   WantedItems wanted_;

@@ -41,7 +41,7 @@ void Replica::ReadStream(const api::ReadStreamRequest& request, Micros wait, boo
     if (confirmed.code() != api::OK) return std::move(done)(confirmed);
     // A reader that asks for a journal's end goes on to wait until the bound has passed it.
     if (request.journal() && request.from() == api::ReadStreamRequest::NEWEST && serving()) {
-      ProposeTime();
+      reads_.ProposeTime();
     }
     PollStream(request, until, follows_splits, std::move(done));
   });
@@ -128,7 +128,7 @@ void Replica::AnswerOwed(api::Reply& reply, ReplyDone& done) const {
   std::optional<api::Witness> witness = reply.code() == api::OK ? AppliedWitness() : std::nullopt;
   if (!witness) return std::move(done)(reply);
   const auto later = [this, stamp = witness->stamp()](const api::Owed& row) {
-    return row.version() > stamp && row.version() <= log_clock_.last();
+    return row.version() > stamp && row.version() <= clock_.last_stamp();
   };
   if (std::ranges::any_of(reply.read_owed().rows(), later)) {
     return Refuse(api::NOT_READY, "the owed rows are being changed", done);

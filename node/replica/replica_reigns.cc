@@ -81,13 +81,10 @@ void Replica::History(const api::HistoryRequest& request, ReplyDone done) {
     const bool begun =
         env_.clock->Monotonic() < reign_.until && machine_->state().reigns.present() == reign_.id;
     if (begun || machine_->version() < partition::kReignVersion) return AnswerHistory(done);
-    auto read = std::make_unique<Read>();
-    read->request = std::monostate();
-    read->done = [this, done = std::move(done)](api::Reply& committed) mutable {
+    reads_.ConfirmByEntry([this, done = std::move(done)](api::Reply& committed) mutable {
       const bool full = committed.code() == api::OVERLOADED && AppliedWitness().has_value();
       committed.code() == api::OK || full ? AnswerHistory(done) : std::move(done)(committed);
-    };
-    CommitTime(std::move(read));
+    });
   });
 }
 

@@ -73,8 +73,8 @@ void Replica::CampaignAfterBirth(Micros now) {
     campaign_until_ = 0;
     return;
   }
-  if (now >= clock_due_) RefreshClock(now);
-  if (leader_node() == 0 && raft().role() != raft::Role::kCandidate && MayLead(0)) {
+  clock_.RefreshIfDue(now);
+  if (leader_node() == 0 && raft().role() != raft::Role::kCandidate && clock_.MayLead(0)) {
     group_.Campaign();
   }
 }

@@ -96,7 +96,7 @@ class StatesRead {
     if (page.read_through() == 0) page.set_read_through(read_through_);
     // A removal waits until the other regions' marks pass the stamps of all this region's groups.
     if (page.report().leaving() && request_.follow().journal() == 0 && replica_.serving()) {
-      replica_.ProposeTime();
+      replica_.reads().ProposeTime();
     }
     api::Reply reply;
     *reply.mutable_read_states() = std::move(page);

@@ -193,10 +193,10 @@ void Replica::Propose(command::Command* command, ProposedDone done) {
         {.code = api::NOT_READY, .message = "the command has a field that this program lacks"});
   }
   const Micros now = env_.clock->Monotonic();
-  const partition::Stamp stamp = log_clock_.Next(now, LogTarget(now));
+  const partition::Stamp stamp = clock_.NextStamp(now);
   command->set_stamp(stamp);
   const bool shifts = command->time().has_shift();
-  if (shifts) SetLift(stamp, now, *command->mutable_time()->mutable_shift());
+  if (shifts) clock_.SetLift(stamp, now, *command->mutable_time()->mutable_shift());
   const uint64_t reign = now < reign_.until ? 0 : NextReign(*command);
   command->set_reign(reign);
   auto payload = std::make_shared<std::string>();
@@ -212,14 +212,6 @@ void Replica::Propose(command::Command* command, ProposedDone done) {
     NoteHazardsOf(*command, machine_->state().catalog, *env_.hazards);
   }
   proposals_.push_back({*index, raft().term(), stamp, std::move(done)});
-}
-
-// A repair takes the wall clocks as they are. Log time moves only once the command is applied: a
-// lift without its shift would expire items.
-void Replica::SetLift(partition::Stamp stamp, Micros now, api::TimeShift& shift) const {
-  const auto wall = static_cast<uint64_t>(std::max<int64_t>(now + cautious_ahead_us_, 0));
-  const partition::Stamp target = wall + shift.seconds() * partition::kMicrosPerSecond;
-  shift.set_lift_us(target - std::min(target, stamp));
 }
 
 void Replica::ProposeAdmitted(Admission admit, ReplyDone done) {

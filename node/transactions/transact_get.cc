@@ -244,7 +244,7 @@ void TransactGets::Read(const peer::TransactRead& read, Answerer answer) {
   }
   auto observation = std::make_shared<Observation>();
   observation->request = read.request();
-  replica->Observe(
+  replica->reads().Observe(
       observation,
       lifetime_.Guard([observation, answer = std::move(answer)](api::Reply& reply) mutable {
         if (reply.code() == api::WRONG_GROUP) {

@@ -342,7 +342,7 @@ TEST(StretchedZones, TheLongestDistanceLooksNeitherLikeSkewNorLikeAFailure) {
     const node::Replica& meta = *run.cluster().process(i)->shard().Find(kMetaGroup);
     for (const api::Node& node : run.MapOf(i).nodes()) {
       if (node.id() == run.cluster().process(i)->identity().node) continue;
-      EXPECT_FALSE(meta.ClockIsOff(node.id()));
+      EXPECT_FALSE(meta.clock().IsOff(node.id()));
     }
   }
   ExpectAllIsWell(run);
