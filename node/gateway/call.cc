@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "node/gateway/arns.h"
 #include "node/gateway/throttling.h"
 #include "node/gateway/values.h"
 #include "partition/auth/needs.h"
@@ -61,16 +62,21 @@ void Call::Send(api::Request request, Target target, Respond respond) {
             });
 }
 
+std::string RegionOf(const Call& call) {
+  const std::string& region = call.sender.caller.region;
+  return region.empty() ? kDefaultRegion : region;
+}
+
+std::string ArnOf(const Call& call, const std::string& table) {
+  return ArnInRegion(call.sender.caller.region, table);
+}
+
 absl::Status GrowingRequest::Add(const google::protobuf::MessageLite& item) {
   ++items_;
   bytes_ += item.ByteSizeLong();
   if (bytes_ <= limit_bytes_) return absl::OkStatus();
   return absl::InvalidArgumentError(
       absl::StrCat("the request's first ", items_, " items are over ", limit_bytes_, " bytes"));
-}
-
-absl::Status Suspect(const absl::Status& status) {
-  return absl::IsInvalidArgument(status) ? absl::FailedPreconditionError(status.message()) : status;
 }
 
 Error ErrorOf(const absl::Status& status) {

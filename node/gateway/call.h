@@ -96,6 +96,11 @@ class Call {
   std::set<std::string> tables_;
 };
 
+// The region that the caller signs for.
+std::string RegionOf(const Call& call);
+// The table's ARN in that region.
+std::string ArnOf(const Call& call, const std::string& table);
+
 // How long a write's answer is kept for the SDK's next try, from the write's arrival.
 inline constexpr Micros kRememberFor_us = 70'000'000;
 
@@ -121,11 +126,6 @@ struct Operation {
   const Shape& (*shape)();
   Handler handler;
 };
-// By the value of X-Amz-Target. Null: unknown or not implemented.
-const Operation* FindOperation(std::string_view target);
-
-// Marks an error that depends on a table's schema, since the schema known here may be old.
-absl::Status Suspect(const absl::Status& status);
 
 // The error for a handler's status.
 Error ErrorOf(const absl::Status& status);

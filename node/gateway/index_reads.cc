@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "node/gateway/call.h"
+#include "node/gateway/values.h"
 #include "partition/expression/evaluate.h"
 #include "partition/expression/walk.h"
 #include "partition/model/index.h"

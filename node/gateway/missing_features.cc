@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "node/gateway/arns.h"
 #include "node/gateway/operations.h"
 #include "node/gateway/replicas.h"
 #include "node/gateway/streams/names.h"

@@ -3,10 +3,13 @@
 #include <algorithm>
 #include <string_view>
 
+#include "absl/strings/str_cat.h"
+
 namespace fastpath::node::gateway {
 namespace {
 
 constexpr size_t kDigits = 38;
+constexpr uint64_t kMicrosPerSecond = 1'000'000;
 
 bool IsDigit(char c) { return c >= '0' && c <= '9'; }
 
@@ -57,6 +60,11 @@ std::string WithShortNumbers(std::string body) {
   }
   if (taken == 0) return body;
   return out.append(in.substr(taken));
+}
+
+std::string SecondsText(uint64_t micros) {
+  const uint64_t millis = micros % kMicrosPerSecond / 1000;
+  return absl::StrCat(micros / kMicrosPerSecond, ".", millis / 100, millis / 10 % 10, millis % 10);
 }
 
 }  // namespace fastpath::node::gateway

@@ -1,7 +1,8 @@
-// Shorter numbers for boto3, which refuses whole numbers of over 38 digits, trailing zeros
-// included, also from DynamoDB. Thread-safe: no state.
+// Numbers in answers: times, and shorter numbers for boto3. It refuses whole numbers of over 38
+// digits, trailing zeros included, also from DynamoDB. Thread-safe: no state.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 #include "node/gateway/http.h"
@@ -13,5 +14,8 @@ bool NeedsShortNumbers(const HttpRequest& request);
 
 // An answer's body, as JsonWriter writes it, with those numbers as 1.23E+40.
 std::string WithShortNumbers(std::string body);
+
+// A time as a JSON number of seconds.
+std::string SecondsText(uint64_t micros);
 
 }  // namespace fastpath::node::gateway

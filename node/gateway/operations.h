@@ -5,6 +5,8 @@
 
 namespace fastpath::node::gateway {
 
+// By the value of X-Amz-Target. Null: unknown or not implemented.
+const Operation* FindOperation(std::string_view target);
 // Why FindOperation has nothing for this X-Amz-Target: names the feature that is missing.
 std::string WhyUnknown(std::string_view target);
 

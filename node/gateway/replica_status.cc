@@ -6,9 +6,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "node/gateway/arns.h"
 #include "node/gateway/own_tags.h"
 #include "node/gateway/replicas.h"
-#include "node/gateway/table_results.h"
 #include "partition/model/global_table.h"
 #include "partition/protocol/hazards.h"
 #include "partition/protocol/region_problems.h"

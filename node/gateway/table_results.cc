@@ -5,6 +5,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/backup/s3_manifests.h"
+#include "node/gateway/numbers.h"
 #include "node/gateway/streams/names.h"
 #include "node/gateway/table_schema.h"
 #include "node/gateway/table_tuning.h"
@@ -13,12 +14,6 @@
 
 namespace fastpath::node::gateway {
 namespace {
-
-constexpr char kAccount[] = "000000000000";  // The only one.
-constexpr char kDefaultRegion[] = "us-east-1";
-constexpr std::string_view kArnBeginning = "arn:aws:dynamodb:";
-constexpr std::string_view kTablePart = ":table/";
-constexpr uint64_t kMicrosPerSecond = 1'000'000;
 
 // As the caller declared it; it limits nothing. Only a table's description counts decreases.
 void WriteUnitsOf(model::JsonWriter& json, const api::Throughput& throughput, bool described) {
@@ -122,11 +117,6 @@ void WriteLatestStream(model::JsonWriter& json, const api::Stream& stream, const
 
 }  // namespace
 
-std::string SecondsText(uint64_t micros) {
-  const uint64_t millis = micros % kMicrosPerSecond / 1000;
-  return absl::StrCat(micros / kMicrosPerSecond, ".", millis / 100, millis / 10 % 10, millis % 10);
-}
-
 void WriteTableKeySchema(model::JsonWriter& json, const api::Table& table) {
   WriteKeySchema(json, table);
 }
@@ -137,35 +127,6 @@ void WriteThroughput(model::JsonWriter& json, const api::Throughput& throughput)
 
 void WriteIndexDefinitions(model::JsonWriter& json, const api::Table& table) {
   for (const bool local : {true, false}) WriteIndexList(json, table, local, "", "", {});
-}
-
-std::string RegionOf(const Call& call) {
-  const std::string& region = call.sender.caller.region;
-  return region.empty() ? kDefaultRegion : region;
-}
-
-std::string ArnOf(const Call& call, const std::string& table) {
-  return ArnInRegion(call.sender.caller.region, table);
-}
-
-std::string ArnInRegion(std::string_view region, const std::string& table) {
-  return absl::StrCat(std::string(kArnBeginning),
-                      std::string(region.empty() ? kDefaultRegion : region), ":", kAccount,
-                      std::string(kTablePart), table);
-}
-
-std::string RegionOfArn(std::string_view arn) {
-  arn.remove_prefix(kArnBeginning.size());
-  return std::string(arn.substr(0, arn.find(':')));
-}
-
-absl::StatusOr<std::string> TableOfArn(std::string_view arn) {
-  const size_t place = arn.find(kTablePart);
-  if (arn.rfind("arn:", 0) != 0 || place == std::string_view::npos) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("Invalid TableArn: Invalid ResourceArn provided as input ", std::string(arn)));
-  }
-  return std::string(arn.substr(place + kTablePart.size()));
 }
 
 // In DynamoDB a table whose time to live changes is ACTIVE; only DescribeTimeToLive shows the

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/internal/multi_call.h"
 #include "client/internal/tables.h"
+#include "node/gateway/arns.h"
 #include "node/gateway/operations.h"
 #include "node/gateway/own_tags.h"
 #include "node/gateway/replicas.h"

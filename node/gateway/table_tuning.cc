@@ -3,7 +3,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "node/gateway/table_results.h"
+#include "node/gateway/numbers.h"
 #include "partition/model/invalid.h"
 
 namespace fastpath::node::gateway {

@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
-#include "node/gateway/table_results.h"
+#include "node/gateway/arns.h"
 #include "partition/commands/limits.h"
 #include "partition/model/json.h"
 

@@ -6,7 +6,6 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "node/gateway/call.h"
 #include "node/gateway/messages.h"
 #include "node/gateway/views.h"
 #include "partition/commands/limits.h"
@@ -204,6 +203,10 @@ absl::StatusOr<std::string> ReadEncodedItem(const dom::element& json) {
   }
   if (absl::Status bad = model::ValidateItem(encoded); !bad.ok()) return bad;
   return encoded;
+}
+
+absl::Status Suspect(const absl::Status& status) {
+  return absl::IsInvalidArgument(status) ? absl::FailedPreconditionError(status.message()) : status;
 }
 
 absl::StatusOr<api::Key> KeyOf(const model::Item& attributes, const api::Table& table) {

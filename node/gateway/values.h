@@ -23,6 +23,9 @@ absl::StatusOr<model::Item> ReadItem(const dom::element& json);
 // Encoded, as the protocol has it, and valid.
 absl::StatusOr<std::string> ReadEncodedItem(const dom::element& json);
 
+// Marks an error that depends on a table's schema, since the schema known here may be old.
+absl::Status Suspect(const absl::Status& status);
+
 // The attributes of a table's key, all of them and no others. FailedPrecondition: they do not match
 // the schema, or their types do not (the schema known here may be of the past).
 absl::StatusOr<api::Key> KeyOf(const model::Item& attributes, const api::Table& table);

@@ -11,6 +11,7 @@
 #include "node/gateway/backups/deleted_tables.h"
 #include "node/gateway/backups/jobs.h"
 #include "node/gateway/backups/restores.h"
+#include "node/gateway/numbers.h"
 #include "node/gateway/table_results.h"
 #include "node/gateway/table_tuning.h"
 #include "partition/model/changes.h"

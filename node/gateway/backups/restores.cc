@@ -6,9 +6,11 @@
 
 #include "client/backup/archive/past.h"
 #include "client/backup/left_out.h"
+#include "node/gateway/arns.h"
 #include "node/gateway/backups/jobs.h"
 #include "node/gateway/backups/recoverable.h"
 #include "node/gateway/backups/resume.h"
+#include "node/gateway/numbers.h"
 #include "node/gateway/table_results.h"
 #include "node/gateway/table_schema.h"
 #include "node/gateway/table_tuning.h"

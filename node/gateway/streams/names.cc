@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "client/witness.h"
-#include "node/gateway/table_results.h"
+#include "node/gateway/arns.h"
 #include "node/gateway/views.h"
 #include "partition/model/history.h"
 #include "partition/protocol/group_id.h"

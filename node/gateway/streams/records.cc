@@ -7,7 +7,6 @@
 #include "absl/strings/str_cat.h"
 #include "node/gateway/operations.h"
 #include "node/gateway/streams/names.h"
-#include "node/gateway/table_results.h"
 #include "node/gateway/values.h"
 #include "node/gateway/views.h"
 #include "partition/model/changes.h"

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/internal/each_group.h"
 #include "client/internal/multi_call.h"
+#include "node/gateway/numbers.h"
 #include "node/gateway/operations.h"
 #include "node/gateway/streams/names.h"
 #include "node/gateway/table_results.h"
