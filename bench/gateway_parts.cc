@@ -6,10 +6,10 @@
 #include <string>
 #include <vector>
 
-#include "node/gateway/http_stream.h"
-#include "node/gateway/operations.h"
-#include "node/gateway/signature.h"
-#include "node/gateway/values.h"
+#include "node/gateway/http/signature.h"
+#include "node/gateway/http/stream.h"
+#include "node/gateway/items/operations.h"
+#include "node/gateway/wire/values.h"
 #include "partition/auth/sigv4.h"
 #include "partition/model/codec.h"
 

@@ -30,12 +30,10 @@ target_link_libraries(fastpath_node_core PUBLIC fastpath_partition fastpath_stor
 find_package(simdjson REQUIRED)
 find_package(OpenSSL REQUIRED COMPONENTS Crypto)
 find_package(ZLIB REQUIRED)
-file(GLOB gateway CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/gateway/*.cc gateway/backups/*.cc
-     ${CMAKE_CURRENT_SOURCE_DIR}/gateway/partiql/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/gateway/streams/*.cc)
+file(GLOB_RECURSE gateway CONFIGURE_DEPENDS gateway/*.cc)
 add_library(fastpath_gateway STATIC ${gateway})
 target_link_libraries(fastpath_gateway PUBLIC fastpath_backup
                       PRIVATE fastpath_partition OpenSSL::Crypto ZLIB::ZLIB)
-target_sources(fastpath_gateway PRIVATE gateway/console/console.cc gateway/console/describe_cluster.cc)
 fastpath_above_model(fastpath_gateway)
 
 # The console's page, as string literals.

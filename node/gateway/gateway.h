@@ -15,8 +15,8 @@
 #include "absl/functional/any_invocable.h"
 #include "client/internal/ports.h"
 #include "client/options.h"
-#include "node/gateway/http.h"
-#include "node/gateway/signature.h"
+#include "node/gateway/http/http.h"
+#include "node/gateway/http/signature.h"
 
 namespace fastpath::node::gateway {
 

@@ -7,6 +7,10 @@
 #include "absl/strings/str_cat.h"
 #include "node/gateway/backups/operations.h"
 #include "node/gateway/console/describe_cluster.h"
+#include "node/gateway/items/operations.h"
+#include "node/gateway/partiql/operations.h"
+#include "node/gateway/streams/operations.h"
+#include "node/gateway/tables/operations.h"
 
 namespace fastpath::node::gateway {
 namespace {

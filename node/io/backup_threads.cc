@@ -13,7 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/client.h"
 #include "node/environment/lifetime.h"
-#include "node/gateway/error.h"
+#include "node/gateway/http/error.h"
 #include "node/io/resources.h"
 
 namespace fastpath::node {

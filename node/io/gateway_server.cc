@@ -16,8 +16,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/internal/io/ports.h"
-#include "node/gateway/http_stream.h"
-#include "node/gateway/own_answers.h"
+#include "node/gateway/http/own_answers.h"
+#include "node/gateway/http/stream.h"
 #include "node/io/resources.h"
 #include "node/io/tls_gate.h"
 #include "partition/auth/sigv4.h"

@@ -19,7 +19,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "client/internal/ports.h"
-#include "node/gateway/http_parser.h"
+#include "node/gateway/http/parser.h"
 #include "node/io/port_tls.h"
 
 namespace fastpath::node {

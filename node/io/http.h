@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "node/gateway/http.h"
+#include "node/gateway/http/http.h"
 #include "node/io/executor.h"
 #include "node/io/port_tls.h"
 

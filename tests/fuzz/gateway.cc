@@ -7,7 +7,7 @@
 #include <iterator>
 
 #include "node/gateway/backups/workers.h"
-#include "node/gateway/values.h"
+#include "node/gateway/wire/values.h"
 #include "partition/model/codec.h"
 #include "tests/client/sim.h"
 #include "tests/fuzz/fuzz.h"

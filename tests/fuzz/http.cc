@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "node/gateway/console/console.h"
-#include "node/gateway/http_stream.h"
-#include "node/gateway/own_answers.h"
+#include "node/gateway/http/own_answers.h"
+#include "node/gateway/http/stream.h"
 #include "tests/fuzz/fuzz.h"
 
 namespace {

@@ -3,7 +3,7 @@
 //
 //   input := lines "target", "authorization", "x-amz-date", "date", then the body, which is also
 //            a session token
-#include "node/gateway/signature.h"
+#include "node/gateway/http/signature.h"
 
 #include <string>
 

@@ -10,7 +10,7 @@
 #include <mutex>
 #include <thread>
 
-#include "node/gateway/error.h"
+#include "node/gateway/http/error.h"
 #include "node/io/operation_counters.h"
 #include "node/io/resources.h"
 #include "tests/node/loopback.h"

@@ -1,11 +1,10 @@
 // HTTP on one connection, without sockets. The parsed requests must not depend on how the bytes
 // were split. Ambiguous requests are refused.
-#include "node/gateway/http_stream.h"
-
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "node/gateway/own_answers.h"
+#include "node/gateway/http/own_answers.h"
+#include "node/gateway/http/stream.h"
 
 namespace fastpath::node::gateway {
 namespace {

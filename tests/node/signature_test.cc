@@ -1,6 +1,6 @@
 // AWS's published test suite of Signature Version 4 ("aws-sig-v4-test-suite"), from the
 // verifying side: each of its signatures is accepted, and refused once anything differs.
-#include "node/gateway/signature.h"
+#include "node/gateway/http/signature.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -110,6 +110,7 @@ ORDERS = {
                   "sessions", "txn", "outbox", "catalog", "placement", "meta", "state", "read", "apply"),
     "node": ("config", "environment", "peers", "replica", "background", "shard", "access", "budgets", "cluster",
              "transactions", "deliveries", "regions", "admin"),
+    "node/gateway": ("http", "wire", "items", "tables", "partiql", "streams", "backups", "console"),
     "client/hybrid": ("workers", "metrics", "postgres", "mapping", "join", "state", "rows", "wait", "projector", "verify",
                       "setup", "write_behind", "modes", "daemon"),
 }

@@ -110,19 +110,17 @@ def library_of(include):
     return None
 
 
-def place_in_order(path):
-    """The ordered room that `path` lies in and how many of its folders come before it; None outside of such rooms."""
-    room = next((room for room in rules.ORDERS if path.startswith(room + "/")), None)
-    if room is None or path in rules.PURE_HEADERS:
-        return None
+def place_in_order(room, path):
+    """How many folders of an ordered room come before the folder of `path`."""
     order, folder = rules.ORDERS[room], path.removeprefix(room + "/").partition("/")[0]
-    return room, order.index(folder) if folder in order else len(order)
+    return order.index(folder) if folder in order else len(order)
 
 
 def runs_back(path, include):
-    """Whether `path` includes a file of a later folder of the same room."""
-    here, there = place_in_order(path), place_in_order(include)
-    return here is not None and there is not None and here[0] == there[0] and there[1] > here[1]
+    """Whether `path` includes a file of a later folder of the same room. One ordered room may lie in another."""
+    return include not in rules.PURE_HEADERS and any(
+        place_in_order(room, include) > place_in_order(room, path)
+        for room in rules.ORDERS if path.startswith(room + "/") and include.startswith(room + "/"))
 
 
 def check_edges(tree):

@@ -11,9 +11,9 @@
 #include "node/gateway/backups/deleted_tables.h"
 #include "node/gateway/backups/jobs.h"
 #include "node/gateway/backups/restores.h"
-#include "node/gateway/numbers.h"
-#include "node/gateway/table_results.h"
-#include "node/gateway/table_tuning.h"
+#include "node/gateway/tables/results.h"
+#include "node/gateway/tables/tuning.h"
+#include "node/gateway/wire/numbers.h"
 #include "partition/model/changes.h"
 
 namespace fastpath::node::gateway::backups {

@@ -5,9 +5,9 @@
 
 #include "client/internal/tables.h"
 #include "node/gateway/backups/callers_cluster.h"
+#include "node/gateway/backups/operations.h"
 #include "node/gateway/backups/recoverable.h"
-#include "node/gateway/operations.h"
-#include "node/gateway/replicas.h"
+#include "node/gateway/tables/replicas.h"
 #include "partition/model/changes.h"
 
 namespace fastpath::node::gateway {

@@ -12,7 +12,7 @@
 #include "client/formats/csv_row.h"
 #include "client/formats/input.h"
 #include "client/formats/record.h"
-#include "node/gateway/table_schema.h"
+#include "node/gateway/tables/schema.h"
 
 namespace fastpath::node::gateway::backups {
 

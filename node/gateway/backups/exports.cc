@@ -11,7 +11,7 @@
 #include "node/gateway/backups/buckets.h"
 #include "node/gateway/backups/jobs.h"
 #include "node/gateway/backups/recoverable.h"
-#include "node/gateway/numbers.h"
+#include "node/gateway/wire/numbers.h"
 
 namespace fastpath::node::gateway::backups {
 namespace {

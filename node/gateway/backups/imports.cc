@@ -3,6 +3,7 @@
 #include <memory>
 
 #include "absl/strings/str_cat.h"
+#include "client/backup/export_listing.h"
 #include "client/backup/new_tables.h"
 #include "client/backup/parallel.h"
 #include "client/backup/s3_manifests.h"
@@ -12,9 +13,9 @@
 #include "node/gateway/backups/jobs.h"
 #include "node/gateway/backups/operations.h"
 #include "node/gateway/backups/resume.h"
-#include "node/gateway/messages.h"
-#include "node/gateway/operations.h"
-#include "node/gateway/table_tuning.h"
+#include "node/gateway/http/messages.h"
+#include "node/gateway/tables/operations.h"
+#include "node/gateway/tables/tuning.h"
 #include "partition/model/codec.h"
 #include "partition/model/index.h"
 

@@ -11,10 +11,10 @@
 #include "client/backup/fillings.h"
 #include "client/backup/job_warnings.h"
 #include "client/backup/parallel.h"
-#include "node/gateway/arns.h"
 #include "node/gateway/backups/buckets.h"
 #include "node/gateway/backups/restores.h"
-#include "node/gateway/numbers.h"
+#include "node/gateway/wire/arns.h"
+#include "node/gateway/wire/numbers.h"
 #include "partition/model/encoded.h"
 #include "partition/model/hex.h"
 

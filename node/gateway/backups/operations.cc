@@ -5,10 +5,10 @@
 
 #include "node/gateway/backups/callers_cluster.h"
 #include "node/gateway/backups/task.h"
-#include "node/gateway/operations.h"
-#include "node/gateway/table_results.h"
-#include "node/gateway/table_schema.h"
-#include "node/gateway/table_tuning.h"
+#include "node/gateway/tables/operations.h"
+#include "node/gateway/tables/results.h"
+#include "node/gateway/tables/schema.h"
+#include "node/gateway/tables/tuning.h"
 #include "partition/model/cluster_limit.h"
 
 namespace fastpath::node::gateway::backups {

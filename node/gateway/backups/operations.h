@@ -3,7 +3,16 @@
 
 #include <string_view>
 
-#include "node/gateway/call.h"
+#include "node/gateway/wire/call.h"
+
+namespace fastpath::node::gateway {
+
+// continuous.cc
+const Shape& UpdateContinuousBackupsShape();
+absl::Status DescribeContinuousBackups(Call& call);
+absl::Status UpdateContinuousBackups(Call& call);
+
+}  // namespace fastpath::node::gateway
 
 namespace fastpath::node::gateway::backups {
 

@@ -10,7 +10,7 @@
 
 #include "client/backup/folder.h"
 #include "node/gateway/backups/workers.h"
-#include "node/gateway/call.h"
+#include "node/gateway/wire/call.h"
 #include "partition/model/json.h"
 
 namespace fastpath::node::gateway::backups {

@@ -9,7 +9,7 @@
 #include "absl/functional/any_invocable.h"
 #include "client/backup/cluster.h"
 #include "client/backup/storage.h"
-#include "node/gateway/http.h"
+#include "node/gateway/http/http.h"
 
 namespace fastpath::node::gateway {
 

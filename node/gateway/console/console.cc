@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "node/gateway/console/files.h"
-#include "node/gateway/own_answers.h"
+#include "node/gateway/http/own_answers.h"
 #include "partition/auth/host_check.h"
 #include "partition/model/json.h"
 

@@ -8,7 +8,7 @@
 #include <optional>
 #include <string_view>
 
-#include "node/gateway/http.h"
+#include "node/gateway/http/http.h"
 
 namespace fastpath::node::gateway::console {
 

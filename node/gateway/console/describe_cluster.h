@@ -4,7 +4,7 @@
 // Threads: the gateway's.
 #pragma once
 
-#include "node/gateway/call.h"
+#include "node/gateway/wire/call.h"
 
 namespace fastpath::node::gateway::console {
 

@@ -6,10 +6,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "node/gateway/operations.h"
+#include "node/gateway/items/results.h"
+#include "node/gateway/partiql/operations.h"
 #include "node/gateway/partiql/statements.h"
-#include "node/gateway/results.h"
-#include "node/gateway/values.h"
+#include "node/gateway/wire/values.h"
 #include "partition/model/capacity.h"
 
 namespace fastpath::node::gateway::partiql {

@@ -3,10 +3,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/internal/transact.h"
-#include "node/gateway/operations.h"
+#include "node/gateway/items/results.h"
+#include "node/gateway/items/transactions.h"
+#include "node/gateway/partiql/operations.h"
 #include "node/gateway/partiql/statements.h"
-#include "node/gateway/results.h"
-#include "node/gateway/transactions.h"
 #include "partition/commands/limits.h"
 #include "partition/protocol/frame.h"
 

@@ -6,7 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "node/gateway/views.h"
+#include "node/gateway/http/views.h"
 #include "partition/model/encoded.h"
 
 namespace fastpath::node::gateway::partiql {

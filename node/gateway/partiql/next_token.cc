@@ -4,7 +4,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "node/gateway/views.h"
+#include "node/gateway/http/views.h"
 #include "partition/model/encoded.h"
 #include "partition/model/key.h"
 

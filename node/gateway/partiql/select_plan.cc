@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "node/gateway/index_reads.h"
+#include "node/gateway/items/index_reads.h"
 #include "node/gateway/partiql/key_ranges.h"
 #include "partition/expression/evaluate.h"
 #include "partition/expression/flat.h"

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "node/gateway/results.h"
-#include "node/gateway/table_arns.h"
-#include "node/gateway/values.h"
+#include "node/gateway/items/results.h"
+#include "node/gateway/wire/table_arns.h"
+#include "node/gateway/wire/values.h"
 #include "partition/expression/evaluate.h"
 #include "partition/model/check.h"
 #include "partition/model/codec.h"

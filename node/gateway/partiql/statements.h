@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "node/gateway/call.h"
 #include "node/gateway/partiql/item_plan.h"
 #include "node/gateway/partiql/parser.h"
+#include "node/gateway/wire/call.h"
 #include "partition/model/json.h"
 
 namespace fastpath::node::gateway::partiql {

@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "node/gateway/operations.h"
-#include "node/gateway/streams/names.h"
-#include "node/gateway/values.h"
-#include "node/gateway/views.h"
+#include "node/gateway/http/views.h"
+#include "node/gateway/streams/operations.h"
+#include "node/gateway/wire/stream_names.h"
+#include "node/gateway/wire/values.h"
 #include "partition/model/changes.h"
 #include "partition/model/codec.h"
 #include "partition/model/history.h"

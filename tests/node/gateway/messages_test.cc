@@ -1,7 +1,7 @@
 // The messages that a healthy cluster does not give. tests/gateway has the others.
 #include <gtest/gtest.h>
 
-#include "node/gateway/error.h"
+#include "node/gateway/http/error.h"
 
 namespace fastpath::node::gateway {
 namespace {

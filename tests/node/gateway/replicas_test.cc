@@ -1,12 +1,12 @@
 // Replicas in DynamoDB's API, for states that real regions reach only by accident.
-#include "node/gateway/replicas.h"
+#include "node/gateway/tables/replicas.h"
 
 #include <gmock/gmock.h>
 
 #include <algorithm>
 #include <string>
 
-#include "node/gateway/own_tags.h"
+#include "node/gateway/tables/own_tags.h"
 #include "tests/node/gateway/fixture.h"
 
 namespace fastpath::node::gateway {

@@ -1,5 +1,5 @@
 // Types and constraints, with DynamoDB's messages.
-#include "node/gateway/shape.h"
+#include "node/gateway/wire/shape.h"
 
 #include <gtest/gtest.h>
 

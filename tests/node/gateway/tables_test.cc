@@ -1,8 +1,8 @@
 // Operations on tables, and the messages for operations that do not exist here.
 #include <gmock/gmock.h>
 
-#include "node/gateway/other_services.h"
-#include "node/gateway/own_answers.h"
+#include "node/gateway/http/other_services.h"
+#include "node/gateway/http/own_answers.h"
 #include "partition/commands/command_version.h"
 #include "partition/commands/table_fields.h"
 #include "partition/model/cluster_limit.h"

@@ -1,5 +1,5 @@
 // The translation of requests and answers, on scripted nodes.
-#include "node/gateway/values.h"
+#include "node/gateway/wire/values.h"
 #include "tests/node/gateway/fixture.h"
 #include "tests/partition/generators.h"
 

@@ -1,0 +1,42 @@
+// Reads the keys, indexes and throughput of a table from the parameters of CreateTable and
+// UpdateTable. The parameters have passed the check of their shape. Errors are InvalidArgument.
+#pragma once
+
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "node/gateway/wire/shape.h"
+#include "partition/api.pb.h"
+
+namespace fastpath::node::gateway {
+
+// DynamoDB's limits for one table. The native protocol allows more.
+inline constexpr int kGlobalIndexesLimit = 20;
+inline constexpr int kLocalIndexesLimit = 5;
+
+Shape ThroughputShape();
+Shape KeySchemaShape();
+Shape AttributeDefinitionsShape();
+Shape LocalIndexShape();
+Shape GlobalIndexShape();
+Shape EncryptionShape();
+
+// The ProvisionedThroughput of a table or index. If it is absent: billed per request.
+api::Throughput ReadThroughput(const dom::object& owner,
+                               const char* member = "ProvisionedThroughput");
+// A global index has throughput exactly if its table is `provisioned`, and then no maximums.
+absl::Status CheckIndexThroughput(const api::Index& index, bool provisioned);
+
+using KeyAttributes = std::vector<api::KeyAttribute>;
+absl::StatusOr<KeyAttributes> ReadAttributeDefinitions(const dom::object& parameters);
+// The keys of the table and then those of its indexes, each once.
+KeyAttributes KeyAttributesOf(const api::Table& table);
+
+// Reads one index, but does not compare it with its table.
+absl::Status ReadIndexDefinition(const dom::object& json, const KeyAttributes& defined,
+                                 api::Index& index);
+// Reads the keys and indexes of a CreateTable. Requires that `table` has its throughput.
+absl::Status ReadTableSchema(const dom::object& parameters, api::Table& table);
+
+}  // namespace fastpath::node::gateway

@@ -1,0 +1,34 @@
+#include "node/gateway/wire/arns.h"
+
+#include "absl/strings/str_cat.h"
+
+namespace fastpath::node::gateway {
+namespace {
+
+constexpr char kAccount[] = "000000000000";  // The only one.
+constexpr std::string_view kArnBeginning = "arn:aws:dynamodb:";
+constexpr std::string_view kTablePart = ":table/";
+
+}  // namespace
+
+std::string ArnInRegion(std::string_view region, const std::string& table) {
+  return absl::StrCat(std::string(kArnBeginning),
+                      std::string(region.empty() ? kDefaultRegion : region), ":", kAccount,
+                      std::string(kTablePart), table);
+}
+
+std::string RegionOfArn(std::string_view arn) {
+  arn.remove_prefix(kArnBeginning.size());
+  return std::string(arn.substr(0, arn.find(':')));
+}
+
+absl::StatusOr<std::string> TableOfArn(std::string_view arn) {
+  const size_t place = arn.find(kTablePart);
+  if (arn.rfind("arn:", 0) != 0 || place == std::string_view::npos) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("Invalid TableArn: Invalid ResourceArn provided as input ", std::string(arn)));
+  }
+  return std::string(arn.substr(place + kTablePart.size()));
+}
+
+}  // namespace fastpath::node::gateway
