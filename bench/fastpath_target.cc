@@ -48,7 +48,7 @@ class FastpathTarget : public Target {
           [](const client::GetAnswer& answer) { return answer.item.has_value(); });
     } else if (options_.work == Work::kTransact || options_.work == Work::kTransactGroup) {
       client::TransactWrite two = Two(operation);
-      if (options_.tokens) two.Token(NewToken());
+      if (options_.tokens) two.Token(UuidOf(last_token_.fetch_add(1, std::memory_order_relaxed)));
       Run(lane, client.TransactWrite(std::move(two), client::TransactOptions().RetryConflicts()));
     } else if (options_.work == Work::kCount) {
       Run(lane, client.Increment(client::Key(options_.table, key), kCountName));
@@ -131,20 +131,6 @@ class FastpathTarget : public Target {
         other = std::move(candidate);
     }
     return two.Put(options_.table, ItemOf(other, operation));
-  }
-
-  // A UUID like those that SDKs generate.
-  std::string NewToken() {
-    const auto mixed = [](uint64_t n) {  // The finaliser of splitmix64.
-      n = (n ^ (n >> 30)) * 0xbf58476d1ce4e5b9;
-      n = (n ^ (n >> 27)) * 0x94d049bb133111eb;
-      return n ^ (n >> 31);
-    };
-    const uint64_t number = last_token_.fetch_add(1, std::memory_order_relaxed);
-    const std::string hex = absl::StrCat(absl::Hex(mixed(number), absl::kZeroPad16),
-                                         absl::Hex(mixed(~number), absl::kZeroPad16));
-    return absl::StrCat(hex.substr(0, 8), "-", hex.substr(8, 4), "-4", hex.substr(13, 3), "-8",
-                        hex.substr(17, 3), "-", hex.substr(20));
   }
 
   static constexpr uint64_t kFar = 1'000'000'000;

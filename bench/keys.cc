@@ -5,6 +5,8 @@
 #include <cmath>
 #include <cstring>
 
+#include "absl/strings/str_cat.h"
+
 namespace fastpath::bench {
 namespace {
 
@@ -71,6 +73,13 @@ std::string KeyName(uint64_t key) {
     digits[i] = static_cast<char>('0' + key % 10);
   }
   return digits;
+}
+
+std::string UuidOf(uint64_t number) {
+  const std::string hex = absl::StrCat(absl::Hex(Mix(number), absl::kZeroPad16),
+                                       absl::Hex(Mix(~number), absl::kZeroPad16));
+  return absl::StrCat(hex.substr(0, 8), "-", hex.substr(8, 4), "-4", hex.substr(13, 3), "-8",
+                      hex.substr(17, 3), "-", hex.substr(20));
 }
 
 std::string RandomValue(FastRandom& random, size_t bytes) {

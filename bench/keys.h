@@ -40,6 +40,8 @@ class KeyChooser {
 };
 
 std::string KeyName(uint64_t key);  // "key-0000000042"
+// A UUID like those that SDKs generate. Each number has its own.
+std::string UuidOf(uint64_t number);
 // `bytes` of fresh random bytes.
 std::string RandomValue(FastRandom& random, size_t bytes);
 

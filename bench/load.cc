@@ -241,7 +241,7 @@ void LoadResult::Merge(const LoadResult& other) {
 }
 
 void LoadResult::CountFailure(Ending ending, std::string_view why) {
-  ++(ending == Ending::kMissing ? missing : ending == Ending::kRefused ? refused : unknown);
+  ++(ending == Ending::kMissing ? missing : ending == Ending::kUnknown ? unknown : refused);
   if (first_failure.empty()) first_failure = why;
 }
 

@@ -24,8 +24,9 @@ struct Operation {
 
 enum class Ending {
   kOk,
-  kMissing,  // A read that found nothing.
-  kRefused,  // Certainly without effect.
+  kMissing,   // A read that found nothing.
+  kRefused,   // Certainly without effect.
+  kConflict,  // The same, because a transaction held an item.
   kUnknown,
 };
 

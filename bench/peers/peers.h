@@ -19,6 +19,16 @@ absl::StatusOr<std::unique_ptr<Target>> MakeRedis(uint16_t port, int replicas, s
 absl::StatusOr<std::unique_ptr<Target>> MakePostgres(const std::string& conninfo, size_t lanes,
                                                      bool create);
 
+// The same with other statements. $1 is the name of the operation's key, and $2 its value.
+struct Statements {
+  const char* create = "";
+  const char* write = "";
+  const char* read = "";  // Has no $2, and must find one row.
+};
+absl::StatusOr<std::unique_ptr<Target>> MakePostgres(const std::string& conninfo,
+                                                     const Statements& statements, size_t lanes,
+                                                     bool create);
+
 // gRPC's completion queue; all lanes share `channels` HTTP/2 connections to the node
 // that leads at the start. Put, and linearizable Range of one key.
 absl::StatusOr<std::unique_ptr<Target>> MakeEtcd(const std::vector<std::string>& endpoints,

@@ -34,16 +34,16 @@ class Connection : public Epoll::Handler {
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
 
-  absl::Status Open(Epoll& epoll, bool create) {
+  absl::Status Open(Epoll& epoll, const Statements& statements, bool create) {
     if (PQstatus(connection_) != CONNECTION_OK) {
       return absl::UnavailableError(PQerrorMessage(connection_));
     }
     absl::Status status;
-    if (create) status = Require(connection_, PQexec(connection_, kCreate));
+    if (create) status = Require(connection_, PQexec(connection_, statements.create));
     if (status.ok())
-      status = Require(connection_, PQprepare(connection_, "put", kUpsert, 2, nullptr));
+      status = Require(connection_, PQprepare(connection_, "put", statements.write, 2, nullptr));
     if (status.ok())
-      status = Require(connection_, PQprepare(connection_, "get", kSelect, 1, nullptr));
+      status = Require(connection_, PQprepare(connection_, "get", statements.read, 1, nullptr));
     if (!status.ok()) return status;
     PQsetnonblocking(connection_, 1);
     epoll_ = &epoll;
@@ -114,11 +114,12 @@ class Connection : public Epoll::Handler {
 
 class PostgresTarget : public Target {
  public:
-  absl::Status Open(const std::string& conninfo, size_t lanes, bool create) {
+  absl::Status Open(const std::string& conninfo, const Statements& statements, size_t lanes,
+                    bool create) {
     for (size_t lane = 0; lane < lanes; ++lane) {
       connections_.push_back(
           std::make_unique<Connection>(listener_, lane, PQconnectdb(conninfo.c_str())));
-      absl::Status opened = connections_.back()->Open(epoll_, create && lane == 0);
+      absl::Status opened = connections_.back()->Open(epoll_, statements, create && lane == 0);
       if (!opened.ok()) return opened;
     }
     return absl::OkStatus();
@@ -140,8 +141,16 @@ class PostgresTarget : public Target {
 
 absl::StatusOr<std::unique_ptr<Target>> MakePostgres(const std::string& conninfo, size_t lanes,
                                                      bool create) {
+  return MakePostgres(conninfo, {.create = kCreate, .write = kUpsert, .read = kSelect}, lanes,
+                      create);
+}
+
+absl::StatusOr<std::unique_ptr<Target>> MakePostgres(const std::string& conninfo,
+                                                     const Statements& statements, size_t lanes,
+                                                     bool create) {
   auto target = std::make_unique<PostgresTarget>();
-  if (absl::Status opened = target->Open(conninfo, lanes, create); !opened.ok()) return opened;
+  if (absl::Status opened = target->Open(conninfo, statements, lanes, create); !opened.ok())
+    return opened;
   return target;
 }
 
