@@ -1,6 +1,6 @@
 # The load generator, a client like any other, and what it stands on.
 add_library(fastpath_bench_parts STATIC histogram.cc host_watch.cc keys.cc load.cc open_loop.cc program.cc
-            report.cc stalls.cc)
+            report.cc stalls.cc contended/ledger.cc)
 target_link_libraries(fastpath_bench_parts PUBLIC absl::statusor absl::str_format)
 fastpath_above_model(fastpath_bench_parts)
 
@@ -25,6 +25,7 @@ target_link_libraries(fastpath-bench-pairing PRIVATE fastpath_bench_parts fastpa
                                                      PkgConfig::libpq)
 add_subdirectory(repository)
 add_subdirectory(join)
+add_subdirectory(contended)
 
 # Other stores and the floor. Their libraries are not among cluster/packages.txt:
 # bench/compare installs them and turns this on.
