@@ -266,8 +266,8 @@ TEST_F(SplitWork, AnIdleChildReachesAStampOfTheOtherHalf) {
   get.set_min_stamp(PutOnce(*simulation_, KeyIn(0, kMiddleBucket - 1)).reply.stamp());
   ASSERT_LT(StateOn(0, 2)->applied().stamp, get.min_stamp());
   for (const size_t node : {0, 1}) {
-    const api::Reply reply =
-        ReplyOf([&](node::ReplyDone done) { ReplicaOn(node, 2)->Get(get, std::move(done)); });
+    const api::Reply reply = ReplyOf(
+        [&](node::ReplyDone done) { ReplicaOn(node, 2)->reads().Get(get, std::move(done)); });
     EXPECT_TRUE(reply.get().found()) << reply.ShortDebugString();
     simulation_->RunFor(kSecond);
   }
