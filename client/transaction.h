@@ -91,10 +91,10 @@ class TransactGet {
 
 struct TransactOptions {
   TransactOptions() {}
-  // For writes. If a transaction is cancelled only because other transactions held its items, the
-  // client starts it again, with growing pauses, until the deadline; then it returns the last
-  // cancellation. (It always does so for reads, and for writes that lost their coordinator before
-  // the decision.)
+  // For writes. If a transaction is cancelled only because it waited too long for items that others
+  // held, the client starts it again, with growing pauses, until the deadline; then it returns the
+  // last cancellation. (It always does so for reads, and for writes that gave way to an older one
+  // or lost their coordinator before the decision.)
   TransactOptions& RetryConflicts(bool value = true) { return retry_conflicts = value, *this; }
   TransactOptions& ReturnCapacity(bool value = true) { return return_capacity = value, *this; }
   TransactOptions& Deadline(std::chrono::milliseconds value) { return deadline = value, *this; }

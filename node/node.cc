@@ -177,18 +177,25 @@ void Node::Build(const storage::RaftLog::Notes& notes) {
                                        &options_);
   const Environment env = MakeEnvironment();
   shard_ = std::make_unique<Shard>(
-      env, Shard::Hooks{.node_failed = [this](absl::Status why) { Fail(std::move(why)); },
-                        .settle =
-                            [this](raft::GroupId group, std::vector<Settler::Holder> holders,
-                                   SettledDone done) {
-                              transactions_->settler().Settle(group, holders, std::move(done));
-                            },
-                        .forgot =
-                            [this](raft::GroupId group) {
-                              marks_->Doubt(absl::StrCat("its replica of group ", group,
-                                                         " lacks entries that it acknowledged"));
-                            },
-                        .deliver = [this](raft::GroupId group) { deliveries_->Changed(group); }});
+      env,
+      Shard::Hooks{
+          .node_failed = [this](absl::Status why) { Fail(std::move(why)); },
+          .settle =
+              [this](raft::GroupId group, std::vector<Settler::Holder> holders, SettledDone done) {
+                transactions_->settler().Settle(group, holders, std::move(done));
+              },
+          .ask =
+              [this](raft::GroupId group, const Settler::Holder& holder, const Rank& waiter) {
+                transactions_->settler().Settle(group, {holder}, nullptr, &waiter);
+              },
+          .waited = [this](raft::GroupId group, const std::string& item,
+                           Micros took) { traffic_->CountWait(group, item, took); },
+          .forgot =
+              [this](raft::GroupId group) {
+                marks_->Doubt(absl::StrCat("its replica of group ", group,
+                                           " lacks entries that it acknowledged"));
+              },
+          .deliver = [this](raft::GroupId group) { deliveries_->Changed(group); }});
   directory_ = std::make_unique<Directory>(env, shard_.get());
   standing_ = std::make_unique<Standing>(env, shard_.get(), directory_.get(), callbacks_.stopped);
   rebuilder_ = std::make_unique<Rebuilder>(env, shard_.get(), directory_.get(), marks_.get(), notes,

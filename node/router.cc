@@ -333,7 +333,7 @@ void Router::TransactWrite(const api::Request& request, const Pass& pass, ReplyD
   if (Replica* replica = redirects_->Require(request.group(), done)) {
     const api::TransactWriteRequest& write = request.transact_write();
     parts_.transactions->Write(*replica, write, pass.IdsOf(request, write.session()),
-                               DeadlineOf(request, *env_.clock), std::move(done));
+                               DeadlineOf(request, *env_.clock), request.age_us(), std::move(done));
   }
 }
 

@@ -66,8 +66,9 @@ bool Cancelled(const Answer& answer) {
   return answer.outcome == Outcome::kRefused && answer.reply.code() == api::TRANSACTION_CANCELLED;
 }
 
-// A cancellation without reasons: the coordinator was lost, and its successor aborted.
-bool CoordinatorLost(const Answer& answer) {
+// A cancellation without reasons: it gave way to an older request, a group has split, or the
+// coordinator was lost.
+bool MustStartAgain(const Answer& answer) {
   return Cancelled(answer) && answer.reply.transact_write().reasons().empty();
 }
 
@@ -97,6 +98,8 @@ class TransactWriteCall : public MultiCall<TransactWriteCall> {
   }
 
  private:
+  static constexpr int kRestartsAtOnce = 3;
+
   bool TablesOfPutsAreKnown() const {
     for (const api::TransactItem& item : request_.transact_write().items()) {
       if (item.has_put() && core_.FindTable(item.table()) == nullptr) return false;
@@ -129,6 +132,8 @@ class TransactWriteCall : public MultiCall<TransactWriteCall> {
   // Each attempt is a transaction of its own, with a new sequence: the core's, or the next of the
   // caller's session. So a caller that repeats the whole call uses the same sequences.
   void Send(Micros pause) {
+    if (cancellation_)
+      request_.set_age_us(static_cast<uint64_t>(core_.ports().clock->Monotonic() + pause - began_));
     Call(request_, Target::Key(), &TransactWriteCall::Answered, pause);
     api::TransactWriteRequest& next = *request_.mutable_transact_write();
     if (next.has_session()) next.mutable_session()->set_sequence(next.session().sequence() + 1);
@@ -144,9 +149,12 @@ class TransactWriteCall : public MultiCall<TransactWriteCall> {
       return Send(0);
     }
     const bool again =
-        CoordinatorLost(answer) || (retry_conflicts_ && CancelledOnlyBy(answer, api::CONFLICT));
+        MustStartAgain(answer) || (retry_conflicts_ && CancelledOnlyBy(answer, api::CONFLICT));
     if (!again) return done_(std::move(answer));
-    const Micros pause = BackoffMicros(*core_.ports().random, Cause::kBusy, conflicts_++);
+    // One that gave way waits in the servers' queues, and a pause would let younger ones pass.
+    const bool at_once = MustStartAgain(answer) && ++restarts_ <= kRestartsAtOnce;
+    const Micros pause =
+        at_once ? 0 : BackoffMicros(*core_.ports().random, Cause::kBusy, conflicts_++);
     if (Overdue(pause)) return EndCancelled(std::move(answer));
     cancellation_ = std::move(answer);
     Send(pause);
@@ -167,6 +175,8 @@ class TransactWriteCall : public MultiCall<TransactWriteCall> {
   Core::Done done_;
   int earlier_tries_;  // Whose cancellations may still be ahead.
   int conflicts_ = 0;
+  int restarts_ = 0;
+  const Micros began_ = core_.ports().clock->Monotonic();
   std::optional<Answer> cancellation_;  // The last one.
 };
 

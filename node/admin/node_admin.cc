@@ -150,6 +150,10 @@ api::HotResult NodeAdmin::Hot() const {
     large.set_group(directory_->IdOf(large.group()));
     if (IsHidden(directory_->Base(), large.key())) large.clear_key();
   }
+  for (api::HotResult::Waits& waits : *hot.mutable_waits()) {
+    waits.set_group(directory_->IdOf(waits.group()));
+    if (IsHidden(directory_->Base(), waits.key())) waits.clear_key();
+  }
   return hot;
 }
 

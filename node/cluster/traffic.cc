@@ -22,6 +22,7 @@ constexpr uint64_t kSamplesPerStride = 128;     // Then the stride doubles, unti
 constexpr size_t kCountedKeysLimit = 512;       // In one minute.
 constexpr size_t kCountedKeyLimitBytes = 2100;  // No valid key is longer.
 constexpr int kHotKeysPerGroup = 5;
+constexpr size_t kAwaitedItemsShown = 20;
 
 uint64_t PerSecond(uint64_t count, uint64_t elapsed_us) {
   return (count * kTrafficSecond_us + elapsed_us / 2) / elapsed_us;
@@ -45,6 +46,15 @@ double FactorSinceSplit(const Replica& replica, Micros window_us) {
   const partition::Stamp least = split->stamp() + kTrafficSecond_us;
   const partition::Stamp age_us = std::max(replica.LogNow(), least) - split->stamp();
   return std::max(1.0, static_cast<double>(window_us) / static_cast<double>(age_us));
+}
+
+template <class Keys>
+void ForgetColderHalf(Keys& keys) {
+  std::vector<uint64_t> sums;
+  for (const auto& [key, counts] : keys) sums.push_back(counts.sum());
+  const auto median = sums.begin() + std::ssize(sums) / 2;
+  std::nth_element(sums.begin(), median, sums.end());
+  std::erase_if(keys, [&](const auto& entry) { return entry.second.sum() <= *median; });
 }
 
 template <class Counted>
@@ -185,12 +195,39 @@ void Traffic::Add(raft::GroupId group, const api::Table* table, std::string_view
   if (served_) counted.second.Add(counts);
 }
 
-void Traffic::ForgetColderHalf(ByKey& keys) {
-  std::vector<uint64_t> sums;
-  for (const auto& [key, counts] : keys) sums.push_back(counts.sum());
-  const auto median = sums.begin() + std::ssize(sums) / 2;
-  std::nth_element(sums.begin(), median, sums.end());
-  std::erase_if(keys, [&](const auto& entry) { return entry.second.sum() <= *median; });
+void Traffic::CountWait(raft::GroupId group, const std::string& item, Micros took) {
+  WaitsByItem& all = minutes_.back().waits;
+  if (all.size() >= kCountedKeysLimit) ForgetColderHalf(all);
+  Waits& waits = all[{group, item}];
+  ++waits.count;
+  waits.total_us += static_cast<uint64_t>(took);
+}
+
+void Traffic::AddWaits(api::HotResult& hot) const {
+  WaitsByItem all;
+  for (const Minute& minute : minutes_) {
+    for (const auto& [item, waits] : minute.waits) {
+      all[item].count += waits.count;
+      all[item].total_us += waits.total_us;
+    }
+  }
+  std::vector<const WaitsByItem::value_type*> longest;
+  for (const auto& entry : all) longest.push_back(&entry);
+  std::stable_sort(longest.begin(), longest.end(), [](const auto* a, const auto* b) {
+    return a->second.total_us > b->second.total_us;
+  });
+  longest.resize(std::min(longest.size(), kAwaitedItemsShown));
+  const auto& tables = directory_->Base().tables();
+  for (const auto* entry : longest) {
+    const storage::DataKeyParts row = *storage::ParseDataKey(entry->first.second);
+    const auto table = std::ranges::find(tables, row.space, &api::Table::space);
+    if (table == tables.end()) continue;
+    api::HotResult::Waits& waits = *hot.add_waits();
+    waits.set_group(entry->first.first);
+    *waits.mutable_key() = PartitionKeyOfRow(*table, row);
+    waits.set_count(entry->second.count);
+    waits.set_total_us(entry->second.total_us);
+  }
 }
 
 void Traffic::FindTopKeys(uint64_t elapsed_us) {
@@ -290,6 +327,7 @@ api::HotResult Traffic::Hot() const {
     ScaleCounts(factor, *group);
     for (api::HotResult::HotKey& key : *group->mutable_keys()) ScaleCounts(factor, key);
   }
+  AddWaits(hot);
   return hot;
 }
 

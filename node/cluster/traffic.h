@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 #include <tuple>
+#include <utility>
 
 #include "node/cluster/directory.h"
 #include "partition/requests/traits.h"
@@ -53,6 +54,8 @@ class Traffic {
   }
   // Each row of a partitioned index that has arrived in the group counts as a write there.
   void CountDelivered(raft::GroupId group, const command::Deliver::Parcel& parcel);
+  // A request has waited for the item with this data key.
+  void CountWait(raft::GroupId group, const std::string& item, Micros took);
   // Remembers every scan of an index with the old layout, since its migration waits for scans.
   void NoteScan(const Replica& replica, const api::ScanRequest& scan);
   void Tick();
@@ -71,10 +74,17 @@ class Traffic {
   };
   using ByKey =
       std::map<std::tuple<raft::GroupId, std::string, std::string, std::string>, KeyCounts>;
+  struct Waits {
+    uint64_t count = 0;
+    uint64_t total_us = 0;
+    uint64_t sum() const { return total_us; }
+  };
+  using WaitsByItem = std::map<std::pair<raft::GroupId, std::string>, Waits>;
   struct Minute {
     Micros began = 0;
     ByGroup groups;
     ByKey keys;  // By group, table, encoded partition key and partitioned index.
+    WaitsByItem waits;
   };
 
   void Sample(const api::Request& request, bool served);
@@ -87,7 +97,7 @@ class Traffic {
   void Add(raft::GroupId group, const api::Table* table, std::string_view key, Counts counts,
            std::string_view index = {});
   void AddInItsGroup(const api::Table* table, std::string_view key, Counts counts);
-  static void ForgetColderHalf(ByKey& keys);
+  void AddWaits(api::HotResult& hot) const;
   void FindTopKeys(uint64_t elapsed_us);
   void ForgetSplitGroups();
 

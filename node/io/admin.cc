@@ -90,6 +90,23 @@ void AddRequests(const Metrics& metrics, Families& out) {
   }
 }
 
+void AddItemWaits(const Node& node, Families& out) {
+  const Metrics& metrics = node.metrics();
+  uint64_t waiting = 0;
+  for (const auto& [group, replica] : node.shard().replicas())
+    waiting += replica->waiting_for_items();
+  out.Gauge("item_waiters", "Requests that wait for items which transactions hold.", waiting);
+  Families::Put(
+      out.Add("item_wait_seconds", "How long such requests waited.", MetricType::Histogram), {},
+      metrics.item_waits);
+  out.Counter("item_waits_missed_total",
+              "Waits that ended without the item, or found the queue full.",
+              metrics.item_waits_missed);
+  out.Counter("transactions_gave_way_total",
+              "Transactions that were started again, so that an older request got their items.",
+              metrics.transactions_gave_way);
+}
+
 void AddReplicas(const Node& node, Families& out) {
   uint64_t leaders = 0;
   // Replicas that are being rebuilt have a metric of their own.
@@ -551,6 +568,7 @@ std::string RenderMetrics(const Node& node, const ProcessView& process) {
   Families out;
   AddRequests(node.metrics(), out);
   AddReplicas(node, out);
+  AddItemWaits(node, out);
   AddFollowers(node, out);
   AddLeaderless(node.directory(), out);
   AddRaft(node, out);

@@ -98,6 +98,7 @@ void Replica::Step(raft::Message message) {
 
 void Replica::Pump() {
   if (stopped()) return;
+  queue_.Advance();  // So a step shares the batch of the release that it waited for.
   group_.Pump();
   membership_.Advance();
 }
@@ -195,6 +196,7 @@ void Replica::AfterApply() {
   clock_.ObserveApplied();
   if (applied.index >= shift_index_ || !serving_) shift_index_ = 0;
   DropOverwritten(applied.index);
+  queue_.Applied(applied.index);
   if (leader() && !serving_ && applied.index >= ready_index_ && raft().committed_in_term()) {
     clock_.BecomeLeader(env_.clock->Monotonic());
     serving_ = true;

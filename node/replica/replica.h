@@ -28,6 +28,7 @@
 #include "node/environment/metrics.h"
 #include "node/replica/footprint.h"
 #include "node/replica/group_clock.h"
+#include "node/replica/item_queue.h"
 #include "node/replica/membership.h"
 #include "node/replica/reads.h"
 #include "node/replica/stream_waits.h"
@@ -70,6 +71,9 @@ class Replica final : public raft::StateMachine {
     // These transactions hold items that a request needs: asks for their decisions and applies
     // them.
     std::function<void(std::vector<partition::Holder>, SettledDone)> settle;
+    // See ItemQueue::Hooks.
+    std::function<void(const partition::Holder&, const Rank& waiter)> ask;
+    std::function<void(const std::string& item, Micros took)> waited;
     std::function<void()> removed;                  // Applied: this node is no longer a member.
     std::function<void(absl::Status)> node_failed;  // See node/DESIGN.md "Failures".
     std::function<void(const raft::SnapshotOffer&)> snapshot_wanted;
@@ -158,6 +162,15 @@ class Replica final : public raft::StateMachine {
   // Fills in version and stamp, and proposes. While a backup holds the group, a copy of the
   // command waits; the order of proposals stays.
   void Propose(command::Command* command, ProposedDone done);
+  // The same for a transaction's step. A Begin or Prepare first waits for its items, but not beyond
+  // the monotonic time `until`. `since` is its rank.
+  void ProposeInTurn(command::Command command, partition::Stamp since, Micros until,
+                     ProposedDone done);
+  // Likewise for Reads::Observe. Younger requests then leave the items alone until EndRead, but for
+  // at most `read_us`. Requires serving().
+  void ObserveInTurn(std::shared_ptr<Observation> observation, Rank rank, Micros until,
+                     Micros read_us, ReplyDone done);
+  void EndRead(const std::string& id) { queue_.EndRead(id); }
   // Proposes a command that holds a Merge. It is read during the call only. The caller repeats it
   // after a refusal, which has no effect unless its code is UNKNOWN. NOT_READY with `ahead_us`: log
   // time is not above `sender_stamp` yet. OVERLOADED: an index's backlog, the disk or the log is
@@ -258,6 +271,7 @@ class Replica final : public raft::StateMachine {
   bool stopped() const { return !failure_.ok(); }
   const GroupClock& clock() const { return clock_; }
   partition::Stamp LogNow() const { return clock_.Now(); }
+  size_t waiting_for_items() const { return queue_.waiting(); }
   size_t pending() const { return proposals_.size(); }
 
   // raft::StateMachine: passes entries on to the current state machine.
@@ -314,21 +328,16 @@ class Replica final : public raft::StateMachine {
   // --- replica_merge.cc
   std::optional<Proposed> RefusalForWanted(const command::Transact& transact);
 
+  // --- replica_turns.cc
+  struct HeldWrite;
+  ItemQueue::Hooks QueueHooks();
+  // True: it has taken `done`.
+  bool WaitsForItem(const api::WriteRequest& request, const auth::SessionIds& ids,
+                    const command::Write& write, ReplyDone& done);
+  void WriteInTurn(HeldWrite& held);
+  void NoteEndOfLocks(const command::Transact& transact);
+
   // --- replica_write.cc
-  // A write that waits for a transaction that holds its item.
-  struct HeldWrite {
-    api::WriteRequest request;
-    auth::SessionIds ids;
-    storage::SpaceId space = 0;  // Of the table by which its rights were judged.
-    uint64_t revision = 0;       // That table's, which decided whether the answer awaits indexes.
-    uint32_t id = 0;             // The group's. The client files the answer's stamp under it.
-    ReplyDone done;
-    Micros until = 0;
-    Micros pause = 0;
-  };
-  using HeldWritePtr = std::shared_ptr<HeldWrite>;
-  void SettleFirst(HeldWritePtr held, std::vector<partition::Holder> holders);
-  void WriteAgain(HeldWritePtr held);
   void ProposeWrite(command::Command* command, ReplyDone done);
   void OnOutcome(raft::Index index, raft::Term term, const command::Outcome& outcome);
   void DropOverwritten(raft::Index through);
@@ -399,7 +408,8 @@ class Replica final : public raft::StateMachine {
   Micros gathered_applied_at_ = 0;
 
   std::deque<Proposal> proposals_;  // By index; all of leader_term_.
-  size_t held_writes_ = 0;
+  ItemQueue queue_{env_.clock, env_.executor, env_.metrics, QueueHooks()};
+  uint64_t last_held_write_ = 0;
   Reads reads_{env_, *this, {hooks_.dirty, hooks_.settle}};
   StreamWaits stream_waits_{env_.executor};
   std::map<storage::SpaceId, uint64_t> archived_;  // By journal.

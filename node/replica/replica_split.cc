@@ -35,6 +35,7 @@ void Replica::ProposeSplit(const command::Split& split, ProposedDone done) {
   if (raft().last_index() == before) return;
   serving_ = false;
   ready_index_ = raft().last_index();
+  queue_.Close();
   hooks_.changed();
 }
 

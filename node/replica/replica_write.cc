@@ -16,11 +16,6 @@
 namespace fastpath::node {
 namespace {
 
-constexpr size_t kHeldWritesLimit = 4096;  // Of one group.
-constexpr Micros kHeldWriteWait_us = 2'000'000;
-constexpr Micros kHeldWritePause_us = 1'000;
-constexpr Micros kHeldWritePauseLimit_us = 50'000;
-
 api::Code CodeOf(const absl::Status& status) {
   switch (status.code()) {
     case absl::StatusCode::kFailedPrecondition:
@@ -62,63 +57,9 @@ void Replica::Write(const api::WriteRequest& request, const auth::SessionIds& id
     return RefuseByState(*this, *refusal, std::move(done));
   }
   if (RefusedAsTooFarAhead(request.session(), done)) return;
+  if (WaitsForItem(request, ids, scratch->write(), done)) return;
   Bind(ids, *scratch->mutable_write()->mutable_session());
-  auto holders = machine_->HoldersOf(scratch->write());
-  if (holders.empty()) return ProposeWrite(scratch, std::move(done));
-  if (held_writes_ >= kHeldWritesLimit) {
-    return Refuse(api::CONFLICT, "a transaction holds the item, and too many writes wait", done);
-  }
-  ++held_writes_;
-  auto held = std::make_shared<HeldWrite>();
-  held->request = request;
-  held->ids = ids;
-  held->space = scratch->write().space();
-  held->revision = machine_->FindTable(request.table())->revision();
-  held->id = applied_id();
-  held->done = std::move(done);
-  held->until = env_.clock->Monotonic() + kHeldWriteWait_us;
-  held->pause = kHeldWritePause_us;
-  SettleFirst(std::move(held), std::move(holders));
-}
-
-void Replica::SettleFirst(HeldWritePtr held, std::vector<partition::Holder> holders) {
-  hooks_.settle(std::move(holders), lifetime_.Guard([this, held](Settled settled) {
-    if (settled == Settled::kGone) return WriteAgain(held);
-    // It is decided soon: transactions never wait for each other.
-    const Micros now = env_.clock->Monotonic();
-    env_.executor->At(now + held->pause, lifetime_.Guard([this, held] { WriteAgain(held); }));
-    held->pause = std::min(2 * held->pause, kHeldWritePauseLimit_us);
-  }));
-}
-
-void Replica::WriteAgain(HeldWritePtr held) {
-  if (RefusedUnlessServing(held->done)) {
-    --held_writes_;
-    return;
-  }
-  command::Command command;
-  auto refusal = machine_->Admit(held->request, command.mutable_write());
-  if (!refusal && command.write().space() != held->space) {
-    refusal = {api::TABLE_NOT_FOUND, partition::TableNotFoundMessage(held->request.table())};
-  }
-  if (!refusal && machine_->FindTable(held->request.table())->revision() != held->revision) {
-    refusal = {api::NOT_READY, "the table has changed while the write waited for a transaction"};
-  }
-  if (!refusal && applied_id() != held->id) {
-    refusal = {api::NOT_READY, "the group has split while the write waited for a transaction"};
-  }
-  if (!refusal) {
-    auto holders = machine_->HoldersOf(command.write());
-    if (!holders.empty() && env_.clock->Monotonic() < held->until) {
-      return SettleFirst(std::move(held), std::move(holders));
-    }
-    // If the item is still held, apply refuses the write, unless it is a repeat with a recorded
-    // answer.
-  }
-  --held_writes_;
-  if (refusal) return RefuseByState(*this, *refusal, std::move(held->done));
-  Bind(held->ids, *command.mutable_write()->mutable_session());
-  ProposeWrite(&command, std::move(held->done));
+  ProposeWrite(scratch, std::move(done));
 }
 
 void Replica::Bind(const auth::SessionIds& ids, api::Session& session) const {
@@ -212,6 +153,7 @@ void Replica::Propose(command::Command* command, ProposedDone done) {
     NoteHazardsOf(*command, machine_->state().catalog, *env_.hazards);
   }
   proposals_.push_back({*index, raft().term(), stamp, std::move(done)});
+  if (command->has_transact()) NoteEndOfLocks(command->transact());
 }
 
 void Replica::ProposeAdmitted(Admission admit, ReplyDone done) {
@@ -246,6 +188,7 @@ void Replica::FailProposals(api::Code code, const std::string& why) {
   auto failed = std::exchange(proposals_, {});
   for (Proposal& proposal : failed) std::move(proposal.done)({.code = code, .message = why});
   if (backups_ != nullptr) backups_->Release();  // The replica does not serve, so they are refused.
+  queue_.Close();
 }
 
 // -------------------------------------------------------------------- replies

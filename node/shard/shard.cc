@@ -3,6 +3,7 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "node/environment/apply_policy.h"
@@ -110,6 +111,8 @@ Replica::Hooks Shard::HooksOf(raft::GroupId group) {
           [this, group](std::vector<partition::Holder> holders, SettledDone done) {
             hooks_.settle(group, std::move(holders), std::move(done));
           },
+      .ask = std::bind_front(hooks_.ask, group),
+      .waited = std::bind_front(hooks_.waited, group),
       .removed =
           [this, group] {
             env_.executor->Post(lifetime_.Guard([this, group] { Destroy(group); }));

@@ -36,6 +36,8 @@ class Shard {
     std::function<void(absl::Status)> node_failed;
     // See Replica::Hooks.
     std::function<void(raft::GroupId, std::vector<partition::Holder>, SettledDone)> settle;
+    std::function<void(raft::GroupId, const partition::Holder&, const Rank&)> ask;
+    std::function<void(raft::GroupId, const std::string&, Micros)> waited;
     // A leader's message proves that the group's replica here has lost entries.
     std::function<void(raft::GroupId)> forgot;
     std::function<void(raft::GroupId)> deliver;  // See Replica::Hooks.

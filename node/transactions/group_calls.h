@@ -5,10 +5,13 @@
 // callbacks.
 #pragma once
 
+#include <algorithm>
+
 #include "node/cluster/directory.h"
 #include "node/environment/environment.h"
 #include "node/environment/lifetime.h"
 #include "node/peers/transport.h"
+#include "node/replica/item_queue.h"
 
 namespace fastpath::node {
 
@@ -17,6 +20,16 @@ inline constexpr char kGroupHasSplit[] = "the group has split";
 // Whether the group has split, so that the caller must look its buckets up again.
 inline bool IsOutdated(const absl::StatusOr<peer::Answer>& answer) {
   return answer.ok() && answer->status() == peer::OUTDATED;
+}
+
+// A request stops waiting for its items before its deadline, so that its caller learns of the
+// conflict.
+inline peer::Turn TurnOf(partition::Stamp since, Micros time_left) {
+  peer::Turn turn;
+  turn.set_since(since);
+  turn.set_wait_us(
+      static_cast<uint32_t>(std::clamp<Micros>(time_left / 4 * 3, 0, kItemWaitLimit_us)));
+  return turn;
 }
 
 class GroupCalls {

@@ -15,13 +15,13 @@ constexpr partition::Stamp kOld_us = 5'000'000;
 
 }  // namespace
 
-Settler::Settler(const Environment& environment, Shard* shard, GroupCalls* calls,
-                 std::function<void(const std::string&)> hurry)
+Settler::Settler(const Environment& environment, Shard* shard, GroupCalls* calls, Hurry hurry)
     : env_(environment), shard_(shard), calls_(calls), hurry_(std::move(hurry)) {}
 
 // ------------------------------------------------------------------- the asker
 
-void Settler::Settle(raft::GroupId group, const std::vector<Holder>& holders, SettledDone done) {
+void Settler::Settle(raft::GroupId group, const std::vector<Holder>& holders, SettledDone done,
+                     const Rank* waiter) {
   struct Sum {
     size_t missing = 0;
     Settled worst = Settled::kGone;
@@ -36,6 +36,8 @@ void Settler::Settle(raft::GroupId group, const std::vector<Holder>& holders, Se
     Waiting& waiting = waiting_[key];
     if (!asked) waiting = {.holder = holder, .until = env_.clock->Monotonic() + kSettleTimeout_us};
     waiting.holder.outlived = waiting.holder.outlived || holder.outlived;
+    if (waiter != nullptr && (!waiting.oldest || *waiter < *waiting.oldest))
+      waiting.oldest = *waiter;
     waiting.done.push_back([sum](Settled settled) {
       sum->worst = std::max(sum->worst, settled);
       if (--sum->missing == 0 && sum->done) std::move(sum->done)(sum->worst);
@@ -58,6 +60,10 @@ void Settler::Ask(const Key& key) {
   question.set_id(key.second);
   question.set_place(waiting.holder.place);
   question.set_end(waiting.holder.outlived);
+  if (waiting.oldest) {
+    question.mutable_waiter()->set_since(waiting.oldest->since);
+    question.mutable_waiter()->set_id(waiting.oldest->id);
+  }
   calls_->Call(*place, std::move(call), waiting.until,
                lifetime_.Guard([this, key](absl::StatusOr<peer::Answer> answer) {
                  Heard(key, std::move(answer));
@@ -160,9 +166,7 @@ void Settler::AnswerConfirmed(const peer::TransactState& question, Answerer answ
   reply.mutable_transact_state()->set_state(record == nullptr ? command::NO_TRANSACTION
                                                               : record->state);
   if (record != nullptr) reply.mutable_transact_state()->set_restore_time(record->restore_time);
-  if (record != nullptr && record->state == command::PENDING && question.end()) {
-    hurry_(question.id());
-  }
+  if (record != nullptr && record->state == command::PENDING) hurry_(question);
   std::move(answer)(std::move(reply));
 }
 

@@ -8,6 +8,7 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -21,14 +22,15 @@ namespace fastpath::node {
 class Settler {
  public:
   using Holder = partition::Holder;
-  // `hurry`: called with the id of a pending transaction that a reader must not wait for; aborts it
-  // if it is led here.
-  Settler(const Environment& environment, Shard* shard, GroupCalls* calls,
-          std::function<void(const std::string& id)> hurry);
+  // `hurry`: called with a question about a pending transaction, which may have to end for the
+  // asker.
+  using Hurry = std::function<void(const peer::TransactState&)>;
+  Settler(const Environment& environment, Shard* shard, GroupCalls* calls, Hurry hurry);
 
   // `done` runs once, later; may be null. A transaction that holds an expired item is ended, not
-  // left pending.
-  void Settle(raft::GroupId group, const std::vector<Holder>& holders, SettledDone done);
+  // left pending. So is one that is younger than `waiter`, and still prepares.
+  void Settle(raft::GroupId group, const std::vector<Holder>& holders, SettledDone done,
+              const Rank* waiter = nullptr);
   // Tells another node, or this one, the state of a transaction whose home group is led here.
   void Answer(const peer::TransactState& question, Answerer answer);
   void Tick();
@@ -38,6 +40,7 @@ class Settler {
   struct Waiting {
     Holder holder;
     Micros until = 0;
+    std::optional<Rank> oldest;  // Among those that wait for its items.
     std::vector<std::function<void(Settled)>> done;
     size_t before = 0;  // How many of `done` waited when it last asked.
   };
@@ -53,7 +56,7 @@ class Settler {
   const Environment env_;
   Shard* shard_;
   GroupCalls* calls_;
-  const std::function<void(const std::string&)> hurry_;
+  const Hurry hurry_;
   std::map<Key, Waiting> waiting_;
   // Where the last sweep stopped, if it did not see all.
   std::map<raft::GroupId, std::string> swept_;

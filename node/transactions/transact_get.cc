@@ -19,6 +19,10 @@ constexpr size_t kGetJobLimit = 4096;
 constexpr size_t kHeldItemsLimitBytes = 64u << 20;
 constexpr Micros kGetPause_us = 1'000;
 constexpr Micros kGetPauseLimit_us = 50'000;
+constexpr int kMissesBeforeTurn = 2;
+// A turn must last a round trip, so each one that fails doubles the next.
+constexpr uint32_t kFirstTurn_us = 50'000;
+constexpr uint32_t kTurnLimit_us = 400'000;
 
 bool Same(const peer::TransactReadResult& a, const peer::TransactReadResult& b) {
   if (a.seen_size() != b.seen_size() || a.items_size() != b.items_size()) return false;
@@ -42,6 +46,32 @@ peer::TransactReadResult WithoutItems(peer::TransactReadResult look) {
   return bare;
 }
 
+void AnswerObserved(const api::Reply& reply, Observation& observation, Answerer answer) {
+  if (reply.code() == api::WRONG_GROUP) {
+    return AnswerCall(answer, peer::OUTDATED, kGroupHasSplit);
+  }
+  if (reply.code() == api::NOT_LEADER || reply.code() == api::NOT_READY) {
+    return AnswerCall(answer, peer::NOT_LEADER, reply.message());
+  }
+  peer::Answer whole;
+  peer::TransactReadResult& result = *whole.mutable_transact_read();
+  result.set_code(reply.code());
+  result.set_message(reply.message());
+  for (api::GetResult& item : observation.answer.items) {
+    // An absent item gets the stamp of this read, so that the client's later eventual reads
+    // are not older.
+    if (!item.found()) item.set_version(reply.stamp());
+    *result.add_items() = std::move(item);
+  }
+  for (const auto& seen : observation.answer.seen) {
+    auto& out = *result.add_seen();
+    out.set_version(seen.version);
+    out.set_removed(seen.removed);
+    out.set_locked(seen.locked);
+  }
+  std::move(answer)(std::move(whole));
+}
+
 }  // namespace
 
 struct TransactGets::Job {
@@ -61,6 +91,9 @@ struct TransactGets::Job {
   bool failed = false;
   Micros deadline = 0;
   Micros pause = kGetPause_us;
+  int misses = 0;
+  Rank rank;             // It gets its id with its first turn.
+  uint32_t turn_us = 0;  // 0: it takes no turn yet.
   ReplyDone done;
 };
 
@@ -84,6 +117,7 @@ void TransactGets::Get(Replica& replica, const api::TransactGetRequest& request,
   job->items = request.items_size();
   job->capacity = request.return_capacity();
   job->deadline = deadline;
+  job->rank.since = replica.LogNow();
   job->done = std::move(done);
   if (!Plan(replica, request, *job)) return;
   ++under_way_;
@@ -140,6 +174,12 @@ void TransactGets::Round(const JobPtr& job) {
     peer::Call call;
     call.mutable_transact_read()->set_group(job->parts[part].group);
     *call.mutable_transact_read()->mutable_request() = job->parts[part].request;
+    if (job->turn_us != 0) {
+      peer::Turn& turn = *call.mutable_transact_read()->mutable_turn();
+      turn = TurnOf(job->rank.since, job->deadline - env_.clock->Monotonic());
+      turn.set_id(job->rank.id);
+      turn.set_read_us(job->parts[part].before ? 0 : job->turn_us);
+    }
     calls_->Call(job->parts[part].group, std::move(call), job->deadline,
                  lifetime_.Guard([this, job, part](absl::StatusOr<peer::Answer> answer) {
                    Heard(job, part, std::move(answer));
@@ -178,10 +218,13 @@ void TransactGets::Judge(const JobPtr& job) {
     for (const auto& seen : part.now.seen()) locked = locked || seen.locked();
   }
   if (same) return Answer(job);
+  const bool missed = locked || job->parts[0].before.has_value();
+  const bool new_turn = missed && ++job->misses >= kMissesBeforeTurn;
+  if (new_turn) TakeTurn(*job);
   for (Job::Part& part : job->parts) {
     part.before.reset();
     auto look = std::exchange(part.now, {});
-    if (!locked) part.before = WithoutItems(std::move(look));
+    if (!locked && !new_turn) part.before = WithoutItems(std::move(look));
   }
   held_bytes_ -= std::exchange(job->bytes, 0);
   // The first read found no lock: the second follows at once.
@@ -193,12 +236,19 @@ void TransactGets::Judge(const JobPtr& job) {
   if (next >= job->deadline) {
     return Finish(job, api::CONFLICT, "other transactions change the items");
   }
-  if (locked) {
+  if (locked && job->misses != kMissesBeforeTurn) {
     env_.executor->At(next, lifetime_.Guard([this, job] { Round(job); }));
     job->pause = std::min(2 * job->pause, kGetPauseLimit_us);
     return;
   }
   Round(job);
+}
+
+void TransactGets::TakeTurn(Job& job) {
+  job.turn_us = std::clamp(2 * job.turn_us, kFirstTurn_us, kTurnLimit_us);
+  if (job.rank.id.empty())
+    job.rank.id =
+        absl::StrCat("read ", env_.identity->node, " ", env_.transport->boot(), " ", ++last_turn_);
 }
 
 void TransactGets::Finish(const JobPtr& job, api::Code code, const std::string& why) {
@@ -244,33 +294,18 @@ void TransactGets::Read(const peer::TransactRead& read, Answerer answer) {
   }
   auto observation = std::make_shared<Observation>();
   observation->request = read.request();
-  replica->reads().Observe(
-      observation,
-      lifetime_.Guard([observation, answer = std::move(answer)](api::Reply& reply) mutable {
-        if (reply.code() == api::WRONG_GROUP) {
-          return AnswerCall(answer, peer::OUTDATED, kGroupHasSplit);
-        }
-        if (reply.code() == api::NOT_LEADER || reply.code() == api::NOT_READY) {
-          return AnswerCall(answer, peer::NOT_LEADER, reply.message());
-        }
-        peer::Answer whole;
-        peer::TransactReadResult& result = *whole.mutable_transact_read();
-        result.set_code(reply.code());
-        result.set_message(reply.message());
-        for (api::GetResult& item : observation->answer.items) {
-          // An absent item gets the stamp of this read, so that the client's later eventual reads
-          // are not older.
-          if (!item.found()) item.set_version(reply.stamp());
-          *result.add_items() = std::move(item);
-        }
-        for (const auto& seen : observation->answer.seen) {
-          auto& out = *result.add_seen();
-          out.set_version(seen.version);
-          out.set_removed(seen.removed);
-          out.set_locked(seen.locked);
-        }
-        std::move(answer)(std::move(whole));
-      }));
+  const peer::Turn& turn = read.turn();
+  auto done = lifetime_.Guard([this, group = read.group(), turn, observation,
+                               answer = std::move(answer)](api::Reply& reply) mutable {
+    Replica* still = turn.read_us() == 0 ? shard_->Find(group) : nullptr;
+    if (still != nullptr) still->EndRead(turn.id());
+    AnswerObserved(reply, *observation, std::move(answer));
+  });
+  if (turn.read_us() == 0) return replica->reads().Observe(observation, std::move(done));
+  const Micros until =
+      env_.clock->Monotonic() + std::min<Micros>(turn.wait_us(), kItemWaitLimit_us);
+  replica->ObserveInTurn(observation, {turn.since(), turn.id()}, until,
+                         std::min(turn.read_us(), kTurnLimit_us), std::move(done));
 }
 
 }  // namespace fastpath::node

@@ -1,7 +1,7 @@
 // Transact-gets: the items of several groups as of one moment, without locks. Every group is read
 // strongly, and then once more. If no item was held by a transaction and none has changed, all of
 // them had these values at one moment between the two reads. Otherwise they are read again, until
-// the deadline.
+// the deadline. After two misses it waits for a turn in the items' queues, in which writers pause.
 //
 // Threads: the shard's executor. The constructor's arguments outlive it.
 #pragma once
@@ -37,6 +37,7 @@ class TransactGets {
   void Round(const JobPtr& job);
   void Heard(const JobPtr& job, size_t part, absl::StatusOr<peer::Answer> answer);
   void Judge(const JobPtr& job);
+  void TakeTurn(Job& job);
   void Finish(const JobPtr& job, api::Code code, const std::string& why);
   void Answer(const JobPtr& job);
   void End(Job& job);
@@ -45,6 +46,7 @@ class TransactGets {
   Shard* shard_;
   GroupCalls* calls_;
   size_t under_way_ = 0;
+  uint64_t last_turn_ = 0;
   size_t held_bytes_ = 0;  // Of the items read, over all jobs.
   Lifetime lifetime_;
 };

@@ -20,6 +20,7 @@ struct Transactions::Job {
   std::string holder;  // The id on its locks.
   storage::Bucket place = 0;
   Micros deadline = 0;
+  partition::Stamp since = 0;  // With `id`, its rank in the queues for items.
   command::Command begin;
   std::vector<Part> parts;
   partition::Stamp stamp = 0;         // Of the last step in the home group.

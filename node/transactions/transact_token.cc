@@ -77,6 +77,7 @@ void Transactions::BeginAway(Job& job, partition::Stamp claim) {
   peer::TransactStep& step = *call.mutable_transact_step();
   step.set_group(part.group);
   step.set_last_bucket(part.buckets.back());
+  *step.mutable_turn() = TurnFor(job);
   step.mutable_transact()->set_id(job.id);
   step.mutable_transact()->set_place(planned.elsewhere(0));
   command::Transact::Begin& begin = *step.mutable_transact()->mutable_begin();

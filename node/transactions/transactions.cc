@@ -1,6 +1,7 @@
 #include "node/transactions/transactions.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "node/replica/refusal.h"
@@ -19,6 +20,7 @@ constexpr size_t kForgetBatch = 64;
 constexpr Micros kStepRetry_us = 20'000;
 constexpr Micros kAdoptAgain_us = 200'000;
 constexpr Micros kResolveTry_us = 10'000'000;
+constexpr uint64_t kAgeLimit_us = 10'000'000;
 
 std::string TransactIdOf(std::string client, uint64_t sequence) {
   storage::PutBig64(client, sequence);
@@ -31,11 +33,7 @@ Transactions::Transactions(const Environment& environment, Shard* shard, Directo
     : env_(environment),
       shard_(shard),
       calls_(environment, directory),
-      settler_(environment, shard, &calls_,
-               [this](const std::string& id) {
-                 const auto job = jobs_.find(id);
-                 if (job != jobs_.end()) Run(*job->second, job->second->coordinator.Expired());
-               }),
+      settler_(environment, shard, &calls_, std::bind_front(&Transactions::Hurry, this)),
       claims_(shard) {}
 
 Transactions::~Transactions() = default;
@@ -48,7 +46,8 @@ Transactions::Job* Transactions::Find(const std::string& id, uint64_t number) {
 // -------------------------------------------------------------------- a client's
 
 void Transactions::Write(Replica& replica, const api::TransactWriteRequest& request,
-                         const auth::SessionIds& ids, Micros deadline, ReplyDone done) {
+                         const auth::SessionIds& ids, Micros deadline, uint64_t age_us,
+                         ReplyDone done) {
   if (replica.RefusedUnlessServing(done)) return;
   // Only the jobs of an adopted group are dropped when it stops serving.
   if (!adopted_.contains(replica.group())) Changed(replica.group());
@@ -79,6 +78,7 @@ void Transactions::Write(Replica& replica, const api::TransactWriteRequest& requ
   job->id = job->holder = planned.id;
   job->place = planned.place;
   job->deadline = deadline;
+  job->since = replica.LogNow() - std::min(age_us, kAgeLimit_us);
   job->begin = std::move(planned.begin);
   job->parts = std::move(planned.parts);
   job->clients.push_back(std::move(done));
@@ -91,7 +91,7 @@ void Transactions::Write(Replica& replica, const api::TransactWriteRequest& requ
   }
   Job& placed = *jobs_.emplace(job->id, std::move(job)).first->second;
   if (placed.away) return ClaimToken(placed);
-  Begin(placed);
+  Run(placed, placed.coordinator.Start());
 }
 
 // Takes `done` if a transaction with this id is under way.
@@ -157,21 +157,21 @@ bool Transactions::Plan(const Replica& replica, const api::Session& session,
   return true;
 }
 
-// First settles other transactions that hold its items in the home group. An item that stays held
-// makes it a conflict.
-void Transactions::Begin(Job& job) {
-  const Replica* replica = shard_->Find(job.group);
-  std::vector<Settler::Holder> holders;
-  for (const command::Write& write : job.begin.transact().begin().writes()) {
-    for (Settler::Holder& holder : replica->machine()->HoldersOf(write)) {
-      holders.push_back(std::move(holder));
-    }
-  }
-  if (holders.empty()) return Run(job, job.coordinator.Start());
-  settler_.Settle(job.group, holders,
-                  lifetime_.Guard([this, id = job.id, number = job.number](Settled) {
-                    if (Job* living = Find(id, number)) Run(*living, living->coordinator.Start());
-                  }));
+peer::Turn Transactions::TurnFor(const Job& job) const {
+  return TurnOf(job.since, job.deadline - env_.clock->Monotonic());
+}
+
+// A transaction never keeps an older one waiting while it may itself wait. So waits form no cycle.
+void Transactions::Hurry(const peer::TransactState& question) {
+  const auto found = jobs_.find(question.id());
+  if (found == jobs_.end()) return;
+  Job& job = *found->second;
+  if (question.end()) return Run(job, job.coordinator.Expired());
+  const Rank waiter{question.waiter().since(), question.waiter().id()};
+  if (!question.has_waiter() || Rank{job.since, job.id} < waiter) return;
+  const Actions actions = job.coordinator.GiveWay();
+  if (!actions.empty()) ++env_.metrics->transactions_gave_way;
+  Run(job, actions);
 }
 
 void Transactions::Run(Job& job, const Actions& actions) {
@@ -223,17 +223,18 @@ bool Transactions::Serves(raft::GroupId group) const {
 
 // Proposes a step in the home group. `done` gets the job, or null if it has ended.
 template <typename Done>
-void Transactions::Propose(Job& job, command::Command* command, Done done) {
+void Transactions::Propose(Job& job, command::Command command, Done done) {
   Replica* replica = shard_->Find(job.group);
   if (replica == nullptr) return Lost(job.id, api::UNKNOWN, "the replica is gone");
-  replica->Propose(command, lifetime_.Guard([this, id = job.id, number = job.number,
-                                             done = std::move(done)](const Proposed& proposed) {
-    done(Find(id, number), proposed);
-  }));
+  const Micros until = env_.clock->Monotonic() + TurnFor(job).wait_us();
+  replica->ProposeInTurn(
+      std::move(command), job.since, until,
+      lifetime_.Guard([this, id = job.id, number = job.number, done = std::move(done)](
+                          const Proposed& proposed) { done(Find(id, number), proposed); }));
 }
 
 void Transactions::ProposeBegin(Job& job) {
-  Propose(job, &job.begin, [this, id = job.id](Job* living, const Proposed& proposed) {
+  Propose(job, job.begin, [this, id = job.id](Job* living, const Proposed& proposed) {
     if (living == nullptr) return;
     if (proposed.code != api::OK) return Lost(id, proposed.code, proposed.message);
     living->stamp = proposed.stamp;
@@ -264,6 +265,7 @@ void Transactions::Prepare(Job& job, size_t part) {
   peer::TransactStep& step = *call.mutable_transact_step();
   step.set_group(job.parts[part].group);
   step.set_last_bucket(job.parts[part].buckets.back());
+  *step.mutable_turn() = TurnFor(job);
   step.mutable_transact()->set_id(job.id);
   step.mutable_transact()->set_place(job.place);
   *step.mutable_transact()->mutable_prepare() = std::move(job.parts[part].prepare);
@@ -305,7 +307,7 @@ void Transactions::Decide(Job& job) {
       cost.clear_indexes();
     }
   }
-  Propose(job, &command,
+  Propose(job, std::move(command),
           [this, id = job.id, number = job.number](Job* living, const Proposed& proposed) {
             if (living == nullptr) return;
             if (proposed.code != api::OK && Serves(living->group)) {
@@ -432,6 +434,9 @@ void Transactions::Step(const peer::TransactStep& step, Answerer answer) {
   if (replica == nullptr || !replica->serving()) {
     return AnswerCall(answer, peer::NOT_LEADER, "not the group's leader");
   }
+  if (step.has_turn()) return ProposeStep(step, std::move(answer));
+  // An older coordinator gives way to nobody, so its step must not wait. It only settles the
+  // holders.
   std::vector<Settler::Holder> holders;
   const command::Transact& transact = step.transact();
   for (const command::Write& write :
@@ -459,21 +464,26 @@ void Transactions::ProposeStep(const peer::TransactStep& step, Answerer answer) 
   if (step.transact().has_resolve() && version >= partition::kJournalVersion) {
     command.mutable_transact()->mutable_resolve()->set_restore_time(step.restore_time());
   }
-  replica->Propose(&command, lifetime_.Guard([version, splits, answer = std::move(answer)](
-                                                 const Proposed& proposed) mutable {
-    // Further tries would only keep the transaction's other items locked.
-    if (proposed.lasting) return AnswerCall(answer, peer::REFUSED, proposed.message);
-    if (proposed.code != api::OK) {
-      const bool busy = proposed.code == api::OVERLOADED;
-      return AnswerCall(answer, busy ? peer::BUSY : peer::NOT_LEADER, proposed.message);
-    }
-    peer::Answer reply;
-    *reply.mutable_transact_step()->mutable_outcome() = *proposed.outcome;
-    reply.mutable_transact_step()->set_stamp(proposed.stamp);
-    reply.mutable_transact_step()->set_command_version(version);
-    reply.mutable_transact_step()->set_splits(splits);
-    std::move(answer)(std::move(reply));
-  }));
+  const Micros until =
+      env_.clock->Monotonic() + std::min<Micros>(step.turn().wait_us(), kItemWaitLimit_us);
+  const partition::Stamp since = step.has_turn() ? step.turn().since() : UINT64_MAX;
+  replica->ProposeInTurn(
+      std::move(command), since, until,
+      lifetime_.Guard(
+          [version, splits, answer = std::move(answer)](const Proposed& proposed) mutable {
+            // Further tries would only keep the transaction's other items locked.
+            if (proposed.lasting) return AnswerCall(answer, peer::REFUSED, proposed.message);
+            if (proposed.code != api::OK) {
+              const bool busy = proposed.code == api::OVERLOADED;
+              return AnswerCall(answer, busy ? peer::BUSY : peer::NOT_LEADER, proposed.message);
+            }
+            peer::Answer reply;
+            *reply.mutable_transact_step()->mutable_outcome() = *proposed.outcome;
+            reply.mutable_transact_step()->set_stamp(proposed.stamp);
+            reply.mutable_transact_step()->set_command_version(version);
+            reply.mutable_transact_step()->set_splits(splits);
+            std::move(answer)(std::move(reply));
+          }));
 }
 
 // ---------------------------------------------------------------------- leadership

@@ -31,9 +31,9 @@ class Transactions {
 
   // `request` is read during the call only. `deadline` is monotonic; a transaction that is not
   // decided by then is aborted. `done` runs once, maybe inline, or never: then the server answers
-  // at the deadline.
+  // at the deadline. The client has been trying it for `age_us`.
   void Write(Replica& replica, const api::TransactWriteRequest& request,
-             const auth::SessionIds& ids, Micros deadline, ReplyDone done);
+             const auth::SessionIds& ids, Micros deadline, uint64_t age_us, ReplyDone done);
   // Carries out a step of another coordinator in a group led here. Answered when applied.
   void Step(const peer::TransactStep& step, Answerer answer);
 
@@ -58,7 +58,8 @@ class Transactions {
   bool JoinsEarlierTry(const Replica& replica, const std::string& id, ReplyDone& done);
   bool Plan(const Replica& replica, const api::Session& session, const std::string& token,
             Admitted admitted, Job& job) const;
-  void Begin(Job& job);
+  peer::Turn TurnFor(const Job& job) const;
+  void Hurry(const peer::TransactState& question);
   Job* Find(const std::string& id, uint64_t number);
   bool Serves(raft::GroupId group) const;
   void Run(Job& job, const Actions& actions);
@@ -86,7 +87,7 @@ class Transactions {
   void NoteVersion(raft::GroupId group, const peer::TransactStepResult& result);
   bool HasVersion(raft::GroupId group, uint32_t version) const;
   template <typename Done>
-  void Propose(Job& job, command::Command* command, Done done);
+  void Propose(Job& job, command::Command command, Done done);
   void Adopt(Replica& replica);
   void AdoptLater(raft::GroupId group);
   void FlushForget(raft::GroupId group);

@@ -235,6 +235,9 @@ void HideUnreadable(const Permit& permit, api::HotResult& hot) {
   for (api::HotResult::LargeKey& large : *hot.mutable_large_keys()) {
     if (hidden(large.key())) large.clear_key();
   }
+  for (api::HotResult::Waits& waits : *hot.mutable_waits()) {
+    if (hidden(waits.key())) waits.clear_key();
+  }
 }
 
 }  // namespace fastpath::auth

@@ -97,7 +97,7 @@ TransactCoordinator::Actions TransactCoordinator::Prepared(size_t part,
   // all items in one group, and its reasons do not fit the part.
   if (outcome.code() == api::WRONG_GROUP || (outcome.repeated() && outcome.code() != api::OK)) {
     commit_ = false;
-    misplanned_ = true;
+    again_ = true;
   } else {
     Take(parts_[part], outcome);
     prepared_time_ = std::max(prepared_time_, outcome.restore_time());
@@ -125,6 +125,16 @@ TransactCoordinator::Actions TransactCoordinator::Expired() {
     actions.insert(actions.end(), next.begin(), next.end());
   }
   return actions;
+}
+
+TransactCoordinator::Actions TransactCoordinator::GiveWay() {
+  if (stage_ != Stage::kPreparing) {
+    return {};
+  }
+  commit_ = false;
+  again_ = true;
+  missing_ = 0;
+  return DecideIfReady();
 }
 
 TransactCoordinator::Actions TransactCoordinator::Decided(command::TransactState state) {
@@ -229,7 +239,7 @@ void TransactCoordinator::SetCode() {
   } else {
     result_.clear_capacity();
     result_.clear_projected();
-    if (misplanned_) {
+    if (again_) {
       result_.clear_reasons();
     }
     BoundItems(*result_.mutable_reasons());

@@ -45,6 +45,9 @@ class TransactCoordinator {
   Actions Prepared(size_t part, const command::Outcome& outcome);
   // The deadline has passed. An undecided transaction is aborted as soon as it has begun.
   Actions Expired();
+  // An older request waits for its items. If it is still preparing, it is cancelled without
+  // reasons.
+  Actions GiveWay();
   // `state`: the record's state after the Decide.
   Actions Decided(command::TransactState state);
   // The part's group has applied its Resolve.
@@ -79,7 +82,7 @@ class TransactCoordinator {
   bool adopted_ = false;
   bool recorded_ = false;  // A record exists and needs a Forget.
   bool expired_ = false;
-  bool misplanned_ = false;  // A part's group has split.
+  bool again_ = false;  // A part's group has split, or it gave way: the client should try again.
   bool commit_ = true;
   uint64_t prepared_time_ = 0;
   api::Code code_ = api::OK;

@@ -191,44 +191,34 @@ TEST_F(TransactClientTest, ReadsAreAsOfOneMomentAndAsAsked) {
   EXPECT_EQ(got->capacity[1].read_half_units(), 4u);
 }
 
-// Many at once want the same two items, in both orders: nobody waits for ever.
-TEST_F(TransactClientTest, ConflictsAreToldApartAndTriedAgainIfAsked) {
+// Many at once want the same two items, in both orders. A stalled machine may end a wait, so they
+// retry conflicts; sim_contention shows that they need not.
+TEST_F(TransactClientTest, ContendedTransactionsWaitInTurnAndClusterHotShowsIt) {
   const std::string a = "c1", b = NameIn(a, false);
   for (const std::string& id : {a, b}) Put("products", MakeItem({{"id", id}, {"stock", 0}}));
-  std::atomic<int> conflicts{0}, sold{0};
-  for (const bool retry : {false, true}) {
-    std::vector<std::thread> threads;
-    for (int i = 0; i < 8; ++i) {
-      threads.emplace_back([&, i] {
-        for (int n = 0; n < 10; ++n) {
-          const auto result =
-              client_
-                  ->TransactWrite(
-                      TransactWrite()
-                          .Update(Key("products", i % 2 ? a : b), Update().Add("stock", 1))
-                          .Update(Key("products", i % 2 ? b : a), Update().Add("stock", 1)),
-                      TransactOptions().RetryConflicts(retry).Deadline(seconds(60)))
-                  .Wait();
-          if (result.ok()) {
-            ++sold;
-            continue;
-          }
-          ++conflicts;
-          EXPECT_FALSE(retry) << result.message();
-          EXPECT_EQ(result.code(), api::TRANSACTION_CANCELLED);
-          for (const auto& reason : result.failure().reasons) {
-            EXPECT_TRUE(reason.code == api::OK || reason.code == api::CONFLICT) << reason.message;
-          }
-        }
-      });
-    }
-    for (std::thread& thread : threads) thread.join();
+  std::vector<std::thread> threads(8);
+  for (int i = 0; i < 8; ++i) {
+    threads[i] = std::thread([&, i] {
+      const TransactWrite both =
+          TransactWrite()
+              .Update(Key("products", i % 2 ? a : b), Update().Add("stock", 1))
+              .Update(Key("products", i % 2 ? b : a), Update().Add("stock", 1));
+      for (int n = 0; n < 20; ++n) {
+        const auto result =
+            client_->TransactWrite(both, TransactOptions().RetryConflicts().Deadline(seconds(60)))
+                .Wait();
+        EXPECT_TRUE(result.ok()) << result.message();
+      }
+    });
   }
-  std::printf("without retries %d of 80 met a conflict\n", conflicts.load());
-  EXPECT_GT(conflicts, 0);
-  EXPECT_EQ(sold + conflicts, 160);
-  EXPECT_EQ(Stock(a), sold);
-  EXPECT_EQ(Stock(b), sold);
+  for (std::thread& thread : threads) thread.join();
+  EXPECT_EQ(Stock(a), 160);
+  EXPECT_EQ(Stock(b), 160);
+  EXPECT_THAT(cluster_->Fastpath({"cluster", "hot"}).output,
+              ::testing::ContainsRegex("MEAN MS.*products +[1-9][0-9]* +[0-9.]+ +\"c1\""));
+  EXPECT_THAT(
+      cluster_->Fastpath({"--json", "cluster", "hot"}).output,
+      ::testing::ContainsRegex("\"mean_ms\":[0-9.]+,\"table\":\"products\",\"key\":\"c1\""));
 }
 
 TEST_F(TransactClientTest, AHundredItemsAndFourMegabytes) {

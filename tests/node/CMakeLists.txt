@@ -7,6 +7,7 @@ fastpath_test(node_network network_test.cc http_test.cc transport_test.cc resour
 fastpath_test(node_server server_test.cc)
 fastpath_test(node_region_watch region_watch_test.cc)
 fastpath_test(node_link link_test.cc)
+fastpath_test(node_item_queue item_queue_test.cc)
 fastpath_test(node_ledger ledger_test.cc)
 fastpath_test(node_gateway_http http_stream_test.cc signature_test.cc)
 fastpath_test(node_gateway_server gateway_server_test.cc)

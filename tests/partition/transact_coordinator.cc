@@ -120,6 +120,24 @@ TEST(TransactCoordinatorTest, RepeatedAndLateAnswersDoNothing) {
   EXPECT_EQ(coordinator.code(), api::OK);
 }
 
+TEST(TransactCoordinatorTest, GivesWayOnlyWhileItPreparesAndThenHasNoReasons) {
+  TransactCoordinator coordinator = Three();
+  coordinator.Start();
+  EXPECT_EQ(coordinator.GiveWay(), Actions{});
+  coordinator.Begun(Pending());
+  coordinator.Prepared(0, Pending());
+  TransactCoordinator prepared = coordinator;
+  EXPECT_EQ(coordinator.GiveWay(), kDecides);
+  EXPECT_EQ(coordinator.Prepared(1, Pending()), Actions{});
+  EXPECT_FALSE(coordinator.commit());
+  EXPECT_EQ(coordinator.code(), api::TRANSACTION_CANCELLED);
+  EXPECT_EQ(coordinator.result().reasons_size(), 0);
+
+  prepared.Prepared(1, Pending());
+  EXPECT_EQ(prepared.GiveWay(), Actions{});
+  EXPECT_TRUE(prepared.commit());
+}
+
 TEST(TransactCoordinatorTest, ReasonsStandInTheRequestsOrder) {
   TransactCoordinator coordinator = Three();
   coordinator.Start();

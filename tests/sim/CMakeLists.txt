@@ -18,6 +18,7 @@ fastpath_test(sim_changes changes/changes_test.cc changes/reigns_test.cc TIMEOUT
 fastpath_test_program(sim_tests 1 ONE_THREAD fastpath_sim)
 fastpath_test(sim_answers answers_test.cc sessions_test.cc TIMEOUT 600)
 fastpath_test(sim_budgets budgets_test.cc TIMEOUT 600)
+fastpath_test(sim_contention contention_test.cc TIMEOUT 600)
 fastpath_test(sim_determinism determinism_test.cc TIMEOUT 600)
 fastpath_test(sim_regressions regressions_test.cc duplicates_test.cc TIMEOUT 600)
 fastpath_test(sim_storage_faults storage_faults_test.cc full_disk_test.cc older_disk_test.cc

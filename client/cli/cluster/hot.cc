@@ -46,10 +46,20 @@ struct LargeKey {
   KeyHeat key;  // Without rates. Its `key` is empty if the caller may not read it.
   uint64_t bytes = 0;
 };
+struct KeyWaits {
+  KeyHeat key;  // As for a LargeKey.
+  uint64_t count = 0;
+  uint64_t total_us = 0;
+  std::string mean_ms() const {
+    return absl::StrFormat("%.1f",
+                           static_cast<double>(total_us) / 1000 / static_cast<double>(count));
+  }
+};
 struct Heat {
   std::vector<GroupHeat> groups;  // Both with the busiest first.
   std::vector<KeyHeat> keys;
   std::vector<LargeKey> large_keys;
+  std::vector<KeyWaits> waits;  // The longest total first.
 };
 
 template <class Id, class Value>
@@ -80,10 +90,31 @@ std::vector<LargeKey> LargeKeysOf(const std::vector<api::HotResult>& results, Di
   return keys;
 }
 
+std::vector<KeyWaits> WaitsOf(const std::vector<api::HotResult>& results, Dialect dialect) {
+  std::map<std::tuple<uint32_t, std::string, std::string>, KeyWaits> by_key;
+  for (const api::HotResult& result : results) {
+    for (const api::HotResult::Waits& waits : result.waits()) {
+      KeyWaits& sum = by_key[{waits.group(), waits.key().table(), waits.key().partition()}];
+      sum.key = NameOfKey(waits.group(), waits.key(), dialect);
+      sum.count += waits.count();
+      sum.total_us += waits.total_us();
+    }
+  }
+  std::vector<KeyWaits> sorted;
+  sorted.reserve(by_key.size());
+  for (const auto& [key, waits] : by_key) sorted.push_back(waits);
+  std::stable_sort(sorted.begin(), sorted.end(),
+                   [](const KeyWaits& a, const KeyWaits& b) { return a.total_us > b.total_us; });
+  return sorted;
+}
+
 // The nodes learn of a split at different moments.
 void UseIdsOfMap(const api::Map& map, api::HotResult& result) {
   for (api::HotResult::Group& group : *result.mutable_groups()) {
     if (const auto* listed = HolderOfId(map, group.group())) group.set_group(listed->group());
+  }
+  for (api::HotResult::Waits& waits : *result.mutable_waits()) {
+    if (const auto* listed = HolderOfId(map, waits.group())) waits.set_group(listed->group());
   }
 }
 
@@ -107,7 +138,8 @@ Heat AddUp(const std::vector<api::HotResult>& results, Dialect dialect) {
       }
     }
   }
-  return {BusiestFirst(groups), BusiestFirst(keys), LargeKeysOf(results, dialect)};
+  return {BusiestFirst(groups), BusiestFirst(keys), LargeKeysOf(results, dialect),
+          WaitsOf(results, dialect)};
 }
 
 std::string AdviceFor(const KeyHeat& key) {
@@ -172,6 +204,14 @@ void PrintHeatJson(const Heat& heat) {
     if (!key.key.empty()) json.Name("table").String(key.table).Name("key").Raw(key.key);
     json.EndObject();
   }
+  json.EndArray().Name("waits").BeginArray();
+  for (const KeyWaits& waits : heat.waits) {
+    const KeyHeat& key = waits.key;
+    json.BeginObject().Name("group").Number(key.group).Name("count").Number(waits.count);
+    json.Name("mean_ms").Raw(waits.mean_ms());
+    if (!key.key.empty()) json.Name("table").String(key.table).Name("key").Raw(key.key);
+    json.EndObject();
+  }
   PrintLine(json.EndArray().EndObject().text());
 }
 
@@ -184,6 +224,19 @@ void PrintLargeKeys(const Heat& heat) {
         absl::StrCat("group ", key.group, ": ", name, " has ", BytesInWords(bytes),
                      ", and no split divides it. Give its items several keys with a suffix."));
   }
+}
+
+void PrintWaits(const Heat& heat) {
+  if (heat.waits.empty()) return;
+  PrintLine("\nrequests waited for items that transactions held:");
+  std::vector<std::vector<std::string>> rows = {
+      {"GROUP", "TABLE", "WAITS", "MEAN MS", "PARTITION KEY"}};
+  for (const KeyWaits& waits : heat.waits) {
+    const KeyHeat& key = waits.key;
+    rows.push_back({absl::StrCat(key.group), key.key.empty() ? "-" : key.table,
+                    absl::StrCat(waits.count), waits.mean_ms(), key.key.empty() ? "-" : key.key});
+  }
+  PrintColumns(rows);
 }
 
 void PrintHeat(const Heat& heat, const ClusterView& view) {
@@ -221,8 +274,12 @@ Exit ShowHot(Context& context, size_t limit) {
   Diagnose(heat, view->map.groups_size() - 1);
   heat.groups.resize(std::min(limit, heat.groups.size()));
   heat.keys.resize(std::min(limit, heat.keys.size()));
+  heat.waits.resize(std::min(limit, heat.waits.size()));
   context.json ? PrintHeatJson(heat) : PrintHeat(heat, *view);
-  if (!context.json) PrintLargeKeys(heat);
+  if (!context.json) {
+    PrintLargeKeys(heat);
+    PrintWaits(heat);
+  }
   PrintUnreachable(*view);
   return kOk;
 }
@@ -232,7 +289,8 @@ Exit ShowHot(Context& context, size_t limit) {
 void AddHot(CLI::App& cluster, Context& context, Exit& exit) {
   auto limit = std::make_shared<size_t>(10);
   CLI::App* command = cluster.add_subcommand(
-      "hot", "The groups and keys with most reads and writes in the last minutes, with advice");
+      "hot",
+      "The groups and keys with most reads, writes and waits in the last minutes, with advice");
   command->add_option("--limit", *limit, "How many of each")
       ->check(CLI::Range(1, 10000))
       ->capture_default_str();

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "client/internal/transact.h"
+
 namespace fastpath::sim::mix {
 namespace {
 
@@ -12,6 +14,7 @@ std::string Account(size_t number) { return absl::StrCat("account", number); }
 std::string Coin(uint64_t number) { return absl::StrCat("coin", number % kCoinPlaces); }
 
 [[maybe_unused]] const bool kBooks = Register<Books>({"transactions"});
+[[maybe_unused]] const bool kCrowd = Register<Books>({"contention"}, /*crowded=*/true);
 
 }  // namespace
 
@@ -43,6 +46,11 @@ void Books::SetUp() {
 }
 
 void Books::Run() {
+  const Micros cycle = 3 * kSecond * stage_.pace;
+  Users(crowded_ ? 8 : 0, 1'000, [this, cycle](ClientHost& host) {
+    if (Now() % cycle > cycle / 8) return RunFor(100'000);
+    random_.OneIn(8) ? Audit(host) : Write(host, Entry::kTransfer);
+  });
   Users(3, 50'000 + UpTo(400'000), [this](ClientHost& host) { Write(host, Entry::kTransfer); });
   Users(1, 100'000, [this](ClientHost& host) {
     Write(host, random_.OneIn(2) ? Entry::kTouch : Entry::kReceipt);
@@ -54,7 +62,7 @@ void Books::Write(ClientHost& host, Entry::Kind kind) {
   const size_t from = random_.Below(count_), to = (from + 1 + random_.Below(count_ - 1)) % count_;
   const std::string id = absl::StrCat(entries_.size());
   Entry& entry = entries_.emplace_back(Entry{kind, from, to, UpTo(60), Wall()});
-  const Answer answer = Call(host, RequestFor(entry, id));
+  const Answer answer = Send(host, RequestFor(entry, id));
   entry.outcome = answer.outcome;
   entry.stamp = answer.reply.write().version();
   entry.answered = Wall();
@@ -76,6 +84,15 @@ api::Request Books::RequestFor(const Entry& entry, const std::string& id) {
                                random_.OneIn(2) ? absl::StrCat(random_.Next()) : ""));
   transfer.mutable_transact_write()->mutable_items(0)->set_table(receipts_);
   return transfer;
+}
+
+// A crowd's transactions start again after they have given way, as a user's do.
+Answer Books::Send(ClientHost& host, const api::Request& request) {
+  if (!crowded_ || !request.has_transact_write()) return Call(host, request);
+  return Await([&](Core::Done done) {
+    RunTransactWrite(host.core(), request.transact_write(), /*retry_conflicts=*/false, 0,
+                     std::move(done));
+  });
 }
 
 void Books::PassCoin(ClientHost& host) {

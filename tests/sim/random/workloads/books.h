@@ -17,7 +17,9 @@ namespace fastpath::sim::mix {
 
 class Books : public Workload {
  public:
-  using Workload::Workload;
+  // `crowded`: many writers come in bursts, and all want the same two or three accounts.
+  Books(Stage& stage, const PartKind& kind, bool crowded = false)
+      : Workload(stage, kind), crowded_(crowded) {}
 
   void SetUp() override;
   void Run() override;
@@ -52,10 +54,12 @@ class Books : public Workload {
 
   void Write(ClientHost& host, Entry::Kind kind);
   api::Request RequestFor(const Entry& entry, const std::string& id);
+  Answer Send(ClientHost& host, const api::Request& request);
   void PassCoin(ClientHost& host);
   void Audit(ClientHost& host);
 
-  const size_t count_ = 6 + random_.Below(1 + random_.Below(90));
+  const bool crowded_;
+  const size_t count_ = crowded_ ? 2 + random_.Below(2) : 6 + random_.Below(1 + random_.Below(90));
   std::deque<Entry> entries_;
 };
 

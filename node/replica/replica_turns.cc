@@ -1,0 +1,152 @@
+// Requests that wait for their turn at items which transactions hold (node/replica/item_queue.h).
+#include <memory>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "node/replica/refusal.h"
+#include "node/replica/replica.h"
+#include "partition/state/admission.h"
+#include "partition/state/group_state.h"
+
+namespace fastpath::node {
+namespace {
+
+using Turn = ItemQueue::Turn;
+
+// Adds nothing for a write that apply will refuse.
+void AddItemOf(const partition::Catalog& catalog, const command::Write& write,
+               std::vector<std::string>& items) {
+  const api::Table* table = catalog.FindSpace(write.space());
+  if (table == nullptr) return;
+  const absl::StatusOr<model::EncodedKey> key = partition::KeyOfWrite(*table, write);
+  if (key.ok())
+    items.push_back(storage::DataKey(table->space(), key->hash, key->partition, key->sort));
+}
+
+}  // namespace
+
+ItemQueue::Hooks Replica::QueueHooks() {
+  return {.locks = [this]() -> const partition::LockTable& { return machine_->state().locks; },
+          .last_index = [this] { return raft().last_index(); },
+          .dirty = hooks_.dirty,
+          .ask =
+              [this](const partition::Lock& lock, const Rank& waiter) {
+                hooks_.ask({.id = lock.id, .place = lock.place}, waiter);
+              },
+          .waited = hooks_.waited};
+}
+
+// A write that waits. It is admitted again in its turn.
+struct Replica::HeldWrite {
+  api::WriteRequest request;
+  auth::SessionIds ids;
+  storage::SpaceId space = 0;  // The table by which its rights were judged.
+  uint64_t revision = 0;       // That table's, which decided whether the answer awaits indexes.
+  ReplyDone done;
+};
+
+bool Replica::WaitsForItem(const api::WriteRequest& request, const auth::SessionIds& ids,
+                           const command::Write& write, ReplyDone& done) {
+  const partition::GroupState& state = machine_->state();
+  if (queue_.idle() && state.locks.empty()) return false;
+  std::vector<std::string> items;
+  AddItemOf(state.catalog, write, items);
+  if (items.empty() || (!queue_.Knows(items[0]) && state.locks.Find(items[0]) == nullptr)) {
+    return false;
+  }
+  if (queue_.waiting() >= ItemQueue::kWaitersLimit) {
+    ++env_.metrics->item_waits_missed;
+    Refuse(api::CONFLICT, "a transaction holds the item, and too many writes wait", done);
+    return true;
+  }
+  auto held = std::make_unique<HeldWrite>(
+      HeldWrite{request, ids, write.space(), machine_->FindTable(request.table())->revision(),
+                std::move(done)});
+  queue_.Enter({.rank = {LogNow(), absl::StrCat("write ", ++last_held_write_)},
+                .items = std::move(items),
+                .bytes = request.ByteSizeLong(),
+                .until = env_.clock->Monotonic() + kItemWaitLimit_us},
+               [this, held = std::move(held)](Turn) { WriteInTurn(*held); });
+  return true;
+}
+
+// If the item is still held, apply refuses the write, unless it is a repeat with a recorded answer.
+void Replica::WriteInTurn(HeldWrite& held) {
+  if (RefusedUnlessServing(held.done)) return;
+  command::Command command;
+  auto refusal = machine_->Admit(held.request, command.mutable_write());
+  if (!refusal && command.write().space() != held.space) {
+    refusal = {api::TABLE_NOT_FOUND, partition::TableNotFoundMessage(held.request.table())};
+  }
+  if (!refusal && machine_->FindTable(held.request.table())->revision() != held.revision) {
+    refusal = {api::NOT_READY, "the table has changed while the write waited for a transaction"};
+  }
+  if (refusal) return RefuseByState(*this, *refusal, std::move(held.done));
+  Bind(held.ids, *command.mutable_write()->mutable_session());
+  ProposeWrite(&command, std::move(held.done));
+}
+
+void Replica::ProposeInTurn(command::Command command, partition::Stamp since, Micros until,
+                            ProposedDone done) {
+  const command::Transact& transact = command.transact();
+  if (!serving() || !(transact.has_begin() || transact.has_prepare())) {
+    return Propose(&command, std::move(done));
+  }
+  const bool locks = transact.has_prepare() || !transact.begin().elsewhere().empty();
+  if (!locks && queue_.idle() && machine_->state().locks.empty()) {
+    return Propose(&command, std::move(done));
+  }
+  ItemQueue::Request request{.rank = {since, transact.id()},
+                             .use = locks ? ItemQueue::Use::kLock : ItemQueue::Use::kWrite,
+                             .bytes = command.ByteSizeLong(),
+                             .until = until};
+  for (const command::Write& write :
+       transact.has_begin() ? transact.begin().writes() : transact.prepare().writes()) {
+    AddItemOf(machine_->state().catalog, write, request.items);
+  }
+  std::vector<std::string> claimed = locks ? request.items : std::vector<std::string>();
+  auto go = [this, command = std::move(command), claimed = std::move(claimed),
+             done = std::move(done)](Turn turn) mutable {
+    if (turn == Turn::kRepeated || turn == Turn::kWithdrawn) {
+      return std::move(done)({.code = api::OVERLOADED,
+                              .message = "the step was repeated or aborted while it waited",
+                              .lasting = turn == Turn::kWithdrawn});
+    }
+    if (turn == Turn::kMissed || claimed.empty()) return Propose(&command, std::move(done));
+    Propose(&command, [this, claimed = std::move(claimed),
+                       done = std::move(done)](const Proposed& proposed) mutable {
+      queue_.Unclaim(std::move(claimed), /*applied=*/proposed.code == api::OK);
+      std::move(done)(proposed);
+    });
+  };
+  queue_.Enter(std::move(request), std::move(go));
+}
+
+// Call it when the step has become the log's last entry.
+void Replica::NoteEndOfLocks(const command::Transact& transact) {
+  if (!transact.has_decide() && !transact.has_resolve()) return;
+  queue_.Releasing(transact.id());
+  if (transact.has_resolve()) queue_.Withdraw(transact.id());
+}
+
+void Replica::ObserveInTurn(std::shared_ptr<Observation> observation, Rank rank, Micros until,
+                            Micros read_us, ReplyDone done) {
+  ItemQueue::Request request{.rank = std::move(rank),
+                             .use = ItemQueue::Use::kRead,
+                             .bytes = observation->request.ByteSizeLong(),
+                             .until = until,
+                             .read_us = read_us};
+  for (const api::TransactGetItem& item : observation->request.items()) {
+    const api::Table* table = machine_->FindTable(item.table());
+    if (table == nullptr) continue;
+    const absl::StatusOr<model::EncodedKey> key = model::EncodeKey(*table, item.key());
+    if (!key.ok()) continue;
+    request.items.push_back(storage::DataKey(table->space(), key->hash, key->partition, key->sort));
+  }
+  queue_.Enter(std::move(request),
+               [this, observation = std::move(observation), done = std::move(done)](Turn) mutable {
+                 reads_.Observe(std::move(observation), std::move(done));
+               });
+}
+
+}  // namespace fastpath::node

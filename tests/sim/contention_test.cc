@@ -1,0 +1,215 @@
+// Many callers want the same items (node/DESIGN.md "Waiting for items"). All times are simulated.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <deque>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "client/internal/transact.h"
+#include "partition/model/codec.h"
+#include "tests/sim/bank.h"
+#include "tests/sim/requests.h"
+
+namespace fastpath::sim {
+namespace {
+
+using client::internal::Answer;
+using client::internal::Target;
+
+// Node i leads group i + 1. The parameter says whether transactions have tokens.
+class Contention : public ::testing::TestWithParam<bool> {
+ protected:
+  static constexpr uint32_t kGroups = 3;
+
+  struct Crowd {
+    std::function<api::Request(int caller)> next;
+    std::vector<Micros> took;  // By the calls that succeeded.
+    std::vector<Answer> failed;
+
+    Micros Percentile(size_t percent) {
+      std::ranges::sort(took);
+      return took.at((took.size() - 1) * percent / 100);
+    }
+    std::string FirstFailure() const {
+      return failed.empty() ? "" : failed[0].reply.ShortDebugString();
+    }
+  };
+
+  static Scenario OfThreeGroups() {
+    Scenario scenario = Roomy(7);
+    scenario.groups = kGroups;
+    return scenario;
+  }
+  Contention() {
+    StartCluster(simulation_);
+    for (uint32_t group = 1; group <= kGroups; ++group) Lead(group, group - 1);
+  }
+  SimCluster& cluster() { return simulation_.cluster(); }
+
+  void HandOver(uint32_t group, size_t node) {
+    api::Request request;
+    request.mutable_transfer()->set_group(group);
+    request.mutable_transfer()->set_node(cluster().StatusOf(node).node());
+    simulation_.Ask(std::move(request), Target::Group(group), kPatience);
+  }
+  void Lead(uint32_t group, size_t node) {
+    const auto leads = [&] {
+      if (LeaderOf(simulation_, group) != node) HandOver(group, node);
+      return LeaderOf(simulation_, group) == node;
+    };
+    ASSERT_TRUE(simulation_.WaitFor(leads, kPatience));
+  }
+  std::string KeyIn(uint32_t group) {
+    while (GroupOfKey(kGroups, absl::StrCat("key", ++last_key_)) != group) continue;
+    return absl::StrCat("key", last_key_);
+  }
+  std::string Token() { return GetParam() ? absl::StrCat("token", ++last_key_) : ""; }
+  api::Request Sale(const std::string& product, bool product_first) {
+    std::vector items = {TransactMove(product, -1, 0, std::nullopt),
+                         TransactPut(absl::StrCat("order", ++last_key_), "new")};
+    if (!product_first) std::swap(items[0], items[1]);
+    return TransactWrite(items, Token());
+  }
+  api::Request Transfer(const std::string& from, const std::string& to) {
+    return TransactWrite(
+        {TransactMove(from, -1, 1, std::nullopt), TransactMove(to, 1, 0, std::nullopt)}, Token());
+  }
+  int64_t Count(const std::string& key, const char* attribute = "n") {
+    return CountOf(GetOnce(simulation_, key).reply.get().item(), attribute);
+  }
+  uint64_t Sum(uint64_t node::Metrics::*counter) {
+    uint64_t sum = 0;
+    for (size_t i = 0; i < cluster().size(); ++i) sum += cluster().process(i)->metrics().*counter;
+    return sum;
+  }
+
+  // The callers make one call after another until Stop. None retries a conflict.
+  Crowd& Start(int callers, std::function<api::Request(int)> next, Micros deadline = kPatience) {
+    Crowd& crowd = crowds_.emplace_back(Crowd{.next = std::move(next)});
+    running_ += callers;
+    for (int caller = 0; caller < callers; ++caller) CallAgain(crowd, caller, deadline);
+    return crowd;
+  }
+  void CallAgain(Crowd& crowd, int caller, Micros deadline) {
+    auto done = [this, &crowd, caller, deadline, began = simulation_.loop().Now()](Answer answer) {
+      Ok(answer) ? crowd.took.push_back(simulation_.loop().Now() - began)
+                 : crowd.failed.push_back(answer);
+      if (stopping_) return void(--running_);
+      CallAgain(crowd, caller, deadline);
+    };
+    client::internal::Core& core = teller_.host().core();
+    const api::Request request = crowd.next(caller);
+    if (!request.has_transact_write())
+      return void(core.Call(request, Target::Key(), deadline, done));
+    RunTransactWrite(core, request.transact_write(), /*retry_conflicts=*/false, deadline, done);
+  }
+  void StopAfter(Micros time) {
+    simulation_.RunFor(time);
+    stopping_ = true;
+    ASSERT_TRUE(simulation_.WaitFor([this] { return running_ == 0; }, 2 * kPatience));
+    stopping_ = false;
+  }
+
+  Simulation simulation_{OfThreeGroups()};
+  std::deque<Crowd> crowds_;
+  Teller teller_{simulation_, "callers", 1};
+  uint64_t last_key_ = 0;
+  int running_ = 0;
+  bool stopping_ = false;
+};
+
+TEST_P(Contention, EverybodyBuysOneProductInTurn) {
+  for (const bool product_first : {true, false}) {
+    SCOPED_TRACE(product_first);
+    const std::string product = KeyIn(1), other = KeyIn(2);
+    Crowd& buyers = Start(16, [&](int) { return Sale(product, product_first); });
+    Crowd& updates = Start(1, [&](int) { return Increment(product, 1); });
+    Crowd& gets = Start(1, [&](int) { return TransactGet({product, other}); });
+    StopAfter(3 * kSecond);
+    for (const Crowd* crowd : {&buyers, &updates, &gets}) ASSERT_EQ(crowd->FirstFailure(), "");
+    EXPECT_EQ(Count(product), std::ssize(updates.took) - std::ssize(buyers.took));
+    EXPECT_LE(buyers.Percentile(99), 4 * buyers.Percentile(50));
+    EXPECT_LE(updates.Percentile(100), buyers.Percentile(100));
+    EXPECT_LE(gets.Percentile(100), buyers.Percentile(100));
+  }
+  EXPECT_EQ(Sum(&node::Metrics::item_waits_missed), 0u);
+}
+
+TEST_P(Contention, OppositeTransfersGiveWayAndKeepTheirPlace) {
+  const std::string a = KeyIn(1), b = KeyIn(2);
+  Crowd& payers =
+      Start(16, [&](int caller) { return caller % 2 == 0 ? Transfer(a, b) : Transfer(b, a); });
+  Crowd& audits = Start(1, [&](int) { return TransactGet({a, b}); });
+  StopAfter(5 * kSecond);
+  ASSERT_EQ(payers.FirstFailure() + audits.FirstFailure(), "");
+  EXPECT_EQ(Count(a) + Count(b), 0);
+  EXPECT_EQ(Count(a, "moved") + Count(b, "moved"), std::ssize(payers.took));
+  EXPECT_LE(payers.Percentile(100), 2 * payers.Percentile(50));
+  EXPECT_GT(Sum(&node::Metrics::transactions_gave_way), 0u);
+  EXPECT_EQ(Sum(&node::Metrics::item_waits_missed), 0u);
+}
+
+TEST_P(Contention, AShortTimeoutBuysNoBetterPlace) {
+  const std::string product = KeyIn(1);
+  Crowd& hasty = Start(
+      8, [&](int) { return Sale(product, true); }, kSecond);
+  Crowd& patient = Start(
+      1, [&](int) { return Sale(product, true); }, 500 * kSecond);
+  StopAfter(3 * kSecond);
+  ASSERT_EQ(hasty.FirstFailure() + patient.FirstFailure(), "");
+  EXPECT_LE(patient.Percentile(50), 2 * hasty.Percentile(50));
+}
+
+TEST_P(Contention, WaitersFollowANewLeader) {
+  const std::string product = KeyIn(1);
+  Crowd& buyers = Start(16, [&](int caller) { return Sale(product, caller % 2 == 0); });
+  for (size_t round = 1; round <= 6; ++round) {
+    simulation_.RunFor(200'000);
+    Lead(1 + round % 2, round % 3);
+  }
+  StopAfter(200'000);
+  EXPECT_EQ(buyers.FirstFailure(), "");
+  EXPECT_EQ(Count(product), -std::ssize(buyers.took));
+  EXPECT_EQ(Sum(&node::Metrics::item_waits_missed), 0u);
+}
+
+// The holder's other group is cut off from its coordinator, so it keeps the product for long.
+TEST_P(Contention, AWaiterLearnsOfTheConflictBeforeItsDeadline) {
+  const std::string product = KeyIn(1);
+  Teller holder(simulation_, "holder", 2);
+  ASSERT_TRUE(Ok(PutOnce(simulation_, KeyIn(1))));
+  simulation_.fabric().Block(cluster().host(0), cluster().host(1));
+  holder.Begin(TransactWrite({TransactPut(product, "x"), TransactPut(KeyIn(2), "x")}),
+               Target::Key(), 9 * kSecond);
+  simulation_.RunFor(50'000);
+  const std::string order = KeyIn(3);
+  const std::string token = GetParam() ? KeyIn(3) : "";
+  Crowd& buyer = Start(
+      1,
+      [&](int) {
+        return TransactWrite({TransactPut(order, "x"), TransactPut(product, "y")}, token);
+      },
+      400'000);
+  StopAfter(0);
+  ASSERT_EQ(buyer.failed.size(), 1u);
+  const api::TransactWriteResult& result = buyer.failed[0].reply.transact_write();
+  ASSERT_EQ(result.reasons_size(), 2) << buyer.FirstFailure();
+  EXPECT_EQ(result.reasons(1).code(), api::CONFLICT) << buyer.FirstFailure();
+
+  api::Request hot;
+  hot.mutable_hot();
+  const Answer shown = simulation_.Ask(hot, Target::Node(cluster().StatusOf(0).node()), kPatience);
+  ASSERT_EQ(shown.reply.hot().waits_size(), 1);
+  const api::HotResult::Waits& waits = shown.reply.hot().waits(0);
+  EXPECT_EQ(waits.key().partition(), model::EncodeValue(model::Value::String(product)));
+  EXPECT_EQ(waits.count(), 1u);
+  EXPECT_GT(waits.total_us(), 200'000u);
+}
+
+INSTANTIATE_TEST_SUITE_P(Tokens, Contention, ::testing::Bool());
+
+}  // namespace
+}  // namespace fastpath::sim
