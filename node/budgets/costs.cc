@@ -127,6 +127,8 @@ uint64_t CostOf(const api::Reply& reply, const Pricing& pricing, std::string_vie
       code != api::STALE && code != api::TOO_OLD && code != api::UNKNOWN) {
     return 0;
   }
+  // Without reasons the cluster is the cause, and the client starts the transaction again.
+  if (code == api::TRANSACTION_CANCELLED && reply.transact_write().reasons().empty()) return 0;
   if (reply.has_get()) return CostOfGet(reply.get(), pricing.eventual);
   if (reply.has_page() || reply.has_query_groups() || reply.has_export_()) {
     return CostOfPage(reply, pricing);

@@ -17,7 +17,7 @@ constexpr Micros kUnsureClockAge_us = 20'000;  // While some members' clocks are
 int64_t CautiousMedian(std::vector<int64_t> known, size_t voters) {
   const int64_t earliest = *std::min_element(known.begin(), known.end());
   known.resize(std::max(known.size(), voters), earliest);
-  return MedianWall(std::move(known));
+  return fastpath::MedianWall(std::move(known));
 }
 
 }  // namespace
@@ -52,7 +52,7 @@ void GroupClock::Refresh(Micros now) const {
   due_ = now + (walls.size() == voters.size() ? kClockAge_us : kUnsureClockAge_us);
   if (walls.empty()) add(*env_.transport->ClockOf(env_.identity->node));
   const int64_t own_ahead_us = env_.clock->Wall() - now;
-  median_ahead_us_ = own_ahead_us + MedianWall(walls);
+  median_ahead_us_ = own_ahead_us + fastpath::MedianWall(walls);
   cautious_ahead_us_ = own_ahead_us + CautiousMedian(std::move(walls), voters.size());
   steady_ahead_us_ = own_ahead_us + CautiousMedian(std::move(steady), voters.size());
 }
@@ -65,6 +65,12 @@ int64_t GroupClock::Target(Micros now) const {
 
 partition::Stamp GroupClock::Floor() const {
   return std::max(machine_->applied().stamp, machine_->shifts().floor());
+}
+
+partition::Stamp GroupClock::MedianWall() const {
+  const Micros now = env_.clock->Monotonic();
+  RefreshIfDue(now);
+  return static_cast<partition::Stamp>(now + median_ahead_us_);
 }
 
 int64_t GroupClock::Ahead_us() const {

@@ -35,6 +35,8 @@ class GroupClock {
     if (now >= due_) Refresh(now);
   }
 
+  // The voters' median wall clock. Unlike log time, it is about the same in all groups.
+  partition::Stamp MedianWall() const;
   // Log time minus the voters' median wall clock. The shift is part of it.
   int64_t Ahead_us() const;
   // Whether the voters' clocks have jumped forward, and log time does not follow.

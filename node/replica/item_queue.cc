@@ -37,8 +37,9 @@ bool ItemQueue::HoldsAlready(const Request& request) const {
   return hooks_.locks().KeysOf(request.rank.id) != nullptr && !releasing_.contains(request.rank.id);
 }
 
-size_t ItemQueue::FirstBlocked(const Request& request) const {
-  if (HoldsAlready(request)) return request.items.size();
+bool ItemQueue::MayGo(Waiter& waiter) const {
+  const Request& request = waiter.request;
+  if (request.items.empty() || HoldsAlready(request)) return true;
   const auto blocked = [&](const std::string& item) {
     if (HeldByOther(item, request)) return true;
     const auto line = lines_.find(item);
@@ -49,7 +50,11 @@ size_t ItemQueue::FirstBlocked(const Request& request) const {
     }
     return false;
   };
-  return static_cast<size_t>(std::ranges::find_if(request.items, blocked) - request.items.begin());
+  if (blocked(request.items[waiter.blocked_at])) return false;  // Spares a look at all others.
+  const auto first = std::ranges::find_if(request.items, blocked);
+  if (first == request.items.end()) return true;
+  waiter.blocked_at = static_cast<size_t>(first - request.items.begin());
+  return false;
 }
 
 // ---------------------------------------------------------------- coming and going
@@ -66,12 +71,10 @@ void ItemQueue::Enter(Request request, Go go) {
       ready.emplace_back(std::move(earlier.go), Turn::kRepeated);
     }
   }
-  waiter.blocked_at = FirstBlocked(waiter.request);
   const bool full = waiters_.size() >= kWaitersLimit ||
                     waiting_bytes_ + waiter.request.bytes > kWaitersLimitBytes;
   const bool takes_room = waiter.request.use == Use::kRead;
-  if (waiter.blocked_at == waiter.request.items.size() && !(full && takes_room)) {
-    waiter.blocked_at = 0;
+  if (MayGo(waiter) && !(full && takes_room)) {
     Grant(std::move(waiter), ready);
   } else if (const Micros now = clock_->Monotonic(); full || now >= waiter.request.until) {
     waiter.entered = 0;
@@ -243,9 +246,8 @@ void ItemQueue::AdvanceLine(const std::string& item, Ready& ready) {
       if (next == ranks.end()) break;
       last = *next;
       const auto waiter = waiters_.find(next->id);
-      const Request& request = waiter->second.request;
-      const bool locks = request.use == Use::kLock;
-      if (FirstBlocked(request) == request.items.size()) Grant(Leave(waiter), ready);
+      const bool locks = waiter->second.request.use == Use::kLock;
+      if (MayGo(waiter->second)) Grant(Leave(waiter), ready);
       if (locks) break;  // The others are behind it in either case.
     }
   }
@@ -287,7 +289,9 @@ void ItemQueue::Look() {
     if (waiter->second.request.until <= now) Miss(Leave(waiter), ready);
   }
   Run(std::move(ready));
-  for (const auto& [item, line] : lines_) Touch(item);
+  for (const auto& [id, waiter] : waiters_) {
+    if (waiter.stage != kReading) Touch(waiter.request.items[waiter.blocked_at]);
+  }
   if (!waiters_.empty()) LookLater();
 }
 

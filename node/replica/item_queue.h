@@ -30,7 +30,7 @@ inline constexpr Micros kItemWaitLimit_us = 2'000'000;
 
 // A request's place in the queues of all groups. The lower one is older, and goes first.
 struct Rank {
-  partition::Stamp since = 0;  // The log time of its first try.
+  partition::Stamp since = 0;  // The time of its first try, by GroupClock::MedianWall.
   std::string id;              // Not shared with another request.
   auto operator<=>(const Rank&) const = default;
 };
@@ -100,7 +100,7 @@ class ItemQueue {
     Go go;
     size_t stage = 0;  // Its use, or kReading.
     Micros entered = 0;
-    size_t blocked_at = 0;  // One of its items, for the statistics.
+    size_t blocked_at = 0;  // The item that kept it waiting at the last look.
   };
   using Waiters = std::map<std::string, Waiter>;
   struct Line {
@@ -115,7 +115,7 @@ class ItemQueue {
   const partition::Lock* LockOn(const std::string& item) const;
   bool HeldByOther(const std::string& item, const Request& request) const;
   bool HoldsAlready(const Request& request) const;
-  size_t FirstBlocked(const Request& request) const;  // The number of its items, if none is.
+  bool MayGo(Waiter& waiter) const;
   void Join(Waiter waiter);
   Waiter Leave(Waiters::iterator place);
   void Grant(Waiter waiter, Ready& ready);

@@ -62,7 +62,7 @@ bool Replica::WaitsForItem(const api::WriteRequest& request, const auth::Session
   auto held = std::make_unique<HeldWrite>(
       HeldWrite{request, ids, write.space(), machine_->FindTable(request.table())->revision(),
                 std::move(done)});
-  queue_.Enter({.rank = {LogNow(), absl::StrCat("write ", ++last_held_write_)},
+  queue_.Enter({.rank = {clock_.MedianWall(), absl::StrCat("write ", ++last_held_write_)},
                 .items = std::move(items),
                 .bytes = request.ByteSizeLong(),
                 .until = env_.clock->Monotonic() + kItemWaitLimit_us},

@@ -10,12 +10,19 @@ constexpr Micros kTryTimeout_us = 1'000'000;
 constexpr Micros kGroupCallPause_us = 5'000;
 constexpr Micros kPauseLimit_us = 100'000;
 
+// Null if the call waits for no items.
+peer::Turn* TurnIn(peer::Call& call) {
+  if (call.transact_step().has_turn()) return call.mutable_transact_step()->mutable_turn();
+  return call.transact_read().has_turn() ? call.mutable_transact_read()->mutable_turn() : nullptr;
+}
+
 }  // namespace
 
 struct GroupCalls::Pending {
   raft::GroupId group = 0;
   peer::Call call;
   Micros deadline = 0;
+  Micros waits_until = 0;  // For its items, over all tries.
   Micros pause = kGroupCallPause_us;
   bool in_doubt = false;  // An earlier try may have taken effect.
   Answered done;
@@ -27,6 +34,8 @@ void GroupCalls::Call(raft::GroupId group, peer::Call call, Micros deadline, Ans
   pending->call = std::move(call);
   pending->deadline = deadline;
   pending->done = std::move(done);
+  if (const peer::Turn* turn = TurnIn(pending->call))
+    pending->waits_until = env_.clock->Monotonic() + turn->wait_us();
   Try(std::move(pending));
 }
 
@@ -40,6 +49,8 @@ void GroupCalls::Try(std::shared_ptr<Pending> pending) {
     env_.executor->Post([heard]() mutable { heard(absl::UnavailableError("no known leader")); });
     return;
   }
+  if (peer::Turn* turn = TurnIn(pending->call))
+    turn->set_wait_us(static_cast<uint32_t>(std::max<Micros>(pending->waits_until - now, 0)));
   const Micros timeout = std::min(kTryTimeout_us, pending->deadline - now);
   env_.transport->Call(leader, pending->call, timeout, heard);
 }

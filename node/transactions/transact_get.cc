@@ -117,7 +117,7 @@ void TransactGets::Get(Replica& replica, const api::TransactGetRequest& request,
   job->items = request.items_size();
   job->capacity = request.return_capacity();
   job->deadline = deadline;
-  job->rank.since = replica.LogNow();
+  job->rank.since = replica.clock().MedianWall();
   job->done = std::move(done);
   if (!Plan(replica, request, *job)) return;
   ++under_way_;

@@ -20,6 +20,8 @@ constexpr size_t kForgetBatch = 64;
 constexpr Micros kStepRetry_us = 20'000;
 constexpr Micros kAdoptAgain_us = 200'000;
 constexpr Micros kResolveTry_us = 10'000'000;
+// An older coordinator gives way to nobody, so only this time ends a cycle of waits with its step.
+constexpr Micros kUnrankedWait_us = 250'000;
 constexpr uint64_t kAgeLimit_us = 10'000'000;
 
 std::string TransactIdOf(std::string client, uint64_t sequence) {
@@ -78,7 +80,7 @@ void Transactions::Write(Replica& replica, const api::TransactWriteRequest& requ
   job->id = job->holder = planned.id;
   job->place = planned.place;
   job->deadline = deadline;
-  job->since = replica.LogNow() - std::min(age_us, kAgeLimit_us);
+  job->since = replica.clock().MedianWall() - std::min(age_us, kAgeLimit_us);
   job->begin = std::move(planned.begin);
   job->parts = std::move(planned.parts);
   job->clients.push_back(std::move(done));
@@ -434,39 +436,19 @@ void Transactions::Step(const peer::TransactStep& step, Answerer answer) {
   if (replica == nullptr || !replica->serving()) {
     return AnswerCall(answer, peer::NOT_LEADER, "not the group's leader");
   }
-  if (step.has_turn()) return ProposeStep(step, std::move(answer));
-  // An older coordinator gives way to nobody, so its step must not wait. It only settles the
-  // holders.
-  std::vector<Settler::Holder> holders;
-  const command::Transact& transact = step.transact();
-  for (const command::Write& write :
-       transact.has_begin() ? transact.begin().writes() : transact.prepare().writes()) {
-    for (Settler::Holder& holder : replica->machine()->HoldersOf(write)) {
-      if (holder.id != step.transact().id()) holders.push_back(std::move(holder));
-    }
-  }
-  if (holders.empty()) return ProposeStep(step, std::move(answer));
-  settler_.Settle(step.group(), holders,
-                  lifetime_.Guard([this, step, answer = std::move(answer)](Settled) mutable {
-                    ProposeStep(step, std::move(answer));
-                  }));
-}
-
-void Transactions::ProposeStep(const peer::TransactStep& step, Answerer answer) {
-  Replica* replica = shard_->Find(step.group());
-  if (replica == nullptr) return AnswerCall(answer, peer::NOT_LEADER, "not the group's leader");
   if (replica->GaveAway(step.last_bucket()))
     return AnswerCall(answer, peer::OUTDATED, kGroupHasSplit);
   command::Command command;
   *command.mutable_transact() = step.transact();
-  const uint32_t version = replica->machine() == nullptr ? 0 : replica->machine()->version();
-  const uint32_t splits = replica->machine() == nullptr ? 0 : replica->lineage().splits();
+  const uint32_t version = replica->machine()->version();
+  const uint32_t splits = replica->lineage().splits();
   if (step.transact().has_resolve() && version >= partition::kJournalVersion) {
     command.mutable_transact()->mutable_resolve()->set_restore_time(step.restore_time());
   }
-  const Micros until =
-      env_.clock->Monotonic() + std::min<Micros>(step.turn().wait_us(), kItemWaitLimit_us);
-  const partition::Stamp since = step.has_turn() ? step.turn().since() : UINT64_MAX;
+  const Micros wait = step.has_turn() ? step.turn().wait_us() : kUnrankedWait_us;
+  const Micros until = env_.clock->Monotonic() + std::min(wait, kItemWaitLimit_us);
+  const partition::Stamp since =
+      step.has_turn() ? step.turn().since() : replica->clock().MedianWall();
   replica->ProposeInTurn(
       std::move(command), since, until,
       lifetime_.Guard(

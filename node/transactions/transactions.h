@@ -91,7 +91,6 @@ class Transactions {
   void Adopt(Replica& replica);
   void AdoptLater(raft::GroupId group);
   void FlushForget(raft::GroupId group);
-  void ProposeStep(const peer::TransactStep& step, Answerer answer);
 
   const Environment env_;
   Shard* shard_;

@@ -12,6 +12,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/internal/scan.h"
+#include "node/budgets/costs.h"
 #include "node/peers/peer.pb.h"
 #include "node/peers/peer_link.h"
 #include "partition/commands/command_version.h"
@@ -340,6 +341,14 @@ TEST_F(BudgetsTest, AreRefusedUntilMetaKnowsThem) {
   api::UpdateTableRequest enforce;
   enforce.set_enforce(true);
   EXPECT_EQ(Update(model::AsTagChange(enforce)).code(), api::UNIMPLEMENTED);
+}
+
+TEST(Costs, ATransactionThatGaveWayIsFreeButAFailedConditionIsNot) {
+  api::Reply reply;
+  reply.set_code(api::TRANSACTION_CANCELLED);
+  EXPECT_EQ(node::CostOf(reply, {}, "things", /*least=*/4), 0u);
+  reply.mutable_transact_write()->add_reasons()->set_code(api::CONDITION_FAILED);
+  EXPECT_EQ(node::CostOf(reply, {}, "things", /*least=*/4), 4u);
 }
 
 }  // namespace
