@@ -72,11 +72,12 @@ class ItemQueue {
   ItemQueue(Clock* clock, Executor* executor, Metrics* metrics, Hooks hooks)
       : clock_(clock), executor_(executor), metrics_(metrics), hooks_(std::move(hooks)) {}
 
-  // Both are about the queue alone, not about applied locks.
+  // These are about the queue alone, not about applied locks.
   bool idle() const { return claims_.empty() && lines_.empty(); }
   bool Knows(const std::string& item) const {
     return claims_.contains(item) || lines_.contains(item);
   }
+  bool IsBeingRead(const std::string& item) const;  // A transact-get has its turn.
   size_t waiting() const { return waiters_.size(); }
 
   // `go` runs once, maybe inline. A kRead's turn comes when all earlier proposals are applied.

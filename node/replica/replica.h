@@ -170,6 +170,9 @@ class Replica final : public raft::StateMachine {
   // at most `read_us`. Requires serving().
   void ObserveInTurn(std::shared_ptr<Observation> observation, Rank rank, Micros until,
                      Micros read_us, ReplyDone done);
+  // For a read of an older node, which neither asks for a turn nor ends it. It waits only for items
+  // that others want, and shares a turn that has begun. So its second read finds its first's turn.
+  void ObserveUnranked(std::shared_ptr<Observation> observation, Micros read_us, ReplyDone done);
   void EndRead(const std::string& id) { queue_.EndRead(id); }
   // Proposes a command that holds a Merge. It is read during the call only. The caller repeats it
   // after a refusal, which has no effect unless its code is UNKNOWN. NOT_READY with `ahead_us`: log
@@ -409,7 +412,7 @@ class Replica final : public raft::StateMachine {
 
   std::deque<Proposal> proposals_;  // By index; all of leader_term_.
   ItemQueue queue_{env_.clock, env_.executor, env_.metrics, QueueHooks()};
-  uint64_t last_held_write_ = 0;
+  uint64_t last_waiter_ = 0;
   Reads reads_{env_, *this, {hooks_.dirty, hooks_.settle}};
   StreamWaits stream_waits_{env_.executor};
   std::map<storage::SpaceId, uint64_t> archived_;  // By journal.

@@ -1,4 +1,5 @@
 // Requests that wait for their turn at items which transactions hold (node/replica/item_queue.h).
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -21,6 +22,19 @@ void AddItemOf(const partition::Catalog& catalog, const command::Write& write,
   const absl::StatusOr<model::EncodedKey> key = partition::KeyOfWrite(*table, write);
   if (key.ok())
     items.push_back(storage::DataKey(table->space(), key->hash, key->partition, key->sort));
+}
+
+std::vector<std::string> ItemsOf(const partition::StateMachine& machine,
+                                 const api::TransactGetRequest& request) {
+  std::vector<std::string> items;
+  for (const api::TransactGetItem& item : request.items()) {
+    const api::Table* table = machine.FindTable(item.table());
+    if (table == nullptr) continue;
+    const absl::StatusOr<model::EncodedKey> key = model::EncodeKey(*table, item.key());
+    if (!key.ok()) continue;
+    items.push_back(storage::DataKey(table->space(), key->hash, key->partition, key->sort));
+  }
+  return items;
 }
 
 }  // namespace
@@ -62,7 +76,7 @@ bool Replica::WaitsForItem(const api::WriteRequest& request, const auth::Session
   auto held = std::make_unique<HeldWrite>(
       HeldWrite{request, ids, write.space(), machine_->FindTable(request.table())->revision(),
                 std::move(done)});
-  queue_.Enter({.rank = {clock_.MedianWall(), absl::StrCat("write ", ++last_held_write_)},
+  queue_.Enter({.rank = {clock_.MedianWall(), absl::StrCat("write ", ++last_waiter_)},
                 .items = std::move(items),
                 .bytes = request.ByteSizeLong(),
                 .until = env_.clock->Monotonic() + kItemWaitLimit_us},
@@ -133,20 +147,27 @@ void Replica::ObserveInTurn(std::shared_ptr<Observation> observation, Rank rank,
                             Micros read_us, ReplyDone done) {
   ItemQueue::Request request{.rank = std::move(rank),
                              .use = ItemQueue::Use::kRead,
+                             .items = ItemsOf(*machine_, observation->request),
                              .bytes = observation->request.ByteSizeLong(),
                              .until = until,
                              .read_us = read_us};
-  for (const api::TransactGetItem& item : observation->request.items()) {
-    const api::Table* table = machine_->FindTable(item.table());
-    if (table == nullptr) continue;
-    const absl::StatusOr<model::EncodedKey> key = model::EncodeKey(*table, item.key());
-    if (!key.ok()) continue;
-    request.items.push_back(storage::DataKey(table->space(), key->hash, key->partition, key->sort));
-  }
   queue_.Enter(std::move(request),
                [this, observation = std::move(observation), done = std::move(done)](Turn) mutable {
                  reads_.Observe(std::move(observation), std::move(done));
                });
+}
+
+void Replica::ObserveUnranked(std::shared_ptr<Observation> observation, Micros read_us,
+                              ReplyDone done) {
+  const auto wanted = [this](const std::string& item) {
+    return queue_.Knows(item) && !queue_.IsBeingRead(item);
+  };
+  if (std::ranges::none_of(ItemsOf(*machine_, observation->request), wanted)) {
+    return reads_.Observe(std::move(observation), std::move(done));
+  }
+  ObserveInTurn(std::move(observation),
+                {clock_.MedianWall(), absl::StrCat("older read ", ++last_waiter_)},
+                env_.clock->Monotonic() + kItemWaitLimit_us, read_us, std::move(done));
 }
 
 }  // namespace fastpath::node

@@ -174,8 +174,9 @@ void TransactGets::Round(const JobPtr& job) {
     peer::Call call;
     call.mutable_transact_read()->set_group(job->parts[part].group);
     *call.mutable_transact_read()->mutable_request() = job->parts[part].request;
+    peer::Turn& turn =
+        *call.mutable_transact_read()->mutable_turn();  // Only older nodes send none.
     if (job->turn_us != 0) {
-      peer::Turn& turn = *call.mutable_transact_read()->mutable_turn();
       turn = TurnOf(job->rank.since, job->deadline - env_.clock->Monotonic());
       turn.set_id(job->rank.id);
       turn.set_read_us(job->parts[part].before ? 0 : job->turn_us);
@@ -301,6 +302,8 @@ void TransactGets::Read(const peer::TransactRead& read, Answerer answer) {
     if (still != nullptr) still->EndRead(turn.id());
     AnswerObserved(reply, *observation, std::move(answer));
   });
+  if (!read.has_turn())
+    return replica->ObserveUnranked(observation, kFirstTurn_us, std::move(done));
   if (turn.read_us() == 0) return replica->reads().Observe(observation, std::move(done));
   const Micros until =
       env_.clock->Monotonic() + std::min<Micros>(turn.wait_us(), kItemWaitLimit_us);
