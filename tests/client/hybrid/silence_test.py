@@ -150,12 +150,23 @@ class SilenceTest(unittest.TestCase):
         cls.gates["forgotten"].freeze(also_new=False)
         cls.standby.run("SELECT pg_promote(); INSERT INTO dropped VALUES (2); INSERT INTO frozen VALUES (2)")
         cls.sender = int(sql("SELECT active_pid FROM pg_replication_slots WHERE slot_name = 'suspended'"))
-        os.kill(cls.sender, signal.SIGSTOP)
         cls.addClassCleanup(cls.wake_sender)
+        pair.eventually("the sender is suspended while it is idle", cls.suspend_idle_sender)
         # A sender reads this catalogue at the first change of a table, and answers nothing while it waits for it.
         cls.lock = hold("LOCK pg_catalog.pg_publication_rel")
         cls.addClassCleanup(cls.lock.kill)
         sql("INSERT INTO busy VALUES (2); INSERT INTO forgotten VALUES (2)")
+
+    @classmethod
+    def suspend_idle_sender(cls):
+        """One that is decoding may hold the catalogue's lock, which this test would then wait for without end."""
+        idle = f"SELECT wait_event ILIKE 'WalSenderWaitForWal' FROM pg_stat_activity WHERE pid = {cls.sender}"
+        if sql(idle) == "t":
+            os.kill(cls.sender, signal.SIGSTOP)
+            if sql(idle) == "t":
+                return True
+            cls.wake_sender()
+        return False
 
     @classmethod
     def wake_sender(cls):
