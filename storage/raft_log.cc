@@ -62,7 +62,8 @@ struct InFlight {
 class RaftLogImpl : public RaftLog {
  public:
   RaftLogImpl(Disk* disk, Executor* executor, Options options, RecoveredLog recovered)
-      : executor_(executor),
+      : disk_(disk),
+        executor_(executor),
         options_(options),
         recovered_(std::move(recovered.groups)),
         index_(std::move(recovered.index)),
@@ -73,6 +74,7 @@ class RaftLogImpl : public RaftLog {
   }
   ~RaftLogImpl() override {
     if (retry_ != 0) executor_->Cancel(retry_);
+    if (growth_retry_ != 0) executor_->Cancel(growth_retry_);
   }
 
   // Writes recovery's seal into `first`; nothing else is called before `done`.
@@ -99,7 +101,7 @@ class RaftLogImpl : public RaftLog {
   }
   uint64_t used_bytes() const override { return segments_.live_bytes(); }
   uint64_t live_bytes() const override { return index_.live_bytes(); }
-  bool full() const override { return full_; }
+  bool full() const override { return full_ || awaits_growth_; }
   uint64_t written_bytes() const override { return written_bytes_; }
   uint64_t syncs() const override { return syncs_; }
   uint64_t queued_bytes() const override { return queued_bytes_; }
@@ -129,6 +131,7 @@ class RaftLogImpl : public RaftLog {
   void StartBatch();
   bool HasRoom(uint64_t bytes, uint64_t limit) const;
   bool Oversized(uint64_t bytes) const;
+  bool AwaitsGrowth();
   // At most what the final batch of a segment takes.
   uint64_t last_word_bytes() const { return index_.groups().size() * 2 * kRecordOverheadBytes; }
   uint64_t reserved_bytes() const {
@@ -161,6 +164,7 @@ class RaftLogImpl : public RaftLog {
   void Rewrite(std::vector<LogIndex::LiveEntry> entries, std::vector<std::string> bodies);
   void RetireOldest();
 
+  const Disk* disk_;
   Executor* executor_;
   const Options options_;
   std::map<raft::GroupId, Recovered> recovered_;
@@ -187,6 +191,8 @@ class RaftLogImpl : public RaftLog {
 
   bool full_ = false;
   TimerId retry_ = 0;
+  bool awaits_growth_ = false;
+  TimerId growth_retry_ = 0;
 
   bool rewriting_ = false;
   bool shrinking_ = false;  // From Shrink until no more segments can be freed.
@@ -254,6 +260,7 @@ bool RaftLogImpl::HasRoom(uint64_t bytes, uint64_t limit) const {
 }
 
 uint64_t RaftLogImpl::room_bytes() const {
+  if (awaits_growth_) return 0;
   if (!full_) return std::numeric_limits<uint64_t>::max();
   const uint64_t used =
       segments_.active().end + queued_bytes_ + options_.segment_bytes / kElectionsShare;
@@ -264,16 +271,31 @@ bool RaftLogImpl::Oversized(uint64_t bytes) const {
   return AlignUp(kBatchHeaderBytes + bytes) > user_limit();
 }
 
+// A write larger than a segment makes its file grow, and so waits until the disk has that space.
+bool RaftLogImpl::AwaitsGrowth() {
+  const uint64_t bytes = queue_.empty() ? 0 : AlignUp(kBatchHeaderBytes + queue_.front().bytes);
+  awaits_growth_ =
+      bytes > options_.segment_bytes && disk_->free_bytes() < bytes - options_.segment_bytes;
+  if (awaits_growth_ && growth_retry_ == 0 && options_.clock != nullptr) {
+    growth_retry_ = executor_->At(options_.clock->Monotonic() + kFullRetryMicros, [this] {
+      growth_retry_ = 0;
+      Schedule();
+    });
+  }
+  return awaits_growth_;
+}
+
 void RaftLogImpl::StartBatch() {
   if (in_flight_ || !failed_.ok()) return;
   DropUnwantedCopies();
-  bool users = !queue_.empty() && HasRoom(queue_.front().bytes, user_limit());
+  const bool wanted = !AwaitsGrowth() && !queue_.empty();
+  bool users = wanted && HasRoom(queue_.front().bytes, user_limit());
   bool internal =
       !internal_.empty() && HasRoom(internal_.front().bytes, limit_of(internal_.front()));
-  if ((!queue_.empty() && !users) || (!internal_.empty() && !internal)) {
+  if ((wanted && !users) || (!internal_.empty() && !internal)) {
     if (segments_.ready()) {
       segments_.Rotate(next_generation_++);
-      users = !queue_.empty();
+      users = wanted;
       // A write larger than a segment needs an empty one. If a record of the log's
       // own went first, the write would wait for the next segment again and again.
       internal = !internal_.empty() && !(users && Oversized(queue_.front().bytes));

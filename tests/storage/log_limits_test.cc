@@ -52,6 +52,22 @@ TEST_F(FullDisk, WritesAreHeldAndGoOnWhenThereIsSpace) {
   harness_.OpenAndCheck("after recovery");
 }
 
+TEST_F(FullDisk, AWriteLargerThanASegmentIsHeldUntilItsFileCanGrow) {
+  harness_.device_->set_capacity_bytes(UINT64_MAX);
+  WriteEntry(harness_, 1, kSegment * 3 / 4);  // The next segment becomes ready.
+  harness_.loop_.RunFor(1'000'000);
+  harness_.device_->set_capacity_bytes(harness_.device_->used_bytes());
+  WriteEntry(harness_, 1, 2 * kSegment);
+  harness_.loop_.RunFor(1'000'000);
+  EXPECT_TRUE(harness_.errors_.empty()) << "held, not failed";
+  EXPECT_FALSE(harness_.unacked_.empty());
+  EXPECT_TRUE(harness_.log_->full());
+  harness_.device_->set_capacity_bytes(UINT64_MAX);
+  harness_.loop_.RunFor(1'000'000);
+  EXPECT_TRUE(harness_.unacked_.empty());
+  EXPECT_FALSE(harness_.log_->full());
+}
+
 TEST_F(FullDisk, TruncationAloneMakesSpace) {
   FillUp();
   TruncateAll(1);
