@@ -23,7 +23,7 @@ struct Tally {
   Histogram succeeded;
   uint64_t conflicts = 0;
   uint64_t timed_out = 0;      // Also those refused for overload, and unknown endings.
-  Clock::duration slowest{0};  // Of all endings.
+  Clock::duration slowest{0};  // The longest call, however it ended.
 };
 
 class Recorder : public Target, private Listener {

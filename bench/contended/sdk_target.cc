@@ -81,7 +81,7 @@ class Signer {
   const std::string host_;
   std::string access_key_, secret_, key_date_;
   auth::Hasher hasher_;
-  auth::HmacKey key_;  // Of key_date_.
+  auth::HmacKey key_;  // The signing key for key_date_.
 };
 
 // The body of an HTTP answer, once all of it has arrived.
