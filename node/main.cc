@@ -42,6 +42,7 @@
 #include "node/io/executor.h"
 #include "node/io/gateway_server.h"
 #include "node/io/http.h"
+#include "node/io/machine.h"
 #include "node/io/network.h"
 #include "node/io/node_tls.h"
 #include "node/io/operation_counters.h"
@@ -464,6 +465,7 @@ int main(int argc, char** argv) {
   Resources resources = TakeResources();
   resources.disk_bytes = fastpath::storage::VolumeBytes(line.config.data + "/engine");
   FitInto(resources, line.config);
+  IdentifyMachine(MachineFiles(), line.config);
   std::fprintf(stderr, "fastpathd %s\n", MemoryInWords(resources, line.config).c_str());
   WakeWithoutPreempting();
   const int exit_code = Process(std::move(line.config), {argv, argv + argc}).Run();

@@ -271,6 +271,7 @@ void Node::Describe(api::StatusResult& status) const {
   deliveries_->Describe(status);
   standing_->Describe(status);
   space_->Describe(status);
+  status.set_volume(options_.volume);
   directory_->AddWarnings(status);
   failing_.Describe([this](raft::GroupId group) { return directory_->IdOf(group); }, status);
   for (const auto& each : settings_.differences()) status.add_warnings(each.warning());
@@ -297,6 +298,7 @@ absl::Status Node::Listen() {
     self_.mutable_leader_zones()->Assign(options_.leader_zones.begin(),
                                          options_.leader_zones.end());
   }
+  if (options_.command_version >= partition::kHostVersion) self_.set_host(options_.host);
   return absl::OkStatus();
 }
 

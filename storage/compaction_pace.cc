@@ -17,6 +17,11 @@ constexpr uint64_t kGenerationsPerPiece = 3;
 constexpr int kReclaimRests = 4;  // No write waits for the space of deleted rows.
 constexpr size_t kCompactedBytesPerStep = 256;
 
+bool FreesDeletedRows(const rocksdb::CompactionJobInfo& job) {
+  return job.compaction_reason == rocksdb::CompactionReason::kManualCompaction ||
+         job.compaction_reason == rocksdb::CompactionReason::kFilesMarkedForCompaction;
+}
+
 // RocksDB shows it every row that a compaction writes. It adds no property to the file.
 class PacingCollector : public rocksdb::TablePropertiesCollector {
  public:
@@ -77,13 +82,16 @@ int CompactionPace::RestPieces(Clock::time_point now) {
   const uint64_t behind = std::max<uint64_t>(unmerged_, kMergedGenerations) - kMergedGenerations;
   const int rest =
       std::max(0, Pacer::kRestPieces - static_cast<int>(behind / kGenerationsPerPiece));
-  return reclaims_ ? kReclaimRests * rest : rest;
+  return reclaims_ > 0 && merges_ == 0 ? kReclaimRests * rest : rest;
 }
 
 void CompactionPace::OnCompactionBegin(rocksdb::DB* db, const rocksdb::CompactionJobInfo& job) {
-  reclaims_ = job.compaction_reason == rocksdb::CompactionReason::kManualCompaction ||
-              job.compaction_reason == rocksdb::CompactionReason::kFilesMarkedForCompaction;
+  ++(FreesDeletedRows(job) ? reclaims_ : merges_);
   unmerged_ = UnmergedGenerations(db);
+}
+
+void CompactionPace::OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobInfo& job) {
+  --(FreesDeletedRows(job) ? reclaims_ : merges_);
 }
 
 void CompactionPace::OnExternalFileIngested(rocksdb::DB* db,

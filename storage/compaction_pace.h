@@ -27,18 +27,21 @@ class CompactionPace : public rocksdb::EventListener {
   // Whether there was a request lately.
   bool Busy(Clock::time_point now);
   // For how many pieces a compaction rests after a piece of work. It does not rest if the engine is
-  // idle, if space is short, or if the unmerged generations are many. It rests longer if it frees
-  // deleted rows.
+  // idle, if space is short, or if the unmerged generations are many. It rests longer if all
+  // running compactions only free deleted rows.
   int RestPieces(Clock::time_point now);
 
   void OnCompactionBegin(rocksdb::DB* db, const rocksdb::CompactionJobInfo& job) override;
+  void OnCompactionCompleted(rocksdb::DB* db, const rocksdb::CompactionJobInfo& job) override;
   void OnExternalFileIngested(rocksdb::DB* db, const rocksdb::ExternalFileIngestionInfo&) override;
 
  private:
   std::atomic<bool> requested_ = false;  // Since the last call of Busy.
   std::atomic<Clock::time_point> busy_until_{};
   std::atomic<Clock::time_point> short_until_{};
-  std::atomic<bool> reclaims_ = false;  // One compaction runs at a time.
+  // The running compactions that free deleted rows, and the others.
+  std::atomic<int> reclaims_ = 0;
+  std::atomic<int> merges_ = 0;
   std::atomic<uint64_t> unmerged_ = 0;
 };
 

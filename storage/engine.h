@@ -196,6 +196,8 @@ struct RocksOptions {
   size_t max_open_files = 0;  // 0: all of them.
   // About the most that one compaction writes. At least 16 generations.
   uint64_t compaction_bytes = uint64_t{1600} << 20;
+  uint32_t compactions = 1;     // At once. Each needs its own free space.
+  uint32_t subcompactions = 1;  // The threads that share one merge of generations.
   // Snapshot installs of at most so many bytes go through the write-back table.
   size_t table_install_bytes = 64u << 10;
   rocksdb::Env* env = nullptr;  // Outlives the engine; null: the machine's. For tests.

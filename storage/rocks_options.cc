@@ -44,7 +44,9 @@ rocksdb::Options RocksDbOptions(const RocksOptions& options) {
   rocksdb::Options out;
   out.env = options.env != nullptr ? options.env : EnvWithCachedReads();
   out.create_if_missing = true;
-  out.max_background_jobs = 2;
+  // RocksDB keeps a quarter of the jobs, and at least one, for flushes.
+  out.max_background_jobs = static_cast<int>(options.compactions) + 1;
+  out.max_subcompactions = options.subcompactions;
   // There is nothing to flush: the memtable stays empty.
   out.avoid_flush_during_shutdown = true;
   out.max_open_files = options.max_open_files == 0 ? -1 : static_cast<int>(options.max_open_files);

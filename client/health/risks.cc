@@ -179,6 +179,20 @@ void AddEncryptionRisks(const ClusterView& view, std::vector<std::string>& risks
   }
 }
 
+// Each node plans its reserve for a full disk as if it had the volume to itself.
+void AddSharedVolumes(const ClusterView& view, std::vector<std::string>& risks) {
+  std::map<uint64_t, std::vector<uint32_t>> sharers;
+  for (const auto& [node, status] : view.nodes) {
+    if (status.volume() != 0) sharers[status.volume()].push_back(node);
+  }
+  for (const auto& [volume, nodes] : sharers) {
+    if (nodes.size() < 2) continue;
+    risks.push_back(absl::StrCat("nodes ", absl::StrJoin(nodes, ", "),
+                                 " share a volume, so each can use up the others' reserve for a "
+                                 "full disk. Give each node its own"));
+  }
+}
+
 }  // namespace
 
 std::string LostMajorities(const ClusterView& view) {
@@ -206,6 +220,9 @@ std::vector<std::string> RisksOf(const ClusterView& view) {
   AddPlacementRisks(view, risks);
   for (std::string& problem : partition::ZoneProblems(view.map))
     risks.push_back(std::move(problem));
+  for (std::string& problem : partition::HostProblems(view.map))
+    risks.push_back(std::move(problem));
+  AddSharedVolumes(view, risks);
   for (const auto& [node, status] : view.nodes) AddRisks(status, risks);
   AddEncryptionRisks(view, risks);
   return risks;

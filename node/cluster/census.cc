@@ -44,7 +44,8 @@ bool Census::Take(const peer::Report& report) {
   bool changed = !Live(from);
   if (changed) last_arrival_ = now;
   OfNode& node = nodes_[from];
-  const OfNode before = std::exchange(node, {now, report.zone(), report.resting(), report.slow()});
+  const OfNode before = std::exchange(
+      node, {now, report.zone(), report.node().host(), report.resting(), report.slow()});
   node.returning_until = returns ? now + kReturning_us : before.returning_until;
   node.served.assign(report.served().begin(), report.served().end());
   for (const raft::GroupId id : before.led) {
@@ -146,6 +147,7 @@ placement::Node Census::Describe(const api::Node& node, const partition::StateMa
     const auto lives = [this](uint32_t other) { return Live(other); };
     return {.state = settings.state(),
             .zone = node.zone().empty() ? settings.zone() : node.zone(),
+            .host = nodes_.contains(id) ? nodes_.at(id).host : node.host(),
             .live = false,
             .away = SilenceOf(id) > kAway_us,
             .gone = SilenceOf(id) > kAlive_us && partition::HasSuccessor(meta.map(), node, lives)};
@@ -153,6 +155,7 @@ placement::Node Census::Describe(const api::Node& node, const partition::StateMa
   const bool full = id == env_.identity->node ? env_.disk_full() : env_.transport->DiskFull(id);
   return {.state = settings.state(),
           .zone = nodes_.at(id).zone,
+          .host = nodes_.at(id).host,
           .unfit = full || (VersionOf(id) != 0 && VersionOf(id) < meta.version()),
           .resting = nodes_.at(id).resting,
           .slow = nodes_.at(id).slow,

@@ -54,6 +54,7 @@ class Census {
   struct OfNode {
     Micros heard = 0;
     std::string zone;
+    std::string host;
     bool resting = false;
     bool slow = false;
     Micros returning_until = 0;

@@ -52,6 +52,7 @@ api::Node RowOf(const api::Node& node, const Replica& meta) {
     row.clear_strict_zones();
     row.clear_leader_zones();
   }
+  if (meta.machine()->version() < partition::kHostVersion) row.clear_host();
   return row;
 }
 

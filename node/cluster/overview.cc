@@ -119,6 +119,7 @@ api::ClusterResult Overview(const placement::Layout& layout, const Census& censu
     status.mutable_settings()->set_node(id);
     status.mutable_settings()->set_state(node.state);
     status.mutable_settings()->set_zone(node.zone);
+    status.set_host(node.host);
     status.set_live(node.live);
     status.set_silent_ms(static_cast<uint64_t>(census.SilenceOf(id)) / 1000);
     status.set_planned_replicas(status.replicas() + gains[id]);

@@ -174,23 +174,28 @@ absl::Status CheckNodeAddresses(const Config& config) {
   return CheckAdvertised(node);
 }
 
-absl::Status CheckZoneName(const char* key, const std::string& zone) {
-  if (zone.size() <= partition::kZoneLimitBytes &&
-      std::ranges::all_of(zone, [](char c) { return c > ' ' && c <= '~'; })) {
+absl::Status CheckPlaceName(const char* key, const std::string& name,
+                            size_t limit_bytes = partition::kZoneLimitBytes) {
+  if (name.size() <= limit_bytes &&
+      std::ranges::all_of(name, [](char c) { return c > ' ' && c <= '~'; })) {
     return absl::OkStatus();
   }
-  return absl::InvalidArgumentError(absl::StrCat(key, ": at most ", partition::kZoneLimitBytes,
-                                                 " ASCII characters, without spaces"));
+  return absl::InvalidArgumentError(
+      absl::StrCat(key, ": at most ", limit_bytes, " ASCII characters, without spaces"));
+}
+
+absl::Status CheckHost(const NodeOptions& node) {
+  return CheckPlaceName("node.host", node.host, partition::kHostLimitBytes);
 }
 
 absl::Status CheckZones(const NodeOptions& node) {
-  if (absl::Status bad = CheckZoneName("node.zone", node.zone); !bad.ok()) return bad;
+  if (absl::Status bad = CheckPlaceName("node.zone", node.zone); !bad.ok()) return bad;
   if (node.leader_zones.size() > partition::kLeaderZonesLimit) {
     return absl::InvalidArgumentError(
         absl::StrCat("balance.leader_zones: at most ", partition::kLeaderZonesLimit, " zones"));
   }
   for (const std::string& zone : node.leader_zones) {
-    if (absl::Status bad = CheckZoneName("balance.leader_zones", zone); !bad.ok()) return bad;
+    if (absl::Status bad = CheckPlaceName("balance.leader_zones", zone); !bad.ok()) return bad;
     if (std::ranges::count(node.leader_zones, zone) > 1) {
       return absl::InvalidArgumentError(
           absl::StrCat("balance.leader_zones: \"", zone, "\" is named twice"));
@@ -368,6 +373,7 @@ absl::Status Validate(const Config& config) {
   if (absl::Status bad = CheckGateway(config.gateway); !bad.ok()) return bad;
   if (absl::Status bad = CheckTls(config.tls); !bad.ok()) return bad;
   if (absl::Status bad = CheckRegion(config.node.region); !bad.ok()) return bad;
+  if (absl::Status bad = CheckHost(config.node); !bad.ok()) return bad;
   if (absl::Status bad = CheckZones(config.node); !bad.ok()) return bad;
   static const char* const kLevels[] = {"trace", "debug", "info", "warn", "error", "critical"};
   if (std::find(std::begin(kLevels), std::end(kLevels), config.log_level) == std::end(kLevels)) {

@@ -361,6 +361,12 @@ std::vector<ConfigKey> StreamSectionKeys(Limits& limits) {
 
 std::vector<ConfigKey> PlacementKeys(NodeOptions& node) {
   return {
+      {.name = "node.host",
+       .scope = kNode,
+       .flag = "--host",
+       .field = &node.host,
+       .help = "a name for this node's machine, by default a hash of its id; a group's replicas go "
+               "to different machines"},
       {.name = "node.zone",
        .scope = kNode,
        .flag = "--zone",

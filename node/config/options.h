@@ -42,7 +42,7 @@ struct Limits {
   size_t snapshot_window = 4;  // Chunks sent and not yet acknowledged.
   // The engine is flushed when this much was logged since it last persisted.
   uint64_t flush_log_bytes = 256u << 20;
-  // The most that the engine's flushes and one compaction write before they free anything.
+  // The most that the engine's flushes and compactions write before they free anything.
   uint64_t rewrite_bytes = uint64_t{2} << 30;
   // Log that is kept for members that are behind. The first limit is per group, for a member that
   // does not answer. The second is for all groups; past it each group keeps an equal share. A
@@ -103,6 +103,8 @@ struct NodeOptions {
   uint32_t groups = 16;            // A new cluster starts with so many data groups.
   bool old_index_layout = false;   // A new cluster starts as if an earlier version had made it.
   uint32_t replication_factor = 3;
+  std::string host;     // The machine. Empty: not known. See io/machine.h for its default.
+  uint64_t volume = 0;  // As in api::StatusResult.
   std::string zone;
   bool strict_zones = false;              // No group gets a majority of its voters in one zone.
   std::vector<std::string> leader_zones;  // Leaders go to the first of these that is live.

@@ -1,6 +1,7 @@
 #include "node/config/resources.h"
 
 #include <algorithm>
+#include <cmath>
 
 #include "absl/strings/str_cat.h"
 
@@ -29,6 +30,10 @@ constexpr uint64_t kSmallDiskTableBytes = 1u << 20;
 constexpr uint64_t kSmallDiskSegmentBytes = 4u << 20;  // It should hold the largest request.
 constexpr uint64_t kTablesPerCompaction = 16;
 constexpr uint64_t kUnflushedTables = 4;
+constexpr uint32_t kCoresPerCompaction = 4;
+constexpr uint32_t kMostCompactions = 4;
+constexpr uint32_t kCoresPerSubcompaction = 2;
+constexpr uint32_t kMostSubcompactions = 4;
 
 uint64_t ShareOf(const Resources& resources, const Config& config) {
   if (resources.memory_bytes == UINT64_MAX) return UINT64_MAX;
@@ -52,6 +57,15 @@ void GiveToEngine(uint64_t memory, Config& config) {
       known ? std::max(kUsualCacheBytes, CacheIn(memory)) : kUsualCacheBytes);
 }
 
+// Nodes that share a machine's memory share its cores alike.
+void GiveCoresToEngine(const Resources& resources, Config& config) {
+  const double share = ParseShare(config.memory_share).value_or(1);
+  const auto cores = static_cast<uint32_t>(std::lround(resources.cores * share));
+  config.engine.compactions = std::min(1 + cores / kCoresPerCompaction, kMostCompactions);
+  config.engine.subcompactions =
+      std::clamp(cores / kCoresPerSubcompaction, 1u, kMostSubcompactions);
+}
+
 // The reserve for a full disk follows from these sizes (environment/disk_space.h).
 void FitIntoDisk(uint64_t disk, Config& config) {
   storage::RocksOptions& engine = config.engine;
@@ -60,9 +74,12 @@ void FitIntoDisk(uint64_t disk, Config& config) {
   const uint64_t table_bytes = std::max(disk / 512, std::min(disk / 200, kSmallDiskTableBytes));
   AtMost(engine.memtable_bytes, table_bytes);
   AtMost(engine.compaction_bytes, kTablesPerCompaction * table_bytes);
+  const uint64_t compaction_bytes =
+      std::max<uint64_t>(engine.compaction_bytes, kTablesPerCompaction * engine.memtable_bytes);
+  // Together they take no larger part of the disk than a single one may.
+  AtMost(engine.compactions, std::max<uint64_t>(disk / 32 / compaction_bytes, 1));
   limits.rewrite_bytes =
-      std::max<uint64_t>(engine.compaction_bytes, kTablesPerCompaction * engine.memtable_bytes) +
-      kUnflushedTables * engine.memtable_bytes;
+      engine.compactions * compaction_bytes + kUnflushedTables * engine.memtable_bytes;
   AtMost(log.segment_bytes, std::max(disk / 64, kSmallDiskSegmentBytes));
   AtMost(log.rewrite_above_segments, std::max<uint64_t>(disk / 16 / log.segment_bytes, 2));
   AtMost(limits.flush_log_bytes, disk / 32);
@@ -106,6 +123,7 @@ void FitInto(const Resources& resources, Config& config) {
       std::max<uint64_t>(limits.flush_log_bytes, 2 * config.engine.memtable_bytes);
   AtMost(limits.flush_log_bytes, std::max(memory / 8, kLeastTableBytes));
   AtMost(limits.catchup_total_bytes, std::max(memory / 2, kLeastCatchupBytes));
+  GiveCoresToEngine(resources, config);
   FitIntoDisk(resources.disk_bytes == 0 ? UINT64_MAX : resources.disk_bytes, config);
 
   // The remaining descriptors are for the log, peers, HTTP, and sockets that are being closed.

@@ -278,6 +278,8 @@ void AddLoad(const Node& node, Families& out) {
   out.Counter("moves_cancelled_total", "Moves that it gave up.", metrics.moves_cancelled);
   out.Gauge("zone_problems", "Ways in which the map fails strict_zones or leader_zones.",
             partition::ZoneProblems(node.directory().Base()).size());
+  out.Gauge("host_problems", "Ways in which the loss of one machine may stop a group.",
+            partition::HostProblems(node.directory().Base()).size());
 }
 
 // A table has its series from its first request on, or while it has a budget.

@@ -109,6 +109,9 @@ Resources TakeResources() {
     bound(limit.rlim_cur, "address_space_limit");
   }
   resources.available_bytes = AvailableBytes();
+  if (cpu_set_t allowed; sched_getaffinity(0, sizeof allowed, &allowed) == 0) {
+    resources.cores = static_cast<uint32_t>(CPU_COUNT(&allowed));
+  }
   return resources;
 }
 

@@ -87,7 +87,13 @@ uint32_t VersionOfSettled(const command::TableSettled& settled) {
 
 uint32_t VersionOfNodeRow(const api::Node& node) {
   const bool zoned = !node.zone().empty() || node.strict_zones() || !node.leader_zones().empty();
-  return std::max(VersionIf(!node.key().empty(), kAccessVersion), VersionIf(zoned, kZoneVersion));
+  return std::max({VersionIf(!node.key().empty(), kAccessVersion), VersionIf(zoned, kZoneVersion),
+                   VersionIf(!node.host().empty(), kHostVersion)});
+}
+
+uint32_t VersionOfPlace(const command::Place& place) {
+  const api::Move& move = place.has_begin_move() ? place.begin_move() : place.end_move();
+  return move.reason() == api::Move::HOST ? kHostVersion : kPlaceVersion;
 }
 
 CommandTraits TraitsOfOperation(const command::Command& command) {
@@ -144,7 +150,7 @@ CommandTraits TraitsOfOperation(const command::Command& command) {
     case Command::kRegisterNode:
       return {VersionOfNodeRow(command.register_node().node()), SpaceNeed::kVital};
     case Command::kPlace:
-      return {kPlaceVersion, SpaceNeed::kVital};
+      return {VersionOfPlace(command.place()), SpaceNeed::kVital};
     case Command::kMigrate:
       return {kMigrationVersion, SpaceNeed::kVital};
     case Command::kPlanSplits:

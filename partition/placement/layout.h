@@ -22,6 +22,7 @@ inline bool Has(const Nodes& nodes, uint32_t node) {
 struct Node {
   api::NodeSettings::State state = api::NodeSettings::SERVING;
   std::string zone;        // Empty: it shares a zone with no other node.
+  std::string host;        // Likewise.
   bool live = true;        // It reported lately.
   bool away = false;       // It has been silent for so long that moves to it are given up.
   bool gone = false;       // It is silent, and has a successor (partition/protocol/successors.h).

@@ -1,6 +1,9 @@
 // Plans the moves of replicas. The planner works on its own copy of the layout, in which every move
 // counts as done from its beginning on.
 #include <algorithm>
+#include <compare>
+#include <functional>
+#include <set>
 #include <tuple>
 #include <utility>
 
@@ -10,11 +13,35 @@
 namespace fastpath::placement {
 namespace {
 
+constexpr size_t kStrictFromHosts = 3;
+
+// With enough hosts, no step gives one of them a majority of a group's voters. A silent host counts
+// while it has replicas, so an outage does not end the rule. The removal of all its nodes does.
+bool HasStrictHosts(const Layout& layout) {
+  std::set<std::string> hosts;
+  for (const auto& [id, node] : layout.nodes) {
+    if (node.host.empty() || node.gone || node.state == api::NodeSettings::REMOVING) continue;
+    const auto holds = [id = id](const Group& group) { return Has(group.voters, id); };
+    if (node.live || std::ranges::any_of(layout.groups, holds)) hosts.insert(node.host);
+  }
+  return hosts.size() >= kStrictFromHosts;
+}
+
+// How many other voters of a group are in a node's zone, and on its host. Zones matter more.
+struct Crowding {
+  size_t zone = 0;
+  size_t host = 0;
+  auto operator<=>(const Crowding&) const = default;
+};
+
 class ReplicaPlanner {
  public:
-  ReplicaPlanner(Layout layout, Scope scope) : layout_(std::move(layout)), scope_(scope) {
+  ReplicaPlanner(Layout layout, Scope scope)
+      : layout_(std::move(layout)), scope_(scope), strict_hosts_(HasStrictHosts(layout_)) {
+    std::set<std::string> hosts;
     for (const auto& [id, node] : layout_.nodes) {
       shares_[id].node = id;
+      hosts_shared_ = hosts_shared_ || (!node.host.empty() && !hosts.insert(node.host).second);
       zoned_ = zoned_ || !node.zone.empty();
     }
     for (Group& group : layout_.groups) {
@@ -106,14 +133,14 @@ class ReplicaPlanner {
   }
 
   // A voter that is due to be replaced, or 0. Nobody waits for a dead node that leaves anyway. With
-  // strict zones only some of them may have a replacement, and those come first.
+  // strict zones or hosts only some of them may have a replacement, and those come first.
   uint32_t LostVoter(const Group& group) const {
     uint32_t first = 0;
     for (const uint32_t voter : group.voters) {
       const Node& node = layout_.node(voter);
       const bool left = node.leaving() && !node.live && Has(group.silent, voter);
       if (!node.gone && !left && !Has(group.lost, voter)) continue;
-      if (!layout_.strict_zones || TargetFor(group, voter) != 0) return voter;
+      if (!(layout_.strict_zones || strict_hosts_) || TargetFor(group, voter) != 0) return voter;
       if (first == 0) first = voter;
     }
     return first;
@@ -122,7 +149,7 @@ class ReplicaPlanner {
   bool Hopeless(const Group& group, const api::Move& move) const {
     const Node& to = layout_.node(move.to());
     if (to.away || to.gone || to.unfit || to.leaving() || Has(group.barred, move.to())) return true;
-    if (!KeepsZonesStrict(group, move.from(), move.to())) return true;
+    if (!KeepsStrict(group, move.from(), move.to())) return true;
     if (move.from() == 0) return group.voters.size() >= layout_.replication_factor;
     const bool in_the_way = layout_.Answers(group, move.from()) && LostVoter(group) != 0;
     return in_the_way || !Has(group.voters, move.from());
@@ -141,13 +168,26 @@ class ReplicaPlanner {
 
   // How many voters, besides `without`, are in the node's zone. Strict zones assume the worst of a
   // node without one.
-  size_t Crowding(const Group& group, uint32_t node, uint32_t without) const {
+  size_t InZone(const Group& group, uint32_t node, uint32_t without) const {
     if (!zoned_) return 0;
     const std::string& zone = layout_.node(node).zone;
     if (zone.empty()) return layout_.strict_zones ? group.voters.size() : 0;
     return std::ranges::count_if(group.voters, [&](uint32_t voter) {
       return voter != without && layout_.node(voter).zone == zone;
     });
+  }
+
+  size_t OnHost(const Group& group, uint32_t node, uint32_t without) const {
+    if (!hosts_shared_) return 0;
+    const std::string& host = layout_.node(node).host;
+    if (host.empty()) return 0;
+    return std::ranges::count_if(group.voters, [&](uint32_t voter) {
+      return voter != without && layout_.node(voter).host == host;
+    });
+  }
+
+  Crowding CrowdingAt(const Group& group, uint32_t node, uint32_t without) const {
+    return {InZone(group, node, without), OnHost(group, node, without)};
   }
 
   // Whether strict zones allow a voter on `to` instead of that on `from`, which may be 0. Silent
@@ -158,27 +198,41 @@ class ReplicaPlanner {
     if (zone.empty()) return false;
     if (from != 0 && layout_.node(from).zone == zone) return true;
     const size_t voters = group.voters.size() + (from == 0 ? 1 : 0);
-    return 2 * (Crowding(group, to, from) + 1) <= voters;
+    return 2 * (InZone(group, to, from) + 1) <= voters;
   }
 
-  // A smaller group has a smaller majority, which one zone may then hold.
+  // The same for hosts. A move within a host makes nothing worse.
+  bool KeepsHostsStrict(const Group& group, uint32_t from, uint32_t to) const {
+    const size_t others = strict_hosts_ ? OnHost(group, to, from) : 0;
+    if (others == 0 || layout_.node(from).host == layout_.node(to).host) return true;
+    return 2 * (others + 1) <= group.voters.size() + (from == 0 ? 1 : 0);
+  }
+
+  bool KeepsStrict(const Group& group, uint32_t from, uint32_t to) const {
+    return KeepsZonesStrict(group, from, to) && KeepsHostsStrict(group, from, to);
+  }
+
+  // A smaller group has a smaller majority, which one zone or host may then hold.
   bool MayShrink(const Group& group, uint32_t lost) const {
-    return !layout_.strict_zones || std::ranges::all_of(group.voters, [&](uint32_t voter) {
-      return voter == lost || 2 * Crowding(group, voter, lost) < group.voters.size();
+    return std::ranges::all_of(group.voters, [&](uint32_t voter) {
+      const size_t in_zone = layout_.strict_zones ? InZone(group, voter, lost) : 0;
+      const size_t on_host = strict_hosts_ ? OnHost(group, voter, lost) : 0;
+      return voter == lost ||
+             2 * std::max(in_zone, on_host > 1 ? on_host : 0) < group.voters.size();
     });
   }
 
   bool MayHold(const Group& group, uint32_t from, uint32_t to) const {
-    return !Has(group.voters, to) && !Has(group.barred, to) && KeepsZonesStrict(group, from, to);
+    return !Has(group.voters, to) && !Has(group.barred, to) && KeepsStrict(group, from, to);
   }
 
   // The best node for the replica that is on `from`, or 0. A learner has its copy already.
   uint32_t TargetFor(const Group& group, uint32_t from) const {
-    std::optional<std::tuple<size_t, bool, uint64_t, bool, uint32_t>> best;
+    std::optional<std::tuple<Crowding, bool, uint64_t, bool, uint32_t>> best;
     for (const auto& [id, node] : layout_.nodes) {
       if (!node.takes_replicas() || !MayHold(group, from, id)) continue;
       const Share& share = shares_.at(id);
-      const std::tuple rank(Crowding(group, id, from), !Has(group.learners, id), share.weight,
+      const std::tuple rank(CrowdingAt(group, id, from), !Has(group.learners, id), share.weight,
                             share.busy, id);
       if (!best || rank < *best) best = rank;
     }
@@ -232,15 +286,25 @@ class ReplicaPlanner {
     }
   }
 
+  // Moves the most crowded voter that has a better place. Each such move leaves fewer pairs of
+  // voters in one zone, or else on one host, so moves come to an end.
+  bool SpreadOne(Group& group) {
+    Nodes voters = group.voters;
+    std::ranges::stable_sort(voters, std::greater(), [&](uint32_t voter) {
+      return std::pair(CrowdingAt(group, voter, voter), shares_[voter].weight);
+    });
+    for (const uint32_t from : voters) {
+      const Crowding here = CrowdingAt(group, from, from);
+      const uint32_t to = here == Crowding() ? 0 : TargetFor(group, from);
+      const Crowding there = to == 0 ? here : CrowdingAt(group, to, from);
+      if (there >= here) continue;
+      return Begin(group, from, to, there.zone < here.zone ? api::Move::ZONE : api::Move::HOST);
+    }
+    return false;
+  }
+
   void Spread(Group& group) {
-    while (zoned_ && !group.voters.empty()) {
-      const uint32_t from = *std::ranges::max_element(group.voters, {}, [&](uint32_t voter) {
-        return std::pair(Crowding(group, voter, voter), shares_[voter].weight);
-      });
-      const size_t crowding = Crowding(group, from, from);
-      const uint32_t to = crowding == 0 ? 0 : TargetFor(group, from);
-      if (to == 0 || Crowding(group, to, from) >= crowding) return;
-      if (!Begin(group, from, to, api::Move::ZONE)) return;
+    while ((zoned_ || hosts_shared_) && SpreadOne(group)) {
     }
   }
 
@@ -253,7 +317,7 @@ class ReplicaPlanner {
     for (size_t i = 0; i < from.groups.size(); ++i) {
       Group& group = *from.groups[(first + i) % from.groups.size()];
       if (to.weight + group.weight >= from.weight || !MayHold(group, from.node, to.node)) continue;
-      if (Crowding(group, to.node, from.node) > Crowding(group, from.node, from.node)) continue;
+      if (CrowdingAt(group, to.node, from.node) > CrowdingAt(group, from.node, from.node)) continue;
       if (!Busy(group) && group.leader != from.node) return &group;
       if (best == nullptr || Busy(*best)) best = &group;
     }
@@ -287,10 +351,12 @@ class ReplicaPlanner {
 
   Layout layout_;
   const Scope scope_;
+  const bool strict_hosts_;
   std::map<uint32_t, Share> shares_;
   bool zoned_ = false;
-  size_t repairs_ = 0;     // Under way.
-  bool deferred_ = false;  // A move waits for its turn, so less urgent kinds wait too.
+  bool hosts_shared_ = false;  // Some host has several nodes.
+  size_t repairs_ = 0;         // Under way.
+  bool deferred_ = false;      // A move waits for its turn, so less urgent kinds wait too.
   Plan plan_;
 };
 
@@ -319,6 +385,19 @@ bool FitsStrictZones(const Layout& layout, const Group& group, const Nodes& stay
   return room >= group.voters.size();
 }
 
+// The same for hosts. Any host may have one voter.
+bool FitsStrictHosts(const Layout& layout, const Group& group, const Nodes& staying) {
+  std::map<std::string, size_t> voters, nodes;
+  for (const uint32_t id : group.voters) ++voters[layout.node(id).host];
+  for (const uint32_t id : staying) ++nodes[layout.node(id).host];
+  size_t room = 0;
+  for (const auto& [host, count] : nodes) {
+    const size_t most = std::max({voters[host], group.voters.size() / 2, size_t{1}});
+    room += host.empty() ? count : std::min(count, most);
+  }
+  return room >= group.voters.size();
+}
+
 }  // namespace
 
 Plan PlanReplicas(Layout layout, Scope scope) {
@@ -326,6 +405,7 @@ Plan PlanReplicas(Layout layout, Scope scope) {
 }
 
 absl::Status CheckLeaving(const Layout& layout, const Nodes& leaving) {
+  const bool strict_hosts = HasStrictHosts(layout);
   for (const Group& group : layout.groups) {
     if (std::ranges::find_first_of(group.voters, leaving) == group.voters.end()) continue;
     const size_t voters = group.voters.size();
@@ -338,6 +418,11 @@ absl::Status CheckLeaving(const Layout& layout, const Nodes& leaving) {
     }
     const Nodes staying = StayingFor(layout, group, leaving);
     if (staying.size() >= voters) {
+      if (strict_hosts && !FitsStrictHosts(layout, group, staying)) {
+        return absl::FailedPreconditionError(
+            absl::StrCat("one host would hold a majority of group ", group.id,
+                         "; add a node on the same or a new host first"));
+      }
       if (!layout.strict_zones || FitsStrictZones(layout, group, staying)) continue;
       return absl::FailedPreconditionError(
           absl::StrCat("one zone would hold a majority of group ", group.id,

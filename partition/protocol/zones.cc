@@ -93,6 +93,30 @@ void AddLeaderZoneProblems(const api::Map& map, const std::vector<std::string>& 
   }
 }
 
+void AddCrowdedHosts(const api::Map& map, std::vector<std::string>& problems) {
+  std::map<uint32_t, std::string> hosts;
+  std::map<std::string, std::vector<uint32_t>> nodes, crowded;
+  for (const api::Node& node : map.nodes()) {
+    hosts[node.id()] = node.host();
+    if (!IsReplaced(map, node)) nodes[node.host()].push_back(node.id());
+  }
+  for (const api::GroupDescriptor& group : map.groups()) {
+    std::map<std::string, int> voters;
+    for (const api::Member& voter : group.voters()) ++voters[hosts[voter.node()]];
+    for (const auto& [host, count] : voters) {
+      if (host.empty() || count < 2 || 2 * count < group.voters_size()) continue;
+      crowded[host].push_back(group.group());
+    }
+  }
+  for (const auto& [host, groups] : crowded) {
+    problems.push_back(absl::StrCat(
+        "the loss of host ", host, " (", NamedIds("node", nodes[host]), ") would stop ",
+        NamedIds("group", groups),
+        ". Add nodes on other machines, and let `cluster balance` finish. If these nodes are on "
+        "different machines, give each its own node.host"));
+  }
+}
+
 }  // namespace
 
 bool HasStrictZones(const api::Map& map) {
@@ -122,6 +146,21 @@ std::vector<std::string> ZoneProblems(const api::Map& map) {
   if (HasStrictZones(map)) AddStrictProblems(map, problems);
   const std::vector<std::string> zones = LeaderZonesOf(map);
   if (!zones.empty()) AddLeaderZoneProblems(map, zones, problems);
+  return problems;
+}
+
+std::vector<std::string> HostProblems(const api::Map& map) {
+  std::vector<std::string> problems;
+  const auto lacks_host = [](const api::Node& node) { return node.host().empty(); };
+  if (std::ranges::all_of(map.nodes(), lacks_host)) return problems;
+  AddCrowdedHosts(map, problems);
+  const auto unknown = UnreplacedNodesWhere(
+      map, [&](const api::Node& node) { return lacks_host(node) && HasReplicas(map, node.id()); });
+  if (!unknown.empty()) {
+    problems.push_back(absl::StrCat("the host of ", NamedIds("node", unknown),
+                                    " is not known, so one machine may hold a group's majority. "
+                                    "Finish the upgrade, or set node.host"));
+  }
   return problems;
 }
 

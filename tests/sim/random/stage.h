@@ -31,6 +31,7 @@ class Stage {
   const Plan plan;
   Micros pace = 1;                 // Pauses and rounds are so many times as long as usual.
   std::vector<uint32_t> programs;  // Each home machine's command version, from its next start on.
+  std::vector<std::string> hosts;  // Likewise its `node.host`. Without the fault `hosts`: none.
 
   uint64_t round = 0;
   bool busy = false;                      // Workloads and faults may begin new work.
