@@ -181,11 +181,13 @@ void AddEncryptionRisks(const ClusterView& view, std::vector<std::string>& risks
 
 // Each node plans its reserve for a full disk as if it had the volume to itself.
 void AddSharedVolumes(const ClusterView& view, std::vector<std::string>& risks) {
-  std::map<uint64_t, std::vector<uint32_t>> sharers;
-  for (const auto& [node, status] : view.nodes) {
-    if (status.volume() != 0) sharers[status.volume()].push_back(node);
+  std::map<std::pair<std::string, uint64_t>, std::vector<uint32_t>> sharers;
+  for (const api::Node& node : view.map.nodes()) {
+    const auto status = view.nodes.find(node.id());
+    if (node.host().empty() || status == view.nodes.end() || status->second.volume() == 0) continue;
+    sharers[{node.host(), status->second.volume()}].push_back(node.id());
   }
-  for (const auto& [volume, nodes] : sharers) {
+  for (const auto& [place, nodes] : sharers) {
     if (nodes.size() < 2) continue;
     risks.push_back(absl::StrCat("nodes ", absl::StrJoin(nodes, ", "),
                                  " share a volume, so each can use up the others' reserve for a "

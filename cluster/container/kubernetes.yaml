@@ -135,6 +135,7 @@ spec:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
             - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+            - {name: MACHINE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
             - {name: ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}}
             - {name: DOMAIN, value: fastpath.$(NAMESPACE).svc}
             - {name: HOST, value: $(POD).$(DOMAIN)}
@@ -156,7 +157,7 @@ spec:
               if [ "$POD" = fastpath-0 ]; then set -- --bootstrap --groups "$DATA_GROUPS"; fi
               case $POD_IP in *:*) all='[::]' ;; *) all=0.0.0.0 ;; esac
               ip=${LISTEN_IP:-$all}
-              exec fastpathd "$@" --config "$CONFIG" --data "$DATA" ${ZONE:+--zone "$ZONE"} \
+              exec fastpathd "$@" --config "$CONFIG" --data "$DATA" --host "$MACHINE" ${ZONE:+--zone "$ZONE"} \
                 --seed "fastpath-0.$DOMAIN:7401,fastpath-1.$DOMAIN:7401,fastpath-2.$DOMAIN:7401" \
                 --client-listen "$ip:7400" --client-advertise "$HOST:7400" \
                 --peer-listen "$ip:7401" --peer-advertise "$HOST:7401" \

@@ -356,3 +356,14 @@ groups:
           description: >-
             It goes on with the earlier files, so it misses new revocations, and it would not start
             again. `fastpath cluster status` names the file and its problem.
+
+      - alert: FastpathHostsUnsafe
+        expr: max by (job) (fastpath_host_problems) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: The cluster {{ $labels.job }} might not survive the loss of one machine.
+          description: >-
+            `fastpath cluster status` names the machine and its groups. Add nodes on other machines.
+            If machines are clones with the same id, give each its own node.host.

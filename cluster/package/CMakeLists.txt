@@ -64,7 +64,7 @@ install(TARGETS fastpath RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT c
 install(TARGETS fastpathd RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT server)
 install(PROGRAMS ../make-certs RENAME fastpath-make-certs DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT server)
 install(TARGETS fastpath-pair RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT pair)
-install(FILES fastpathd.service DESTINATION lib/systemd/system COMPONENT server)
+install(FILES fastpathd.service fastpathd@.service DESTINATION lib/systemd/system COMPONENT server)
 install(PROGRAMS fastpathd-mounts DESTINATION lib/systemd/system-generators COMPONENT server)
 install(FILES fastpath-pair.service DESTINATION lib/systemd/system COMPONENT pair)
 install(FILES fastpathd.toml DESTINATION ${CMAKE_INSTALL_SYSCONFDIR}/fastpath COMPONENT server)

@@ -144,6 +144,34 @@ TEST_F(Risks, StrictZonesThatAreNotMet) {
   EXPECT_THAT(RisksOf(view_), ::testing::Contains(::testing::HasSubstr("no node.zone on node 2.")));
 }
 
+TEST_F(Risks, AHostWhoseLossWouldStopAGroup) {
+  const auto node = [this](int id) { return view_.map.mutable_nodes(id - 1); };
+  for (int id = 1; id <= 3; ++id) node(id)->set_host(std::to_string(id));
+  ExpectNone();
+  node(2)->clear_host();
+  ExpectOnly("the host of node 2 is not known", false);
+  node(2)->set_host("1");
+  ExpectOnly("the loss of host 1 (nodes 1, 2) would stop groups 0, 1.", false);
+  node(4)->set_host("4");
+  for (auto& group : *view_.map.mutable_groups()) {
+    group.add_voters()->set_node(4);
+    *view_.nodes[4].add_replicas() = view_.nodes[3].replicas(static_cast<int>(group.group()));
+  }
+  ExpectOnly("the loss of host 1 (nodes 1, 2) would stop groups 0, 1.", false);
+  for (auto& group : *view_.map.mutable_groups()) group.mutable_voters()->DeleteSubrange(1, 3);
+  ExpectNone();
+}
+
+TEST_F(Risks, NodesThatShareAVolume) {
+  for (api::Node& node : *view_.map.mutable_nodes()) {
+    node.set_host(std::to_string(node.id() % 3));
+    view_.nodes[node.id()].set_volume(node.id());
+  }
+  ExpectNone();
+  view_.nodes[4].set_volume(1);
+  ExpectOnly("nodes 1, 4 share a volume", false);
+}
+
 TEST_F(Risks, NodesThatDisagreeOnZones) {
   for (api::Node& node : *view_.map.mutable_nodes()) {
     node.set_zone(std::to_string(node.id()));

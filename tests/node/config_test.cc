@@ -296,6 +296,13 @@ TEST(Config, ZoneSettingsThatCannotWorkAreRefused) {
               ::testing::ElementsAre("b", "a"));
 }
 
+TEST(Config, AHostMayBeAsLongAsTheNameOfAKubernetesNode) {
+  const std::string name(253, 'a'), longer = name + "a";
+  EXPECT_EQ(Parse({"--data", "/d", "--host", name.c_str()}).config.node.host, name);
+  EXPECT_THAT(Parse({"--data", "/d", "--host", longer.c_str()}).output, HasSubstr("node.host"));
+  EXPECT_THAT(Parse({"--data", "/d", "--host=a b"}).output, HasSubstr("without spaces"));
+}
+
 TEST(Config, AShareOfTheMemoryIsAPartOfOne) {
   EXPECT_EQ(ParseShare("1"), 1.0);
   EXPECT_EQ(ParseShare("1/4"), 0.25);

@@ -87,6 +87,30 @@ TEST(Resources, HalfOfTheReserveOfATinyDiskHoldsTheLogAndACompaction) {
   }
 }
 
+TEST(Resources, CompactionsAndTheirReserveGrowWithTheNodesCores) {
+  const auto fitted = [](uint32_t cores, std::string_view toml = "") {
+    return Fitted({.memory_bytes = 96 * kGiB, .disk_bytes = 1000 * kGiB, .cores = cores}, toml);
+  };
+  EXPECT_EQ(fitted(3).engine.compactions, 1u);
+  EXPECT_EQ(fitted(3).engine.subcompactions, 1u);
+  EXPECT_EQ(fitted(64).engine.compactions, 4u);
+  EXPECT_EQ(fitted(64).engine.subcompactions, 4u);
+  const Config instance = fitted(16, "memory_share = \"1/3\"");
+  EXPECT_EQ(instance.engine.compactions, 2u);
+  EXPECT_EQ(instance.engine.subcompactions, 2u);
+  EXPECT_EQ(PlanSpace(1000 * kGiB, 500 * kGiB, instance.node).reserve_bytes,
+            18 * kGiB + 256 * kMiB);
+}
+
+TEST(Resources, ManyCoresTakeNoLargerPartOfASmallDisk) {
+  for (uint64_t disk = 50 * kMiB; disk < 2000 * kGiB; disk += disk / 8) {
+    const Config config = Fitted({.memory_bytes = 24 * kGiB, .disk_bytes = disk, .cores = 64});
+    const uint64_t reserve = PlanSpace(disk, disk / 2, config.node).reserve_bytes;
+    EXPECT_GE(reserve / 2, config.engine.compactions * config.engine.compaction_bytes) << disk;
+    EXPECT_TRUE(config.engine.compactions == 1 || reserve <= disk / 10) << disk;
+  }
+}
+
 TEST(Resources, OtherProgramsKeepWhatTheyHave) {
   const Resources busy{.memory_bytes = 24 * kGiB, .available_bytes = 3 * kGiB};
   EXPECT_EQ(Fitted(busy).engine.block_cache_bytes, kGiB);

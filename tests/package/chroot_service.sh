@@ -69,6 +69,17 @@ expect_said 'torn tail: none' fastpath debug log --data /var/lib/fastpath
 expect_said '"stock"' fastpath debug state --data /var/lib/fastpath --table books --key '{"id":"a1"}'
 systemctl start fastpathd
 
+step 'an instance needs a share of the memory, and has its own folder'
+printf '[listen]\nclient = "127.0.0.1:7410"\npeer = "127.0.0.1:7411"\nhttp = "127.0.0.1:7412"\ngateway = ""\n' \
+  >/etc/fastpath/fastpathd@1.toml
+! systemctl start fastpathd@1 || fail 'it starts without memory_share'
+systemctl stop fastpathd@1
+systemctl reset-failed
+sed -i '1i memory_share = "1/4"' /etc/fastpath/fastpathd@1.toml
+quietly systemctl enable --now fastpathd@1
+FASTPATH_ENDPOINTS=127.0.0.1:7410 serving || fail 'the instance does not serve'
+[[ -d /var/lib/fastpath/1/log ]] || fail 'the instance has no folder of its own'
+
 step 'removed: configuration and data stay'
 quietly dpkg --remove fastpath-server
 [[ ! -e /usr/bin/fastpathd ]] || fail 'the program stayed'

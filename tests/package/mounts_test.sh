@@ -29,3 +29,8 @@ for options in \''--data "/e f"'\' "\"--data='/e f'\"" '"--data \"/e f\""'; do
   echo "FASTPATHD_OPTIONS=$options" >"$etc/default/fastpathd"
   echo 'data = "/d"' | expect 'RequiresMountsFor="/e f"'
 done
+
+# An instance waits for its own backups. Its unit names its data folder.
+printf 'data = "/d"\nbackup.folder = "/second"\n' >"$etc/fastpath/fastpathd@2.toml"
+echo 'backup.folder = "/share"' | expect 'RequiresMountsFor="/e f"' 'After=share.mount'
+diff <(printf '%s\n' '[Unit]' Wants=second.mount After=second.mount) "$etc/out/fastpathd@2.service.d/mounts.conf"

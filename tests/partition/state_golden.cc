@@ -1021,6 +1021,19 @@ void MetaPlaceStory(Log& log) {
   log.Append(CommandOfText("register_node { node { id: 2 incarnation: 'b' } }"));  // Refused.
 }
 
+void MetaHostsStory(Log& log) {
+  log.version = kHostVersion;
+  for (const char* text : {
+           "register_node { node { incarnation: 'b' host: 'one' } }",
+           "register_node { node { incarnation: 'c' host: 'one' } }",
+           "register_node { node { id: 3 incarnation: 'c' host: 'two' } }",
+           "set_descriptor { group { group: 1 epoch: 9 voters { replica: 8 node: 2 } } }",
+           "place { begin_move { group: 1 from: 2 to: 3 reason: HOST } }",
+       }) {
+    log.Append(CommandOfText(text));
+  }
+}
+
 void MetaMigrationStory(Log& log) {
   for (const char* text : {
            "create_table { table { name: 'old' partition_key { name: 'p' type: S } indexes { name: "
@@ -1302,6 +1315,7 @@ const std::vector<Story>& Stories() {
                                                       {"v9_meta", MetaChangesStory},
                                                       {"v21_copies_meta", MetaCopiesStory},
                                                       {"v10_meta", MetaPlaceStory},
+                                                      {"v22_hosts_meta", MetaHostsStory},
                                                       {"v17_splits_meta", MetaSplitsStory},
                                                       {"v16_migration_meta", MetaMigrationStory},
                                                       {"v11_keys_meta", MetaKeysStory}};

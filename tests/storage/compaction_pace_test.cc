@@ -63,9 +63,17 @@ TEST_F(CompactionPaceTest, NoCompactionRestsWhileSpaceIsShort) {
   EXPECT_EQ(RestAfterARequest(), 0);
 }
 
-TEST_F(CompactionPaceTest, FreeingDeletedRowsRestsLongerUnlessSpaceIsShort) {
+TEST_F(CompactionPaceTest, FreeingDeletedRowsRestsLongerUnlessAMergeRunsOrSpaceIsShort) {
   AddFiles(2);
   ASSERT_TRUE(db_->CompactRange({}, nullptr, nullptr).ok());
+  EXPECT_EQ(RestAfterARequest(), Pacer::kRestPieces);
+  rocksdb::CompactionJobInfo reclaim, merge;
+  reclaim.compaction_reason = rocksdb::CompactionReason::kManualCompaction;
+  merge.compaction_reason = rocksdb::CompactionReason::kLevelL0FilesNum;
+  pace_->OnCompactionBegin(db_.get(), merge);
+  pace_->OnCompactionBegin(db_.get(), reclaim);
+  EXPECT_EQ(RestAfterARequest(), Pacer::kRestPieces);
+  pace_->OnCompactionCompleted(db_.get(), merge);
   EXPECT_GT(RestAfterARequest(), Pacer::kRestPieces);
   pace_->NoteShortSpace(now_);
   EXPECT_EQ(RestAfterARequest(), 0);

@@ -98,6 +98,7 @@ class ModelRun {
     RocksOptions options{.memtable_bytes = 6u << 10, .block_cache_bytes = 16u << 10};
     if (random_.OneIn(2)) options.table_install_bytes = 0;
     if (random_.OneIn(2)) options.env = rocksdb::Env::Default();  // Ignores the page cache.
+    if (random_.OneIn(2)) options.compactions = options.subcompactions = 4;
     auto engine = OpenRocksEngine(directory_.path() + "/db", options, &executor_);
     ASSERT_TRUE(engine.ok()) << engine.status();
     engine_ = *std::move(engine);

@@ -67,6 +67,7 @@ void PrintStatusJson(const ClusterView& view, const Result<api::ClusterResult>& 
     json.Name("client_address").String(node.client_address());
     json.Name("peer_address").String(node.peer_address());
     json.Name("http_address").String(node.http_address());
+    if (!node.host().empty()) json.Name("host").String(node.host());
     if (!node.key().empty()) json.Name("key").String(absl::BytesToHexString(node.key()));
     json.Name("reachable").Bool(status != view.nodes.end());
     json.Name("replaced").Bool(partition::IsReplaced(view.map, node));

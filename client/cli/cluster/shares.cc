@@ -1,4 +1,5 @@
 // Shows each node's share and the moves, for people and as JSON.
+#include <algorithm>
 #include <iterator>
 #include <vector>
 
@@ -50,6 +51,12 @@ std::string WorkLeft(const api::ClusterResult& result) {
 void PrintShares(const api::ClusterResult& result) {
   std::vector<std::vector<std::string>> rows = {
       {"NODE", "ZONE", "REPLICAS", "LEADERS", "BYTES", "READS/S", "WRITES/S", "ROLE"}};
+  const bool has_hosts =
+      std::ranges::any_of(result.nodes(), [](const auto& node) { return !node.host().empty(); });
+  const auto add_host = [&](const std::string& host) {
+    if (has_hosts) rows.back().insert(rows.back().begin() + 2, host.empty() ? "-" : host);
+  };
+  add_host("HOST");
   for (const api::ClusterResult::NodeStatus& node : result.nodes()) {
     const api::NodeSettings& settings = node.settings();
     std::string replicas = absl::StrCat(node.replicas());
@@ -64,6 +71,7 @@ void PrintShares(const api::ClusterResult& result) {
                     replicas, absl::StrCat(node.leaders()), BytesInWords(node.load().bytes()),
                     Thousands(node.load().reads_per_second()),
                     Thousands(node.load().writes_per_second()), role});
+    add_host(node.host());
   }
   PrintColumns(rows);
 }
@@ -90,7 +98,7 @@ void WritePlacement(const api::ClusterResult& result, JsonWriter& json) {
   json.Name("leader_moves").Number(result.leader_moves()).Name("shares").BeginArray();
   for (const api::ClusterResult::NodeStatus& node : result.nodes()) {
     json.BeginObject().Name("node").Number(node.settings().node());
-    json.Name("zone").String(node.settings().zone());
+    json.Name("zone").String(node.settings().zone()).Name("host").String(node.host());
     json.Name("state").String(StateName(node.settings().state())).Name("live").Bool(node.live());
     json.Name("replicas").Number(node.replicas());
     json.Name("planned_replicas").Number(node.planned_replicas());

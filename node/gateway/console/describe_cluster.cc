@@ -84,6 +84,7 @@ void WriteStatus(const api::StatusResult& status, JsonWriter& json) {
 void WriteShare(const api::ClusterResult::NodeStatus& share, JsonWriter& json) {
   json.Name("state").String(api::NodeSettings::State_Name(share.settings().state()));
   json.Name("zone").String(share.settings().zone()).Name("bytes").Number(share.load().bytes());
+  json.Name("host").String(share.host());
   json.Name("reads").Number(share.load().reads_per_second());
   json.Name("writes").Number(share.load().writes_per_second());
 }

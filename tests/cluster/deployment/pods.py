@@ -50,7 +50,7 @@ class Pod:
 
     def environment(self):
         fields = {"metadata.name": self.name, "metadata.namespace": NAMESPACE, "status.podIP": self.address,
-                  "metadata.labels['topology.kubernetes.io/zone']": self.zone}
+                  "spec.nodeName": f"machine-of-{self.name}", "metadata.labels['topology.kubernetes.io/zone']": self.zone}
         variables = {}
         for variable in CONTAINER["env"]:
             value = variable.get("value") or fields[variable["valueFrom"]["fieldRef"]["fieldPath"]]
@@ -129,6 +129,7 @@ def apply_manifest(place, replicas):
 def permanent_pods_restart_in_turn(place):
     first, _, last = pods = apply_manifest(place, SET["spec"]["replicas"])
     eventually("the nodes have their zones", lambda: all(pod.share().get("zone") == pod.zone for pod in pods))
+    assert [pod.share()["host"] for pod in pods] == [f"machine-of-{pod.name}" for pod in pods]
     with place.writing():
         last.stop()
         hook = first.begin_hook()

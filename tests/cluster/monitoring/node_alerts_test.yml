@@ -399,3 +399,15 @@ tests:
         expr: count by (alertname) (ALERTS{alertstate="firing"})
         exp_samples: [{labels: '{alertname="FastpathTlsFilesUnusable"}', value: 1}]
       - {eval_time: 40m, expr: ALERTS, exp_samples: []}
+
+  - name: FastpathHostsUnsafe
+    interval: 1m
+    input_series:
+      - {series: 'up{job="fastpath-node", instance="a"}', values: 1x110}
+      - {series: 'fastpath_host_problems{job="fastpath-node", instance="a"}', values: 0x10 1x80 0x20}
+    promql_expr_test:
+      - {eval_time: 60m, expr: 'ALERTS{alertstate="firing"}', exp_samples: []}
+      - eval_time: 80m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{labels: '{alertname="FastpathHostsUnsafe"}', value: 1}]
+      - {eval_time: 100m, expr: ALERTS, exp_samples: []}

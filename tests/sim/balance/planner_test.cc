@@ -47,6 +47,9 @@ class Planner : public ::testing::Test {
       if (layout.strict_zones && group.voters.size() > 1) {
         EXPECT_LE(2 * InZoneOf(group, move.to()), group.voters.size()) << move.ShortDebugString();
       }
+      if (strict_hosts && layout.node(move.from()).host != layout.node(move.to()).host) {
+        EXPECT_LE(2 * OnHostOf(group, move.to()), group.voters.size()) << move.ShortDebugString();
+      }
       if (group.leader == move.from()) group.leader = group.voters[0];
     }
     return any;
@@ -79,6 +82,11 @@ class Planner : public ::testing::Test {
     layout.strict_zones = true;
     Settle();
   }
+  // Each letter is the host of one node.
+  void PutOnHosts(const std::string& hosts) {
+    for (uint32_t id = 1; id <= hosts.size(); ++id) layout.nodes[id].host = hosts.substr(id - 1, 1);
+    strict_hosts = std::set(hosts.begin(), hosts.end()).size() >= 3;
+  }
   // The node has been silent for long enough to be replaced.
   void Lose(uint32_t node) {
     layout.nodes[node].live = false;
@@ -96,12 +104,19 @@ class Planner : public ::testing::Test {
       return layout.node(voter).zone == layout.node(node).zone;
     });
   }
-  // For each group its voters' zones, such as "aab". Equal texts count once.
-  std::set<std::string> VotersZones() const {
+  size_t OnHostOf(const Group& group, uint32_t node) const {
+    return std::ranges::count_if(group.voters, [&](uint32_t voter) {
+      return layout.node(voter).host == layout.node(node).host;
+    });
+  }
+  std::set<std::string> VotersZones() const { return VotersPlaces(&Node::zone); }
+  std::set<std::string> VotersHosts() const { return VotersPlaces(&Node::host); }
+  // For each group its voters' zones or hosts, such as "aab". Equal texts count once.
+  std::set<std::string> VotersPlaces(std::string Node::*place) const {
     std::set<std::string> all;
     for (const Group& group : layout.groups) {
       std::string zones;
-      for (const uint32_t voter : group.voters) zones += layout.node(voter).zone;
+      for (const uint32_t voter : group.voters) zones += layout.node(voter).*place;
       std::ranges::sort(zones);
       all.insert(zones);
     }
@@ -116,6 +131,7 @@ class Planner : public ::testing::Test {
   }
 
   Layout layout;
+  bool strict_hosts = false;  // Advance checks that no move gives a host a majority.
   std::minstd_rand dice;
 };
 
@@ -321,6 +337,96 @@ TEST_F(Planner, NoMoveGivesAStrictZoneAMajority) {
     const std::string lost(1, zones[dice() % zones.size()]);
     for (const auto& [id, node] : layout.nodes) {
       if (node.zone == lost) Lose(id);
+    }
+    Settle();
+  }
+}
+
+TEST_F(Planner, AClusterThatBeganOnOneHostSpreadsAsHostsJoin) {
+  Make(3, 18);
+  PutOnHosts("aaa");
+  EXPECT_EQ(Settle(), 0u);
+  PutOnHosts("aaab");
+  EXPECT_EQ(Next().begin.at(0).reason(), api::Move::HOST);
+  Settle();
+  EXPECT_THAT(VotersHosts(), ElementsAre("aab"));
+  PutOnHosts("aaabbbccc");
+  Settle();
+  EXPECT_THAT(VotersHosts(), ElementsAre("abc"));
+  for (uint32_t node = 1; node <= 9; ++node) EXPECT_EQ(Replicas(node), 6);
+}
+
+TEST_F(Planner, ALostHostOfThreeIsRepairedOnlyOntoANewHost) {
+  Make(6, 8, {1});
+  PutOnHosts("aabbcc");
+  Settle();
+  Lose(5);
+  Lose(6);
+  EXPECT_EQ(Settle(), 0u);
+  PutOnHosts("aabbccd");
+  Settle();
+  EXPECT_THAT(VotersHosts(), ElementsAre("abd"));
+}
+
+TEST_F(Planner, ALostHostHoldsNoOtherRepairBack) {
+  Make(7, 1, {7, 1, 2, 4, 5});
+  layout.replication_factor = 5;
+  PutOnHosts("aaabbbc");
+  Lose(7);
+  Lose(4);
+  EXPECT_EQ(Settle(), 1u);
+  EXPECT_TRUE(Has(layout.groups[0].voters, 6));
+}
+
+TEST_F(Planner, NoGroupShrinksOntoOneHost) {
+  Make(4, 1, {1, 2, 3, 4});
+  PutOnHosts("aabc");
+  Lose(4);
+  EXPECT_THAT(Next().drop, IsEmpty());
+}
+
+TEST_F(Planner, TheThirdHostCanBeRemovedButNotDrained) {
+  Make(5, 4, {1, 3, 5});
+  PutOnHosts("aabbc");
+  EXPECT_EQ(CheckLeaving(layout, {1}), absl::OkStatus());
+  layout.nodes[5].state = api::NodeSettings::DRAINING;
+  EXPECT_THAT(CheckLeaving(layout, {5}).ToString(), ::testing::HasSubstr("one host would hold"));
+  layout.nodes[5].state = api::NodeSettings::REMOVING;
+  EXPECT_EQ(CheckLeaving(layout, {5}), absl::OkStatus());
+  strict_hosts = false;
+  Settle();
+  EXPECT_EQ(Replicas(5), 0);
+}
+
+// The three voters of zone x cannot be spread further, but the two of zone y can.
+TEST_F(Planner, HostsAreSpreadWithinTheirZones) {
+  Make(6, 1, {1, 2, 3, 4, 5});
+  layout.replication_factor = 5;
+  PutOnHosts("abcddd");
+  layout.nodes[7].host = "e";
+  for (auto& [id, node] : layout.nodes) node.zone = id <= 3 ? "x" : "y";
+  Settle();
+  EXPECT_THAT(VotersHosts(), ElementsAre("abcde"));
+}
+
+// Advance checks every move.
+TEST_F(Planner, NoMoveGivesOneOfThreeHostsAMajority) {
+  for (int run = 0; run < 200 && !HasFailure(); ++run) {
+    std::string hosts = "aabbc";
+    for (uint32_t more = dice() % 6; more > 0; --more) hosts += "abcd"[dice() % 4];
+    Make(1, 1 + dice() % 12, {1});
+    layout.replication_factor = run % 2 == 0 ? 3 : 5;
+    PutOnHosts(hosts);
+    for (auto& [id, node] : layout.nodes) node.zone = run % 3 == 0 && node.host < "c" ? "x" : "";
+    Settle();
+    for (const Group& group : layout.groups) {
+      EXPECT_EQ(group.voters.size(), layout.replication_factor) << hosts;
+    }
+    layout.nodes[1 + dice() % hosts.size()].state = api::NodeSettings::DRAINING;
+    Settle();
+    const std::string lost(1, hosts[dice() % hosts.size()]);
+    for (const auto& [id, node] : layout.nodes) {
+      if (node.host == lost) Lose(id);
     }
     Settle();
   }

@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "absl/strings/str_cat.h"
 #include "partition/commands/command_version.h"
 
 namespace fastpath::sim::mix {
 namespace {
 
 constexpr uint32_t kReleasedVersions[] = {5, 12, 19};
+constexpr size_t kSharedHosts = 3;
 constexpr Micros kSlowPace = 8;  // Such rounds outlast the generations of sessions and answers.
 
 uint32_t Most(const Plan& plan, uint32_t PartKind::*field) {
@@ -26,6 +28,9 @@ Stage::Stage(Plan chosen) : plan(std::move(chosen)), random_(HashBytes("stage", 
       std::max(*std::ranges::lower_bound(kReleasedVersions, Most(plan, &PartKind::version)),
                kReleasedVersions[random_.Below(2)]);
   programs.assign(shapes[0].nodes, plan.Has("upgrade") ? oldest : partition::kCommandVersion);
+  for (size_t node = 0; plan.Has("hosts") && node < shapes[0].nodes; ++node) {
+    hosts.push_back(absl::StrCat("host", node % kSharedHosts));
+  }
   if (plan.Has("global")) {
     for (uint64_t more = 1 + random_.Below(1 + random_.Below(4)); more > 0; --more) {
       shapes.push_back(DrawShape(/*is_home=*/false));
@@ -76,6 +81,7 @@ void Stage::DrawLimits(Scenario& scenario, bool is_home) {
     testing::SimRandom again = dice;
     if (plan.Has("global")) named(node, options);
     if (is_home) options.command_version = programs[node];
+    if (is_home && !hosts.empty()) options.host = hosts[node];
     if (again.OneIn(3)) options.limits.snapshots_in = 1 + again.Below(2);
     if (again.OneIn(3)) options.limits.snapshots_out = 1 + again.Below(2);
     if (again.OneIn(3)) options.limits.snapshot_window = 1;

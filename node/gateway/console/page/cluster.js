@@ -63,7 +63,7 @@ function nodeTable({ nodes, groups }) {
     answers ? badge(state === "SERVING" ? "good" : "warn", state.toLowerCase()) : badge("bad", "no answer");
   return table([
     ["Node", (node) => node.id], ["State", state], ["Address", (node) => el("code", node.address)],
-    ["Zone", (node) => node.zone || NONE],
+    ["Zone", (node) => node.zone || NONE], ["Host", (node) => node.host || NONE],
     ["Replicas", (node) => groups.filter((group) => group.voters.includes(node.id)).length, "number"],
     ["Leaders", (node) => groups.filter((group) => group.leader?.node === node.id).length, "number"],
     ["Stored", (node) => bytes(node.bytes), "number"], ["Free disk", freeSpace, "number"], ...RATES,

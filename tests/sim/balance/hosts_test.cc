@@ -1,0 +1,157 @@
+// Nine nodes on three hosts. Machines 0 to 2 found the cluster, and share the first host.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "partition/protocol/zones.h"
+#include "tests/sim/balance/fleet.h"
+#include "tests/sim/bank.h"
+
+namespace fastpath::sim {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+class SharedHosts : public ::testing::Test {
+ protected:
+  static constexpr Micros kReplaceAfter = 3 * kSecond;
+
+  void Found(uint32_t version = partition::kCommandVersion) {
+    Scenario scenario = Roomy(1);
+    scenario.nodes = static_cast<uint32_t>(hosts_.size());
+    scenario.groups = 5;
+    scenario.replace_after = kReplaceAfter;
+    scenario.configure = [this](size_t machine, node::NodeOptions& options) {
+      options.host = hosts_.substr(machine, 1);
+    };
+    fleet_ = std::make_unique<Fleet>(scenario, 3, version);
+    for (size_t machine = 3; machine < hosts_.size(); ++machine) {
+      fleet_->cluster().UseProgram(machine, version);
+    }
+  }
+  void GrowToNine() {
+    for (size_t machine = 3; machine < 9; ++machine) fleet_->Join(machine);
+    fleet_->Settle(9);
+  }
+  void Restart(size_t machine) {
+    fleet_->cluster().Kill(machine, Death::kProcess);
+    fleet_->cluster().Start(machine);
+  }
+
+  api::Map MapOfLeader() {
+    api::Request request;
+    request.mutable_map()->set_of_leader(true);
+    const auto answer = fleet_->Ask(request, client::internal::Target::Group(0), kPatience);
+    EXPECT_TRUE(Ok(answer));
+    return answer.reply.map();
+  }
+  std::vector<std::string> Problems() { return partition::HostProblems(MapOfLeader()); }
+
+  // It goes by the test's own list of hosts.
+  void ExpectSpread() {
+    std::map<uint32_t, char> host_of;
+    for (size_t machine = 0; machine < hosts_.size(); ++machine) {
+      if (machine < 9 || fleet_->cluster().up(machine))
+        host_of[fleet_->IdOf(machine)] = hosts_[machine];
+    }
+    const api::Map map = MapOfLeader();
+    for (const api::GroupDescriptor& group : map.groups()) {
+      std::set<char> hosts;
+      for (const api::Member& voter : group.voters()) hosts.insert(host_of.at(voter.node()));
+      EXPECT_EQ(hosts.size(), 3u) << group.ShortDebugString();
+    }
+    EXPECT_THAT(Problems(), IsEmpty());
+  }
+
+  // Each outage lasts for longer than a repair waits. One of them takes meta's leader.
+  void ExpectAnyHostMayFail() {
+    ExpectSpread();
+    for (const char host : std::set(hosts_.begin(), hosts_.end())) {
+      SCOPED_TRACE(host);
+      std::vector<size_t> off;
+      for (size_t machine = 0; machine < hosts_.size(); ++machine) {
+        if (hosts_[machine] != host || !fleet_->cluster().up(machine)) continue;
+        fleet_->cluster().Kill(machine, Death::kPower);
+        off.push_back(machine);
+      }
+      for (int i = 0; i < 60; ++i) ASSERT_TRUE(Ok(PutOnce(*fleet_, absl::StrCat(i), kPatience)));
+      fleet_->RunFor(3 * kReplaceAfter);
+      ExpectSpread();
+      for (const size_t machine : off) fleet_->cluster().Start(machine);
+      fleet_->RunFor(kReplaceAfter);
+    }
+    ExpectNoProblems(*fleet_);
+  }
+
+  std::string hosts_ = "aaabbbcccc";  // Each machine's. The last one is a spare.
+  std::unique_ptr<Fleet> fleet_;
+};
+
+TEST_F(SharedHosts, AClusterThatWasFoundedOnOneHostWarnsUntilItIsSpread) {
+  Found();
+  EXPECT_THAT(Problems(), ElementsAre(HasSubstr("host a (nodes 1, 2, 3) would stop groups 0, 1,")));
+  GrowToNine();
+  Fleet::ExpectEven(fleet_->Manage().cluster());
+  ExpectAnyHostMayFail();
+}
+
+TEST_F(SharedHosts, SplitsDrainsAndAReplacedNodeKeepItSpread) {
+  Found();
+  GrowToNine();
+  api::ClusterRequest split;
+  split.mutable_split()->add_groups(1);
+  split.mutable_split()->set_force(true);
+  ASSERT_EQ(fleet_->Manage(split).code(), api::OK);
+  ASSERT_TRUE(fleet_->WaitFor([&] { return fleet_->DataGroups().size() == 6; }, kPatience));
+  ASSERT_EQ(fleet_->SetState(fleet_->IdOf(0), api::NodeSettings::DRAINING).code(), api::OK);
+  fleet_->Settle(9);
+  fleet_->Lose(8);
+  fleet_->Settle(8);
+  ExpectSpread();
+  fleet_->Join(9);
+  fleet_->Settle(9);
+  ExpectAnyHostMayFail();
+}
+
+TEST_F(SharedHosts, AnUpgradeFindsTheCrowdedHostsAndSpreadsThem) {
+  Found(partition::kHostVersion - 1);
+  GrowToNine();
+  EXPECT_THAT(Problems(), IsEmpty());
+  api::ClusterRequest pause;
+  pause.set_pause(true);
+  ASSERT_EQ(fleet_->Manage(pause).code(), api::OK);
+  for (size_t machine = 0; machine < 9; ++machine) {
+    fleet_->cluster().UseProgram(machine, partition::kCommandVersion);
+    Restart(machine);
+    fleet_->RunFor(2 * kSecond);
+  }
+  fleet_->RunFor(5 * kSecond);
+  EXPECT_THAT(Problems(), ::testing::Contains(HasSubstr("would stop")));
+  pause.set_pause(false);
+  ASSERT_EQ(fleet_->Manage(pause).code(), api::OK);
+  fleet_->Settle(9);
+  ExpectAnyHostMayFail();
+}
+
+TEST_F(SharedHosts, NodesThatStartOnAnotherHostGetOtherReplicas) {
+  Found();
+  GrowToNine();
+  std::swap(hosts_[0], hosts_[8]);
+  Restart(0);
+  Restart(8);
+  fleet_->RunFor(2 * kSecond);
+  EXPECT_THAT(Problems(), ::testing::Contains(HasSubstr("would stop")));
+  fleet_->Settle(9);
+  ExpectAnyHostMayFail();
+}
+
+}  // namespace
+}  // namespace fastpath::sim
