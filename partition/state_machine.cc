@@ -101,9 +101,6 @@ class Machine final : public StateMachine {
   Holders HoldersOf(const command::Merge& merge) const override {
     return FindHolders(state_, merge);
   }
-  Holders HoldersOf(const command::Write& write) const override {
-    return FindHolders(state_, write);
-  }
   Holders HoldersOf(const api::GetRequest& request, Stamp now) const override {
     return FindHolders(state_, request, now);
   }

@@ -59,12 +59,13 @@ struct Metrics {
   uint64_t read_index_reads = 0;
   // Pages of queries, scans and exports. Shared, since a read's callback may outlive the node.
   std::shared_ptr<uint64_t> pages_under_way = std::make_shared<uint64_t>(0);
-  uint64_t fell_asleep = 0;            // Replicas whose group went quiet.
-  uint64_t transactions_adopted = 0;   // Taken over from an earlier leader.
-  uint64_t transactions_settled = 0;   // Resolved here because a request found their lock.
-  uint64_t transactions_gave_way = 0;  // To an older request. Their clients try them again.
-  LatencyHistogram item_waits;         // For items that transactions held.
-  uint64_t item_waits_missed = 0;      // The time was over, or the queue was full.
+  uint64_t fell_asleep = 0;                  // Replicas whose group went quiet.
+  uint64_t transactions_adopted = 0;         // Taken over from an earlier leader.
+  uint64_t transactions_settled = 0;         // Resolved here because a request found their lock.
+  uint64_t transactions_gave_way = 0;        // To an older request. Their clients try them again.
+  uint64_t transactions_committed_last = 0;  // Their items in this node's group took no lock.
+  LatencyHistogram item_waits;               // For items that transactions held.
+  uint64_t item_waits_missed = 0;            // The time was over, or the queue was full.
   uint64_t snapshots_installed = 0;
   uint64_t snapshot_bytes_in = 0;
   uint64_t snapshot_bytes_out = 0;

@@ -105,6 +105,9 @@ void AddItemWaits(const Node& node, Families& out) {
   out.Counter("transactions_gave_way_total",
               "Transactions that were started again, so that an older request got their items.",
               metrics.transactions_gave_way);
+  out.Counter("transactions_committed_last_total",
+              "Transactions over several groups whose items in one group here took no lock.",
+              metrics.transactions_committed_last);
 }
 
 void AddReplicas(const Node& node, Families& out) {

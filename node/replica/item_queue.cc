@@ -176,7 +176,7 @@ void ItemQueue::EndRead(const std::string& id) {
 
 void ItemQueue::Withdraw(const std::string& id) {
   const auto found = waiters_.find(id);
-  if (found == waiters_.end() || found->second.request.use != Use::kLock) return;
+  if (found == waiters_.end() || found->second.request.use == Use::kRead) return;
   Waiter waiter = Leave(found);
   Count(waiter);
   waiter.go(Turn::kWithdrawn);

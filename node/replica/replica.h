@@ -174,6 +174,8 @@ class Replica final : public raft::StateMachine {
   // that others want, and shares a turn that has begun. So its second read finds its first's turn.
   void ObserveUnranked(std::shared_ptr<Observation> observation, Micros read_us, ReplyDone done);
   void EndRead(const std::string& id) { queue_.EndRead(id); }
+  // Refuses the transaction's step at once if it still waits for its items.
+  void Withdraw(const std::string& id) { queue_.Withdraw(id); }
   // Proposes a command that holds a Merge. It is read during the call only. The caller repeats it
   // after a refusal, which has no effect unless its code is UNKNOWN. NOT_READY with `ahead_us`: log
   // time is not above `sender_stamp` yet. OVERLOADED: an index's backlog, the disk or the log is

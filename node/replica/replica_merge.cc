@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "node/replica/replica.h"
+#include "partition/commands/command_traits.h"
 #include "partition/state/admission.h"
 #include "partition/state/group_state.h"
 
@@ -60,9 +61,9 @@ void Replica::ProposeMerge(command::Command* command, ProposedDone done) {
 }
 
 // The refusal is lasting, so that the transaction gives up its other locks instead of waiting. A
-// transaction within one group takes no locks.
+// step that takes no locks is never refused.
 std::optional<Proposed> Replica::RefusalForWanted(const command::Transact& transact) {
-  if (!transact.has_prepare() && transact.begin().elsewhere().empty()) return std::nullopt;
+  if (!partition::TakesLocks(transact)) return std::nullopt;
   const Micros now = env_.clock->Monotonic();
   for (const command::Write& write :
        transact.has_begin() ? transact.begin().writes() : transact.prepare().writes()) {

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/replica/refusal.h"
 #include "node/replica/replica.h"
+#include "partition/commands/command_traits.h"
 #include "partition/state/admission.h"
 #include "partition/state/group_state.h"
 
@@ -106,7 +107,7 @@ void Replica::ProposeInTurn(command::Command command, partition::Stamp since, Mi
   if (!serving() || !(transact.has_begin() || transact.has_prepare())) {
     return Propose(&command, std::move(done));
   }
-  const bool locks = transact.has_prepare() || !transact.begin().elsewhere().empty();
+  const bool locks = partition::TakesLocks(transact);
   if (!locks && queue_.idle() && machine_->state().locks.empty()) {
     return Propose(&command, std::move(done));
   }

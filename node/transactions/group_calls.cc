@@ -16,6 +16,15 @@ peer::Turn* TurnIn(peer::Call& call) {
   return call.transact_read().has_turn() ? call.mutable_transact_read()->mutable_turn() : nullptr;
 }
 
+// Whether the answer would make a client sure that its transaction had no effect, although the log
+// has no record of that.
+bool IsBareRefusal(const peer::Call& call, const peer::Answer& answer) {
+  const command::Outcome& outcome = answer.transact_step().outcome();
+  return answer.status() == peer::REFUSED ||
+         (call.transact_step().transact().has_begin() && outcome.code() != api::OK &&
+          outcome.code() != api::TRANSACTION_CANCELLED && outcome.known().empty());
+}
+
 }  // namespace
 
 struct GroupCalls::Pending {
@@ -51,6 +60,10 @@ void GroupCalls::Try(std::shared_ptr<Pending> pending) {
   }
   if (peer::Turn* turn = TurnIn(pending->call))
     turn->set_wait_us(static_cast<uint32_t>(std::max<Micros>(pending->waits_until - now, 0)));
+  if (!pending->call.transact_step().buckets().empty()) {
+    pending->call.mutable_transact_step()->set_left_us(
+        static_cast<uint32_t>(std::min<Micros>(pending->deadline - now, UINT32_MAX)));
+  }
   const Micros timeout = std::min(kTryTimeout_us, pending->deadline - now);
   env_.transport->Call(leader, pending->call, timeout, heard);
 }
@@ -59,7 +72,8 @@ void GroupCalls::Heard(const std::shared_ptr<Pending>& pending,
                        absl::StatusOr<peer::Answer> answer) {
   if (answer.ok() && (answer->status() == peer::OK || answer->status() == peer::REFUSED ||
                       answer->status() == peer::OUTDATED)) {
-    if (answer->status() == peer::REFUSED && pending->in_doubt) {
+    if (pending->in_doubt && IsBareRefusal(pending->call, *answer)) {
+      answer->clear_transact_step();
       answer->set_status(peer::UNAVAILABLE);
     }
     return std::move(pending->done)(std::move(answer));

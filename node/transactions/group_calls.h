@@ -43,8 +43,8 @@ class GroupCalls {
   }
 
   // `done` runs once, never inside this call: with the leader's answer, whose status is OK,
-  // REFUSED or OUTDATED, or with DeadlineExceeded. REFUSED is UNAVAILABLE instead if an earlier try
-  // may have taken effect. OUTDATED says nothing about earlier tries.
+  // REFUSED or OUTDATED, or with DeadlineExceeded. A refusal is UNAVAILABLE instead if an earlier
+  // try may have taken effect. OUTDATED says nothing about earlier tries.
   void Call(raft::GroupId group, peer::Call call, Micros deadline, Answered done);
 
  private:

@@ -99,8 +99,7 @@ void Settler::Pending(const Key& key) {
   for (auto& done : earlier) done(Settled::kPending);
 }
 
-// If there is no record, the lock is that of a late Prepare: the transaction was resolved in all
-// its groups.
+// If there is no record, the lock is that of a late Prepare, or of an attempt that has failed.
 void Settler::Resolve(const Key& key, const peer::TransactStateResult& decided) {
   Replica* replica = shard_->Find(key.first);
   if (replica == nullptr) return Finish(key, Settled::kUnknown);
@@ -154,7 +153,8 @@ void Settler::Answer(const peer::TransactState& question, Answerer answer) {
 
 void Settler::AnswerConfirmed(const peer::TransactState& question, Answerer answer) {
   const Replica* replica = shard_->Find(question.group());
-  if (replica == nullptr || replica->machine() == nullptr) {
+  // Otherwise an attempt's job may be gone while its Commit is still to be applied.
+  if (replica == nullptr || !replica->serving()) {
     return AnswerCall(answer, peer::NOT_LEADER, "not the group's leader");
   }
   const storage::BucketRange buckets = replica->machine()->buckets();
@@ -163,10 +163,14 @@ void Settler::AnswerConfirmed(const peer::TransactState& question, Answerer answ
   }
   const partition::TransactRecord* record = replica->machine()->FindTransact(question.id());
   peer::Answer reply;
-  reply.mutable_transact_state()->set_state(record == nullptr ? command::NO_TRANSACTION
-                                                              : record->state);
-  if (record != nullptr) reply.mutable_transact_state()->set_restore_time(record->restore_time);
-  if (record != nullptr && record->state == command::PENDING) hurry_(question);
+  peer::TransactStateResult& result = *reply.mutable_transact_state();
+  if (record == nullptr) {
+    result.set_state(hurry_(question) ? command::PENDING : command::NO_TRANSACTION);
+  } else {
+    result.set_state(record->state);
+    result.set_restore_time(record->restore_time);
+    if (record->state == command::PENDING) hurry_(question);
+  }
   std::move(answer)(std::move(reply));
 }
 

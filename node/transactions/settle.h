@@ -22,9 +22,9 @@ namespace fastpath::node {
 class Settler {
  public:
   using Holder = partition::Holder;
-  // `hurry`: called with a question about a pending transaction, which may have to end for the
-  // asker.
-  using Hurry = std::function<void(const peer::TransactState&)>;
+  // `hurry`: called with a question about an undecided transaction, which may have to end for the
+  // asker. True: it is an attempt that may still commit.
+  using Hurry = std::function<bool(const peer::TransactState&)>;
   Settler(const Environment& environment, Shard* shard, GroupCalls* calls, Hurry hurry);
 
   // `done` runs once, later; may be null. A transaction that holds an expired item is ended, not

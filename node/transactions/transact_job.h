@@ -1,6 +1,7 @@
 // A transaction that this node coordinates. For the sources of Transactions only.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -10,11 +11,8 @@
 namespace fastpath::node {
 
 struct Transactions::Job {
-  Job(partition::TransactCoordinator machine, uint64_t its_number)
-      : coordinator(std::move(machine)), number(its_number) {}
-
-  partition::TransactCoordinator coordinator;
-  const uint64_t number;  // Distinguishes it from a later job of the same transaction.
+  partition::TransactCoordinator coordinator{{}, {}};
+  uint64_t number = 0;  // Distinguishes it from a later job of the same transaction.
   raft::GroupId group = 0;
   std::string id;
   std::string holder;  // The id on its locks.
@@ -22,17 +20,48 @@ struct Transactions::Job {
   Micros deadline = 0;
   partition::Stamp since = 0;  // With `id`, its rank in the queues for items.
   command::Command begin;
-  std::vector<Part> parts;
-  partition::Stamp stamp = 0;         // Of the last step in the home group.
-  partition::Stamp restore_time = 0;  // From the record of `holder`, once that is COMMITTED.
+  std::vector<storage::Bucket> buckets;  // By item of the request.
+  Part own;                              // Its writes are in `begin`.
+  std::vector<Part> parts;               // The other groups.
+  partition::Stamp stamp = 0;            // Of the last step in the home group.
+  partition::Stamp restore_time = 0;     // From the record of `holder`, once that is COMMITTED.
   std::vector<api::GroupStamp>
       more_stamps;                 // If a part's group has split: of all but its last heir.
   std::vector<ReplyDone> clients;  // None: it was adopted, or has answered.
-  // All its items are in one other group: it becomes one entry there, once its token is claimed
-  // here.
-  bool away = false;
+  // It is decided at this place, by one entry or by an attempt, once its token is claimed here.
+  std::optional<storage::Bucket> away;
   std::string token;    // Set if `away` is or was.
   int revocations = 0;  // How many other claims on its token it had revoked.
+
+  // Only for an attempt:
+  std::string of_try;                  // The client's session and claim.
+  std::vector<Answerer> askers;        // The home's call, and its repeats.
+  peer::TransactStepResult committed;  // The Commit's result.
+
+  bool is_attempt() const { return !of_try.empty(); }
+  bool in_one_group() const { return parts.size() + (own.items.empty() ? 0 : 1) == 1; }
+  const command::Transact::Begin& planned() const { return begin.transact().begin(); }
 };
+
+// For clients' jobs, and again for attempts, which those jobs wait for.
+inline constexpr size_t kJobLimit = 10'000;
+inline constexpr char kTooManyJobs[] = "too many transactions are under way";
+
+inline std::string TransactIdOf(std::string client, uint64_t sequence) {
+  storage::PutBig64(client, sequence);
+  return client;
+}
+
+// Proposes a step in the job's group. `done` gets the job, or null if it has ended.
+template <typename Done>
+void Transactions::Propose(Job& job, command::Command command, Done done) {
+  Replica* replica = shard_->Find(job.group);
+  if (replica == nullptr) return Lost(job.id, api::UNKNOWN, "the replica is gone");
+  const Micros until = env_.clock->Monotonic() + TurnFor(job).wait_us();
+  replica->ProposeInTurn(
+      std::move(command), job.since, until,
+      lifetime_.Guard([this, id = job.id, number = job.number, done = std::move(done)](
+                          const Proposed& proposed) { done(Find(id, number), proposed); }));
+}
 
 }  // namespace fastpath::node

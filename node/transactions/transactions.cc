@@ -15,7 +15,6 @@ namespace {
 using partition::TransactCoordinator;
 using Do = TransactCoordinator::Do;
 
-constexpr size_t kJobLimit = 10'000;
 constexpr size_t kForgetBatch = 64;
 constexpr Micros kStepRetry_us = 20'000;
 constexpr Micros kAdoptAgain_us = 200'000;
@@ -23,10 +22,12 @@ constexpr Micros kResolveTry_us = 10'000'000;
 // An older coordinator gives way to nobody, so only this time ends a cycle of waits with its step.
 constexpr Micros kUnrankedWait_us = 250'000;
 constexpr uint64_t kAgeLimit_us = 10'000'000;
+constexpr char kGroupIsSilent[] = "a group of the transaction did not answer in time";
 
-std::string TransactIdOf(std::string client, uint64_t sequence) {
-  storage::PutBig64(client, sequence);
-  return client;
+// Further tries after a lasting refusal would only keep the transaction's other items locked.
+peer::Status StatusOfRefusal(const Proposed& refusal) {
+  if (refusal.lasting) return peer::REFUSED;
+  return refusal.code == api::OVERLOADED ? peer::BUSY : peer::NOT_LEADER;
 }
 
 }  // namespace
@@ -36,7 +37,12 @@ Transactions::Transactions(const Environment& environment, Shard* shard, Directo
       shard_(shard),
       calls_(environment, directory),
       settler_(environment, shard, &calls_, std::bind_front(&Transactions::Hurry, this)),
-      claims_(shard) {}
+      claims_(shard) {
+  std::string random;
+  for (int half = 0; half < 2; ++half) storage::PutBig64(random, env_.random->Next());
+  const auth::SessionIds::Id id = auth::IdOfCoordinator(random);
+  own_client_.assign(id.data(), id.size());
+}
 
 Transactions::~Transactions() = default;
 
@@ -66,34 +72,33 @@ void Transactions::Write(Replica& replica, const api::TransactWriteRequest& requ
        JoinsEarlierTry(replica, TransactIdOf(session.alias(), session.sequence()), done))) {
     return;
   }
-  if (jobs_.size() >= kJobLimit) {
-    return replica.Refuse(api::OVERLOADED, "too many transactions are under way", done);
+  if (jobs_.size() - by_try_.size() >= kJobLimit) {
+    return replica.Refuse(api::OVERLOADED, kTooManyJobs, done);
   }
-  Job planned(TransactCoordinator({}, {}), 0);
-  planned.deadline = deadline;
-  if (!Plan(replica, session, request.token(), std::move(admitted), planned)) {
-    return replica.Refuse(api::NOT_READY, "the map has no group for an item", done);
-  }
-  if (RefusedByToken(replica, planned, done)) return;
-  auto job = std::make_unique<Job>(std::move(planned.coordinator), ++last_job_);
-  job->group = planned.group;
-  job->id = job->holder = planned.id;
-  job->place = planned.place;
+  const size_t hottest = request.token().empty() ? 0 : heat_.NoteAndChoose(admitted);
+  auto job = std::make_unique<Job>();
+  job->id = TransactIdOf(session.client(), session.sequence());
+  job->place = admitted.place;
+  job->buckets = std::move(admitted.buckets);
   job->deadline = deadline;
   job->since = replica.clock().MedianWall() - std::min(age_us, kAgeLimit_us);
-  job->begin = std::move(planned.begin);
-  job->parts = std::move(planned.parts);
-  job->clients.push_back(std::move(done));
-  job->away = GoesAway(replica, *job);
-  // A Prepare has no alias, so only a Revoke finds the answer of an earlier try that went away.
-  if (job->away || !aliased) TakeOver(*job->begin.mutable_transact()->mutable_begin());
-  if (job->away) {
-    job->token = job->begin.transact().begin().token();
-    by_token_[job->token] = job->id;
+  command::Transact::Begin& begin = *job->begin.mutable_transact()->mutable_begin();
+  *begin.mutable_session() = std::move(session);
+  begin.set_token(request.token());
+  begin.set_fingerprint(admitted.fingerprint);
+  if (!Plan(replica, std::move(admitted.writes), *job)) {
+    return replica.Refuse(api::NOT_READY, "the map has no group for an item", done);
   }
-  Job& placed = *jobs_.emplace(job->id, std::move(job)).first->second;
-  if (placed.away) return ClaimToken(placed);
-  Run(placed, placed.coordinator.Start());
+  if (RefusedByToken(replica, *job, done)) return;
+  job->clients.push_back(std::move(done));
+  job->away = PlaceAway(replica, *job, hottest);
+  if (job->away) TakeOver(*job);
+  Job& placed = Add(std::move(job));
+  if (!placed.away) return Run(placed, placed.coordinator.Start());
+  if (request.token().empty()) return BeginAway(placed, 0);
+  placed.token = request.token();
+  by_token_[placed.token] = placed.id;
+  ClaimToken(placed);
 }
 
 // Takes `done` if a transaction with this id is under way.
@@ -109,54 +114,47 @@ bool Transactions::JoinsEarlierTry(const Replica& replica, const std::string& id
   return true;
 }
 
-// Divides the items by group. False: the map is too old to say where an item is.
-bool Transactions::Plan(const Replica& replica, const api::Session& session,
-                        const std::string& token, Admitted admitted, Job& job) const {
+// Divides the writes by group, for a job that has its id, place and buckets. False: the map is too
+// old to say where an item is.
+bool Transactions::Plan(const Replica& replica, std::vector<command::Write> writes,
+                        Job& job) const {
   job.group = replica.group();
-  job.id = TransactIdOf(session.client(), session.sequence());
-  job.place = admitted.place;
   command::Transact& transact = *job.begin.mutable_transact();
   transact.set_id(job.id);
-  transact.set_place(admitted.place);
+  transact.set_place(job.place);
   command::Transact::Begin& begin = *transact.mutable_begin();
-  *begin.mutable_session() = session;
-  begin.set_token(token);
-  begin.set_fingerprint(admitted.fingerprint);
-  std::vector<int> own;
-  std::map<raft::GroupId, Part> parts;
   std::vector<storage::Bucket> elsewhere;
-  for (size_t i = 0; i < admitted.writes.size(); ++i) {
-    const auto group = calls_.GroupOf(admitted.buckets[i]);
-    if (!group) return false;
-    if (*group == job.group) {
-      if (replica.GaveAway(admitted.buckets[i])) return false;
-      own.push_back(static_cast<int>(i));
-      *begin.add_writes() = std::move(admitted.writes[i]);
-      continue;
-    }
-    Part& part = parts[*group];
+  for (uint32_t i = 0; i < writes.size(); ++i) {
+    const storage::Bucket bucket = job.buckets[i];
+    const auto group = calls_.GroupOf(bucket);
+    const bool own = group == job.group;
+    if (!group || (own && replica.GaveAway(bucket))) return false;
+    const auto known = std::ranges::find(job.parts, *group, &Part::group);
+    Part& part = own ? job.own : known != job.parts.end() ? *known : job.parts.emplace_back();
     part.group = *group;
-    part.items.push_back(static_cast<int>(i));
-    part.buckets.push_back(admitted.buckets[i]);
-    if (!part.prepare.has_session()) {
-      // Only one try gets past the Begin, so a Prepare needs no alias, and suits any version.
-      *part.prepare.mutable_session() = session;
-      part.prepare.mutable_session()->clear_alias();
-    }
-    *part.prepare.add_writes() = std::move(admitted.writes[i]);
-    elsewhere.push_back(admitted.buckets[i]);
+    part.items.push_back(i);
+    part.buckets.push_back(bucket);
+    *(own ? begin.add_writes() : part.prepare.add_writes()) = std::move(writes[i]);
+    if (!own) elsewhere.push_back(bucket);
   }
-  std::sort(elsewhere.begin(), elsewhere.end());
-  elsewhere.erase(std::unique(elsewhere.begin(), elsewhere.end()), elsewhere.end());
-  for (const storage::Bucket bucket : elsewhere) begin.add_elsewhere(bucket);
-  std::vector<std::vector<int>> items;
-  for (auto& [group, part] : parts) {
+  std::ranges::sort(elsewhere);
+  begin.mutable_elsewhere()->Add(elsewhere.begin(),
+                                 std::unique(elsewhere.begin(), elsewhere.end()));
+  std::ranges::sort(job.own.buckets);
+  std::vector<TransactCoordinator::Items> items;
+  for (Part& part : job.parts) {
     items.push_back(part.items);
     std::ranges::sort(part.buckets);
-    job.parts.push_back(std::move(part));
   }
-  job.coordinator = TransactCoordinator(std::move(own), std::move(items));
+  job.coordinator = job.is_attempt() ? TransactCoordinator::Attempt(job.own.items, std::move(items))
+                                     : TransactCoordinator(job.own.items, std::move(items));
   return true;
+}
+
+Transactions::Job& Transactions::Add(std::unique_ptr<Job> job) {
+  job->number = ++last_job_;
+  job->holder = job->id;
+  return *jobs_.emplace(job->holder, std::move(job)).first->second;
 }
 
 peer::Turn Transactions::TurnFor(const Job& job) const {
@@ -164,16 +162,19 @@ peer::Turn Transactions::TurnFor(const Job& job) const {
 }
 
 // A transaction never keeps an older one waiting while it may itself wait. So waits form no cycle.
-void Transactions::Hurry(const peer::TransactState& question) {
+bool Transactions::Hurry(const peer::TransactState& question) {
   const auto found = jobs_.find(question.id());
-  if (found == jobs_.end()) return;
+  if (found == jobs_.end() || found->second->away) return false;
   Job& job = *found->second;
-  if (question.end()) return Run(job, job.coordinator.Expired());
+  const uint64_t number = job.number;
   const Rank waiter{question.waiter().since(), question.waiter().id()};
-  if (!question.has_waiter() || Rank{job.since, job.id} < waiter) return;
-  const Actions actions = job.coordinator.GiveWay();
-  if (!actions.empty()) ++env_.metrics->transactions_gave_way;
-  Run(job, actions);
+  if (question.end()) {
+    Run(job, job.coordinator.Expired());
+  } else if (question.has_waiter() && waiter <= Rank{job.since, job.id}) {
+    Run(job, job.coordinator.GiveWay());
+  }
+  const Job* living = Find(question.id(), number);
+  return living != nullptr && living->is_attempt() && living->coordinator.may_commit();
 }
 
 void Transactions::Run(Job& job, const Actions& actions) {
@@ -192,6 +193,12 @@ void Transactions::Run(Job& job, const Actions& actions) {
         break;
       case Do::kDecide:
         Decide(*living);
+        break;
+      case Do::kCommit:
+        ProposeCommit(*living);
+        break;
+      case Do::kWithdraw:
+        if (Replica* replica = shard_->Find(living->group)) replica->Withdraw(id);
         break;
       case Do::kResolve:
         Resolve(*living, action.part);
@@ -213,6 +220,8 @@ std::unique_ptr<Transactions::Job> Transactions::Remove(const std::string& id) {
   auto found = jobs_.extract(id);
   if (found.empty()) return nullptr;
   if (!found.mapped()->token.empty()) by_token_.erase(found.mapped()->token);
+  if (found.mapped()->is_attempt()) by_try_.erase(found.mapped()->of_try);
+  if (found.mapped()->coordinator.gave_way()) ++env_.metrics->transactions_gave_way;
   return std::move(found.mapped());
 }
 
@@ -221,18 +230,6 @@ std::unique_ptr<Transactions::Job> Transactions::Remove(const std::string& id) {
 bool Transactions::Serves(raft::GroupId group) const {
   const Replica* replica = shard_->Find(group);
   return replica != nullptr && replica->serving();
-}
-
-// Proposes a step in the home group. `done` gets the job, or null if it has ended.
-template <typename Done>
-void Transactions::Propose(Job& job, command::Command command, Done done) {
-  Replica* replica = shard_->Find(job.group);
-  if (replica == nullptr) return Lost(job.id, api::UNKNOWN, "the replica is gone");
-  const Micros until = env_.clock->Monotonic() + TurnFor(job).wait_us();
-  replica->ProposeInTurn(
-      std::move(command), job.since, until,
-      lifetime_.Guard([this, id = job.id, number = job.number, done = std::move(done)](
-                          const Proposed& proposed) { done(Find(id, number), proposed); }));
 }
 
 void Transactions::ProposeBegin(Job& job) {
@@ -263,32 +260,44 @@ void Transactions::ProposeBegin(Job& job) {
 }
 
 void Transactions::Prepare(Job& job, size_t part) {
+  const raft::GroupId group = job.parts[part].group;
   peer::Call call;
   peer::TransactStep& step = *call.mutable_transact_step();
-  step.set_group(job.parts[part].group);
+  step.set_group(group);
   step.set_last_bucket(job.parts[part].buckets.back());
   *step.mutable_turn() = TurnFor(job);
   step.mutable_transact()->set_id(job.id);
   step.mutable_transact()->set_place(job.place);
-  *step.mutable_transact()->mutable_prepare() = std::move(job.parts[part].prepare);
-  calls_.Call(step.group(), std::move(call), job.deadline,
-              lifetime_.Guard([this, id = job.id, number = job.number,
-                               part](absl::StatusOr<peer::Answer> answer) {
-                Job* living = Find(id, number);
-                if (living == nullptr) return;
-                command::Outcome outcome;
-                if (answer.ok() && answer->has_transact_step()) {
-                  NoteVersion(living->parts[part].group, answer->transact_step());
-                  outcome = answer->transact_step().outcome();
-                } else if (IsOutdated(answer)) {
-                  outcome.set_code(api::WRONG_GROUP);  // An earlier try may have locked the items.
-                } else {
-                  outcome.set_code(api::OVERLOADED);
-                  outcome.set_message(answer.ok() ? answer->message()
-                                                  : "the item's group did not answer in time");
+  command::Transact::Prepare& prepare = *step.mutable_transact()->mutable_prepare();
+  prepare = std::move(job.parts[part].prepare);
+  // Only one try gets past the Begin, so a Prepare needs no alias, and suits any version.
+  *prepare.mutable_session() = job.planned().session();
+  prepare.mutable_session()->clear_alias();
+  if (job.is_attempt()) SignForAttempt(job, step);
+  calls_.Call(group, std::move(call), job.deadline,
+              lifetime_.Guard([this, id = job.id, number = job.number, part,
+                               group](const absl::StatusOr<peer::Answer>& answer) {
+                if (const auto open = unanswered_.find(group); open != unanswered_.end()) {
+                  open->second.erase(number);
                 }
-                Run(*living, living->coordinator.Prepared(part, outcome));
+                if (Job* living = Find(id, number)) Prepared(*living, part, answer);
               }));
+}
+
+void Transactions::Prepared(Job& job, size_t part, const absl::StatusOr<peer::Answer>& answer) {
+  command::Outcome outcome;
+  if (answer.ok() && answer->has_transact_step()) {
+    NoteVersion(job.parts[part].group, answer->transact_step());
+    return Run(job, job.coordinator.Prepared(part, answer->transact_step().outcome()));
+  }
+  if (IsOutdated(answer)) {
+    outcome.set_code(api::WRONG_GROUP);  // An earlier try may have locked the items.
+  } else {
+    outcome.set_code(api::OVERLOADED);
+    outcome.set_message(answer.ok() ? answer->message()
+                                    : "the item's group did not answer in time");
+  }
+  Run(job, job.coordinator.Prepared(part, outcome));
 }
 
 void Transactions::Decide(Job& job) {
@@ -377,6 +386,7 @@ void Transactions::ResolveLater(const std::string& id, uint64_t number, size_t p
 }
 
 void Transactions::Reply(Job& job) {
+  if (job.is_attempt()) return AnswerAskers(job);
   Replica* replica = shard_->Find(job.group);
   if (replica == nullptr || job.clients.empty()) return;
   const TransactCoordinator& coordinator = job.coordinator;
@@ -402,10 +412,11 @@ void Transactions::Reply(Job& job) {
 // The transaction is committed, but the answer would lack a group's stamp, so the client's eventual
 // reads could miss its writes there. A retry gets the recorded answer once that group has them.
 void Transactions::ReplyOverdue(Job& job) {
+  if (job.is_attempt()) return RefuseAskers(job, peer::UNAVAILABLE, kGroupIsSilent);
   Replica* replica = shard_->Find(job.group);
   if (replica == nullptr || job.clients.empty()) return;
   for (ReplyDone& done : std::exchange(job.clients, {})) {
-    replica->Refuse(api::UNKNOWN, "a group of the transaction did not answer in time", done);
+    replica->Refuse(api::UNKNOWN, kGroupIsSilent, done);
   }
   DropItems(job);
 }
@@ -421,6 +432,7 @@ void Transactions::DropItems(Job& job) {
 void Transactions::Lost(const std::string& id, api::Code code, const std::string& why) {
   const std::unique_ptr<Job> job = Remove(id);
   if (job == nullptr) return;
+  RefuseAskers(*job, peer::NOT_LEADER, why);
   Replica* replica = shard_->Find(job->group);
   for (ReplyDone& done : job->clients) {
     if (replica != nullptr && (code != api::NOT_LEADER || !replica->RefusedUnlessServing(done))) {
@@ -438,6 +450,7 @@ void Transactions::Step(const peer::TransactStep& step, Answerer answer) {
   }
   if (replica->GaveAway(step.last_bucket()))
     return AnswerCall(answer, peer::OUTDATED, kGroupHasSplit);
+  if (!step.buckets().empty()) return Attempt(*replica, step, std::move(answer));
   command::Command command;
   *command.mutable_transact() = step.transact();
   const uint32_t version = replica->machine()->version();
@@ -449,23 +462,20 @@ void Transactions::Step(const peer::TransactStep& step, Answerer answer) {
   const Micros until = env_.clock->Monotonic() + std::min(wait, kItemWaitLimit_us);
   const partition::Stamp since =
       step.has_turn() ? step.turn().since() : replica->clock().MedianWall();
-  replica->ProposeInTurn(
-      std::move(command), since, until,
-      lifetime_.Guard(
-          [version, splits, answer = std::move(answer)](const Proposed& proposed) mutable {
-            // Further tries would only keep the transaction's other items locked.
-            if (proposed.lasting) return AnswerCall(answer, peer::REFUSED, proposed.message);
-            if (proposed.code != api::OK) {
-              const bool busy = proposed.code == api::OVERLOADED;
-              return AnswerCall(answer, busy ? peer::BUSY : peer::NOT_LEADER, proposed.message);
-            }
-            peer::Answer reply;
-            *reply.mutable_transact_step()->mutable_outcome() = *proposed.outcome;
-            reply.mutable_transact_step()->set_stamp(proposed.stamp);
-            reply.mutable_transact_step()->set_command_version(version);
-            reply.mutable_transact_step()->set_splits(splits);
-            std::move(answer)(std::move(reply));
-          }));
+  replica->ProposeInTurn(std::move(command), since, until,
+                         lifetime_.Guard([version, splits, answer = std::move(answer)](
+                                             const Proposed& proposed) mutable {
+                           if (proposed.code != api::OK) {
+                             return AnswerCall(answer, StatusOfRefusal(proposed), proposed.message);
+                           }
+                           peer::Answer reply;
+                           peer::TransactStepResult& result = *reply.mutable_transact_step();
+                           *result.mutable_outcome() = *proposed.outcome;
+                           result.set_stamp(proposed.stamp);
+                           result.set_command_version(version);
+                           result.set_splits(splits);
+                           std::move(answer)(std::move(reply));
+                         }));
 }
 
 // ---------------------------------------------------------------------- leadership
@@ -508,15 +518,15 @@ void Transactions::Adopt(Replica& replica) {
     all_known = all_known && known;
     if (!known) continue;
     ++env_.metrics->transactions_adopted;
-    auto job =
-        std::make_unique<Job>(TransactCoordinator::Adopt(record.state, parts.size()), ++last_job_);
+    auto job = std::make_unique<Job>();
+    job->coordinator = TransactCoordinator::Adopt(record.state, parts.size());
     job->group = replica.group();
-    job->id = job->holder = id;
+    job->id = id;
     job->place = record.place;
     job->restore_time = record.restore_time;
     job->deadline = INT64_MAX;
     for (auto& [group, part] : parts) job->parts.push_back(std::move(part));
-    Job& placed = *jobs_.emplace(id, std::move(job)).first->second;
+    Job& placed = Add(std::move(job));
     env_.executor->Post(lifetime_.Guard([this, id = id, number = placed.number] {
       if (Job* living = Find(id, number)) Run(*living, living->coordinator.Start());
     }));

@@ -3,21 +3,27 @@
 // Also carries out steps of other coordinators in groups led here.
 //
 // A transaction whose items are all in the home group is one log entry. One with a token, whose
-// items are all in one other group, is one entry there (transact_token.cc). When leadership ends or
-// the group splits, its jobs are dropped: their clients are told UNKNOWN and ask the next leader
-// with the same session.
+// items are all in one other group, is one entry there. One over several groups goes to the group
+// of its hottest item (transact_away.cc), whose leader makes an attempt to commit it last
+// (transact_attempt.cc). Two phases from the home group remain for retries and older groups.
+//
+// When leadership ends or the group splits, its jobs are dropped: their clients are told UNKNOWN
+// and ask the next leader with the same session.
 //
 // Threads: the shard's executor. The constructor's arguments outlive it.
 #pragma once
 
 #include <map>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "node/peers/transport.h"
 #include "node/shard/shard.h"
 #include "node/transactions/group_calls.h"
+#include "node/transactions/item_heat.h"
 #include "node/transactions/settle.h"
 #include "node/transactions/token_claims.h"
 #include "partition/txn/coordinator.h"
@@ -44,10 +50,10 @@ class Transactions {
   void Tick();  // Every 20 ms or so.
 
  private:
-  // The items of a transaction that are in one other group.
+  // The items of a transaction that are in one group.
   struct Part {
     raft::GroupId group = 0;
-    std::vector<int> items;
+    partition::TransactCoordinator::Items items;
     std::vector<storage::Bucket> buckets;  // Ascending. Each goes when it is resolved.
     command::Transact::Prepare prepare;
   };
@@ -56,15 +62,16 @@ class Transactions {
   using Admitted = partition::AdmittedTransact;
 
   bool JoinsEarlierTry(const Replica& replica, const std::string& id, ReplyDone& done);
-  bool Plan(const Replica& replica, const api::Session& session, const std::string& token,
-            Admitted admitted, Job& job) const;
+  bool Plan(const Replica& replica, std::vector<command::Write> writes, Job& job) const;
+  Job& Add(std::unique_ptr<Job> job);
   peer::Turn TurnFor(const Job& job) const;
-  void Hurry(const peer::TransactState& question);
+  bool Hurry(const peer::TransactState& question);
   Job* Find(const std::string& id, uint64_t number);
   bool Serves(raft::GroupId group) const;
   void Run(Job& job, const Actions& actions);
   void ProposeBegin(Job& job);
   void Prepare(Job& job, size_t part);
+  void Prepared(Job& job, size_t part, const absl::StatusOr<peer::Answer>& answer);
   void Decide(Job& job);
   void Resolve(Job& job, size_t part);
   void Resolved(Job& job, size_t part, size_t buckets, const peer::TransactStepResult& result);
@@ -74,16 +81,26 @@ class Transactions {
   static void DropItems(Job& job);
   void Lost(const std::string& id, api::Code code, const std::string& why);
   std::unique_ptr<Job> Remove(const std::string& id);
-  // --- transact_token.cc
-  bool GoesAway(const Replica& replica, const Job& job) const;
+  // --- transact_attempt.cc
+  void Attempt(Replica& replica, const peer::TransactStep& step, Answerer answer);
+  void SignForAttempt(const Job& job, peer::TransactStep& step);
+  void ProposeCommit(Job& job);
+  void AnswerAskers(Job& job);
+  void RefuseAskers(Job& job, peer::Status status, const std::string& why);
+  // --- transact_away.cc
+  std::optional<storage::Bucket> PlaceAway(const Replica& replica, const Job& job,
+                                           size_t hottest) const;
   bool RefusedByToken(const Replica& replica, const Job& job, ReplyDone& done) const;
-  void TakeOver(command::Transact::Begin& begin);
+  void TakeOver(Job& job);
+  static void Replace(Job& job, const command::KnownToken& claim);
   void ClaimToken(Job& job);
+  peer::Call StepAway(const Job& job, partition::Stamp claim) const;
   void BeginAway(Job& job, partition::Stamp claim);
   void Revoke(Job& job, const command::KnownToken& known);
   void Revoked(Job& job, const command::KnownToken& known, raft::GroupId group,
                const peer::TransactStepResult& result);
   void End(Job& job, raft::GroupId group, const peer::TransactStepResult& result);
+  void ResolveEarlier(Job& job, const command::Outcome& outcome);
   void NoteVersion(raft::GroupId group, const peer::TransactStepResult& result);
   bool HasVersion(raft::GroupId group, uint32_t version) const;
   template <typename Done>
@@ -103,8 +120,13 @@ class Transactions {
   TokenClaims claims_;
   std::map<std::string, std::string> by_token_;  // By token: the job that claimed it.
   // Claims of cancelled transactions, by token. A repeated request takes the claim over at once.
-  std::map<std::string, partition::Stamp> void_claims_;
+  std::map<std::string, command::KnownToken> void_claims_;
   std::map<raft::GroupId, uint32_t> versions_;  // The command versions that other groups reported.
+  ItemHeat heat_;
+  std::string own_client_;                     // The session of this process's attempts.
+  std::map<std::string, std::string> by_try_;  // By Job::of_try: the attempt.
+  // By group: the sequences of the attempts' Prepares that are not answered yet.
+  std::map<raft::GroupId, std::set<uint64_t>> unanswered_;
   Lifetime lifetime_;
 };
 

@@ -30,10 +30,21 @@ bool IsOf(const api::Session& session, const std::string& id) {
   return session.client() == own.client() && session.sequence() == own.sequence();
 }
 
+// A Commit has a claim for its token, also in the token's home group.
+bool HasWellFormedCommit(const Transact::Begin& begin) {
+  const Transact::Commit& commit = begin.commit();
+  const auto in_request = [&](uint32_t item) {
+    return item < static_cast<uint32_t>(commit.result().reasons_size());
+  };
+  return begin.token().empty() == (begin.claim() == 0) &&
+         commit.items_size() == begin.writes_size() &&
+         std::ranges::all_of(commit.items(), in_request);
+}
+
 bool WellFormed(const Transact::Begin& begin, const std::string& id) {
   const auto& elsewhere = begin.elsewhere();
-  return IsOf(begin.session(), id) && begin.writes_size() <= kTransactItemLimit &&
-         elsewhere.size() <= kTransactItemLimit &&
+  return (begin.has_commit() ? HasWellFormedCommit(begin) : IsOf(begin.session(), id)) &&
+         begin.writes_size() <= kTransactItemLimit && elsewhere.size() <= kTransactItemLimit &&
          std::all_of(elsewhere.begin(), elsewhere.end(),
                      [](uint32_t bucket) { return bucket <= UINT16_MAX; });
 }
@@ -96,9 +107,10 @@ Stamp PresentRestoreTime(const GroupState& state, const ChunkStep& step) {
 void RecordBegun(GroupState& state, Chunk& chunk, const ChunkStep& step) {
   const Transact& transact = step.command->transact();
   TransactRecord record{.place = static_cast<storage::Bucket>(transact.place()),
-                        .state = command::PENDING,
+                        .state = step.outcome->state(),
                         .stamp = step.command->stamp(),
-                        .token = transact.begin().token()};
+                        .token = transact.begin().token(),
+                        .restore_time = step.outcome->restore_time()};
   for (const uint32_t bucket : transact.begin().elsewhere()) {
     record.elsewhere.push_back(static_cast<storage::Bucket>(bucket));
   }
@@ -143,6 +155,48 @@ bool RefuseMisplaced(const GroupState& state, const Chunk& chunk, ChunkStep& ste
   return locks && full;
 }
 
+absl::Status BeginFirst(GroupState& state, Chunk& chunk, ChunkStep& step, Trial& trial) {
+  const bool alone = step.command->transact().begin().elsewhere().empty();
+  if (!trial.possible && (alone || Conflicts(*step.outcome))) {
+    Cancel(*step.outcome);
+  } else if (!trial.possible) {
+    // It will abort, but the other groups are asked first: the client gets all reasons.
+    step.outcome->set_state(command::PENDING);
+    RecordBegun(state, chunk, step);
+  } else if (alone) {
+    step.outcome->set_state(command::COMMITTED);
+    return ExecuteParts(state, chunk, step, trial);
+  } else {
+    step.outcome->set_state(command::PENDING);
+    LockParts(chunk, step, trial);
+    RecordBegun(state, chunk, step);
+  }
+  return absl::OkStatus();
+}
+
+// The outcome becomes that of the whole transaction. It names the attempt, so that a retry can
+// resolve the other groups' locks before it answers.
+absl::Status CommitLast(GroupState& state, Chunk& chunk, ChunkStep& step, Trial& trial) {
+  const Transact& transact = step.command->transact();
+  const Transact::Commit& commit = transact.begin().commit();
+  command::Outcome& outcome = *step.outcome;
+  api::TransactWriteResult result = commit.result();
+  MergeOutcome(commit.items(), outcome, result);
+  *outcome.mutable_transact() = std::move(result);
+  if (!commit.possible() || !trial.possible) {
+    BoundItems(*outcome.mutable_transact()->mutable_reasons());
+    Cancel(outcome);
+    return absl::OkStatus();
+  }
+  outcome.mutable_transact()->clear_reasons();
+  outcome.set_state(command::COMMITTED);
+  outcome.add_known()->set_id(transact.id());
+  state.restore_clock.Raise(state.catalog.group(), commit.restore_time(), step.stamp, chunk.rows);
+  outcome.set_restore_time(PresentRestoreTime(state, step));
+  RecordBegun(state, chunk, step);
+  return ExecuteParts(state, chunk, step, trial);
+}
+
 absl::Status BeginOnce(GroupState& state, Chunk& chunk, ChunkStep& step) {
   const Transact& transact = step.command->transact();
   const Transact::Begin& begin = transact.begin();
@@ -158,22 +212,10 @@ absl::Status BeginOnce(GroupState& state, Chunk& chunk, ChunkStep& step) {
     return done.status();
   }
   Trial trial = *std::exchange(chunk.trial, std::nullopt);
-  const bool alone = begin.elsewhere().empty();
-  if (!trial.possible && (alone || Conflicts(*step.outcome))) {
-    Cancel(*step.outcome);
-  } else if (!trial.possible) {
-    // It will abort, but the other groups are asked first: the client gets all reasons.
-    step.outcome->set_state(command::PENDING);
-    RecordBegun(state, chunk, step);
-  } else if (alone) {
-    step.outcome->set_state(command::COMMITTED);
-    if (absl::Status executed = ExecuteParts(state, chunk, step, trial); !executed.ok()) {
-      return executed;
-    }
-  } else {
-    step.outcome->set_state(command::PENDING);
-    LockParts(chunk, step, trial);
-    RecordBegun(state, chunk, step);
+  if (absl::Status begun =
+          (begin.has_commit() ? CommitLast : BeginFirst)(state, chunk, step, trial);
+      !begun.ok()) {
+    return begun;
   }
   if (step.outcome->state() != command::ABORTED) {
     RememberToken(state, chunk, step);
@@ -183,11 +225,36 @@ absl::Status BeginOnce(GroupState& state, Chunk& chunk, ChunkStep& step) {
   return absl::OkStatus();
 }
 
+// An earlier try of the client may have been decided in this group. A later one must get the same
+// answer, whichever group decides it.
+absl::StatusOr<bool> AnswerAsker(const GroupState& state, const Chunk& chunk, ChunkStep& step) {
+  const Transact::Prepare& prepare = step.command->transact().prepare();
+  if (!prepare.has_asker()) {
+    return false;
+  }
+  const SessionTable::Verdict verdict =
+      state.sessions.Judge(prepare.asker(), step.stamp, step.version);
+  if (verdict == SessionTable::Verdict::kExpired) {
+    Refuse(*step.outcome, api::SESSION_EXPIRED, "the client is done with the transaction");
+    return true;
+  }
+  if (verdict != SessionTable::Verdict::kRecorded) {
+    return false;
+  }
+  const absl::Status answered = AnswerRecorded(state, chunk, step, prepare.asker());
+  step.outcome->clear_state();  // Nothing is locked for this attempt.
+  return answered.ok() ? absl::StatusOr<bool>(true) : answered;
+}
+
 // A Prepare must count once. A repeat after the Resolve would lock the items again, and a request
 // that found those locks and the COMMITTED record would commit the writes a second time.
 absl::Status PrepareOnce(GroupState& state, Chunk& chunk, ChunkStep& step) {
   if (RefuseMisplaced(state, chunk, step)) {
     return absl::OkStatus();
+  }
+  if (absl::StatusOr<bool> answered = AnswerAsker(state, chunk, step);
+      !answered.ok() || *answered) {
+    return answered.status();
   }
   absl::StatusOr<bool> done = TryParts(state, chunk, step);
   if (!done.ok() || !*done) {
@@ -274,6 +341,7 @@ void LocateTransact(const GroupState& state, Chunk& chunk, ChunkStep& step) {
       return LocateParts(state, chunk, step, transact.begin().writes());
     case Transact::kPrepare:
       LocateRecorded(state, chunk, transact.prepare().session());
+      LocateRecorded(state, chunk, transact.prepare().asker());
       return LocateParts(state, chunk, step, transact.prepare().writes());
     case Transact::kDecide:
       LocateRecorded(state, chunk, SessionOf(transact.id()));

@@ -1,4 +1,4 @@
-// The steps of a transaction in one group: Begin, Prepare, Decide, Resolve and Forget
+// The steps of a transaction in one group: Begin, Prepare, Decide, Commit, Resolve and Forget
 // (partition/DESIGN.md, "Transactions"). partition/txn/coordinator.h decides when each is sent.
 //
 // Thread-safe: no state.

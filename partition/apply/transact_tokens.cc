@@ -179,12 +179,12 @@ void RememberToken(GroupState& state, Chunk& chunk, const ChunkStep& step) {
                                         .fingerprint = begin.fingerprint()},
                                        chunk.rows);
   }
-  const bool pending = step.outcome->state() == command::PENDING;
+  const bool locks = step.outcome->state() == command::PENDING || begin.has_commit();
   chunk.tokens.Put(place, begin.token(), stamp,
-                   {.kind = pending ? TokenRow::Kind::kBegun : TokenRow::Kind::kDone,
+                   {.kind = locks ? TokenRow::Kind::kBegun : TokenRow::Kind::kDone,
                     .expires = stamp + kTokenLife,
                     .fingerprint = begin.fingerprint(),
-                    .id = pending ? transact.id() : std::string()},
+                    .id = locks ? transact.id() : std::string()},
                    chunk.rows);
   state.token_count.Note(state.catalog.group(), begin.token(), stamp, chunk.rows);
 }
@@ -268,6 +268,13 @@ absl::Status RevokeClaim(GroupState& state, Chunk& chunk, ChunkStep& step) {
   }
   if (row->has_value() && (*row)->kind == TokenRow::Kind::kDone) {
     step.outcome->set_state(command::COMMITTED);
+  } else if (row->has_value() && (*row)->kind == TokenRow::Kind::kBegun &&
+             step.version >= kCommitVersion) {
+    // Only a Commit leaves such a row outside the token's own bucket.
+    const TransactRecord* record = state.transactions.Find((*row)->id);
+    step.outcome->set_state(command::COMMITTED);
+    step.outcome->set_restore_time(record == nullptr ? 0 : record->restore_time);
+    step.outcome->add_known()->set_id((*row)->id);
   } else if (!state.transactions.Revoke(place, revoke.token(), revoke.claim(), stamp, chunk.rows)) {
     Refuse(*step.outcome, api::OVERLOADED, "the group remembers its limit of revoked claims");
   }

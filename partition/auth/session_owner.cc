@@ -85,6 +85,8 @@ SessionIds IdsBehindGateway(const api::Caller& caller, const api::Session& sessi
   return ids;
 }
 
+SessionId IdOfCoordinator(std::string_view random) { return BoundId(" coordinator", random); }
+
 void Bind(const SessionIds& ids, api::Session& session) {
   if (ids.client) session.mutable_client()->assign(ids.client->data(), ids.client->size());
   if (ids.alias) session.set_alias(ids.alias->data(), ids.alias->size());

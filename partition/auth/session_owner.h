@@ -6,6 +6,7 @@
 //   owner     := key id                               a key
 //              | key id " " holder " " api.Rights     temporary credentials; all lists are sorted
 //              | " gateway"                           the session of a gateway's own client
+//              | " coordinator"                       a node's attempts at transactions
 //   public id := first 24 bytes of SHA-256("transaction" id)
 //
 // Never-change. Pure and thread-safe.
@@ -35,6 +36,9 @@ std::string OwnerOf(const api::Caller& caller);
 SessionIds IdsOfOwner(std::string_view owner, std::string_view client);
 // For a session that a gateway sends for `caller`.
 SessionIds IdsBehindGateway(const api::Caller& caller, const api::Session& session);
+
+// For a node's own session, from 16 random bytes.
+SessionIds::Id IdOfCoordinator(std::string_view random);
 
 void Bind(const SessionIds& ids, api::Session& session);
 // Restores the client's own id, for a group that knows no aliases. Requires an alias.

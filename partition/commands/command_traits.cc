@@ -43,11 +43,12 @@ uint32_t VersionOfStep(const command::Transact& step) {
   const bool has_alias = !step.begin().session().alias().empty() ||
                          !step.prepare().session().alias().empty() ||
                          !step.revoke().session().alias().empty();
+  const bool commits_last = step.begin().has_commit() || step.prepare().has_asker();
   const bool timed = step.decide().restore_time() != 0 || step.resolve().restore_time() != 0;
-  uint32_t version = std::max({kTransactVersion, VersionIf(timed, kJournalVersion),
-                               VersionIf(claims, kTokenVersion),
-                               VersionIf(!result.projected().empty(), kProjectVersion),
-                               VersionIf(has_alias, kSessionOwnerVersion)});
+  uint32_t version = std::max(
+      {kTransactVersion, VersionIf(timed, kJournalVersion), VersionIf(claims, kTokenVersion),
+       VersionIf(!result.projected().empty(), kProjectVersion),
+       VersionIf(has_alias, kSessionOwnerVersion), VersionIf(commits_last, kCommitVersion)});
   for (const auto& write : step.has_begin() ? step.begin().writes() : step.prepare().writes()) {
     version = std::max(version, VersionOfItemWrite(write));
   }
@@ -185,6 +186,10 @@ CommandTraits TraitsOf(const command::Command& command) {
     traits.version = std::max(traits.version, audit);
   }
   return traits;
+}
+
+bool TakesLocks(const command::Transact& step) {
+  return step.has_prepare() || (!step.begin().elsewhere().empty() && !step.begin().has_commit());
 }
 
 // The newest version knows all, so the commands of an upgraded cluster need no look.

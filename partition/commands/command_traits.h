@@ -25,6 +25,9 @@ struct CommandTraits {
 
 CommandTraits TraitsOf(const command::Command& command);
 
+// Whether the step's items stay locked if it succeeds.
+bool TakesLocks(const command::Transact& step);
+
 // Whether the command uses only features of its own version.
 bool OfItsVersion(const command::Command& command);
 

@@ -11,7 +11,7 @@
 namespace fastpath::partition {
 
 // The highest command version this binary can apply and propose.
-inline constexpr uint32_t kCommandVersion = 22;
+inline constexpr uint32_t kCommandVersion = 23;
 // Has writes, tables and members.
 inline constexpr uint32_t kFirstVersion = 1;
 // Adds Purge.
@@ -107,6 +107,8 @@ inline constexpr uint32_t kUnchangedRowVersion = 21;
 inline constexpr uint32_t kUnfitKeysVersion = 21;
 // A node's row has its host, and a move can have the reason HOST.
 inline constexpr uint32_t kHostVersion = 22;
+// Adds Transact.Commit: one group of a transaction commits last, without locks.
+inline constexpr uint32_t kCommitVersion = 23;
 
 // Whether the change is about an index.
 bool ChangesIndexes(const api::UpdateTableRequest& change);

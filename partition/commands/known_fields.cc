@@ -110,11 +110,12 @@ bool KnownWrites(const google::protobuf::RepeatedPtrField<command::Write>& write
 bool Known(const command::Transact& transact) {
   if (transact.has_begin()) {
     return Flat(transact) && Flat(transact.begin()) && Flat(transact.begin().session()) &&
-           KnownWrites(transact.begin().writes());
+           KnownWrites(transact.begin().writes()) &&
+           (!transact.begin().has_commit() || FullyKnownTree(transact.begin().commit()));
   }
   if (transact.has_prepare()) {
     return Flat(transact) && Flat(transact.prepare()) && Flat(transact.prepare().session()) &&
-           KnownWrites(transact.prepare().writes());
+           Flat(transact.prepare().asker()) && KnownWrites(transact.prepare().writes());
   }
   if (transact.has_claim()) {
     const auto& tokens = transact.claim().tokens();

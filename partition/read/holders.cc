@@ -62,19 +62,6 @@ Holders HoldersOfPage(const GroupState& state, const Request& request, Stamp now
 
 }  // namespace
 
-Holders FindHolders(const GroupState& state, const command::Write& write) {
-  const api::Table* table = state.locks.empty() ? nullptr : state.catalog.FindSpace(write.space());
-  if (table == nullptr) {
-    return {};
-  }
-  absl::StatusOr<model::EncodedKey> key = KeyOfWrite(*table, write);
-  if (!key.ok()) {
-    return {};
-  }
-  return HoldersOfKey(state, storage::DataKey(table->space(), key->hash, key->partition, key->sort),
-                      0);
-}
-
 Holders FindHolders(const GroupState& state, const command::Merge& merge) {
   const api::Table* table = state.locks.empty() ? nullptr : state.catalog.FindSpace(merge.space());
   if (table == nullptr) {

@@ -15,7 +15,6 @@ namespace fastpath::partition {
 using Holders = std::vector<Holder>;
 
 // As StateMachine's HoldersOf and HoldersSince.
-Holders FindHolders(const GroupState& state, const command::Write& write);
 Holders FindHolders(const GroupState& state, const command::Merge& merge);
 Holders FindHolders(const GroupState& state, const api::GetRequest& request, Stamp now);
 Holders FindHolders(const GroupState& state, const api::TransactGetRequest& request, Stamp now);

@@ -177,6 +177,7 @@ std::optional<Refusal> AdmitItem(const Catalog& catalog, const api::TransactItem
   write.set_space(table->space());
   out->buckets.push_back(storage::BucketOf(key->hash));
   std::string row = storage::DataKey(table->space(), key->hash, key->partition, key->sort);
+  out->hashes.push_back(std::hash<std::string>()(row));
   if (!keys.insert(std::move(row)).second) {
     return Invalid(kOneItemTwiceMessage);
   }

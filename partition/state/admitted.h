@@ -13,8 +13,10 @@ namespace fastpath::partition {
 struct AdmittedTransact {
   storage::Bucket place = 0;
   uint64_t fingerprint = 0;
-  std::vector<command::Write> writes;    // One for each item of the request,
-  std::vector<storage::Bucket> buckets;  // and the bucket of each.
+  // One of each for every item of the request.
+  std::vector<command::Write> writes;
+  std::vector<storage::Bucket> buckets;
+  std::vector<uint64_t> hashes;  // They cover the table and the whole key.
 };
 
 }  // namespace fastpath::partition

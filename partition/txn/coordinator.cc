@@ -4,23 +4,35 @@
 #include <utility>
 
 #include "partition/commands/limits.h"
-#include "partition/model/capacity.h"
 #include "partition/txn/reasons.h"
 
 namespace fastpath::partition {
 
 using Action = TransactCoordinator::Action;
 
-TransactCoordinator::TransactCoordinator(std::vector<int> own, std::vector<std::vector<int>> parts)
+TransactCoordinator::TransactCoordinator(Items own, std::vector<Items> parts)
     : own_(std::move(own)), parts_(std::move(parts)) {}
 
 TransactCoordinator TransactCoordinator::Adopt(command::TransactState state, size_t parts) {
-  TransactCoordinator adopted({}, std::vector<std::vector<int>>(parts));
+  TransactCoordinator adopted({}, std::vector<Items>(parts));
   adopted.adopted_ = true;
   adopted.recorded_ = true;
   adopted.commit_ = state == command::COMMITTED;
   adopted.stage_ = state == command::PENDING ? Stage::kDeciding : Stage::kResolving;
   return adopted;
+}
+
+TransactCoordinator TransactCoordinator::Attempt(Items own, std::vector<Items> parts) {
+  TransactCoordinator attempt(std::move(own), std::move(parts));
+  attempt.commits_last_ = true;
+  return attempt;
+}
+
+TransactCoordinator TransactCoordinator::Repeat(api::TransactWriteResult result, size_t parts) {
+  TransactCoordinator repeat({}, std::vector<Items>(parts));
+  repeat.result_ = std::move(result);
+  repeat.stage_ = Stage::kResolving;
+  return repeat;
 }
 
 TransactCoordinator::Actions TransactCoordinator::Start() {
@@ -30,6 +42,9 @@ TransactCoordinator::Actions TransactCoordinator::Start() {
   if (stage_ == Stage::kDeciding) {
     SetCode();
     return {{Do::kDecide}};
+  }
+  if (commits_last_) {
+    return PrepareAll();
   }
   stage_ = Stage::kBeginning;
   return {{Do::kBegin}};
@@ -44,6 +59,10 @@ TransactCoordinator::Actions TransactCoordinator::Begun(const command::Outcome& 
     return End(outcome);
   }
   recorded_ = true;
+  return PrepareAll();
+}
+
+TransactCoordinator::Actions TransactCoordinator::PrepareAll() {
   stage_ = Stage::kPreparing;
   waiting_.assign(parts_.size(), true);
   missing_ = parts_.size();
@@ -93,9 +112,16 @@ TransactCoordinator::Actions TransactCoordinator::Prepared(size_t part,
   }
   waiting_[part] = false;
   --missing_;
-  // A refused Prepare is not recorded. So a recorded refusal is that of an earlier try, which had
-  // all items in one group, and its reasons do not fit the part.
-  if (outcome.code() == api::WRONG_GROUP || (outcome.repeated() && outcome.code() != api::OK)) {
+  // A refused Prepare is not recorded. So a recorded refusal is the answer of an earlier try that
+  // this group has decided. Its client may have heard it, so this try must not start again instead.
+  if (outcome.repeated() && outcome.code() != api::OK) {
+    result_ = outcome.transact();
+    commit_ = false;
+    again_ = false;
+    answered_before_ = true;
+    missing_ = 0;
+  } else if (outcome.code() == api::WRONG_GROUP ||
+             (outcome.repeated() && outcome.state() != command::PENDING)) {
     commit_ = false;
     again_ = true;
   } else {
@@ -109,12 +135,55 @@ TransactCoordinator::Actions TransactCoordinator::DecideIfReady() {
   if (missing_ > 0) {
     return {};
   }
+  if (commits_last_) {
+    stage_ = Stage::kCommitting;
+    return {{Do::kCommit}};
+  }
   stage_ = Stage::kDeciding;
   SetCode();
   return {{Do::kDecide}};
 }
 
+command::Transact::Commit TransactCoordinator::TakeCommit() {
+  command::Transact::Commit commit;
+  if (!again_) {
+    commit.set_possible(commit_);
+    commit.set_restore_time(prepared_time_);
+    if (!answered_before_) {
+      commit.mutable_items()->Add(own_.begin(), own_.end());
+    }
+    BoundItems(*result_.mutable_reasons());
+    commit.mutable_result()->Swap(&result_);
+    commit.DiscardUnknownFields();  // The other groups may have a newer version.
+  }
+  result_.Clear();
+  return commit;
+}
+
+TransactCoordinator::Actions TransactCoordinator::Committed(const command::Outcome& outcome) {
+  recorded_ = outcome.state() == command::COMMITTED && !outcome.repeated();
+  return Finish(recorded_ ? command::COMMITTED : command::ABORTED);
+}
+
+TransactCoordinator::Actions TransactCoordinator::CommitRefused() {
+  if (!withdrawing_ || again_ || answered_before_) {
+    return Finish(command::ABORTED);
+  }
+  commit_ = false;
+  again_ = true;
+  gave_way_ = true;
+  return {{Do::kCommit}};
+}
+
+// The Commit may be in the log already, so only its outcome or its refusal ends this stage.
+TransactCoordinator::Actions TransactCoordinator::WithdrawCommit() {
+  return std::exchange(withdrawing_, true) ? Actions() : Actions{{Do::kWithdraw}};
+}
+
 TransactCoordinator::Actions TransactCoordinator::Expired() {
+  if (stage_ == Stage::kCommitting) {
+    return WithdrawCommit();
+  }
   expired_ = true;
   command::Outcome late;
   late.set_code(api::OVERLOADED);
@@ -128,11 +197,15 @@ TransactCoordinator::Actions TransactCoordinator::Expired() {
 }
 
 TransactCoordinator::Actions TransactCoordinator::GiveWay() {
+  if (stage_ == Stage::kCommitting) {
+    return WithdrawCommit();
+  }
   if (stage_ != Stage::kPreparing) {
     return {};
   }
   commit_ = false;
   again_ = true;
+  gave_way_ = true;
   missing_ = 0;
   return DecideIfReady();
 }
@@ -148,7 +221,7 @@ TransactCoordinator::Actions TransactCoordinator::Decided(command::TransactState
     ended.set_code(api::CONFLICT);
     ended.set_message("the transaction was ended by a request that met it");
     Take(own_, ended);
-    for (const std::vector<int>& part : parts_) {
+    for (const Items& part : parts_) {
       Take(part, ended);
     }
     SetCode();
@@ -200,35 +273,15 @@ TransactCoordinator::Actions TransactCoordinator::Resolved(size_t part,
 }
 
 // Merges one group's outcome into the result: the reasons of a refusal, and the capacity.
-void TransactCoordinator::Take(const std::vector<int>& items, const command::Outcome& outcome) {
+void TransactCoordinator::Take(const Items& items, const command::Outcome& outcome) {
   size_t total = own_.size();
-  for (const std::vector<int>& part : parts_) {
+  for (const Items& part : parts_) {
     total += part.size();
   }
   while (result_.reasons_size() < static_cast<int>(total)) {
     result_.add_reasons();
   }
-  const auto& reasons = outcome.transact().reasons();
-  for (size_t i = 0; i < items.size(); ++i) {
-    api::TransactReason& reason = *result_.mutable_reasons(items[i]);
-    if (i < static_cast<size_t>(reasons.size())) {
-      reason = reasons[static_cast<int>(i)];
-    } else if (outcome.code() != api::OK && reason.code() == api::OK) {
-      reason.set_code(outcome.code());
-      reason.set_message(outcome.message());
-    }
-    commit_ = commit_ && reason.code() == api::OK;
-  }
-  for (const api::Capacity& capacity : outcome.transact().capacity()) {
-    model::AddCapacity(capacity, *result_.mutable_capacity());
-  }
-  for (const api::ProjectResult& projected : outcome.transact().projected()) {
-    if (projected.item() < items.size()) {
-      api::ProjectResult& added = *result_.add_projected();
-      added = projected;
-      added.set_item(static_cast<uint32_t>(items[projected.item()]));
-    }
-  }
+  commit_ = MergeOutcome(items, outcome, result_) && commit_;
 }
 
 void TransactCoordinator::SetCode() {

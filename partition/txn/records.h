@@ -8,7 +8,7 @@
 //   revoked := u8(format = 1) varint(claim)
 //
 // Never-change. A record exists from Begin until Forget, which follows the Resolve in every group
-// of `elsewhere`. So a lock without a record comes from a late Prepare and may be dropped. A
+// of `elsewhere`. So a lock without a record may be dropped, unless its Commit is still to come. A
 // PENDING or COMMITTED token stays until `expires`, ten minutes after its Begin. An abort drops it
 // at once. Only Begins before command version 6 write such tokens; see txn/tokens.h.
 //

@@ -2,12 +2,12 @@
 //
 //   key   := token key (storage/keys.h): generation, bucket, token
 //   token := u8(format = 1) u8(kind) varint(expires) fingerprint:u64be rest
-//   rest  := place:u16be varint(claim)   kind 1, claimed: for one entry in another group
+//   rest  := place:u16be varint(claim)   kind 1, claimed: for one entry at another place
 //          | id:24                       kind 2, begun: over several groups
 //          |                             kind 3, done: committed here, in one entry
 //   count := u8(format = 1) varint(generation) varint(now) varint(before)
 //
-// Never-change. Kinds 1 and 2 are stored in the token's home group. Kind 3 is stored there, or in
+// Never-change. Kind 1 is stored in the token's home group. Kinds 2 and 3 are stored there, or in
 // the group where the claimed transaction committed. A begun transaction counts as committed unless
 // its record (txn/records.h) says otherwise, because an abort drops the token's row.
 //

@@ -13,7 +13,7 @@ fastpath_test(partition_changes changes/cases_test.cc changes/model_test.cc chan
               LABELS rocksdb)
 fastpath_test(partition_region_rules region_rules.cc)
 fastpath_test(partition_region_apply region_apply.cc LABELS rocksdb)
-fastpath_test(partition_transact transact_coordinator.cc LABELS rocksdb)
+fastpath_test(partition_transact transact_coordinator.cc transact_commit_model.cc LABELS rocksdb)
 
 # It replaces operator new, so it is a program of its own.
 fastpath_test_program(apply_memory_tests 1 ONE_THREAD fastpath_partition test_storage)

@@ -1101,6 +1101,35 @@ void JournalStory(Log& log) {
   log.SetTable(table);
 }
 
+// A Commit with a token, its Revoke, a late Prepare and its repeat; then one that fails in both
+// groups.
+void CommitStory(Log& log) {
+  log.version = kCommitVersion;
+  log.SetTable(JournaledTable());
+  const Transaction caller{.session = log.NextSession(2), .token = "sale"};
+  const Transaction attempt{.session = log.NextSession(3)};
+  command::Command commit = attempt.Commit(caller, UpdateOf(S("a"), Add("n", 1)), 65535);
+  command::Transact::Begin& begin = *commit.mutable_transact()->mutable_begin();
+  begin.set_claim(kStart);
+  begin.mutable_writes(0)->set_return_capacity(true);
+  begin.mutable_commit()->set_restore_time(kStart + 500);
+  log.Append(commit);
+  log.Append(Transaction{.session = log.NextSession(4), .token = "sale"}.Revoke(0, kStart));
+  command::Command late =
+      Transaction{.session = log.NextSession(3), .place = 65535}.Prepare({DeleteOf(S("a"))});
+  *late.mutable_transact()->mutable_prepare()->mutable_asker() = caller.session;
+  log.Append(late);
+  log.Append(attempt.Forget());
+  log.Append(commit);
+  command::Command failed = Transaction{.session = log.NextSession(3)}.Commit(
+      {.session = log.NextSession(2)}, Showing(CheckOf(S("a"), Exists("none"))), 65535);
+  command::Transact::Commit& results =
+      *failed.mutable_transact()->mutable_begin()->mutable_commit();
+  results.set_possible(false);
+  results.mutable_result()->mutable_reasons(0)->set_code(api::CONFLICT);
+  log.Append(failed);
+}
+
 // Increments create items: alone, on a tombstone, and in a transaction.
 template <uint32_t kVersion>
 void BareItems(Log& log) {
@@ -1303,6 +1332,7 @@ const std::vector<Story>& Stories() {
                                                       {"v16_outbox", OutboxStory},
                                                       {"v17_split", SplitStory},
                                                       {"v18_journal", JournalStory},
+                                                      {"v23_commits", CommitStory},
                                                       {"v18_journal_meta", MetaJournalStory},
                                                       {"v19_regions", RegionStory},
                                                       {"v19_regions_meta", MetaRegionsStory},

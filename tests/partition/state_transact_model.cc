@@ -142,11 +142,11 @@ void World::New() {
     const std::string key = pick(pages_, &group);
     if (!key.empty()) writes[group].push_back(CheckOf(S(key), Exists("pk")));
   }
-  std::vector<int> own;
-  std::vector<std::vector<int>> parts;
-  int item = 0;
+  TransactCoordinator::Items own;
+  std::vector<TransactCoordinator::Items> parts;
+  uint32_t item = 0;
   for (auto& [where, list] : writes) {
-    std::vector<int> items;
+    TransactCoordinator::Items items;
     for (const command::Write& write : list) {
       items.push_back(item++);
       const std::string pk = write.has_update()  ? write.update().key().partition()

@@ -56,10 +56,6 @@ class StateTransactReads : public TransactTest {
   }
   StateMachine& A() { return a_.replica->machine(); }
   StateMachine& B() { return b_.replica->machine(); }
-  command::Write Located(command::Write write) {
-    write.set_space(kSpace);
-    return write;
-  }
   void Purge(Group& group, const std::string& key, uint64_t expiry) {
     group.log.Purge({{DataKeyOf(kSpace, S(key)), expiry}});
     EXPECT_EQ(group.replica->Apply(group.log).purged(), 1u);
@@ -89,8 +85,6 @@ TEST_F(StateTransactReads, EveryRequestFindsWhoHoldsItsItems) {
     EXPECT_EQ(Ids(A().HoldersOf(Get(a1_), 0)), std::vector<std::string>{one.id()});
     EXPECT_EQ(A().HoldersOf(Get(a1_), 0)[0].place, one.place);
     EXPECT_EQ(Ids(A().HoldersOf(Get(a3_), 0)), std::vector<std::string>{two.id()});
-    EXPECT_EQ(Ids(A().HoldersOf(Located(Inc(a2_)))), std::vector<std::string>{two.id()});
-    EXPECT_EQ(Ids(A().HoldersOf(Located(DeleteOf(S(a1_ + "other"))))), std::vector<std::string>{});
     EXPECT_EQ(Ids(PageHolders(A(), ScanAll())), both);
     std::vector<std::string> got = Ids(A().HoldersOf(GetOf({a2_, a1_, a3_}), 0));
     EXPECT_EQ(got, (std::vector<std::string>{two.id(), one.id()}));
@@ -105,7 +99,6 @@ TEST_F(StateTransactReads, EveryRequestFindsWhoHoldsItsItems) {
     EXPECT_TRUE(A().HoldersOf(Get(b1_), 0).empty());
     query.set_partition("rubbish");
     EXPECT_TRUE(PageHolders(A(), query).empty());
-    EXPECT_TRUE(A().HoldersOf(command::Write()).empty());
     // By age.
     EXPECT_EQ(Ids(A().HoldersSince(a_.log.stamp, {})), std::vector<std::string>{one.id()});
     EXPECT_EQ(Ids(A().HoldersSince(a_.log.stamp + 1, {})), both);

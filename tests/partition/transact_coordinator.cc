@@ -225,18 +225,13 @@ TEST(TransactCoordinatorTest, ARepeatedBeginIsAnsweredAsItsFirst) {
 }
 
 TEST(TransactCoordinatorTest, AnswersThatASplitHasOutdatedCancelItWithoutReasons) {
-  // An earlier try had all five items in one group, and failed at one that the part lacks.
-  command::Outcome earlier = Cancelled({api::OK, api::OK, api::OK, api::OK, api::CONFLICT});
-  earlier.set_repeated(true);
-  for (const command::Outcome& outcome : {Refused(api::WRONG_GROUP), earlier}) {
-    TransactCoordinator coordinator = Three();
-    coordinator.Start();
-    coordinator.Begun(Pending());
-    coordinator.Prepared(0, outcome);
-    EXPECT_EQ(coordinator.Prepared(1, Pending()), kDecides);
-    EXPECT_EQ(coordinator.code(), api::TRANSACTION_CANCELLED);
-    EXPECT_EQ(Reasons(coordinator), Codes{});
-  }
+  TransactCoordinator split = Three();
+  split.Start();
+  split.Begun(Pending());
+  split.Prepared(0, Refused(api::WRONG_GROUP));
+  EXPECT_EQ(split.Prepared(1, Pending()), kDecides);
+  EXPECT_EQ(split.code(), api::TRANSACTION_CANCELLED);
+  EXPECT_EQ(Reasons(split), Codes{});
   // The home group had three of the items then.
   command::Outcome conflict = Cancelled({api::OK, api::OK, api::CONFLICT});
   conflict.set_repeated(true);
@@ -244,6 +239,39 @@ TEST(TransactCoordinatorTest, AnswersThatASplitHasOutdatedCancelItWithoutReasons
   coordinator.Start();
   EXPECT_EQ(coordinator.Begun(conflict), (Actions{{Do::kAnswer}}));
   EXPECT_EQ(Reasons(coordinator), Codes{});
+}
+
+TEST(TransactCoordinatorTest, AnEarlierTrysCancellationInAnotherGroupStaysTheAnswer) {
+  const Codes reasons = {api::OK, api::OK, api::OK, api::OK, api::CONDITION_FAILED};
+  command::Outcome earlier = Cancelled(reasons);
+  earlier.set_repeated(true);
+  TransactCoordinator coordinator = Three();
+  coordinator.Start();
+  coordinator.Begun(Pending());
+  coordinator.Prepared(1, Refused(api::WRONG_GROUP));
+  EXPECT_EQ(coordinator.Prepared(0, earlier), kDecides);
+  EXPECT_EQ(Reasons(coordinator), reasons);
+}
+
+TEST(TransactCoordinatorTest, OnlyItsOutcomeOrItsRefusalEndsACommit) {
+  const Actions commits = {{Do::kCommit}};
+  for (const bool waited : {false, true}) {
+    TransactCoordinator attempt = TransactCoordinator::Attempt({0, 3}, {{1}, {2, 4}});
+    EXPECT_EQ(attempt.Start(), kPrepares);
+    attempt.Prepared(0, Pending());
+    EXPECT_EQ(attempt.Prepared(1, Pending()), commits);
+    EXPECT_TRUE(attempt.TakeCommit().possible());
+    EXPECT_EQ(attempt.GiveWay(), (Actions{{Do::kWithdraw}}));
+    EXPECT_EQ(attempt.Expired(), Actions{});
+    EXPECT_TRUE(attempt.may_commit());
+    if (waited) {
+      EXPECT_EQ(attempt.CommitRefused(), commits);
+      EXPECT_FALSE(attempt.may_commit());
+      EXPECT_EQ(attempt.TakeCommit().ByteSizeLong(), 0u);
+    }
+    attempt.Committed(waited ? Cancelled({}) : Committed());
+    EXPECT_EQ(attempt.committed(), !waited);
+  }
 }
 
 TEST(TransactCoordinatorTest, AGroupThatRefusesIsAReasonForEachOfItsItems) {

@@ -89,6 +89,18 @@ struct Transaction {
     *command.mutable_transact()->mutable_decide()->mutable_result() = result;
     return command;
   }
+  // This attempt's Commit of the caller's second item. The first is prepared in `elsewhere`.
+  command::Command Commit(const Transaction& caller, command::Write write,
+                          uint32_t elsewhere) const {
+    command::Command command = caller.Begin({std::move(write)}, {elsewhere});
+    command.mutable_transact()->set_id(id());
+    command::Transact::Commit& commit =
+        *command.mutable_transact()->mutable_begin()->mutable_commit();
+    commit.set_possible(true);
+    commit.add_items(1);
+    for (int item = 0; item < 2; ++item) commit.mutable_result()->add_reasons();
+    return command;
+  }
   command::Command Resolve(bool commit, Stamp restore_time = 0) const {
     command::Command command = Step();
     command.mutable_transact()->mutable_resolve()->set_restore_time(restore_time);

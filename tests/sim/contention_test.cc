@@ -139,6 +139,26 @@ TEST_P(Contention, EverybodyBuysOneProductInTurn) {
   EXPECT_EQ(Sum(&node::Metrics::item_waits_missed), 0u);
 }
 
+// Without a token the product must come first. The buyer's account is an update too, and is cold.
+TEST_P(Contention, AHotItemTakesNoLockWhereverItStands) {
+  for (size_t position = 0; position < (GetParam() ? 3 : 1); ++position) {
+    const std::string product = KeyIn(1);
+    const auto sale = [&](int) {
+      std::vector items = {TransactMove(KeyIn(2), 1, 0, std::nullopt), TransactPut(KeyIn(3), "x")};
+      items.insert(items.begin() + position, TransactMove(product, -1, 0, std::nullopt));
+      return TransactWrite(items, Token());
+    };
+    Crowd& alone = Start(1, sale);
+    StopAfter(kSecond);
+    const uint64_t before = Sum(&node::Metrics::transactions_committed_last);
+    Crowd& buyers = Start(16, sale);
+    StopAfter(kSecond / 4);
+    EXPECT_EQ(Sum(&node::Metrics::transactions_committed_last) - before, buyers.took.size());
+    EXPECT_EQ(Count(product), -std::ssize(alone.took) - std::ssize(buyers.took));
+    EXPECT_LE(buyers.Percentile(50), 2 * alone.Percentile(50)) << position;
+  }
+}
+
 TEST_P(Contention, OppositeTransfersGiveWayAndKeepTheirPlace) {
   const std::string a = KeyIn(1), b = KeyIn(2);
   Crowd& payers =

@@ -93,7 +93,9 @@ api::Request Increment(const std::string& key, int64_t delta) {
 }
 
 api::Request AsSdkCall(api::Request write, uint64_t call) {
-  api::Session& session = *write.mutable_write()->mutable_session();
+  api::Session& session = write.has_transact_write()
+                              ? *write.mutable_transact_write()->mutable_session()
+                              : *write.mutable_write()->mutable_session();
   session.set_client(absl::StrCat(absl::Hex(call, absl::kZeroPad16)));
   session.set_sequence(1);
   session.set_not_after(70'000'000);

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/config/options.h"
 #include "node/peers/peer_link.h"
+#include "partition/commands/command_version.h"
 #include "partition/model/codec.h"
 #include "partition/model/value.h"
 #include "tests/sim/bank.h"
@@ -25,8 +26,9 @@ using client::internal::Target;
 
 constexpr Micros kStep = 250;
 
-// Node i leads group i + 1, the last node also meta.
-class TransactFaults : public ::testing::Test {
+// Node i leads group i + 1, the last node also meta. The parameter is the command version, which
+// chooses between two phases and a Commit.
+class TransactFaults : public ::testing::TestWithParam<uint32_t> {
  protected:
   void Start(uint32_t groups) {
     Scenario scenario = Calm(5);
@@ -36,6 +38,7 @@ class TransactFaults : public ::testing::Test {
     scenario.flush_after_batches = UINT32_MAX;
     scenario.flush_log_bytes = UINT64_MAX;
     simulation_.emplace(scenario);
+    for (size_t node = 0; node < cluster().size(); ++node) cluster().UseProgram(node, GetParam());
     StartCluster(*simulation_);
     for (uint32_t group = 1; group <= groups; ++group) Lead(group, group - 1);
     Lead(0, 2);
@@ -101,7 +104,7 @@ class TransactFaults : public ::testing::Test {
 };
 
 // During the failing hand-over the leader proposes nothing. Afterwards it leads in the same term.
-TEST_F(TransactFaults, AHandOverToADeadNodeLeavesNothingHeld) {
+TEST_P(TransactFaults, AHandOverToADeadNodeLeavesNothingHeld) {
   Start(2);
   cluster().Kill(2, Death::kPower);
   ASSERT_TRUE(simulation_->WaitFor([&] { return LedByOthers(*simulation_, 2, 2); }, kPatience));
@@ -123,7 +126,7 @@ TEST_F(TransactFaults, AHandOverToADeadNodeLeavesNothingHeld) {
 
 // A read finds a lock while another read's question to the home group is in flight. The answer may
 // be older than this read, whose client may already have seen the transaction's other item.
-TEST_F(TransactFaults, AReadThatJoinsAQuestionIsNotAnsweredByWhatWasSoBeforeIt) {
+TEST_P(TransactFaults, AReadThatJoinsAQuestionIsNotAnsweredByWhatWasSoBeforeIt) {
   Start(2);
   int answered_before = 0;
   for (Micros after = 0; after < 10'000; after += kStep) {
@@ -155,7 +158,7 @@ TEST_F(TransactFaults, AReadThatJoinsAQuestionIsNotAnsweredByWhatWasSoBeforeIt) 
 
 // The client must learn the stamps of all groups that a transact-get read. A replica that is behind
 // them must not answer this client's eventual reads.
-TEST_F(TransactFaults, AnEventualReadAfterATransactGetDoesNotGoBack) {
+TEST_P(TransactFaults, AnEventualReadAfterATransactGetDoesNotGoBack) {
   Start(2);
   const std::string x = KeyIn(1), y = KeyIn(2);
   Write(x, "old");
@@ -177,7 +180,7 @@ TEST_F(TransactFaults, AnEventualReadAfterATransactGetDoesNotGoBack) {
 
 // A transaction is committed, but one of its groups does not know yet. A client that repeats the
 // token is answered only when its reads see all the writes, eventual reads too.
-TEST_F(TransactFaults, WhoIsAnsweredByATokenReadsWhatItStandsFor) {
+TEST_P(TransactFaults, WhoIsAnsweredByATokenReadsWhatItStandsFor) {
   Start(2);
   cluster().Kill(2, Death::kPower);
   ASSERT_TRUE(simulation_->WaitFor([&] { return LedByOthers(*simulation_, 2, 2); }, kPatience));
@@ -209,7 +212,7 @@ TEST_F(TransactFaults, WhoIsAnsweredByATokenReadsWhatItStandsFor) {
 
 // A transact-get reads one item, which is then overwritten. The second item expires after that
 // write and before it is read. The old value and the missing item never existed together.
-TEST_F(TransactFaults, Case31_AnItemThatExpiresBetweenATransactGetsLooksIsReadAgain) {
+TEST_P(TransactFaults, Case31_AnItemThatExpiresBetweenATransactGetsLooksIsReadAgain) {
   Start(2);
   int met = 0;
   for (Micros after = 0; after < 5'000; after += kStep) {
@@ -246,7 +249,7 @@ TEST_F(TransactFaults, Case31_AnItemThatExpiresBetweenATransactGetsLooksIsReadAg
 
 // A Prepare that saw the item alive is in flight when a read arrives after the item's expiry. The
 // read's answer must still be right if the transaction commits.
-TEST_F(TransactFaults, Case31_AReadDoesNotCallExpiredWhatATransactionSawAndCommits) {
+TEST_P(TransactFaults, Case31_AReadDoesNotCallExpiredWhatATransactionSawAndCommits) {
   Start(2);
   cluster().SlowDisk(1, 2'000);
   cluster().SlowDisk(2, 2'000);
@@ -288,7 +291,7 @@ TEST_F(TransactFaults, Case31_AReadDoesNotCallExpiredWhatATransactionSawAndCommi
 }
 
 // Once the items are over the limit, the node does not keep them to wait for a silent group.
-TEST_F(TransactFaults, ATransactGetThatIsTooLargeIsRefusedAtOnce) {
+TEST_P(TransactFaults, ATransactGetThatIsTooLargeIsRefusedAtOnce) {
   Start(3);
   std::vector<std::string> keys;
   for (int i = 0; i < 12; ++i) {
@@ -304,7 +307,7 @@ TEST_F(TransactFaults, ATransactGetThatIsTooLargeIsRefusedAtOnce) {
   EXPECT_LT(one_->returned_at() - one_->called_at(), kSecond);
 }
 
-TEST_F(TransactFaults, WhatTransactGetsKeepForASilentGroupIsBounded) {
+TEST_P(TransactFaults, WhatTransactGetsKeepForASilentGroupIsBounded) {
   Start(3);
   std::vector<std::string> keys;
   for (int i = 0; i < 10; ++i) {
@@ -337,7 +340,7 @@ TEST_F(TransactFaults, WhatTransactGetsKeepForASilentGroupIsBounded) {
 
 // The next leader adopts the transaction, but cannot reach one of its groups. The client retries
 // until the transaction has ended.
-TEST_F(TransactFaults, WhoAsksForWhatIsBeingFinishedHearsOfItsEnd) {
+TEST_P(TransactFaults, WhoAsksForWhatIsBeingFinishedHearsOfItsEnd) {
   Start(2);
   int waited = 0;
   for (Micros after = 0; after < 8'000; after += 2 * kStep) {
@@ -361,7 +364,7 @@ TEST_F(TransactFaults, WhoAsksForWhatIsBeingFinishedHearsOfItsEnd) {
 }
 
 // After all nodes died, the new leaders have the table in their logs but not yet in their state.
-TEST_F(TransactFaults, ALeaderThatCatchesUpKnowsNotWhatTablesThereAre) {
+TEST_P(TransactFaults, ALeaderThatCatchesUpKnowsNotWhatTablesThereAre) {
   Start(3);
   std::vector<std::unique_ptr<Teller>> tellers;
   const Answer created = simulation_->Ask(CreateTable("late", false), Target::Group(0), kPatience);
@@ -399,7 +402,7 @@ TEST_F(TransactFaults, ALeaderThatCatchesUpKnowsNotWhatTablesThereAre) {
 
 // An answer to another node may be a thousand times the size of the call, and writes are resent.
 // Neither may pile up for a node that does not read.
-TEST_F(TransactFaults, WhatWaitsForANodeThatDoesNotReadIsBounded) {
+TEST_P(TransactFaults, WhatWaitsForANodeThatDoesNotReadIsBounded) {
   Start(2);
   const std::string large(390'000, 'x');
   std::vector<std::string> keys = {KeyIn(1)};
@@ -439,7 +442,7 @@ TEST_F(TransactFaults, WhatWaitsForANodeThatDoesNotReadIsBounded) {
 
 // A write was executed, and then a transaction locks its item and waits for a third group. A retry
 // of the write still gets its stored answer.
-TEST_F(TransactFaults, ARepeatOfAnEarlierWriteIsAnsweredWhileItsItemIsHeld) {
+TEST_P(TransactFaults, ARepeatOfAnEarlierWriteIsAnsweredWhileItsItemIsHeld) {
   Start(3);
   const std::string y = KeyIn(2);
   api::Request put = Put(y, "mine");
@@ -463,7 +466,7 @@ TEST_F(TransactFaults, ARepeatOfAnEarlierWriteIsAnsweredWhileItsItemIsHeld) {
 
 // A transaction's record stays until every group has resolved it. The coordinator need not keep its
 // items that long.
-TEST_F(TransactFaults, WhoWaitsForASilentGroupKeepsNoItems) {
+TEST_P(TransactFaults, WhoWaitsForASilentGroupKeepsNoItems) {
   Start(2);
   // Calls to node 1 are lost, but Raft messages arrive.
   simulation_->fabric().Meddle([&](HostId from, HostId to, std::string& frame) {
@@ -488,7 +491,7 @@ TEST_F(TransactFaults, WhoWaitsForASilentGroupKeepsNoItems) {
 
 // The client waits for longer than the coordinator, whose Resolve does not arrive. An OK would lack
 // that group's stamp. The retries end with the recorded answer, also under another leader.
-TEST_F(TransactFaults, ACommitThatAGroupHasNotConfirmedIsUnknownUntilItHas) {
+TEST_P(TransactFaults, ACommitThatAGroupHasNotConfirmedIsUnknownUntilItHas) {
   Start(2);
   for (const int variant : {0, 1, 2, 3}) {
     SCOPED_TRACE(variant);
@@ -533,7 +536,7 @@ TEST_F(TransactFaults, ACommitThatAGroupHasNotConfirmedIsUnknownUntilItHas) {
 }
 
 // The transaction may have begun, so the node must not refuse it at the deadline.
-TEST_F(TransactFaults, AnOverdueTransactionIsUnknown) {
+TEST_P(TransactFaults, AnOverdueTransactionIsUnknown) {
   Start(2);
   for (const size_t other : {1, 2}) {
     Cut(0, other);
@@ -551,6 +554,37 @@ TEST_F(TransactFaults, AnOverdueTransactionIsUnknown) {
   simulation_->fabric().Meddle(nullptr);
   EXPECT_EQ(codes, std::vector<api::Code>{api::UNKNOWN});
 }
+
+// The first try is cancelled in the group of x. Before the second, y has become the hotter item,
+// and another caller has tried the token with other items.
+TEST_P(TransactFaults, ALateTryCommitsNothingThatWasCancelled) {
+  Start(3);
+  const std::string x = KeyIn(1), y = KeyIn(2);
+  const auto ask = [this](const api::Request& request) {
+    return simulation_->Ask(request, Target::Key(), kPatience).reply.code();
+  };
+  api::Request sale =
+      AsSdkCall(TransactWrite({TransactMove(x, -1, 0, 1), TransactPut(y, "late")}, "token"), 1);
+  sale.clear_caller();
+  ASSERT_EQ(ask(sale), api::TRANSACTION_CANCELLED);
+  ASSERT_EQ(ask(Increment(x, 1)), api::OK);
+  for (int i = 0; i < 60; ++i) {
+    const std::string other = KeyIn(3);
+    ASSERT_EQ(ask(TransactWrite({TransactPut(other, "x"), TransactPut(y, "hot")}, other)), api::OK);
+  }
+  ASSERT_EQ(
+      ask(TransactWrite({TransactCheck(KeyIn(3), "absent"), TransactPut(KeyIn(2), "x")}, "token")),
+      api::TRANSACTION_CANCELLED);
+  // Without reasons, a gateway would start it again.
+  const api::Reply late = simulation_->Ask(sale, Target::Key(), kPatience).reply;
+  ASSERT_EQ(late.transact_write().reasons_size(), 2) << late.ShortDebugString();
+  EXPECT_EQ(late.transact_write().reasons(0).code(), api::CONDITION_FAILED);
+  EXPECT_EQ(Read(y), "hot");
+}
+
+INSTANTIATE_TEST_SUITE_P(Versions, TransactFaults,
+                         ::testing::Values(partition::kCommitVersion - 1,
+                                           partition::kCommandVersion));
 
 }  // namespace
 }  // namespace fastpath::sim

@@ -1,6 +1,6 @@
-// Transactions whose items are all in one other group than their token's home, which this node
-// leads: the token is claimed here, then the transaction is one entry there
-// (partition/txn/tokens.h). If that is not possible, the transaction begins here, over two groups.
+// The home's part of transactions that are decided at another place: the token is claimed here
+// (partition/txn/tokens.h), and the writes go to that place's group. There they are one entry, or
+// an attempt (transact_attempt.cc). If that is not possible, the transaction begins here.
 #include <algorithm>
 #include <utility>
 
@@ -17,41 +17,60 @@ constexpr size_t kVoidClaimsLimit = 10'000;
 
 }  // namespace
 
-// True if both groups' command versions know claims and the session's fields, and the session is
-// new here. A session that this group knows goes on here.
-bool Transactions::GoesAway(const Replica& replica, const Job& job) const {
-  const command::Transact::Begin& begin = job.begin.transact().begin();
-  if (begin.token().empty() || !begin.writes().empty() || job.parts.size() != 1 ||
-      replica.machine()->version() < partition::kTokenVersion ||
-      !replica.machine()->IsNew(begin.session())) {
-    return false;
+// None unless the groups' command versions know the steps, and the session is new here. A session
+// that this group knows goes on here. Without a token the place is the first item's, since the
+// client's retries look for their answer there.
+std::optional<storage::Bucket> Transactions::PlaceAway(const Replica& replica, const Job& job,
+                                                       size_t hottest) const {
+  const command::Transact::Begin& begin = job.planned();
+  if (job.parts.empty() || !replica.machine()->IsNew(begin.session())) return std::nullopt;
+  const uint32_t version = replica.machine()->version();
+  const auto all_have = [&](uint32_t needed) {
+    return std::ranges::all_of(job.parts,
+                               [&](const Part& part) { return HasVersion(part.group, needed); });
+  };
+  if (job.in_one_group()) {
+    const uint32_t needed = begin.session().alias().empty() ? partition::kTokenVersion
+                                                            : partition::kSessionOwnerVersion;
+    if (version < partition::kTokenVersion || !all_have(needed)) return std::nullopt;
+    return static_cast<storage::Bucket>(begin.elsewhere(0));
   }
-  return HasVersion(job.parts[0].group, begin.session().alias().empty()
-                                            ? partition::kTokenVersion
-                                            : partition::kSessionOwnerVersion);
+  if (version < partition::kCommitVersion || !all_have(partition::kCommitVersion)) {
+    return std::nullopt;
+  }
+  // In the token's own bucket, the Commit's row would replace the claim's.
+  if (!begin.token().empty() && job.buckets[hottest] == job.place) return std::nullopt;
+  return job.buckets[hottest];
 }
 
 // Two transactions that claim one token would only revoke each other's claims. So the second is
 // told IN_PROGRESS. When the first has ended, the log says which of them the token stands for: an
 // earlier attempt of the second may have taken effect.
 bool Transactions::RefusedByToken(const Replica& replica, const Job& job, ReplyDone& done) const {
-  const auto holder = by_token_.find(job.begin.transact().begin().token());
+  const auto holder = by_token_.find(job.planned().token());
   if (holder == by_token_.end() || holder->second == job.id) return false;
   replica.Refuse(api::IN_PROGRESS, "the token's transaction is under way", done);
   return true;
 }
 
-void Transactions::TakeOver(command::Transact::Begin& begin) {
-  const auto claim = void_claims_.extract(begin.token());
-  if (!claim.empty()) begin.set_replaces(claim.mapped());
+void Transactions::TakeOver(Job& job) {
+  const auto claim = void_claims_.extract(job.planned().token());
+  if (!claim.empty()) Replace(job, claim.mapped());
+}
+
+// The job keeps the claim's place if it can, since an earlier try may have its answer there.
+void Transactions::Replace(Job& job, const command::KnownToken& claim) {
+  job.begin.mutable_transact()->mutable_begin()->set_replaces(claim.claim());
+  const auto same = std::ranges::find(job.buckets, claim.place());
+  if (job.away && same != job.buckets.end()) job.away = *same;
 }
 
 void Transactions::ClaimToken(Job& job) {
-  const command::Transact::Begin& begin = job.begin.transact().begin();
+  const command::Transact::Begin& begin = job.planned();
   command::Transact::Claim::Token token;
   token.set_token(begin.token());
   token.set_fingerprint(begin.fingerprint());
-  token.set_place(begin.elsewhere(0));
+  token.set_place(*job.away);
   token.set_replaces(begin.replaces());
   claims_.Claim(job.group, std::move(token),
                 lifetime_.Guard([this, id = job.id,
@@ -65,31 +84,47 @@ void Transactions::ClaimToken(Job& job) {
                   if (verdict.known->code() == api::SESSION_LIMIT) {
                     return Lost(id, api::SESSION_LIMIT, "the group remembers its limit of tokens");
                   }
-                  living->away = false;
+                  living->away.reset();
                   Run(*living, living->coordinator.Start());
                 }));
 }
 
-void Transactions::BeginAway(Job& job, partition::Stamp claim) {
-  const command::Transact::Begin& planned = job.begin.transact().begin();
-  const Part& part = job.parts[0];
+peer::Call Transactions::StepAway(const Job& job, partition::Stamp claim) const {
+  const command::Transact::Begin& planned = job.planned();
   peer::Call call;
   peer::TransactStep& step = *call.mutable_transact_step();
-  step.set_group(part.group);
-  step.set_last_bucket(part.buckets.back());
   *step.mutable_turn() = TurnFor(job);
   step.mutable_transact()->set_id(job.id);
-  step.mutable_transact()->set_place(planned.elsewhere(0));
+  step.mutable_transact()->set_place(*job.away);
   command::Transact::Begin& begin = *step.mutable_transact()->mutable_begin();
   *begin.mutable_session() = planned.session();
   begin.set_token(planned.token());
   begin.set_fingerprint(planned.fingerprint());
   begin.set_claim(claim);
-  *begin.mutable_writes() = part.prepare.writes();
+  while (begin.writes_size() < static_cast<int>(job.buckets.size())) begin.add_writes();
+  const auto add = [&](const Part& part, const auto& writes) {
+    for (int i = 0; i < writes.size(); ++i) {
+      *begin.mutable_writes(static_cast<int>(part.items[i])) = writes[i];
+    }
+    if (!std::ranges::binary_search(part.buckets, *job.away)) return;
+    step.set_group(part.group);
+    step.set_last_bucket(part.buckets.back());
+  };
+  add(job.own, planned.writes());
+  for (const Part& part : job.parts) add(part, part.prepare.writes());
+  if (!job.in_one_group()) {
+    step.mutable_buckets()->Add(job.buckets.begin(), job.buckets.end());
+  }
+  return call;
+}
+
+void Transactions::BeginAway(Job& job, partition::Stamp claim) {
+  peer::Call call = StepAway(job, claim);
+  const raft::GroupId group = call.transact_step().group();
   calls_.Call(
-      part.group, std::move(call), job.deadline,
-      lifetime_.Guard([this, id = job.id,
-                       number = job.number](absl::StatusOr<peer::Answer> answer) {
+      group, std::move(call), job.deadline,
+      lifetime_.Guard([this, id = job.id, number = job.number,
+                       group](absl::StatusOr<peer::Answer> answer) {
         Job* living = Find(id, number);
         if (living == nullptr) return;
         if (!answer.ok()) return Lost(id, api::UNKNOWN, "the items' group did not answer in time");
@@ -99,11 +134,11 @@ void Transactions::BeginAway(Job& job, partition::Stamp claim) {
           return Lost(id, refused ? api::OVERLOADED : api::UNKNOWN, answer->message());
         }
         const command::Outcome& outcome = answer->transact_step().outcome();
-        if (outcome.known().empty()) {
-          return End(*living, living->parts[0].group, answer->transact_step());
+        if (outcome.known().empty() || outcome.known(0).claim() == 0) {
+          return End(*living, group, answer->transact_step());
         }
         // Its claim is void, for good: the transaction begins here instead.
-        living->away = false;
+        living->away.reset();
         living->begin.mutable_transact()->mutable_begin()->set_replaces(outcome.known(0).claim());
         Run(*living, living->coordinator.Start());
       }));
@@ -122,9 +157,9 @@ void Transactions::Revoke(Job& job, const command::KnownToken& known) {
   step.set_group(*group);
   step.mutable_transact()->set_place(known.place());
   command::Transact::Revoke& revoke = *step.mutable_transact()->mutable_revoke();
-  revoke.set_token(job.begin.transact().begin().token());
+  revoke.set_token(job.planned().token());
   revoke.set_claim(known.claim());
-  *revoke.mutable_session() = job.begin.transact().begin().session();
+  *revoke.mutable_session() = job.planned().session();
   const bool unbound =
       !revoke.session().alias().empty() && !HasVersion(*group, partition::kSessionOwnerVersion);
   if (unbound) auth::Unbind(*revoke.mutable_session());
@@ -153,7 +188,7 @@ void Transactions::Revoked(Job& job, const command::KnownToken& known, raft::Gro
     return End(job, group, result);
   }
   if (committed) return Lost(job.id, api::TOKEN_MISMATCH, partition::kTokenMismatchMessage);
-  job.begin.mutable_transact()->mutable_begin()->set_replaces(known.claim());
+  Replace(job, known);
   if (job.away) return ClaimToken(job);
   ProposeBegin(job);
 }
@@ -166,10 +201,14 @@ void Transactions::End(Job& job, raft::GroupId group, const peer::TransactStepRe
     const bool elsewhere = told || outcome.code() == api::WRONG_GROUP;
     return Lost(job.id, elsewhere ? api::NOT_READY : outcome.code(), outcome.message());
   }
+  if (!outcome.known().empty()) return ResolveEarlier(job, outcome);
   // The session has this answer recorded, so a repeated Begin with the claim does nothing.
-  if (job.away && outcome.code() == api::TRANSACTION_CANCELLED && !outcome.repeated()) {
+  if (job.away && !job.token.empty() && outcome.code() == api::TRANSACTION_CANCELLED &&
+      !outcome.repeated()) {
     if (void_claims_.size() >= kVoidClaimsLimit) void_claims_.clear();
-    void_claims_[job.token] = job.stamp;
+    command::KnownToken& claim = void_claims_[job.token];
+    claim.set_claim(job.stamp);
+    claim.set_place(*job.away);
   }
   Replica* replica = shard_->Find(job.group);
   api::Reply reply;
@@ -179,13 +218,22 @@ void Transactions::End(Job& job, raft::GroupId group, const peer::TransactStepRe
   api::GroupStamp& wrote = *reply.mutable_transact_write()->add_stamps();
   wrote.set_group(GroupIdOf(group, result.splits()));
   wrote.set_stamp(result.stamp());
-  reply.set_stamp(job.stamp);
+  reply.set_stamp(group == job.group ? std::max(job.stamp, result.stamp()) : job.stamp);
   if (replica != nullptr) reply.set_log_time(replica->LogNow());
   const std::unique_ptr<Job> ended = Remove(job.id);
   for (ReplyDone& done : ended->clients) {
     api::Reply own = reply;
     std::move(done)(own);
   }
+}
+
+// An earlier attempt has committed the transaction, and may still hold locks.
+void Transactions::ResolveEarlier(Job& job, const command::Outcome& outcome) {
+  if (!job.own.items.empty()) job.parts.push_back(job.own);
+  job.holder = outcome.known(0).id();
+  job.restore_time = outcome.restore_time();
+  job.coordinator = partition::TransactCoordinator::Repeat(outcome.transact(), job.parts.size());
+  Run(job, job.coordinator.Start());
 }
 
 void Transactions::NoteVersion(raft::GroupId group, const peer::TransactStepResult& result) {

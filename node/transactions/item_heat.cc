@@ -1,0 +1,33 @@
+#include "node/transactions/item_heat.h"
+
+#include <algorithm>
+#include <optional>
+
+namespace fastpath::node {
+namespace {
+
+// Half of the counters stay at 0 even if no item comes twice, so chance hardly makes one hot.
+constexpr size_t kHalveAfterItems = 4096;
+constexpr int kHotCount = 6;
+
+}  // namespace
+
+size_t ItemHeat::NoteAndChoose(const partition::AdmittedTransact& transaction) {
+  const std::vector<uint64_t>& hashes = transaction.hashes;
+  if ((noted_ += hashes.size()) >= kHalveAfterItems) {
+    noted_ = 0;
+    for (uint16_t& count : counts_) count /= 2;
+  }
+  int highest = 0;
+  for (const uint64_t hash : hashes) highest = std::max<int>(highest, ++CountOf(hash));
+  // Among items that are about as hot, the hash decides. So opposite transfers agree.
+  std::optional<size_t> hottest;
+  for (size_t i = 0; highest >= kHotCount && i < hashes.size(); ++i) {
+    if (2 * CountOf(hashes[i]) > highest && (!hottest || hashes[i] < hashes[*hottest])) hottest = i;
+  }
+  if (hottest) return *hottest;
+  const auto update = std::ranges::find_if(transaction.writes, &command::Write::has_update);
+  return update == transaction.writes.end() ? 0 : update - transaction.writes.begin();
+}
+
+}  // namespace fastpath::node

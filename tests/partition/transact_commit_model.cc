@@ -1,0 +1,397 @@
+// An exhaustive model of transactions that end with a Commit (partition/DESIGN.md "Committing
+// last"). It has two items, which a split puts into two groups, and a token's home. A caller tries
+// one session twice, and another sends the same token. Messages come late or twice, any condition
+// may fail, any waiting step may give way, and leaders fail. Each rule is also left out once, and
+// the search must then find a violation.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <cstdint>
+#include <cstdio>
+#include <cstdlib>
+#include <deque>
+#include <string_view>
+
+#include "absl/container/flat_hash_set.h"
+
+namespace fastpath::partition {
+namespace {
+
+enum class Without {
+  kNothing,
+  kFreshIds,
+  kPendingWhileTheJobLives,
+  kNoAbortAfterTheProposal,
+  kOnlyServingLeadersAnswer,
+  kLoggedCancellations,
+  kAskingAboutTheSession,
+  kResolvingEarlierAttempts,
+};
+
+// An id, or an answer: the id of the transaction that was committed.
+using Id = int8_t;
+constexpr Id kNoId = -1;
+constexpr Id kCancelled = -2;
+constexpr Id kWithoutLocks = 7;  // Committed in one entry, or by two phases.
+constexpr size_t kAttempts = 2;
+
+struct Item {
+  Id lock = kNoId;
+  Id token = kNoId;
+  std::array<Id, 2> answers = {kNoId, kNoId};  // By session.
+  uint8_t writes = 0;
+  uint8_t revoked = 0;   // Claims up to this one.
+  uint8_t prepared = 0;  // A bit for each id, like `records`.
+  uint8_t records = 0;
+};
+struct Home {
+  std::array<Id, 2> answers = {kNoId, kNoId};
+  uint8_t claims = 0;
+  uint8_t claim = 0;
+  uint8_t place = 0;
+  uint8_t voided = 0;
+  bool taken = false;  // By a transaction of two phases.
+};
+struct Try {
+  enum Stage : uint8_t { kUnsent, kAtHome, kRevoking, kForwarded, kEnded } stage = kUnsent;
+  uint8_t claim = 0;  // Its own if it is forwarded, else the one that it revokes.
+  uint8_t place = 0;
+};
+struct Attempt {
+  enum Stage : uint8_t { kUnused, kPreparing, kQueued, kProposed, kAborting, kDone } stage{};
+  uint8_t by = 0;  // The try.
+  bool possible = true;
+  bool deposed = false;
+  bool prepare_under_way = false;
+};
+struct World {
+  std::array<Item, 2> items;
+  Home home;
+  std::array<Try, 3> tries;
+  std::array<Attempt, kAttempts> attempts;
+  std::array<bool, 2> told_cancelled{};
+  std::array<bool, 2> committed{};
+  bool told_too_early = false;
+  bool split = false;
+  uint8_t failovers = 0;
+};
+
+int SessionOf(int try_number) { return try_number == 2 ? 1 : 0; }
+
+std::string_view ViolationIn(const World& world) {
+  for (const int i : {0, 1}) {
+    const Item& item = world.items[i];
+    const Item& other = world.items[1 - i];
+    const bool follows = other.lock != kNoId && (item.records >> other.lock & 1) != 0;
+    if (item.writes > 1) return "written twice";
+    if (item.writes > other.writes && !follows) return "torn";
+    if (world.told_cancelled[i] && world.committed[i]) return "cancelled, and committed";
+  }
+  return world.told_too_early ? "answered before its writes" : "";
+}
+
+class Search {
+ public:
+  struct Size {
+    bool token = true;
+    int tries = 2;  // The third is the other caller's.
+    int failovers = 2;
+  };
+  Search(Size size, Without without) : size_(size), without_(without) {}
+
+  // The first violation; empty if there is none.
+  std::string_view Run() {
+    Reach({});
+    for (; !open_.empty() && violation_.empty(); open_.pop_front()) Expand(World(open_.front()));
+    return violation_;
+  }
+  size_t states() const { return seen_.size(); }
+
+ private:
+  void Reach(const World& world) {
+    if (!seen_.insert(std::bit_cast<std::array<char, sizeof(World)>>(world)).second) return;
+    if (violation_.empty()) violation_ = ViolationIn(world);
+    open_.push_back(world);
+  }
+  template <typename Step>
+  void Take(World world, const Step& step) {
+    step(world);
+    Reach(world);
+  }
+
+  void Expand(const World& now) {
+    for (int t = 0; t < size_.tries; ++t) ExpandTry(now, t);
+    for (size_t a = 0; a < kAttempts; ++a) ExpandAttempt(now, a);
+    for (const int i : {0, 1}) {
+      Take(now, [&](World& w) { Settle(w, i); });
+      Take(now, [&](World& w) { ResolveAndForget(w, i); });
+      if (now.failovers < size_.failovers) Take(now, [&](World& w) { FailOver(w, i); });
+    }
+    Take(now, [](World& w) { w.split = true; });
+  }
+
+  // --- the home
+
+  void ExpandTry(const World& now, int t) {
+    const Try::Stage stage = now.tries[t].stage;
+    if (stage == Try::kUnsent) Take(now, [&](World& w) { Arrive(w, t); });
+    if (stage == Try::kRevoking) Take(now, [&](World& w) { Revoke(w, t); });
+    for (const bool either : {false, true}) {
+      if (stage == Try::kForwarded) Take(now, [&](World& w) { Deliver(w, t, either); });
+      if (stage != Try::kAtHome) continue;
+      Take(now, [&](World& w) { Forward(w, t, either && size_.token && w.split ? 1 : 0); });
+      Take(now, [&](World& w) { RunTwoPhases(w, t, either); });
+    }
+  }
+
+  Id& AnswerAtHome(World& w, int session) const {
+    return (size_.token ? w.home.answers : w.items[0].answers)[session];
+  }
+
+  // The home has one job for a session. The earlier one is gone, but its messages are not.
+  void Arrive(World& w, int t) const {
+    if (t < 2 && (w.tries[1 - t].stage == Try::kAtHome || w.tries[1 - t].stage == Try::kRevoking)) {
+      w.tries[1 - t] = {.stage = Try::kEnded};
+    }
+    const Id answer = AnswerAtHome(w, SessionOf(t));
+    w.tries[t].stage = answer == kNoId ? Try::kAtHome : Try::kEnded;
+    if (answer != kNoId) Tell(w, t, answer);
+  }
+
+  bool GetsToken(World& w, int t) const {
+    const Home& home = w.home;
+    if (home.taken) {
+      w.tries[t] = {.stage = Try::kEnded};
+      Tell(w, t, kWithoutLocks);
+      return false;
+    }
+    if (home.claim == 0 || home.claim == w.tries[t].claim || home.claim == home.voided) return true;
+    w.tries[t] = {.stage = Try::kRevoking, .claim = home.claim, .place = home.place};
+    return false;
+  }
+
+  void Forward(World& w, int t, uint8_t place) const {
+    if (!GetsToken(w, t)) return;
+    if (size_.token) w.home.claim = ++w.home.claims;
+    w.home.place = place;
+    w.tries[t] = {.stage = Try::kForwarded, .claim = w.home.claim, .place = place};
+  }
+
+  // That protocol is one step here. Its Prepares carry the caller's session.
+  void RunTwoPhases(World& w, int t, bool holds) const {
+    const int session = SessionOf(t);
+    if (AnswerAtHome(w, session) != kNoId || !GetsToken(w, t)) return;
+    for (const Item& item : w.items) {
+      holds = holds && item.lock == kNoId && item.answers[session] == kNoId;
+    }
+    if (holds) WriteBoth(w, session);
+    w.home.claim = 0;
+    w.home.taken = holds && size_.token;
+    w.tries[t] = {.stage = Try::kEnded};
+    Tell(w, t, AnswerAtHome(w, session) = holds ? kWithoutLocks : kCancelled);
+  }
+
+  void Revoke(World& w, int t) const {
+    Try& one = w.tries[t];
+    Item& item = w.items[one.place];
+    const Id own = item.answers[SessionOf(t)];
+    const Id answer = own != kNoId ? own : item.token;
+    if (answer != kNoId) {
+      one = {.stage = Try::kEnded};
+      return Tell(w, t, answer);
+    }
+    item.revoked = std::max(item.revoked, one.claim);
+    one.stage = Try::kAtHome;
+  }
+
+  void Tell(World& w, int t, Id answer) const {
+    if (answer == kCancelled) {
+      w.told_cancelled[SessionOf(t)] = true;
+      return;
+    }
+    for (Item& item : w.items) {
+      if (without_ != Without::kResolvingEarlierAttempts) Resolve(item, answer, true);
+      w.told_too_early = w.told_too_early || item.writes == 0;
+    }
+  }
+
+  // --- the decider
+
+  void Deliver(World& w, int t, bool holds) const {
+    if (!w.split) {
+      if (AnswersWithoutTrial(w, t)) return;
+      if (holds) WriteBoth(w, SessionOf(t));
+      return Record(w, t, holds ? kWithoutLocks : kCancelled);
+    }
+    for (size_t a = 0; a < kAttempts; ++a) {
+      if (w.attempts[a].stage != Attempt::kUnused) continue;
+      w.attempts[a] = {
+          .stage = Attempt::kPreparing, .by = static_cast<uint8_t>(t), .prepare_under_way = true};
+      return;
+    }
+  }
+
+  void ExpandAttempt(const World& now, size_t a) {
+    const Attempt& attempt = now.attempts[a];
+    for (const bool holds : {false, true}) {
+      if (attempt.prepare_under_way) Take(now, [&](World& w) { Prepare(w, a, holds); });
+      if (attempt.stage == Attempt::kProposed) Take(now, [&](World& w) { Commit(w, a, holds); });
+    }
+    if (attempt.stage == Attempt::kPreparing || attempt.stage == Attempt::kQueued) {
+      Take(now, [&](World& w) {  // It gives way.
+        w.attempts[a].stage = Attempt::kQueued;
+        w.attempts[a].possible = false;
+      });
+    }
+    if (attempt.stage == Attempt::kQueued) Take(now, [&](World& w) { Propose(w, a); });
+    if (attempt.stage == Attempt::kProposed && attempt.deposed) {
+      Take(now, [&](World& w) { w.attempts[a].stage = Attempt::kDone; });  // It is overwritten.
+    }
+    if (attempt.stage == Attempt::kAborting ||
+        (attempt.stage == Attempt::kProposed && without_ == Without::kNoAbortAfterTheProposal)) {
+      Take(now, [&](World& w) { Resolve(w.items[1 - PlaceOf(w, a)], IdOf(w, a), false); });
+    }
+  }
+
+  static int PlaceOf(const World& w, size_t a) { return w.tries[w.attempts[a].by].place; }
+  Id IdOf(const World& w, size_t a) const {
+    return static_cast<Id>(without_ == Without::kFreshIds ? SessionOf(w.attempts[a].by) : a);
+  }
+
+  void Prepare(World& w, size_t a, bool holds) const {
+    Attempt& attempt = w.attempts[a];
+    Item& item = w.items[1 - PlaceOf(w, a)];
+    const Id id = IdOf(w, a);
+    if ((item.prepared >> id & 1) == 0 && holds && item.lock == kNoId) {
+      item.lock = id;
+      item.prepared |= 1 << id;
+    }
+    attempt.prepare_under_way = false;
+    if (attempt.stage != Attempt::kPreparing) return;
+    const bool met =
+        item.answers[SessionOf(attempt.by)] != kNoId && without_ != Without::kAskingAboutTheSession;
+    attempt.possible = (item.prepared >> id & 1) != 0 && !met;
+    attempt.stage = Attempt::kQueued;
+  }
+
+  void Propose(World& w, size_t a) const {
+    Attempt& attempt = w.attempts[a];
+    attempt.stage = attempt.deposed ? Attempt::kDone : Attempt::kProposed;
+    if (!attempt.possible && without_ == Without::kLoggedCancellations) {
+      attempt.stage = Attempt::kAborting;
+      Tell(w, attempt.by, kCancelled);
+    }
+  }
+
+  void Commit(World& w, size_t a, bool holds) const {
+    Attempt& attempt = w.attempts[a];
+    Item& item = w.items[PlaceOf(w, a)];
+    attempt.stage = Attempt::kAborting;
+    if (AnswersWithoutTrial(w, attempt.by)) return;
+    if (!attempt.possible || !holds || item.lock != kNoId) return Record(w, attempt.by, kCancelled);
+    attempt.stage = Attempt::kDone;
+    ++item.writes;
+    item.records |= 1 << IdOf(w, a);
+    w.committed[SessionOf(attempt.by)] = true;
+    Record(w, attempt.by, IdOf(w, a));
+  }
+
+  bool AnswersWithoutTrial(World& w, int t) const {
+    const Item& item = w.items[w.tries[t].place];
+    const Id answer = item.answers[SessionOf(t)];
+    if (answer != kNoId) Tell(w, t, answer);
+    return answer != kNoId || (size_.token && w.tries[t].claim <= item.revoked);
+  }
+
+  // The caller learns of a Commit's success from a later step, which resolves the lock.
+  void Record(World& w, int t, Id answer) const {
+    Item& item = w.items[w.tries[t].place];
+    item.answers[SessionOf(t)] = answer;
+    if (answer != kCancelled) {
+      item.token = size_.token ? answer : kNoId;
+      return;
+    }
+    w.home.voided = w.tries[t].claim;
+    Tell(w, t, kCancelled);
+  }
+
+  // A split of the decider has the same effect: jobs end, and the leader stops serving.
+  void FailOver(World& w, int i) const {
+    ++w.failovers;
+    for (size_t a = 0; a < kAttempts; ++a) {
+      if (w.attempts[a].stage != Attempt::kUnused && PlaceOf(w, a) == i) {
+        w.attempts[a].deposed = true;
+      }
+    }
+  }
+
+  // --- locks
+
+  // A request meets the item's lock, and asks the other group.
+  void Settle(World& w, int i) const {
+    const Id id = w.items[i].lock;
+    if (id == kNoId) return;
+    if ((w.items[1 - i].records >> id & 1) != 0) return Resolve(w.items[i], id, true);
+    for (size_t a = 0; a < kAttempts; ++a) {
+      const Attempt& attempt = w.attempts[a];
+      if (attempt.stage == Attempt::kUnused || attempt.stage > Attempt::kProposed ||
+          PlaceOf(w, a) == i) {
+        continue;
+      }
+      const bool pending = !attempt.deposed && attempt.possible && IdOf(w, a) == id;
+      const bool catching_up = attempt.deposed && attempt.stage == Attempt::kProposed;
+      if (pending && without_ != Without::kPendingWhileTheJobLives) return;
+      if (catching_up && without_ != Without::kOnlyServingLeadersAnswer) return;
+    }
+    Resolve(w.items[i], id, false);
+  }
+
+  static void ResolveAndForget(World& w, int i) {
+    if (w.items[i].records == 0) return;
+    Resolve(w.items[1 - i], static_cast<Id>(std::countr_zero(w.items[i].records)), true);
+    w.items[i].records = 0;
+  }
+
+  static void Resolve(Item& item, Id id, bool commit) {
+    if (item.lock != id) return;
+    item.lock = kNoId;
+    if (commit) ++item.writes;
+  }
+
+  static void WriteBoth(World& w, int session) {
+    for (Item& item : w.items) ++item.writes;
+    w.committed[session] = true;
+  }
+
+  const Size size_;
+  const Without without_;
+  absl::flat_hash_set<std::array<char, sizeof(World)>> seen_;
+  std::deque<World> open_;
+  std::string_view violation_;
+};
+
+TEST(CommitModel, NoOrderOfStepsBreaksATransaction) {
+  const int failovers = std::getenv("FASTPATH_LONG") == nullptr ? 0 : 2;
+  for (const Search::Size size : {Search::Size{.token = false}, Search::Size{},
+                                  Search::Size{.tries = 3, .failovers = failovers}}) {
+    Search search(size, Without::kNothing);
+    EXPECT_EQ(search.Run(), "") << size.tries << " tries, token: " << size.token;
+    std::printf("%zu states\n", search.states());
+  }
+}
+
+TEST(CommitModel, EachRuleIsNeeded) {
+  const auto run = [](Without rule) { return Search({}, rule).Run(); };
+  EXPECT_EQ(run(Without::kFreshIds), "torn");
+  EXPECT_EQ(run(Without::kPendingWhileTheJobLives), "torn");
+  EXPECT_EQ(run(Without::kNoAbortAfterTheProposal), "torn");
+  EXPECT_EQ(run(Without::kOnlyServingLeadersAnswer), "torn");
+  EXPECT_EQ(run(Without::kLoggedCancellations), "cancelled, and committed");
+  EXPECT_EQ(run(Without::kAskingAboutTheSession), "cancelled, and committed");
+  EXPECT_EQ(run(Without::kResolvingEarlierAttempts), "answered before its writes");
+}
+
+}  // namespace
+}  // namespace fastpath::partition
