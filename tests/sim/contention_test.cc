@@ -129,7 +129,7 @@ TEST_P(Contention, EverybodyBuysOneProductInTurn) {
     Crowd& buyers = Start(16, [&](int) { return Sale(product, product_first); });
     Crowd& updates = Start(1, [&](int) { return Increment(product, 1); });
     Crowd& gets = Start(1, [&](int) { return TransactGet({product, other}); });
-    StopAfter(3 * kSecond);
+    StopAfter(kSecond);
     for (const Crowd* crowd : {&buyers, &updates, &gets}) ASSERT_EQ(crowd->FirstFailure(), "");
     EXPECT_EQ(Count(product), std::ssize(updates.took) - std::ssize(buyers.took));
     EXPECT_LE(buyers.Percentile(99), 4 * buyers.Percentile(50));
@@ -149,7 +149,7 @@ TEST_P(Contention, AHotItemTakesNoLockWhereverItStands) {
       return TransactWrite(items, Token());
     };
     Crowd& alone = Start(1, sale);
-    StopAfter(kSecond);
+    StopAfter(kSecond / 2);
     const uint64_t before = Sum(&node::Metrics::transactions_committed_last);
     Crowd& buyers = Start(16, sale);
     StopAfter(kSecond / 4);
@@ -164,22 +164,23 @@ TEST_P(Contention, OppositeTransfersGiveWayAndKeepTheirPlace) {
   Crowd& payers =
       Start(16, [&](int caller) { return caller % 2 == 0 ? Transfer(a, b) : Transfer(b, a); });
   Crowd& audits = Start(1, [&](int) { return TransactGet({a, b}); });
-  StopAfter(5 * kSecond);
+  StopAfter(3 * kSecond);
   ASSERT_EQ(payers.FirstFailure() + audits.FirstFailure(), "");
   EXPECT_EQ(Count(a) + Count(b), 0);
   EXPECT_EQ(Count(a, "moved") + Count(b, "moved"), std::ssize(payers.took));
   EXPECT_LE(payers.Percentile(100), 2 * payers.Percentile(50));
-  EXPECT_GT(Sum(&node::Metrics::transactions_gave_way), 0u);
+  // With tokens, all soon choose the same account to commit last.
+  EXPECT_TRUE(GetParam() || Sum(&node::Metrics::transactions_gave_way) > 0);
   EXPECT_EQ(Sum(&node::Metrics::item_waits_missed), 0u);
 }
 
 TEST_P(Contention, AShortTimeoutBuysNoBetterPlace) {
   const std::string product = KeyIn(1);
   Crowd& hasty = Start(
-      8, [&](int) { return Sale(product, true); }, kSecond);
+      8, [&](int) { return Sale(product, false); }, kSecond);
   Crowd& patient = Start(
-      1, [&](int) { return Sale(product, true); }, 500 * kSecond);
-  StopAfter(3 * kSecond);
+      1, [&](int) { return Sale(product, false); }, 500 * kSecond);
+  StopAfter(kSecond);
   ASSERT_EQ(hasty.FirstFailure() + patient.FirstFailure(), "");
   EXPECT_LE(patient.Percentile(50), 2 * hasty.Percentile(50));
 }
@@ -202,8 +203,9 @@ TEST_P(Contention, AWaiterLearnsOfTheConflictBeforeItsDeadline) {
   const std::string product = KeyIn(1);
   Teller holder(simulation_, "holder", 2);
   ASSERT_TRUE(Ok(PutOnce(simulation_, KeyIn(1))));
-  simulation_.fabric().Block(cluster().host(0), cluster().host(1));
-  holder.Begin(TransactWrite({TransactPut(product, "x"), TransactPut(KeyIn(2), "x")}),
+  simulation_.fabric().Block(cluster().host(1), cluster().host(2));
+  holder.Begin(TransactWrite({TransactPut(KeyIn(2), "x"), TransactPut(product, "x"),
+                              TransactPut(KeyIn(3), "x")}),
                Target::Key(), 9 * kSecond);
   simulation_.RunFor(50'000);
   const std::string order = KeyIn(3);

@@ -26,8 +26,12 @@ class SplitWork : public SplitSite {
   static constexpr uint32_t kQuarter = kBuckets / 4;
 
   // Node 0 leads group 1, and node 1 leads group 2 and meta.
-  void StartTwoGroups() {
-    Start(SiteScenario(2));
+  void StartTwoGroups(uint32_t version = partition::kCommandVersion) {
+    Scenario scenario = SiteScenario(2);
+    scenario.configure = [version](size_t, node::NodeOptions& options) {
+      options.command_version = version;
+    };
+    Start(scenario);
     Lead(1, 0);
     Lead(2, 1);
     Lead(kMetaGroup, 1);
@@ -100,7 +104,7 @@ TEST_F(SplitWork, ACommitThatIsAdoptedWithAnOldMapReachesBothHalves) {
 
 // Its Prepare is answered only after the home group has split, within one term of its leader.
 TEST_F(SplitWork, APendingTransactionIsAbortedInBothHalvesOfItsHome) {
-  StartTwoGroups();
+  StartTwoGroups(partition::kCommitVersion - 1);
   Lead(kMetaGroup, 2);
   const std::vector<std::string> keys = {KeyIn(0, kQuarter - 1), KeyIn(kQuarter, 2 * kQuarter - 1),
                                          KeyIn(2 * kQuarter, kBuckets - 1)};

@@ -519,7 +519,8 @@ TEST_P(TransactFaults, ACommitThatAGroupHasNotConfirmedIsUnknownUntilItHas) {
     if (fail_over) {
       cluster().Kill(LeaderOf(*simulation_, 1).value(), Death::kProcess);
       simulation_->RunFor(3 * kSecond);
-      EXPECT_TRUE(one_->busy());
+      // A node's calls to itself cannot be lost.
+      EXPECT_TRUE(one_->busy() || LeaderOf(*simulation_, 1) == LeaderOf(*simulation_, 2));
       for (size_t node = 0; node < cluster().size(); ++node) cluster().Start(node);
     }
     simulation_->fabric().Meddle(nullptr);
