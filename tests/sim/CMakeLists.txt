@@ -2,7 +2,7 @@
 add_library(fastpath_sim STATIC
   bank.cc fabric.cc history.cc nemesis.cc requests.cc scenario.cc scripted.cc sim_client.cc sim_cluster.cc
   simulation.cc trace.cc index_history.cc indexed_table.cc stored_indexes.cc ownership.cc split_orderer.cc
-  journal_check.cc fiber.cc ground.cc)
+  journal_check.cc fiber.cc ground.cc placement_watch.cc)
 target_link_libraries(fastpath_sim PUBLIC fastpath_node_core fastpath_client fastpath_linearizability
                       test_storage GTest::gtest)
 fastpath_above_model(fastpath_sim)
@@ -19,7 +19,6 @@ fastpath_test_program(sim_tests 1 ONE_THREAD fastpath_sim)
 fastpath_test(sim_answers answers_test.cc sessions_test.cc TIMEOUT 600)
 fastpath_test(sim_budgets budgets_test.cc TIMEOUT 600)
 fastpath_test(sim_contention contention_test.cc TIMEOUT 600)
-fastpath_test(sim_determinism determinism_test.cc TIMEOUT 600)
 fastpath_test(sim_regressions regressions_test.cc duplicates_test.cc TIMEOUT 600)
 fastpath_test(sim_storage_faults storage_faults_test.cc full_disk_test.cc older_disk_test.cc
               failing_jobs_test.cc TIMEOUT 600)

@@ -103,25 +103,6 @@ std::vector<std::string> History::Keys() const {
   return {keys.begin(), keys.end()};
 }
 
-std::string History::AsLines() const {
-  std::string out;
-  for (const Operation& op : strong_) {
-    absl::StrAppend(&out, linearizability::FormatOperation(op), "\n");
-  }
-  return out;
-}
-
-uint64_t History::Hash() const {
-  uint64_t hash = HashBytes(AsLines());
-  for (const Eventual& read : eventual_) {
-    hash = HashBytes(absl::StrCat(read.key, read.call_ns, read.return_ns, Show(read.seen)), hash);
-  }
-  for (const ExpiringRead& read : expiring_reads_) {
-    hash = HashBytes(absl::StrCat(read.item, read.called, read.returned, read.found), hash);
-  }
-  return hash;
-}
-
 // ---------------------------------------------------------------------- checks
 
 std::vector<std::string> History::Check() const {

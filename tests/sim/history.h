@@ -71,8 +71,6 @@ class History {
   // Keys that anything was written to, sorted.
   std::vector<std::string> Keys() const;
   size_t size() const { return strong_.size() + eventual_.size() + expiring_reads_.size(); }
-  std::string AsLines() const;
-  uint64_t Hash() const;
 
  private:
   struct Eventual {

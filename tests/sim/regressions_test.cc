@@ -174,16 +174,6 @@ TEST(Regressions, AReplicaBehindDoesNotSayThatATableIsMissing) {
   ExpectAllIsWell(simulation);
 }
 
-// Cases 33 and 34 of tests/DESIGN.md.
-TEST(Regressions, LostRepliesAndLateOriginalsCountOnce) {
-  ForEachSeed(kRegressionSeeds, [&](uint64_t seed) {
-    Scenario scenario = Only(seed, {Fault::kCrashLeader, Fault::kIsolate, Fault::kReset});
-    scenario.counters = 1;
-    scenario.fabric.break_ppm = 5'000;
-    ExpectGoodRun(scenario);
-  });
-}
-
 // With many groups and few keys most groups are quiet, and node faults must wake them. No read is
 // stale, and every group has a leader at the end.
 TEST(Regressions, GroupsThatSleepAreWokenByWhatHappensToTheirNodes) {
@@ -198,17 +188,6 @@ TEST(Regressions, GroupsThatSleepAreWokenByWhatHappensToTheirNodes) {
     fell_asleep += ExpectGoodRun(scenario).nodes.fell_asleep;
   });
   EXPECT_GT(fell_asleep, kRegressionSeeds * 24);
-}
-
-// Cases 14 and 20 of tests/DESIGN.md. The replicas are compared at the end of every run.
-TEST(Regressions, PowerCutsOfOneAndOfAllLoseNothingAcknowledged) {
-  uint64_t acknowledged = 0;
-  ForEachSeed(kRegressionSeeds, [&](uint64_t seed) {
-    Scenario scenario = Only(seed, {Fault::kPowerCut, Fault::kPowerCutAll});
-    scenario.torn_percent = 100;
-    acknowledged += ExpectGoodRun(scenario).acknowledged;
-  });
-  EXPECT_GT(acknowledged, 0u);
 }
 
 // Cases 29 to 31 of tests/DESIGN.md. The history shows that no item expires early or comes back. At

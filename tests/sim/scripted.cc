@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <numeric>
 
 #include "tests/sim/requests.h"
 #include "tests/support/effort.h"
@@ -47,13 +46,6 @@ void ForEachOddSeed(uint64_t last, const std::function<void(uint64_t seed)>& run
   ForEachSeed(last, [&](uint64_t seed) {
     if (seed % 2 == 1) run(seed);
   });
-}
-
-std::vector<uint64_t> SuiteSeeds(size_t count) {
-  const char* first = std::getenv("FASTPATH_SEED");
-  std::vector<uint64_t> seeds(SeedCount(count));
-  std::iota(seeds.begin(), seeds.end(), first == nullptr ? 1 : std::strtoull(first, nullptr, 10));
-  return seeds;
 }
 
 Scenario Calm(uint64_t seed) {

@@ -8,7 +8,6 @@
 #include <functional>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "tests/sim/simulation.h"
 
@@ -26,8 +25,6 @@ inline constexpr Micros kPatience = 20 * kSecond;  // For a call that must outla
 void ForEachSeed(uint64_t last, const std::function<void(uint64_t seed)>& run);
 // The same for odd seeds. With those, Simulation::Run injects faults while replicas are placed.
 void ForEachOddSeed(uint64_t last, const std::function<void(uint64_t seed)>& run);
-// For a parameterized suite: SeedCount(count) seeds from FASTPATH_SEED on, or from 1.
-std::vector<uint64_t> SuiteSeeds(size_t count);
 
 // The seed's scenario with three nodes, busy clients, and no random faults or splits.
 Scenario Calm(uint64_t seed);

@@ -147,10 +147,7 @@ void Simulation::JudgeHistory(History& history) {
 Report Simulation::Finish() {
   for (size_t node = 0; node < cluster_->size(); ++node) cluster_->NoteFailedReplicas(node);
   for (const std::string& failure : cluster_->failures()) Problem(failure);
-  trace_.Event(loop_.Now(), "history", 0, history_.Hash());
-  trace_.Event(loop_.Now(), "disks", 0, cluster_->Hash());
   Report report;
-  report.hash = trace_.hash();
   report.problems = problems_;
   report.replicas = cluster_->Describe();
   report.faults = nemesis_->counts();

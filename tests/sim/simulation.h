@@ -1,7 +1,7 @@
 // One run, from a seed to a verdict. A cluster starts, and clients use it under faults. Then all
 // faults are healed, the replicas are compared, and the history is checked.
 //
-// The same scenario gives the same report, hash included. The parts can also be
+// The same scenario gives the same report. The parts can also be
 // driven one by one, for a scenario that a regression test scripts.
 //
 // Threads: one.
@@ -34,7 +34,6 @@ struct JournalCounts {
 };
 
 struct Report {
-  uint64_t hash = 0;
   std::vector<std::string> problems;  // Empty: all is well.
   std::string replicas;               // As they were at the end.
   FaultCounts faults{};

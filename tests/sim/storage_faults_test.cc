@@ -442,17 +442,21 @@ TEST(StorageFaults, Case17_AQuietLeaderThatReadsDamageIsSucceededSoon) {
   });
 }
 
+Scenario Overwrites(uint64_t seed, uint64_t flush_log_bytes) {
+  Scenario scenario = Calm(seed);
+  scenario.flush_after_batches = 0;
+  scenario.flush_log_bytes = flush_log_bytes;
+  scenario.segment_bytes = 16 << 10;
+  scenario.think_max = 10'000;
+  scenario.catchup_bytes = 4 << 10;
+  return scenario;
+}
+
 // Overwrites fill the log but never a memtable. The node must force a flush, or the log could never
 // be truncated.
 TEST(StorageFaults, Case13_AnEngineIsFlushedForALogThatCannotBeCut) {
   ForEachSeed(kSeeds, [&](uint64_t seed) {
-    Scenario scenario = Calm(seed);
-    scenario.flush_after_batches = 0;
-    scenario.flush_log_bytes = 64 << 10;
-    scenario.segment_bytes = 16 << 10;
-    scenario.think_max = 10'000;
-    scenario.catchup_bytes = 4 << 10;
-    Simulation simulation(scenario);
+    Simulation simulation(Overwrites(seed, 64 << 10));
     StartBusy(simulation);
     simulation.RunFor(5 * kSecond);
     const uint64_t soon = simulation.cluster().disk(0).used_bytes();
@@ -465,12 +469,7 @@ TEST(StorageFaults, Case13_AnEngineIsFlushedForALogThatCannotBeCut) {
 // The same on disks that have no room for so long a log.
 TEST(StorageFaults, Case18_AnEngineIsFlushedForALogThatFindsNoSpace) {
   ForEachSeed(kSeeds, [&](uint64_t seed) {
-    Scenario scenario = Calm(seed);
-    scenario.flush_after_batches = 0;
-    scenario.flush_log_bytes = 1 << 30;
-    scenario.segment_bytes = 16 << 10;
-    scenario.think_max = 10'000;
-    scenario.catchup_bytes = 4 << 10;
+    const Scenario scenario = Overwrites(seed, 1 << 30);
     Simulation simulation(scenario);
     StartBusy(simulation);
     for (size_t node = 0; node < 3; ++node) {
@@ -487,12 +486,7 @@ TEST(StorageFaults, Case18_AnEngineIsFlushedForALogThatFindsNoSpace) {
 // flush, and the log can never be truncated.
 TEST(StorageFaults, Case18_ALogLeavesItsEngineTheSpaceToWriteOut) {
   ForEachSeed(kSeeds, [&](uint64_t seed) {
-    Scenario scenario = Calm(seed);
-    scenario.flush_after_batches = 0;
-    scenario.flush_log_bytes = 1 << 30;
-    scenario.segment_bytes = 16 << 10;
-    scenario.think_max = 10'000;
-    scenario.catchup_bytes = 4 << 10;
+    const Scenario scenario = Overwrites(seed, 1 << 30);
     Simulation simulation(scenario);
     StartBusy(simulation);
     const uint64_t capacity_bytes =

@@ -43,6 +43,18 @@ bool AllHaveVersion(Simulation& simulation, uint32_t version, uint32_t groups) {
   return replicas == simulation.cluster().size() * (groups + 1);
 }
 
+void StartBusyAt(Simulation& simulation, uint32_t version) {
+  for (size_t node = 0; node < simulation.cluster().size(); ++node)
+    simulation.cluster().UseProgram(node, version);
+  StartBusy(simulation);
+}
+
+void RestartUpgraded(SimCluster& cluster, size_t node) {
+  cluster.Kill(node, Death::kProcess);
+  cluster.UseProgram(node, kCommandVersion);
+  cluster.Start(node);
+}
+
 // Writes items of several groups.
 Answer TryTransaction(Simulation& simulation, Micros deadline) {
   std::vector<api::TransactItem> items;
@@ -57,8 +69,7 @@ TEST(Upgrade, NodesAreReplacedOneByOneWhileClientsWrite) {
     scenario.groups = 4;
     Simulation simulation(scenario);
     SimCluster& cluster = simulation.cluster();
-    for (size_t node = 0; node < cluster.size(); ++node) cluster.UseProgram(node, kOld);
-    StartBusy(simulation);
+    StartBusyAt(simulation, kOld);
     EXPECT_TRUE(AllHaveVersion(simulation, kOld, scenario.groups));
     EXPECT_EQ(TryTransaction(simulation, kSecond).reply.code(), api::UNIMPLEMENTED);
 
@@ -100,9 +111,7 @@ TEST(Upgrade, AnOlderProgramIsRefusedUntilItIsReplaced) {
     simulation.RunFor(10 * kSecond);
     EXPECT_EQ(cluster.StatusOf(2).replicas_size(), 0) << "it was let in";
 
-    cluster.Kill(2, Death::kProcess);
-    cluster.UseProgram(2, kCommandVersion);
-    cluster.Start(2);
+    RestartUpgraded(cluster, 2);
     EXPECT_TRUE(simulation.WaitFor(
         [&] { return AllHaveVersion(simulation, kCommandVersion, scenario.groups); },
         60 * kSecond));
@@ -193,10 +202,7 @@ TEST(Upgrade, ThroughputWaitsForTheLastNode) {
   Scenario scenario = Calm(1);
   Simulation simulation(scenario);
   SimCluster& cluster = simulation.cluster();
-  for (size_t node = 0; node < cluster.size(); ++node) {
-    cluster.UseProgram(node, partition::kThroughputVersion - 1);
-  }
-  StartBusy(simulation);
+  StartBusyAt(simulation, partition::kThroughputVersion - 1);
   const auto ask = [&](api::Request request) {
     return simulation.Ask(std::move(request), Target::Group(0), 10 * kSecond).reply;
   };
@@ -214,9 +220,7 @@ TEST(Upgrade, ThroughputWaitsForTheLastNode) {
   provide(update.mutable_update_table()->mutable_throughput());
   EXPECT_EQ(ask(update).code(), api::UNIMPLEMENTED);
   for (size_t node = 0; node < cluster.size(); ++node) {
-    cluster.Kill(node, Death::kProcess);
-    cluster.UseProgram(node, kCommandVersion);
-    cluster.Start(node);
+    RestartUpgraded(cluster, node);
     simulation.RunFor(3 * kSecond);
   }
   EXPECT_TRUE(simulation.WaitFor(
@@ -235,10 +239,7 @@ TEST(Upgrade, ProjectedRowsWaitForTheLastNode) {
     scenario.groups = 4;
     Simulation simulation(scenario);
     SimCluster& cluster = simulation.cluster();
-    for (size_t node = 0; node < cluster.size(); ++node) {
-      cluster.UseProgram(node, partition::kProjectVersion - 1);
-    }
-    StartBusy(simulation);
+    StartBusyAt(simulation, partition::kProjectVersion - 1);
     api::Request update;
     update.mutable_update_table()->set_name(kTable);
     update.mutable_update_table()->mutable_projection();
@@ -248,9 +249,7 @@ TEST(Upgrade, ProjectedRowsWaitForTheLastNode) {
     EXPECT_EQ(switch_on(), api::UNIMPLEMENTED);
     for (size_t node = 0; node < cluster.size(); ++node) {
       EXPECT_EQ(switch_on(), api::UNIMPLEMENTED) << node << " nodes are new";
-      cluster.Kill(node, Death::kProcess);
-      cluster.UseProgram(node, kCommandVersion);
-      cluster.Start(node);
+      RestartUpgraded(cluster, node);
       if (node + 1 < cluster.size()) simulation.RunFor(3 * kSecond);
     }
     EXPECT_TRUE(simulation.WaitFor([&] { return switch_on() == api::OK; }, 60 * kSecond));
@@ -295,10 +294,7 @@ TEST(Upgrade, IndexesWaitForTheLastNode) {
     scenario.groups = 4;
     Simulation simulation(scenario);
     SimCluster& cluster = simulation.cluster();
-    for (size_t node = 0; node < cluster.size(); ++node) {
-      cluster.UseProgram(node, partition::kIndexVersion - 1);
-    }
-    StartBusy(simulation);
+    StartBusyAt(simulation, partition::kIndexVersion - 1);
     const auto ask = [&](api::Request request) {
       return simulation.Ask(std::move(request), Target::Group(0), kPatience).reply.code();
     };
@@ -309,9 +305,7 @@ TEST(Upgrade, IndexesWaitForTheLastNode) {
     table.Load(NumberedItems(50));
     for (size_t node = 0; node < cluster.size(); ++node) {
       EXPECT_EQ(ask(IndexAddition(index)), api::UNIMPLEMENTED) << node << " nodes are new";
-      cluster.Kill(node, Death::kProcess);
-      cluster.UseProgram(node, kCommandVersion);
-      cluster.Start(node);
+      RestartUpgraded(cluster, node);
       if (node + 1 < cluster.size()) simulation.RunFor(3 * kSecond);
     }
     EXPECT_TRUE(

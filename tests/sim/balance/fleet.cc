@@ -2,21 +2,18 @@
 
 #include <gtest/gtest.h>
 
-#include <algorithm>
 #include <set>
-
-#include "absl/strings/str_cat.h"
 
 namespace fastpath::sim {
 
 Fleet::Fleet(const Scenario& scenario, size_t first, uint32_t their_version)
-    : Simulation(scenario), timer_(&loop()) {
+    : Simulation(scenario) {
   for (size_t machine = first; machine < scenario.nodes; ++machine) {
     cluster().SetAbsent(machine, true);
   }
   for (size_t machine = 0; machine < first; ++machine) cluster().UseProgram(machine, their_version);
   StartCluster(*this);
-  Watch();
+  watch_.emplace(this, /*strict_zones=*/false);
 }
 
 void Fleet::Join(size_t machine) {
@@ -30,8 +27,8 @@ void Fleet::Lose(size_t machine) {
 }
 
 uint32_t Fleet::IdOf(size_t machine) {
-  EXPECT_TRUE(WaitFor([&] { return ids_[machine] != 0; }, 300 * kSecond)) << machine;
-  return ids_[machine];
+  EXPECT_TRUE(WaitFor([&] { return watch_->IdOf(machine) != 0; }, 300 * kSecond)) << machine;
+  return watch_->IdOf(machine);
 }
 
 api::Reply Fleet::Manage(const api::ClusterRequest& request) {
@@ -96,52 +93,6 @@ uint64_t Fleet::Sum(uint64_t node::Metrics::*counter) {
     if (cluster().up(i)) sum += cluster().process(i)->metrics().*counter;
   }
   return sum;
-}
-
-void Fleet::Watch() {
-  for (size_t i = 0; i < cluster().size(); ++i) {
-    const node::Node* node = cluster().process(i);
-    if (node == nullptr || !node->built()) continue;
-    if (node->identity().member()) ids_[i] = node->identity().node;
-    for (const auto& [group, replica] : node->shard().replicas()) {
-      if (replica->machine() == nullptr) continue;
-      const storage::AppliedRow& applied = replica->machine()->applied();
-      if (group > scenario().groups) born_with_.try_emplace(group, applied.configuration.voters);
-      if (applied.index > newest_[group].first)
-        newest_[group] = {applied.index, applied.configuration};
-    }
-  }
-  for (size_t i = 0; i < cluster().size() && !broken_; ++i) {
-    if (i != excused_ && cluster().up(i) && cluster().healthy(i))
-      CheckVoters(*cluster().process(i));
-  }
-  const Micros pause = 5'000 * Micros{scenario().groups + 4};
-  timer_.At(loop().Now() + pause, [this] { Watch(); });
-}
-
-void Fleet::CheckVoters(const node::Node& node) {
-  const auto require = [this](bool good, uint32_t group, const char* otherwise) {
-    if (good) return;
-    broken_ = true;
-    Problem(absl::StrCat("group ", group, otherwise, " at ", loop().Now()));
-  };
-  for (const auto& [group, newest] : newest_) {
-    const raft::Configuration& members = newest.second;
-    require(members.voters.size() == scenario().replication_factor, group, " has grown or shrunk");
-    for (const auto* voters : {&members.voters, &members.outgoing}) {
-      for (const raft::Member& voter : *voters) {
-        if (voter.node != node.identity().node) continue;
-        const node::Replica* replica = node.shard().Find(group);
-        // A child's first voters may not have applied the split yet.
-        if (std::ranges::count(born_with_[group], voter) != 0) continue;
-        // A lone voter destroys itself as soon as it has applied its removal.
-        if (voters == &members.outgoing && voters->size() == 1) continue;
-        require(
-            replica != nullptr && replica->id() == voter.replica && replica->machine() != nullptr,
-            group, " counts on a replica that is not there");
-      }
-    }
-  }
 }
 
 }  // namespace fastpath::sim

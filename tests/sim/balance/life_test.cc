@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <iostream>
 #include <string>
 #include <vector>
 
@@ -40,11 +39,11 @@ class Transfers {
     }
     EXPECT_EQ(sum, 0);
     EXPECT_GT(done, 0);
-    EXPECT_GE(moved, done);
-    EXPECT_LE(moved, done + unknown);
+    EXPECT_EQ(moved, done);
+    EXPECT_EQ(failed, 0);
   }
 
-  int64_t done = 0, unknown = 0, refused = 0;
+  int64_t done = 0, failed = 0;
   Micros slowest = 0;
 
  private:
@@ -58,7 +57,7 @@ class Transfers {
         TransactWrite({TransactMove(Account(from), -1, 1, std::nullopt),
                        TransactMove(Account(from + 5), 1, 0, std::nullopt)});
     const auto ended = [this, &host, began = host.Now()](const Answer& answer) {
-      ++(Ok(answer) ? done : answer.outcome == client::Outcome::kUnknown ? unknown : refused);
+      ++(Ok(answer) ? done : failed);
       slowest = std::max(slowest, host.Now() - began);
       host.executor().At(host.Now() + 50'000, [this] { Next(); });
     };
@@ -81,17 +80,13 @@ void RestartInTurn(Fleet& fleet, const std::vector<size_t>& machines) {
   }
 }
 
-Scenario Lifelong(Scenario scenario) {
-  scenario.nodes = 6;
-  scenario.groups += 3;
-  scenario.replace_after = 3 * kSecond;
-  return scenario;
-}
-
 TEST(Life, PlannedStepsWaitForNoElectionAndNothingIsRefused) {
   ForEachSeed(SeedCount(2), [](uint64_t seed) {
     // With seed 12, balance gives a leader back to a node that is stopping.
-    Scenario scenario = Lifelong(Roomy(seed + 10));
+    Scenario scenario = Roomy(seed + 10);
+    scenario.nodes = 6;
+    scenario.groups = 5;
+    scenario.replace_after = 3 * kSecond;
     scenario.deadline = 10 * kSecond;
     Fleet fleet(scenario, 3, partition::kPlaceVersion - 1);
     fleet.RunFor(3 * kSecond);
@@ -110,55 +105,9 @@ TEST(Life, PlannedStepsWaitForNoElectionAndNothingIsRefused) {
     EXPECT_LT(transfers.slowest, 2'500'000);
     fleet.Converge();
     transfers.Audit(fleet);
-    EXPECT_EQ(transfers.unknown + transfers.refused, 0);
     EXPECT_EQ(ExpectAllIsWell(fleet).unknown, 0u);
   });
 }
-
-class LifeWithFaults : public ::testing::TestWithParam<uint64_t> {};
-
-// Many faults last longer than `replace_after`, so nodes come back to groups that have left them.
-TEST_P(LifeWithFaults, NothingIsLostAndItEndsBalanced) {
-  Scenario scenario = Lifelong(Draw(GetParam()));
-  for (uint32_t& weight : scenario.weights) ++weight;
-  scenario.weights[static_cast<size_t>(Fault::kOlderDisk)] = 0;  // A machine is lost for good.
-  scenario.groups -= 2;                                          // The splits add more.
-  scenario.faults_for *= 3;                                      // This spreads the splits.
-  scenario.fault_every += kSecond;
-  scenario.fault_max += 3 * kSecond;
-  SCOPED_TRACE(Describe(scenario));
-  Fleet fleet(scenario, 3, partition::kPlaceVersion - 1);
-  const auto insist = [&](size_t machine, api::NodeSettings::State state) {
-    const auto agreed = [&] {
-      return fleet.SetState(fleet.IdOf(machine), state).code() == api::OK;
-    };
-    ASSERT_TRUE(fleet.WaitFor(agreed, 600 * kSecond)) << fleet.cluster().Describe();
-    fleet.RunFor(10 * kSecond);
-  };
-  fleet.BeginClients();
-  Transfers transfers(fleet);
-  fleet.nemesis().Begin();
-  fleet.Join(3);
-  RestartInTurn(fleet, {0, 1, 2});
-  for (const size_t machine : {4, 5}) fleet.Join(machine);
-  api::ClusterRequest enable;
-  enable.mutable_enable_splits()->set_force(true);
-  ASSERT_TRUE(fleet.WaitFor([&] { return fleet.Manage(enable).code() == api::OK; }, 600 * kSecond));
-  fleet.RunFor(10 * kSecond);
-  insist(1, api::NodeSettings::DRAINING);
-  fleet.Lose(2);
-  insist(1, api::NodeSettings::REMOVING);
-  RestartInTurn(fleet, {0, 3, 4, 5});
-  insist(2, api::NodeSettings::REMOVING);
-  fleet.Converge();
-  fleet.RunFor(11 * kSecond);  // A node whose disk has stalled takes no leaders for 10 s.
-  const api::ClusterResult result = fleet.Settle(4);
-  EXPECT_EQ(result.nodes_size(), 4);
-  Fleet::ExpectEven(result);
-  transfers.Audit(fleet);
-  std::cout << Summary(ExpectAllIsWell(fleet)) << "\n";
-}
-INSTANTIATE_TEST_SUITE_P(Seeds, LifeWithFaults, ::testing::ValuesIn(SuiteSeeds(4)));
 
 }  // namespace
 }  // namespace fastpath::sim

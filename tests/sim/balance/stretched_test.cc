@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <cstdlib>
 #include <iostream>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -15,43 +14,31 @@
 #include "absl/strings/str_cat.h"
 #include "partition/protocol/zones.h"
 #include "tests/sim/bank.h"
+#include "tests/sim/placement_watch.h"
 #include "tests/sim/scripted.h"
 #include "tests/support/effort.h"
 
 namespace fastpath::sim {
 namespace {
 
-constexpr uint32_t kStretchedRegions = 3;
 constexpr Micros kStretchedTrip = 60'000;
 constexpr Micros kLocalAnswer = 5'000;
 
-std::string RegionZone(size_t region) { return absl::StrCat("zone", region); }
-
-Scenario OverRegions(Scenario scenario, uint32_t nodes, uint32_t replication_factor) {
-  scenario.nodes = nodes;
-  scenario.replication_factor = replication_factor;
-  scenario.zones = kStretchedRegions;
-  scenario.configure = [](size_t, node::NodeOptions& options) {
-    if (options.command_version < partition::kZoneVersion) return;
-    options.strict_zones = true;
-    options.leader_zones = {RegionZone(0), RegionZone(1)};
-  };
-  return scenario;
-}
-
 // As the manual sets it up.
 Scenario CalmRegions(uint64_t seed, uint32_t nodes, uint32_t replication_factor) {
-  Scenario scenario = OverRegions(Roomy(seed), nodes, replication_factor);
+  Scenario scenario = Roomy(seed);
+  Stretch(scenario);
+  scenario.nodes = nodes;
+  scenario.replication_factor = replication_factor;
   scenario.fabric.latency_max = 1'000;
   scenario.quiet_after = 0;
   return scenario;
 }
 
-// Checks all the while that no applied configuration has a majority in one region.
 class Stretched : public Simulation {
  public:
   explicit Stretched(const Scenario& scenario, Micros round_trip = kStretchedTrip)
-      : Simulation(scenario), timer_(&loop()) {
+      : Simulation(scenario) {
     for (PlaceId a = 0; a < kStretchedRegions; ++a) {
       fabric().SetDistance(a, (a + 1) % kStretchedRegions, round_trip / 2);
     }
@@ -62,14 +49,13 @@ class Stretched : public Simulation {
     for (const auto& client : clients()) {
       fabric().PutInPlace(client->host(), place++ % kStretchedRegions);
     }
-    Watch();
   }
 
   // A program with the library's default timeouts. It has already read from every group.
   ClientHost& NewProgram(uint32_t region, bool names_zone = true) {
     client::Options options;
     options.endpoints = cluster().client_endpoints();
-    if (names_zone) options.zone = RegionZone(region);
+    if (names_zone) options.zone = absl::StrCat("zone", region);
     ClientHost& program = *programs_.emplace_back(std::make_unique<ClientHost>(
         &loop(), &fabric(), absl::StrCat("program", programs_.size()), scenario().seed, options));
     fabric().PutInPlace(program.host(), region);
@@ -146,37 +132,7 @@ class Stretched : public Simulation {
   const api::Map& MapOf(size_t machine) { return cluster().process(machine)->directory().Base(); }
 
  private:
-  void Watch() {
-    std::vector<const node::Node*> running;
-    for (size_t i = 0; i < cluster().size(); ++i) {
-      const node::Node* node = cluster().process(i);
-      if (node == nullptr || !node->built()) continue;
-      regions_[node->identity().node] = i % kStretchedRegions;
-      running.push_back(node);
-    }
-    for (const node::Node* node : running) {
-      for (const auto& [group, replica] : node->shard().replicas()) {
-        if (replica->machine() == nullptr) continue;
-        if (!HasMajorityInARegion(replica->machine()->applied().configuration.voters)) continue;
-        return Problem(absl::StrCat("one region has a majority of group ", group));
-      }
-    }
-    timer_.At(loop().Now() + 100'000, [this] { Watch(); });
-  }
-
-  // A new cluster begins with one voter.
-  bool HasMajorityInARegion(const std::vector<raft::Member>& voters) const {
-    std::map<size_t, size_t> counts;
-    for (const raft::Member& voter : voters) {
-      const auto region = regions_.find(voter.node);
-      if (region == regions_.end()) continue;
-      if (2 * ++counts[region->second] > voters.size()) return voters.size() > 1;
-    }
-    return false;
-  }
-
-  testing::SimExecutor timer_;
-  std::map<uint32_t, size_t> regions_;  // By node id.
+  PlacementWatch watch_{this, /*strict_zones=*/true};
   std::vector<std::unique_ptr<ClientHost>> programs_;
 };
 
@@ -317,17 +273,6 @@ TEST_P(StretchedCluster, Case20_AWriteWhoseAnswerIsLostWithARegionCountsOnce) {
     EXPECT_EQ(SeenBy(GetOnce(run, key, kPatience).reply.get()).value, "1") << key;
   }
   ExpectAllIsWell(run);
-}
-
-TEST_P(StretchedCluster, RandomFaultsAndSplits) {
-  ForEachSeed(SeedCount(2), [](uint64_t seed) {
-    Scenario scenario = OverRegions(Draw(seed), GetParam() + 2, GetParam());
-    scenario.replace_after = 3 * kSecond;
-    Stretched run(scenario);
-    StartBusy(run);
-    run.RunFaults();
-    ExpectAllIsWell(run);
-  });
 }
 
 TEST(StretchedZones, TheLongestDistanceLooksNeitherLikeSkewNorLikeAFailure) {

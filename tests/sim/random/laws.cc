@@ -38,6 +38,9 @@ void Laws::SetUp() {
 }
 
 void Laws::Run() {
+  watch_.emplace(&home(), /*strict_zones=*/stage_.plan.Has("stretched"));
+  for (size_t node = 0; stage_.plan.Has("older-disk") && node < cluster().size(); ++node)
+    watch_->Excuse(node);
   Spawn([this] {
     for (ClientHost& host = NewClient(5 * kSecond); PauseWhileBusy(kSecond / 2);)
       WriteAndRead(host, /*mended=*/false);
@@ -51,9 +54,7 @@ void Laws::Run() {
 
 void Laws::WriteAndRead(ClientHost& host, bool mended) {
   const std::string key = absl::StrCat(entries_.size());
-  const Micros called = Wall();
-  const Answer written = Call(host, In(kBystander, Put(key, key)));
-  entries_.push_back({called, Wall(), written.outcome, written.reply.write().version()});
+  const Answer written = Try(host, In(kBystander, Put(key, key)), entries_);
   const Answer read = Call(host, Get(kBystander, key, /*eventual=*/random_.OneIn(2)));
   Require(!Ok(written) || !Ok(read) || read.reply.get().found(), "a read misses the entry " + key);
   if (stage_.hurt && !mended) return;
@@ -63,9 +64,10 @@ void Laws::WriteAndRead(ClientHost& host, bool mended) {
 }
 
 void Laws::Check() {
-  ExpectEntries({.moment = Wall()});
+  ExpectEntries({});
   ExpectCleanCluster();
   ExpectService();
+  watch_.reset();
 }
 
 void Laws::Survive(const Disaster& disaster) {
@@ -80,18 +82,13 @@ void Laws::ExpectService() {
 }
 
 void Laws::ExpectEntries(const Disaster& disaster) {
-  const Micros moment = disaster.moment;
   ItemsByKey items = ItemsOf(kBystander);
   for (size_t number = 0; number < entries_.size(); ++number) {
-    const Entry& entry = entries_[number];
     const std::string key = absl::StrCat(number);
     const auto item = items.extract(key);
-    const bool must = disaster.Keeps(entry.outcome, entry.answered, entry.stamp);
+    const auto [must, may] = disaster.Bounds({entries_[number]});
     if (!disaster.whole) Note("entries that a recovery from some disks had to keep", must);
-    // A minority's log may have an entry that a later leader has overwritten.
-    const bool may = entry.called <= moment && (entry.outcome != Outcome::kRefused ||
-                                                entry.answered > moment || !disaster.whole);
-    Require(item ? may && Content(item.mapped()) == key : !must,
+    Require(item ? may > 0 && Content(item.mapped()) == key : must == 0,
             "the entry " + key + " is lost or invented");
   }
   Require(items.empty(), "an entry that no client has written");
@@ -114,6 +111,7 @@ void Laws::ExpectCleanCluster() {
   AwaitRest();
   Eventually([this] { return Warnings(/*also_passing=*/true); });
   Eventually([this] { return Leftovers(); });
+  Eventually([this] { return Imbalance(); });
   home().Judge();
   for (size_t node = 0; node < cluster().size(); ++node) cluster().NoteFailedReplicas(node);
 }
@@ -124,6 +122,7 @@ std::string Laws::Warnings(bool also_passing) {
   if (stage_.programs.back() >= partition::kPlaceVersion) view.placement = Manage("");
   view.map = Map();
   for (size_t node = 0; node < cluster().size(); ++node) {
+    if (cluster().absent(node) && stage_.plan.Has("grow")) continue;
     if (!cluster().up(node) || !cluster().healthy(node))
       return absl::StrCat("machine ", node, " is not healthy");
     const api::StatusResult status = cluster().StatusOf(node);
@@ -151,6 +150,25 @@ std::string Laws::Leftovers() {
       return "a transaction keeps its lock";
   }
   return "";
+}
+
+// The nodes of a zone differ by one replica and one leader at most, and have no other replicas.
+std::string Laws::Imbalance() {
+  const api::ClusterResult placement = Manage("");
+  int strays = 0;
+  for (size_t node = 0; node < cluster().size(); ++node)
+    strays += cluster().StatusOf(node).replicas_size();
+  bool even = true;
+  for (const auto& one : placement.nodes()) {
+    const std::string& zone = one.settings().zone();
+    strays -= static_cast<int>(one.replicas());
+    even = even && (one.leaders() == 0 || zone.empty() || zone == "zone0");
+    for (const auto& other : placement.nodes()) {
+      if (other.settings().zone() != zone) continue;
+      even = even && one.replicas() <= other.replicas() + 1 && one.leaders() <= other.leaders() + 1;
+    }
+  }
+  return even && strays == 0 ? "" : "no balance: " + placement.ShortDebugString();
 }
 
 void Laws::DropTables() {

@@ -4,8 +4,8 @@
 // Threads: one.
 #pragma once
 
+#include <optional>
 #include <string>
-#include <vector>
 
 #include "tests/sim/random/part.h"
 
@@ -24,21 +24,16 @@ class Laws final : public Workload {
   void DropTables();  // All but the global one, so that the next round makes them again.
 
  private:
-  struct Entry {
-    Micros called = 0;
-    Micros answered = 0;
-    Outcome outcome = Outcome::kUnknown;
-    uint64_t stamp = 0;
-  };
-
   void WriteAndRead(ClientHost& host, bool mended);
   void ExpectEntries(const Disaster& disaster);
   void ExpectService();
   void ExpectCleanCluster();
   std::string Warnings(bool also_passing);
   std::string Leftovers();
+  std::string Imbalance();
 
-  std::vector<Entry> entries_;
+  Attempts entries_;
+  std::optional<PlacementWatch> watch_;  // From the busy time until the check.
 };
 
 }  // namespace fastpath::sim::mix

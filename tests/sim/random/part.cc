@@ -9,6 +9,18 @@
 
 namespace fastpath::sim::mix {
 
+Increments Disaster::Bounds(const Attempts& attempts) const {
+  Increments bounds;
+  for (const Attempt& one : attempts) {
+    bounds.least += Keeps(one.outcome, one.answered, one.stamp) ? 1 : 0;
+    // A refusal may be from the undone history. And a minority's log may have an entry that a later
+    // leader has overwritten.
+    const bool refused = one.outcome == Outcome::kRefused && one.answered <= moment && whole;
+    bounds.most += one.called <= moment && !refused ? 1 : 0;
+  }
+  return bounds;
+}
+
 Part::Part(Stage& stage, const PartKind& kind)
     : stage_(stage),
       random_(HashBytes(absl::StrCat(kind.name, stage.round), stage.plan.seed)),
@@ -55,7 +67,7 @@ void Part::Eventually(const std::function<std::string()>& attempt) {
 ClientHost& Part::NewClient(Micros deadline) {
   hosts_.push_back(
       stage_.region().NewClient(deadline != 0 ? deadline : home().scenario().deadline));
-  home().nemesis().AddClient(hosts_.back()->host());
+  stage_.AddClient(hosts_.back()->host());
   return *hosts_.back();
 }
 
@@ -70,6 +82,13 @@ Answer Part::Await(const std::function<void(Core::Done)>& begin) {
 Answer Part::Call(ClientHost& host, api::Request request, Target target) {
   return Await(
       [&](Core::Done done) { host.core().Call(std::move(request), target, 0, std::move(done)); });
+}
+
+Answer Part::Try(ClientHost& host, api::Request write, Attempts& attempts) {
+  const Micros called = Wall();
+  Answer answer = Call(host, std::move(write));
+  attempts.push_back({called, Wall(), answer.outcome, answer.reply.write().version()});
+  return answer;
 }
 
 api::Reply Part::Insist(const api::Request& request, Target target) {

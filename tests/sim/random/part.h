@@ -22,17 +22,42 @@ namespace fastpath::sim::mix {
 using client::Outcome;
 using client::internal::Core;
 
+// Bounds the number of increments that have taken effect.
+struct Increments {
+  void Add(const Answer& answer) {
+    least += Ok(answer) ? 1 : 0;
+    most += answer.outcome != Outcome::kRefused ? 1 : 0;
+  }
+  void Expect(int64_t count) const {
+    EXPECT_TRUE(least <= count && count <= most) << count << " is not in " << least << ".." << most;
+  }
+
+  int64_t least = 0;
+  int64_t most = 0;
+};
+
+// One try of a write, in wall time.
+struct Attempt {
+  Micros called = 0;
+  Micros answered = 0;
+  Outcome outcome = Outcome::kUnknown;
+  uint64_t stamp = 0;  // The version that it got. 0 for a transaction.
+};
+using Attempts = std::vector<Attempt>;
+
 // The whole home cluster has gone back to a moment of the round, or has run with a wrong date.
+// By default nothing is lost.
 struct Disaster {
   enum Cause { kRollback, kRecovery, kWrongDate };
   Cause cause = kRollback;
-  Micros moment = 0;  // By the wall clock. No later write survives.
-  bool whole = true;  // All writes survive that were acknowledged before the moment.
-  uint64_t kept = 0;  // Otherwise at least those up to this stamp do.
+  Micros moment = INT64_MAX;  // By the wall clock. No later write survives.
+  bool whole = true;          // All writes survive that were acknowledged before the moment.
+  uint64_t kept = 0;          // Otherwise at least those up to this stamp do.
 
   bool Keeps(Outcome outcome, Micros answered, uint64_t stamp) const {
     return outcome == Outcome::kOk && answered < moment && (whole || (stamp != 0 && stamp <= kept));
   }
+  Increments Bounds(const Attempts& attempts) const;  // So many of them must and may survive.
 };
 
 class Part {
@@ -69,6 +94,7 @@ class Part {
   ClientHost& NewClient(Micros deadline = 0);  // Cuts may hit it. 0: the scenario's deadline.
   Answer Await(const std::function<void(Core::Done)>& begin);
   Answer Call(ClientHost& host, api::Request request, Target target = Target::Key());
+  Answer Try(ClientHost& host, api::Request write, Attempts& attempts);  // Call, with a record.
   // These repeat their call until it succeeds.
   api::Reply Insist(const api::Request& request, Target target = Target::Key());
   api::ClusterResult Manage(const std::string& request);             // A ClusterRequest as text.
@@ -98,9 +124,7 @@ class Workload : public Part {
   virtual void Run() = 0;    // It, and the fibers that it spawns, end soon after the busy time.
   virtual void Check() = 0;  // On a healed cluster, in which no user writes.
   // Follows Check. It judges what is left, and takes the runbook's steps for its feature.
-  virtual void Survive(const Disaster& disaster) {
-    if (disaster.cause == Disaster::kWrongDate) Check();
-  }
+  virtual void Survive(const Disaster& disaster) = 0;
 
  protected:
   // Each user has a client. During the busy time it pauses and acts in turn.
@@ -137,19 +161,5 @@ bool Register(PartKind kind, Arguments... arguments) {
 api::Request In(const std::string& table, api::Request request);
 api::Request RequestOf(const std::string& text);
 std::string Complaint(const Answer& answer);  // Empty after a success.
-
-// Bounds the number of increments that have taken effect.
-struct Increments {
-  void Add(const Answer& answer) {
-    least += Ok(answer) ? 1 : 0;
-    most += answer.outcome != Outcome::kRefused ? 1 : 0;
-  }
-  void Expect(int64_t count) const {
-    EXPECT_TRUE(least <= count && count <= most) << count << " is not in " << least << ".." << most;
-  }
-
-  int64_t least = 0;
-  int64_t most = 0;
-};
 
 }  // namespace fastpath::sim::mix

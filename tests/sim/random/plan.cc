@@ -12,10 +12,11 @@ namespace {
 
 // Each kind has its own dice, so a new kind hardly changes the plans of known seeds.
 void DrawParts(Plan& plan, const std::function<bool(const PartKind&)>& eligible) {
-  std::map<uint64_t, std::string> drawn;
+  std::map<std::pair<bool, uint64_t>, std::string> drawn;  // The needed kinds come first.
   for (const auto& [name, kind] : AllKinds()) {
     testing::SimRandom dice(HashBytes(name, plan.seed));
-    if (eligible(kind) && dice.Below(100) < kind.percent) drawn[dice.Next()] = name;
+    if (eligible(kind) && dice.Below(100) < kind.percent)
+      drawn[{!kind.needs.empty(), dice.Next()}] = name;
   }
   for (const auto& [order, name] : drawn) {
     const std::string& needed = AllKinds().at(name).needs;

@@ -17,9 +17,14 @@ namespace {
 
 constexpr uint64_t kRunsToMeetLimit = 3000;
 
-// Parts whose meeting has shown a bug, which the other known seeds miss.
+// Meetings that the other known seeds miss. The first has shown a bug.
 const Plan kMeetings[] = {
     {4, {"archives", "upgrade", "recover"}},
+    {1, {"items", "power-cut", "power-cut-all"}},
+    {1, {"counters", "crash-leader", "isolate", "lossy", "reset"}},
+    {1, {"transactions", "grow", "upgrade", "split", "move", "lost-disk", "crash", "isolate"}},
+    {1, {"items", "stretched", "zone-loss", "split", "crash", "flap"}},
+    {1, {"readers", "serializable", "sdk-retries", "budgets", "rollback", "recover"}},
 };
 
 [[noreturn]] void RefuseSettings(const std::string& why) {
@@ -118,9 +123,11 @@ Totals RunKnownSeeds() {
   for (const auto& [name, kind] : AllKinds()) {
     if (!kind.is_fault) RunPlan(DrawPlanFor(totals.runs + 1, name), totals);
   }
+  std::set<uint64_t> hashes;
   for (uint64_t seed = 0; seed < SeedCount(6); ++seed) {
     const uint64_t hash = RunPlan(DrawPlan(seed), totals);
-    EXPECT_TRUE(seed != 1 || RunPlan(DrawPlan(seed), again) == hash) << "one seed gives two runs";
+    EXPECT_TRUE(hashes.insert(hash).second) << "two seeds give one run";
+    EXPECT_TRUE(seed == 0 || RunPlan(DrawPlan(seed), again) == hash) << "one seed gives two runs";
   }
   for (const Plan& plan : kMeetings) RunPlan(plan, totals);
   for (const auto& [name, kind] : AllKinds()) {

@@ -35,6 +35,7 @@ Stage::Stage(Plan chosen) : plan(std::move(chosen)), random_(HashBytes("stage", 
   } else {
     world_ = std::make_shared<World>(plan.seed, shapes, DrawFabric());
   }
+  if (plan.Has("stretched")) SpreadZones();
   std::filesystem::create_directory(folder.name());
   store->fate = [this](const std::string&, const backup::FilePath&) { return FateOfStorage(); };
   RenewHome();
@@ -48,18 +49,43 @@ void Stage::RenewHome() {
   home_ = std::make_unique<Simulation>(scenario, world_.get(), &region().cluster());
 }
 
+void Stage::AddClient(HostId host) {
+  home_->nemesis().AddClient(host);
+  if (plan.Has("stretched"))
+    world_->fabric().PutInPlace(host, PlaceOfZone(random_.Below(kStretchedRegions)));
+}
+
+// The manual allows 150 ms of round trip, and the fabric adds its own latency.
+void Stage::SpreadZones() {
+  Fabric& fabric = world_->fabric();
+  for (size_t node = 0; node < region().cluster().size(); ++node)
+    fabric.PutInPlace(region().cluster().host(node), PlaceOfZone(node % kStretchedRegions));
+  for (size_t zone = 1; zone < kStretchedRegions; ++zone) {
+    for (PlaceId other = 0; other < PlaceOfZone(zone); ++other)
+      fabric.SetDistance(PlaceOfZone(zone), other, static_cast<Micros>(random_.Below(55'000)));
+  }
+}
+
 Shape Stage::DrawShape(bool is_home) {
   const Scenario drawn = Draw(random_.Next());
   Shape shape{.nodes = random_.OneIn(3) ? 3u : 1u, .groups = drawn.groups};
   if (is_home) shape.nodes = std::max(drawn.nodes, Most(plan, &PartKind::nodes));
   if (is_home && random_.OneIn(20) && !plan.Has("global")) shape.groups = 16;
-  shape.edit = [this, drawn, shape, is_home](Scenario& scenario) {
+  uint32_t replicas = drawn.replication_factor;
+  if (is_home && plan.Has("stretched")) {
+    replicas = random_.OneIn(3) ? 5 : 3;
+    shape.nodes += replicas - 3 + random_.Below(shape.nodes == 3 ? 3 : 1);
+  }
+  if (is_home && plan.Has("grow")) shape.spares = shape.nodes - replicas;
+  shape.edit = [this, drawn, shape, replicas, is_home](Scenario& scenario) {
     const Scenario given = std::exchange(scenario, drawn);
     scenario.host_prefix = given.host_prefix;
     scenario.configure = given.configure;
     scenario.nodes = shape.nodes;
     scenario.groups = shape.groups;
+    scenario.replication_factor = replicas;
     DrawLimits(scenario, is_home);
+    if (is_home && plan.Has("stretched")) Stretch(scenario);
   };
   return shape;
 }
@@ -70,6 +96,11 @@ void Stage::DrawLimits(Scenario& scenario, bool is_home) {
   scenario.old_index_layout = dice.OneIn(5) && !plan.Has("global");
   if (dice.OneIn(3)) scenario.replace_after = 3 * kSecond;
   if (dice.OneIn(3)) scenario.move_bytes_per_second = 256 << 10;
+  // Many faults then outlast that time, so nodes come back to groups that have left them.
+  if (plan.Has("grow") || plan.Has("zone-loss")) {
+    scenario.replace_after = 3 * kSecond;
+    scenario.fault_max += 3 * kSecond;
+  }
   if (plan.Has("short-journals")) scenario.stream_bytes = 4 << 10;
   scenario.configure = [this, dice, is_home, named = scenario.configure](
                            size_t node, node::NodeOptions& options) {

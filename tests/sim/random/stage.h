@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "tests/sim/backup/archive_site.h"
+#include "tests/sim/placement_watch.h"
 #include "tests/sim/random/plan.h"
 #include "tests/sim/regions/trial.h"
 
@@ -27,6 +28,10 @@ class Stage {
   Simulation& home() { return *home_; }
   // Replaces the clients and the nemesis of the two above, as after a disaster.
   void RenewHome();
+  void AddClient(HostId host);  // Cuts may then hit it. In a stretched cluster it gets any zone.
+  // The first zone of a stretched cluster is the home region's place. The others follow all
+  // regions.
+  PlaceId PlaceOfZone(size_t zone) { return zone == 0 ? 0 : world_->regions().size() + zone; }
 
   const Plan plan;
   Micros pace = 1;                 // Pauses and rounds are so many times as long as usual.
@@ -51,6 +56,7 @@ class Stage {
 
  private:
   Shape DrawShape(bool is_home);
+  void SpreadZones();
   void DrawLimits(Scenario& scenario, bool is_home);
   FabricOptions DrawFabric() const;
   WatchedStore::Fate FateOfStorage();

@@ -328,6 +328,8 @@ World::World(uint64_t seed, const std::vector<Shape>& shapes, FabricOptions loss
   FASTPATH_CHECK(shapes.size() <= kRegionNames.size(), "at most five regions");
   for (PlaceId place = 0; place < shapes.size(); ++place) {
     regions_.emplace_back(this, place, ScenarioOfRegion(seed, shapes, place), kRegionNames[place]);
+    for (uint32_t spare = 1; spare <= shapes[place].spares; ++spare)
+      regions_.back().cluster().SetAbsent(shapes[place].nodes - spare, true);
     for (PlaceId other = 0; other < place; ++other) {
       fabric().SetDistance(place, other, kBetweenRegions);
     }

@@ -31,6 +31,7 @@ inline constexpr Micros kHour = 60 * kMinute;
 struct Shape {
   uint32_t nodes = 1;
   uint32_t groups = 1;
+  uint32_t spares = 0;  // So many of the nodes, the last ones, are absent at first.
   // A node's journals and streams are trimmed to this size each second.
   uint64_t stream_bytes = 1 << 30;
   // If set, it may change all else. Keep the scenario's `configure`, which names the peers.

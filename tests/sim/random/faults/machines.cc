@@ -34,6 +34,18 @@ class LastingFault final : public Fault {
   void Strike() override {}
 };
 
+// The stage spreads the cluster over three distant zones. That alone excuses no warning.
+class StretchedLayout final : public Fault {
+ public:
+  using Fault::Fault;
+  void SetUp() override {
+    Note(absl::StrCat(home().scenario().replication_factor, " replicas"));
+    Note("");
+  }
+  void Strike() override {}
+  bool StrikeIsFelt() const override { return false; }
+};
+
 // Another program takes all free space, on one machine or on all.
 class FullDisk final : public Fault {
  public:
@@ -66,6 +78,8 @@ class Skew final : public Fault {
   Register<LastingFault>({"lossy"});
   Register<LastingFault>(
       {.name = "short-journals", .percent = 20, .excludes = {"journals"}, .gentle = true});
+  Register<StretchedLayout>(
+      {.name = "stretched", .percent = 25, .version = partition::kZoneVersion, .gentle = true});
   Register<FullDisk>({"full-disk", 25});
   return Register<Skew>({.name = "skew", .gentle = true});
 }();

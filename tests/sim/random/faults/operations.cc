@@ -1,4 +1,4 @@
-// An operator splits groups, upgrades nodes, and drains and replaces machines.
+// An operator splits groups, upgrades nodes, and adds, drains and replaces machines.
 #include <algorithm>
 
 #include "partition/protocol/group_id.h"
@@ -77,13 +77,14 @@ class Upgrade final : public Fault {
   }
 };
 
-// The base of the faults that take a machine's replicas away. One of each kind happens in a round.
+// The base of the faults that add or take machines. One of each kind happens in a round.
 class MachineChange : public Fault {
  public:
   using Fault::Fault;
 
   void Strike() final {
-    const size_t machine = AnyMachine();
+    size_t machine = AnyMachine();
+    while (machine > 0 && cluster().absent(machine)) --machine;
     const uint32_t node = cluster().StatusOf(machine).node();
     if (node == 0 || std::exchange(begun_, true)) return;
     begun_ = Begin(machine, node);
@@ -136,6 +137,29 @@ class MachineChange : public Fault {
   bool begun_ = false;
 };
 
+// The stage has kept back all machines beyond the replication factor.
+class Grow final : public MachineChange {
+ public:
+  using MachineChange::MachineChange;
+  // Half of the clusters grow at once, since an older disk returns only while all machines run.
+  void SetUp() override {
+    if (random_.OneIn(2)) return;
+    stage_.disturbed = true;
+    Spawn([this] {
+      stage_.world().RunUntil([this] { return stage_.busy; });
+      Strike();
+    });
+  }
+  bool Begin(size_t, uint32_t) override {
+    if (stage_.round > 0) return false;
+    for (size_t spare = home().scenario().replication_factor; spare < cluster().size(); ++spare) {
+      RenewIfGone(spare);
+      PauseWhileBusy(kSecond);
+    }
+    return true;
+  }
+};
+
 class Drain final : public MachineChange {
  public:
   using MachineChange::MachineChange;
@@ -156,11 +180,50 @@ class Move final : public MachineChange {
 class LostDisk final : public MachineChange {
  public:
   using MachineChange::MachineChange;
-  bool Begin(size_t machine, uint32_t) override {
+  bool Begin(size_t machine, uint32_t node) override {
     cluster().Kill(machine, Death::kPower);
     cluster().SetAbsent(machine, true);
+    if (random_.OneIn(3)) Note("removals of a dead node", Ok(SetState(node, "REMOVING")));
     if (random_.OneIn(2)) PauseWhileBusy(kMinute);
     RenewIfGone(machine);
+    return true;
+  }
+};
+
+// A zone of the stretched cluster is cut off, or loses its power, or also its disks.
+class ZoneLoss final : public MachineChange {
+ public:
+  using MachineChange::MachineChange;
+  bool Begin(size_t machine, uint32_t) override {
+    const size_t zone = machine % kStretchedRegions;
+    if (random_.OneIn(3)) return Cut(zone);
+    // Beside those faults, two zones could forget.
+    const bool destroyed =
+        random_.OneIn(2) && !stage_.plan.Has("older-disk") && !stage_.plan.Has("lost-disk");
+    Note(destroyed ? "destructions" : "power cuts");
+    for (size_t i = zone; i < cluster().size(); i += kStretchedRegions) {
+      cluster().Kill(i, Death::kPower);
+      if (destroyed) cluster().SetAbsent(i, true);
+    }
+    PauseWhileBusy(15 * kSecond);
+    for (size_t i = zone; i < cluster().size(); i += kStretchedRegions)
+      destroyed ? RenewIfGone(i) : cluster().Start(i);
+    return true;
+  }
+
+ private:
+  bool Cut(size_t zone) {
+    const auto apply = [&](void (Fabric::*change)(PlaceId, PlaceId)) {
+      for (const size_t step : {1, 2}) {
+        const PlaceId other = stage_.PlaceOfZone((zone + step) % kStretchedRegions);
+        (home().fabric().*change)(stage_.PlaceOfZone(zone), other);
+        (home().fabric().*change)(other, stage_.PlaceOfZone(zone));
+      }
+    };
+    Note("cuts");
+    apply(&Fabric::BlockPlaces);
+    PauseWhileBusy(15 * kSecond);
+    apply(&Fabric::UnblockPlaces);
     return true;
   }
 };
@@ -168,6 +231,8 @@ class LostDisk final : public MachineChange {
 [[maybe_unused]] const bool kOperations =
     Register<Split>({.name = "split", .percent = 60, .gentle = true}) &&
     Register<Upgrade>({.name = "upgrade", .percent = 25, .gentle = true}) &&
+    Register<Grow>({.name = "grow", .percent = 25, .nodes = 6, .gentle = true}) &&
+    Register<ZoneLoss>({.name = "zone-loss", .percent = 70, .needs = "stretched"}) &&
     Register<Drain>({.name = "drain", .percent = 25, .nodes = 4, .gentle = true}) &&
     Register<Move>(
         {.name = "move", .percent = 25, .nodes = 4, .excludes = {"older-disk"}, .gentle = true}) &&

@@ -1,4 +1,6 @@
 // Budgets and access keys. A refused write has no effect, and other callers do not suffer.
+#include <array>
+
 #include "tests/sim/random/part.h"
 
 namespace fastpath::sim::mix {
@@ -22,29 +24,33 @@ class Budgets final : public Workload {
     Users(4, 2 * kSecond / kUnits, [this](ClientHost& host) { Write(host); });
     AwaitEndOfBusyTime();
     const int64_t budget = kUnits * (Now() - began) / kSecond;
-    Require(stage_.disturbed || (writes_.least > budget / 4 && writes_.least < 2 * budget),
-            absl::StrCat(writes_.least, " writes for a budget of ", budget));
+    int64_t done = 0;
+    for (const Attempts& attempts : writes_) done += Disaster().Bounds(attempts).least;
+    Require(stage_.disturbed || (done > budget / 4 && done < 2 * budget),
+            absl::StrCat(done, " writes for a budget of ", budget));
   }
 
-  void Check() override {
+  void Check() override { Survive({}); }
+
+  void Survive(const Disaster& disaster) override {
+    ItemsByKey items = ItemsOf(kind().name);
+    for (size_t key = 0; key < writes_.size(); ++key)
+      disaster.Bounds(writes_[key]).Expect(CountOf(items[absl::StrCat(key)], "n"));
+    Require(items.size() == writes_.size(), "an item that no client has written");
     Require(Write(NewClient()), "an idle table is throttled");
-    int64_t sum = 0;
-    for (const std::string& item : Scan(kind().name)) sum += CountOf(item, "n");
-    writes_.Expect(sum);
   }
 
  private:
   static constexpr int64_t kUnits = 10;
 
   bool Write(ClientHost& host) {
-    const Answer answer =
-        Call(host, In(kind().name, Increment(absl::StrCat(random_.Below(20)), 1)));
-    writes_.Add(answer);
+    const size_t key = random_.Below(writes_.size());
+    const Answer answer = Try(host, In(kind().name, Increment(absl::StrCat(key), 1)), writes_[key]);
     Note("writes", Ok(answer));
     return Ok(answer);
   }
 
-  Increments writes_;
+  std::array<Attempts, 20> writes_;
 };
 
 // Keys come and go. Some may write the table, the others only read it. None may use a second one.
@@ -60,7 +66,7 @@ class Keys final : public Workload {
 
   void Run() override {
     Users(2, kSecond / 4,
-          [this](ClientHost& host) { Try(host, keys_[random_.Below(keys_.size())]); });
+          [this](ClientHost& host) { Use(host, keys_[random_.Below(keys_.size())]); });
     while (PauseWhileBusy(3 * kSecond))
       random_.OneIn(3) ? Revoke(keys_[random_.Below(keys_.size())]) : AddKey();
   }
@@ -140,7 +146,7 @@ class Keys final : public Workload {
     Note("revocations");
   }
 
-  void Try(ClientHost& host, Key& key) {
+  void Use(ClientHost& host, Key& key) {
     const uint64_t kind = random_.Below(4);
     api::Request request =
         kind == 0 ? Get(kSecret, key.id, random_.OneIn(2)) : In(kGuarded, Increment(key.id, 1));

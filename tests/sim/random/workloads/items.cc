@@ -33,7 +33,7 @@ class SingleItems final : public Workload {
           .emplace_back(scenario_, number, &world.loop(), &world.fabric(),
                         cluster().client_endpoints(), &history_, &world.trace())
           .Begin();
-      home().nemesis().AddClient(clients.back().host());
+      stage_.AddClient(clients.back().host());
     }
     AwaitEndOfBusyTime();
     for (SimClient& client : clients) client.Finish();

@@ -22,10 +22,24 @@ class Readers final : public Workload {
     while (PauseWhileBusy(2 * kSecond)) stage_.provoke();
   }
 
-  void Check() override {
+  void Check() override { Survive({}); }
+
+  // After a recovery from some disks, a transaction may be torn.
+  void Survive(const Disaster& disaster) override {
     ItemsByKey items = ItemsOf(kind().name);
-    for (size_t counter = 0; counter < writes_.size(); ++counter)
-      writes_[counter].Expect(CountOf(items[absl::StrCat(counter)], "n"));
+    const auto take = [&items](const std::string& key) {
+      const auto item = items.extract(key);
+      return item ? CountOf(item.mapped(), "n") : 0;
+    };
+    for (size_t counter = 0; counter < writes_.size(); ++counter) {
+      const Increments bounds = disaster.Bounds(writes_[counter]);
+      const int64_t count = take(absl::StrCat(counter));
+      const int64_t twin = HasTwin(counter) ? take(absl::StrCat("twin", counter)) : count;
+      bounds.Expect(count);
+      bounds.Expect(twin);
+      Require(twin == count || !disaster.whole, "a transaction is torn");
+    }
+    Require(items.empty(), "a counter that no client has written");
   }
 
  private:
@@ -38,11 +52,11 @@ class Readers final : public Workload {
         HasTwin(counter) ? TransactWrite({TransactMove("twin" + key, 1, 0, std::nullopt),
                                           TransactMove(key, 1, 0, std::nullopt)})
                          : Increment(key, 1);
-    writes_[counter].Add(Call(host, In(kind().name, request)));
+    Try(host, In(kind().name, request), writes_[counter]);
   }
 
   void Read(ClientHost& host, size_t counter) {
-    int64_t least = writes_[counter].least;
+    int64_t least = Disaster().Bounds(writes_[counter]).least;
     if (HasTwin(counter)) least = ReadAtLeast(host, absl::StrCat("twin", counter), least);
     ReadAtLeast(host, absl::StrCat(counter), least);
   }
@@ -57,7 +71,7 @@ class Readers final : public Workload {
     return count;
   }
 
-  std::array<Increments, 6> writes_;
+  std::array<Attempts, 6> writes_;
 };
 
 [[maybe_unused]] const bool kReaders = Register<Readers>({"readers", 25});

@@ -94,14 +94,21 @@ class SdkRetries final : public Workload {
     Users(4, kSecond / 2, [this](ClientHost& host) { Send(host); });
   }
 
-  void Check() override {
+  void Check() override { Survive({}); }
+
+  // Any try stands for its call.
+  void Survive(const Disaster& disaster) override {
     std::set<int64_t> counts;
-    int64_t possible = 0;
+    Increments calls;
     for (const SdkCall& call : calls_) {
       Require(!call.count || counts.insert(*call.count).second, "two calls got one answer");
-      possible += call.possible ? 1 : 0;
+      const Increments tries = disaster.Bounds(call.tries);
+      calls.least += tries.least > 0 ? 1 : 0;
+      calls.most += tries.most > 0 ? 1 : 0;
     }
-    Increments{std::ssize(counts), possible}.Expect(CountOf(ItemsOf(kind().name)["hot"], "n"));
+    ItemsByKey items = ItemsOf(kind().name);
+    calls.Expect(CountOf(items["hot"], "n"));
+    Require(items.size() == 1, "an item that no client has written");
   }
 
  private:
@@ -111,7 +118,7 @@ class SdkRetries final : public Workload {
     uint64_t id = 0;
     Micros began = 0;
     std::optional<int64_t> count;  // The first answer.
-    bool possible = false;
+    Attempts tries;
   };
 
   void Send(ClientHost& host) {
@@ -119,8 +126,8 @@ class SdkRetries final : public Workload {
     const bool is_new = oldest_ == calls_.size() || random_.OneIn(2);
     SdkCall& call = is_new ? calls_.emplace_back(SdkCall{random_.Next(), Now()})
                            : calls_[oldest_ + random_.Below(calls_.size() - oldest_)];
-    const Answer answer = Call(host, AsSdkCall(In(kind().name, Increment("hot", 1)), call.id));
-    call.possible = call.possible || answer.outcome != Outcome::kRefused;
+    const Answer answer =
+        Try(host, AsSdkCall(In(kind().name, Increment("hot", 1)), call.id), call.tries);
     if (!Ok(answer)) return;
     const int64_t count = CountOf(answer.reply.write().item(), "n");
     Note("repeats", call.count.has_value());

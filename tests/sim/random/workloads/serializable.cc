@@ -16,31 +16,75 @@ class Serializable final : public Workload {
     PauseWhileBusy(6 * kSecond);
     stage_.provoke();
     Users(3, 30'000, [this](ClientHost& host) {
-      if (history_.size() < 60 && unknown_ < 6) random_.OneIn(3) ? Read(host) : Write(host);
+      if (possible_ < 60 && unknown_ < 6) random_.OneIn(3) ? Read(host) : Write(host);
     });
   }
 
   void Check() override {
     Read(NewClient(kPatience));
-    EXPECT_TRUE(linearizability::StrictlySerializable(history_));
+    Survive({});
+  }
+
+  void Survive(const Disaster& disaster) override {
+    ItemsByKey items = ItemsOf(kind().name);
+    Transaction left{.call = Wall(), .returned = Wall()};
+    for (const std::string& key : keys_) {
+      const auto item = items.extract(key);
+      left.reads[key] = item ? std::optional(Content(item.mapped())) : std::nullopt;
+    }
+    Require(items.empty(), "an item that no client has written");
+    if (!disaster.whole) {  // Transactions may be torn.
+      for (const auto& [key, value] : left.reads) ExpectNoOlderValue(disaster, key, value);
+      return;
+    }
+    std::vector<Transaction> survivors;
+    for (auto [transaction, attempt] : history_) {
+      const auto [must, may] = disaster.Bounds({attempt});
+      transaction.call = attempt.called;
+      transaction.returned = must > 0 ? attempt.answered : INT64_MAX;
+      if (must > 0 || (may > 0 && !transaction.writes.empty())) survivors.push_back(transaction);
+    }
+    survivors.push_back(left);
+    EXPECT_TRUE(linearizability::StrictlySerializable(survivors));
   }
 
  private:
+  using Transaction = linearizability::Transaction;
+  using Value = std::optional<std::string>;
+
+  // Some write has left the value, and no write that the disks had applied has followed that one.
+  void ExpectNoOlderValue(const Disaster& disaster, const std::string& key, const Value& value) {
+    Micros written = value ? -1 : 0, kept = 0;  // At first there is no item.
+    for (const auto& [transaction, attempt] : history_) {
+      const auto write = transaction.writes.find(key);
+      if (write == transaction.writes.end() || attempt.called > disaster.moment) continue;
+      if (write->second == value)
+        written =
+            std::max(written, attempt.outcome == Outcome::kUnknown ? INT64_MAX : attempt.answered);
+      if (write->second &&
+          disaster.Keeps(attempt.outcome, attempt.answered, stamps_[*write->second]))
+        kept = std::max(kept, attempt.called);
+    }
+    Require(written >= kept, "the value of " + key + " is lost or invented");
+  }
+
   void Read(ClientHost& host) {
-    linearizability::Transaction done{.call = Now()};
-    const Answer answer = Call(host, In(kind().name, TransactGet(keys_)));
+    Transaction done;
+    Attempts tries;
+    const Answer answer = Try(host, In(kind().name, TransactGet(keys_)), tries);
     if (!Ok(answer)) return;
     for (size_t i = 0; i < keys_.size(); ++i) {
       const api::GetResult& got = answer.reply.transact_get().items(static_cast<int>(i));
       done.reads[keys_[i]] = seen_[keys_[i]] =
           got.found() ? std::optional(Content(got.item())) : std::nullopt;
+      if (got.found()) stamps_[Content(got.item())] = got.version();
     }
-    done.returned = Now();
-    history_.push_back(std::move(done));
+    history_.emplace_back(std::move(done), tries[0]);
+    ++possible_;
   }
 
   void Write(ClientHost& host) {
-    linearizability::Transaction done{.call = Now()};
+    Transaction done;
     std::vector<api::TransactItem> items;
     for (const std::string& key : keys_) {
       const uint64_t kind = random_.Below(4);
@@ -51,17 +95,20 @@ class Serializable final : public Workload {
         items.push_back(TransactDelete(done.writes.emplace(key, std::nullopt).first->first));
     }
     if (done.writes.empty()) return;
-    const Answer answer = Call(host, In(kind().name, TransactWrite(std::move(items))));
+    Attempts tries;
+    const Answer answer = Try(host, In(kind().name, TransactWrite(std::move(items))), tries);
+    history_.emplace_back(std::move(done), tries[0]);
     if (answer.outcome == Outcome::kRefused) return;
-    done.returned = Ok(answer) ? Now() : INT64_MAX;
+    ++possible_;
     unknown_ += Ok(answer) ? 0 : 1;
-    history_.push_back(std::move(done));
     Note("writes");
   }
 
   const std::vector<std::string> keys_ = {"a", "b", "c"};
-  std::map<std::string, std::optional<std::string>> seen_;
-  std::vector<linearizability::Transaction> history_;
+  std::map<std::string, Value> seen_;
+  std::map<std::string, uint64_t> stamps_;  // The version of each value that a read has shown.
+  std::vector<std::pair<Transaction, Attempt>> history_;
+  int possible_ = 0;  // Transactions that may have taken effect.
   int unknown_ = 0;
 };
 
