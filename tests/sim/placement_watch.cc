@@ -37,6 +37,8 @@ void PlacementWatch::Learn(size_t machine, const node::Node& node) {
   for (const auto& [group, replica] : node.shard().replicas()) {
     if (replica->machine() == nullptr) continue;
     const storage::AppliedRow& applied = replica->machine()->applied();
+    const raft::Raft& raft = replica->raft();
+    logged_[{group, replica->id()}] = raft.configuration().joint() ? 0 : raft.configuration_index();
     if (full_ && !newest_.contains(group)) born_with_[group] = applied.configuration.voters;
     if (applied.index > newest_[group].first)
       newest_[group] = {applied.index, applied.configuration};
@@ -62,14 +64,23 @@ void PlacementWatch::CheckReplicas(const node::Node& node) {
         const node::Replica* replica = node.shard().Find(group);
         // A child's first voters may not have applied the split yet.
         if (std::ranges::count(born_with_[group], voter) != 0) continue;
-        // A lone voter destroys itself as soon as it has applied its removal.
-        if (voters == &members.outgoing && voters->size() == 1) continue;
+        // A leader destroys itself as soon as it has applied its removal, before any other does.
+        if (voters == &members.outgoing && HasLeftJointChange(group)) continue;
         Require(
             replica != nullptr && replica->id() == voter.replica && replica->machine() != nullptr,
             group, " counts on a replica that is not there");
       }
     }
   }
+}
+
+// Whether a majority of the new voters has the entry that ends the change.
+bool PlacementWatch::HasLeftJointChange(uint32_t group) {
+  const auto has_it = [&](const raft::Member& voter) {
+    return logged_[{group, voter.replica}] > newest_[group].first;
+  };
+  return 2 * std::ranges::count_if(MembersOf(group).voters, has_it) >
+         std::ssize(MembersOf(group).voters);
 }
 
 void PlacementWatch::Require(bool holds, uint32_t group, const char* otherwise) {

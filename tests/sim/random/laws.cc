@@ -1,5 +1,7 @@
 #include "tests/sim/random/laws.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_join.h"
 #include "client/health/risks.h"
 #include "tests/sim/stored_indexes.h"
@@ -7,7 +9,6 @@
 namespace fastpath::sim::mix {
 namespace {
 
-constexpr char kBystander[] = "bystander";
 const PartKind kLaws{"laws"};
 
 // Finds every field whose name ends with "space".
@@ -152,9 +153,17 @@ std::string Laws::Leftovers() {
   return "";
 }
 
-// The nodes of a zone differ by one replica and one leader at most, and have no other replicas.
+// The nodes of a zone differ by one replica at most, and have no replicas beyond the map. No data
+// group could even out their leaders, or move to the preferred zone.
 std::string Laws::Imbalance() {
   const api::ClusterResult placement = Manage("");
+  const api::Map map = Map();
+  const auto could_hand_over = [&map](uint32_t from, uint32_t to) {
+    return std::ranges::any_of(map.groups(), [&](const api::GroupDescriptor& group) {
+      return group.group() != kMetaGroup && group.leader_node() == from &&
+             std::ranges::count(group.voters(), to, &api::Member::node) > 0;
+    });
+  };
   int strays = 0;
   for (size_t node = 0; node < cluster().size(); ++node)
     strays += cluster().StatusOf(node).replicas_size();
@@ -165,7 +174,9 @@ std::string Laws::Imbalance() {
     even = even && (one.leaders() == 0 || zone.empty() || zone == "zone0");
     for (const auto& other : placement.nodes()) {
       if (other.settings().zone() != zone) continue;
-      even = even && one.replicas() <= other.replicas() + 1 && one.leaders() <= other.leaders() + 1;
+      even = even && one.replicas() <= other.replicas() + 1 &&
+             (one.leaders() <= other.leaders() + 1 ||
+              !could_hand_over(one.settings().node(), other.settings().node()));
     }
   }
   return even && strays == 0 ? "" : "no balance: " + placement.ShortDebugString();

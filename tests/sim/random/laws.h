@@ -11,6 +11,8 @@
 
 namespace fastpath::sim::mix {
 
+inline constexpr char kBystander[] = "bystander";  // The last table that a set-up creates.
+
 class Laws final : public Workload {
  public:
   explicit Laws(Stage& stage);

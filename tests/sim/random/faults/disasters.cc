@@ -4,7 +4,7 @@
 #include "node/recover/new_cluster.h"
 #include "node/recover/splits.h"
 #include "storage/raft_log.h"
-#include "tests/sim/random/part.h"
+#include "tests/sim/random/laws.h"
 
 namespace fastpath::sim::mix {
 namespace {
@@ -138,6 +138,9 @@ class Recovery final : public Snapshots {
     if (!remnants.contains(kMetaGroup)) return absl::DataLossError("no disk has meta");
     const absl::StatusOr<api::Map> map = recover::CompleteSplits(remnants, survivors.TakeSpares());
     if (!map.ok()) return map.status();
+    if (stage_.plan.Has("older-disk") &&
+        std::ranges::count(map->tables(), kBystander, &api::Table::name) == 0)
+      return absl::DataLossError("an older disk has meta from before the tables");
     for (const api::GroupDescriptor& group : map->groups()) {
       if (!remnants.contains(group.group())) return absl::DataLossError("a group is lost");
     }

@@ -22,17 +22,28 @@ class Split final : public Fault {
       id = groups[random_.Below(groups.size())].group;
       if (!Order(id)) return;
       stage_.provoke();
-      Eventually([&] {
-        return HasSplit(Map(), id) ? "" : "a split does not end: " + Manage("").ShortDebugString();
-      });
-      Note("");
+      pending_ = id;
+      Eventually([this] { return stage_.busy ? Unfinished() : ""; });
       if (random_.OneIn(2)) id = 0;
       PauseWhileBusy(id == 0 ? 8 * kSecond : 1);
     }
   }
 
+  // A split may wait for the removal of a dead node, which is another fault's step.
+  void Mend() override {
+    Eventually([this] { return Unfinished(); });
+  }
+
  private:
   static constexpr int kSplitsLimit = 3;
+
+  std::string Unfinished() {
+    if (pending_ == 0) return "";
+    if (!HasSplit(Map(), pending_)) return "a split does not end: " + Manage("").ShortDebugString();
+    pending_ = 0;
+    Note("");
+    return "";
+  }
 
   void Migrate() {
     stage_.tally["split: migrations"] +=  // With Note, the split would have met the other parts.
@@ -44,6 +55,7 @@ class Split final : public Fault {
   }
 
   int count_ = 0;
+  uint32_t pending_ = 0;  // The id of a group that was ordered to split.
 };
 
 // The stage has started the nodes with a released command version. Later strikes only restart them.
