@@ -1101,8 +1101,8 @@ void JournalStory(Log& log) {
   log.SetTable(table);
 }
 
-// A Commit with a token, its Revoke, a late Prepare and its repeat; then one that fails in both
-// groups.
+// A Commit with a token, its Revoke and its repeat. Then one that fails in both groups, and a
+// Prepare of its late try.
 void CommitStory(Log& log) {
   log.version = kCommitVersion;
   log.SetTable(JournaledTable());
@@ -1115,10 +1115,6 @@ void CommitStory(Log& log) {
   begin.mutable_commit()->set_restore_time(kStart + 500);
   log.Append(commit);
   log.Append(Transaction{.session = log.NextSession(4), .token = "sale"}.Revoke(0, kStart));
-  command::Command late =
-      Transaction{.session = log.NextSession(3), .place = 65535}.Prepare({DeleteOf(S("a"))});
-  *late.mutable_transact()->mutable_prepare()->mutable_asker() = caller.session;
-  log.Append(late);
   log.Append(attempt.Forget());
   log.Append(commit);
   command::Command failed = Transaction{.session = log.NextSession(3)}.Commit(
@@ -1128,6 +1124,12 @@ void CommitStory(Log& log) {
   results.set_possible(false);
   results.mutable_result()->mutable_reasons(0)->set_code(api::CONFLICT);
   log.Append(failed);
+  log.Append(SplitOf(1, 2));
+  command::Command late =
+      Transaction{.session = log.NextSession(3), .place = 65535}.Prepare({DeleteOf(S("a"))});
+  *late.mutable_transact()->mutable_prepare()->mutable_asker() =
+      failed.transact().begin().session();
+  log.Append(late);
 }
 
 // Increments create items: alone, on a tombstone, and in a transaction.

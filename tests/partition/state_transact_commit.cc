@@ -19,7 +19,7 @@ class StateCommit : public TransactTest {
     return *command.mutable_transact()->mutable_begin()->mutable_commit();
   }
 
-  Transaction caller_ = New();
+  Transaction caller_ = New(5);
 };
 
 TEST_F(StateCommit, ItWritesWithoutALockAndLeavesACommittedRecord) {

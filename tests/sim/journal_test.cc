@@ -59,7 +59,7 @@ TEST_F(JournalSite, ANewLeaderResolvesAtTheTimeOfTheCommit) {
   teller.Begin(TransactionOverBothHalves(), Target::Key(), kPatience);
   ASSERT_TRUE(RunUntil([&] { return !StateOn(1, 2)->state().locks.empty(); }));
   simulation_->fabric().Block(cluster().host(0), cluster().host(1));
-  ASSERT_TRUE(RunUntil([&] { return StateOn(0, 1)->state().locks.empty(); }));
+  ASSERT_TRUE(RunUntil([&] { return !StateOn(0, 1)->transacts().empty(); }));
   cluster().Kill(0, Death::kPower);
   ASSERT_FALSE(StateOn(1, 2)->state().locks.empty());
   ASSERT_TRUE(RunUntil([&] { return StateOn(1, 2)->state().locks.empty(); }));

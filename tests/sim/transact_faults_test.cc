@@ -14,7 +14,9 @@
 #include "node/peers/peer_link.h"
 #include "partition/commands/command_version.h"
 #include "partition/model/codec.h"
+#include "partition/model/key.h"
 #include "partition/model/value.h"
+#include "partition/protocol/map.h"
 #include "tests/sim/bank.h"
 #include "tests/sim/requests.h"
 
@@ -561,11 +563,13 @@ TEST_P(TransactFaults, AnOverdueTransactionIsUnknown) {
 TEST_P(TransactFaults, ALateTryCommitsNothingThatWasCancelled) {
   Start(3);
   const std::string x = KeyIn(1), y = KeyIn(2);
+  std::string token = "of the third group";
+  while (BucketOfHash(model::TokenHash(token)) < kBuckets / 4 * 3) ++token.back();
   const auto ask = [this](const api::Request& request) {
     return simulation_->Ask(request, Target::Key(), kPatience).reply.code();
   };
   api::Request sale =
-      AsSdkCall(TransactWrite({TransactMove(x, -1, 0, 1), TransactPut(y, "late")}, "token"), 1);
+      AsSdkCall(TransactWrite({TransactMove(x, -1, 0, 1), TransactPut(y, "late")}, token), 1);
   sale.clear_caller();
   ASSERT_EQ(ask(sale), api::TRANSACTION_CANCELLED);
   ASSERT_EQ(ask(Increment(x, 1)), api::OK);
@@ -574,7 +578,7 @@ TEST_P(TransactFaults, ALateTryCommitsNothingThatWasCancelled) {
     ASSERT_EQ(ask(TransactWrite({TransactPut(other, "x"), TransactPut(y, "hot")}, other)), api::OK);
   }
   ASSERT_EQ(
-      ask(TransactWrite({TransactCheck(KeyIn(3), "absent"), TransactPut(KeyIn(2), "x")}, "token")),
+      ask(TransactWrite({TransactCheck(KeyIn(3), "absent"), TransactPut(KeyIn(2), "x")}, token)),
       api::TRANSACTION_CANCELLED);
   // Without reasons, a gateway would start it again.
   const api::Reply late = simulation_->Ask(sale, Target::Key(), kPatience).reply;

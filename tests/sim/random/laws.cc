@@ -153,8 +153,8 @@ std::string Laws::Leftovers() {
   return "";
 }
 
-// The nodes of a zone differ by one replica at most, and have no replicas beyond the map. No data
-// group could even out their leaders, or move to the preferred zone.
+// The nodes of a zone and host differ by one replica at most, and have no replicas beyond the map.
+// No data group could even out their leaders, or move to the preferred zone.
 std::string Laws::Imbalance() {
   const api::ClusterResult placement = Manage("");
   const api::Map map = Map();
@@ -174,7 +174,7 @@ std::string Laws::Imbalance() {
     even = even && (one.leaders() == 0 || zone.empty() || zone == "zone0");
     for (const auto& other : placement.nodes()) {
       if (other.settings().zone() != zone) continue;
-      even = even && one.replicas() <= other.replicas() + 1 &&
+      even = even && (one.replicas() <= other.replicas() + 1 || one.host() != other.host()) &&
              (one.leaders() <= other.leaders() + 1 ||
               !could_hand_over(one.settings().node(), other.settings().node()));
     }

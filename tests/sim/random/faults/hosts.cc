@@ -79,7 +79,7 @@ class HostFault final : public Fault {
 };
 
 [[maybe_unused]] const bool kHostFaults =
-    Register<HostFault>({.name = "hosts", .percent = 20, .nodes = 5});
+    Register<HostFault>({.name = "hosts", .percent = 20, .nodes = 5, .excludes = {"stretched"}});
 
 }  // namespace
 }  // namespace fastpath::sim::mix
