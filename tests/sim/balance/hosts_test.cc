@@ -58,9 +58,8 @@ class SharedHosts : public ::testing::Test {
   // It goes by the test's own list of hosts.
   void ExpectSpread() {
     std::map<uint32_t, char> host_of;
-    for (size_t machine = 0; machine < hosts_.size(); ++machine) {
-      if (machine < 9 || fleet_->cluster().up(machine))
-        host_of[fleet_->IdOf(machine)] = hosts_[machine];
+    for (size_t machine = 0; machine < joined_; ++machine) {
+      host_of[fleet_->IdOf(machine)] = hosts_[machine];
     }
     const api::Map map = MapOfLeader();
     for (const api::GroupDescriptor& group : map.groups()) {
@@ -92,6 +91,7 @@ class SharedHosts : public ::testing::Test {
   }
 
   std::string hosts_ = "aaabbbcccc";  // Each machine's. The last one is a spare.
+  size_t joined_ = 9;
   std::unique_ptr<Fleet> fleet_;
 };
 
@@ -116,7 +116,7 @@ TEST_F(SharedHosts, SplitsDrainsAndAReplacedNodeKeepItSpread) {
   fleet_->Lose(8);
   fleet_->Settle(8);
   ExpectSpread();
-  fleet_->Join(9);
+  fleet_->Join(joined_++);
   fleet_->Settle(9);
   ExpectAnyHostMayFail();
 }
