@@ -48,6 +48,7 @@
 #include "node/io/region_access.h"
 #include "node/io/resources.h"
 #include "node/io/resumer.h"
+#include "node/io/shared_core_state.h"
 #include "node/io/shared_settings.h"
 #include "node/io/signals.h"
 #include "node/node.h"
@@ -227,6 +228,7 @@ class Process {
     options.tls = tls_.ForHttp("gateway");
     options.cross_origin = !config.insecure_no_auth;
     if (config.insecure_no_auth) options.own_addresses = {config.listen};
+    options.threads = config.threads.value_or(1);
     options.connections = config.connections;
     options.held_bytes = config.held_bytes;
     options.request = config.request_us;
@@ -289,9 +291,14 @@ class Process {
     options.zone = config_.node.zone;
     if (!config_.gateway.insecure_no_auth) options.keys.emplace(config_.gateway.access_keys);
     options.cluster_keys = [this] { return ClusterKeys(); };
-    gateway_->Serve([this, options](client::internal::Ports ports) {
+    if (const size_t threads = config_.gateway.threads.value_or(1); threads > 1) {
+      options.shared = std::make_shared<SharedCoreState>(threads);
+    }
+    gateway_->Serve([this, options, backup_threads = BackupThreadsOfNode(*backup_storage_)](
+                        client::internal::Ports ports, gateway::Slicer* slicer) {
       gateway::GatewayOptions own = options;
-      own.backup_workers = NewBackupThreads(*backup_storage_, ports.executor);
+      own.backup_workers = backup_threads(ports.executor);
+      own.slicer = slicer;
       return Counted(std::make_unique<DynamoDb>(std::move(own), ports), &operations_);
     });
   }
@@ -398,7 +405,7 @@ class Process {
   SecretRandom secrets_;
   std::mutex keys_mutex_;
   std::shared_ptr<const auth::Keys>
-      keys_;  // The node sets them, and the gateway's thread reads them.
+      keys_;  // The node sets them, and the gateway's threads read them.
   AsioExecutor executor_;
   TcpNetwork clients_{&executor_,
                       {.preface = std::string(kClientPreface),
@@ -464,7 +471,9 @@ int main(int argc, char** argv) {
   Resources resources = TakeResources();
   resources.disk_bytes = fastpath::storage::VolumeBytes(line.config.data + "/engine");
   FitInto(resources, line.config);
-  std::fprintf(stderr, "fastpathd %s\n", MemoryInWords(resources, line.config).c_str());
+  std::fprintf(stderr, "fastpathd %s cores=%u gateway_threads=%zu\n",
+               MemoryInWords(resources, line.config).c_str(), resources.cores,
+               static_cast<size_t>(line.config.gateway.threads.value_or(1)));
   WakeWithoutPreempting();
   const int exit_code = Process(std::move(line.config), {argv, argv + argc}).Run();
   if (exit_code != kRunAgain) return exit_code;

@@ -55,6 +55,13 @@ Core::~Core() {
   if (timer_ != 0) ports_.executor->Cancel(timer_);
 }
 
+void Core::Share(SharedState* shared) {
+  shared_ = shared;
+  cores_ = shared->cores();
+  routing_.Share(shared);
+  short_page_ends_.Share(shared);
+}
+
 void Core::Call(api::Request request, Target target, Micros timeout, Done done, Micros pause) {
   auto owned = std::make_unique<Op>();
   Op& op = *owned;
@@ -75,7 +82,9 @@ void Core::Call(api::Request request, Target target, Micros timeout, Done done, 
   op.pause = pause;
 
   const bool waits = !waiting_.empty() || !HasRoom(op);
-  if (std::optional<Failure> refusal = WhyNot(op, waits)) {
+  std::optional<Failure> refusal = WhyNot(op, waits);
+  if (!refusal && shared_ != nullptr) refusal = CountAmongCores(op);
+  if (refusal) {
     EndLater(std::move(op.done), Refused(refusal->code, refusal->message));
     return;
   }
@@ -115,8 +124,9 @@ Micros Core::TimeoutUntil(Micros deadline) const {
 
 // The largest request has room alone.
 bool Core::HasRoom(const Op& op) const {
-  return in_flight_ < options_.max_in_flight &&
-         (in_flight_ == 0 || in_flight_bytes_ + op.bytes <= options_.max_in_flight_bytes);
+  return in_flight_ * cores_ < options_.max_in_flight &&
+         (in_flight_ == 0 ||
+          (in_flight_bytes_ + op.bytes) * cores_ <= options_.max_in_flight_bytes);
 }
 
 std::optional<Failure> Core::WhyNot(const Op& op, bool waits) const {
@@ -135,13 +145,23 @@ std::optional<Failure> Core::WhyNot(const Op& op, bool waits) const {
     return refuse(api::TOO_LARGE, absl::StrCat("a request of ", op.bytes, " bytes is over ",
                                                kClientFrameLimitBytes));
   }
-  if (waits && (waiting_.size() >= options_.max_waiting ||
-                waiting_bytes_ + op.bytes > options_.max_waiting_bytes)) {
+  if (waits && shared_ == nullptr &&
+      (waiting_.size() >= options_.max_waiting ||
+       waiting_bytes_ + op.bytes > options_.max_waiting_bytes)) {
     return refuse(api::OVERLOADED,
                   absl::StrCat("the client has ", in_flight_, " operations in flight and ",
                                waiting_.size(), " waiting"));
   }
   return std::nullopt;
+}
+
+// One core may take all the room to wait, so an uneven load is refused no earlier than an even one.
+std::optional<Failure> Core::CountAmongCores(Op& op) {
+  op.shared = shared_->BeginOperation(op.bytes, options_.max_in_flight + options_.max_waiting,
+                                      options_.max_in_flight_bytes + options_.max_waiting_bytes);
+  if (op.shared) return std::nullopt;
+  return Failure{Outcome::kRefused, api::OVERLOADED,
+                 "the client has too many operations in flight and waiting", std::nullopt};
 }
 
 void Core::Admit(Op& op, Micros now) {
@@ -176,6 +196,7 @@ void Core::Finish(OpId id, Answer&& answer) {
   want_map_.erase(id);
   want_leaders_map_.erase(id);
   if (op->sequence != 0) session_.Finish(op->sequence);
+  if (op->shared) shared_->EndOperation(op->bytes);
   if (op->parked) {
     --parked_;
     parked_bytes_ -= op->bytes;

@@ -29,6 +29,7 @@
 #include "client/internal/retry.h"
 #include "client/internal/routing.h"
 #include "client/internal/session.h"
+#include "client/internal/shared_state.h"
 #include "client/internal/short_page_ends.h"
 #include "client/internal/wakeups.h"
 #include "client/options.h"
@@ -110,6 +111,12 @@ class Core {
   // A call without a caller may only read the map, whatever rights the connection has. A throttled
   // call ends at once, since SDKs have their own backoff.
   void RunInNode() { in_node_ = true; }
+  // Makes it one of several cores that act as one client, with equal options. The limits in those
+  // then hold for all cores together. Call it before the first operation.
+  void Share(SharedState* shared);
+  // Takes the map and the tables that the other cores have learned. Call it when a caller's request
+  // arrives, before looking at a table.
+  void CatchUp() { routing_.CatchUp(); }
   // For a core that calls another region, whose cluster may be replaced while this node runs. The
   // caller must check which cluster has answered.
   void FollowAnyCluster() { routing_.FollowAnyCluster(); }
@@ -155,6 +162,7 @@ class Core {
   bool HasRoom(const Op& op) const;
   // Why the operation is refused at once, if it is. `waits`: it has to wait for room.
   std::optional<Failure> WhyNot(const Op& op, bool waits) const;
+  std::optional<Failure> CountAmongCores(Op& op);
   Micros DeadlineAfter(Micros now, Micros timeout) const;
   void Admit(Op& op, Micros now);
   void AdmitWaiting();
@@ -219,6 +227,8 @@ class Core {
 
   absl::flat_hash_map<OpId, std::unique_ptr<Op>> ops_;
   OpId next_id_ = 1;
+  SharedState* shared_ = nullptr;
+  size_t cores_ = 1;  // Each has an equal part of the room in flight.
   size_t in_flight_ = 0;
   size_t writes_in_flight_ = 0;
   size_t in_flight_bytes_ = 0;

@@ -33,6 +33,7 @@ struct Core::Op {
 
   State state = State::kWaiting;
   bool admitted = false;
+  bool shared = false;    // It is counted in the cores' shared state.
   bool parked = false;    // It was throttled, and no longer counts as in flight.
   Micros wake_at = 0;     // Its live entry in wakeups_.
   uint64_t sequence = 0;  // In the core's session; 0: none there, or not admitted yet.

@@ -33,10 +33,7 @@ absl::Status Routing::Install(const api::Map& map) {
   if (map.cluster_id().empty()) {
     return absl::FailedPreconditionError("the node is not yet a member of a cluster");
   }
-  if (known_ && map.cluster_id() != cluster_id_ && any_cluster_) {
-    *this = Routing();
-    any_cluster_ = true;
-  }
+  if (known_ && map.cluster_id() != cluster_id_ && any_cluster_) Forget();
   if (known_ && map.cluster_id() != cluster_id_) {
     return absl::FailedPreconditionError(
         "the node belongs to another cluster; if ours was recovered or restored, restart this "
@@ -72,12 +69,33 @@ absl::Status Routing::Install(const api::Map& map) {
   IndexRanges();
   InheritStamps(before);
   if (DataGroupsOf(by_bucket_).ok()) outgrown_.clear();
+  if (shared_ != nullptr) shared_->AddMap(map);
+  shared_changes_ = 0;  // The map may lack tables that others have added.
   return absl::OkStatus();
+}
+
+void Routing::Forget() {
+  const Routing before = std::exchange(*this, Routing());
+  any_cluster_ = before.any_cluster_;
+  shared_ = before.shared_;
+  shared_undoings_ = before.shared_undoings_;
+}
+
+void Routing::CatchUp() {
+  if (shared_ == nullptr || shared_->changes() == shared_changes_) return;
+  const SharedState::Newest newest = shared_->newest();
+  if (std::exchange(shared_undoings_, newest.undoings) != newest.undoings) Forget();
+  if (newest.map != nullptr && (!known_ || newest.map->version() > version_)) {
+    Install(*newest.map).IgnoreError();
+  }
+  for (const api::Table& table : newest.tables) KeepTable(table);
+  shared_changes_ = newest.changes;
 }
 
 void Routing::ForgetIfUndone(const api::Map& of_leader, uint64_t known) {
   if (of_leader.cluster_id() != cluster_id_ || of_leader.version() >= known) return;
-  any_cluster_ = std::exchange(*this, Routing()).any_cluster_;
+  Forget();
+  if (shared_ != nullptr) shared_undoings_ = shared_->Undo(of_leader, shared_undoings_);
 }
 
 bool Routing::IsAheadOf(const api::Map& map) const {
@@ -138,8 +156,16 @@ bool Routing::Update(const api::GroupDescriptor& descriptor) {
 }
 
 void Routing::AddTable(const api::Table& table) {
+  if (KeepTable(table) && shared_ != nullptr) shared_->AddTable(table);
+}
+
+// Another core may have published a newer map while the answer with this table was under way.
+bool Routing::KeepTable(const api::Table& table) {
+  const api::Table* known = shared_ != nullptr ? Table(table.name()) : nullptr;
+  if (known != nullptr && known->space() >= table.space()) return false;
   tables_[table.name()] = table;
   tables_added_ = true;
+  return true;
 }
 
 const api::GroupDescriptor* Routing::Group(uint32_t group) const {
@@ -193,18 +219,26 @@ void Routing::ForgetNode(uint32_t node) {
 
 uint64_t Routing::Stamp(uint32_t group) const {
   auto found = stamps_.find(group);
-  return found == stamps_.end() ? 0 : found->second;
+  const uint64_t own = found == stamps_.end() ? 0 : found->second;
+  const api::GroupDescriptor* descriptor = shared_ != nullptr ? Group(group) : nullptr;
+  return descriptor != nullptr ? std::max(own, shared_->Stamp(*descriptor)) : own;
+}
+
+void Routing::PublishStamp(uint32_t group, uint64_t stamp) {
+  if (shared_ != nullptr) shared_->SawStamp(group, Group(group), stamp);
 }
 
 bool Routing::SawStamp(uint32_t group, uint64_t stamp) {
   if (stamp == 0) return true;
   if (const auto known = stamps_.find(group); known != stamps_.end()) {
+    if (stamp > known->second) PublishStamp(group, stamp);
     known->second = std::max(known->second, stamp);
     return true;
   }
   const api::GroupDescriptor* holder = Holder(group);
   if (holder != nullptr && holder->group() != group) return false;
   stamps_[group] = stamp;
+  PublishStamp(group, stamp);
   return true;
 }
 

@@ -12,6 +12,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/statusor.h"
+#include "client/internal/shared_state.h"
 #include "partition/api.pb.h"
 #include "partition/requests/traits.h"
 
@@ -33,6 +34,10 @@ class Routing {
   bool known() const { return known_; }
   // From now on, a map of another cluster replaces all that is known.
   void FollowAnyCluster() { any_cluster_ = true; }
+  // From now on, maps, tables and stamps are published there, and Stamp includes those of others.
+  void Share(SharedState* shared) { shared_ = shared; }
+  // Takes the map and the tables that others have published.
+  void CatchUp();
 
   // Takes a descriptor from a server, with its hint at the leader (0: it knows none). True
   // if the group's range changed: then the rest of the map is out of date, too.
@@ -67,12 +72,18 @@ class Routing {
 
  private:
   absl::StatusOr<uint64_t> HashOfItem(std::string_view table, std::string_view item) const;
+  void Forget();
+  bool KeepTable(const api::Table& table);
+  void PublishStamp(uint32_t group, uint64_t stamp);
   void IndexRanges();
   void InheritStamps(const std::map<uint32_t, api::GroupDescriptor>& before);
 
   bool known_ = false;
   bool any_cluster_ = false;
   bool tables_added_ = false;  // Since the last map.
+  SharedState* shared_ = nullptr;
+  uint64_t shared_changes_ = 0;  // As of the last CatchUp; 0: a map was installed since.
+  uint64_t shared_undoings_ = 0;
   std::string cluster_id_;
   uint64_t version_ = 0;
   std::map<uint32_t, api::GroupDescriptor> groups_;

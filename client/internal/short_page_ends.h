@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "client/internal/shared_state.h"
 #include "partition/api.pb.h"
 #include "partition/model/key.h"
 
@@ -16,19 +17,27 @@ namespace fastpath::client::internal {
 
 class ShortPageEnds {
  public:
+  void Share(SharedState* shared) { shared_ = shared; }
+
   void Note(const std::string& table, const api::Key& last_key) {
     const uint64_t hash = HashOf(table, last_key);
-    hashes_.resize(kSlots);
-    hashes_[hash % kSlots] = hash;
+    shared_ != nullptr ? shared_->NoteShortPageEnd(hash) : NoteHash(hash);
   }
 
   // `Request` is api::QueryRequest or api::ScanRequest.
   template <class Request>
   void Mark(Request& request) const {
-    if (hashes_.empty() || !request.has_start_after()) return;
+    if (!request.has_start_after()) return;
     const uint64_t hash = HashOf(request.table(), request.start_after());
-    request.set_follows_pages(hashes_[hash % kSlots] == hash);
+    request.set_follows_pages(shared_ != nullptr ? shared_->IsShortPageEnd(hash) : HasHash(hash));
   }
+
+  // This object's own table.
+  void NoteHash(uint64_t hash) {
+    hashes_.resize(kSlots);
+    hashes_[hash % kSlots] = hash;
+  }
+  bool HasHash(uint64_t hash) const { return !hashes_.empty() && hashes_[hash % kSlots] == hash; }
 
  private:
   static constexpr size_t kSlots = 4096;
@@ -38,6 +47,7 @@ class ShortPageEnds {
   }
 
   std::vector<uint64_t> hashes_;
+  SharedState* shared_ = nullptr;  // If set, it has the hashes.
 };
 
 }  // namespace fastpath::client::internal

@@ -24,6 +24,7 @@ struct GatewayConfig {
   AccessKeys access_keys;
   bool insecure_no_auth = false;  // On loopback only.
   bool async_indexes = false;
+  std::optional<uint64_t> threads;  // If unset, FitInto chooses (resources.h).
   size_t connections = 10000;
   size_t held_bytes = 256u << 20;  // For requests and answers of all connections.
   int64_t request_us = 30'000'000;

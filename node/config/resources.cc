@@ -1,6 +1,7 @@
 #include "node/config/resources.h"
 
 #include <algorithm>
+#include <cmath>
 
 #include "absl/strings/str_cat.h"
 
@@ -29,6 +30,10 @@ constexpr uint64_t kSmallDiskTableBytes = 1u << 20;
 constexpr uint64_t kSmallDiskSegmentBytes = 4u << 20;  // It should hold the largest request.
 constexpr uint64_t kTablesPerCompaction = 16;
 constexpr uint64_t kUnflushedTables = 4;
+// The node's one thread of logic cannot keep more of them busy.
+constexpr uint64_t kMostGatewayThreads = 4;
+// Each may need 200 MB to parse one request.
+constexpr uint64_t kBytesPerGatewayThread = 1u << 30;
 
 uint64_t ShareOf(const Resources& resources, const Config& config) {
   if (resources.memory_bytes == UINT64_MAX) return UINT64_MAX;
@@ -69,6 +74,14 @@ void FitIntoDisk(uint64_t disk, Config& config) {
   AtMost(limits.catchup_total_bytes, disk / 16);
 }
 
+// Nodes that share a machine's memory share its cores alike.
+uint64_t GatewayThreadsFor(const Resources& resources, const Config& config) {
+  const double cores = resources.cores * ParseShare(config.memory_share).value_or(1);
+  const uint64_t threads = std::min(static_cast<uint64_t>(std::lround(cores)) / 2,
+                                    ShareOf(resources, config) / kBytesPerGatewayThread);
+  return std::clamp<uint64_t>(threads, 1, kMostGatewayThreads);
+}
+
 // Links run on the node's thread, so they get a fixed part: a quarter of the budget at most.
 void GiveToLinks(Config& config) {
   RegionOptions& region = config.node.region;
@@ -94,6 +107,7 @@ void FitInto(const Resources& resources, Config& config) {
   AtMost(limits.partial_bytes, memory / 16);
   AtMost(limits.peer_buffer_bytes, memory / 32);
   AtMost(config.gateway.held_bytes, memory / 16);
+  if (!config.gateway.threads) config.gateway.threads = GatewayThreadsFor(resources, config);
   // Beyond 2 GiB the cache takes a growing part of the memory.
   AtMost(config.background_bytes, std::min(memory / 4, memory / 8 + kForAllElseBytes / 4));
   GiveToLinks(config);

@@ -17,12 +17,13 @@ struct Resources {
   uint64_t available_bytes = UINT64_MAX;  // Not used by other programs now.
   uint64_t descriptors = UINT64_MAX;
   uint64_t disk_bytes = 0;  // The size of the data folder's file system. 0: unknown.
+  uint32_t cores = 1;       // The process may use so many.
 };
 
 // Gives the engine its part of the node's memory (Config::memory_share), unless the configuration
 // says how much, and lowers every limit of `config` that exceeds its part. The parts add up to at
 // most the whole. A write that is in memory several times (log, messages to peers, state) counts
-// several times.
+// several times. It also chooses the gateway's threads.
 void FitInto(const Resources& resources, Config& config);
 
 // What FitInto chose and why, as "key=value ...".

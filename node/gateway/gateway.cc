@@ -108,12 +108,15 @@ struct Gateway::Impl {
       : backup_workers(options.backup_workers),
         async_indexes(options.async_indexes),
         storage_encrypted(options.storage_encrypted),
+        shared(options.shared),
+        slicer(options.slicer),
         clock(ports.clock),
         executor(ports.executor),
         cluster_keys(options.cluster_keys),
         verifier(std::move(options.keys)),
         core(CoreOptions(options), ports) {
     core.RunInNode();
+    if (shared != nullptr) core.Share(shared.get());
     LookLater();
   }
   ~Impl() { executor->Cancel(look); }
@@ -136,6 +139,8 @@ struct Gateway::Impl {
   std::shared_ptr<BackupWorkers> backup_workers;
   const bool async_indexes;
   const bool storage_encrypted;
+  const std::shared_ptr<client::internal::SharedState> shared;
+  Slicer* const slicer;
   client::internal::Clock* clock;
   client::internal::Executor* executor;
   client::internal::TimerId look = 0;
@@ -153,9 +158,8 @@ struct Gateway::Impl {
 void Gateway::Impl::Serve(const HttpRequest& request, Done done) {
   if (auto refusal = RefuseOtherService(request)) return done(*std::move(refusal));
   if (NeedsShortNumbers(request)) {
-    done = [done = std::move(done)](HttpResponse response) mutable {
-      response.body = WithShortNumbers(std::move(response.body));
-      done(std::move(response));
+    done = [slicer = slicer, done = std::move(done)](HttpResponse response) mutable {
+      AnswerWithShortNumbers(slicer, std::move(response), std::move(done));
     };
   }
   if (request.method != "POST") {
@@ -200,6 +204,7 @@ void Gateway::Impl::ServeVerified(const HttpRequest& request, Caller caller, Don
   if (const std::string* host = FindHeader(request.headers, "host")) begun.sender.host = *host;
   const std::string trace = TraceOf(request);
   const Core::Tracing tracing(core, trace);
+  core.CatchUp();
   Run(std::make_shared<const Begun>(std::move(begun)), parameters, false, std::move(done));
 }
 
@@ -225,6 +230,7 @@ void Gateway::Impl::Run(const std::shared_ptr<const Begun>& begun, dom::element 
   const Core::Acting acting(core, &begun->sender.caller.forwarded);
   Call call(core, ObjectOf(parameters), begun->sender, std::move(done));
   call.backup_workers = backup_workers.get();
+  call.slicer = slicer;
   call.async_indexes = async_indexes;
   call.storage_encrypted = storage_encrypted;
   if (!again) {

@@ -14,6 +14,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "client/internal/ports.h"
+#include "client/internal/shared_state.h"
 #include "client/options.h"
 #include "node/gateway/http/http.h"
 #include "node/gateway/http/signature.h"
@@ -21,6 +22,7 @@
 namespace fastpath::node::gateway {
 
 class BackupWorkers;
+class Slicer;
 
 struct GatewayOptions {
   std::vector<std::string> endpoints;             // Nodes' client addresses; one is enough.
@@ -34,6 +36,10 @@ struct GatewayOptions {
   bool async_indexes = false;      // The global indexes that it creates are async.
   bool storage_encrypted = false;  // Tables may ask for encryption at rest.
   std::string zone;                // The node's. Eventual reads stay in it.
+  // Makes the gateways of a node's threads act as one, with `requests` as their common limit. Null:
+  // it is the only one.
+  std::shared_ptr<client::internal::SharedState> shared;
+  Slicer* slicer = nullptr;  // The thread's; it outlives the gateway. Null: nothing is sliced.
 };
 
 // The operation that a request asks for; "unknown" if there is none of this name.

@@ -1,9 +1,11 @@
 // Runs the gateway's backups, exports and imports, each on a thread of its own.
 //
-// Threads: the gateway's. Ownership: the executor outlives the workers. Their destructor interrupts
-// the work and waits for it.
+// Threads: each of the gateway's threads has workers of its own. They share the node's limits and
+// one client. Ownership: an executor outlives its workers. The destructor of any workers interrupts
+// the work of all, and waits for its own.
 #pragma once
 
+#include <functional>
 #include <memory>
 
 #include "client/internal/ports.h"
@@ -11,8 +13,10 @@
 
 namespace fastpath::node {
 
-// Null if the storage has no folder. Requires an executor to which any thread may post.
-std::shared_ptr<gateway::BackupWorkers> NewBackupThreads(const client::backup::Storage& storage,
-                                                         client::internal::Executor* executor);
+// Makes the workers of one thread, or null if the storage has no folder. Any thread may call it.
+// Requires an executor to which any thread may post.
+using MakeBackupThreads =
+    std::function<std::shared_ptr<gateway::BackupWorkers>(client::internal::Executor*)>;
+MakeBackupThreads BackupThreadsOfNode(const client::backup::Storage& storage);
 
 }  // namespace fastpath::node

@@ -1,13 +1,13 @@
-// HTTP over TCP for the gateway, on a thread of its own: accepts, moves bytes between sockets and
-// HttpStreams, minds limits and time. An HttpService, which runs on the same thread with the
-// client's ports, interprets the requests.
+// HTTP over TCP for the gateway, on threads of its own. One accepts, does the handshakes of TLS,
+// and gives each connection to the serving thread with the fewest (gateway_thread.h). Each serving
+// thread has an HttpService, which interprets the requests.
 //
-// Limits: connections (more get 503, except for a health check), requests of one connection at a
-// time, bytes held for all connections, the time of a request from its first byte to its last, of a
-// connection without requests, and of a client that does not read its answers. Running out of file
-// descriptors delays accepting, nothing else.
+// Limits, for all threads together: connections (more get 503, except for a health check), requests
+// of one connection at a time, bytes held for all connections, the time of a request from its first
+// byte to its last, of a connection without requests, and of a client that does not read its
+// answers. Running out of file descriptors delays accepting, nothing else.
 //
-// Threads: any, except where noted. The owner must not destroy it on the server's own thread.
+// Threads: any, except where noted. The owner must not destroy it on a thread of the server.
 #pragma once
 
 #include <atomic>
@@ -20,11 +20,12 @@
 #include "absl/status/statusor.h"
 #include "client/internal/ports.h"
 #include "node/gateway/http/parser.h"
+#include "node/gateway/http/slicer.h"
 #include "node/io/port_tls.h"
 
 namespace fastpath::node {
 
-// Runs on the server's thread.
+// Runs on one thread of the server.
 class HttpService {
  public:
   using Done = absl::AnyInvocable<void(gateway::HttpResponse)>;
@@ -35,7 +36,7 @@ class HttpService {
   virtual void Stop() = 0;
 };
 
-// Written by the server's thread, read by any.
+// Written by the server's threads, read by any.
 struct GatewayCounters {
   std::atomic<uint64_t> connections{0};  // Now.
   std::atomic<uint64_t> accepted{0};
@@ -53,6 +54,7 @@ struct GatewayServerOptions {
   bool cross_origin = true;  // Web pages of other origins may call: the signature decides.
   // If there are any, a request that no SDK has signed must pass auth::IsOwnHost with them.
   std::vector<std::string> own_addresses;
+  size_t threads = 1;  // Those that serve.
   size_t connections = 10000;
   size_t held_bytes = 256u << 20;  // Of all connections' requests and answers.
   // Microseconds.
@@ -62,7 +64,7 @@ struct GatewayServerOptions {
   int64_t linger = 2'000'000;    // How long input of a refused client is still read.
   int64_t drain = 3'000'000;     // At shutdown, for requests under way.
   int64_t sweep = 500'000;       // How often timeouts are checked.
-  // Asks whether the node is healthy; the answer may come from any thread, or never.
+  // Asks whether the node is healthy. Any thread may ask; the answer may come from any, or never.
   std::function<void(std::function<void(bool)> answer)> health;
   // Asks in the same way for the region's problem. Empty: it has none.
   std::function<void(std::function<void(std::string)> answer)> region_health;
@@ -70,21 +72,23 @@ struct GatewayServerOptions {
 
 class GatewayServer {
  public:
-  using MakeService = std::function<std::unique_ptr<HttpService>(client::internal::Ports)>;
+  // The ports and the slicer are the thread's, and outlive the service.
+  using MakeService =
+      std::function<std::unique_ptr<HttpService>(client::internal::Ports, gateway::Slicer*)>;
 
   explicit GatewayServer(GatewayServerOptions options);
   ~GatewayServer();
 
-  // Once: binds and starts the thread. Until Serve requests are answered with 503.
+  // Once: binds and starts the threads. Until Serve requests are answered with 503.
   absl::StatusOr<std::string> Listen(const std::string& address);
-  // Once: `make` runs on the thread, and its service lives there.
-  void Serve(MakeService make);
+  // Once: a copy of `make` runs on each serving thread, and its service lives there.
+  void Serve(const MakeService& make);
   // From now on requests are answered with 503 and this message. An empty one ends that.
-  void Refuse(std::string why);
-  // Serves a request that arrived on another port. `done` runs on the server's thread.
+  void Refuse(const std::string& why);
+  // Serves a request that arrived on another port. `done` runs on a thread of the server.
   void Pass(gateway::HttpRequest request, HttpService::Done done);
   // No new connections; requests in flight are answered, with Connection: close. Then
-  // `done`, on the server's thread.
+  // `done`, on a thread of the server.
   void Shutdown(std::function<void()> done);
 
   const GatewayCounters& counters() const;

@@ -12,7 +12,7 @@
 
 namespace fastpath::node {
 
-// Thread-safe: the gateway's thread counts, the node's reads. Bounded: operations and exceptions
+// Thread-safe: the gateway's threads count, the node's reads. Bounded: operations and exceptions
 // are those that the gateway knows.
 class OperationCounters {
  public:

@@ -42,18 +42,56 @@ bool Names(std::string_view list, std::string_view name) {
   return false;
 }
 
+// Returns the limit that the files of one control group set. UINT64_MAX: none.
+using ReadLimit = uint64_t (*)(const std::string& folder);
+
 // The least limit of the group at `path` and of all above it, up to the mount itself, which in a
 // container is the container's own group.
-uint64_t LeastAbove(const std::string& mount, std::string path, const char* const* names) {
+uint64_t LeastAbove(const std::string& mount, std::string path, ReadLimit read) {
   uint64_t least = UINT64_MAX;
   while (true) {
     while (!path.empty() && path.back() == '/') path.pop_back();
-    for (const char* const* name = names; *name != nullptr; ++name) {
-      least = std::min(least, NumberIn(mount + path + "/" + *name));
-    }
+    least = std::min(least, read(mount + path));
     if (path.empty()) return least;
     path.resize(path.rfind('/') == std::string::npos ? 0 : path.rfind('/'));
   }
+}
+
+// In version 1 each controller has a folder of its own.
+uint64_t LeastOfControlGroups(const std::string& groups_file, const std::string& mount,
+                              const std::string& controller, ReadLimit version_1,
+                              ReadLimit version_2) {
+  const std::string own_mount = mount + "/" + controller;
+  uint64_t least = UINT64_MAX;
+  std::ifstream groups(groups_file);
+  for (std::string line; std::getline(groups, line);) {
+    const size_t first = line.find(':');
+    const size_t second = first == std::string::npos ? first : line.find(':', first + 1);
+    if (second == std::string::npos) continue;
+    const std::string controllers = line.substr(first + 1, second - first - 1);
+    const std::string path = line.substr(second + 1);
+    if (controllers.empty()) {
+      least = std::min(least, LeastAbove(mount, path, version_2));
+    } else if (Names(controllers, controller)) {
+      least = std::min(least, LeastAbove(own_mount, path, version_1));
+    }
+  }
+  return least;
+}
+
+// Rounds up. A quota of -1 means that there is none.
+uint64_t CoresOfQuota(int64_t quota_us, int64_t period_us) {
+  if (quota_us <= 0 || period_us <= 0) return UINT64_MAX;
+  return static_cast<uint64_t>((quota_us - 1) / period_us + 1);
+}
+
+uint32_t UsableCores() {
+  cpu_set_t allowed;
+  const int64_t cores = sched_getaffinity(0, sizeof allowed, &allowed) == 0
+                            ? CPU_COUNT(&allowed)
+                            : std::max<int64_t>(sysconf(_SC_NPROCESSORS_ONLN), 1);
+  return static_cast<uint32_t>(std::min(static_cast<uint64_t>(cores),
+                                        ControlGroupCores("/proc/self/cgroup", "/sys/fs/cgroup")));
 }
 
 // Memory that is free or can be freed, such as the page cache; not memory of other programs.
@@ -69,24 +107,29 @@ uint64_t AvailableBytes() {
 }  // namespace
 
 uint64_t ControlGroupBytes(const std::string& groups_file, const std::string& mount) {
-  // Past memory.high the kernel slows a group down until it gives memory back.
-  static const char* const kUnified[] = {"memory.max", "memory.high", nullptr};
-  static const char* const kFirst[] = {"memory.limit_in_bytes", nullptr};
-  uint64_t least = UINT64_MAX;
-  std::ifstream groups(groups_file);
-  for (std::string line; std::getline(groups, line);) {
-    const size_t first = line.find(':');
-    const size_t second = first == std::string::npos ? first : line.find(':', first + 1);
-    if (second == std::string::npos) continue;
-    const std::string controllers = line.substr(first + 1, second - first - 1);
-    const std::string path = line.substr(second + 1);
-    if (controllers.empty()) {
-      least = std::min(least, LeastAbove(mount, path, kUnified));
-    } else if (Names(controllers, "memory")) {
-      least = std::min(least, LeastAbove(mount + "/memory", path, kFirst));
-    }
-  }
-  return least;
+  return LeastOfControlGroups(
+      groups_file, mount, "memory",
+      [](const std::string& folder) { return NumberIn(folder + "/memory.limit_in_bytes"); },
+      [](const std::string& folder) {
+        // Past memory.high the kernel slows a group down until it gives memory back.
+        return std::min(NumberIn(folder + "/memory.max"), NumberIn(folder + "/memory.high"));
+      });
+}
+
+uint64_t ControlGroupCores(const std::string& groups_file, const std::string& mount) {
+  return LeastOfControlGroups(
+      groups_file, mount, "cpu",
+      [](const std::string& folder) {
+        int64_t quota_us = 0, period_us = 0;
+        std::ifstream(folder + "/cpu.cfs_quota_us") >> quota_us;
+        std::ifstream(folder + "/cpu.cfs_period_us") >> period_us;
+        return CoresOfQuota(quota_us, period_us);
+      },
+      [](const std::string& folder) {
+        int64_t quota_us = 0, period_us = 0;  // They stay 0 if the quota is "max".
+        std::ifstream(folder + "/cpu.max") >> quota_us >> period_us;
+        return CoresOfQuota(quota_us, period_us);
+      });
 }
 
 Resources TakeResources() {
@@ -109,6 +152,7 @@ Resources TakeResources() {
     bound(limit.rlim_cur, "address_space_limit");
   }
   resources.available_bytes = AvailableBytes();
+  resources.cores = UsableCores();
   return resources;
 }
 

@@ -10,13 +10,16 @@ namespace fastpath::node {
 
 // Raises the descriptor limit as far as allowed, and reads what then holds:
 // descriptors, and the least of the machine's memory, the address space limit
-// and the control group's limit.
+// and the control group's limit. The cores are those of the affinity mask, or fewer
+// if the control group has a quota.
 Resources TakeResources();
 
 // The least memory limit of the control groups that `groups_file` names (/proc/self/cgroup) and of
 // all above them; of version 1 and 2, mounted as systemd and containers do. UINT64_MAX: none.
 //   groups_file := (id ":" controllers ":" path "\n")*
 uint64_t ControlGroupBytes(const std::string& groups_file, const std::string& mount);
+// Likewise the least quota of processor time, in cores and rounded up.
+uint64_t ControlGroupCores(const std::string& groups_file, const std::string& mount);
 
 // How many connections an HTTP port keeps for callers that may be probes. The more there are, the
 // longer a probe has to send its request before newer connections push it out. A port with TLS

@@ -29,7 +29,7 @@ gateway_python(recovery recovery)
 gateway_python(memory background_memory)
 gateway_python(budgets budgets)
 gateway_python(terraform terraform)
-gateway_python(faults retry_once kill_leader)
+gateway_python(faults threads retry_once kill_leader)
 # It starts regions instead of the harness's cluster.
 gateway_suite(gateway_python_replicas ${CMAKE_CURRENT_SOURCE_DIR}/python/test_replicas.py)
 set_property(GLOBAL APPEND PROPERTY FASTPATH_GATEWAY_TESTS test_replicas)

@@ -1,4 +1,4 @@
-// The gateway's sockets: real connections to its thread, with a service that echoes.
+// The gateway's sockets: real connections to its threads, with a service that echoes.
 #include "node/io/gateway_server.h"
 
 #include <gmock/gmock.h>
@@ -7,6 +7,7 @@
 
 #include <chrono>
 #include <future>
+#include <map>
 #include <mutex>
 #include <thread>
 
@@ -34,7 +35,8 @@ bool Eventually(const std::function<bool()>& holds) {
   return true;
 }
 
-// Answers with the body at once; "hold" is answered when it stops, "large" with much.
+// Answers with the body at once; "hold" is answered when it stops, "large" with much, and
+// "thread" with the service's address.
 class Echo : public HttpService {
  public:
   void Serve(const gateway::HttpRequest& request, Done done) override {
@@ -42,6 +44,8 @@ class Echo : public HttpService {
       held_.push_back(std::move(done));
     } else if (request.body == "large") {
       done({.body = std::string(4u << 20, 'L')});
+    } else if (request.body == "thread") {
+      done({.body = std::to_string(reinterpret_cast<uintptr_t>(this)) + "<end>"});
     } else {
       done({.body = "echo:" + request.body});
     }
@@ -62,14 +66,16 @@ std::string Post(const std::string& body, const std::string& headers = "") {
 
 class GatewayServerTest : public ::testing::Test {
  protected:
-  void Start(GatewayServerOptions options = {}, bool serve = true) {
+  void Start(GatewayServerOptions options = {}, bool serve = true, size_t threads = 4) {
+    options.threads = threads;
     options.sweep = 10'000;
     server_ = std::make_unique<GatewayServer>(options);
     address_ = *server_->Listen("127.0.0.1:0");
     if (serve) Serve();
   }
   void Serve() {
-    server_->Serve([](client::internal::Ports) { return std::make_unique<Echo>(); });
+    server_->Serve(
+        [](client::internal::Ports, gateway::Slicer*) { return std::make_unique<Echo>(); });
   }
   // Until the client has heard `text`.
   static bool Hears(RawClient& client, const std::string& text) {
@@ -80,6 +86,17 @@ class GatewayServerTest : public ::testing::Test {
   }
   static bool Ends(RawClient& client) {
     return Eventually([&] { return client.Ended(); });
+  }
+  // Names the thread that serves a client without earlier requests.
+  static std::string ThreadOf(RawClient& client) {
+    client.Send(Post("thread"));
+    EXPECT_TRUE(Hears(client, "<end>"));
+    return client.received().substr(client.received().rfind('\n'));
+  }
+  std::vector<std::unique_ptr<RawClient>> Connect(size_t count) {
+    std::vector<std::unique_ptr<RawClient>> clients(count);
+    for (auto& client : clients) client = std::make_unique<RawClient>(address_);
+    return clients;
   }
   const GatewayCounters& counters() const { return server_->counters(); }
 
@@ -328,6 +345,9 @@ TEST_F(GatewayServerTest, WhatIsAnsweredBehindASlowAnswerIsBounded) {
   Start(options);
   RawClient patient(address_);
   patient.Send(Post("hold") + Post("large"));
+  ASSERT_TRUE(Eventually([&] { return counters().requests == 2; }));
+  patient.Send(Post("x"));  // Its thread reads this after it has judged the large answer.
+  ASSERT_TRUE(Eventually([&] { return counters().requests == 3; }));
   RawClient greedy(address_);
   greedy.Send(Post("hold") + Post("large"));
   ASSERT_TRUE(Ends(greedy));
@@ -421,6 +441,114 @@ TEST_F(GatewayServerTest, DestroyedUnderLoad) {
   ASSERT_TRUE(Eventually([&] { return counters().requests == 20; }));
   server_.reset();
   for (auto& client : clients) EXPECT_TRUE(Ends(*client));
+}
+
+TEST_F(GatewayServerTest, AConnectionGoesToTheThreadWithTheFewest) {
+  Start();
+  std::map<std::string, std::vector<std::unique_ptr<RawClient>>> by_thread;
+  for (auto& client : Connect(8)) {
+    const std::string thread = ThreadOf(*client);
+    by_thread[thread].push_back(std::move(client));
+  }
+  ASSERT_EQ(by_thread.size(), 4u);
+  for (const auto& [thread, clients] : by_thread) EXPECT_EQ(clients.size(), 2u);
+  by_thread.begin()->second.clear();
+  ASSERT_TRUE(Eventually([&] { return counters().connections == 6; }));
+  const auto more = Connect(2);
+  for (const auto& client : more) EXPECT_EQ(ThreadOf(*client), by_thread.begin()->first);
+}
+
+TEST_F(GatewayServerTest, ARefusalReachesEveryThread) {
+  Start();
+  const auto clients = Connect(4);
+  for (const auto& client : clients) ThreadOf(*client);
+  server_->Refuse("the disk is gone");
+  for (const auto& client : clients) client->Send(Post("x"));
+  for (const auto& client : clients) EXPECT_TRUE(Hears(*client, "the disk is gone"));
+}
+
+TEST_F(GatewayServerTest, ShutdownWaitsForEveryThread) {
+  GatewayServerOptions options;
+  options.drain = 50'000;
+  options.linger = 50'000;
+  Start(options);
+  const auto clients = Connect(3);  // The fourth thread is done at once.
+  for (const auto& client : clients) client->Send(Post("hold"));
+  ASSERT_TRUE(Eventually([&] { return counters().requests == 3; }));
+  std::promise<void> done;
+  server_->Shutdown([&] { done.set_value(); });
+  ASSERT_EQ(done.get_future().wait_for(60s), std::future_status::ready);
+  server_.reset();
+  for (const auto& client : clients) {
+    ASSERT_TRUE(Ends(*client));
+    EXPECT_THAT(client->received(), EndsWith("stopped"));
+  }
+}
+
+TEST_F(GatewayServerTest, NoThreadsCountIsLost) {
+  Start();
+  std::string many;
+  for (int i = 0; i < 500; ++i) many += Post("x");
+  many += Post("last", "Connection: close\r\n");
+  const auto clients = Connect(4);
+  for (const auto& client : clients) ASSERT_EQ(client->Send(many), many.size());
+  for (const auto& client : clients) ASSERT_TRUE(Ends(*client));
+  EXPECT_EQ(counters().requests, 4 * 501u);
+  EXPECT_EQ(counters().bytes_in, 4 * many.size());
+}
+
+TEST_F(GatewayServerTest, LargeAnswersArriveWholeAndInOrder) {
+  Start();
+  RawClient client(address_);
+  client.Send(Post("large") + Post("large", "Accept-Encoding: gzip\r\n") +
+              Post("last", "Connection: close\r\n"));
+  ASSERT_TRUE(Ends(client));
+  const std::string& all = client.received();
+  const size_t first = all.find("\r\n\r\n") + 4;
+  EXPECT_EQ(all.find_first_not_of('L', first), first + (4u << 20));
+  EXPECT_NE(all.find("Content-Encoding: gzip", first), std::string::npos);
+  EXPECT_TRUE(all.ends_with("echo:last"));
+}
+
+// "jobs" adds two jobs of a megabyte. Each ends 100 slices after `may_end`. Any other request is
+// answered with the slicer's backlog.
+class Slicing : public HttpService {
+ public:
+  Slicing(gateway::Slicer* slicer, const std::atomic<bool>* may_end)
+      : slicer_(slicer), may_end_(may_end) {}
+  void Serve(const gateway::HttpRequest& request, Done done) override {
+    for (int i = 0; i < 2 && request.body == "jobs"; ++i) {
+      slicer_->Add(1'000'000, [may_end = may_end_, left = 100]() mutable {
+        std::this_thread::sleep_for(1ms);
+        return *may_end && --left == 0;
+      });
+    }
+    done({.body = request.body + "=" + std::to_string(slicer_->backlog_bytes()) + ";"});
+  }
+  void Stop() override {}
+
+ private:
+  gateway::Slicer* const slicer_;
+  const std::atomic<bool>* const may_end_;
+};
+
+TEST_F(GatewayServerTest, SmallCallsAreServedBetweenSlicesUnlessTheBacklogIsTooLarge) {
+  for (const bool roomy : {true, false}) {
+    std::atomic<bool> may_end = false;
+    GatewayServerOptions options;
+    if (!roomy) options.held_bytes = 1u << 20;
+    Start(options, /*serve=*/false, /*threads=*/1);
+    server_->Serve([&](client::internal::Ports, gateway::Slicer* slicer) {
+      return std::make_unique<Slicing>(slicer, &may_end);
+    });
+    RawClient large(address_), small(address_);
+    large.Send(Post("jobs"));
+    EXPECT_TRUE(Eventually([&] { return counters().requests == 1; }));
+    small.Send(Post("backlog"));
+    may_end = !roomy;
+    EXPECT_TRUE(Hears(small, roomy ? "backlog=1000000;" : "backlog=0;"));
+    server_.reset();
+  }
 }
 
 TEST(OperationCounters, CallsAreCountedByOperationAndException) {

@@ -125,6 +125,18 @@ TEST(Resources, TheLogFitsIntoMemory) {
   EXPECT_EQ(roomy.node.limits.flush_log_bytes, Config().node.limits.flush_log_bytes);
 }
 
+TEST(Resources, TheGatewayGetsHalfOfTheNodesCores) {
+  const auto threads = [](uint32_t cores, uint64_t memory, std::string_view toml = "") {
+    return Fitted({.memory_bytes = memory, .cores = cores}, toml).gateway.threads;
+  };
+  EXPECT_EQ(threads(1, 24 * kGiB), 1u);
+  EXPECT_EQ(threads(6, 24 * kGiB), 3u);
+  EXPECT_EQ(threads(64, 24 * kGiB), 4u);
+  EXPECT_EQ(threads(64, 2 * kGiB), 2u);
+  EXPECT_EQ(threads(12, 24 * kGiB, "memory_share = \"1/3\""), 2u);
+  EXPECT_EQ(threads(1, kGiB, "gateway.threads = 8"), 8u);
+}
+
 class ControlGroups : public ::testing::Test {
  protected:
   void Write(const std::string& path, const std::string& text) {
@@ -135,6 +147,10 @@ class ControlGroups : public ::testing::Test {
   uint64_t LimitOf(const std::string& groups) {
     Write("/groups", groups);
     return ControlGroupBytes(directory_.path() + "/groups", directory_.path());
+  }
+  uint64_t CoresOf(const std::string& groups) {
+    Write("/groups", groups);
+    return ControlGroupCores(directory_.path() + "/groups", directory_.path());
   }
 
  private:
@@ -148,6 +164,22 @@ TEST_F(ControlGroups, TheLeastLimitAboveTheProcessCounts) {
   Write("/system.slice/fastpathd.service/memory.high", "3000000000");
   EXPECT_EQ(LimitOf("0::/system.slice/fastpathd.service"), 3'000'000'000u);
   EXPECT_EQ(LimitOf("0::/user.slice"), UINT64_MAX);
+}
+
+TEST_F(ControlGroups, TheLeastQuotaCountsAsWholeCores) {
+  Write("/pods/one/cpu.max", "max 100000");
+  EXPECT_EQ(CoresOf("0::/pods/one"), UINT64_MAX);
+  Write("/pods/cpu.max", "400000 100000");
+  EXPECT_EQ(CoresOf("0::/pods/one"), 4u);
+  Write("/pods/one/cpu.max", "75000 50000");
+  EXPECT_EQ(CoresOf("0::/pods/one"), 2u);
+
+  Write("/cpu/cpu.cfs_period_us", "100000");
+  Write("/cpu/cpu.cfs_quota_us", "-1");
+  EXPECT_EQ(CoresOf("4:cpu,cpuacct:/docker/0123456789ab"), UINT64_MAX);
+  Write("/cpu/cpu.cfs_quota_us", "300000");
+  EXPECT_EQ(CoresOf("4:cpu,cpuacct:/docker/0123456789ab"), 3u);
+  EXPECT_EQ(CoresOf("3:cpuset:/docker/0123456789ab"), UINT64_MAX);
 }
 
 // A container sees its own group as the root, and in version 1 the path that the host uses.

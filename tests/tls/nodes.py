@@ -59,7 +59,8 @@ class Node(support.NodeProcess):
         super().__init__(BIN, folder / "log")
         self.folder = folder
         self.settings = {"data": folder / "data", "groups": 2, "memory_share": "1/16", "log.segment_bytes": 1 << 20,
-                         "gateway.insecure_no_auth": True, **{f"listen.{name}": self.address(name) for name in PORTS}}
+                         "gateway.insecure_no_auth": True, "gateway.threads": 2,
+                         **{f"listen.{name}": self.address(name) for name in PORTS}}
         self.configure(settings)
 
     def configure(self, settings):

@@ -3,6 +3,7 @@
 #include <zlib.h>
 
 #include <algorithm>
+#include <array>
 
 #include "absl/strings/match.h"
 #include "raft/check.h"
@@ -15,8 +16,16 @@ constexpr int kGzip = 16;  // Added to the window's bits.
 constexpr int kLevel = 1;  // Answers are made while others wait.
 constexpr int kMemoryLevel = 8;
 constexpr size_t kStepBytes = 16u << 10;
+constexpr size_t kGzipStepBytes = 2u << 10;
+constexpr size_t kChecksumStepBytes = 64u << 10;
 
 Bytef* Bytes(const char* text) { return reinterpret_cast<Bytef*>(const_cast<char*>(text)); }
+
+void BeginGzip(z_stream& z) {
+  FASTPATH_CHECK(deflateInit2(&z, kLevel, Z_DEFLATED, kWindowBits + kGzip, kMemoryLevel,
+                              Z_DEFAULT_STRATEGY) == Z_OK,
+                 "zlib");
+}
 
 }  // namespace
 
@@ -27,9 +36,7 @@ struct Compression::Impl {
 
 Compression::Compression() : impl_(std::make_unique<Impl>()) {
   FASTPATH_CHECK(inflateInit2(&impl_->inflate, kWindowBits) == Z_OK, "zlib");
-  FASTPATH_CHECK(deflateInit2(&impl_->deflate, kLevel, Z_DEFLATED, kWindowBits + kGzip,
-                              kMemoryLevel, Z_DEFAULT_STRATEGY) == Z_OK,
-                 "zlib");
+  BeginGzip(impl_->deflate);
 }
 
 Compression::~Compression() {
@@ -80,8 +87,51 @@ std::string Compression::Gzip(std::string_view in) {
   return out;
 }
 
-uint32_t Crc32(std::string_view bytes) {
-  return static_cast<uint32_t>(::crc32_z(0, Bytes(bytes.data()), bytes.size()));
+struct BodyEncoder::Compressor {
+  Compressor() { BeginGzip(z); }
+  ~Compressor() { deflateEnd(&z); }
+
+  z_stream z{};
+  std::string out;
+};
+
+BodyEncoder::BodyEncoder(bool gzip) : gzip_(gzip) {}
+
+BodyEncoder::~BodyEncoder() = default;
+
+bool BodyEncoder::Step(std::string& body) {
+  if (gzip_) return Compress(body);
+  const std::string_view part = std::string_view(body).substr(taken_bytes_, kChecksumStepBytes);
+  crc32_ = Crc32(part, crc32_);
+  taken_bytes_ += part.size();
+  return taken_bytes_ == body.size();
+}
+
+bool BodyEncoder::Compress(std::string& body) {
+  if (compressor_ == nullptr) compressor_ = std::make_unique<Compressor>();
+  const std::string_view part = std::string_view(body).substr(taken_bytes_, kGzipStepBytes);
+  taken_bytes_ += part.size();
+  const bool last = taken_bytes_ == body.size();
+  z_stream& z = compressor_->z;
+  z.next_in = Bytes(part.data());
+  z.avail_in = static_cast<uInt>(part.size());
+  std::array<char, kStepBytes> buffer;
+  int result = Z_OK;
+  do {
+    z.next_out = Bytes(buffer.data());
+    z.avail_out = static_cast<uInt>(buffer.size());
+    result = ::deflate(&z, last ? Z_FINISH : Z_NO_FLUSH);
+    const std::string_view made(buffer.data(), buffer.size() - z.avail_out);
+    crc32_ = Crc32(made, crc32_);
+    compressor_->out.append(made);
+  } while (z.avail_out == 0 && result == Z_OK);
+  FASTPATH_CHECK(z.avail_in == 0 && last == (result == Z_STREAM_END), "zlib");
+  if (last) body = std::move(compressor_->out);
+  return last;
+}
+
+uint32_t Crc32(std::string_view bytes, uint32_t before) {
+  return static_cast<uint32_t>(::crc32_z(before, Bytes(bytes.data()), bytes.size()));
 }
 
 }  // namespace fastpath::node::gateway

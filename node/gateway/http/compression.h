@@ -27,6 +27,28 @@ class Compression {
   std::unique_ptr<Impl> impl_;
 };
 
-uint32_t Crc32(std::string_view bytes);
+// Makes a large body ready to be sent, in steps of about 0.1 ms: compresses it if asked, and takes
+// its checksum. It has a compressor of its own, from its first step on.
+class BodyEncoder {
+ public:
+  explicit BodyEncoder(bool gzip);
+  ~BodyEncoder();
+
+  // Pass the same body each time. True: it is done, and `body` is the one to send.
+  bool Step(std::string& body);
+  uint32_t crc32() const { return crc32_; }
+
+ private:
+  struct Compressor;
+  bool Compress(std::string& body);
+
+  const bool gzip_;
+  std::unique_ptr<Compressor> compressor_;
+  size_t taken_bytes_ = 0;
+  uint32_t crc32_ = 0;
+};
+
+// `before`: the checksum of the bytes that precede these.
+uint32_t Crc32(std::string_view bytes, uint32_t before = 0);
 
 }  // namespace fastpath::node::gateway

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "node/gateway/http/own_answers.h"
+#include "node/gateway/http/slicer.h"
 #include "node/gateway/http/views.h"
 #include "raft/check.h"
 
@@ -17,6 +18,7 @@ namespace {
 
 // Smaller bodies are copied behind their head; larger ones are sent where they lie.
 constexpr size_t kGatherBytes = 16u << 10;
+constexpr size_t kUnslicedChecksumBytes = 128u << 10;
 constexpr size_t kRequestIdLetters = 52;
 
 // As DynamoDB's: 52 letters and digits.
@@ -117,12 +119,30 @@ void HttpStream::Answer(uint64_t number, HttpResponse response) {
 }
 
 void HttpStream::SendAnswered() {
-  while (!slots_.empty() && slots_.front().answered) {
-    Render(slots_.front());
-    slots_.pop_front();
-    ++first_slot_;
+  while (encoder_ == nullptr && !slots_.empty() && slots_.front().answered) {
+    std::string& body = slots_.front().response.body;
+    const bool gzip = Compresses(slots_.front());
+    if (environment_->encodes_in_steps &&
+        body.size() > (gzip ? kUnslicedBytes : kUnslicedChecksumBytes)) {
+      encoder_ = std::make_unique<BodyEncoder>(gzip);
+      return;
+    }
+    if (gzip) body = environment_->compression.Gzip(body);
+    SendFirst(gzip, Crc32(body));
   }
   AskToContinue();
+}
+
+bool HttpStream::EncodeStep() {
+  const bool gzip = Compresses(slots_.front());
+  if (!encoder_->Step(slots_.front().response.body)) return false;
+  SendFirst(gzip, std::exchange(encoder_, nullptr)->crc32());
+  SendAnswered();
+  return true;
+}
+
+bool HttpStream::Compresses(const Slot& slot) const {
+  return slot.gzip && slot.response.body.size() >= environment_->limits.compressed_from_bytes;
 }
 
 void HttpStream::Refuse(int status, std::string_view why) {
@@ -144,18 +164,15 @@ void HttpStream::Drain() {
   if (!slots_.empty()) slots_.back().close = true;
 }
 
-void HttpStream::Render(Slot& slot) {
+void HttpStream::SendFirst(bool gzip, uint32_t crc32) {
+  Slot& slot = slots_.front();
   HttpResponse& response = slot.response;
-  const HttpLimits& limits = environment_->limits;
-  const bool gzip = slot.gzip && response.body.size() >= limits.compressed_from_bytes;
-  if (gzip) response.body = environment_->compression.Gzip(response.body);
   std::string head;
   head.reserve(512);
   absl::StrAppend(&head, "HTTP/1.1 ", response.status, " ", Absl(ReasonOf(response.status)),
                   "\r\nx-amzn-RequestId: ");
   AppendRequestId(*environment_->random, head);
-  absl::StrAppend(&head, "\r\nx-amz-crc32: ", Crc32(response.body),
-                  "\r\nContent-Type: ", response.content_type,
+  absl::StrAppend(&head, "\r\nx-amz-crc32: ", crc32, "\r\nContent-Type: ", response.content_type,
                   "\r\nContent-Length: ", response.body.size(), "\r\n");
   if (!environment_->date.empty()) absl::StrAppend(&head, "Date: ", environment_->date, "\r\n");
   if (gzip) head.append("Content-Encoding: gzip\r\n");
@@ -177,6 +194,8 @@ void HttpStream::Render(Slot& slot) {
     Send(std::move(head));
     Send(std::move(response.body));
   }
+  slots_.pop_front();
+  ++first_slot_;
 }
 
 void HttpStream::Send(std::string bytes) {

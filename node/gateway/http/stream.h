@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -29,7 +30,8 @@ struct HttpEnvironment {
   client::internal::Random* random = nullptr;  // Of request ids.
   std::string date;                            // As a Date header says it; empty: none is sent.
   Compression compression = {};
-  bool cross_origin = true;  // Browsers may show answers to pages from elsewhere.
+  bool cross_origin = true;       // Browsers may show answers to pages from elsewhere.
+  bool encodes_in_steps = false;  // Large bodies wait for the owner's calls of EncodeStep.
 };
 
 class HttpStream {
@@ -47,6 +49,10 @@ class HttpStream {
   std::optional<Incoming> Next();
   // Once for each number, in any order.
   void Answer(uint64_t number, HttpResponse response);
+  // The size of the large body that is next to be sent, and waits for EncodeStep. 0: none does.
+  size_t encoding_bytes() const { return encoder_ ? slots_.front().response.body.size() : 0; }
+  // Requires such a body. True: it is now unsent, and the next one may wait.
+  bool EncodeStep();
 
   // The connection takes no more requests: ends with this answer behind those that are
   // under way.
@@ -86,7 +92,9 @@ class HttpStream {
   Slot Open() const;
   void AskToContinue();
   void SendAnswered();
-  void Render(Slot& slot);
+  bool Compresses(const Slot& slot) const;
+  // Sends the first slot. Its body is encoded, and has this checksum.
+  void SendFirst(bool gzip, uint32_t crc32);
   void Send(std::string bytes);
   void End() {
     over_ = true;
@@ -104,7 +112,8 @@ class HttpStream {
   uint64_t begun_ = 0;
 
   std::deque<Slot> slots_;
-  uint64_t first_slot_ = 0;  // Number of the first.
+  uint64_t first_slot_ = 0;               // Number of the first.
+  std::unique_ptr<BodyEncoder> encoder_;  // For the first slot's body, or null.
   std::deque<std::string> out_;
   size_t out_sent_ = 0;  // Of out_'s first.
   size_t unsent_bytes_ = 0;

@@ -1,5 +1,7 @@
 // BatchGetItem and BatchWriteItem.
+#include <algorithm>
 #include <map>
+#include <numeric>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,6 +13,7 @@
 #include "node/gateway/items/legacy.h"
 #include "node/gateway/items/operations.h"
 #include "node/gateway/items/results.h"
+#include "node/gateway/wire/list_answer.h"
 #include "node/gateway/wire/values.h"
 #include "partition/regions/increments.h"
 
@@ -141,36 +144,53 @@ void WriteUnread(model::JsonWriter& json, const std::vector<BatchLeft>& left,
   json.EndObject();
 }
 
-HttpResponse BatchRead(BatchEnd end, const std::vector<BatchPlace>& places,
-                       const std::map<std::string, std::string>& options, WantsCapacity wants) {
-  // Decoded one by one below: all together, 16 MB of items could take a gigabyte.
-  std::vector<std::string> encoded(end.answers.size());
-  for (size_t i = 0; i < encoded.size(); ++i) {
-    api::Reply& reply = end.answers[i].reply;
-    if (reply.has_get()) encoded[i].swap(*reply.mutable_get()->mutable_item());
+// The result of a batch's reads, for AnswerWithList. Each key is an entry.
+struct BatchList {
+  size_t bytes() const {
+    size_t sum = 0;
+    for (const std::string& item : encoded) sum += item.size();
+    return sum;
   }
-  auto result = client::internal::BatchGetAnswerOf(end);
-  if (!result.ok()) return Failed(result.failure());
-  const client::BatchGetAnswer& answer = *result;
-  if (const auto* failure = FailureOf(answer.unprocessed, {})) {
-    return Failed(*failure);
+  size_t size() const { return by_table.size(); }
+  static void Begin(model::JsonWriter& json) { json.Name("Responses").BeginObject(); }
+  void Write(model::JsonWriter& json, size_t i) const {
+    const size_t place = by_table[i];
+    const std::string& table = places[place].table;
+    if (i == 0 || places[by_table[i - 1]].table != table) json.Name(table).BeginArray();
+    if (answer.items[place].item) WriteItem(json, encoded[place]);
+    if (i + 1 == size() || places[by_table[i + 1]].table != table) json.EndArray();
   }
-  std::map<std::string, std::vector<const std::string*>> found;
-  for (size_t i = 0; i < places.size(); ++i) {
-    auto& items = found[places[i].table];
-    if (answer.items[i].item) items.push_back(&encoded[i]);
+  void End(model::JsonWriter& json) const {
+    json.EndObject();
+    WriteUnread(json, answer.unprocessed, places, options);
+    WriteCapacities(json, Repeated(answer.capacity), wants, false);
   }
-  model::JsonWriter json;
-  json.BeginObject().Name("Responses").BeginObject();
-  for (const auto& [table, items] : found) {
-    json.Name(table).BeginArray();
-    for (const std::string* item : items) WriteItem(json, *item);
-    json.EndArray();
+
+  std::vector<BatchPlace> places;
+  std::map<std::string, std::string> options;  // As in Reads.
+  WantsCapacity wants = WantsCapacity::kNone;
+  client::BatchGetAnswer answer;
+  // By place. They are decoded one by one: all together, 16 MB of items could take a gigabyte.
+  std::vector<std::string> encoded;
+  std::vector<size_t> by_table;  // The places, in the order of the answer.
+};
+
+void AnswerBatchRead(BatchEnd batch, BatchList list, Slicer* slicer, Call::End end) {
+  list.encoded.resize(batch.answers.size());
+  for (size_t i = 0; i < list.encoded.size(); ++i) {
+    api::Reply& reply = batch.answers[i].reply;
+    if (reply.has_get()) list.encoded[i].swap(*reply.mutable_get()->mutable_item());
   }
-  json.EndObject();
-  WriteUnread(json, answer.unprocessed, places, options);
-  WriteCapacities(json, Repeated(answer.capacity), wants, false);
-  return Json(json.EndObject().Take());
+  auto result = client::internal::BatchGetAnswerOf(batch);
+  if (!result.ok()) return end(Failed(result.failure()));
+  list.answer = std::move(*result);
+  if (const auto* failure = FailureOf(list.answer.unprocessed, {})) return end(Failed(*failure));
+  list.by_table.resize(list.places.size());
+  std::iota(list.by_table.begin(), list.by_table.end(), 0);
+  std::stable_sort(list.by_table.begin(), list.by_table.end(), [&list](size_t a, size_t b) {
+    return list.places[a].table < list.places[b].table;
+  });
+  AnswerWithList(slicer, std::move(list), std::move(end));
 }
 
 // ----------------------------------------------------------------------- writes
@@ -303,11 +323,13 @@ absl::Status BatchGetItem(Call& call) {
     absl::Status bad = AddReads(call, table.key, ObjectOf(table.value), reads);
     if (!bad.ok()) return bad;
   }
-  client::internal::RunBatch(call.core, std::move(reads.requests), 0,
-                             [places = std::move(reads.places), options = std::move(reads.options),
-                              wants = reads.wants, end = call.TakeEnd()](BatchEnd batch) mutable {
-                               end(BatchRead(std::move(batch), places, options, wants));
-                             });
+  BatchList list{
+      .places = std::move(reads.places), .options = std::move(reads.options), .wants = reads.wants};
+  client::internal::RunBatch(
+      call.core, std::move(reads.requests), 0,
+      [list = std::move(list), slicer = call.slicer, end = call.TakeEnd()](BatchEnd batch) mutable {
+        AnswerBatchRead(std::move(batch), std::move(list), slicer, std::move(end));
+      });
   return absl::OkStatus();
 }
 

@@ -1,5 +1,4 @@
 // Query and Scan.
-#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -12,6 +11,7 @@
 #include "node/gateway/items/legacy.h"
 #include "node/gateway/items/operations.h"
 #include "node/gateway/items/results.h"
+#include "node/gateway/wire/list_answer.h"
 #include "node/gateway/wire/values.h"
 #include "partition/model/key_schema.h"
 #include "partition/model/scan_mark.h"
@@ -20,7 +20,6 @@ namespace fastpath::node::gateway {
 namespace {
 
 constexpr int64_t kSegmentsLimit = 1'000'000;
-constexpr size_t kPageSliceBytes = 16u << 10;
 
 std::vector<Member> PageMembers(std::vector<Member> own) {
   std::vector<Member> members = {
@@ -141,27 +140,22 @@ absl::Status ReadStart(const Call& call, const PageSource& source, Request& requ
   return absl::OkStatus();
 }
 
-// Writes a page as JSON. A megabyte takes milliseconds, so other calls are served between slices.
-struct PageResponse {
-  static void Write(std::unique_ptr<PageResponse> self) {
-    if (self->count_only || self->WriteSlice()) return self->end(self->Finish());
-    client::internal::Executor* const later = self->executor;
-    later->Post([self = std::move(self)]() mutable { Write(std::move(self)); });
+// A page, for AnswerWithList.
+struct PageList {
+  size_t bytes() const {
+    size_t sum = 0;
+    for (const std::string& item : page.items()) sum += item.size();
+    return sum;
   }
-
-  // True: all items are written.
-  bool WriteSlice() {
-    if (next == 0) json.Name("Items").BeginArray();
-    for (size_t bytes = 0; next < page.items_size() && bytes < kPageSliceBytes; ++next) {
-      WriteItem(json, page.items(next));
-      bytes += page.items(next).size();
-    }
-    if (next < page.items_size()) return false;
-    json.EndArray();
-    return true;
+  size_t size() const { return count_only ? 0 : static_cast<size_t>(page.items_size()); }
+  void Begin(model::JsonWriter& json) const {
+    if (!count_only) json.Name("Items").BeginArray();
   }
-
-  HttpResponse Finish() {
+  void Write(model::JsonWriter& json, size_t i) const {
+    WriteItem(json, page.items(static_cast<int>(i)));
+  }
+  void End(model::JsonWriter& json) const {
+    if (!count_only) json.EndArray();
     json.Name("Count").Number(page.count()).Name("ScannedCount").Number(page.scanned_count());
     if (page.has_last_key()) {
       json.Name("LastEvaluatedKey");
@@ -172,18 +166,13 @@ struct PageResponse {
       }
     }
     if (page.has_capacity()) WriteCapacity(json, page.capacity(), wants);
-    return Json(json.EndObject().Take());
   }
 
-  client::internal::Executor* executor = nullptr;
   api::Table table;
   std::optional<api::Index> index;
   WantsCapacity wants = WantsCapacity::kNone;
   bool count_only = false;
-  Call::End end;
   api::PageResult page;
-  model::JsonWriter json;
-  int next = 0;  // The first item that is not written yet.
 };
 
 // Only the parts of a table that name its keys.
@@ -197,26 +186,20 @@ api::Table KeysOf(const api::Table& table) {
 // Answers the call with a page. If a read of an index is refused, the index may have been replaced,
 // so the call starts once more.
 Core::Done AnswerWithPage(Call& call, const PageSource& source) {
-  auto response = std::make_unique<PageResponse>();
-  response->executor = call.core.ports().executor;
-  response->table = KeysOf(*source.table);
-  response->wants = WantsCapacityOf(call);
-  response->count_only = call.Text("Select") == "COUNT";
-  response->end = call.TakeEnd();
+  PageList list{.table = KeysOf(*source.table),
+                .wants = WantsCapacityOf(call),
+                .count_only = call.Text("Select") == "COUNT"};
   Call::Restart restart;
   if (source.index != nullptr) {
-    response->index = *source.index;
+    list.index = *source.index;
     restart = std::move(call.restart);
   }
-  return [name = source.table->name(), restart = std::move(restart),
-          response = std::move(response)](Answer answer) mutable {
-    if (restart && answer.reply.code() == api::INVALID) {
-      return restart({name}, std::move(response->end));
-    }
-    if (answer.outcome != Outcome::kOk) return response->end(Render(ErrorOf(answer)));
-    response->page.Swap(answer.reply.mutable_page());
-    response->json.BeginObject();
-    PageResponse::Write(std::move(response));
+  return [name = source.table->name(), restart = std::move(restart), list = std::move(list),
+          slicer = call.slicer, end = call.TakeEnd()](Answer answer) mutable {
+    if (restart && answer.reply.code() == api::INVALID) return restart({name}, std::move(end));
+    if (answer.outcome != Outcome::kOk) return end(Render(ErrorOf(answer)));
+    list.page.Swap(answer.reply.mutable_page());
+    AnswerWithList(slicer, std::move(list), std::move(end));
   };
 }
 

@@ -13,6 +13,7 @@
 #include "node/gateway/items/item_collections.h"
 #include "node/gateway/items/operations.h"
 #include "node/gateway/items/results.h"
+#include "node/gateway/wire/list_answer.h"
 #include "node/gateway/wire/values.h"
 #include "partition/commands/limits.h"
 #include "partition/expression/evaluate.h"
@@ -223,25 +224,24 @@ absl::Status ReadGet(Call& call, const dom::element& json, api::TransactGetItem&
   return table.ok() ? ReadKeyOf(get, **table, to) : table.status();
 }
 
-// A conflict until the deadline. Any of the items may be the one that other writes kept changing.
-HttpResponse TransactRead(const Answer& answer, WantsCapacity wants, int items) {
-  if (answer.reply.code() == api::CONFLICT) return Render(CancelledByConflicts(items));
-  if (answer.outcome != Outcome::kOk) return Render(ErrorOf(answer));
-  const api::TransactGetResult& result = answer.reply.transact_get();
-  model::JsonWriter json;
-  json.BeginObject().Name("Responses").BeginArray();
-  for (const api::GetResult& item : result.items()) {
+// The items of a transactional read, for AnswerWithList.
+struct TransactGetList {
+  size_t bytes() const { return result.ByteSizeLong(); }
+  size_t size() const { return static_cast<size_t>(result.items_size()); }
+  static void Begin(model::JsonWriter& json) { json.Name("Responses").BeginArray(); }
+  void Write(model::JsonWriter& json, size_t i) const {
+    const api::GetResult& item = result.items(static_cast<int>(i));
     json.BeginObject();
-    if (item.found()) {
-      json.Name("Item");
-      WriteItem(json, item.item());
-    }
+    if (item.found()) WriteItem(json.Name("Item"), item.item());
     json.EndObject();
   }
-  json.EndArray();
-  WriteCapacities(json, result.capacity(), wants, true);
-  return Json(json.EndObject().Take());
-}
+  void End(model::JsonWriter& json) const {
+    WriteCapacities(json.EndArray(), result.capacity(), wants, true);
+  }
+
+  api::TransactGetResult result;
+  WantsCapacity wants = WantsCapacity::kNone;
+};
 
 }  // namespace
 
@@ -339,10 +339,17 @@ absl::Status TransactGetItems(Call& call) {
   request.set_return_capacity(wants != WantsCapacity::kNone);
   if (absl::Status bad = ReadItems(call, request, ReadGet); !bad.ok()) return bad;
   const int items = request.items_size();
-  client::internal::RunTransactGet(call.core, std::move(request), 0,
-                                   [wants, items, end = call.TakeEnd()](Answer answer) mutable {
-                                     end(TransactRead(answer, wants, items));
-                                   });
+  client::internal::RunTransactGet(
+      call.core, std::move(request), 0,
+      [wants, items, slicer = call.slicer, end = call.TakeEnd()](Answer answer) mutable {
+        // A conflict until the deadline. Any of the items may be the one that other writes kept
+        // changing.
+        if (answer.reply.code() == api::CONFLICT) return end(Render(CancelledByConflicts(items)));
+        if (answer.outcome != Outcome::kOk) return end(Render(ErrorOf(answer)));
+        AnswerWithList(slicer,
+                       TransactGetList{std::move(*answer.reply.mutable_transact_get()), wants},
+                       std::move(end));
+      });
   return absl::OkStatus();
 }
 

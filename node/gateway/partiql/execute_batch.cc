@@ -9,6 +9,7 @@
 #include "node/gateway/items/results.h"
 #include "node/gateway/partiql/operations.h"
 #include "node/gateway/partiql/statements.h"
+#include "node/gateway/wire/list_answer.h"
 #include "node/gateway/wire/values.h"
 #include "partition/model/capacity.h"
 
@@ -32,6 +33,7 @@ struct StatementBatch {
   size_t pending = 0;
   bool counts_once = false;  // It writes, and the SDK's next try will be recognised.
   WantsCapacity wants = WantsCapacity::kNone;
+  Slicer* slicer = nullptr;
   Call::End end;
 };
 
@@ -118,29 +120,48 @@ void WriteEntry(model::JsonWriter& json, const BatchEntry& entry) {
   json.EndObject();
 }
 
-HttpResponse BatchResponse(const StatementBatch& batch) {
-  model::JsonWriter json;
-  json.BeginObject().Name("Responses").BeginArray();
-  std::vector<std::string> tables;
-  Capacities capacities;
-  for (const BatchEntry& entry : batch.entries) {
+// The statements' results, for AnswerWithList.
+struct StatementList {
+  size_t bytes() const {
+    size_t sum = 0;
+    for (const BatchEntry& entry : entries) {
+      sum += entry.answer.reply.get().item().size() + entry.answer.reply.write().item().size();
+    }
+    return sum;
+  }
+  size_t size() const { return entries.size(); }
+  static void Begin(model::JsonWriter& json) { json.Name("Responses").BeginArray(); }
+  void Write(model::JsonWriter& json, size_t i) const { WriteEntry(json, entries[i]); }
+  void End(model::JsonWriter& json) const {
+    std::vector<std::string> tables;
+    Capacities capacities;
+    for (const BatchEntry& entry : entries) {
+      tables.push_back(entry.table);
+      const api::Reply& reply = entry.answer.reply;
+      if (reply.get().has_capacity()) model::AddCapacity(reply.get().capacity(), capacities);
+      if (reply.write().has_capacity()) model::AddCapacity(reply.write().capacity(), capacities);
+    }
+    WriteCapacities(json.EndArray(), InOrderOf(tables, std::move(capacities)), wants, false);
+  }
+
+  std::vector<BatchEntry> entries;
+  WantsCapacity wants = WantsCapacity::kNone;
+};
+
+void AnswerStatements(StatementBatch& batch) {
+  for (size_t i = 0; i < batch.entries.size(); ++i) {
+    const BatchEntry& entry = batch.entries[i];
     // The SDK's retry counts once. A program that sent the statement again could execute it twice.
     // A node throttles a statement only if no earlier try can have executed it.
     const bool throttled =
         entry.answer.outcome == Outcome::kRefused && entry.answer.reply.has_throttled();
     if (batch.counts_once && entry.error && BatchCodeOf(*entry.error).transient && !throttled) {
-      return Render(
-          InternalError(absl::StrCat("Statements[", tables.size(), "]: ", entry.error->message)));
+      return batch.end(
+          Render(InternalError(absl::StrCat("Statements[", i, "]: ", entry.error->message))));
     }
-    WriteEntry(json, entry);
-    tables.push_back(entry.table);
-    const api::Reply& reply = entry.answer.reply;
-    if (reply.get().has_capacity()) model::AddCapacity(reply.get().capacity(), capacities);
-    if (reply.write().has_capacity()) model::AddCapacity(reply.write().capacity(), capacities);
   }
-  json.EndArray();
-  WriteCapacities(json, InOrderOf(tables, std::move(capacities)), batch.wants, false);
-  return Json(json.EndObject().Take());
+  AnswerWithList(batch.slicer, StatementList{std::move(batch.entries), batch.wants},
+                 std::move(batch.end));
 }
 
 }  // namespace
@@ -158,6 +179,7 @@ absl::Status BatchExecuteStatement(Call& call) {
   const auto batch = std::make_shared<StatementBatch>();
   if (absl::Status bad = ReadBatch(call, *batch); !bad.ok()) return bad;
   batch->wants = WantsCapacityOf(call);
+  batch->slicer = call.slicer;
   batch->end = call.TakeEnd();
   for (BatchEntry& entry : batch->entries) {
     if (entry.error) continue;
@@ -167,10 +189,10 @@ absl::Status BatchExecuteStatement(Call& call) {
         entry.error = StatementError(answer, entry.kind == Statement::Kind::kInsert);
       }
       entry.answer = std::move(answer);
-      if (--batch->pending == 0) batch->end(BatchResponse(*batch));
+      if (--batch->pending == 0) AnswerStatements(*batch);
     });
   }
-  if (batch->pending == 0) batch->end(BatchResponse(*batch));
+  if (batch->pending == 0) AnswerStatements(*batch);
   return absl::OkStatus();
 }
 

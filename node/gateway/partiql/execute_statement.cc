@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "client/internal/multi_call.h"
 #include "client/internal/query.h"
@@ -10,6 +11,7 @@
 #include "node/gateway/partiql/next_token.h"
 #include "node/gateway/partiql/operations.h"
 #include "node/gateway/partiql/statements.h"
+#include "node/gateway/wire/list_answer.h"
 #include "node/gateway/wire/values.h"
 #include "partition/expression/evaluate.h"
 #include "partition/expression/prepared.h"
@@ -23,8 +25,7 @@ namespace {
 // A page ends after so many gets or queries, or so many bytes of them: each repeats the filter.
 constexpr int kPageReadsLimit = 100;
 constexpr size_t kPageRequestsLimitBytes = 4u << 20;
-// Items times the operands and columns that the gateway evaluates for each. Other calls wait
-// meanwhile.
+// Items times the operands and columns that the gateway evaluates for each.
 constexpr size_t kPageWorkLimit = 1'000'000;
 
 // Runs a plan's reads one after the other, until the page is full.
@@ -37,14 +38,13 @@ class SelectPage : public client::internal::MultiCall<SelectPage> {
         fingerprint_(fingerprint),
         eventual_(!FlagOf(call.parameters, "ConsistentRead")),
         wants_(WantsCapacityOf(call)),
+        slicer_(call.slicer),
         restart_(std::move(call.restart)),
         end_(call.TakeEnd()),
         at_(std::move(start)) {
-    const size_t item_work = 1 + filter_.weight() + plan_.selection.columns.size();
     items_left_ = std::min(IntegerOf(call.parameters, "Limit", INT64_MAX),
-                           static_cast<int64_t>(1 + kPageWorkLimit / item_work));
+                           static_cast<int64_t>(1 + kPageWorkLimit / item_work()));
     capacity_.Add()->set_table(plan_.table.name());
-    json_.BeginObject().Name("Items").BeginArray();
   }
 
   void Continue() {
@@ -69,6 +69,19 @@ class SelectPage : public client::internal::MultiCall<SelectPage> {
   }
 
  private:
+  // The finished page, for AnswerWithList.
+  struct List {
+    size_t bytes() const { return page->item_bytes_ + size() * page->item_work(); }
+    size_t size() const { return page->items_.size(); }
+    static void Begin(model::JsonWriter& json) { json.Name("Items").BeginArray(); }
+    void Write(model::JsonWriter& json, size_t i) const { page->WriteRow(json, page->items_[i]); }
+    void End(model::JsonWriter& json) const { page->WriteEnd(json.EndArray()); }
+
+    std::shared_ptr<const SelectPage> page;
+  };
+
+  size_t item_work() const { return 1 + filter_.weight() + plan_.selection.columns.size(); }
+
   template <class Request>
   Request ReadRequest() const {
     Request request;
@@ -113,22 +126,22 @@ class SelectPage : public client::internal::MultiCall<SelectPage> {
     const api::GetResult& got = answer.reply.get();
     if (got.has_capacity()) model::AddCapacity(got.capacity(), capacity_);
     if (got.found()) {
-      TakeItem(got.item());
       read_bytes_ += got.item().size();
+      TakeItem(got.item());
       --items_left_;
     }
     at_ = {.read = at_.read + 1};
     Continue();
   }
 
-  void TakePage(const Answer& answer) {
+  void TakePage(Answer& answer) {
     if (answer.outcome != Outcome::kOk) return Fail(answer);
-    const api::PageResult& page = answer.reply.page();
+    api::PageResult& page = *answer.reply.mutable_page();
     if (page.has_capacity()) model::AddCapacity(page.capacity(), capacity_);
     uint64_t item_bytes = 0;  // Can exceed those scanned, if a local index fetched the items.
-    for (const std::string& item : page.items()) {
-      TakeItem(item);
+    for (std::string& item : *page.mutable_items()) {
       item_bytes += item.size();
+      TakeItem(std::move(item));
     }
     if (page.has_last_key()) {
       at_.after = last_key_ = page.last_key();
@@ -141,16 +154,9 @@ class SelectPage : public client::internal::MultiCall<SelectPage> {
     Continue();
   }
 
-  void TakeItem(std::string_view encoded) {
-    model::Item item = Decoded(encoded);
-    if (filter_.Holds(item))
-      json_.Item(plan_.selection.Row(std::move(item)), model::Dialect::kTyped);
-  }
-
-  void WriteLastKey() {
-    json_.Name("LastEvaluatedKey");
-    if (plan_.index.name().empty()) return WriteKey(json_, last_key_, plan_.table);
-    WriteIndexKey(json_, last_key_, plan_.table, at_.index_after, plan_.index);
+  void TakeItem(std::string encoded) {
+    item_bytes_ += encoded.size();
+    items_.push_back(std::move(encoded));
   }
 
   // The table or index may have been replaced. Then the statement needs a new plan.
@@ -168,14 +174,26 @@ class SelectPage : public client::internal::MultiCall<SelectPage> {
     Finish();
   }
 
-  void Finish() {
-    json_.EndArray();
+  void Finish() { AnswerWithList(slicer_, List{shared_from_this()}, std::move(end_)); }
+
+  void WriteRow(model::JsonWriter& json, std::string_view encoded) const {
+    model::Item item = Decoded(encoded);
+    if (filter_.Holds(item))
+      json.Item(plan_.selection.Row(std::move(item)), model::Dialect::kTyped);
+  }
+
+  void WriteLastKey(model::JsonWriter& json) const {
+    json.Name("LastEvaluatedKey");
+    if (plan_.index.name().empty()) return WriteKey(json, last_key_, plan_.table);
+    WriteIndexKey(json, last_key_, plan_.table, at_.index_after, plan_.index);
+  }
+
+  void WriteEnd(model::JsonWriter& json) const {
     if (at_.read < plan_.reads.size()) {
-      json_.Name("NextToken").String(EncodeToken(at_, fingerprint_));
-      if (!last_key_.partition().empty()) WriteLastKey();
+      json.Name("NextToken").String(EncodeToken(at_, fingerprint_));
+      if (!last_key_.partition().empty()) WriteLastKey(json);
     }
-    WriteCapacity(json_, capacity_[0], wants_);
-    end_(Json(json_.EndObject().Take()));
+    WriteCapacity(json, capacity_[0], wants_);
   }
 
   const SelectPlan plan_;
@@ -184,6 +202,7 @@ class SelectPage : public client::internal::MultiCall<SelectPage> {
   const uint64_t fingerprint_;
   const bool eventual_;
   const WantsCapacity wants_;
+  Slicer* const slicer_;
   gateway::Call::Restart restart_;
   gateway::Call::End end_;
 
@@ -193,8 +212,9 @@ class SelectPage : public client::internal::MultiCall<SelectPage> {
   int reads_ = 0;
   uint64_t read_bytes_ = 0;
   size_t sent_bytes_ = 0;
-  Capacities capacity_;  // One.
-  model::JsonWriter json_;
+  Capacities capacity_;             // One.
+  std::vector<std::string> items_;  // Encoded, and not filtered yet.
+  size_t item_bytes_ = 0;
 };
 
 absl::Status ExecuteSelect(Call& call, Statement statement) {

@@ -7,6 +7,7 @@
 #include "node/gateway/items/transactions.h"
 #include "node/gateway/partiql/operations.h"
 #include "node/gateway/partiql/statements.h"
+#include "node/gateway/wire/list_answer.h"
 #include "partition/commands/limits.h"
 #include "partition/protocol/frame.h"
 
@@ -65,22 +66,25 @@ Error TransactionError(const Answer& answer, const TransactionOutline& outline) 
   return Cancelled(reasons);
 }
 
-HttpResponse TransactionResponse(const Answer& answer, const TransactionOutline& outline) {
-  if (answer.outcome != Outcome::kOk) return Render(TransactionError(answer, outline));
-  const api::Reply& reply = answer.reply;
-  model::JsonWriter json;
-  json.BeginObject().Name("Responses").BeginArray();
-  size_t place = 0;
-  for (const api::GetResult& got : reply.transact_get().items()) {
-    WriteSelected(json.BeginObject(), got, outline.selections.at(place++));
+// The answer to a transaction, for AnswerWithList. One that writes has no entries.
+struct TransactionList {
+  size_t bytes() const { return reply.transact_get().ByteSizeLong(); }
+  size_t size() const { return static_cast<size_t>(reply.transact_get().items_size()); }
+  static void Begin(model::JsonWriter& json) { json.Name("Responses").BeginArray(); }
+  void Write(model::JsonWriter& json, size_t i) const {
+    WriteSelected(json.BeginObject(), reply.transact_get().items(static_cast<int>(i)),
+                  outline.selections.at(i));
     json.EndObject();
   }
-  json.EndArray();
-  const Capacities& capacities = reply.has_transact_get() ? reply.transact_get().capacity()
-                                                          : reply.transact_write().capacity();
-  WriteCapacities(json, InOrderOf(outline.tables, capacities), outline.wants, true);
-  return Json(json.EndObject().Take());
-}
+  void End(model::JsonWriter& json) const {
+    const Capacities& capacities = reply.has_transact_get() ? reply.transact_get().capacity()
+                                                            : reply.transact_write().capacity();
+    WriteCapacities(json.EndArray(), InOrderOf(outline.tables, capacities), outline.wants, true);
+  }
+
+  api::Reply reply;
+  TransactionOutline outline;
+};
 
 }  // namespace
 
@@ -105,8 +109,12 @@ absl::Status ExecuteTransaction(Call& call) {
     }
   }
   plan.outline.wants = WantsCapacityOf(call);
-  Core::Done done = [outline = std::move(plan.outline), end = call.TakeEnd()](
-                        Answer answer) mutable { end(TransactionResponse(answer, outline)); };
+  Core::Done done = [outline = std::move(plan.outline), slicer = call.slicer,
+                     end = call.TakeEnd()](Answer answer) mutable {
+    if (answer.outcome != Outcome::kOk) return end(Render(TransactionError(answer, outline)));
+    AnswerWithList(slicer, TransactionList{std::move(answer.reply), std::move(outline)},
+                   std::move(end));
+  };
   if (plan.get.items_size() > 0) {
     plan.get.set_return_capacity(WantsCapacityOf(call) != WantsCapacity::kNone);
     client::internal::RunTransactGet(call.core, std::move(plan.get), 0, std::move(done));

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/gateway/http/views.h"
 #include "node/gateway/streams/operations.h"
+#include "node/gateway/wire/list_answer.h"
 #include "node/gateway/wire/stream_names.h"
 #include "node/gateway/wire/values.h"
 #include "partition/model/changes.h"
@@ -17,6 +18,7 @@ namespace fastpath::node::gateway::streams {
 namespace {
 
 constexpr char kInvalidIterator[] = "Invalid ShardIterator";
+constexpr size_t kRecordFrameBytes = 300;  // The JSON around a record's key and images.
 
 absl::Status NoSuchShard(bool replaced) {
   return NotFoundInStream("Shard does not exist", replaced);
@@ -99,11 +101,11 @@ HttpResponse IteratorFor(api::ReadStreamRequest read, const ShardStart& start,
   return Json(json.EndObject().Take());
 }
 
-void SendRead(Call& call, const api::ReadStreamRequest& read, Call::Respond respond) {
+api::Request RequestToRead(const api::ReadStreamRequest& read) {
   api::Request request;
   *request.mutable_read_stream() = read;
   request.set_follows_splits(true);  // DynamoDB's readers go on with a closed shard's children.
-  call.Send(std::move(request), Target::Group(read.group()), std::move(respond));
+  return request;
 }
 
 size_t KeyPartBytes(const api::KeyAttribute& attribute, const std::string& encoded) {
@@ -160,6 +162,27 @@ void WriteRecord(model::JsonWriter& json, const api::StreamRecord& record, const
   json.EndObject();
 }
 
+// A page of records, for AnswerWithList.
+struct RecordList {
+  size_t bytes() const { return page.ByteSizeLong() + size() * kRecordFrameBytes; }
+  size_t size() const { return static_cast<size_t>(page.records_size()); }
+  static void Begin(model::JsonWriter& json) { json.Name("Records").BeginArray(); }
+  void Write(model::JsonWriter& json, size_t i) const {
+    WriteRecord(json, page.records(static_cast<int>(i)), table, read.group(), region);
+  }
+  void End(model::JsonWriter& json) const {
+    json.EndArray();
+    if (!page.closed() || page.after() < page.last()) {
+      json.Name("NextShardIterator").String(IteratorAfter(read, page.after(), page.witness()));
+    }
+  }
+
+  api::ReadStreamRequest read;
+  api::Table table;
+  std::string region;
+  api::ReadStreamResult page;
+};
+
 }  // namespace
 
 const Shape& GetShardIteratorShape() {
@@ -200,10 +223,11 @@ absl::Status GetShardIterator(Call& call) {
   const auto start = ReadShardStart(call, (*table)->stream(), read.group());
   if (!start.ok()) return start.status();
   read.set_from(api::ReadStreamRequest::NEWEST);  // Returns only the shard's range.
-  SendRead(call, read, [read, start = *start](const Answer& answer) {
-    if (answer.outcome != Outcome::kOk) return Render(ErrorOf(answer));
-    return IteratorFor(read, start, answer.reply.read_stream());
-  });
+  call.Send(RequestToRead(read), Target::Group(read.group()),
+            [read, start = *start](const Answer& answer) {
+              if (answer.outcome != Outcome::kOk) return Render(ErrorOf(answer));
+              return IteratorFor(read, start, answer.reply.read_stream());
+            });
   return absl::OkStatus();
 }
 
@@ -217,22 +241,16 @@ absl::Status GetRecords(Call& call) {
   if (call.core.routing().Holder(read->group()) == nullptr)
     return LookForShard(call, read->table());
   read->set_limit(static_cast<uint32_t>(IntegerOf(call.parameters, "Limit")));
-  SendRead(
-      call, *read, [read = *read, table = **table, region = RegionOf(call)](const Answer& answer) {
-        // The iterator is past the end of the shard, so no gateway has issued it.
-        if (answer.reply.code() == api::INVALID) return Render(ValidationError(kInvalidIterator));
-        if (answer.outcome != Outcome::kOk) return Render(ErrorOf(answer));
-        const api::ReadStreamResult& page = answer.reply.read_stream();
-        model::JsonWriter json;
-        json.BeginObject().Name("Records").BeginArray();
-        for (const api::StreamRecord& record : page.records())
-          WriteRecord(json, record, table, read.group(), region);
-        json.EndArray();
-        if (!page.closed() || page.after() < page.last()) {
-          json.Name("NextShardIterator").String(IteratorAfter(read, page.after(), page.witness()));
-        }
-        return Json(json.EndObject().Take());
-      });
+  call.core.Call(RequestToRead(*read), Target::Group(read->group()), 0,
+                 [list = RecordList{.read = *read, .table = **table, .region = RegionOf(call)},
+                  slicer = call.slicer, end = call.TakeEnd()](Answer answer) mutable {
+                   // The iterator is past the end of the shard, so no gateway has issued it.
+                   if (answer.reply.code() == api::INVALID)
+                     return end(Render(ValidationError(kInvalidIterator)));
+                   if (answer.outcome != Outcome::kOk) return end(Render(ErrorOf(answer)));
+                   list.page.Swap(answer.reply.mutable_read_stream());
+                   AnswerWithList(slicer, std::move(list), std::move(end));
+                 });
   return absl::OkStatus();
 }
 

@@ -48,6 +48,7 @@ struct Sender {
 };
 
 class BackupWorkers;
+class Slicer;
 
 class Call {
  public:
@@ -61,6 +62,7 @@ class Call {
   const Sender& sender;
   std::optional<Error> refusal;
   BackupWorkers* backup_workers = nullptr;  // Null: the node has no backup folder.
+  Slicer* slicer = nullptr;                 // For large answers. May be null.
   bool async_indexes = false;               // New global indexes are async.
   bool storage_encrypted = false;           // Tables may ask for encryption at rest.
   // For a read that learns only from a server's answer that its schema may be old: asks meta's

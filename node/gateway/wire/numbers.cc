@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string_view>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 
@@ -9,6 +10,7 @@ namespace fastpath::node::gateway {
 namespace {
 
 constexpr size_t kDigits = 38;
+constexpr size_t kNumbersStepBytes = 64u << 10;
 constexpr uint64_t kMicrosPerSecond = 1'000'000;
 
 bool IsDigit(char c) { return c >= '0' && c <= '9'; }
@@ -60,6 +62,28 @@ std::string WithShortNumbers(std::string body) {
   }
   if (taken == 0) return body;
   return out.append(in.substr(taken));
+}
+
+void AnswerWithShortNumbers(Slicer* slicer, HttpResponse response,
+                            absl::AnyInvocable<void(HttpResponse)> done) {
+  const size_t bytes = response.body.size();
+  if (bytes <= kNumbersStepBytes) {
+    response.body = WithShortNumbers(std::move(response.body));
+    return done(std::move(response));
+  }
+  std::string in = std::exchange(response.body, {});
+  response.body.reserve(bytes);
+  InSlices(slicer, bytes,
+           [in = std::move(in), at = size_t{0}, response = std::move(response),
+            done = std::move(done)]() mutable {
+             // No number and no set of numbers contains a brace.
+             const size_t end = std::min(in.find('{', at + kNumbersStepBytes), in.size());
+             response.body.append(WithShortNumbers(in.substr(at, end - at)));
+             at = end;
+             if (at < in.size()) return false;
+             done(std::move(response));
+             return true;
+           });
 }
 
 std::string SecondsText(uint64_t micros) {
