@@ -108,12 +108,16 @@ def check(signer: Signer, case: str, answered: int) -> None:
         sys.exit(f"{case}: {answered} updates were answered, but only {counted} counted")
 
 
-def http_request(signer: Signer, case: str, key: str, generator: random.Random) -> bytes:
-    body = json.dumps(body_of(case, key, generator), separators=(",", ":")).encode()
-    headers = signer.headers(OPERATIONS[case], body) | UNSIGNED
+def request_bytes(signer: Signer, operation: str, body: bytes, unsigned: dict[str, str]) -> bytes:
+    headers = signer.headers(operation, body) | UNSIGNED | unsigned
     headers["content-length"] = str(len(body))
     head = "".join(f"{name}: {value}\r\n" for name, value in headers.items())
     return f"POST / HTTP/1.1\r\n{head}\r\n".encode() + body
+
+
+def http_request(signer: Signer, case: str, key: str, generator: random.Random) -> bytes:
+    body = json.dumps(body_of(case, key, generator), separators=(",", ":")).encode()
+    return request_bytes(signer, OPERATIONS[case], body, {})
 
 
 def write(signer: Signer, case: str, count: int, path: str) -> None:
