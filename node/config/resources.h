@@ -23,7 +23,7 @@ struct Resources {
 // Gives the engine its part of the node's memory (Config::memory_share), unless the configuration
 // says how much, and lowers every limit of `config` that exceeds its part. The parts add up to at
 // most the whole. A write that is in memory several times (log, messages to peers, state) counts
-// several times.
+// several times. It also chooses the gateway's threads.
 void FitInto(const Resources& resources, Config& config);
 
 // What FitInto chose and why, as "key=value ...".
