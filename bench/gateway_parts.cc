@@ -52,15 +52,12 @@ HttpRequest Signed() {
                      {"user-agent", "bench"}};
   const std::vector<std::string_view> names = {"content-type", "host", "x-amz-date",
                                                "x-amz-target"};
-  auth::Hasher hasher;
   const auth::CredentialScope scope{std::string_view(time).substr(0, 8), "us-east-1", "dynamodb"};
-  std::string body_hash, request_hash, signature;
-  auth::AppendHex(hasher.Sha256(request.body), body_hash);
-  auth::AppendHex(hasher.Sha256(auth::CanonicalRequest(
-                      {request.method, request.target, request.headers}, {}, names, body_hash)),
-                  request_hash);
-  auth::HmacKey key = auth::SigningKey(hasher, kSecret, scope);
-  auth::AppendHex(hasher.Hmac(key, auth::StringToSign(time, scope, request_hash)), signature);
+  const std::string body_hash = auth::Hex(auth::Sha256(request.body));
+  const std::string request_hash = auth::Hex(auth::Sha256(auth::CanonicalRequest(
+      {request.method, request.target, request.headers}, {}, names, body_hash)));
+  const auth::HmacKey key = auth::SigningKey(kSecret, scope);
+  const std::string signature = auth::Hex(key.Sign(auth::StringToSign(time, scope, request_hash)));
   request.headers.emplace_back(
       "authorization",
       std::string("AWS4-HMAC-SHA256 Credential=") + kAccessKey + "/" + std::string(scope.date) +

@@ -103,7 +103,7 @@ peer::SharedSetting SettingOfForm(const std::string& key, const SettingForm& for
   setting.set_value(form.shown.empty()
                         ? "none"
                         : absl::CHexEscape(form.shown.substr(0, kShownSettingLimitBytes)));
-  setting.set_fingerprint(auth::Hasher().Sha256(all).data(), kSettingFingerprintBytes);
+  setting.set_fingerprint(auth::Sha256(all).data(), kSettingFingerprintBytes);
   return setting;
 }
 

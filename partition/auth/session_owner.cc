@@ -1,12 +1,9 @@
 #include "partition/auth/session_owner.h"
 
-#include <openssl/evp.h>
-#include <openssl/sha.h>
-
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "partition/model/check.h"
+#include "partition/auth/sigv4.h"
 
 namespace fastpath::auth {
 namespace {
@@ -17,17 +14,8 @@ constexpr std::string_view kBoundMark = "\xf5\x0b\xd1\x9e";
 constexpr std::string_view kGatewayOwner = " gateway";
 constexpr size_t kPublicIdBytes = 24;
 
-std::array<char, SHA256_DIGEST_LENGTH> Sha256Of(const std::string& message) {
-  static const EVP_MD* const kSha256 = EVP_MD_fetch(nullptr, "SHA256", nullptr);
-  std::array<char, SHA256_DIGEST_LENGTH> digest{};
-  FASTPATH_MODEL_CHECK(EVP_Digest(message.data(), message.size(),
-                                  reinterpret_cast<unsigned char*>(digest.data()), nullptr, kSha256,
-                                  nullptr) == 1);
-  return digest;
-}
-
 SessionId BoundId(std::string_view owner, std::string_view client) {
-  const auto digest = Sha256Of(std::string("session").append(client).append(owner));
+  const Digest digest = Sha256(std::string("session").append(client).append(owner));
   SessionId id{};
   std::copy_n(digest.begin(), id.size() - kBoundMark.size(),
               std::copy(kBoundMark.begin(), kBoundMark.end(), id.begin()));
@@ -96,7 +84,8 @@ void Unbind(api::Session& session) {
 }
 
 std::string PublicTransactionId(std::string_view id) {
-  return {Sha256Of(std::string("transaction").append(id)).data(), kPublicIdBytes};
+  const Digest digest = Sha256(std::string("transaction").append(id));
+  return {digest.begin(), digest.begin() + kPublicIdBytes};
 }
 
 }  // namespace fastpath::auth

@@ -1,7 +1,7 @@
 #include "partition/auth/sigv4.h"
 
-#include <openssl/core_names.h>
-#include <openssl/evp.h>
+#include <openssl/crypto.h>
+#include <openssl/sha.h>
 
 #include <algorithm>
 #include <chrono>
@@ -18,7 +18,31 @@ constexpr std::string_view kMonths[] = {"Jan", "Feb", "Mar", "Apr", "May", "Jun"
                                         "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
 constexpr std::string_view kDays[] = {"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
 
-void Must(int result) { FASTPATH_MODEL_CHECK(result == 1); }
+// OpenSSL 3 prefers its EVP functions, but they allocate and wipe a context for every hash. For a
+// request's short texts that takes twice as long as the hashing.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
+class Sha256State {
+ public:
+  Sha256State() { FASTPATH_MODEL_CHECK(SHA256_Init(&context_) == 1); }
+  Sha256State& Add(std::string_view bytes) {
+    FASTPATH_MODEL_CHECK(SHA256_Update(&context_, bytes.data(), bytes.size()) == 1);
+    return *this;
+  }
+  Digest Finish() {
+    Digest digest;
+    FASTPATH_MODEL_CHECK(SHA256_Final(digest.data(), &context_) == 1);
+    return digest;
+  }
+
+ private:
+  SHA256_CTX context_{};
+};
+#pragma GCC diagnostic pop
+
+std::string_view BytesOfDigest(const Digest& digest) {
+  return {reinterpret_cast<const char*>(digest.data()), digest.size()};
+}
 
 absl::string_view Absl(std::string_view text) { return {text.data(), text.size()}; }
 
@@ -84,6 +108,10 @@ void AppendCanonicalQuery(const Parameters& query, std::string& out) {
 
 // Removes blanks at both ends, and replaces others by a single one.
 void AppendFolded(std::string_view value, std::string& out) {
+  if (value.find(' ') == std::string_view::npos && value.find('\t') == std::string_view::npos) {
+    out.append(value);
+    return;
+  }
   bool blank = false;
   const size_t begin = out.size();
   for (const char c : value) {
@@ -140,71 +168,45 @@ Moment SigningMomentOf(int64_t seconds) {
 
 }  // namespace
 
+Digest Sha256(std::string_view bytes) { return Sha256State().Add(bytes).Finish(); }
+
+std::string Hex(const Digest& digest) {
+  constexpr char kHex[] = "0123456789abcdef";
+  std::array<char, 2 * std::tuple_size_v<Digest>> text;
+  for (size_t i = 0; i < digest.size(); ++i) {
+    text[2 * i] = kHex[digest[i] >> 4];
+    text[2 * i + 1] = kHex[digest[i] & 15];
+  }
+  return {text.data(), text.size()};
+}
+
+// Both hashes have taken their block of the padded key.
 struct HmacKey::Impl {
-  ~Impl() { EVP_MAC_CTX_free(context); }
-  EVP_MAC_CTX* context = nullptr;
+  ~Impl() { OPENSSL_cleanse(this, sizeof *this); }
+  Sha256State inner, outer;
 };
-HmacKey::HmacKey() = default;
+
+HmacKey::HmacKey(std::string_view secret) : impl_(std::make_unique<Impl>()) {
+  std::array<char, SHA256_CBLOCK> block{};
+  if (secret.size() > block.size()) {
+    std::ranges::copy(Sha256(secret), block.begin());
+  } else {
+    std::ranges::copy(secret, block.begin());
+  }
+  constexpr char kInnerPad = 0x36, kOuterPad = 0x5c;
+  for (char& byte : block) byte ^= kInnerPad;
+  impl_->inner.Add({block.data(), block.size()});
+  for (char& byte : block) byte ^= kInnerPad ^ kOuterPad;
+  impl_->outer.Add({block.data(), block.size()});
+  OPENSSL_cleanse(block.data(), block.size());
+}
 HmacKey::~HmacKey() = default;
 HmacKey::HmacKey(HmacKey&&) noexcept = default;
 HmacKey& HmacKey::operator=(HmacKey&&) noexcept = default;
 
-struct Hasher::Impl {
-  Impl()
-      : sha256(EVP_MD_fetch(nullptr, "SHA256", nullptr)),
-        context(EVP_MD_CTX_new()),
-        hmac(EVP_MAC_fetch(nullptr, "HMAC", nullptr)) {
-    FASTPATH_MODEL_CHECK(sha256 != nullptr && context != nullptr && hmac != nullptr);
-  }
-  ~Impl() {
-    EVP_MAC_free(hmac);
-    EVP_MD_CTX_free(context);
-    EVP_MD_free(sha256);
-  }
-  EVP_MD* sha256;
-  EVP_MD_CTX* context;
-  EVP_MAC* hmac;
-};
-
-Hasher::Hasher() : impl_(std::make_unique<Impl>()) {}
-Hasher::~Hasher() = default;
-
-Digest Hasher::Sha256(std::string_view bytes) {
-  Digest digest;
-  unsigned size = 0;
-  Must(EVP_DigestInit_ex2(impl_->context, impl_->sha256, nullptr));
-  Must(EVP_DigestUpdate(impl_->context, bytes.data(), bytes.size()));
-  Must(EVP_DigestFinal_ex(impl_->context, digest.data(), &size));
-  return digest;
-}
-
-HmacKey Hasher::MakeKey(std::string_view secret) {
-  HmacKey key;
-  key.impl_ = std::make_unique<HmacKey::Impl>();
-  key.impl_->context = EVP_MAC_CTX_new(impl_->hmac);
-  FASTPATH_MODEL_CHECK(key.impl_->context != nullptr);
-  char digest[] = "SHA256";
-  const OSSL_PARAM parameters[] = {
-      OSSL_PARAM_construct_utf8_string(OSSL_MAC_PARAM_DIGEST, digest, 0),
-      OSSL_PARAM_construct_end()};
-  Must(EVP_MAC_init(key.impl_->context, reinterpret_cast<const unsigned char*>(secret.data()),
-                    secret.size(), parameters));
-  return key;
-}
-
-Digest Hasher::Hmac(HmacKey& key, std::string_view bytes) {
-  Digest digest;
-  size_t size = 0;
-  EVP_MAC_CTX* context = key.impl_->context;
-  Must(EVP_MAC_init(context, nullptr, 0, nullptr));  // With the key it has.
-  Must(EVP_MAC_update(context, reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size()));
-  Must(EVP_MAC_final(context, digest.data(), &size, digest.size()));
-  return digest;
-}
-
-void AppendHex(const Digest& digest, std::string& out) {
-  constexpr char kHex[] = "0123456789abcdef";
-  for (const unsigned char byte : digest) out.append({kHex[byte >> 4], kHex[byte & 15]});
+Digest HmacKey::Sign(std::string_view bytes) const {
+  const Digest inner = Sha256State(impl_->inner).Add(bytes).Finish();
+  return Sha256State(impl_->outer).Add(BytesOfDigest(inner)).Finish();
 }
 
 std::string UriEncoded(std::string_view text) {
@@ -247,48 +249,47 @@ std::string CanonicalRequest(const SignedRequest& request, const Parameters& que
                              std::string_view body_hash) {
   std::string out;
   out.reserve(1024);
-  out.append(request.method).append("\n");
+  out.append(request.method).push_back('\n');
   const std::string_view path = request.target.substr(0, request.target.find('?'));
   if (request.of_s3) {
     out.append(path);
   } else {
     AppendCanonicalPath(path, out);
   }
-  out.append("\n");
+  out.push_back('\n');
   AppendCanonicalQuery(query, out);
-  out.append("\n");
+  out.push_back('\n');
   for (const std::string_view name : headers) {
-    out.append(name).append(":");
+    out.append(name).push_back(':');
     bool first = true;
     for (const auto& [known, value] : request.headers) {
       if (known != name) continue;
-      if (!std::exchange(first, false)) out.append(",");
+      if (!std::exchange(first, false)) out.push_back(',');
       AppendFolded(value, out);
     }
-    out.append("\n");
+    out.push_back('\n');
   }
-  out.append("\n");
+  out.push_back('\n');
   for (size_t i = 0; i < headers.size(); ++i) {
-    if (i > 0) out.append(";");
+    if (i > 0) out.push_back(';');
     out.append(headers[i]);
   }
-  out.append("\n").append(body_hash);
+  out.push_back('\n');
+  out.append(body_hash);
   return out;
 }
 
 std::string StringToSign(std::string_view time, const CredentialScope& scope,
                          std::string_view request_hash) {
   return absl::StrCat(kAlgorithm, "\n", Absl(time), "\n", Absl(scope.date), "/", Absl(scope.region),
-                      "/", Absl(scope.service), "/") +
-         absl::StrCat(kScopeEnd, "\n", Absl(request_hash));
+                      "/", Absl(scope.service), "/", kScopeEnd, "\n", Absl(request_hash));
 }
 
-HmacKey SigningKey(Hasher& hasher, std::string_view secret, const CredentialScope& scope) {
-  HmacKey key = hasher.MakeKey(absl::StrCat("AWS4", Absl(secret)));
+HmacKey SigningKey(std::string_view secret, const CredentialScope& scope) {
+  HmacKey key(absl::StrCat("AWS4", Absl(secret)));
   for (const std::string_view step :
        {scope.date, scope.region, scope.service, std::string_view(kScopeEnd)}) {
-    const Digest digest = hasher.Hmac(key, step);
-    key = hasher.MakeKey({reinterpret_cast<const char*>(digest.data()), digest.size()});
+    key = HmacKey(BytesOfDigest(key.Sign(step)));
   }
   return key;
 }

@@ -2,8 +2,7 @@
 // key, times. Follows "Create a signed AWS API request" (IAM User Guide). The gateway
 // checks signatures with it, and backups sign their requests to S3.
 //
-// Pure. OpenSSL's algorithms are looked up once, its contexts are used again.
-// Not thread-safe.
+// Pure. Threads: any.
 #pragma once
 
 #include <array>
@@ -22,34 +21,23 @@ inline constexpr char kScopeEnd[] = "aws4_request";
 
 using Digest = std::array<unsigned char, 32>;
 
-// A signing key, ready to be used often.
+Digest Sha256(std::string_view bytes);
+std::string Hex(const Digest& digest);  // In lower case.
+
+// A key for HMAC-SHA256 (RFC 2104), ready to be used often.
 class HmacKey {
  public:
-  HmacKey();
+  explicit HmacKey(std::string_view secret);
   ~HmacKey();
   HmacKey(HmacKey&&) noexcept;
   HmacKey& operator=(HmacKey&&) noexcept;
 
- private:
-  friend class Hasher;
-  struct Impl;
-  std::unique_ptr<Impl> impl_;
-};
-
-class Hasher {
- public:
-  Hasher();
-  ~Hasher();
-  Digest Sha256(std::string_view bytes);
-  HmacKey MakeKey(std::string_view secret);
-  Digest Hmac(HmacKey& key, std::string_view bytes);
+  Digest Sign(std::string_view bytes) const;
 
  private:
   struct Impl;
   std::unique_ptr<Impl> impl_;
 };
-
-void AppendHex(const Digest& digest, std::string& out);
 
 // Encodes every byte but letters, digits and "-._~".
 std::string UriEncoded(std::string_view text);
@@ -85,7 +73,7 @@ std::string StringToSign(std::string_view time, const CredentialScope& scope,
                          std::string_view request_hash);
 
 // Of a secret access key.
-HmacKey SigningKey(Hasher& hasher, std::string_view secret, const CredentialScope& scope);
+HmacKey SigningKey(std::string_view secret, const CredentialScope& scope);
 
 // Seconds since the Unix epoch, of "20150830T123600Z", or of a Date header's
 // "Sun, 30 Aug 2015 12:36:00 GMT".

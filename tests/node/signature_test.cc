@@ -193,22 +193,20 @@ class SignatureTest : public ::testing::Test {
   // As a client signs.
   HttpRequest Signed(HttpRequest request, const std::string& signed_headers,
                      const std::string& service = "service") {
-    auth::Hasher hasher;
     std::vector<std::string_view> names;
     for (size_t at = 0; at <= signed_headers.size();) {
       const size_t end = std::min(signed_headers.find(';', at), signed_headers.size());
       names.push_back(std::string_view(signed_headers).substr(at, end - at));
       at = end + 1;
     }
-    std::string body_hash, request_hash, signature;
-    auth::AppendHex(hasher.Sha256(request.body), body_hash);
-    auth::AppendHex(
-        hasher.Sha256(auth::CanonicalRequest({request.method, request.target, request.headers},
-                                             auth::ParseQuery(request.target), names, body_hash)),
-        request_hash);
+    const std::string body_hash = auth::Hex(auth::Sha256(request.body));
+    const std::string request_hash = auth::Hex(
+        auth::Sha256(auth::CanonicalRequest({request.method, request.target, request.headers},
+                                            auth::ParseQuery(request.target), names, body_hash)));
     const auth::CredentialScope scope{"20150830", "us-east-1", service};
-    auth::HmacKey key = auth::SigningKey(hasher, kSecret, scope);
-    auth::AppendHex(hasher.Hmac(key, auth::StringToSign(kTime, scope, request_hash)), signature);
+    const auth::HmacKey key = auth::SigningKey(kSecret, scope);
+    const std::string signature =
+        auth::Hex(key.Sign(auth::StringToSign(kTime, scope, request_hash)));
     request.headers.emplace_back("authorization",
                                  Authorization(signed_headers, signature,
                                                "20150830/us-east-1/" + service + "/aws4_request"));
@@ -282,14 +280,28 @@ TEST_F(SignatureTest, ThePublishedExamplesAreRefusedOnceAnythingDiffers) {
 
 TEST_F(SignatureTest, TheDocumentedSigningKey) {
   // "Deriving the signing key" of the AWS General Reference.
-  auth::Hasher hasher;
-  auth::HmacKey key = auth::SigningKey(hasher, kSecret, {"20150830", "us-east-1", "iam"});
+  const auth::HmacKey key = auth::SigningKey(kSecret, {"20150830", "us-east-1", "iam"});
   const std::string to_sign =
       "AWS4-HMAC-SHA256\n20150830T123600Z\n20150830/us-east-1/iam/aws4_request\n"
       "f536975d06c0309214f805bb90ccff089219ecd68b2577efef23edd43b7e1a59";
-  std::string signature;
-  auth::AppendHex(hasher.Hmac(key, to_sign), signature);
+  const std::string signature = auth::Hex(key.Sign(to_sign));
   EXPECT_EQ(signature, "5d672d79c15b13162d9279b0855cfba6789a8edb4c82c400e06b5924a6f2b5d7");
+}
+
+// Cases 2 and 6 of RFC 4231, and keys on both sides of a block's size.
+TEST(Hmac, KeysOfAnyLength) {
+  const auto sign = [](const std::string& key, const char* text) {
+    return auth::Hex(auth::HmacKey(key).Sign(text));
+  };
+  EXPECT_EQ(sign("Jefe", "what do ya want for nothing?"),
+            "5bdcc146bf60754e6a042426089575c75a003f089d2739839dec58b964ec3843");
+  EXPECT_EQ(
+      sign(std::string(131, '\xaa'), "Test Using Larger Than Block-Size Key - Hash Key First"),
+      "60e431591ee0b67f0d8a26aacbf5b77f8e0bc6213728c5140546040f0ee37f54");
+  EXPECT_EQ(sign(std::string(64, 'k'), ""),
+            "83026a325aaee70e36cfe607536aa1054104ad1077c36134810d4ccded1ccd3b");
+  EXPECT_EQ(sign(std::string(65, 'k'), ""),
+            "41f1c4cc3107cd5b8d92460f61032902bfdb06484eef17e861b83a5012d3b7f3");
 }
 
 TEST_F(SignatureTest, AnotherSecretAndAnotherKeyAreRefused) {
@@ -405,6 +417,12 @@ TEST_F(SignatureTest, ADateHeaderDoesToo) {
   EXPECT_EQ(Verified(Signed(request, "date;host")), "");
 }
 
+TEST_F(SignatureTest, ALeapSecondIsSignedAsTheNextMinute) {
+  HttpRequest request{.method = "GET", .target = "/"};
+  request.headers = {{"host", "h"}, {"x-amz-date", "20150830T123560Z"}};
+  EXPECT_EQ(Verified(Signed(request, "host;x-amz-date")), "");
+}
+
 TEST_F(SignatureTest, HostAndAmazonsHeadersMustBeSigned) {
   HttpRequest request{.method = "POST", .target = "/"};
   request.headers = {{"host", "h"},
@@ -436,8 +454,7 @@ TEST_F(SignatureTest, TheBodyHashThatIsSentMustBeTheBodys) {
   HttpRequest request{.method = "POST", .target = "/", .body = "{}"};
   request.headers = {{"host", "h"}, {"x-amz-date", kTime}, {"x-amz-content-sha256", ""}};
   std::string& hash = request.headers.back().second;
-  auth::Hasher hasher;
-  auth::AppendHex(hasher.Sha256("{}"), hash);
+  hash = auth::Hex(auth::Sha256("{}"));
   EXPECT_EQ(Verified(Signed(request, names)), "");
   for (const char* wrong : {"UNSIGNED-PAYLOAD", "STREAMING-AWS4-HMAC-SHA256-PAYLOAD", "", "00"}) {
     hash = wrong;
@@ -492,18 +509,15 @@ TEST_F(SignatureTest, TheKeyCacheIsBoundedAndOnlyHoldsWhatWasProved) {
   // More regions than it holds, each with a right signature; then the first again.
   HttpRequest request{.method = "GET", .target = "/"};
   request.headers = {{"host", "h"}, {"x-amz-date", kTime}};
-  auth::Hasher hasher;
   for (int i = 0; i < 1100; ++i) {
     const std::string region = "r" + std::to_string(i % 1050);
     const auth::CredentialScope scope{"20150830", region, "service"};
-    std::string body_hash, request_hash, signature;
-    auth::AppendHex(hasher.Sha256(""), body_hash);
-    auth::AppendHex(
-        hasher.Sha256(auth::CanonicalRequest({request.method, request.target, request.headers}, {},
-                                             {"host", "x-amz-date"}, body_hash)),
-        request_hash);
-    auth::HmacKey key = auth::SigningKey(hasher, kSecret, scope);
-    auth::AppendHex(hasher.Hmac(key, auth::StringToSign(kTime, scope, request_hash)), signature);
+    const std::string body_hash = auth::Hex(auth::Sha256(""));
+    const std::string request_hash = auth::Hex(auth::Sha256(auth::CanonicalRequest(
+        {request.method, request.target, request.headers}, {}, {"host", "x-amz-date"}, body_hash)));
+    const auth::HmacKey key = auth::SigningKey(kSecret, scope);
+    const std::string signature =
+        auth::Hex(key.Sign(auth::StringToSign(kTime, scope, request_hash)));
     HttpRequest sent = request;
     sent.headers.emplace_back("authorization",
                               Authorization("host;x-amz-date", signature,

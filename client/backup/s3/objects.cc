@@ -34,11 +34,7 @@ std::string ShownName(const ObjectName& name) {
   return absl::StrCat(std::string(kS3Scheme), name.bucket, "/", name.key);
 }
 
-std::string Sha256Hex(auth::Hasher& hasher, std::string_view bytes) {
-  std::string hex;
-  auth::AppendHex(hasher.Sha256(bytes), hex);
-  return hex;
-}
+std::string Sha256Hex(std::string_view bytes) { return auth::Hex(auth::Sha256(bytes)); }
 
 // Other servers often lack the wildcard name that a bucket in the host needs, also those behind
 // Amazon's names for machines and load balancers. With a dot in the bucket's name, Amazon's
@@ -156,18 +152,15 @@ HttpCall Objects::Signed(const Request& request, const std::string& body_hash,
     absl::StrAppend(&name_list, names.empty() ? "" : ";", name);
     names.emplace_back(name);
   }
-  auth::Hasher hasher;
   const std::string date = time.substr(0, 8);
   const auth::CredentialScope scope{date, options_.region, "s3"};
   const std::string canonical = auth::CanonicalRequest(
       {call.method, call.target, call.headers, /*of_s3=*/true}, request.query, names, body_hash);
-  auth::HmacKey signing_key = auth::SigningKey(hasher, credentials.secret, scope);
+  const auth::HmacKey signing_key = auth::SigningKey(credentials.secret, scope);
   std::string value = absl::StrCat(auth::kAlgorithm, " Credential=", credentials.id, "/", date, "/",
                                    options_.region, "/s3/", auth::kScopeEnd,
                                    ", SignedHeaders=", name_list, ", Signature=");
-  auth::AppendHex(
-      hasher.Hmac(signing_key, auth::StringToSign(time, scope, Sha256Hex(hasher, canonical))),
-      value);
+  value += auth::Hex(signing_key.Sign(auth::StringToSign(time, scope, Sha256Hex(canonical))));
   call.headers.emplace_back("authorization", value);
   return call;
 }
@@ -217,8 +210,7 @@ absl::StatusOr<HttpAnswer> Objects::Attempt(const Request& request, const std::s
 }
 
 absl::StatusOr<HttpAnswer> Objects::Send(const Request& request) {
-  auth::Hasher hasher;
-  const std::string body_hash = Sha256Hex(hasher, request.body);
+  const std::string body_hash = Sha256Hex(request.body);
   std::optional<steady_clock::time_point> give_up_at;
   absl::Status failure;
   KeyRequest key{.abandoned = [this] { return stopped_.load(); }};
@@ -377,9 +369,7 @@ void Objects::TryToDelete(const ObjectName& name) {
   };
   const absl::StatusOr<auth::Credentials> key = options_.credentials({.abandoned = late});
   if (!key.ok()) return;
-  auth::Hasher hasher;
-  HttpCall call =
-      Signed({.method = "DELETE", .verb = "remove", .name = name}, Sha256Hex(hasher, ""), *key);
+  HttpCall call = Signed({.method = "DELETE", .verb = "remove", .name = name}, Sha256Hex(""), *key);
   call.abandoned = late;
   transport_(call).IgnoreError();
 }

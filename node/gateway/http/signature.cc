@@ -3,6 +3,7 @@
 #include <openssl/crypto.h>
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 #include <vector>
 
@@ -22,7 +23,7 @@ namespace {
 constexpr int64_t kSkewSeconds = 15 * 60;
 constexpr int64_t kMostExpirySeconds = 7 * 24 * 3600;
 constexpr size_t kCachedKeys = 1024;  // Past it the cache is emptied.
-constexpr size_t kCredentialParts = 5;
+constexpr size_t kUsualSignedHeaders = 16;
 
 std::string_view Std(absl::string_view text) { return {text.data(), text.size()}; }
 
@@ -133,32 +134,46 @@ Claimed ReadQuery(const auth::Parameters& query, const std::string& algorithm) {
   return claim;
 }
 
-std::optional<int64_t> ParseTime(std::string_view text) {
-  const auto basic = auth::ParseBasicTime(text);
-  return basic ? basic : auth::ParseHttpDate(text);
+struct SigningTime {
+  int64_t seconds = 0;  // Since the Unix epoch.
+  std::string basic;    // As it is signed.
+};
+
+std::optional<SigningTime> ParseTime(std::string_view text) {
+  std::optional<int64_t> seconds = auth::ParseBasicTime(text);
+  const bool leap_second = text.ends_with("60Z");
+  if (seconds && !leap_second) return SigningTime{*seconds, std::string(text)};
+  if (!seconds) seconds = auth::ParseHttpDate(text);
+  if (!seconds) return std::nullopt;
+  return SigningTime{*seconds, auth::BasicTime(*seconds)};
 }
 
 struct Credential {
-  Caller caller;
-  std::string_view date, region, service, terminator;
+  std::string_view id, date, region, service, terminator;
 
   auth::CredentialScope scope() const { return {date, region, service}; }
+  Caller caller() const { return {std::string(id), std::string(region)}; }
 };
 
 std::optional<Credential> Split(std::string_view text) {
-  const std::vector<absl::string_view> parts = absl::StrSplit(Absl(text), '/');
-  if (parts.size() != kCredentialParts) return std::nullopt;
-  return Credential{{std::string(parts[0]), std::string(parts[2])},
-                    Std(parts[1]),
-                    Std(parts[2]),
-                    Std(parts[3]),
-                    Std(parts[4])};
+  Credential parts;
+  for (std::string_view* part : {&parts.id, &parts.date, &parts.region, &parts.service}) {
+    const size_t slash = text.find('/');
+    if (slash == std::string_view::npos) return std::nullopt;
+    *part = text.substr(0, slash);
+    text.remove_prefix(slash + 1);
+  }
+  if (text.find('/') != std::string_view::npos) return std::nullopt;
+  parts.terminator = text;
+  return parts;
 }
 
 // Sorted, as they are signed, and each once, so that no more is hashed than was sent.
 std::vector<std::string_view> SignedHeaders(std::string_view text) {
   std::vector<std::string_view> names;
+  names.reserve(kUsualSignedHeaders);
   for (absl::string_view name : absl::StrSplit(Absl(text), ';')) names.push_back(Std(name));
+  if (std::ranges::adjacent_find(names, std::greater_equal<>()) == names.end()) return names;
   std::sort(names.begin(), names.end());
   names.erase(std::unique(names.begin(), names.end()), names.end());
   return names;
@@ -246,7 +261,6 @@ struct SignatureVerifier::Impl {
   std::optional<AccessKeys> keys;
   std::shared_ptr<const auth::Keys> cluster_keys = std::make_shared<const auth::Keys>();
   std::string service;
-  auth::Hasher hasher;
   absl::flat_hash_map<std::string, auth::HmacKey> signing_keys;  // By secret and credential.
 };
 
@@ -289,7 +303,7 @@ Caller SignatureVerifier::Impl::Believe(const HttpRequest& request) {
   }
   const auto credential = Split(claim.credential);
   if (!credential) return {};
-  Caller caller = credential->caller;
+  Caller caller = credential->caller();
   if (!auth::CheckId(caller.access_key).ok()) return caller;
   api::Caller& claimed = *caller.forwarded.mutable_claimed();
   claimed.set_key(caller.access_key);
@@ -315,27 +329,25 @@ std::variant<Caller, Error> SignatureVerifier::Impl::Check(const HttpRequest& re
                                             Absl(claim.time),
                                             "'. See http://en.wikipedia.org/wiki/ISO_8601"));
   }
-  const std::string basic = auth::BasicTime(*time);
+  const std::string& basic = time->basic;
   const std::string_view day = std::string_view(basic).substr(0, 8);
   if (auto wrong = WrongScope(*credential, service, day, basic); !wrong.empty()) {
     return InvalidSignature(wrong);
   }
-  if (auto wrong = WrongTime(*time, now_us / 1'000'000, claim.valid_seconds); !wrong.empty()) {
+  if (auto wrong = WrongTime(time->seconds, now_us / 1'000'000, claim.valid_seconds);
+      !wrong.empty()) {
     return InvalidSignature(wrong);
   }
   const std::vector<std::string_view> names = SignedHeaders(claim.signed_headers);
   if (auto wrong = WrongHeaders(request, names); !wrong.empty()) return InvalidSignature(wrong);
-  std::string body_hash;
-  auth::AppendHex(hasher.Sha256(request.body), body_hash);
+  const std::string body_hash = auth::Hex(auth::Sha256(request.body));
   // UNSIGNED-PAYLOAD is S3's; here every body is signed.
   if (HeaderOr(request, "x-amz-content-sha256", body_hash) != body_hash) {
     return InvalidSignature(
         "The provided 'x-amz-content-sha256' header does not match what was computed.");
   }
-  std::string request_hash;
-  auth::AppendHex(hasher.Sha256(auth::CanonicalRequest(
-                      {request.method, request.target, request.headers}, query, names, body_hash)),
-                  request_hash);
+  const std::string request_hash = auth::Hex(auth::Sha256(auth::CanonicalRequest(
+      {request.method, request.target, request.headers}, query, names, body_hash)));
   return Identify(claim, *credential, SessionTokenOf(request, query),
                   auth::StringToSign(basic, credential->scope(), request_hash), now_us);
 }
@@ -350,8 +362,8 @@ std::variant<Caller, Error> SignatureVerifier::Impl::Identify(const Claim& claim
   const auto matches = [&](const std::string& secret) {
     return Matches(claim, credential, to_sign, secret);
   };
-  Caller caller = credential.caller;
-  const std::string& id = credential.caller.access_key;
+  Caller caller = credential.caller();
+  const std::string& id = caller.access_key;
   if (cluster_keys->required() || cluster_keys->Has(id) || !keys || !keys->contains(id)) {
     auto proven = cluster_keys->Prove(id, token, static_cast<uint64_t>(now_us), matches);
     if (!proven) return UnrecognizedClient();
@@ -368,22 +380,20 @@ std::variant<Caller, Error> SignatureVerifier::Impl::Identify(const Claim& claim
 
 bool SignatureVerifier::Impl::Matches(const Claim& claim, const Credential& credential,
                                       const std::string& to_sign, const std::string& secret) {
+  const auto proves = [&](const auth::HmacKey& key) {
+    const std::string signature = auth::Hex(key.Sign(to_sign));
+    return claim.signature.size() == signature.size() &&
+           CRYPTO_memcmp(claim.signature.data(), signature.data(), signature.size()) == 0;
+  };
   std::string name = absl::StrCat(secret, " ", Absl(claim.credential));
-  const auto cached = signing_keys.find(name);
-  auth::HmacKey made;
-  if (cached == signing_keys.end()) made = auth::SigningKey(hasher, secret, credential.scope());
-  auth::HmacKey& key = cached == signing_keys.end() ? made : cached->second;
-  std::string signature;
-  auth::AppendHex(hasher.Hmac(key, to_sign), signature);
-  if (claim.signature.size() != signature.size() ||
-      CRYPTO_memcmp(claim.signature.data(), signature.data(), signature.size()) != 0) {
-    return false;
+  if (const auto cached = signing_keys.find(name); cached != signing_keys.end()) {
+    return proves(cached->second);
   }
+  auth::HmacKey key = auth::SigningKey(secret, credential.scope());
+  if (!proves(key)) return false;
   // Only keys that proved a signature are cached, so strangers cannot push them out.
-  if (cached == signing_keys.end()) {
-    if (signing_keys.size() >= kCachedKeys) signing_keys.clear();
-    signing_keys.emplace(std::move(name), std::move(made));
-  }
+  if (signing_keys.size() >= kCachedKeys) signing_keys.clear();
+  signing_keys.emplace(std::move(name), std::move(key));
   return true;
 }
 
