@@ -69,6 +69,7 @@ std::optional<HttpResponse> ReadContent(const HttpRequest& request, Compression&
     ++codings;
   }
   if (codings == 0 || request.body.empty()) {
+    content.reserve(request.body.size() + simdjson::SIMDJSON_PADDING);  // Or the parser copies it.
     content = request.body;
     return std::nullopt;
   }
@@ -83,7 +84,7 @@ std::optional<HttpResponse> ReadContent(const HttpRequest& request, Compression&
 }
 
 Gateway::Done InRegion(const std::string& region, Gateway::Done done) {
-  return [region, done = std::move(done)](HttpResponse response) mutable {
+  return [region, done = std::move(done)](HttpResponse&& response) mutable {
     if (response.status != 200) SetThrottledRegion(region, response);
     done(std::move(response));
   };
@@ -121,7 +122,7 @@ struct Gateway::Impl {
   void Serve(const HttpRequest& request, Done done);
   std::optional<Error> ReplaceArns(std::string& content, dom::parser& own, dom::element& parameters,
                                    Done& done);
-  void ServeVerified(const HttpRequest& request, Caller caller, Done done);
+  void ServeVerified(const HttpRequest& request, Caller&& caller, Done done);
   dom::parser& ParserFor(const std::string& content, dom::parser& own) {
     return content.size() <= kSharedParserBytes ? parser : own;
   }
@@ -173,8 +174,9 @@ void Gateway::Impl::Serve(const HttpRequest& request, Done done) {
 }
 
 // Only here is the body decompressed and parsed, which can cost a thousand times its bytes.
-void Gateway::Impl::ServeVerified(const HttpRequest& request, Caller caller, Done done) {
-  Begun begun;
+void Gateway::Impl::ServeVerified(const HttpRequest& request, Caller&& caller, Done done) {
+  const auto kept = std::make_shared<Begun>();
+  Begun& begun = *kept;
   if (auto refusal = ReadContent(request, compression, begun.content)) {
     return done(*std::move(refusal));
   }
@@ -200,7 +202,7 @@ void Gateway::Impl::ServeVerified(const HttpRequest& request, Caller caller, Don
   if (const std::string* host = FindHeader(request.headers, "host")) begun.sender.host = *host;
   const std::string trace = TraceOf(request);
   const Core::Tracing tracing(core, trace);
-  Run(std::make_shared<const Begun>(std::move(begun)), parameters, false, std::move(done));
+  Run(kept, parameters, false, std::move(done));
 }
 
 // Gives the request names for its tables' ARNs, and makes `done` put them back into the answer.

@@ -171,12 +171,12 @@ struct HttpServer::Session : std::enable_shared_from_this<Session> {
     ++core->console_calls;
     core->console(std::move(request), [self = shared_from_this(), home = timeout.get_executor()](
                                           gateway::HttpResponse response) mutable {
-      asio::post(home,
-                 [self = std::move(self), sent = gateway::console::Confined(std::move(response))] {
-                   self->at_console = false;
-                   --self->core->console_calls;
-                   self->Answer({sent.status, sent.content_type, sent.body}, sent.headers);
-                 });
+      asio::post(
+          home, [self = std::move(self), sent = gateway::console::Confined(std::move(response))] {
+            self->at_console = false;
+            --self->core->console_calls;
+            self->Answer({sent.status, std::string(sent.content_type), sent.body}, sent.headers);
+          });
     });
   }
 

@@ -7,14 +7,16 @@
 namespace fastpath::expression {
 namespace {
 
+constexpr size_t kUsualTokens = 32;
+
 bool IsBlank(char c) { return c == ' ' || c == '\t' || c == '\n' || c == '\r'; }
 bool IsLetter(char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); }
 bool IsDigit(char c) { return c >= '0' && c <= '9'; }
 bool IsWordPart(char c) { return IsLetter(c) || IsDigit(c) || c == '_'; }
 
-size_t LengthWhile(std::string_view text, size_t from, bool (*is)(char)) {
-  const auto end = std::find_if_not(text.begin() + from, text.end(), is);
-  return static_cast<size_t>(end - text.begin());
+inline size_t LengthWhile(std::string_view text, size_t from, bool (*is)(char)) {
+  while (from < text.size() && is(text[from])) ++from;
+  return from;
 }
 
 size_t SymbolLength(std::string_view text) {
@@ -50,6 +52,7 @@ Token Next(std::string_view rest) {
 
 std::vector<Token> Tokenize(std::string_view text) {
   std::vector<Token> tokens;
+  tokens.reserve(std::min(text.size() + 1, kUsualTokens));
   size_t at = LengthWhile(text, 0, IsBlank);
   while (at < text.size()) {
     Token token = Next(text.substr(at));

@@ -1,12 +1,14 @@
 #include "partition/model/json.h"
 
-#include <algorithm>
 #include <cstdio>
+#include <cstring>
 
 #include "absl/strings/escaping.h"
 
 namespace fastpath::model {
 namespace {
+
+constexpr size_t kFirstJsonBytes = 500;  // Saves five reallocations.
 
 void AppendEscaped(std::string& out, char c) {
   constexpr std::string_view kNamed = "\"\\\n\r\t";
@@ -19,15 +21,38 @@ void AppendEscaped(std::string& out, char c) {
   out += escaped;
 }
 
+bool NeedsEscape(unsigned char c) { return c < 0x20 || c == '"' || c == '\\'; }
+
+// The same for any of eight bytes at once.
+bool AnyNeedsEscape(uint64_t eight) {
+  constexpr uint64_t kEach = 0x0101010101010101;
+  const auto below = [](uint64_t bytes, uint64_t limit) {
+    return (bytes - kEach * limit) & ~bytes;
+  };
+  const uint64_t found =
+      below(eight, 0x20) | below(eight ^ kEach * '"', 1) | below(eight ^ kEach * '\\', 1);
+  return (found & kEach * 0x80) != 0;
+}
+
+size_t BytesWithoutEscape(std::string_view text) {
+  size_t at = 0;
+  for (uint64_t eight = 0; text.size() - at >= sizeof eight; at += sizeof eight) {
+    std::memcpy(&eight, text.data() + at, sizeof eight);
+    if (AnyNeedsEscape(eight)) break;
+  }
+  while (at < text.size() && !NeedsEscape(text[at])) ++at;
+  return at;
+}
+
 // Most texts need no escape, so they are copied in one piece.
 void AppendQuoted(std::string& out, std::string_view text) {
-  const auto is_special = [](unsigned char c) { return c < 0x20 || c == '"' || c == '\\'; };
   out += '"';
-  for (auto next = text.begin(); next != text.end();) {
-    const auto special = std::find_if(next, text.end(), is_special);
-    out.append(next, special);
-    next = special;
-    if (next != text.end()) AppendEscaped(out, *next++);
+  while (!text.empty()) {
+    const size_t plain = BytesWithoutEscape(text);
+    out.append(text.substr(0, plain));
+    if (plain == text.size()) break;
+    AppendEscaped(out, text[plain]);
+    text.remove_prefix(plain + 1);
   }
   out += '"';
 }
@@ -78,6 +103,7 @@ void JsonWriter::Separate() {
 }
 
 JsonWriter& JsonWriter::Begin(char open) {
+  if (text_.empty()) text_.reserve(kFirstJsonBytes);
   Separate();
   text_ += open;
   filled_.push_back(false);
@@ -95,7 +121,8 @@ JsonWriter& JsonWriter::End(char close) {
 JsonWriter& JsonWriter::Name(std::string_view name) {
   Separate();
   AppendQuoted(text_, name);
-  text_ += indent_ == 0 ? ":" : ": ";
+  text_ += ':';
+  if (indent_ != 0) text_ += ' ';
   after_name_ = true;
   return *this;
 }

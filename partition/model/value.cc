@@ -54,7 +54,9 @@ std::string_view TypeName(Type type) {
 AttributeMap::AttributeMap(std::vector<Entry> entries) : entries_(std::move(entries)) {
   const auto by_name = [](const Entry& a, const Entry& b) { return a.first < b.first; };
   const auto same_name = [](const Entry& a, const Entry& b) { return a.first == b.first; };
-  std::stable_sort(entries_.begin(), entries_.end(), by_name);
+  if (!std::is_sorted(entries_.begin(), entries_.end(), by_name)) {
+    std::stable_sort(entries_.begin(), entries_.end(), by_name);  // It allocates a buffer.
+  }
   // Go backward, so that the last entry of each name is kept.
   const auto kept = std::unique(entries_.rbegin(), entries_.rend(), same_name);
   entries_.erase(entries_.begin(), kept.base());

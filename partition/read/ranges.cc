@@ -23,28 +23,34 @@ class PageEnd {
  public:
   template <class Request>
   PageEnd(const Request& request, const RangePlan& plan)
-      : return_capacity_(request.return_capacity()), eventual_(request.eventual()) {
-    table_.set_name(plan.table->name());
-    *table_.mutable_partition_key() = plan.table->partition_key();
-    *table_.mutable_sort_key() = plan.table->sort_key();
+      : table_name_(plan.table->name()),
+        partition_key_(plan.table->partition_key()),
+        sort_key_(plan.table->sort_key()),
+        return_capacity_(request.return_capacity()),
+        eventual_(request.eventual()) {
     if (plan.index != nullptr) index_ = *plan.index;
   }
 
   // `last_row`: the row after which the next page starts, or empty.
   void Fill(std::string_view last_row, api::PageResult& result) const {
     if (return_capacity_) {
-      model::SetPageCapacity(table_.name(), index_ ? &*index_ : nullptr, eventual_, result);
+      model::SetPageCapacity(table_name_, index_ ? &*index_ : nullptr, eventual_, result);
     }
     if (last_row.empty()) return;
+    api::Table table;
+    *table.mutable_partition_key() = partition_key_;
+    *table.mutable_sort_key() = sort_key_;
     // If the row's key is malformed, the client gets an empty one and reports that.
     api::Key& last = *result.mutable_last_key();
     const std::string_view parts = storage::ParseDataKey(last_row)->keys;
-    if (index_) return model::SetLastKeys(table_, *index_, parts, result).IgnoreError();
-    last = model::RequestKeyOfParts(table_, parts).value_or(api::Key());
+    if (index_) return model::SetLastKeys(table, *index_, parts, result).IgnoreError();
+    last = model::RequestKeyOfParts(table, parts).value_or(api::Key());
   }
 
  private:
-  api::Table table_;
+  std::string table_name_;  // A whole api::Table would be slow to build and to move.
+  api::KeyAttribute partition_key_;
+  api::KeyAttribute sort_key_;
   std::optional<api::Index> index_;
   bool return_capacity_;
   bool eventual_;

@@ -126,6 +126,16 @@ TEST_F(HttpStreamTest, ARequestWithALength) {
   EXPECT_FALSE(heard.finished);
 }
 
+// The parser uses the memory of the last request's headers again.
+TEST_F(HttpStreamTest, ARequestHasNoHeaderOfTheOneBefore) {
+  const std::string large = "X-Large: " + std::string(600, 'v') + "\r\n";
+  const Heard heard = HearCut(RawPost("X-Long-Name: long\r\n" + large + "Authorization: a\r\n") +
+                              RawPost("B: b\r\n") + "GET / HTTP/1.0\r\n\r\n");
+  ASSERT_EQ(heard.requests.size(), 3u);
+  EXPECT_THAT(heard.requests[1].headers, ElementsAre(std::pair("host", "h"), std::pair("b", "b")));
+  EXPECT_TRUE(heard.requests[2].headers.empty());
+}
+
 TEST_F(HttpStreamTest, TheRequestIdHas52LettersAndTheChecksumIsOfTheBody) {
   const Heard heard = Hear({RawPost("Content-Length: 9\r\n", "123456789")});
   EXPECT_THAT(heard.sent, ::testing::ContainsRegex("x-amzn-RequestId: [0-9A-Z]{52}\r\n"));

@@ -50,7 +50,10 @@ size_t Socket::ReadSome(asio::mutable_buffer into, asio::error_code& error) {
 }
 
 size_t Socket::WriteSome(const Pieces& pieces, asio::error_code& error) {
-  if (tls_ == nullptr || !tcp_.is_open()) return tcp_.write_some(pieces, error);
+  if (tls_ == nullptr || !tcp_.is_open()) {
+    // asio sends a single buffer by send, which costs the kernel less than sendmsg.
+    return pieces.size() == 1 ? tcp_.write_some(pieces[0], error) : tcp_.write_some(pieces, error);
+  }
   std::array<std::string_view, kPiecesPerWrite> views;
   const size_t count = std::min(pieces.size(), views.size());
   for (size_t i = 0; i < count; ++i) {

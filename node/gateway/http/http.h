@@ -34,7 +34,7 @@ struct HttpRequest {
 
 struct HttpResponse {
   int status = 200;
-  std::string content_type = "application/x-amz-json-1.0";
+  std::string_view content_type = "application/x-amz-json-1.0";  // A literal.
   std::string body;
   Headers headers;        // Further ones.
   std::string exception;  // Name of the error in the answer, for metrics; or empty.

@@ -69,7 +69,7 @@ struct Reading {
 
   const HttpLimits* const limits;
   HttpRequest* request = nullptr;
-  std::vector<std::pair<std::string, std::string>> spare;  // Of former headers, for their memory.
+  size_t headers_read = 0;  // Further ones are the last request's, and are kept for their memory.
   bool head_done = false;
   bool done = false;
   int refused = 0;
@@ -78,15 +78,11 @@ struct Reading {
 
 void Reading::AddHeader(std::string_view name, std::string_view value) {
   Headers& headers = request->headers;
-  if (spare.empty()) {
-    headers.emplace_back();
-  } else {
-    headers.push_back(std::move(spare.back()));
-    spare.pop_back();
-  }
-  headers.back().first.assign(name);
-  for (char& c : headers.back().first) c = absl::ascii_tolower(static_cast<unsigned char>(c));
-  headers.back().second.assign(value);
+  if (headers_read == headers.size()) headers.emplace_back();
+  auto& [its_name, its_value] = headers[headers_read++];
+  its_value.assign(value);
+  its_name.resize(name.size());
+  std::ranges::transform(name, its_name.begin(), absl::ascii_tolower);
 }
 
 // Beast's parser with additional checks.
@@ -116,7 +112,7 @@ struct Message final : http::basic_parser<true> {
   void on_field_impl(http::field field, string_view name, string_view value,
                      error_code& error) override {
     if (owner->head_done) return;  // A trailer: ignored.
-    if (owner->request->headers.size() >= owner->limits->headers) {
+    if (owner->headers_read >= owner->limits->headers) {
       return Stop(431, "too many headers", error);
     }
     if (field == http::field::host) {
@@ -254,6 +250,7 @@ void HttpParser::Impl::TakeHead(std::string_view head) {
   message.emplace(this);
   error_code error;
   const size_t used = message->put(boost::asio::const_buffer(head.data(), head.size()), error);
+  request->headers.resize(headers_read);
   if (error == http::error::bad_version && NamesAVersion(head)) {
     Refuse(505, "HTTP version not supported");
   } else if (error) {
@@ -297,16 +294,14 @@ HttpParser::~HttpParser() = default;
 void HttpParser::Begin(HttpRequest* request) {
   Impl& self = *impl_;
   self.request = request;
-  for (auto& header : request->headers) {
-    const size_t bytes = header.first.capacity() + header.second.capacity();
-    if (bytes <= kSpareBytes) self.spare.push_back(std::move(header));
-  }
-  request->headers.clear();
+  std::erase_if(request->headers, [](const auto& header) {
+    return header.first.capacity() + header.second.capacity() > kSpareBytes;
+  });
   request->body.clear();
   // The memory of a large request is not kept for small ones after it.
   if (request->body.capacity() > kReserveBytes) request->body.shrink_to_fit();
   self.message.reset();
-  self.scanned = self.line_start = 0;
+  self.scanned = self.line_start = self.headers_read = 0;
   self.begun = self.empty_line_skipped = self.head_done = self.done = false;
 }
 

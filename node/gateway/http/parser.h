@@ -32,7 +32,7 @@ class HttpParser {
   ~HttpParser();
 
   // Reads the next request from its first byte on into `request`, whose memory is
-  // used again.
+  // used again. Its headers mean nothing until head_done().
   void Begin(HttpRequest* request);
   // Takes bytes that follow those taken before, and returns how many. Give the others
   // again, with more bytes after them. Takes nothing once done or refused.

@@ -1,6 +1,7 @@
 #include "node/gateway/http/stream.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -17,23 +18,24 @@ namespace {
 
 // Smaller bodies are copied behind their head; larger ones are sent where they lie.
 constexpr size_t kGatherBytes = 16u << 10;
+constexpr size_t kUsualHeadBytes = 320;
 constexpr size_t kRequestIdLetters = 52;
 
 // As DynamoDB's: 52 letters and digits.
-void AppendRequestId(client::internal::Random& random, std::string& out) {
+std::array<char, kRequestIdLetters> NewRequestId(client::internal::Random& random) {
   constexpr char kLetters[] = "0123456789ABCDEFGHIJKLMNOPQRSTUV";
-  constexpr int kLettersOfADraw = 12;  // Of 5 bits.
-  uint64_t bits = 0;
-  for (size_t i = 0; i < kRequestIdLetters; ++i) {
-    if (i % kLettersOfADraw == 0) bits = random.Next();
-    out.push_back(kLetters[bits & 31]);
-    bits >>= 5;
+  constexpr size_t kLettersOfADraw = 12;  // Of 5 bits.
+  std::array<char, kRequestIdLetters> id;
+  for (size_t i = 0; i < id.size();) {
+    const size_t end = std::min(i + kLettersOfADraw, id.size());
+    for (uint64_t bits = random.Next(); i < end; bits >>= 5) id[i++] = kLetters[bits & 31];
   }
+  return id;
 }
 
 // Whether an Accept-Encoding takes gzip: named, and not with a weight of 0.
 bool AcceptsGzip(const std::string* accepted) {
-  if (accepted == nullptr) return false;
+  if (accepted == nullptr || *accepted == "identity") return false;
   for (absl::string_view coding : absl::StrSplit(*accepted, ',')) {
     const std::pair<absl::string_view, absl::string_view> parts =
         absl::StrSplit(coding, absl::MaxSplits(';', 1));
@@ -150,12 +152,12 @@ void HttpStream::Render(Slot& slot) {
   const bool gzip = slot.gzip && response.body.size() >= limits.compressed_from_bytes;
   if (gzip) response.body = environment_->compression.Gzip(response.body);
   std::string head;
-  head.reserve(512);
+  head.reserve(kUsualHeadBytes + (response.body.size() < kGatherBytes ? response.body.size() : 0));
+  const auto id = NewRequestId(*environment_->random);
   absl::StrAppend(&head, "HTTP/1.1 ", response.status, " ", Absl(ReasonOf(response.status)),
-                  "\r\nx-amzn-RequestId: ");
-  AppendRequestId(*environment_->random, head);
-  absl::StrAppend(&head, "\r\nx-amz-crc32: ", Crc32(response.body),
-                  "\r\nContent-Type: ", response.content_type,
+                  "\r\nx-amzn-RequestId: ", absl::string_view(id.data(), id.size()),
+                  "\r\nx-amz-crc32: ", Crc32(response.body),
+                  "\r\nContent-Type: ", Absl(response.content_type),
                   "\r\nContent-Length: ", response.body.size(), "\r\n");
   if (!environment_->date.empty()) absl::StrAppend(&head, "Date: ", environment_->date, "\r\n");
   if (gzip) head.append("Content-Encoding: gzip\r\n");

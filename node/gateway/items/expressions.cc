@@ -1,6 +1,7 @@
 #include "node/gateway/items/expressions.h"
 
 #include <string>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -12,11 +13,10 @@ namespace {
 constexpr std::string_view kNames = "ExpressionAttributeNames";
 constexpr std::string_view kValues = "ExpressionAttributeValues";
 
-std::vector<std::string> Present(const dom::object& parameters,
-                                 const std::vector<std::string_view>& names) {
-  std::vector<std::string> present;
+std::vector<absl::string_view> Present(const dom::object& parameters, ParameterNames names) {
+  std::vector<absl::string_view> present;
   for (const std::string_view name : names) {
-    if (Find(parameters, name)) present.emplace_back(name);
+    if (Find(parameters, name)) present.emplace_back(name.data(), name.size());
   }
   return present;
 }
@@ -24,10 +24,9 @@ std::vector<std::string> Present(const dom::object& parameters,
 // Projections have no values.
 bool TakesValues(std::string_view text) { return text != "ProjectionExpression"; }
 
-absl::Status CheckPlaceholdersBelong(const dom::object& parameters,
-                                     const std::vector<std::string_view>& texts,
-                                     const std::vector<std::string>& given) {
-  if (Find(parameters, kNames) && given.empty()) {
+absl::Status CheckPlaceholdersBelong(const dom::object& parameters, ParameterNames texts,
+                                     bool any_given) {
+  if (Find(parameters, kNames) && !any_given) {
     return absl::InvalidArgumentError(
         "ExpressionAttributeNames can only be specified when using expressions");
   }
@@ -45,11 +44,10 @@ absl::Status CheckPlaceholdersBelong(const dom::object& parameters,
 
 }  // namespace
 
-absl::StatusOr<Expressions> Expressions::Open(const dom::object& parameters,
-                                              const std::vector<std::string_view>& texts,
-                                              const std::vector<std::string_view>& legacy) {
-  const std::vector<std::string> new_ones = Present(parameters, texts);
-  const std::vector<std::string> old_ones = Present(parameters, legacy);
+absl::StatusOr<Expressions> Expressions::Open(const dom::object& parameters, ParameterNames texts,
+                                              ParameterNames legacy) {
+  const auto new_ones = Present(parameters, texts);
+  const auto old_ones = Present(parameters, legacy);
   if (!new_ones.empty() && !old_ones.empty()) {
     return absl::InvalidArgumentError(absl::StrCat(
         "Can not use both expression and non-expression parameters in the same request: "
@@ -57,7 +55,7 @@ absl::StatusOr<Expressions> Expressions::Open(const dom::object& parameters,
         absl::StrJoin(old_ones, ", "), "} Expression parameters: {", absl::StrJoin(new_ones, ", "),
         "}"));
   }
-  absl::Status status = CheckPlaceholdersBelong(parameters, texts, new_ones);
+  absl::Status status = CheckPlaceholdersBelong(parameters, texts, !new_ones.empty());
   if (!status.ok()) return status;
   Expressions expressions(parameters);
   if (status = expressions.AddPlaceholders(); !status.ok()) return status;

@@ -3,10 +3,10 @@
 #pragma once
 
 #include <string_view>
-#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/types/span.h"
 #include "node/gateway/wire/shape.h"
 #include "partition/api.pb.h"
 #include "partition/expression/key_condition.h"
@@ -15,14 +15,15 @@
 
 namespace fastpath::node::gateway {
 
+using ParameterNames = absl::Span<const std::string_view>;
+
 class Expressions {
  public:
   // `texts`: the expressions that the operation may have; `legacy`: the older parameters, which
   // cannot be combined with them. InvalidArgument: both kinds, placeholders without expressions, or
   // an empty map of placeholders.
-  static absl::StatusOr<Expressions> Open(const dom::object& parameters,
-                                          const std::vector<std::string_view>& texts,
-                                          const std::vector<std::string_view>& legacy);
+  static absl::StatusOr<Expressions> Open(const dom::object& parameters, ParameterNames texts,
+                                          ParameterNames legacy);
 
   bool Has(std::string_view text) const { return Find(parameters_, text).has_value(); }
   // Each reads one of the texts, if it is there, into a tree. Called in the order in which

@@ -80,9 +80,10 @@ void SendWrite(Call& call, api::Request request) {
   call.Identify(*write.mutable_session());
   ItemCollections collections(call, ItemCollections::Form::kSingle);
   collections.Add(write);
-  call.core.Call(
-      std::move(request), Target::Key(), 0,
-      [wants, end = collections.TakeEnd()](Answer answer) mutable { end(Written(answer, wants)); });
+  call.core.Call(std::move(request), Target::Key(), 0,
+                 [wants, end = collections.TakeEnd()](const Answer& answer) mutable {
+                   end(Written(answer, wants));
+                 });
 }
 
 api::Request WriteTo(const Call& call) {
@@ -226,7 +227,7 @@ absl::Status GetItem(Call& call) {
   const WantsCapacity wants = WantsCapacityOf(call);
   get.set_return_capacity(wants != WantsCapacity::kNone);
   const bool version = AsksForVersion(get);
-  call.Send(std::move(request), Target::Key(), [wants, version](Answer answer) {
+  call.Send(std::move(request), Target::Key(), [wants, version](Answer&& answer) {
     if (answer.outcome != Outcome::kOk) return Render(ErrorOf(answer));
     api::GetResult& result = *answer.reply.mutable_get();
     model::JsonWriter json;

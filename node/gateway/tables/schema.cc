@@ -146,8 +146,7 @@ Shape LocalIndexShape() {
 Shape GlobalIndexShape() {
   Shape shape = LocalIndexShape();
   for (Member& member : shape.members) {
-    if (std::string_view(member.name) == "KeySchema")
-      member.shape.most = 2 * model::kKeyAttributesLimit;
+    if (member.name == "KeySchema") member.shape.most = 2 * model::kKeyAttributesLimit;
   }
   shape.members.push_back({"ProvisionedThroughput", ThroughputShape()});
   shape.members.push_back({"OnDemandThroughput", OnDemandThroughputShape()});

@@ -57,7 +57,7 @@ void Call::Identify(api::Session& session, uint64_t place) const {
 
 void Call::Send(api::Request request, Target target, Respond respond) {
   core.Call(std::move(request), target, 0,
-            [respond = std::move(respond), end = std::move(end_)](Answer answer) mutable {
+            [respond = std::move(respond), end = std::move(end_)](Answer&& answer) mutable {
               end(respond(std::move(answer)));
             });
 }

@@ -84,7 +84,7 @@ class Call {
   void Identify(api::Session& session, uint64_t place = 1) const;
 
   // One request; its answer makes the response.
-  using Respond = absl::AnyInvocable<HttpResponse(Answer)>;
+  using Respond = absl::AnyInvocable<HttpResponse(Answer&&)>;
   void Send(api::Request request, Target target, Respond respond);
   // For handlers that answer in another way. Call it once.
   End TakeEnd() { return std::move(end_); }

@@ -221,7 +221,7 @@ std::string Camel(std::string_view name) {
 // a million members below it.
 struct Place {
   const Place* above = nullptr;  // Null: the parameters themselves.
-  const char* member = nullptr;  // Of a structure;
+  std::string_view member = {};  // Of a structure;
   std::string_view key = {};     // or of a map;
   size_t number = 0;             // or of a list, from 1.
 };
@@ -229,7 +229,7 @@ struct Place {
 std::string PathOf(const Place& place) {
   if (place.above == nullptr) return "";
   std::string path = PathOf(*place.above);
-  if (place.member != nullptr) {
+  if (!place.member.empty()) {
     return absl::StrCat(path, path.empty() ? "" : ".", Camel(place.member));
   }
   if (place.number > 0) return absl::StrCat(path, ".", place.number, ".member");
@@ -410,7 +410,7 @@ std::string UnknownMember(const dom::element& value, const Shape& shape) {
     const Member* member = FindMember(shape, field.key);
     if (member == nullptr) return std::string(field.key);
     const std::string below = UnknownMember(field.value, member->shape);
-    if (!below.empty()) return absl::StrCat(member->name, ".", below);
+    if (!below.empty()) return absl::StrCat(std::string(member->name), ".", below);
   }
   return "";
 }
@@ -518,8 +518,8 @@ bool TruthOf(const dom::element& value) { return BooleanOf(value).value_or(false
 
 std::optional<dom::element> Find(const dom::object& parameters, std::string_view name) {
   std::optional<dom::element> found;
-  for (const dom::key_value_pair field : parameters) {
-    if (field.key == name && !field.value.is_null()) found = field.value;
+  for (auto field = parameters.begin(), end = parameters.end(); field != end; ++field) {
+    if (field.key_equals(name) && !field.value().is_null()) found = field.value();
   }
   return found;
 }

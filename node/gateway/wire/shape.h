@@ -60,7 +60,7 @@ struct Shape {
 };
 
 struct Member {
-  const char* name;
+  std::string_view name;
   Shape shape;
 };
 

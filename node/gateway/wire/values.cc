@@ -1,5 +1,6 @@
 #include "node/gateway/wire/values.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -11,6 +12,7 @@
 #include "partition/commands/limits.h"
 #include "partition/model/check.h"
 #include "partition/model/codec.h"
+#include "partition/model/encoded.h"
 #include "partition/model/index.h"
 #include "partition/model/invalid.h"
 #include "partition/model/key.h"
@@ -22,6 +24,7 @@ namespace {
 
 using model::Value;
 
+constexpr size_t kReservedMembers = 64;  // Values are large, so moving them is slow.
 constexpr char kEmptyValue[] =
     "Supplied AttributeValue is empty, must contain exactly one of the supported datatypes";
 constexpr char kManyTypes[] =
@@ -38,8 +41,8 @@ absl::StatusOr<std::string> ReadBinary(const dom::element& json) {
   std::string bytes;
   const std::string_view text = ViewOf(json);
   // Padding is required and blanks are not allowed; the library is less strict.
-  const bool strict =
-      text.size() % 4 == 0 && text.find_first_of(" \t\r\n") == std::string_view::npos;
+  const auto has = [text](char blank) { return text.find(blank) != std::string_view::npos; };
+  const bool strict = text.size() % 4 == 0 && !has(' ') && !has('\t') && !has('\r') && !has('\n');
   if (!strict || !absl::Base64Unescape(Absl(text), &bytes)) {
     return absl::OutOfRangeError("Invalid base64 encoding of a binary value");
   }
@@ -94,6 +97,7 @@ absl::StatusOr<Value> Read(const dom::element& json, int depth);
 
 absl::StatusOr<model::AttributeMap> ReadMembers(const dom::object& json, int depth) {
   std::vector<model::AttributeMap::Entry> entries;
+  entries.reserve(std::min(json.size(), kReservedMembers));
   for (const dom::key_value_pair field : json) {
     if (field.value.is_null()) continue;
     auto value = Read(field.value, depth);
@@ -179,6 +183,37 @@ static_assert(static_cast<int>(model::Type::kString) == api::S &&
               static_cast<int>(model::Type::kNumber) == api::N &&
               static_cast<int>(model::Type::kBinary) == api::B);
 
+void WriteFirstValue(model::JsonWriter& json, std::string_view& in);
+
+// Requires the valid entries of an item or a map.
+void WriteEntries(model::JsonWriter& json, std::string_view in) {
+  json.BeginObject();
+  for (std::string_view name; model::TakeBytes(in, name);) WriteFirstValue(json.Name(name), in);
+  json.EndObject();
+}
+
+// Consumes a valid value. The types that hold most of an item's bytes are not decoded.
+void WriteFirstValue(model::JsonWriter& json, std::string_view& in) {
+  const std::string_view all = in;
+  model::Type type{};
+  std::string_view body;
+  FASTPATH_MODEL_CHECK(model::TakeValue(in, type, body));
+  if (type == model::Type::kString) {
+    json.BeginObject().Name("S").String(body).EndObject();
+  } else if (type == model::Type::kBinary) {
+    json.BeginObject().Name("B").String(absl::Base64Escape(Absl(body))).EndObject();
+  } else if (type == model::Type::kMap) {
+    WriteEntries(json.BeginObject().Name("M"), body);
+    json.EndObject();
+  } else if (type == model::Type::kList) {
+    json.BeginObject().Name("L").BeginArray();
+    while (!body.empty()) WriteFirstValue(json, body);
+    json.EndArray().EndObject();
+  } else {
+    json.Value(*model::DecodeValue(all.substr(0, all.size() - in.size())), model::Dialect::kTyped);
+  }
+}
+
 void WriteEncoded(model::JsonWriter& json, const std::string& name, std::string_view encoded) {
   const auto value = model::DecodeValue(encoded);
   FASTPATH_MODEL_CHECK(value.ok());
@@ -238,9 +273,8 @@ absl::Status CheckKeyOfBatched(std::string_view item, const api::Table& table) {
 }
 
 void WriteItem(model::JsonWriter& json, std::string_view encoded) {
-  const auto item = model::DecodeItem(encoded);
-  FASTPATH_MODEL_CHECK(item.ok());
-  json.Item(*item, model::Dialect::kTyped);
+  FASTPATH_MODEL_CHECK(model::ValidateItem(encoded).ok());
+  WriteEntries(json, encoded);
 }
 
 void WriteIndexKey(model::JsonWriter& json, const api::Key& key, const api::Table& table,

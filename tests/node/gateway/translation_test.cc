@@ -544,7 +544,10 @@ TEST_F(GatewayTest, LargeNumbersAreWrittenForTheirReader) {
 TEST(GatewayValues, WhatIsWrittenReadsAsTheSame) {
   model::Property([] {
     const model::Item item = *model::MapGen(3);
-    const std::string json = model::JsonWriter().Item(item, model::Dialect::kTyped).text();
+    model::JsonWriter writer;
+    WriteItem(writer, model::EncodeItem(item));
+    const std::string json = writer.Take();
+    RC_ASSERT(json == model::JsonWriter().Item(item, model::Dialect::kTyped).text());
     dom::parser parser;
     const dom::element parsed = parser.parse(json);
     RC_ASSERT(!Check(parsed, AttributeMapShape()).has_value());
@@ -552,6 +555,27 @@ TEST(GatewayValues, WhatIsWrittenReadsAsTheSame) {
     RC_ASSERT(again.ok());
     RC_ASSERT(*again == item);
   });
+}
+
+// Texts are searched for such characters eight bytes at a time.
+TEST(GatewayValues, EachCharacterIsEscapedAtEachPlace) {
+  dom::parser parser;
+  for (int character = 0; character < 128; ++character) {
+    for (size_t place = 0; place < 18; ++place) {
+      std::string text = std::string(18, 'a') + "é";
+      text[place] = static_cast<char>(character);
+      const dom::element read = parser.parse(model::JsonWriter().String(text).text());
+      ASSERT_EQ(ViewOf(read), text);
+    }
+  }
+}
+
+TEST(GatewayValues, Base64HasNoBlanks) {
+  dom::parser parser;
+  for (const std::string blanks : {"    ", R"(\t\t\t\t)", R"(\r\r\r\r)", R"(\n\n\n\n)", ""}) {
+    const dom::element json = parser.parse(R"({"B":"QUJD)" + blanks + R"(QUJD"})");
+    EXPECT_EQ(ReadValue(json).ok(), blanks.empty()) << blanks;
+  }
 }
 
 // A value counts as equally deep, whether it came in an item or by an expression.
