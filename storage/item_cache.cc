@@ -11,6 +11,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/hash/hash.h"
+#include "absl/strings/str_cat.h"
 #include "storage/keys.h"
 #include "storage/prefetch.h"
 
@@ -33,6 +34,11 @@ constexpr size_t kPrefetchedRowBytes =
 
 bool IsCacheable(std::string_view key) {
   return key.starts_with(static_cast<char>(KeyKind::kData));
+}
+
+// No cacheable row has such a key.
+std::string CachedKeyOfRange(const KeyRange& range) {
+  return absl::StrCat("range ", range.begin.size(), " ", range.begin, range.end);
 }
 
 uint64_t HashOfCachedKey(std::string_view key) { return absl::Hash<std::string_view>()(key); }
@@ -177,24 +183,36 @@ std::atomic<uint32_t>& ItemCache::VersionOf(uint64_t prefix) {
 }
 
 std::optional<std::string> ItemCache::Find(std::string_view key) {
-  if (!IsCacheable(key)) return std::nullopt;
+  return IsCacheable(key) ? Find(key, VersionOf(VersionedPrefix(key))) : std::nullopt;
+}
+
+std::optional<std::string> ItemCache::FindRange(const KeyRange& range, uint32_t version) {
+  return Find(CachedKeyOfRange(range), version);
+}
+
+std::optional<std::string> ItemCache::Find(std::string_view key, uint32_t version) {
   const uint64_t hash = HashOfCachedKey(key);
   Shard& shard = ShardOf(hash);
   const std::unique_lock lock(shard.mutex, std::try_to_lock);
   CachedRow* const row = lock.owns_lock() ? shard.Find(hash) : nullptr;
-  if (row == nullptr || row->key() != key || row->version != VersionOf(VersionedPrefix(key))) {
-    return std::nullopt;
-  }
+  if (row == nullptr || row->key() != key || row->version != version) return std::nullopt;
   row->read = true;
   return std::string(row->value());
 }
 
 void ItemCache::Offer(std::string_view key, std::string_view value) {
-  if (!IsCacheable(key)) return;
+  if (IsCacheable(key)) Offer(key, value, VersionOf(VersionedPrefix(key)));
+}
+
+void ItemCache::OfferRange(const KeyRange& range, uint32_t version, std::string_view rows) {
+  Offer(CachedKeyOfRange(range), rows, version);
+}
+
+void ItemCache::Offer(std::string_view key, std::string_view value, uint32_t version) {
   const uint64_t hash = HashOfCachedKey(key);
   Shard& shard = ShardOf(hash);
   const std::unique_lock lock(shard.mutex, std::try_to_lock);
-  if (lock.owns_lock()) shard.Put(hash, key, value, VersionOf(VersionedPrefix(key)));
+  if (lock.owns_lock()) shard.Put(hash, key, value, version);
 }
 
 void ItemCache::Update(std::string_view key, const std::string* value) {

@@ -1,6 +1,6 @@
 // Single rows of tables (KeyKind::kData), kept in memory as RocksDB has them. A hit costs a tenth
 // of a Get from RocksDB's block cache. Items lie in hash order, so a cached block would also spend
-// most of its memory on unrelated items.
+// most of its memory on unrelated items. The rows of queries' short ranges share the same memory.
 //
 // The cache may forget any row at any time. It takes its memory only as rows arrive. When it is
 // full, the oldest rows go, unless they were read since their last turn.
@@ -36,6 +36,11 @@ class ItemCache {
   // Forgets all rows in the range, and some near it, without visiting them.
   void Forget(const KeyRange& range);
 
+  // All rows of a range, as one value. Update and Forget do not affect it: it counts only with the
+  // `version` that it was offered with.
+  std::optional<std::string> FindRange(const KeyRange& range, uint32_t version);
+  void OfferRange(const KeyRange& range, uint32_t version, std::string_view rows);
+
   // Evicts rows down to a new limit. Only the first limit decides how large a row may be.
   void SetLimit(size_t limit_bytes);
   size_t bytes() const;  // Of memory, now.
@@ -43,6 +48,8 @@ class ItemCache {
  private:
   class Shard;
 
+  std::optional<std::string> Find(std::string_view key, uint32_t version);
+  void Offer(std::string_view key, std::string_view value, uint32_t version);
   Shard& ShardOf(uint64_t hash);
   // Forget raises the versions of key prefixes. A row counts only with its prefix's version.
   std::atomic<uint32_t>& VersionOf(uint64_t prefix);

@@ -59,12 +59,14 @@ struct Token {
 class RocksViews;
 
 struct RocksView : PinnedView {
-  explicit RocksView(RocksViews* owner);
+  RocksView(RocksViews* owner, uint64_t dropped);
   ~RocksView() override;
   void Release();
-  RocksViews* owner;  // Null once released.
+  uint32_t range_version() const { return static_cast<uint32_t>(dropped); }  // In the item cache.
+  RocksViews* owner;                                                         // Null once released.
   const LayerView layers;
   const rocksdb::Snapshot* const snapshot;
+  const uint64_t dropped;  // The engine's layers_dropped_ when it was pinned.
 };
 
 // All live views. The callback of a running scan may outlive its engine, whose
@@ -80,8 +82,11 @@ class RocksViews {
   absl::flat_hash_set<RocksView*> live;
 };
 
-RocksView::RocksView(RocksViews* owner)
-    : owner(owner), layers(owner->layers->Pin()), snapshot(owner->db->GetSnapshot()) {
+RocksView::RocksView(RocksViews* owner, uint64_t dropped)
+    : owner(owner),
+      layers(owner->layers->Pin()),
+      snapshot(owner->db->GetSnapshot()),
+      dropped(dropped) {
   owner->live.insert(this);
 }
 RocksView::~RocksView() { Release(); }
@@ -163,7 +168,7 @@ class RocksEngine : public Engine {
   }
   void Scan(KeyRange range, ScanOptions options,
             absl::AnyInvocable<void(absl::StatusOr<ScanResult>)> done) override;
-  View Pin() override { return std::make_shared<RocksView>(&views_); }
+  View Pin() override { return std::make_shared<RocksView>(&views_, layers_dropped_); }
   std::unique_ptr<Installer> NewInstall(std::vector<KeyRange> ranges) override;
   void Flush(Done done) override;
   void SetPersistedListener(std::function<void(raft::GroupId, raft::Index)> listener) override {
@@ -248,6 +253,7 @@ class RocksEngine : public Engine {
   void Destroy(Generation generation);
   void RunScan(std::shared_ptr<RocksScan> scan, rocksdb::ReadOptions read, View view,
                std::shared_ptr<Scanned> done);
+  void EndScan(RocksScan& scan, const RocksView& view, Scanned& done);
   void CountQuery();
   void CheckWritable();
   void CheckSpace();
@@ -612,7 +618,16 @@ void RocksEngine::Scan(KeyRange range, ScanOptions options, Scanned done) {
   read.fill_cache = of_table ? query : options.limit_rows <= kCachedScanRows;
   if (query) CountQuery();
   pace_->NoteRequest();
+  const auto cached = query ? items_.FindRange(range, pinned->range_version()) : std::nullopt;
   auto scan = std::make_shared<RocksScan>(std::move(range), options, pinned->layers);
+  if (cached.has_value() && scan->MergeCopied(*cached)) {
+    if (!scan->result().more) return EndScan(*scan, *pinned, done);
+    // The caller may scan on at once, so other work gets its turn first.
+    return Answer([this, scan, view = std::move(view), pinned, done = std::move(done)]() mutable {
+      EndScan(*scan, *pinned, done);
+    });
+  }
+  if (query) scan->CopyRows();
   RunScan(std::move(scan), read, std::move(view), std::make_shared<Scanned>(std::move(done)));
 }
 
@@ -621,12 +636,7 @@ void RocksEngine::Scan(KeyRange range, ScanOptions options, Scanned done) {
 // rows out and returns OK instead of Incomplete.
 void RocksEngine::RunScan(std::shared_ptr<RocksScan> scan, rocksdb::ReadOptions read, View view,
                           std::shared_ptr<Scanned> done) {
-  if (scan->finished()) {
-    if (scan->stepped_over() >= kSlowScanSteps + scan->result().rows.size()) {
-      reclaimer_.SteppedOver(scan->passed(), scan->stepped_over());
-    }
-    return (*done)(std::move(scan->result()));
-  }
+  if (scan->finished()) return EndScan(*scan, static_cast<const RocksView&>(*view), *done);
   scan->Prepare();
   RunOn(
       scan_readers_,
@@ -640,6 +650,19 @@ void RocksEngine::RunScan(std::shared_ptr<RocksScan> scan, rocksdb::ReadOptions 
         });
       },
       done);
+}
+
+// A cached range has RocksDB's rows from before the first generation that any view of its version
+// has among its layers. So it is offered only if nothing has entered RocksDB in this version.
+void RocksEngine::EndScan(RocksScan& scan, const RocksView& view, Scanned& done) {
+  const bool unchanged =
+      view.dropped == layers_dropped_ && layers_.frozen_bytes() == 0 && ingests_ == 0;
+  if (scan.stepped_over() >= kSlowScanSteps + scan.result().rows.size()) {
+    reclaimer_.SteppedOver(scan.passed(), scan.stepped_over());
+  } else if (scan.copied().has_value() && unchanged) {
+    items_.OfferRange(scan.passed(), view.range_version(), *scan.copied());
+  }
+  done(std::move(scan.result()));
 }
 
 void RocksEngine::AfterWriteOut(Done then) {

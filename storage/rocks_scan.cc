@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "raft/check.h"
+#include "raft/codec.h"
 #include "rocksdb/perf_context.h"
 #include "storage/partition_filter.h"
 
@@ -17,6 +18,7 @@ constexpr size_t kStepRows = 4096;
 constexpr size_t kSpareRows = 32;
 // Often there is one row to skip, or none.
 constexpr size_t kNextsBeforeSeek = 4;
+constexpr size_t kCopiedRowsLimitBytes = 8u << 10;
 
 // Deleted rows that one check passes over at most: a tenth of a second.
 constexpr size_t kLookedAt = 100'000;
@@ -95,6 +97,12 @@ class WholeIterator : public rocksdb::Iterator {
   rocksdb::Status status_;
 };
 
+std::string_view TakeCopiedText(std::string_view& copied) {
+  uint64_t size = 0;
+  FASTPATH_CHECK(raft::TakeVarint(copied, size) && size <= copied.size(), "copied rows are whole");
+  return std::exchange(copied, copied.substr(size)).substr(0, size);
+}
+
 }  // namespace
 
 RocksScan::RocksScan(KeyRange range, const ScanOptions& options, LayerView layers)
@@ -145,6 +153,45 @@ void RocksScan::Skip(rocksdb::Iterator& at, LayerRows::Rows::iterator& layer) {
   while (layer != step_.rows.end() && layer->first < wanted_from_) ++layer;
 }
 
+void RocksScan::CopyRows() {
+  if (!skip_to_ && !finished_) copied_.emplace();
+}
+
+void RocksScan::Pass(rocksdb::Iterator& at) {
+  if (copied_ && copied_->size() + at.key().size() + at.value().size() > kCopiedRowsLimitBytes) {
+    copied_.reset();
+  }
+  if (copied_) {
+    for (const rocksdb::Slice& text : {at.key(), at.value()}) {
+      raft::PutVarint(*copied_, text.size());
+      copied_->append(text.data(), text.size());
+    }
+  }
+  reverse_ ? at.Prev() : at.Next();
+}
+
+bool RocksScan::MergeCopied(std::string_view copied) {
+  if (skip_to_) return false;
+  Prepare();
+  if (step_.range != rest_) return false;
+  LayerRows::Rows& rows = step_.rows;
+  while (!copied.empty()) {
+    const std::string_view key = TakeCopiedText(copied);
+    const std::string_view value = TakeCopiedText(copied);
+    const auto place = std::partition_point(rows.begin(), rows.end(), [&](const auto& row) {
+      return reverse_ ? row.first > key : row.first < key;
+    });
+    if (place != rows.end() && place->first == key) continue;  // Hidden by the layer's row.
+    rows.emplace(place, key, Deleted(key) ? std::nullopt : std::optional<std::string>(value));
+  }
+  for (auto& [key, value] : rows) {
+    if (value && !Take(std::move(key), *std::move(value))) break;
+    stepped_over_ += value ? 0 : 1;
+  }
+  finished_ = true;
+  return true;
+}
+
 rocksdb::Status RocksScan::Merge(rocksdb::DB* db, rocksdb::ReadOptions read) {
   const rocksdb::Slice lower(step_.range.begin), upper(step_.range.end);
   read.iterate_lower_bound = &lower;
@@ -162,18 +209,19 @@ rocksdb::Status RocksScan::Merge(rocksdb::DB* db, rocksdb::ReadOptions read) {
       const bool deleted = Deleted(at->key());
       if (!deleted) room = Take(at->key().ToString(), at->value().ToString());
       stepped_over_ += deleted ? 1 : 0;
-      reverse_ ? at->Prev() : at->Next();
+      Pass(*at);
     } else {
       if (layer->second) room = Take(layer->first, *layer->second);
       stepped_over_ += layer->second ? 0 : 1;
       if (at->Valid() && at->key().compare(layer->first) == 0) {  // Hidden by the layer's row.
-        reverse_ ? at->Prev() : at->Next();
+        Pass(*at);
       }
       ++layer;
     }
     if (skip_to_) Skip(*at, layer);
   }
   if (!at->status().ok()) return at->status();
+  if (!room || step_.range != rest_) copied_.reset();
   stepped_over_ += tombstones - tombstones_before;
   (reverse_ ? rest_.end : rest_.begin) = reverse_ ? step_.range.begin : step_.range.end;
   if (skip_to_) rest_.begin = std::max(rest_.begin, wanted_from_);

@@ -20,6 +20,14 @@ class RocksScan {
   void Prepare();
   // `read` may use the disk. An error ends the scan.
   rocksdb::Status Merge(rocksdb::DB* db, rocksdb::ReadOptions read);
+  // Call it before the first step. Merge then copies RocksDB's rows, for another scan of the range.
+  void CopyRows();
+  // All of RocksDB's rows in passed(), which is then the whole range. Nullopt: the scan did not
+  // reach the end in one step, or the rows are too large.
+  const std::optional<std::string>& copied() const { return copied_; }
+  // Does the whole scan on the executor, without RocksDB. `copied` is from a scan of the
+  // same range. False: it needs Prepare and Merge after all.
+  bool MergeCopied(std::string_view copied);
   ScanResult& result() { return result_; }
   // The deleted rows that the scan has stepped over so far, and the part of its range that has
   // them.
@@ -31,6 +39,8 @@ class RocksScan {
   bool Deleted(const rocksdb::Slice& key) const;
   // False once a limit is reached: the row was not taken, and more remain.
   bool Take(std::string key, std::string value);
+  // Copies the iterator's row if that is wanted, and moves to the next.
+  void Pass(rocksdb::Iterator& at);
   // Moves both to their first rows that are wanted.
   void Skip(rocksdb::Iterator& at, LayerRows::Rows::iterator& layer);
 
@@ -45,6 +55,7 @@ class RocksScan {
   LayerView layers_;
   LayerRows step_;
   ScanResult result_;
+  std::optional<std::string> copied_;  // (varint(size) key varint(size) value)*
   size_t bytes_ = 0;
   bool finished_ = false;
 };

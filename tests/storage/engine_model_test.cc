@@ -65,8 +65,10 @@ class ModelRun {
     const uint64_t what = random_.Below(1000);
     if (what < 700) {
       Write();
+    } else if (what < 730) {
+      RepeatQuery();
     } else if (what < 800) {
-      StartScan();
+      StartScan(SomeRange());
     } else if (what < 860) {
       StartMultiGet();
       for (int i = 0; i < 8; ++i) StartGet();
@@ -96,6 +98,7 @@ class ModelRun {
 
   void Open() {
     RocksOptions options{.memtable_bytes = 6u << 10, .block_cache_bytes = 16u << 10};
+    if (random_.OneIn(2)) options.block_cache_bytes = 1u << 20;  // It takes a whole partition.
     if (random_.OneIn(2)) options.table_install_bytes = 0;
     if (random_.OneIn(2)) options.env = rocksdb::Env::Default();  // Ignores the page cache.
     auto engine = OpenRocksEngine(directory_.path() + "/db", options, &executor_);
@@ -211,11 +214,27 @@ class ModelRun {
     return false;
   }
 
-  void StartScan() {
-    KeyRange range{Key(), Key()};
-    if (random_.OneIn(3)) range = {ModelKey('a'), ModelKey('z')};
-    if (const char letter = Letter(); random_.OneIn(3))
-      range = {ModelKey(letter), ModelKey(letter, "9")};
+  KeyRange SomePartition() {
+    const char letter = Letter();
+    return {ModelKey(letter), ModelKey(letter, "9")};
+  }
+  KeyRange SomeRange() {
+    if (random_.OneIn(3)) return SomePartition();
+    if (random_.OneIn(3)) return {ModelKey('a'), ModelKey('z')};
+    return {Key(), Key()};
+  }
+
+  // The engine caches a partition's rows, until the next generation is written out.
+  void RepeatQuery() {
+    const KeyRange range = SomePartition();
+    for (int i = 0; i < 12; ++i) {
+      StartScan(range);
+      Settle();
+      if (random_.OneIn(3)) Write();
+    }
+  }
+
+  void StartScan(const KeyRange& range) {
     constexpr size_t kRows[] = {1, 3, 20, 200};
     constexpr size_t kBytes[] = {1, 300, 1u << 20};
     ScanOptions options{.reverse = random_.OneIn(2),

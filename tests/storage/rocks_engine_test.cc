@@ -333,6 +333,109 @@ TEST_F(ItemReadsTest, AQuerySkipsGenerationsWithoutItsPartitionButNotTheirDeleti
   EXPECT_LT(BytesReadByThisProcess() - before, 3 * kPartitions * kItemBytes);
 }
 
+class CachedQueryTest : public ItemReadsTest {
+ protected:
+  // Leaves "old" in a file, and no generation in memory that views would read.
+  void Start(RocksOptions options = {}) {
+    ASSERT_TRUE(Open(options).ok());
+    ASSERT_TRUE(Put(Item(1), "old").ok());
+    LeaveTheWriteTable();
+  }
+  // Sets `values` to those of the partition, joined.
+  void BeginQuery(std::optional<std::string>& values, ScanOptions options = {}) {
+    engine_->Scan({Item(1, "a"), Item(1, "z")}, std::move(options), [&values](const auto& found) {
+      values.emplace();
+      for (const auto& [key, value] : found.value().rows) *values += value + ";";
+    });
+  }
+  std::string Query(ScanOptions options = {}) {
+    std::optional<std::string> values;
+    BeginQuery(values, std::move(options));
+    at_once_ = values.has_value();
+    executor_.RunUntil([&] { return values.has_value(); });
+    return *values;
+  }
+
+  bool at_once_ = false;  // The last Query needed no other thread.
+};
+
+TEST_F(CachedQueryTest, ARepeatedQueryNeedsNoThreadAndSeesLaterWrites) {
+  Start();
+  EXPECT_EQ(Query(), "old;");
+  EXPECT_FALSE(at_once_);
+  ASSERT_TRUE(Put(Item(1, "b"), "b").ok());
+  EXPECT_EQ(Query(), "b;old;");
+  EXPECT_EQ(Query({.reverse = true}), "old;b;");
+  WriteBatch batch;
+  batch.DeleteRange({Item(1, "c"), Item(2)});
+  ASSERT_TRUE(Await<absl::Status>([&](auto done) { engine_->Write(batch, done); }).ok());
+  EXPECT_EQ(Query(), "b;");
+  ASSERT_TRUE(Put(Item(1), "new").ok());
+  EXPECT_EQ(Query(), "b;new;");
+  EXPECT_TRUE(at_once_);
+  EXPECT_EQ(Query({.limit_rows = 1}), "b;");
+  EXPECT_FALSE(at_once_) << "a caller that scans on must not keep the executor";
+  LeaveTheWriteTable();
+  EXPECT_EQ(Query(), "b;new;");
+}
+
+TEST_F(CachedQueryTest, NeitherAPartOfTheRangeNorLargeRowsAreKept) {
+  Start();
+  for (const char* sort_key : {"l", "m"}) ASSERT_TRUE(Put(Item(1, sort_key), sort_key).ok());
+  LeaveTheWriteTable();
+  EXPECT_EQ(Query({.limit_rows = 1}), "old;");
+  EXPECT_EQ(Query(), "old;l;m;");
+  ASSERT_TRUE(Put(Item(1, "m"), std::string(9000, 'v')).ok());
+  LeaveTheWriteTable();
+  EXPECT_EQ(Query(), Query());
+  EXPECT_FALSE(at_once_);
+}
+
+TEST_F(CachedQueryTest, AnOldViewAndANewOneDoNotShareRows) {
+  Start();
+  const View old = engine_->Pin();
+  ASSERT_TRUE(Put(Item(1), "new").ok());
+  ASSERT_TRUE(Put(Item(1, "l"), "added").ok());
+  const size_t files = CountFiles();
+  engine_->Flush([](const absl::Status&) {});
+  // RocksDB takes the generation in, but the engine does not hear of it yet.
+  std::vector<Task> held;
+  while (CountFiles() == files || held.size() < 2) {
+    std::ranges::move(executor_.Hold(), std::back_inserter(held));
+  }
+  EXPECT_EQ(Query(), "new;added;");
+  EXPECT_EQ(Query({.view = old}), "old;");
+  for (Task& task : held) task();
+  LeaveTheWriteTable();
+  for (int i = 0; i < 2; ++i) {
+    EXPECT_EQ(Query({.view = old}), "old;");
+    EXPECT_EQ(Query(), "new;added;");
+  }
+}
+
+TEST_F(CachedQueryTest, AQueryDuringAnInstallLeavesNoOldRowsBehind) {
+  const auto files = std::make_shared<WatchedIngests>();
+  const std::unique_ptr<rocksdb::Env> env = rocksdb::NewCompositeEnv(files);
+  Start({.table_install_bytes = 0, .env = env.get()});
+  EXPECT_EQ(Query(), "old;");
+  std::promise<void> read;
+  files->before = [&] {
+    executor_.Post([&] {
+      EXPECT_EQ(Query(), "old;");
+      EXPECT_EQ(Query(), "old;");
+      EXPECT_FALSE(at_once_);
+      read.set_value();
+    });
+    read.get_future().wait();
+  };
+  auto install = engine_->NewInstall({{Item(0), Item(2)}});
+  EXPECT_TRUE(Await<absl::Status>([&](auto done) { install->Add({{Item(1), "new"}}, done); }).ok());
+  EXPECT_TRUE(Await<absl::Status>([&](auto done) { install->Commit(done); }).ok());
+  EXPECT_EQ(Query(), "new;");
+  install.reset();
+  engine_.reset();  // It uses `env`.
+}
+
 // As earlier versions wrote it: levels of fixed sizes, and other checksums.
 TEST_F(RocksEngineTest, AStoreOfBeforeOpensWhole) {
   constexpr int kFiles = 12, kKeys = 2000;
