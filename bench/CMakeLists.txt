@@ -6,7 +6,8 @@ fastpath_above_model(fastpath_bench_parts)
 
 add_executable(fastpath-fsync-rate fsync_rate.cc)
 
-add_executable(fastpath-bench main.cc fastpath_target.cc delivery_target.cc lane_threads.cc)
+add_executable(fastpath-bench main.cc fastpath_target.cc delivery_target.cc lane_threads.cc
+               gateway_target.cc sdk_callers.cc peers/epoll.cc)
 fastpath_above_model(fastpath-bench)
 set_target_properties(fastpath-bench PROPERTIES EXCLUDE_FROM_ALL OFF) # Users and tests run it.
 target_link_libraries(fastpath-bench PRIVATE fastpath_bench_parts fastpath_client)

@@ -22,7 +22,7 @@ TABLE = "bench"
 REGION = "us-east-1"
 VALUE_BYTES = 256
 LARGE_BYTES = 10_000
-OPERATIONS = {"put": "PutItem", "get": "GetItem", "counter": "UpdateItem", "large": "UpdateItem"}
+OPERATIONS = {"put": "PutItem", "get": "GetItem", "query": "Query", "counter": "UpdateItem", "large": "UpdateItem"}
 # boto3 sends these too, without signing them.
 UNSIGNED = {"accept-encoding": "identity", "user-agent": "Boto3/1.26.27 Python/3.11.2 Linux/6.1.0 Botocore/1.29.27"}
 
@@ -76,6 +76,9 @@ def random_value(generator: random.Random, size: int) -> dict[str, str]:
 def body_of(case: str, key: str, generator: random.Random) -> dict[str, Any]:
     if case == "get":
         return {"TableName": TABLE, "Key": {"id": {"S": key}}, "ConsistentRead": True}
+    if case == "query":
+        return {"TableName": TABLE, "KeyConditionExpression": "#n0 = :v0", "ExpressionAttributeNames": {"#n0": "id"},
+                "ExpressionAttributeValues": {":v0": {"S": key}}, "ConsistentRead": True}
     if case == "put":
         return {"TableName": TABLE, "Item": {"id": {"S": key}, "v": random_value(generator, VALUE_BYTES)}}
     return {"TableName": TABLE, "Key": {"id": {"S": case}}, "UpdateExpression": "ADD n :one",
@@ -108,9 +111,11 @@ def check(signer: Signer, case: str, answered: int) -> None:
         sys.exit(f"{case}: {answered} updates were answered, but only {counted} counted")
 
 
-def http_request(signer: Signer, case: str, key: str, generator: random.Random) -> bytes:
+def http_request(signer: Signer, case: str, key: str, generator: random.Random, invocation: str = "") -> bytes:
     body = json.dumps(body_of(case, key, generator), separators=(",", ":")).encode()
     headers = signer.headers(OPERATIONS[case], body) | UNSIGNED
+    if invocation:
+        headers |= {"amz-sdk-invocation-id": invocation, "amz-sdk-request": "attempt=1"}
     headers["content-length"] = str(len(body))
     head = "".join(f"{name}: {value}\r\n" for name, value in headers.items())
     return f"POST / HTTP/1.1\r\n{head}\r\n".encode() + body

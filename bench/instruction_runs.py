@@ -48,6 +48,8 @@ def measure(program: Path, data: Path) -> dict[str, Profile]:
             "write, alone": count(cluster, lambda: native.write(1), 64, 1),
             f"write, {BATCH} at once": count(cluster, lambda: native.write(BATCH), 48, BATCH),
             "GetItem, alone": count(cluster, gateway.get_item, 48, 1),
+            "Query, alone": count(cluster, gateway.query, 48, 1),
+            "Query, repeated": count(cluster, lambda: gateway.query(native.keys[0][0]), 48, 1),
             "PutItem, alone": count(cluster, gateway.put_item, 48, 1),
         }
 

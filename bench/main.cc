@@ -3,6 +3,7 @@
 #include "absl/strings/str_split.h"
 #include "bench/delivery_target.h"
 #include "bench/fastpath_target.h"
+#include "bench/gateway_target.h"
 #include "bench/program.h"
 #include "partition/model/index.h"
 
@@ -40,6 +41,11 @@ Puts a load on a Fastpath cluster: writes of whole items, counters, transactions
   --index-async yes    the new indexes are async: writes do not wait for them (default no)
   --index-attributes N items have g1 to gN, even if the table has no such indexes
   --index-keys K       kept, or changed: each put gives them new values (default kept)
+  --gateway PORT       call DynamoDB's API on this port of 127.0.0.1 as boto3 does, with a
+                       connection for each lane: PutItem, and GetItem or Query. The table has
+                       a sort key. Of the options above, only --endpoints, --eventual, --read
+                       and --table count
+  --gateway-keys FILE  the first access key in FILE signs those calls
 )";
 
 void AddIndexOptions(fastpath::bench::Program& program, fastpath::bench::FastpathOptions& target) {
@@ -73,6 +79,8 @@ int main(int argc, char** argv) {
   FastpathOptions fastpath;
   bool deliver = false;
   std::vector<std::string> deliver_in;
+  uint16_t gateway_port = 0;
+  std::string gateway_keys;
   Program program;
   program.usage = kUsage;
   program.options = {
@@ -106,9 +114,15 @@ int main(int argc, char** argv) {
        [&](const std::string& text) { fastpath.busy_poll = YesOrNo("--busy-poll", text); }},
       {"--tokens", [&](const std::string& text) { fastpath.tokens = YesOrNo("--tokens", text); }},
       {"--table", [&](const std::string& text) { fastpath.table = text; }},
+      {"--gateway",
+       [&](const std::string& text) {
+         gateway_port = static_cast<uint16_t>(Number("--gateway", text, 1, 65'535));
+       }},
+      {"--gateway-keys", [&](const std::string& text) { gateway_keys = text; }},
   };
   AddIndexOptions(program, fastpath);
   program.make = [&](size_t lanes, bool create) {
+    if (gateway_port != 0) return MakeGateway(fastpath, gateway_port, gateway_keys, lanes, create);
     return deliver && !create ? MakeDelivery(fastpath, deliver_in)
                               : MakeFastpath(fastpath, lanes, create);
   };

@@ -5,6 +5,7 @@ import random
 import re
 import socket
 import struct
+import uuid
 from collections import defaultdict
 from collections.abc import Callable
 from typing import Any, TypeVar
@@ -167,7 +168,7 @@ class NativeCaller:
 
 
 class GatewayCaller:
-    """Sends the signed calls of bench/gateway, for the items of the native caller."""
+    """Sends the signed calls of bench/gateway, with invocation ids, for the items of the native caller."""
 
     def __init__(self, cluster: Cluster, native: NativeCaller) -> None:
         self.connection, self.native = Connection(cluster, "gateway"), native
@@ -177,17 +178,23 @@ class GatewayCaller:
         if b'"Item"' not in self._call("get"):
             raise CannotMeasure("a GetItem found no item")
 
+    def query(self, key: str = "") -> None:
+        if b'"Count":1' not in self._call("query", key):
+            raise CannotMeasure("a Query found no item")
+
     def put_item(self) -> None:
         self._call("put")
 
-    def _call(self, case: str) -> bytes:
+    def _call(self, case: str, key: str = "") -> bytes:
+        """Without a key, the items take turns."""
         def parse(received: bytes) -> bytes | None:
             head, ended, body = received.partition(b"\r\n\r\n")
             length = re.search(rb"content-length: *(\d+)", head, re.I)
             return received if ended and length and len(body) == int(length[1]) else None
 
-        (key, _), = self.native.next_keys(1)
-        request = gateway_requests.http_request(self.signer, case, key, self.native.random)
+        key = key or self.native.next_keys(1)[0][0]
+        invocation = str(uuid.UUID(bytes=self.native.random.randbytes(16)))
+        request = gateway_requests.http_request(self.signer, case, key, self.native.random, invocation)
         answer = self.connection.exchange(request, parse, writes=case == "put")
         if not answer.startswith(b"HTTP/1.1 200 "):
             raise CannotMeasure(f"the gateway answered: {answer.decode()}")

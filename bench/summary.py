@@ -22,6 +22,8 @@ RATIOS = [
     ("writes", 512, "per_second", "redis"),
     ("reads", 64, "per_second", "redis"),
     ("writes", 1, "p50_ms", "floor"),
+    ("writes", 64, "per_second", "fastpath-sdk"),
+    ("reads", 64, "per_second", "fastpath-sdk"),
 ]
 FIGURES = ("per_second", "p50_ms", "p99_ms")
 NAMES = {"writes": "durable writes", "reads": "strong reads", "per_second": "rate", "p50_ms": "p50"}

@@ -92,6 +92,12 @@ serves_fastpath() {
 load_fastpath() { "$bin/fastpath-bench" --endpoints "127.0.0.1:$fastpath_port" "$@"; }
 version_fastpath() { say "Fastpath, 3 nodes, ${groups:?} groups"; }
 
+# The same cluster through DynamoDB's API, with all calls to its first node.
+load_fastpath-sdk() {
+  load_fastpath --table sdk --gateway "$(base_port=$fastpath_port gateway_port 1)" \
+    --gateway-keys "$data/fastpath/gateway.keys" "$@"
+}
+
 # ----------------------------------------------------------------------- etcd
 
 start_etcd() {

@@ -6,6 +6,7 @@ endif()
 add_test(NAME bench_summary COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/summary_test.py)
 add_test(NAME bench_index_tables COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/index_tables_test.py)
 add_test(NAME bench_contention_tables COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/contention_tables_test.py)
+add_test(NAME bench_calls_table COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/calls_table_test.py)
 add_test(NAME bench_page COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/page_test.py)
 add_test(NAME bench_instruction_budget COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/instruction_budget_test.py)
 
