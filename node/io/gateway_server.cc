@@ -34,7 +34,6 @@ using gateway::HttpStream;
 constexpr int kGatewayBacklog = 1024;
 constexpr auto kGatewayAcceptRetry = std::chrono::milliseconds(100);
 constexpr size_t kReceiveBytes = 64u << 10;
-constexpr int kGatewayReadsPerWake = 4;    // Then others get their turn.
 constexpr size_t kUnsentBytes = 2u << 20;  // Of one connection: past it no request is served.
 // A connection that holds less is not cut off when all of them together hold too much.
 constexpr size_t kAllowedBytes = 64u << 10;
@@ -73,6 +72,8 @@ struct GatewayServer::Core {
   void CloseOldestSpare();
   void SweepLater();
   void Sweep();
+  void ReadLater(std::shared_ptr<Connection> connection);
+  void Read();
   void FlushLater(std::shared_ptr<Connection> connection);
   void Flush();
   void Drain();
@@ -115,6 +116,7 @@ struct GatewayServer::Core {
   std::unique_ptr<HttpService> service;
   std::vector<std::shared_ptr<Connection>> connections;
   std::vector<std::shared_ptr<Connection>> spares;    // Those over the limit, oldest first.
+  std::vector<std::shared_ptr<Connection>> readable;  // With something to read.
   std::vector<std::shared_ptr<Connection>> dirty;     // With something to send.
   std::vector<std::shared_ptr<Connection>> flushing;  // Kept for its memory.
   std::thread thread;
@@ -152,6 +154,9 @@ class GatewayServer::Core::Connection : public std::enable_shared_from_this<Conn
     if (stream_.finished() && !lingering_) Close();
   }
 
+  void WaitReadable();
+  void Receive();
+  void ServeReceived();
   void Flush();
   void CheckTime();
   void Close();
@@ -174,8 +179,6 @@ class GatewayServer::Core::Connection : public std::enable_shared_from_this<Conn
     Close();
   }
 
-  void WaitReadable();
-  void Readable();
   void Take(size_t bytes);
   void Ended();
   void Serve();
@@ -198,6 +201,7 @@ class GatewayServer::Core::Connection : public std::enable_shared_from_this<Conn
   int64_t linger_until_ = 0;
   bool dirty_ = false;
   bool reading_ = false;
+  bool received_ = false;  // Since the last ServeReceived.
   bool writing_ = false;
   bool paused_ = false;  // Not read until answers are sent.
   bool ended_ = false;   // The client sends no more.
@@ -214,24 +218,20 @@ void GatewayServer::Core::Connection::WaitReadable() {
   if (reading_ || !wanted) return;
   reading_ = true;
   socket_.WhenReadable([self = shared_from_this()](const asio::error_code& error) {
-    self->reading_ = false;
     if (error) return self->Close();
-    self->Readable();
+    self->core_->ReadLater(self);
   });
 }
 
-void GatewayServer::Core::Connection::Readable() {
-  core_->now = core_->clock.Monotonic();
-  for (int i = 0; i < kGatewayReadsPerWake && wants_bytes(); ++i) {
-    asio::error_code error;
-    const size_t got = socket_.ReadSome(asio::buffer(core_->receive), error);
-    if (error == asio::error::would_block) break;
-    if (error == asio::error::eof) return Ended();
-    if (error) return Close();
-    Take(got);
-    if (got < core_->receive.size()) break;
-  }
-  WaitReadable();
+void GatewayServer::Core::Connection::Receive() {
+  reading_ = false;
+  if (!wants_bytes()) return;
+  asio::error_code error;
+  const size_t got = socket_.ReadSome(asio::buffer(core_->receive), error);
+  if (error == asio::error::would_block) return;
+  if (error == asio::error::eof) return Ended();
+  if (error) return Close();
+  Take(got);
 }
 
 void GatewayServer::Core::Connection::Take(size_t bytes) {
@@ -243,6 +243,11 @@ void GatewayServer::Core::Connection::Take(size_t bytes) {
     return;
   }
   stream_.Feed({core_->receive.data(), bytes});
+  received_ = true;
+}
+
+void GatewayServer::Core::Connection::ServeReceived() {
+  if (!std::exchange(received_, false)) return;
   Serve();
   if (core_->over_held() && stream_.partial() && stream_.held_bytes() > kAllowedBytes) {
     Add(core_->counters.cut_off, 1);
@@ -477,6 +482,24 @@ void GatewayServer::Core::AskRegionHealth(const std::shared_ptr<Connection>& con
       connection->Answer(number, answer);
     });
   });
+}
+
+void GatewayServer::Core::ReadLater(std::shared_ptr<Connection> connection) {
+  if (readable.empty()) asio::post(io, [this] { Read(); });
+  readable.push_back(std::move(connection));
+}
+
+// Once per turn of the loop. Each step is done for all connections before the next, because a
+// system call between two requests pushes their code out of the processor's caches.
+void GatewayServer::Core::Read() {
+  now = clock.Monotonic();
+  for (const auto& connection : readable) connection->Receive();
+  {
+    const client::internal::TcpDialer::Batch requests(dialer);
+    for (const auto& connection : readable) connection->ServeReceived();
+  }
+  for (const auto& connection : readable) connection->WaitReadable();
+  readable.clear();
 }
 
 void GatewayServer::Core::FlushLater(std::shared_ptr<Connection> connection) {
