@@ -62,9 +62,13 @@ void GiveToEngine(uint64_t memory, Config& config) {
 }
 
 // Nodes that share a machine's memory share its cores alike.
-void GiveCoresToEngine(const Resources& resources, Config& config) {
+uint32_t CoresOf(const Resources& resources, const Config& config) {
   const double share = ParseShare(config.memory_share).value_or(1);
-  const auto cores = static_cast<uint32_t>(std::lround(resources.cores * share));
+  return static_cast<uint32_t>(std::lround(resources.cores * share));
+}
+
+void GiveCoresToEngine(const Resources& resources, Config& config) {
+  const uint32_t cores = CoresOf(resources, config);
   config.engine.compactions = std::min(1 + cores / kCoresPerCompaction, kMostCompactions);
   config.engine.subcompactions =
       std::clamp(cores / kCoresPerSubcompaction, 1u, kMostSubcompactions);
@@ -90,11 +94,9 @@ void FitIntoDisk(uint64_t disk, Config& config) {
   AtMost(limits.catchup_total_bytes, disk / 16);
 }
 
-// Nodes that share a machine's memory share its cores alike.
 uint64_t GatewayThreadsFor(const Resources& resources, const Config& config) {
-  const double cores = resources.cores * ParseShare(config.memory_share).value_or(1);
-  const uint64_t threads = std::min(static_cast<uint64_t>(std::lround(cores)) / 2,
-                                    ShareOf(resources, config) / kBytesPerGatewayThread);
+  const uint64_t threads = std::min<uint64_t>(CoresOf(resources, config) / 2,
+                                              ShareOf(resources, config) / kBytesPerGatewayThread);
   return std::clamp<uint64_t>(threads, 1, kMostGatewayThreads);
 }
 
