@@ -94,6 +94,7 @@ void Routing::CatchUp() {
 
 void Routing::ForgetIfUndone(const api::Map& of_leader, uint64_t known) {
   if (of_leader.cluster_id() != cluster_id_ || of_leader.version() >= known) return;
+  if (version_ < known) return;  // It has forgotten that version since, and what it knows is new.
   Forget();
   if (shared_ != nullptr) shared_undoings_ = shared_->Undo(of_leader, shared_undoings_);
 }

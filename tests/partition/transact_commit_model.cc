@@ -16,7 +16,7 @@
 
 #include "absl/container/flat_hash_set.h"
 
-namespace fastpath::partition {
+namespace fastpath::partition::commit_model {
 namespace {
 
 enum class Without {
@@ -394,4 +394,4 @@ TEST(CommitModel, EachRuleIsNeeded) {
 }
 
 }  // namespace
-}  // namespace fastpath::partition
+}  // namespace fastpath::partition::commit_model

@@ -189,6 +189,9 @@ TEST_F(GatewayThreadsTest, AllThreadsForgetWhatOlderDisksHaveUndone) {
   other.CatchUp();
   EXPECT_EQ(other.installed_version(), 5u);
   EXPECT_EQ(other.Stamp(2), 500u);
+  other.ForgetIfUndone(world.map, 6);  // The answer to its own question comes late.
+  ASSERT_TRUE(other.Install(world.map).ok());
+  EXPECT_EQ(other.Stamp(2), 500u);
 }
 
 }  // namespace
