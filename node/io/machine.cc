@@ -29,7 +29,7 @@ std::string IdInFile(const std::string& path) {
 
 // A machine's id is confidential, so only a hash leaves the machine. The hash must never change.
 uint64_t HashOfMachineId(const std::string& id) {
-  const auto digest = auth::Hasher().Sha256("fastpath host " + id);
+  const auto digest = auth::Sha256("fastpath host " + id);
   uint64_t hash = 0;
   for (size_t i = 0; i < sizeof hash; ++i) hash = hash << 8 | digest[i];
   return hash;

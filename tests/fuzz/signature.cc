@@ -36,17 +36,13 @@ void CheckRefused(SignatureVerifier& verifier, const HttpRequest& request) {
 void CheckSigned(SignatureVerifier& verifier, HttpRequest request) {
   if (!auth::ParseQuery(request.target).empty()) request.target.resize(request.target.find('?'));
   request.headers = {{"host", "h"}, {"x-amz-date", "20150830T123600Z"}};
-  auth::Hasher hasher;
   const auth::CredentialScope scope{"20150830", "us-east-1", "dynamodb"};
-  std::string body_hash, request_hash, signature;
-  auth::AppendHex(hasher.Sha256(request.body), body_hash);
-  auth::AppendHex(
-      hasher.Sha256(auth::CanonicalRequest({request.method, request.target, request.headers}, {},
-                                           {"host", "x-amz-date"}, body_hash)),
-      request_hash);
-  auth::HmacKey key = auth::SigningKey(hasher, kSecret, scope);
-  auth::AppendHex(hasher.Hmac(key, auth::StringToSign("20150830T123600Z", scope, request_hash)),
-                  signature);
+  const std::string canonical =
+      auth::CanonicalRequest({request.method, request.target, request.headers}, {},
+                             {"host", "x-amz-date"}, auth::Hex(auth::Sha256(request.body)));
+  const std::string text =
+      auth::StringToSign("20150830T123600Z", scope, auth::Hex(auth::Sha256(canonical)));
+  const std::string signature = auth::Hex(auth::SigningKey(kSecret, scope).Sign(text));
   request.headers.emplace_back(
       "authorization",
       "AWS4-HMAC-SHA256 Credential=AKIDEXAMPLE/20150830/us-east-1/dynamodb/aws4_request,"
