@@ -421,7 +421,8 @@ absl::Status CheckLeaving(const Layout& layout, const Nodes& leaving) {
       if (strict_hosts && !FitsStrictHosts(layout, group, staying)) {
         return absl::FailedPreconditionError(
             absl::StrCat("one host would hold a majority of group ", group.id,
-                         "; add a node on the same or a new host first"));
+                         "; add a node on the same or a new host first. To give up a dead host, "
+                         "remove all its nodes in one command"));
       }
       if (!layout.strict_zones || FitsStrictZones(layout, group, staying)) continue;
       return absl::FailedPreconditionError(

@@ -182,7 +182,7 @@ TEST_P(ProjectedRows, TellersThatKnowNothingOfEachOtherAgreeWhileLeadersDie) {
   cluster_.ExpectAllIsWell();
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, ProjectedRows, ::testing::ValuesIn(sim::SuiteSeeds(3)));
+INSTANTIATE_TEST_SUITE_P(Seeds, ProjectedRows, ::testing::ValuesIn(SuiteSeeds(3)));
 
 }  // namespace
 }  // namespace fastpath::client

@@ -143,7 +143,7 @@ TEST_P(Counters, AShardedOneCountsExactlyOnceThroughLeaderKills) {
   cluster.ExpectAllIsWell();
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, Counters, ::testing::ValuesIn(sim::SuiteSeeds(2)));
+INSTANTIATE_TEST_SUITE_P(Seeds, Counters, ::testing::ValuesIn(SuiteSeeds(2)));
 
 }  // namespace
 }  // namespace fastpath::client

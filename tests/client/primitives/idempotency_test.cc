@@ -254,7 +254,7 @@ TEST_P(IdempotentWork, HasOneOwnerAtATimeAndOneResultThroughKillsAndDeadOwners) 
   }
   cluster.ExpectAllIsWell();
 }
-INSTANTIATE_TEST_SUITE_P(Seeds, IdempotentWork, ::testing::ValuesIn(sim::SuiteSeeds(2)));
+INSTANTIATE_TEST_SUITE_P(Seeds, IdempotentWork, ::testing::ValuesIn(SuiteSeeds(2)));
 
 }  // namespace
 }  // namespace fastpath::client

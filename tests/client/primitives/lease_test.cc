@@ -361,7 +361,7 @@ TEST_P(LeaseRivals, NeverTwoAtOnceAndFencesOnlyGrowThroughKillsAndWrongClocks) {
   for (size_t node = 0; node < 3; ++node) cluster.simulation().cluster().SetDrift(node, 0);
   cluster.ExpectAllIsWell();
 }
-INSTANTIATE_TEST_SUITE_P(Seeds, LeaseRivals, ::testing::ValuesIn(sim::SuiteSeeds(2)));
+INSTANTIATE_TEST_SUITE_P(Seeds, LeaseRivals, ::testing::ValuesIn(SuiteSeeds(2)));
 
 TEST(Lease, ATableWhoseNamesAreItsOwnIsRefused) {
   SimulatedCluster cluster(7);

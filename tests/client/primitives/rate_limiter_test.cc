@@ -209,7 +209,7 @@ TEST_P(RateLimits, NoFixedWindowHasMoreThanItsLimit) {
   for (const auto& [window, count] : windows) EXPECT_LE(count, kLimit) << window;
   EXPECT_GT(windows.size(), 6u);
 }
-INSTANTIATE_TEST_SUITE_P(Seeds, RateLimits, ::testing::ValuesIn(sim::SuiteSeeds(2)));
+INSTANTIATE_TEST_SUITE_P(Seeds, RateLimits, ::testing::ValuesIn(SuiteSeeds(2)));
 
 // Only the first call of such a program can count at a wrong time.
 TEST(RateLimiter, AClockThatIsAnHourWrongIsSetRightByItsFirstAnswer) {

@@ -2,8 +2,12 @@
 
 #include <gtest/gtest.h>
 
+#include <cstdlib>
+#include <numeric>
+
 #include "client/internal/loop.h"
 #include "client/primitives/table.h"
+#include "tests/sim/scripted.h"
 #include "tests/sim/split_all.h"
 
 namespace fastpath::client {
@@ -99,6 +103,13 @@ void SimulatedCluster::KillLeadersFor(Micros duration) {
     simulation_.cluster().Start(victim);
     RunFor(static_cast<Micros>(1'000'000 + random_.Below(2'000'000)));
   }
+}
+
+std::vector<uint64_t> SuiteSeeds(size_t count) {
+  const char* first = std::getenv("FASTPATH_SEED");
+  std::vector<uint64_t> seeds(sim::SeedCount(count));
+  std::iota(seeds.begin(), seeds.end(), first == nullptr ? 1 : std::strtoull(first, nullptr, 10));
+  return seeds;
 }
 
 }  // namespace fastpath::client

@@ -122,4 +122,7 @@ inline constexpr char kCounters[] = "counters";
 
 inline constexpr Micros kHour = 3'600 * sim::kSecond;
 
+// For a parameterized suite: SeedCount(count) seeds from FASTPATH_SEED on, or from 1.
+std::vector<uint64_t> SuiteSeeds(size_t count);
+
 }  // namespace fastpath::client

@@ -167,5 +167,13 @@ TEST_F(Health, ANodeThatIsDownIsNoBrokenLink) {
   EXPECT_THAT(AllWarnings(), IsEmpty());
 }
 
+TEST(BrokenLinks, ANodeThatWasJustRemovedIsNone) {
+  std::map<uint32_t, api::StatusResult> statuses;
+  statuses[1].add_warnings(partition::BrokenLinkWarning(6));
+  statuses[1].add_warnings("another warning");
+  partition::KeepLinksBetweenAnsweringNodes(api::Map(), statuses);
+  EXPECT_THAT(statuses[1].warnings(), ElementsAre("another warning"));
+}
+
 }  // namespace
 }  // namespace fastpath::sim
