@@ -16,10 +16,10 @@
 
 #include "absl/container/flat_hash_set.h"
 
-namespace fastpath::partition::commit_model {
+namespace fastpath::partition {
 namespace {
 
-enum class Without {
+enum class Broken {
   kNothing,
   kFreshIds,
   kPendingWhileTheJobLives,
@@ -66,7 +66,7 @@ struct Attempt {
   bool deposed = false;
   bool prepare_under_way = false;
 };
-struct World {
+struct Universe {
   std::array<Item, 2> items;
   Home home;
   std::array<Try, 3> tries;
@@ -80,7 +80,7 @@ struct World {
 
 int SessionOf(int try_number) { return try_number == 2 ? 1 : 0; }
 
-std::string_view ViolationIn(const World& world) {
+std::string_view ViolationIn(const Universe& world) {
   for (const int i : {0, 1}) {
     const Item& item = world.items[i];
     const Item& other = world.items[1 - i];
@@ -99,59 +99,59 @@ class Search {
     int tries = 2;  // The third is the other caller's.
     int failovers = 2;
   };
-  Search(Size size, Without without) : size_(size), without_(without) {}
+  Search(Size size, Broken broken) : size_(size), broken_(broken) {}
 
   // The first violation; empty if there is none.
   std::string_view Run() {
     Reach({});
-    for (; !open_.empty() && violation_.empty(); open_.pop_front()) Expand(World(open_.front()));
+    for (; !open_.empty() && violation_.empty(); open_.pop_front()) Expand(Universe(open_.front()));
     return violation_;
   }
   size_t states() const { return seen_.size(); }
 
  private:
-  void Reach(const World& world) {
-    if (!seen_.insert(std::bit_cast<std::array<char, sizeof(World)>>(world)).second) return;
+  void Reach(const Universe& world) {
+    if (!seen_.insert(std::bit_cast<std::array<char, sizeof(Universe)>>(world)).second) return;
     if (violation_.empty()) violation_ = ViolationIn(world);
     open_.push_back(world);
   }
   template <typename Step>
-  void Take(World world, const Step& step) {
+  void Take(Universe world, const Step& step) {
     step(world);
     Reach(world);
   }
 
-  void Expand(const World& now) {
+  void Expand(const Universe& now) {
     for (int t = 0; t < size_.tries; ++t) ExpandTry(now, t);
     for (size_t a = 0; a < kAttempts; ++a) ExpandAttempt(now, a);
     for (const int i : {0, 1}) {
-      Take(now, [&](World& w) { Settle(w, i); });
-      Take(now, [&](World& w) { ResolveAndForget(w, i); });
-      if (now.failovers < size_.failovers) Take(now, [&](World& w) { FailOver(w, i); });
+      Take(now, [&](Universe& w) { Settle(w, i); });
+      Take(now, [&](Universe& w) { ResolveAndForget(w, i); });
+      if (now.failovers < size_.failovers) Take(now, [&](Universe& w) { FailOver(w, i); });
     }
-    Take(now, [](World& w) { w.split = true; });
+    Take(now, [](Universe& w) { w.split = true; });
   }
 
   // --- the home
 
-  void ExpandTry(const World& now, int t) {
+  void ExpandTry(const Universe& now, int t) {
     const Try::Stage stage = now.tries[t].stage;
-    if (stage == Try::kUnsent) Take(now, [&](World& w) { Arrive(w, t); });
-    if (stage == Try::kRevoking) Take(now, [&](World& w) { Revoke(w, t); });
+    if (stage == Try::kUnsent) Take(now, [&](Universe& w) { Arrive(w, t); });
+    if (stage == Try::kRevoking) Take(now, [&](Universe& w) { Revoke(w, t); });
     for (const bool either : {false, true}) {
-      if (stage == Try::kForwarded) Take(now, [&](World& w) { Deliver(w, t, either); });
+      if (stage == Try::kForwarded) Take(now, [&](Universe& w) { Deliver(w, t, either); });
       if (stage != Try::kAtHome) continue;
-      Take(now, [&](World& w) { Forward(w, t, either && size_.token && w.split ? 1 : 0); });
-      Take(now, [&](World& w) { RunTwoPhases(w, t, either); });
+      Take(now, [&](Universe& w) { Forward(w, t, either && size_.token && w.split ? 1 : 0); });
+      Take(now, [&](Universe& w) { RunTwoPhases(w, t, either); });
     }
   }
 
-  Id& AnswerAtHome(World& w, int session) const {
+  Id& AnswerAtHome(Universe& w, int session) const {
     return (size_.token ? w.home.answers : w.items[0].answers)[session];
   }
 
   // The home has one job for a session. The earlier one is gone, but its messages are not.
-  void Arrive(World& w, int t) const {
+  void Arrive(Universe& w, int t) const {
     if (t < 2 && (w.tries[1 - t].stage == Try::kAtHome || w.tries[1 - t].stage == Try::kRevoking)) {
       w.tries[1 - t] = {.stage = Try::kEnded};
     }
@@ -160,7 +160,7 @@ class Search {
     if (answer != kNoId) Tell(w, t, answer);
   }
 
-  bool GetsToken(World& w, int t) const {
+  bool GetsToken(Universe& w, int t) const {
     const Home& home = w.home;
     if (home.taken) {
       w.tries[t] = {.stage = Try::kEnded};
@@ -172,7 +172,7 @@ class Search {
     return false;
   }
 
-  void Forward(World& w, int t, uint8_t place) const {
+  void Forward(Universe& w, int t, uint8_t place) const {
     if (!GetsToken(w, t)) return;
     if (size_.token) w.home.claim = ++w.home.claims;
     w.home.place = place;
@@ -180,7 +180,7 @@ class Search {
   }
 
   // That protocol is one step here. Its Prepares carry the caller's session.
-  void RunTwoPhases(World& w, int t, bool holds) const {
+  void RunTwoPhases(Universe& w, int t, bool holds) const {
     const int session = SessionOf(t);
     if (AnswerAtHome(w, session) != kNoId || !GetsToken(w, t)) return;
     for (const Item& item : w.items) {
@@ -193,7 +193,7 @@ class Search {
     Tell(w, t, AnswerAtHome(w, session) = holds ? kWithoutLocks : kCancelled);
   }
 
-  void Revoke(World& w, int t) const {
+  void Revoke(Universe& w, int t) const {
     Try& one = w.tries[t];
     Item& item = w.items[one.place];
     const Id own = item.answers[SessionOf(t)];
@@ -206,20 +206,20 @@ class Search {
     one.stage = Try::kAtHome;
   }
 
-  void Tell(World& w, int t, Id answer) const {
+  void Tell(Universe& w, int t, Id answer) const {
     if (answer == kCancelled) {
       w.told_cancelled[SessionOf(t)] = true;
       return;
     }
     for (Item& item : w.items) {
-      if (without_ != Without::kResolvingEarlierAttempts) Resolve(item, answer, true);
+      if (broken_ != Broken::kResolvingEarlierAttempts) Resolve(item, answer, true);
       w.told_too_early = w.told_too_early || item.writes == 0;
     }
   }
 
   // --- the decider
 
-  void Deliver(World& w, int t, bool holds) const {
+  void Deliver(Universe& w, int t, bool holds) const {
     if (!w.split) {
       if (AnswersWithoutTrial(w, t)) return;
       if (holds) WriteBoth(w, SessionOf(t));
@@ -233,34 +233,34 @@ class Search {
     }
   }
 
-  void ExpandAttempt(const World& now, size_t a) {
+  void ExpandAttempt(const Universe& now, size_t a) {
     const Attempt& attempt = now.attempts[a];
     for (const bool holds : {false, true}) {
-      if (attempt.prepare_under_way) Take(now, [&](World& w) { Prepare(w, a, holds); });
-      if (attempt.stage == Attempt::kProposed) Take(now, [&](World& w) { Commit(w, a, holds); });
+      if (attempt.prepare_under_way) Take(now, [&](Universe& w) { Prepare(w, a, holds); });
+      if (attempt.stage == Attempt::kProposed) Take(now, [&](Universe& w) { Commit(w, a, holds); });
     }
     if (attempt.stage == Attempt::kPreparing || attempt.stage == Attempt::kQueued) {
-      Take(now, [&](World& w) {  // It gives way.
+      Take(now, [&](Universe& w) {  // It gives way.
         w.attempts[a].stage = Attempt::kQueued;
         w.attempts[a].possible = false;
       });
     }
-    if (attempt.stage == Attempt::kQueued) Take(now, [&](World& w) { Propose(w, a); });
+    if (attempt.stage == Attempt::kQueued) Take(now, [&](Universe& w) { Propose(w, a); });
     if (attempt.stage == Attempt::kProposed && attempt.deposed) {
-      Take(now, [&](World& w) { w.attempts[a].stage = Attempt::kDone; });  // It is overwritten.
+      Take(now, [&](Universe& w) { w.attempts[a].stage = Attempt::kDone; });  // It is overwritten.
     }
     if (attempt.stage == Attempt::kAborting ||
-        (attempt.stage == Attempt::kProposed && without_ == Without::kNoAbortAfterTheProposal)) {
-      Take(now, [&](World& w) { Resolve(w.items[1 - PlaceOf(w, a)], IdOf(w, a), false); });
+        (attempt.stage == Attempt::kProposed && broken_ == Broken::kNoAbortAfterTheProposal)) {
+      Take(now, [&](Universe& w) { Resolve(w.items[1 - PlaceOf(w, a)], IdOf(w, a), false); });
     }
   }
 
-  static int PlaceOf(const World& w, size_t a) { return w.tries[w.attempts[a].by].place; }
-  Id IdOf(const World& w, size_t a) const {
-    return static_cast<Id>(without_ == Without::kFreshIds ? SessionOf(w.attempts[a].by) : a);
+  static int PlaceOf(const Universe& w, size_t a) { return w.tries[w.attempts[a].by].place; }
+  Id IdOf(const Universe& w, size_t a) const {
+    return static_cast<Id>(broken_ == Broken::kFreshIds ? SessionOf(w.attempts[a].by) : a);
   }
 
-  void Prepare(World& w, size_t a, bool holds) const {
+  void Prepare(Universe& w, size_t a, bool holds) const {
     Attempt& attempt = w.attempts[a];
     Item& item = w.items[1 - PlaceOf(w, a)];
     const Id id = IdOf(w, a);
@@ -271,21 +271,21 @@ class Search {
     attempt.prepare_under_way = false;
     if (attempt.stage != Attempt::kPreparing) return;
     const bool met =
-        item.answers[SessionOf(attempt.by)] != kNoId && without_ != Without::kAskingAboutTheSession;
+        item.answers[SessionOf(attempt.by)] != kNoId && broken_ != Broken::kAskingAboutTheSession;
     attempt.possible = (item.prepared >> id & 1) != 0 && !met;
     attempt.stage = Attempt::kQueued;
   }
 
-  void Propose(World& w, size_t a) const {
+  void Propose(Universe& w, size_t a) const {
     Attempt& attempt = w.attempts[a];
     attempt.stage = attempt.deposed ? Attempt::kDone : Attempt::kProposed;
-    if (!attempt.possible && without_ == Without::kLoggedCancellations) {
+    if (!attempt.possible && broken_ == Broken::kLoggedCancellations) {
       attempt.stage = Attempt::kAborting;
       Tell(w, attempt.by, kCancelled);
     }
   }
 
-  void Commit(World& w, size_t a, bool holds) const {
+  void Commit(Universe& w, size_t a, bool holds) const {
     Attempt& attempt = w.attempts[a];
     Item& item = w.items[PlaceOf(w, a)];
     attempt.stage = Attempt::kAborting;
@@ -298,7 +298,7 @@ class Search {
     Record(w, attempt.by, IdOf(w, a));
   }
 
-  bool AnswersWithoutTrial(World& w, int t) const {
+  bool AnswersWithoutTrial(Universe& w, int t) const {
     const Item& item = w.items[w.tries[t].place];
     const Id answer = item.answers[SessionOf(t)];
     if (answer != kNoId) Tell(w, t, answer);
@@ -306,7 +306,7 @@ class Search {
   }
 
   // The caller learns of a Commit's success from a later step, which resolves the lock.
-  void Record(World& w, int t, Id answer) const {
+  void Record(Universe& w, int t, Id answer) const {
     Item& item = w.items[w.tries[t].place];
     item.answers[SessionOf(t)] = answer;
     if (answer != kCancelled) {
@@ -318,7 +318,7 @@ class Search {
   }
 
   // A split of the decider has the same effect: jobs end, and the leader stops serving.
-  void FailOver(World& w, int i) const {
+  void FailOver(Universe& w, int i) const {
     ++w.failovers;
     for (size_t a = 0; a < kAttempts; ++a) {
       if (w.attempts[a].stage != Attempt::kUnused && PlaceOf(w, a) == i) {
@@ -330,7 +330,7 @@ class Search {
   // --- locks
 
   // A request meets the item's lock, and asks the other group.
-  void Settle(World& w, int i) const {
+  void Settle(Universe& w, int i) const {
     const Id id = w.items[i].lock;
     if (id == kNoId) return;
     if ((w.items[1 - i].records >> id & 1) != 0) return Resolve(w.items[i], id, true);
@@ -342,13 +342,13 @@ class Search {
       }
       const bool pending = !attempt.deposed && attempt.possible && IdOf(w, a) == id;
       const bool catching_up = attempt.deposed && attempt.stage == Attempt::kProposed;
-      if (pending && without_ != Without::kPendingWhileTheJobLives) return;
-      if (catching_up && without_ != Without::kOnlyServingLeadersAnswer) return;
+      if (pending && broken_ != Broken::kPendingWhileTheJobLives) return;
+      if (catching_up && broken_ != Broken::kOnlyServingLeadersAnswer) return;
     }
     Resolve(w.items[i], id, false);
   }
 
-  static void ResolveAndForget(World& w, int i) {
+  static void ResolveAndForget(Universe& w, int i) {
     if (w.items[i].records == 0) return;
     Resolve(w.items[1 - i], static_cast<Id>(std::countr_zero(w.items[i].records)), true);
     w.items[i].records = 0;
@@ -360,15 +360,15 @@ class Search {
     if (commit) ++item.writes;
   }
 
-  static void WriteBoth(World& w, int session) {
+  static void WriteBoth(Universe& w, int session) {
     for (Item& item : w.items) ++item.writes;
     w.committed[session] = true;
   }
 
   const Size size_;
-  const Without without_;
-  absl::flat_hash_set<std::array<char, sizeof(World)>> seen_;
-  std::deque<World> open_;
+  const Broken broken_;
+  absl::flat_hash_set<std::array<char, sizeof(Universe)>> seen_;
+  std::deque<Universe> open_;
   std::string_view violation_;
 };
 
@@ -376,22 +376,22 @@ TEST(CommitModel, NoOrderOfStepsBreaksATransaction) {
   const int failovers = std::getenv("FASTPATH_LONG") == nullptr ? 0 : 2;
   for (const Search::Size size : {Search::Size{.token = false}, Search::Size{},
                                   Search::Size{.tries = 3, .failovers = failovers}}) {
-    Search search(size, Without::kNothing);
+    Search search(size, Broken::kNothing);
     EXPECT_EQ(search.Run(), "") << size.tries << " tries, token: " << size.token;
     std::printf("%zu states\n", search.states());
   }
 }
 
 TEST(CommitModel, EachRuleIsNeeded) {
-  const auto run = [](Without rule) { return Search({}, rule).Run(); };
-  EXPECT_EQ(run(Without::kFreshIds), "torn");
-  EXPECT_EQ(run(Without::kPendingWhileTheJobLives), "torn");
-  EXPECT_EQ(run(Without::kNoAbortAfterTheProposal), "torn");
-  EXPECT_EQ(run(Without::kOnlyServingLeadersAnswer), "torn");
-  EXPECT_EQ(run(Without::kLoggedCancellations), "cancelled, and committed");
-  EXPECT_EQ(run(Without::kAskingAboutTheSession), "cancelled, and committed");
-  EXPECT_EQ(run(Without::kResolvingEarlierAttempts), "answered before its writes");
+  const auto run = [](Broken rule) { return Search({}, rule).Run(); };
+  EXPECT_EQ(run(Broken::kFreshIds), "torn");
+  EXPECT_EQ(run(Broken::kPendingWhileTheJobLives), "torn");
+  EXPECT_EQ(run(Broken::kNoAbortAfterTheProposal), "torn");
+  EXPECT_EQ(run(Broken::kOnlyServingLeadersAnswer), "torn");
+  EXPECT_EQ(run(Broken::kLoggedCancellations), "cancelled, and committed");
+  EXPECT_EQ(run(Broken::kAskingAboutTheSession), "cancelled, and committed");
+  EXPECT_EQ(run(Broken::kResolvingEarlierAttempts), "answered before its writes");
 }
 
 }  // namespace
-}  // namespace fastpath::partition::commit_model
+}  // namespace fastpath::partition
