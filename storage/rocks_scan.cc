@@ -185,8 +185,11 @@ bool RocksScan::MergeCopied(std::string_view copied) {
     rows.emplace(place, key, Deleted(key) ? std::nullopt : std::optional<std::string>(value));
   }
   for (auto& [key, value] : rows) {
-    if (value && !Take(std::move(key), *std::move(value))) break;
-    stepped_over_ += value ? 0 : 1;
+    if (!value) {
+      ++stepped_over_;
+    } else if (!Take(std::move(key), *std::move(value))) {
+      break;
+    }
   }
   finished_ = true;
   return true;

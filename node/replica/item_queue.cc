@@ -7,7 +7,6 @@ namespace fastpath::node {
 namespace {
 
 constexpr Micros kQueueLook_us = 10'000;
-// A holder whose coordinator is alive releases its items without being asked.
 constexpr Micros kAskHolderEvery_us = 50'000;
 
 // By use: whether it lets an older waiter of each stage go first. A write takes nothing from those
@@ -131,11 +130,6 @@ void ItemQueue::Grant(Waiter waiter, Ready& ready) {
   }
   for (size_t i = 0; request.use == Use::kLock && i < request.items.size(); ++i) {
     ++claims_[request.items[i]];
-    const auto line = lines_.find(request.items[i]);
-    if (line == lines_.end()) continue;
-    line->second.holder = request.rank.id;
-    line->second.asked_for = request.rank;
-    line->second.ask_at = clock_->Monotonic() + kAskHolderEvery_us;
   }
   ready.emplace_back(std::move(waiter.go), Turn::kCome);
 }

@@ -117,7 +117,7 @@ TEST_F(ItemQueueTest, AProposedStepHoldsItsItemsButIsNotAskedAbout) {
   EXPECT_THAT(asked_, ElementsAre("2 for 5"));
 }
 
-TEST_F(ItemQueueTest, AHolderFromTheQueueIsAskedOnlyByAnOlderWaiterOrIfItStays) {
+TEST_F(ItemQueueTest, AHolderIsAskedAtOnceAndAgainByAnOlderWaiterOrIfItStays) {
   Hold(1, {"a"});
   Enter(5, Use::kLock, {"a"});
   Enter(6, Use::kLock, {"a"});
@@ -126,7 +126,7 @@ TEST_F(ItemQueueTest, AHolderFromTheQueueIsAskedOnlyByAnOlderWaiterOrIfItStays) 
   ApplyRelease("a");
   Lock("5", {"a"});
   loop_.RunFor(20'000);
-  EXPECT_THAT(asked_, IsEmpty());
+  EXPECT_THAT(std::exchange(asked_, {}), ElementsAre("6 for 5"));
   Enter(3, Use::kLock, {"a"});
   loop_.RunFor(20'000);
   EXPECT_THAT(asked_, ElementsAre("3 for 5"));

@@ -198,6 +198,20 @@ TEST_P(Contention, WaitersFollowANewLeader) {
   EXPECT_EQ(Sum(&node::Metrics::item_waits_missed), 0u);
 }
 
+// A new leader knows nothing of the old one's attempts, so their Prepares stay in the queue.
+TEST_P(Contention, WaitersWhoseCoordinatorIsGoneCostNoMoreThanOthers) {
+  const std::string product = KeyIn(1);
+  Crowd& buyers = Start(32, [&](int) {
+    return TransactWrite(
+        {TransactPut(KeyIn(2), "new"), TransactMove(product, -1, 0, std::nullopt)});
+  });
+  simulation_.RunFor(kSecond);
+  HandOver(2, 2);
+  StopAfter(kSecond);
+  EXPECT_EQ(buyers.FirstFailure(), "");
+  EXPECT_LE(buyers.Percentile(100), 5 * buyers.Percentile(10));
+}
+
 // The holder's other group is cut off from its coordinator, so it keeps the product for long.
 TEST_P(Contention, AWaiterLearnsOfTheConflictBeforeItsDeadline) {
   const std::string product = KeyIn(1);
