@@ -53,9 +53,11 @@ class Streams final : public Workload {
       return;
     for (size_t i = 0; i < journal_.size(); ++i) Insist(WatchedPut(absl::StrCat(i), "new"));
     const auto refused = [this](const auto& read) {
-      const api::Code code =
-          stage_.region().Ask(read.second, Target::Group(read.first), 3 * kSecond).reply.code();
-      return code == api::OTHER_HISTORY || code == api::STREAM_NOT_FOUND;
+      const api::Reply reply =
+          stage_.region().Ask(read.second, Target::Group(read.first), 3 * kSecond).reply;
+      // A position from before the upgrade has no witness, but may lie beyond the stream's end.
+      return reply.code() == api::OTHER_HISTORY || reply.code() == api::STREAM_NOT_FOUND ||
+             reply.message().find("Changes may be missing or undone") != std::string::npos;
     };
     Require(std::ranges::any_of(last_reads_, refused), "no reader learns of the lost writes");
     Note("readers that were told of a loss");
