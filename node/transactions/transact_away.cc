@@ -215,10 +215,14 @@ void Transactions::End(Job& job, raft::GroupId group, const peer::TransactStepRe
   reply.set_code(outcome.code());
   reply.set_message(outcome.message());
   *reply.mutable_transact_write() = outcome.transact();
-  api::GroupStamp& wrote = *reply.mutable_transact_write()->add_stamps();
-  wrote.set_group(GroupIdOf(group, result.splits()));
-  wrote.set_stamp(result.stamp());
-  reply.set_stamp(group == job.group ? std::max(job.stamp, result.stamp()) : job.stamp);
+  reply.set_stamp(job.stamp);
+  if (group == job.group) {
+    reply.set_stamp(std::max(job.stamp, result.stamp()));
+  } else {
+    api::GroupStamp& wrote = *reply.mutable_transact_write()->add_stamps();
+    wrote.set_group(GroupIdOf(group, result.splits()));
+    wrote.set_stamp(result.stamp());
+  }
   if (replica != nullptr) reply.set_log_time(replica->LogNow());
   const std::unique_ptr<Job> ended = Remove(job.id);
   for (ReplyDone& done : ended->clients) {
