@@ -5,6 +5,7 @@ import contextlib
 import ctypes
 import json
 import os
+import select
 import signal
 import socket
 import struct
@@ -83,10 +84,11 @@ def start(*command, **more):
                             stderr=subprocess.PIPE, text=True, **more)
 
 
-def hold(statement):
+def hold(statement, meanwhile=lambda: None):
     """Returns a psql that has run the statement in a transaction. The transaction ends with its input."""
     psql = start(pair.PG_BIN / "psql", "-qAtX", f"host=127.0.0.1 port={_world.postgres.port} user=pair dbname=postgres")
     print(f"BEGIN; {statement}; SELECT 'held';", file=psql.stdin, flush=True)
+    pair.eventually(f"{statement} is done", lambda: select.select([psql.stdout], [], [], 1)[0] or meanwhile())
     assert psql.stdout.readline() == "held\n"
     return psql
 
@@ -153,9 +155,16 @@ class SilenceTest(unittest.TestCase):
         cls.addClassCleanup(cls.wake_sender)
         pair.eventually("the sender is suspended while it is idle", cls.suspend_idle_sender)
         # A sender reads this catalogue at the first change of a table, and answers nothing while it waits for it.
-        cls.lock = hold("LOCK pg_catalog.pg_publication_rel")
+        cls.lock = hold("LOCK pg_catalog.pg_publication_rel", cls.end_frozen_readers)
         cls.addClassCleanup(cls.lock.kill)
         sql("INSERT INTO busy VALUES (2); INSERT INTO forgotten VALUES (2)")
+
+    @staticmethod
+    def end_frozen_readers():
+        """A connection that was frozen in the middle of a transaction would keep the catalogue's lock for ever."""
+        sql("SELECT pg_terminate_backend(pid) FROM pg_locks JOIN pg_stat_activity USING (pid) "
+            "WHERE relation = 'pg_publication_rel'::regclass AND mode = 'AccessShareLock' AND granted "
+            "AND wait_event = 'ClientRead' AND state_change < now() - interval '3 s'")
 
     @classmethod
     def suspend_idle_sender(cls):

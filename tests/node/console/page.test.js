@@ -50,7 +50,7 @@ const steps = {
     await signIn(key);
     await sees("[aria-label=Cluster]", "Healthy");
     await page.reload();
-    await sees("[aria-label=Nodes] tr", /^3serving127.*rack-317/);
+    await sees("[aria-label=Nodes] tr", /^3serving127.*rack-3\D+17/);
     await sees("[aria-label=Nodes] tr", /^3serving.*[GT]iB \(\d+ %\).*none/);
     assert.equal(await page.locator(".heat a").count(), 17);
     assert.ok(!(await page.evaluate(() => JSON.stringify([sessionStorage, localStorage]))).includes(key.split(" ")[1]));
