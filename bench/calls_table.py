@@ -11,7 +11,7 @@ from index_tables import header, row
 
 def figures(run: dict[str, Any]) -> tuple[float, float, float]:
     """Returns the calls a second, and a call's microseconds in the nodes and in the gateway's threads."""
-    calls = max(run["load"]["reads"], run["load"]["writes"], key=lambda kind: kind["count"])
+    calls = max(run["load"]["reads"], run["load"]["writes"], key=lambda kind: int(kind["count"]))
     nodes, gateway = ((after - before) / 1000 / calls["count"] for before, after in zip(run["before_ns"], run["after_ns"]))
     return calls["per_second"], nodes, gateway
 

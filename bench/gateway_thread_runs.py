@@ -49,7 +49,8 @@ class Runs:
 
     def load(self, node: int, connections: int, file: pathlib.Path) -> subprocess.Popen[str]:
         return subprocess.Popen(
-            ["wrk", "-t1", f"-c{connections}", f"-d{self.seconds}s", "--timeout", "15s", "-s", pathlib.Path(__file__).with_name("gateway.lua"),
+            ["wrk", "-t1", f"-c{connections}", f"-d{self.seconds}s", "--timeout", "15s",
+             "-s", pathlib.Path(__file__).with_name("gateway.lua"),
              f"http://127.0.0.1:{self.ports[node]}/", "--", file, "none", "0"], stdout=subprocess.PIPE, text=True)
 
     def lone_gets_ms(self) -> list[float]:
@@ -113,7 +114,8 @@ def print_pages(runs: Runs, rounds: int) -> None:
         pairs = [(runs.beside_pages(0, coding), runs.beside_pages(1, coding)) for _ in range(rounds)]
         same, other = medians([pair[0] for pair in pairs]), medians([pair[1] for pair in pairs])
         ratio = statistics.median(pair[0][0] / pair[1][0] for pair in pairs)
-        print(f"| {coding} | {same[0]:.2f} | {other[0]:.2f} | {ratio:.2f} | {same[1]:.1f} | {other[1]:.1f} | {same[2]:.0f} | {other[2]:.0f} |")
+        print(f"| {coding} | {same[0]:.2f} | {other[0]:.2f} | {ratio:.2f} | "
+              f"{same[1]:.1f} | {other[1]:.1f} | {same[2]:.0f} | {other[2]:.0f} |")
 
 
 def print_threads(runs: Runs, rounds: int) -> None:
