@@ -32,7 +32,7 @@ constexpr int64_t kShortestSlice_us = 50;
 constexpr int64_t kLongestSlice_us = 500;
 constexpr size_t kReceiveBytes = 64u << 10;
 constexpr size_t kWrittenPerTurnBytes = 256u << 10;  // Likewise.
-constexpr size_t kUnsentBytes = 2u << 20;  // Of one connection: past it no request is served.
+constexpr size_t kUnsentBytes = 2u << 20;            // A connection with more is served no request.
 // A connection that holds less is not cut off when all of them together hold too much.
 constexpr size_t kAllowedBytes = 64u << 10;
 constexpr size_t kLingerBytes = 32u << 20;
@@ -93,10 +93,10 @@ struct GatewayThread::Core {
   client::internal::SystemRandom random;
   gateway::HttpEnvironment environment;
   std::array<char, kReceiveBytes> receive;
-  std::vector<std::string_view> unsent;  // Of the connection being written.
+  std::vector<std::string_view> unsent;  // The pieces that one connection is sending.
   std::vector<asio::const_buffer> pieces;
   FreedMemory freed_memory;
-  int64_t now = 0;     // Of this turn.
+  int64_t now = 0;     // The time of this turn.
   bool ready = false;  // Serve was called.
   bool draining = false;
   bool flush_posted = false;
@@ -193,7 +193,7 @@ class GatewayThread::Core::Connection : public std::enable_shared_from_this<Conn
   const bool spare_;
   Socket socket_;
   HttpStream stream_;
-  size_t counted_bytes_ = 0;  // Of the server's held_bytes.
+  size_t counted_bytes_ = 0;  // Its part of the server's held_bytes.
   size_t lingered_bytes_ = 0;
   uint64_t begun_ = 0;  // As the stream counts requests.
   int64_t started_ = 0;

@@ -26,7 +26,7 @@ constexpr size_t kRequestIdLetters = 52;
 // As DynamoDB's: 52 letters and digits.
 std::array<char, kRequestIdLetters> NewRequestId(client::internal::Random& random) {
   constexpr char kLetters[] = "0123456789ABCDEFGHIJKLMNOPQRSTUV";
-  constexpr size_t kLettersOfADraw = 12;  // Of 5 bits.
+  constexpr size_t kLettersOfADraw = 12;  // Each letter takes 5 bits.
   std::array<char, kRequestIdLetters> id;
   for (size_t i = 0; i < id.size();) {
     const size_t end = std::min(i + kLettersOfADraw, id.size());

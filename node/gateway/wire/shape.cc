@@ -221,7 +221,7 @@ std::string Camel(std::string_view name) {
 // a million members below it.
 struct Place {
   const Place* above = nullptr;  // Null: the parameters themselves.
-  std::string_view member = {};  // Of a structure;
+  std::string_view member = {};  // A member of a structure;
   std::string_view key = {};     // or of a map;
   size_t number = 0;             // or of a list, from 1.
 };
