@@ -23,7 +23,7 @@ struct Transactions::Job {
   std::vector<storage::Bucket> buckets;  // By item of the request.
   Part own;                              // Its writes are in `begin`.
   std::vector<Part> parts;               // The other groups.
-  partition::Stamp stamp = 0;            // Of the last step in the home group.
+  partition::Stamp stamp = 0;            // The last step's, in the home group.
   partition::Stamp restore_time = 0;     // From the record of `holder`, once that is COMMITTED.
   std::vector<api::GroupStamp>
       more_stamps;                 // If a part's group has split: of all but its last heir.
