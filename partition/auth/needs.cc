@@ -199,6 +199,8 @@ void AddRequest(const api::Request& request, Needs& needs) {
       return needs.Add(Right::kManage, "*");
     case Access::kDescribeInPart:
       return needs.AddInPart(Right::kDescribe, table);
+    case Access::kReadInPart:
+      return needs.AddInPart(Right::kRead, table);
     case Access::kReadPartition:
       return needs.AddItems(Right::kRead, table, {.partition = traits.route.bytes});
     case Access::kGet:

@@ -11,7 +11,7 @@
 namespace fastpath::partition {
 
 // The highest command version this binary can apply and propose.
-inline constexpr uint32_t kCommandVersion = 24;
+inline constexpr uint32_t kCommandVersion = 25;
 // Has writes, tables and members.
 inline constexpr uint32_t kFirstVersion = 1;
 // Adds Purge.
@@ -111,11 +111,13 @@ inline constexpr uint32_t kHostVersion = 22;
 inline constexpr uint32_t kCommitVersion = 23;
 // A table keeps the streams that a newer one has replaced.
 inline constexpr uint32_t kEarlierStreamsVersion = 24;
+// A table can name the pair that serves its fresh reads.
+inline constexpr uint32_t kFreshVersion = 25;
 
 // Whether the change is about an index.
 bool ChangesIndexes(const api::UpdateTableRequest& change);
 // Whether it sets the stream, the recovery window, write-behind, read-only, needs_project_right,
-// regions or counters, drops the earlier streams, or ends a restore.
+// fresh_pair, regions or counters, drops the earlier streams, or ends a restore.
 bool ChangesWrites(const api::UpdateTableRequest& change);
 
 // The lowest version that knows the request's rights and budget.

@@ -134,6 +134,10 @@ constexpr TableField kFieldsOfTable[] = {
     {.number = api::Table::kEarlierStreamsFieldNumber, .version = kEarlierStreamsVersion,
      .set_by = SetBy::kLater, .kept_by = KeptBy::kAll, .identifies = false,
      .in_plain_copy = false, .restored_at = RestoredAt::kNever, .restore = nullptr},
+    // A table that takes the place of a fresh one must not answer consistent reads with old items.
+    {.number = api::Table::kFreshPairFieldNumber, .version = kFreshVersion,
+     .set_by = SetBy::kCreator, .kept_by = KeptBy::kAll, .identifies = false,
+     .in_plain_copy = true, .restored_at = RestoredAt::kCreation, .restore = nullptr},
 };
 
 constexpr TableField kFieldsOfIndex[] = {

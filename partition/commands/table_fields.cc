@@ -132,6 +132,8 @@ uint32_t VersionOfUpdateCase(const api::UpdateTableRequest& change) {
       return kRegionVersion;
     case Change::kDropEarlierStreams:
       return kEarlierStreamsVersion;
+    case Change::kFreshPair:
+      return kFreshVersion;
   }
   return kTableUpdateVersion;
 }

@@ -1,6 +1,6 @@
 // The meta group's part of the settings that decide what a write leaves behind, and whether it is
-// taken: stream, journal, write-behind, read-only, needs_project_right, regions and counters. Each
-// change is a revision of the table.
+// taken: stream, journal, write-behind, read-only, needs_project_right, regions and counters. All
+// groups learn `fresh_pair` in the same way. Each change is a revision of the table.
 #include <algorithm>
 #include <utility>
 
@@ -128,6 +128,8 @@ bool Meta::ChangeWrites(const api::UpdateTableRequest& change, Stamp stamp, api:
     }
   } else if (change.has_needs_project_right()) {
     now.set_needs_project_right(change.needs_project_right());
+  } else if (change.has_fresh_pair()) {
+    now.set_fresh_pair(change.fresh_pair());
   } else {
     Require(change.has_read_only(), "every change of writes has its own branch");
     now.set_read_only(change.read_only());

@@ -71,7 +71,9 @@ absl::Status CheckMayBeGlobal(const api::Table& table) {
   if (table.name().starts_with("fastpath_")) {
     return BadGlobalTable("a table whose name begins with fastpath_ cannot be global");
   }
-  if (table.fence_space() != 0) return BadGlobalTable(kGlobalWithFences);
+  if (table.fence_space() != 0 || !table.fresh_pair().empty()) {
+    return BadGlobalTable(kGlobalWithFences);
+  }
   if (table.has_write_behind()) {
     return BadGlobalTable("a table cannot both be global and write behind to another store");
   }

@@ -126,7 +126,13 @@ absl::Status ValidateTable(const api::Table& table) {
   if (table.restoring().size() > kTableNameMaxBytes) {
     return InvalidParameter("the name of the backup that is restored is too long");
   }
+  if (table.fresh_pair().size() > kTableNameMaxBytes) {
+    return InvalidParameter("the name of the pair that serves fresh reads is too long");
+  }
   if (table.ttl_attribute().empty()) return absl::OkStatus();
+  if (!table.fresh_pair().empty()) {
+    return InvalidParameter("a table cannot have both fresh reads and a TTL attribute");
+  }
   return CheckDeclaredName("the TTL attribute's name", table.ttl_attribute());
 }
 

@@ -26,6 +26,8 @@ enum class Op : uint8_t {
   kSettleOwed,
   kReadStates,
   kRegion,
+  kBarrier,
+  kRelay,
 };
 
 enum class Workload : uint8_t {
@@ -81,6 +83,10 @@ constexpr OpTraits TraitsOf(Op op) {
       return {"read_states", Workload::kLongPolls};
     case Op::kRegion:
       return {"region", Workload::kLongPolls};
+    case Op::kBarrier:
+      return {"barrier", Workload::kLongPolls};
+    case Op::kRelay:
+      return {"relay", Workload::kLongPolls};
   }
   return {nullptr, Workload::kOther};
 }

@@ -5,6 +5,7 @@
 
 #include "partition/commands/command_version.h"
 #include "partition/commands/table_fields.h"
+#include "partition/requests/fresh.h"
 
 // A request without a case, or a description without a member, must not compile.
 #pragma GCC diagnostic push
@@ -208,6 +209,29 @@ RequestTraits DescribeRequest(const api::RaiseFloorRequest& request) {
           .serving = kByLeader,
           .access = Access::kChangeSource,
           .version = partition::kProjectVersion};
+}
+
+// ----------------------------------------------------------------- fresh reads
+
+RequestTraits DescribeRequest(const api::BarrierRequest& request) {
+  return {.op = Op::kBarrier,
+          .effect = kOnlyReads,
+          .table = request.table(),
+          .route = {Route::By::kToken, 0, request.table()},
+          .serving = {.by = Serving::By::kLeader, .wait_us = kRelayWait_us},
+          .access = Access::kReadInPart,
+          .version = partition::kFirstVersion};
+}
+
+// It changes only the relay's memory.
+RequestTraits DescribeRequest(const api::RelayRequest& request) {
+  return {.op = Op::kRelay,
+          .effect = kOnlyReads,
+          .table = request.table(),
+          .route = {Route::By::kToken, 0, request.table()},
+          .serving = {.by = Serving::By::kLeader, .wait_us = int64_t{request.wait_ms()} * 1000},
+          .access = Access::kChangeSource,
+          .version = partition::kFirstVersion};
 }
 
 // --------------------------------------------------------------------- regions
@@ -496,6 +520,10 @@ RequestTraits TraitsOf(const api::Request& request) {
       return DescribeRequest(request.settle_owed());
     case api::Request::kRaiseFloor:
       return DescribeRequest(request.raise_floor());
+    case api::Request::kBarrier:
+      return DescribeRequest(request.barrier());
+    case api::Request::kRelay:
+      return DescribeRequest(request.relay());
     case api::Request::kReadStates:
       return DescribeRequest(request.read_states());
     case api::Request::kRegion:

@@ -30,7 +30,7 @@ struct Route {
   enum class By : uint8_t {
     kKey,        // `bytes` is an encoded partition key.
     kItem,       // `bytes` is an encoded item, and the table's schema names its partition key.
-    kToken,      // `bytes` is a transaction's token.
+    kToken,      // `bytes` is a transaction's token, or the name of a relay's table.
     kScanStart,  // The scan's first hash decides (model::FirstHashOfScan).
     kGroup,      // The request names `group`, or always goes to meta.
     // The request goes to meta. The client adds the space of `table`, so that a retry spares a
@@ -73,6 +73,7 @@ enum class Access : uint8_t {
   kManageAllTables,
   // Rights by partition key are enough for these.
   kDescribeInPart,
+  kReadInPart,
   kReadPartition,  // It reads only the items with the partition key of its route.
   // So they are for these, which find the items in the one request that each is named after.
   kGet,

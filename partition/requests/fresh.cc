@@ -1,0 +1,83 @@
+#include "partition/requests/fresh.h"
+
+#include <algorithm>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+
+namespace fastpath::requests {
+namespace {
+
+template <class Read>
+api::Fresh FreshUnlessEventual(const Read& read) {
+  return read.eventual() ? api::FRESH_NO : read.fresh();
+}
+
+}  // namespace
+
+api::Fresh FreshOf(const api::Request& request) {
+  switch (request.op_case()) {
+    case api::Request::kGet:
+      return FreshUnlessEventual(request.get());
+    case api::Request::kQuery:
+      return FreshUnlessEventual(request.query());
+    case api::Request::kQueryGroups:
+      return FreshUnlessEventual(request.query_groups().query());
+    case api::Request::kScan:
+      return FreshUnlessEventual(request.scan());
+    case api::Request::kTransactGet:
+      return request.transact_get().fresh();
+    default:
+      return api::FRESH_NO;
+  }
+}
+
+absl::InlinedVector<std::string_view, 1> TablesRead(const api::Request& request) {
+  if (request.has_get()) return {request.get().table()};
+  if (request.has_query()) return {request.query().table()};
+  if (request.has_query_groups()) return {request.query_groups().query().table()};
+  if (request.has_scan()) return {request.scan().table()};
+  absl::InlinedVector<std::string_view, 1> tables;
+  for (const api::TransactGetItem& item : request.transact_get().items()) {
+    tables.emplace_back(item.table());
+  }
+  std::sort(tables.begin(), tables.end());
+  tables.erase(std::unique(tables.begin(), tables.end()), tables.end());
+  return tables;
+}
+
+const char* ReasonName(api::NotFresh::Reason reason) {
+  switch (reason) {
+    case api::NotFresh::NO_BARRIER:
+      return "no_barrier";
+    case api::NotFresh::NO_RELAY:
+      return "no_relay";
+    case api::NotFresh::NO_DAEMON:
+      return "no_daemon";
+    case api::NotFresh::POSTGRES:
+      return "postgres";
+    case api::NotFresh::LAG:
+      return "lag";
+    case api::NotFresh::COPY:
+      return "copy";
+    case api::NotFresh::STOPPED:
+      return "stopped";
+    case api::NotFresh::SET_ASIDE:
+      return "set_aside";
+    default:  // A newer program may know more.
+      return "other";
+  }
+}
+
+api::Reply NotFreshReply(std::string_view table, api::NotFresh::Reason reason,
+                         std::string_view why) {
+  api::Reply reply;
+  reply.set_code(api::NOT_FRESH);
+  reply.mutable_not_fresh()->set_reason(reason);
+  reply.mutable_not_fresh()->set_table(std::string(table));
+  reply.set_message(absl::StrCat("table ", std::string(table), " is not fresh (",
+                                 ReasonName(reason), "): ", std::string(why)));
+  return reply;
+}
+
+}  // namespace fastpath::requests

@@ -1,0 +1,40 @@
+// The rules of fresh reads that clients, nodes and the pair share (client/hybrid/DESIGN.md "Fresh
+// reads").
+//
+// Thread-safe: no state.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+
+#include "absl/container/inlined_vector.h"
+#include "partition/api.pb.h"
+
+namespace fastpath::requests {
+
+// The daemon gives up first and the reader last, because the daemon knows the reason best.
+inline constexpr int64_t kDaemonWait_us = 750'000;
+inline constexpr int64_t kRelayWait_us = 850'000;
+inline constexpr int64_t kFreshWait_us = 950'000;
+inline constexpr size_t kAsideHashesLimit = 100;
+inline constexpr size_t kNotFreshLimitBytes = 1000;  // Of the daemon's words.
+
+// FRESH_NO for eventual reads and all other requests.
+api::Fresh FreshOf(const api::Request& request);
+// The tables of a request that FreshOf accepts, each once. The views point into it.
+absl::InlinedVector<std::string_view, 1> TablesRead(const api::Request& request);
+
+// No commit of PostgreSQL reaches a table that Fastpath leads.
+inline bool NeedsBarrier(const api::Table& table) {
+  return !table.fresh_pair().empty() && !table.write_behind().items() &&
+         !table.write_behind().unfed();
+}
+
+// The label of the metrics, such as "no_daemon". Never change it.
+const char* ReasonName(api::NotFresh::Reason reason);
+// `why` completes "... is not fresh (no_daemon): ".
+api::Reply NotFreshReply(std::string_view table, api::NotFresh::Reason reason,
+                         std::string_view why);
+
+}  // namespace fastpath::requests
