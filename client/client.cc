@@ -78,6 +78,26 @@ void SetCondition(const Condition& condition, Op& op) {
   if (condition.present()) *op.mutable_condition() = expression::Sendable(condition.proto());
 }
 
+template <class Options, class Request>
+absl::Status SetConsistency(const Options& options, Request& request) {
+  request.set_eventual(options.eventual);
+  if (!options.fresh) return absl::OkStatus();
+  request.set_fresh(api::FRESH_YES);
+  return options.eventual ? absl::InvalidArgumentError("a read cannot be both fresh and eventual")
+                          : absl::OkStatus();
+}
+
+absl::Status FillGet(const Key& key, const GetOptions& options, api::GetRequest& get) {
+  get.set_table(key.table);
+  *get.mutable_key() = key.ToProto();
+  get.set_return_capacity(options.return_capacity);
+  for (const Path& path : options.projection) {
+    if (!path.status().ok()) return path.status();
+    *get.add_projection() = path.proto();
+  }
+  return SetConsistency(options, get);
+}
+
 }  // namespace
 
 absl::StatusOr<Client> Client::Connect(Options options) {
@@ -121,14 +141,8 @@ Operation<WriteAnswer> Client::Put(std::string table, const Item& item, PutOptio
 
 Operation<GetAnswer> Client::Get(const Key& key, GetOptions options) {
   api::Request request;
-  api::GetRequest& get = *request.mutable_get();
-  get.set_table(key.table);
-  *get.mutable_key() = key.ToProto();
-  get.set_eventual(options.eventual);
-  get.set_return_capacity(options.return_capacity);
-  for (const Path& path : options.projection) {
-    if (!path.status().ok()) return Impl::Invalid<GetAnswer>(impl_, path.status());
-    *get.add_projection() = path.proto();
+  if (absl::Status status = FillGet(key, options, *request.mutable_get()); !status.ok()) {
+    return Impl::Invalid<GetAnswer>(impl_, status);
   }
   return Impl::Ask<GetAnswer>(impl_, std::move(request), Target::Key(), options.deadline,
                               internal::GetAnswerOf);
@@ -171,15 +185,8 @@ Operation<WriteAnswer> Client::Delete(const Key& key, DeleteOptions options) {
 Operation<BatchGetAnswer> Client::BatchGet(const std::vector<Key>& keys, GetOptions options) {
   std::vector<api::Request> requests;
   for (const Key& key : keys) {
-    api::GetRequest& get = *requests.emplace_back().mutable_get();
-    get.set_table(key.table);
-    *get.mutable_key() = key.ToProto();
-    get.set_eventual(options.eventual);
-    get.set_return_capacity(options.return_capacity);
-    for (const Path& path : options.projection) {
-      if (!path.status().ok()) return Impl::Invalid<BatchGetAnswer>(impl_, path.status());
-      *get.add_projection() = path.proto();
-    }
+    const absl::Status status = FillGet(key, options, *requests.emplace_back().mutable_get());
+    if (!status.ok()) return Impl::Invalid<BatchGetAnswer>(impl_, status);
   }
   return Impl::Make<BatchGetAnswer>(
       impl_,
@@ -215,6 +222,10 @@ Operation<TransactWriteAnswer> Client::TransactWrite(client::TransactWrite trans
   if (!transaction.status().ok()) {
     return Impl::Invalid<TransactWriteAnswer>(impl_, transaction.status());
   }
+  if (options.fresh) {
+    return Impl::Invalid<TransactWriteAnswer>(
+        impl_, absl::InvalidArgumentError("only reads can be fresh; a write's conditions are not"));
+  }
   api::TransactWriteRequest request = transaction.proto();
   request.set_return_capacity(options.return_capacity);
   return Impl::Make<TransactWriteAnswer>(
@@ -233,6 +244,7 @@ Operation<TransactGetAnswer> Client::TransactGet(client::TransactGet transaction
   }
   api::TransactGetRequest request = transaction.proto();
   request.set_return_capacity(options.return_capacity);
+  if (options.fresh) request.set_fresh(api::FRESH_YES);
   const int asked = request.items_size();
   return Impl::Make<TransactGetAnswer>(
       impl_,
@@ -283,7 +295,6 @@ absl::Status Fill(std::string table, const Options& options, Request& request) {
   request.set_table(std::move(table));
   request.set_limit(options.limit);
   request.set_count_only(options.count_only);
-  request.set_eventual(options.eventual);
   request.set_return_capacity(options.return_capacity);
   if (options.start_after) *request.mutable_start_after() = options.start_after->ToProto();
   if (!options.index.empty()) {
@@ -301,7 +312,7 @@ absl::Status Fill(std::string table, const Options& options, Request& request) {
     if (!path.status().ok()) return path.status();
     *request.add_projection() = path.proto();
   }
-  return absl::OkStatus();
+  return SetConsistency(options, request);
 }
 
 // Without a condition of its own, the query asks for equality with the prefix's last value.

@@ -88,6 +88,7 @@ struct UpdateOptions {
 struct GetOptions {
   GetOptions() {}
   GetOptions& Eventual(bool value = true) { return eventual = value, *this; }
+  GetOptions& Fresh(bool value = true) { return fresh = value, *this; }
   GetOptions& Projection(std::vector<Path> paths) { return projection = std::move(paths), *this; }
   GetOptions& ReturnCapacity(bool value = true) { return return_capacity = value, *this; }
   GetOptions& Deadline(Milliseconds value) { return deadline = value, *this; }
@@ -98,6 +99,9 @@ struct GetOptions {
   std::vector<Path> projection;  // Empty: the whole item.
   bool return_capacity = false;
   Milliseconds deadline{0};
+  // The read sees every commit that PostgreSQL acknowledged before it began, or fails within a
+  // second with NOT_FRESH. INVALID: it is eventual, or the table's mappings lack `fresh = true`.
+  bool fresh = false;
 };
 
 struct CallOptions {
@@ -261,6 +265,8 @@ class Client {
   // Lets the present owners of their buckets judge the witnesses of earlier pages.
   Operation<HistoryAnswer> CheckHistory(std::vector<api::Witness> witnesses,
                                         CallOptions options = {});
+  // The daemon's side of fresh reads: waits for a table's barriers, or answers them.
+  Operation<api::RelayResult> Relay(api::RelayRequest request, CallOptions options = {});
 
   // --- indexes: client/index.h
   // Adds an index to a table that is in use. The index is CREATING and the table UPDATING until the

@@ -137,4 +137,15 @@ Operation<Nothing> Client::SettleOwed(std::string table, uint32_t group,
                             options.deadline, internal::NothingOf);
 }
 
+Operation<api::RelayResult> Client::Relay(api::RelayRequest request, CallOptions options) {
+  api::Request whole;
+  *whole.mutable_relay() = std::move(request);
+  return Impl::Ask<api::RelayResult>(
+      impl_, std::move(whole), internal::Target::Key(), options.deadline,
+      [](const internal::Answer& answer) -> Result<api::RelayResult> {
+        if (answer.outcome == Outcome::kOk) return answer.reply.relay();
+        return internal::FailureOf(answer);
+      });
+}
+
 }  // namespace fastpath::client

@@ -91,6 +91,7 @@ struct QueryOptions {
   QueryOptions& CountOnly(bool value = true) { return count_only = value, *this; }
   QueryOptions& StartAfter(std::optional<Key> key) { return start_after = std::move(key), *this; }
   QueryOptions& Eventual(bool value = true) { return eventual = value, *this; }
+  QueryOptions& Fresh(bool value = true) { return fresh = value, *this; }
   QueryOptions& ReturnCapacity(bool value = true) { return return_capacity = value, *this; }
   QueryOptions& Deadline(Milliseconds value) { return deadline = value, *this; }
 
@@ -111,6 +112,7 @@ struct QueryOptions {
   // If the index's sort key has several attributes: the first ones equal these values, and `sort`
   // is about the next one.
   std::vector<Literal> sort_prefix;
+  bool fresh = false;  // As GetOptions::fresh, for each page.
 };
 
 struct ScanOptions {
@@ -128,6 +130,7 @@ struct ScanOptions {
   ScanOptions& CountOnly(bool value = true) { return count_only = value, *this; }
   ScanOptions& StartAfter(std::optional<Key> key) { return start_after = std::move(key), *this; }
   ScanOptions& Eventual(bool value = true) { return eventual = value, *this; }
+  ScanOptions& Fresh(bool value = true) { return fresh = value, *this; }
   ScanOptions& ReturnCapacity(bool value = true) { return return_capacity = value, *this; }
   ScanOptions& Deadline(Milliseconds value) { return deadline = value, *this; }
 
@@ -144,6 +147,7 @@ struct ScanOptions {
   Milliseconds deadline{0};
   std::string index;
   bool whole_items = false;
+  bool fresh = false;  // As GetOptions::fresh, for each page.
 };
 
 struct Page {

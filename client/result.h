@@ -46,6 +46,8 @@ struct Failure {
   std::vector<CancellationReason> reasons;
   // Set if a budget refused the last try.
   std::optional<api::Throttled> throttled;
+  // NOT_FRESH: the table and the reason.
+  std::optional<api::NotFresh> not_fresh;
 };
 
 template <class T>

@@ -96,12 +96,15 @@ struct TransactOptions {
   // last cancellation. (It always does so for reads, and for writes that gave way to an older one
   // or lost their coordinator before the decision.)
   TransactOptions& RetryConflicts(bool value = true) { return retry_conflicts = value, *this; }
+  // For reads, as GetOptions::Fresh. All tables need the setting.
+  TransactOptions& Fresh(bool value = true) { return fresh = value, *this; }
   TransactOptions& ReturnCapacity(bool value = true) { return return_capacity = value, *this; }
   TransactOptions& Deadline(std::chrono::milliseconds value) { return deadline = value, *this; }
 
   bool retry_conflicts = false;
   bool return_capacity = false;
   std::chrono::milliseconds deadline{0};  // 0: the client's.
+  bool fresh = false;
 };
 
 struct TransactWriteAnswer {

@@ -21,6 +21,7 @@
 #include "partition/model/changes.h"
 #include "partition/protocol/group_id.h"
 #include "partition/protocol/map.h"
+#include "partition/requests/fresh.h"
 #include "partition/state/admission.h"
 
 namespace fastpath::node {
@@ -55,7 +56,8 @@ Router::Router(const Environment& environment, Shard* shard, Directory* director
       indexes_(environment, shard, directory, &parts.transactions->calls()),
       group_queries_(environment, std::bind_front(&Router::Query, this)),
       short_pages_(&parts.transactions->calls(), &indexes_,
-                   std::bind_front(&Router::ReadPage, this)) {}
+                   std::bind_front(&Router::ReadPage, this)),
+      relay_(environment, shard, redirects) {}
 
 void Router::Serve(const api::Request& request, const requests::RequestTraits& traits,
                    const std::shared_ptr<Pass>& pass, ReplyDone done) {
@@ -74,6 +76,13 @@ void Router::Serve(const api::Request& request, const requests::RequestTraits& t
     return RefuseByState(*replica, {verdict.code, verdict.message}, std::move(done));
   }
   if (!ids_.Admit(request, traits, *pass, done)) return;
+  if (requests::FreshOf(request) != api::FRESH_NO) {
+    Replica* replica = redirects_->Require(requests::GroupOf(request, traits.route), done);
+    if (replica == nullptr) return;
+    if (const api::Table* table = FindTableNotPassed(*replica, request)) {
+      return RefuseNotPassed(*replica, *table, std::move(done));
+    }
+  }
   if (ConsumesUnits(request)) return RouteWithinBudgets(request, traits, *pass, std::move(done));
   if (traits.serving.wait_us == 0 || traits.effect.writes) {
     return Route(request, traits, *pass, std::move(done));
@@ -108,6 +117,9 @@ api::Reply* Router::ServeAtOnce(const api::Request& request, const requests::Req
     return nullptr;
   }
   const api::GetRequest& get = request.get();
+  if (get.fresh() != api::FRESH_NO && FindTableNotPassed(*replica, request) != nullptr) {
+    return nullptr;
+  }
   Meter* meter = parts_.throttle->Unlimited(get.table(), pass.KeyOf(request), /*write=*/false);
   if (meter == nullptr || !replica->GetAtOnce(get, row_key, now, at_once_)) return nullptr;
   meter->consumed_half_units += CostOfGet(at_once_.get(), get.eventual());
@@ -217,6 +229,13 @@ void Router::Route(const api::Request& request, const requests::RequestTraits& t
       return on_replica(&Replica::ReadOwed, request.read_owed());
     case api::Request::kSettleOwed:
       return as_command(partition::AdmitReceipts, request.settle_owed());
+    case api::Request::kBarrier:
+      if (Replica* replica = redirects_->Require(group, done)) {
+        relay_.Barrier(*replica, request.barrier(), std::move(done));
+      }
+      return;
+    case api::Request::kRelay:
+      return ServeDaemon(request, std::move(done));
     case api::Request::kMap:
       return parts_.admin->Map(request.map(), std::move(done));
     case api::Request::kStatus:
@@ -320,6 +339,14 @@ void Router::ReadStates(const api::Request& request, ReplyDone done) {
       return Refuse(done, refusal->code, refusal->message);
     }
     replica->ReadStates(read, wait, parts_.region_links->Screened(read, std::move(done)));
+  }
+}
+
+void Router::ServeDaemon(const api::Request& request, ReplyDone done) {
+  const Micros wait = WaitOf(request, request.relay().wait_ms());
+  if (draining_ && wait > 0) return Refuse(done, api::SHUTTING_DOWN, "this node is shutting down");
+  if (Replica* replica = redirects_->Require(request.group(), done)) {
+    relay_.Serve(*replica, request.relay(), wait, std::move(done));
   }
 }
 

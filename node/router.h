@@ -17,6 +17,7 @@
 #include "node/group_queries.h"
 #include "node/id_gate.h"
 #include "node/index_router.h"
+#include "node/relay.h"
 #include "node/shard/shard.h"
 #include "node/short_pages.h"
 #include "node/transactions/transact_get.h"
@@ -79,6 +80,7 @@ class Router {
   void Scan(uint32_t id, const api::ScanRequest& scan, ReplyDone done);
   void ReadStream(const api::Request& request, ReplyDone done);
   void ReadStates(const api::Request& request, ReplyDone done);
+  void ServeDaemon(const api::Request& request, ReplyDone done);
   Micros WaitOf(const api::Request& request, uint32_t wait_ms) const;  // Of a long poll.
   void TransactWrite(const api::Request& request, const Pass& pass, ReplyDone done);
 
@@ -91,6 +93,7 @@ class Router {
   IndexRouter indexes_;
   GroupQueries group_queries_;
   ShortPages short_pages_;
+  Relay relay_;
   bool draining_ = false;
   // These two are kept for their memory.
   api::Reply at_once_;

@@ -118,6 +118,7 @@ std::string SettingsLeftOut(const api::Table& saved, const api::Table& wanted) {
   note(saved.deletion_protection(), wanted.deletion_protection(), "deletion protection");
   note(saved.read_only(), wanted.read_only(), "the setting read-only");
   note(saved.fence_space() != 0, wanted.fence_space() != 0, "projection and protected attributes");
+  note(!saved.fresh_pair().empty(), !wanted.fresh_pair().empty(), "fresh reads");
   note(saved.has_write_behind(), wanted.has_write_behind(), "write-behind and its owed rows");
   note(!saved.hidden_hot_keys().empty(), false, "the hiding of hot keys");
   if (lost.empty()) return "";

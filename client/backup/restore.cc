@@ -131,6 +131,11 @@ api::Table PlainCopy(const api::Table& table) {
   return plain;
 }
 
+void RestoreAs(const std::string& name, api::Table& wanted) {
+  if (name != wanted.name()) wanted.clear_fresh_pair();
+  wanted.set_name(name);
+}
+
 std::string SettingsBytes(api::Table wanted) {
   if (wanted.tags_size() == 1 && model::HasLostFences(wanted)) wanted.clear_tags();
   return wanted.SerializeAsString();

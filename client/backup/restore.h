@@ -34,8 +34,10 @@ struct Restored {
 };
 std::vector<Restored> AllTablesOf(const Manifest& manifest);
 // Keeps only the name, keys, indexes, throughput and tuning, as DynamoDB's restore does, and
-// needs_project_right. The copy of a projected table gets model::kLostFencesTag.
+// needs_project_right and fresh_pair. The copy of a projected table gets model::kLostFencesTag.
 api::Table PlainCopy(const api::Table& table);
+// Under another name the table loses its fresh reads, since no daemon would serve them.
+void RestoreAs(const std::string& name, api::Table& wanted);
 // The settings that identify a restore. They omit that tag, since an older program may have begun
 // it.
 std::string SettingsBytes(api::Table wanted);

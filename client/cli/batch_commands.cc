@@ -15,6 +15,7 @@ namespace {
 struct BatchArguments {
   std::string lines = "-";
   bool eventual = false;
+  bool fresh = false;
   bool capacity = false;
 };
 
@@ -81,11 +82,12 @@ Exit BatchGet(Context& context, const BatchArguments& arguments) {
     if (!key) return WrongLine(line, exit);
     keys.push_back(*std::move(key));
   }
-  const Result<BatchGetAnswer> got =
-      context.client()
-          .BatchGet(keys,
-                    GetOptions().Eventual(arguments.eventual).ReturnCapacity(arguments.capacity))
-          .Wait();
+  const Result<BatchGetAnswer> got = context.client()
+                                         .BatchGet(keys, GetOptions()
+                                                             .Eventual(arguments.eventual)
+                                                             .Fresh(arguments.fresh)
+                                                             .ReturnCapacity(arguments.capacity))
+                                         .Wait();
   if (!got.ok()) return Report(context, got.failure());
   for (size_t i = 0; i < keys.size(); ++i) {
     if (!got->items[i].item) continue;
@@ -163,6 +165,9 @@ void AddBatchCommands(CLI::App& item, Context& context, Exit& exit) {
   CLI::App* command = item.add_subcommand("batch-get", "Read up to 100 items in one call");
   command->add_option("lines", get->lines, "Lines \"TABLE KEY\"; @FILE, or - for standard input")
       ->capture_default_str();
+  command->add_flag(
+      "--fresh", get->fresh,
+      "See all commits of PostgreSQL so far, or fail. Its mappings need fresh = true");
   command->add_flag("--eventual", get->eventual,
                     "Read from any replica; the data may be slightly old");
   command->add_flag("--capacity", get->capacity, kCapacityHelp);

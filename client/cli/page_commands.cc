@@ -30,6 +30,7 @@ struct PageArguments : ExpressionArguments {
   bool reverse = false;
   bool count = false;
   bool eventual = false;
+  bool fresh = false;
   bool capacity = false;
 };
 
@@ -101,7 +102,7 @@ bool FillOptions(Context& context, const PageArguments& arguments, const api::Ta
   options.filter = std::move(expressions.condition);
   options.projection = std::move(expressions.projection);
   options.Index(arguments.index).WholeItems(arguments.whole_items);
-  options.CountOnly(arguments.count).Eventual(arguments.eventual);
+  options.CountOnly(arguments.count).Eventual(arguments.eventual).Fresh(arguments.fresh);
   options.ReturnCapacity(arguments.capacity).Limit(arguments.limit);
   return true;
 }
@@ -310,6 +311,9 @@ void AddShared(CLI::App* command, PageArguments& arguments) {
   command->add_flag("--count", arguments.count, "Print only the number of items")
       ->excludes(command->get_option("--fields"))
       ->excludes(command->get_option("--projection"));
+  command->add_flag(
+      "--fresh", arguments.fresh,
+      "See all commits of PostgreSQL so far, or fail. Its mappings need fresh = true");
   command->add_flag("--eventual", arguments.eventual,
                     "Read from any replica; the data may be slightly old");
   command->add_flag("--capacity", arguments.capacity, "Also print the consumed read units");

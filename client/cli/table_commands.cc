@@ -289,6 +289,9 @@ void AddChangeCommands(CLI::App& table, Context& context, Exit& exit) {
   AddWriteSettings(*sub, update->writes);
   sub->add_flag("--drop-earlier-streams", update->writes.drop_earlier_streams,
                 "Delete the streams that a newer one has replaced, with their unread records");
+  sub->add_flag(
+      "--no-fresh", update->writes.no_fresh,
+      "Consistent reads no longer wait for PostgreSQL. For a table that has left its pair");
   AddBudgetSettings(*sub, update->budget);
   sub->callback([&, update] {
     if (update->protection.empty() && update->ttl.empty() && !update->no_ttl && !update->project &&

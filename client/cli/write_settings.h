@@ -17,7 +17,9 @@ namespace fastpath::client::cli {
 struct WriteSettings {
   std::string stream;
   uint64_t keep_s = 0;
-  bool drop_earlier_streams = false;  // Only `table update` has it.
+  // Only `table update` has these two.
+  bool drop_earlier_streams = false;
+  bool no_fresh = false;
   std::vector<std::string> write_behind;
   bool no_write_behind = false;
   uint64_t limit_bytes = 0;
@@ -31,7 +33,7 @@ struct WriteSettings {
   }
   bool any() const {
     return sets_stream() || drop_earlier_streams || sets_write_behind() || !read_only.empty() ||
-           !needs_project_right.empty() || recovery_days.has_value();
+           !needs_project_right.empty() || recovery_days.has_value() || no_fresh;
   }
 };
 

@@ -53,6 +53,7 @@ Failure FailureOf(const Answer& answer) {
   }
   if (answer.reply.write().has_capacity()) failure.capacity = answer.reply.write().capacity();
   if (answer.reply.has_throttled()) failure.throttled = answer.reply.throttled();
+  if (answer.reply.has_not_fresh()) failure.not_fresh = answer.reply.not_fresh();
   AddReasons(answer.reply.transact_write(), failure);
   return failure;
 }

@@ -7,6 +7,7 @@
 #include "client/internal/op.h"
 #include "partition/model/encoded.h"
 #include "partition/protocol/frame.h"
+#include "partition/requests/fresh.h"
 
 namespace fastpath::client::internal {
 namespace {
@@ -62,7 +63,8 @@ void Core::Share(SharedState* shared) {
   short_page_ends_.Share(shared);
 }
 
-void Core::Call(api::Request request, Target target, Micros timeout, Done done, Micros pause) {
+void Core::Call(api::Request request, Target target, Micros timeout, Done done, Micros pause,
+                std::optional<uint64_t> began) {
   auto owned = std::make_unique<Op>();
   Op& op = *owned;
   op.id = next_id_++;
@@ -80,6 +82,8 @@ void Core::Call(api::Request request, Target target, Micros timeout, Done done, 
   op.deadline = DeadlineAfter(op.started, timeout);
   op.try_timeout = ToMicros(options_.try_timeout) + op.traits.serving.wait_us;
   op.pause = pause;
+  op.fresh = requests::FreshOf(op.request);
+  op.began = began.value_or(barriers_sent_);
 
   const bool waits = !waiting_.empty() || !HasRoom(op);
   std::optional<Failure> refusal = WhyNot(op, waits);
@@ -215,15 +219,18 @@ void Core::Finish(OpId id, Answer&& answer) {
 
 // From inside Call, where `done` must not run yet.
 void Core::FinishLater(Op& op, api::Code code, std::string message) {
+  FinishLater(op, Refused(code, message));
+}
+
+void Core::FinishLater(Op& op, Answer answer) {
   op.state = Op::State::kBackoff;
   op.link = nullptr;
   SetWake(op, op.deadline);
-  ports_.executor->Post([this, alive = std::weak_ptr<char>(alive_), id = op.id, code,
-                         message = std::move(message)]() mutable {
+  ports_.executor->Post([this, alive = std::weak_ptr<char>(alive_), id = op.id,
+                         answer = std::move(answer)]() mutable {
     if (alive.expired()) return;
     Op* op = Find(id);
     if (op == nullptr) return;
-    Answer answer = Refused(code, message);
     if (op->mutates() && op->maybe_executed) answer.outcome = Outcome::kUnknown;
     Finish(id, std::move(answer));
   });
@@ -321,6 +328,7 @@ bool Core::WaitsBehindBytes(Op& op, Micros now) {
 
 void Core::Wake(Op& op, Micros now) {
   if (patient_ && op.state == Op::State::kSent && WaitsBehindBytes(op, now)) return;
+  if (op.state == Op::State::kBarrier) return BarrierTimedOut(op);
   if (now >= op.deadline) {
     LeaveSilent(op, now);
     GiveUp(op.id, api::DEADLINE,
@@ -336,6 +344,7 @@ void Core::Wake(Op& op, Micros now) {
       TryTimedOut(op, now);
       return;
     case Op::State::kWaiting:
+    case Op::State::kBarrier:
     case Op::State::kMap:
       SetWake(op, op.deadline);
       return;

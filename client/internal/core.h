@@ -4,7 +4,8 @@
 // thread with real ports, a simulation on simulated ones.
 //
 // An operation goes through these states:
-//   Call -> (waiting: too many in flight) -> route -> (waiting: map or connection) -> sent
+//   Call -> (waiting: too many in flight) -> (waiting: a barrier) -> route
+//     -> (waiting: map or connection) -> sent
 //     -> final answer -> done
 //     -> redirect or retryable error; connection lost; no answer in time -> route again
 //   at its deadline: refused if no try can have been executed, otherwise unknown.
@@ -15,6 +16,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -76,7 +78,10 @@ class Core {
   // write: then `not_after` is the time from now for which servers remember it. The item of a put
   // must be a valid encoded item. `timeout`: 0 is the default; below 0 nothing is sent. `done` runs
   // once, later, never inside this call, and may Call again. `pause`: the first try waits so long.
-  void Call(api::Request request, Target target, Micros timeout, Done done, Micros pause = 0);
+  // A fresh read sees the commits up to `began`, which is from Moment(); by default up to now.
+  void Call(api::Request request, Target target, Micros timeout, Done done, Micros pause = 0,
+            std::optional<uint64_t> began = std::nullopt);
+  uint64_t Moment() const { return barriers_sent_; }
 
   // While it lives, calls carry this trace id, and so do the calls that their `done` makes.
   class Tracing {
@@ -157,6 +162,16 @@ class Core {
  private:
   struct Op;
   using OpId = uint64_t;
+  // A table's barriers. Each has a serial: the number of barriers that the core had sent with it.
+  struct Barriers {
+    bool demanded = false;  // The servers have shown that the table's consistent reads need one.
+    std::set<OpId> waiting;
+    std::set<uint64_t> in_flight;
+    bool wanted = false;  // A waiting read began after all of those.
+    uint64_t passed = 0;  // The highest serial that has ended well, and its answer.
+    api::BarrierResult result;
+    std::shared_ptr<const api::Reply> failure;  // The last answer, if it was NOT_FRESH.
+  };
 
   // core.cc: admission, ends, time.
   bool HasRoom(const Op& op) const;
@@ -168,6 +183,7 @@ class Core {
   void AdmitWaiting();
   void Finish(OpId id, Answer&& answer);
   void FinishLater(Op& op, api::Code code, std::string message);
+  void FinishLater(Op& op, Answer answer);
   void GiveUp(OpId id, api::Code code, std::string_view why);
   void SetWake(Op& op, Micros at);
   void ArmTimer();
@@ -199,7 +215,21 @@ class Core {
   void AskLeadersMap();
   void DoubtOurMap(const api::Map& other);
   void AskForMap(OpId id, api::Request request, Target target, Done done);
+  // Adds a request of the core itself. It needs no room, since the operations that have the room
+  // may wait for it.
+  Op& AddOwn(OpId id, api::Request request, Target target, Micros timeout, Done done);
   void GoOnWithMap(const std::set<OpId>& waiting, const Answer& answer);
+
+  // barriers.cc: fresh reads.
+  // False: the read waits for a barrier, or ends.
+  bool PassBarriers(Op& op, Micros now);
+  void AwaitBarrier(Op& op, Barriers& barriers, Micros now);
+  void SendBarriersSoon();
+  void SendBarrier(const std::string& table, Barriers& barriers);
+  void OnBarrier(const std::string& table, uint64_t serial, bool vetted, api::Reply reply);
+  bool Excuse(Op& op, std::shared_ptr<const api::Reply> failure);
+  void OnNoBarrier(Op& op, const std::string& table);
+  void BarrierTimedOut(Op& op);
 
   // hear.cc: answers and broken connections.
   void OnOpened(Link& link);
@@ -238,6 +268,10 @@ class Core {
   size_t parked_bytes_ = 0;
   std::string throttled_table_;  // Of the last throttled request.
   ShortPageEnds short_page_ends_;
+
+  std::map<std::string, Barriers, std::less<>> barriers_;  // By table.
+  uint64_t barriers_sent_ = 0;
+  bool barriers_posted_ = false;
 
   OpId refresh_ = 0;         // The request for a map that is under way; 0: none.
   Micros refreshed_at_ = 0;  // When the last such request ended; 0: never.

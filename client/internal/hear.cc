@@ -125,6 +125,10 @@ void Core::Learn(const Op& op, bool current, const api::Reply& reply, Micros now
 
 void Core::OnError(Op& op, api::Reply reply) {
   if (reply.has_throttled()) return OnThrottled(op, std::move(reply));
+  if (reply.has_not_fresh() && reply.not_fresh().reason() == api::NotFresh::NO_BARRIER &&
+      op.fresh != api::FRESH_NO) {
+    return OnNoBarrier(op, reply.not_fresh().table());
+  }
   ErrorClass error = ClassOf(reply.code());
   if (in_node_ && reply.code() == api::UNAUTHENTICATED) error.again = Again::kLater;
   if (reply.code() == api::SESSION_EXPIRED && RenewSession(op)) return;

@@ -24,7 +24,7 @@ class MultiCall : public std::enable_shared_from_this<Self> {
         [self = this->shared_from_this(), next](Answer answer) {
           (self.get()->*next)(std::move(answer));
         },
-        pause);
+        pause, began_);
   }
 
   Micros TimeLeft() const { return core_.TimeoutUntil(deadline_); }
@@ -37,6 +37,7 @@ class MultiCall : public std::enable_shared_from_this<Self> {
 
  private:
   const Micros deadline_;
+  const uint64_t began_ = core_.Moment();  // So the calls of a fresh read share one barrier.
 };
 
 }  // namespace fastpath::client::internal

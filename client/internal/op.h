@@ -1,5 +1,4 @@
-// One operation of the core, from Call to its end. Private to core.cc, route.cc
-// and hear.cc.
+// One operation of the core, from Call to its end. Private to the sources of Core.
 #pragma once
 
 #include <memory>
@@ -14,6 +13,7 @@ namespace fastpath::client::internal {
 struct Core::Op {
   enum class State {  // The operation waits for:
     kWaiting,         // Room among the operations in flight.
+    kBarrier,         // The barrier of a table that it reads.
     kMap,             // The map.
     kDial,            // Its link to open.
     kSent,            // An answer.
@@ -63,6 +63,15 @@ struct Core::Op {
   api::Code at_deadline = api::DEADLINE;  // The code to report at the deadline.
   std::string last_error;
   std::unique_ptr<api::Reply> throttled;  // The last answer, if a budget refused that try.
+
+  // For a fresh read:
+  api::Fresh fresh = api::FRESH_NO;
+  uint64_t began = 0;      // Only barriers with a higher serial count.
+  Micros fresh_until = 0;  // It waits for barriers no longer. 0: it has not waited yet.
+  bool passed = false;     // Its last try relied on a barrier.
+  bool vetted = false;     // A server has asked for a barrier, so the caller may make this read.
+  // The read goes on without a barrier, and fails with this if the server asks for one.
+  std::shared_ptr<const api::Reply> excuse;
 
   bool mutates() const { return traits.effect.writes; }
   // Whether it carries a session, so that it takes effect once.

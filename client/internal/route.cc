@@ -46,6 +46,7 @@ void Core::Try(Op& op, Micros now) {
     SetWake(op, op.deadline);
     return;
   }
+  if (op.fresh != api::FRESH_NO && !PassBarriers(op, now)) return;
   bool needs_map = op.target.kind != Target::Kind::kAny;
   if (needs_map && !routing_.known()) {
     WaitForMap(op);
@@ -349,6 +350,12 @@ void Core::AskLeadersMap() {
 }
 
 void Core::AskForMap(OpId id, api::Request request, Target target, Done done) {
+  AddOwn(id, std::move(request), target, kRefreshTimeout, std::move(done)).try_timeout =
+      kRefreshTryTimeout;
+  Try(id);
+}
+
+Core::Op& Core::AddOwn(OpId id, api::Request request, Target target, Micros timeout, Done done) {
   auto owned = std::make_unique<Op>();
   Op& op = *owned;
   op.id = id;
@@ -356,11 +363,11 @@ void Core::AskForMap(OpId id, api::Request request, Target target, Done done) {
   op.traits = requests::TraitsOf(op.request);
   op.target = target;
   op.started = ports_.clock->Monotonic();
-  op.deadline = op.started + kRefreshTimeout;
-  op.try_timeout = kRefreshTryTimeout;
+  op.deadline = op.started + timeout;
+  op.try_timeout = timeout;
   op.done = std::move(done);
   ops_.emplace(id, std::move(owned));
-  Try(id);
+  return op;
 }
 
 void Core::GoOnWithMap(const std::set<OpId>& waiting, const Answer& answer) {

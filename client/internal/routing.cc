@@ -21,13 +21,13 @@ bool SameRange(const api::GroupDescriptor& a, const api::GroupDescriptor& b) {
   return a.first_bucket() == b.first_bucket() && a.last_bucket() == b.last_bucket();
 }
 
+}  // namespace
+
 absl::StatusOr<uint64_t> HashOfEncoded(std::string_view encoded) {
   std::string part;
   if (absl::Status status = model::AppendEncodedKeyPart(part, encoded); !status.ok()) return status;
   return model::KeyHash(part);
 }
-
-}  // namespace
 
 absl::Status Routing::Install(const api::Map& map) {
   if (map.cluster_id().empty()) {

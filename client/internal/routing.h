@@ -18,6 +18,9 @@
 
 namespace fastpath::client::internal {
 
+// The hash of an encoded partition key. InvalidArgument: it is none.
+absl::StatusOr<uint64_t> HashOfEncoded(std::string_view encoded);
+
 class Routing {
  public:
   // Keeps descriptors that are known in a newer epoch. FailedPrecondition, and nothing

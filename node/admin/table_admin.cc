@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/access/audit.h"
+#include "node/peers/transport.h"
 #include "node/regions/members.h"
 #include "node/regions/own_settings.h"
 #include "partition/commands/known_fields.h"
@@ -91,6 +92,7 @@ void TableAdmin::CreateOrDelete(const api::Request& request, const api::AuditEnt
       !KnowsTags(*meta, asked.tags())) {
     return Refuse(done, api::UNIMPLEMENTED, kOlderVersion);
   }
+  if (!asked.fresh_pair().empty() && RefusedUnlessAllKnowFresh(done)) return;
   AddAudit(*meta, audit, command);
   meta->Propose(
       &command,
@@ -186,6 +188,7 @@ void TableAdmin::UpdateTable(const api::Request& request, const api::AuditEntry&
       return Refuse(done, refusal->code, refusal->message);
     }
   }
+  if (!update.fresh_pair().empty() && RefusedUnlessAllKnowFresh(done)) return;
   // Until all nodes are upgraded, a new stream deletes the closed one.
   std::optional<partition::Refusal> cannot_keep;
   const bool replaces = ReplacesStream(*meta, update);
@@ -209,6 +212,19 @@ void TableAdmin::UpdateTable(const api::Request& request, const api::AuditEntry&
                 lifetime_.Guard([this, done = std::move(done)](const Proposed& proposed) mutable {
                   redirects_->AnswerProposed(proposed, std::move(done));
                 }));
+}
+
+// The gateway of an older node would ignore the setting, also if that node has no replica.
+bool TableAdmin::RefusedUnlessAllKnowFresh(ReplyDone& done) {
+  std::optional<partition::Refusal> refusal = meta_->CheckGroupsKnow(partition::kFreshVersion);
+  for (const api::Node& node : directory_->Base().nodes()) {
+    const uint32_t version = env_.transport->CommandVersion(node.id());
+    if (version == 0 || version >= partition::kFreshVersion) continue;
+    refusal = {api::UNIMPLEMENTED,
+               absl::StrCat("node ", node.id(), " does not know fresh reads; upgrade it first")};
+  }
+  if (refusal) Refuse(done, refusal->code, refusal->message);
+  return refusal.has_value();
 }
 
 ReplyDone TableAdmin::OnceBudgetIsKnown(ReplyDone done) {

@@ -103,6 +103,8 @@ struct Metrics {
   uint64_t stream_trims = 0;
   uint64_t stream_early_trims = 0;  // Those for lack of room.
 
+  std::array<uint64_t, api::NotFresh::Reason_ARRAYSIZE> barriers_failed{};  // By reason.
+
   uint64_t region_differences = 0;
   uint64_t tombstones_dropped = 0;
 

@@ -5,6 +5,7 @@
 #include <prometheus/text_serializer.h>
 
 #include <algorithm>
+#include <functional>
 #include <limits>
 #include <map>
 #include <utility>
@@ -16,6 +17,7 @@
 #include "node/regions/members.h"
 #include "node/regions/region_watch.h"
 #include "partition/protocol/zones.h"
+#include "partition/requests/fresh.h"
 
 namespace fastpath::node {
 namespace {
@@ -108,6 +110,23 @@ void AddItemWaits(const Node& node, Families& out) {
   out.Counter("transactions_committed_last_total",
               "Transactions over several groups whose items in one group here took no lock.",
               metrics.transactions_committed_last);
+}
+
+// Every reason has a series from the start, so that an alert sees its first failure.
+void AddByReason(MetricFamily& family,
+                 const std::function<uint64_t(api::NotFresh::Reason)>& count) {
+  for (int each = api::NotFresh::NO_BARRIER + 1; each <= api::NotFresh::Reason_MAX; ++each) {
+    const auto reason = static_cast<api::NotFresh::Reason>(each);
+    Families::Put(family, {{"reason", requests::ReasonName(reason)}}, count(reason));
+  }
+}
+
+void AddBarriers(const Metrics& metrics, Families& out) {
+  AddByReason(out.Add("barriers_failed_total", "Barriers of fresh reads that failed at this relay.",
+                      MetricType::Counter),
+              [&](api::NotFresh::Reason reason) {
+                return metrics.barriers_failed[static_cast<size_t>(reason)];
+              });
 }
 
 void AddReplicas(const Node& node, Families& out) {
@@ -558,6 +577,10 @@ void AddOperations(const OperationCounters& operations, Families& out) {
   for (const auto& [operation, counted] : calls) {
     Families::Put(latency, {{"operation", operation}}, counted.latency);
   }
+  auto not_fresh = operations.not_fresh();
+  AddByReason(
+      out.Add("gateway_not_fresh_total", "Calls that got NotFreshException.", MetricType::Counter),
+      [&](api::NotFresh::Reason reason) { return not_fresh[requests::ReasonName(reason)]; });
 }
 
 HttpAnswer Status(const Node& node) {
@@ -587,6 +610,7 @@ std::string RenderMetrics(const Node& node, const ProcessView& process) {
   AddRequests(node.metrics(), out);
   AddReplicas(node, out);
   AddItemWaits(node, out);
+  AddBarriers(node.metrics(), out);
   AddFollowers(node, out);
   AddLeaderless(node.directory(), out);
   AddRaft(node, out);

@@ -18,6 +18,7 @@ class CountedService final : public HttpService {
                               operation = gateway::OperationName(request),
                               done = std::move(done)](gateway::HttpResponse response) mutable {
       counters->Count(operation, response.exception, clock->Monotonic() - begun);
+      if (response.not_fresh != nullptr) counters->CountNotFresh(response.not_fresh);
       done(std::move(response));
     });
   }
@@ -42,6 +43,16 @@ void OperationCounters::Count(const std::string& operation, const std::string& e
 std::map<std::string, OperationCounters::Calls> OperationCounters::calls() const {
   std::lock_guard lock(mutex_);
   return calls_;
+}
+
+void OperationCounters::CountNotFresh(const char* reason) {
+  std::lock_guard lock(mutex_);
+  ++not_fresh_[reason];
+}
+
+std::map<std::string, uint64_t> OperationCounters::not_fresh() const {
+  std::lock_guard lock(mutex_);
+  return not_fresh_;
 }
 
 std::unique_ptr<HttpService> Counted(std::unique_ptr<HttpService> service,

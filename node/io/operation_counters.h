@@ -22,11 +22,14 @@ class OperationCounters {
   };
 
   void Count(const std::string& operation, const std::string& exception, int64_t took_us);
-  std::map<std::string, Calls> calls() const;  // By operation.
+  void CountNotFresh(const char* reason);
+  std::map<std::string, Calls> calls() const;         // By operation.
+  std::map<std::string, uint64_t> not_fresh() const;  // By reason.
 
  private:
   mutable std::mutex mutex_;
   std::map<std::string, Calls> calls_;
+  std::map<std::string, uint64_t> not_fresh_;
 };
 
 // Passes everything on to `service` and counts its answers. `counters` outlives it.

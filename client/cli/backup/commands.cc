@@ -332,7 +332,7 @@ absl::StatusOr<std::vector<backup::Restored>> ChooseTables(const Manifest& manif
                                     [&](const auto& table) { return table.wanted.name() == name; });
     if (found == all.end()) return absl::NotFoundError("the backup has no table " + name);
     chosen.push_back(*found);
-    if (name != text) chosen.back().wanted.set_name(text.substr(name.size() + 1));
+    if (name != text) backup::RestoreAs(text.substr(name.size() + 1), chosen.back().wanted);
   }
   for (backup::Restored& table : chosen) {
     if (arguments.plain) table.wanted = backup::PlainCopy(table.wanted);

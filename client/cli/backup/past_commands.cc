@@ -240,7 +240,7 @@ Exit RestorePast(Context& context, const BackupArguments& arguments) {
     const size_t equals = text.find('=');
     names.push_back(equals == std::string::npos ? archive.table().name() : text.substr(equals + 1));
     tables.push_back({archive, backup::PlainCopy(archive.table())});
-    tables.back().wanted.set_name(names.back());
+    backup::RestoreAs(names.back(), tables.back().wanted);
     for (const auto& stretch : archive.state.stretches())
       shift_s = std::max(shift_s, stretch.shift_s());
   }

@@ -49,7 +49,7 @@ absl::Status OverrideIndexes(const Task& task, bool local, api::Table& table) {
 }
 
 absl::Status Override(const Task& task, api::Table& table) {
-  table.set_name(task.Text("TargetTableName"));
+  client::backup::RestoreAs(task.Text("TargetTableName"), table);
   const std::string billing = task.Text("BillingModeOverride");
   if (billing == "PAY_PER_REQUEST") {
     table.clear_throughput();

@@ -79,7 +79,8 @@ HttpResponse Render(const Error& error) {
   }
   return {.status = error.status,
           .body = std::move(body),
-          .exception = error.type.substr(error.type.find('#') + 1)};
+          .exception = error.type.substr(error.type.find('#') + 1),
+          .not_fresh = error.not_fresh};
 }
 
 }  // namespace fastpath::node::gateway

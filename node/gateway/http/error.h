@@ -14,6 +14,7 @@ struct Error {
   std::string type;     // With its name space: "com.amazon.coral.validate#ValidationException".
   std::string message;  // Empty: the answer has none.
   std::string members;  // More members of the answer, as JSON: "\"Item\":{...}"; or empty.
+  const char* not_fresh = nullptr;  // The reason of a NotFreshException. A literal.
 };
 
 // Errors that any operation can have. Messages lose the terms of the native protocol (messages.h).

@@ -36,8 +36,9 @@ struct HttpResponse {
   int status = 200;
   std::string_view content_type = "application/x-amz-json-1.0";  // A literal.
   std::string body;
-  Headers headers;        // Further ones.
-  std::string exception;  // Name of the error in the answer, for metrics; or empty.
+  Headers headers;                  // Further ones.
+  std::string exception;            // Name of the error in the answer, for metrics; or empty.
+  const char* not_fresh = nullptr;  // As in Error.
 };
 
 }  // namespace fastpath::node::gateway

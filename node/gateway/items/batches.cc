@@ -54,6 +54,7 @@ HttpResponse Failed(const client::Failure& failure) {
   answer.reply.set_code(failure.code);
   answer.reply.set_message(failure.message);
   if (failure.throttled) *answer.reply.mutable_throttled() = *failure.throttled;
+  if (failure.not_fresh) *answer.reply.mutable_not_fresh() = *failure.not_fresh;
   return Render(ErrorOf(answer));
 }
 
@@ -117,7 +118,7 @@ absl::Status AddReads(Call& call, std::string_view name, const dom::object& aske
     api::GetRequest& get = *reads.requests.emplace_back().mutable_get();
     get.set_table(std::string(name));
     get.mutable_key()->Swap(&*key);
-    get.set_eventual(options->eventual);
+    SetConsistent(!options->eventual, get);
     *get.mutable_projection() = options->projection;
     get.set_return_capacity(reads.wants != WantsCapacity::kNone);
     if (absl::Status denied = call.Require(reads.requests.back()); !denied.ok()) return denied;

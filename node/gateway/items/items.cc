@@ -214,7 +214,7 @@ absl::Status GetItem(Call& call) {
   api::Request request;
   api::GetRequest& get = *request.mutable_get();
   get.set_table(std::string(call.Text("TableName")));
-  get.set_eventual(!FlagOf(call.parameters, "ConsistentRead"));
+  SetConsistent(FlagOf(call.parameters, "ConsistentRead"), get);
   auto attributes = ReadItem(*Find(call.parameters, "Key"));
   if (!attributes.ok()) return attributes.status();
   absl::Status bad = expressions->Projection(*get.mutable_projection());

@@ -73,7 +73,7 @@ absl::Status Fill(const Call& call, Expressions& expressions, Request& request) 
   const int64_t limit = IntegerOf(call.parameters, "Limit");
   request.set_limit(static_cast<uint32_t>(std::min<int64_t>(limit, INT32_MAX)));
   request.set_count_only(call.Text("Select") == "COUNT");
-  request.set_eventual(!FlagOf(call.parameters, "ConsistentRead"));
+  SetConsistent(FlagOf(call.parameters, "ConsistentRead"), request);
   request.set_return_capacity(WantsCapacityOf(call) != WantsCapacity::kNone);
   absl::Status bad = expressions.Projection(*request.mutable_projection());
   if (bad.ok()) bad = ReadAttributesToGet(call.parameters, *request.mutable_projection());

@@ -349,6 +349,7 @@ absl::Status TransactWriteItems(Call& call) {
 
 absl::Status TransactGetItems(Call& call) {
   api::TransactGetRequest request;
+  request.set_fresh(api::FRESH_IF_SET);
   const WantsCapacity wants = WantsCapacityOf(call);
   request.set_return_capacity(wants != WantsCapacity::kNone);
   if (absl::Status bad = ReadItems(call, request, ReadGet); !bad.ok()) return bad;

@@ -54,7 +54,7 @@ absl::Status ReadEntry(Call& call, const dom::object& asked, uint64_t place, Bat
   get.set_table(entry.table);
   *get.mutable_key() = entry.key;
   *get.mutable_projection() = entry.selection.Projection();
-  get.set_eventual(!FlagOf(asked, "ConsistentRead"));
+  SetConsistent(FlagOf(asked, "ConsistentRead"), get);
   get.set_return_capacity(WantsCapacityOf(call) != WantsCapacity::kNone);
   return absl::OkStatus();
 }
@@ -151,6 +151,8 @@ struct StatementList {
 void AnswerStatements(StatementBatch& batch) {
   for (size_t i = 0; i < batch.entries.size(); ++i) {
     const BatchEntry& entry = batch.entries[i];
+    // SDKs know no such code for one statement.
+    if (entry.error && entry.error->not_fresh != nullptr) return batch.end(Render(*entry.error));
     // The SDK's retry counts once. A program that sent the statement again could execute it twice.
     // A node throttles a statement only if no earlier try can have executed it.
     const bool throttled =

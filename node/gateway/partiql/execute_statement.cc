@@ -87,7 +87,7 @@ class SelectPage : public client::internal::MultiCall<SelectPage> {
     Request request;
     request.set_table(plan_.table.name());
     *request.mutable_projection() = projection_;
-    request.set_eventual(eventual_);
+    SetConsistent(!eventual_, request);
     request.set_return_capacity(wants_ != WantsCapacity::kNone);
     return request;
   }

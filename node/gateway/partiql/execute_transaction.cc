@@ -116,6 +116,7 @@ absl::Status ExecuteTransaction(Call& call) {
                    std::move(end));
   };
   if (plan.get.items_size() > 0) {
+    plan.get.set_fresh(api::FRESH_IF_SET);
     plan.get.set_return_capacity(WantsCapacityOf(call) != WantsCapacity::kNone);
     client::internal::RunTransactGet(call.core, std::move(plan.get), 0, std::move(done));
     return absl::OkStatus();

@@ -8,6 +8,7 @@
 #include "node/gateway/wire/values.h"
 #include "partition/auth/needs.h"
 #include "partition/commands/limits.h"
+#include "partition/requests/fresh.h"
 
 namespace fastpath::node::gateway {
 namespace {
@@ -132,6 +133,11 @@ Error ErrorOf(const Answer& answer) {
       return ServiceError("IdempotentParameterMismatchException", message);
     case api::IN_PROGRESS:
       return ServiceError("TransactionInProgressException", message);
+    case api::NOT_FRESH: {
+      Error error = ServiceError("NotFreshException", message);
+      error.not_fresh = requests::ReasonName(answer.reply.not_fresh().reason());
+      return error;
+    }
     default: {
       Error error = InternalError(message);
       error.status = 503;  // Certainly no effect.

@@ -136,4 +136,11 @@ Error ErrorOf(const Answer& answer);
 
 HttpResponse Json(std::string body);
 
+// `Read` is a get, query or scan. A consistent read is fresh if its table has that setting.
+template <class Read>
+void SetConsistent(bool consistent, Read& read) {
+  read.set_eventual(!consistent);
+  if (consistent) read.set_fresh(api::FRESH_IF_SET);
+}
+
 }  // namespace fastpath::node::gateway

@@ -1,0 +1,197 @@
+// The part of Core that makes reads fresh (client/hybrid/DESIGN.md "Fresh reads"). A read waits for
+// a barrier that was sent after it began, and names that in its request. The servers refuse a read
+// that lacks one, so nothing depends on what the core knows of a table.
+#include <algorithm>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "client/internal/core.h"
+#include "client/internal/op.h"
+#include "partition/requests/fresh.h"
+
+namespace fastpath::client::internal {
+namespace {
+
+constexpr size_t kBarriersInFlightLimit = 4;  // For each table.
+constexpr size_t kFreshTablesLimit = 10'000;  // Past it, idle tables are forgotten.
+// After the relay's own limit, and before that of the reads.
+constexpr Micros kBarrierTimeout_us = requests::kFreshWait_us - 20'000;
+
+bool MayReadAside(const api::Request& request, std::string_view table,
+                  const api::BarrierResult& barrier) {
+  if (barrier.aside().empty()) return false;
+  const auto aside = [&](const std::string& partition) {
+    const absl::StatusOr<uint64_t> hash = HashOfEncoded(partition);
+    return hash.ok() && std::count(barrier.aside().begin(), barrier.aside().end(), *hash) > 0;
+  };
+  if (request.has_get()) return aside(request.get().key().partition());
+  if (request.has_query()) return request.query().has_index() || aside(request.query().partition());
+  if (!request.has_transact_get()) return true;
+  const auto& items = request.transact_get().items();
+  return std::any_of(items.begin(), items.end(), [&](const api::TransactGetItem& item) {
+    return item.table() == table && aside(item.key().partition());
+  });
+}
+
+// Other refusals of a barrier also apply to the read itself.
+bool IsSilenceOfRelay(api::Code code) { return ClassOf(code).again != Again::kNever; }
+
+Answer RefusalWith(const api::Reply& reply) { return {Outcome::kRefused, reply}; }
+
+}  // namespace
+
+bool Core::PassBarriers(Op& op, Micros now) {
+  op.request.clear_passed();
+  op.passed = false;
+  if (op.excuse != nullptr) return true;
+  bool waits = false;
+  for (const std::string_view table : requests::TablesRead(op.request)) {
+    auto found = barriers_.find(table);
+    if (op.fresh == api::FRESH_IF_SET && (found == barriers_.end() || !found->second.demanded)) {
+      continue;
+    }
+    if (found == barriers_.end()) found = barriers_.emplace(table, Barriers()).first;
+    Barriers& barriers = found->second;
+    if (barriers.passed <= op.began) {
+      AwaitBarrier(op, barriers, now);
+      waits = true;
+    } else if (MayReadAside(op.request, table, barriers.result)) {
+      op.request.clear_passed();
+      return Excuse(op, std::make_shared<api::Reply>(requests::NotFreshReply(
+                            table, api::NotFresh::SET_ASIDE,
+                            "the read might include a row that is set aside. "
+                            "`fastpath-pair set-aside` lists such rows")));
+    } else {
+      op.request.add_passed(barriers.result.space());
+      op.passed = true;
+    }
+  }
+  return !waits;
+}
+
+void Core::AwaitBarrier(Op& op, Barriers& barriers, Micros now) {
+  if (op.fresh_until == 0) op.fresh_until = now + requests::kFreshWait_us;
+  op.state = Op::State::kBarrier;
+  op.link = nullptr;
+  SetWake(op, op.fresh_until);
+  barriers.waiting.insert(op.id);
+  if (!barriers.in_flight.empty() && *barriers.in_flight.rbegin() > op.began) return;
+  barriers.wanted = true;
+  SendBarriersSoon();
+}
+
+// All reads of this turn share one.
+void Core::SendBarriersSoon() {
+  if (std::exchange(barriers_posted_, true)) return;
+  ports_.executor->Post([this, alive = std::weak_ptr<char>(alive_)] {
+    if (alive.expired()) return;
+    barriers_posted_ = false;
+    for (auto each = barriers_.begin(); each != barriers_.end() && !stopped_;) {
+      auto& [table, barriers] = *each;
+      if (barriers.wanted && barriers.in_flight.size() < kBarriersInFlightLimit) {
+        SendBarrier(table, barriers);
+      }
+      const bool kept = !barriers.in_flight.empty() ||
+                        (barriers.demanded && barriers_.size() <= kFreshTablesLimit);
+      each = kept ? std::next(each) : barriers_.erase(each);
+    }
+  });
+}
+
+// A gateway's barrier has the rights of one of the callers, if possible of one that has enough.
+void Core::SendBarrier(const std::string& table, Barriers& barriers) {
+  barriers.wanted = false;
+  const Op* asker = nullptr;
+  for (const OpId id : barriers.waiting) {
+    const Op* op = Find(id);
+    if (op != nullptr && (asker == nullptr || op->vetted)) asker = op;
+  }
+  if (asker == nullptr) return barriers.waiting.clear();
+  api::Request request;
+  request.mutable_barrier()->set_table(table);
+  if (asker->request.has_caller()) *request.mutable_caller() = asker->request.caller();
+  const uint64_t serial = ++barriers_sent_;
+  barriers.in_flight.insert(serial);
+  Done done = [this, table, serial, vetted = asker->vetted](Answer&& answer) {
+    if (!stopped_) OnBarrier(table, serial, vetted, std::move(answer.reply));
+  };
+  Try(AddOwn(next_id_++, std::move(request), Target::Key(), kBarrierTimeout_us, std::move(done))
+          .id);
+}
+
+void Core::OnBarrier(const std::string& table, uint64_t serial, bool vetted, api::Reply reply) {
+  Barriers& barriers = barriers_.at(table);
+  barriers.in_flight.erase(serial);
+  if (IsSilenceOfRelay(reply.code())) {
+    reply = requests::NotFreshReply(table, api::NotFresh::NO_RELAY, reply.message());
+  }
+  const api::Code code = reply.code();
+  const bool denied = code == api::ACCESS_DENIED || code == api::UNAUTHENTICATED;
+  if (code != api::NOT_FRESH && !denied) barriers.demanded = reply.barrier().space() != 0;
+  if (code == api::OK && serial > barriers.passed) {
+    barriers.passed = serial;
+    barriers.result = reply.barrier();
+  }
+  const auto failure = code == api::OK ? nullptr : std::make_shared<api::Reply>(std::move(reply));
+  barriers.failure = code == api::NOT_FRESH ? failure : nullptr;
+  std::vector<OpId> served;
+  std::erase_if(barriers.waiting, [&](OpId id) {
+    const Op* op = Find(id);
+    if (op != nullptr && op->began < serial) served.push_back(id);
+    return op == nullptr || op->began < serial;
+  });
+  if (barriers.wanted || !barriers.demanded) SendBarriersSoon();
+  for (const OpId id : served) {
+    Op* op = Find(id);
+    if (op == nullptr || op->state != Op::State::kBarrier) continue;
+    op->state = Op::State::kBackoff;
+    const bool anothers_fault = denied && !vetted && op->vetted;
+    if (failure == nullptr || anothers_fault || Excuse(*op, failure)) Try(id);
+  }
+}
+
+// A gateway's caller may lack the right to learn of the failure, and the table may have lost its
+// setting. So the servers are asked first. False: the read ends instead.
+bool Core::Excuse(Op& op, std::shared_ptr<const api::Reply> failure) {
+  if (op.fresh == api::FRESH_IF_SET && !(op.vetted && failure->code() == api::NOT_FRESH)) {
+    op.excuse = std::move(failure);
+    return true;
+  }
+  FinishLater(op, RefusalWith(*failure));
+  return false;
+}
+
+void Core::OnNoBarrier(Op& op, const std::string& table) {
+  const std::shared_ptr<const api::Reply> excuse = std::exchange(op.excuse, nullptr);
+  if (excuse != nullptr && excuse->code() == api::NOT_FRESH) {
+    return Finish(op.id, RefusalWith(*excuse));
+  }
+  barriers_[table].demanded = true;
+  if (op.passed) op.began = barriers_sent_;  // The barrier may have been that of an older table.
+  op.state = Op::State::kBackoff;
+  op.link = nullptr;
+  if (!std::exchange(op.vetted, true)) return Try(op.id);
+  // The groups disagree for a moment, while the table's settings change.
+  RetryLater(op, Cause::kRoute, absl::StrCat("the settings of table ", table, " are changing"));
+}
+
+// The table's last failure is the best guess at the reason.
+void Core::BarrierTimedOut(Op& op) {
+  std::string_view late = op.traits.table;
+  std::shared_ptr<const api::Reply> failure;
+  for (const std::string_view table : requests::TablesRead(op.request)) {
+    const auto found = barriers_.find(table);
+    if (found == barriers_.end() || found->second.waiting.erase(op.id) == 0) continue;
+    late = table;
+    failure = found->second.failure;
+  }
+  if (failure != nullptr) return Finish(op.id, RefusalWith(*failure));
+  const Micros waited = ports_.clock->Monotonic() - op.started;
+  Finish(op.id, RefusalWith(requests::NotFreshReply(
+                    late, api::NotFresh::LAG,
+                    absl::StrCat("its barrier has not ended within ", waited / 1000, " ms"))));
+}
+
+}  // namespace fastpath::client::internal

@@ -1,0 +1,257 @@
+#include "node/relay.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "node/replica/refusal.h"
+#include "partition/model/key.h"
+#include "partition/requests/fresh.h"
+#include "storage/keys.h"
+
+namespace fastpath::node {
+namespace {
+
+constexpr Micros kRelayTick_us = 25'000;
+// So long the relay remembers that a table has no daemon.
+constexpr Micros kRelayMemory_us = 10'000'000;
+constexpr char kNoDaemon[] = "no daemon serves it. Is `fastpath-pair run` running?";
+
+partition::Refusal NoFreshReads(const std::string& table) {
+  return {api::INVALID,
+          absl::StrCat("table ", table, " has no fresh reads: set `fresh = true` in its mappings")};
+}
+
+bool IsRelayOf(const Replica& replica, const std::string& table) {
+  const storage::BucketRange buckets = replica.machine()->buckets();
+  const storage::Bucket bucket = storage::BucketOf(model::TokenHash(table));
+  return buckets.first <= bucket && bucket <= buckets.last;
+}
+
+}  // namespace
+
+const api::Table* FindTableNotPassed(const Replica& replica, const api::Request& request) {
+  const api::Fresh fresh = requests::FreshOf(request);
+  if (fresh == api::FRESH_NO || replica.machine() == nullptr) return nullptr;
+  for (const std::string_view name : requests::TablesRead(request)) {
+    const api::Table* table = replica.machine()->FindTable(name);
+    if (table == nullptr) continue;
+    if (table->fresh_pair().empty() && fresh != api::FRESH_IF_SET) return table;
+    if (requests::NeedsBarrier(*table) &&
+        std::count(request.passed().begin(), request.passed().end(), table->space()) == 0) {
+      return table;
+    }
+  }
+  return nullptr;
+}
+
+void RefuseNotPassed(Replica& replica, const api::Table& table, ReplyDone done) {
+  if (table.fresh_pair().empty()) {
+    return RefuseByState(replica, NoFreshReads(table.name()), std::move(done));
+  }
+  api::Reply reply = requests::NotFreshReply(table.name(), api::NotFresh::NO_BARRIER,
+                                             "the read has not passed its barrier");
+  std::move(done)(reply);
+}
+
+const api::Table* Relay::Admit(Replica& replica, const std::string& name, ReplyDone& done) const {
+  if (replica.RefusedUnlessServing(done)) return nullptr;
+  if (!IsRelayOf(replica, name)) {
+    replica.Refuse(api::WRONG_GROUP, "another group has the table's relay", done);
+    return nullptr;
+  }
+  const api::Table* table = replica.machine()->FindTable(name);
+  if (table != nullptr && !table->fresh_pair().empty()) return table;
+  const partition::Refusal missing{api::TABLE_NOT_FOUND,
+                                   absl::StrCat("there is no table \"", name, "\"")};
+  RefuseByState(replica, table == nullptr ? missing : NoFreshReads(name), std::move(done));
+  return nullptr;
+}
+
+Relay::Table& Relay::EntryOf(const Replica& replica, const api::Table& table) {
+  if (epoch_ == 0) epoch_ = env_.random->Next() | 1;
+  const Micros now = env_.clock->Monotonic();
+  Table& entry = tables_[table.name()];
+  if (entry.space != table.space()) entry.heard = now;
+  entry.group = replica.group();
+  entry.space = table.space();
+  entry.used = now;
+  TickSoon();
+  return entry;
+}
+
+bool Relay::IsAbandoned(const Table& entry) const {
+  return entry.polls.empty() && env_.clock->Monotonic() - entry.heard >= requests::kRelayWait_us;
+}
+
+void Relay::Barrier(Replica& replica, const api::BarrierRequest& request, ReplyDone done) {
+  const api::Table* table = Admit(replica, request.table(), done);
+  if (table == nullptr) return;
+  api::Reply reply;
+  if (!requests::NeedsBarrier(*table)) {
+    reply.mutable_barrier();
+    return std::move(done)(reply);
+  }
+  Table& entry = EntryOf(replica, *table);
+  if (IsAbandoned(entry)) {
+    reply = requests::NotFreshReply(table->name(), api::NotFresh::NO_DAEMON, kNoDaemon);
+  } else if (waiting_ >= kBarriersLimit) {
+    reply = requests::NotFreshReply(table->name(), api::NotFresh::NO_RELAY,
+                                    absl::StrCat(kBarriersLimit, " barriers wait already"));
+  } else {
+    ++waiting_;
+    entry.barriers.push_back(
+        {++last_number_, entry.used + requests::kRelayWait_us, std::move(done)});
+    if (!entry.polls.empty()) entry.heard = entry.used;
+    return EndPolls(std::exchange(entry.polls, {}), last_number_);
+  }
+  ++env_.metrics->barriers_failed[static_cast<size_t>(reply.not_fresh().reason())];
+  std::move(done)(reply);
+}
+
+void Relay::Serve(Replica& replica, const api::RelayRequest& request, Micros wait, ReplyDone done) {
+  const api::Table* table = Admit(replica, request.table(), done);
+  if (table == nullptr) return;
+  if (table->fresh_pair() != request.pair()) {
+    return RefuseByState(
+        replica,
+        {api::CONDITION_FAILED, absl::StrCat("the pair ", table->fresh_pair(),
+                                             " serves the fresh reads of table ", table->name())},
+        std::move(done));
+  }
+  if (static_cast<size_t>(request.pass().aside_size()) > requests::kAsideHashesLimit ||
+      request.fail().message().size() > requests::kNotFreshLimitBytes) {
+    return Refuse(done, api::TOO_LARGE, "relay: the answer has too many hashes or words");
+  }
+  Table& entry = EntryOf(replica, *table);
+  entry.heard = entry.used;
+  if (!request.has_pass() && !request.has_fail()) {
+    return Poll(entry, request, wait, std::move(done));
+  }
+  if (request.epoch() == epoch_) Answer(*table, entry, request);
+  api::Reply reply;
+  reply.mutable_relay()->set_epoch(epoch_);
+  std::move(done)(reply);
+}
+
+void Relay::Poll(Table& entry, const api::RelayRequest& request, Micros wait, ReplyDone done) {
+  const uint64_t seen = request.epoch() == epoch_ ? request.number() : 0;
+  const uint64_t highest = entry.barriers.empty() ? 0 : entry.barriers.back().number;
+  Waiter poll{0, entry.used + wait, std::move(done)};
+  std::vector<Waiter> ended;
+  if (highest > seen || wait == 0) {
+    ended.push_back(std::move(poll));
+    return EndPolls(std::move(ended), highest > seen ? highest : 0);
+  }
+  entry.polls.push_back(std::move(poll));
+  if (entry.polls.size() <= kPollsLimit) return;
+  ended.push_back(std::move(entry.polls.front()));
+  entry.polls.erase(entry.polls.begin());
+  EndPolls(std::move(ended), 0);
+}
+
+void Relay::EndPolls(std::vector<Waiter> polls, uint64_t number) const {
+  for (Waiter& poll : polls) {
+    api::Reply reply;
+    reply.mutable_relay()->set_epoch(epoch_);
+    reply.mutable_relay()->set_number(number);
+    std::move(poll.done)(reply);
+  }
+}
+
+void Relay::Answer(const api::Table& table, Table& entry, const api::RelayRequest& request) {
+  api::Reply reply;
+  if (request.has_fail()) {
+    // A client would answer NO_BARRIER with another barrier.
+    const api::NotFresh::Reason told = request.fail().reason();
+    const bool known = api::NotFresh::Reason_IsValid(told) && told != api::NotFresh::NO_BARRIER;
+    reply = requests::NotFreshReply(table.name(), known ? told : api::NotFresh::LAG,
+                                    request.fail().message());
+  } else if (request.pass().space() != table.space()) {
+    reply = requests::NotFreshReply(table.name(), api::NotFresh::COPY,
+                                    "the table was replaced, and its rows are not copied yet");
+  } else {
+    *reply.mutable_barrier() = request.pass();
+  }
+  EndBarriers(TakeBarriers(entry, request.number()), reply);
+}
+
+std::vector<ReplyDone> Relay::TakeBarriers(Table& entry, uint64_t up_to) {
+  std::vector<ReplyDone> taken;
+  while (!entry.barriers.empty() && entry.barriers.front().number <= up_to) {
+    taken.push_back(std::move(entry.barriers.front().done));
+    entry.barriers.pop_front();
+  }
+  waiting_ -= taken.size();
+  return taken;
+}
+
+void Relay::EndBarriers(std::vector<ReplyDone> barriers, const api::Reply& reply) const {
+  if (reply.has_not_fresh()) {
+    env_.metrics->barriers_failed[static_cast<size_t>(reply.not_fresh().reason())] +=
+        barriers.size();
+  }
+  for (ReplyDone& done : barriers) {
+    api::Reply own = reply;
+    std::move(done)(own);
+  }
+}
+
+void Relay::TickSoon() {
+  if (std::exchange(ticking_, true)) return;
+  env_.executor->At(env_.clock->Monotonic() + kRelayTick_us, lifetime_.Guard([this] { Tick(); }));
+}
+
+void Relay::Tick() {
+  ticking_ = false;
+  for (auto each = tables_.begin(); each != tables_.end();) {
+    auto& [name, entry] = *each;
+    const Replica* replica = shard_->Find(entry.group);
+    const bool ours = replica != nullptr && replica->leader() && replica->machine() != nullptr &&
+                      IsRelayOf(*replica, name);
+    ours ? Expire(name, entry) : Dismiss(entry);
+    const bool idle = entry.barriers.empty() && entry.polls.empty();
+    const bool forgotten = !ours || env_.clock->Monotonic() - entry.used > kRelayMemory_us;
+    each = idle && forgotten ? tables_.erase(each) : std::next(each);
+  }
+  if (!tables_.empty()) TickSoon();
+}
+
+void Relay::Expire(const std::string& name, Table& entry) {
+  const Micros now = env_.clock->Monotonic();
+  uint64_t overdue = 0;
+  for (const Waiter& barrier : entry.barriers) {
+    if (barrier.until > now) break;
+    overdue = barrier.number;
+  }
+  if (overdue != 0) {
+    const api::Reply reply =
+        IsAbandoned(entry) ? requests::NotFreshReply(name, api::NotFresh::NO_DAEMON, kNoDaemon)
+                           : requests::NotFreshReply(name, api::NotFresh::LAG,
+                                                     "the daemon has not answered in time");
+    EndBarriers(TakeBarriers(entry, overdue), reply);
+  }
+  std::vector<Waiter> ended;
+  for (Waiter& poll : std::exchange(entry.polls, {})) {
+    (poll.until > now ? entry.polls : ended).push_back(std::move(poll));
+  }
+  if (!ended.empty()) entry.heard = now;
+  EndPolls(std::move(ended), 0);
+}
+
+// Both sides ask again, and so find the new relay.
+void Relay::Dismiss(Table& entry) {
+  std::vector<ReplyDone> all = TakeBarriers(entry, UINT64_MAX);
+  for (Waiter& poll : std::exchange(entry.polls, {})) all.push_back(std::move(poll.done));
+  for (ReplyDone& done : all) {
+    const Replica* replica = shard_->Find(entry.group);
+    if (replica != nullptr && replica->leader()) {
+      replica->Refuse(api::WRONG_GROUP, "the table's relay has moved in a split", done);
+    } else {
+      redirects_->RefuseNotLeader(entry.group, done);
+    }
+  }
+}
+
+}  // namespace fastpath::node
