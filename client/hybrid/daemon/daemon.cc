@@ -77,11 +77,13 @@ Daemon::Daemon(DaemonOptions options, client::Client client, const std::stop_tok
       rereader_(postgres_),
       seeder_(options_.config, *client_, &counters_.notices),
       projector_(*client_, records_, rereader_, counters_, &seeder_),
+      rounds_(postgres_, options_.config.postgres.slot, *client_, waiting_, projector_, counters_),
       file_(options_.file, options_.text, options_.config, counters_.notices) {}
 
 // The client's thread calls the projector, so the client has to end before the projector.
 Daemon::~Daemon() {
   housekeeping_.Stop();
+  rounds_.Stop();
   consolidator_.reset();
   holder_.reset();
   projector_.Close();
@@ -99,6 +101,7 @@ absl::Status Daemon::Run() {
     page = *std::move(opened);
   }
   housekeeping_.Start([this](const std::stop_token& stop) { KeepHouse(stop); });
+  rounds_.Use(options_.config.mappings);
   std::chrono::milliseconds pause = kFirstPause;
   while (!stop_.stop_requested()) {
     const auto begun = std::chrono::steady_clock::now();
@@ -139,6 +142,7 @@ void Daemon::TakeChangedFile() {
   spdlog::info("file_taken file={} mappings={}", options_.file, options_.config.mappings.size());
   waiting_.SetMappings(NamesOf(options_.config.mappings));
   seeder_.Use(options_.config.mappings);
+  rounds_.Use(options_.config.mappings);
   if (consolidator_ != nullptr) StartConsolidator();
 }
 
@@ -243,6 +247,7 @@ absl::StatusOr<Start> Daemon::Prepare(Mappings& mappings) {
 absl::Status Daemon::Follow() {
   SetActive(true);
   TakeChangedFile();
+  rounds_.BeginPolls();
   const PairConfig& config = options_.config;
   const absl::StatusOr<Modes> modes = ReadModes(*client_, records_.pair());
   if (!modes.ok()) return modes.status();
@@ -263,7 +268,7 @@ absl::Status Daemon::Follow() {
       *client_, records_, counters_);
   const AnyStop end_of_stream(
       {stop_, holder_->lost(), file_.changed(), keeper.changed(), mappings.absent_is_back()});
-  const WaitFlush flush(postgres_, waiting_);
+  const WaitFlush flush(postgres_, waiting_, counters_);
   const Backfill backfill({postgres_, generation, options_.backfill_rows_per_second,
                            options_.parallel_copies, config.postgres.publication, &waiting_},
                           *client_, mappings, projector_, records_, counters_);
@@ -271,9 +276,10 @@ absl::Status Daemon::Follow() {
   const BackgroundVerifier verifier(postgres_, config, *modes, *client_, records_, counters_);
   const Refills refills(postgres_, *client_, records_.pair(), mappings, generation);
   const Leftovers leftovers(mappings, projector_, records_, counters_, generation);
-  Follower follower({postgres_, config.postgres.slot, config.postgres.publication, *start,
-                     holder_->token(), end_of_stream.token(), &waiting_},
-                    mappings, projector_, joins, records_, counters_);
+  Follower follower(
+      {postgres_, config.postgres.slot, config.postgres.publication, *start, holder_->token(),
+       end_of_stream.token(), &waiting_, std::ranges::any_of(config.mappings, &Mapping::fresh)},
+      mappings, projector_, joins, records_, counters_);
   absl::Status status = follower.Run();
   set_back_ = follower.set_back();
   mappings.Close();

@@ -17,6 +17,7 @@
 #include "client/client.h"
 #include "client/hybrid/daemon/config_watch.h"
 #include "client/hybrid/daemon/holder.h"
+#include "client/hybrid/daemon/rounds.h"
 #include "client/hybrid/daemon/wait_room.h"
 #include "client/hybrid/mapping/pair_config.h"
 #include "client/hybrid/postgres/postgres.h"
@@ -73,6 +74,7 @@ class Daemon {
   Rereader rereader_;
   Seeder seeder_;
   Projector projector_;
+  Rounds rounds_;
   std::unique_ptr<Holder> holder_;
   OwedMetrics owed_;
   std::unique_ptr<class Consolidator> consolidator_;  // Goes on while the stream is broken.

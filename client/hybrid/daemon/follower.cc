@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/pgoutput.h"
 #include "client/hybrid/postgres/times.h"
+#include "client/hybrid/projector/notes.h"
 #include "client/hybrid/workers/stop.h"
 #include "client/hybrid/workers/worker.h"
 #include "partition/model/codec.h"
@@ -88,8 +89,10 @@ Follower::Follower(FollowerOptions options, Mappings& mappings, Projector& proje
 absl::Status Follower::Run() {
   counters_.received = counters_.confirmed = 0;  // They may be of another history.
   if (options_.stop.stop_requested()) return absl::OkStatus();
+  Sender sender;
   absl::StatusOr<Stream> stream =
-      Stream::Start(options_.postgres, options_.slot, options_.publication);
+      Stream::Start(options_.postgres, options_.slot, options_.publication,
+                    options_.serves_fresh_reads ? &sender : nullptr);
   if (!stream.ok()) return stream.status();
   spdlog::info("follows_stream slot={} generation={}", options_.slot,
                options_.start.record.generation);
@@ -100,7 +103,7 @@ absl::Status Follower::Run() {
   acknowledged_ = std::make_shared<Acknowledged>();
   acknowledged_->waiting = options_.waiting;
   acknowledged_->proved = history_.proved();
-  options_.waiting->Open();
+  options_.waiting->Open(std::move(sender));
   HoldBackForAbsent();
   begun_ = ended_at_ = Clock::now();
   absl::Status status = Follow(*stream);
@@ -402,7 +405,8 @@ absl::Status Follower::Project(const BindingPtr& binding, const RowChange& chang
   std::vector<std::string> names = mapping.RowNames(change);
   absl::StatusOr<std::vector<client::Projection>> rows = mapping.Projections(change, position_);
   if (absl::IsInvalidArgument(rows.status())) {
-    absl::Status status = SetAside(binding, names.front(), std::string(rows.status().message()));
+    absl::Status status =
+        SetAside(binding, change, names.front(), std::string(rows.status().message()));
     if (!status.ok()) return status;
     rows = mapping.Departures(change, position_);
     names.erase(names.begin());  // A note under the row's former key goes.
@@ -440,11 +444,12 @@ absl::Status Follower::Submit(std::vector<Change> changes) {
   return absl::OkStatus();
 }
 
-absl::Status Follower::SetAside(const BindingPtr& binding, const std::string& row,
-                                std::string reason) {
+absl::Status Follower::SetAside(const BindingPtr& binding, const RowChange& change,
+                                const std::string& row, std::string reason) {
   if (absl::Status status = WaitForRoom(binding->name()); !status.ok()) return status;
-  projector_.SetAside({binding->name(), row, position_, std::move(reason)},
-                      Sent(binding->name(), kChangeBytes));
+  projector_.SetAside(
+      {binding->name(), row, position_, std::move(reason), PartitionOf(binding->mapping, change)},
+      Sent(binding->name(), kChangeBytes));
   return absl::OkStatus();
 }
 

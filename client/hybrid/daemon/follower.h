@@ -40,6 +40,7 @@ struct FollowerOptions {
   std::string owner;            // Records::TakePair's.
   std::stop_token stop;         // A stop request ends Run soon.
   WaitRoom* waiting = nullptr;  // Learns how much of the stream is in Fastpath.
+  bool serves_fresh_reads = false;
 };
 
 class Follower {
@@ -100,7 +101,8 @@ class Follower {
   absl::Status Project(const BindingPtr& binding, const RowChange& change);
   absl::Status ReadItems(const BindingPtr& binding, const RowChange& change);
   absl::Status Submit(std::vector<Change> changes);
-  absl::Status SetAside(const BindingPtr& binding, const std::string& row, std::string reason);
+  absl::Status SetAside(const BindingPtr& binding, const RowChange& change, const std::string& row,
+                        std::string reason);
   absl::Status Forget(const BindingPtr& binding, std::vector<std::string> names);
   absl::Status Gather(Change change);
   absl::Status SubmitGathered();

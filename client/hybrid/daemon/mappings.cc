@@ -411,7 +411,7 @@ void Mappings::Tell() {
     } else if (record.state == State::kStopped) {
       waiting_.Refuse(name, absl::StrCat("is stopped: ", record.reason));
     } else if (record.whole) {
-      waiting_.Release(name);
+      waiting_.Release(name, record.space);
     } else if (record.state == State::kLive) {
       waiting_.Hold(name, "was truncated, and its items are being removed");
     } else {

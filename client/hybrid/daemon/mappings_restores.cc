@@ -29,6 +29,11 @@ absl::Status Mappings::NoteLostTargets() {
   for (Entry& entry : entries_) {
     const auto table = std::ranges::find(*tables, entry.mapping.into, &api::Table::name);
     const bool lost = entry.fits() && (table == tables->end() || table->space() != entry.space);
+    // A person or another pair has changed the setting.
+    if (entry.fits() && !lost && entry.unready.empty() &&
+        table->fresh_pair() != entry.mapping.FreshPair()) {
+      entry.judged = false;
+    }
     if (lost || (entry.awaits_restore && recoverable_.Check(entry.mapping.into, *tables).ok())) {
       entry.judged = false;
     }

@@ -2,10 +2,10 @@
 //
 // PostgreSQL sends only log that is on its disk. Programs wait for pg_current_wal_insert_lsn(),
 // which also counts log in memory, written by open transactions. On a quiet server it can stay
-// there for seconds. So, after a program has waited for a moment, this class commits an empty
-// message, which makes the server write its log up to there.
+// there for seconds. So, after a program has waited for a moment, this class adds an empty
+// message to the log, and lets the server flush that. It does so at most 100 times a second.
 //
-// Threads: one of its own. Ownership: the room outlives it.
+// Threads: one of its own. Ownership: the room and the counters outlive it.
 #pragma once
 
 #include <optional>
@@ -21,7 +21,7 @@ namespace fastpath::hybrid {
 
 class WaitFlush {
  public:
-  WaitFlush(const PostgresOptions& postgres, WaitRoom& room);
+  WaitFlush(const PostgresOptions& postgres, WaitRoom& room, Counters& counters);
 
  private:
   void Run(const std::stop_token& stop);
@@ -29,6 +29,7 @@ class WaitFlush {
 
   PostgresOptions options_;
   WaitRoom& room_;
+  Counters& counters_;
   std::optional<Postgres> postgres_;  // Once it was needed.
   Worker worker_;
 };

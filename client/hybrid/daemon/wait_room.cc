@@ -32,7 +32,11 @@ WaitRoom::~WaitRoom() {
   }
 }
 
-void WaitRoom::Open() {
+void WaitRoom::Open(Sender sender) {
+  std::lock_guard outer(mutex_);
+  ++streams_;
+  sender_ = std::move(sender);
+  flushed_ = 0;
   std::lock_guard lock(limits_mutex_);
   limits_.clear();
   served_ = 0;
@@ -84,24 +88,34 @@ void WaitRoom::Recheck() {
 
 void WaitRoom::Hold(const std::string& mapping, std::string why) {
   std::lock_guard lock(mutex_);
-  hold_ups_[mapping] = {std::move(why), false};
+  HoldUpLocked(mapping, std::move(why), /*refuse=*/false);
 }
 
 void WaitRoom::Refuse(const std::string& mapping, std::string why) {
   std::lock_guard lock(mutex_);
-  hold_ups_[mapping] = {std::move(why), true};
+  HoldUpLocked(mapping, std::move(why), /*refuse=*/true);
 }
 
-void WaitRoom::Release(const std::string& mapping) {
+void WaitRoom::HoldUpLocked(const std::string& mapping, std::string why, bool refuse) {
+  HoldUp& hold_up = hold_ups_[mapping];
+  hold_up.why = std::move(why);
+  hold_up.refuse = refuse;
+}
+
+void WaitRoom::Release(const std::string& mapping, uint32_t space) {
   std::lock_guard lock(mutex_);
+  spaces_[mapping] = space;
   hold_ups_.erase(mapping);
 }
 
 void WaitRoom::SetMappings(std::vector<std::string> mappings) {
   std::lock_guard lock(mutex_);
   mappings_ = std::move(mappings);
-  std::erase_if(hold_ups_,
-                [&](const auto& each) { return std::ranges::count(mappings_, each.first) == 0; });
+  const auto left = [&](const auto& each) {
+    return std::ranges::count(mappings_, each.first) == 0;
+  };
+  std::erase_if(hold_ups_, left);
+  std::erase_if(spaces_, left);
 }
 
 void WaitRoom::Looked(Clock::time_point begun) {
@@ -118,6 +132,8 @@ bool WaitRoom::WantsLook(std::chrono::milliseconds limit, const std::stop_token&
   std::unique_lock lock(mutex_);
   return look_wanted_.wait_for(lock, stop, limit, [&] {
     const auto now = Clock::now();
+    if (std::ranges::any_of(barriers_, [&](const Barrier& each) { return LacksLookLocked(each); }))
+      return true;
     return std::ranges::any_of(waiting_,
                                [&](const auto& each) { return LacksLookLocked(each.second, now); });
   });
@@ -175,7 +191,7 @@ void WaitRoom::Run(const std::stop_token& stop) {
   while (!stop.stop_requested()) {
     recheck_ = false;
     AnswerLocked();
-    if (waiting_.empty()) {
+    if (waiting_.empty() && barriers_.empty()) {
       changed_.wait(lock, stop, recheck);
     } else {
       changed_.wait_for(lock, stop, kRoomSlice, recheck);
@@ -185,7 +201,7 @@ void WaitRoom::Run(const std::stop_token& stop) {
 
 void WaitRoom::AnswerLocked() {
   const auto now = Clock::now();
-  Lsn first = kNobody;
+  Lsn first = AnswerBarriersLocked(now);
   for (auto each = waiting_.begin(); each != waiting_.end();) {
     const std::optional<HttpAnswer> answer = JudgeLocked(each->first, each->second, now);
     if (!answer) {

@@ -1,5 +1,6 @@
-// Holds the requests of programs that wait for a position (GET /wait, request.h), and answers
-// each as soon as the pair has served it. Four parts of the daemon call it:
+// Holds the requests of programs that wait for a position (GET /wait, request.h) and the barriers
+// of fresh reads, and answers each as soon as the pair has served it. Five parts of the daemon call
+// it:
 //
 //   the stream      Open; Reach and Behind whenever Fastpath has more; Close
 //   the mappings    Hold or Refuse while rows of a mapping may be missing, although the stream has
@@ -7,6 +8,7 @@
 //   the monitor     Looked, after each look at the catalogue. A change of the catalogue can make
 //                   items wrong, so an answer needs a look that is at most kLookAge old
 //   the HTTP page   Take, for each request
+//   the rounds      Await, for each barrier (wait_room_barriers.cc)
 //
 // Threads: any; late answers leave from a thread of its own. Ownership: the counters outlive it.
 #pragma once
@@ -17,6 +19,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -26,12 +29,15 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "client/hybrid/postgres/position.h"
+#include "client/hybrid/postgres/stream.h"
 #include "client/hybrid/projector/counters.h"
 #include "client/hybrid/wait/request.h"
 #include "client/hybrid/workers/worker.h"
 #include "client/monitoring/http_server.h"
+#include "partition/api.pb.h"
 
 namespace fastpath::hybrid {
 
@@ -49,7 +55,7 @@ class WaitRoom {
 
   // A new stream can belong to another history of PostgreSQL. So positions count only from Open to
   // Close.
-  void Open();
+  void Open(Sender sender = {});
   void Close();
   // Fastpath has everything that was committed up to `served`, except for mappings that are Behind.
   // Both are cheap while no request waits for them. Only one call at a time.
@@ -63,7 +69,8 @@ class WaitRoom {
   void Hold(const std::string& mapping, std::string why);
   // As Hold, but answers at once: waiting does not help, because a person has to act.
   void Refuse(const std::string& mapping, std::string why);
-  void Release(const std::string& mapping);
+  // `space` is that of the table in Fastpath that has the mapping's rows. 0: none has.
+  void Release(const std::string& mapping, uint32_t space = 0);
 
   // The mapping file has changed.
   void SetMappings(std::vector<std::string> mappings);
@@ -85,7 +92,33 @@ class WaitRoom {
   // Answers the request now or later, and closes the connection.
   void Take(std::unique_ptr<monitoring::HttpReply> reply, std::string_view target);
 
+  struct OpenStream {
+    uint64_t serial = 0;  // 0: no stream is open.
+    Sender sender;
+  };
+  OpenStream stream();
+  struct Verdict {
+    enum class Kind : uint8_t { kPassed, kFailed, kStreamEnded };
+    Kind kind = Kind::kPassed;
+    uint32_t space = 0;                                 // With kPassed.
+    api::NotFresh::Reason reason = api::NotFresh::LAG;  // These two with kFailed.
+    std::string why = {};
+  };
+  struct Barrier {
+    uint64_t stream = 0;  // The serial of the stream whose server had this position.
+    Lsn position = 0;
+    std::shared_ptr<const std::vector<std::string>> mappings;
+    Clock::time_point came;  // It fails requests::kDaemonWait_us later.
+    // Runs once, maybe inline, and under the room's lock.
+    absl::AnyInvocable<void(const Verdict&)> done;
+  };
+  // PostgreSQL had its log on disk up to `flushed`.
+  void Await(std::vector<Barrier> barriers, Lsn flushed);
+  Lsn flushed() const { return flushed_; }
+  void DropBarriers();  // Without calling them.
+
  private:
+  static constexpr size_t kBarriersLimit = 10'000;
   struct Waiter {
     std::unique_ptr<monitoring::HttpReply> reply;
     std::string mapping;  // Empty: all.
@@ -97,6 +130,7 @@ class WaitRoom {
   struct HoldUp {
     std::string why;
     bool refuse = false;
+    Clock::time_point since = Clock::now();
   };
   using HoldUps = std::map<std::string, HoldUp>;  // By mapping.
   static constexpr Lsn kNobody = UINT64_MAX;
@@ -110,7 +144,12 @@ class WaitRoom {
   absl::StatusOr<WaitRequest> ReadLocked(std::string_view target) const;
   // Returns nothing if the request has to wait longer.
   std::optional<HttpAnswer> JudgeLocked(Lsn position, const Waiter& waiter, Clock::time_point now);
+  std::optional<Verdict> JudgeLocked(const Barrier& barrier, Clock::time_point now);
+  // Answers the barriers that can end, and returns the lowest position that the stream owes them.
+  Lsn AnswerBarriersLocked(Clock::time_point now);
   bool LacksLookLocked(const Waiter& waiter, Clock::time_point now) const;
+  bool LacksLookLocked(const Barrier& barrier) const { return looked_ < barrier.came - kLookAge; }
+  void HoldUpLocked(const std::string& mapping, std::string why, bool refuse);
   // The reason why the mapping's requests wait. For "" any mapping's; a refusal comes first.
   HoldUps::const_iterator FindHoldUpLocked(const std::string& mapping) const;
   void MakeRoomLocked(const std::string& mapping);
@@ -128,7 +167,12 @@ class WaitRoom {
   std::condition_variable_any changed_;
   bool recheck_ = false;                // The worker has to judge the requests again.
   std::multimap<Lsn, Waiter> waiting_;  // By position.
+  std::list<Barrier> barriers_;
+  uint64_t streams_ = 0;  // The number of calls of Open.
+  Sender sender_;
+  std::atomic<Lsn> flushed_{0};
   HoldUps hold_ups_;
+  std::map<std::string, uint32_t> spaces_;  // By mapping, from Release.
   std::vector<std::string> mappings_;
   Clock::time_point looked_{};
   std::condition_variable_any look_wanted_;

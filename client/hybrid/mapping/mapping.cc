@@ -236,6 +236,7 @@ api::Table BoundMapping::Definition() const {
                                                                                   : api::S);
   }
   table.set_ttl_attribute(mapping_.ttl_attribute());
+  table.set_fresh_pair(mapping_.FreshPair());
   return table;
 }
 

@@ -51,7 +51,7 @@ class BoundMapping {
 
   // The attributes that the mapping owns, without the key: sorted, each once.
   const std::vector<std::string>& owned() const { return owned_; }
-  // The table of Fastpath as the mapping needs it: name, key attributes, TTL attribute.
+  // The table of Fastpath as the mapping needs it: name, keys, TTL attribute and fresh reads.
   api::Table Definition() const;
 
   struct Source {

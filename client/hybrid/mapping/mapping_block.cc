@@ -271,6 +271,14 @@ absl::Status CheckBlock(const Mapping& mapping) {
   if (mapping.delete_ends_drafts && !mapping.seed_drafts) {
     return refuse(mapping.place, "delete_ends_drafts needs seed_drafts = true");
   }
+  if (mapping.fresh && !mapping.protect) {
+    return refuse(mapping.place,
+                  "fresh needs protect = true, or programs could overwrite a commit");
+  }
+  if (mapping.fresh && !mapping.ttl_attribute().empty()) {
+    return refuse(mapping.place,
+                  "fresh excludes ttl, since an item could expire while its row stays");
+  }
   const auto in_key = [&](const AttributeRule& rule) {
     return std::any_of(mapping.key.begin(), mapping.key.end(),
                        [&](const KeyRule& key) { return key.attribute == rule.attribute; });
@@ -317,6 +325,7 @@ absl::StatusOr<Mapping> ReadMappingBlock(const TomlFile& file, const toml::table
        {"row_version", NonEmptyName(file, mapping.row_version)},
        {"cache", TakeCacheTimes(file, mapping.cache)},
        {"protect", file.Flag(mapping.protect)},
+       {"fresh", file.Flag(mapping.fresh)},
        {"atomic", file.Flag(mapping.atomic)}});
   if (!taken.ok()) return taken;
   if (drafts) mapping.write_behind = *std::move(drafts);

@@ -109,6 +109,9 @@ absl::Status CheckTogether(const Mapping& one, const Mapping& other) {
       one.ttl_attribute() != other.ttl_attribute()) {
     return refuse(absl::StrCat("the table \"", one.into, "\" and another ttl attribute than"));
   }
+  if (one.fresh != other.fresh) {
+    return refuse(absl::StrCat("the table \"", one.into, "\" and another value of fresh than"));
+  }
   return CheckOneWay(one, other);
 }
 
@@ -175,6 +178,7 @@ absl::StatusOr<PairConfig> ParsePairConfig(std::string_view text, const std::str
                  {"verify", Section(file, "[verify]", verify)},
                  {"mapping", TakeMappings(file, config.mappings)}});
   if (!taken.ok()) return taken;
+  for (Mapping& mapping : config.mappings) mapping.pair = config.postgres.slot;
   return config;
 }
 

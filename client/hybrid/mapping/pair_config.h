@@ -76,8 +76,12 @@ struct Mapping {
   // A deleted row's unwritten drafts do not go to the next row of its key. Requires `seed_drafts`.
   bool delete_ends_drafts = false;
   bool await_restore = false;  // Its table in Fastpath is not made again after a deletion.
+  // Consistent reads of its table see all commits. The mappings of a table agree in this.
+  bool fresh = false;
+  std::string pair;  // The name of the file's slot.
 
   const std::string& ttl_attribute() const { return ttl ? ttl->attribute : expires; }
+  std::string FreshPair() const { return fresh ? pair : ""; }  // As its table must have it.
   bool Seeds() const { return seed_drafts && !write_behind.empty(); }
   bool EndsDrafts() const { return delete_ends_drafts && Seeds(); }
   bool WritesColumnBehind(std::string_view column) const;

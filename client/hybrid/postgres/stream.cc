@@ -61,9 +61,16 @@ std::string StatusMessage(Lsn confirmed, int64_t now_us, bool flushed, bool repl
 }
 
 absl::StatusOr<Stream> Stream::Start(const PostgresOptions& options, const std::string& slot,
-                                     const std::string& publication) {
+                                     const std::string& publication, Sender* sender) {
   absl::StatusOr<Postgres> postgres = Postgres::Connect(options, Link::kReplication);
   if (!postgres.ok()) return postgres.status();
+  if (sender != nullptr) {
+    const absl::StatusOr<Rows> rows =
+        postgres->Query(absl::StrCat("SELECT pg_catalog.pg_backend_pid(), ", kServerStartSql),
+                        "identify the stream, for fresh reads");
+    if (!rows.ok()) return rows.status();
+    *sender = {std::string(rows->text(0, 0)), std::string(rows->text(0, 1))};
+  }
   // 0/0 begins at the slot's position. If we named a position beyond the server's log, the server
   // would silently skip everything up to there.
   const std::string names = absl::StrReplaceAll(Postgres::QuoteName(publication), {{"'", "''"}});

@@ -52,12 +52,21 @@ absl::StatusOr<Arrival> ParseArrival(std::string_view bytes);
 std::string StatusMessage(Lsn confirmed, int64_t now_us, bool flushed = true,
                           bool reply_wanted = false);
 
+// The server's process that sends a stream. A failover or a restart gives another start time.
+struct Sender {
+  std::string pid;
+  std::string started;  // Of its server.
+  bool operator==(const Sender&) const = default;
+};
+inline constexpr char kServerStartSql[] =
+    "pg_catalog.date_part('epoch', pg_catalog.pg_postmaster_start_time())";
+
 class Stream {
  public:
   // Begins at the slot's last acknowledged position. FailedPrecondition with SqlState "55006":
   // another process reads the slot; with "42704": the slot or the publication is missing.
   static absl::StatusOr<Stream> Start(const PostgresOptions& options, const std::string& slot,
-                                      const std::string& publication);
+                                      const std::string& publication, Sender* sender = nullptr);
 
   // Waits for at most `limit`, and may return Quiet earlier. While nothing comes it asks the server
   // for keepalives. Unavailable: the connection broke, or went silent (silence.h).

@@ -8,13 +8,15 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/notes.h"
+#include "partition/requests/fresh.h"
 
 namespace fastpath::hybrid {
 namespace {
 
 constexpr size_t kAsidesLimit = 100'000;
-constexpr size_t kAsidesOfEachMapping = 100;  // Even if other mappings have used up the limit.
-constexpr size_t kReasonLimitBytes = 2000;    // A reason may quote a value of any size.
+constexpr size_t kAsidesOfEachMapping = 100;   // Even if other mappings have used up the limit.
+constexpr size_t kReasonLimitBytes = 2000;     // A reason may quote a value of any size.
+constexpr size_t kRowsOfAnAnswerLimit = 2000;  // Partitions looks at no more.
 
 }  // namespace
 
@@ -22,19 +24,19 @@ absl::Status Asides::Open() {
   std::unique_lock lock(mutex_);
   const uint64_t begun = writes_;
   lock.unlock();
-  absl::flat_hash_map<Name, Position> notes;
+  absl::flat_hash_map<Name, Aside> notes;
   const absl::Status status = ReadNotes(client_, records_.pair(), [&](Aside note) {
-    notes.emplace(Name(std::move(note.mapping), std::move(note.row)), note.position);
+    notes.emplace(Name(std::move(note.mapping), std::move(note.row)),
+                  Aside{.position = note.position, .partition = note.partition});
   });
   if (!status.ok()) return status;
   lock.lock();
-  absl::erase_if(entries_, [&](const auto& each) {
+  std::erase_if(entries_, [&](const auto& each) {
     const auto& [name, entry] = each;
     return entry.writing == 0 && entry.written <= begun && !notes.contains(name);
   });
-  for (const auto& [name, position] : notes) {
-    Entry& entry = entries_[name];
-    entry.noted = std::max(entry.noted, position);
+  for (const auto& [name, note] : notes) {
+    Entry& entry = NoteLocked(name, note);
     entry.admitted = true;
   }
   counters_.held = admitted_ = static_cast<size_t>(std::count_if(
@@ -42,6 +44,13 @@ absl::Status Asides::Open() {
   admitted_by_mapping_.clear();
   for (const auto& [name, entry] : entries_) admitted_by_mapping_[name.first] += entry.admitted;
   return absl::OkStatus();
+}
+
+Asides::Entry& Asides::NoteLocked(const Name& name, const Aside& note) {
+  Entry& entry = entries_[name];
+  if (note.position >= entry.noted) entry.partition = note.partition;
+  entry.noted = std::max(entry.noted, note.position);
+  return entry;
 }
 
 bool Asides::Has(const std::string& mapping, const std::vector<std::string>& names) {
@@ -61,6 +70,23 @@ std::vector<Aside> Asides::Before(const std::string& mapping, const Position& be
   return notes;
 }
 
+std::optional<std::vector<uint64_t>> Asides::Partitions(const std::vector<std::string>& mappings) {
+  std::vector<uint64_t> hashes;
+  std::unique_lock lock(mutex_);
+  for (size_t i = 0; i < mappings.size() && !entries_.empty(); ++i) {
+    for (auto each = entries_.lower_bound(Name(mappings[i], ""));
+         each != entries_.end() && each->first.first == mappings[i]; ++each) {
+      if (!each->second.partition || hashes.size() == kRowsOfAnAnswerLimit) return std::nullopt;
+      hashes.push_back(*each->second.partition);
+    }
+  }
+  lock.unlock();
+  std::sort(hashes.begin(), hashes.end());
+  hashes.erase(std::unique(hashes.begin(), hashes.end()), hashes.end());
+  if (hashes.size() > requests::kAsideHashesLimit) return std::nullopt;
+  return hashes;
+}
+
 // ------------------------------------------------------------------ writing notes
 
 void Asides::Put(Aside aside, const std::stop_token& drop, Then then) {
@@ -69,9 +95,7 @@ void Asides::Put(Aside aside, const std::stop_token& drop, Then then) {
   aside.reason = AsUtf8(aside.reason.substr(0, kReasonLimitBytes));
   {
     std::lock_guard lock(mutex_);
-    Entry& entry = entries_[name];
-    entry.noted = std::max(entry.noted, aside.position);
-    ++entry.writing;
+    ++NoteLocked(name, aside).writing;
   }
   Admit(name, std::move(aside), drop, std::move(then));
 }

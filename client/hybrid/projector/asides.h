@@ -10,7 +10,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <mutex>
+#include <optional>
 #include <stop_token>
 #include <string>
 #include <utility>
@@ -44,6 +46,9 @@ class Asides {
   bool Has(const std::string& mapping, const std::vector<std::string>& names);
   // The mapping's notes that are older than `before`, without reasons.
   std::vector<Aside> Before(const std::string& mapping, const Position& before);
+  // The partitions of these mappings' rows, each once. Nothing: one is unknown, or they are too
+  // many for a barrier's answer.
+  std::optional<std::vector<uint64_t>> Partitions(const std::vector<std::string>& mappings);
 
  private:
   using Name = std::pair<std::string, std::string>;  // The mapping, and NotedRow.
@@ -53,8 +58,10 @@ class Asides {
     size_t writing = 0;     // Calls of Put that have not ended.
     bool admitted = false;  // It counts against the limit, and its note may be written.
     uint64_t written = 0;   // `writes_` when the last Put ended.
+    std::optional<uint64_t> partition;
   };
 
+  Entry& NoteLocked(const Name& name, const Aside& note);
   void Admit(const Name& name, Aside aside, const std::stop_token& drop, Then then);
   void Write(const Name& name, Aside aside, Then then);
   void OnWritten(const Name& name, Then then);
@@ -66,7 +73,7 @@ class Asides {
   Retries& retries_;
   Counters& counters_;
   std::mutex mutex_;
-  absl::flat_hash_map<Name, Entry> entries_;
+  std::map<Name, Entry> entries_;
   size_t admitted_ = 0;  // The other entries wait for room; the projector limits their number.
   absl::flat_hash_map<std::string, size_t> admitted_by_mapping_;
   uint64_t writes_ = 0;

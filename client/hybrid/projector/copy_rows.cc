@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/projector/notes.h"
 #include "client/hybrid/projector/query_rows.h"
 #include "client/hybrid/projector/sweep.h"
 
@@ -54,7 +55,8 @@ absl::Status CopyRows::Submit(Row row) const {
   absl::StatusOr<std::vector<client::Projection>> rows =
       binding->mapping.Projections(change, position);
   if (absl::IsInvalidArgument(rows.status())) {
-    projector.SetCopiedAside({binding->name(), names.front(), position, Words(rows.status())},
+    projector.SetCopiedAside({binding->name(), names.front(), position, Words(rows.status()),
+                              PartitionOf(binding->mapping, change)},
                              KeyOfRow(binding, change.now), done);
     return absl::OkStatus();
   }
@@ -83,9 +85,9 @@ absl::StatusOr<CopyRows::Page> CopyRows::PastFailures(Postgres& postgres, const 
     if (absl::Status status = WaitForRoom(projector, binding->name(), stop); !status.ok())
       return status;
     const RowChange row = DeletionOf(plan, key);
-    projector.SetCopiedAside(
-        {binding->name(), binding->mapping.RowNames(row).front(), position, Words(why)},
-        KeyOfRow(binding, *row.old), done);
+    projector.SetCopiedAside({binding->name(), binding->mapping.RowNames(row).front(), position,
+                              Words(why), PartitionOf(binding->mapping, row)},
+                             KeyOfRow(binding, *row.old), done);
     ++page.rows;
     return absl::OkStatus();
   };

@@ -53,6 +53,8 @@ struct Counters {
   Count mappings_differing{0};   // Their latest verification left differences.
   Count mappings_drifted{0};     // Some of these differences are of shape.
   Count repaired{0};             // Items that the verification in the background has repaired.
+  Count rounds{0};               // Statements that read the position for fresh reads.
+  Count flushes{0};              // Statements that make PostgreSQL flush its log.
   Count compared_reads{0};
   Count compared_mismatches{0};
   Count entities_paused{0};  // Their leader changes.

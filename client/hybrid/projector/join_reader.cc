@@ -12,6 +12,7 @@
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/projector/gathering.h"
+#include "client/hybrid/projector/notes.h"
 #include "client/hybrid/projector/query_rows.h"
 #include "client/hybrid/projector/reread.h"
 #include "client/hybrid/workers/stop.h"
@@ -329,9 +330,9 @@ absl::Status JoinReader::AddItem(const Batch& batch, const RowChange& row, Items
 absl::Status JoinReader::SetAside(const Batch& batch, const RowChange& row,
                                   const std::string& reason) {
   if (absl::Status status = WaitForProjector(batch); !status.ok()) return status;
-  projector_.SetAside(
-      {batch.binding->name(), batch.binding->mapping.RowNames(row).front(), batch.position, reason},
-      batch.ending->Sent());
+  projector_.SetAside({batch.binding->name(), batch.binding->mapping.RowNames(row).front(),
+                       batch.position, reason, PartitionOf(batch.binding->mapping, row)},
+                      batch.ending->Sent());
   return absl::OkStatus();
 }
 

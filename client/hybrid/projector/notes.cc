@@ -23,6 +23,18 @@ std::string NotedRow(const std::string& row) {
                       absl::Hex(model::XxHash64(row, 0)));
 }
 
+uint64_t PartitionOf(const client::Key& key) {
+  std::string part;
+  model::AppendKeyPart(part, key.partition);
+  return model::KeyHash(part);
+}
+
+std::optional<uint64_t> PartitionOf(const BoundMapping& mapping, const RowChange& row) {
+  const bool gone = row.kind == RowChange::Kind::kDelete && row.old;
+  const absl::StatusOr<client::Key> key = mapping.KeyOf(gone ? *row.old : row.now);
+  return key.ok() ? std::optional(PartitionOf(*key)) : std::nullopt;
+}
+
 absl::Status ReadNotes(client::Client& client, const std::string& pair,
                        absl::FunctionRef<void(Aside)> take) {
   client::Pages pages(
@@ -33,9 +45,11 @@ absl::Status ReadNotes(client::Client& client, const std::string& pair,
     if (page.code() == api::TABLE_NOT_FOUND) break;
     if (!page.ok()) return ToStatus(page.failure(), "read the rows that are set aside");
     for (const client::Item& note : page->items) {
+      std::optional<uint64_t> partition;
+      if (note.Find("partition") != nullptr) partition = NumberAt(note, "partition");
       take({TextAt(note, "mapping"), TextAt(note, "row"),
-            Position::Decode(TextAt(note, "position")).value_or(Position{}),
-            TextAt(note, "reason")});
+            Position::Decode(TextAt(note, "position")).value_or(Position{}), TextAt(note, "reason"),
+            partition});
     }
   }
   return absl::OkStatus();

@@ -6,11 +6,13 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "client/client.h"
+#include "client/hybrid/mapping/mapping.h"
 #include "client/hybrid/state/records.h"
 
 namespace fastpath::hybrid {
@@ -18,6 +20,10 @@ namespace fastpath::hybrid {
 // A row's name (BoundMapping::RowNames) as its note has it. A name that is not UTF-8 gets escapes
 // and a hash, so that it stays different from all others. All other names of rows stay as they are.
 std::string NotedRow(const std::string& row);
+
+// These give Aside::partition.
+uint64_t PartitionOf(const client::Key& key);
+std::optional<uint64_t> PartitionOf(const BoundMapping& mapping, const RowChange& row);
 
 // Calls `take` for each note of the pair, in no order. A pair that never ran has none.
 absl::Status ReadNotes(client::Client& client, const std::string& pair,

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/fold.h"
+#include "client/hybrid/projector/notes.h"
 #include "client/hybrid/projector/work.h"
 #include "partition/model/key.h"
 
@@ -252,8 +253,8 @@ void Projector::Forget(const std::string& mapping, const std::vector<std::string
 void Projector::Refuse(const WorkPtr& work, size_t index, const std::string& reason) {
   const Change& change = work->changes[index];
   const std::string row = change.names.empty() ? LaneOf(change.row) : change.names.front();
-  asides_.Put({change.row.source, row, PositionOf(change.row), reason}, work->drop(index),
-              [this, work, index] { Settle(work, index, /*whole=*/false); });
+  asides_.Put({change.row.source, row, PositionOf(change.row), reason, PartitionOf(change.row.key)},
+              work->drop(index), [this, work, index] { Settle(work, index, /*whole=*/false); });
 }
 
 void Projector::Seed(const WorkPtr& work, size_t index, bool whole) {

@@ -91,6 +91,11 @@ class Projector {
     return asides_.Before(mapping, before);
   }
 
+  std::optional<std::vector<uint64_t>> PartitionsSetAside(
+      const std::vector<std::string>& mappings) {
+    return asides_.Partitions(mappings);
+  }
+
   // The mapping's open changes end soon, whether they are written or not. A copy or another stream
   // has to bring them again.
   void Drop(const std::string& mapping);

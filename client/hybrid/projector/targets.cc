@@ -31,6 +31,11 @@ absl::Status Fit(client::Client& client, const Binding& mapping, const api::Tabl
         absl::StrCat(place, "has the key (", KeyWords(there), "), but the mapping ", mapping.name(),
                      " makes (", KeyWords(wanted), "): change its `key`, or name another table"));
   }
+  if (!wanted.fresh_pair().empty() && !there.ttl_attribute().empty()) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        place, "expires by `", there.ttl_attribute(), "`, which `fresh` excludes: run ",
+        "`fastpath table update ", there.name(), " --no-ttl`"));
+  }
   if (wanted.ttl_attribute().empty() || wanted.ttl_attribute() == there.ttl_attribute()) {
     return absl::OkStatus();
   }
@@ -44,11 +49,16 @@ absl::Status Fit(client::Client& client, const Binding& mapping, const api::Tabl
   return absl::OkStatus();
 }
 
+absl::Status NeedsUpgrade() {
+  return absl::UnavailableError("`fresh = true` needs newer nodes. Upgrade all of them first");
+}
+
 absl::Status MakeOrFit(client::Client& client, const Binding& mapping,
                        std::chrono::milliseconds limit) {
   const api::Table wanted = mapping.mapping.Definition();
   const auto made = client.CreateTable(wanted, limit).Wait();
   if (made.ok()) return absl::OkStatus();
+  if (made.code() == api::UNIMPLEMENTED && !wanted.fresh_pair().empty()) return NeedsUpgrade();
   if (made.code() != api::TABLE_EXISTS) {
     return ToStatus(made.failure(), absl::StrCat("make the table ", wanted.name()));
   }
@@ -104,6 +114,35 @@ absl::Status SetDrafts(client::Client& client, const api::Table& table, const Ma
   return ChangeTable(client, std::move(change), may, limit);
 }
 
+// One daemon cannot answer for the commits of another pair.
+absl::Status CheckOnlyPair(client::Client& client, const api::Table& table,
+                           const Mapping& mapping) {
+  std::string other = table.fresh_pair() == mapping.pair ? "" : table.fresh_pair();
+  if (table.fresh_pair().empty() && mapping.fresh) {
+    absl::StatusOr<std::string> found = Records(client, mapping.pair).OtherPairOf(table.space());
+    if (!found.ok()) return found.status();
+    other = *std::move(found);
+  }
+  if (other.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      mapping.place, ": the table ", table.name(), " of Fastpath belongs to the pair ", other,
+      ", and a table with fresh reads can have only one. If that pair is gone, run `fastpath-pair "
+      "drop` with its file, and `fastpath table update ",
+      table.name(), " --no-fresh`"));
+}
+
+absl::Status SetFreshPair(client::Client& client, const api::Table& table, const Mapping& mapping,
+                          const MayChange& may, std::chrono::milliseconds limit) {
+  const MayChange alone = [&](const api::Table& now) {
+    const absl::Status status = may(now);
+    return status.ok() ? CheckOnlyPair(client, now, mapping) : status;
+  };
+  api::UpdateTableRequest change;
+  change.set_name(table.name());
+  change.set_fresh_pair(mapping.FreshPair());
+  return ChangeTable(client, std::move(change), alone, limit);
+}
+
 std::set<std::string> ProtectedBy(const std::vector<BindingPtr>& mappings) {
   std::set<std::string> protect;
   for (const BindingPtr& mapping : mappings) {
@@ -123,7 +162,7 @@ bool IsTargetReady(const std::vector<BindingPtr>& mappings, const std::vector<ap
   const std::set<std::string> protect = ProtectedBy(mappings);
   const bool fits = std::all_of(mappings.begin(), mappings.end(), [&](const BindingPtr& mapping) {
     const api::Table wanted = mapping->mapping.Definition();
-    return KeyWords(wanted) == KeyWords(table) &&
+    return KeyWords(wanted) == KeyWords(table) && wanted.fresh_pair() == table.fresh_pair() &&
            (wanted.ttl_attribute().empty() || wanted.ttl_attribute() == table.ttl_attribute());
   });
   const auto& there = table.protected_attributes();
@@ -137,11 +176,6 @@ absl::Status PrepareTarget(client::Client& client, const std::vector<BindingPtr>
                            const MayChange& current, std::chrono::milliseconds limit) {
   const std::string& table = mappings.front()->mapping.mapping().into;
   const std::set<std::string> protect = ProtectedBy(mappings);
-  for (const BindingPtr& mapping : mappings) {
-    if (absl::Status status = MakeOrFit(client, *mapping, limit); !status.ok()) return status;
-  }
-  const auto ready = client.WaitUntilActive(table, limit).Wait();
-  if (!ready.ok()) return ToStatus(ready.failure(), absl::StrCat("wait for the table ", table));
   const Mapping& first = mappings.front()->mapping.mapping();
   const MayChange may = [&](const api::Table& now) {
     absl::Status status = current ? current(now) : absl::OkStatus();
@@ -150,6 +184,22 @@ absl::Status PrepareTarget(client::Client& client, const std::vector<BindingPtr>
         absl::StrCat(first.place, ": Fastpath leads the table ", table, ", so mapping ", first.name,
                      " cannot write it. If you renamed the mapping, give it its old name"));
   };
+  if (!first.fresh) {  // This comes first, because fresh reads would exclude a new TTL attribute.
+    const auto there = client.DescribeTable(table, limit).Wait();
+    if (there.ok() && !there->fresh_pair().empty()) {
+      if (absl::Status status = SetFreshPair(client, *there, first, may, limit); !status.ok())
+        return status;
+    }
+  }
+  for (const BindingPtr& mapping : mappings) {
+    if (absl::Status status = MakeOrFit(client, *mapping, limit); !status.ok()) return status;
+  }
+  const auto ready = client.WaitUntilActive(table, limit).Wait();
+  if (!ready.ok()) return ToStatus(ready.failure(), absl::StrCat("wait for the table ", table));
+  if (ready->fresh_pair() != first.FreshPair()) {
+    if (absl::Status status = SetFreshPair(client, *ready, first, may, limit); !status.ok())
+      return status;
+  }
   if (!HasDraftsOf(*ready, first)) {
     if (absl::Status status = SetDrafts(client, *ready, first, may, limit); !status.ok())
       return status;

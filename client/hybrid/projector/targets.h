@@ -1,4 +1,5 @@
-// Makes the tables in Fastpath that mappings write, and switches on projections and write-behind.
+// Makes the tables in Fastpath that mappings write, and switches on projections, write-behind and
+// fresh reads.
 //
 // Threads: any; blocks.
 #pragma once
@@ -19,8 +20,8 @@ namespace fastpath::hybrid {
 // Takes all mappings of one table together, because the table has one list of protected attributes.
 // The settings of a table that Fastpath leads stay as they are.
 // `current` fails if the mappings are out of date. `limit` is for each step.
-// FailedPrecondition: the table exists with another key or TTL attribute, is being restored, or
-// Fastpath leads it.
+// FailedPrecondition: the table exists with another key or TTL attribute, is being restored, is
+// led by Fastpath, or would have both fresh reads and two pairs.
 absl::Status PrepareTarget(client::Client& client, const std::vector<BindingPtr>& mappings,
                            const MayChange& current = nullptr,
                            std::chrono::milliseconds limit = kTableChangeLimit);

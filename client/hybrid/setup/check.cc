@@ -143,6 +143,7 @@ class Checker {
     CheckRoom();
     CheckRole();
     absl::Status status = CheckHazards();
+    if (status.ok()) status = CheckFreshReads();
     if (status.ok()) {
       status =
           CheckTables(postgres_, options_,
@@ -163,12 +164,33 @@ class Checker {
   void CheckRoom();
   void CheckRole();
   absl::Status CheckHazards();
+  absl::Status CheckFreshReads();
 
   Postgres& postgres_;
   const CheckOptions& options_;
   const Facts facts_;
   Readiness found_;
 };
+
+// Every role may call these functions, unless an administrator has revoked that.
+absl::Status Checker::CheckFreshReads() {
+  if (std::ranges::none_of(options_.mappings, &Mapping::fresh)) return absl::OkStatus();
+  const absl::StatusOr<Rows> denied = postgres_.Query(
+      "SELECT oid::regprocedure FROM pg_proc WHERE pronamespace = 'pg_catalog'::regnamespace AND "
+      "proname IN ('pg_current_wal_insert_lsn', 'pg_current_wal_flush_lsn', 'pg_backend_pid', "
+      "'pg_postmaster_start_time', 'pg_get_replication_slots', 'pg_logical_emit_message') AND "
+      "NOT has_function_privilege(oid, 'EXECUTE') ORDER BY proname, oid",
+      "read the rights on functions");
+  if (!denied.ok()) return denied.status();
+  if (denied->size() == 0) found_.fine.emplace_back("the role may serve fresh reads");
+  for (int i = 0; i < denied->size(); ++i) {
+    const std::string function(denied->text(i, 0));
+    found_.lacks.push_back({.what = absl::StrCat("fresh reads need the right to call ", function),
+                            .sql = absl::StrCat("GRANT EXECUTE ON FUNCTION pg_catalog.", function,
+                                                " TO ", Postgres::QuoteName(facts_.role), ";")});
+  }
+  return absl::OkStatus();
+}
 
 void Checker::CheckVersion() {
   const int major = facts_.version / kMinorsPerMajor;

@@ -272,6 +272,18 @@ absl::StatusOr<std::vector<std::string>> Records::List(const std::string& prefix
   return names;
 }
 
+absl::StatusOr<std::string> Records::OtherPairOf(uint32_t space) {
+  if (absl::Status status = Open(); !status.ok()) return status;
+  const auto names = List(
+      "", Attr(kKey).Contains("/mapping/") && Attr("space") == space && Attr("state") != "stopped");
+  if (!names.ok()) return names.status();
+  for (const std::string& name : *names) {
+    std::string pair = name.substr(0, name.find('/'));
+    if (pair != pair_) return pair;
+  }
+  return std::string();
+}
+
 absl::Status Records::Begin(const std::string& name, MappingRecord& record) {
   record.state = MappingRecord::State::kFilling;
   record.run = client::NewToken();
@@ -399,11 +411,12 @@ std::string Records::AsideName(const std::string& mapping, const std::string& ro
 
 client::Operation<client::WriteAnswer> Records::SetAside(const Aside& aside) {
   const Literal position = client::Binary(aside.position.Encode());
-  const Item item = client::MakeItem({{kKey, AsideName(aside.mapping, aside.row)},
-                                      {"mapping", aside.mapping},
-                                      {"row", aside.row},
-                                      {"position", position},
-                                      {"reason", aside.reason}});
+  Item item = client::MakeItem({{kKey, AsideName(aside.mapping, aside.row)},
+                                {"mapping", aside.mapping},
+                                {"row", aside.row},
+                                {"position", position},
+                                {"reason", aside.reason}});
+  if (aside.partition) item.Set("partition", Literal(*aside.partition).value());
   return client_->Put(kPairTable, item, AttrNotExists(kKey) || Attr("position") <= position);
 }
 

@@ -11,7 +11,7 @@
 //                           verified: N, differences: N, drifted: BOOL, facts: L of S,
 //                           tolerated: L of S, cause: S, repair: S, prefixes: L of S,
 //                           retired: L of S, seeded: L of S, doubts_drafts: BOOL}
-//   PAIR/aside/NAME/ROW    {mapping: S, row: S, position: B, reason: S}
+//   PAIR/aside/NAME/ROW    {mapping: S, row: S, position: B, reason: S, partition: N}
 //   PAIR/status            bulletin.h
 //   PAIR/verify/NAME       verify/round.h
 //   PAIR/modes             state/mode.h
@@ -130,6 +130,9 @@ struct Aside {
   std::string row;
   Position position;
   std::string reason;
+  // The hash of its item's partition key. Nothing: it has no valid key, or the note is from a
+  // daemon that kept none.
+  std::optional<uint64_t> partition = {};
 };
 
 class Records {
@@ -164,6 +167,8 @@ class Records {
       const std::vector<std::string>& names);
   // Returns the names of the mappings that are not stopped.
   absl::StatusOr<std::vector<std::string>> ListFollowed();
+  // Returns another pair with a running mapping into the table of this space, or "".
+  absl::StatusOr<std::string> OtherPairOf(uint32_t space);
   // Begins a copy and replaces the old record.
   absl::Status Begin(const std::string& name, MappingRecord& record);
   // These three return Aborted if another copy has begun.

@@ -1,0 +1,301 @@
+#include "client/hybrid/daemon/rounds.h"
+
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/workers/pace.h"
+#include "partition/requests/fresh.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+// With WaitFlush's statements, PostgreSQL gets fewer than 1,000 a second.
+constexpr std::chrono::microseconds kRoundEvery{1180};
+constexpr int kRoundBurst = 8;
+constexpr std::chrono::milliseconds kAfterFailedRound{25};
+constexpr std::chrono::milliseconds kRetryUnaskedEvery{250};
+constexpr std::chrono::milliseconds kBeginPollsEvery{100};
+constexpr uint32_t kPollWait_ms = 1000;
+constexpr std::chrono::seconds kRelayCallLimit{3};
+constexpr std::chrono::seconds kRoundLimit{2};
+// By then a deposed daemon has noticed that it lost the lease.
+constexpr std::chrono::seconds kDeposedFor{3};
+constexpr std::chrono::microseconds kAskPatience{requests::kDaemonWait_us};
+constexpr size_t kWordsLimitBytes = requests::kNotFreshLimitBytes / 4;  // Escapes have four bytes.
+constexpr char kNoStream[] = "the daemon has no stream from PostgreSQL. See `fastpath-pair status`";
+
+}  // namespace
+
+Rounds::Rounds(const PostgresOptions& postgres, std::string slot, client::Client& client,
+               WaitRoom& room, Projector& projector, Counters& counters)
+    : options_(postgres),
+      slot_(std::move(slot)),
+      client_(client),
+      room_(room),
+      projector_(projector),
+      counters_(counters) {
+  options_.stop_token = worker_.token();
+  options_.statement_limit = kRoundLimit;
+}
+
+void Rounds::Use(const std::vector<Mapping>& mappings) {
+  std::map<std::string, std::vector<std::string>> names;
+  for (const Mapping& mapping : mappings) {
+    if (mapping.fresh) names[mapping.into].push_back(mapping.name);
+  }
+  std::lock_guard lock(mutex_);
+  for (auto& [name, table] : tables_) table.mappings = nullptr;
+  for (auto& [table, own] : names) {
+    tables_[table].mappings = std::make_shared<std::vector<std::string>>(std::move(own));
+  }
+  if (names.empty() || std::exchange(started_, true)) return;
+  worker_.Start([this](const std::stop_token& stop) { Run(stop); });
+}
+
+void Rounds::Stop() {
+  {
+    std::lock_guard lock(mutex_);
+    stopped_ = true;
+  }
+  worker_.Stop();
+  room_.DropBarriers();
+}
+
+void Rounds::Run(const std::stop_token& stop) {
+  Pace pace(kRoundEvery, kRoundBurst);
+  Clock::time_point polls_due{};
+  Clock::time_point retry_due{};
+  while (pace.Await(stop)) {
+    if (Clock::now() >= polls_due) {
+      BeginPolls();
+      polls_due = Clock::now() + kBeginPollsEvery;
+    }
+    std::unique_lock lock(mutex_);
+    asked_.wait_until(lock, stop, polls_due, [this] { return !asks_.empty(); });
+    // After a failure, rounds go on without readers. So the next reader is not refused in vain.
+    if (asks_.empty() && !(stuck_since_ && counters_.active && Clock::now() >= retry_due)) continue;
+    // A barrier that comes from now on may follow a commit that this round does not see.
+    const Asks asks = std::exchange(asks_, {});
+    lock.unlock();
+    pace.Step();
+    if (Round(asks)) continue;
+    retry_due = Clock::now() + kRetryUnaskedEvery;
+    Postpone(asks);
+    SleepFor(kAfterFailedRound, stop);
+  }
+}
+
+// ------------------------------------------------------------------------- polls
+
+bool Rounds::MayPollLocked() const {
+  return !stopped_ && counters_.active && Clock::now() >= deposed_until_;
+}
+
+void Rounds::BeginPolls() {
+  std::vector<std::string> idle;
+  {
+    std::lock_guard lock(mutex_);
+    std::erase_if(tables_, [](const auto& each) {
+      return each.second.mappings == nullptr && !each.second.polling;
+    });
+    if (!MayPollLocked()) return;
+    for (auto& [name, table] : tables_) {
+      if (std::exchange(table.polling, true)) continue;
+      table.seen.Clear();  // Barriers that were dropped meanwhile may still wait.
+      idle.push_back(name);
+    }
+  }
+  for (const std::string& table : idle) Poll(table, {});
+}
+
+void Rounds::Poll(const std::string& table, const api::RelayResult& seen) {
+  api::RelayRequest poll;
+  poll.set_table(table);
+  poll.set_pair(slot_);
+  poll.set_epoch(seen.epoch());
+  poll.set_number(seen.number());
+  poll.set_wait_ms(kPollWait_ms);
+  client_.Relay(std::move(poll), client::CallOptions(kRelayCallLimit))
+      .Then(
+          [this, table](const client::Result<api::RelayResult>& polled) { OnPoll(table, polled); });
+}
+
+void Rounds::OnPoll(const std::string& table, const client::Result<api::RelayResult>& polled) {
+  if (polled.code() == api::ACCESS_DENIED) counters_.notices.Fail("", polled.message());
+  const bool asked = polled.ok() && polled->number() != 0;
+  const std::string hopeless = asked ? WhyHopeless() : "";
+  std::unique_lock lock(mutex_);
+  Table& entry = tables_.at(table);
+  entry.polling = polled.ok() && entry.mappings != nullptr && MayPollLocked();
+  if (!entry.polling) return;
+  const Ask ask{*polled, Clock::now()};
+  if (asked) entry.seen = *polled;
+  if (asked && hopeless.empty()) AddAskLocked(table, ask);
+  const api::RelayResult seen = entry.seen;
+  lock.unlock();
+  if (!hopeless.empty()) Fail(table, ask, api::NotFresh::POSTGRES, hopeless);
+  Poll(table, seen);
+}
+
+std::string Rounds::WhyHopeless() {
+  std::unique_lock lock(mutex_);
+  if (!stuck_since_ || Clock::now() - *stuck_since_ < kAskPatience) return "";
+  const uint64_t stream = troubled_stream_;
+  std::string why = trouble_;
+  lock.unlock();
+  return room_.stream().serial == stream ? why : "";
+}
+
+// An answer also ends the barriers with lower numbers, and another epoch's have asked again.
+void Rounds::AddAskLocked(const std::string& table, const Ask& ask) {
+  const auto [place, added] = asks_.try_emplace(table, ask);
+  Ask& known = place->second;
+  if (!added && ask.barrier.epoch() != known.barrier.epoch()) {
+    if (ask.came > known.came) known = ask;
+  } else if (!added) {
+    known.barrier.set_number(std::max(known.barrier.number(), ask.barrier.number()));
+    known.came = std::min(known.came, ask.came);
+  }
+  asked_.notify_one();
+}
+
+// ------------------------------------------------------------------------ rounds
+
+WaitRoom::OpenStream Rounds::BeginRound() {
+  WaitRoom::OpenStream stream = room_.stream();
+  std::lock_guard lock(mutex_);
+  if (std::exchange(troubled_stream_, stream.serial) != stream.serial || !stuck_since_) {
+    stuck_since_ = Clock::now();
+    trouble_ = "PostgreSQL does not answer the daemon";
+  }
+  return stream;
+}
+
+bool Rounds::Round(const Asks& asks) {
+  const WaitRoom::OpenStream stream = BeginRound();
+  if (stream.serial == 0) {
+    NoteTrouble(kNoStream);
+    return false;
+  }
+  const absl::StatusOr<LogEnd> end = ReadLogEnd();
+  if (!end.ok() || end->sender != stream.sender) {
+    postgres_.reset();  // It may lead to a former primary.
+    NoteTrouble(end.ok() ? kNoStream : Words(end.status()));
+    const bool deposed =
+        end.ok() && !end->sender.pid.empty() && room_.stream().serial == stream.serial;
+    std::lock_guard lock(mutex_);
+    if (deposed) deposed_until_ = Clock::now() + kDeposedFor;
+    return false;
+  }
+  std::vector<WaitRoom::Barrier> barriers;
+  std::unique_lock lock(mutex_);
+  stuck_since_.reset();
+  deposed_until_ = {};
+  for (const auto& [table, ask] : asks) {
+    const auto found = tables_.find(table);
+    if (found == tables_.end() || found->second.mappings == nullptr) continue;
+    const MappingNames& mappings = found->second.mappings;
+    barriers.push_back(
+        {stream.serial, end->inserted, mappings, ask.came,
+         [this, table = table, mappings, ask = ask](const WaitRoom::Verdict& verdict) {
+           OnVerdict(table, mappings, ask, verdict);
+         }});
+  }
+  lock.unlock();
+  room_.Await(std::move(barriers), end->flushed);
+  return true;
+}
+
+// The flush position cannot serve as the end: it lacks asynchronous commits.
+absl::StatusOr<Rounds::LogEnd> Rounds::ReadLogEnd() {
+  constexpr char kTrying[] = "read the end of the log, for fresh reads";
+  if (!postgres_) {
+    absl::StatusOr<Postgres> made = Postgres::Connect(options_);
+    if (!made.ok()) return made.status();
+    const absl::StatusOr<Rows> prepared = made->Query(
+        absl::StrCat("PREPARE fastpath_round AS SELECT pg_catalog.pg_current_wal_insert_lsn(), ",
+                     "pg_catalog.pg_current_wal_flush_lsn(), (SELECT active_pid FROM ",
+                     "pg_catalog.pg_get_replication_slots() WHERE slot_name = ", made->Quote(slot_),
+                     "), ", kServerStartSql),
+        kTrying);
+    if (!prepared.ok()) return prepared.status();
+    postgres_ = *std::move(made);
+  }
+  ++counters_.rounds;
+  const absl::StatusOr<Rows> rows = postgres_->Query("EXECUTE fastpath_round", kTrying);
+  if (!rows.ok()) return rows.status();
+  const absl::StatusOr<Lsn> inserted = ParseLsn(rows->text(0, 0));
+  const absl::StatusOr<Lsn> flushed = ParseLsn(rows->text(0, 1));
+  if (!inserted.ok() || !flushed.ok()) return inserted.ok() ? flushed.status() : inserted.status();
+  return LogEnd{
+      *inserted, *flushed, {std::string(rows->text(0, 2)), std::string(rows->text(0, 3))}};
+}
+
+void Rounds::NoteTrouble(std::string why) {
+  std::lock_guard lock(mutex_);
+  if (why != trouble_ && why != kNoStream && !stopped_) {
+    spdlog::warn("round_failed reason=\"{}\"", why);
+  }
+  trouble_ = std::move(why);
+}
+
+void Rounds::Postpone(const Asks& asks) {
+  for (const auto& [table, ask] : asks) {
+    std::unique_lock lock(mutex_);
+    if (!MayPollLocked()) return;  // A failure would take the barriers from the successor.
+    if (Clock::now() - ask.came < kAskPatience - kAfterFailedRound) {
+      AddAskLocked(table, ask);
+      continue;
+    }
+    const std::string why = trouble_;
+    lock.unlock();
+    Fail(table, ask, api::NotFresh::POSTGRES, why);
+  }
+}
+
+// ----------------------------------------------------------------------- answers
+
+void Rounds::OnVerdict(const std::string& table, const MappingNames& mappings, const Ask& ask,
+                       const WaitRoom::Verdict& verdict) {
+  if (verdict.kind == WaitRoom::Verdict::Kind::kStreamEnded) {
+    std::lock_guard lock(mutex_);
+    return AddAskLocked(table, ask);
+  }
+  if (verdict.kind == WaitRoom::Verdict::Kind::kFailed) {
+    return Fail(table, ask, verdict.reason, verdict.why);
+  }
+  const std::optional<std::vector<uint64_t>> aside = projector_.PartitionsSetAside(*mappings);
+  if (!aside) {
+    return Fail(table, ask, api::NotFresh::SET_ASIDE,
+                "many rows are set aside, or one without a known key. "
+                "`fastpath-pair set-aside` lists them");
+  }
+  api::RelayRequest answer;
+  answer.mutable_pass()->set_space(verdict.space);
+  answer.mutable_pass()->mutable_aside()->Add(aside->begin(), aside->end());
+  Answer(table, ask, std::move(answer));
+}
+
+void Rounds::Fail(const std::string& table, const Ask& ask, api::NotFresh::Reason reason,
+                  const std::string& why) {
+  api::RelayRequest answer;
+  answer.mutable_fail()->set_reason(reason);
+  answer.mutable_fail()->set_message(AsUtf8(why.substr(0, kWordsLimitBytes)));
+  Answer(table, ask, std::move(answer));
+}
+
+// If the answer is lost, the relay fails the barriers.
+void Rounds::Answer(const std::string& table, const Ask& ask, api::RelayRequest answer) {
+  answer.set_table(table);
+  answer.set_pair(slot_);
+  answer.set_epoch(ask.barrier.epoch());
+  answer.set_number(ask.barrier.number());
+  client_.Relay(std::move(answer), client::CallOptions(std::chrono::seconds(1)))
+      .Then([](const client::Result<api::RelayResult>&) {});
+}
+
+}  // namespace fastpath::hybrid

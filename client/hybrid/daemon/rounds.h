@@ -1,0 +1,105 @@
+// The daemon's part of fresh reads (client/hybrid/DESIGN.md "Fresh reads"). It polls each table's
+// relay for barriers. One statement, a round, then reads the end of PostgreSQL's log for all
+// barriers that came before it began. Each is answered once its table has the commits up to there.
+//
+// Threads: any; the rounds run on one of its own. Ownership: Stop comes first, then the client
+// ends, then this. The other references outlive it.
+#pragma once
+
+#include <chrono>
+#include <condition_variable>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "client/client.h"
+#include "client/hybrid/daemon/wait_room.h"
+#include "client/hybrid/mapping/pair_config.h"
+#include "client/hybrid/postgres/postgres.h"
+#include "client/hybrid/projector/counters.h"
+#include "client/hybrid/projector/projector.h"
+#include "client/hybrid/workers/worker.h"
+
+namespace fastpath::hybrid {
+
+class Rounds {
+ public:
+  Rounds(const PostgresOptions& postgres, std::string slot, client::Client& client, WaitRoom& room,
+         Projector& projector, Counters& counters);
+
+  // Serves the tables of those with `fresh`. Call it while no stream is open.
+  void Use(const std::vector<Mapping>& mappings);
+  // Polls the relays now, if the daemon is active. The rounds' thread does so too, a little later.
+  void BeginPolls();
+  void Stop();
+
+ private:
+  using Clock = std::chrono::steady_clock;
+  using MappingNames = std::shared_ptr<const std::vector<std::string>>;
+  // A table's barriers up to this number.
+  struct Ask {
+    api::RelayResult barrier;
+    Clock::time_point came;
+  };
+  using Asks = std::map<std::string, Ask>;  // By table.
+  struct Table {
+    MappingNames mappings;  // Null: it has left the file, but its last poll is under way.
+    bool polling = false;
+    api::RelayResult seen;
+  };
+  struct LogEnd {
+    Lsn inserted = 0;
+    Lsn flushed = 0;
+    Sender sender;  // Its pid is empty if nobody reads the slot.
+  };
+
+  void Run(const std::stop_token& stop);
+  void Poll(const std::string& table, const api::RelayResult& seen);
+  void OnPoll(const std::string& table, const client::Result<api::RelayResult>& polled);
+  bool MayPollLocked() const;
+  // Returns the reason if a round is unlikely to succeed in time, or "".
+  std::string WhyHopeless();
+  void AddAskLocked(const std::string& table, const Ask& ask);
+
+  // False: the asks need another round.
+  bool Round(const Asks& asks);
+  WaitRoom::OpenStream BeginRound();
+  absl::StatusOr<LogEnd> ReadLogEnd();
+  void NoteTrouble(std::string why);
+  // Fails the asks that cannot wait for another round, and keeps the others.
+  void Postpone(const Asks& asks);
+  void OnVerdict(const std::string& table, const MappingNames& mappings, const Ask& ask,
+                 const WaitRoom::Verdict& verdict);
+  void Fail(const std::string& table, const Ask& ask, api::NotFresh::Reason reason,
+            const std::string& why);
+  void Answer(const std::string& table, const Ask& ask, api::RelayRequest answer);
+
+  PostgresOptions options_;
+  const std::string slot_;
+  client::Client& client_;
+  WaitRoom& room_;
+  Projector& projector_;
+  Counters& counters_;
+  std::optional<Postgres> postgres_;  // Only the rounds' thread uses it.
+
+  std::mutex mutex_;  // Taken after the room's.
+  std::condition_variable_any asked_;
+  std::map<std::string, Table> tables_;
+  Asks asks_;  // For the next round.
+  // Since then no round has ended well, and `trouble_` has the reason.
+  std::optional<Clock::time_point> stuck_since_;
+  std::string trouble_;
+  uint64_t troubled_stream_ = 0;       // The serial of the stream that the last round had.
+  Clock::time_point deposed_until_{};  // So long it leaves the barriers to another daemon.
+  bool started_ = false;
+  bool stopped_ = false;
+  Worker worker_;
+};
+
+}  // namespace fastpath::hybrid

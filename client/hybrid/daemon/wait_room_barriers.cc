@@ -1,0 +1,114 @@
+// The barriers of fresh reads. Each waits for one position in all mappings of its table.
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "client/hybrid/daemon/wait_room.h"
+#include "partition/requests/fresh.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+constexpr std::chrono::microseconds kBarrierPatience{requests::kDaemonWait_us};
+
+WaitRoom::Verdict FailedBarrier(api::NotFresh::Reason reason, std::string why) {
+  return {.kind = WaitRoom::Verdict::Kind::kFailed, .reason = reason, .why = std::move(why)};
+}
+
+}  // namespace
+
+WaitRoom::OpenStream WaitRoom::stream() {
+  std::lock_guard lock(mutex_);
+  return open_ ? OpenStream{streams_, sender_} : OpenStream();
+}
+
+void WaitRoom::Await(std::vector<Barrier> barriers, Lsn flushed) {
+  std::lock_guard lock(mutex_);
+  const auto now = Clock::now();
+  const bool slept = barriers_.empty();
+  for (Barrier& barrier : barriers) {
+    if (barrier.stream == streams_) flushed_ = flushed;
+    // As in Take, `first_` is written before `served_` is read.
+    const Lsn first = first_;
+    first_ = std::min(first, barrier.position);
+    std::optional<Verdict> verdict = JudgeLocked(barrier, now);
+    if (!verdict && barriers_.size() >= kBarriersLimit) {
+      verdict = FailedBarrier(api::NotFresh::LAG, "the daemon has too many barriers waiting");
+    }
+    if (verdict || Covers(served_, barrier.position)) first_ = first;
+    if (verdict) {
+      barrier.done(*verdict);
+      continue;
+    }
+    if (LacksLookLocked(barrier)) look_wanted_.notify_one();
+    if (first_ != first) first_changed_.notify_one();
+    barriers_.push_back(std::move(barrier));
+  }
+  if (barriers_.empty()) return;
+  // The stream may have passed a position since its barrier was judged.
+  if (slept || Covers(served_, barriers_.back().position)) {
+    recheck_ = true;
+    changed_.notify_one();
+  }
+}
+
+void WaitRoom::DropBarriers() {
+  std::lock_guard lock(mutex_);
+  barriers_.clear();
+}
+
+Lsn WaitRoom::AnswerBarriersLocked(Clock::time_point now) {
+  Lsn first = kNobody;
+  for (auto each = barriers_.begin(); each != barriers_.end();) {
+    const bool reached = Covers(served_, each->position);
+    if (const std::optional<Verdict> verdict = JudgeLocked(*each, now)) {
+      each->done(*verdict);
+      each = barriers_.erase(each);
+      continue;
+    }
+    if (!reached) first = std::min(first, each->position);
+    ++each;
+  }
+  return first;
+}
+
+// The lock keeps the holds still. A mapping is held before the stream passes the rows that it
+// lacks.
+std::optional<WaitRoom::Verdict> WaitRoom::JudgeLocked(const Barrier& barrier,
+                                                       Clock::time_point now) {
+  if (barrier.stream != streams_ || !open_) return Verdict{.kind = Verdict::Kind::kStreamEnded};
+  const bool overdue = now >= barrier.came + kBarrierPatience;
+  for (const std::string& mapping : *barrier.mappings) {
+    const auto held = hold_ups_.find(mapping);
+    if (held == hold_ups_.end()) continue;
+    const HoldUp& hold_up = held->second;
+    // A hold that has lasted is unlikely to end in time, and the reader has a way around it.
+    if (!overdue && !hold_up.refuse && now < hold_up.since + kBarrierPatience) return std::nullopt;
+    return FailedBarrier(hold_up.refuse ? api::NotFresh::STOPPED : api::NotFresh::COPY,
+                         absl::StrCat("mapping ", mapping, " ", hold_up.why));
+  }
+  const auto unless_in_time = [&](api::NotFresh::Reason reason, auto... words) {
+    return overdue ? std::optional(FailedBarrier(reason, absl::StrCat(words...))) : std::nullopt;
+  };
+  const uint32_t space = spaces_[barrier.mappings->front()];
+  for (const std::string& mapping : *barrier.mappings) {
+    if (!HasServed(mapping, barrier.position)) {
+      return unless_in_time(api::NotFresh::LAG, "mapping ", mapping.c_str(),
+                            " is behind PostgreSQL. See `fastpath-pair status`");
+    }
+    if (space == 0 || spaces_[mapping] != space) {
+      return unless_in_time(api::NotFresh::COPY, "mapping ", mapping.c_str(),
+                            " has not filled this table yet");
+    }
+  }
+  if (LacksLookLocked(barrier)) {
+    return unless_in_time(api::NotFresh::POSTGRES, "the daemon has not read the catalogue in time");
+  }
+  if (history_holds_ && !history_holds_()) {
+    return unless_in_time(api::NotFresh::LAG,
+                          "Fastpath does not confirm that it still has the rows");
+  }
+  return Verdict{.space = space};
+}
+
+}  // namespace fastpath::hybrid
