@@ -52,6 +52,7 @@ quietly() {
 # share_objects FOLDER: with ccache, builds below it share compiled objects with this user's other builds.
 share_objects() {
   export CCACHE_BASEDIR=$1 CCACHE_NOHASHDIR=1
+  export CCACHE_DEPEND=1 # Otherwise ccache runs the preprocessor before each compiler.
   export CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime
 }
 
@@ -72,11 +73,18 @@ compile_minutes() {
 # build PRESET [TARGET...]: configures and builds; without TARGET all targets. It runs in a subshell, so the
 # caller's folder stays the same. With with_tests=ON it fails if a package of the tests is missing.
 build() (
+  share_objects "$root"
+  cd "$root" || die "cannot enter $root"
+  quietly ".build/$1-configure.log" cmake --preset "$1" -DFASTPATH_TESTS="${with_tests:-AUTO}"
+  compile "$@"
+)
+
+# compile PRESET [TARGET...]: the same for a build that is configured.
+compile() (
   local variant=$1
   shift
   share_objects "$root"
   cd "$root" || die "cannot enter $root"
-  quietly ".build/$variant-configure.log" cmake --preset "$variant" -DFASTPATH_TESTS="${with_tests:-AUTO}"
   say "building ($variant)"
   NINJA_STATUS='[%f/%t] ' cmake --build --preset "$variant" \
     --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(build_jobs)}" ${1:+--target "$@"} ||

@@ -119,3 +119,5 @@ add_test(NAME support_skips COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT
                                     $<TARGET_FILE:skips_sample>)
 add_test(NAME support_node COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/support/node_test.py)
 add_test(NAME support_regions COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/support/regions_test.py)
+
+add_subdirectory(first_run)

@@ -20,12 +20,15 @@ declares() {
   mkdir -p "$folder/$1"
   cd "$folder/$1"
   share_objects "$PWD"
-  echo "extern int $2;" >generated.h
+  printf '%s\n' "extern int $2;" "#define NAME $2" >generated.h
   echo '#include "generated.h"' >pch.hxx
   : >pch.cxx
   "$root/cluster/without-old-pch" ccache "$compiler" -fpch-preprocess -x c++-header -include "$PWD/pch.hxx" \
-    -o pch.hxx.gch -c pch.cxx
+    -MD -MF pch.d -o pch.hxx.gch -c pch.cxx
   echo "int* use = &$2;" | "$compiler" -include pch.hxx -fsyntax-only -x c++ -
+  echo 'int* use = &NAME;' >user.cc
+  ccache "$compiler" -fpch-preprocess -Winvalid-pch -include "$PWD/pch.hxx" -MD -MF user.d -o user.o -c user.cc
+  nm user.o | grep -w "$2" || die "$1 got the object of another header"
 }
 
 declares one shared
