@@ -11,6 +11,7 @@ import tempfile
 import unittest
 import unittest.mock
 
+import passes
 import style
 
 
@@ -303,6 +304,13 @@ class StyleTest(unittest.TestCase):
         self.assertEqual(tidy("--record"), 0)
         self.assertEqual(git("log", "-1", "--format=%b").strip(), "Checked-by: clang-tidy" if decides else "")
         self.assertEqual(git("status", "--porcelain"), "A  staged.txt\n")
+        if decides and style.FORMAT.decides:
+            for script, code in (("rm $1", 1), ("true", 0)):
+                self.write("cluster/a", f"#!/bin/bash\n{script}\n")
+                git("add", ".")
+                git("commit", "-qm", "a script")
+                self.assertEqual(tidy("--record"), code)
+                self.assertEqual(passes.last(self.root, passes.LINTERS) is None, bool(code))
 
     def test_tree(self):
         self.assertIn("README.md: missing", self.findings(style.check_tree))
@@ -314,6 +322,34 @@ class StyleTest(unittest.TestCase):
     def test_shell(self):
         self.expect("cluster/a", "#!/bin/bash\necho \"$1\"\n", style.check_shell, False)
         self.expect("cluster/a", "#!/bin/bash\nrm $1\n", style.check_shell, True)
+
+    @unittest.mock.patch.dict(os.environ, FASTPATH_LONG="")
+    def test_linters_begin_at_the_recorded_pass(self) -> None:
+        def git(*arguments: str) -> None:
+            passes.git(self.root, "-c", "user.name=t", "-c", "user.email=t@localhost", *arguments)
+
+        def found() -> set[str]:
+            return {each.partition(":")[0] for check in (style.check_format, style.check_shell) for each in self.findings(check)}
+
+        old, new = {"raft/old.cc", "cluster/old"}, {"raft/new.cc", "cluster/new"}
+        self.write("raft/old.cc", "int   x ;\n")
+        self.write("cluster/old", '#!/bin/bash\n# shellcheck source=cluster/lib.sh\nsource "$2"\nrm $1\n')
+        self.write("cluster/lib.sh", "# shellcheck shell=bash\n")
+        git("init", "-q")
+        git("add", ".")
+        git("commit", "-qm", "first", "-m", passes.TIDY)
+        self.assertEqual(found(), old)
+        git("commit", "-q", "--allow-empty", "-m", "a pass", "-m", passes.LINTERS)
+        self.assertEqual(found(), set())
+        with unittest.mock.patch.dict(os.environ, FASTPATH_LONG="1"):
+            self.assertEqual(found(), old)
+        self.write("raft/new.cc", "int   x ;\n")
+        self.write("cluster/new", "#!/bin/bash\nrm $1\n")
+        self.assertEqual(found(), new)
+        self.write("cluster/lib.sh", "# shellcheck shell=bash\ntrue\n")
+        self.assertEqual(found(), new | {"cluster/old"})
+        self.write(".clang-format", "BasedOnStyle: Google\n")
+        self.assertEqual(found(), new | old)
 
     def test_python(self):
         self.expect("cluster/a.py", "import os\n\nprint(os.name)\n", style.check_python, False)

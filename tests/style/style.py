@@ -19,6 +19,9 @@ CHECK is one of:
   cases     the tests that tests/DESIGN.md names exist; every failure case is listed
 Prints one line per finding and ends with 1 if there was any. The findings of a
 clang-format that is not version 14 are only advice, and end it with 77.
+
+format and shell leave out the files that are as they were at the last pass that
+`tidy.py --record` has recorded. With FASTPATH_LONG=1 they check all files.
 """
 
 import argparse
@@ -34,6 +37,7 @@ import tempfile
 
 import links
 import names
+import passes
 import rules
 
 NEED_BUILD = ("orphans", "together")
@@ -222,8 +226,17 @@ def check_links(tree):
     yield from links.findings(tree)
 
 
+def not_yet_linted(tree):
+    """The files that changed since the last recorded pass, or all if the checks themselves did."""
+    commit = None if os.environ.get("FASTPATH_LONG") else passes.last(tree.root, passes.LINTERS)
+    changed = passes.changed_since(tree.root, commit) if commit else set()
+    if commit and not any(path.endswith((".clang-format", "shellcheckrc", "tests/style/style.py")) for path in changed):
+        return changed
+    return set(tree.paths)
+
+
 def check_format(tree):
-    paths = tree.sources()
+    paths = sorted(not_yet_linted(tree).intersection(tree.sources()))
     for start in range(0, len(paths), 40):
         run = subprocess.run([FORMAT.program, "--dry-run", *paths[start:start + 40]],
                              cwd=tree.root, capture_output=True, text=True, check=False)
@@ -256,6 +269,12 @@ def is_script(tree, path, ending, interpreter):
 
 def check_shell(tree):
     scripts = [p for p in tree.paths if is_script(tree, p, ".sh", rb"(ba)?sh\b")]
+    changed = not_yet_linted(tree)
+    sourced = {path for script in scripts for path in re.findall(r"shellcheck .*\bsource=(\S+)", tree.text(script))}
+    if changed.isdisjoint(sourced):
+        scripts = sorted(changed.intersection(scripts))
+    if not scripts:
+        return
     run = subprocess.run(["shellcheck", "-x", "-f", "gcc", *scripts], cwd=tree.root,
                          capture_output=True, text=True, check=False)
     yield from run.stdout.splitlines()

@@ -7,6 +7,7 @@ one is parsed by itself.
 A pass over all files takes too long for every test run, so the script starts at the newest commit whose message has the
 trailer "Checked-by: clang-tidy". After a clean pass on a committed tree, --record makes an empty commit with that
 trailer. A file that was only moved, or in which only includes changed, has no new code and is not checked.
+If nothing at all is uncommitted, --record also runs clang-format and shellcheck, and records their pass for style.py.
 
 Ends with 0 if nothing was found, 1 if something was, and 77 if git has no such commit. The findings of a
 clang-tidy that is not version 16 are only advice: they end it with 77, and its passes are not recorded.
@@ -25,10 +26,10 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 import names
+import passes
 import style
 
 TIDY = style.ClangTool("clang-tidy", 16)
-TRAILER = "Checked-by: clang-tidy"
 
 
 @dataclass
@@ -38,50 +39,42 @@ class Job:
     sources: list[str] = field(default_factory=list)
 
 
-def git(tree: style.Tree, *arguments: str) -> list[str]:
-    return subprocess.run(["git", "-C", tree.root, *arguments], capture_output=True, text=True,
-                          check=True).stdout.splitlines()
-
-
-def changed_since(tree: style.Tree, commit: str) -> set[str]:
-    return {*git(tree, "diff", "--name-only", "--no-renames", commit, "--"),
-            *git(tree, "ls-files", "-o", "--exclude-standard")}
-
-
 def without_includes(lines: list[str]) -> str:
     return "\n".join(line for line in lines if line.strip() and not names.INCLUDE.match(line))
 
 
 def with_new_code(tree: style.Tree, commit: str) -> set[str]:
     """Returns the files to check: all of them if the checks changed, otherwise the C++ files with new code."""
-    changed = changed_since(tree, commit)
+    changed = passes.changed_since(tree.root, commit)
     if ".clang-tidy" in changed:
         return set(tree.paths)
-    old = {path: without_includes(git(tree, "show", f"{commit}:{path}"))
-           for path in changed.intersection(git(tree, "ls-tree", "-r", "--name-only", commit))
+    old = {path: without_includes(passes.git(tree.root, "show", f"{commit}:{path}"))
+           for path in changed.intersection(passes.git(tree.root, "ls-tree", "-r", "--name-only", commit))
            if path.endswith((".h", ".cc"))}
     moved = {old[path] for path in old.keys() - tree.paths}
     new = {path: without_includes(tree.text(path).splitlines()) for path in changed.intersection(tree.sources())}
     return {path for path, code in new.items() if code != old.get(path) and code not in moved}
 
 
-def last_pass(tree: style.Tree) -> str | None:
-    """Returns the commit of the newest recorded pass, or None if there is no git or no such commit."""
-    try:
-        return next(iter(git(tree, "log", "-1", "--format=%H", f"--grep=^{TRAILER}$")), None)
-    except (OSError, subprocess.CalledProcessError):
-        return None
-
-
-def record(tree: style.Tree) -> None:
+def record(tree: style.Tree) -> bool:
+    """Returns False if clang-format or shellcheck has a finding."""
     if not TIDY.decides:
         print(f"tidy: not recorded, because {TIDY.wanted} decides and is not installed")
-    elif any(re.search(r"\.(h|cc|clang-tidy)$", path) for path in changed_since(tree, "HEAD")):
+        return True
+    uncommitted = passes.changed_since(tree.root, "HEAD")
+    if any(re.search(r"\.(h|cc|clang-tidy)$", path) for path in uncommitted):
         print("tidy: not recorded, because some of the checked code is not committed")
-    else:
-        # --only keeps staged changes out of the commit.
-        git(tree, "commit", "--allow-empty", "--only", "-m", "tests: record a clean pass of clang-tidy", "-m", TRAILER)
-        print("tidy: recorded in a new commit")
+        return True
+    trailers = [passes.TIDY]
+    if style.FORMAT.decides and not uncommitted:
+        if findings := [*style.check_format(tree), *style.check_shell(tree)]:
+            print(*findings, "tidy: not recorded, because of these findings", sep="\n")
+            return False
+        trailers.append(passes.LINTERS)
+    # --only keeps staged changes out of the commit.
+    passes.git(tree.root, "commit", "--allow-empty", "--only", "-m", "tests: record a clean pass of clang-tidy", "-m", "\n".join(trailers))
+    print("tidy: recorded in a new commit" + ("" if passes.LINTERS in trailers else ", without clang-format and shellcheck"))
+    return True
 
 
 def flags_of(command: str) -> list[str]:
@@ -145,16 +138,14 @@ def main() -> int:
     build = arguments.build or tree.root / ".build/release"
     if arguments.all:
         changed = set(tree.paths)
-    elif commit := last_pass(tree):
+    elif commit := passes.last(tree.root, passes.TIDY):
         changed = with_new_code(tree, commit)
     else:
-        print(f'skipped: no commit has the trailer "{TRAILER}"; is this a full git clone?')
+        print(f'skipped: no commit has the trailer "{passes.TIDY}"; is this a full git clone?')
         return style.SKIPPED
     if not check(tree, build, changed):
         return TIDY.code_for_findings()
-    if arguments.record:
-        record(tree)
-    return 0
+    return int(arguments.record and not record(tree))
 
 
 if __name__ == "__main__":
