@@ -130,7 +130,43 @@ give_pair_tls() {
     sed -i "s|^\\[fastpath]$|&\\ntls_ca_file = \"$(toml_for_sed "$1")/tls/ca.crt\"|" "$1/pair.toml"
 }
 
-# start_pair DATA BIN: starts fastpath-pair, and waits at most a minute until Fastpath has the tables.
+# fresh_tables DATA: prints the tables whose mappings have `fresh = true`, if the file is laid out like the template.
+fresh_tables() {
+  awk -F '"' 'function end() { if (fresh) print (into == "" ? name : into); fresh = 0; into = "" }
+    /^\[\[mapping]]/ { end() }
+    /^name *=/ { name = $2 }
+    /^into *=/ { into = $2 }
+    /^fresh *= *true/ { fresh = 1 }
+    END { end() }' "$1/pair.toml"
+}
+
+# pair_serves DATA BIN: whether Fastpath has all rows, and no fresh read fails for a reason that passes by itself.
+pair_serves() {
+  local table said
+  "$2/fastpath-pair" wait --config "$1/pair.toml" --timeout 2 >/dev/null 2>&1 || return 1
+  for table in $(fresh_tables "$1"); do
+    said=$("$2/fastpath" --endpoints "$(endpoints)" item scan "$table" --fresh --limit 1 --count 2>&1) || true
+    [[ $said != *'is not fresh'* || $said == *'(set_aside)'* ]] || return 1
+  done
+}
+
+# say_unless_fresh DATA: a mapping file from an earlier version is kept, since `protect` could refuse its programs' writes.
+say_unless_fresh() {
+  [[ -n $(fresh_tables "$1") ]] ||
+    say "Consistent reads can miss recent commits, until the mappings in $1/pair.toml have protect = true and fresh = true."
+}
+
+# say_read_of_lamp DATA BIN COMMAND: prints the lines that show the sample's last commit. COMMAND runs `fastpath`.
+say_read_of_lamp() {
+  local fresh=' --fresh'
+  if ! grep -qx products <<<"$(fresh_tables "$1")"; then
+    fresh=''
+    say "  $(shown "$2/fastpath-pair") wait --config $(shown "$1/pair.toml")"
+  fi
+  say "  $3 item get products$fresh --key '{\"sku\":\"lamp-1\"}'"
+}
+
+# start_pair DATA BIN: starts fastpath-pair, and waits at most a minute until it serves.
 start_pair() {
   local data=$1 deadline=$((SECONDS + 60))
   make_pair_toml "$data"
@@ -141,7 +177,7 @@ start_pair() {
       >>"$data/log/pair.log" 2>&1 </dev/null 9>&- &
     note_pid "$data/run/pair.pid" $! "$data/pair.toml"
   fi
-  until "$2/fastpath-pair" wait --config "$data/pair.toml" --timeout 2 >/dev/null 2>&1; do
+  until pair_serves "$data" "$2"; do
     if ! pair_pid "$data" >/dev/null; then
       tail -n 15 "$data/log/pair.log" >&2
       die "fastpath-pair ended; its log is $data/log/pair.log"
@@ -150,6 +186,7 @@ start_pair() {
       say "fastpath-pair still copies rows, or waits for something; its log is $data/log/pair.log"
       return
     fi
+    sleep 0.1
   done
 }
 

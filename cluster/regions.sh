@@ -161,10 +161,7 @@ Each region's pair serves the rows of one PostgreSQL:
   psql -h 127.0.0.1 -p $(shared_pg_port) -U fastpath shop -c "UPDATE products SET stock = stock - 1 WHERE sku = 'lamp-1'"
 END
   for r in "${!regions[@]}"; do
-    cat <<END
-  $(shown "$2/fastpath-pair") wait --config $(shown "$1/regions/${regions[r]}/pair.toml")
-  $(region_command "$1" "$2" "$r") item get products --key '{"sku":"lamp-1"}'
-END
+    say_read_of_lamp "$1/regions/${regions[r]}" "$2" "$(region_command "$1" "$2" "$r")"
   done
 }
 

@@ -10,11 +10,16 @@ port=$(free_ports)
 up() { "$root/cluster/up" --data "$data" --bin "$bin" "$@"; }
 down() { "$root/cluster/down" --data "$data" "$@"; }
 running() { pgrep -f "(postgres -D $data/postgres|fastpath-pair run --config $data)" || true; }
+printed_lines() { sed -n '/^What PostgreSQL commits/,/^Which tables/p' "$work/up.out" | sed '1d;$d'; }
+metrics() { for node in 0 1 2; do http_get $((port + 2 + 10 * node)) /metrics; done; }
 
 step 'the lines that it prints'
 up --with-postgres --base-port "$port" --groups 4 >"$work/up.out"
-sed -n '/^What PostgreSQL commits/,/^Which tables/p' "$work/up.out" | sed '1d;$d' >"$work/lines"
-[[ $(wc -l <"$work/lines") == 4 ]] || fail "not four lines: $(<"$work/up.out")"
+for table in accounts plans products orders proposals; do
+  "$bin/fastpath" --endpoints "127.0.0.1:$port" item scan "$table" --fresh >/dev/null || fail "$table is not fresh after up"
+done
+printed_lines >"$work/lines"
+[[ $(wc -l <"$work/lines") == 3 ]] || fail "not three lines: $(<"$work/up.out")"
 shown=$(bash -euo pipefail "$work/lines")
 [[ $shown == *'"stock": 11'* ]] || fail "the update is not served: $shown"
 
@@ -26,6 +31,9 @@ step "the same by AWS's SDK"
 item = boto3.client("dynamodb").get_item(TableName="products", Key={"sku": {"S": "lamp-1"}}, ConsistentRead=True)["Item"]
 assert item["stock"] == {"N": "11"}, item'
 )
+
+step "the nodes time the waits, as their dashboard expects"
+grep -q '^fastpath_request_seconds_count{op="barrier"} [1-9]' <<<"$(metrics)" || fail 'no node has timed a barrier'
 
 step 'a second start leaves everything running'
 up >/dev/null
@@ -46,6 +54,23 @@ step 'a start after down goes on where it was'
 up >/dev/null
 shown=$(bash -euo pipefail "$work/lines")
 [[ $shown == *'"stock": 6'* ]] || fail "the update after a restart is not served: $shown"
+
+step "an earlier version's mapping file stays, and the printed lines wait for the pair"
+down >/dev/null
+sed -i -E '/^(protect|fresh) = /d' "$data/pair.toml"
+cp "$data/pair.toml" "$work/earlier.toml"
+up >"$work/up.out"
+cmp "$data/pair.toml" "$work/earlier.toml" || fail 'the mapping file was changed'
+grep -q 'can miss recent commits' "$work/up.out" || fail "no hint at fresh reads: $(<"$work/up.out")"
+shown=$(bash -euo pipefail <(printed_lines))
+[[ $shown == *'"stock": 5'* ]] || fail "the update is not served without fresh reads: $shown"
+
+step 'the hint works while the pair runs'
+sed -i 's/^key = .*/&\nprotect = true\nfresh = true/' "$data/pair.toml"
+up >"$work/up.out"
+! grep -q 'can miss recent commits' "$work/up.out" || fail 'the hint stays'
+shown=$(bash -euo pipefail "$work/lines")
+[[ $shown == *'"stock": 4'* ]] || fail "the update is not served after the change: $shown"
 
 step 'nothing is left'
 down --wipe >/dev/null
