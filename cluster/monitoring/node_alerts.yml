@@ -300,6 +300,21 @@ groups:
             The requests had no effect, and the nodes are not overloaded. Raise the budget, or find
             the client that has grown. Follow "Throttled requests" in the runbook.
 
+      # Only gateways see the reads of a row that is set aside, and only relays see native clients. A
+      # takeover by another daemon ends before this fires.
+      - alert: FastpathFreshReadsFail
+        expr: >-
+          sum by (job, reason) (rate(fastpath_gateway_not_fresh_total[2m])) > 0
+          or sum by (job, reason) (rate(fastpath_barriers_failed_total[2m])) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Fresh reads of {{ $labels.job }} have failed for 5 minutes, with the reason {{ $labels.reason }}.
+          description: >-
+            Programs get NotFreshException or NOT_FRESH, and those that then use SQL load PostgreSQL.
+            Eventual reads and writes go on. Follow "Fresh reads fail" in the runbook.
+
       - alert: FastpathArchiveBehind
         expr: >-
           max by (job, table) (fastpath_archive_window_seconds)

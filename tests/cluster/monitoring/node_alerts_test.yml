@@ -364,6 +364,25 @@ tests:
         exp_samples: [{labels: '{alertname="FastpathArchiveTrouble"}', value: 1}]
       - {eval_time: 40m, expr: ALERTS, exp_samples: []}
 
+  - name: FastpathFreshReadsFail, once for each reason, and not for a takeover
+    interval: 1m
+    input_series:
+      - {series: 'up{job="fastpath-node", instance="a"}', values: 1x50}
+      - {series: 'fastpath_barriers_failed_total{job="fastpath-node", instance="a", reason="no_daemon"}', values: 0x2 900x47}
+      - {series: 'fastpath_barriers_failed_total{job="fastpath-node", instance="a", reason="copy"}', values: 0x10 1+1x19 20x19}
+      - {series: 'fastpath_barriers_failed_total{job="fastpath-node", instance="a", reason="lag"}', values: 0x10 1+1x19 20x19}
+      - {series: 'fastpath_gateway_not_fresh_total{job="fastpath-node", instance="b", reason="lag"}', values: 0x10 5+5x19 100x19}
+      - {series: 'fastpath_gateway_not_fresh_total{job="fastpath-node", instance="b", reason="set_aside"}', values: 0x10 1+1x19 20x19}
+    promql_expr_test:
+      - {eval_time: 10m, expr: 'count_over_time(ALERTS{alertstate="firing"}[10m])', exp_samples: []}
+      - eval_time: 20m
+        expr: count by (alertname, reason) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="FastpathFreshReadsFail", reason="copy"}', value: 1}
+          - {labels: '{alertname="FastpathFreshReadsFail", reason="lag"}', value: 1}
+          - {labels: '{alertname="FastpathFreshReadsFail", reason="set_aside"}', value: 1}
+      - {eval_time: 40m, expr: ALERTS, exp_samples: []}
+
   - name: FastpathArchiveGap
     interval: 1m
     input_series:
