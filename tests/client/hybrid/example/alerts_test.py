@@ -41,7 +41,7 @@ class AlertsTest(unittest.TestCase):
     def setUpClass(cls):
         stack.start()
         stack.sql("CREATE TABLE plain (id int PRIMARY KEY, n int)")
-        config = stack.config.read_text(encoding="utf-8").replace("protect = true", "owed_limit_bytes = 70000")
+        config = stack.config.read_text(encoding="utf-8").replace("protect = true\nfresh = true", "owed_limit_bytes = 70000")
         config += "\n[verify]\nrows_per_second = 0\n"  # It would repair the planted items.
         stack.config.write_text(config + PLAIN_MAPPING, encoding="utf-8")
         stack.kill("pair", signal.SIGTERM)

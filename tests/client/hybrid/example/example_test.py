@@ -1,4 +1,4 @@
-"""The example as its users meet it: the command, the page in Chromium, the API, and the TypeScript recipes."""
+"""The example as its users meet it: the command, the page in Chromium, the API, and the recipes."""
 
 import contextlib
 import json
@@ -25,9 +25,9 @@ def setUpModule():
     npm.install(HERE, PACKAGES)
 
 
-def run_in_node(test, **variables):
+def run_with_sdk(program, test, **variables):
     shutil.copy(HERE / test, PACKAGES)
-    print(output_of("sh", "-c", '. "$0" && exec node "$1"', stack.data / "aws.env", PACKAGES / test,
+    print(output_of("sh", "-c", '. "$0" && exec "$@"', stack.data / "aws.env", program, PACKAGES / test,
                     env={**stack.environment(), **variables}))
 
 
@@ -61,7 +61,7 @@ class CommandTest(unittest.TestCase):
                 self.assertTrue(any(url in line for line in run.stdout))
                 with self.assertRaisesRegex(AssertionError, "runs already"):
                     output_of(*stack.command)
-                run_in_node("page.test.js", EXAMPLE_URL=url, CHROMIUM=shutil.which("chromium"))
+                run_with_sdk("node", "page.test.js", EXAMPLE_URL=url, CHROMIUM=shutil.which("chromium"))
             finally:
                 run.send_signal(signal.SIGTERM)
                 said = run.communicate(timeout=PATIENCE_S)[0]
@@ -72,15 +72,29 @@ class CommandTest(unittest.TestCase):
 
 
 class RecipesTest(unittest.TestCase):
-    def test_the_recipes_run_as_they_stand(self):
-        manual = (ROOT / "client/hybrid/RECIPES.md").read_text(encoding="utf-8")
-        (PACKAGES / "recipes.ts").write_text("\n".join(re.findall(r"```ts\n(.*?)```", manual, re.DOTALL)), encoding="utf-8")
+    manual = (ROOT / "client/hybrid/RECIPES.md").read_text(encoding="utf-8")
+
+    def extract(self, language: str, file: str) -> None:
+        (PACKAGES / file).write_text("\n".join(re.findall(f"```{language}\n(.*?)```", self.manual, re.DOTALL)), encoding="utf-8")
+
+    def test_the_typescript_runs_as_it_stands(self):
+        self.extract("ts", "recipes.ts")
         output_of("node_modules/.bin/tsc", "--strict", "--skipLibCheck", "--module", "node16", "--lib", "es2022", "recipes.ts",
                   cwd=PACKAGES)
         stack.start()
-        stack.fastpath(*re.search(r"table create .*", manual)[0].split())
-        run_in_node("recipes.test.js", PAIR_URL=f"http://127.0.0.1:{stack.port + 5}", PAIR_PID=str(stack.pid("pair")),
-                    NODE_PID=str(stack.pid("node1")))
+        stack.fastpath(*re.search(r"table create .*", self.manual)[0].split())
+        run_with_sdk("node", "recipes.test.js", PAIR_PID=str(stack.pid("pair")), NODE_PID=str(stack.pid("node1")))
+
+    def test_the_python_runs_as_it_stands(self) -> None:
+        self.extract("python", "recipes.py")
+        stack.start()
+        run_with_sdk(sys.executable, "recipes_steps.py", STEP="with_daemon")
+        stack.kill("pair", signal.SIGTERM)
+        try:
+            run_with_sdk(sys.executable, "recipes_steps.py", STEP="without_daemon")
+        finally:
+            stack.start()
+        run_with_sdk(sys.executable, "recipes_steps.py", STEP="with_daemon_again")
 
 
 class ServiceTest(unittest.TestCase):

@@ -1,11 +1,12 @@
-// Runs the blocks of client/hybrid/RECIPES.md. example_test.py compiles them to recipes.js.
+// Runs the TypeScript of client/hybrid/RECIPES.md. example_test.py compiles them to recipes.js.
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
-import { allow, autosave, create, fastpath, once, postgres, projected, publish, read, remove } from "./recipes.js";
+import { allow, autosave, create, fastpath, once, postgres, publish, read, remove, save } from "./recipes.js";
 
 postgres.options.allowExitOnIdle = true;
+const FIRST = { title: "Title", state: "draft", published: "", draft: "first", version: 1 };
 const many = (count, call) => Array.from({ length: count }, call);
 const row = async ({ id }) => (await postgres.query("SELECT * FROM proposals WHERE id = $1", [id])).rows[0];
 
@@ -19,9 +20,32 @@ async function insert() {
   return key;
 }
 
+// A busy machine can make a fresh read fail. The first answer from Fastpath must be right.
+async function readFresh(key) {
+  let found;
+  const query = postgres.query;
+  postgres.query = () => Promise.reject(new Error("fallback"));
+  try {
+    await eventually(() => read(key).then((proposal) => { found = proposal; return true; }, (error) => {
+      assert.equal(error.message, "fallback");
+    }));
+  } finally {
+    postgres.query = query;
+  }
+  return found;
+}
+
+async function createFresh(...values) {
+  let version;
+  await eventually(() => create(...values).then((result) => { version = result; return true; }, (error) => {
+    assert.equal(error.name, "NotFreshException");
+  }));
+  return version;
+}
+
 async function projectedRow() {
   const key = await insert();
-  await eventually(projected);
+  assert.deepEqual(await readFresh(key), { ...FIRST, readOnly: false });
   return key;
 }
 
@@ -35,102 +59,73 @@ async function whileFrozen(pid, work) {
 }
 const withoutDaemon = (work) => whileFrozen(process.env.PAIR_PID, work);
 
-test("read asks PostgreSQL for a row that has not arrived", () => withoutDaemon(async () => {
-  assert.deepEqual(await read(await insert()), { title: "Title", state: "draft", published: "", draft: "first", version: 1 });
-  assert.equal(await read({ team: "demo", id: "none" }), undefined);
-}));
-
-test("an autosave is read from Fastpath alone, and reaches PostgreSQL", async (context) => {
+test("a read sees each save, without PostgreSQL", async () => {
   const key = await projectedRow();
-  assert.equal((await read(key)).draft, "first");
+  for (let seen = 1; seen <= 50; ++seen) {
+    assert.equal(await save(key, `Title ${seen}`, seen), seen + 1);
+    assert.equal((await readFresh(key)).title, `Title ${seen}`);
+  }
+  assert.equal(await save(key, "from an old tab", 1), undefined);
+});
+
+test("without the daemon, writes go on and read asks PostgreSQL", async () => {
+  const key = await projectedRow();
+  await withoutDaemon(async () => {
+    assert.ok(await autosave(key, "final", 1));
+    assert.equal(await publish(key, "final", 1), 2);
+    assert.ok(await autosave(key, "newer", 2));
+    assert.deepEqual(await read(key), { ...FIRST, state: "published", published: "final", version: 2, readOnly: true });
+    assert.equal(await read({ team: "demo", id: "none" }), undefined);
+  });
+  assert.deepEqual(await readFresh(key), { ...FIRST, state: "published", published: "final", draft: "newer", version: 2, readOnly: false });
+  assert.equal(await autosave(key, "from an old tab", 1), false);
+  await eventually(async () => (await row(key)).draft === "newer");
+});
+
+test("read hides no other refusal", () => assert.rejects(read({ team: "demo", id: "" }), { name: "ValidationException" }));
+
+test("an autosave is read from Fastpath, and reaches PostgreSQL", async () => {
+  const key = await projectedRow();
   assert.ok(await autosave(key, "it's '); -- ü", 1));
-  const query = context.mock.method(postgres, "query");
-  assert.equal((await read(key)).draft, "it's '); -- ü");
-  assert.equal(query.mock.calls.length, 0);
+  assert.equal((await readFresh(key)).draft, "it's '); -- ü");
   await eventually(async () => (await row(key)).draft === "it's '); -- ü");
   await assert.rejects(autosave(key, "a\0b", 1), RangeError);
 });
 
-test("a draft does not bring a deleted proposal back", async () => {
+test("one of many publishers wins", async () => {
   const key = await projectedRow();
-  await autosave(key, "left over", 1);
-  await eventually(async () => (await row(key)).draft === "left over");
-  await postgres.query("DELETE FROM proposals WHERE id = $1", [key.id]);
-  await eventually(projected);
-  assert.equal(await read(key), undefined);
-  assert.equal(await autosave(key, "more", 1), false);
+  const versions = await Promise.all(many(8, (_, index) => publish(key, `text ${index}`, 1)));
+  assert.deepEqual(versions.filter(Boolean), [2]);
+  assert.equal((await readFresh(key)).published, `text ${versions.indexOf(2)}`);
 });
 
-test("publish takes a draft that PostgreSQL lacks, and a newer autosave stays a draft", async () => {
-  const key = await projectedRow();
-  await withoutDaemon(async () => {
-    await autosave(key, "final", 1);
-    assert.equal(await publish(key, 1), 2);
-    assert.ok(await autosave(key, "newer", 2));
-    assert.deepEqual(await read(key, 2), { title: "Title", state: "published", published: "final", draft: "newer", version: 2 });
-  });
-  await eventually(projected);
-  assert.equal((await read(key)).published, "final");
-  assert.equal(await autosave(key, "from an old tab", 1), false);
-  await eventually(async () => (await row(key)).draft === "newer");
-  assert.equal((await row(key)).published, "final");
-});
-
-test("a slow publish does not write its draft over a newer one", async (context) => {
-  const key = await projectedRow();
-  await autosave(key, "older", 1);
-  const get = fastpath.get.bind(fastpath);
-  context.mock.method(fastpath, "get", async (request) => {
-    const answer = await get(request);
-    await autosave(key, "newer", 1);
-    await eventually(async () => (await row(key)).draft === "newer");
-    return answer;
-  });
-  assert.equal(await publish(key, 1), 2);
-  assert.equal((await row(key)).draft, "newer");
-});
-
-test("a refused publish loses no draft", async () => {
-  const key = await projectedRow();
-  await withoutDaemon(async () => {
-    await autosave(key, "kept", 1);
-    assert.equal(await publish(key, 7), undefined);
-  });
-  await eventually(async () => (await row(key)).draft === "kept");
-  assert.equal((await row(key)).state, "draft");
-});
-
-test("one of many publishers wins, also without an autosave", async () => {
-  const key = await projectedRow();
-  assert.deepEqual((await Promise.all(many(8, () => publish(key, 1)))).filter(Boolean), [2]);
-  assert.equal((await row(key)).published, "first");
-});
-
-test("a deleted proposal leaves no item, published or not", async () => {
-  const keys = await Promise.all(many(10, projectedRow));
-  for (const [index, key] of keys.entries()) {
+test("a deleted proposal leaves no item, published or not, and takes no autosave", async () => {
+  for (const published of [0, 1, 0, 1]) {
+    const key = await projectedRow();
     await autosave(key, "secret", 1);
-    if (index % 2) await publish(key, 1);
-    await postgres.query("DELETE FROM proposals WHERE id = $1", [key.id]);
+    if (published) await publish(key, "secret", 1);
+    assert.equal(await remove(key, 7), undefined);
+    assert.ok(await remove(key, 1 + published));
+    assert.equal(await readFresh(key), undefined);
+    assert.equal(await autosave(key, "more", 2), false);
+    assert.equal((await fastpath.get({ TableName: "proposals", Key: key })).Item, undefined);
   }
-  await eventually(projected);
-  for (const Key of keys) assert.equal((await fastpath.get({ TableName: "proposals", Key, ConsistentRead: true })).Item, undefined);
 });
 
-test("a new owner of a key gets no old draft, also while the daemon is down", async () => {
+test("a new owner of a key gets no old draft, also after the daemon was down", async () => {
   const key = await projectedRow();
+  assert.equal(await createFresh(key, "Mine", "grace"), undefined);
   await withoutDaemon(async () => {
     await autosave(key, "secret", 1);
-    assert.equal(await create(key, "Mine", "grace"), undefined);
-    assert.equal(await remove(key, 7), false);
     assert.ok(await remove(key, 1));
-    await autosave(key, "late secret", 1);
-    assert.equal((await read(key, await create(key, "Mine", "grace"))).draft, "");
+    assert.ok(await autosave(key, "late secret", 1));
+    await assert.rejects(create(key, "Mine", "grace"), { name: "NotFreshException" });
+    assert.equal(await row(key), undefined);
   });
-  await eventually(projected);
+  const version = await createFresh(key, "Mine", "grace");
   assert.equal(await autosave(key, "from an old tab", 1), false);
-  const { title, draft, version } = await read(key);
-  assert.deepEqual([title, draft, (await row(key)).draft], ["Mine", "", ""]);
+  assert.deepEqual(await readFresh(key), { ...FIRST, title: "Mine", draft: "", version, readOnly: false });
+  assert.equal((await row(key)).draft, "");
   assert.ok(await autosave(key, "my own", version));
   await eventually(async () => (await row(key)).draft === "my own");
 });
@@ -170,6 +165,6 @@ test("allow passes exactly the limit in each window", async (context) => {
 test("read asks PostgreSQL while the node is frozen", async () => {
   const key = await projectedRow();
   await whileFrozen(process.env.NODE_PID, async () => {
-    assert.equal((await Promise.race([read(key), pause(60000, undefined, { ref: false })])).draft, "first");
+    assert.deepEqual(await Promise.race([read(key), pause(60000, undefined, { ref: false })]), { ...FIRST, readOnly: true });
   });
 });
