@@ -255,7 +255,7 @@ void Gateway::Impl::Run(const std::shared_ptr<const Begun>& begun, dom::element 
   if (of_the_past && !again) {
     return BeginAgain(begun, call.tables(), call.TakeEnd());
   }
-  call.TakeEnd()(Render(call.refusal.value_or(ErrorOf(status))));
+  call.TakeEnd()(Render(ErrorOf(status)));
 }
 
 void Gateway::Impl::LookLater() {

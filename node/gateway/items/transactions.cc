@@ -74,21 +74,13 @@ absl::Status ReadCommon(const dom::object& action, Expressions& expressions, Wri
   return absl::OkStatus();
 }
 
-// Makes `why` the reason for which an item cancels its transaction, and returns it.
-absl::Status Cancelling(absl::Status why, api::TransactReason& reason) {
-  reason.set_code(api::INVALID);
-  reason.set_message(ErrorOf(why).message);
-  return why;
-}
-
 // FailedPrecondition: the key does not match the table's schema, or a value is empty or too long.
 template <class Write>
-absl::Status ReadKeyOf(const dom::object& action, const api::Table& table, Write& write,
-                       api::TransactReason& reason) {
+absl::Status ReadKeyOf(const dom::object& action, const api::Table& table, Write& write) {
   auto attributes = ReadItem(*Find(action, "Key"));
   if (!attributes.ok()) return attributes.status();
   auto key = KeyOf(*attributes, table);
-  if (!key.ok()) return Cancelling(key.status(), reason);
+  if (!key.ok()) return key.status();
   write.mutable_key()->Swap(&*key);
   return Suspect(model::EncodeKey(table, write.key()).status());
 }
@@ -113,23 +105,17 @@ absl::Status ReadAction(std::string_view kind, const dom::object& action, Expres
   return status.ok() ? expressions.Close() : status;
 }
 
-absl::Status ReadByTable(const dom::object& action, const api::Table& table, api::TransactItem& to,
-                         api::TransactReason& reason) {
-  if (to.has_delete_()) return ReadKeyOf(action, table, *to.mutable_delete_(), reason);
-  if (to.has_check()) return ReadKeyOf(action, table, *to.mutable_check(), reason);
-  if (to.has_update()) {
-    absl::Status bad = ReadKeyOf(action, table, *to.mutable_update(), reason);
-    if (bad.ok()) bad = Suspect(expression::ValidateUpdate(table, to.update().update()));
-    if (!bad.ok()) return bad;
-  }
-  absl::Status bad = to.has_put() ? CheckKeyOf(to.put().item(), table)
-                                  : CheckUpdateOf(to.update().update(), table);
-  if (!absl::IsFailedPrecondition(bad) || !MismatchesSchema(to, table)) return bad;
-  return Cancelling(std::move(bad), reason);
+absl::Status ReadByTable(const dom::object& action, const api::Table& table,
+                         api::TransactItem& to) {
+  if (to.has_delete_()) return ReadKeyOf(action, table, *to.mutable_delete_());
+  if (to.has_check()) return ReadKeyOf(action, table, *to.mutable_check());
+  if (to.has_put()) return CheckKeyOf(to.put().item(), table);
+  absl::Status bad = ReadKeyOf(action, table, *to.mutable_update());
+  if (bad.ok()) bad = Suspect(expression::ValidateUpdate(table, to.update().update()));
+  return bad.ok() ? CheckUpdateOf(to.update().update(), table) : bad;
 }
 
-absl::Status ReadWrite(Call& call, const dom::element& json, api::TransactItem& to,
-                       api::TransactReason& reason) {
+absl::Status ReadWrite(Call& call, const dom::element& json, api::TransactItem& to) {
   auto action = ActionOf(json);
   if (!action.ok()) return action.status();
   const auto& [kind, parameters] = *action;
@@ -139,28 +125,21 @@ absl::Status ReadWrite(Call& call, const dom::element& json, api::TransactItem& 
   absl::Status bad = ReadAction(kind, parameters, *expressions, to);
   if (!bad.ok()) return bad;
   auto table = call.Table(to.table());
-  return table.ok() ? ReadByTable(parameters, **table, to, reason) : table.status();
+  return table.ok() ? ReadByTable(parameters, **table, to) : table.status();
 }
 
-// Reads the items into `request`. As in DynamoDB, a key with wrong attributes or types cancels the
-// transaction, like a failed condition. Any other mistake in an item is an error of the whole call.
+// Reads the items into `request`. A mistake in one of them is an error of the whole call.
 template <class Request, class Item>
 absl::Status ReadItems(Call& call, Request& request,
-                       absl::Status (*read)(Call&, const dom::element&, Item&,
-                                            api::TransactReason&)) {
+                       absl::Status (*read)(Call&, const dom::element&, Item&)) {
   GrowingRequest growing(kClientFrameLimitBytes);
-  Reasons reasons;
-  absl::Status cancelled;
   for (const dom::element json : ArrayOf(*Find(call.parameters, "TransactItems"))) {
     Item& item = *request.add_items();
-    api::TransactReason& reason = *reasons.Add();
-    absl::Status bad = read(call, json, item, reason);
-    if (reason.code() != api::OK) cancelled = std::exchange(bad, absl::OkStatus());
+    absl::Status bad = read(call, json, item);
     if (bad.ok()) bad = growing.Add(item);
     if (!bad.ok()) return bad;
   }
-  if (!cancelled.ok()) call.refusal = Cancelled(reasons);
-  return cancelled;
+  return absl::OkStatus();
 }
 
 api::Key KeyOfAction(const api::TransactItem& item, const api::Table& table) {
@@ -225,8 +204,7 @@ HttpResponse TransactWritten(const Answer& answer, WantsCapacity wants, int item
 
 // ------------------------------------------------------------------------ reads
 
-absl::Status ReadGet(Call& call, const dom::element& json, api::TransactGetItem& to,
-                     api::TransactReason& reason) {
+absl::Status ReadGet(Call& call, const dom::element& json, api::TransactGetItem& to) {
   const dom::object get = ObjectOf(*Find(ObjectOf(json), "Get"));
   to.set_table(std::string(TextOf(get, "TableName")));
   auto expressions = Expressions::Open(get, {"ProjectionExpression"}, {});
@@ -235,7 +213,7 @@ absl::Status ReadGet(Call& call, const dom::element& json, api::TransactGetItem&
   if (bad.ok()) bad = expressions->Close();
   if (!bad.ok()) return bad;
   auto table = call.Table(to.table());
-  return table.ok() ? ReadKeyOf(get, **table, to, reason) : table.status();
+  return table.ok() ? ReadKeyOf(get, **table, to) : table.status();
 }
 
 // The items of a transactional read, for AnswerWithList.

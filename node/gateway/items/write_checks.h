@@ -7,12 +7,8 @@
 
 namespace fastpath::node::gateway {
 
-// InvalidArgument: a sum is appended as a list, or a list is added as a number.
-// FailedPrecondition: the update gives an index key an invalid constant.
+// InvalidArgument: a sum is appended as a list, a list is added as a number, or the constants fit
+// into no item. FailedPrecondition: the update gives an index key an invalid value.
 absl::Status CheckUpdateOf(const api::UpdateTree& update, const api::Table& table);
-
-// Whether a put lacks a key attribute of its table, or a put or update gives a key attribute of the
-// table or an index the wrong type. DynamoDB cancels a transaction for these mistakes.
-bool MismatchesSchema(const api::TransactItem& write, const api::Table& table);
 
 }  // namespace fastpath::node::gateway

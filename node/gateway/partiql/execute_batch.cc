@@ -42,7 +42,7 @@ absl::Status ReadEntry(Call& call, const dom::object& asked, uint64_t place, Bat
   if (!statement.ok()) return statement.status();
   entry.table = statement->table;
   entry.kind = statement->kind;
-  auto plan = PlanItemOf(call, asked, *std::move(statement), /*in_transaction=*/false);
+  auto plan = PlanItemOf(call, asked, *std::move(statement));
   if (!plan.ok()) return plan.status();
   entry.key = plan->key;
   if (entry.kind != Statement::Kind::kSelect) {

@@ -241,7 +241,7 @@ absl::Status ExecuteWrite(Call& call, Statement statement) {
   if (!call.Text("NextToken").empty()) {
     return absl::InvalidArgumentError("Invalid NextToken: only a SELECT takes one");
   }
-  auto plan = PlanItemOf(call, call.parameters, std::move(statement), /*in_transaction=*/false);
+  auto plan = PlanItemOf(call, call.parameters, std::move(statement));
   if (!plan.ok()) return plan.status();
   const bool inserts = plan->action.has_put();
   call.Send(WriteRequestOf(call, std::move(plan->action), 1), Target::Key(),

@@ -37,7 +37,7 @@ absl::Status AddStatement(Call& call, const dom::object& asked, TransactionPlan&
     return absl::InvalidArgumentError(
         "Read and write statements cannot be mixed in one transaction");
   }
-  auto plan = PlanItemOf(call, asked, *std::move(statement), /*in_transaction=*/true);
+  auto plan = PlanItemOf(call, asked, *std::move(statement));
   if (!plan.ok()) return plan.status();
   to.outline.tables.push_back(plan->action.table());
   if (!reads) {

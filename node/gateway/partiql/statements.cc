@@ -61,8 +61,7 @@ absl::StatusOr<Statement> ReadStatement(const dom::object& asked, bool in_transa
   return statement;
 }
 
-absl::StatusOr<ItemPlan> PlanItemOf(Call& call, const dom::object& asked, Statement statement,
-                                    bool in_transaction) {
+absl::StatusOr<ItemPlan> PlanItemOf(Call& call, const dom::object& asked, Statement statement) {
   const auto table = call.Table(statement.table);
   if (!table.ok()) return table.status();
   auto plan = PlanItem(std::move(statement), **table,
@@ -71,8 +70,8 @@ absl::StatusOr<ItemPlan> PlanItemOf(Call& call, const dom::object& asked, Statem
   const api::TransactItem& action = plan->action;
   absl::Status bad = action.has_put() ? CheckKeyOf(action.put().item(), **table)
                                       : CheckUpdateOf(action.update().update(), **table);
-  if (bad.ok() || (in_transaction && MismatchesSchema(action, **table))) return plan;
-  return bad;
+  if (!bad.ok()) return bad;
+  return plan;
 }
 
 api::Request WriteRequestOf(const Call& call, api::TransactItem action, uint64_t place) {

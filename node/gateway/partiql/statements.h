@@ -24,9 +24,7 @@ inline constexpr char kDuplicateItemMessage[] = "Duplicate primary key exists in
 Shape StatementShape(std::vector<Member> own);
 // `asked` has that shape.
 absl::StatusOr<Statement> ReadStatement(const dom::object& asked, bool in_transaction);
-// In a transaction, an index key of the wrong type is left to the group, which cancels for it.
-absl::StatusOr<ItemPlan> PlanItemOf(Call& call, const dom::object& asked, Statement statement,
-                                    bool in_transaction);
+absl::StatusOr<ItemPlan> PlanItemOf(Call& call, const dom::object& asked, Statement statement);
 
 // The request for a put, update or delete. `place`: as for Call::Identify.
 api::Request WriteRequestOf(const Call& call, api::TransactItem action, uint64_t place);

@@ -10,7 +10,6 @@
 //                       asks meta's leader for it and starts the call again.
 //   FailedPrecondition  ValidationException; the call is first started again in the same way,
 //                       since the schema known here may be old
-// If the handler set `refusal`, that is the answer instead.
 // Threads: the gateway's.
 #pragma once
 
@@ -60,7 +59,6 @@ class Call {
   Core& core;
   const dom::object parameters;  // Of the shape that the operation has.
   const Sender& sender;
-  std::optional<Error> refusal;
   BackupWorkers* backup_workers = nullptr;  // Null: the node has no backup folder.
   Slicer* slicer = nullptr;                 // For large answers. May be null.
   bool async_indexes = false;               // New global indexes are async.

@@ -42,11 +42,7 @@ class IndexWrites(GatewayTest):
                 write()
         for action in (dict(Put=bad), dict(Update=update)):
             answer = call("TransactWriteItems", dict(TransactItems=[dict(Put=good), action]))
-            if isinstance(kind, str):
-                self.check_refused(answer, "ValidationException", re.compile(message))
-            else:
-                self.check_refused(answer, "TransactionCanceledException", re.compile(r"\[None, ValidationError\]"))
-                self.assertIn(message, answer.json["CancellationReasons"][1]["Message"])
+            self.check_refused(answer, "ValidationException", re.compile(message))
         self.assertEqual([self.get(self.name, p=self.p, s=s) for s in (1, 2)], [None, None])
 
     def shares(self, answer):

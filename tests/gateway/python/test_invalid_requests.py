@@ -1,7 +1,6 @@
 """Requests that are invalid whatever the table holds, in every way to send them. None may write anything.
 
-They are a ValidationException, with two exceptions that DynamoDB has too. A key with wrong attributes or types cancels a
-transaction, and a batch of statements has an error for each statement.
+They are a ValidationException. A batch of statements has that error for each statement, as in DynamoDB.
 """
 
 from typing import Any
@@ -14,7 +13,6 @@ Json = dict[str, Any]
 KEY = item(p="a", s=1)
 ONE = {"N": "1"}
 FAILS = "attribute_exists(absent)"
-MISMATCH = True  # A mistake that cancels a transaction.
 
 
 def nested(levels: int) -> Json:
@@ -26,12 +24,11 @@ BAD_VALUES = dict(
     member_twice={"NS": ["1", "1.0"]}, no_type={}, two_types={"S": "a", "N": "1"}, null={"NULL": False}, deep=nested(33),
     nameless={"M": {"": ONE}})
 BAD_KEYS = dict(
-    missing=(item(p="a"), MISMATCH), none=({}, MISMATCH), type=(item(p=1, s=1), MISMATCH), list=(item(p="a", s=[1]), MISMATCH),
-    empty=(item(p="", s=1), False), long=(item(p="x" * 2049, s=1), False), number=({**KEY, "s": {"N": "one"}}, False))
+    missing=item(p="a"), none={}, type=item(p=1, s=1), list=item(p="a", s=[1]), empty=item(p="", s=1), long=item(p="x" * 2049, s=1),
+    number={**KEY, "s": {"N": "one"}})
 BAD_INDEX_KEYS = dict(
-    type=("kind", ONE, MISMATCH), null=("kind", value(None), MISMATCH), local_type=("note", ONE, MISMATCH),
-    empty=("kind", value(""), False), empty_binary=("tag", {"B": ""}, False), local_empty=("note", value(""), False),
-    long=("kind", value("x" * 2049), False), local_long=("note", value("x" * 1025), False))
+    type=("kind", ONE), null=("kind", value(None)), local_type=("note", ONE), empty=("kind", value("")), empty_binary=("tag", {"B": ""}),
+    local_empty=("note", value("")), long=("kind", value("x" * 2049)), local_long=("note", value("x" * 1025)))
 
 
 def values(**named: Any) -> Json:
@@ -51,13 +48,7 @@ class InvalidRequests(GatewayTest):
     def tearDown(self) -> None:
         self.assertEqual(call("Scan", dict(TableName=self.name, ConsistentRead=True)).json["Items"], [KEY])
 
-    def check_transaction(self, operation: str, body: Json, mismatch: bool) -> None:
-        answer = call(operation, body)
-        self.check_refused(answer, "TransactionCanceledException" if mismatch else "ValidationException")
-        if mismatch:
-            self.assertEqual([reason["Code"] for reason in answer.json["CancellationReasons"]], ["None", "ValidationError"])
-
-    def write(self, action: str, asked: Json, mismatch: bool = False) -> None:
+    def write(self, action: str, asked: Json) -> None:
         good = dict(Item=item(p="good", s=1))
         whole = dict(asked, TableName=self.name)
         if action != "ConditionCheck":
@@ -66,31 +57,31 @@ class InvalidRequests(GatewayTest):
             writes = [dict(PutRequest=good), {f"{action}Request": asked}]
             self.check_refused(call("BatchWriteItem", dict(RequestItems={self.name: writes})), "ValidationException")
         actions = [dict(Put=dict(good, TableName=self.name)), {action: whole}]
-        self.check_transaction("TransactWriteItems", dict(TransactItems=actions), mismatch)
+        self.check_refused(call("TransactWriteItems", dict(TransactItems=actions)), "ValidationException")
 
-    def read(self, key: Json, more: Json, mismatch: bool = False) -> None:
+    def read(self, key: Json, more: Json) -> None:
         good, whole = item(p="good", s=1), dict(more, TableName=self.name, Key=key)
         self.check_refused(call("GetItem", whole), "ValidationException")
         self.check_refused(call("BatchGetItem", dict(RequestItems={self.name: dict(more, Keys=[good, key])})), "ValidationException")
         gets = [dict(Get=dict(TableName=self.name, Key=good)), dict(Get=whole)]
-        self.check_transaction("TransactGetItems", dict(TransactItems=gets), mismatch)
+        self.check_refused(call("TransactGetItems", dict(TransactItems=gets)), "ValidationException")
 
-    def execute(self, text: str, *parameters: Json, mismatch: bool = False) -> None:
+    def execute(self, text: str, *parameters: Json) -> None:
         asked: Json = dict(Statement=text.replace("@", f'"{self.name}"'), **(dict(Parameters=parameters) if parameters else {}))
         self.check_refused(call("ExecuteStatement", asked), "ValidationException")
         answer, = call("BatchExecuteStatement", dict(Statements=[asked])).json["Responses"]
         self.assertEqual(answer.get("Error", {}).get("Code"), "ValidationError")
         good = "SELECT * FROM @ WHERE p = 'good' AND s = 1" if text.startswith("SELECT") else "INSERT INTO @ VALUE {'p': 'good', 's': 1}"
         both = [dict(Statement=good.replace("@", f'"{self.name}"')), asked]
-        self.check_transaction("ExecuteTransaction", dict(TransactStatements=both), mismatch)
+        self.check_refused(call("ExecuteTransaction", dict(TransactStatements=both)), "ValidationException")
 
     @cases(**BAD_KEYS)
-    def test_key(self, key: Json, mismatch: bool) -> None:
-        self.write("Put", dict(Item=key), mismatch)
-        self.write("Delete", dict(Key=key), mismatch)
-        self.write("Update", dict(Key=key, UpdateExpression="REMOVE a"), mismatch)
-        self.write("ConditionCheck", dict(Key=key, ConditionExpression=FAILS), mismatch)
-        self.read(key, {}, mismatch)
+    def test_key(self, key: Json) -> None:
+        self.write("Put", dict(Item=key))
+        self.write("Delete", dict(Key=key))
+        self.write("Update", dict(Key=key, UpdateExpression="REMOVE a"))
+        self.write("ConditionCheck", dict(Key=key, ConditionExpression=FAILS))
+        self.read(key, {})
         self.execute("INSERT INTO @ VALUE ?", {"M": key})
         if len(key) == 2:
             for start in ("SELECT * FROM @", "DELETE FROM @", "UPDATE @ REMOVE a"):
@@ -105,19 +96,26 @@ class InvalidRequests(GatewayTest):
         self.check_refused(call("ExecuteTransaction", dict(TransactStatements=[asked])), "ValidationException")
 
     @cases(**BAD_INDEX_KEYS)
-    def test_index_key(self, name: str, unfit: Json, mismatch: bool) -> None:
+    def test_index_key(self, name: str, unfit: Json) -> None:
         for condition in ({}, dict(ConditionExpression=FAILS)):
-            self.write("Put", dict(Item={**KEY, name: unfit}, **condition), mismatch)
-            self.write("Update", dict(Key=KEY, UpdateExpression=f"SET {name} = :v", ExpressionAttributeValues={":v": unfit}, **condition),
-                       mismatch)
-        self.execute(f"INSERT INTO @ VALUE {{'p': 'a', 's': 2, '{name}': ?}}", unfit, mismatch=mismatch)
-        self.execute(f"UPDATE @ SET {name} = ? WHERE p = 'a' AND s = 1", unfit, mismatch=mismatch)
-        if not mismatch:
-            self.execute(f"INSERT INTO @ VALUE {{'p': 'a', 's': 1, '{name}': ?}}", unfit)
-            self.execute(f"UPDATE @ SET {name} = ? WHERE p = 'absent' AND s = 1", unfit)
+            self.write("Put", dict(Item={**KEY, name: unfit}, **condition))
+            self.write("Update", dict(Key=KEY, UpdateExpression=f"SET {name} = :v", ExpressionAttributeValues={":v": unfit}, **condition))
+        self.execute(f"INSERT INTO @ VALUE {{'p': 'a', 's': 2, '{name}': ?}}", unfit)
+        self.execute(f"UPDATE @ SET {name} = ? WHERE p = 'a' AND s = 1", unfit)
+        self.execute(f"INSERT INTO @ VALUE {{'p': 'a', 's': 1, '{name}': ?}}", unfit)
+        self.execute(f"UPDATE @ SET {name} = ? WHERE p = 'absent' AND s = 1", unfit)
 
-    def test_a_number_added_to_an_index_key(self) -> None:
-        self.write("Update", dict(Key=KEY, UpdateExpression="ADD kind :v", ConditionExpression=FAILS, **values(v=1)), MISMATCH)
+    @cases(added_to_index_key=("ADD kind :v", ONE), sum_as_index_key=("SET kind = s + :v", ONE),
+           list_as_index_key=("SET kind = list_append(a, :v)", value([1])), overflow=("SET a = :v + :v", {"N": "9e125"}),
+           digits=("SET a = :v + :v", {"N": "9" * 38}), large=("SET a = :v", value("x" * 409_600)),
+           large_together=("SET a.b = :v, c = :v", value("x" * 210_000)), deep=("SET a.b = :v", nested(32)))
+    def test_result_of_an_update(self, text: str, operand: Json) -> None:
+        for condition in ({}, dict(ConditionExpression=FAILS)):
+            self.write("Update", dict(Key=KEY, UpdateExpression=text, ExpressionAttributeValues={":v": operand}, **condition))
+
+    def test_the_deepest_constant_that_fits_is_left_to_the_item(self) -> None:
+        asked = dict(TableName=self.name, Key=KEY, UpdateExpression="SET a.b = :v", ExpressionAttributeValues={":v": nested(31)})
+        self.check_refused(call("UpdateItem", dict(asked, ConditionExpression=FAILS)), "ConditionalCheckFailedException")
 
     @cases(**BAD_VALUES)
     def test_value(self, bad: Json) -> None:
@@ -173,4 +171,8 @@ class InvalidRequests(GatewayTest):
 
     @cases(absent_operand="SET a = absent + :v", absent_map="SET absent.a = :v", copied_index_key="SET kind = if_not_exists(s, :v)")
     def test_a_mistake_that_depends_on_the_item_cancels(self, text: str) -> None:
-        self.write("Update", dict(Key=KEY, UpdateExpression=text, **values(v=1)), MISMATCH)
+        asked = dict(TableName=self.name, Key=KEY, UpdateExpression=text, **values(v=1))
+        self.check_refused(call("UpdateItem", asked), "ValidationException")
+        answer = call("TransactWriteItems", dict(TransactItems=[dict(Update=asked)]))
+        self.check_refused(answer, "TransactionCanceledException")
+        self.assertEqual([reason["Code"] for reason in answer.json["CancellationReasons"]], ["ValidationError"])
