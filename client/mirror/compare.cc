@@ -129,24 +129,51 @@ absl::Status Comparer::Judge(Suspects suspects, const Watchers& watchers, Verdic
   return absl::OkStatus();
 }
 
-absl::StatusOr<Verdict> Comparer::CompareAll(const Watchers& watchers) const {
-  std::mutex mutex;
-  Verdict verdict;
-  Suspects suspects;
-  size_t suspects_bytes = 0;
-  uint64_t scanned = 0;
-  const auto take = [&](Rows rows, bool of_source) {
-    absl::StatusOr<Suspects> found = of_source ? CheckSourceRows(rows) : CheckTargetRows(rows);
+// Collects suspects from several threads, and judges them before they take too much memory.
+class Comparer::Tally {
+ public:
+  Tally(const Comparer& comparer, const Watchers& watchers)
+      : comparer_(comparer), watchers_(watchers) {}
+
+  absl::Status Add(absl::StatusOr<Suspects> found, size_t rows, bool of_source) {
     if (!found.ok()) return found.status();
-    const std::lock_guard lock(mutex);
-    if (of_source) verdict.items += rows.size();
-    suspects_bytes += KeyBytesOf(*found) + 128 * found->size();
-    suspects.merge(*found);
-    absl::Status status = watchers.progress(scanned += rows.size());
-    if (!status.ok() || suspects_bytes < kSuspectsLimitBytes) return status;
-    suspects_bytes = 0;
-    return Judge(std::exchange(suspects, {}), watchers, verdict);
-  };
+    const std::lock_guard lock(mutex_);
+    if (of_source) verdict_.items += rows;
+    suspects_bytes_ += KeyBytesOf(*found) + 128 * found->size();
+    suspects_.merge(*found);
+    absl::Status status = watchers_.progress(scanned_ += rows);
+    if (!status.ok() || suspects_bytes_ < kSuspectsLimitBytes) return status;
+    suspects_bytes_ = 0;
+    return comparer_.Judge(std::exchange(suspects_, {}), watchers_, verdict_);
+  }
+
+  absl::StatusOr<Verdict> End() {
+    const absl::Status status = comparer_.Judge(std::move(suspects_), watchers_, verdict_);
+    if (!status.ok()) return status;
+    return verdict_;
+  }
+
+ private:
+  const Comparer& comparer_;
+  const Watchers& watchers_;
+  std::mutex mutex_;
+  Verdict verdict_;
+  Suspects suspects_;
+  size_t suspects_bytes_ = 0;
+  uint64_t scanned_ = 0;
+};
+
+absl::StatusOr<Verdict> Comparer::CompareKeys(Feed feed, const Watchers& watchers) const {
+  Tally tally(*this, watchers);
+  const absl::Status status = feed([&](const std::vector<Key>& keys) {
+    return source_.Get(keys,
+                       [&](Rows rows) { return tally.Add(Check(rows, true), rows.size(), true); });
+  });
+  return status.ok() ? tally.End() : status;
+}
+
+absl::StatusOr<Verdict> Comparer::CompareAll(const Watchers& watchers) const {
+  Tally tally(*this, watchers);
   for (const bool of_source : {true, false}) {
     const std::stop_source failed;
     const auto scan = [&](size_t segment) {
@@ -154,16 +181,15 @@ absl::StatusOr<Verdict> Comparer::CompareAll(const Watchers& watchers) const {
       while (position.ok() && *position != kSegmentEnd) {
         if (failed.stop_requested()) return Interrupted();
         position = (of_source ? source_ : target_).Scan(segment, *position, [&](Rows rows) {
-          return take(rows, of_source);
+          return tally.Add(of_source ? CheckSourceRows(rows) : CheckTargetRows(rows), rows.size(),
+                           of_source);
         });
       }
       return position.status();
     };
     if (absl::Status status = InParallel(kSegments, scan, failed); !status.ok()) return status;
   }
-  if (absl::Status status = Judge(std::move(suspects), watchers, verdict); !status.ok())
-    return status;
-  return verdict;
+  return tally.End();
 }
 
 }  // namespace fastpath::client::mirror

@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "client/mirror/reader.h"
 
@@ -49,8 +50,13 @@ class Comparer {
   };
   // Scans both tables. The watchers are called by one thread at a time.
   absl::StatusOr<Verdict> CompareAll(const Watchers& watchers) const;
+  // Compares the keys that `feed` passes on, from any threads. Those of one call must be distinct.
+  using Feed = absl::FunctionRef<absl::Status(TakeKeys)>;
+  absl::StatusOr<Verdict> CompareKeys(Feed feed, const Watchers& watchers) const;
 
  private:
+  class Tally;
+
   // The item, or empty if it has expired.
   std::string_view Live(std::string_view item) const;
   absl::StatusOr<Suspects> Check(Rows rows, bool of_source) const;

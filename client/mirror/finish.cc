@@ -4,7 +4,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/mirror/mirror.h"
+#include "client/mirror/replay.h"
 #include "client/mirror/session.h"
+#include "client/mirror/watch.h"
 
 namespace fastpath::client::mirror {
 namespace {
@@ -15,6 +17,12 @@ absl::Status CheckCanFinish(const State& state) {
   if (state.checkpoint.phase == Phase::kFollowing && !state.repair_all) return absl::OkStatus();
   return absl::FailedPreconditionError(
       "the mirror has not copied or repaired all items yet: see `mirror status`");
+}
+
+// A failure of the target's stream is no gap in the source's.
+absl::Status AsNoGap(const absl::Status& status) {
+  if (!absl::IsDataLoss(status)) return status;
+  return absl::FailedPreconditionError(absl::StrCat("at the target: ", status.message()));
 }
 
 // The steps of Finish while it holds the lease. The session keeps refreshing meanwhile.
@@ -29,19 +37,14 @@ class Finisher {
     const bool provable = !session_.described().source.stream_view.empty() &&
                           (options_.close_stream || options_.set_read_only);
     absl::Status status = AwaitQuiet();
-    if (status.ok() && provable && lease_.state().verified()) {
-      setup_.note(
-          "not comparing: this relies on the last `mirror verify`. If anything but the mirror has "
-          "written to the target since, verify again before you use it");
-    } else if (status.ok()) {
-      status = CompareEverything();
-    }
+    if (status.ok()) status = Compare(provable);
     if (!status.ok()) return status;
     absl::StatusOr<Checkpoint> way_back = OpenWayBack();
     if (!way_back.ok()) return way_back;
     if (options_.close_stream) status = CloseStream();
     if (status.ok()) status = CatchUp();
     if (status.ok()) status = CheckQuiet();
+    if (status.ok()) status = AsNoGap(CompareWatched());
     if (status.ok()) status = CheckTables();
     return status.ok() ? way_back : status;
   }
@@ -90,40 +93,81 @@ class Finisher {
         "the target refuses the item ", refused.begin()->first, ": ", refused.begin()->second));
   }
 
-  absl::Status CompareEverything() {
+  // `provable`: the source's stream will prove its end.
+  absl::Status Compare(bool provable) {
+    const State state = lease_.state();
+    if (provable && state.verified() && options_.trust_target) {
+      setup_.note("not comparing: this relies on the last `mirror verify`, and on --trust-target");
+      return absl::OkStatus();
+    }
+    if (provable && state.verified()) {
+      watch_ = state.target_watch;
+      absl::Status status =
+          watch_.stream.empty() ? absl::DataLossError("it was not watched") : CompareWatched();
+      if (!absl::IsDataLoss(status)) return status;
+      setup_.note(absl::StrCat("cannot tell what was written to the target since `mirror verify`: ",
+                               status.message(), ". --trust-target would skip the comparison"));
+    }
+    const auto watch = WatchTarget(setup_, session_.sides().target(), session_.described());
+    if (!watch.ok()) return watch.status();
+    watch_ = *watch;
     setup_.note("comparing all items");
-    const auto catch_up = [&]() -> absl::StatusOr<bool> {
+    const absl::Status status =
+        CheckEqual(session_.copier().comparer().CompareAll(WatchersFor(true)));
+    return status.ok() ? AsNoGap(CompareWatched()) : status;
+  }
+
+  // Compares the items that were written to the target since the last comparison, if it is watched.
+  absl::Status CompareWatched() {
+    if (watch_.stream.empty()) return absl::OkStatus();
+    return CheckEqual(CompareWritten(session_.sides().target(), session_.copier().comparer(),
+                                     WatchersFor(false), true, watch_));
+  }
+
+  Comparer::Watchers WatchersFor(bool all_items) {
+    const auto catch_up = [this]() -> absl::StatusOr<bool> {
       const absl::Status status = CatchUp();
       return status.ok() ? absl::StatusOr<bool>(true) : status;
     };
-    const auto progress = [&](uint64_t done) {
-      setup_.comparing(done, 2 * session_.described().source.items);
+    const auto progress = [this, all_items](uint64_t done) {
+      if (all_items) setup_.comparing(done, 2 * session_.described().source.items);
       return CheckQuiet();
     };
-    const auto verdict = session_.copier().comparer().CompareAll({catch_up, progress});
+    return {catch_up, progress};
+  }
+
+  // A difference voids the verification, so that no later try can rely on it.
+  absl::Status CheckEqual(const absl::StatusOr<Verdict>& verdict) {
     if (!verdict.ok()) return verdict.status();
     const uint64_t count = verdict->differing + verdict->changing;
     if (count == 0 || !CheckQuiet().ok()) return CheckQuiet();
+    const auto forget = [](State& state) { return ++state.epoch, absl::OkStatus(); };
+    const absl::Status saved = StateItem(FirstTarget(setup_)).Change(forget).status();
+    if (!saved.ok()) return saved;
     return absl::FailedPreconditionError(
-        absl::StrCat(count, " of the items differ: `mirror verify --repair` names and mends them"));
+        absl::StrCat(count,
+                     " of the items differ: stop any other writer of the target. "
+                     "`mirror verify --repair` names and mends them"));
   }
 
-  // The target gets the source's view, which the handlers of the source's stream expect.
+  // Handlers of DynamoDB begin at a stream's start, so they get one without the mirror's writes.
   absl::StatusOr<Checkpoint> OpenWayBack() {
     const Table& target = session_.sides().target();
-    const std::string& view = session_.described().source.stream_view;
-    const auto opened = SetStream(target, view.empty() ? "NEW_AND_OLD_IMAGES" : view);
-    if (!opened.ok()) return opened.status();
-    const int64_t now_ms = setup_.to->timing().now_ms();
-    const Stream stream(target, *opened);
-    const absl::StatusOr<Positions> positions = stream.Newest();
-    // A failure of this stream is no gap in the source's.
-    if (absl::IsDataLoss(positions.status())) {
-      return absl::FailedPreconditionError(positions.status().message());
+    const Described& described = session_.described();
+    const std::string own = lease_.state().own_stream;
+    if (!described.target.IsFastpaths() && !own.empty() && described.target.stream_label() == own) {
+      if (absl::Status closed = SetStream(target, "").status(); !closed.ok()) return closed;
     }
-    if (!positions.ok()) return positions.status();
-    return Checkpoint{Phase::kFinished, opened->stream_label(), stream.ForSaving(*positions),
-                      now_ms, session_.described().ttls()};
+    const auto opened = SetStream(target, StreamViewLike(described.source));
+    if (!opened.ok()) return opened.status();
+    const absl::StatusOr<Bookmark> end = BookmarkOf(target, *opened);
+    if (!end.ok()) return AsNoGap(end.status());
+    return Checkpoint{.phase = Phase::kFinished,
+                      .stream = end->stream,
+                      .positions = end->positions,
+                      .positions_ms = end->made_ms,
+                      .ttls = described.ttls(),
+                      .began_ms = end->made_ms};
   }
 
   absl::Status CloseStream() {
@@ -140,6 +184,7 @@ class Finisher {
   Lease& lease_;
   Session& session_;
   uint64_t writes_ = 0;
+  Bookmark watch_;  // The target's writes before it were compared.
 };
 
 // The state says so first, so that a reversal undoes it whatever happens next.
@@ -159,6 +204,38 @@ absl::Status MakeReadOnly(const Setup& setup, const SetReadOnly& set_read_only, 
   return absl::OkStatus();
 }
 
+// `is_new`: the stream was opened for this watch.
+absl::Status SaveSourceWatch(const Setup& setup, const State& known, Bookmark watch, bool is_new) {
+  // All records of a new stream are late writes, so the watch begins at its shards' first numbers.
+  if (is_new) {
+    for (auto& [shard, position] : watch.positions) position.iterator.clear();
+  }
+  const auto save = [&](State& state) {
+    if (state.reversals != known.reversals) {
+      return absl::FailedPreconditionError("the mirror was reversed");
+    }
+    ++state.epoch;
+    state.source_watch = state.IfItFits(watch);
+    state.copied_ms = is_new ? 0 : watch.made_ms;
+    state.late_keys.clear();
+    if (is_new) state.own_stream = watch.stream;
+    return absl::OkStatus();
+  };
+  return StateItem(FirstTarget(setup)).Change(save).status();
+}
+
+// A closed stream would hide a writer that wakes later. The mirror is finished even if this fails.
+void ReopenSourceStream(const Setup& setup, const Table& source, const State& known,
+                        const std::string& view) {
+  const absl::StatusOr<Description> opened = SetStream(source, view);
+  const absl::StatusOr<Bookmark> watch =
+      opened.ok() ? BookmarkOf(source, *opened) : opened.status();
+  const absl::Status status =
+      watch.ok() ? SaveSourceWatch(setup, known, *watch, true) : watch.status();
+  setup.note(status.ok() ? "opened a new stream on " + source.Shown() + ", to notice later writes"
+                         : absl::StrCat("cannot watch for later writes: ", status.message()));
+}
+
 // Another command has finished the mirror, perhaps long ago and with other options.
 absl::Status FinishAgain(const Setup& setup, const FinishOptions& options, const Table& source,
                          const State& known) {
@@ -169,8 +246,16 @@ absl::Status FinishAgain(const Setup& setup, const FinishOptions& options, const
   }
   absl::Status status;
   if (options.set_read_only) status = MakeReadOnly(setup, options.set_read_only, source, known);
-  if (status.ok()) status = ConfirmFinished(setup);
-  return status.ok() && options.close_stream ? SetStream(source, "").status() : status;
+  const absl::StatusOr<Description> described = status.ok() ? Describe(source) : status;
+  if (!described.ok()) return described.status();
+  // If the tables are equal, no write before this bookmark is lost.
+  const absl::StatusOr<Bookmark> watch = BookmarkOf(source, *described);
+  status = ConfirmFinished(setup);
+  if (status.ok() && watch.ok()) status = SaveSourceWatch(setup, known, *watch, false);
+  if (!status.ok() || !options.close_stream || described->stream_arn.empty()) return status;
+  status = SetStream(source, "").status();
+  if (status.ok()) ReopenSourceStream(setup, source, known, StreamViewLike(*described));
+  return status;
 }
 
 absl::Status FinishAsHolder(const Setup& setup, const FinishOptions& options, const Table& source,
@@ -185,12 +270,33 @@ absl::Status FinishAsHolder(const Setup& setup, const FinishOptions& options, co
       status.ok() ? Finisher(setup, options, lease, session).Run() : status;
   status =
       way_back.ok() ? session.End(absl::OkStatus(), *way_back) : session.End(way_back.status());
+  if (status.ok() && options.close_stream) {
+    ReopenSourceStream(setup, source, lease.state(), StreamViewLike(session.described().source));
+  }
   if (status.ok() && !options.set_read_only) {
-    setup.note(source.Shown() + " stays writable, and no later write to it is copied");
+    setup.note(
+        source.Shown() +
+        " stays writable. A later write to it is not copied, but `mirror status` reports it");
   }
   if (!absl::IsDataLoss(status)) return status;
   return absl::DataLossError(
       absl::StrCat(status.message(), ", so `mirror run` has to repair all items first"));
+}
+
+// After a reversal, the stream cannot tell late writes from the mirror's own.
+absl::Status NoteLateWrites(const Setup& setup, State state) {
+  absl::Status looked = FindLateWrites(setup, state);
+  if (absl::IsCancelled(looked)) return looked;
+  if (!looked.ok()) {
+    setup.note(absl::StrCat("cannot tell whether the old source was written after `finish`: ",
+                            looked.message(), ". `mirror verify` will show differences"));
+  }
+  if (!state.late_keys.empty()) {
+    setup.note(
+        "the old source was written after `finish`, and `mirror run` may overwrite those items: "
+        "see `mirror status` first");
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -231,6 +337,7 @@ absl::Status Reverse(const Setup& setup, const SetReadOnly& set_read_only) {
                      state.reversed() ? state.from : FirstTarget(setup).Shown()));
   };
   absl::Status status = check(*known);
+  if (status.ok()) status = NoteLateWrites(setup, *known);
   if (status.ok() && known->made_read_only) {
     status = set_read_only(known->reversed() ? setup.to_table : setup.from_table,
                            known->source_id(), false);
@@ -241,6 +348,7 @@ absl::Status Reverse(const Setup& setup, const SetReadOnly& set_read_only) {
     ++state.reversals;
     ++state.epoch;
     state.made_read_only = false;
+    state.source_watch = {};
     state.differing = 0;
     state.to_repair.clear();
     state.repair_all = false;

@@ -19,6 +19,14 @@ constexpr Millis kListingPause{500};
 constexpr std::chrono::seconds kQuietListingPause{10};
 constexpr int kMissingLimit = 10;  // A shard that so many listings lack has vanished.
 
+std::vector<Key> KeysWrittenSince(const Records& records, int64_t since_ms) {
+  std::vector<Key> keys;
+  for (const Records::Write& write : records.writes) {
+    if (write.made_ms >= since_ms) keys.push_back(records.keys[write.index]);
+  }
+  return keys;
+}
+
 }  // namespace
 
 void Follower::Shard::Advance() {
@@ -30,9 +38,12 @@ Follower::Follower(Stream& stream, Backlog& backlog, const Options& options)
       backlog_(backlog),
       timing_(stream.table().dynamo->timing()),
       stop_(stream.table().patience.stop),
-      may_close_(options.may_close) {
+      may_close_(options.may_close),
+      replays_(options.replays),
+      writes_since_ms_(options.writes_since_ms) {
   for (const auto& [id, position] : options.positions) {
-    shards_[id] = {.done = {position, options.current_ms}, .near_end = !position.iterator.empty()};
+    shards_[id] = {.done = {position, options.current_ms},
+                   .near_end = !replays_ && !position.iterator.empty()};
   }
 }
 
@@ -69,12 +80,15 @@ void Follower::NotePage(Shard& shard, const Records& records, Clock::time_point 
   mark.current_ms =
       at_end ? asked_ms : std::min(asked_ms, std::max(mark.current_ms, records.newest_ms));
   if (at_end && stream_.is_fastpaths()) mark.drained = asked;
-  if (!empty) mark.ticket = backlog_.Add(records.keys);
+  if (!empty) {
+    mark.ticket = writes_since_ms_ ? backlog_.Add(KeysWrittenSince(records, *writes_since_ms_))
+                                   : backlog_.Add(records.keys);
+  }
   if (empty && !shard.pages.empty()) shard.pages.pop_back();  // The mark has its ticket.
   shard.pages.push_back(std::move(mark));
-  writes_ += records.writes;
+  writes_ += records.writes.size();
 
-  const bool behind = records.is_large || shard.closed || (empty && !shard.near_end);
+  const bool behind = records.is_large || shard.closed || (empty ? !shard.near_end : replays_);
   const bool idle = shard.empty_pages == kEmptyPagesWhenIdle;
   shard.due = behind ? Clock::now() : asked + timing_.Of(idle ? kIdleReadPause : kReadPause);
 }

@@ -9,6 +9,7 @@
 #include <deque>
 #include <map>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -24,6 +25,8 @@ class Follower {
     Positions positions;
     int64_t current_ms = 0;
     bool may_close = false;  // The stream's end is then expected, and not a gap.
+    bool replays = false;    // The positions may be old, and it does not pause after records.
+    std::optional<int64_t> writes_since_ms;  // It then leaves out expiries and older records.
   };
   // How far the target has the source's changes.
   struct Progress {
@@ -82,6 +85,8 @@ class Follower {
   const Timing& timing_;
   const std::stop_token stop_;
   const bool may_close_;
+  const bool replays_;
+  const std::optional<int64_t> writes_since_ms_;
   std::mutex mutex_;
   std::condition_variable_any stopped_;
   Shards shards_;            // Never empty. Only WatchShards adds and removes.

@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/mirror/mirror.h"
 #include "client/mirror/sides.h"
+#include "client/mirror/watch.h"
 
 namespace fastpath::client::mirror {
 namespace {
@@ -43,12 +44,14 @@ absl::StatusOr<bool> AwaitMirror(const Setup& setup) {
 }
 
 absl::Status SaveVerdict(const Setup& setup, const State& before, const Verdict& verdict,
-                         bool repair) {
+                         const Bookmark& watch, bool repair) {
   const auto save = [&](State& state) {
     if (state.reversals != before.reversals || state.checkpoint.phase == Phase::kFinished) {
       return absl::OkStatus();
     }
     state.verified_epoch = verdict.differing == 0 ? before.epoch : 0;
+    state.target_watch = state.IfItFits(watch);
+    if (verdict.differing == 0) state.late_keys.clear();
     state.differing = repair ? 0 : verdict.differing;
     if (!repair) return absl::OkStatus();
     state.to_repair.clear();
@@ -59,6 +62,21 @@ absl::Status SaveVerdict(const Setup& setup, const State& before, const Verdict&
   return StateItem(FirstTarget(setup)).Change(save).status();
 }
 
+// Compares the items that were written during the scan, which Finish would otherwise do while the
+// writers pause.
+absl::Status AdvanceWatch(const Setup& setup, const Table& target, const Comparer& comparer,
+                          const Comparer::Watchers& watchers, Bookmark& watch, Verdict& verdict) {
+  const absl::StatusOr<Verdict> later = CompareWritten(target, comparer, watchers, false, watch);
+  if (later.ok()) {
+    verdict.differing = later->differing;
+    verdict.examples = later->examples;
+  }
+  if (!absl::IsDataLoss(later.status())) return later.status();
+  setup.note(absl::StrCat("cannot watch the target for other writers: ", later.status().message()));
+  watch = {};
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::StatusOr<Report> Status(const Setup& setup) {
@@ -66,7 +84,19 @@ absl::StatusOr<Report> Status(const Setup& setup) {
   if (!state.ok()) return state.status();
   const absl::StatusOr<bool> runs = AwaitBeat(setup, *state);
   if (!runs.ok()) return runs.status();
-  return ReportOf(*state, *runs, setup.to->timing().now_ms());
+  const uint64_t reversals = state->reversals;
+  const absl::Status looked = FindLateWrites(setup, *state);
+  if (absl::IsCancelled(looked)) return looked;
+  if (state->reversals != reversals) return Status(setup);
+  Report report = ReportOf(*state, *runs, setup.to->timing().now_ms());
+  if (looked.ok()) return report;
+  report.watches_source = false;
+  if (report.trouble.empty()) {
+    report.trouble = absl::StrCat(
+        "it cannot tell whether the source was written after `finish`: ", looked.message(),
+        ". If the source's writers are gone for good, `mirror drop` ends this report");
+  }
+  return report;
 }
 
 absl::StatusOr<Verdict> Verify(const Setup& setup, bool repair) {
@@ -97,12 +127,19 @@ absl::StatusOr<Verdict> Verify(const Setup& setup, bool repair) {
     setup.comparing(done, 2 * described->source.items);
     return absl::OkStatus();
   };
-  absl::StatusOr<Verdict> verdict =
-      Comparer(source, target, described->source.ttl, setup.to->timing().now_ms)
-          .CompareAll({catch_up, progress});
-  if (!verdict.ok()) return verdict;
-  absl::Status status = sides.Check().status();
-  if (status.ok()) status = SaveVerdict(setup, *state, *verdict, repair);
+  absl::StatusOr<Bookmark> watch = Bookmark();
+  if (state->checkpoint.phase != Phase::kFinished)
+    watch = WatchTarget(setup, sides.target(), *described);
+  if (!watch.ok()) return watch.status();
+  const Comparer comparer(source, target, described->source.ttl, setup.to->timing().now_ms);
+  absl::StatusOr<Verdict> verdict = comparer.CompareAll({catch_up, progress});
+  absl::Status status = verdict.status();
+  if (status.ok() && verdict->differing == 0 && !watch->stream.empty()) {
+    const auto unshown = [](uint64_t) { return absl::OkStatus(); };
+    status = AdvanceWatch(setup, sides.target(), comparer, {catch_up, unshown}, *watch, *verdict);
+  }
+  if (status.ok()) status = sides.Check().status();
+  if (status.ok()) status = SaveVerdict(setup, *state, *verdict, *watch, repair);
   return status.ok() ? verdict : status;
 }
 

@@ -20,7 +20,7 @@
 namespace fastpath::client::mirror {
 
 struct Setup {
-  Dynamo* from = nullptr;  // Status, Reverse and Drop do not use it.
+  Dynamo* from = nullptr;  // Drop does not use it.
   Dynamo* to = nullptr;
   std::string from_table;
   std::string to_table;
@@ -44,10 +44,12 @@ struct RunOptions {
 // the lease, it stands by.
 absl::Status Run(const Setup& setup, const RunOptions& options);
 
-// It watches the state for some seconds, if that is needed to tell whether the holder lives.
+// It watches the state for some seconds, if that is needed to tell whether the holder lives. A
+// finished mirror is in trouble if its source was written since, or if it can no longer tell.
 absl::StatusOr<Report> Status(const Setup& setup);
 
 // The tables are equal if no item differs. `repair` asks the mirror to refresh those that do.
+// It opens the stream of a target in Fastpath, so that Finish can tell which items changed since.
 absl::StatusOr<Verdict> Verify(const Setup& setup, bool repair);
 
 // For a command that finds its mirror finished. It succeeds only if the tables are still equal.
@@ -60,11 +62,13 @@ using SetReadOnly =
 struct FinishOptions {
   bool close_stream = false;
   SetReadOnly set_read_only;  // Null: the source stays writable.
+  bool trust_target = false;  // Only the mirror has written to the target since the verification.
 };
 // Success means that the target has all of the source's items, and that no mirror writes to it.
 absl::Status Finish(const Setup& setup, const FinishOptions& options);
 
-// Turns a finished mirror. It uses `set_read_only` only if Finish has.
+// Turns a finished mirror. It uses `set_read_only` only if Finish has. Late writes to the source
+// stay a trouble until a verification finds no difference.
 absl::Status Reverse(const Setup& setup, const SetReadOnly& set_read_only);
 
 // Forgets a mirror that does not run. It changes neither table.

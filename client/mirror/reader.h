@@ -28,6 +28,7 @@ struct Row {
 };
 using Rows = absl::Span<const Row>;
 std::vector<Key> KeysOf(Rows rows);
+using TakeKeys = absl::FunctionRef<absl::Status(const std::vector<Key>&)>;
 
 class Reader {
  public:

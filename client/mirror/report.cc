@@ -24,10 +24,24 @@ const char* NameOfPhase(Phase phase) {
   return "finished";
 }
 
+std::string TroubleOfLateWrites(const State& state) {
+  if (state.late_keys.empty()) return "";
+  return absl::StrCat(
+      "at least ", state.late_keys.size(),
+      " of the items were written at the old source after `finish`, such as ",
+      *state.late_keys.begin(),
+      ", and were not copied. Stop that writer, and repeat its writes in the new table. Then ",
+      state.checkpoint.phase == Phase::kFinished
+          ? "`mirror drop`, or `mirror reverse` and a `mirror verify` without differences,"
+          : "a `mirror verify` without differences",
+      " ends this report");
+}
+
 std::string TroubleOfRunning(const State& state, const Report& report) {
   if (!state.pulse.trouble.empty()) return state.pulse.trouble;
   if (report.state == "starting") return "it is starting";
   if (report.state == "repairing") return "it repairs all items after a gap: " + state.gap;
+  if (!state.late_keys.empty()) return TroubleOfLateWrites(state);
   if (!state.refused.empty()) {
     return absl::StrCat("the target refuses ", state.refused.size(), " of the items, such as ",
                         state.refused.begin()->first, ": ", state.refused.begin()->second);
@@ -56,8 +70,13 @@ Report ReportOf(const State& state, bool runs, int64_t now_ms) {
                 .refreshed = pulse.refreshed,
                 .backlog = pulse.backlog,
                 .gaps = state.gaps,
-                .refused = state.refused};
-  if (state.checkpoint.phase == Phase::kFinished) return report;
+                .refused = state.refused,
+                .watches_source = !state.source_watch.stream.empty(),
+                .late_keys = state.late_keys};
+  if (state.checkpoint.phase == Phase::kFinished) {
+    report.trouble = TroubleOfLateWrites(state);
+    return report;
+  }
   if (!state.checkpoint.stream.empty()) {
     const int64_t lag_ms = (runs ? pulse.written_ms : now_ms) - pulse.current_ms;
     report.lag_s = static_cast<double>(std::max<int64_t>(lag_ms, 0)) / 1000;

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "client/mirror/state.h"
@@ -28,6 +29,8 @@ struct Report {
   uint64_t backlog = 0;
   uint64_t gaps = 0;
   Refusals refused;
+  bool watches_source = false;  // It is finished, and notices later writes to the source.
+  std::set<Key> late_keys;
 };
 
 // `runs` says that the holder lives. Otherwise the lag is counted up to `now_ms`.

@@ -1,6 +1,7 @@
 #include "client/mirror/session.h"
 
 #include <algorithm>
+#include <numeric>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -12,8 +13,6 @@ constexpr size_t kShardReaders = 8;
 constexpr size_t kRefreshers = 16;
 constexpr Millis kLookPause{100};
 constexpr std::chrono::seconds kTableCheckPause{10};
-// DynamoDB keeps records for 24 hours, and a whole line of shards can vanish without an error.
-constexpr int64_t kPositionsLast_ms = int64_t{23} * 3600 * 1000;
 constexpr int64_t kClockAheadLimit_ms = int64_t{3600} * 1000;
 
 // The target may have let items expire that the source has kept.
@@ -88,7 +87,8 @@ absl::StatusOr<Positions> Session::FindPositions() {
   Checkpoint first{.phase = saved.phase == Phase::kNew ? Phase::kCopying : Phase::kRepairing,
                    .stream = label,
                    .positions_ms = timing_.now_ms(),
-                   .ttls = described_.ttls()};
+                   .ttls = described_.ttls(),
+                   .began_ms = timing_.now_ms()};
   absl::StatusOr<Positions> positions = stream_ ? stream_->Newest() : Positions();
   if (!positions.ok()) return positions;
   if (stream_) first.positions = stream_->ForSaving(*positions);
@@ -235,6 +235,21 @@ absl::Status Session::Await(absl::FunctionRef<bool()> holds) {
   return Interrupted();
 }
 
+// A shard whose position names no record has had none since the mirror began to follow. The middle
+// of that time allows most for a difference between the source's clock and ours.
+void Session::RecordFinish(const Checkpoint& finished, State& state) {
+  const int64_t now_ms = timing_.now_ms();
+  state.copied_ms = std::midpoint(checkpoint_.began_ms, now_ms);
+  state.checkpoint = finished;
+  state.target_watch = {};
+  state.source_watch = {};
+  if (follower_) {
+    state.source_watch = state.IfItFits({checkpoint_.stream, follower_->positions(), now_ms});
+  }
+  state.late_keys.clear();
+  state.own_stream.clear();
+}
+
 absl::Status Session::End(absl::Status status, const std::optional<Checkpoint>& finished) {
   setup_.observe(ReportOf(lease_.state(), false, timing_.now_ms()));
   stop_.request_stop();
@@ -255,7 +270,7 @@ absl::Status Session::End(absl::Status status, const std::optional<Checkpoint>& 
     if (state.repair_all) {
       status = absl::FailedPreconditionError("all items have to be repaired first");
     } else {
-      state.checkpoint = *finished;
+      RecordFinish(*finished, state);
     }
   };
   const absl::Status released = lease_.Release(conclude, settled);

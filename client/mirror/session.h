@@ -62,6 +62,7 @@ class Session {
   absl::Status WatchTables();
   void UpdateCheckpoint();
   void RecordProgress(State& state);
+  void RecordFinish(const Checkpoint& finished, State& state);
   Pulse PulseNow();
 
   const Setup& setup_;

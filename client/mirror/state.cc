@@ -28,6 +28,7 @@ void VisitFields(AnyState& state, Visit visit) {
   visit("ttls", state.checkpoint.ttls);
   visit("segments", state.checkpoint.segments);
   visit("saved_scanned", state.checkpoint.scanned);
+  visit("began_ms", state.checkpoint.began_ms);
   visit("refused", state.refused);
   visit("gaps", state.gaps);
   visit("gap", state.gap);
@@ -36,6 +37,15 @@ void VisitFields(AnyState& state, Visit visit) {
   visit("differing", state.differing);
   visit("to_repair", state.to_repair);
   visit("repair_all", state.repair_all);
+  visit("target_stream", state.target_watch.stream);
+  visit("target_positions", state.target_watch.positions);
+  visit("target_ms", state.target_watch.made_ms);
+  visit("source_stream", state.source_watch.stream);
+  visit("source_positions", state.source_watch.positions);
+  visit("source_ms", state.source_watch.made_ms);
+  visit("copied_ms", state.copied_ms);
+  visit("late_keys", state.late_keys);
+  visit("own_stream", state.own_stream);
   visit("holder", state.holder);
   visit("beat", state.beat);
   visit("wait_ms", state.wait_ms);
@@ -93,6 +103,9 @@ void ReadField(Json json, Field& field) {
 }
 
 bool IsValid(const State& state) {
+  for (const Bookmark* watch : {&state.target_watch, &state.source_watch}) {
+    if (watch->stream.empty() != watch->positions.empty()) return false;
+  }
   const Checkpoint& saved = state.checkpoint;
   return saved.phase >= Phase::kNew && saved.phase <= Phase::kFinished &&
          saved.segments.size() == kSegments && saved.stream.empty() == saved.positions.empty();
@@ -112,6 +125,11 @@ void State::NoteGap(const std::string& why) {
   ++epoch;
   differing = 0;
   repair_all = false;
+}
+
+Bookmark State::IfItFits(const Bookmark& bookmark) const {
+  const size_t shards = bookmark.positions.size();
+  return shards > 0 && shards + checkpoint.positions.size() <= kShardsLimit ? bookmark : Bookmark();
 }
 
 std::string RandomName() {

@@ -44,6 +44,7 @@ struct Checkpoint {
   std::string ttls;          // The TTL attributes of both tables.
   std::vector<std::string> segments = std::vector<std::string>(kSegments);
   uint64_t scanned = 0;  // The items in this phase.
+  int64_t began_ms = 0;  // When the first positions in this stream were taken.
 };
 
 // The holder's news for other commands. Its times are by the holder's clock.
@@ -79,6 +80,16 @@ struct State {
   std::set<Key> to_repair;
   bool repair_all = false;
 
+  // The latest verification covers the target's writes before this bookmark.
+  Bookmark target_watch;
+  // Only a finished mirror has this one. The target has the source's writes before it.
+  Bookmark source_watch;
+  // An expired iterator can lead back to its shard's beginning. Records from before this time are
+  // then no late writes.
+  int64_t copied_ms = 0;
+  std::set<Key> late_keys;  // Some items that were written at the old source after `finish`.
+  std::string own_stream;   // The label of a stream that was opened only for `source_watch`.
+
   std::string holder;     // Empty: the lease is free.
   uint64_t beat = 0;      // It grows with each write of a holder.
   int64_t wait_ms = 0;    // No write of the last holder lands later than this after its last beat.
@@ -91,6 +102,8 @@ struct State {
   const std::string& target_id() const { return reversed() ? from_id : to_id; }
   // Forgets the positions, so that the next holder follows anew and repairs everything.
   void NoteGap(const std::string& why);
+  // Returns the bookmark, or an empty one if the item has no room for it beside the checkpoint.
+  Bookmark IfItFits(const Bookmark& bookmark) const;
 };
 
 std::string RandomName();

@@ -131,10 +131,12 @@ absl::StatusOr<Records> Stream::RecordsOf(Json answer, Position position) const 
     change = record["dynamodb"];
     records.keys.push_back(KeyOf(key_names_, change["Keys"]));
     if (records.keys.back().empty()) return table_.Malformed("GetRecords");
-    records.writes += record["userIdentity"]["PrincipalId"].Text() != "dynamodb.amazonaws.com";
+    records.newest_ms = static_cast<int64_t>(change["ApproximateCreationDateTime"].Real() * 1000);
+    if (record["userIdentity"]["PrincipalId"].Text() != "dynamodb.amazonaws.com") {
+      records.writes.push_back({records.keys.size() - 1, records.newest_ms});
+    }
   }
   if (change.exists()) {
-    records.newest_ms = static_cast<int64_t>(change["ApproximateCreationDateTime"].Real() * 1000);
     records.next.sequence = change["SequenceNumber"].Text();
     records.next.after = true;
     if (records.next.sequence.empty()) return table_.Malformed("GetRecords");

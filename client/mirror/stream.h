@@ -16,6 +16,8 @@
 namespace fastpath::client::mirror {
 
 inline constexpr size_t kShardsLimit = 2000;  // So many positions fit into the mirror's item.
+// DynamoDB keeps records for 24 hours, and a whole line of shards can vanish without an error.
+inline constexpr int64_t kPositionsLast_ms = int64_t{23} * 3600 * 1000;
 
 // The next record to read in a shard.
 struct Position {
@@ -26,6 +28,13 @@ struct Position {
   std::string iterator;
 };
 using Positions = std::map<std::string, Position>;  // By shard.
+
+// A place in a whole stream.
+struct Bookmark {
+  std::string stream;  // Its label. Empty: there is no bookmark.
+  Positions positions;
+  int64_t made_ms = 0;
+};
 
 struct Listing {
   struct Shard {
@@ -38,10 +47,14 @@ struct Listing {
 };
 
 struct Records {
+  struct Write {
+    size_t index = 0;     // In `keys`.
+    int64_t made_ms = 0;  // By the source's clock.
+  };
   std::vector<Key> keys;
-  uint64_t writes = 0;    // The records that are not expiries.
-  int64_t newest_ms = 0;  // The last record's time, by the source's clock.
-  bool is_large = false;  // More records are probably waiting.
+  std::vector<Write> writes;  // The records that are not expiries.
+  int64_t newest_ms = 0;      // The last record's time, by the source's clock.
+  bool is_large = false;      // More records are probably waiting.
   bool ends_shard = false;
   Position next;
 };

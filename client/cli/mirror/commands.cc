@@ -43,10 +43,24 @@ ends with 0 when the mirror is finished.)";
 
 constexpr char kMirrorFinishFooter[] =
     R"(Stop the source's writers first, and start them on the target only after exit code 0. The command
-takes the lease, catches up, compares all items, and opens the target's stream for `reverse`. With
---close-stream or --read-only it skips the comparison, if `verify` found no difference since the
-last crash or gap. If it fails, a running mirror goes on. It can be repeated: on a finished mirror
-it compares all items again.)";
+takes the lease, catches up, compares all items, and opens the target's stream for `reverse`. If
+it fails, a running mirror goes on. It can be repeated: on a finished mirror it compares all items
+again.
+
+For a short pause, give --close-stream or --read-only soon after a `verify` that found no
+difference. Unless the mirror had a crash or gap since, the command then compares only the items
+that the target's stream names. A target that is not Fastpath needs --trust-target for a short
+pause, since its stream cannot prove that nothing else was written.)";
+
+constexpr char kMirrorStatusFooter[] =
+    R"(On a finished mirror it reads the source's stream, and lists up to 100 items that were written
+there since. It then needs the --from-* options, and also fails if it cannot tell: the stream is
+closed, trimmed or unreachable. For DynamoDB, run it at least every 23 hours.)";
+
+constexpr char kMirrorVerifyFooter[] =
+    R"(It opens the stream of a target in Fastpath, with the source's view, so that `finish` notices
+other writers. That stream stays open and has the mirror's writes, so start handlers after `finish`
+with --from-newest.)";
 
 constexpr char kMirrorReverseFooter[] =
     R"(`mirror run` then brings the changes since `finish` to the old source, whose stream and handlers
@@ -58,7 +72,7 @@ struct MirrorArguments {
   uint64_t read_units = 0, write_units = 0;
   double settle_s = 60;
   mirror::RunOptions run;
-  bool repair = false, close_stream = false, read_only = false, quiet = false;
+  bool repair = false, close_stream = false, read_only = false, trust_target = false, quiet = false;
 };
 
 struct MirrorCall {
@@ -175,7 +189,8 @@ Exit FinishMirror(const MirrorCall& call) {
 
   const mirror::FinishOptions options{
       call.arguments.close_stream,
-      call.arguments.read_only ? ReadOnlySwitch(call.context) : nullptr};
+      call.arguments.read_only ? ReadOnlySwitch(call.context) : nullptr,
+      call.arguments.trust_target};
   return EndMirrorCall(call, mirror::Finish(call.setup, options), "finished");
 }
 
@@ -196,9 +211,10 @@ Exit CallMirror(Context& context, const MirrorArguments& arguments, MirrorComman
   mallopt(M_MMAP_THRESHOLD, 256 << 10);
   mallopt(M_ARENA_MAX, 8);
   mallopt(M_TRIM_THRESHOLD, 4 << 20);  // The buffers of each call stay.
-  const bool uses_from = command == RunMirror || command == VerifyMirror || command == FinishMirror;
+  const bool needs_from =
+      command == RunMirror || command == VerifyMirror || command == FinishMirror;
   const absl::StatusOr<mirror::Server> from =
-      uses_from ? ServerOfSide(arguments.from) : mirror::Server();
+      needs_from ? ServerOfSide(arguments.from) : ServerOnDemand(arguments.from);
   const absl::StatusOr<mirror::Server> to = from.ok() ? ServerOfSide(arguments.to) : from;
   if (!to.ok()) {
     PrintError(std::string(to.status().message()));
@@ -280,20 +296,23 @@ void AddMirrorCommands(CLI::App& app, Context& context, Exit& exit) {
   run->add_option("--metrics", arguments->metrics, monitoring::kMetricsOptionHelp);
   AddMirrorLimits(*run, *arguments, true);
 
-  add("status", "Show the state and the lag; exit code 1 unless it is healthy or finished",
-      ShowMirror);
+  add("status", "Show the state and the lag; exit code 1 unless it is healthy", ShowMirror)
+      ->footer(kMirrorStatusFooter);
 
   CLI::App* verify = add(
       "verify", "Compare all items, also amid writes; exit code 1 if they differ", VerifyMirror);
+  verify->footer(kMirrorVerifyFooter);
   verify->add_flag("--repair", arguments->repair, "Have the mirror copy the differing items again");
   AddMirrorLimits(*verify, *arguments, false);
 
   CLI::App* finish = add("finish", "End the mirror, once the target has everything", FinishMirror);
   finish->footer(kMirrorFinishFooter);
   finish->add_flag("--close-stream", arguments->close_stream,
-                   "Disable the source's stream, and read it to its end");
+                   "Disable the source's stream, read it to its end, and open a new one");
   finish->add_flag("--read-only", arguments->read_only,
                    "Make a source in Fastpath read-only first; --endpoints names its cluster");
+  finish->add_flag("--trust-target", arguments->trust_target,
+                   "Assume that only the mirror has written to the target since `verify`");
   AddMirrorLimits(*finish, *arguments, true);
 
   add("reverse", "Turn a finished mirror, without another copy", ReverseMirror)

@@ -47,7 +47,9 @@ void PrintMirrorJson(const std::string& source, const std::string& target,
   if (!report.holder.empty()) json.Name("process").String(report.holder);
   json.Name("scanned_items").Number(report.scanned).Name("estimated_items").Number(report.items);
   json.Name("waiting_keys").Number(report.backlog).Name("gaps").Number(report.gaps);
-  json.Name("refused").BeginArray();
+  json.Name("watches_source").Bool(report.watches_source).Name("late_keys").BeginArray();
+  for (const mirror::Key& key : report.late_keys) json.Raw(key);
+  json.EndArray().Name("refused").BeginArray();
   for (const auto& [key, why] : report.refused) {
     json.BeginObject().Name("key").Raw(key).Name("reason").String(why).EndObject();
   }
@@ -72,6 +74,10 @@ void PrintMirrorReport(const Context& context, const std::string& to,
   if (report.state != "finished") row("verified", report.verified ? "yes" : "no");
   if (report.gaps > 0) row("gaps", Thousands(report.gaps));
   for (const auto& [key, why] : report.refused) row("refused", absl::StrCat(key, ": ", why));
+  for (const mirror::Key& key : report.late_keys) row("late", key);
+  if (report.state == "finished" && report.late_keys.empty()) {
+    row("late", report.watches_source ? "no write to the source since the finish" : "not known");
+  }
   row("health", report.trouble.empty() ? "ok" : report.trouble);
 }
 

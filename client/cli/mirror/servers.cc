@@ -123,4 +123,14 @@ absl::StatusOr<mirror::Server> ServerOfSide(const MirrorSide& side) {
   return server;
 }
 
+mirror::Server ServerOnDemand(const MirrorSide& side) {
+  absl::StatusOr<mirror::Server> server = ServerOfSide(side);
+  if (server.ok()) return *std::move(server);
+  const absl::Status wrong = absl::FailedPreconditionError(server.status().message());
+  return {.origin = "--" + side.word + "-*",
+          .credentials = [wrong](const aws::KeyRequest&) -> absl::StatusOr<auth::Credentials> {
+            return wrong;
+          }};
+}
+
 }  // namespace fastpath::client::cli

@@ -23,5 +23,7 @@ struct MirrorSide {
 void AddSideOptions(CLI::App& command, MirrorSide& side);
 // Sends nothing yet. InvalidArgument: the options are wrong, or there is no key.
 absl::StatusOr<mirror::Server> ServerOfSide(const MirrorSide& side);
+// For a command that may not need the side. Mistakes in the options fail its calls instead.
+mirror::Server ServerOnDemand(const MirrorSide& side);
 
 }  // namespace fastpath::client::cli

@@ -156,15 +156,48 @@ class Clusters(MirrorTest):
         mirror.do("finish", "--read-only", "--endpoints", self.old.cluster.endpoint)
         self.assertIn("READ_ONLY", self.old.cluster.run("--typed", "item", "put", "again", '{"p":{"B":"AA=="},"s":{"N":"1"}}').stderr)
 
-    def test_finish_says_what_it_cannot_know(self) -> None:
-        _, mirror = self.begin("trusting", 3)
-        self.old.allow(read="trusting", manage="trusting")
+    def test_a_write_to_the_source_after_the_finish_is_reported(self) -> None:
+        ledger, mirror = self.begin("late", 3)
+        self.old.allow(read="late", write="late", manage="late")
+        with mirror.running():
+            mirror.await_following()
+            self.assertIn("stays writable", mirror.do("finish", "--close-stream", notes=True))
+        ledger.put(self.new, 1)
+        mirror.do("status")
+        self.old.split(every_group=True)
+        self.old.db.put_item(TableName="late", Item=item_of(7, 1))
+        self.assertRegex(mirror.do("status", code=1), r'at least 1 of the items were written .*"7\.5".*Stop that writer')
+
+        self.assertIn("was written after `finish`", mirror.do("reverse", notes=True))
+        with mirror.running():
+            node.eventually("the report stays", lambda: "Stop that writer" in mirror.status().get("trouble", ""), interval_s=0.3)
+            ledger.put(self.new, 7)
+            mirror.do("verify")
+            mirror.await_following()
+            mirror.do("finish")
+        self.assertEqual([mirror.status()[name] for name in ("healthy", "watches_source", "late_keys")], [True, True, []])
+        self.new.db.update_table(TableName="late", StreamSpecification=dict(StreamEnabled=False))
+        self.assertIn("cannot tell", mirror.do("status", code=1))
+        del mirror.variables["FASTPATH_MIRROR_FROM_ENDPOINT"]
+        self.assertIn("--from-endpoint", mirror.do("status", code=1))
+
+    def test_a_write_to_the_target_after_the_verification_blocks_the_finish(self) -> None:
+        ledger, mirror = self.begin("stranger", 3)
+        self.old.allow(read="stranger", manage="stranger")
         with mirror.running():
             mirror.await_following()
             mirror.do("verify")
-            said = mirror.do("finish", "--close-stream", notes=True)
-        self.assertIn("relies on the last `mirror verify`", said)
-        self.assertIn("stays writable", said)
+            self.new.split(every_group=True)
+            self.new.db.delete_item(TableName="stranger", Key=key_of(1))
+            said = mirror.do("finish", "--close-stream", code=1)
+            self.assertIn("1 of the items differ", said)
+            mirror.do("verify", "--repair", code=1)
+            mirror.await_following()
+            mirror.do("verify")
+            ledger.put(self.old, 2, 8)
+            said += mirror.do("finish", "--close-stream", notes=True)
+        self.assertNotIn("comparing all items", said)
+        self.check_items(ledger, self.old, self.new)
 
     def test_options_come_before_variables(self) -> None:
         _, mirror = self.begin("options", 1)

@@ -18,6 +18,7 @@
 #include <thread>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "client/mirror/json.h"
 #include "client/mirror/pace.h"
 #include "client/mirror/state.h"
@@ -32,6 +33,8 @@ using Answer = FakeDynamo::Answer;
 using Serve = std::function<Answer()>;
 
 constexpr Millis kSettle{600};
+constexpr int64_t kHour_ms = int64_t{3600} * 1000;
+const FinishOptions kTrusting{.close_stream = true, .trust_target = true};
 
 bool Eventually(const std::function<bool()>& holds) {
   const Clock::time_point until = Clock::now() + std::chrono::seconds(60);
@@ -165,6 +168,7 @@ class Mirror : public ::testing::Test {
       return Status(command->setup).value_or(Report()).trouble.find(trouble) != std::string::npos;
     });
   }
+  std::string Trouble() { return Status(command->setup).value().trouble; }
   absl::Status Refusal(FakeDynamo& source, FakeDynamo& target, const RunOptions& options = {}) {
     return mirror::Run(Process(source, target, timing).setup, options);
   }
@@ -380,7 +384,7 @@ TEST_F(Mirror, ADayAwayIsAGap) {
   for (const int64_t hours : {24, 0}) {  // The second time the clock is put right.
     const uint64_t gaps = runner->report().gaps;
     runner->Stop().IgnoreError();
-    ahead_ms = hours * 3600 * 1000;
+    ahead_ms = hours * kHour_ms;
     ASSERT_TRUE(Follow());
     EXPECT_EQ(runner->report().gaps, gaps + 1);
   }
@@ -509,8 +513,7 @@ TEST_F(Mirror, VerificationComparesValuesAndIgnoresExpiredItems) {
   to.Put("invented");
   EXPECT_EQ(Verify(command->setup, false).value().differing, 4);
   EXPECT_TRUE(Shows("4 of the items differed"));
-  EXPECT_THAT(Said(Finish(command->setup, {.close_stream = true})),
-              HasSubstr("4 of the items differ"));
+  EXPECT_THAT(Said(Finish(command->setup, kTrusting)), HasSubstr("4 of the items differ"));
   EXPECT_TRUE(from.HasOpenStream());
   EXPECT_EQ(Verify(command->setup, true).value().examples.size(), 4);
   EXPECT_EQ(Finish(command->setup, {}), absl::OkStatus());
@@ -577,7 +580,7 @@ TEST_F(Mirror, ClosingTheStreamReplacesTheComparisonAfterAVerification) {
   from.Split(2);
   Fill(from, 1);
   const int scans = from.calls("Scan");
-  ASSERT_EQ(Finish(command->setup, {.close_stream = true}), absl::OkStatus());
+  ASSERT_EQ(Finish(command->setup, kTrusting), absl::OkStatus());
   EXPECT_EQ(from.calls("Scan"), scans);
   EXPECT_EQ(to.items(), from.items());
 }
@@ -601,6 +604,151 @@ TEST_F(Mirror, AWriteThatOnlyTheClosedStreamShowsBlocksTheFinish) {
               HasSubstr("1 of the items differ"));
 }
 
+TEST_F(Mirror, ATargetThatCannotBeWatchedIsComparedAfterAVerification) {
+  ASSERT_TRUE(Follow());
+  ASSERT_EQ(Verify(command->setup, false).value().differing, 0);
+  EXPECT_FALSE(to.HasOpenStream());
+  to.Put("stranger");
+  EXPECT_THAT(Said(Finish(command->setup, {.close_stream = true})),
+              HasSubstr("1 of the items differ"));
+  EXPECT_THAT(Said(Finish(command->setup, kTrusting)), HasSubstr("1 of the items differ"));
+}
+
+// The target passes for Fastpath's by its id.
+class MirrorIntoFastpath : public Mirror {
+ protected:
+  void SetUp() override {
+    ServeTarget([](const std::string&) {});
+    ASSERT_TRUE(Follow());
+  }
+  void ServeTarget(const std::function<void(const std::string& operation)>& after) {
+    to.Set([after](const std::string& operation, const aws::HttpCall&, const Serve& serve) {
+      Answer answer = serve();
+      after(operation);
+      if (answer.ok() && operation == "DescribeTable") {
+        absl::StrReplaceAll({{R"("to-)", R"("12345678-0000-4000-8000-)"}}, &answer->body);
+      }
+      return answer;
+    });
+  }
+  // The scan of the target reads each of its items at the source, after the source's own scan.
+  void WriteBehindTheScan() {
+    ServeTarget([this, once = std::make_shared<std::once_flag>()](const std::string& operation) {
+      if (operation == "Scan") std::call_once(*once, [&] { to.Put("k1", Count(99)); });
+    });
+  }
+};
+
+TEST_F(MirrorIntoFastpath, OnlyTheItemsWrittenSinceTheVerificationAreCompared) {
+  ASSERT_EQ(Verify(command->setup, false).value().differing, 0);
+  Fill(from, 1);
+  to.Put("k1", Count(1));
+  ASSERT_TRUE(BecomesEqual());
+  const int scans = from.calls("Scan") + to.calls("Scan");
+  EXPECT_EQ(Finish(command->setup, {.close_stream = true}), absl::OkStatus());
+  EXPECT_EQ(from.calls("Scan") + to.calls("Scan"), scans);
+}
+
+TEST_F(MirrorIntoFastpath, AWriteBehindTheScanIsFound) {
+  WriteBehindTheScan();
+  EXPECT_EQ(Verify(command->setup, true).value().differing, 1);
+  ASSERT_TRUE(BecomesEqual());
+  WriteBehindTheScan();
+  EXPECT_THAT(Said(Finish(command->setup, {})), HasSubstr("1 of the items differ"));
+}
+
+TEST_F(MirrorIntoFastpath, AWriteWhileTheSourcesStreamClosesIsFound) {
+  ASSERT_EQ(Verify(command->setup, false).value().differing, 0);
+  from.Set([this](const std::string& operation, const aws::HttpCall&, const Serve& serve) {
+    if (operation == "UpdateTable") to.Delete("k1");
+    return serve();
+  });
+  EXPECT_THAT(Said(Finish(command->setup, {.close_stream = true})),
+              HasSubstr("1 of the items differ"));
+}
+
+TEST_F(MirrorIntoFastpath, AWriteThatTheTargetsStreamHasLostIsFound) {
+  const std::function<void()> losses[] = {[&] { to.Trim(); }, [&] { to.SetStream(false); },
+                                          [&] { to.SetStream(true); }};
+  for (const auto& lose : losses) {
+    ASSERT_EQ(Verify(command->setup, false).value().differing, 0);
+    to.Put("stranger");
+    lose();
+    EXPECT_THAT(Said(Finish(command->setup, {.close_stream = true})),
+                HasSubstr("1 of the items differ"));
+    to.Delete("stranger");
+    ASSERT_TRUE(BecomesEqual());
+  }
+  EXPECT_EQ(runner->report().gaps, 0);
+}
+
+TEST_F(Mirror, LateWritesAreFoundInNewShardsAndStayReported) {
+  ASSERT_TRUE(Follow());
+  ahead_ms = kHour_ms;
+  ASSERT_EQ(Finish(command->setup, {}), absl::OkStatus());
+  from.ExpireIterators();  // The shards are read again from their beginning.
+  from.Delete("k1", /*expiry=*/true);
+  EXPECT_EQ(Trouble(), "");
+  from.Set({.partial = 30});
+  for (size_t shard = 0; shard < 4; ++shard) from.Split(1, 2, shard);
+  from.Put("late");
+  from.Delete("k2");
+  EXPECT_THAT(Status(command->setup).value().late_keys,
+              ::testing::ElementsAre(R"({"id":{"S":"k2"}})", R"({"id":{"S":"late"}})"));
+  from.Trim();
+  EXPECT_THAT(Trouble(), HasSubstr("at least 2 of the items were written"));
+  to.Put("late");
+  to.Delete("k1");
+  to.Delete("k2");
+  ASSERT_EQ(Finish(command->setup, {}), absl::OkStatus());
+  from.Set(FakeDynamo::Faults());
+  EXPECT_EQ(Trouble(), "");
+  for (int id = 0; id < 300; ++id) from.Put(absl::StrCat("many", id));
+  EXPECT_THAT(Trouble(), HasSubstr("at least 100 of"));
+}
+
+TEST_F(Mirror, AFinishedMirrorSaysWhenItCannotTell) {
+  ASSERT_TRUE(Follow());
+  ASSERT_EQ(Finish(command->setup, {}), absl::OkStatus());
+  for (const int64_t hours : {20, 40}) {  // Each look renews the bookmark.
+    ahead_ms = hours * kHour_ms;
+    EXPECT_EQ(Trouble(), "");
+  }
+  ahead_ms = 64 * kHour_ms;
+  EXPECT_THAT(Trouble(), HasSubstr("23 hours"));
+  ahead_ms = 40 * kHour_ms;
+  command->setup.patience = Millis(50);
+  from.Set({.throttled = 100});
+  EXPECT_THAT(Trouble(), HasSubstr("cannot tell"));
+  from.Set(FakeDynamo::Faults());
+  EXPECT_EQ(Trouble(), "");
+  from.SetStream(false);
+  EXPECT_THAT(Trouble(), HasSubstr("the stream was closed"));
+  ASSERT_EQ(Finish(command->setup, {.close_stream = true}), absl::OkStatus());
+  EXPECT_EQ(Trouble(), "");
+  from.Put("late");
+  from.Trim();
+  EXPECT_THAT(Trouble(), HasSubstr("TrimmedDataAccessException"));
+}
+
+TEST_F(Mirror, AReversedMirrorsWritesAreNotLateEvenForAnEarlierLook) {
+  ASSERT_TRUE(Follow());
+  ASSERT_EQ(Finish(command->setup, {.close_stream = true}), absl::OkStatus());
+  ASSERT_EQ(runner->Result(), absl::OkStatus());
+  std::future<Report> report;
+  {
+    HeldAnswer slow(from, "DescribeTimeToLive", "");
+    report = std::async(std::launch::async, [&] { return Status(command->setup).value(); });
+    ASSERT_TRUE(slow.Await());
+    ASSERT_EQ(Reverse(command->setup, nullptr), absl::OkStatus());
+    Fill(to, 1);
+    ASSERT_TRUE(Follow());
+  }
+  EXPECT_THAT(report.get().late_keys, ::testing::IsEmpty());
+  ASSERT_EQ(Finish(command->setup, {}), absl::OkStatus());
+  EXPECT_EQ(Trouble(), "");
+}
+
 TEST_F(Mirror, ATakeoverVoidsTheVerificationAndTheOldHolderStandsBy) {
   ASSERT_TRUE(Follow());
   ASSERT_EQ(Verify(command->setup, false).value().differing, 0);
@@ -611,8 +759,7 @@ TEST_F(Mirror, ATakeoverVoidsTheVerificationAndTheOldHolderStandsBy) {
   old->cut_off = false;
   EXPECT_TRUE(Eventually([&] { return old->report().state == "waiting"; }));
   to.Put("k1", Count(99));  // As a suspended process might.
-  EXPECT_THAT(Said(Finish(command->setup, {.close_stream = true})),
-              HasSubstr("1 of the items differ"));
+  EXPECT_THAT(Said(Finish(command->setup, kTrusting)), HasSubstr("1 of the items differ"));
 }
 
 TEST_F(Mirror, NothingIsWrittenWithoutTheLease) {

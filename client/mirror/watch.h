@@ -1,0 +1,34 @@
+// Watches for the writers that a mirror must not have: at the target before `finish`, and at the
+// source after it. Both watches are bookmarks in a stream, so they need no running process.
+//
+// Threads: any; calls block.
+#pragma once
+
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "client/mirror/compare.h"
+#include "client/mirror/sides.h"
+
+namespace fastpath::client::mirror {
+
+// The view of a stream that the mirror opens. The handlers of the source's stream expect it.
+std::string StreamViewLike(const Description& source);
+
+// Opens the target's stream if none is open, and returns its end. The bookmark is empty if the
+// target refuses that, or is not Fastpath's: no other open stream proves its end.
+absl::StatusOr<Bookmark> WatchTarget(const Setup& setup, const Table& target,
+                                     const Described& described);
+
+// Compares the items that were written to the target since `bookmark`, and advances it. With
+// `to_the_end` it proves that it has seen all writes before the call, unless it finds a difference.
+// DataLoss: the stream cannot tell which items were written.
+absl::StatusOr<Verdict> CompareWritten(const Table& target, const Comparer& comparer,
+                                       const Comparer::Watchers& watchers, bool to_the_end,
+                                       Bookmark& bookmark);
+
+// Reads the source's stream since `finish`, and saves the keys of writes, or else a later bookmark.
+// `state` may have been reversed afterwards. A failure says why writes may have gone unseen.
+absl::Status FindLateWrites(const Setup& setup, State& state);
+
+}  // namespace fastpath::client::mirror
