@@ -15,6 +15,7 @@
 #include "client/hybrid/projector/slot.h"
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/write_behind/end_drafts.h"
+#include "partition/requests/fresh.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -54,6 +55,19 @@ absl::Status CheckNotPaused(const absl::StatusOr<Modes>& modes) {
   return absl::FailedPreconditionError("run `fastpath-pair read-only off` first");
 }
 
+// The setting stays, because readers must not get old items unless a person decides so.
+absl::Status TellOfFreshTables(client::Client& client, const std::string& pair) {
+  const auto tables = client.ListTables().Wait();
+  if (!tables.ok()) return ToStatus(tables.failure(), "list the tables");
+  for (const api::Table& table : *tables) {
+    if (table.fresh_pair() != pair || !requests::NeedsBarrier(table)) continue;
+    Say(absl::StrCat("consistent reads of ", table.name(),
+                     " fail until the pair runs again, or you run `fastpath table update ",
+                     table.name(), " --no-fresh`"));
+  }
+  return absl::OkStatus();
+}
+
 absl::Status Drop(const PairConfig& config, bool forget) {
   absl::StatusOr<client::Client> client = client::Client::Connect(config.fastpath);
   if (!client.ok()) return client.status();
@@ -79,6 +93,7 @@ absl::Status Drop(const PairConfig& config, bool forget) {
       status =
           Guards(*postgres, records.pair(), mapping.name, kWritersLimit).Remove(Guard::kDrafts);
   }
+  if (status.ok()) status = TellOfFreshTables(*client, records.pair());
   if (!status.ok() || !forget) return status;
   status = ForgetVersions(*postgres, config.mappings);
   if (status.ok()) status = records.Forget();

@@ -127,7 +127,7 @@ absl::Status CheckOnlyPair(client::Client& client, const api::Table& table,
   return absl::FailedPreconditionError(absl::StrCat(
       mapping.place, ": the table ", table.name(), " of Fastpath belongs to the pair ", other,
       ", and a table with fresh reads can have only one. If that pair is gone, run `fastpath-pair "
-      "drop` with its file, and `fastpath table update ",
+      "drop --forget` with its file, and `fastpath table update ",
       table.name(), " --no-fresh`"));
 }
 
