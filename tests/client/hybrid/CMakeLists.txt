@@ -30,6 +30,8 @@ foreach(suite catalogue servers operating silence set_aside seeds verify_rounds 
   pair_suite(hybrid_${suite} ${python} ${here}/${suite}_test.py)
 endforeach()
 pair_suite(hybrid_deleted_rows ${python} ${here}/deleted_rows_test.py)
+pair_suite(hybrid_fresh ${python} ${here}/fresh_test.py)
+pair_suite(hybrid_fresh_pg18 ${here}/on_postgres_18 ${python} ${here}/fresh_test.py Log)
 pair_suite(hybrid_restores ${python} ${here}/restores_test.py)
 pair_suite(hybrid_migrations ${python} ${here}/migrations/migrations_test.py)
 pair_suite(hybrid_migrations_pg18 ${here}/on_postgres_18 ${python}

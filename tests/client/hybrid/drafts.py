@@ -13,9 +13,9 @@ import pair
 os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
 
 
-def sdk(world, node=0, service="dynamodb"):
-    """A client that never repeats a request."""
-    keys = dict(re.findall(r"(AWS_\w+)='?([^'\s]+)", (world.fastpath.data / "aws.env").read_text(encoding="utf-8")))
+def sdk(world, node=0, service="dynamodb", variables=""):
+    """A client that never repeats a request. `variables` is the output of `fastpath key create --env`, for another key."""
+    keys = dict(re.findall(r"(AWS_\w+)='?([^'\s]+)", variables or (world.fastpath.data / "aws.env").read_text(encoding="utf-8")))
     return boto3.client(service, endpoint_url=f"http://127.0.0.1:{world.fastpath.gateway_port(node)}",
                         region_name="local", aws_access_key_id=keys["AWS_ACCESS_KEY_ID"],
                         aws_secret_access_key=keys["AWS_SECRET_ACCESS_KEY"],
