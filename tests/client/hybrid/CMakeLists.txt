@@ -34,6 +34,9 @@ pair_suite(hybrid_fresh ${python} ${here}/fresh_test.py)
 pair_suite(hybrid_fresh_pg18 ${here}/on_postgres_18 ${python} ${here}/fresh_test.py Log)
 pair_suite(hybrid_restores ${python} ${here}/restores_test.py)
 pair_suite(hybrid_migrations ${python} ${here}/migrations/migrations_test.py)
+pair_suite(hybrid_fresh_proof ${python} ${here}/fresh_proof_test.py)
+add_custom_target(hybrid_fresh_proof) # The mutants' run builds a suite by its name.
+add_dependencies(hybrid_fresh_proof fastpathd fastpath fastpath-pair)
 pair_suite(hybrid_migrations_pg18 ${here}/on_postgres_18 ${python}
            ${here}/migrations/migrations_test.py --first 1001)
 pair_suite(hybrid_queries ${python} ${here}/queries/queries_test.py)
