@@ -22,7 +22,10 @@ import psycopg2
 import pair
 import npm
 
+FULL = "FASTPATH_FRESH_READS" in os.environ
+READS_OF_A_COMMIT = 16 if FULL else 4
 NODES = 3
+READERS = NODES if FULL else 1  # Processes.
 WRITERS = 6
 OWNERS = 6 * WRITERS
 SLOTS = 4
@@ -161,14 +164,14 @@ class Writer:
             tally.add(answer)
         return all(list(answer["outcomes"]) == ["fresh"] for answer in answers)
 
-    def turn(self, tally: Tally, reads: int) -> bool:
+    def turn(self, tally: Tally) -> bool:
         """Commits once or more. A later commit races with the reads of the earlier ones."""
         began = time.monotonic()
         changes = self.plan(self._random.choice((1, 1, 1, 2, 3)))
         try:
             for done, change in enumerate(changes):
                 self.commit(change, synchronous=self._random.random() < 0.5)
-                self.tell(changes[done:], reads, control="notes" in change.tables and self._random.random() < 0.25)
+                self.tell(changes[done:], READS_OF_A_COMMIT, control="notes" in change.tables and self._random.random() < 0.25)
         finally:
             served = self.collect(tally)
         if served:
@@ -186,10 +189,11 @@ def start_readers(cluster: pair.Fastpath, port: int) -> "subprocess.Popen[str]":
     variables = {"NODE_PATH": str(packages / "node_modules"), "AWS_EC2_METADATA_DISABLED": "true", "AWS_DEFAULT_REGION": "us-east-1",
                  "AWS_ACCESS_KEY_ID": key, "AWS_SECRET_ACCESS_KEY": secret,
                  "FASTPATH_GATEWAYS": ",".join(str(cluster.gateway_port(node)) for node in range(NODES))}
-    # A larger young generation saves the SDK much time in garbage collection.
-    readers = subprocess.Popen(["node", "--min-semi-space-size=32", "--max-semi-space-size=32", "--single-threaded-gc",
-                                pathlib.Path(__file__).with_name("fresh_reader.js"), str(port)],
-                               env={**os.environ, **variables}, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+    # A long run saves time with fewer garbage collections, and a short one without the optimising compiler.
+    tuning = ["--min-semi-space-size=32", "--max-semi-space-size=32"] if FULL else ["--no-opt"]
+    readers = subprocess.Popen(["node", *tuning, "--single-threaded-gc", pathlib.Path(__file__).with_name("fresh_reader.js"), str(port)],
+                               env={**os.environ, **variables}, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
+                               start_new_session=True)
     assert readers.stdout is not None and readers.stdout.readline() == "ready\n"
     return readers
 
@@ -197,13 +201,12 @@ def start_readers(cluster: pair.Fastpath, port: int) -> "subprocess.Popen[str]":
 class Load:
     """The readers, and all writers with a thread each. Outcomes go to `tally`, which the caller may replace at any time."""
 
-    def __init__(self, cluster: pair.Fastpath, seed: int, reads_of_a_commit: int) -> None:
-        port = pair.free_ports(1)
-        self._readers = start_readers(cluster, port)
-        self.writers = [Writer(number, seed, port) for number in range(WRITERS)]
+    def __init__(self, cluster: pair.Fastpath, seed: int) -> None:
+        port = pair.free_ports(READERS)
+        self._readers = [start_readers(cluster, port + number) for number in range(READERS)]
+        self.writers = [Writer(number, seed, port + number % READERS) for number in range(WRITERS)]
         self.tally = Tally()
         self.fenced = False  # The writers' server is about to end.
-        self._reads = reads_of_a_commit
         self._stopping = False
         self._pool = concurrent.futures.ThreadPoolExecutor(WRITERS)
         self._running: list[concurrent.futures.Future[None]] = []
@@ -220,7 +223,7 @@ class Load:
     def _write(self, writer: Writer, rest_s: float) -> None:
         try:
             while not self._stopping:
-                served = writer.turn(self.tally, self._reads)
+                served = writer.turn(self.tally)
                 writer.rest(rest_s if served else max(rest_s, 0.1))
         except psycopg2.DatabaseError:
             if not self.fenced:
@@ -245,5 +248,6 @@ class Load:
 
     def close(self) -> None:
         self._stopping = True
-        self._readers.communicate()
+        for readers in self._readers:
+            readers.communicate()
         self._pool.shutdown()

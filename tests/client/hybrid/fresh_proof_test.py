@@ -22,13 +22,11 @@ from typing import Callable, Iterable, Iterator
 import pair
 import fresh_load
 import node
-from fresh_load import NODES
+from fresh_load import FULL, NODES
 
 SEED = int(os.environ.get("FASTPATH_SEED", random.randrange(1 << 30)))
-FULL = "FASTPATH_FRESH_READS" in os.environ
 READS = int(os.environ.get("FASTPATH_FRESH_READS", "2000"))
 CYCLES = max(1, READS // 200_000)  # So often each fault happens.
-READS_OF_A_COMMIT = 16 if FULL else 4
 REST_S = 0 if FULL else 0.4  # Between a writer's turns under faults, which last long.
 STREAM_DELAY_S = 0.04  # At most. Without it, a commit usually reaches Fastpath before the SDK has sent a read.
 # An overloaded machine can miss a read's time limit. Any other failure without a fault is a bug.
@@ -118,7 +116,7 @@ class Proof(unittest.TestCase):
         self.pages: dict[pair.Daemon, int] = {}  # The ports of the daemons' status pages.
         for name in ("one", "two"):
             self.add_daemon(name)
-        self.load = fresh_load.Load(self.cluster, SEED, READS_OF_A_COMMIT)
+        self.load = fresh_load.Load(self.cluster, SEED)
         self.addCleanup(self.load.close)
         self.load.connect(self.world.postgres.port)
         pair.eventually("the mappings are live", lambda: self.said("mapping_live") >= 3)
@@ -245,8 +243,11 @@ class Proof(unittest.TestCase):
     def transfer_leaders(self) -> int:
         """Returns the node that got all groups, and thereby the relays."""
         chosen = self.random.randrange(NODES)
-        for each in json.loads(self.cluster.fastpath("--json", "cluster", "status"))["groups"]:
-            command = ("cluster", "transfer", str(each["group"]), str(chosen + 1))
+        status = json.loads(pair.eventually("the cluster tells its status", lambda: self.cluster.run("--json", "cluster", "status").stdout))
+        address = f"127.0.0.1:{self.cluster.port + node.PORTS_PER_NODE * chosen}"
+        node_id = next(each["id"] for each in status["nodes"] if each["client_address"] == address)  # In the order of joining.
+        for each in status["groups"]:
+            command = ("cluster", "transfer", str(each["group"]), str(node_id))
             self.until("the group has its new leader", lambda: self.cluster.run(*command).returncode == 0)
         return chosen
 
@@ -351,8 +352,11 @@ class Proof(unittest.TestCase):
 def main() -> None:
     print(f"FASTPATH_SEED={SEED}", flush=True)
     Proof.world = pair.World(nodes=NODES)
-    passed = unittest.main(exit=False, warnings="ignore").result.wasSuccessful()
-    Proof.world.stop(keep_data=not passed)
+    passed = False
+    try:
+        passed = unittest.main(exit=False, warnings="ignore").result.wasSuccessful()
+    finally:
+        Proof.world.stop(keep_data=not passed)
     sys.exit(0 if passed else 1)
 
 
