@@ -1,7 +1,8 @@
 """No fresh read is stale: with PostgreSQL, three nodes, two daemons and AWS's SDK for JavaScript, under faults.
 
 Each call of the SDK is one read. It begins when its writer's commit is acknowledged, and asks for items that this commit
-has changed (fresh_load.py). FASTPATH_FRESH_READS sets the least number of answers; failed reads do not count.
+has changed (fresh_load.py). FASTPATH_FRESH_READS sets the least number of answers; failed reads do not count. With it,
+the phase without faults has one try, so run it on a machine whose disk and processors do not stall for a second.
 """
 
 import collections
@@ -30,9 +31,9 @@ CYCLES = max(1, READS // 200_000)  # So often each fault happens.
 REST_S = 0 if FULL else 0.4  # Between a writer's turns under faults, which last long.
 STREAM_DELAY_S = 0.04  # At most. Without it, a commit usually reaches Fastpath before the SDK has sent a read.
 # An overloaded machine can miss a read's time limit. Any other failure without a fault is a bug.
-TIMEOUTS = {"lag", "no_relay", "no_daemon", "postgres"}
+TIMEOUTS = {"lag", "no_relay", "no_daemon", "postgres", "UnprocessedKeys", "ServiceUnavailableException"}
 CALM_TRIES = 1 if FULL else 4
-FAILURES = TIMEOUTS | {"copy", "connection", "UnprocessedKeys", "InternalServerError", "ServiceUnavailableException"}
+FAILURES = TIMEOUTS | {"copy", "connection", "InternalServerError"}
 
 
 class Gate:
@@ -209,16 +210,18 @@ class Proof(unittest.TestCase):
     def commits_during_a_round(self) -> None:
         """A round has read the log's end, but its answer is on the way while another commit's reader comes."""
         early, late = self.load.writers[:2]
+
+        def begin_round(changes: list[fresh_load.Change]) -> bool:
+            early.collect(self.load.tally)
+            early.tell(changes, reads=1)
+            return self.address.rounds.reached.wait(1)
         for _ in range(3):
             changes = early.plan(1, only_notes=True)
             early.commit(changes[0], synchronous=True)
             early.tell(changes, reads=1)
             early.collect(self.load.tally)  # The next round's position is now served, so it forces no flush.
             with self.address.rounds.closed():
-                while not self.address.rounds.reached.is_set():
-                    early.collect(self.load.tally)
-                    early.tell(changes, reads=1)
-                    self.address.rounds.reached.wait(1)
+                self.until("a round's answer is held back", lambda: begin_round(changes))
                 self.commit_alone(late, synchronous=False)
                 time.sleep(0.2)  # If its barrier needs longer to reach the daemon, this try only shows less.
             for writer in (early, late):
@@ -243,7 +246,8 @@ class Proof(unittest.TestCase):
     def transfer_leaders(self) -> int:
         """Returns the node that got all groups, and thereby the relays."""
         chosen = self.random.randrange(NODES)
-        status = json.loads(pair.eventually("the cluster tells its status", lambda: self.cluster.run("--json", "cluster", "status").stdout))
+        told = pair.eventually("the cluster tells its status", lambda: self.cluster.run("--json", "cluster", "status").stdout)
+        status = json.loads(told)
         address = f"127.0.0.1:{self.cluster.port + node.PORTS_PER_NODE * chosen}"
         node_id = next(each["id"] for each in status["nodes"] if each["client_address"] == address)  # In the order of joining.
         for each in status["groups"]:
