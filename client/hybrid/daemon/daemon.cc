@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <functional>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -272,7 +273,8 @@ absl::Status Daemon::Follow() {
   const Backfill backfill({postgres_, generation, options_.backfill_rows_per_second,
                            options_.parallel_copies, config.postgres.publication, &waiting_},
                           *client_, mappings, projector_, records_, counters_);
-  JoinReader joins(postgres_, projector_, counters_);
+  JoinReader joins(postgres_, projector_, counters_,
+                   std::bind_front(&WaitRoom::LookedAhead, &waiting_));
   const BackgroundVerifier verifier(postgres_, config, *modes, *client_, records_, counters_);
   const Refills refills(postgres_, *client_, records_.pair(), mappings, generation);
   const Leftovers leftovers(mappings, projector_, records_, counters_, generation);

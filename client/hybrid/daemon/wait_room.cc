@@ -37,6 +37,7 @@ void WaitRoom::Open(Sender sender) {
   ++streams_;
   sender_ = std::move(sender);
   flushed_ = 0;
+  look_aheads_.clear();
   std::lock_guard lock(limits_mutex_);
   limits_.clear();
   served_ = 0;

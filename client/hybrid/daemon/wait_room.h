@@ -111,9 +111,13 @@ class WaitRoom {
     Clock::time_point came;  // It fails requests::kDaemonWait_us later.
     // Runs once, maybe inline, and under the room's lock.
     absl::AnyInvocable<void(const Verdict&)> done;
+    size_t raises = 0;  // So often the room has raised `position`.
   };
   // PostgreSQL had its log on disk up to `flushed`.
   void Await(std::vector<Barrier> barriers, Lsn flushed);
+  // The mapping's query has searched for items in a state as late as `end`
+  // (JoinReader::LookedAhead). Call it before the mapping counts these changes as served.
+  void LookedAhead(const std::string& mapping, Lsn end, size_t depth);
   Lsn flushed() const { return flushed_; }
   void DropBarriers();  // Without calling them.
 
@@ -138,13 +142,20 @@ class WaitRoom {
     Lsn served = kNobody;
     Lsn wanted = kNobody;  // The worker has to wake when `served` covers it.
   };
+  struct LookAhead {
+    Lsn end = 0;
+    size_t depth = 0;
+  };
 
   void Run(const std::stop_token& stop);
   void AnswerLocked();
   absl::StatusOr<WaitRequest> ReadLocked(std::string_view target) const;
   // Returns nothing if the request has to wait longer.
   std::optional<HttpAnswer> JudgeLocked(Lsn position, const Waiter& waiter, Clock::time_point now);
-  std::optional<Verdict> JudgeLocked(const Barrier& barrier, Clock::time_point now);
+  std::optional<Verdict> JudgeLocked(Barrier& barrier, Clock::time_point now);
+  // Returns a mapping that lacks commits which the barrier needs, or null. It may raise the
+  // barrier.
+  const std::string* FindLateLocked(Barrier& barrier);
   // Answers the barriers that can end, and returns the lowest position that the stream owes them.
   Lsn AnswerBarriersLocked(Clock::time_point now);
   bool LacksLookLocked(const Waiter& waiter, Clock::time_point now) const;
@@ -170,6 +181,7 @@ class WaitRoom {
   std::list<Barrier> barriers_;
   uint64_t streams_ = 0;  // The number of calls of Open.
   Sender sender_;
+  std::map<std::string, LookAhead> look_aheads_;  // By mapping, of this stream.
   std::atomic<Lsn> flushed_{0};
   HoldUps hold_ups_;
   std::map<std::string, uint32_t> spaces_;  // By mapping, from Release.

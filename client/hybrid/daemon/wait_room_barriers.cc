@@ -35,7 +35,8 @@ void WaitRoom::Await(std::vector<Barrier> barriers, Lsn flushed) {
     if (!verdict && barriers_.size() >= kBarriersLimit) {
       verdict = FailedBarrier(api::NotFresh::LAG, "the daemon has too many barriers waiting");
     }
-    if (verdict || Covers(served_, barrier.position)) first_ = first;
+    const bool owed = !verdict && !Covers(served_, barrier.position);
+    first_ = owed ? std::min(first, barrier.position) : first;
     if (verdict) {
       barrier.done(*verdict);
       continue;
@@ -52,6 +53,12 @@ void WaitRoom::Await(std::vector<Barrier> barriers, Lsn flushed) {
   }
 }
 
+void WaitRoom::LookedAhead(const std::string& mapping, Lsn end, size_t depth) {
+  std::lock_guard lock(mutex_);
+  LookAhead& known = look_aheads_[mapping];
+  known = {std::max(known.end, end), std::max(known.depth, depth)};
+}
+
 void WaitRoom::DropBarriers() {
   std::lock_guard lock(mutex_);
   barriers_.clear();
@@ -60,22 +67,39 @@ void WaitRoom::DropBarriers() {
 Lsn WaitRoom::AnswerBarriersLocked(Clock::time_point now) {
   Lsn first = kNobody;
   for (auto each = barriers_.begin(); each != barriers_.end();) {
-    const bool reached = Covers(served_, each->position);
+    const Lsn served = served_;
     if (const std::optional<Verdict> verdict = JudgeLocked(*each, now)) {
       each->done(*verdict);
       each = barriers_.erase(each);
       continue;
     }
-    if (!reached) first = std::min(first, each->position);
+    if (!Covers(served, each->position)) first = std::min(first, each->position);
     ++each;
   }
   return first;
 }
 
+// A search misses an item only if a later commit changed a row that is nearer to the root. That
+// commit leads to the item, unless the same happens again. So one raise for each join is enough.
+const std::string* WaitRoom::FindLateLocked(Barrier& barrier) {
+  while (true) {
+    Lsn needed = barrier.position;
+    for (const std::string& mapping : *barrier.mappings) {
+      if (!HasServed(mapping, barrier.position)) return &mapping;
+      const auto ahead = look_aheads_.find(mapping);
+      if (ahead == look_aheads_.end() || barrier.raises >= ahead->second.depth) continue;
+      needed = std::max(needed, ahead->second.end);
+    }
+    if (needed == barrier.position) return nullptr;
+    barrier.position = needed;
+    ++barrier.raises;
+    first_ = std::min(first_.load(), needed);  // Before `served_` is read.
+  }
+}
+
 // The lock keeps the holds still. A mapping is held before the stream passes the rows that it
 // lacks.
-std::optional<WaitRoom::Verdict> WaitRoom::JudgeLocked(const Barrier& barrier,
-                                                       Clock::time_point now) {
+std::optional<WaitRoom::Verdict> WaitRoom::JudgeLocked(Barrier& barrier, Clock::time_point now) {
   if (barrier.stream != streams_ || !open_) return Verdict{.kind = Verdict::Kind::kStreamEnded};
   const bool overdue = now >= barrier.came + kBarrierPatience;
   for (const std::string& mapping : *barrier.mappings) {
@@ -91,11 +115,11 @@ std::optional<WaitRoom::Verdict> WaitRoom::JudgeLocked(const Barrier& barrier,
     return overdue ? std::optional(FailedBarrier(reason, absl::StrCat(words...))) : std::nullopt;
   };
   const uint32_t space = spaces_[barrier.mappings->front()];
+  if (const std::string* const late = FindLateLocked(barrier)) {
+    return unless_in_time(api::NotFresh::LAG, "mapping ", late->c_str(),
+                          " is behind PostgreSQL. See `fastpath-pair status`");
+  }
   for (const std::string& mapping : *barrier.mappings) {
-    if (!HasServed(mapping, barrier.position)) {
-      return unless_in_time(api::NotFresh::LAG, "mapping ", mapping.c_str(),
-                            " is behind PostgreSQL. See `fastpath-pair status`");
-    }
     if (space == 0 || spaces_[mapping] != space) {
       return unless_in_time(api::NotFresh::COPY, "mapping ", mapping.c_str(),
                             " has not filled this table yet");

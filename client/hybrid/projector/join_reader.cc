@@ -49,6 +49,12 @@ std::string JoinKeyText(const client::Key& key) {
   return text;
 }
 
+size_t DepthOf(const JoinPlan& plan) {
+  std::vector<size_t> depths(plan.tables.size());
+  for (size_t i = 1; i < depths.size(); ++i) depths[i] = depths[plan.tables[i].parent] + 1;
+  return *std::max_element(depths.begin(), depths.end());
+}
+
 }  // namespace
 
 // Calls the Done functions of some changes after the last of their items has been written.
@@ -83,10 +89,12 @@ struct JoinReader::Batch {
   const JoinPlan& plan() const { return *binding->plan; }
 };
 
-JoinReader::JoinReader(const PostgresOptions& postgres, Projector& projector, Counters& counters)
+JoinReader::JoinReader(const PostgresOptions& postgres, Projector& projector, Counters& counters,
+                       LookedAhead looked_ahead)
     : options_(Options(postgres, stop_.get_token())),
       projector_(projector),
       counters_(counters),
+      looked_ahead_(std::move(looked_ahead)),
       turns_({kQueryThreads, kTogether}, stop_, std::bind_front(&JoinReader::Serve, this)) {}
 
 // ------------------------------------------------------------------ what is added
@@ -185,10 +193,23 @@ absl::Status JoinReader::ReadVisible(Session& session, Changes::Turn& turn) {
   }
   session.prepared.NoteChanges(count);
   if (absl::Status status = Read(batch); !status.ok()) return status;
+  if (absl::Status status = TellLookAhead(batch); !status.ok()) return status;
   for (size_t i = 0; i < count; ++i) batch.ending->Add(std::move(turn.jobs[i].done));
   turn.jobs.erase(turn.jobs.begin(), turn.jobs.begin() + static_cast<ptrdiff_t>(count));
   batch.ending->End();
   if (count < kTogether) turn.due = batch.begun + GatherTime(transactions.size());
+  return absl::OkStatus();
+}
+
+absl::Status JoinReader::TellLookAhead(const Batch& batch) {
+  const bool searched = !batch.seeks.empty() && batch.seeks.rbegin()->first != 0;
+  if (!searched || !batch.binding->mapping.mapping().fresh) return absl::OkStatus();
+  const absl::StatusOr<Rows> rows = batch.session.rows.postgres->Query(
+      "SELECT pg_catalog.pg_current_wal_insert_lsn()", "read the end of the log, for fresh reads");
+  if (!rows.ok()) return rows.status();
+  const absl::StatusOr<Lsn> end = ParseLsn(rows->text(0, 0));
+  if (!end.ok()) return end.status();
+  looked_ahead_(batch.turn.mapping, *end, DepthOf(batch.plan()));
   return absl::OkStatus();
 }
 

@@ -21,6 +21,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <mutex>
 #include <optional>
@@ -52,7 +53,13 @@ class JoinReader {
     std::chrono::milliseconds unseen_pause{1};  // Until the next look, if queries do not see it.
   };
 
-  JoinReader(const PostgresOptions& postgres, Projector& projector, Counters& counters);
+  // Step 2 misses an item whose rows a later commit has unlinked, so the item is old until that
+  // commit is read too. For a mapping with `fresh` this is called before the changes end: step 2
+  // saw no commit after `end`. `depth`: the most joins between one of its tables and the root.
+  using LookedAhead = std::function<void(const std::string& mapping, Lsn end, size_t depth)>;
+
+  JoinReader(const PostgresOptions& postgres, Projector& projector, Counters& counters,
+             LookedAhead looked_ahead);
   // Drops changes that are not yet written, without calling their Done.
   ~JoinReader() = default;
 
@@ -82,6 +89,7 @@ class JoinReader {
   absl::Status Connect(Connection& connection, const Changes::Turn& turn) const;
   // Reads the oldest changes, as far as queries already see them, and takes them out of the turn.
   absl::Status ReadVisible(Session& session, Changes::Turn& turn);
+  absl::Status TellLookAhead(const Batch& batch);
   bool IsDropped(const std::string& mapping, const Position& position);
   // Aborted: the batch is dropped, or too many other turns take long.
   absl::Status GoOnForLong(const Batch& batch);
@@ -99,6 +107,7 @@ class JoinReader {
   const PostgresOptions options_;
   Projector& projector_;
   Counters& counters_;
+  const LookedAhead looked_ahead_;
 
   std::mutex mutex_;
   std::map<std::string, Lsn> dropped_;

@@ -83,11 +83,13 @@ class Tally:
         self.commits = 0
         self.control = {"fresh": 0, "stale": 0}  # The answers from the table without the setting.
         self.first_stale = ""
+        self.failures: collections.deque[str] = collections.deque(maxlen=20)  # The latest messages, one for a commit.
 
     def add(self, answer: dict[str, Any]) -> None:
         with self._lock:
             self._outcomes.update(answer["outcomes"])
             self.commits += 1
+            self.failures.extend(answer["failed"][:1])
             if answer["control"] in self.control:
                 self.control[answer["control"]] += 1
             self.first_stale = self.first_stale or "".join(answer["stale"][:1])
@@ -123,27 +125,30 @@ class Writer:
             self._cursor.execute(f"SELECT version FROM authors WHERE id = {owner}")
             self._rows[owner] = Rows(self._cursor.fetchone()[0], notes)
 
-    def plan(self, commits: int, only_notes: bool = False) -> list[Change]:
-        """Successive changes of one owner's rows. All of them must be committed."""
+    def plan(self, *kinds: str) -> list[Change]:
+        """Successive changes of one owner's rows: "put", "delete" or "author". All of them must be committed."""
         owner = self._random.choice(self._owners)
         changes = []
-        for _ in range(commits):
-            changes.append(self._change(owner, self._rows[owner], only_notes))
+        for kind in kinds:
+            changes.append(self._change(owner, self._rows[owner], kind))
             self._rows[owner] = changes[-1].after
         return changes
 
-    def _change(self, owner: int, rows: Rows, only_notes: bool) -> Change:
-        version, slot, luck = next(_versions), self._random.randrange(SLOTS), self._random.random()
-        if luck < 0.15 and rows.notes and not only_notes:
+    def _change(self, owner: int, rows: Rows, kind: str) -> Change:
+        """An owner without notes gets one, whatever the kind."""
+        version = next(_versions)
+        if kind == "author" and rows.notes:
             return Change(owner, f"UPDATE authors SET version = {version} WHERE id = {owner}",
                           Rows(version, rows.notes), ["pages"], list(rows.notes))
-        if luck < 0.4 and slot in rows.notes:
+        if kind == "delete" and rows.notes:
+            slot = self._random.choice(list(rows.notes))
             sql = f"DELETE FROM notes WHERE owner = {owner} AND slot = {slot}"
             notes = {other: kept for other, kept in rows.notes.items() if other != slot}
         else:
+            slot = self._random.randrange(SLOTS)
             sql = f"INSERT INTO notes VALUES ({owner}, {slot}, {version}) ON CONFLICT (owner, slot) DO UPDATE SET version = {version}"
             notes = {**rows.notes, slot: version}
-        return Change(owner, sql, Rows(rows.author, notes), ["notes"] if only_notes else ["notes", "pages"], [slot])
+        return Change(owner, sql, Rows(rows.author, notes), ["notes", "pages"], [slot])
 
     def commit(self, change: Change, synchronous: bool) -> None:
         self._cursor.execute(f"SET synchronous_commit = {'on' if synchronous else 'off'}; {change.sql}")
@@ -167,7 +172,7 @@ class Writer:
     def turn(self, tally: Tally) -> bool:
         """Commits once or more. A later commit races with the reads of the earlier ones."""
         began = time.monotonic()
-        changes = self.plan(self._random.choice((1, 1, 1, 2, 3)))
+        changes = self.plan(*self._random.choices(("put", "delete", "author"), (3, 1, 1), k=self._random.choice((1, 1, 1, 2, 3))))
         try:
             for done, change in enumerate(changes):
                 self.commit(change, synchronous=self._random.random() < 0.5)

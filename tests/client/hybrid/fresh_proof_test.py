@@ -189,22 +189,26 @@ class Proof(unittest.TestCase):
         for _ in range(CALM_TRIES):
             with self.phase("no fault") as tally:
                 self.load.start(rest_s=0)
-                self.read_up_to(self.total()["fresh"] + READS // 5)
-                self.load.stop()
+                try:
+                    self.read_up_to(self.total()["fresh"] + READS // 5)
+                finally:
+                    self.load.stop()
             reasons = set(tally.outcomes()) - {"fresh"}
+            for message in tally.failures:
+                print(f"  {message}", flush=True)
             if not reasons or not reasons <= TIMEOUTS:
                 break
         return reasons
 
-    def commit_alone(self, writer: fresh_load.Writer, synchronous: bool) -> None:
-        changes = writer.plan(1, only_notes=True)
-        writer.commit(changes[0], synchronous)
+    def commit_unflushed(self, writer: fresh_load.Writer) -> None:
+        changes = writer.plan("put")
+        writer.commit(changes[0], synchronous=False)
         writer.tell(changes, reads=1)
 
     def commits_that_nobody_flushes(self) -> None:
         writer = self.load.writers[0]
         for _ in range(10):
-            self.commit_alone(writer, synchronous=False)
+            self.commit_unflushed(writer)
             writer.collect(self.load.tally)
 
     def commits_during_a_round(self) -> None:
@@ -216,16 +220,31 @@ class Proof(unittest.TestCase):
             early.tell(changes, reads=1)
             return self.address.rounds.reached.wait(1)
         for _ in range(3):
-            changes = early.plan(1, only_notes=True)
+            changes = early.plan("put")
             early.commit(changes[0], synchronous=True)
             early.tell(changes, reads=1)
             early.collect(self.load.tally)  # The next round's position is now served, so it forces no flush.
             with self.address.rounds.closed():
                 self.until("a round's answer is held back", lambda: begin_round(changes))
-                self.commit_alone(late, synchronous=False)
+                self.commit_unflushed(late)
                 time.sleep(0.2)  # If its barrier needs longer to reach the daemon, this try only shows less.
             for writer in (early, late):
                 writer.collect(self.load.tally)
+
+    def a_search_that_sees_a_later_deletion(self) -> None:
+        """The daemon searches for a changed author's pages after one of them was deleted, which the stream has not brought."""
+        writer = self.load.writers[0]
+        for _ in range(3):
+            put, *changes = writer.plan("put", "author", "delete")
+            writer.commit(put, synchronous=True)
+            writer.tell([put], reads=2)
+            writer.collect(self.load.tally)
+            with self.address.streams.closed():
+                writer.commit(changes[0], synchronous=True)
+                writer.tell(changes, reads=fresh_load.SLOTS)
+                time.sleep(0.2)  # For the round, as above.
+                writer.commit(changes[1], synchronous=False)
+            writer.collect(self.load.tally)
 
     # -------------------------------------------------------------------------------------------- faults
 
@@ -333,7 +352,7 @@ class Proof(unittest.TestCase):
             self.load.stop()
         with self.subTest("no read fails without a fault"):
             self.assertEqual(self.calm(), set())
-        for scene in (self.commits_that_nobody_flushes, self.commits_during_a_round):
+        for scene in (self.commits_that_nobody_flushes, self.commits_during_a_round, self.a_search_that_sees_a_later_deletion):
             with self.phase(scene.__name__.replace("_", " ")):
                 scene()
         faults = (self.kill_a_daemon, self.pause_a_daemon_briefly, self.pause_a_daemon_until_it_is_deposed, self.transfer_leaders,

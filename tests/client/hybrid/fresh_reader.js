@@ -10,7 +10,7 @@
 //                    after each commit that the writer may make before it takes the answer
 //
 // The answer is a line {outcomes: {'fresh', 'stale' or the reason of a failure: calls}, stale: [descriptions],
-// control: that call's outcome}.
+// failed: [messages], control: that call's outcome}.
 'use strict';
 
 const net = require('node:net');
@@ -73,7 +73,7 @@ function reasonOf(error) {
 }
 
 // A read may see a part of a concurrent commit, so each item is judged alone.
-async function readAndJudge(told, n, stale) {
+async function readAndJudge(told, n, stale, failed) {
   const kind = KINDS[calls++ % KINDS.length];
   const table = told.tables[n % told.tables.length];
   const slot = told.slots[Math.floor(n / told.tables.length) % told.slots.length];
@@ -81,6 +81,7 @@ async function readAndJudge(told, n, stale) {
   try {
     seen = await kind(gateways[told.gateway], told, table, slot);
   } catch (error) {
+    failed.push(`${new Date().toISOString()} ${error.message}`);
     return reasonOf(error);
   }
   const wrong = seen.find((each) => !told.states.some((state) => state[each.table][each.slot] === textOf(each.item)));
@@ -93,10 +94,11 @@ async function serve(writer, line) {
   const told = JSON.parse(line);
   const outcomes = {};
   const stale = [];
-  const reads = Array.from({ length: told.reads }, (_, n) => readAndJudge(told, n, stale));
-  const control = told.control ? await readAndJudge({ ...told, tables: ['control'] }, 0, []) : null;
+  const failed = [];
+  const reads = Array.from({ length: told.reads }, (_, n) => readAndJudge(told, n, stale, failed));
+  const control = told.control ? await readAndJudge({ ...told, tables: ['control'] }, 0, [], []) : null;
   for (const outcome of await Promise.all(reads)) outcomes[outcome] = (outcomes[outcome] ?? 0) + 1;
-  writer.write(`${JSON.stringify({ outcomes, stale, control })}\n`);
+  writer.write(`${JSON.stringify({ outcomes, stale, failed, control })}\n`);
 }
 
 net
