@@ -194,6 +194,20 @@ def join_upkeep(folder: pathlib.Path) -> Iterator[str]:
            f"and {paired[1]} with the pair.")
 
 
+def fresh(folder: pathlib.Path) -> Iterator[str]:
+    output = Output(folder, "fresh")
+    busy, idle, failed, stale, checked = (cells[1] for cells in output.rows("most statements|[a-z]+ fresh reads"))
+    saved, by_sql = (short(number(output.row(name)[1])) for name in ("a fresh GetItem", "SQL"))
+    yield (f"A commit and a fresh GetItem take {saved} ms, {output.row('a fresh GetItem')[2]} of the time with `/wait`; "
+           f"SQL takes {by_sql} ms.\nPostgreSQL keeps {output.row('fresh readers')[2]} of its commit rate beside ordinary readers.\n"
+           f"It gets at most {busy} rounds and flushes a second, and {idle} without readers.\n"
+           f"{failed} reads failed, and {stale} of {checked} checked ones were stale.")
+    yield header("joined pages/s, relative to SQL", "1 caller", "64", "512 callbacks")
+    for state in ("quiet", "changing"):
+        runs = output.rows(state)
+        yield row(f"{runs[0][2]} changes/s", *(cells[5] for cells in runs))
+
+
 def stale_share(cell: str) -> str:
     count, total = numbers(cell)
     return f"{100 * count / total:.2g} %" if count else "none"
@@ -251,8 +265,8 @@ def background(folder: pathlib.Path) -> Iterator[str]:
 BLOCKS: dict[str, Callable[[pathlib.Path], Iterator[str]]] = {
     block.__name__.replace("_", "-"): block
     for block in (machine, versions, ratios, rates, one_reader, mirror, gateway, index_queries, index_writes, size,
-                  beyond_memory, transactions, contention, pairing, join, join_upkeep, repository, streams, triggers, archive,
-                  regions, background)}
+                  beyond_memory, transactions, contention, pairing, join, join_upkeep, fresh, repository, streams, triggers,
+                  archive, regions, background)}
 
 
 def render(page: str, folder: pathlib.Path) -> str:

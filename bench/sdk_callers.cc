@@ -86,7 +86,7 @@ Ending EndingOfAnswer(const std::string& answer) {
   if (status("200")) return Ending::kOk;
   if (status("500") || names("TransactionInProgress")) return Ending::kUnknown;
   if (names("TransactionConflict")) return Ending::kConflict;
-  if (status("503") || names("Throttling")) return Ending::kRefused;
+  if (status("503") || names("Throttling") || names("NotFresh")) return Ending::kRefused;
   Die("a call was refused: " + answer);
 }
 

@@ -1,7 +1,10 @@
 #include "bench/join/callers.h"
 
+#include <algorithm>
 #include <memory>
+#include <mutex>
 #include <random>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "bench/join/shop.h"
@@ -13,21 +16,29 @@ Callers::Caller& Callers::Add() {
   return callers_.emplace_back(Caller{FastRandom(std::random_device{}())});
 }
 
+void Callers::AddBlocking(std::function<bool(uint64_t id)> read) { Add().read = std::move(read); }
+
 void Callers::AddBySql(const std::string& url, const std::string& query) {
   const auto database = std::make_shared<Database>(url);
   const std::string sql = absl::StrCat("SELECT * FROM (", query, ") page WHERE id = $1");
   // PostgreSQL plans a prepared statement six times before it keeps a plan.
   for (int i = 0; i < 6; ++i) database->Run(sql, 0);
-  Add().read = [database, sql](uint64_t order) {
+  AddBlocking([database, sql](uint64_t order) {
     if (database->Run(sql, order).size() != 1) Die("an order has no page");
-  };
+    return true;
+  });
 }
 
-void Callers::AddByBlockingGet(client::Client& client) {
-  Add().read = [&client](uint64_t order) { PageOf(client.Get(PageKey(order)).Wait()); };
+void Callers::AddByBlockingGet(Items& items) {
+  AddBlocking([&items](uint64_t id) { return items.Take(items.Get(id).Wait()).has_value(); });
 }
 
-void Callers::AddByCallbacks(client::Client& client) { Add().client = &client; }
+void Callers::AddByCallbacks(Items& items) { Add().items = &items; }
+
+void Callers::AddBySchedule(Items& items, uint64_t per_second) {
+  AddByCallbacks(items);
+  callers_.back().per_second = per_second;
+}
 
 void Callers::Start(Clock::time_point from, Clock::time_point until) {
   from_ = from;
@@ -36,6 +47,8 @@ void Callers::Start(Clock::time_point from, Clock::time_point until) {
   for (Caller& caller : callers_) {
     if (caller.read) {
       caller.thread = std::jthread([this, &caller] { ReadInLoop(caller); });
+    } else if (caller.per_second > 0) {
+      caller.thread = std::jthread([this, &caller] { ReadBySchedule(caller); });
     } else {
       ReadByCallback(caller);
     }
@@ -50,28 +63,49 @@ Histogram Callers::Join() {
 }
 
 void Callers::ReadInLoop(Caller& caller) {
-  Clock::time_point begun;
-  do {
-    begun = Clock::now();
-    caller.read(caller.random.Below(orders_));
-  } while (Record(caller, begun));
+  for (bool more = true; more;) {
+    const Clock::time_point begun = Clock::now();
+    more = Record(caller, begun, caller.read(caller.random.Below(rows_)));
+  }
   running_->count_down();
 }
 
 void Callers::ReadByCallback(Caller& caller) {
   const Clock::time_point begun = Clock::now();
-  caller.client->Get(PageKey(caller.random.Below(orders_)))
+  caller.items->Get(caller.random.Below(rows_))
       .Then([this, &caller, begun](client::Result<client::GetAnswer> got) {
-        PageOf(std::move(got));
-        if (Record(caller, begun)) return ReadByCallback(caller);
+        const bool succeeded = caller.items->Take(std::move(got)).has_value();
+        if (Record(caller, begun, succeeded)) return ReadByCallback(caller);
         running_->count_down();
       });
 }
 
-bool Callers::Record(Caller& caller, Clock::time_point begun) const {
+void Callers::ReadBySchedule(Caller& caller) {
+  const Clock::duration interval = std::chrono::nanoseconds(1'000'000'000 / caller.per_second);
+  Clock::time_point due = Clock::now();
+  const int64_t reads = std::max<int64_t>((until_ - due) / interval, 0);
+  std::latch open(reads);
+  std::mutex recording;  // A read that has ended already calls back on this thread.
+  for (int64_t i = 0; i < reads; ++i, due += interval) {
+    std::this_thread::sleep_until(due);
+    caller.items->Get(caller.random.Below(rows_))
+        .Then([&, due](client::Result<client::GetAnswer> got) {
+          std::unique_lock lock(recording);
+          Record(caller, due, caller.items->Take(std::move(got)).has_value());
+          lock.unlock();
+          open.count_down();
+        });
+  }
+  open.wait();
+  running_->count_down();
+}
+
+bool Callers::Record(Caller& caller, Clock::time_point begun, bool succeeded) const {
   const Clock::time_point now = Clock::now();
   if (now > until_) return false;
-  if (begun >= from_) caller.latency.Record(static_cast<uint64_t>((now - begun).count()));
+  if (succeeded && begun >= from_) {
+    caller.latency.Record(static_cast<uint64_t>((now - begun).count()));
+  }
   return true;
 }
 

@@ -1,7 +1,8 @@
-// A closed loop of callers. Each reads the page of one random order after the other.
+// Callers that each read one random row after the other. A failed read has no latency, and does not
+// count in the rate.
 //
-// Threads: one thread calls it. A blocking caller has a thread of its own. Ownership: the client
-// outlives it.
+// Threads: one thread calls it. A blocking caller has a thread of its own. Ownership: the items
+// outlive it.
 #pragma once
 
 #include <cstdint>
@@ -13,19 +14,23 @@
 #include <thread>
 
 #include "bench/histogram.h"
+#include "bench/join/items.h"
 #include "bench/keys.h"
 #include "bench/target.h"
-#include "client/client.h"
 
 namespace fastpath::bench {
 
 class Callers {
  public:
-  explicit Callers(uint64_t orders) : orders_(orders) {}
+  explicit Callers(uint64_t rows) : rows_(rows) {}
 
+  // `read` returns whether it succeeded.
+  void AddBlocking(std::function<bool(uint64_t id)> read);
   void AddBySql(const std::string& url, const std::string& query);
-  void AddByBlockingGet(client::Client& client);
-  void AddByCallbacks(client::Client& client);
+  void AddByBlockingGet(Items& items);
+  void AddByCallbacks(Items& items);
+  // An open loop: it begins reads at even intervals, however many are in flight.
+  void AddBySchedule(Items& items, uint64_t per_second);
 
   // Callers begin at once. A read counts if it lies between the two times.
   void Start(Clock::time_point from, Clock::time_point until);
@@ -35,8 +40,9 @@ class Callers {
  private:
   struct Caller {
     FastRandom random;
-    std::function<void(uint64_t order)> read = {};  // It blocks.
-    client::Client* client = nullptr;               // Callbacks use it in place of `read`.
+    std::function<bool(uint64_t id)> read = {};  // It blocks.
+    Items* items = nullptr;                      // Callbacks use it in place of `read`.
+    uint64_t per_second = 0;                     // 0: a closed loop.
     Histogram latency = {};
     std::jthread thread = {};
   };
@@ -44,10 +50,11 @@ class Callers {
   Caller& Add();
   void ReadInLoop(Caller& caller);
   void ReadByCallback(Caller& caller);
+  void ReadBySchedule(Caller& caller);
   // Notes a read that has just ended. Returns whether the caller continues.
-  bool Record(Caller& caller, Clock::time_point begun) const;
+  bool Record(Caller& caller, Clock::time_point begun, bool succeeded) const;
 
-  const uint64_t orders_;
+  const uint64_t rows_;
   Clock::time_point from_;
   Clock::time_point until_;
   std::optional<std::latch> running_;

@@ -9,6 +9,7 @@ namespace fastpath::bench {
 namespace {
 
 constexpr size_t kWriters = 16;  // They must keep the schedule while commits are slow.
+constexpr size_t kUnpausedWriters = 4;
 constexpr std::chrono::microseconds kPollEvery{500};
 constexpr std::chrono::minutes kLagLimit{1};
 
@@ -38,7 +39,7 @@ const char* ChooseStatement(FastRandom& random) {
 int64_t RevisionOf(const client::Item& page) {
   const client::Value* const value = page.Find("revision");
   int64_t revision = 0;
-  if (value == nullptr || !value->number().ToInt64(revision)) Die("a page has no revision");
+  if (value == nullptr || !value->number().ToInt64(revision)) Die("an item has no revision");
   return revision;
 }
 
@@ -48,10 +49,14 @@ Clock::duration DueAfter(uint64_t number, uint64_t per_second) {
 
 }  // namespace
 
-Changes::Changes(Options options) : options_(std::move(options)) {
-  while (databases_.size() <= kWriters) databases_.emplace_back(options_.url);
+Changes::Changes(Options options)
+    : options_(std::move(options)),
+      probe_(options_.notes.empty() ? kChangeOrder : ChangeOfNote(options_.notes)) {
+  if (options_.per_second == 0U) return;
+  const size_t writers = options_.per_second ? kWriters : kUnpausedWriters;
+  while (databases_.size() <= writers) databases_.emplace_back(options_.url);
   begun_ = Clock::now();
-  for (size_t i = 0; i < kWriters; ++i) {
+  for (size_t i = 0; i < writers; ++i) {
     threads_.emplace_back([this, i](const std::stop_token& stop) { Change(databases_[i], stop); });
   }
   threads_.emplace_back([this](const std::stop_token& stop) { Probe(databases_.back(), stop); });
@@ -70,9 +75,12 @@ Histogram Changes::Stop(Clock::time_point from) {
 void Changes::Change(Database& database, const std::stop_token& stop) {
   FastRandom random(std::random_device{}());  // Each run changes other rows.
   while (!stop.stop_requested()) {
-    std::this_thread::sleep_until(begun_ +
-                                  DueAfter(next_++, options_.per_second - kProbesPerSecond));
-    database.Run(ChooseStatement(random), random.Below(options_.orders));
+    if (options_.per_second) {
+      std::this_thread::sleep_until(begun_ +
+                                    DueAfter(next_++, *options_.per_second - kProbesPerSecond));
+    }
+    database.Run(options_.notes.empty() ? ChooseStatement(random) : probe_,
+                 random.Below(options_.rows));
     ++committed_;
   }
 }
@@ -81,17 +89,25 @@ void Changes::Probe(Database& database, const std::stop_token& stop) {
   FastRandom random(std::random_device{}());
   for (uint64_t number = 0; !stop.stop_requested(); ++number) {
     std::this_thread::sleep_until(begun_ + DueAfter(number, kProbesPerSecond));
-    const uint64_t order = random.Below(options_.orders);
-    const int64_t revision = std::stoll(std::string(database.Run(kChangeOrder, order).text(0, 0)));
+    const uint64_t id = random.Below(options_.rows);
+    const int64_t revision = std::stoll(std::string(database.Run(probe_, id).text(0, 0)));
     ++committed_;
-    if (options_.items == nullptr) continue;
-    const Clock::time_point committed = Clock::now();
-    while (RevisionOf(PageOf(options_.items->Get(PageKey(order)).Wait())) < revision) {
-      if (Clock::now() - committed > kLagLimit) Die("an item lacks a change after a minute");
-      std::this_thread::sleep_for(kPollEvery);
-    }
-    lags_.push_back({committed, Clock::now() - committed});
+    if (options_.items != nullptr) AwaitRevision(id, revision);
   }
+}
+
+void Changes::AwaitRevision(uint64_t id, int64_t revision) {
+  Items& items = *options_.items;
+  const Clock::time_point committed = Clock::now();
+  for (;; std::this_thread::sleep_for(kPollEvery)) {
+    const std::optional<client::Item> item = items.Take(items.Get(id).Wait());
+    if (!item) return;
+    const bool behind = RevisionOf(*item) < revision;
+    if (items.fresh()) items.NoteChecked(/*stale=*/behind);
+    if (items.fresh() || !behind) break;
+    if (Clock::now() - committed > kLagLimit) Die("an item lacks a change after a minute");
+  }
+  lags_.push_back({committed, Clock::now() - committed});
 }
 
 }  // namespace fastpath::bench

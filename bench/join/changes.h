@@ -1,16 +1,19 @@
-// Keeps all four tables of the shop changing, by a fixed schedule. Each change is a transaction of
-// one row. Some changes are probes, which measure how far the items are behind the rows.
+// Keeps all four tables of the shop changing, or a table of notes. Each change is a transaction of
+// one row. Some changes are probes, which measure how far the items are behind the rows. A probe's
+// fresh read that lacks its change counts as stale.
 //
 // Threads: it starts its own. One thread calls it.
 #pragma once
 
 #include <atomic>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <thread>
 #include <vector>
 
 #include "bench/histogram.h"
+#include "bench/join/items.h"
 #include "bench/join/shop.h"
 #include "bench/target.h"
 
@@ -22,9 +25,11 @@ class Changes {
 
   struct Options {
     std::string url;
-    uint64_t orders = 0;
-    uint64_t per_second = 0;          // Includes the probes, so it is above kProbesPerSecond.
-    client::Client* items = nullptr;  // Null: no pair runs, so probes wait for nothing.
+    uint64_t rows = 0;
+    std::string notes;  // The table that changes. Empty: those of the shop.
+    // Includes the probes, so it is 0 or above kProbesPerSecond. Empty: as many as possible.
+    std::optional<uint64_t> per_second = {};
+    Items* items = nullptr;  // Null: probes wait for nothing.
   };
 
   // Connects, and begins.
@@ -42,8 +47,10 @@ class Changes {
 
   void Change(Database& database, const std::stop_token& stop);
   void Probe(Database& database, const std::stop_token& stop);
+  void AwaitRevision(uint64_t id, int64_t revision);
 
   const Options options_;
+  const std::string probe_;  // A statement that returns the new revision.
   Clock::time_point begun_;
   std::atomic<uint64_t> next_{0};  // The number of the next change in the schedule.
   std::atomic<uint64_t> committed_{0};

@@ -9,17 +9,18 @@ Database::Database(const std::string& url) : connection_(hybrid::Connection::Ope
   if (!connection_.ok()) Die(connection_.status().ToString());
 }
 
-hybrid::Rows Database::Run(const std::string& sql, uint64_t id) {
-  const auto rows = connection_->Run({{sql, {absl::StrCat(id)}}}, "run the load",
+hybrid::Rows Database::Run(const std::string& sql, std::optional<uint64_t> id) {
+  hybrid::Statement statement{sql};
+  if (id) statement.parameters.emplace_back(absl::StrCat(*id));
+  const auto rows = connection_->Run({std::move(statement)}, "run the load",
                                      Clock::now() + std::chrono::minutes(1));
   if (!rows.ok()) Die(rows.status().ToString());
   return rows->front();
 }
 
-client::Item PageOf(client::Result<client::GetAnswer> got) {
-  if (!got.ok()) Die(absl::StrCat("a get failed: ", got.message()));
-  if (!got->item) Die("an order has no item");
-  return *std::move(got->item);
+std::string ChangeOfNote(const std::string& table) {
+  return absl::StrCat("UPDATE ", table,
+                      " SET revision = revision + 1 WHERE id = $1 RETURNING revision");
 }
 
 }  // namespace fastpath::bench

@@ -1,13 +1,12 @@
-// The two ways to the shop of shop.sql: SQL, and the items that fastpath-pair projects from the
-// query in page.sql. Any error ends the program.
+// SQL for the shop of shop.sql, and for the notes of notes.sql. Any error ends the program.
 //
-// Threads: each has its own Database. They share the client.
+// Threads: each has its own Database.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
-#include "client/client.h"
 #include "client/hybrid/repository/connection.h"
 
 namespace fastpath::bench {
@@ -15,14 +14,14 @@ namespace fastpath::bench {
 class Database {
  public:
   explicit Database(const std::string& url);
-  // Runs a statement whose only parameter is `id`. The connection prepares it once.
-  hybrid::Rows Run(const std::string& sql, uint64_t id);
+  // Runs a statement whose only parameter, if any, is `id`. The connection prepares it once.
+  hybrid::Rows Run(const std::string& sql, std::optional<uint64_t> id = std::nullopt);
 
  private:
   absl::StatusOr<hybrid::Connection> connection_;
 };
 
-inline client::Key PageKey(uint64_t order) { return {"pages", order}; }
-client::Item PageOf(client::Result<client::GetAnswer> got);
+// Returns a statement that changes one row of a table of notes, and returns its revision.
+std::string ChangeOfNote(const std::string& table);
 
 }  // namespace fastpath::bench

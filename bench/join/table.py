@@ -20,6 +20,9 @@ class Rounds:
     def middle(self, field: str) -> float:
         return statistics.median(each[field] for each in self.rounds)
 
+    def latency(self) -> str:
+        return f"{self.middle('p50_ns') / 1e6:.3f} / {self.middle('p99_ns') / 1e6:.3f}"
+
     def lag(self) -> str:
         longest = max(each["lag_max_ns"] for each in self.rounds)
         return f"{self.middle('lag_p50_ns') / 1e6:.1f} / {longest / 1e6:.1f}" if longest else ""
@@ -36,8 +39,7 @@ def tables(folder: pathlib.Path) -> Iterator[str]:
                 continue
             run, sql = Rounds(folder, side, callers), Rounds(folder, f"sql-{servers}", callers)
             pages = run.middle("pages")
-            yield (f"| {callers} | {name} | {pages:,.0f} | {pages / sql.middle('pages'):.2f} "
-                   f"| {run.middle('p50_ns') / 1e6:.3f} / {run.middle('p99_ns') / 1e6:.3f} "
+            yield (f"| {callers} | {name} | {pages:,.0f} | {pages / sql.middle('pages'):.2f} | {run.latency()} "
                    f"| {1e6 * run.middle('cores') / pages:.1f} | {run.middle('changes'):,.0f} | {run.lag()} |")
     yield "\n| without callers | PostgreSQL's cores | changes/s | lag p50 / max ms | the daemon's cores | the nodes' cores |"
     yield "|---" * 6 + "|"

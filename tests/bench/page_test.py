@@ -17,6 +17,7 @@ import page  # noqa: E402
 import stream_tables  # noqa: E402
 import summary  # noqa: E402
 import trigger_runs  # noqa: E402
+from join import fresh_table  # noqa: E402
 from join import table as join_table  # noqa: E402
 
 
@@ -71,6 +72,36 @@ class PageTest(unittest.TestCase):
             "| 64 | SQL, synchronous standby | 4,000 (0.10/2.00) | 1.00 | 400 | none |",
             "| 64 | item, synchronous standby | 18,000 (0.10/2.00) | 4.50 | 50.0 | 4.00/40.0 |"])
         self.assertIn("500 changes a second take 1.50 of a core in PostgreSQL, and 0.40", *page.join_upkeep(self.folder))
+
+    def test_fresh_reads_show_ratios_of_medians_the_worst_load_and_every_fault(self) -> None:
+        def keep_rounds(side: str, **fields: tuple[float, float, float]) -> None:
+            usual = {"pages": 1000, "p50_ns": 1e6, "p99_ns": 2e6, "changes": 500 * ("changing" in side), "cores": 1,
+                     "statements": 0, "failed": 0, "checked": 0, "stale": 0}
+            rounds = (usual | {name: values[i] for name, values in fields.items()} for i in range(3))
+            (self.folder / side).write_text("\n".join(map(json.dumps, rounds)))
+
+        for side in ("unread-0", "sql-quiet-1", "sql-changing-1", "fresh-quiet-1", "fresh-changing-512"):
+            keep_rounds(side)
+        keep_rounds("save-wait-1", p50_ns=(2e6, 2e6, 9e6), statements=(990, 990, 990))
+        keep_rounds("save-fresh-1", p50_ns=(1e6, 1.5e6, 2e6), checked=(400, 400, 400), stale=(0, 0, 1))
+        keep_rounds("save-sql-1", p50_ns=(3e5, 3e5, 3e5))
+        keep_rounds("commits-no-0", changes=(5000, 5000, 1))
+        keep_rounds("commits-yes-0", changes=(4000, 4500, 9000), failed=(7, 0, 0))
+        keep_rounds("sql-quiet-64", pages=(5000, 5000, 5000))
+        keep_rounds("sql-changing-64", pages=(4000, 4000, 4000))
+        keep_rounds("fresh-quiet-64", pages=(1, 15000, 16000), statements=(800, 940, 810))
+        keep_rounds("fresh-quiet-512", pages=(40000, 40000, 40000))
+        keep_rounds("fresh-changing-1", pages=(50, 50, 50), checked=(20, 20, 20), stale=(2, 0, 0))
+        keep_rounds("fresh-changing-64", pages=(4800, 4800, 4800), failed=(0, 1000, 0))
+        self.keep("fresh", [fresh_table.tables(self.folder)])
+        text, _, quiet, changing = page.fresh(self.folder)
+        self.assertEqual(text.splitlines(), [
+            "A commit and a fresh GetItem take 1.50 ms, 0.75 of the time with `/wait`; SQL takes 0.30 ms.",
+            "PostgreSQL keeps 0.90 of its commit rate beside ordinary readers.",
+            "It gets at most 940 rounds and flushes a second, and 0 without readers.",
+            "1,007 reads failed, and 3 of 1,260 checked ones were stale."])
+        self.assertEqual(quiet, "| 0 changes/s | 1.00 | 3.00 | 8.00 |")
+        self.assertEqual(changing, "| 500 changes/s | 0.05 | 1.20 | 0.25 |")
 
     def test_contended_calls_show_each_way_and_hide_no_failure(self) -> None:
         runs = {(case, callers, way): {"calls": tally(rate * callers)}

@@ -1,0 +1,42 @@
+#include "bench/join/items.h"
+
+#include <cstdio>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "bench/program.h"
+
+namespace fastpath::bench {
+
+Items::Items(const std::string& endpoint, std::string table, bool fresh)
+    : client_(client::Client::Connect({.endpoints = {endpoint}})),
+      table_(std::move(table)),
+      fresh_(fresh) {
+  if (!client_.ok()) Die(client_.status().ToString());
+}
+
+client::Operation<client::GetAnswer> Items::Get(uint64_t id) {
+  return client_->Get({table_, id}, client::GetOptions().Fresh(fresh_));
+}
+
+std::optional<client::Item> Items::Take(client::Result<client::GetAnswer> got) {
+  if (got.code() == api::NOT_FRESH) {
+    NoteFailed(got.message());
+    return std::nullopt;
+  }
+  if (!got.ok()) Die(absl::StrCat("a get failed: ", got.message()));
+  if (!got->item) Die("a row has no item");
+  return std::move(got->item);
+}
+
+void Items::NoteChecked(bool stale) {
+  ++checked_;
+  if (stale) ++stale_;
+}
+
+void Items::NoteFailed(std::string_view why) {
+  if (failed_++ == 0) absl::FPrintF(stderr, "a read failed: %s\n", std::string(why));
+}
+
+}  // namespace fastpath::bench
