@@ -197,9 +197,10 @@ def join_upkeep(folder: pathlib.Path) -> Iterator[str]:
 def fresh(folder: pathlib.Path) -> Iterator[str]:
     output = Output(folder, "fresh")
     busy, idle, failed, stale, checked = (cells[1] for cells in output.rows("most statements|[a-z]+ fresh reads"))
-    saved, by_sql = (short(number(output.row(name)[1])) for name in ("a fresh GetItem", "SQL"))
-    yield (f"A commit and a fresh GetItem take {saved} ms, {output.row('a fresh GetItem')[2]} of the time with `/wait`; "
-           f"SQL takes {by_sql} ms.\nPostgreSQL keeps {output.row('fresh readers')[2]} of its commit rate beside ordinary readers.\n"
+    _, saved_ms, of_busy, of_occasional, *_ = output.row("a fresh GetItem")
+    yield (f"A commit and a fresh GetItem take {short(number(saved_ms))} ms; SQL takes {short(number(output.row('SQL')[1]))}.\n"
+           f"The first is {of_busy} of a busy caller's time with `/wait`, and {of_occasional} of an occasional one's.\n"
+           f"PostgreSQL keeps {output.row('fresh readers')[2]} of its commit rate beside as many ordinary reads.\n"
            f"It gets at most {busy} rounds and flushes a second, and {idle} without readers.\n"
            f"{failed} reads failed, and {stale} of {checked} checked ones were stale.")
     yield header("joined pages/s, relative to SQL", "1 caller", "64", "512 callbacks")

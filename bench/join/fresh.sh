@@ -26,9 +26,12 @@ protect = true
 END
 }
 
+# The daemon reads the catalogue for each /wait, until such looks have taken it a second. So the first second
+# shows the cost for an occasional caller, and the later ones that for a busy caller.
 measure_saves() {
   local quiet=(--rows "$notes" --changes 0)
-  record save-wait 1 --way save --table plain_notes "${quiet[@]}"
+  record save-first 1 --way save --table plain_notes "${quiet[@]}" --warmup-ms 0 --seconds 1
+  record save-wait 1 --way save --table plain_notes "${quiet[@]}" --warmup-ms 1500
   record save-fresh 1 --way save --table notes --fresh yes "${quiet[@]}"
   record save-sql 1 --way save-sql --table plain_notes "${quiet[@]}"
 }

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from join.table import Rounds  # noqa: E402
 
-SAVES = {"wait": "position, /wait and GetItem", "fresh": "a fresh GetItem", "sql": "SQL"}
+SAVES = {"wait": "position, /wait and GetItem", "first": "the same, with a look at the catalogue", "fresh": "a fresh GetItem", "sql": "SQL"}
 READERS = {"no": "ordinary readers", "yes": "fresh readers"}
 STATES = ("quiet", "changing")
 CALLERS = (1, 64, 512)
@@ -18,10 +18,12 @@ def faults(run: Rounds) -> str:
 
 
 def saves(folder: pathlib.Path) -> Iterator[str]:
-    yield "| a commit, and then | p50 / p99 ms | p50, of the first row's | failed | stale |\n" + "|---" * 5 + "|"
+    yield "| a commit, and then | p50 / p99 ms | p50, of the first row's | of the second's | failed | stale |\n" + "|---" * 6 + "|"
+    busy, occasional = (Rounds(folder, side, 1).middle("p50_ns") for side in ("save-wait", "save-first"))
     for side, name in SAVES.items():
         run = Rounds(folder, f"save-{side}", 1)
-        yield f"| {name} | {run.latency()} | {run.middle('p50_ns') / Rounds(folder, 'save-wait', 1).middle('p50_ns'):.2f} | {faults(run)} |"
+        p50_ns = run.middle("p50_ns")
+        yield f"| {name} | {run.latency()} | {p50_ns / busy:.2f} | {p50_ns / occasional:.2f} | {faults(run)} |"
 
 
 def commits(folder: pathlib.Path) -> Iterator[str]:

@@ -30,14 +30,12 @@ Prints a line of JSON. bench/hybrid runs it. The last value of an option counts.
                   save-sql: the same, but they read it by SQL
   --fresh yes|no  whether the reads are fresh; if not, a save asks the daemon's /wait
   --table NAME    pages, or a table of notes; it has --rows rows
-  --callers N, --seconds N
+  --callers N, --seconds N, --warmup-ms N
   --changes N     transactions a second meanwhile; `most` commits without a pause
   --pair ADDRESS  the daemon's HTTP address; empty if no daemon runs
   --postgres-pids, --pair-pids, --node-pids LIST
                   processes whose processor time is printed, with that of their children
 )";
-
-constexpr std::chrono::milliseconds kWarmup{500};
 
 class Arguments {
  public:
@@ -95,8 +93,9 @@ Totals TotalsAt(Clock::time_point at, const Changes& changes, const Arguments& a
 void Measure(Callers& callers, const Changes::Options& load, const Items& items,
              const Arguments& arguments) {
   const std::chrono::seconds time(arguments.Count("--seconds", 1, 86'400));
+  const std::chrono::milliseconds warmup(arguments.Count("--warmup-ms", 0, 60'000));
   Changes changes(load);
-  const Clock::time_point from = Clock::now() + kWarmup;
+  const Clock::time_point from = Clock::now() + warmup;
   callers.Start(from, from + time);
   const Totals first = TotalsAt(from, changes, arguments);
   const Totals last = TotalsAt(from + time, changes, arguments);

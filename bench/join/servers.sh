@@ -61,7 +61,7 @@ pause_projection() {
 # record SIDE CALLERS OPTION...: adds one run of fastpath-bench-join to the results.
 record() {
   "$bin/fastpath-bench-join" --callers "$2" --seconds "$seconds" --table pages --rows "$orders" --changes "$changes" \
-    --fresh no --url "$(postgres_url)" --query "$query" --endpoint "127.0.0.1:$fastpath_port" \
+    --warmup-ms 500 --fresh no --url "$(postgres_url)" --query "$query" --endpoint "127.0.0.1:$fastpath_port" \
     --gateway "$(base_port=$fastpath_port gateway_port 1)" --keys "$data/fastpath/gateway.keys" \
     --pair "${roots[pair]:+$pair_address}" --postgres-pids "${roots[postgres]}" --pair-pids "${roots[pair]}" \
     --node-pids "$(processes fastpath | xargs)" "${@:3}" >>"$data/results/$1-$2"

@@ -84,6 +84,7 @@ class PageTest(unittest.TestCase):
             keep_rounds(side)
         keep_rounds("save-wait-1", p50_ns=(2e6, 2e6, 9e6), statements=(990, 990, 990))
         keep_rounds("save-fresh-1", p50_ns=(1e6, 1.5e6, 2e6), checked=(400, 400, 400), stale=(0, 0, 1))
+        keep_rounds("save-first-1", p50_ns=(5e6, 5e6, 5e6))
         keep_rounds("save-sql-1", p50_ns=(3e5, 3e5, 3e5))
         keep_rounds("commits-no-0", changes=(5000, 5000, 1))
         keep_rounds("commits-yes-0", changes=(4000, 4500, 9000), failed=(7, 0, 0))
@@ -96,8 +97,9 @@ class PageTest(unittest.TestCase):
         self.keep("fresh", [fresh_table.tables(self.folder)])
         text, _, quiet, changing = page.fresh(self.folder)
         self.assertEqual(text.splitlines(), [
-            "A commit and a fresh GetItem take 1.50 ms, 0.75 of the time with `/wait`; SQL takes 0.30 ms.",
-            "PostgreSQL keeps 0.90 of its commit rate beside ordinary readers.",
+            "A commit and a fresh GetItem take 1.50 ms; SQL takes 0.30.",
+            "The first is 0.75 of a busy caller's time with `/wait`, and 0.30 of an occasional one's.",
+            "PostgreSQL keeps 0.90 of its commit rate beside as many ordinary reads.",
             "It gets at most 940 rounds and flushes a second, and 0 without readers.",
             "1,007 reads failed, and 3 of 1,260 checked ones were stale."])
         self.assertEqual(quiet, "| 0 changes/s | 1.00 | 3.00 | 8.00 |")
