@@ -103,7 +103,7 @@ absl::Status Follower::Run() {
   acknowledged_ = std::make_shared<Acknowledged>();
   acknowledged_->waiting = options_.waiting;
   acknowledged_->proved = history_.proved();
-  options_.waiting->Open(std::move(sender));
+  options_.waiting->Open(std::move(sender), std::bind_front(&JoinReader::Hurry, &joins_));
   HoldBackForAbsent();
   begun_ = ended_at_ = Clock::now();
   absl::Status status = Follow(*stream);

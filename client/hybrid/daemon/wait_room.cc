@@ -32,10 +32,11 @@ WaitRoom::~WaitRoom() {
   }
 }
 
-void WaitRoom::Open(Sender sender) {
+void WaitRoom::Open(Sender sender, Hurry hurry) {
   std::lock_guard outer(mutex_);
   ++streams_;
   sender_ = std::move(sender);
+  hurry_ = std::move(hurry);
   flushed_ = 0;
   look_aheads_.clear();
   std::lock_guard lock(limits_mutex_);
@@ -44,7 +45,12 @@ void WaitRoom::Open(Sender sender) {
   open_ = true;
 }
 
-void WaitRoom::Close() { open_ = false; }
+void WaitRoom::Close() {
+  std::lock_guard lock(mutex_);
+  open_ = false;
+  hurry_ = nullptr;
+  hurried_.clear();
+}
 
 void WaitRoom::Reach(Lsn served) {
   if (!open_) return;

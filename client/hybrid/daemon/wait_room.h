@@ -53,9 +53,11 @@ class WaitRoom {
            std::function<bool()> history_holds = nullptr);
   ~WaitRoom();  // Answers 503 to all open requests.
 
+  // Runs under the room's lock, when a barrier waits for a higher position than all before it.
+  using Hurry = std::function<void(const std::string& mapping, Lsn position)>;
   // A new stream can belong to another history of PostgreSQL. So positions count only from Open to
   // Close.
-  void Open(Sender sender = {});
+  void Open(Sender sender = {}, Hurry hurry = nullptr);
   void Close();
   // Fastpath has everything that was committed up to `served`, except for mappings that are Behind.
   // Both are cheap while no request waits for them. Only one call at a time.
@@ -158,6 +160,7 @@ class WaitRoom {
   const std::string* FindLateLocked(Barrier& barrier);
   // Answers the barriers that can end, and returns the lowest position that the stream owes them.
   Lsn AnswerBarriersLocked(Clock::time_point now);
+  void HurryLocked(const Barrier& barrier);
   bool LacksLookLocked(const Waiter& waiter, Clock::time_point now) const;
   bool LacksLookLocked(const Barrier& barrier) const { return looked_ < barrier.came - kLookAge; }
   void HoldUpLocked(const std::string& mapping, std::string why, bool refuse);
@@ -183,6 +186,8 @@ class WaitRoom {
   Sender sender_;
   std::map<std::string, LookAhead> look_aheads_;  // By mapping, of this stream.
   std::atomic<Lsn> flushed_{0};
+  Hurry hurry_;
+  std::map<std::string, Lsn> hurried_;  // The last position of each mapping that `hurry_` got.
   HoldUps hold_ups_;
   std::map<std::string, uint32_t> spaces_;  // By mapping, from Release.
   std::vector<std::string> mappings_;

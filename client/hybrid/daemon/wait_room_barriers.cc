@@ -22,6 +22,16 @@ WaitRoom::OpenStream WaitRoom::stream() {
   return open_ ? OpenStream{streams_, sender_} : OpenStream();
 }
 
+void WaitRoom::HurryLocked(const Barrier& barrier) {
+  if (!hurry_) return;
+  for (const std::string& mapping : *barrier.mappings) {
+    Lsn& hurried = hurried_[mapping];
+    if (barrier.position <= hurried) continue;
+    hurried = barrier.position;
+    hurry_(mapping, hurried);
+  }
+}
+
 void WaitRoom::Await(std::vector<Barrier> barriers, Lsn flushed) {
   std::lock_guard lock(mutex_);
   const auto now = Clock::now();
@@ -41,6 +51,7 @@ void WaitRoom::Await(std::vector<Barrier> barriers, Lsn flushed) {
       barrier.done(*verdict);
       continue;
     }
+    HurryLocked(barrier);
     if (LacksLookLocked(barrier)) look_wanted_.notify_one();
     if (first_ != first) first_changed_.notify_one();
     barriers_.push_back(std::move(barrier));
@@ -76,6 +87,7 @@ Lsn WaitRoom::AnswerBarriersLocked(Clock::time_point now) {
     if (!Covers(served, each->position)) first = std::min(first, each->position);
     ++each;
   }
+  for (const Barrier& barrier : barriers_) HurryLocked(barrier);
   return first;
 }
 

@@ -104,6 +104,10 @@ void JoinReader::Add(Change change) {
   turns_.Add(mapping, std::move(change));
 }
 
+void JoinReader::Hurry(const std::string& mapping, Lsn before) {
+  turns_.Hurry(mapping, [before](const Change& change) { return change.position.commit < before; });
+}
+
 void JoinReader::Drop(const std::string& mapping, Lsn before) {
   {
     std::lock_guard lock(mutex_);
@@ -197,7 +201,7 @@ absl::Status JoinReader::ReadVisible(Session& session, Changes::Turn& turn) {
   for (size_t i = 0; i < count; ++i) batch.ending->Add(std::move(turn.jobs[i].done));
   turn.jobs.erase(turn.jobs.begin(), turn.jobs.begin() + static_cast<ptrdiff_t>(count));
   batch.ending->End();
-  if (count < kTogether) turn.due = batch.begun + GatherTime(transactions.size());
+  if (count < kTogether) turn.gather_until = batch.begun + GatherTime(transactions.size());
   return absl::OkStatus();
 }
 

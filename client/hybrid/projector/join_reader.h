@@ -65,6 +65,8 @@ class JoinReader {
 
   // The caller limits the number of open changes.
   void Add(Change change);
+  // A reader waits for the mapping's commits before this position, so they are not gathered.
+  void Hurry(const std::string& mapping, Lsn before);
   // Ends the mapping's changes that were committed before this position, without reading them.
   void Drop(const std::string& mapping, Lsn before);
 

@@ -41,6 +41,7 @@ class Turns {
     std::vector<Job> later = {};  // They go behind the mapping's other jobs.
     bool failed = false;          // The mapping pauses, and longer after each failure in a row.
     Clock::time_point due = {};   // Its next turn begins no earlier.
+    Clock::time_point gather_until = {};  // The same, unless its oldest job is urgent.
   };
   struct Limits {
     size_t threads = 0;  // More than two.
@@ -66,6 +67,15 @@ class Turns {
     if (std::exchange(named.second.listed, true)) return;
     waiting_.push_back(&named);
     WakeLocked();
+  }
+
+  // Tells which of the mapping's jobs are urgent, also future ones. It replaces the last such call.
+  void Hurry(const std::string& mapping, std::function<bool(const Job&)> urgent) {
+    std::lock_guard lock(mutex_);
+    Queue& queue = queues_[mapping];
+    const Clock::time_point before = queue.NextTurn();
+    queue.urgent = std::move(urgent);
+    if (queue.NextTurn() < before) WakeLocked();
   }
 
   // Removes the mapping's oldest waiting jobs, as long as `unwanted` holds.
@@ -103,6 +113,12 @@ class Turns {
     bool slow = false;
     std::chrono::milliseconds pause{0};
     Clock::time_point due{};
+    Clock::time_point gather_until{};
+    std::function<bool(const Job&)> urgent;
+
+    Clock::time_point NextTurn() const {
+      return urgent && !jobs.empty() && urgent(jobs.front()) ? due : std::max(due, gather_until);
+    }
   };
   using Named = std::pair<const std::string, Queue>;
   struct Seat {
@@ -144,8 +160,9 @@ class Turns {
     for (auto each = waiting_.begin(); each != waiting_.end(); ++each) {
       Named* const named = *each;
       if (named->second.slow && !HasRoomForSlowLocked()) continue;
-      if (named->second.due <= now) return waiting_.erase(each), named;
-      wake = std::min(wake, named->second.due);
+      const Clock::time_point due = named->second.NextTurn();
+      if (due <= now) return waiting_.erase(each), named;
+      wake = std::min(wake, due);
     }
     return nullptr;
   }
@@ -168,6 +185,7 @@ class Turns {
     queue.pause = turn.failed ? std::clamp(queue.pause * 2, kFirstFailurePause, kFailurePauseLimit)
                               : std::chrono::milliseconds(0);
     queue.due = std::max(turn.due, Clock::now() + queue.pause);
+    queue.gather_until = turn.gather_until;
     queue.listed = !queue.jobs.empty();
     if (queue.listed) waiting_.push_back(&named);
   }

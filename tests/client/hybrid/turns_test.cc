@@ -5,6 +5,7 @@
 #include <atomic>
 #include <latch>
 #include <numeric>
+#include <semaphore>
 #include <string>
 #include <vector>
 
@@ -29,6 +30,28 @@ TEST(Turns, KeepTheOrderOfAMappingThroughFailures) {
   for (const int job : jobs) turns.Add("orders", job);
   done.wait();
   EXPECT_EQ(served, jobs);
+}
+
+TEST(Turns, OnlyAnUrgentJobEndsTheGathering) {
+  std::vector<int> served;
+  std::counting_semaphore<> ended(0);
+  NumberTurns turns({3, 1}, std::stop_source(), [&](int&, NumberTurns::Turn& turn) {
+    served.push_back(turn.jobs.front());
+    turn.jobs.clear();
+    if (turn.mapping == "pages")
+      turn.gather_until = NumberTurns::Clock::now() + std::chrono::hours(1);
+    ended.release();
+  });
+  for (const int job : {1, 2}) turns.Add("pages", job);
+  ended.acquire();
+  turns.Hurry("pages", [](int job) { return job < 4; });
+  ended.acquire();
+  for (const int job : {3, 4}) turns.Add("pages", job);
+  ended.acquire();
+  turns.Add("other", 5);
+  ended.acquire();
+  turns.Stop();
+  EXPECT_EQ(served, (std::vector{1, 2, 3, 5}));
 }
 
 TEST(Turns, SlowMappingsLeaveThreadsToOthers) {

@@ -129,6 +129,24 @@ TEST_F(WaitRoomTest, ALateMappingNeitherHoldsUpNorCrowdsOutAnother) {
   EXPECT_THAT(Answer(late.front()), StartsWith("200 "));
 }
 
+TEST_F(WaitRoomTest, AWaitingBarrierHurriesItsMappingButARequestDoesNot) {
+  Names hurried;
+  room_->Open({}, [&](const std::string& mapping, Lsn position) {
+    hurried.push_back(absl::StrCat(mapping, " ", position));
+  });
+  room_->Release("orders", 1);
+  room_->Reach(100);
+  Ask(std::string(kLong) + "0/900");
+  for (const Lsn position : {100, 300, 200, 400}) {
+    std::vector<WaitRoom::Barrier> barriers;
+    barriers.push_back({room_->stream().serial, position, std::make_shared<Names>(1, "orders"),
+                        WaitRoom::Clock::now() + std::chrono::hours(1), [](const auto&) {}});
+    room_->Await(std::move(barriers), position);
+  }
+  room_->Close();
+  EXPECT_EQ(hurried, (Names{"orders 300", "orders 400"}));
+}
+
 TEST_F(WaitRoomTest, SaysHowFarItIsWhenTheTimeIsOver) {
   room_->Reach(0x100);
   const std::string answer = Answer(Ask("/wait?position=0/200&timeout_ms=0"));
