@@ -4,8 +4,7 @@ import pathlib
 import sys
 from collections.abc import Iterator
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from join.table import Rounds  # noqa: E402
+from table import Rounds
 
 SAVES = {"wait": "position, /wait and GetItem", "first": "the same, with a look at the catalogue", "fresh": "a fresh GetItem", "sql": "SQL"}
 READERS = {"no": "ordinary readers", "yes": "fresh readers"}

@@ -8,17 +8,17 @@ import tempfile
 import unittest
 
 BENCH = pathlib.Path(__file__).resolve().parents[2] / "bench"
-sys.path.insert(0, str(BENCH))
+sys.path[:0] = [str(BENCH), str(BENCH / "join")]
 import archive_runs  # noqa: E402
 import background_table  # noqa: E402
 import beyond_memory_table  # noqa: E402
 import contention_tables  # noqa: E402
+import fresh_table  # noqa: E402
 import page  # noqa: E402
 import stream_tables  # noqa: E402
 import summary  # noqa: E402
+import table as join_table  # noqa: E402
 import trigger_runs  # noqa: E402
-from join import fresh_table  # noqa: E402
-from join import table as join_table  # noqa: E402
 
 
 def figures(rate):
