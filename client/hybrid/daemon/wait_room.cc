@@ -38,7 +38,7 @@ void WaitRoom::Open(Sender sender, Hurry hurry) {
   sender_ = std::move(sender);
   hurry_ = std::move(hurry);
   flushed_ = 0;
-  look_aheads_.clear();
+  look_aheads_ = {};
   std::lock_guard lock(limits_mutex_);
   limits_.clear();
   served_ = 0;
@@ -83,6 +83,26 @@ std::optional<Lsn> WaitRoom::Served(const std::string& mapping, Lsn wanted) {
 bool WaitRoom::HasServed(const std::string& mapping, Lsn position) {
   const std::optional<Lsn> served = Served(mapping, position);
   return served && Covers(*served, position);
+}
+
+void WaitRoom::LookedAhead(const std::string& mapping, const LookAhead& search) {
+  std::lock_guard lock(mutex_);
+  look_aheads_.Note(mapping, search);
+}
+
+const std::string* WaitRoom::FindLateLocked(std::span<const std::string> mappings, Lsn& position,
+                                            size_t& raises) {
+  while (true) {
+    Lsn needed = position;
+    for (const std::string& mapping : mappings) {
+      if (!HasServed(mapping, position)) return &mapping;
+      needed = std::max(needed, look_aheads_.Raise(mapping, position, raises));
+    }
+    if (needed == position) return nullptr;
+    position = needed;
+    ++raises;
+    first_ = std::min(first_.load(), needed);  // Before `served_` is read.
+  }
 }
 
 void WaitRoom::Recheck() {
@@ -181,8 +201,8 @@ void WaitRoom::Take(std::unique_ptr<monitoring::HttpReply> reply, std::string_vi
   if (waiting_.size() >= kLimit) MakeRoomLocked(request->mapping);
   if (waiting_.size() >= kLimit) return reply->Send(RoomIsFull());
   const auto now = Clock::now();
-  Waiter waiter{std::move(reply),  request->mapping, now + request->limit, now, now,
-                request->catalogue};
+  Waiter waiter{std::move(reply),   request->mapping, now + request->limit, now, now,
+                request->catalogue, request->position};
   if (eager_) waiter.hope_until += std::min(request->limit, kHopeForLook);
   if (LacksLookLocked(waiter, now)) look_wanted_.notify_one();
   waiting_.emplace(request->position, std::move(waiter));
@@ -210,27 +230,28 @@ void WaitRoom::AnswerLocked() {
   const auto now = Clock::now();
   Lsn first = AnswerBarriersLocked(now);
   for (auto each = waiting_.begin(); each != waiting_.end();) {
-    const std::optional<HttpAnswer> answer = JudgeLocked(each->first, each->second, now);
+    Waiter& waiter = each->second;
+    const Lsn served = served_;
+    const std::optional<HttpAnswer> answer = JudgeLocked(waiter, now);
     if (!answer) {
       // The stream cannot end the wait of a request that a mapping holds up.
-      if (!Covers(served_, each->first)) first = std::min(first, each->first);
+      if (!Covers(served, waiter.position)) first = std::min(first, waiter.position);
       ++each;
       continue;
     }
-    each->second.reply->Send(*answer);
+    waiter.reply->Send(*answer);
     each = waiting_.erase(each);
   }
   first_ = first;
   if (first != kNobody) first_changed_.notify_one();
 }
 
-std::optional<HttpAnswer> WaitRoom::JudgeLocked(Lsn position, const Waiter& waiter,
-                                                Clock::time_point now) {
+std::optional<HttpAnswer> WaitRoom::JudgeLocked(Waiter& waiter, Clock::time_point now) {
   if (!counters_.active) {
     return WaitAnswer(503, std::nullopt, "this daemon does not follow PostgreSQL now");
   }
-  const std::optional<Lsn> served = Served(waiter.mapping, position);
-  const bool reached = served && Covers(*served, position);
+  const bool reached = !FindLateLocked({&waiter.mapping, 1}, waiter.position, waiter.raises);
+  const std::optional<Lsn> served = Served(waiter.mapping, waiter.position);
   const auto hold_up = FindHoldUpLocked(waiter.mapping);
   const bool free = hold_up == hold_ups_.end();
   const bool looked = !LacksLookLocked(waiter, now);

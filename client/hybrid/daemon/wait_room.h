@@ -24,6 +24,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <span>
 #include <stop_token>
 #include <string>
 #include <string_view>
@@ -34,6 +35,7 @@
 #include "client/hybrid/postgres/position.h"
 #include "client/hybrid/postgres/stream.h"
 #include "client/hybrid/projector/counters.h"
+#include "client/hybrid/projector/look_aheads.h"
 #include "client/hybrid/wait/request.h"
 #include "client/hybrid/workers/worker.h"
 #include "client/monitoring/http_server.h"
@@ -66,6 +68,8 @@ class WaitRoom {
   // Reach passes that position. The empty name stands for all mappings together.
   void Behind(const std::string& mapping, std::optional<Lsn> served);
   bool HasServed(const std::string& mapping, Lsn position);
+  // Call it before the mapping counts the changes of this search as served.
+  void LookedAhead(const std::string& mapping, const LookAhead& search);
 
   // `why` completes "mapping orders ...", such as "is being copied".
   void Hold(const std::string& mapping, std::string why);
@@ -117,9 +121,6 @@ class WaitRoom {
   };
   // PostgreSQL had its log on disk up to `flushed`.
   void Await(std::vector<Barrier> barriers, Lsn flushed);
-  // The mapping's query has searched for items in a state as late as `end`
-  // (JoinReader::LookedAhead). Call it before the mapping counts these changes as served.
-  void LookedAhead(const std::string& mapping, Lsn end, size_t depth);
   Lsn flushed() const { return flushed_; }
   void DropBarriers();  // Without calling them.
 
@@ -132,6 +133,8 @@ class WaitRoom {
     Clock::time_point came;
     Clock::time_point hope_until;  // So long it waits for a look that began after it came.
     bool exact = false;            // It takes no answer without such a look.
+    Lsn position = 0;
+    size_t raises = 0;
   };
   struct HoldUp {
     std::string why;
@@ -144,20 +147,17 @@ class WaitRoom {
     Lsn served = kNobody;
     Lsn wanted = kNobody;  // The worker has to wake when `served` covers it.
   };
-  struct LookAhead {
-    Lsn end = 0;
-    size_t depth = 0;
-  };
 
   void Run(const std::stop_token& stop);
   void AnswerLocked();
   absl::StatusOr<WaitRequest> ReadLocked(std::string_view target) const;
   // Returns nothing if the request has to wait longer.
-  std::optional<HttpAnswer> JudgeLocked(Lsn position, const Waiter& waiter, Clock::time_point now);
+  std::optional<HttpAnswer> JudgeLocked(Waiter& waiter, Clock::time_point now);
   std::optional<Verdict> JudgeLocked(Barrier& barrier, Clock::time_point now);
-  // Returns a mapping that lacks commits which the barrier needs, or null. It may raise the
-  // barrier.
-  const std::string* FindLateLocked(Barrier& barrier);
+  // Returns a mapping whose items may lack a commit up to `position`, or null. It may raise the
+  // position, and counts that in `raises`.
+  const std::string* FindLateLocked(std::span<const std::string> mappings, Lsn& position,
+                                    size_t& raises);
   // Answers the barriers that can end, and returns the lowest position that the stream owes them.
   Lsn AnswerBarriersLocked(Clock::time_point now);
   void HurryLocked(const Barrier& barrier);
@@ -184,7 +184,7 @@ class WaitRoom {
   std::list<Barrier> barriers_;
   uint64_t streams_ = 0;  // The number of calls of Open.
   Sender sender_;
-  std::map<std::string, LookAhead> look_aheads_;  // By mapping, of this stream.
+  LookAheads look_aheads_;  // Those of this stream.
   std::atomic<Lsn> flushed_{0};
   Hurry hurry_;
   std::map<std::string, Lsn> hurried_;  // The last position of each mapping that `hurry_` got.

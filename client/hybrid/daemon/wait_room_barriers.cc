@@ -64,12 +64,6 @@ void WaitRoom::Await(std::vector<Barrier> barriers, Lsn flushed) {
   }
 }
 
-void WaitRoom::LookedAhead(const std::string& mapping, Lsn end, size_t depth) {
-  std::lock_guard lock(mutex_);
-  LookAhead& known = look_aheads_[mapping];
-  known = {std::max(known.end, end), std::max(known.depth, depth)};
-}
-
 void WaitRoom::DropBarriers() {
   std::lock_guard lock(mutex_);
   barriers_.clear();
@@ -91,24 +85,6 @@ Lsn WaitRoom::AnswerBarriersLocked(Clock::time_point now) {
   return first;
 }
 
-// A search misses an item only if a later commit changed a row that is nearer to the root. That
-// commit leads to the item, unless the same happens again. So one raise for each join is enough.
-const std::string* WaitRoom::FindLateLocked(Barrier& barrier) {
-  while (true) {
-    Lsn needed = barrier.position;
-    for (const std::string& mapping : *barrier.mappings) {
-      if (!HasServed(mapping, barrier.position)) return &mapping;
-      const auto ahead = look_aheads_.find(mapping);
-      if (ahead == look_aheads_.end() || barrier.raises >= ahead->second.depth) continue;
-      needed = std::max(needed, ahead->second.end);
-    }
-    if (needed == barrier.position) return nullptr;
-    barrier.position = needed;
-    ++barrier.raises;
-    first_ = std::min(first_.load(), needed);  // Before `served_` is read.
-  }
-}
-
 // The lock keeps the holds still. A mapping is held before the stream passes the rows that it
 // lacks.
 std::optional<WaitRoom::Verdict> WaitRoom::JudgeLocked(Barrier& barrier, Clock::time_point now) {
@@ -127,7 +103,8 @@ std::optional<WaitRoom::Verdict> WaitRoom::JudgeLocked(Barrier& barrier, Clock::
     return overdue ? std::optional(FailedBarrier(reason, absl::StrCat(words...))) : std::nullopt;
   };
   const uint32_t space = spaces_[barrier.mappings->front()];
-  if (const std::string* const late = FindLateLocked(barrier)) {
+  if (const std::string* const late =
+          FindLateLocked(*barrier.mappings, barrier.position, barrier.raises)) {
     return unless_in_time(api::NotFresh::LAG, "mapping ", late->c_str(),
                           " is behind PostgreSQL. See `fastpath-pair status`");
   }

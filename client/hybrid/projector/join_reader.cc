@@ -49,6 +49,23 @@ std::string JoinKeyText(const client::Key& key) {
   return text;
 }
 
+// Whether the table's links have the very texts of the root's key, so that its items need no
+// search.
+bool NamesItsRoot(const JoinPlan& plan, size_t index) {
+  constexpr uint32_t kTypesWithOneText[] = {20, 21, 23, 2950};  // The integers, and uuid.
+  const auto type_of = [](const JoinPlan::Table& table, const std::string& name) -> uint32_t {
+    const auto column = std::ranges::find(table.relation.columns, name, &Column::name);
+    return column == table.relation.columns.end() ? 0 : column->type;
+  };
+  const JoinPlan::Table& table = plan.tables[index];
+  return table.parent == 0 &&
+         std::ranges::equal(table.links, plan.key, [&](const auto& link, const std::string& key) {
+           const uint32_t type = type_of(table, link.column);
+           return link.parents == key && type == type_of(plan.tables[0], key) &&
+                  std::ranges::count(kTypesWithOneText, type) > 0;
+         });
+}
+
 size_t DepthOf(const JoinPlan& plan) {
   std::vector<size_t> depths(plan.tables.size());
   for (size_t i = 1; i < depths.size(); ++i) depths[i] = depths[plan.tables[i].parent] + 1;
@@ -186,7 +203,12 @@ absl::Status JoinReader::ReadVisible(Session& session, Changes::Turn& turn) {
     if (!Sees(snapshot->text(0, 0), change.transaction)) break;
     batch.binding = change.binding;
     batch.position = change.position;
-    for (const Seek& seek : change.seeks) batch.seeks.emplace(seek.table, seek.texts);
+    for (const Seek& seek : change.seeks) {
+      // A search would make fresh reads wait for another turn.
+      const bool direct =
+          change.binding->mapping.mapping().fresh && NamesItsRoot(batch.plan(), seek.table);
+      batch.seeks.emplace(direct ? 0 : seek.table, seek.texts);
+    }
     transactions.insert(change.transaction);
     ++count;
   }
@@ -207,13 +229,19 @@ absl::Status JoinReader::ReadVisible(Session& session, Changes::Turn& turn) {
 
 absl::Status JoinReader::TellLookAhead(const Batch& batch) {
   const bool searched = !batch.seeks.empty() && batch.seeks.rbegin()->first != 0;
-  if (!searched || !batch.binding->mapping.mapping().fresh) return absl::OkStatus();
+  if (!searched) return absl::OkStatus();
   const absl::StatusOr<Rows> rows = batch.session.rows.postgres->Query(
-      "SELECT pg_catalog.pg_current_wal_insert_lsn()", "read the end of the log, for fresh reads");
+      "SELECT pg_catalog.pg_current_wal_insert_lsn()", "read the end of the log");
   if (!rows.ok()) return rows.status();
   const absl::StatusOr<Lsn> end = ParseLsn(rows->text(0, 0));
   if (!end.ok()) return end.status();
-  looked_ahead_(batch.turn.mapping, *end, DepthOf(batch.plan()));
+  const auto& tables = batch.plan().tables;
+  const bool inner = std::ranges::any_of(tables, [&](const JoinPlan::Table& table) {
+    const auto seek = batch.seeks.lower_bound({table.parent, {}});
+    return table.parent != 0 && seek != batch.seeks.end() && seek->first == table.parent;
+  });
+  looked_ahead_(batch.turn.mapping,
+                {batch.turn.jobs.front().position.commit, *end, inner, DepthOf(batch.plan())});
   return absl::OkStatus();
 }
 

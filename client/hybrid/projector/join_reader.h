@@ -35,6 +35,7 @@
 #include "client/hybrid/postgres/give_way.h"
 #include "client/hybrid/postgres/postgres.h"
 #include "client/hybrid/projector/counters.h"
+#include "client/hybrid/projector/look_aheads.h"
 #include "client/hybrid/projector/prepared_queries.h"
 #include "client/hybrid/projector/projector.h"
 #include "client/hybrid/rows/binding.h"
@@ -53,10 +54,8 @@ class JoinReader {
     std::chrono::milliseconds unseen_pause{1};  // Until the next look, if queries do not see it.
   };
 
-  // Step 2 misses an item whose rows a later commit has unlinked, so the item is old until that
-  // commit is read too. For a mapping with `fresh` this is called before the changes end: step 2
-  // saw no commit after `end`. `depth`: the most joins between one of its tables and the root.
-  using LookedAhead = std::function<void(const std::string& mapping, Lsn end, size_t depth)>;
+  // Runs after a search of step 2, before its changes end.
+  using LookedAhead = std::function<void(const std::string& mapping, const LookAhead&)>;
 
   JoinReader(const PostgresOptions& postgres, Projector& projector, Counters& counters,
              LookedAhead looked_ahead);
