@@ -149,6 +149,28 @@ TEST(Needs, AWriteThatReturnsItsItemNeedsTheRightToRead) {
   }
 }
 
+TEST(Needs, AnyReaderAsksForABarrierAndOnlyAProjectorAnswers) {
+  // The verdicts for a barrier, an answer, and an answer if the table demands the right to project.
+  const std::pair<const char*, const char*> cases[] = {
+      {"read: 't'", "+--"},
+      {R"(partitions { table: 't' read: true write: true values: '\001\001a' })", "+--"},
+      {"read: 'u' write: 'u' manage: 't'", "---"},
+      {"write: 't'", "-+-"},
+      {"write: 't' project: 't'", "-++"}};
+  for (const auto& [rights, expected] : cases) {
+    const Permit permit(std::make_shared<api::Rights>(FromText<api::Rights>(rights)));
+    const auto verdict = [&permit](const char* request, const char* settings) {
+      const auto table = FromText<api::Table>(settings);
+      const auto find = [&table](std::string_view) { return &table; };
+      return Judge(permit, FromText<api::Request>(request), find).code == api::OK ? '+' : '-';
+    };
+    const char* const answer = "relay { table: 't' pass {} }";
+    const std::string verdicts = {verdict("barrier { table: 't' }", ""), verdict(answer, ""),
+                                  verdict(answer, "needs_project_right: true")};
+    EXPECT_EQ(verdicts, expected) << rights;
+  }
+}
+
 TEST(Needs, AChangeThatCopiesItemsNeedsTheRightToRead) {
   const auto code = [](const char* rights, const char* request) {
     const Permit permit(std::make_shared<api::Rights>(FromText<api::Rights>(rights)));

@@ -9,6 +9,7 @@
 #include "google/protobuf/text_format.h"
 #include "partition/commands/command_traits.h"
 #include "partition/commands/command_version.h"
+#include "partition/requests/fresh.h"
 #include "partition/requests/traits.h"
 
 namespace fastpath::requests {
@@ -32,9 +33,10 @@ TEST(RequestTraits, TheseRequestsMayWrite) {
         "backup { take {} }", "backup { keep {} }", "memos { set {} }"}) {
     EXPECT_TRUE(writes(text)) << text;
   }
-  for (const char* text : {"", "get {}", "transact_get {}", "describe_table {}", "table_size {}",
-                           "keys {}", "cluster {}", "cluster { pause: true dry_run: true }",
-                           "backup { read {} }", "digest {}", "history {}", "memos {}"}) {
+  for (const char* text :
+       {"", "get {}", "transact_get {}", "describe_table {}", "table_size {}", "keys {}",
+        "cluster {}", "cluster { pause: true dry_run: true }", "backup { read {} }", "digest {}",
+        "history {}", "memos {}", "barrier {}", "relay { pass {} }"}) {
     EXPECT_FALSE(writes(text)) << text;
   }
 }
@@ -72,6 +74,23 @@ TEST(RequestTraits, FollowTheFieldsOfEveryRequest) {
       ASSERT_EQ(request.op_case(), ops->field(i)->number());
       EXPECT_EQ(reflection.GetUInt64(asked, field("min_stamp")), 7u);
     }
+  }
+}
+
+// The servers would not guard a request whose field `fresh` they overlook.
+TEST(RequestTraits, EveryStrongReadWithTheFieldCanBeFresh) {
+  const auto* ops = api::Request::descriptor()->FindOneofByName("op");
+  for (int i = 0; i < ops->field_count(); ++i) {
+    const auto* asked = ops->field(i)->message_type();
+    if (asked->FindFieldByName("fresh") == nullptr) continue;
+    const std::string begin = ops->field(i)->name() + " { fresh: FRESH_YES ";
+    const bool names_table = asked->FindFieldByName("table") != nullptr;
+    const auto request = MessageOfText<api::Request>(
+        begin + (names_table ? "table: 't' }" : "items { table: 't' } items { table: 't' } }"));
+    EXPECT_EQ(FreshOf(request), api::FRESH_YES) << begin;
+    EXPECT_EQ(TablesRead(request), decltype(TablesRead(request)){"t"}) << begin;
+    if (asked->FindFieldByName("eventual") == nullptr) continue;
+    EXPECT_EQ(FreshOf(MessageOfText<api::Request>(begin + "eventual: true }")), api::FRESH_NO);
   }
 }
 
@@ -126,6 +145,9 @@ TEST(CommandTraits, ACommandNeedsTheVersionOfItsNewestPart) {
       {"note {} audit { temporary: true }", 15},
       {"set_memo {}", 20},
       {"time {} reign: 1", 20},
+      {"create_table { table { fresh_pair: 'p' } }", 25},
+      {"set_table { table { fresh_pair: 'p' } }", 25},
+      {"update_table { change { fresh_pair: '' } }", 25},
       {"set_version { version: 20 } reign: 1", 1}};
   for (const auto& [text, version] : cases) {
     EXPECT_EQ(partition::TraitsOf(MessageOfText<command::Command>(text)).version, version) << text;

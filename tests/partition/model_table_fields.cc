@@ -48,7 +48,8 @@ api::Table TableWithAllFields() {
       write_behind { items: true } read_only: true writes_change: true restoring: 'r'
       tuning { table_class: STANDARD class_changed: 1 } needs_project_right: true
       enforce: true hidden_hot_keys: 'i' recovery_days: 1 journal { space: 7 }
-      regions { own: 1 members { id: 1 } } counters: 'c' earlier_streams { space: 8 })");
+      regions { own: 1 members { id: 1 } } counters: 'c' earlier_streams { space: 8 }
+      fresh_pair: 'f')");
 }
 
 void ExpectFieldsClassified(const google::protobuf::Descriptor* message) {
@@ -94,7 +95,8 @@ TEST(TableFields, ADefinitionLacksWhatIsSetLater) {
   const api::Table defined = DefinitionOf(TableWithAllFields());
   EXPECT_EQ(SetFieldsOf(defined),
             "name space partition_key sort_key ttl_attribute state created deletion_protection "
-            "tags throughput indexes stream restoring tuning needs_project_right enforce");
+            "tags throughput indexes stream restoring tuning needs_project_right enforce "
+            "fresh_pair");
   EXPECT_EQ(SetFieldsOf(defined.stream()), "view keep_seconds");
   EXPECT_EQ(SetFieldsOf(defined.tuning()), "table_class");
   EXPECT_FALSE(DefinitionOf(TableOfText("stream { closed: true }")).has_stream());
@@ -103,10 +105,11 @@ TEST(TableFields, ADefinitionLacksWhatIsSetLater) {
 TEST(TableFields, MetaAndGroupsKeepTheirOwn) {
   const api::Table all = TableWithAllFields();
   api::Table in_group = GroupsTable(all);
-  EXPECT_EQ(SetFieldsOf(in_group),
-            "name space partition_key sort_key ttl_attribute state created revision fence_space "
-            "protected_attributes indexes stream write_behind read_only restoring "
-            "needs_project_right recovery_days journal regions counters earlier_streams");
+  EXPECT_EQ(
+      SetFieldsOf(in_group),
+      "name space partition_key sort_key ttl_attribute state created revision fence_space "
+      "protected_attributes indexes stream write_behind read_only restoring "
+      "needs_project_right recovery_days journal regions counters earlier_streams fresh_pair");
   EXPECT_EQ(SetFieldsOf(in_group.indexes(0)),
             "name local partition_key sort_key projection included space state partitioned async "
             "more_partition_keys more_sort_keys former_space");
@@ -134,7 +137,7 @@ TEST(TableFields, ARestoreSetsEachFieldAtItsMoment) {
   const api::Table created = RestoredAtCreation(saved);
   EXPECT_EQ(SetFieldsOf(created),
             "name partition_key sort_key ttl_attribute tags throughput indexes stream restoring "
-            "tuning needs_project_right enforce");
+            "tuning needs_project_right enforce fresh_pair");
   ASSERT_EQ(created.indexes_size(), 1);
   EXPECT_EQ(SetFieldsOf(created.indexes(0)),
             "name local partition_key sort_key projection included throughput tuning async "
@@ -149,7 +152,8 @@ TEST(TableFields, ARestoreSetsEachFieldAtItsMoment) {
   EXPECT_EQ(changes(RestoredAt::kOpening), "deletion_protection;");
   EXPECT_EQ(
       SetFieldsOf(PlainCopyOf(saved)),
-      "name partition_key sort_key throughput indexes tuning needs_project_right enforce counters");
+      "name partition_key sort_key throughput indexes tuning needs_project_right enforce counters "
+      "fresh_pair");
 }
 
 TEST(TableFields, ABackupNamesItsRegionsAndHasOnlyTheJournalOfItsArchive) {

@@ -1072,6 +1072,31 @@ void MetaEarlierStreamsStory(Log& log) {
   }
 }
 
+// Fresh reads exclude a TTL attribute and regions.
+void MetaFreshStory(Log& log) {
+  log.version = kFreshVersion;
+  for (const char* text : {
+           "create_table { table { name: 'items' partition_key { name: 'p' type: S } "
+           "fresh_pair: 'shop' } }",
+           "table_settled { space: 1 state: ACTIVE }",
+           "update_table { change { name: 'items' fresh_pair: 'shop' } }",
+           "update_table { change { name: 'items' ttl { attribute: 'e' } } }",
+           "update_table { change { name: 'items' regions { next { own: 1 last_id: 2 "
+           "members { id: 1 name: 'r1' space: 1 cluster_id: 'golden' } "
+           "members { id: 2 name: 'r2' space: 1 cluster_id: 'c2' } } } } }",
+           "update_table { change { name: 'items' fresh_pair: '' } }",
+           "update_table { change { name: 'items' fresh_pair: 'other' } }",
+           "table_settled { space: 1 state: ACTIVE revision: 1 }",
+           "update_table { change { name: 'items' fresh_pair: 'other' } }",
+           "create_table { table { name: 'passing' partition_key { name: 'p' type: S } "
+           "ttl_attribute: 'e' } }",
+           "table_settled { space: 2 state: ACTIVE }",
+           "update_table { change { name: 'passing' fresh_pair: 'shop' } }",
+       }) {
+    log.Append(CommandOfText(text));
+  }
+}
+
 void MetaMigrationStory(Log& log) {
   for (const char* text : {
            "create_table { table { name: 'old' partition_key { name: 'p' type: S } indexes { name: "
@@ -1376,6 +1401,7 @@ const std::vector<Story>& Stories() {
                              {"v23_commits", CommitStory},
                              {"v24_earlier_streams", EarlierStreamStory},
                              {"v24_earlier_streams_meta", MetaEarlierStreamsStory},
+                             {"v25_fresh_meta", MetaFreshStory},
                              {"v18_journal_meta", MetaJournalStory},
                              {"v19_regions", RegionStory},
                              {"v19_regions_meta", MetaRegionsStory},

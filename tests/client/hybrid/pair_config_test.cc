@@ -260,6 +260,21 @@ TEST(PairConfig, ANameFlowsOneWay) {
               HasSubstr("needs `from`"));
 }
 
+TEST(PairConfig, FreshNeedsProtectionWithoutExpiryInAllMappingsOfItsTable) {
+  const std::string fresh = "fresh = true\nprotect = true\n";
+  const std::string second = "[[mapping]]\nname = 'b'\nfrom = 'b'\nkey = { id = '{id}' }\n";
+  const PairConfig config = Parse(kWhole + fresh);
+  ASSERT_EQ(config.mappings.size(), 2u);
+  EXPECT_EQ(config.mappings[0].FreshPair(), "");
+  EXPECT_EQ(config.mappings[1].FreshPair(), "shop_1");
+  EXPECT_THAT(ErrorOfLine("fresh = true"), HasSubstr("fresh needs protect"));
+  for (const char* ttl : {"ttl = { attribute = 'e', column = 'e' }", "ttl = { attribute = 'e' }"}) {
+    EXPECT_THAT(ErrorOfLine(fresh + ttl), HasSubstr("fresh excludes ttl"));
+  }
+  EXPECT_THAT(ErrorOfLine(fresh + second + "into = 'orders'\nprotect = true"),
+              HasSubstr("another value of fresh"));
+}
+
 TEST(PairConfig, WrongKeysOfAnEntity) {
   EXPECT_THAT(ErrorOfLine("exists = 'id'"), HasSubstr("`exists` and `key` both have"));
   EXPECT_THAT(ErrorOfLine("exists = ''"), HasSubstr("a name has 1 to"));

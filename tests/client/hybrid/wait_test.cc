@@ -2,8 +2,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <future>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -241,6 +243,89 @@ TEST_F(WaitRoomTest, RoomIsForSoManyAndThoseWhoLeftMakeSome) {
   EXPECT_TRUE(Waits(waits));
   room_.reset();
   EXPECT_THAT(Answer(waits), HasSubstr("this daemon is shutting down"));
+}
+
+class WaitRoomBarriers : public WaitRoomTest {
+ protected:
+  using Verdict = WaitRoom::Verdict;
+  using Time = WaitRoom::Clock::time_point;
+
+  WaitRoomBarriers() {
+    room_->Release("orders", /*space=*/7);
+    room_->Release("users", /*space=*/7);
+  }
+
+  // A barrier that comes in an hour never times out.
+  static Time Late() { return WaitRoom::Clock::now() + std::chrono::hours(1); }
+  static Time LongAgo() { return WaitRoom::Clock::now() - std::chrono::seconds(1); }
+  std::future<Verdict> Await(Lsn position, Time came, std::optional<uint64_t> stream = {}) {
+    std::promise<Verdict> told;
+    std::future<Verdict> verdict = told.get_future();
+    std::vector<WaitRoom::Barrier> barriers;
+    barriers.push_back(
+        {stream.value_or(room_->stream().serial), position,
+         std::make_shared<Names>(Names{"orders", "users"}), came,
+         [told = std::move(told)](const Verdict& given) mutable { told.set_value(given); }});
+    room_->Await(std::move(barriers), /*flushed=*/0);
+    return verdict;
+  }
+  // The reason for which a barrier fails when its time is over, or "" if it passes.
+  std::string OverdueAt(Lsn position) {
+    const Verdict verdict = Await(position, LongAgo()).get();
+    return verdict.kind == Verdict::Kind::kPassed ? "" : api::NotFresh::Reason_Name(verdict.reason);
+  }
+};
+
+TEST_F(WaitRoomBarriers, OnePassesOnceAllMappingsOfItsTableHaveThePosition) {
+  std::future<Verdict> verdict = Await(0x200, Late());
+  EXPECT_EQ(room_->first(), 0x200u);
+  room_->Behind("users", 0x100);
+  room_->Reach(0x200);
+  EXPECT_EQ(OverdueAt(0x100), "");
+  EXPECT_EQ(OverdueAt(0x200), "LAG");
+  EXPECT_EQ(verdict.wait_for(std::chrono::seconds(0)), std::future_status::timeout);
+  room_->Behind("users", std::nullopt);
+  const Verdict passed = verdict.get();
+  EXPECT_EQ(passed.kind, Verdict::Kind::kPassed);
+  EXPECT_EQ(passed.space, 7u);
+}
+
+TEST_F(WaitRoomBarriers, APositionMeansNothingInAnotherStream) {
+  const uint64_t first = room_->stream().serial;
+  std::future<Verdict> waiting = Await(0x200, Late());
+  room_->Close();
+  room_->Open();
+  room_->Reach(0x300);
+  EXPECT_EQ(waiting.get().kind, Verdict::Kind::kStreamEnded);
+  EXPECT_EQ(Await(0x200, Late(), first).get().kind, Verdict::Kind::kStreamEnded);
+}
+
+TEST_F(WaitRoomBarriers, AMappingThatMayLackRowsFailsItsTable) {
+  room_->Reach(0x200);
+  room_->Hold("users", "is being copied");
+  EXPECT_EQ(OverdueAt(0x200), "COPY");
+  room_->Refuse("users", "is stopped");
+  const Verdict stopped = Await(0x200, Late()).get();
+  EXPECT_EQ(stopped.reason, api::NotFresh::STOPPED);
+  EXPECT_EQ(stopped.why, "mapping users is stopped");
+  room_->Release("users", /*space=*/8);  // It has filled another table of that name.
+  EXPECT_EQ(OverdueAt(0x200), "COPY");
+  room_->Release("orders", /*space=*/8);
+  EXPECT_EQ(OverdueAt(0x200), "");
+}
+
+TEST_F(WaitRoomBarriers, OneNeedsARecentLookAtTheCatalogueAndAHistoryThatHolds) {
+  const auto holds = std::make_shared<std::atomic<bool>>(false);
+  room_ = std::make_unique<WaitRoom>(counters_, Names{"orders", "users"},
+                                     [holds] { return holds->load(); });
+  room_->Open();
+  for (const char* mapping : {"orders", "users"}) room_->Release(mapping, /*space=*/7);
+  room_->Reach(0x200);
+  EXPECT_EQ(OverdueAt(0x200), "POSTGRES");
+  room_->Looked(Late());
+  EXPECT_EQ(OverdueAt(0x200), "LAG");
+  *holds = true;
+  EXPECT_EQ(OverdueAt(0x200), "");
 }
 
 }  // namespace
