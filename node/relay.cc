@@ -46,7 +46,9 @@ const api::Table* FindTableNotPassed(const Replica& replica, const api::Request&
   return nullptr;
 }
 
+// The tables of other replicas may be old, and the client must find the leader.
 void RefuseNotPassed(Replica& replica, const api::Table& table, ReplyDone done) {
+  if (replica.RefusedUnlessServing(done)) return;
   if (table.fresh_pair().empty()) {
     return RefuseByState(replica, NoFreshReads(table.name()), std::move(done));
   }
@@ -172,7 +174,9 @@ void Relay::Answer(const api::Table& table, Table& entry, const api::RelayReques
     reply = requests::NotFreshReply(table.name(), api::NotFresh::COPY,
                                     "the table was replaced, and its rows are not copied yet");
   } else {
-    *reply.mutable_barrier() = request.pass();
+    // Each barrier gets a copy, so unknown fields of any size must stay out.
+    reply.mutable_barrier()->set_space(table.space());
+    *reply.mutable_barrier()->mutable_aside() = request.pass().aside();
   }
   EndBarriers(TakeBarriers(entry, request.number()), reply);
 }

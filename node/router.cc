@@ -43,6 +43,18 @@ Pass::Verdict JudgeHere(const Shard& shard, const api::Request& request,
   });
 }
 
+// A new leader serves a read once it has caught up. Only then may it know the table's setting.
+auto CheckingBarriersAgain(Shard* shard, raft::GroupId group, const api::Request& request,
+                           ReplyDone done) {
+  return [shard, group, request, done = std::move(done)](api::Reply& reply) mutable {
+    if (reply.code() != api::OK) return std::move(done)(reply);
+    Replica* replica = shard->Find(group);
+    if (replica == nullptr) return Refuse(done, api::NOT_READY, "the replica has moved");
+    const api::Table* table = FindTableNotPassed(*replica, request);
+    table == nullptr ? std::move(done)(reply) : RefuseNotPassed(*replica, *table, std::move(done));
+  };
+}
+
 }  // namespace
 
 Router::Router(const Environment& environment, Shard* shard, Directory* directory,
@@ -82,6 +94,10 @@ void Router::Serve(const api::Request& request, const requests::RequestTraits& t
     if (const api::Table* table = FindTableNotPassed(*replica, request)) {
       return RefuseNotPassed(*replica, *table, std::move(done));
     }
+    if (!replica->serving()) {
+      done = lifetime_.Guard(
+          CheckingBarriersAgain(shard_, replica->group(), request, std::move(done)));
+    }
   }
   if (ConsumesUnits(request)) return RouteWithinBudgets(request, traits, *pass, std::move(done));
   if (traits.serving.wait_us == 0 || traits.effect.writes) {
@@ -92,8 +108,10 @@ void Router::Serve(const api::Request& request, const requests::RequestTraits& t
         lifetime_.Guard([this, request, pass, done = std::move(done)](api::Reply& reply) mutable {
           const Pass::Verdict verdict =
               JudgeHere(*shard_, request, requests::TraitsOf(request), *pass);
-          verdict.code == api::OK ? std::move(done)(reply)
-                                  : Refuse(done, verdict.code, verdict.message);
+          // A former leader finds no tables, and its redirect must get through.
+          const bool redirects = reply.code() != api::OK && verdict.code == api::TABLE_NOT_FOUND;
+          verdict.code == api::OK || redirects ? std::move(done)(reply)
+                                               : Refuse(done, verdict.code, verdict.message);
         }));
 }
 

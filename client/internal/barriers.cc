@@ -93,8 +93,10 @@ void Core::SendBarriersSoon() {
       if (barriers.wanted && barriers.in_flight.size() < kBarriersInFlightLimit) {
         SendBarrier(table, barriers);
       }
-      const bool kept = !barriers.in_flight.empty() ||
-                        (barriers.demanded && barriers_.size() <= kFreshTablesLimit);
+      // A read that has passed looks here again at each try, also if Fastpath leads the table.
+      const bool useful = barriers.demanded || barriers.passed != 0;
+      const bool kept =
+          !barriers.in_flight.empty() || (useful && barriers_.size() <= kFreshTablesLimit);
       each = kept ? std::next(each) : barriers_.erase(each);
     }
   });
@@ -168,8 +170,10 @@ void Core::OnNoBarrier(Op& op, const std::string& table) {
   if (excuse != nullptr && excuse->code() == api::NOT_FRESH) {
     return Finish(op.id, RefusalWith(*excuse));
   }
-  barriers_[table].demanded = true;
-  if (op.passed) op.began = barriers_sent_;  // The barrier may have been that of an older table.
+  Barriers& barriers = barriers_[table];
+  barriers.demanded = true;
+  // The barrier may have been that of an older table.
+  if (op.passed && barriers.passed > op.began) op.began = barriers_sent_;
   op.state = Op::State::kBackoff;
   op.link = nullptr;
   if (!std::exchange(op.vetted, true)) return Try(op.id);
@@ -187,11 +191,16 @@ void Core::BarrierTimedOut(Op& op) {
     late = table;
     failure = found->second.failure;
   }
-  if (failure != nullptr) return Finish(op.id, RefusalWith(*failure));
-  const Micros waited = ports_.clock->Monotonic() - op.started;
-  Finish(op.id, RefusalWith(requests::NotFreshReply(
-                    late, api::NotFresh::LAG,
-                    absl::StrCat("its barrier has not ended within ", waited / 1000, " ms"))));
+  if (failure == nullptr) {
+    const Micros waited = ports_.clock->Monotonic() - op.started;
+    failure = std::make_shared<api::Reply>(requests::NotFreshReply(
+        late, api::NotFresh::LAG,
+        absl::StrCat("its barrier has not ended within ", waited / 1000, " ms")));
+  }
+  if (op.fresh != api::FRESH_IF_SET || op.vetted) return Finish(op.id, RefusalWith(*failure));
+  op.excuse = std::move(failure);  // For the same reasons as in Excuse.
+  op.state = Op::State::kBackoff;
+  Try(op.id);
 }
 
 }  // namespace fastpath::client::internal

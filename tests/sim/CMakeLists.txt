@@ -35,6 +35,7 @@ fastpath_test(sim_upgrade upgrade_test.cc TIMEOUT 600)
 fastpath_test(sim_indexes index_changes_test.cc index_deliveries_test.cc
               index_queries_test.cc index_reads_test.cc TIMEOUT 600)
 fastpath_test(sim_index_migration index_migration_test.cc TIMEOUT 600)
+fastpath_test(sim_fresh fresh_test.cc TIMEOUT 600)
 fastpath_test(sim_journal journal_test.cc TIMEOUT 600)
 fastpath_test(sim_birth split_birth_test.cc split_work_test.cc split_pause_test.cc TIMEOUT 600)
 target_sources(${FASTPATH_TEST_PROGRAM} PRIVATE split_site.cc)
