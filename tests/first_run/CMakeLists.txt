@@ -13,7 +13,7 @@ set(early everything fault_full_disk
     hybrid_set_aside hybrid_seeds hybrid_verify_rounds hybrid_give_way hybrid_neighbours hybrid_regions
     hybrid_deleted_rows hybrid_restores hybrid_migrations hybrid_queries hybrid_catalogue_pg18 hybrid_servers_pg18
     hybrid_migrations_pg18 hybrid_queries_pg18 hybrid_repository hybrid_example hybrid_example_kills
-    hybrid_example_alerts
+    hybrid_example_alerts hybrid_fresh hybrid_fresh_pg18 hybrid_fresh_proof
     gateway_javascript gateway_python_backups gateway_python_faults gateway_python_memory gateway_python_recovery
     gateway_python_replicas gateway_python_s3 gateway_python_terraform
     cluster_deployment cluster_up_down cluster_walkthrough cluster_with_postgres cluster_regions_launcher

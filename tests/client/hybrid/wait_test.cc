@@ -118,6 +118,33 @@ TEST_F(WaitRoomTest, AnswersOnceThePositionIsServed) {
   EXPECT_THAT(Answer(Ask(std::string(kLong) + "0/200")), StartsWith("200 "));  // At once.
 }
 
+TEST_F(WaitRoomTest, AlsoAwaitsTheCommitsThatASearchForItsOwnHasSeen) {
+  room_->LookedAhead("orders", {.first = 0x180, .end = 0x300, .inner = false, .depth = 2});
+  room_->Reach(0x200);
+  EXPECT_THAT(Answer(Ask(std::string(kLong) + "0/100&mapping=orders")), StartsWith("200 "));
+  EXPECT_THAT(Answer(Ask(std::string(kLong) + "0/200&mapping=users")), StartsWith("200 "));
+  const Asked one = Ask(std::string(kLong) + "0/200&mapping=orders");
+  const Asked all = Ask(std::string(kLong) + "0/200");
+  EXPECT_TRUE(Waits(one));
+  EXPECT_TRUE(Waits(all));
+  room_->Reach(0x300);
+  EXPECT_THAT(Answer(one), StartsWith("200 "));
+  EXPECT_THAT(Answer(all), StartsWith("200 "));
+}
+
+TEST(LookAheads, OnlySearchesFromInnerTablesRaiseAgainAndOnceForEachJoin) {
+  LookAheads searches;
+  searches.Note("m", {.first = 10, .end = 20, .inner = false, .depth = 2});
+  searches.Note("m", {.first = 15, .end = 30, .inner = true, .depth = 2});
+  searches.Note("m", {.first = 18, .end = 40, .inner = false, .depth = 2});
+  EXPECT_EQ(searches.Raise("m", 12, 0), 20u);
+  EXPECT_EQ(searches.Raise("m", 20, 1), 30u);
+  EXPECT_EQ(searches.Raise("m", 20, 2), 20u);
+  for (Lsn i = 0; i < LookAheads::kLimit; ++i) searches.Note("m", {100 + i, 200 + i, false, 2});
+  EXPECT_GE(searches.Raise("m", 12, 0), 20u);  // No search is forgotten.
+  EXPECT_GE(searches.Raise("m", 20, 1), 30u);
+}
+
 TEST_F(WaitRoomTest, ALateMappingNeitherHoldsUpNorCrowdsOutAnother) {
   room_->Behind("orders", 0x100);
   room_->Reach(0x300);
