@@ -37,6 +37,7 @@ absl::StatusCode CodeOfException(int status, const std::string& name) {
       {"RequestLimitExceeded", kUnavailable},
       {"LimitExceededException", kUnavailable},
       {"TransactionConflictException", kUnavailable},
+      {"NotFreshException", kUnavailable},
       {"ReplicatedWriteConflictException", kUnavailable}};
   if (status >= 500 || status == 408 || status == 429) return kUnavailable;
   const auto found = codes.find(name);

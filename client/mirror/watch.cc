@@ -58,7 +58,10 @@ absl::StatusOr<Bookmark> WatchTarget(const Setup& setup, const Table& target,
   if (!described.target.IsFastpaths()) return Bookmark();
   const absl::StatusOr<Description> opened = SetStream(target, StreamViewLike(described.source));
   if (opened.ok() && described.target.stream_view.empty()) {
-    setup.note("opened a stream on " + target.Shown());
+    setup.note(absl::StrCat(
+        "opened a stream (", opened->stream_view, ") on ", target.Shown(),
+        ", to notice other writers. It also records the mirror's writes, so start its handlers "
+        "after `finish`, with --from-newest or at LATEST"));
   }
   absl::StatusOr<Bookmark> bookmark = opened.ok() ? BookmarkOf(target, *opened) : opened.status();
   const absl::Status& status = bookmark.status();

@@ -186,7 +186,7 @@ class Clusters(MirrorTest):
         self.old.allow(read="stranger", manage="stranger")
         with mirror.running():
             mirror.await_following()
-            mirror.do("verify")
+            self.assertRegex(mirror.do("verify", notes=True), r"opened a stream \(NEW_AND_OLD_IMAGES\).*--from-newest")
             self.new.split(every_group=True)
             self.new.db.delete_item(TableName="stranger", Key=key_of(1))
             said = mirror.do("finish", "--close-stream", code=1)
