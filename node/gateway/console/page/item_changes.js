@@ -34,7 +34,8 @@ const expected = (place, item, names) => byName([place.keyNames[0], ...names],
 const conditionFailed = (error) => error.type === "ConditionalCheckFailedException";
 
 // The whole item that has the key of `part`, or undefined.
-export const readItem = async (place, part) => (await call("GetItem", { ...keyOf(place, part), ConsistentRead: true })).Item;
+export const readItem = async (place, part, ConsistentRead = true) =>
+  (await call("GetItem", { ...keyOf(place, part), ConsistentRead })).Item;
 
 async function requireUnchanged(place, item, { mayBeGone = false } = {}) {
   const current = await readItem(place, item);

@@ -152,13 +152,18 @@ class Editor {
 
 // Keys come first.
 const ordered = ({ keyNames }, item) => ({ ...Object.fromEntries(keyNames.map((name) => [name, item[name]])), ...item });
-const showItem = (visit, table, item) => new Editor(visit, table, item).open("Item", ordered(table, item));
+const showItem = (visit, table, item, warning) => new Editor(visit, table, item).open("Item", ordered(table, item), warning);
 
 export const newItem = (visit, table, item, warning) => new Editor(visit, table).open("New item", ordered(table, item), warning);
 
 // `listed` may be old, or only a part from an index, so the item is read again.
 export async function openItem(visit, table, listed) {
-  const item = await readItem(table, listed);
+  let warning;
+  const item = await readItem(table, listed).catch((error) => {
+    if (error.type !== "NotFreshException") throw error;
+    warning = `This item may be old, and cannot be saved now: ${error.message}`;
+    return readItem(table, listed, false);
+  });
   if (!item) throw new Error("This item no longer exists.");
-  if (visit.current() && !document.querySelector("dialog")) showItem(visit, table, item);
+  if (visit.current() && !document.querySelector("dialog")) showItem(visit, table, item, warning);
 }

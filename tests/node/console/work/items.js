@@ -78,6 +78,13 @@ export const itemSteps = {
     await refused("exists already");
     assert.deepEqual(stored("things"), [thing("a", { n: DIGITS })]);
   },
+  async "an item opens with a warning if its table is not fresh"() {
+    await intercept("GetItem", (route) => route.fulfill({ status: 400, json: { __type: "a#NotFreshException", message: "no daemon" } }));
+    await open(thing("a", { n: 1 }));
+    await refused(/may be old.*no daemon/);
+    await press("Close");
+    await closed();
+  },
   async "every value and name survives both notations"() {
     await open(ODD);
     await picture("editor-odd");
