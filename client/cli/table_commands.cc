@@ -20,6 +20,10 @@ using IndexSizes = std::map<std::string, IndexSizeAnswer>;
 
 constexpr char kCounterHelp[] =
     "NAME,NAME: attributes whose increments add up over regions; this cannot be undone";
+constexpr char kProtectionOfFreshTable[] =
+    "warning: programs can now overwrite each attribute that --protect did not name, and fresh "
+    "reads would "
+    "return their values. A restart of the pair's daemon protects the mapped attributes again";
 
 void DescribeRegionSettings(JsonWriter& json, const api::Table& table) {
   if (!table.counters().empty()) {
@@ -201,9 +205,10 @@ Exit ChangeTable(Context& context, const UpdateArguments& arguments) {
     if (exit == kOk) WarnOfTable(context, arguments.name);
   }
   if (exit == kOk && arguments.project) {
-    exit = PrintTable(
-        context, client.SetProjection(arguments.name, model::SplitList(arguments.protect)).Wait(),
-        "takes projected rows");
+    const Result<api::Table> table =
+        client.SetProjection(arguments.name, model::SplitList(arguments.protect)).Wait();
+    exit = PrintTable(context, table, "takes projected rows");
+    if (table.ok() && !table->fresh_pair().empty()) PrintNote(kProtectionOfFreshTable);
   }
   return exit;
 }

@@ -104,6 +104,7 @@ absl::Status Follower::Run() {
   acknowledged_->waiting = options_.waiting;
   acknowledged_->proved = history_.proved();
   options_.waiting->Open(std::move(sender), std::bind_front(&JoinReader::Hurry, &joins_));
+  mappings_.NoteEarlierSearches();
   HoldBackForAbsent();
   begun_ = ended_at_ = Clock::now();
   absl::Status status = Follow(*stream);

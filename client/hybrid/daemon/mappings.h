@@ -75,6 +75,9 @@ class Mappings {
   absl::Status OnTruncate(const std::string& name, const Position& position);
   // True: a copy will bring the mapping's commits up to `at`, so its backlog can be dropped.
   absl::StatusOr<bool> CopyAgain(const std::string& name, const std::string& why, Lsn at);
+  // Tells the waiting programs that searches of earlier streams may have seen every commit until
+  // now (projector/look_aheads.h). Call it before the stream serves a position.
+  void NoteEarlierSearches();
   // The next three never wait for Fastpath or PostgreSQL.
   // For each mapping, the position before which a copy brings the commits. A stopped one has:
   static constexpr Lsn kAllCommits = UINT64_MAX;

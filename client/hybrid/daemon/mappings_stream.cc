@@ -144,6 +144,14 @@ std::map<std::string, Lsn> Mappings::Skipped() {
   return skipped_;
 }
 
+void Mappings::NoteEarlierSearches() {
+  std::lock_guard lock(mutex_);
+  for (const Entry& entry : entries_) {
+    if (!entry.mapping.query) continue;
+    waiting_.LookedAhead(entry.mapping.name, {.end = looked_at_, .depth = 1});
+  }
+}
+
 uint64_t Mappings::RowsOf(const std::string& name) {
   std::lock_guard lock(told_mutex_);
   return rows_[name];

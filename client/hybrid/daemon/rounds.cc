@@ -20,7 +20,8 @@ constexpr std::chrono::milliseconds kAfterFailedRound{25};
 constexpr std::chrono::milliseconds kRetryUnaskedEvery{250};
 constexpr std::chrono::milliseconds kBeginPollsEvery{100};
 constexpr uint32_t kPollWait_ms = 1000;
-constexpr std::chrono::seconds kRelayCallLimit{3};
+// Until a poll of a frozen relay ends, its successor tells readers that there is no daemon.
+constexpr std::chrono::milliseconds kRelayCallLimit{kPollWait_ms + 500};
 constexpr std::chrono::seconds kRoundLimit{2};
 // By then a deposed daemon has noticed that it lost the lease.
 constexpr std::chrono::seconds kDeposedFor{3};

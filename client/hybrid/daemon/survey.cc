@@ -72,7 +72,7 @@ absl::Status Survey::ReadAndMend(bool mend) {
   const absl::StatusOr<bool> changed = Read(retry);
   if (!changed.ok()) return changed.status();
   if (mend && (*changed || again)) {
-    if (absl::Status status = Mend(); !status.ok()) return status;
+    if (absl::Status status = Mend(retry); !status.ok()) return status;
   }
   NoteProblems(mend);
   snapshot_ = now->text(0, 0);
@@ -138,7 +138,8 @@ absl::StatusOr<bool> Survey::ProveChanged(bool retry) {
 }
 
 // A table that was taken out may be added again in the second round, without its row filter.
-absl::Status Survey::Mend() {
+// Fresh reads and waits need recent looks, so a lock that stays is awaited only in a `retry`.
+absl::Status Survey::Mend(bool retry) {
   for (int round = 0; round < 2; ++round) {
     std::set<uint32_t> wanted;
     for (size_t i = 0; i < mappings_.size(); ++i) {
@@ -147,7 +148,8 @@ absl::Status Survey::Mend() {
         wanted.insert(family.table().id);
       }
     }
-    absl::StatusOr<Mended> mended = MendPublication(*postgres_, catalogue_, wanted);
+    absl::StatusOr<Mended> mended =
+        MendPublication(*postgres_, catalogue_, wanted, retry || !mended_.locked);
     if (!mended.ok()) return mended.status();
     mended_ = *std::move(mended);
     if (!mended_.changed) break;

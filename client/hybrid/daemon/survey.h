@@ -54,7 +54,7 @@ class Survey {
   // Returns whether a row has changed. `retry`: also proves the mappings that did not fit.
   absl::StatusOr<bool> Read(bool retry);
   absl::StatusOr<bool> ProveChanged(bool retry);  // False: it has made no proof.
-  absl::Status Mend();
+  absl::Status Mend(bool retry);
   void NoteProblems(bool mend);
   std::optional<Hazard> FirstHazard(size_t mapping) const;
 

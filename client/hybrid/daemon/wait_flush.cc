@@ -42,7 +42,12 @@ void WaitFlush::Run(const std::stop_token& stop) {
     if (needless() || !SleepFor(kFlushGrace, stop) || needless()) continue;
     pace.Step();
     ++counters_.flushes;
-    const absl::Status status = WriteUpTo(*first);
+    const bool kept = postgres_.has_value();
+    absl::Status status = WriteUpTo(*first);
+    if (!status.ok() && kept && !stop.stop_requested()) {
+      postgres_.reset();  // The server may have ended the idle connection.
+      status = WriteUpTo(*first);
+    }
     if (!status.ok() && !stop.stop_requested()) {
       spdlog::warn("log_not_written reason=\"{}\"", std::string(status.message()));
       postgres_.reset();

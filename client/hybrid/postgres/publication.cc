@@ -30,8 +30,11 @@ std::string Alter(const Publication& publication) {
 
 class Mender {
  public:
-  Mender(Postgres& postgres, const Catalogue& catalogue)
-      : postgres_(postgres), catalogue_(catalogue), publication_(catalogue.publication) {}
+  Mender(Postgres& postgres, const Catalogue& catalogue, bool patient)
+      : postgres_(postgres),
+        catalogue_(catalogue),
+        publication_(catalogue.publication),
+        patient_(patient) {}
 
   absl::StatusOr<Mended> Run(const std::set<uint32_t>& wanted) {
     std::vector<const Family*> missing;
@@ -56,7 +59,7 @@ class Mender {
     if (!broken_.ok()) return Words(broken_);
     const absl::StatusOr<Rows> done = postgres_.Query(
         absl::StrCat("SET LOCAL lock_timeout = ",
-                     mended_.locked ? kLaterLockWaitMs : kFirstLockWaitMs, "; ", sql),
+                     patient_ && !mended_.locked ? kFirstLockWaitMs : kLaterLockWaitMs, "; ", sql),
         absl::StrCat(verb, " the publication ", publication_.name));
     mended_.changed |= done.ok();
     if (done.ok()) return "";
@@ -109,6 +112,7 @@ class Mender {
   Postgres& postgres_;
   const Catalogue& catalogue_;
   const Publication& publication_;
+  const bool patient_;
   Mended mended_;
   absl::Status broken_;  // The connection cannot be used any more.
 };
@@ -135,8 +139,8 @@ std::string CompleteSql(const Publication& publication) {
 }
 
 absl::StatusOr<Mended> MendPublication(Postgres& postgres, const Catalogue& catalogue,
-                                       const std::set<uint32_t>& wanted) {
-  return Mender(postgres, catalogue).Run(wanted);
+                                       const std::set<uint32_t>& wanted, bool patient) {
+  return Mender(postgres, catalogue, patient).Run(wanted);
 }
 
 }  // namespace fastpath::hybrid

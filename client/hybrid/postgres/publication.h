@@ -36,7 +36,8 @@ struct Mended {
 // publication that needs no change. `catalogue` has the wanted and the listed tables.
 //
 // Call this before the replication slot is made: a slot never finds a younger publication.
+// Unless it is `patient`, it hardly waits for a lock.
 absl::StatusOr<Mended> MendPublication(Postgres& postgres, const Catalogue& catalogue,
-                                       const std::set<uint32_t>& wanted);
+                                       const std::set<uint32_t>& wanted, bool patient);
 
 }  // namespace fastpath::hybrid

@@ -6,6 +6,7 @@ With --long the cluster has three nodes.
 
 import concurrent.futures
 import functools
+import re
 import signal
 import subprocess
 import sys
@@ -136,6 +137,16 @@ class Log(fresh_reads.Case):
         self.sql(f"{ASYNC} UPDATE $t SET price = 20; SELECT pg_switch_wal()")  # The log now ends behind a page's header.
         self.assert_price(20)
 
+    def test_the_server_ends_idle_connections(self) -> None:
+        self.set_server("wal_writer_delay", "10s")
+        self.begin()
+        for price in range(10, 14):
+            self.sql("SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE query LIKE 'SELECT pg_catalog.pg_logical_emit%';"
+                     f"{ASYNC} UPDATE $t SET price = {price}")
+            self.assert_price(price)
+        self.assertGreater(self.metric("flushes_total"), 1)
+        self.assertFalse(self.daemon.said("log_not_written"), "no flush is put off for a second")
+
     @effort.only_long
     def test_another_database_leaves_the_log_unflushed(self) -> None:
         self.set_server("wal_writer_delay", "10s")
@@ -212,6 +223,7 @@ class Settings(fresh_reads.Case):
             self.assert_fails("lag")
         self.assert_price(2)
         self.assertIn("fresh reads and a TTL", self.world.fastpath.run("table", "update", self.name, "--ttl", "ends").stderr)
+        self.assertIn("can now overwrite", self.world.fastpath.run("table", "update", self.name, "--project").stderr)
         self.fastpath("table", "update", "$t", "--no-fresh")
         pair.eventually("the daemon sets it again", lambda: self.setting() == self.name)
         self.deploy()
@@ -311,6 +323,26 @@ class Outages(fresh_reads.Case):
         self.assertIsInstance(attempt(self.price), NotFresh)
         self.fastpath("table", "update", "$t", "--no-fresh")
         self.assertEqual(set(attempt_together(self.reads()).values()), {77})
+
+    def test_a_mirror_outlasts_the_daemon(self) -> None:
+        self.begin()
+        key, log = self.world.folder / "mirror.key", self.world.folder / "mirror.log"
+        self.fastpath("key", "create", "mirror", "--cluster", "admin", "--out", key)
+        url = f"http://127.0.0.1:{self.world.fastpath.gateway_port(0)}"
+        sides = [word for side in ("from", "to") for word in (f"--{side}-endpoint", url, f"--{side}-key-file", key)]
+        self.daemon.kill()
+        self.sql("UPDATE $t SET price = 77")
+        failed = 'gateway_not_fresh_total{reason="no_daemon"}'
+        self.assert_fails("no_daemon")
+        before = self.node_metric(failed)
+        with open(log, "wb") as said:
+            mirror = subprocess.Popen([pair.BIN / "fastpath", "mirror", "run", self.name, "--once", "--to-table", "mirrored", *sides],
+                                      stdout=said, stderr=said)
+        self.addCleanup(mirror.kill)
+        pair.eventually("the mirror's read fails", lambda: self.node_metric(failed) > before)
+        self.daemon.start()
+        self.assertEqual(mirror.wait(pair.PATIENCE_S), 0, log.read_text(encoding="utf-8"))
+        self.assertEqual(self.price(table="mirrored"), 77)
 
     def test_postgres_is_down(self) -> None:
         self.begin()
@@ -420,6 +452,33 @@ class Delays(fresh_reads.Case):
         self.assert_commit_is_read("$t_near")
         lock.communicate()
         self.assert_price(None, row=2, table="$t_join")
+
+    def test_a_lock_on_a_new_table_does_not_delay_each_look(self) -> None:
+        self.goods(table="$t_new")
+        self.begin()
+        lock = self.session("LOCK $t_new IN SHARE UPDATE EXCLUSIVE MODE")  # As CREATE INDEX CONCURRENTLY does.
+        self.edit("[verify]", self.named(mapping("$t_new")) + "[verify]")
+        tries = re.compile(self.named(r'lock_timeout = (\d+); ALTER PUBLICATION "$t"'))
+        pair.eventually("a try hardly waits", lambda: "20" in tries.findall((self.server.folder / "log").read_text(encoding="utf-8")))
+        self.assert_commit_is_read()
+        lock.communicate()
+        pair.eventually("the mapping runs", lambda: self.ask("$t_new") == 200)
+
+    def test_a_wait_after_a_restart_awaits_what_earlier_searches_saw(self) -> None:
+        self.goods(table="$t_prices")
+        self.goods(table="$t_near")
+        self.sql("CREATE FUNCTION held(n int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS "
+                 "$$ BEGIN PERFORM pg_advisory_xact_lock_shared(1); RETURN n; END $$")
+        self.begin(mapping(more=PLAIN, source=JOIN.replace("p.price", "public.held(p.price) AS price")), mapping("$t_near", PLAIN))
+        self.sql("UPDATE $t_prices SET price = 77")
+        old = self.named(f"/wait?mapping=$t&timeout_ms=500&position={self.sql('SELECT pg_current_wal_insert_lsn()')}")
+        self.assertEqual((self.wait(), self.wait("$t_near"), self.daemon.end()), (200, 200, 0))
+        lock = self.session("DO $$ BEGIN PERFORM pg_advisory_xact_lock(1); END $$")
+        self.sql("UPDATE $t_prices SET price = 78; DELETE FROM $t WHERE id = 1")
+        self.daemon.start()  # It cannot know that the search for the first commit did not see these.
+        self.assertEqual((self.wait("$t_near"), self.get(old)[0]), (200, 504))
+        lock.communicate()
+        self.assertEqual((self.wait(), self.get(old)[0], self.price()), (200, 200, None))
 
     @effort.only_long
     def test_a_giant_transaction(self) -> None:
