@@ -80,7 +80,7 @@ export const itemSteps = {
   },
   async "an item opens with a warning if its table is not fresh"() {
     await intercept("GetItem", (route) => route.fulfill({ status: 400, json: { __type: "a#NotFreshException", message: "no daemon" } }));
-    await open(thing("a", { n: 1 }));
+    await open(thing("a", { n: DIGITS }));
     await refused(/may be old.*no daemon/);
     await press("Close");
     await closed();
