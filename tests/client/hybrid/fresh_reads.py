@@ -99,7 +99,7 @@ class Case(served.Case):
 
     def deploy(self) -> None:
         """The last step of a migration or of a change of the file."""
-        self.daemon.do("wait", "--timeout", str(pair.PATIENCE_S))
+        self.daemon.do("wait", "--timeout", "60")  # The longest that it takes.
 
     def setting(self, table: str = "$t") -> str:
         """The pair that serves the table's fresh reads, or ""."""
