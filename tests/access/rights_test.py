@@ -44,6 +44,8 @@ NATIVE = {
     "read_owed { table: 'shop_x' group: 1 }": "read",
     "settle_owed { table: 'shop_x' group: 1 }": "write",
     "raise_floor { table: 'shop_x' group: 1 }": "write",
+    "barrier { table: 'shop_x' } group: 1": "read",
+    "relay { table: 'shop_x' } group: 1": "write",
     "read_states { table: 'shop_x' group: 1 }": "states",
     "history { group: 1 }": "",
     "memos { prefixes: 'archive' }": "view",
