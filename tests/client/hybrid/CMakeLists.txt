@@ -43,7 +43,7 @@ pair_suite(hybrid_queries ${python} ${here}/queries/queries_test.py)
 pair_suite(hybrid_queries_pg18 ${here}/on_postgres_18 ${python}
            ${here}/queries/queries_test.py --first 1001)
 foreach(suite catalogue servers)
-  pair_suite(hybrid_${suite}_pg18 ${here}/on_postgres_18 ${python} ${here}/${suite}_test.py)
+  pair_suite(hybrid_${suite}_pg18 ${here}/on_postgres_18 ${python} ${here}/${suite}_test.py --second-server)
 endforeach()
 
 add_executable(hybrid_report_runner report_runner.cc)

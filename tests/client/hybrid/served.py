@@ -2,6 +2,7 @@
 
 import json
 import subprocess
+import sys
 import unittest
 import urllib.error
 import urllib.request
@@ -15,7 +16,10 @@ GOODS = "id int PRIMARY KEY, name text, price int"
 
 def since_postgres(major):
     """Defines a test only for these versions. Its file needs a suite on PostgreSQL 18, which runs it or is listed as skipped."""
-    return lambda test: test if MAJOR >= major else None
+    def define(test):
+        test.since_postgres = major
+        return test if MAJOR >= major else None
+    return define
 
 
 def mapping(name, key=("id",), more=""):
@@ -29,12 +33,15 @@ class Case(unittest.TestCase):
     maxDiff = None
     world = None
     http_port = None
+    second_server = False  # Another suite runs the same tests on the system's PostgreSQL.
 
     @classmethod
     def setUpClass(cls):
         Case.http_port = Case.http_port or next(cls.world.ports)
 
     def setUp(self):
+        if self.second_server and not pair.effort.LONG and not hasattr(getattr(self, self._testMethodName), "since_postgres"):
+            self.skipTest(pair.effort.ONLY_LONG)
         self.name = self._testMethodName.removeprefix("test_")[:40]
         self.server, self.daemon = self.world.postgres, None
         self.addCleanup(self.world.end_daemons)
@@ -136,4 +143,8 @@ class Case(unittest.TestCase):
 
 
 def main():
+    """With --second-server, the usual run has only the tests that need a certain version."""
+    if "--second-server" in sys.argv:
+        sys.argv.remove("--second-server")
+        Case.second_server = True
     pair.run_suite(Case)
