@@ -55,7 +55,7 @@ std::string StatusMessage(Lsn confirmed, int64_t now_us, bool flushed = true,
 // The server's process that sends a stream. A failover or a restart gives another start time.
 struct Sender {
   std::string pid;
-  std::string started;  // Of its server.
+  std::string started;  // The start time of its server.
   bool operator==(const Sender&) const = default;
 };
 inline constexpr char kServerStartSql[] =

@@ -75,7 +75,7 @@ class Waits final : public Workload {
  private:
   static constexpr char kAwaited[] = "awaited";
   static constexpr size_t kRows = 6;
-  static constexpr size_t kKinds = 6;  // Of reads, as in Reading.
+  static constexpr size_t kKinds = 6;  // The kinds of reads that Reading makes.
 
   struct Version {
     uint64_t commit = 0;
