@@ -20,10 +20,6 @@ using IndexSizes = std::map<std::string, IndexSizeAnswer>;
 
 constexpr char kCounterHelp[] =
     "NAME,NAME: attributes whose increments add up over regions; this cannot be undone";
-constexpr char kProtectionOfFreshTable[] =
-    "warning: programs can now overwrite each attribute that --protect did not name, and fresh "
-    "reads would "
-    "return their values. A restart of the pair's daemon protects the mapped attributes again";
 
 void DescribeRegionSettings(JsonWriter& json, const api::Table& table) {
   if (!table.counters().empty()) {
@@ -175,11 +171,28 @@ Exit MakeChanges(Context& context, const std::vector<SettingChange>& changes) {
   return kOk;
 }
 
+// Fresh reads would return what programs write into an attribute that has lost its protection.
+Exit CheckKeepsProtection(Context& context, const UpdateArguments& arguments) {
+  if (!arguments.project || arguments.writes.no_fresh) return kOk;
+  Exit exit = kOk;
+  const std::optional<api::Table> table = Describe(context, arguments.name, exit);
+  if (!table || table->fresh_pair().empty()) return exit;
+  const std::vector<std::string> kept = model::SplitList(arguments.protect);
+  for (const std::string& attribute : table->protected_attributes()) {
+    if (std::ranges::count(kept, attribute) > 0) continue;
+    const std::string why =
+        absl::StrCat("table ", table->name(), " has fresh reads, so ", attribute,
+                     " must stay protected. Name it in --protect, or give --no-fresh");
+    return Report(context, Failure{Outcome::kRefused, api::INVALID, why});
+  }
+  return kOk;
+}
+
 // Makes the changes in order, and stops at the first refusal.
 Exit ChangeTable(Context& context, const UpdateArguments& arguments) {
   Client& client = context.client();
-  Exit exit = kOk;
-  if (arguments.writes.any() || arguments.budget.any()) {
+  Exit exit = CheckKeepsProtection(context, arguments);
+  if (exit == kOk && (arguments.writes.any() || arguments.budget.any())) {
     const std::optional<api::Table> table = Describe(context, arguments.name, exit);
     if (!table) return exit;
     std::vector<SettingChange> changes;
@@ -205,10 +218,9 @@ Exit ChangeTable(Context& context, const UpdateArguments& arguments) {
     if (exit == kOk) WarnOfTable(context, arguments.name);
   }
   if (exit == kOk && arguments.project) {
-    const Result<api::Table> table =
-        client.SetProjection(arguments.name, model::SplitList(arguments.protect)).Wait();
-    exit = PrintTable(context, table, "takes projected rows");
-    if (table.ok() && !table->fresh_pair().empty()) PrintNote(kProtectionOfFreshTable);
+    exit = PrintTable(
+        context, client.SetProjection(arguments.name, model::SplitList(arguments.protect)).Wait(),
+        "takes projected rows");
   }
   return exit;
 }
