@@ -18,6 +18,8 @@ constexpr size_t kBarriersInFlightLimit = 4;  // For each table.
 constexpr size_t kFreshTablesLimit = 10'000;  // Past it, idle tables are forgotten.
 // After the relay's own limit, and before that of the reads.
 constexpr Micros kBarrierTimeout_us = requests::kFreshWait_us - 20'000;
+// After its wait for a barrier, a read has so long to learn whether its caller may know the reason.
+constexpr Micros kVetting_us = 40'000;
 
 bool MayReadAside(const api::Request& request, std::string_view table,
                   const api::BarrierResult& barrier) {
@@ -42,9 +44,25 @@ Answer RefusalWith(const api::Reply& reply) { return {Outcome::kRefused, reply};
 
 }  // namespace
 
+std::string_view Core::FreshTableOf(const Op& op) const {
+  for (const std::string_view table : requests::TablesRead(op.request)) {
+    if (op.fresh == api::FRESH_YES) return table;
+    const auto found = barriers_.find(table);
+    if (found != barriers_.end() && found->second.demanded) return table;
+    const api::Table* known = routing_.Table(table);
+    if (known != nullptr && requests::NeedsBarrier(*known)) return table;
+  }
+  return {};
+}
+
 bool Core::PassBarriers(Op& op, Micros now) {
   op.request.clear_passed();
   op.passed = false;
+  if (FreshTableOf(op).empty()) {
+    op.fresh_until = 0;
+    return true;
+  }
+  if (op.fresh_until == 0) op.fresh_until = now + requests::kFreshWait_us;
   if (op.excuse != nullptr) return true;
   bool waits = false;
   for (const std::string_view table : requests::TablesRead(op.request)) {
@@ -55,7 +73,7 @@ bool Core::PassBarriers(Op& op, Micros now) {
     if (found == barriers_.end()) found = barriers_.emplace(table, Barriers()).first;
     Barriers& barriers = found->second;
     if (barriers.passed <= op.began) {
-      AwaitBarrier(op, barriers, now);
+      AwaitBarrier(op, barriers);
       waits = true;
     } else if (MayReadAside(op.request, table, barriers.result)) {
       op.request.clear_passed();
@@ -71,8 +89,7 @@ bool Core::PassBarriers(Op& op, Micros now) {
   return !waits;
 }
 
-void Core::AwaitBarrier(Op& op, Barriers& barriers, Micros now) {
-  if (op.fresh_until == 0) op.fresh_until = now + requests::kFreshWait_us;
+void Core::AwaitBarrier(Op& op, Barriers& barriers) {
   op.state = Op::State::kBarrier;
   op.link = nullptr;
   SetWake(op, op.fresh_until);
@@ -159,6 +176,7 @@ void Core::OnBarrier(const std::string& table, uint64_t serial, bool vetted, api
 bool Core::Excuse(Op& op, std::shared_ptr<const api::Reply> failure) {
   if (op.fresh == api::FRESH_IF_SET && !(op.vetted && failure->code() == api::NOT_FRESH)) {
     op.excuse = std::move(failure);
+    op.fresh_until = std::max(op.fresh_until, ports_.clock->Monotonic() + kVetting_us);
     return true;
   }
   FinishLater(op, RefusalWith(*failure));
@@ -198,9 +216,29 @@ void Core::BarrierTimedOut(Op& op) {
         absl::StrCat("its barrier has not ended within ", waited / 1000, " ms")));
   }
   if (op.fresh != api::FRESH_IF_SET || op.vetted) return Finish(op.id, RefusalWith(*failure));
-  op.excuse = std::move(failure);  // For the same reasons as in Excuse.
   op.state = Op::State::kBackoff;
-  Try(op.id);
+  if (Excuse(op, std::move(failure))) Try(op.id);
+}
+
+// Programs read by SQL after NOT_FRESH, so they need not wait for an election or a quorum. The
+// excuse stays untold, since no server has confirmed the caller's rights.
+void Core::FreshReadTimedOut(Op& op, Micros now) {
+  // Its answer may be large, or behind a large one, unless a later request has been answered.
+  const bool next = op.state == Op::State::kSent && op.link->answered_through <= op.sent_at;
+  const Micros part_at = next ? op.link->part_at : 0;
+  if (part_at != 0 && now < part_at + requests::kFreshWait_us) {
+    op.fresh_until = part_at + requests::kFreshWait_us;
+    return SetWake(op, op.fresh_until);
+  }
+  if (op.throttled != nullptr) return Finish(op.id, RefusalWith(*op.throttled));
+  std::string_view table = FreshTableOf(op);
+  if (table.empty()) table = op.traits.table;
+  std::string why =
+      absl::StrCat("the read has had no answer within ", (now - op.started) / 1000, " ms");
+  if (!op.last_error.empty()) absl::StrAppend(&why, "; last: ", op.last_error);
+  const api::Reply failure = requests::NotFreshReply(table, api::NotFresh::NO_ANSWER, why);
+  LeaveSilent(op, now);
+  Finish(op.id, RefusalWith(failure));
 }
 
 }  // namespace fastpath::client::internal

@@ -99,6 +99,9 @@ void Core::Call(api::Request request, Target target, Micros timeout, Done done, 
   }
   waiting_.insert(op.id);
   waiting_bytes_ += op.bytes;
+  if (op.fresh != api::FRESH_NO && !FreshTableOf(op).empty()) {
+    op.fresh_until = op.started + requests::kFreshWait_us;
+  }
   SetWake(op, op.deadline);
 }
 
@@ -223,6 +226,7 @@ void Core::FinishLater(Op& op, api::Code code, std::string message) {
 }
 
 void Core::FinishLater(Op& op, Answer answer) {
+  op.fresh_until = 0;
   op.state = Op::State::kBackoff;
   op.link = nullptr;
   SetWake(op, op.deadline);
@@ -284,6 +288,7 @@ std::vector<Core::OpId> Core::OpsWhere(const std::function<bool(const Op&)>& mat
 
 void Core::SetWake(Op& op, Micros at) {
   op.wake_at = std::min(at, op.deadline);
+  if (op.fresh_until != 0) op.wake_at = std::min(op.wake_at, op.fresh_until);
   wakeups_.Push({op.wake_at, op.id}, ops_.size());
   if (timer_ == 0 || op.wake_at < timer_at_) ArmTimer();
 }
@@ -335,6 +340,7 @@ void Core::Wake(Op& op, Micros now) {
            absl::StrCat("no answer within ", (op.deadline - op.started) / 1000, " ms"));
     return;
   }
+  if (op.fresh_until != 0 && now >= op.fresh_until) return FreshReadTimedOut(op, now);
   switch (op.state) {
     case Op::State::kBackoff:
       Try(op.id);

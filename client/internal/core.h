@@ -221,15 +221,18 @@ class Core {
   void GoOnWithMap(const std::set<OpId>& waiting, const Answer& answer);
 
   // barriers.cc: fresh reads.
+  // The first table that makes the read fresh, as far as the core knows. Empty: there is none.
+  std::string_view FreshTableOf(const Op& op) const;
   // False: the read waits for a barrier, or ends.
   bool PassBarriers(Op& op, Micros now);
-  void AwaitBarrier(Op& op, Barriers& barriers, Micros now);
+  void AwaitBarrier(Op& op, Barriers& barriers);
   void SendBarriersSoon();
   void SendBarrier(const std::string& table, Barriers& barriers);
   void OnBarrier(const std::string& table, uint64_t serial, bool vetted, api::Reply reply);
   bool Excuse(Op& op, std::shared_ptr<const api::Reply> failure);
   void OnNoBarrier(Op& op, const std::string& table);
   void BarrierTimedOut(Op& op);
+  void FreshReadTimedOut(Op& op, Micros now);
 
   // hear.cc: answers and broken connections.
   void OnOpened(Link& link);

@@ -67,7 +67,7 @@ struct Core::Op {
   // For a fresh read:
   api::Fresh fresh = api::FRESH_NO;
   uint64_t began = 0;      // Only barriers with a higher serial count.
-  Micros fresh_until = 0;  // It waits for barriers no longer. 0: it has not waited yet.
+  Micros fresh_until = 0;  // Then it fails with NOT_FRESH. 0: no table is known to be fresh.
   bool passed = false;     // Its last try relied on a barrier.
   bool vetted = false;     // A server has asked for a barrier, so the caller may make this read.
   // The read goes on without a barrier, and fails with this if the server asks for one.

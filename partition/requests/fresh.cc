@@ -64,6 +64,8 @@ const char* ReasonName(api::NotFresh::Reason reason) {
       return "stopped";
     case api::NotFresh::SET_ASIDE:
       return "set_aside";
+    case api::NotFresh::NO_ANSWER:
+      return "no_answer";
     default:  // A newer program may know more.
       return "other";
   }

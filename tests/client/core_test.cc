@@ -887,6 +887,73 @@ TEST_F(CoreTest, CallsFromInsideCallbacksWork) {
   EXPECT_EQ(done, 500);
 }
 
+class FreshLimitTest : public CoreTest {
+ protected:
+  FreshLimitTest() {
+    world.script = [this](uint32_t node, const api::Request& request) -> std::optional<api::Reply> {
+      if (request.has_write() || request.get().fresh() != api::FRESH_NO) return std::nullopt;
+      return world.Fine(node, request);
+    };
+  }
+  std::shared_ptr<Ended> CallFresh(api::Fresh mode = api::FRESH_YES) {
+    api::Request read = GetOf(key);
+    read.mutable_get()->set_fresh(mode);
+    called_at = world.Monotonic();
+    return Call(std::move(read));
+  }
+  void ReceiveParts(
+      Micros duration, const std::function<void()>& between = [] {}) {
+    for (Micros waited = 0; waited < duration; waited += kSecond / 10) {
+      between();
+      world.RunFor(kSecond / 20);
+      world.node(world.seen.back().node).conns.back()->handlers.on_part();
+      world.RunFor(kSecond / 20);
+    }
+  }
+  void ExpectFailsInTime(const std::shared_ptr<Ended>& read, api::NotFresh::Reason reason) {
+    EXPECT_EQ(End(read).reply.not_fresh().reason(), reason);
+    EXPECT_LT(read->at - called_at, kSecond);
+  }
+
+  Micros called_at = 0;
+};
+
+TEST_F(FreshLimitTest, ItRunsWhileTheReadWaitsForRoom) {
+  Start({.endpoints = {"node1:1"}, .max_in_flight = 1});
+  Call(PutOf(key));
+  ExpectFailsInTime(CallFresh(), api::NotFresh::NO_ANSWER);
+}
+
+TEST_F(FreshLimitTest, ItSparesAReadWhoseAnswerIsArriving) {
+  const auto read = CallFresh();
+  ReceiveParts(3 * kSecond);
+  EXPECT_EQ(read->times, 0);
+  called_at = world.Monotonic();
+  ExpectFailsInTime(read, api::NotFresh::NO_ANSWER);
+}
+
+TEST_F(FreshLimitTest, TheAnswersToLaterRequestsDoNotExtendIt) {
+  const auto read = CallFresh();
+  world.RunFor(kSecond / 40);  // So the limit falls into a frame.
+  ReceiveParts(3 * kSecond, [&] { Call(GetOf(key)); });
+  ExpectFailsInTime(read, api::NotFresh::NO_ANSWER);
+}
+
+TEST_F(FreshLimitTest, ASilentRelayLeavesTimeToCheckTheCallersRights) {
+  api::Reply demand = ReplyOf(api::NOT_FRESH);
+  demand.mutable_not_fresh()->set_table("t");
+  world.script = [&](uint32_t node, const api::Request& request) -> std::optional<api::Reply> {
+    if (request.has_barrier()) return std::nullopt;
+    api::Reply late = demand;
+    late.set_id(request.id());
+    world.At(world.Monotonic() + 30'000,
+             [this, node, late] { world.SendRaw(node, late.SerializeAsString()); });
+    return std::nullopt;
+  };
+  End(CallFresh(api::FRESH_IF_SET));  // From now on the core sends the barrier first.
+  ExpectFailsInTime(CallFresh(api::FRESH_IF_SET), api::NotFresh::NO_RELAY);
+}
+
 TEST_F(CoreTest, ManyFinishedOperationsLeaveNoTimersBehind) {
   Wakeups wakeups([](const Wakeups::Entry& entry) { return entry.id > 99'990; });
   for (uint64_t id = 1; id <= 100'000; ++id) {

@@ -320,6 +320,67 @@ TEST_F(FreshReads, WithoutADaemonTheyFailWithinASecondAndThenAtOnce) {
   EXPECT_EQ(End(Getting(api::FRESH_IF_SET)), "OK");
 }
 
+TEST_F(FreshReads, WithoutAQuorumTheyFailWithinASecondAndOtherReadsWait) {
+  Start();
+  Serve();
+  const std::vector<std::function<void(size_t)>> faults = {
+      [&](size_t node) { cluster().Isolate(node); }, [&](size_t node) { cluster().Pause(node); },
+      [&](size_t node) { cluster().Kill(node, Death::kPower); }};
+  for (size_t step = 0; step < 2 * faults.size(); ++step) {
+    SCOPED_TRACE(step);
+    reader_ = &NewTeller(step).host();
+    EXPECT_EQ(End(Getting(api::FRESH_IF_SET, "a", kTable)), "OK");
+    // Otherwise only its map tells the client that the table is fresh.
+    if (step % 2 == 0) End(Getting(api::FRESH_IF_SET));
+    for (size_t node = 0; node < cluster().size(); ++node) faults[step / 2](node);
+    RunFor(kMoment);
+    const Reading& other = Begin(Getting(api::FRESH_IF_SET, "a", kTable));
+    for (const api::Fresh mode : {api::FRESH_IF_SET, api::FRESH_YES}) {
+      for (const api::Request& read :
+           {Getting(mode), Scanning(mode), QueryingIndex(mode), GettingFromBoth(mode, kTable)}) {
+        const Reading& reading = Await(Begin(read));
+        EXPECT_LT(reading.took, kSecond) << read.ShortDebugString();
+        // A leader that is cut off still has its lease at first.
+        EXPECT_TRUE(reading.end == "OK" || reading.reply.not_fresh().table() == kOrders);
+        RunFor(kSecond / 4);
+      }
+    }
+    EXPECT_EQ(readings_.back().reply.code(), api::NOT_FRESH);
+    fabric().UnblockAll();
+    for (size_t node = 0; node < cluster().size(); ++node) cluster().Resume(node);
+    cluster().StartAll();
+    EXPECT_EQ(Await(other).end, "OK");
+    RunFor(5 * kSecond);
+  }
+}
+
+// Each read ends before its try's timeout, and the client must still leave the silent node.
+TEST_F(FreshReads, AReadThatHasPassedItsBarrierLeavesASilentLeader) {
+  Start(Roomy(1, /*groups=*/2));
+  const uint32_t relay = GroupOfKey(groups(), "a");
+  std::string table = "upper";
+  while ((storage::BucketOf(model::TokenHash(table)) < 32768) != (relay == 1)) table += "x";
+  Create(table);
+  const uint32_t other = 3 - relay;
+  const std::string key = NewKeyIn(other);
+  Lead(0, 0);
+  Lead(relay, 0);
+  Serve(table);
+  for (const api::Fresh mode : kBothModes) {
+    Lead(other, 1);
+    EXPECT_EQ(End(Getting(mode, key, table)), "OK");
+    cluster().Pause(1);
+    const Reading& read = Await(Begin(Getting(mode, key, table)));
+    EXPECT_EQ(read.end, "NO_ANSWER");
+    EXPECT_LT(read.took, kSecond);
+    EXPECT_EQ(End(Getting(mode, "a", table)), "OK");
+    int failures = 0;
+    while (failures < 10 && End(Getting(mode, key, table)) != "OK") ++failures;
+    EXPECT_LT(failures, 5);
+    cluster().Resume(1);
+  }
+}
+
 TEST_F(FreshReads, AFailureTellsItsReason) {
   Start();
   const auto told = [&](api::NotFresh::Reason reason) {

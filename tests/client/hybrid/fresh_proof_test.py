@@ -31,7 +31,7 @@ CYCLES = max(1, READS // 200_000)  # So often each fault happens.
 REST_S = 0 if FULL else 0.4  # Between a writer's turns under faults, which last long.
 STREAM_DELAY_S = 0.04  # At most. Without it, a commit usually reaches Fastpath before the SDK has sent a read.
 # An overloaded machine can miss a read's time limit. Any other failure without a fault is a bug.
-TIMEOUTS = {"lag", "no_relay", "no_daemon", "postgres", "UnprocessedKeys", "ServiceUnavailableException"}
+TIMEOUTS = {"lag", "no_relay", "no_answer", "no_daemon", "postgres", "UnprocessedKeys", "ServiceUnavailableException"}
 CALM_TRIES = 1 if FULL else 4
 FAILURES = TIMEOUTS | {"copy", "connection", "InternalServerError"}
 
