@@ -1,5 +1,6 @@
 #include "node/admin/table_admin.h"
 
+#include <algorithm>
 #include <functional>
 #include <optional>
 #include <string>
@@ -15,6 +16,7 @@
 #include "partition/meta/meta.h"
 #include "partition/model/budget.h"
 #include "partition/model/global_table.h"
+#include "partition/protocol/successors.h"
 #include "partition/requests/traits.h"
 
 namespace fastpath::node {
@@ -92,7 +94,13 @@ void TableAdmin::CreateOrDelete(const api::Request& request, const api::AuditEnt
       !KnowsTags(*meta, asked.tags())) {
     return Refuse(done, api::UNIMPLEMENTED, kOlderVersion);
   }
-  if (!asked.fresh_pair().empty() && RefusedUnlessAllKnowFresh(done)) return;
+  // The pair's daemon asks for its tables at each start, and must then learn that they exist.
+  const auto is_fresh_already = [&](const api::Table& table) {
+    return table.name() == asked.name() && !table.fresh_pair().empty();
+  };
+  const bool newly_fresh = !asked.fresh_pair().empty() &&
+                           std::ranges::none_of(meta->machine()->map().tables(), is_fresh_already);
+  if (newly_fresh && RefusedUnlessAllKnowFresh(done)) return;
   AddAudit(*meta, audit, command);
   meta->Propose(
       &command,
@@ -214,14 +222,22 @@ void TableAdmin::UpdateTable(const api::Request& request, const api::AuditEntry&
                 }));
 }
 
-// The gateway of an older node would ignore the setting, also if that node has no replica.
+// The gateway of an older node would ignore the setting, also if that node has no replica. The
+// members of a group know its version, but any other node has to tell its own.
 bool TableAdmin::RefusedUnlessAllKnowFresh(ReplyDone& done) {
   std::optional<partition::Refusal> refusal = meta_->CheckGroupsKnow(partition::kFreshVersion);
-  for (const api::Node& node : directory_->Base().nodes()) {
+  const api::Map& map = directory_->Base();
+  for (const api::Node& node : map.nodes()) {
     const uint32_t version = env_.transport->CommandVersion(node.id());
-    if (version == 0 || version >= partition::kFreshVersion) continue;
-    refusal = {api::UNIMPLEMENTED,
-               absl::StrCat("node ", node.id(), " does not know fresh reads; upgrade it first")};
+    if (version >= partition::kFreshVersion || partition::IsReplaced(map, node)) continue;
+    if (version != 0) {
+      refusal = {api::UNIMPLEMENTED,
+                 absl::StrCat("node ", node.id(), " does not know fresh reads; upgrade it first")};
+    } else if (!refusal && !partition::HasReplicas(map, node.id())) {
+      refusal = {api::NOT_READY, absl::StrCat("node ", node.id(),
+                                              " is silent, and may not know fresh reads; start it "
+                                              "or remove it first")};
+    }
   }
   if (refusal) Refuse(done, refusal->code, refusal->message);
   return refusal.has_value();

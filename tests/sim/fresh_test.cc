@@ -584,5 +584,46 @@ TEST_F(FreshReads, TheSettingWaitsForTheLastNode) {
   EXPECT_EQ(AskMeta(update).reply.table().fresh_pair(), kPair);
 }
 
+// No running process has met the last node. A silent member of a group is no obstacle.
+TEST_F(FreshReads, TheSettingWaitsForAnOlderNodeThatIsDown) {
+  StartCluster(AtVersion(partition::kFreshVersion - 1, Roomy(1, /*groups=*/1, /*nodes=*/7)));
+  RunFor(10 * kSecond);
+  Must(AskMeta(RequestOf("cluster { pause: true }")));
+  size_t last = 0;
+  while (cluster().StatusOf(last).replicas_size() > 0) ++last;
+  cluster().Kill(last, Death::kPower);
+  for (size_t step = 1; step < cluster().size(); ++step) {
+    cluster().Upgrade((last + step) % cluster().size());
+    RunFor(3 * kSecond);
+  }
+  const api::Request update = Updating(kTable, kSwitchOn);
+  EXPECT_THAT(AskMeta(update).reply.message(), HasSubstr("may not know fresh reads"));
+  cluster().Upgrade(last);
+  const size_t member = LeaderOf(0).value();
+  cluster().SetAbsent(member, true);
+  cluster().RestartAll(Death::kPower);
+  EXPECT_EQ(AskMeta(update).reply.table().fresh_pair(), kPair);
+  cluster().Join(member);
+  RunFor(5 * kSecond);
+  cluster().SetAbsent(last, true);
+  cluster().RestartAll(Death::kPower);
+  api::Request again = CreateTable(kTable, /*expiring=*/false);
+  again.mutable_create_table()->mutable_table()->set_fresh_pair(kPair);
+  EXPECT_EQ(AskMeta(again).reply.code(), api::TABLE_EXISTS);
+  cluster().Join(last);
+}
+
+TEST_F(FreshReads, TheSettingDoesNotWaitForAReplacedNode) {
+  StartCluster(Roomy(1, /*groups=*/1));
+  const uint32_t former = cluster().IdOf(2);
+  cluster().Kill(2, Death::kPower);
+  cluster().LoseDisk(2);
+  cluster().Start(2);
+  RunFor(60 * kSecond);
+  ASSERT_GT(cluster().IdOf(2), former);
+  cluster().RestartAll(Death::kPower);
+  EXPECT_EQ(AskMeta(Updating(kTable, kSwitchOn)).reply.table().fresh_pair(), kPair);
+}
+
 }  // namespace
 }  // namespace fastpath::sim::fresh
