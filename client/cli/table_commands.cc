@@ -173,16 +173,16 @@ Exit MakeChanges(Context& context, const std::vector<SettingChange>& changes) {
 
 // Fresh reads would return what programs write into an attribute that has lost its protection.
 Exit CheckKeepsProtection(Context& context, const UpdateArguments& arguments) {
-  if (!arguments.project || arguments.writes.no_fresh) return kOk;
+  if (!arguments.project) return kOk;
   Exit exit = kOk;
   const std::optional<api::Table> table = Describe(context, arguments.name, exit);
   if (!table || table->fresh_pair().empty()) return exit;
   const std::vector<std::string> kept = model::SplitList(arguments.protect);
   for (const std::string& attribute : table->protected_attributes()) {
     if (std::ranges::count(kept, attribute) > 0) continue;
-    const std::string why =
-        absl::StrCat("table ", table->name(), " has fresh reads, so ", attribute,
-                     " must stay protected. Name it in --protect, or give --no-fresh");
+    const std::string why = absl::StrCat(
+        "table ", table->name(), " has fresh reads, so ", attribute,
+        " must stay protected. Name it in --protect, or first remove `fresh` from its mappings");
     return Report(context, Failure{Outcome::kRefused, api::INVALID, why});
   }
   return kOk;
