@@ -15,7 +15,6 @@ namespace {
 struct BatchArguments {
   std::string lines = "-";
   bool eventual = false;
-  bool fresh = false;
   bool capacity = false;
 };
 
@@ -85,7 +84,7 @@ Exit BatchGet(Context& context, const BatchArguments& arguments) {
   const Result<BatchGetAnswer> got = context.client()
                                          .BatchGet(keys, GetOptions()
                                                              .Eventual(arguments.eventual)
-                                                             .Fresh(arguments.fresh)
+                                                             .Fresh(context.fresh)
                                                              .ReturnCapacity(arguments.capacity))
                                          .Wait();
   if (!got.ok()) return Report(context, got.failure());
@@ -165,9 +164,7 @@ void AddBatchCommands(CLI::App& item, Context& context, Exit& exit) {
   CLI::App* command = item.add_subcommand("batch-get", "Read up to 100 items in one call");
   command->add_option("lines", get->lines, "Lines \"TABLE KEY\"; @FILE, or - for standard input")
       ->capture_default_str();
-  command->add_flag(
-      "--fresh", get->fresh,
-      "See all commits of PostgreSQL so far, or fail. Its mappings need fresh = true");
+  AddFresh(*command, context);
   command->add_flag("--eventual", get->eventual,
                     "Read from any replica; the data may be slightly old");
   command->add_flag("--capacity", get->capacity, kCapacityHelp);

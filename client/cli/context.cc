@@ -2,6 +2,8 @@
 
 #include <unistd.h>
 
+#include <CLI/CLI.hpp>
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
@@ -219,10 +221,20 @@ std::optional<Assignment> ParseAssignment(const Context& context, std::string_vi
 }
 
 std::optional<api::Table> Describe(Context& context, const std::string& table, Exit& exit) {
+  if (context.fresh && context.map().ok()) {
+    const auto& known = context.map()->tables();
+    const auto found = std::ranges::find(known, table, &api::Table::name);
+    if (found != known.end()) return *found;
+  }
   Result<api::Table> described = context.client().DescribeTable(table).Wait();
   if (described.ok()) return *described;
   exit = Report(context, described.failure());
   return std::nullopt;
+}
+
+void AddFresh(CLI::App& command, Context& context) {
+  command.add_flag("--fresh", context.fresh,
+                   "See all commits of PostgreSQL so far, or fail. Its mappings need fresh = true");
 }
 
 }  // namespace fastpath::client::cli

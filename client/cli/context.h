@@ -10,6 +10,10 @@
 #include "client/client.h"
 #include "client/formats/json.h"
 
+namespace CLI {
+class App;
+}
+
 namespace fastpath::client::cli {
 
 using model::Dialect;
@@ -31,6 +35,7 @@ struct Context {
   double timeout_s = 10;
   bool json = false;
   bool typed = false;
+  bool fresh = false;  // The command is a fresh read.
   std::string key_file;
   std::string s3_endpoint;
   std::string s3_profile;
@@ -92,7 +97,9 @@ struct Assignment {
 // If the text is invalid, prints an error and returns nothing.
 std::optional<Assignment> ParseAssignment(const Context& context, std::string_view option,
                                           const std::string& text);
-// Asks the cluster. On failure, prints an error and returns nothing.
+// Asks the cluster. On failure, prints an error and returns nothing. A fresh read must not wait for
+// meta's leader, so it takes the table from the map if it can.
 std::optional<api::Table> Describe(Context& context, const std::string& table, Exit& exit);
+void AddFresh(CLI::App& command, Context& context);
 
 }  // namespace fastpath::client::cli

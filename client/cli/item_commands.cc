@@ -20,7 +20,6 @@ struct ItemArguments : ExpressionArguments {
   std::string delta = "1";
   double ttl_s = 0;
   bool eventual = false;
-  bool fresh = false;
   bool capacity = false;
 };
 
@@ -106,7 +105,7 @@ Exit Get(Context& context, const ItemArguments& arguments) {
   Result<GetAnswer> got = context.client()
                               .Get(*key, GetOptions()
                                              .Eventual(arguments.eventual)
-                                             .Fresh(arguments.fresh)
+                                             .Fresh(context.fresh)
                                              .Projection(parsed->projection)
                                              .ReturnCapacity(arguments.capacity))
                               .Wait();
@@ -229,9 +228,7 @@ void AddItemCommands(CLI::App& app, Context& context, Exit& exit) {
   auto get = std::make_shared<ItemArguments>();
   command = Add(item, context, exit, "get", "Read an item; exit code 1 if there is none", get, Get);
   AddKey(command, *get);
-  command->add_flag(
-      "--fresh", get->fresh,
-      "See all commits of PostgreSQL so far, or fail. Its mappings need fresh = true");
+  AddFresh(*command, context);
   command->add_flag("--eventual", get->eventual,
                     "Read from any replica; the data may be slightly old");
   AddProjectionOptions(command, *get);

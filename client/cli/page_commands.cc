@@ -30,7 +30,6 @@ struct PageArguments : ExpressionArguments {
   bool reverse = false;
   bool count = false;
   bool eventual = false;
-  bool fresh = false;
   bool capacity = false;
 };
 
@@ -102,7 +101,7 @@ bool FillOptions(Context& context, const PageArguments& arguments, const api::Ta
   options.filter = std::move(expressions.condition);
   options.projection = std::move(expressions.projection);
   options.Index(arguments.index).WholeItems(arguments.whole_items);
-  options.CountOnly(arguments.count).Eventual(arguments.eventual).Fresh(arguments.fresh);
+  options.CountOnly(arguments.count).Eventual(arguments.eventual).Fresh(context.fresh);
   options.ReturnCapacity(arguments.capacity).Limit(arguments.limit);
   return true;
 }
@@ -300,7 +299,7 @@ Exit Scan(Context& context, const PageArguments& arguments) {
   return reader.Run();
 }
 
-void AddShared(CLI::App* command, PageArguments& arguments) {
+void AddShared(CLI::App* command, Context& context, PageArguments& arguments) {
   auto* index = command->add_option("--index", arguments.index,
                                     "Read this index; partition and sort key are then the index's");
   command
@@ -311,9 +310,7 @@ void AddShared(CLI::App* command, PageArguments& arguments) {
   command->add_flag("--count", arguments.count, "Print only the number of items")
       ->excludes(command->get_option("--fields"))
       ->excludes(command->get_option("--projection"));
-  command->add_flag(
-      "--fresh", arguments.fresh,
-      "See all commits of PostgreSQL so far, or fail. Its mappings need fresh = true");
+  AddFresh(*command, context);
   command->add_flag("--eventual", arguments.eventual,
                     "Read from any replica; the data may be slightly old");
   command->add_flag("--capacity", arguments.capacity, "Also print the consumed read units");
@@ -380,7 +377,7 @@ void AddPageCommands(CLI::App* item, Context& context, Exit& exit) {
   AddSort(command, *query, partition);
   command->add_flag("--reverse", query->reverse, "From the highest sort key down");
   AddCuts(command, *query, nullptr);
-  AddShared(command, *query);
+  AddShared(command, context, *query);
   command->footer(kOutput);
   command->callback([&context, &exit, query] { exit = Query(context, *query); });
 
@@ -391,7 +388,7 @@ void AddPageCommands(CLI::App* item, Context& context, Exit& exit) {
       command->add_option("--segments", scan->segments, "Scan this many segments in parallel");
   segments->check(CLI::Range(1u, kSegmentsLimit))->capture_default_str();
   AddCuts(command, *scan, segments);
-  AddShared(command, *scan);
+  AddShared(command, context, *scan);
   command->footer(kOutput);
   command->callback([&context, &exit, scan] { exit = Scan(context, *scan); });
 }

@@ -223,7 +223,8 @@ class Settings(fresh_reads.Case):
             self.assert_fails("lag")
         self.assert_price(2)
         self.assertIn("fresh reads and a TTL", self.world.fastpath.run("table", "update", self.name, "--ttl", "ends").stderr)
-        self.assertIn("must stay protected", self.world.fastpath.run("table", "update", self.name, "--project").stderr)
+        unprotect = self.world.fastpath.run("table", "update", self.name, "--project", "--no-fresh")
+        self.assertIn("must stay protected", unprotect.stderr)
         overwrite = self.world.fastpath.run("item", "update", self.name, "--key", '[1, "row1"]', "--set", "price=7")
         self.assertIn("is protected", overwrite.stderr)
         self.fastpath("table", "update", "$t", "--no-fresh")
@@ -345,6 +346,20 @@ class Outages(fresh_reads.Case):
         self.daemon.start()
         self.assertEqual(mirror.wait(pair.PATIENCE_S), 0, log.read_text(encoding="utf-8"))
         self.assertEqual(self.price(table="mirrored"), 77)
+
+    @effort.only_long  # Only that run has three nodes.
+    def test_the_cluster_has_no_quorum(self) -> None:
+        self.begin()
+        self.assert_price(1)
+        try:
+            for node in (1, 2):
+                self.world.fastpath.kill_node(node)
+            self.sql("UPDATE $t SET price = 77")
+            self.assert_all_fail({"get": self.price})
+            self.assert_commands_refused("is not fresh", "$t", "--fresh")
+        finally:
+            self.world.fastpath.start()
+        self.assert_price(77)
 
     def test_postgres_is_down(self) -> None:
         self.begin()
