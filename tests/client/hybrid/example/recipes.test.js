@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
+import { DynamoDBServiceException } from "@aws-sdk/client-dynamodb";
 import { allow, autosave, create, fastpath, once, postgres, publish, read, remove, save } from "./recipes.js";
 
 postgres.options.allowExitOnIdle = true;
@@ -160,6 +161,13 @@ test("allow passes exactly the limit in each window", async (context) => {
   assert.ok((await allow("grace", 10, 60)).allowed);
   now += 15000;
   assert.ok((await allow("ada", 10, 60)).allowed);
+});
+
+test("read asks PostgreSQL while the node is starting", async (context) => {
+  const key = await projectedRow();
+  const starting = new DynamoDBServiceException({ name: "ServiceUnavailableException", $fault: "client", $metadata: { httpStatusCode: 503 } });
+  context.mock.method(fastpath, "get", () => Promise.reject(starting));
+  assert.deepEqual(await read(key), { ...FIRST, readOnly: true });
 });
 
 test("read asks PostgreSQL while the node is frozen", async () => {

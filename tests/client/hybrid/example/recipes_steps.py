@@ -76,8 +76,10 @@ def with_daemon() -> None:
     for unfit in ("a\0b", "ü" * 32001):
         check.assertRaises(ValueError, recipes.autosave, EDITED, unfit, first + 50)
     check.assertRaisesRegex(ClientError, "ValidationException", recipes.read, db, {"team": "demo", "id": ""})
-    with mock.patch.object(recipes.table, "get_item", side_effect=EndpointConnectionError(endpoint_url="")):
-        check.assertTrue(recipes.read(db, EDITED)["read_only"])
+    starting = ClientError({"Error": {"Code": "ServiceUnavailableException"}, "ResponseMetadata": {"HTTPStatusCode": 503}}, "")
+    for outage in (EndpointConnectionError(endpoint_url=""), starting):
+        with mock.patch.object(recipes.table, "get_item", side_effect=outage):
+            check.assertTrue(recipes.read(db, EDITED)["read_only"])
 
     version = create(DELETED, "ada")
     check.assertIsNone(recipes.remove(db, DELETED, 7))
