@@ -72,14 +72,16 @@ class Everything(unittest.TestCase):
         self.say("no faults")
 
         def archived():
-            self.await_writes()
             self.assertEqual(self.world.warnings(), [])
             return self.world.backup(self.world.east, "windows").stdout.count("current") == len(ARCHIVED)
-        eventually("all archives have begun", archived)
+        self.await_writes()
+        eventually("all archives have begun", archived, interval_s=2)
         self.mark(self.await_copies())
 
     def await_writes(self, *held_up):
         goals = {each: each.acknowledged() + 5 for each in self.workloads if not any(holds(each) for holds in held_up)}
+        for workload in goals:
+            workload.hurry(5)
         for workload, goal in goals.items():
             eventually(f"{workload.name} is served", lambda workload=workload, goal=goal: workload.acknowledged() >= goal)
 
@@ -98,6 +100,8 @@ class Everything(unittest.TestCase):
     def begin_split(self, region):
         eventually("the earlier split has ended", lambda: not self.world.status(region)["splits"]["pending"], interval_s=0.3)
         group = self.dice.choice(sorted(each["group"] for each in self.world.status(region)["groups"] if each["group"]))
+        for workload in self.workloads:
+            workload.hurry(10)  # The split and the fault after it have to meet writes.
         region.fastpath("--timeout", str(PATIENCE_S), "cluster", "split", "--no-wait", str(group))
         self.groups[region] += 1
 

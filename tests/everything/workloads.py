@@ -5,9 +5,11 @@ import random
 import threading
 import time
 
+from effort import amount
 from pair import eventually
 
 PAUSE_S, PAUSE_LIMIT_S = 0.05, 3
+CALM_PAUSE_S = amount(1, 0)  # It is added before a write that is not hurried.
 KEYS = 12
 
 
@@ -26,6 +28,7 @@ class Workload:
         self.keys, self.dice = [f"{self.name}-{number}" for number in range(KEYS)], random.Random(f"{seed} {self.name}")
         self.states, self._begun, self._acknowledged = [{}], [], []  # Write n leads to states[n].
         self._stop, self._failure, self._thread = threading.Event(), None, threading.Thread(target=self._run, daemon=True)
+        self._hurried = threading.Semaphore(0)
 
     def set_up(self):
         """It runs before the pair starts."""
@@ -37,10 +40,15 @@ class Workload:
         self._stop.set()
         self._thread.join()
 
+    def hurry(self, writes):
+        """So many more writes come at full speed."""
+        self._hurried.release(writes)
+
     def _run(self):
         pause_s = PAUSE_S
         try:
             while not self._stop.wait(pause_s):
+                self._hurried.acquire(timeout=CALM_PAUSE_S)
                 state = self.states[-1]
                 changes = self.choose(state, len(self.states))
                 self.states.append({key: item for key, item in {**state, **changes}.items() if item is not None})
