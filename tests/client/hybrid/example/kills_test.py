@@ -11,11 +11,12 @@ import threading
 import time
 import unittest
 
-from stack import NO_LIMITS, Stack, eventually
+from stack import NO_LIMITS, Stack, effort, eventually
 
 ROUNDS = int(os.environ.get("FASTPATH_EXAMPLE_ROUNDS", "1"))
 SEED = int(os.environ.get("FASTPATH_SEED", random.randrange(2**32)))
 EDITORS = 8
+CALM_PAUSE_S = effort.amount(1, 0)  # It is added before each step while parts start again.
 
 
 class Editor:
@@ -63,6 +64,7 @@ class Editor:
 
     def work(self, stop):
         while not stop.wait(self.random.uniform(0, 0.06)):
+            self.test.all_run.wait(CALM_PAUSE_S)
             self.steps += 1
             self.random.choice([self.autosave] * 5 + [self.rename, self.publish, self.snapshot])()
             self.fetch()
@@ -84,13 +86,15 @@ class KillsTest(unittest.TestCase):
                 self.services[part].kill()
             else:
                 stack.kill(part)
+        self.all_run.clear()
         time.sleep(pause_s)
         stack.restart()
         for service in self.services.values():
             service.start()
+        self.all_run.set()
 
     def wait_for_progress(self):
-        goal = sum(editor.steps for editor in self.editors) + 5 * EDITORS
+        goal = sum(editor.steps for editor in self.editors) + effort.amount(3, 5) * EDITORS
 
         def reached():
             for work in self.works:
@@ -102,6 +106,8 @@ class KillsTest(unittest.TestCase):
     def test_nothing_is_lost_or_done_twice(self):
         print(f"FASTPATH_SEED={SEED}", flush=True)
         chosen, stop = random.Random(SEED), threading.Event()
+        self.all_run = threading.Event()
+        self.all_run.set()
         stack.start()
         self.services = {f"service{copy}": stack.service(*NO_LIMITS, copy=copy) for copy in range(2)}
         for service in self.services.values():
