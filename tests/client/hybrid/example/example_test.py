@@ -12,13 +12,14 @@ import sys
 import threading
 import unittest
 
-from stack import ENDS_WITH_US, NO_LIMITS, PATIENCE_S, ROOT, Stack, eventually, output_of, request
+from stack import ENDS_WITH_US, NO_LIMITS, PATIENCE_S, ROOT, Stack, effort, eventually, output_of, request
 
 sys.path.insert(0, str(ROOT / "tests/support"))
 import npm  # noqa: E402
 
 HERE = pathlib.Path(__file__).resolve().parent
 PACKAGES = pathlib.Path("javascript").resolve()
+SAVES = effort.amount(15, 50)  # The recipes read each one back.
 
 
 def setUpModule():
@@ -28,7 +29,7 @@ def setUpModule():
 def run_with_sdk(program, test, **variables):
     shutil.copy(HERE / test, PACKAGES)
     print(output_of("sh", "-c", '. "$0" && exec "$@"', stack.data / "aws.env", program, PACKAGES / test,
-                    env={**stack.environment(), **variables}))
+                    env={**stack.environment(), "SAVES": str(SAVES), **variables}))
 
 
 @contextlib.contextmanager
@@ -74,6 +75,10 @@ class CommandTest(unittest.TestCase):
 class RecipesTest(unittest.TestCase):
     manual = (ROOT / "client/hybrid/RECIPES.md").read_text(encoding="utf-8")
 
+    @classmethod
+    def setUpClass(cls) -> None:
+        stack.start()
+
     def extract(self, language: str, file: str) -> None:
         (PACKAGES / file).write_text("\n".join(re.findall(f"```{language}\n(.*?)```", self.manual, re.DOTALL)), encoding="utf-8")
 
@@ -81,13 +86,11 @@ class RecipesTest(unittest.TestCase):
         self.extract("ts", "recipes.ts")
         output_of("node_modules/.bin/tsc", "--strict", "--skipLibCheck", "--module", "node16", "--lib", "es2022", "recipes.ts",
                   cwd=PACKAGES)
-        stack.start()
         stack.fastpath(*re.search(r"table create .*", self.manual)[0].split())
         run_with_sdk("node", "recipes.test.js", PAIR_PID=str(stack.pid("pair")), NODE_PID=str(stack.pid("node1")))
 
     def test_the_python_runs_as_it_stands(self) -> None:
         self.extract("python", "recipes.py")
-        stack.start()
         run_with_sdk(sys.executable, "recipes_steps.py", STEP="with_daemon")
         stack.kill("pair", signal.SIGTERM)
         try:

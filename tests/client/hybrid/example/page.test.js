@@ -8,6 +8,10 @@ const TITLE = "Solar panels for the warehouse";
 const FIRST = "The warehouse has 900 m² of flat roof. Panels would cover a third of our power.";
 const SECOND = `${FIRST}\n\nTwo offers have come in. The cheaper one pays for itself in seven years.`;
 const MARKUP = "<img src=x onerror=alert(1)> '; --";
+// Chromium takes only one such list, so this repeats Playwright's. The last two would load the address bar's popups.
+const DISABLED_FEATURES = ["AcceptCHFrame", "AutoDeElevate", "AvoidUnnecessaryBeforeUnloadCheckSync", "DestroyProfileOnBrowserClose",
+  "DialMediaRouteProvider", "GlobalMediaControls", "HttpsUpgrades", "LensOverlay", "MediaRouter", "PaintHolding", "RenderDocument",
+  "ThirdPartyStoragePartitioning", "Translate", "WebUIOmniboxAimPopup", "WebUIOmniboxPopup"];
 
 const sees = (page, place, text) => page.locator(place).filter({ hasText: text }).first().waitFor();
 const click = (page, name) => page.getByRole("button", { name, exact: true }).first().click();
@@ -108,7 +112,8 @@ const steps = {
 test("the page", async () => {
   // The browser reaches nothing but the service.
   const browser = await chromium.launch({ executablePath: process.env.CHROMIUM,
-    args: ["--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--disable-gpu"] });
+    args: ["--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--disable-gpu",
+      `--disable-features=${DISABLED_FEATURES.join(",")}`] });
   const errors = [];
   const visit = async (url) => {
     const page = await browser.newPage({ viewport: { width: 1280, height: 760 }, locale: "en-GB" });

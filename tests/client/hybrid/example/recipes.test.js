@@ -62,7 +62,7 @@ const withoutDaemon = (work) => whileFrozen(process.env.PAIR_PID, work);
 
 test("a read sees each save, without PostgreSQL", async () => {
   const key = await projectedRow();
-  for (let seen = 1; seen <= 50; ++seen) {
+  for (let seen = 1; seen <= Number(process.env.SAVES); ++seen) {
     assert.equal(await save(key, `Title ${seen}`, seen), seen + 1);
     assert.equal((await readFresh(key)).title, `Title ${seen}`);
   }

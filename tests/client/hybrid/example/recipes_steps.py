@@ -17,6 +17,7 @@ check = unittest.TestCase()
 db = psycopg2.connect("")
 EDITED, DELETED = ({"team": "o'brien, %s", "id": name} for name in ("edited", "deleted"))
 PATIENCE_S = 120
+SAVES = int(os.environ["SAVES"])
 
 
 def eventually(holds: Callable[[], object]) -> None:
@@ -63,18 +64,18 @@ def row(key: dict) -> dict:
 def with_daemon() -> None:
     first = create(EDITED, "ada")
     check.assertIsNone(create(EDITED, "grace"))
-    for number in range(50):
+    for number in range(SAVES):
         seen = read_fresh(EDITED)["version"]
         check.assertEqual(seen, first + number)
         check.assertEqual(recipes.save(db, EDITED, f"Title {number}", seen), seen + 1)
-    check.assertEqual(read_fresh(EDITED)["title"], "Title 49")
+    check.assertEqual(read_fresh(EDITED)["title"], f"Title {SAVES - 1}")
     check.assertIsNone(recipes.save(db, EDITED, "from an old tab", first))
     check.assertFalse(recipes.autosave(EDITED, "from an old tab", first))
-    check.assertTrue(recipes.autosave(EDITED, "it's '); -- ü", first + 50))
+    check.assertTrue(recipes.autosave(EDITED, "it's '); -- ü", first + SAVES))
     check.assertEqual(read_fresh(EDITED)["draft"], "it's '); -- ü")
     eventually(lambda: row(EDITED)["draft"] == "it's '); -- ü")
     for unfit in ("a\0b", "ü" * 32001):
-        check.assertRaises(ValueError, recipes.autosave, EDITED, unfit, first + 50)
+        check.assertRaises(ValueError, recipes.autosave, EDITED, unfit, first + SAVES)
     check.assertRaisesRegex(ClientError, "ValidationException", recipes.read, db, {"team": "demo", "id": ""})
     starting = ClientError({"Error": {"Code": "ServiceUnavailableException"}, "ResponseMetadata": {"HTTPStatusCode": 503}}, "")
     for outage in (EndpointConnectionError(endpoint_url=""), starting):
