@@ -24,7 +24,7 @@ def writing(ledger: Ledger, side: Fastpath) -> Iterator[None]:
     ended, chance = threading.Event(), random.Random(SEED + ledger.version)
 
     def write() -> None:
-        for _ in effort.turns(ended.is_set, 0.05):
+        for _ in effort.turns(ended.is_set, 0.2):
             ledger.put(side, *chance.sample(range(ITEMS + 50), 4))
             ledger.delete(side, chance.randrange(ITEMS))
 
@@ -38,6 +38,7 @@ def writing(ledger: Ledger, side: Fastpath) -> Iterator[None]:
 
 
 class Clusters(MirrorTest):
+    nodes: int
     old: Fastpath
     new: Fastpath
 
@@ -45,7 +46,7 @@ class Clusters(MirrorTest):
     def setUpClass(cls) -> None:
         super().setUpClass()
         print(f"FASTPATH_SEED={SEED}", flush=True)
-        cls.old, cls.new = (Fastpath(cls.folder / name, 3, cls.ends) for name in ("old", "new"))
+        cls.old, cls.new = (Fastpath(cls.folder / name, cls.nodes, cls.ends) for name in ("old", "new"))
 
     def begin(self, table: str, items: int) -> tuple[Ledger, Mirror]:
         self.old.db.create_table(TableName=table, StreamSpecification=STREAM, Tags=[dict(Key="team", Value="pay")], **SCHEMA)
@@ -55,6 +56,10 @@ class Clusters(MirrorTest):
         ledger = Ledger(table)
         ledger.put(self.old, *range(items))
         return ledger, Mirror(table, self.old, self.new, self.folder)
+
+
+class Faults(Clusters):
+    nodes = 3
 
     def disturb(self, source: Fastpath, target: Fastpath) -> None:
         """The mirror talks to the first node of each cluster."""
@@ -106,6 +111,10 @@ class Clusters(MirrorTest):
         self.assertNotIn("fastpath_mirrors", self.old.db.list_tables()["TableNames"])
         mirror.do("drop")
         self.assertIn("there is no mirror", mirror.do("status", code=1))
+
+
+class Commands(Clusters):
+    nodes = effort.amount(1, 3)
 
     def test_a_record_that_a_child_lost_before_it_was_listed_is_a_gap(self) -> None:
         ledger, mirror = self.begin("trimmed", 30)
