@@ -63,7 +63,7 @@ class Writer(threading.Thread):
         self.start()
 
     def run(self):
-        while not self._end.wait(pair.effort.amount(0.02, 0.003)):
+        while not self._end.wait(pair.effort.amount(0.05, 0.003)):
             key, store = random.choice(self._ids), random.choice(["postgres", "fastpath"])
             # Most rows are never deleted, so a lost increment stays visible.
             delete = key in self.journal and key % 4 == 0

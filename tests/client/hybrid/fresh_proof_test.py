@@ -26,7 +26,7 @@ import node
 from fresh_load import FULL, NODES
 
 SEED = int(os.environ.get("FASTPATH_SEED", random.randrange(1 << 30)))
-READS = int(os.environ.get("FASTPATH_FRESH_READS", "2000"))
+READS = int(os.environ.get("FASTPATH_FRESH_READS", pair.effort.amount(1000, 2000)))
 CYCLES = max(1, READS // 200_000)  # So often each fault happens.
 REST_S = 0 if FULL else 0.4  # Between a writer's turns under faults, which last long.
 STREAM_DELAY_S = 0.04  # At most. Without it, a commit usually reaches Fastpath before the SDK has sent a read.

@@ -75,8 +75,8 @@ query = '''{self.query}
     def begin(self):
         self.sql(TABLES)
         self.run_pair()
-        self.equal()
         self.wait_until_live()
+        self.equal()
 
     def test_every_change_of_every_table(self):
         self.begin()
@@ -124,10 +124,10 @@ query = '''{self.query}
             writer.start()
         try:
             for _ in range(2):
-                time.sleep(2)
+                time.sleep(pair.effort.amount(1, 2))
                 self.daemon.kill()
                 self.daemon.start()
-            time.sleep(2)
+            time.sleep(pair.effort.amount(1, 2))
         finally:
             done.set()
             for writer in writers:
@@ -159,7 +159,8 @@ query = '''{self.query}
                 pass
 
     def test_one_row_that_many_items_join(self):
-        self.sql(TABLES + "; INSERT INTO {s}.orders SELECT i, 1, 1 FROM generate_series(1000, 20000) i")
+        self.sql(TABLES)
+        self.sql(f"INSERT INTO {{s}}.orders SELECT i, 1, 1 FROM generate_series(1000, {pair.effort.amount(3500, 20000)}) i")
         self.run_pair()
         self.equal()
         self.sql("UPDATE {s}.accounts SET name = 'new' WHERE id = 1; UPDATE {s}.orders SET total = 2 WHERE id = 1000")
@@ -236,8 +237,8 @@ query = '''{self.query}
             CREATE TEXT SEARCH DICTIONARY {s}.stems (TEMPLATE = snowball, language = english)""")
         self.run_pair("SELECT id, id +* 1 AS sum, to_jsonb({s}.pack(id)) AS crate, to_jsonb(mood) AS mood,"
                       " to_tsvector('{s}.words', 'the cats')::text AS words FROM {s}.bids", more="[verify]\nrows_per_second = 0")
-        self.equal()
         self.wait_until_live()
+        self.equal()
         self.sql("ALTER TYPE {s}.tier ADD VALUE 'high'")
         self.daemon.do("backfill", self.name)  # A copy looks at the catalogue first.
         self.assertEqual(self.daemon.count("backfill_needed"), 1)
@@ -326,8 +327,8 @@ query = '''{self.query}
     def test_a_row_for_which_the_query_fails(self):
         self.sql("CREATE TABLE {s}.parts (id int PRIMARY KEY, n int); INSERT INTO {s}.parts VALUES (1, 1), (2, 2)")
         self.run_pair("SELECT p.id, 100 / p.n AS share FROM {s}.parts p")
-        self.equal()
         self.wait_until_live()
+        self.equal()
         self.sql("UPDATE {s}.parts SET n = n - 1; INSERT INTO {s}.parts VALUES (3, 5)")
         expected = pair.normal([{"id": 1, "share": 100}, {"id": 2, "share": 100}, {"id": 3, "share": 20}])
         pair.eventually("the others arrive", lambda: _world.fastpath.items(self.name) == expected)

@@ -122,7 +122,7 @@ class ModesTest(unittest.TestCase):
         self.sql("INSERT INTO @ VALUES (99, 0); DELETE FROM @")
         self.load()
         while self.shown()["clean_reads"] < pair.effort.amount(5000, 100_000):  # The rows keep changing.
-            read([{"id": 100 + i % 140} for i in range(15_000)])
+            read([{"id": 100 + i % 140} for i in range(pair.effort.amount(5600, 15_000))])
             self.assertEqual(self.shown()["mismatches"], 3)
         self.mode("fastpath", *pair.effort.amount(("--compared-reads", "5000"), ()))
         self.leads("fastpath")

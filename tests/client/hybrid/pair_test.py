@@ -105,7 +105,7 @@ class PairTest(unittest.TestCase):
         self.assertFalse(self.daemon.said("rows_differ"))
 
     def test_rows_of_before_and_changes_arrive(self):
-        self.table(rows=5000)
+        self.table(rows=pair.effort.amount(2500, 5000))
         self.run_pair()
         self.sql(f"INSERT INTO {self.name} VALUES (-1, 1, NULL)")
         self.equal()
@@ -160,8 +160,8 @@ class PairTest(unittest.TestCase):
     def test_attributes_of_fastpath_stay(self):
         self.table(rows=2)
         self.run_pair()
-        self.equal()
         self.wait_until_live()
+        self.equal()
         _world.fastpath.do("item", "update", self.name, "--key", "1", "--set", 'seen="yes"')
         self.sql(f"UPDATE {self.name} SET n = 9")
         pair.eventually("both are there", lambda: _world.fastpath.items(self.name) == pair.normal([
@@ -170,8 +170,8 @@ class PairTest(unittest.TestCase):
     def test_truncate_removes_the_items(self):
         self.table(rows=300)
         self.run_pair()
-        self.equal()
         self.wait_until_live()
+        self.equal()
         _world.fastpath.do("item", "put", self.name, '{"id": -5, "own": 1}')
         self.sql(f"TRUNCATE {self.name}; INSERT INTO {self.name} VALUES (7, 1, 'after')")
         pair.eventually("only the new row and Fastpath's own item are left", lambda: (
@@ -184,7 +184,7 @@ class PairTest(unittest.TestCase):
         writer = threading.Thread(target=self._write, args=(done,))
         writer.start()
         try:
-            for _ in range(3):
+            for _ in range(pair.effort.amount(2, 3)):
                 time.sleep(1)
                 _world.fastpath.begin_one_split()
                 self.daemon.kill()
@@ -216,8 +216,8 @@ class PairTest(unittest.TestCase):
     def test_a_slot_that_is_gone_means_copying_again(self):
         self.table(rows=100)
         self.run_pair()
-        self.equal()
         self.wait_until_live()
+        self.equal()
         self.assertEqual(self.daemon.end(), 0)
         self.sql(f"""SELECT pg_drop_replication_slot('{self.name}');
             DELETE FROM {self.name} WHERE id <= 50; INSERT INTO {self.name} VALUES (1000, 1, 'unseen')""")
@@ -267,8 +267,8 @@ class PairTest(unittest.TestCase):
     def test_a_new_column_with_a_default_reaches_old_rows(self):
         self.table(rows=50)
         self.run_pair()
-        self.equal()
         self.wait_until_live()
+        self.equal()
         self.sql(f"ALTER TABLE {self.name} ADD colour text DEFAULT 'red'")
         self.sql(f"UPDATE {self.name} SET n = 0 WHERE id = 1")
         self.equal()
@@ -300,8 +300,8 @@ class PairTest(unittest.TestCase):
     def test_a_mapping_that_was_away_is_copied_again(self):
         self.table(rows=5)
         self.run_pair()
-        self.equal()
         self.wait_until_live()
+        self.equal()
         self.assertEqual(self.daemon.end(), 0)
         self.sql(f"CREATE TABLE {self.name}_other (id int PRIMARY KEY)")
         other = _world.daemon(self.name + "_other", mapping(self.name + "_other"), slot=self.name)
@@ -357,8 +357,8 @@ class PairTest(unittest.TestCase):
     def test_a_column_that_is_dropped_leaves_the_items(self):
         self.table(rows=20)
         self.run_pair()
-        self.equal()
         self.wait_until_live()
+        self.equal()
         self.sql(f"ALTER TABLE {self.name} DROP note; UPDATE {self.name} SET n = 0 WHERE id = 1")
         self.equal()
 
@@ -378,16 +378,16 @@ class PairTest(unittest.TestCase):
         self.table(f"id int PRIMARY KEY, state {self.name[:30]}_state")
         self.sql(f"INSERT INTO {self.name} VALUES (1, 'open'), (2, 'paid')")
         self.run_pair()
-        self.equal()
         self.wait_until_live()
+        self.equal()
         self.sql(f"ALTER TYPE {self.name[:30]}_state RENAME VALUE 'paid' TO 'settled'")
         self.equal()
 
     def test_a_table_that_is_made_anew(self):
         self.table(rows=20)
         self.run_pair()
-        self.equal()
         self.wait_until_live()
+        self.equal()
         self.sql(f"DROP TABLE {self.name}")
         self.table(rows=10)
         self.equal()
@@ -397,8 +397,8 @@ class PairTest(unittest.TestCase):
     def test_a_table_of_fastpath_that_was_deleted_is_filled_again(self):
         self.table(rows=20)
         self.run_pair()
-        self.equal()
         self.wait_until_live()
+        self.equal()
         self.assertEqual(self.daemon.end(), 0)
         _world.fastpath.do("table", "delete", self.name)
         self.daemon.start()
@@ -434,8 +434,8 @@ class PairTest(unittest.TestCase):
     def test_commands_that_copy_again_and_leave(self):
         self.table(rows=50)
         self.run_pair()
-        self.equal()
         self.wait_until_live()
+        self.equal()
         _world.fastpath.do("item", "update", self.name, "--key", "1", "--set", "n=99")  # Behind the pair's back.
         self.daemon.do("backfill", self.name)
         self.equal()
