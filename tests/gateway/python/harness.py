@@ -3,11 +3,13 @@
 A test process has one cluster, started at the first use and ended with the process, however
 it ends. FASTPATH_BIN names the folder of the built fastpathd and fastpath; data
 lies in a folder of its own below the working directory, and stays there if a test failed.
+The cluster has fewer nodes if all modules on the command line ask for that with NEEDED_NODES.
 """
 
 import contextlib
 import functools
 import http.client
+import importlib
 import itertools
 import json
 import math
@@ -45,6 +47,7 @@ class Cluster(support.Cluster):
     def __init__(self, nodes, *options):
         data = pathlib.Path(tempfile.mkdtemp(prefix="gateway_", dir=os.getcwd()))
         super().__init__(os.environ["FASTPATH_BIN"], data, nodes, "--config", pathlib.Path(__file__).with_name("node.toml"), *options)
+        self.nodes = nodes
         self.start()
         sourced = subprocess.run(["sh", "-c", '. "$0" && env -0', self.data / "aws.env"], capture_output=True, text=True,
                                  check=True).stdout
@@ -74,10 +77,11 @@ class Cluster(support.Cluster):
 _cluster = None
 
 
-def cluster():
+def cluster(nodes=NODES):
+    """The first call starts the cluster and decides its size."""
     global _cluster
     if _cluster is None:
-        _cluster = Cluster(NODES)
+        _cluster = Cluster(nodes)
     return _cluster
 
 
@@ -128,7 +132,7 @@ class AnyNode:
     """A client whose calls go to the nodes in turn."""
 
     def __init__(self):
-        self._clients = [client(node) for node in range(NODES)]
+        self._clients = [client(node) for node in range(cluster().nodes)]
         self._turns = itertools.cycle(self._clients)
 
     def __getattr__(self, name):
@@ -334,7 +338,8 @@ class GatewayTest(unittest.TestCase):
 
 def main():
     """Runs the modules named on the command line; keeps the nodes' logs if a test failed."""
-    cluster()
+    modules = [importlib.import_module(name.split(".")[0]) for name in sys.argv[1:] if name.startswith("test_")]
+    cluster(max((getattr(module, "NEEDED_NODES", NODES) for module in modules), default=NODES))
     # boto3 leaves its connections to the end of the process, which Python would warn of.
     program = unittest.main(module=None, argv=["gateway", *sys.argv[1:]], exit=False, warnings="ignore")
     passed = program.result.wasSuccessful()

@@ -13,6 +13,7 @@ from harness import support
 from s3_server import FaultyProxy, s3_section, s3_server
 from saved import new_folder
 
+NEEDED_NODES = 1  # The test starts its own node.
 LIMIT_BYTES = 512 << 20
 TABLES = [f"table{i}" for i in range(int(os.environ.get("FASTPATH_ARCHIVES", "8")))]
 ITEMS, ITEM_BYTES = 1000 // len(TABLES), 300_000

@@ -12,6 +12,7 @@ from harness import Cluster, GatewayTest, support, wait_for
 from s3_server import FaultyProxy, s3_section, s3_server
 from saved import items_of, new_folder, numbered
 
+NEEDED_NODES = 1  # The tests start their own nodes.
 ANSWER_AFTER_S = 2  # A restore that verifies for longer is answered before the end.
 
 

@@ -12,10 +12,11 @@ import time
 import boto3
 from botocore.config import Config
 
-from harness import Cluster, GatewayTest, cases, cluster, support, unique, wait_for
+from harness import NODES, Cluster, GatewayTest, cases, cluster, effort, support, unique, wait_for
 from s3_server import KEY_ID, OLD_KEY_ID, SECRET, FaultyProxy, s3_section, s3_server, s3_variables
 from saved import filled, items_of, new_folder, numbered, read_export
 
+NEEDED_NODES = effort.amount(1, NODES)
 ODD = "a b+c%41&d=é?#~(x)"
 
 
