@@ -11,10 +11,11 @@ import tempfile
 import time
 import unittest
 
-from harness import ROOT, Cluster, GatewayTest, call, cluster, effort, eventually, support, table, unique
+from harness import NODES, ROOT, Cluster, GatewayTest, call, cluster, effort, eventually, support, table, unique
 from regions import Regions
 from saved import window_of
 
+NEEDED_NODES = effort.amount(1, NODES)
 PROGRAM = os.environ.get("FASTPATH_TERRAFORM") or shutil.which("tofu") or shutil.which("terraform")
 # conda-forge's package puts the provider beside the folder of programs.
 MIRROR = PROGRAM and pathlib.Path(os.environ.get("FASTPATH_TERRAFORM_PLUGINS") or pathlib.Path(PROGRAM).parent.parent / "plugins")
@@ -108,10 +109,11 @@ class Terraform(GatewayTest):
     def output(self, name: str) -> object:
         return json.loads((self.folder / "terraform.tfstate").read_text())["outputs"][name]["value"]
 
-    def apply(self, file, summary):
+    def apply(self, file, summary, plan_again=True):
         shutil.copy(FILES / file, self.folder / "main.tf")
         self.assertIn(f"Apply complete! Resources: {summary}.", self.do("apply", "-auto-approve"))
-        self.do("plan", "-detailed-exitcode")  # It fails if the plan has a change.
+        if plan_again:
+            self.do("plan", "-detailed-exitcode")  # It fails if the plan has a change.
 
     def test_create_plan_change_destroy(self):
         self.apply("first.tf", "4 added, 0 changed, 0 destroyed")
@@ -151,7 +153,8 @@ class Terraform(GatewayTest):
         self.assertEqual(errors.keys(), refused.keys(), errors)
         for address, words in refused.items():
             self.assertIn(words, errors[address])
-        self.assertIn(f"Plan: {len(refused)} to add, 0 to change, 0 to destroy.", self.do("plan"))
+        if effort.LONG:  # The next apply also shows that nothing has drifted, and that no refused resource exists.
+            self.assertIn(f"Plan: {len(refused)} to add, 0 to change, 0 to destroy.", self.do("plan"))
 
         (self.folder / "refused.tf").unlink()
         self.assertIn("Resources: 0 added, 0 changed, 0 destroyed.", self.do("apply", "-auto-approve"))
@@ -239,7 +242,7 @@ class Terraform(GatewayTest):
     def test_a_table_with_a_replica_is_replaced(self):
         _, west = self.start_regions()
         self.environment["TF_VAR_protected"] = "false"
-        self.apply("replica.tf", "1 added, 0 changed, 0 destroyed")
+        self.apply("replica.tf", "1 added, 0 changed, 0 destroyed", plan_again=effort.LONG)  # The same file is planned below.
         west.fastpath("item", "put", "posts", '{"id":"old"}')
         self.environment["TF_VAR_key"] = "post"
         self.apply("replica.tf", "1 added, 0 changed, 1 destroyed")
