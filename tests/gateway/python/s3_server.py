@@ -51,7 +51,8 @@ class S3Server:
                  *(f"-{name}={self.port + i}" for i, name in enumerate(names)), "-s3.port.iceberg=0", "-master.peers=none",
                  "-master.telemetry=false", "-master.volumeSizeLimitMB=1000", "-volume.max=999", "-volume.minFreeSpace=0",
                  "-filer.localSocket=filer.sock", "-s3.localSocket=s3.sock"],
-                cwd=self.folder, env={"PATH": os.environ["PATH"]}, stdout=log, stderr=log, stdin=subprocess.DEVNULL)
+                cwd=self.folder, env={"PATH": os.environ["PATH"], "GOGC": "400", "GOMAXPROCS": "1"},
+                stdout=log, stderr=log, stdin=subprocess.DEVNULL)
         atexit.register(self._end)
         self.url = f"http://127.0.0.1:{self.port}"
         self.client = boto3.session.Session().client(
@@ -201,7 +202,7 @@ class FaultyProxy(http.server.ThreadingHTTPServer):
         self.fault = lambda method, path: None
         self.lock, self.done, self.held = threading.Lock(), collections.Counter(), []
         self.waiting, self.overlaps, self.old_key_expired, self.web_tokens = [], 0, False, {}
-        threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
+        threading.Thread(target=self.serve_forever, args=(0.1,), daemon=True).start()
 
     def handle_error(self, *_):
         """Clients are killed, and give up on requests."""

@@ -34,7 +34,8 @@ def filled(items, *options):
     """A new table with the key p, and these items in DynamoDB's JSON."""
     name = unique("table")
     do("table", "create", name, "--partition-key", "p:S", *options)
-    do("--typed", "import", name, text="\n".join(map(json.dumps, items)))
+    if items:
+        do("--typed", "import", name, text="\n".join(map(json.dumps, items)))
     return name
 
 

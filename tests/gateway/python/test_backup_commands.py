@@ -2,6 +2,7 @@
 
 import base64
 import contextlib
+import functools
 import gzip
 import hashlib
 import json
@@ -24,6 +25,12 @@ EVERY_TYPE = {"p": {"S": "\ufeffevery\n\0\"type\u2028\U0001f600"}, "Item": {"M":
 
 def noise(key):
     return {"p": {"S": key}, "v": {"B": base64.b64encode(os.urandom(20_000)).decode()}}
+
+
+@functools.cache
+def large_table():
+    """The tests share it, so none may change it."""
+    return filled(numbered(2000, 1000))
 
 
 def back_up(table, folder=None, *options):
@@ -186,14 +193,14 @@ class BackupCommands(GatewayTest):
         self.assertEqual(list(folder.iterdir()), [made])
 
     def test_a_backup_displaces_no_newer_one(self):
-        table, folder = filled(numbered(2000, 1000)), new_folder()
+        table, folder = large_table(), new_folder()
         slow = interrupt(table, folder)
         newer = pathlib.Path(shutil.move(back_up(table), folder))
         self.assertEqual(back_up(table, folder, "--keep", "1"), slow)
         self.assertEqual(paths_in(folder), [slow, newer])
 
     def test_a_backup_that_does_not_read_back_is_never_among_the_kept_ones(self):
-        table, folder = filled(numbered(2000, 1000)), new_folder()
+        table, folder = large_table(), new_folder()
         good = back_up(table, folder)
         (interrupt(table, folder) / "tables" / table / "data/000001.json.gz").write_bytes(b"")
         self.check_fails(["backup", "create", folder, "--table", table, "--keep", "2"], "000001.json.gz")
@@ -222,7 +229,7 @@ class BackupCommands(GatewayTest):
         self.assertEqual(paths_in(folder), [later, last])
 
     def test_a_clock_alone_deletes_no_interrupted_backup(self):
-        table, folder = filled(numbered(2000, 1000)), new_folder()
+        table, folder = large_table(), new_folder()
         begun = interrupt(table, folder)
         rewrite_manifest(begun, r'"saved": "\d+"', '"saved": "1"')
         unpinned = shutil.copytree(begun, folder / "00000000000001-00000001")
