@@ -97,6 +97,20 @@ class Reads(fresh_reads.Case):
         self.assert_commands_refused("both fresh and eventual", "$t", "--fresh", "--eventual")
         self.assert_commands_refused("set `fresh = true`", "$t_plain", "--fresh")
 
+    @effort.only_long  # Only that run has three nodes.
+    def test_the_cluster_has_no_quorum(self) -> None:
+        self.begin()
+        self.assert_price(1)
+        try:
+            for node in (1, 2):
+                self.world.fastpath.kill_node(node)
+            self.sql("UPDATE $t SET price = 77")
+            self.assert_all_fail({"get": self.price})
+            self.assert_commands_refused("is not fresh", "$t", "--fresh")
+        finally:
+            self.world.fastpath.start()
+        self.assert_price(77)
+
     def test_access_keys(self) -> None:
         def sdk_of(name: str, *rights: str) -> Any:
             return drafts.sdk(self.world, variables=self.fastpath("key", "create", name, *rights, "--env"))
@@ -347,20 +361,6 @@ class Outages(fresh_reads.Case):
         self.assertEqual(mirror.wait(pair.PATIENCE_S), 0, log.read_text(encoding="utf-8"))
         self.assertEqual(self.price(table="mirrored"), 77)
 
-    @effort.only_long  # Only that run has three nodes.
-    def test_the_cluster_has_no_quorum(self) -> None:
-        self.begin()
-        self.assert_price(1)
-        try:
-            for node in (1, 2):
-                self.world.fastpath.kill_node(node)
-            self.sql("UPDATE $t SET price = 77")
-            self.assert_all_fail({"get": self.price})
-            self.assert_commands_refused("is not fresh", "$t", "--fresh")
-        finally:
-            self.world.fastpath.start()
-        self.assert_price(77)
-
     def test_postgres_is_down(self) -> None:
         self.begin()
         self.assert_price(1)
@@ -388,7 +388,7 @@ class Outages(fresh_reads.Case):
                 self.sql(f"UPDATE $t SET price = {price}")
                 change()
                 self.sdk.close()  # Its connections may have broken.
-                self.assert_fails("lag")
+                self.assert_all_fail({"get": self.price})  # After a slow change, the daemon has given up the stream.
             self.assert_price(price)
 
     def lead_all_groups_at(self, node: int) -> None:
