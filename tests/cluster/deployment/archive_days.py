@@ -17,11 +17,11 @@ def warnings(place):
 
 
 def await_warning(place, *words):
-    eventually(lambda: f"status has {words}: {warnings(place)}", lambda: all(word in warnings(place) for word in words), interval_s=0.3)
+    eventually(lambda: f"status has {words}: {warnings(place)}", lambda: all(word in warnings(place) for word in words))
 
 
 def await_calm(place):
-    eventually(lambda: f"status is clean: {warnings(place)}", lambda: "archive" not in warnings(place), interval_s=0.3)
+    eventually(lambda: f"status is clean: {warnings(place)}", lambda: "archive" not in warnings(place))
 
 
 def put(place, *ids):
@@ -39,7 +39,7 @@ def archived(place, second):
         owner = json.loads(place.fastpath("--json backup place"))["cluster"]
         return [each for each in json.loads(place.fastpath("--json backup windows archive")) if each["cluster"] == owner
                 and each["spans"] and each["spans"][-1]["until"] >= time.strftime("%FT%TZ", time.gmtime(second))]
-    return eventually(f"the archive reaches {second}", reached, timeout_s=120, interval_s=0.3)[-1]
+    return eventually(f"the archive reaches {second}", reached, timeout_s=120)[-1]
 
 
 def restored(place, arguments):

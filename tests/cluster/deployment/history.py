@@ -9,7 +9,7 @@ import shutil
 import signal
 import subprocess
 
-from place import BIN, Node, eventually
+from place import BIN, SMALL_LOG, Node, eventually
 
 ADVICE = "rebuild the reader's state"
 
@@ -19,7 +19,7 @@ class Cluster:
 
     def __init__(self, place, **variables):
         self.place, self.written = place, 0
-        (place.folder / "node.toml").write_text("[log]\nsegment_bytes = 1048576\n")
+        (place.folder / "node.toml").write_text(SMALL_LOG)
         self.common = ("--insecure-no-auth", "--memory-share=1/16", "--config", place.folder / "node.toml")
         self.node = Node(BIN, place.folder / "node", "--groups=2", *self.common, **variables)
         place.callback(self.node.end, signal.SIGKILL)

@@ -3,7 +3,7 @@
 import shlex
 import subprocess
 
-from place import ROOT, Place, commands_of, eventually, new_address
+from place import ROOT, SMALL_LOG, Place, commands_of, eventually, new_address
 
 INSTANCES = (1, 2, 3)
 
@@ -23,6 +23,8 @@ class Machine:
     def configure(self, seed: "Machine") -> None:
         self.place.sh(commands_of("DEPLOYING.md", "Several nodes on a machine"), ETC=str(self.etc), ADDRESS=self.address,
                       SEEDS=f'"{seed.address}:7411"')
+        for config in self.etc.iterdir():
+            config.write_text(config.read_text() + SMALL_LOG)
 
     def command(self, setting: str, instance: int) -> list[str]:
         """On loopback a node has no default host, so the options name one."""

@@ -3,14 +3,14 @@
 import json
 import signal
 
-from place import eventually
+from place import SMALL_LOG, eventually
 from recovery import ITEMS, copy_as_after_a_crash, start
 
 INDEX = "--global-index by_kind=kind:S"
 
 
 def prepare(place):
-    (place.folder / "node.toml").write_text("[log]\nsegment_bytes = 1048576\n")
+    (place.folder / "node.toml").write_text(SMALL_LOG)
     (place.folder / "items.jsonl").write_text("".join(f'{{"id":{number},"kind":"k{number % 9}"}}\n' for number in range(ITEMS)))
 
 

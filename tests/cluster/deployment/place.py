@@ -1,6 +1,7 @@
 """The folder, loopback addresses and shell of one scenario."""
 
 import contextlib
+import functools
 import json
 import os
 import pathlib
@@ -13,10 +14,14 @@ import threading
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parents[1] / "support"))
-import effort  # noqa: E402, F401
-from node import ROOT, Node, eventually, folder  # noqa: E402, F401
+import effort  # noqa: E402
+import node  # noqa: E402
+from node import ROOT, Node, folder  # noqa: E402, F401
 
 BIN = pathlib.Path(os.environ["FASTPATH_BIN"]).resolve()
+SMALL_LOG = "[log]\nsegment_bytes = 1048576\n"  # A node fills a file of this size when it starts.
+
+eventually = functools.partial(node.eventually, interval_s=0.5)  # Most conditions start a process.
 
 
 def blocks_of(page, heading):
@@ -67,10 +72,14 @@ class Place(contextlib.ExitStack):
         self.write(12)
 
     def write(self, count=1):
-        for _ in range(count):
-            number = max(self.acknowledged, default=0) + 1
-            self.fastpath(f"""item put ledger '{{"id":{number}}}'""")
-            self.acknowledged.add(number)
+        first = max(self.acknowledged, default=0) + 1
+        numbers = range(first, first + count)
+        items = " ".join(f"""'{{"id":{number}}}'""" for number in numbers)
+        if count == 1:
+            self.fastpath(f"item put ledger {items}")
+        else:
+            self.sh(f"printf '%s\\n' {items} | fastpath --timeout 60 import ledger")
+        self.acknowledged.update(numbers)
 
     def check_ledger(self):
         found = {json.loads(line)["id"] for line in self.fastpath("export --quiet ledger -").splitlines()}
@@ -82,7 +91,7 @@ class Place(contextlib.ExitStack):
         done, finished = threading.Event(), threading.Event()
 
         def write():
-            while not done.wait(0.4):
+            for _ in effort.turns(done.is_set, 0.8):
                 self.write()
             finished.set()
 

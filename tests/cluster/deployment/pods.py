@@ -12,7 +12,7 @@ import subprocess
 
 import yaml
 
-from place import ROOT, commands_of, eventually, new_address
+from place import ROOT, SMALL_LOG, commands_of, eventually, new_address
 
 MANIFEST = list(yaml.safe_load_all((ROOT / "cluster/container/kubernetes.yaml").read_text()))
 [SET] = [part for part in MANIFEST if part["kind"] == "StatefulSet"]
@@ -36,6 +36,8 @@ class Pod:
             (self.folder / mount["name"]).mkdir(parents=True)
         for name, text in CONFIG.items():
             (self.folder / "config" / name).write_text(text)
+        with open(self.folder / "config/fastpathd.toml", "a", encoding="utf-8") as config:
+            config.write(SMALL_LOG)
         for name in ("ca.crt", "ca.crl", "node.crt", "node.key", "admin.key"):
             self.add_secret(name, place.folder / "made" / name)
 

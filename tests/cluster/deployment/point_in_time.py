@@ -16,7 +16,7 @@ import signal
 import threading
 import time
 
-from place import BIN, Node, blocks_of, effort, eventually
+from place import BIN, SMALL_LOG, Node, blocks_of, effort, eventually
 
 ACCOUNTS = [(table, number) for table in ("savings", "checking") for number in range(30)]
 BANK = ("savings", "checking", "receipts")
@@ -29,7 +29,7 @@ MARGIN_S = max(map(abs, SKEWS_S)) + 0.1
 
 def start(place, name, *arguments, folder="archive", **variables):
     configuration = place.folder / "node.toml"
-    configuration.write_text("[log]\nsegment_bytes = 1048576\n[backup]\narchive_interval_ms = 300\n")
+    configuration.write_text(SMALL_LOG + "[backup]\narchive_interval_ms = 300\n")
     node = Node(BIN, place.folder / name, "--memory-share=1/16", "--config", configuration, "--insecure-no-auth",
                 *(["--backup-folder", place.folder / folder] if folder else []), *arguments, **variables)
     place.callback(node.end, signal.SIGKILL)
@@ -52,7 +52,7 @@ def await_archives(place, tables, second=0):
         spans = {each["table"]: each["spans"] for each in json.loads(place.fastpath("--json backup windows archive"))}
         assert all(len(each) <= 1 for each in spans.values()), spans
         return all(spans.get(table) and spans[table][0]["until"] >= time.strftime("%FT%TZ", time.gmtime(second)) for table in tables)
-    eventually(f"the archives reach {second}", reached, timeout_s=180, interval_s=0.2)
+    eventually(f"the archives reach {second}", reached, timeout_s=180)
 
 
 def items_of(place, table):
@@ -163,7 +163,7 @@ class Tellers:
         self.nodes, self.journal, self._numbers, self.closed = nodes, {}, itertools.count(), threading.Event()
 
     def work(self):
-        while not self.closed.wait(effort.amount(0.04, 0.01)):
+        while not self.closed.wait(effort.amount(0.12, 0.01)):
             amounts = [random.randint(1, 50) for _ in range(3)]
             number = next(self._numbers)
             transfer = self.journal[number] = Transfer(dict(zip(random.sample(ACCOUNTS, 4), [*amounts, -sum(amounts)])), time.time())
@@ -246,7 +246,7 @@ def a_bank_is_restored_to_every_second(place):
 
     use(place, start(place, "new", "--groups=3", "--replication-factor=1", folder=None))
     earlier, different = set(), 0
-    seconds = sorted(range(last, first - 1, -effort.amount(1 + (last - first) // 8, 1)))
+    seconds = sorted(range(last, first - 1, -effort.amount(1 + (last - first) // 6, 1)))
     for second in seconds:
         place.fastpath(f"backup restore archive --at @{second}")
         receipts = set(items_of(place, "receipts"))

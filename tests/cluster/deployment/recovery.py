@@ -8,7 +8,7 @@ import os
 import shutil
 import signal
 
-from place import BIN, Node, eventually
+from place import BIN, SMALL_LOG, Node, eventually
 
 ITEMS = 60
 
@@ -34,7 +34,7 @@ def copy_as_after_a_crash(place, nodes, suffix):
 
 
 def make_copies(place):
-    (place.folder / "node.toml").write_text("[log]\nsegment_bytes = 1048576\n")
+    (place.folder / "node.toml").write_text(SMALL_LOG)
     (place.folder / "items.jsonl").write_text("".join(f'{{"id":{number},"kind":"x"}}\n' for number in range(ITEMS)))
     first = start(place, "first")
     second = start(place, "second", f"--seed=127.0.0.1:{first.port + 1}")
@@ -92,7 +92,7 @@ def the_newest_replicas_and_tables_win(place):
 
 
 def lost_groups_get_the_shift_of_log_time(place):
-    (place.folder / "node.toml").write_text("[log]\nsegment_bytes = 1048576\n")
+    (place.folder / "node.toml").write_text(SMALL_LOG)
     start(place, "first", LD_PRELOAD=os.environ["FASTPATH_SHIFTED_CLOCK"], RELEASE_CLOCK_SHIFT_S="28800").end()
     first = start(place, "first")
     assert "repaired" in place.fastpath("cluster repair-time")
@@ -112,7 +112,7 @@ def lost_groups_get_the_shift_of_log_time(place):
 
 
 def a_split_that_one_group_knows_is_completed(place):
-    (place.folder / "node.toml").write_text("[log]\nsegment_bytes = 1048576\n")
+    (place.folder / "node.toml").write_text(SMALL_LOG)
     (place.folder / "items.jsonl").write_text("".join(f'{{"id":{number}}}\n' for number in range(ITEMS)))
     (place.folder / "more.jsonl").write_text("".join(f'{{"id":{ITEMS + number}}}\n' for number in range(ITEMS)))
     nodes = [start(place, "node1", groups=1)]

@@ -8,7 +8,7 @@ import os
 import shutil
 import time
 
-from place import ROOT, commands_of, eventually, new_address
+from place import ROOT, SMALL_LOG, commands_of, eventually, new_address
 
 DATA = "var/lib/fastpath"
 INSTALL = 'ssh "$HOST" "dpkg --force-confold --install packages/*.deb"'
@@ -22,7 +22,7 @@ def kill(place, *hosts):
 def unpack(place, host, seeds):
     for folder in ("etc/fastpath", "etc/default", "run/systemd/system"):
         (place.folder / host / folder).mkdir(parents=True)
-    packaged = (ROOT / "cluster/package/fastpathd.toml").read_text() + "[log]\nsegment_bytes = 1048576\n"
+    packaged = (ROOT / "cluster/package/fastpathd.toml").read_text() + SMALL_LOG
     (place.folder / host / "etc/fastpath/fastpathd.toml").write_text(
         f"groups = 3\nseeds = {json.dumps([f'{seed}:7401' for seed in seeds if seed != host])}\n"
         f"bootstrap = {json.dumps(host == seeds[0])}\n" + packaged.replace("127.0.0.1", host).replace(f"/{DATA}", DATA))
@@ -32,6 +32,8 @@ def unpack(place, host, seeds):
 def prepare(place, seeds, host=None):
     host = host or new_address()
     unpack(place, host, seeds)
+    if host in seeds[1:]:  # With these files, postinst makes no authority. The other machines get their own.
+        place.sh(f"cp -pR {seeds[0]}/etc/fastpath/tls {seeds[0]}/etc/fastpath/admin.key {host}/etc/fastpath")
     place.sh(INSTALL, HOST=host)
     place.sh(commands_of("DEPLOYING.md", "A cluster of several machines"),
              cwd=place.folder / seeds[0] / "etc/fastpath", NEW=host, ETC="etc/fastpath")

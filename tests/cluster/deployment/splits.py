@@ -4,7 +4,7 @@ import concurrent.futures
 import json
 import random
 
-from place import eventually
+from place import SMALL_LOG, effort, eventually
 from recovery import start
 
 
@@ -13,7 +13,7 @@ def ids(place):
 
 
 def groups_split_by_hand(place):
-    (place.folder / "node.toml").write_text("[log]\nsegment_bytes = 1048576\n")
+    (place.folder / "node.toml").write_text(SMALL_LOG)
     node = start(place, "node", "--old-index-layout")
     place.create_ledger(nodes=1)
     assert "enable-splits" in place.sh("fastpath cluster split 1", code=1)
@@ -40,7 +40,7 @@ def groups_split_by_hand(place):
 
 
 def a_large_key_is_told_and_other_items_split_their_group(place):
-    (place.folder / "node.toml").write_text("[log]\nsegment_bytes = 1048576\n[split]\nbytes = 200_000\n")
+    (place.folder / "node.toml").write_text(SMALL_LOG + "[split]\nbytes = 200_000\n")
     node = start(place, "node")
     place.fastpath("table create events --partition-key user:S --sort-key at:N")
 
@@ -60,7 +60,7 @@ def a_large_key_is_told_and_other_items_split_their_group(place):
 
 
 def checks_are_whole_while_groups_split(place):
-    (place.folder / "node.toml").write_text("[log]\nsegment_bytes = 1048576\n")
+    (place.folder / "node.toml").write_text(SMALL_LOG)
     (place.folder / "items.jsonl").write_text("".join(f'{{"id":{n},"kind":"k{n}"}}\n' for n in range(500)))
     start(place, "node")
     place.fastpath("table create things --partition-key id:N")
@@ -69,7 +69,7 @@ def checks_are_whole_while_groups_split(place):
     place.fastpath("table wait things")
 
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        splits = pool.submit(lambda: [place.fastpath("cluster split --all --force") for _ in range(3)])
+        splits = pool.submit(lambda: [place.fastpath("cluster split --all --force") for _ in range(effort.amount(2, 3))])
 
         def repeat(command):
             outputs = []
