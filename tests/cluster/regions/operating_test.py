@@ -13,8 +13,8 @@ import unittest
 
 sys.path[1:1] = [str(pathlib.Path(__file__).resolve().parents[3] / path) for path in ("tests/support", "tests/cluster/deployment", "bench")]
 from balancer import Balancer, Caller, sdk  # noqa: E402
-from node import ROOT, eventually, folder, free_ports  # noqa: E402
-from place import BIN, blocks_of  # noqa: E402
+from node import ROOT, folder, free_ports  # noqa: E402
+from place import BIN, SMALL_LOG, blocks_of, effort, eventually  # noqa: E402
 from regions import Regions  # noqa: E402
 
 HEALTHY_LAG_S = 5  # A region that lags less may get traffic.
@@ -33,7 +33,7 @@ def link_of(region, table):
 class RegionsTest(unittest.TestCase):
     def start(self, **options):
         self.data = self.enterContext(folder())
-        self.regions = self.enterContext(Regions(BIN, self.data, **options))
+        self.regions = self.enterContext(Regions(BIN, self.data, settings=SMALL_LOG, **options))
         self.regions.create("posts", "--partition-key", "id:S", "--counter", "likes")
         return self.regions
 
@@ -79,7 +79,7 @@ class RegionsTest(unittest.TestCase):
                 without_marker.append(time.monotonic())
             return place["Item"]["name"]["S"]
 
-        with contextlib.closing(Caller(call, rest_s=0.05)) as caller:
+        with contextlib.closing(Caller(call, rest_s=effort.amount(0.2, 0.05))) as caller:
             eventually("east has answered some calls", lambda: [name for _, name in caller.answers].count("east") >= 10)
             killed = time.monotonic()
             east.kill()
@@ -106,7 +106,7 @@ class RegionsTest(unittest.TestCase):
 
         new_key = self.data / "new.key"
         east.fastpath("key", "replace", "region_west", "--keep-old", "0", "--out", new_key)
-        eventually("west is refused", lambda: link_of(west, "posts")["state"] == "REFUSED", interval_s=0.2)
+        eventually("west is refused", lambda: link_of(west, "posts")["state"] == "REFUSED")
         put(east, "posts", id="second")
         self.assertEqual(west.run("region", "status").returncode, 1)
         self.assertEqual(west.items("posts"), [{"id": "first"}])
@@ -117,13 +117,13 @@ class RegionsTest(unittest.TestCase):
         west.config_file.write_text(west.config_file.read_text().replace(str(east.ca_file), str(west.ca_file)))
         put(east, "posts", id="third")
         west.start()
-        eventually("west distrusts east", lambda: "certificate" in (link_of(west, "posts")["problem"] or ""), interval_s=0.2)
+        eventually("west distrusts east", lambda: "certificate" in (link_of(west, "posts")["problem"] or ""))
         self.assertEqual(len(west.items("posts")), 2)
 
     def test_a_region_with_a_refused_key_yields_unless_the_other_key_is_refused_too(self):
         east, west = self.start(secure=True, groups=1)
         east.fastpath("key", "replace", "region_west", "--keep-old", "0", "--out", self.data / "west.key")
-        eventually("west yields", lambda: "east can serve better" in west.ask("/healthz/region")[1], interval_s=0.2)
+        eventually("west yields", lambda: "east can serve better" in west.ask("/healthz/region")[1])
         self.assertEqual(east.ask("/healthz/region")[0], 200)
 
         # West accepts east's new key, but it lacks a peer's rights. So east's rank does not count.
@@ -132,12 +132,12 @@ class RegionsTest(unittest.TestCase):
         for region in (east, west):
             region.kill()
             region.start()
-        eventually("both serve", lambda: [region.ask("/healthz/region")[0] for region in (east, west)] == [200, 200], interval_s=0.2)
+        eventually("both serve", lambda: [region.ask("/healthz/region")[0] for region in (east, west)] == [200, 200])
 
         west.fastpath("key", "replace", "reader", "--keep-old", "0", "--out", self.data / "reader.key")
         east.kill()
         east.start()
-        eventually("both serve", lambda: [region.ask("/healthz/region")[0] for region in (east, west)] == [200, 200], interval_s=0.2)
+        eventually("both serve", lambda: [region.ask("/healthz/region")[0] for region in (east, west)] == [200, 200])
 
     def test_a_backup_restores_as_a_regional_table_that_can_become_global(self):
         east, west = self.start()
@@ -172,12 +172,12 @@ class RegionsTest(unittest.TestCase):
         def is_absent():
             return re.search(r'^fastpath_region_link_state\{(?=.*peer="west")(?=.*table="posts").*state="unreachable".*\} 1$',
                              east.ask("/metrics")[1], re.MULTILINE)
-        eventually("the metrics show that west is absent", is_absent, interval_s=0.2)
+        eventually("the metrics show that west is absent", is_absent)
         watched = "".join(file.read_text(encoding="utf-8") for file in ROOT.glob("cluster/monitoring/region_*"))
         self.assertEqual(set(re.findall(r"\bfastpath_[a-z_]+", watched)) - set(re.findall(r"# TYPE (\w+)", east.ask("/metrics")[1])), set())
 
         west.start()
-        eventually("the new cluster is no member", lambda: link_of(east, "posts")["state"] == "REFUSED", interval_s=0.2)
+        eventually("the new cluster is no member", lambda: link_of(east, "posts")["state"] == "REFUSED")
         remove, add = blocks_of("RUNBOOK.md", "A region is absent")
         self.follow(remove + add, east, TABLE="posts", REGION="west")
         self.assertEqual(west.items("posts"), [{"id": "kept"}])
@@ -190,17 +190,17 @@ class RegionsTest(unittest.TestCase):
         put(west, "posts", id="early")
         west.kill()
         west.start()
-        eventually("east waits for its clock", lambda: link_of(east, "posts")["state"] == "CLOCK", interval_s=0.2)
+        eventually("east waits for its clock", lambda: link_of(east, "posts")["state"] == "CLOCK")
         self.assertGreater(float(re.search(r"^fastpath_region_clock_ahead_seconds\S* (.*)", east.ask("/metrics")[1], re.M)[1]), 28000)
         self.assertEqual(east.items("posts"), [])
-        eventually("west refuses the repair", lambda: "has global tables" in west.run("cluster", "repair-time").stderr, interval_s=0.2)
+        eventually("west refuses the repair", lambda: "has global tables" in west.run("cluster", "repair-time").stderr)
 
         remove, _ = blocks_of("RUNBOOK.md", "A region is absent")
         west.kill()
         self.follow(remove, east, TABLE="posts", REGION="west")
         west.start()
         self.follow(remove, west, TABLE="posts", REGION="west")
-        eventually("west is repaired", lambda: "repaired" in west.run("cluster", "repair-time").stdout, interval_s=0.2)
+        eventually("west is repaired", lambda: "repaired" in west.run("cluster", "repair-time").stdout)
 
 
 if __name__ == "__main__":
