@@ -16,7 +16,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "cluster/deployment"))
-from place import BIN, Node, commands_of, eventually, folder  # noqa: E402
+from place import BIN, Node, commands_of, effort, eventually, folder  # noqa: E402
 
 UNSHARE = ["unshare", "--user", "--map-root-user", "--mount"]
 SKIPPED = 77
@@ -97,10 +97,11 @@ def take_all_space(disk):
 
 
 def all_disks_fill_and_a_table_is_deleted(cluster):
-    cluster.start(SMALL_MIB, SMALL_MIB, SMALL_MIB)
+    size_mib = effort.amount(70, SMALL_MIB)
+    cluster.start(size_mib, size_mib, size_mib)
     while "disk is full" not in (cluster.put_batch() or ""):
-        assert cluster.batches < 2 * SMALL_MIB, "writes are never refused"
-    assert cluster.batches > SMALL_MIB / 3, cluster.batches
+        assert cluster.batches < 2 * size_mib, "writes are never refused"
+    assert cluster.batches > size_mib / 3, cluster.batches
     logs = "".join(node.log() for node in cluster.nodes)
     assert "disk_low" in logs and "its disk is full" in logs, logs
     cluster.fastpath("--timeout", "60", "backup", "create", cluster.folder / "backups")
@@ -118,7 +119,7 @@ def another_program_fills_all_disks_and_items_are_deleted(cluster):
         for node in cluster.nodes:
             take_all_space(node.data)
         return all(cluster.full())
-    eventually("all disks are full", all_are_full)
+    eventually("all disks are full", all_are_full, interval_s=0.1)
     cluster.delete_items()
     cluster.expect_room()
 
