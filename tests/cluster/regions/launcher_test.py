@@ -13,6 +13,7 @@ sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
 from node import ROOT, CommandLine, eventually, folder, free_ports, keeper  # noqa: E402
 
 BIN = pathlib.Path(os.environ["FASTPATH_BIN"]).resolve()
+os.environ["PATH"] = f"{ROOT / 'tests/cluster/slow_polls'}:{os.environ['PATH']}"
 
 
 class Launcher(unittest.TestCase):
@@ -89,7 +90,9 @@ class Launcher(unittest.TestCase):
 
     def test_the_printed_lines_work_and_down_removes_everything(self):
         port = free_ports(220)
-        up = ("up", "--bin", BIN, "--regions", "east,west", "--base-port", str(port))
+        config = self.data.parent / "small_log.toml"
+        config.write_text("[log]\nsegment_bytes = 1048576\n", encoding="utf-8")
+        up = ("up", "--bin", BIN, "--regions", "east,west", "--base-port", str(port), "--config", config)
         self.follow(self.succeeds(*up, "--nodes", "2", "--groups", "2"))
 
         self.refuses("holds the regions east west", "up", "--bin", BIN, "--regions", "east,north")
