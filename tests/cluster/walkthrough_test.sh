@@ -20,8 +20,17 @@ cat >"$work/tools/cmake" <<END
 case \$1 in --preset | --build) echo "cmake \$*" ;; *) exec '$(command -v cmake)' "\$@" ;; esac
 END
 chmod +x "$work/tools/cmake"
+# The usual run imports bash and every twentieth package. The suite cluster_dumpavail converts the whole index.
+if [[ -z ${FASTPATH_LONG:-} ]]; then
+  cat >"$work/tools/apt-cache" <<END
+#!/bin/sh
+[ "\$1" = dumpavail ] || exec '$(command -v apt-cache)' "\$@"
+'$(command -v apt-cache)' dumpavail | awk -v RS= -v ORS='\n\n' 'NR % 20 == 0 || /^Package: bash\n/'
+END
+  chmod +x "$work/tools/apt-cache"
+fi
 cd "$root"
-PATH=$work/tools:$PATH bash -euxo pipefail "$work/walk.sh" 2>&1 | tee "$work/out"
+PATH=$work/tools:$root/tests/cluster/slow_polls:$PATH bash -euxo pipefail "$work/walk.sh" 2>&1 | tee "$work/out"
 
 records=$(wc -l <.build/packages.jsonl)
 said() { grep -qE -- "$1" "$work/out" || fail "the walk-through did not say: $1"; }
