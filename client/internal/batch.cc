@@ -44,11 +44,17 @@ class Batch : public MultiCall<Batch> {
     std::optional<Answer> refusal = CheckCount();
     if (!refusal) refusal = CheckItems();
     if (refusal) return RefuseLater(*std::move(refusal));
-    if (CheckKeys()) return AskForTables();
-    Send();
+    const api::GetRequest& first = requests_.front().get();
+    if (first.fresh() != api::FRESH_YES || core_.routing().known()) return CheckAndSend();
+    LearnFirstMap(core_, first.table(), TimeLeft(),
+                  [self = shared_from_this()](std::optional<Answer> failed) {
+                    failed ? self->done_({.refusal = *std::move(failed)}) : self->CheckAndSend();
+                  });
   }
 
  private:
+  void CheckAndSend() { CheckKeys() ? AskForTables() : Send(); }
+
   void RefuseLater(Answer refusal) {
     core_.ports().executor->Post(
         [self = shared_from_this(), refusal = std::move(refusal)]() mutable {

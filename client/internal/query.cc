@@ -28,6 +28,12 @@ class IndexQuery : public MultiCall<IndexQuery> {
       : MultiCall(core, timeout), query_(std::move(query)), done_(std::move(done)) {}
 
   void Begin() {
+    if (query_.fresh() == api::FRESH_YES && !core_.routing().known()) {
+      return LearnFirstMap(core_, query_.table(), TimeLeft(),
+                           [self = shared_from_this()](std::optional<Answer> failed) {
+                             failed ? self->done_(*std::move(failed)) : self->Begin();
+                           });
+    }
     const api::Table* table = core_.FindTable(query_.table());
     if (table == nullptr || !core_.routing().known()) {
       return End(Refused(api::TABLE_NOT_FOUND,

@@ -13,6 +13,7 @@
 #include "partition/model/backup_rows.h"
 #include "partition/model/global_table.h"
 #include "partition/model/index.h"
+#include "partition/requests/fresh.h"
 
 namespace fastpath::client::internal {
 namespace {
@@ -285,6 +286,21 @@ void TableSize(Core& core, std::string name, Micros timeout, Core::Done done, st
     return request;
   };
   CallEachGroup(core, {std::move(request_for), SumSizes}, timeout, std::move(done));
+}
+
+void LearnFirstMap(Core& core, std::string table, Micros timeout,
+                   absl::AnyInvocable<void(std::optional<Answer>)> done) {
+  api::Request request;
+  request.mutable_map();
+  core.Call(std::move(request), Target::Any(), std::min(timeout, requests::kFreshWait_us),
+            [table = std::move(table), done = std::move(done)](Answer answer) mutable {
+              if (answer.outcome == Outcome::kOk) return done(std::nullopt);
+              if (answer.reply.code() == api::DEADLINE) {
+                answer.reply = requests::NotFreshReply(table, api::NotFresh::NO_ANSWER,
+                                                       answer.reply.message());
+              }
+              done(std::move(answer));
+            });
 }
 
 void LearnTables(Core& core, std::set<std::string> names, Micros timeout,

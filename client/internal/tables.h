@@ -26,6 +26,11 @@ void ChangeTable(Core& core, api::UpdateTableRequest change, Micros timeout, Cor
 enum class Until { kActive, kActiveButForIndexes, kGone };
 void WaitForTable(Core& core, std::string name, Until until, Micros timeout, Core::Done done);
 
+// For a fresh read of `table` by a core without a map. Meta may lack a leader, so any node is
+// asked. If none answers in time, `done` gets NOT_FRESH.
+void LearnFirstMap(Core& core, std::string table, Micros timeout,
+                   absl::AnyInvocable<void(std::optional<Answer>)> done);
+
 // Adds these tables to what `core` knows, as meta's leader has them: it knows also those that were
 // just created. If it cannot be asked, `done` gets the refusal for the caller's operation.
 void LearnTables(Core& core, std::set<std::string> names, Micros timeout,

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/internal/batch.h"
 #include "node/relay.h"
 #include "partition/model/key.h"
 #include "storage/keys.h"
@@ -352,6 +353,29 @@ TEST_F(FreshReads, WithoutAQuorumTheyFailWithinASecondAndOtherReadsWait) {
     EXPECT_EQ(Await(other).end, "OK");
     RunFor(5 * kSecond);
   }
+}
+
+TEST_F(FreshReads, TheFirstReadOfAClientNeedsNoLeaderOfMeta) {
+  Start();
+  for (const bool silent : {false, true}) {
+    for (size_t node = 0; node < cluster().size(); ++node) {
+      silent ? cluster().Pause(node) : cluster().Isolate(node);
+    }
+    RunFor(5 * kSecond);
+    reader_ = &NewTeller().host();
+    EXPECT_EQ(Await(Begin(QueryingIndex(api::FRESH_YES))).reply.code(), api::NOT_FRESH);
+    EXPECT_LT(readings_.back().took, kSecond);
+    api::Code code = api::OK;
+    client::internal::RunBatch(
+        NewTeller().host().core(), {Getting(api::FRESH_YES)}, kPatience,
+        [&](client::internal::BatchEnd end) {
+          code = (end.answers.empty() ? end.refusal : end.answers[0]).reply.code();
+        });
+    RunFor(kSecond);
+    EXPECT_EQ(code, api::NOT_FRESH);
+  }
+  for (size_t node = 0; node < cluster().size(); ++node) cluster().Resume(node);
+  fabric().UnblockAll();
 }
 
 // Each read ends before its try's timeout, and the client must still leave the silent node.
