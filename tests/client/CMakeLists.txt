@@ -41,7 +41,7 @@ set_tests_properties(client_commands client_at_rest client_first_use PROPERTIES 
 add_library(client_on_simulation OBJECT primitives/simulated.cc)
 target_link_libraries(client_on_simulation PUBLIC fastpath_sim)
 fastpath_test_level(client_on_simulation 1)
-fastpath_test_program(client_sim_tests 1 client_on_simulation)
+fastpath_test_program(client_sim_tests 0 client_on_simulation)
 foreach(primitive counter idempotency lease rate_limiter)
   fastpath_test(client_${primitive} primitives/${primitive}_test.cc TIMEOUT 600)
 endforeach()

@@ -30,7 +30,7 @@ END
   chmod +x "$work/tools/apt-cache"
 fi
 cd "$root"
-PATH=$work/tools:$root/tests/cluster/slow_polls:$PATH bash -euxo pipefail "$work/walk.sh" 2>&1 | tee "$work/out"
+PATH=$work/tools:$PATH bash -euxo pipefail "$work/walk.sh" 2>&1 | tee "$work/out"
 
 records=$(wc -l <.build/packages.jsonl)
 said() { grep -qE -- "$1" "$work/out" || fail "the walk-through did not say: $1"; }

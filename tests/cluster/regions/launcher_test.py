@@ -13,7 +13,6 @@ sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
 from node import ROOT, CommandLine, eventually, folder, free_ports, keeper  # noqa: E402
 
 BIN = pathlib.Path(os.environ["FASTPATH_BIN"]).resolve()
-os.environ["PATH"] = f"{ROOT / 'tests/cluster/slow_polls'}:{os.environ['PATH']}"
 
 
 class Launcher(unittest.TestCase):
