@@ -1,6 +1,7 @@
 // The common part of all subcommands of `fastpath`: the client, the output, and the exit codes.
 #pragma once
 
+#include <CLI/CLI.hpp>
 #include <chrono>
 #include <optional>
 #include <string>
@@ -9,10 +10,6 @@
 
 #include "client/client.h"
 #include "client/formats/json.h"
-
-namespace CLI {
-class App;
-}
 
 namespace fastpath::client::cli {
 
