@@ -1,6 +1,6 @@
 # Data, programs and requests of released versions keep working: README.md.
 # No precompiled header: the program must compile with its own includes, as a user's program does.
-foreach(source 2026-12-22/program.cc 2026-12-26/program.cc 2026-12-28/program.cc)
+foreach(source 2026-12-22/program.cc 2026-12-26/program.cc 2026-12-28/program.cc 2026-12-30/program.cc)
   get_filename_component(day ${source} DIRECTORY)
   add_executable(release_program_${day} ${source})
   target_compile_options(release_program_${day} PRIVATE -O0)
@@ -8,6 +8,7 @@ endforeach()
 target_link_libraries(release_program_2026-12-22 PRIVATE fastpath_client)
 target_link_libraries(release_program_2026-12-26 PRIVATE fastpath_repository)
 target_link_libraries(release_program_2026-12-28 PRIVATE fastpath_repository)
+target_link_libraries(release_program_2026-12-30 PRIVATE fastpath_repository)
 
 add_executable(release_split_program split_program.cc)
 target_compile_options(release_split_program PRIVATE -O0)

@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
 """Data of a release opens, and its backup restores.
 
-usage: data_test.py BIN SHIFTED_CLOCK
+usage: data_test.py BIN SHIFTED_CLOCK [all|newest|earlier]
+
+The last argument chooses the releases. The default is all.
 
 Each release has two archives of one node's folder: stopped.tar.xz after a clean stop, killed.tar.xz after
 kill -9. A node of today starts on each and finds exactly the recorded state, takes writes, and finds all of it again
@@ -10,18 +12,22 @@ After the clean stop, indexes from before splits keep their layout until `cluste
 afterwards. Then every group splits twice, and the answers are still the same.
 
 A new cluster restores backup.tar.xz, and finds the same state, without stream records and access keys.
+
+Then come the release's scenes (scenes.py): transactions that were killed half-way, mirrors, a trigger, and `fastpathd dev`.
 """
 
 import json
 import pathlib
 import signal
 import sys
-import time
 
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from frames import Connection  # noqa: E402
 from node import Node, folder  # noqa: E402
-from recorded import check_answer, contains, json_lines, master_key_flags, releases, split_groups, unpack  # noqa: E402
+from recorded import check_answer, clock_at, contains, json_lines, master_key_flags, releases, split_groups, unpack  # noqa: E402
+from scenes import SCENES, check_scene  # noqa: E402
+
+CHOICES = {"all": slice(None), "newest": slice(-1, None), "earlier": slice(-1)}
 
 
 class Expected:
@@ -38,12 +44,15 @@ class Expected:
             for table in self.tables.values():
                 if restored and table.get("stream", {}).get("closed"):  # A restore leaves a closed stream out.
                     del table["stream"]
+                if restored:
+                    table.pop("earlier_streams", None)
             self.keys = recording["keys"]
             self.answers = [answer for answer in json_lines((release / "answers.jsonl").read_text(encoding="utf-8"))
                             if answer.get("in_backup") or not restored]
             self.frames = [release / "stored.txt"] if restored else [release / "sign_in.txt", release / "stored.txt"]
-            self.variables = {"LD_PRELOAD": sys.argv[2], "RELEASE_CLOCK_SHIFT_S": str(recording["ended_s"] - int(time.time())),
-                              "FASTPATH_KEY": "" if restored else self.keys["admin"]}
+            if not restored and (release / "history.txt").exists():
+                self.frames.append(release / "history.txt")
+            self.variables = {**clock_at(recording["ended_s"], sys.argv[2]), "FASTPATH_KEY": "" if restored else self.keys["admin"]}
 
     def check(self, node):
         """Compares all of the state. Commands may print more fields than at the release."""
@@ -149,8 +158,11 @@ def check_backup(programs, release, below):
 
 
 def main():
+    choice = " ".join(sys.argv[3:]) or "all"
+    if len(sys.argv) < 3 or choice not in CHOICES:
+        sys.exit(__doc__)
     programs = pathlib.Path(sys.argv[1])
-    for release in releases():
+    for release in releases()[CHOICES[choice]]:
         for archive in ("stopped.tar.xz", "killed.tar.xz"):
             with folder() as below:
                 node, expected = check(programs, release, archive, below)
@@ -166,6 +178,10 @@ def main():
             with folder() as below:
                 check_backup(programs, release, below)
             print(f"{release.name}: backup.tar.xz")
+        for name in SCENES:
+            if (release / f"{name}.json").exists():
+                check_scene(programs, release, name, sys.argv[2])
+                print(f"{release.name}: {name}.tar.xz")
 
 
 if __name__ == "__main__":

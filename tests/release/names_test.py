@@ -130,6 +130,9 @@ class Operations:
             return contains(answer, self.remember(answer, json.loads(expected)))
 
         operation, request, expected = line.split()
+        if operation == "STS":
+            check_route(node, f"gateway POST /?{request} {expected}")
+            return
         if "ARN" in request:
             request = request.replace("ARN", call("DescribeTable", '{"TableName":"books"}')["Table"]["TableArn"])
         request = string.Template(request).substitute(self.named)

@@ -12,6 +12,7 @@ import json
 import pathlib
 import signal
 import sys
+from typing import Any
 
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from daemon import Daemon, start_postgres  # noqa: E402
@@ -70,6 +71,15 @@ def check_both_stores(node, postgres, daemon, expected):
         check_answer(answer, node.run(*answer["run"]))
     for name, value in expected["metrics"].items():
         eventually(f"fastpath_pair_{name} is {value}", lambda: daemon.metric(name) == value)
+    for answer in expected.get("fresh_reads", []):
+        postgres.run(answer["after"])
+        check_fresh_read(node, answer)
+
+
+def check_fresh_read(node: Node, answer: dict[str, Any]) -> None:
+    """A fresh read may fail on a busy machine, but the first one that succeeds must see the last commit."""
+    check_answer(answer, eventually(lambda: f"a fresh read succeeds: {node.run(*answer['run'])}",
+                                    lambda: (done := node.run(*answer["run"])).returncode == 0 and done))
 
 
 def check_names(release, daemon):

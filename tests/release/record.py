@@ -15,7 +15,6 @@ import signal
 import struct
 import subprocess
 import sys
-import tarfile
 import textwrap
 import time
 
@@ -23,7 +22,8 @@ sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from daemon import Daemon, harness, start_postgres  # noqa: E402
 from frames import Connection, protoc  # noqa: E402
 from node import ROOT, Node, folder  # noqa: E402
-from recorded import json_lines  # noqa: E402
+from recorded import json_lines, pack  # noqa: E402
+from scenes import SCENES, record_scene  # noqa: E402
 from sites import start_sites  # noqa: E402
 
 # Members of the commands' output that change with time, with the tests' writes or by a restore, or that are only for people.
@@ -47,7 +47,7 @@ def text_of(reply, free):
                     else f"{name}: {value}" for name, values in reply.items() for value in values)
 
 
-def record_frame(connection, title, request, free=("challenge", "bytes")):
+def record_frame(connection, title, request, free=("challenge", "bytes", "witness", "parted", "cut")):
     """Sends a request, and returns its entry for a file of frames."""
     def wrapped(text, first, later):
         return textwrap.fill(text, 120, initial_indent=first, subsequent_indent=later, break_long_words=False, break_on_hyphens=False)
@@ -63,12 +63,6 @@ def lasting(value):
     return [lasting(each) for each in value] if isinstance(value, list) else value
 
 
-def pack(archive, *paths):
-    with tarfile.open(archive, "w:xz") as packed:
-        for path in paths:
-            packed.add(path, path.name)
-
-
 def record_answers(release, node, fill, keys):
     tables = node.tables()
     lines = [f"  {json.dumps(name)}: {json.dumps(lasting(table))}" for name, table in tables.items()]
@@ -81,16 +75,17 @@ def record_answers(release, node, fill, keys):
         for answer in fill["ANSWERS"]:
             command = ["--json", *answer["run"].split()]
             done = node.run(*command, FASTPATH_KEY=keys[answer.get("key", "admin")])
-            printed = {"prints": lasting(json_lines(done.stdout))} if done.returncode == 0 else {}
+            printed = {"prints": lasting(json_lines(done.stdout))} if done.returncode == 0 and "prints" not in answer else {}
             print(json.dumps({**answer, "run": command, "exit": done.returncode, **printed}), file=out)
 
 
-def record_frames(release, node, fill, keys):
+def record_frames(release, node, fill, keys, history):
     connection = Connection(node, release / "schema.txt")
     name, secret = keys["admin"].split()
     sign_in = [("Ask for a challenge.", "sign_in { }"), ("Answer it.", f'sign_in {{ key: "{name}" proof: PROOF({secret}) }}')]
     for file, about, requests in (("sign_in.txt", "Signs in with a recorded key, before stored.txt", sign_in),
-                                  ("stored.txt", "Shows the recorded fences, floors and owed rows", fill["STORED"])):
+                                  ("stored.txt", "Shows the recorded fences, floors and owed rows", fill["STORED"]),
+                                  ("history.txt", "Shows the recorded reigns and memos, which no backup has", history)):
         entries = [record_frame(connection, title, f"id: {number} deadline_ms: 60000 {request}")
                    for number, (title, request) in enumerate(requests, 1)]
         (release / file).write_text(f"# {about}. The format is that of frames.txt.\n{''.join(entries)}", encoding="utf-8")
@@ -130,24 +125,28 @@ def main():
     fill = runpy.run_path(release / "fill.py")
     with folder() as below, start_postgres(release, below) as postgres:
         (below / "small.toml").write_text("[log]\nsegment_bytes = 1048576\n", encoding="utf-8")
-        node = Node(programs, below / "node1", "--groups=2", "--config", below / "small.toml")
+        node = Node(programs, below / "node1", "--groups=2", "--host=recorded", "--config", below / "small.toml")
         connection = Connection(node, release / "schema.txt")
 
         def send(request):
             reply = connection.ask(encode(connection.schema, request))
             assert "code" not in reply, f"{request}: {reply}"
+            return reply
 
         fill["fill_tables"](node, send)
+        history = fill["fill_history"](send)
         # After this restart the engine has the tables. The killed node has all later changes only in its log.
         node.end()
         node.start()
+        connection = Connection(node, release / "schema.txt")
+        history += fill["fill_history"](send)
         keys = fill["make_keys"](node)
         fill["fill_pair"](node, postgres, Daemon(release, node, postgres, keys["pair"]))
         master_keys = below / "master.keys"
         node.fastpath("master-key", "add", master_keys)
         node.fastpath("backup", "create", below / "backups", "--master-keys", master_keys)
         record_answers(release, node, fill, keys)
-        record_frames(release, node, fill, keys)
+        record_frames(release, node, fill, keys, history)
         record_postgres(release, postgres, below)
         pack(release / "backup.tar.xz", below / "backups", master_keys)
         node.end(signal.SIGKILL)
@@ -159,6 +158,8 @@ def main():
     recording = {"note": "These keys are only for this recorded data.", "keys": keys, "split": fill["SPLIT"],
                  "ended_s": int(time.time()) + 1}
     (release / "recording.json").write_text(json.dumps(recording, indent=2) + "\n", encoding="utf-8")
+    for name in SCENES:
+        record_scene(programs, release, name)
 
 
 if __name__ == "__main__":

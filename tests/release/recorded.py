@@ -4,6 +4,7 @@ import json
 import pathlib
 import re
 import tarfile
+import time
 
 HERE = pathlib.Path(__file__).resolve().parent
 
@@ -69,6 +70,17 @@ def split_groups(release):
 def master_key_flags(below):
     """The flags for a backup.tar.xz that was unpacked here. An encrypted one comes with its keys."""
     return ["--master-keys", below / "master.keys"] if (below / "master.keys").exists() else []
+
+
+def clock_at(second: int, shifted_clock: str) -> dict[str, str]:
+    """The variables that set a program's clock back, so that it shows this second now."""
+    return {"LD_PRELOAD": shifted_clock, "RELEASE_CLOCK_SHIFT_S": str(second - int(time.time()))}
+
+
+def pack(archive: pathlib.Path, *paths: pathlib.Path) -> None:
+    with tarfile.open(archive, "w:xz") as packed:
+        for path in paths:
+            packed.add(path, path.name)
 
 
 def unpack(archive, below):

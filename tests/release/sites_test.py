@@ -4,7 +4,7 @@
 usage: sites_test.py BIN SHIFTED_CLOCK
 
 Both regions of sites.tar.xz were killed with writes that the other lacks. sites.json has the items on which they must agree,
-and those that the first region's archive had at some seconds.
+and those that the first region's archive had at some seconds. It may also have commands with their answers.
 """
 
 import json
@@ -15,7 +15,7 @@ import time
 
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from node import eventually, folder  # noqa: E402
-from recorded import releases, unpack  # noqa: E402
+from recorded import check_answer, releases, unpack  # noqa: E402
 from sites import ARCHIVE_WAIT_S, archived_items, archives_of, await_moment, start_sites  # noqa: E402
 
 
@@ -26,6 +26,8 @@ def check_global_table(regions, expected):
         region.fastpath("item", "increment", table, "n", "--key", json.dumps(items[0]["id"]))
     assert regions.converged(table) == [{**items[0], "n": items[0]["n"] + 2}, *items[1:]], regions.converged(table)
     regions[0].fastpath("region", "verify", table)
+    for answer in expected.get("answers", []):
+        check_answer(answer, regions[0].run(*answer["run"]))
 
 
 def check_archive(region, expected, shift_s):
