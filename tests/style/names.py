@@ -101,25 +101,17 @@ def members(unit):
         return [os.path.realpath(path) for path in includes_of(file.read())]
 
 
-def target_of_unit(unit: str) -> str:
-    """A name that all units of one target share."""
-    return re.sub(r"_\d+_cxx\.cxx$", "", unit)
-
-
 def public_names(code: str) -> set[tuple[str, str]]:
     """The functions, types and constants that a header declares outside classes, each with its namespace."""
     found = filter(None, map(LOCAL.match, code.split("\n")))
     return {(namespace, "".join(filter(None, each.groups()))) for each in found for namespace in NAMESPACE.findall(code)}
 
 
-def shared_names(tree, built):
+def shared_names(tree, targets):
     """Findings: a source's local name also means something else to a source of its target.
 
-    The two need not be in one unit today: a new source can move the border between units.
+    The two need not be in one unit of the build: tidy.py parses any sources of a target together.
     """
-    targets = {}
-    for unit in sorted(path for path in built if "/Unity/" in path):
-        targets.setdefault(target_of_unit(unit), []).extend(os.path.relpath(each, tree.root) for each in members(unit))
     includes = {path: includes_of(tree.text(path)) for path in tree.sources()}
     codes = {path: code_of(tree.text(path)) for path in tree.sources()}
     public = {path: public_names(codes[path]) for path in tree.sources(".h")}

@@ -4,14 +4,12 @@
 import json
 import os
 import pathlib
-import shutil
 import subprocess
 import sys
 import tempfile
 import unittest
 import unittest.mock
 
-import passes
 import style
 
 
@@ -20,6 +18,9 @@ class StyleTest(unittest.TestCase):
         self.folder = tempfile.TemporaryDirectory()
         self.addCleanup(self.folder.cleanup)
         self.root = pathlib.Path(self.folder.name).resolve()
+        environment = unittest.mock.patch.dict(os.environ, XDG_CACHE_HOME=str(self.root / ".build"))
+        environment.start()
+        self.addCleanup(environment.stop)
 
     def write(self, path, text):
         file = self.root / path
@@ -197,6 +198,17 @@ class StyleTest(unittest.TestCase):
                 self.write("raft/b.cc", second)
                 self.assertEqual(len(self.findings(style.check_together, str(build))), int(found))
 
+    def test_together_covers_all_units_of_a_target(self) -> None:
+        for name in "abcd":
+            self.write(f"raft/{name}.cc", "static int same;\n")
+            self.write(f".build/Unity/unity_{name}_cxx.cxx", f'#include "{self.root}/raft/{name}.cc"\n')
+        targets = {"Unity/unity_a_cxx.cxx": "x", "Unity/unity_b_cxx.cxx": "x", "../raft/c.cc": "x", "Unity/unity_d_cxx.cxx": "y"}
+        self.write(".build/compile_commands.json", json.dumps(
+            [{"directory": str(self.root / ".build"), "file": file, "command": f"c++ -o raft/CMakeFiles/{target}.dir/a.o"}
+             for file, target in targets.items()]))
+        found = self.findings(style.check_together, str(self.root / ".build"))
+        self.assertEqual([each.partition(":")[0] for each in found], ["raft/b.cc", "raft/c.cc"])
+
     def test_links(self):
         self.write("raft/DESIGN.md", "# Raft\n## Why `leases`: a reason\n```\n# no heading\n```\n")
         self.write("raft/raft.h", "")
@@ -251,66 +263,13 @@ class StyleTest(unittest.TestCase):
     def test_only_one_version_of_clang_format_decides(self):
         self.write("raft/a.cc", "int   x ;\n")
         for name, code in [("clang-format", 77), ("clang-format-14", 1)]:
-            self.write(f".tools/{name}", "#!/bin/sh\necho 'raft/a.cc:1:4: warning' >&2\n")
+            self.write(f".tools/{name}", "#!/bin/sh\necho 'raft/a.cc:1:4: error' >&2\nexit 1\n")
             (self.root / ".tools" / name).chmod(0o755)
             run = subprocess.run([sys.executable, "-B", style.__file__, "format", "--root", self.root],
-                                 env={"PATH": str(self.root / ".tools")}, capture_output=True, text=True, check=False)
+                                 env={**os.environ, "PATH": str(self.root / ".tools")},
+                                 capture_output=True, text=True, check=False)
             self.assertEqual(run.returncode, code, run.stdout + run.stderr)
             self.assertIn(f"raft/a.cc: run {name} -i on it", run.stdout)
-
-    def test_tidy(self):
-        def git(*arguments):
-            return subprocess.check_output(["git", "-C", self.root, *arguments], text=True)
-
-        def tidy(*arguments):
-            return subprocess.run([sys.executable, "-B", here / "tidy.py", "--root", self.root, *arguments],
-                                  capture_output=True, check=False).returncode
-
-        here = pathlib.Path(__file__).resolve().parent
-        decides = shutil.which("clang-tidy-16") is not None
-        found = 1 if decides else 77
-        bad = "inline bool Same(int a) { return a == a; }\n"
-        self.write(".clang-tidy", (here.parent.parent / ".clang-tidy").read_text())
-        self.write(".build/release/compile_commands.json", json.dumps(
-            [{"directory": str(self.root), "file": f"raft/{name}.cc", "command": f"c++ -I{self.root}"}
-             for name in ("old", "moved", "user")]))
-        self.write("raft/old.cc", bad)
-        self.write("raft/user.cc", '#include "raft/a.h"\n')
-        self.write("raft/a.h", "")
-        git("init", "-q")
-        git("config", "user.name", "t")
-        git("config", "user.email", "t@localhost")
-        git("add", ".")
-        git("commit", "-qm", "first")
-        self.assertEqual(tidy(), 77)
-        git("commit", "-q", "--allow-empty", "-m", "a pass", "-m", "Checked-by: clang-tidy")
-        self.assertEqual((tidy(), tidy("--all")), (0, found))
-        self.write("raft/old.cc", '#include "raft/a.h"\n\n' + bad)
-        self.assertEqual(tidy(), 0)
-        git("mv", "raft/old.cc", "raft/moved.cc")
-        self.assertEqual(tidy(), 0)
-        self.write("raft/moved.cc", bad + "int more;\n")
-        self.assertEqual(tidy(), found)
-        self.write("raft/moved.cc", "")
-        self.write("raft/a.h", bad.replace("Same", "Other"))
-        git("commit", "-qam", "a finding")
-        self.assertEqual(tidy("--record"), found)
-        self.write("raft/a.h", "")
-        self.assertEqual(tidy("--record"), 0)
-        self.assertEqual(git("log", "-1", "--format=%s"), "a finding\n")
-        git("commit", "-qam", "clean")
-        self.write("staged.txt", "")
-        git("add", "staged.txt")
-        self.assertEqual(tidy("--record"), 0)
-        self.assertEqual(git("log", "-1", "--format=%b").strip(), "Checked-by: clang-tidy" if decides else "")
-        self.assertEqual(git("status", "--porcelain"), "A  staged.txt\n")
-        if decides and style.FORMAT.decides:
-            for script, code in (("rm $1", 1), ("true", 0)):
-                self.write("cluster/a", f"#!/bin/bash\n{script}\n")
-                git("add", ".")
-                git("commit", "-qm", "a script")
-                self.assertEqual(tidy("--record"), code)
-                self.assertEqual(passes.last(self.root, passes.LINTERS) is None, bool(code))
 
     def test_tree(self):
         self.assertIn("README.md: missing", self.findings(style.check_tree))
@@ -322,34 +281,6 @@ class StyleTest(unittest.TestCase):
     def test_shell(self):
         self.expect("cluster/a", "#!/bin/bash\necho \"$1\"\n", style.check_shell, False)
         self.expect("cluster/a", "#!/bin/bash\nrm $1\n", style.check_shell, True)
-
-    @unittest.mock.patch.dict(os.environ, FASTPATH_LONG="")
-    def test_linters_begin_at_the_recorded_pass(self) -> None:
-        def git(*arguments: str) -> None:
-            passes.git(self.root, "-c", "user.name=t", "-c", "user.email=t@localhost", *arguments)
-
-        def found() -> set[str]:
-            return {each.partition(":")[0] for check in (style.check_format, style.check_shell) for each in self.findings(check)}
-
-        old, new = {"raft/old.cc", "cluster/old"}, {"raft/new.cc", "cluster/new"}
-        self.write("raft/old.cc", "int   x ;\n")
-        self.write("cluster/old", '#!/bin/bash\n# shellcheck source=cluster/lib.sh\nsource "$2"\nrm $1\n')
-        self.write("cluster/lib.sh", "# shellcheck shell=bash\n")
-        git("init", "-q")
-        git("add", ".")
-        git("commit", "-qm", "first", "-m", passes.TIDY)
-        self.assertEqual(found(), old)
-        git("commit", "-q", "--allow-empty", "-m", "a pass", "-m", passes.LINTERS)
-        self.assertEqual(found(), set())
-        with unittest.mock.patch.dict(os.environ, FASTPATH_LONG="1"):
-            self.assertEqual(found(), old)
-        self.write("raft/new.cc", "int   x ;\n")
-        self.write("cluster/new", "#!/bin/bash\nrm $1\n")
-        self.assertEqual(found(), new)
-        self.write("cluster/lib.sh", "# shellcheck shell=bash\ntrue\n")
-        self.assertEqual(found(), new | {"cluster/old"})
-        self.write(".clang-format", "BasedOnStyle: Google\n")
-        self.assertEqual(found(), new | old)
 
     def test_python(self):
         self.expect("cluster/a.py", "import os\n\nprint(os.name)\n", style.check_python, False)

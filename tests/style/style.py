@@ -20,11 +20,12 @@ CHECK is one of:
 Prints one line per finding and ends with 1 if there was any. The findings of a
 clang-format that is not version 14 are only advice, and end it with 77.
 
-format and shell leave out the files that are as they were at the last pass that
-`tidy.py --record` has recorded. With FASTPATH_LONG=1 they check all files.
+format, shell and python leave out a file if the cache has a clean result for its
+content (cache.py). With FASTPATH_LONG=1 they check all files.
 """
 
 import argparse
+import concurrent.futures
 import fnmatch
 import json
 import os
@@ -34,16 +35,19 @@ import shutil
 import subprocess
 import sys
 import tempfile
+from collections.abc import Iterator, Sequence
 
+import cache
 import links
 import names
-import passes
 import rules
+import units
 
 NEED_BUILD = ("orphans", "together")
 FLAKE8 = ("/usr/bin/python3", "-m", "flake8")  # Debian's, whatever Python runs this.
 MYPY = ("/usr/bin/python3", "-m", "mypy", "--strict", "--scripts-are-modules", "--no-error-summary")
 SKIPPED = 77
+PROCESSORS = len(os.sched_getaffinity(0))
 
 
 class ClangTool:
@@ -78,9 +82,9 @@ class Tree:
         """Empty where there is no git, or no repository."""
         if shutil.which("git") is None:
             return []
-        git = subprocess.run(["git", "-C", self.root, "ls-files", "-co", "--exclude-standard"],
+        git = subprocess.run(["git", "-C", self.root, "ls-files", "-coz", "--exclude-standard"],
                              capture_output=True, text=True, check=False)
-        return [p for p in git.stdout.splitlines() if (self.root / p).is_file()]
+        return [p for p in git.stdout.split("\0") if (self.root / p).is_file()]
 
     def _list_by_walking(self):
         found = []
@@ -219,31 +223,42 @@ def check_headers(tree):
 
 
 def check_together(tree, build):
-    yield from names.shared_names(tree, compiled(build))
+    yield from names.shared_names(tree, units.unity_targets(units.read(tree.root, pathlib.Path(build))))
 
 
 def check_links(tree):
     yield from links.findings(tree)
 
 
-def not_yet_linted(tree):
-    """The files that changed since the last recorded pass, or all if the checks themselves did."""
-    commit = None if os.environ.get("FASTPATH_LONG") else passes.last(tree.root, passes.LINTERS)
-    changed = passes.changed_since(tree.root, commit) if commit else set()
-    if commit and not any(path.endswith((".clang-format", "shellcheckrc", "tests/style/style.py")) for path in changed):
-        return changed
-    return set(tree.paths)
+def lint(tree: Tree, command: Sequence[str], configs: tuple[str, ...], inputs: dict[str, set[str]], batch_size: int) -> Iterator[str]:
+    """Runs a linter on the files without a clean result in the cache. Yields the output of each batch that is not clean.
+
+    `inputs` maps each file to the other files that the linter reads for it. `configs` are endings of files' names.
+    """
+    results, contents, version = cache.Cache(), cache.Contents(tree.root), cache.version_of(command)
+    settings = [path for path in tree.paths if path.endswith(configs)]
+    read = {path: [path, *sorted(others), *settings] for path, others in inputs.items()}
+    keys = {path: cache.key_of(command, version, [(file, contents.of(file)) for file in read[path]]) for path in inputs}
+    due = [path for path in inputs if not results.has(keys[path])]
+    environment = {name: value for name, value in os.environ.items() if name != "SHELLCHECK_OPTS"}
+
+    def check(batch: list[str]) -> str:
+        run = subprocess.run([*command, *batch], cwd=tree.root, env=environment, capture_output=True, text=True, check=False)
+        if run.returncode != 0:
+            return run.stdout + run.stderr or f"{' '.join(command)} ended with {run.returncode}"
+        results.add(keys[path] for path in batch if not contents.edited(read[path]))
+        return ""
+
+    with concurrent.futures.ThreadPoolExecutor(PROCESSORS) as pool:
+        yield from filter(None, pool.map(check, [due[start:start + batch_size] for start in range(0, len(due), batch_size)]))
+    results.trim()
 
 
 def check_format(tree):
-    paths = sorted(not_yet_linted(tree).intersection(tree.sources()))
-    for start in range(0, len(paths), 40):
-        run = subprocess.run([FORMAT.program, "--dry-run", *paths[start:start + 40]],
-                             cwd=tree.root, capture_output=True, text=True, check=False)
-        if run.returncode != 0:
-            yield f"clang-format failed: {run.stderr.strip()}"
-        for path in sorted(set(re.findall(r"^([^\s:]+):\d+:\d+: ", run.stderr, re.M))):
-            yield f"{path}: run {FORMAT.program} -i on it"
+    inputs = {path: set() for path in tree.sources()}
+    for output in lint(tree, [FORMAT.program, "--dry-run", "-Werror"], (".clang-format", "_clang-format"), inputs, 40):
+        paths = sorted(inputs.keys() & re.findall(r"^([^\s:]+):\d+:\d+: ", output, re.M))
+        yield from [f"{path}: run {FORMAT.program} -i on it" for path in paths] or [f"clang-format failed: {output.strip()}"]
 
 
 def check_tree(tree):
@@ -267,32 +282,31 @@ def is_script(tree, path, ending, interpreter):
         return re.match(rb"#!.*\b" + interpreter, file.readline()) is not None
 
 
+def sourced_by(text: str, scripts: list[str]) -> list[str]:
+    """The files that shellcheck may follow from a script: by a directive, or else by the name in the command."""
+    directive = re.compile(r"# *shellcheck .*\bsource=(\S+).*\n.*")
+    commands = " ".join(re.findall(r"(?:^|[\s;&|(])(?:source|\.) (.*)", directive.sub("", text)))
+    words = set(re.findall(r"[\w.-]+", commands))
+    return directive.findall(text) + [path for path in scripts if os.path.basename(path) in words]
+
+
 def check_shell(tree):
     scripts = [p for p in tree.paths if is_script(tree, p, ".sh", rb"(ba)?sh\b")]
-    changed = not_yet_linted(tree)
-    sourced = {path for script in scripts for path in re.findall(r"shellcheck .*\bsource=(\S+)", tree.text(script))}
-    if changed.isdisjoint(sourced):
-        scripts = sorted(changed.intersection(scripts))
-    if not scripts:
-        return
-    run = subprocess.run(["shellcheck", "-x", "-f", "gcc", *scripts], cwd=tree.root,
-                         capture_output=True, text=True, check=False)
-    yield from run.stdout.splitlines()
-    if run.returncode not in (0, 1):
-        yield f"shellcheck failed: {run.stderr.strip()}"
+    sourced = {path: sourced_by(tree.text(path), scripts) for path in scripts}
+    inputs = {path: names.reach(path, sourced) for path in scripts}
+    for output in lint(tree, ["shellcheck", "--norc", "-x", "-f", "gcc"], (), inputs, 1):
+        yield from output.splitlines()
 
 
 def check_python(tree):
-    scripts = [p for p in tree.paths if is_script(tree, p, ".py", rb"python")]
-    run = subprocess.run([*FLAKE8, *scripts], cwd=tree.root, capture_output=True, text=True, check=False)
-    yield from run.stdout.splitlines()
-    if run.returncode not in (0, 1):
-        yield f"flake8 failed: {run.stderr.strip()}"
+    inputs = {p: set() for p in tree.paths if is_script(tree, p, ".py", rb"python")}
+    for output in lint(tree, [*FLAKE8, "--jobs=1"], (".flake8", "setup.cfg", "tox.ini"), inputs, 40):
+        yield from output.splitlines()
 
 
 def mypy_errors(tree, scripts):
-    with tempfile.TemporaryDirectory() as cache:
-        run = subprocess.run([*MYPY, "--cache-dir", cache, *scripts], cwd=tree.root, capture_output=True, text=True,
+    with tempfile.TemporaryDirectory() as folder:
+        run = subprocess.run([*MYPY, "--cache-dir", folder, *scripts], cwd=tree.root, capture_output=True, text=True,
                              check=False)
     errors = [line for line in run.stdout.splitlines() if ": error: " in line]
     if run.returncode != (1 if errors else 0):
