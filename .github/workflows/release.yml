@@ -36,7 +36,7 @@ jobs:
       - name: The archive, with the older glibc
         if: matrix.debian == 12
         run: cluster/package/make-archive --out files
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: debian${{ matrix.debian }}-${{ matrix.architecture }}
           path: files
@@ -55,7 +55,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v8
         with:
           name: debian12-${{ matrix.architecture }}
           path: .build/packages
@@ -74,7 +74,7 @@ jobs:
           docker tag localhost/fastpath:dev "localhost/fastpath:$version"
           docker save --output "fastpath-image-$version-$ARCHITECTURE.tar" "localhost/fastpath:$version"
           gzip fastpath-image-*.tar
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: image-${{ matrix.architecture }}
           path: fastpath-image-*.tar.gz
@@ -87,8 +87,9 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v8
         with:
+          pattern: "{debian,image}*"  # Not the logs of an attempt whose tests failed.
           merge-multiple: true
       - env:
           GH_TOKEN: ${{ github.token }}

@@ -17,7 +17,7 @@ if [[ $tool == actionlint ]]; then
   expect_refused walker actionlint "$work/wrong.yml"
   while read -r command; do
     [[ -e $command ]] || fail "a workflow names $command, which does not exist"
-  done < <(grep -ohE '(\.ci|cluster)/[A-Za-z./-]+' .github/workflows/*.yml)
+  done < <(grep -ohE '(\.ci|cluster|tests)/[A-Za-z./-]+' .github/workflows/*.yml)
 else
   export DOCKER_HOST=unix://$work/no-engine
   docker-compose -f cluster/container/compose.yaml config >"$work/config" 2>"$work/warnings" || fail "$(<"$work/warnings")"
