@@ -256,9 +256,20 @@ class Cluster(CommandLine):
         self._keeper.wait()
 
 
+def _state_of(task):
+    """The kernel's letter for the state of a process or thread. One that is gone counts as a zombie."""
+    try:
+        return pathlib.Path(f"/proc/{task}/stat").read_text(encoding="utf-8").rsplit(")", 1)[1].split()[0]
+    except (FileNotFoundError, ProcessLookupError):
+        return "Z"
+
+
 def has_ended(pid):
     """The nodes of a cluster are not our children, so they may stay zombies."""
-    try:
-        return pathlib.Path(f"/proc/{pid}/stat").read_text(encoding="utf-8").rsplit(")", 1)[1].split()[0] == "Z"
-    except (FileNotFoundError, ProcessLookupError):
-        return True
+    return _state_of(pid) == "Z"
+
+
+def suspend(pid):
+    """Sends SIGSTOP, and waits for its effect: all threads go on until one of them has handled the signal."""
+    os.kill(pid, signal.SIGSTOP)
+    eventually("the process is suspended", lambda: {_state_of(thread) for thread in os.listdir(f"/proc/{pid}/task")} <= {"T", "Z"})

@@ -68,8 +68,8 @@ def answer(read: Callable[[], Any]) -> Any:
 
 @contextlib.contextmanager
 def paused(pid: int) -> Iterator[None]:
-    os.kill(pid, signal.SIGSTOP)
     try:
+        pair.support.suspend(pid)
         yield
     finally:
         os.kill(pid, signal.SIGCONT)

@@ -400,7 +400,7 @@ class Outages(fresh_reads.Case):
         self.assert_price(1)
         successor = self.world.daemon(f"{self.name}_next", self.named(mapping()), slot=self.name)
         successor.start()
-        self.daemon.signal(signal.SIGSTOP)
+        pair.support.suspend(self.daemon.process.pid)
         self.sql("UPDATE $t SET price = 2")
         self.assert_price(2)
         self.assertTrue(successor.said("follows_stream"))

@@ -63,7 +63,7 @@ class ModesTest(unittest.TestCase):
         return self.table.get_item(Key={"id": key}, ConsistentRead=True).get("Item", {})
 
     def mode(self, *arguments):
-        self.daemon.do("mode", self.name, *arguments)
+        self.daemon.do("mode", self.name, *arguments, "--timeout", str(pair.PATIENCE_S))
 
     def shown(self):
         return json.loads(self.daemon.run("mode", self.name, "--json").stdout)
@@ -235,13 +235,13 @@ class ModesTest(unittest.TestCase):
         self.load()
         self.psql("BEGIN; LOCK @ IN ROW EXCLUSIVE MODE")
         command = self.run_until("pausing writes to PostgreSQL", "mode", self.name, "fastpath", *AT_ONCE)
-        command.send_signal(signal.SIGSTOP)
+        pair.support.suspend(command.pid)
         self.refuses("still runs", "read-only", "on", "--timeout", "1")
         self.sql("SELECT pg_terminate_backend(pid) FROM pg_locks WHERE locktype = 'advisory'")
         self.psql("COMMIT")
         self.refuses("`fastpath-pair mode suspended fastpath-reads` cancels it", "read-only", "on")
         self.mode("fastpath-reads")
-        self.daemon.signal(signal.SIGSTOP)
+        pair.support.suspend(self.daemon.process.pid)
         # The old daemon will find a new shape in its stream, and want to prepare the table again.
         self.sql("ALTER TABLE @ ADD COLUMN note text")
         self.leads("postgres")
@@ -256,9 +256,9 @@ class ModesTest(unittest.TestCase):
         self.leads("fastpath")
         self.assertEqual((self.shown()["mode"], self.shown().get("next")), ("fastpath", None))
 
-        successor.signal(signal.SIGSTOP)  # This one sleeps through the way back.
+        pair.support.suspend(successor.process.pid)  # This one sleeps through the way back.
         stood_by = successor.count("stands_by pair")
-        self.mode("fastpath-reads", "--timeout", str(pair.PATIENCE_S), *AT_ONCE)
+        self.mode("fastpath-reads", *AT_ONCE)
         self.leads("postgres")
         successor.signal(signal.SIGCONT)
         pair.eventually("the successor stands by", lambda: successor.count("stands_by pair") > stood_by)
@@ -276,6 +276,7 @@ class ModesTest(unittest.TestCase):
         self.assertIsNone(self.psql("UPDATE @ SET n = 3, draft = draft"))
         self.assertIsNone(self.set(2, "draft", "new"))
 
+        self.daemon.do("owed", "--wait")  # The short timeout below also limits the wait for write-behind.
         self.psql("BEGIN; UPDATE @ SET n = 4 WHERE id = 1")
         self.refuses("are still open: process", "mode", "@", "fastpath", "--timeout", "3", *AT_ONCE)
         self.assertIsNone(self.set(2, "draft", "new"))  # The pause has ended, though the transaction is still open.

@@ -38,7 +38,7 @@ class Neighbours(served.Case):
         self.assert_equal("$t_near")
 
     def behind_the_daemons_back(self, sql, lock):
-        self.daemon.signal(signal.SIGSTOP)
+        pair.support.suspend(self.daemon.process.pid)
         self.sql(sql)
         session = self.session(lock)
         self.daemon.signal(signal.SIGCONT)

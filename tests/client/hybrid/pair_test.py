@@ -242,7 +242,7 @@ class PairTest(unittest.TestCase):
         second = _world.daemon(self.name + "_2", mapping(self.name), slot=self.name)
         second.start()
         pair.eventually("the second one stands by", lambda: second.said("stands_by"))
-        self.daemon.signal(signal.SIGSTOP)
+        pair.support.suspend(self.daemon.process.pid)
         self.sql(f"UPDATE {self.name} SET n = 100")
         self.equal()
         self.daemon.signal(signal.SIGCONT)

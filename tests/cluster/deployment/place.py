@@ -16,7 +16,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parents[1] / "support"))
 import effort  # noqa: E402
 import node  # noqa: E402
-from node import ROOT, Node, folder  # noqa: E402, F401
+from node import ROOT, Node, folder, suspend  # noqa: E402, F401
 
 BIN = pathlib.Path(os.environ["FASTPATH_BIN"]).resolve()
 SMALL_LOG = "[log]\nsegment_bytes = 1048576\n"  # A node fills a file of this size when it starts.

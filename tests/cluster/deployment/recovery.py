@@ -8,7 +8,7 @@ import os
 import shutil
 import signal
 
-from place import BIN, SMALL_LOG, Node, eventually
+from place import BIN, SMALL_LOG, Node, eventually, suspend
 
 ITEMS = 60
 
@@ -28,7 +28,7 @@ def create(place, table):
 
 def copy_as_after_a_crash(place, nodes, suffix):
     for name, node in nodes.items():
-        node.process.send_signal(signal.SIGSTOP)
+        suspend(node.process.pid)
         shutil.copytree(node.data, place.folder / f"{name}_{suffix}")
         node.process.send_signal(signal.SIGCONT)
 

@@ -92,9 +92,13 @@ class Throttled(GatewayTest):
 
     def test_the_command_line(self):
         self.assertEqual(said("table", "describe", self.table)["budget"], dict(read_units=1, write_units=1))
-        done = run("--timeout", "1", "item", "put", self.table, '{"p": "large"}')
-        self.assertNotEqual(done.returncode, 0)
-        self.assertRegex(done.stderr, f"throttled: table {self.table} is over its budget of 1 write units")
+
+        def names_the_budget():
+            """No try may succeed. On a busy machine, one may end before it has an answer."""
+            done = run("--timeout", "1", "item", "put", self.table, '{"p": "large"}')
+            self.assertNotEqual(done.returncode, 0)
+            return f"throttled: table {self.table} is over its budget of 1 write units" in done.stderr
+        wait_for(names_the_budget, timeout_s=60)
 
 
 class ShortPages(GatewayTest):

@@ -35,7 +35,7 @@ class Reads(GatewayTest):
         self.put(self.hash_table, p=self.p, v=1)
         for node in range(NODES):
             reader = client(node, strong=False)
-            eventually(f"node {node + 1} has the item", tries=600,
+            eventually(f"node {node + 1} has the item", timeout_s=60,
                        holds=lambda: "Item" in reader.get_item(TableName=self.hash_table, Key=item(p=self.p), ConsistentRead=False))
 
     @cases(strong_4_kb=(4096, True, 1), strong_over=(4097, True, 2), eventual_4_kb=(4096, False, 0.5),
@@ -49,7 +49,7 @@ class Reads(GatewayTest):
             answer = reader.get_item(TableName=self.hash_table, Key=item(p=self.p), ConsistentRead=strong,
                                      ReturnConsumedCapacity="TOTAL")
             return "Item" in answer and answer
-        answer = eventually("the item is read", read, tries=100)  # An eventual read may come before the item does.
+        answer = eventually("the item is read", read, timeout_s=60)  # An eventual read may come before the item does.
         self.assertEqual(answer["ConsumedCapacity"], {"TableName": self.hash_table, "CapacityUnits": float(units)})
 
     @cases(strong=(True, 1), eventual=(False, 0.5))

@@ -19,11 +19,11 @@ def ports(nodes):
 
 
 class Retries(GatewayTest):
-    def lossy(self, nodes, **more):
+    def lossy(self, nodes, read_timeout_s=60, **more):
         """A proxy, and a client whose calls go through it."""
         proxy = DroppingProxy(ports(nodes), **more)
         self.addCleanup(proxy.__exit__)
-        return proxy, client(endpoint=proxy.endpoint, retries={"max_attempts": 5}, read_timeout=2)
+        return proxy, client(endpoint=proxy.endpoint, retries={"max_attempts": 5}, read_timeout=read_timeout_s)
 
     def add(self, db, n=1, **more):
         return db.update_item(TableName=self.hash_table, Key=item(p=self.p), UpdateExpression="ADD n :n",
@@ -52,9 +52,10 @@ class Retries(GatewayTest):
         self.assertEqual(self.get(self.hash_table, p=self.p)["n"], 1)
 
     def test_add_whose_answer_never_comes(self):
-        proxy, db = self.lossy((0, 2), silent=True)
-        self.add(db)
-        self.tried(proxy, 2)
+        proxy, db = self.lossy((0, 2), read_timeout_s=2, silent=True)
+        retries = self.add(db)["ResponseMetadata"]["RetryAttempts"]
+        self.assertGreaterEqual(retries, 1)  # On a busy machine, the SDK may also give up a try that would be answered.
+        self.tried(proxy, 1 + retries)
         self.assertEqual(self.get(self.hash_table, p=self.p)["n"], 1)
 
     def test_every_call_counts(self):

@@ -12,7 +12,7 @@ NEW_IMAGES = dict(StreamSpecification=dict(StreamEnabled=True, StreamViewType="N
 
 def split(*groups):
     """Returns the ids of the first group's halves."""
-    told = cluster().fastpath("cluster", "split", *map(str, groups))
+    told = cluster().fastpath("--timeout", "60", "cluster", "split", *map(str, groups))
     return [int(half) for half in re.search(r"into (\d+) and (\d+)", told).groups()]
 
 

@@ -16,7 +16,7 @@ class Settings(GatewayTest):
         return self.db.describe_time_to_live(TableName=name)["TimeToLiveDescription"]
 
     def wait_until(self, name, status):
-        eventually(lambda: f"{status}: {self.described(name)}", lambda: self.described(name)["TimeToLiveStatus"] == status, tries=200)
+        eventually(lambda: f"{status}: {self.described(name)}", lambda: self.described(name)["TimeToLiveStatus"] == status, timeout_s=60)
 
     def test_off_by_default(self):
         self.assertEqual(self.described(table()), {"TimeToLiveStatus": "DISABLED"})
@@ -122,7 +122,7 @@ class Expiry(GatewayTest):
 
     def test_an_item_goes(self):
         self.put(self.table, p=self.p, expires=int(time.time()) + 1)
-        eventually("the item is gone", lambda: self.get(self.table, p=self.p) is None, tries=200)
+        eventually("the item is gone", lambda: self.get(self.table, p=self.p) is None, timeout_s=60)
         for node in range(NODES):
             self.assertNotIn("Item", client(node).get_item(TableName=self.table, Key=item(p=self.p)))
 
@@ -144,10 +144,13 @@ class Expiry(GatewayTest):
         self.assertEqual(self.get(self.table, p=self.p)["p"], self.p)
 
     def test_an_update_may_prolong(self):
-        self.put(self.table, p=self.p, expires=int(time.time()) + 2, v=1)
+        """The first expiry leaves the writes as much time as a request has. Another item shows when it has passed."""
+        expires, other = int(time.time()) + 10, unique("p")
+        self.put(self.table, p=self.p, expires=expires, v=1)
         self.db.update_item(TableName=self.table, Key=item(p=self.p), UpdateExpression="SET expires = :later",
                             ExpressionAttributeValues=item({":later": int(time.time()) + 3600}))
-        time.sleep(2.5)
+        self.put(self.table, p=other, expires=expires + 1)  # It may be in another group, which has its own log time.
+        eventually("the other item is gone", lambda: self.get(self.table, p=other) is None, timeout_s=60, interval_s=0.3)
         self.assertEqual(self.get(self.table, p=self.p)["v"], 1)
 
     def test_scans_and_queries_do_not_show_it(self):

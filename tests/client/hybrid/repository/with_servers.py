@@ -79,7 +79,7 @@ class Servers:
         return re.search(r"without a mismatch: (\d+)", self.daemon.run("mode", entity).stdout)[1]
 
     def pause_pair(self):
-        self.daemon.signal(signal.SIGSTOP)
+        pair.support.suspend(self.daemon.process.pid)
 
     def resume_pair(self):
         self.daemon.signal(signal.SIGCONT)
