@@ -21,7 +21,7 @@ from place import BIN, Node, commands_of, effort, eventually, folder  # noqa: E4
 UNSHARE = ["unshare", "--user", "--map-root-user", "--mount"]
 SKIPPED = 77
 SMALL_MIB = 100
-BATCH_ITEMS = 10  # Of 100 KB each.
+BATCH_ITEMS, ITEM_BYTES = 10, 100_000
 
 
 class Cluster(contextlib.ExitStack):
@@ -56,7 +56,7 @@ class Cluster(contextlib.ExitStack):
     def put_batch(self):
         self.batches += 1
         return self._batch(self.batches, lambda key: {
-            "PutRequest": {"Item": {"id": key, "v": {"B": base64.b64encode(os.urandom(100_000)).decode()}}}})
+            "PutRequest": {"Item": {"id": key, "v": {"B": base64.b64encode(os.urandom(ITEM_BYTES)).decode()}}}})
 
     def put_batches(self, count):
         for _ in range(count):
@@ -96,14 +96,24 @@ def take_all_space(disk):
             assert error.errno == errno.ENOSPC, error
 
 
+def least_batches(size_mib):
+    """So many fit on a small disk, whenever flushes and compactions run. The sizes are those of node/config/resources.cc."""
+    segment_mib, table_mib, other_files_mib = 4, size_mib / 200, 1
+    compaction_mib = 16 * table_mib
+    reserve_mib = 2 * (2 * segment_mib + compaction_mib + 4 * table_mib)
+    # The log's last segment and its next one may be empty. Each item may be in both the log and the engine.
+    items_mib = (size_mib - reserve_mib - 2 * segment_mib - compaction_mib - other_files_mib) / 2
+    return int(items_mib * 2**20 / (BATCH_ITEMS * ITEM_BYTES))
+
+
 def all_disks_fill_and_a_table_is_deleted(cluster):
     size_mib = effort.amount(70, SMALL_MIB)
     cluster.start(size_mib, size_mib, size_mib)
     while "disk is full" not in (cluster.put_batch() or ""):
         assert cluster.batches < 2 * size_mib, "writes are never refused"
-    assert cluster.batches > size_mib / 3, cluster.batches
-    logs = "".join(node.log() for node in cluster.nodes)
-    assert "disk_low" in logs and "its disk is full" in logs, logs
+    assert cluster.batches > least_batches(size_mib), cluster.batches
+    for words in ("disk_low", "its disk is full"):  # A node logs its state at the next tick.
+        eventually(f"a log says {words!r}", lambda: any(words in node.log() for node in cluster.nodes))
     cluster.fastpath("--timeout", "60", "backup", "create", cluster.folder / "backups")
     cluster.follow_runbook()
     cluster.expect_room()
