@@ -38,12 +38,15 @@ Follower::Follower(Stream& stream, Backlog& backlog, const Options& options)
       backlog_(backlog),
       timing_(stream.table().dynamo->timing()),
       stop_(stream.table().patience.stop),
+      began_ms_(timing_.now_ms()),
       may_close_(options.may_close),
       replays_(options.replays),
       writes_since_ms_(options.writes_since_ms) {
   for (const auto& [id, position] : options.positions) {
-    shards_[id] = {.done = {position, options.current_ms},
-                   .near_end = !replays_ && !position.iterator.empty()};
+    shards_[id] = {.done = {.position = position,
+                            .current_ms = options.current_ms,
+                            .caught_up = !options.resumes},
+                   .near_end = !replays_ && !options.resumes && !position.iterator.empty()};
   }
 }
 
@@ -79,6 +82,8 @@ void Follower::NotePage(Shard& shard, const Records& records, Clock::time_point 
   mark.position = records.next;
   mark.current_ms =
       at_end ? asked_ms : std::min(asked_ms, std::max(mark.current_ms, records.newest_ms));
+  // A busy shard may never give an empty page. A closed one says nothing about its children.
+  mark.caught_up |= at_end || (!shard.closed && !shard.ended && mark.current_ms > began_ms_);
   if (at_end && stream_.is_fastpaths()) mark.drained = asked;
   if (!empty) {
     mark.ticket = writes_since_ms_ ? backlog_.Add(KeysWrittenSince(records, *writes_since_ms_))
@@ -154,13 +159,16 @@ absl::Status Follower::Adopt(const Listing& listing) {
   const auto [fresh, retired, unlisted] = SuccessionLocked(listing);
   orphan_listings_ = unlisted.empty() ? 0 : orphan_listings_ + 1;
   if (orphan_listings_ == kMissingLimit) return absl::DataLossError(unlisted + " has vanished");
-  const int64_t current_ms = ProgressLocked().current_ms;
+  const Progress before = ProgressLocked();
   lock.unlock();
   Shards added;
   for (const std::string& id : fresh) {
     const absl::StatusOr<Position> position = stream_.Beginning(listing, id);
     if (!position.ok()) return position.status();
-    added[id] = {.done = {*position, current_ms}, .closed = !listing.shards.at(id).last.empty()};
+    added[id] = {.done = {.position = *position,
+                          .current_ms = before.current_ms,
+                          .caught_up = before.caught_up},
+                 .closed = !listing.shards.at(id).last.empty()};
   }
   lock.lock();
   shards_.merge(added);
@@ -195,13 +203,15 @@ absl::Status Follower::WatchShards() {
 }
 
 Follower::Progress Follower::ProgressLocked() {
-  Progress progress{INT64_MAX, Clock::time_point::max(), all_known_, writes_};
+  Progress progress{INT64_MAX, Clock::time_point::max(), all_known_, writes_, true};
   for (auto& [id, shard] : shards_) {
     shard.Advance();
     progress.current_ms = std::min(progress.current_ms, shard.done.current_ms);
     progress.drained = std::min(progress.drained, shard.done.drained);
     progress.ended = progress.ended && shard.ended && shard.pages.empty();
+    progress.caught_up = progress.caught_up && shard.done.caught_up;
   }
+  progress.caught_up |= progress.ended;
   return progress;
 }
 

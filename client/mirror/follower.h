@@ -27,6 +27,7 @@ class Follower {
     bool may_close = false;  // The stream's end is then expected, and not a gap.
     bool replays = false;    // The positions may be old, and it does not pause after records.
     std::optional<int64_t> writes_since_ms;  // It then leaves out expiries and older records.
+    bool resumes = false;  // The positions were saved, so anything may have happened after them.
   };
   // How far the target has the source's changes.
   struct Progress {
@@ -35,6 +36,8 @@ class Follower {
     Clock::time_point drained = Clock::time_point::min();
     bool ended = false;   // Another proof: the stream is closed, and it has all of its records.
     uint64_t writes = 0;  // The records that were read, apart from expiries.
+    // An estimate: it has the changes from before this follower began, so they hide no gap.
+    bool caught_up = false;
   };
 
   Follower(Stream& stream, Backlog& backlog, const Options& options);
@@ -52,6 +55,7 @@ class Follower {
     int64_t current_ms = 0;
     Clock::time_point drained = Clock::time_point::min();
     Ticket ticket = nullptr;
+    bool caught_up = false;
   };
   struct Shard {
     Mark done;
@@ -84,6 +88,7 @@ class Follower {
   Backlog& backlog_;
   const Timing& timing_;
   const std::stop_token stop_;
+  const int64_t began_ms_;
   const bool may_close_;
   const bool replays_;
   const std::optional<int64_t> writes_since_ms_;

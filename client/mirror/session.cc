@@ -109,6 +109,7 @@ absl::Status Session::Start() {
   schema_difference_ = described_.Difference();
   if (absl::Status open = options_.run.once ? absl::OkStatus() : OpenStream(); !open.ok())
     return open;
+  const bool resumes = !lease_.state().checkpoint.stream.empty();
   const absl::StatusOr<Positions> positions = FindPositions();
   if (!positions.ok()) return positions.status();
 
@@ -118,8 +119,10 @@ absl::Status Session::Start() {
   if (stream_) {
     follower_.emplace(
         *stream_, backlog_,
-        Follower::Options{*positions, std::min(checkpoint_.positions_ms, timing_.now_ms()),
-                          options_.finishing});
+        Follower::Options{.positions = *positions,
+                          .current_ms = std::min(checkpoint_.positions_ms, timing_.now_ms()),
+                          .may_close = options_.finishing,
+                          .resumes = resumes});
     Spawn(kShardReaders, [this] { return follower_->ReadShards(); });
     Spawn(1, [this] { return follower_->WatchShards(); });
   }
@@ -147,8 +150,10 @@ void Session::UpdateCheckpoint() {
 }
 
 Pulse Session::PulseNow() {
+  const Follower::Progress followed =
+      follower_ ? progress() : Follower::Progress{.caught_up = true};
   Pulse pulse{.written_ms = timing_.now_ms(),
-              .current_ms = follower_ ? follower_->progress().current_ms : 0,
+              .current_ms = followed.current_ms,
               .scanned = copier_->scanned().scanned,
               .items = described_.source.items,
               .refreshed = copier_->refreshed(),
@@ -157,6 +162,9 @@ Pulse Session::PulseNow() {
   if (pulse.trouble.empty()) pulse.trouble = setup_.to->Trouble();
   const std::lock_guard lock(mutex_);
   if (pulse.trouble.empty()) pulse.trouble = schema_difference_;
+  if (pulse.trouble.empty() && !followed.caught_up) {
+    pulse.trouble = "it is catching up with the changes from before its start";
+  }
   return pulse;
 }
 

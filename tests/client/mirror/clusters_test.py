@@ -75,6 +75,8 @@ class Faults(Clusters):
             with writing(ledger, self.old):
                 with mirror.running("--write-units", "60"):
                     node.eventually("the copy has begun", lambda: mirror.status().get("scanned_items"), interval_s=0.3)
+                # The last write of the killed process may still land, and is a sign of life.
+                node.eventually("it counts as stopped", lambda: mirror.status()["state"] == "stopped")
                 self.assertIn("its process is silent", mirror.do("status", code=1))
                 self.old.split()
                 run = mirroring.enter_context(mirror.running())
@@ -120,19 +122,20 @@ class Commands(Clusters):
         ledger, mirror = self.begin("trimmed", 30)
         with mirror.running() as run:
             mirror.await_following()
-            metrics = node.ask(mirror.metrics_port, "/metrics")[1]
             alerts = (node.ROOT / "cluster/monitoring/mirror_alerts.yml").read_text(encoding="utf-8")
-            for name in re.findall(r"fastpath_mirror_\w+", alerts):
-                self.assertIn(f'{name}{{table="trimmed"}} 1\n', metrics)
-            self.assertEqual(node.ask(mirror.metrics_port, "/healthz")[0], 200)
+            mirror.await_page("/metrics", 200, *(f'{name}{{table="trimmed"}} 1\n' for name in re.findall(r"fastpath_mirror_\w+", alerts)))
+            mirror.await_page("/healthz", 200)
             run.send_signal(signal.SIGTERM)
             self.assertEqual(run.wait(), 0)
         self.assertIn("no process runs it", mirror.do("status", code=1))
         self.old.split(every_group=True)
         ledger.put(self.old, 1000)
         self.old.cluster.fastpath("table", "update", "trimmed", "--stream-keep", "1s")
-        node.eventually("the record is trimmed", interval_s=0.3,
-                        holds=lambda: not self.old.cluster.run("stream", "tail", "trimmed", "--from-start", "--no-follow").stdout)
+
+        def is_trimmed() -> bool:
+            tail = self.old.cluster.run("stream", "tail", "trimmed", "--from-start", "--no-follow")
+            return tail.returncode == 0 and not tail.stdout
+        node.eventually("the record is trimmed", is_trimmed, interval_s=0.3)
         with mirror.running():
             mirror.await_following()
             self.check_items(ledger, self.new)
@@ -145,8 +148,8 @@ class Commands(Clusters):
             self.new.cluster.fastpath("table", "add-index", "refused", "by_text", "--partition-key", "extra:N")
             self.old.db.put_item(TableName="refused", Item=item_of(5, 1) | dict(extra=dict(S="no number")))
             node.eventually("the key is saved", lambda: mirror.status()["refused"], interval_s=0.3)
-            self.assertEqual(node.ask(mirror.metrics_port, "/healthz")[0], 503)
-            self.assertIn('fastpath_mirror_healthy{table="refused"} 0', node.ask(mirror.metrics_port, "/metrics")[1])
+            mirror.await_page("/healthz", 503)
+            mirror.await_page("/metrics", 200, 'fastpath_mirror_healthy{table="refused"} 0')
             self.assertIn("the target refuses 1", mirror.do("status", code=1))
             self.assertIn("the mirror runs", mirror.do("drop", code=1))
             self.old.db.delete_item(TableName="refused", Key=key_of(5))

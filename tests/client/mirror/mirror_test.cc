@@ -341,6 +341,46 @@ TEST_F(Mirror, TrimmedRecordsAreRepaired) {
   ExpectRepairOf([&] { from.Trim(); });
 }
 
+TEST_F(Mirror, AfterARestartItIsUnhealthyUntilItHasReadTheNewShards) {
+  ASSERT_TRUE(Follow());
+  runner->Stop().IgnoreError();
+  for (size_t shard = 0; shard < 2; ++shard) from.Split(1, 0, shard);
+  from.Put("lost");
+  from.Trim();
+  {
+    HeldAnswer listing(from, "DescribeStream", "");
+    Start();
+    ASSERT_TRUE(listing.Await());
+    ASSERT_TRUE(Eventually([&] { return runner->report().state == "following"; }));
+    EXPECT_FALSE(IsHealthy());
+    EXPECT_NE(Trouble(), "");
+  }
+  ASSERT_TRUE(Eventually([&] { return IsHealthy(); }));
+  EXPECT_TRUE(to.items().contains("lost"));
+  EXPECT_EQ(runner->report().gaps, 1);
+}
+
+TEST_F(Mirror, AfterARestartAFewEmptyPagesDoNotMakeItHealthy) {
+  constexpr int kEmptyPages = 12;
+  ASSERT_TRUE(Follow());
+  runner->Stop().IgnoreError();
+  from.Put("new");
+  const auto pages = std::make_shared<std::atomic<int>>(0);
+  from.Set([pages](const std::string& operation, const aws::HttpCall& call,
+                   const Serve& serve) -> Answer {
+    if (operation != "GetRecords") return serve();
+    if (++*pages > kEmptyPages) return FakeDynamo::Error("ThrottlingException");
+    const std::string same(Json(call.body)["ShardIterator"].raw());
+    return aws::HttpAnswer{200, {}, R"({"Records":[],"NextShardIterator":)" + same + "}"};
+  });
+  Start();
+  ASSERT_TRUE(Eventually([&] { return *pages > kEmptyPages; }));
+  EXPECT_NE(Trouble(), "");
+  from.Set(FakeDynamo::Hook());
+  ASSERT_TRUE(Eventually([&] { return IsHealthy(); }));
+  EXPECT_TRUE(to.items().contains("new"));
+}
+
 TEST_F(Mirror, AVanishedShardIsRepaired) {
   ExpectRepairOf([&] {
     from.Split(1, 0, 0);

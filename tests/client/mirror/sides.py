@@ -159,6 +159,13 @@ class Mirror:
         node.eventually(lambda: f"it follows: {self.status()}\n{self.said()}",
                         lambda: (told := self.status()).get("healthy") and told["state"] == "following", timeout_s=120, interval_s=0.3)
 
+    def await_page(self, path: str, status: int, *parts: str) -> None:
+        """The process renews its pages apart from its saved state, so they can differ from `status` for a moment."""
+        def shows() -> bool:
+            code, body = node.ask(self.metrics_port, path)
+            return code == status and all(part in body for part in parts)
+        node.eventually(lambda: f"{path} has {status} and {parts}: {node.ask(self.metrics_port, path)}", shows)
+
     @contextlib.contextmanager
     def running(self, *options: str) -> Iterator[subprocess.Popen[bytes]]:
         """Ends with kill -9, unless the process has ended."""
