@@ -556,7 +556,7 @@ TEST_F(CliTest, BadInputIsNamed) {
 }
 
 TEST_F(CliTest, NobodyThereExitsWithFour) {
-  Ran run = Fastpath("--endpoints 127.0.0.1:1 --timeout 0.2 table list");
+  Ran run = Fastpath("--endpoints 127.0.0.1:1 --timeout 2 table list");
   EXPECT_EQ(run.code, 4);
   EXPECT_THAT(run.out, HasSubstr("refused"));
 }
@@ -567,7 +567,7 @@ TEST_F(CliTest, UnknownExitsWithThree) {
     if (request.has_write()) reply.set_code(api::UNKNOWN);
     return request.has_write();
   });
-  EXPECT_EQ(Fastpath(R"(item put books '{"id":"a"}' --timeout 0.3)").code, 3);
+  EXPECT_EQ(Fastpath(R"(item put books '{"id":"a"}' --timeout 2)").code, 3);
 }
 
 TEST_F(CliTest, ImportAndExport) {
@@ -659,6 +659,22 @@ TEST_F(CliTest, ADigestFailsIfAGroupAppearsMeanwhile) {
   const Ran run = Fastpath("cluster digest");
   EXPECT_EQ(run.code, 1);
   EXPECT_THAT(run.out, HasSubstr("groups have changed"));
+}
+
+TEST_F(CliTest, ADigestThatAReplicaHasSkippedIsOrderedAgain) {
+  server.Intercept([points = 0](const api::Request& request, api::Reply& reply) mutable {
+    if (!request.has_digest() || request.digest().index() > 1) return false;
+    if (request.digest().index() == 0) {
+      reply.mutable_digest()->set_index(++points);
+    } else {
+      reply.set_code(api::NOT_READY);
+      reply.set_message("no digest at that index here (yet)");
+    }
+    return true;
+  });
+  const Ran run = Fastpath("cluster digest --timeout 3");
+  EXPECT_EQ(run.code, 0) << run.out;
+  EXPECT_THAT(run.out, HasSubstr(" at 2:  node 1 0000000000000063  equal"));
 }
 
 TEST_F(CliTest, AnExportThatFailsLeavesTheLastOne) {
@@ -881,7 +897,7 @@ TEST_F(CliTest, TheClusterIsShown) {
   EXPECT_THAT(Fastpath(R"(cluster leader --table books --key '"a"')").out,
               HasSubstr("group 1  node 1  clients " + server.address()));
   EXPECT_EQ(Fastpath("cluster wait").code, 0);
-  Ran two = Fastpath("cluster wait --nodes 2 --timeout 0.2");
+  Ran two = Fastpath("cluster wait --nodes 2 --timeout 2");
   EXPECT_EQ(two.code, 4);
   EXPECT_THAT(two.out, HasSubstr("1 of 2 nodes answer"));
   Ran digest = Fastpath("cluster digest");

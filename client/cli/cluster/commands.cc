@@ -5,6 +5,7 @@
 #include <thread>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "client/cli/cluster/parts.h"
@@ -234,7 +235,7 @@ struct GroupDigests {
   }
 };
 
-Result<GroupDigests> DigestGroup(Client& client, const api::GroupDescriptor& group) {
+Result<GroupDigests> DigestAtNewIndex(Client& client, const api::GroupDescriptor& group) {
   Result<api::DigestResult> begun = client.BeginDigest(group.group(), WalkOptions()).Wait();
   if (!begun.ok()) return begun.failure();
   GroupDigests digests{.index = begun->index()};
@@ -250,6 +251,20 @@ Result<GroupDigests> DigestGroup(Client& client, const api::GroupDescriptor& gro
     digests.by_node[voter.node()] = one->digest();
   }
   return digests;
+}
+
+// A replica never gets a digest if a snapshot or a restart takes it past the index, or if it is
+// busy with other digests. Its refusal is that of a slow replica, so only the timeout tells.
+Result<GroupDigests> DigestGroup(Client& client, const api::GroupDescriptor& group) {
+  const auto is_missing = [](const Result<GroupDigests>& digests) {
+    return !digests.ok() && absl::StrContains(digests.message(), "no digest at that index");
+  };
+  Result<GroupDigests> digests = DigestAtNewIndex(client, group);
+  if (is_missing(digests)) digests = DigestAtNewIndex(client, group);
+  if (!is_missing(digests)) return digests;
+  Failure failure = digests.failure();
+  failure.message += ". A large group or a busy node needs a longer --timeout";
+  return failure;
 }
 
 void PrintDigest(const Context& context, uint32_t group, const GroupDigests& digests) {
