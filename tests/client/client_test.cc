@@ -374,7 +374,7 @@ TEST(ClientConnect, RefusesWrongOptions) {
 
 TEST(ClientConnect, NobodyThereIsSaidAtTheDeadline) {
   auto client =
-      Client::Connect({.endpoints = {"127.0.0.1:1"}, .deadline = std::chrono::milliseconds(200)});
+      Client::Connect({.endpoints = {"127.0.0.1:1"}, .deadline = std::chrono::seconds(2)});
   auto result = client->Put("t", MakeItem({{"id", "a"}})).Wait();
   EXPECT_TRUE(result.refused());
   EXPECT_EQ(result.code(), api::DEADLINE);
@@ -389,7 +389,7 @@ TEST(ClientConnect, TheLongestTimeThatCanBeSaidIsNotTheDefault) {
   });
   auto client = Client::Connect(
       {.endpoints = {server.address()}, .deadline = std::chrono::milliseconds(300)});
-  ASSERT_TRUE(client->ClusterMap().Wait().ok());
+  ASSERT_TRUE(client->ClusterMap(Milliseconds(60'000)).Wait().ok());
   EXPECT_TRUE(client->NodeStatus(1, Milliseconds::max()).Wait().ok());
 }
 

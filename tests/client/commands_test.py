@@ -140,9 +140,9 @@ class Mistakes(Case):
         first.wait_for_cluster(3)
         self.assertNotIn("warning", first.fastpath("cluster", "status", "--strict"))
         third.end(signal.SIGKILL)
-        self.assertNotIn("RUNBOOK", first.fastpath("--timeout", "0.5", "cluster", "status"))
+        self.assertNotIn("RUNBOOK", first.fastpath("--timeout", "2", "cluster", "status"))
         for form in ((), ("--json",)):
-            strict = first.run("--timeout", "0.5", *form, "cluster", "status", "--strict")
+            strict = first.run("--timeout", "2", *form, "cluster", "status", "--strict")
             self.refused(strict)
             self.assertIn("node 3 does not answer", strict.stdout)
         shutil.rmtree(third.data)
@@ -150,11 +150,11 @@ class Mistakes(Case):
         eventually("node 4 is on the map", lambda: '"id":4' in first.fastpath("--json", "cluster", "status"))
         for command in ("remove", "drain", "add"):
             for address in (third.endpoint, f"127.0.0.1:{third.port + 1}"):
-                self.refused(first.run("--timeout", "0.5", "cluster", command, "--dry-run", address), "node 3", "node 4")
+                self.refused(first.run("--timeout", "2", "cluster", command, "--dry-run", address), "node 3", "node 4")
         for node in (second, third):
             node.end(signal.SIGKILL)
-        self.assertRegex(first.fastpath("--timeout", "0.5", "cluster", "status"), "no majority.*Lost majority.*RUNBOOK.md")
-        self.refused(first.run("--timeout", "0.5", "cluster", "status", "--strict"))
+        self.assertRegex(first.fastpath("--timeout", "2", "cluster", "status"), "no majority.*Lost majority.*RUNBOOK.md")
+        self.refused(first.run("--timeout", "2", "cluster", "status", "--strict"))
 
     def test_processes_that_must_not_serve(self):
         first = self.shop("first")

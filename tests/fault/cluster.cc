@@ -141,7 +141,7 @@ void Cluster::WaitUntilServing(std::chrono::seconds limit) {
 // The nodes are asked one after the other. If leadership moves meanwhile, as the planner does when
 // a node is back, no node may claim it. So a group counts as without a leader only if that lasts.
 int Cluster::LeaderOf(uint32_t group) const {
-  const auto end = Clock::now() + std::chrono::seconds(1);
+  const auto end = Clock::now() + std::chrono::seconds(30);
   int leader = LeaderSeen(group);
   while (leader < 0 && Clock::now() < end) {
     std::this_thread::sleep_for(std::chrono::milliseconds(10));

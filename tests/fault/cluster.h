@@ -58,7 +58,7 @@ class Cluster {
   CommandResult Fastpath(std::vector<std::string> arguments) const;
   std::vector<std::string> ServerCommand(int node) const;
 
-  // Asks the nodes. Returns -1 if none claims to lead the group within a second.
+  // Asks the nodes. Returns -1 if none claims to lead the group within 30 s.
   int LeaderOf(uint32_t group) const;
   int LeaderSeen(uint32_t group) const;  // The same, each node asked once.
   api::Map Map() const;                  // Empty if no node answers.

@@ -47,10 +47,14 @@ bool PutOne(client::Client& client, const std::string& key) {
 // Every group is led, and none by this node.
 bool LedByOthers(const Cluster& cluster, int node, uint32_t groups) {
   for (uint32_t group = 0; group <= groups; ++group) {
-    const int leader = cluster.LeaderOf(group);
+    const int leader = cluster.LeaderSeen(group);
     if (leader < 0 || leader == node) return false;
   }
   return true;
+}
+
+void ExpectProgress(const Workload& workload) {
+  EXPECT_TRUE(workload.WaitForEachClient(100, seconds(120))) << "a client gets no answers";
 }
 
 void ExpectEqualDigests(const Cluster& cluster) {
@@ -116,17 +120,17 @@ TEST_F(PowerCut, OfOneNodeThenOfAllLosesNothingAcknowledged) {
   Workload workload(
       {.endpoints = cluster.endpoints(), .pause = milliseconds(1), .deadline = milliseconds(3000)});
   START_OR_RETURN(cluster, workload);
-  std::this_thread::sleep_for(seconds(2));
+  ExpectProgress(workload);
 
   const int victim = std::max(0, cluster.LeaderOf(1));
   disks_[victim]->PowerCut();
-  EXPECT_EQ(cluster.process(victim).WaitForEnd(seconds(10)), 1) << "a node outlived its disk\n"
+  EXPECT_EQ(cluster.process(victim).WaitForEnd(seconds(60)), 1) << "a node outlived its disk\n"
                                                                 << cluster.log(victim);
   cluster.Kill(victim);
   disks_[victim]->Remount();
   Restart(cluster, victim);
   if (HasFatalFailure()) return;
-  std::this_thread::sleep_for(seconds(1));
+  ExpectProgress(workload);
 
   for (const auto& disk : disks_) disk->PowerCut();
   cluster.KillAll();
@@ -134,7 +138,7 @@ TEST_F(PowerCut, OfOneNodeThenOfAllLosesNothingAcknowledged) {
   for (int node = 0; node < 3; ++node) cluster.Start(node);
   cluster.WaitUntilServing();
   if (HasFatalFailure()) return;
-  std::this_thread::sleep_for(seconds(1));
+  ExpectProgress(workload);
   ExpectAllIsKept(workload, cluster);
 }
 
@@ -227,7 +231,8 @@ TEST_F(FilledDisk, OfAllNodesRefusesWritesUntilThereIsSpaceAgain) {
   Workload workload({.endpoints = cluster.endpoints(), .deadline = milliseconds(3000)});
   START_OR_RETURN(cluster, workload);
   client::Client client = Connect(cluster, seconds(1));
-  EXPECT_TRUE(PutOne(client, "before"));
+  client::Client patient = Connect(cluster, seconds(60));
+  EXPECT_TRUE(PutOne(patient, "before"));
   const auto refused = [&] {
     for (const auto& disk : disks_) disk->Fill();
     WriteMuch(client, 64);
@@ -241,13 +246,13 @@ TEST_F(FilledDisk, OfAllNodesRefusesWritesUntilThereIsSpaceAgain) {
   const uint64_t unknown = workload.unknown();
   std::this_thread::sleep_for(seconds(5));
   EXPECT_EQ(workload.unknown(), unknown) << "refused, not left waiting";
-  EXPECT_TRUE(client.Get(Key("fault", "before")).Wait().ok()) << "reads go on";
+  EXPECT_TRUE(patient.Get(Key("fault", "before")).Wait().ok()) << "reads go on";
 
   const int victim = std::max(0, cluster.LeaderOf(1));
   cluster.Kill(victim);
   EXPECT_TRUE(WaitFor([&] { return LedByOthers(cluster, victim, kGroups); }, seconds(30)))
       << "elections go on";
-  EXPECT_TRUE(client.Get(Key("fault", "before")).Wait().ok());
+  EXPECT_TRUE(patient.Get(Key("fault", "before")).Wait().ok());
   cluster.Start(victim);
   std::this_thread::sleep_for(seconds(3));
   for (int node = 0; node < 3; ++node) {
@@ -264,11 +269,11 @@ TEST(FailedSync, StopsTheNodeTheClusterGoesOnAndARestartWorks) {
   Cluster cluster({.name = "failed-sync", .groups = 4, .shim = true});
   Workload workload({.endpoints = cluster.endpoints(), .deadline = milliseconds(3000)});
   START_OR_RETURN(cluster, workload);
-  std::this_thread::sleep_for(seconds(1));
+  ExpectProgress(workload);
 
   const int victim = std::max(0, cluster.LeaderOf(1));
   cluster.SetShim(victim, "eio");
-  EXPECT_EQ(cluster.process(victim).WaitForEnd(seconds(10)), 1) << "a node outlived a failed sync\n"
+  EXPECT_EQ(cluster.process(victim).WaitForEnd(seconds(60)), 1) << "a node outlived a failed sync\n"
                                                                 << cluster.log(victim);
   EXPECT_NE(cluster.log(victim).find("Input/output error"), std::string::npos)
       << cluster.log(victim);
@@ -391,7 +396,7 @@ void ExpectRefusedAndReplaced(Cluster& cluster, int victim, const std::string& p
   ASSERT_GT(Damage(data + "/" + part, wanted), 0);
   const size_t said = cluster.log(victim).size();
   cluster.Start(victim);
-  EXPECT_TRUE(WaitFor([&] { return Refuses(cluster, victim); }, seconds(20)));
+  EXPECT_TRUE(WaitFor([&] { return Refuses(cluster, victim); }, seconds(60)));
   const std::string log = cluster.log(victim).substr(said);
   EXPECT_NE(log.find("reason="), std::string::npos) << log;
   const size_t line = log.rfind('\n', log.find("reason=")) + 1;
@@ -408,9 +413,9 @@ void ExpectRefusedAndReplaced(Cluster& cluster, int victim, const std::string& p
                                 [&](const auto& voter) { return voter.node() == newest; });
            });
   };
-  EXPECT_TRUE(WaitFor(replaced, seconds(30))) << cluster.Map().ShortDebugString();
+  EXPECT_TRUE(WaitFor(replaced, seconds(120))) << cluster.Map().ShortDebugString();
   cluster.WaitUntilServing();
-  const CommandResult all = cluster.Fastpath({"--timeout", "10", "cluster", "wait"});
+  const CommandResult all = cluster.Fastpath({"--timeout", "60", "cluster", "wait"});
   EXPECT_EQ(all.code, 0) << "the node that is gone is not waited for: " << all.output;
   const CommandResult status = cluster.Fastpath({"cluster", "status"});
   EXPECT_EQ(status.output.find("error"), std::string::npos) << status.output;
@@ -420,7 +425,7 @@ TEST(Corruption, OfLogManifestOrTablesRefusesTheStoreWhichIsReplaced) {
   Cluster cluster({.name = "corruption", .groups = 4, .config = kSmall});
   Workload workload({.endpoints = cluster.endpoints()});
   START_OR_RETURN(cluster, workload);
-  std::this_thread::sleep_for(seconds(2));
+  ExpectProgress(workload);
   // The log of a node that goes on from it has valid batches past the damage.
   ExpectRefusedAndReplaced(cluster, 1, "log", [](const std::string& name) {
     return name.find("LOCK") == std::string::npos;

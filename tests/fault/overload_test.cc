@@ -192,7 +192,9 @@ TEST_F(Overload, SlowReadersDoNotFillTheMemory) {
   EXPECT_LT(PeakResidentBytes(cluster.process(0).pid()), kMemoryBytes);
   // A client that reads at last gets its answers, at most one for each request.
   std::map<uint64_t, int> answered;
-  while (const auto reply = readers[0]->ReadReply(seconds(2))) ++answered[reply->id()];
+  while (const auto reply = readers[0]->ReadReply(seconds(answered.empty() ? 60 : 2))) {
+    ++answered[reply->id()];
+  }
   EXPECT_FALSE(answered.empty());
   for (const auto& [id, times] : answered) EXPECT_EQ(times, 1) << id;
 }

@@ -267,7 +267,7 @@ class Mover {
  public:
   Mover(client::Client& client, int number) : client_(client), number_(number) {}
 
-  void Run(const std::atomic<bool>& stop) {
+  void Run(const std::atomic<bool>& stop, std::atomic<int>& done) {
     uint64_t random = 88172645463325252u + static_cast<uint64_t>(number_);
     for (int n = 0; !stop; ++n) {
       random ^= random << 13, random ^= random >> 7, random ^= random << 17;
@@ -286,6 +286,7 @@ class Mover {
           client_.TransactWrite(move, TransactOptions().RetryConflicts().Deadline(seconds(10)))
               .Wait();
       moves_[note] = result.outcome();
+      if (result.ok()) ++done;
       std::this_thread::sleep_for(std::chrono::milliseconds(effort::Amount(10, 0)));
     }
   }
@@ -308,6 +309,7 @@ TEST_F(TransactClientTest, MoneyIsNeitherLostNorMadeWhileLeadersAreKilled) {
   }
   std::atomic<bool> stop{false};
   std::vector<std::unique_ptr<client::Client>> clients;
+  std::atomic<int> done{0};
   std::vector<Mover> movers;
   for (int i = 0; i < 6; ++i) {
     clients.push_back(Connect());
@@ -315,7 +317,7 @@ TEST_F(TransactClientTest, MoneyIsNeitherLostNorMadeWhileLeadersAreKilled) {
     movers.emplace_back(*clients.back(), i);
   }
   std::vector<std::thread> threads;
-  for (Mover& mover : movers) threads.emplace_back([&] { mover.Run(stop); });
+  for (Mover& mover : movers) threads.emplace_back([&] { mover.Run(stop, done); });
   std::atomic<int> looks{0};
   threads.emplace_back([&] {
     while (!stop) {
@@ -338,6 +340,7 @@ TEST_F(TransactClientTest, MoneyIsNeitherLostNorMadeWhileLeadersAreKilled) {
     cluster_->WaitUntilServing();
   }
   std::this_thread::sleep_for(seconds(2));
+  EXPECT_TRUE(WaitFor([&] { return done > 100; }, seconds(120)));
   stop = true;
   for (std::thread& thread : threads) thread.join();
   const auto after = client_->TransactGet(all).Wait();  // There may have been no moment before.
@@ -362,7 +365,6 @@ TEST_F(TransactClientTest, MoneyIsNeitherLostNorMadeWhileLeadersAreKilled) {
   std::printf("moves: %d done, %d refused, %d unknown; %d reads of all accounts\n",
               counts[Outcome::kOk], counts[Outcome::kRefused], counts[Outcome::kUnknown],
               looks.load());
-  EXPECT_GT(counts[Outcome::kOk], 100);
   for (int i = 0; i < kAccounts; ++i) {
     ASSERT_TRUE(after->items[i].item);
     EXPECT_EQ(NumberOf(*after->items[i].item, "stock"), expected[i]) << Account(i);

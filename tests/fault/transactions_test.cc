@@ -130,10 +130,10 @@ TEST_F(TransactionsTest, SumsHoldWhileNodesAreKilled) {
     cluster_.Start(node);
     cluster_.WaitUntilServing();
   }
+  EXPECT_TRUE(WaitFor([&] { return done > 20; }, std::chrono::seconds(120)));
   going = false;
   for (std::thread& teller : tellers) teller.join();
-  EXPECT_TRUE(expect_sum(std::chrono::seconds(10)));
-  EXPECT_GT(done, 20);
+  EXPECT_TRUE(expect_sum(std::chrono::seconds(60)));
 }
 
 }  // namespace

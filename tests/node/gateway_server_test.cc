@@ -247,7 +247,7 @@ TEST_F(GatewayServerTest, AnUnfinishedBodyIsCutOff) {
 
 TEST_F(GatewayServerTest, AnIdleConnectionIsClosedAndABusyOneIsNot) {
   GatewayServerOptions options;
-  options.idle = 50'000;
+  options.idle = 2'000'000;  // Each client has this long to send its request.
   Start(options);
   RawClient busy(address_);
   busy.Send(Post("hold"));

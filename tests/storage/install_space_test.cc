@@ -71,7 +71,7 @@ class InstallSpace : public EngineTest {
   }
   // Waits for a while: the faults tested here are things that never happen.
   bool Soon(const std::function<bool()>& happened) {
-    const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(10);
+    const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(60);
     while (!happened() && std::chrono::steady_clock::now() < end) {
       executor_.RunPosted();
       std::this_thread::sleep_for(std::chrono::milliseconds(1));

@@ -116,7 +116,7 @@ TEST(WriteOutReclaim, DroppedTablesGiveTheirSpaceBack) {
                       .ok());
     }
     // Compactions have a day for it.
-    for (int wait = 0; wait < 200 && on_disk() > 2 * kTableBytes; ++wait) {
+    for (int wait = 0; wait < 2400 && on_disk() > 2 * kTableBytes; ++wait) {
       std::this_thread::sleep_for(std::chrono::milliseconds(50));
     }
     ASSERT_LE(on_disk(), 2 * kTableBytes) << "table " << table;

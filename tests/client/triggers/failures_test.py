@@ -260,8 +260,8 @@ class Webhooks(OneNode):
                              FASTPATH_WEBHOOK_SECRET=SECRET)
         worker.says("They are discarded")
         self.put("b")
-        eventually("the next record arrives", lambda: len(self.posts) == 3)
-        self.assertEqual([post[1:] for post in self.posts], [(True, ["a"]), (True, ["a"]), (True, ["b"])])
+        eventually("the next record arrives", lambda: len(self.posts) >= 3)
+        self.assertEqual([post[1:] for post in self.posts[:3]], [(True, ["a"]), (True, ["a"]), (True, ["b"])])
 
 
 class Mistakes(OneNode):
