@@ -120,7 +120,8 @@ def in_rounds(project: Project, sources: list[Source]) -> list[list[Source]]:
     for file in sorted(users, key=lambda file: (ages[file], file.endswith(".h"), file)):
         if not project.cache.has(project.text_key(file)):
             partner = re.sub(r"\.h$", ".cc", file)
-            chosen.setdefault(min(users[file], key=lambda user: (user not in chosen, user.path != partner)), ages[file])
+            cheapest = min(users[file], key=lambda user: (user not in chosen, user.path != partner, len(user.files)))
+            chosen.setdefault(cheapest, ages[file])
     changed = list(chosen)
     others = sorted((source for source in sources if source not in chosen),
                     key=lambda source: min(ages[file] for file in source.files if file in ages))
