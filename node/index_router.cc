@@ -168,6 +168,9 @@ void IndexRouter::Forward(raft::GroupId group, api::ScanRequest scan, ReplyDone 
   }
   ++waiting_;
   scan.clear_min_stamp();  // It is a stamp of this group.
+  // Only this node's router acts on these two, and older nodes refuse them.
+  scan.clear_fresh();
+  scan.clear_follows_pages();
   peer::Call call;
   call.mutable_forward_scan()->set_group(group);
   *call.mutable_forward_scan()->mutable_scan() = std::move(scan);
