@@ -3,6 +3,7 @@
 #include <concepts>
 
 #include "absl/strings/str_cat.h"
+#include "partition/commands/command_version.h"
 #include "partition/protocol/map.h"
 
 namespace fastpath::node {
@@ -44,6 +45,12 @@ std::vector<ConfigKey> TopLevelKeys(Config& config) {
        .flag = "--old-index-layout",
        .field = &config.node.old_index_layout,
        .help = "for tests and benchmarks: a new cluster neither partitions indexes nor splits"},
+      {.name = "command_version",
+       .scope = kNode,
+       .flag = "--command-version",
+       .field = &config.node.command_version,
+       .range = {partition::kFirstVersion, partition::kCommandVersion},
+       .help = "for tests of upgrades: the node supports no higher command version"},
       {.name = "replication_factor",
        .scope = kCluster,
        .flag = "--replication-factor",

@@ -37,6 +37,12 @@ set_property(GLOBAL APPEND PROPERTY FASTPATH_GATEWAY_TESTS test_replicas)
 gateway_suite(gateway_javascript ${CMAKE_CURRENT_SOURCE_DIR}/javascript/run.py
               ${CMAKE_CURRENT_BINARY_DIR}/javascript)
 gateway_suite(gateway_guide ${CMAKE_CURRENT_SOURCE_DIR}/guide_test.py ${CMAKE_CURRENT_BINARY_DIR}/javascript)
+file(GLOB releases CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR}/tests/release ${PROJECT_SOURCE_DIR}/tests/release/*/peers.txt)
+list(TRANSFORM releases REPLACE "/.*" "")
+foreach(day ${releases})
+  gateway_suite(gateway_upgrading_${day} ${CMAKE_CURRENT_SOURCE_DIR}/python/upgrading.py ${day})
+  set_tests_properties(gateway_upgrading_${day} PROPERTIES TIMEOUT 1200 COST 1000 SKIP_RETURN_CODE 77)
+endforeach()
 # Where AWS's provider is installed, it pauses for seconds after each change.
 set_tests_properties(gateway_python_terraform PROPERTIES TIMEOUT 2400 COST 2000)
 set_tests_properties(gateway_python_recovery PROPERTIES TIMEOUT 600)

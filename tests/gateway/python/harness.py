@@ -85,6 +85,12 @@ def cluster(nodes=NODES):
     return _cluster
 
 
+def use(own: Cluster) -> None:
+    """Makes `own` the cluster of this process. Call it before `cluster`."""
+    global _cluster
+    _cluster = own
+
+
 # --------------------------------------------------------------------- clients
 
 def _read_strongly(params, model, **_):
