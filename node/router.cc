@@ -165,8 +165,13 @@ void Router::RouteWithinBudgets(const api::Request& request, const requests::Req
       request.has_query_groups() ? directory_->IdOf(directory_->GroupOf(0).value_or(0)) : 0;
   const auto permit = [&] { return pass.PermitFor(request); };
   switch (throttle.Admit({request, traits.op, key, *replica->machine(), first, permit}, done)) {
-    case Throttle::Verdict::kThrottled:
-      return parts_.traffic->CountThrottled(request);
+    case Throttle::Verdict::kThrottled: {
+      parts_.traffic->CountThrottled(request);
+      api::Reply refusal = throttle.TakeRefusal();
+      if (!request.has_transact_write()) return std::move(done)(refusal);
+      return TransactWrite(request, pass, std::move(done),
+                           std::make_unique<api::Reply>(std::move(refusal)));
+    }
     case Throttle::Verdict::kServe:
       return Route(request, traits, pass, std::move(done));
     case Throttle::Verdict::kServeWithCapacity:
@@ -373,12 +378,14 @@ Micros Router::WaitOf(const api::Request& request, uint32_t wait_ms) const {
   return std::min(asked, (DeadlineOf(request, *env_.clock) - env_.clock->Monotonic()) / 2);
 }
 
-void Router::TransactWrite(const api::Request& request, const Pass& pass, ReplyDone done) {
+void Router::TransactWrite(const api::Request& request, const Pass& pass, ReplyDone done,
+                           std::unique_ptr<api::Reply> refusal) {
   if (draining_) return Refuse(done, api::SHUTTING_DOWN, "this node is shutting down");
   if (Replica* replica = redirects_->Require(request.group(), done)) {
     const api::TransactWriteRequest& write = request.transact_write();
     parts_.transactions->Write(*replica, write, pass.IdsOf(request, write.session()),
-                               DeadlineOf(request, *env_.clock), request.age_us(), std::move(done));
+                               DeadlineOf(request, *env_.clock), request.age_us(),
+                               std::move(refusal), std::move(done));
   }
 }
 

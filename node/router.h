@@ -82,7 +82,8 @@ class Router {
   void ReadStates(const api::Request& request, ReplyDone done);
   void ServeDaemon(const api::Request& request, ReplyDone done);
   Micros WaitOf(const api::Request& request, uint32_t wait_ms) const;  // Of a long poll.
-  void TransactWrite(const api::Request& request, const Pass& pass, ReplyDone done);
+  void TransactWrite(const api::Request& request, const Pass& pass, ReplyDone done,
+                     std::unique_ptr<api::Reply> refusal = nullptr);
 
   const Environment env_;
   Shard* shard_;

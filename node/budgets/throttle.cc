@@ -49,7 +49,7 @@ Throttle::Verdict Throttle::Admit(const Arrival& arrival, ReplyDone& done) {
   Bill bill = BillOf(arrival);
   if (bill.lines.empty()) return Verdict::kServe;  // The replica will refuse it.
   const bool limited = bill.limited();
-  if (limited && !Prepay(arrival, bill, done)) return Verdict::kThrottled;
+  if (limited && !Prepay(arrival, bill)) return Verdict::kThrottled;
   bill.hides_capacity = limited && !TellsCost(arrival.request);
   const Verdict verdict = bill.hides_capacity ? Verdict::kServeWithCapacity : Verdict::kServe;
   const api::Request& request = arrival.request;
@@ -97,7 +97,7 @@ Throttle::Bill Throttle::BillOf(const Arrival& arrival) {
   return bill;
 }
 
-bool Throttle::Prepay(const Arrival& arrival, Bill& bill, ReplyDone& done) {
+bool Throttle::Prepay(const Arrival& arrival, Bill& bill) {
   const Micros now = clock_->Monotonic();
   const bool in_doubt = bill.pricing.write && sdk_tries_.InDoubt(arrival.request);
   const auto extra = static_cast<double>(in_doubt ? kRetryOverdraftUnits : kPageOverdraftUnits);
@@ -119,13 +119,12 @@ bool Throttle::Prepay(const Arrival& arrival, Bill& bill, ReplyDone& done) {
     if (admits(*allowance)) continue;
     allowance->NoteRefused(least + surcharge);
     AskIfNeeded(*allowance, now);
-    api::Reply reply = Refusal(arrival, bill, *allowance);
+    refusal_ = Refusal(arrival, bill, *allowance);
     if (in_doubt) {
-      reply.set_code(api::UNKNOWN);  // The client asks again until the budget admits the retry.
+      refusal_.set_code(api::UNKNOWN);  // The client asks again until the budget admits the retry.
     } else {
       sdk_tries_.NoteThrottled(arrival.request);
     }
-    std::move(done)(reply);
     return false;
   }
   for (const auto& [allowance, least, surcharge] : payments) {

@@ -45,13 +45,14 @@ class Throttle {
     absl::FunctionRef<auth::Permit()> permit;
   };
   enum class Verdict {
-    kThrottled,  // `done` has been called.
+    kThrottled,  // Answer with TakeRefusal().
     kServe,
     kServeWithCapacity,  // Serve AskingForCapacity(request) instead.
     kServeShortPage,     // Serve it by ShortPages.
   };
   // Unless it throttles the request, it wraps `done` to settle the cost.
   Verdict Admit(const Arrival& arrival, ReplyDone& done);
+  api::Reply TakeRefusal() { return std::move(refusal_); }  // Requires kThrottled.
   // The lower one of the budgets for a read's table and key. Requires kServeShortPage.
   double ReadUnitsFor(const api::Request& request, const std::string& key);
 
@@ -76,8 +77,8 @@ class Throttle {
   };
 
   Bill BillOf(const Arrival& arrival);
-  // False if the request was throttled, and `done` called.
-  bool Prepay(const Arrival& arrival, Bill& bill, ReplyDone& done);
+  // False if the request was throttled.
+  bool Prepay(const Arrival& arrival, Bill& bill);
   // `exhausted` is the allowance of the key or of one of the bill's lines.
   static api::Reply Refusal(const Arrival& arrival, const Bill& bill, const Allowance& exhausted);
   void AskIfNeeded(const Allowance& allowance, Micros now);
@@ -87,6 +88,7 @@ class Throttle {
   const std::function<void()> report_soon_;
   Micros next_early_report_ = 0;
   SdkTries sdk_tries_;
+  api::Reply refusal_;
 };
 
 }  // namespace fastpath::node

@@ -1,11 +1,13 @@
 // The home's part of transactions that are decided at another place: the token is claimed here
 // (partition/txn/tokens.h), and the writes go to that place's group. There they are one entry, or
 // an attempt (transact_attempt.cc). If that is not possible, the transaction begins here.
+// This file also looks up the token of a transaction that a budget has refused.
 #include <algorithm>
 #include <utility>
 
 #include "node/transactions/transact_job.h"
 #include "partition/commands/limits.h"
+#include "partition/txn/tokens.h"
 
 namespace fastpath::node {
 namespace {
@@ -14,6 +16,20 @@ namespace {
 // clients keep sending the same token.
 constexpr int kRevocationsLimit = 3;
 constexpr size_t kVoidClaimsLimit = 10'000;
+constexpr char kTokenIsBusy[] = "the token's transaction is under way";
+
+// `rows` are a token's, the newer generation first. Nullopt: the token is free.
+absl::StatusOr<std::optional<partition::TokenRow>> LiveToken(
+    const absl::StatusOr<std::vector<std::optional<std::string>>>& rows, partition::Stamp now) {
+  if (!rows.ok()) return rows.status();
+  for (const std::optional<std::string>& value : *rows) {
+    if (!value) continue;
+    absl::StatusOr<partition::TokenRow> row = partition::DecodeTokenRow(*value);
+    if (!row.ok()) return row.status();
+    if (row->expires >= now) return std::optional(*std::move(row));
+  }
+  return std::optional<partition::TokenRow>();
+}
 
 }  // namespace
 
@@ -49,8 +65,62 @@ std::optional<storage::Bucket> Transactions::PlaceAway(const Replica& replica, c
 bool Transactions::RefusedByToken(const Replica& replica, const Job& job, ReplyDone& done) const {
   const auto holder = by_token_.find(job.planned().token());
   if (holder == by_token_.end() || holder->second == job.id) return false;
-  replica.Refuse(api::IN_PROGRESS, "the token's transaction is under way", done);
+  replica.Refuse(api::IN_PROGRESS, kTokenIsBusy, done);
   return true;
+}
+
+// A Begin whose session or token is known executes nothing, so only such a Begin is proposed.
+void Transactions::FindEarlierTry(Replica& replica, Job& job) {
+  const std::string& token = job.planned().token();
+  const auto may_take_token = [&](const auto& entry) {
+    const Job& other = *entry.second;
+    return other.refusal == nullptr && other.planned().token() == token;
+  };
+  if (!token.empty() && std::ranges::any_of(jobs_, may_take_token)) {
+    return Lost(job.id, api::IN_PROGRESS, kTokenIsBusy);
+  }
+  replica.Confirm(
+      lifetime_.Guard([this, &replica, id = job.id, number = job.number](api::Reply& confirmed) {
+        Job* living = Find(id, number);
+        if (living == nullptr) return;
+        if (confirmed.code() != api::OK) return Lost(id, confirmed.code(), confirmed.message());
+        const command::Transact::Begin& begin = living->planned();
+        if (!replica.machine()->IsNew(begin.session()) ||
+            replica.machine()->FindToken(begin.token()) != nullptr) {
+          return Run(*living, living->coordinator.Start());
+        }
+        begin.token().empty() ? RefuseAsNew(*living) : ReadToken(replica, *living);
+      }));
+}
+
+void Transactions::ReadToken(const Replica& replica, const Job& job) {
+  const uint64_t generation = partition::GenerationOf(replica.machine()->applied().stamp);
+  const std::string& token = job.planned().token();
+  auto read = [this, id = job.id, number = job.number, now = replica.LogNow()](
+                  const absl::StatusOr<std::vector<std::optional<std::string>>>& rows) {
+    Job* living = Find(id, number);
+    if (living == nullptr) return;
+    if (!Serves(living->group)) return Lost(id, api::NOT_LEADER, "leadership was lost");
+    const auto found = LiveToken(rows, now);
+    if (!found.ok()) return Lost(id, api::OVERLOADED, std::string(found.status().message()));
+    const std::optional<partition::TokenRow>& row = *found;
+    if (!row) return RefuseAsNew(*living);
+    if (row->kind != partition::TokenRow::Kind::kClaimed)
+      return Run(*living, living->coordinator.Start());
+    command::KnownToken known;
+    known.set_claim(row->claim);
+    known.set_place(row->place);
+    known.set_same(row->fingerprint == living->planned().fingerprint());
+    Revoke(*living, known);
+  };
+  env_.engine->MultiGet({storage::TokenKey(generation, job.place, token),
+                         storage::TokenKey(generation - 1, job.place, token)},
+                        lifetime_.Guard(std::move(read)));
+}
+
+void Transactions::RefuseAsNew(Job& job) {
+  const std::unique_ptr<Job> ended = Remove(job.id);
+  for (ReplyDone& done : ended->clients) std::move(done)(*ended->refusal);
 }
 
 void Transactions::TakeOver(Job& job) {
@@ -188,6 +258,7 @@ void Transactions::Revoked(Job& job, const command::KnownToken& known, raft::Gro
     return End(job, group, result);
   }
   if (committed) return Lost(job.id, api::TOKEN_MISMATCH, partition::kTokenMismatchMessage);
+  if (job.refusal != nullptr) return RefuseAsNew(job);
   Replace(job, known);
   if (job.away) return ClaimToken(job);
   ProposeBegin(job);

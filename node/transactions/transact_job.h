@@ -1,6 +1,7 @@
 // A transaction that this node coordinates. For the sources of Transactions only.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -30,8 +31,9 @@ struct Transactions::Job {
   std::vector<ReplyDone> clients;  // None: it was adopted, or has answered.
   // It is decided at this place, by one entry or by an attempt, once its token is claimed here.
   std::optional<storage::Bucket> away;
-  std::string token;    // Set if `away` is or was.
-  int revocations = 0;  // How many other claims on its token it had revoked.
+  std::string token;                    // Set if `away` is or was.
+  int revocations = 0;                  // How many other claims on its token it had revoked.
+  std::unique_ptr<api::Reply> refusal;  // If set, the answer unless an earlier try has a result.
 
   // Only for an attempt:
   std::string of_try;                  // The client's session and claim.

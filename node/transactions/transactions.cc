@@ -67,13 +67,13 @@ Transactions::Job* Transactions::Find(const std::string& id, uint64_t number) {
 
 void Transactions::Write(Replica& replica, const api::TransactWriteRequest& request,
                          const auth::SessionIds& ids, Micros deadline, uint64_t age_us,
-                         ReplyDone done) {
+                         std::unique_ptr<api::Reply> refusal, ReplyDone done) {
   if (replica.RefusedUnlessServing(done)) return;
   // Only the jobs of an adopted group are dropped when it stops serving.
   if (!adopted_.contains(replica.group())) Changed(replica.group());
   Admitted admitted;
-  if (auto refusal = replica.machine()->AdmitTransact(request, &admitted)) {
-    return RefuseByState(replica, *refusal, std::move(done));
+  if (auto invalid = replica.machine()->AdmitTransact(request, &admitted)) {
+    return RefuseByState(replica, *invalid, std::move(done));
   }
   if (replica.RefusedAsTooFarAhead(request.session(), done)) return;
   api::Session session = request.session();
@@ -87,7 +87,8 @@ void Transactions::Write(Replica& replica, const api::TransactWriteRequest& requ
   if (jobs_.size() - by_try_.size() >= kJobLimit) {
     return replica.Refuse(api::OVERLOADED, kTooManyJobs, done);
   }
-  const size_t hottest = request.token().empty() ? 0 : heat_.NoteAndChoose(admitted);
+  const size_t hottest =
+      request.token().empty() || refusal != nullptr ? 0 : heat_.NoteAndChoose(admitted);
   auto job = std::make_unique<Job>();
   job->id = TransactIdOf(session.client(), session.sequence());
   job->place = admitted.place;
@@ -103,6 +104,8 @@ void Transactions::Write(Replica& replica, const api::TransactWriteRequest& requ
   }
   if (RefusedByToken(replica, *job, done)) return;
   job->clients.push_back(std::move(done));
+  job->refusal = std::move(refusal);
+  if (job->refusal != nullptr) return FindEarlierTry(replica, Add(std::move(job)));
   job->away = PlaceAway(replica, *job, hottest);
   if (job->away) TakeOver(*job);
   Job& placed = Add(std::move(job));
@@ -116,8 +119,10 @@ void Transactions::Write(Replica& replica, const api::TransactWriteRequest& requ
 // Takes `done` if a transaction with this id is under way.
 bool Transactions::JoinsEarlierTry(const Replica& replica, const std::string& id, ReplyDone& done) {
   const auto known = jobs_.find(id);
-  // A job that was adopted, or has answered, takes no more clients.
-  if (known != jobs_.end() && !known->second->clients.empty()) {
+  // A job that was adopted, or has answered, takes no more clients. Neither does one with a
+  // refusal, whose look-up may be older than this try.
+  if (known != jobs_.end() && !known->second->clients.empty() &&
+      known->second->refusal == nullptr) {
     known->second->clients.push_back(std::move(done));
     return true;
   }

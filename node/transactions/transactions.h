@@ -38,8 +38,11 @@ class Transactions {
   // `request` is read during the call only. `deadline` is monotonic; a transaction that is not
   // decided by then is aborted. `done` runs once, maybe inline, or never: then the server answers
   // at the deadline. The client has been trying it for `age_us`.
+  // With a `refusal`, it only looks for the result of an earlier try with this session or token. If
+  // there is none, the refusal is the answer.
   void Write(Replica& replica, const api::TransactWriteRequest& request,
-             const auth::SessionIds& ids, Micros deadline, uint64_t age_us, ReplyDone done);
+             const auth::SessionIds& ids, Micros deadline, uint64_t age_us,
+             std::unique_ptr<api::Reply> refusal, ReplyDone done);
   // Carries out a step of another coordinator in a group led here. Answered when applied.
   void Step(const peer::TransactStep& step, Answerer answer);
 
@@ -91,6 +94,9 @@ class Transactions {
   std::optional<storage::Bucket> PlaceAway(const Replica& replica, const Job& job,
                                            size_t hottest) const;
   bool RefusedByToken(const Replica& replica, const Job& job, ReplyDone& done) const;
+  void FindEarlierTry(Replica& replica, Job& job);
+  void ReadToken(const Replica& replica, const Job& job);
+  void RefuseAsNew(Job& job);
   void TakeOver(Job& job);
   static void Replace(Job& job, const command::KnownToken& claim);
   void ClaimToken(Job& job);

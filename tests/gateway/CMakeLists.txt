@@ -28,7 +28,7 @@ gateway_python(backups backup_commands backup_api backup_bank)
 gateway_python(s3 s3 resuming)
 gateway_python(recovery recovery)
 gateway_python(memory background_memory)
-gateway_python(budgets budgets)
+gateway_python(budgets budgets repeated_tokens)
 gateway_python(terraform terraform)
 gateway_python(faults threads retry_once kill_leader)
 # It starts regions instead of the harness's cluster.
