@@ -55,6 +55,10 @@ class CreateOrDelete : public MultiCall<CreateOrDelete> {
 
  private:
   void Asked(Answer answer) {
+    if (present_ && answer.reply.code() == api::TABLE_NOT_FOUND) {
+      last_ = answer.reply.has_table() ? answer.reply.table() : table_;  // Older nodes send none.
+      return CreatedAndGone();
+    }
     api::Code done_already = present_ ? api::TABLE_EXISTS : api::TABLE_NOT_FOUND;
     bool maybe_ours =
         answer.outcome == Outcome::kUnknown &&
@@ -112,6 +116,9 @@ class CreateOrDelete : public MultiCall<CreateOrDelete> {
       Fulfilled();
       return;
     }
+    if (present_ && last_.space() != 0 && (found == nullptr || IsAnother(*found))) {
+      return CreatedAndGone();
+    }
     if (present_ && found != nullptr && !partition::SameDefinition(*found, table_)) {
       Answer other{.outcome = Outcome::kRefused};
       other.reply.set_code(api::TABLE_EXISTS);
@@ -132,8 +139,15 @@ class CreateOrDelete : public MultiCall<CreateOrDelete> {
     return last_.space() != 0 && found.space() != last_.space();
   }
 
+  // The creation has taken effect, although another call has deleted the table since.
+  void CreatedAndGone() {
+    gone_ = true;
+    last_.set_state(api::ACTIVE);
+    Fulfilled();
+  }
+
   void Fulfilled() {
-    if (present_) core_.LearnTable(last_);
+    if (present_ && !gone_) core_.LearnTable(last_);
     last_.set_name(table_.name());  // The answer to a deletion may have no table.
     Answer answer{.outcome = Outcome::kOk};
     *answer.reply.mutable_table() = std::move(last_);

@@ -298,9 +298,8 @@ void TableAdmin::MetaChanged() {
       continue;
     }
     api::Reply reply;
-    if (table != nullptr || waiter.deleting) {
-      *reply.mutable_table() = table != nullptr ? *table : waiter.table;
-    }
+    *reply.mutable_table() = table != nullptr ? *table : waiter.table;
+    // Clients report this creation as a success. After OK, older ones would wait for the table.
     if (table == nullptr && !waiter.deleting) {
       reply.set_code(api::TABLE_NOT_FOUND);
       reply.set_message("the table was deleted meanwhile");

@@ -105,6 +105,25 @@ TEST_F(TablesTest, ExistsAtOnceIsRefused) {
   EXPECT_EQ(ended->answer->outcome, Outcome::kRefused);
 }
 
+TEST_F(TablesTest, CreationSucceedsIfTheTableIsDeletedBeforeTheAnswer) {
+  for (const api::Code code : {api::TABLE_NOT_FOUND, api::OK}) {
+    world.script = [&](uint32_t, const api::Request&) {
+      api::Reply reply = ReplyOf(code);
+      if (code == api::OK) {  // From a leader that was deposed while it waited.
+        reply.mutable_table()->set_space(5);
+        reply.mutable_table()->set_state(api::CREATING);
+      }
+      return reply;
+    };
+    auto ended = Create();
+    world.RunFor(kSecond);
+    ASSERT_EQ(ended->times, 1);
+    EXPECT_EQ(ended->answer->outcome, Outcome::kOk);
+    EXPECT_EQ(ended->answer->reply.table().name(), wanted.name());
+    EXPECT_EQ(core->FindTable(wanted.name()), nullptr);
+  }
+}
+
 TEST_F(TablesTest, CreationThatNeverEndsIsUnknownAtTheDeadline) {
   world.script = [&](uint32_t, const api::Request&) {
     Exists(api::CREATING);
